@@ -1,8 +1,10 @@
-/* UNION ALL, INTERSECT, EXCEPT; set-returning functions of a target list. */
+/* UNION ALL (Append and Merge Append), INTERSECT, EXCEPT; set-returning functions of a target list. */
 #include <string.h>
 
 #include "sql/exec/hash_parts.h"
+#include "sql/exec/limit.h"
 #include "sql/exec/op_vectors.h"
+#include "sql/exec/row_merge.h"
 #include "sql/types/container/record.h"
 #include "txn/speculate.h"
 
@@ -12,6 +14,7 @@ struct append_op {
     size_t              at;
     struct batch        cut;
     struct vector_batch cut_vectors;
+    struct row_merge    merge;
 };
 
 static status append_open(struct op *op)
@@ -70,15 +73,42 @@ static status append_next(struct op *op, const struct vector_batch **vectors,
     return STATUS_NO_DATA;
 }
 
+static status merge_next(struct op *op, const struct batch **out)
+{
+    struct append_op *o = (struct append_op *)op;
+
+    if (o->at == 0)
+        row_merge_begin(&o->merge, op->node->child_count);
+    for (; o->at < op->node->child_count; o->at++)
+        TRY_RETURN(row_merge_add(&o->merge, o->children[o->at], o->at));
+    return row_merge_next(&o->merge, out);
+}
+
+void append_expect_limit(struct op *op, struct row_limit limit)
+{
+    struct append_op *o = (struct append_op *)op;
+
+    if (op->node->append.key_count > 0)
+        limit.rows = row_merge_first_rows(limit.rows);
+    for (size_t i = 0; i < op->node->child_count; i++)
+        op_expect_limit(o->children[i], limit);
+}
+
 static status union_all_open(struct op *op)
 {
-    op->next_vectors = append_next;
+    struct append_op *o = (struct append_op *)op;
+
+    if (op->node->append.key_count > 0)
+        row_merge_open(&o->merge, op, op->node->append.keys, op->node->append.key_count);
+    else
+        op->next_vectors = append_next;
     return append_open(op);
 }
 
 const struct op_class op_append = {.size = sizeof(struct append_op),
                                    .open = union_all_open,
                                    .rewind = append_rewind,
+                                   .next = merge_next,
                                    .close = append_close};
 
 /* ---- INTERSECT, EXCEPT ---- */

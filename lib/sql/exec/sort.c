@@ -1,27 +1,35 @@
-/* The sort operator (a top-N sort below a LIMIT), removal of adjacent duplicates, and LIMIT with
- * OFFSET. */
+/* The sort operator (a top-N sort below a LIMIT), and removal of adjacent duplicates.
+ *
+ * If the input is already ordered by the leading keys, the sort is incremental: it reads, sorts and
+ * returns one *chunk* of rows at a time. A chunk ends where these keys change. */
 #include <string.h>
 
 #include "sql/eval/vector/kernels.h"
 #include "sql/eval/vector/loops.h"
-#include "sql/exec/prefetch.h"
-#include "sql/exec/scan/inherit_scan.h"
+#include "sql/exec/limit.h"
 #include "sql/exec/op_vectors.h"
 #include "sql/exec/parallel/parallel.h"
 #include "sql/exec/sort_runs.h"
+#include "sql/knobs.h"
 
 enum { TOP_SLACK = 64 }; /* extra rows that a small top-N buffers before sorting again */
 
 struct sort_op {
-    struct op         op;
-    struct batch      raw;
-    struct row_shape  shape;
-    struct kept_row  *rows;
-    size_t            count, capacity, at;
-    size_t            top; /* N of a top-N sort; 0: all rows */
-    bool              sorted;
-    bool              has_bound; /* rows[top - 1] is the last of the top so far */
-    struct sort_runs *runs;      /* spilled runs, or those of parallel workers; or NULL */
+    struct op           op;
+    struct batch        raw;
+    struct row_shape    shape;
+    struct kept_row    *rows;
+    size_t              count, capacity, at;
+    size_t              top; /* N of a top-N sort; 0: all rows */
+    bool                sorted;
+    bool                has_bound; /* rows[top - 1] is the last of the top so far */
+    struct sort_runs   *runs;      /* spilled runs, or those of parallel workers; or NULL */
+    /* An incremental sort. */
+    const struct batch *input; /* the batch in which the next chunk begins; NULL: none does */
+    size_t              input_at;
+    size_t              chunk_rows; /* the least size of the next chunk; it grows */
+    size_t              rows_due;   /* that the chunk lacks of that size */
+    struct kept_row     last;       /* the row with which it has reached that size */
 };
 
 static status sort_open(struct op *op)
@@ -41,15 +49,22 @@ static status sort_open(struct op *op)
     return STATUS_OK;
 }
 
-static status sort_rewind(struct op *op)
+static void forget_rows(struct sort_op *o)
 {
-    struct sort_op *o = (struct sort_op *)op;
-
     sort_runs_free(o->runs);
     o->runs = NULL;
     o->rows = NULL;
     o->count = o->capacity = o->at = 0;
     o->sorted = o->has_bound = false;
+}
+
+static status sort_rewind(struct op *op)
+{
+    struct sort_op *o = (struct sort_op *)op;
+
+    forget_rows(o);
+    o->input = NULL;
+    o->chunk_rows = KNOB(SCAN_FIRST_ROWS);
     return op_rewind(op->left);
 }
 
@@ -185,21 +200,41 @@ static status read_within_bound(struct sort_op *o)
     return STATUS_OK;
 }
 
-/* Add the next batch of the input. NO_DATA: the input has ended, or its presorted keys have changed
- * after the top N rows, so that no later row can be among them. */
+bool row_has_keys_of(struct op *op, const struct plan_key *keys, size_t key_count,
+                     const struct kept_row *last, const struct batch *b, size_t row)
+{
+    for (size_t i = 0; i < key_count; i++) {
+        int p = keys[i].position;
+
+        if (key_compare(op, &keys[i], last->values[p], last->nulls[p], b->columns[p].values[row],
+                        b->columns[p].nulls[row]) != 0)
+            return false;
+    }
+    return true;
+}
+
+/* Add the next batch of the input. NO_DATA: the input or the chunk has ended. */
 static status sort_read(struct sort_op *o)
 {
     const struct plan_node *n = o->op.node;
-    const struct batch     *b;
+    const struct batch     *b = o->input;
+    size_t                  at = b != NULL ? o->input_at : 0;
 
-    TRY_RETURN(op_next(o->op.left, &b));
-    for (size_t i = 0; i < batch_live_count(b); i++) {
-        struct kept_row r = row_keep(o->op.arena, &o->shape, b->columns, batch_live_row(b, i));
+    o->input = NULL;
+    if (b == NULL)
+        TRY_RETURN(op_next(o->op.left, &b));
+    for (; at < batch_live_count(b); at++) {
+        size_t row = batch_live_row(b, at);
 
-        if (n->sort.presorted > 0 && o->top > 0 && o->count >= o->top &&
-            row_compare(&o->op, n->sort.keys, n->sort.presorted, &o->rows[o->top - 1], &r) != 0)
+        if (n->sort.presorted > 0 && o->rows_due == 0 &&
+            !row_has_keys_of(&o->op, n->sort.keys, n->sort.presorted, &o->last, b, row)) {
+            o->input = b;
+            o->input_at = at;
             return STATUS_NO_DATA;
-        sort_add(o, r);
+        }
+        sort_add(o, row_keep(o->op.arena, &o->shape, b->columns, row));
+        if (o->rows_due > 0 && --o->rows_due == 0)
+            o->last = row_keep(o->op.rows, &o->shape, b->columns, row);
     }
     return STATUS_OK;
 }
@@ -249,29 +284,44 @@ static status take_runs(struct sort_op *o)
 
 static status sort_fill(struct sort_op *o)
 {
-    if (o->top == 0)
+    if (o->op.node->sort.presorted > 0) {
+        o->rows_due = o->top > 0 ? o->top : o->chunk_rows;
+        o->chunk_rows = op_next_batch_rows(&o->op, o->chunk_rows);
+    } else if (o->top == 0) {
         TRY_RETURN(parallel_start_runs(o->op.left));
+    }
     TRY_RETURN(parallel_gives_runs(o->op.left) ? take_runs(o) : sort_input(o));
     o->sorted = true;
     return STATUS_OK;
 }
 
-static status sort_next(struct op *op, const struct batch **out)
+static status next_sorted(struct sort_op *o)
 {
-    struct sort_op *o = (struct sort_op *)op;
-    size_t          n = 0;
+    size_t n = 0;
 
     if (!o->sorted)
         TRY_RETURN(sort_fill(o));
-    *out = &o->raw;
     if (o->runs != NULL)
-        return sort_runs_next_batch(o->runs, op->rows, &o->raw);
-    while (n < op->x->eval.batch_rows && o->at < o->count) {
+        return sort_runs_next_batch(o->runs, o->op.rows, &o->raw);
+    while (n < o->op.x->eval.batch_rows && o->at < o->count) {
         rows_prefetch(o->rows, o->count, o->at);
         row_put(&o->rows[o->at++], o->shape.count, o->raw.columns, n++);
     }
     o->raw.rows = n;
     return n > 0 ? STATUS_OK : STATUS_NO_DATA;
+}
+
+static status sort_next(struct op *op, const struct batch **out)
+{
+    struct sort_op *o = (struct sort_op *)op;
+    status          st = next_sorted(o);
+
+    *out = &o->raw;
+    if (st != STATUS_NO_DATA || o->input == NULL)
+        return st;
+    forget_rows(o);
+    arena_reset(op->arena);
+    return next_sorted(o);
 }
 
 static void sort_close(struct op *op)
@@ -311,20 +361,6 @@ static status unique_rewind(struct op *op)
     return op_rewind(op->left);
 }
 
-/* Whether a row of the batch equals `last` in all keys. */
-static bool equals_last(struct op *op, const struct plan_key *keys, size_t key_count,
-                        const struct kept_row *last, const struct batch *b, size_t row)
-{
-    for (size_t i = 0; i < key_count; i++) {
-        int p = keys[i].position;
-
-        if (key_compare(op, &keys[i], last->values[p], last->nulls[p], b->columns[p].values[row],
-                        b->columns[p].nulls[row]) != 0)
-            return false;
-    }
-    return true;
-}
-
 static status unique_next(struct op *op, const struct batch **out)
 {
     struct unique_op   *o = (struct unique_op *)op;
@@ -336,8 +372,8 @@ static status unique_next(struct op *op, const struct batch **out)
         for (size_t i = 0; i < batch_live_count(b); i++) {
             size_t row = batch_live_row(b, i);
 
-            if (o->has_last &&
-                equals_last(op, op->node->sort.keys, op->node->sort.key_count, &o->last, b, row))
+            if (o->has_last && row_has_keys_of(op, op->node->sort.keys, op->node->sort.key_count,
+                                               &o->last, b, row))
                 continue;
             arena_reset(op->arena);
             o->last = row_keep(op->arena, &o->shape, b->columns, row);
@@ -356,128 +392,3 @@ const struct op_class op_unique = {.size = sizeof(struct unique_op),
                                    .open = unique_open,
                                    .rewind = unique_rewind,
                                    .next = unique_next};
-
-/* ---- limit ---- */
-
-struct limit_op {
-    struct op        op;
-    struct eval     *limit, *offset;
-    struct batch     cut;
-    struct row_shape shape;
-    struct kept_row  last; /* WITH TIES: the row that filled the limit */
-    uint16_t        *selection;
-    int64_t          skip, left;
-    bool             unlimited, full;
-};
-
-static status limit_open(struct op *op)
-{
-    struct limit_op        *o = (struct limit_op *)op;
-    const struct plan_node *n = op->node;
-
-    o->selection = ARENA_ARRAY(op->x->arena, uint16_t, op->x->eval.batch_rows);
-    row_shape_from_types(op->x, n->raw_types, n->raw_count, &o->shape);
-    if (n->limit.limit != NULL)
-        TRY_RETURN(eval_compile(&op->x->eval, n->limit.limit, &o->limit));
-    if (n->limit.offset != NULL)
-        TRY_RETURN(eval_compile(&op->x->eval, n->limit.offset, &o->offset));
-    return STATUS_OK;
-}
-
-static status count_of(struct limit_op *o, struct eval *e, const char *what, enum status_code code,
-                       int64_t missing, int64_t *out, bool *is_null)
-{
-    struct eval_row none = {0};
-    datum           v;
-
-    *out = missing;
-    *is_null = true;
-    if (e == NULL)
-        return STATUS_OK;
-    TRY_RETURN(eval_one(e, &none, o->op.arena, &v, is_null));
-    if (*is_null)
-        return STATUS_OK;
-    if (v.i < 0)
-        return status_new(code, "%s must not be negative", what);
-    *out = v.i;
-    return STATUS_OK;
-}
-
-static status limit_rewind(struct op *op)
-{
-    struct limit_op *o = (struct limit_op *)op;
-    bool             no_offset;
-
-    TRY_RETURN(count_of(o, o->offset, "OFFSET", ST_INVALID_OFFSET, 0, &o->skip, &no_offset));
-    TRY_RETURN(count_of(o, o->limit, "LIMIT", ST_INVALID_LIMIT, 0, &o->left, &o->unlimited));
-    o->full = !o->unlimited && o->left == 0;
-    if (op->left->node->kind == PLAN_SORT) {
-        bool few = !o->unlimited && !op->node->limit.with_ties && o->left < SORT_TOP_MAX &&
-                   o->skip < SORT_TOP_MAX;
-
-        sort_set_top(op->left, few ? (size_t)MAX(1, o->left + o->skip) : 0);
-    }
-    TRY_RETURN(op_rewind(op->left));
-    if (op->left->node->kind == PLAN_SCAN && !o->unlimited)
-        scan_expect_limit(op->left, (uint64_t)o->left + (uint64_t)o->skip);
-    if (op->left->node->kind == PLAN_INHERIT_SCAN && !o->unlimited)
-        inherit_expect_limit(op->left, (uint64_t)o->left + (uint64_t)o->skip);
-    if (op->left->node->kind == PLAN_LOCK_ROWS && !o->unlimited)
-        lock_expect_limit(op->left, (uint64_t)o->left + (uint64_t)o->skip);
-    return STATUS_OK;
-}
-
-/* Does the row belong to the result? Counts it. */
-static bool take_row(struct limit_op *o, const struct batch *b, size_t row, bool *stop)
-{
-    if (o->skip > 0) {
-        o->skip--;
-        return false;
-    }
-    if (o->unlimited)
-        return true;
-    if (o->left > 0) {
-        if (--o->left == 0 && o->op.node->limit.with_ties) {
-            arena_reset(o->op.arena);
-            o->last = row_keep(o->op.arena, &o->shape, b->columns, row);
-        } else if (o->left == 0) {
-            o->full = true;
-        }
-        return true;
-    }
-    *stop =
-        !equals_last(&o->op, o->op.node->limit.keys, o->op.node->limit.key_count, &o->last, b, row);
-    o->full = *stop;
-    return !*stop;
-}
-
-static status limit_next(struct op *op, const struct batch **out)
-{
-    struct limit_op    *o = (struct limit_op *)op;
-    const struct batch *b;
-    size_t              n = 0;
-
-    while (n == 0) {
-        bool stop = false;
-
-        if (o->full)
-            return STATUS_NO_DATA;
-        TRY_RETURN(op_next(op->left, &b));
-        for (size_t i = 0; i < batch_live_count(b) && !o->full && !stop; i++) {
-            size_t row = batch_live_row(b, i);
-
-            if (take_row(o, b, row, &stop))
-                o->selection[n++] = (uint16_t)row;
-        }
-    }
-    o->cut = *b;
-    o->cut.selected = o->selection;
-    o->cut.selected_count = n;
-    *out = &o->cut;
-    return STATUS_OK;
-}
-
-const struct op_class op_limit = {.size = sizeof(struct limit_op),
-                                  .open = limit_open,
-                                  .rewind = limit_rewind,
-                                  .next = limit_next};

@@ -265,6 +265,7 @@ const char *explain_node_type(const struct plan_node *n)
     case PLAN_RECURSIVE_UNION:
         return "Recursive Union";
     case PLAN_APPEND:
+        return n->append.key_count > 0 ? "Merge Append" : "Append";
     case PLAN_INHERIT_SCAN:
         return "Append";
     case PLAN_SET_OP:
@@ -590,7 +591,12 @@ static void put_details(struct explain *x, const struct plan_node *n, int indent
             put_keys(x, n, indent, "Presorted Key", n->sort.keys, n->sort.presorted);
         put_sort_method(x, n, indent);
         break;
+    case PLAN_APPEND:
+        if (n->append.key_count > 0)
+            put_keys(x, n, indent, "Sort Key", n->append.keys, n->append.key_count);
+        break;
     case PLAN_WINDOW:
+        put_property(x, n, indent, "Run Condition", n->shown_condition);
         put_window_storage(x, n, indent);
         break;
     case PLAN_RESULT:

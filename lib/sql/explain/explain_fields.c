@@ -244,12 +244,21 @@ static void put_details(struct fields *f, const struct plan_node *n)
         break;
     case PLAN_SORT:
         put_list(f, n, "Sort Key", NULL, n->sort.keys, n->sort.key_count);
+        if (n->sort.presorted > 0)
+            put_list(f, n, "Presorted Key", NULL, n->sort.keys, n->sort.presorted);
         if (f->x->o->analyze && s != NULL && s->loops > 0) {
             document_string(&f->d, "Sort Method", explain_sort_method(s));
             put_kilobytes(f, "Sort Space Used",
                           s->disk_bytes > 0 ? s->disk_bytes : s->memory_bytes);
             document_string(&f->d, "Sort Space Type", s->disk_bytes > 0 ? "Disk" : "Memory");
         }
+        break;
+    case PLAN_APPEND:
+        if (n->append.key_count > 0)
+            put_list(f, n, "Sort Key", NULL, n->append.keys, n->append.key_count);
+        break;
+    case PLAN_WINDOW:
+        put_expr(f, n, "Run Condition", n->shown_condition);
         break;
     case PLAN_RESULT:
         put_expr(f, n, "One-Time Filter", n->shown_condition);

@@ -188,6 +188,7 @@ static void take_costs(struct plan_node *n, const struct rel *r, const struct es
     n->rows = MAX(1, MIN(r->raw_rows, is_unique && e->members < 2 ? 1 : path->rows * e->members));
     n->total = (path->total + COST_MEMBER) * MAX(1, e->members);
     n->startup = path->startup + COST_MEMBER;
+    n->fetch_cost = e->is_sequence ? path->fetch_cost * MAX(1, e->members) : 0;
 }
 
 /* ---- paths ---- */
@@ -252,6 +253,9 @@ static void add_ordered_path(struct level *lv, const struct rel *r, const struct
     n->order_count = count;
     n->inherit.keys = plan_keys(lv, &(struct path_keys){count, order->keys});
     n->inherit.wanted_rows = lv->wanted_rows;
+    if (n->fetch_cost > 0 && lv->result.may_skip &&
+        lv->wanted_rows > 0) /* those that are fetched */
+        n->inherit.wanted_rows = MAX(1, lv->wanted_rows - lv->result.offset);
     if (!e->is_sequence) {
         n->startup *= MAX(1, e->members);
         n->total += n->rows * COST_OPERATOR;

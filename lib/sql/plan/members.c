@@ -10,6 +10,7 @@
 #include "sql/catalog/late_lock.h"
 #include "sql/catalog/partition_change.h"
 #include "sql/plan/inherit.h"
+#include "sql/plan/ordering.h"
 #include "sql/plan/prune.h"
 #include "sql/table/partition_key.h"
 
@@ -178,13 +179,6 @@ status member_paths(struct member_planner *m, const struct table_desc *t, const 
     return rel_paths(lv, r, out);
 }
 
-static double cost_of_wanted(const struct level *lv, const struct plan_node *n)
-{
-    return lv->wanted_rows > 0 && lv->wanted_rows < n->rows
-               ? n->startup + (n->total - n->startup) * lv->wanted_rows / n->rows
-               : n->total;
-}
-
 static struct plan_node *best_path(struct level *lv, const struct path_set *paths)
 {
     struct plan_node *best = path_cheapest(paths);
@@ -193,7 +187,7 @@ static struct plan_node *best_path(struct level *lv, const struct path_set *path
         best = sort_node(lv, best, &(struct path_keys){lv->wanted.count, lv->wanted.keys});
     for (size_t i = 0; lv->wanted.count > 0 && i < paths->count; i++)
         if (order_satisfied(lv, &lv->wanted, paths->paths[i]) &&
-            cost_of_wanted(lv, paths->paths[i]) < cost_of_wanted(lv, best))
+            cost_of_first(paths->paths[i], lv->wanted_rows) < cost_of_first(best, lv->wanted_rows))
             best = paths->paths[i];
     return best;
 }

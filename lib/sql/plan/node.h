@@ -176,8 +176,10 @@ struct plan_node {
     bool          is_secret;  /* it returns such rows, or runs for them: EXPLAIN shows no counts */
     bool          identity;   /* outputs are the raw columns */
     bool raw_has_effects;     /* computing its raw rows has side effects, here or in an input */
+    bool may_skip;            /* rows that OFFSET discards need no values: exec/limit.h */
 
     /* planner */
+    double           fetch_cost; /* the part of `total` that OFFSET saves for the rows it skips */
     size_t           want_count; /* top of a query level: its targets, in the level's terms */
     struct expr    **want;
     uint64_t         rels;
@@ -281,17 +283,23 @@ struct plan_node {
             size_t           kept_count, fetched_count;
             struct expr    **kept;    /* the input's first columns; stashed, not output */
             struct expr    **fetched; /* the last node fetches these from the stashes */
+            /* The run condition: a partition's rows may be dropped once calls[rank_call], a rank,
+             * exceeds rank_max. It is a constant or a parameter, and cannot fail. NULL: none. */
+            struct expr     *rank_max;
+            size_t           rank_call;
         } window;
         struct {
-            int table; /* the query level's entry that names its columns */
-        } append;      /* and SET_OP's first member */
+            int              table;     /* the query level's entry that names its columns */
+            size_t           key_count; /* of a Merge Append; else 0 */
+            struct plan_key *keys;      /* positions count in a child's outputs */
+        } append;                       /* `table` is also SET_OP's first member */
         struct {
             size_t           key_count;
             struct plan_key *keys;
             bool   computes_targets; /* volatile targets and subqueries run on the sorted rows */
             bool   calls_last;       /* so do targets with side effects or expensive routines */
-            size_t presorted;        /* leading keys that the input is sorted by */
-        } sort;                      /* and UNIQUE */
+            size_t presorted; /* leading keys that the input is sorted by: it is incremental */
+        } sort;               /* and UNIQUE */
         struct {
             struct expr     *limit, *offset;
             bool             with_ties;

@@ -5,11 +5,14 @@
 
 #include "base/assert.h"
 #include "sql/plan/cost/bulk.h"
+#include "sql/plan/demand.h"
 #include "sql/plan/inherit.h"
 #include "sql/plan/system_paths.h"
 #include "sql/plan/index_match.h"
 #include "sql/plan/join/joins_internal.h"
 #include "sql/table/table_regions.h"
+
+#define COST_BACKWARD 0.05 /* per row; only a forward scan is vectorized */
 
 static double clamp_rows(double rows)
 {
@@ -80,34 +83,53 @@ static bool has_subspans(const struct rel *r, const struct index_layout *ix)
     return ix->desc->shard_count > 0 || table_has_regions(r->layout);
 }
 
-/* The order that an index provides: its key parts after the fixed ones. An inverted index provides
- * the order of the table. */
-static void scan_order(struct level *lv, struct rel *r, const struct index_layout *ix,
-                       const struct index_match *m, bool reverse, struct plan_node *n)
+static void add_order_key(struct level *lv, const struct rel *r, const struct layout_part *p,
+                          struct plan_node *n)
 {
-    size_t fixed = 0;
-    bool   is_search = index_is_inverted(ix->desc);
+    struct path_key *k = &n->order[n->order_count++];
+
+    k->expr = part_in_order(p)->column != 0 ? expr_column(lv->p->a, r->ref, r->table, p->column)
+                                            : table_expr(lv, r, part_in_order(p)->expression);
+    k->descending = p->descending != n->scan.reverse;
+    k->nulls_first = p->nulls_first != n->scan.reverse;
+    for (size_t w = 0; w < lv->wanted.count && column_not_null(r, p->column); w++) {
+        if (expr_equal(lv->wanted.keys[w].expr, k->expr))
+            k->nulls_first = lv->wanted.keys[w].nulls_first;
+    }
+}
+
+static bool has_part_for(const struct index_layout *ix, int16_t column)
+{
+    for (size_t i = 0; i < ix->part_count; i++)
+        if (ix->parts[i].column == column)
+            return true;
+    return false;
+}
+
+/* The order that an index provides: its key parts after the fixed ones, and then the primary key,
+ * which orders the entries with equal parts. An inverted index provides the order of the table. */
+static void scan_order(struct level *lv, struct rel *r, const struct index_layout *ix,
+                       const struct index_match *m, struct plan_node *n)
+{
+    const struct index_layout *primary = &r->layout->indexes[0];
+    size_t                     fixed = 0;
+    bool                       is_search = index_is_inverted(ix->desc);
 
     if (is_search)
-        ix = &r->layout->indexes[0];
-    if (m->has_in || (is_search && reverse) || (has_subspans(r, ix) && !n->scan.merges_shards))
+        ix = primary;
+    if (m->has_in || (is_search && n->scan.reverse) ||
+        (has_subspans(r, ix) && !n->scan.merges_shards))
         return;
     while (!is_search && fixed < m->bound_count && m->bounds[fixed].kind != PART_RANGE)
         fixed++;
-    n->order = ARENA_ARRAY(lv->p->a, struct path_key, ix->part_count);
-    for (size_t i = fixed; i < ix->part_count; i++) {
-        const struct layout_part *p = &ix->parts[i];
-        struct path_key          *k = &n->order[n->order_count++];
-
-        k->expr = part_in_order(p)->column != 0 ? expr_column(lv->p->a, r->ref, r->table, p->column)
-                                                : table_expr(lv, r, part_in_order(p)->expression);
-        k->descending = p->descending != reverse;
-        k->nulls_first = p->nulls_first != reverse;
-        for (size_t w = 0; w < lv->wanted.count && column_not_null(r, p->column); w++) {
-            if (expr_equal(lv->wanted.keys[w].expr, k->expr))
-                k->nulls_first = lv->wanted.keys[w].nulls_first;
-        }
-    }
+    n->order = ARENA_ARRAY(lv->p->a, struct path_key, ix->part_count + primary->part_count);
+    for (size_t i = fixed; i < ix->part_count; i++)
+        add_order_key(lv, r, &ix->parts[i], n);
+    if (lv->wanted.count == 0 || n->scan.unique_point || !index_orders_by_row_key(r->layout, ix))
+        return;
+    for (size_t i = 0; i < primary->part_count; i++)
+        if (!has_part_for(ix, primary->parts[i].column))
+            add_order_key(lv, r, &primary->parts[i], n);
 }
 
 /* By enable_... = off. Most of our index scans are allowed if either index scans or bitmap scans
@@ -181,8 +203,14 @@ static struct plan_node *scan_node(struct level *lv, struct rel *r, const struct
     matched = s->unique_point ? m->keys : clamp_rows(r->raw_rows * m->selectivity);
     n->filter = rest_filter(lv, conds, &m->used);
     n->rows = n->filter != NULL ? clamp_rows(matched * selectivity(lv, n->filter)) : matched;
-    for (size_t i = 0; i < m->loose.count; i++) /* `matched` has counted them */
+    for (size_t i = 0; i < m->loose.count; i++) { /* `matched` has counted them */
         n->filter = expr_and(lv->p->a, plan_copy_expr(lv->p->a, m->loose.items[i]), n->filter);
+        if (m->loose.items[i]->kind == EXPR_OR && !index_is_inverted(ix->desc)) {
+            double kept = r->raw_rows * list_selectivity(lv, conds->items, conds->count);
+
+            n->rows = clamp_rows(MIN(n->rows, kept)); /* its range may be far too wide */
+        }
+    }
     matched = MAX(n->rows, matched * predicate_selectivity(lv, r, ix));
     n->startup = COST_SEEK;
     if (n->filter != NULL && ix->predicate == NULL && has_partial_index(lv, r))
@@ -190,13 +218,16 @@ static struct plan_node *scan_node(struct level *lv, struct rel *r, const struct
     n->total = m->seeks * COST_SEEK + matched * COST_ROW +
                (s->covering ? 0 : matched * COST_LOOKUP) +
                (n->filter != NULL ? matched * COST_OPERATOR : 0);
+    n->total += reverse ? matched * COST_BACKWARD : 0;
     n->total += m->entries * r->raw_rows * predicate_selectivity(lv, r, ix) * COST_OPERATOR;
     n->total += avoided(is_switched_off(&lv->p->c->settings, s));
     n->total += cost_of_subqueries(lv, r, n->filter, matched);
     if (!index_is_inverted(ix->desc)) /* the alternative scan would evaluate expensive conditions */
         charge_scan(lv, n, m->seeks, s->covering ? 0 : matched, matched);
+    if (!s->covering && scan_may_skip(n))
+        n->fetch_cost = matched * COST_LOOKUP + in_bulk(lv, matched) * BULK_LOOKUP;
     cost_shards(n, m->seeks, matched);
-    scan_order(lv, r, ix, m, reverse, n);
+    scan_order(lv, r, ix, m, n);
     return n;
 }
 
@@ -537,12 +568,16 @@ static void table_paths(struct level *lv, struct rel *r, struct path_set *out)
 
 static void filter_rel(struct level *lv, struct rel *r, struct plan_node *n)
 {
-    struct exprs none = {0};
+    struct exprs counted = {0};
+    struct expr *estimated;
 
     n->rels = UINT64_C(1) << lv->rel_of_table[r->table];
-    n->filter = rest_filter(lv, &r->quals, &none);
-    if (n->filter != NULL)
-        n->rows = clamp_rows(n->rows * selectivity(lv, n->filter));
+    n->filter = rest_filter(lv, &r->quals, &counted);
+    if (r->request != NULL && r->request->counted != NULL)
+        exprs_add(lv->p->a, &counted, r->request->counted);
+    estimated = counted.count > 0 ? rest_filter(lv, &r->quals, &counted) : n->filter;
+    if (estimated != NULL)
+        n->rows = clamp_rows(n->rows * selectivity(lv, estimated));
 }
 
 static struct plan_node *function_node(struct level *lv, struct rel *r)
@@ -598,7 +633,7 @@ static status cte_node(struct level *lv, struct rel *r, struct plan_node **out)
 /* The subquery's order in this level's terms: as far as its keys are among its targets. */
 static void order_of_outputs(struct level *lv, struct rel *r, struct plan_node *n)
 {
-    const struct plan_node *top = r->subquery;
+    const struct plan_node *top = n->left;
 
     n->order_count = 0;
     n->order = ARENA_ARRAY(lv->p->a, struct path_key, top->order_count);
@@ -615,15 +650,30 @@ static void order_of_outputs(struct level *lv, struct rel *r, struct plan_node *
     }
 }
 
-static struct plan_node *subquery_node(struct level *lv, struct rel *r)
+static struct plan_node *subquery_node(struct level *lv, struct rel *r, struct plan_node *top)
 {
-    struct plan_node *n = node_over(lv->p, PLAN_SUBQUERY_SCAN, r->subquery);
+    struct plan_node *n = node_over(lv->p, PLAN_SUBQUERY_SCAN, top);
 
     order_of_outputs(lv, r, n);
     n->subquery.table = r->table;
     n->subquery.alias = r->ref->alias;
     n->total += n->rows * COST_OPERATOR;
+    n->fetch_cost = r->quals.count == 0 ? top->fetch_cost : 0;
     return n;
+}
+
+/* The subquery's plan for the level's wanted order and rows. */
+static void add_answer_path(struct level *lv, struct rel *r, struct path_set *out)
+{
+    const struct path_keys *order = &r->request->demand.order;
+    struct plan_node       *n = subquery_node(lv, r, r->request->answer);
+
+    if (!order_satisfied(lv, order, n)) { /* its keys may be missing among the outputs */
+        n->order = order->keys;
+        n->order_count = order->count;
+    }
+    filter_rel(lv, r, n);
+    path_add(lv, out, n);
 }
 
 status rel_setup(struct level *lv, struct rel *r)
@@ -644,6 +694,7 @@ status rel_setup(struct level *lv, struct rel *r)
             r->stats = statistics_without_values(lv->p->a, r->stats);
         return STATUS_OK;
     case TABLE_REF_SUBQUERY:
+        r->request = lv->asking = request_for_subquery(lv, r);
         return plan_subquery_in_from(lv, r);
     case TABLE_REF_FUNCTION:
         return prepare_lateral_expr(lv, r, &ref->function);
@@ -665,7 +716,7 @@ static status other_path(struct level *lv, struct rel *r, struct plan_node **out
 {
     switch (r->ref->kind) {
     case TABLE_REF_SUBQUERY:
-        *out = subquery_node(lv, r);
+        *out = subquery_node(lv, r, r->subquery);
         return STATUS_OK;
     case TABLE_REF_FUNCTION:
         *out = function_node(lv, r);
@@ -697,6 +748,8 @@ status rel_paths(struct level *lv, struct rel *r, struct path_set *out)
         TRY_RETURN(other_path(lv, r, &n));
         filter_rel(lv, r, n);
         path_add(lv, out, n);
+        if (r->request != NULL && r->request->answer != NULL)
+            add_answer_path(lv, r, out);
     }
     ASSERT(out->count > 0);
     out->rows = out->paths[0]->rows;

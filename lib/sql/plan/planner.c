@@ -8,6 +8,7 @@
 #include "sql/bind/expressions/collate.h"
 #include "sql/knobs.h"
 #include "sql/plan/rewrite/check.h"
+#include "sql/plan/demand.h"
 #include "sql/plan/effects.h"
 #include "sql/plan/expr_set.h"
 #include "sql/plan/historical_policy.h"
@@ -238,30 +239,6 @@ static status prepare_targets(struct level *lv)
     return STATUS_OK;
 }
 
-/* Choose the order that would save a sort, and the number of rows that are needed. */
-static void choose_wanted(struct level *lv)
-{
-    struct query *q = lv->q;
-
-    if (q->has_aggregates || q->has_group) {
-        lv->wanted.count = q->grouping_set_count == 0 ? q->group_count : 0;
-        lv->wanted.keys = ARENA_ARRAY(lv->p->a, struct path_key, q->group_count);
-        for (size_t i = 0; i < q->group_count; i++)
-            lv->wanted.keys[i].expr = q->targets[q->group[i]].expr;
-        return;
-    }
-    lv->wanted = q->has_windows ? first_window_keys(lv) : sort_keys_of(lv, q->sort, q->sort_count);
-    if (q->limit != NULL && q->limit->kind == EXPR_CONST && !q->limit->constant.is_null &&
-        !q->distinct && q->distinct_on_count == 0) {
-        lv->wanted_rows = (double)q->limit->constant.value.i;
-        if (q->offset != NULL && q->offset->kind == EXPR_CONST && !q->offset->constant.is_null)
-            lv->wanted_rows += (double)q->offset->constant.value.i;
-        lv->wanted_rows = MAX(1, lv->wanted_rows);
-        lv->sorts_top = lv->wanted_rows < SORT_TOP_MAX && !q->limit_with_ties &&
-                        q->lock_count == 0 && !q->has_set_calls && !q->has_windows;
-    }
-}
-
 status plan_level_from(struct level *lv, struct path_set *out)
 {
     struct join_node *tree;
@@ -271,6 +248,7 @@ status plan_level_from(struct level *lv, struct path_set *out)
 
         TRY_RETURN(prepare_targets(lv));
         TRY_RETURN(prepare_expr(lv, &lv->q->where));
+        choose_result(lv);
         n->rows = 1;
         n->total = COST_OPERATOR;
         n->result.gate = lv->q->where;
@@ -279,11 +257,12 @@ status plan_level_from(struct level *lv, struct path_set *out)
     }
     TRY_RETURN(build_join_tree(lv, &tree));
     TRY_RETURN(prepare_targets(lv));
+    choose_result(lv);
+    choose_wanted(lv);
+    find_extremes(lv, tree);
     for (size_t i = 0; i < lv->rel_count; i++)
         TRY_RETURN(rel_setup(lv, &lv->rels[i]));
     find_needed(lv, tree);
-    choose_wanted(lv);
-    find_extremes(lv, tree);
     return plan_join_tree(lv, tree, out);
 }
 
@@ -302,6 +281,7 @@ static status plan_this_level(struct level *lv, struct plan_node **out)
     struct query   *q = lv->q;
     struct path_set paths = {0};
 
+    lv->asked = request_to(lv);
     complete_from(lv);
     if (q->set_op == NULL)
         TRY_RETURN(rewrite_query(lv));

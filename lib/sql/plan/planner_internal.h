@@ -33,6 +33,14 @@ struct path_keys {
     struct path_key *keys;
 };
 
+/* The rows that a consumer will read: demand.h. */
+struct demand {
+    struct path_keys order;
+    double           rows;     /* the first ones, including the offset; 0: all */
+    double           offset;   /* of those, the number that it discards */
+    bool             may_skip; /* discarded rows need no values */
+};
+
 /* The join tree, with each condition in its place. */
 struct join_node {
     enum { JN_REL, JN_GROUP, JN_JOIN } kind;
@@ -47,6 +55,7 @@ struct join_node {
 };
 
 struct level;
+struct request;
 
 /* A condition on one relation that an OR over several relations implies. Its selectivity must not
  * be counted again for the OR. */
@@ -69,7 +78,8 @@ struct lateral_arg {
 struct rel {
     int                            table;
     struct table_ref              *ref;
-    const struct table_layout     *layout; /* stored tables */
+    struct request                *request; /* to its subquery; or NULL */
+    const struct table_layout     *layout;  /* stored tables */
     struct exprs                   quals;
     struct exprs                   guards; /* those of the quals that hide rows */
     double                         rows, raw_rows;
@@ -87,6 +97,9 @@ struct level {
     struct planner  *p;
     struct level    *parent;
     struct query    *q;
+    struct request  *asked;  /* of this level by its parent; or NULL */
+    struct request  *asking; /* of the inner level that is planned next */
+    struct demand    result; /* on the rows that the level returns */
     int              depth;
     size_t           rel_count;
     struct rel       rels[RELS_MAX];
@@ -335,22 +348,31 @@ struct plan_node *sort_node(struct level *lv, struct plan_node *input,
                             const struct path_keys *keys);
 double            cost_sort(double rows);
 
+/* ordering.c */
+struct plan_key *plan_keys(struct level *lv, const struct path_keys *keys);
+struct path_keys sort_keys_of(struct level *lv, const struct sort_key *sort, size_t count);
+
 /* upper.c */
 void   find_extremes(struct level *lv, const struct join_node *tree); /* sets lv->extremes */
 status plan_upper(struct level *lv, struct path_set *paths, struct plan_node **out) MUST_CHECK;
-status plan_set_operation(struct level *lv, struct plan_node **out) MUST_CHECK;
-status plan_tail(struct level *lv, struct plan_node *n, struct plan_node **out) MUST_CHECK;
-struct plan_key *plan_keys(struct level *lv, const struct path_keys *keys);
+/* The last steps: ORDER BY, locks and LIMIT, and the answer to lv->asked. `follows_joins`: there
+ * was no step after the joins. */
+status plan_result(struct level *lv, const struct path_set *paths, bool follows_joins,
+                   struct plan_node **out) MUST_CHECK;
 /* Is it one of the keys of GROUP BY? */
-bool             is_group_key(const struct query *q, const struct expr *e);
-struct path_keys sort_keys_of(struct level *lv, const struct sort_key *sort, size_t count);
+bool   is_group_key(const struct query *q, const struct expr *e);
+
+/* set_ops.c */
+status plan_set_operation(struct level *lv, struct plan_node **out) MUST_CHECK;
 
 /* windows.c */
-void              drop_window_definitions(struct level *lv); /* bind/expressions/window.h */
+void             drop_window_definitions(struct level *lv); /* bind/expressions/window.h */
 /* The order that the first window wants. */
-struct path_keys  first_window_keys(struct level *lv);
-struct exprs      all_window_keys(const struct level *lv);
-struct plan_node *plan_windows(struct level *lv, struct plan_node *n);
+struct path_keys first_window_keys(struct level *lv);
+struct exprs     all_window_keys(const struct level *lv);
+/* How many rows the windows need to reach their run condition; 0: all. */
+double           first_window_rows(struct level *lv);
+struct path_set  plan_windows(struct level *lv, const struct path_set *paths);
 
 /* sample.c */
 /* TABLESAMPLE becomes a condition of the relation. */

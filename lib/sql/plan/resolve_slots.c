@@ -3,6 +3,7 @@
 #include "sql/plan/resolve_slots.h"
 
 #include "base/assert.h"
+#include "sql/plan/demand.h"
 #include "sql/plan/expr_set.h"
 #include "sql/plan/planner_internal.h"
 
@@ -147,6 +148,7 @@ status resolve_outputs(struct planner *p, struct plan_node *n, struct expr **wan
 
     TRY_RETURN(plan_yield(p));
     set_raw(p, n, provides, provide_count);
+    n->may_skip = node_may_skip(n, want, count);
     n->shown_filter = n->filter = conditions_in_order(p, n->filter);
     TRY_RETURN(resolve_expr(p, &n->filter, provides, provide_count));
     n->output_count = count;

@@ -1,97 +1,15 @@
 /* Plans the nodes above the joins: grouping, set-returning targets, DISTINCT, ORDER BY, row locks
- * and LIMIT. */
+ * and LIMIT.
+ *
+ * Each step turns a set of paths into another: the cheapest way to compute all its rows and, under a
+ * LIMIT, one that streams ordered input. The last step chooses between them. */
 #include <string.h>
 
+#include "sql/plan/demand.h"
 #include "sql/plan/expr_set.h"
+#include "sql/plan/ordering.h"
 #include "sql/plan/planner_internal.h"
 #include "sql/bind/grouping_sets.h"
-
-struct path_keys sort_keys_of(struct level *lv, const struct sort_key *sort, size_t count)
-{
-    struct path_keys k = {.count = count};
-
-    k.keys = ARENA_ARRAY(lv->p->a, struct path_key, count);
-    for (size_t i = 0; i < count; i++)
-        k.keys[i] = (struct path_key){.expr = lv->q->targets[sort[i].target].expr,
-                                      .descending = sort[i].descending,
-                                      .nulls_first = sort[i].nulls_first};
-    return k;
-}
-
-struct plan_key *plan_keys(struct level *lv, const struct path_keys *keys)
-{
-    struct plan_key *out = ARENA_ARRAY(lv->p->a, struct plan_key, keys->count);
-
-    for (size_t i = 0; i < keys->count; i++)
-        out[i] = (struct plan_key){.expr = keys->keys[i].expr,
-                                   .type = type_by_oid(keys->keys[i].expr->type),
-                                   .descending = keys->keys[i].descending,
-                                   .nulls_first = keys->keys[i].nulls_first};
-    return out;
-}
-
-struct plan_node *sort_node(struct level *lv, struct plan_node *input, const struct path_keys *keys)
-{
-    struct plan_node *n = node_over(lv->p, PLAN_SORT, input);
-
-    n->sort.key_count = keys->count;
-    n->sort.keys = plan_keys(lv, keys);
-    n->order = keys->keys;
-    n->order_count = keys->count;
-    n->startup = n->total = input->total + cost_sort(input->rows);
-    return n;
-}
-
-/* Cost of the first `wanted` rows of a node. */
-static double cost_of_first(const struct plan_node *n, double wanted)
-{
-    if (wanted <= 0 || wanted >= n->rows)
-        return n->total;
-    return n->startup + (n->total - n->startup) * (wanted / n->rows);
-}
-
-/* Cost of sorting a node's rows. If they are in the order of the first keys, a sort for `wanted`
- * rows stops at the next change of these keys. */
-static double cost_sorted(struct level *lv, const struct plan_node *n, const struct path_keys *keys,
-                          double wanted)
-{
-    size_t presorted = lv->sorts_top && wanted > 0 ? order_prefix(lv, keys, n) : 0;
-    double rows = n->rows;
-
-    if (presorted > 0) {
-        double groups = group_estimate(lv, &keys->keys[presorted - 1].expr, 1, rows, 0.1);
-
-        rows = MIN(rows, wanted + rows / groups);
-    }
-    return cost_of_first(n, rows) + cost_sort(rows);
-}
-
-/* The cheapest path that returns the rows in this order. */
-static struct plan_node *best_ordered(struct level *lv, const struct path_set *paths,
-                                      const struct path_keys *keys, double wanted)
-{
-    struct plan_node *best = NULL;
-    double            best_cost = 0;
-    bool              best_sorted = false;
-
-    for (size_t i = 0; i < paths->count; i++) {
-        struct plan_node *n = paths->paths[i];
-        bool              sorted = order_satisfied(lv, keys, n);
-        double cost = sorted ? cost_of_first(n, wanted) : cost_sorted(lv, n, keys, wanted);
-
-        if (best == NULL || cost < best_cost) {
-            best = n;
-            best_cost = cost;
-            best_sorted = sorted;
-        }
-    }
-    if (best_sorted)
-        return best;
-    best = sort_node(lv, best, keys);
-    best->sort.presorted = lv->sorts_top ? order_prefix(lv, keys, best->left) : 0;
-    best->startup = best->total = best_cost;
-    return best;
-}
 
 /* ---- set-returning functions of the target list ---- */
 
@@ -196,18 +114,19 @@ static struct plan_node *plan_set_calls(struct level *lv, struct plan_node *n, b
     return project_sets(&w, n);
 }
 
-/* The input of the windows. With PARTITION BY unnest(x), the sets are expanded before the sort. */
-static struct plan_node *window_input(struct level *lv, const struct path_set *paths)
+/* With PARTITION BY unnest(x), the sets are expanded before the sort. */
+static struct path_set window_paths(struct level *lv, const struct path_set *paths)
 {
     struct collect_sets w = sets_above_groups(lv);
     struct exprs        keys = all_window_keys(lv);
-    struct path_keys    first = first_window_keys(lv);
+    struct path_set     expanded = {0};
 
     for (size_t i = 0; lv->q->has_set_calls && i < keys.count; i++)
         set_call_visit(&keys.items[i], &w);
-    if (w.calls.list.count > 0)
-        return project_sets(&w, best_ordered(lv, paths, &(struct path_keys){0}, 0));
-    return best_ordered(lv, paths, &first, lv->q->sort_count == 0 ? lv->wanted_rows : 0);
+    if (w.calls.list.count == 0)
+        return plan_windows(lv, paths);
+    path_offer(lv, &expanded, project_sets(&w, path_cheapest(paths)));
+    return plan_windows(lv, &expanded);
 }
 
 /* With GROUP BY unnest(x), the sets are expanded before the grouping. */
@@ -275,9 +194,13 @@ void find_extremes(struct level *lv, const struct join_node *tree)
 {
     struct collect w = {.lv = lv};
 
-    if (!lv->q->has_aggregates || lv->q->group_count > 0 || lv->rel_count != 1 ||
-        any_volatile(&tree->quals) || any_volatile(&lv->rels[0].quals))
+    if (lv->rel_count != 1 || (!lv->q->has_aggregates && lv->asked == NULL) ||
+        lv->q->group_count > 0 || any_volatile(&tree->quals) || any_volatile(&lv->rels[0].quals))
         return;
+    if (!lv->q->has_aggregates) {
+        lv->extremes = asked_extremes(lv);
+        return;
+    }
     collect_aggregates(&w);
     for (size_t i = 0; i < w.aggregates.list.count; i++) {
         const struct expr *e = w.aggregates.list.items[i];
@@ -356,27 +279,6 @@ static status plan_grouping_sets(struct level *lv, struct plan_node *n)
     return STATUS_OK;
 }
 
-static bool order_groups(struct level *lv, const struct plan_node *n)
-{
-    struct exprs groups = {0};
-
-    if (n->order_count == 0)
-        return false;
-    for (size_t i = 0; i < lv->q->group_count; i++)
-        exprs_add_new(lv->p->a, &groups, lv->q->targets[lv->q->group[i]].expr);
-    if (n->order_count < groups.count)
-        return false;
-    for (size_t i = 0; i < groups.count; i++) {
-        if (!exprs_have(&groups, n->order[i].expr))
-            return false;
-        for (size_t k = 0; k < i; k++) {
-            if (expr_equal(n->order[i].expr, n->order[k].expr))
-                return false;
-        }
-    }
-    return true;
-}
-
 static bool groups_hash(const struct level *lv)
 {
     for (size_t i = 0; i < lv->q->group_count; i++) {
@@ -393,11 +295,12 @@ static struct plan_node *choose_group_input(struct level *lv, const struct path_
 {
     struct plan_node *best = NULL;
     double            best_cost = 0;
+    struct exprs      keys = group_keys(lv);
 
     *strategy = AGG_PLAIN;
     for (size_t i = 0; i < paths->count; i++) {
         struct plan_node *n = paths->paths[i];
-        bool              sorted = lv->q->group_count > 0 && order_groups(lv, n);
+        bool              sorted = rows_are_grouped(lv, n, &keys);
         double cost = n->total + (sorted || lv->q->group_count == 0 ? 0 : n->rows * COST_HASH);
 
         if (best != NULL && cost >= best_cost)
@@ -438,13 +341,13 @@ static const bool *carried_keys(const struct level *lv)
     return carried;
 }
 
-static status plan_grouping(struct level *lv, const struct path_set *paths, struct plan_node **out)
+static status grouping_node(struct level *lv, struct plan_node *input,
+                            enum aggregate_strategy strategy, struct plan_node **out)
 {
-    struct query           *q = lv->q;
-    struct collect          w = {.lv = lv};
-    enum aggregate_strategy strategy;
-    struct plan_node       *input = choose_group_input(lv, paths, &strategy), *n;
-    const bool             *carried = carried_keys(lv);
+    struct query     *q = lv->q;
+    struct collect    w = {.lv = lv};
+    struct plan_node *n;
+    const bool       *carried = carried_keys(lv);
 
     collect_aggregates(&w);
     strategy = carried != NULL ? AGG_HASHED : strategy;
@@ -482,6 +385,38 @@ static status plan_grouping(struct level *lv, const struct path_set *paths, stru
     return plan_grouping_sets(lv, n);
 }
 
+/* The input from which `n` can stream its first `rows` rows, if it gets them in this order. NULL:
+ * it would need a full sort. */
+static struct plan_node *streamed_input(struct level *lv, const struct path_set *paths,
+                                        const struct plan_node *n, struct path_keys order,
+                                        double rows)
+{
+    struct plan_node *input;
+
+    if (rows == 0 || order.count == 0)
+        return NULL;
+    input = best_ordered(
+        lv, paths, (struct demand){.order = order, .rows = rows * MAX(1, n->left->rows / n->rows)});
+    return sorts_all(input) ? NULL : input;
+}
+
+static status plan_grouping(struct level *lv, const struct path_set *paths, struct path_set *out)
+{
+    enum aggregate_strategy strategy;
+    struct plan_node       *input = choose_group_input(lv, paths, &strategy), *n;
+
+    TRY_RETURN(grouping_node(lv, input, strategy, &n));
+    path_offer(lv, out, n);
+    input = streamed_input(lv, paths, n, lv->wanted, lv->wanted_rows);
+    if (input != NULL) {
+        TRY_RETURN(grouping_node(lv, input, AGG_SORTED, &n));
+        path_offer(lv, out, n);
+    }
+    if (lv->q->group_count == 0 || lv->q->grouping_set_count > 0)
+        lv->bound = (struct exprs){0};
+    return STATUS_OK;
+}
+
 /* ---- DISTINCT ---- */
 
 static struct plan_node *distinct_node(struct level *lv, struct plan_node *input)
@@ -508,62 +443,49 @@ static struct plan_node *distinct_node(struct level *lv, struct plan_node *input
     return n;
 }
 
-/* Hashing reads all rows first. Below a LIMIT, sorted rows only need to be compared with the
- * previous one. */
-static struct plan_node *plan_distinct(struct level *lv, const struct path_set *paths,
-                                       const struct path_keys *keys)
+/* Of adjacent rows with equal keys, the first stays. */
+static struct plan_node *unique_node(struct level *lv, struct plan_node *input,
+                                     const struct path_keys *keys, double rows)
 {
-    const struct expr *limit = lv->q->limit;
-    struct path_keys   none = {0};
-    struct plan_node  *hashed = distinct_node(lv, best_ordered(lv, paths, &none, 0)), *n;
-    double             wanted;
+    struct plan_node *n = node_over(lv->p, PLAN_UNIQUE, input);
 
-    if (limit == NULL || limit->kind != EXPR_CONST || limit->constant.is_null ||
-        keys->count != lv->q->target_count)
-        return hashed;
-    wanted = (double)limit->constant.value.i * hashed->left->rows / hashed->rows;
-    n = best_ordered(lv, paths, keys, wanted);
-    if (n->kind == PLAN_SORT || cost_of_first(n, wanted) >= hashed->total)
-        return hashed;
-    n = node_over(lv->p, PLAN_UNIQUE, n);
     n->sort.key_count = keys->count;
     n->sort.keys = plan_keys(lv, keys);
-    n->rows = hashed->rows;
+    n->rows = rows;
     return n;
 }
 
-/* Sorted by the ON expressions, then by what ORDER BY adds; of equal ones the first stays. */
-static struct plan_node *distinct_on_node(struct level *lv, const struct path_set *paths)
+static struct path_set plan_distinct(struct level *lv, const struct path_set *paths)
 {
-    struct query     *q = lv->q;
-    struct path_keys  keys = {0};
-    struct plan_node *n;
-    size_t            capacity = q->distinct_on_count + q->sort_count;
+    struct plan_node *hashed = distinct_node(lv, path_cheapest(paths));
+    struct path_keys  keys = lv->result.rows > 0 ? distinct_order(lv) : (struct path_keys){0};
+    struct plan_node *input = streamed_input(lv, paths, hashed, keys, lv->result.rows);
+    struct path_set   out = {0};
 
-    if (q->sort_count >= q->distinct_on_count) {
-        keys = sort_keys_of(lv, q->sort, q->sort_count);
-    } else {
-        keys.keys = ARENA_ARRAY(lv->p->a, struct path_key, capacity);
-        for (size_t i = 0; i < q->distinct_on_count; i++)
-            keys.keys[keys.count++].expr = q->targets[q->distinct_on[i]].expr;
-        for (size_t i = 0; i < q->sort_count; i++) { /* directions of those that are ordered */
-            for (size_t k = 0; k < q->distinct_on_count; k++) {
-                if (q->distinct_on[k] == q->sort[i].target) {
-                    keys.keys[k].descending = q->sort[i].descending;
-                    keys.keys[k].nulls_first = q->sort[i].nulls_first;
-                }
-            }
-        }
-    }
-    n = node_over(lv->p, PLAN_UNIQUE, best_ordered(lv, paths, &keys, 0));
-    n->sort.key_count = q->distinct_on_count;
-    n->sort.keys = plan_keys(lv, &keys);
-    for (size_t i = 0; i < q->distinct_on_count; i++) {
-        n->sort.keys[i].expr = q->targets[q->distinct_on[i]].expr;
-        n->sort.keys[i].type = type_by_oid(n->sort.keys[i].expr->type);
-    }
-    n->rows = MAX(1, n->rows / 5);
-    return n;
+    path_offer(lv, &out, hashed);
+    if (input != NULL)
+        path_offer(lv, &out, unique_node(lv, input, &keys, hashed->rows));
+    return out;
+}
+
+static struct path_set plan_distinct_on(struct level *lv, const struct path_set *paths)
+{
+    const struct query *q = lv->q;
+    struct path_keys    order = distinct_on_order(lv), keys = {.count = q->distinct_on_count};
+    struct plan_node   *input = best_ordered(lv, paths, (struct demand){.order = order});
+    struct expr       **on = ARENA_ARRAY(lv->p->a, struct expr *, keys.count);
+    struct path_set     out = {0};
+    double              rows;
+
+    keys.keys = ARENA_ARRAY(lv->p->a, struct path_key, keys.count);
+    for (size_t i = 0; i < keys.count; i++)
+        on[i] = keys.keys[i].expr = q->targets[q->distinct_on[i]].expr;
+    rows = group_estimate(lv, on, keys.count, input->rows, 0.2);
+    path_offer(lv, &out, unique_node(lv, input, &keys, rows));
+    input = streamed_input(lv, paths, out.paths[0], order, lv->result.rows);
+    if (input != NULL)
+        path_offer(lv, &out, unique_node(lv, input, &keys, rows));
+    return out;
 }
 
 /* ---- locks and limit ---- */
@@ -610,13 +532,12 @@ static status plan_locks(struct level *lv, struct plan_node **n)
     return STATUS_OK;
 }
 
-status plan_tail(struct level *lv, struct plan_node *n, struct plan_node **out)
+static status plan_tail(struct level *lv, struct plan_node *n, struct plan_node **out)
 {
     struct query *q = lv->q;
 
     TRY_RETURN(plan_locks(lv, &n));
     if (q->limit != NULL || q->offset != NULL) {
-        double            input = n->rows, total = n->total, startup = n->startup;
         struct path_keys  keys = sort_keys_of(lv, q->sort, q->sort_count);
         struct plan_node *limited = node_over(lv->p, PLAN_LIMIT, n);
 
@@ -625,20 +546,13 @@ status plan_tail(struct level *lv, struct plan_node *n, struct plan_node **out)
         limited->limit.with_ties = q->limit_with_ties;
         limited->limit.key_count = q->limit_with_ties ? keys.count : 0;
         limited->limit.keys = plan_keys(lv, &keys);
-        if (q->limit != NULL && q->limit->kind == EXPR_CONST && !q->limit->constant.is_null)
-            limited->rows = MAX(1, MIN(input, (double)q->limit->constant.value.i));
-        limited->total = startup + (total - startup) * (limited->rows / MAX(1, input));
+        if (lv->result.rows > 0)
+            limited->rows = MAX(1, MIN(n->rows, lv->result.rows - lv->result.offset));
+        limited->total = cost_of_first(n, lv->result.rows);
         n = limited;
     }
     *out = n;
     return STATUS_OK;
-}
-
-static struct plan_node *in_order(struct level *lv, struct plan_node *n)
-{
-    struct path_keys keys = sort_keys_of(lv, lv->q->sort, lv->q->sort_count);
-
-    return keys.count > 0 && !order_satisfied(lv, &keys, n) ? sort_node(lv, n, &keys) : n;
 }
 
 static bool has_volatile_key(const struct path_keys *keys)
@@ -649,218 +563,62 @@ static bool has_volatile_key(const struct path_keys *keys)
     return false;
 }
 
-status plan_upper(struct level *lv, struct path_set *paths, struct plan_node **out)
-{
-    struct query     *q = lv->q;
-    struct path_keys  none = {0};
-    struct path_keys  keys = sort_keys_of(lv, q->sort, q->sort_count);
-    struct path_set   one = {0};
-    struct plan_node *n = NULL;
-    bool              sets_last = sets_come_last(q);
-
-    if (q->has_aggregates || q->has_group || q->having != NULL) {
-        TRY_RETURN(plan_grouping(lv, paths, &n));
-        path_add(lv, &one, n);
-        paths = &one;
-        lv->bound = (struct exprs){0};
-        lv->wanted_rows = 0;
-    }
-    if (q->has_windows) {
-        n = plan_windows(lv, window_input(lv, paths));
-        one = (struct path_set){0};
-        path_add(lv, &one, n);
-        paths = &one;
-        lv->wanted_rows = 0;
-    }
-    if (q->has_set_calls && !sets_last) {
-        n = plan_set_calls(lv, best_ordered(lv, paths, &none, 0), false);
-        one = (struct path_set){0};
-        path_add(lv, &one, n);
-        paths = &one;
-    }
-    if (q->distinct_on_count > 0)
-        n = in_order(lv, distinct_on_node(lv, paths));
-    else if (q->distinct)
-        n = in_order(lv, plan_distinct(lv, paths, &keys));
-    else
-        n = best_ordered(lv, paths, &keys, lv->wanted_rows);
-    if (n->kind == PLAN_SORT && paths != &one && !q->distinct && q->distinct_on_count == 0)
-        n->sort.computes_targets = !has_volatile_key(&keys);
-    if ((n->kind == PLAN_SORT || n->kind == PLAN_UNIQUE) && q->sort_count > 0 && !q->distinct)
-        n->sort.calls_last = true;
-    return plan_tail(lv, sets_last ? plan_set_calls(lv, n, true) : n, out);
-}
-
-/* ---- set operations ---- */
-
-static status plan_operand(struct level *lv, struct set_op *op, struct query *q,
-                           struct plan_node **out);
-
-/* A UNION that removes duplicates also does so for a UNION below it, if their columns have the same
- * types. Otherwise the rows of the first operand would be hashed once per operand. */
-static bool removes_duplicates_of(const struct set_op *op, const struct set_op *below)
-{
-    if (below == NULL || op->kind != SET_OP_UNION || op->all || below->kind != SET_OP_UNION ||
-        below->all)
-        return false;
-    for (size_t i = 0; i < op->column_count; i++)
-        if (op->types[i] != below->types[i] || op->collations[i] != below->collations[i])
-            return false;
-    return true;
-}
-
-static status plan_set_op_node(struct level *lv, struct set_op *op, struct plan_node **out)
-{
-    struct plan_node *l, *r, *n;
-
-    TRY_RETURN(plan_operand(lv, op->left_op, op->left_query, &l));
-    TRY_RETURN(plan_operand(lv, op->right_op, op->right_query, &r));
-    l = removes_duplicates_of(op, op->left_op) ? l->left : l;
-    r = removes_duplicates_of(op, op->right_op) ? r->left : r;
-    n = node_new(lv->p, op->kind == SET_OP_UNION ? PLAN_APPEND : PLAN_SET_OP);
-    n->child_count = 2;
-    n->children = ARENA_ARRAY(lv->p->a, struct plan_node *, 2);
-    n->children[0] = l;
-    n->children[1] = r;
-    n->rows = op->kind == SET_OP_UNION ? l->rows + r->rows : l->rows;
-    n->total = l->total + r->total + n->rows * COST_OPERATOR;
-    n->raw_count = op->column_count;
-    n->raw_types = op->types;
-    if (op->kind != SET_OP_UNION) {
-        n->set_op.kind = op->kind;
-        n->set_op.all = op->all;
-    }
-    n->startup = op->kind == SET_OP_UNION ? l->startup : n->total;
-    *out = n;
-    if (op->kind == SET_OP_UNION && !op->all) {
-        *out = node_over(lv->p, PLAN_AGGREGATE, n);
-        (*out)->aggregate.strategy = AGG_HASHED;
-        (*out)->aggregate.group_count = op->column_count;
-        (*out)->startup = (*out)->total = n->total + n->rows * COST_HASH;
-    }
-    for (size_t i = 0; i < op->column_count; i++) {
-        const struct type *t = type_by_oid(op->types[i]);
-
-        if (t->hash == NULL && !(op->kind == SET_OP_UNION && op->all))
-            return status_new(ST_UNDEFINED_FUNCTION,
-                              "could not identify an equality operator for type %s", t->sql_name);
-    }
-    return STATUS_OK;
-}
-
-static status plan_operand(struct level *lv, struct set_op *op, struct query *q,
-                           struct plan_node **out)
-{
-    struct level *inner;
-
-    if (op != NULL)
-        return plan_set_op_node(lv, op, out);
-    inner = level_new(lv->p, lv, q);
-    TRY_RETURN(plan_level(inner, out));
-    for (size_t i = 0; i < inner->used_count; i++)
-        level_use_outer(lv, inner->used[i]);
-    return STATUS_OK;
-}
-
-/* Nested UNION ALL is one Append. */
-static void flatten_append(struct level *lv, struct plan_node *n)
-{
-    struct exprs_nodes {
-        size_t             count;
-        struct plan_node **nodes;
-    } flat = {0};
-
-    for (size_t i = 0; i < n->child_count; i++) {
-        struct plan_node  *child = n->children[i];
-        size_t             more = 1;
-        struct plan_node **from = &n->children[i];
-
-        if (child->kind == PLAN_APPEND && child->want == NULL) {
-            flatten_append(lv, child);
-            more = child->child_count;
-            from = child->children;
-        }
-        flat.nodes = arena_realloc(lv->p->a, flat.nodes, flat.count * sizeof *flat.nodes,
-                                   (flat.count + more) * sizeof *flat.nodes);
-        memcpy(flat.nodes + flat.count, from, more * sizeof *from);
-        flat.count += more;
-    }
-    n->children = flat.nodes;
-    n->child_count = flat.count;
-}
-
-static void finish_set_nodes(struct level *lv, struct plan_node *n, const struct table_ref *ref)
-{
-    if (n == NULL || n->want != NULL)
-        return; /* an operand's own top */
-    if (n->kind == PLAN_APPEND)
-        flatten_append(lv, n);
-    if (n->kind == PLAN_AGGREGATE) {
-        n->aggregate.groups = ARENA_ARRAY(lv->p->a, struct expr *, n->aggregate.group_count);
-        n->aggregate.group_types =
-            ARENA_ARRAY(lv->p->a, const struct type *, n->aggregate.group_count);
-        for (size_t i = 0; i < n->aggregate.group_count; i++) {
-            n->aggregate.groups[i] = expr_column(lv->p->a, ref, 0, (int16_t)(i + 1));
-            n->aggregate.group_types[i] = type_by_oid(n->aggregate.groups[i]->type);
-        }
-    }
-    finish_set_nodes(lv, n->left, ref);
-    for (size_t i = 0; i < n->child_count; i++)
-        finish_set_nodes(lv, n->children[i], ref);
-}
-
-/* The count of a prepared LIMIT or OFFSET if it is a small constant; else SORT_TOP_MAX. */
-static int64_t small_count(const struct expr *e)
-{
-    if (e->kind != EXPR_CONST || e->constant.is_null || e->constant.value.i < 0)
-        return SORT_TOP_MAX;
-    return MIN(e->constant.value.i, (int64_t)SORT_TOP_MAX);
-}
-
-static void limit_operand(struct level *lv, struct query *operand, int64_t rows)
+/* ORDER BY, and the sets that are expanded after it, for a consumer of the rows of `d`. */
+static struct plan_node *plan_order(struct level *lv, const struct path_set *paths, struct demand d,
+                                    bool follows_joins)
 {
     const struct query *q = lv->q;
+    struct plan_node   *n;
 
-    if (operand == NULL || !query_is_simple(operand) || operand->target_count != q->target_count)
-        return;
-    for (size_t i = 0; i < q->target_count; i++)
-        if (operand->targets[i].expr->type != q->targets[i].expr->type)
-            return;
-    operand->sort = q->sort;
-    operand->sort_count = q->sort_count;
-    operand->limit = expr_const(lv->p->a, OID_INT8, (datum){.i = rows}, -1);
+    d.order = sort_keys_of(lv, q->sort, q->sort_count);
+    n = best_ordered(lv, paths, d);
+    if (n->kind == PLAN_SORT && follows_joins)
+        n->sort.computes_targets = !has_volatile_key(&d.order);
+    if ((n->kind == PLAN_SORT || n->kind == PLAN_UNIQUE) && q->sort_count > 0 && !q->distinct)
+        n->sort.calls_last = true;
+    return sets_come_last(q) ? plan_set_calls(lv, n, true) : n;
 }
 
-/* The first rows of a sorted UNION ALL are among the first rows of its operands, which an index may
- * provide. */
-static void limit_operands(struct level *lv, const struct set_op *op, int64_t rows)
+status plan_result(struct level *lv, const struct path_set *paths, bool follows_joins,
+                   struct plan_node **out)
 {
-    if (op == NULL || op->kind != SET_OP_UNION || !op->all || rows >= SORT_TOP_MAX)
-        return;
-    limit_operands(lv, op->left_op, rows);
-    limit_operands(lv, op->right_op, rows);
-    limit_operand(lv, op->left_query, rows);
-    limit_operand(lv, op->right_query, rows);
+    bool            is_limited = limits_own_rows(lv->q);
+    struct path_set finished = {0};
+
+    TRY_RETURN(plan_tail(
+        lv, plan_order(lv, paths, is_limited ? lv->result : (struct demand){0}, follows_joins),
+        out));
+    if (!wants_answer(lv))
+        return STATUS_OK;
+    if (is_limited)
+        path_offer(lv, &finished, *out);
+    else if (lv->q->sort_count > 0)
+        path_offer(lv, &finished, plan_order(lv, paths, lv->result, follows_joins));
+    answer_request(lv, finished.count > 0 ? &finished : paths, out);
+    return STATUS_OK;
 }
 
-status plan_set_operation(struct level *lv, struct plan_node **out)
+status plan_upper(struct level *lv, struct path_set *paths, struct plan_node **out)
 {
-    struct query     *q = lv->q;
-    struct plan_node *n;
+    const struct query *q = lv->q;
+    struct path_set     last = *paths;
 
-    lv->rel_count = 1;
-    lv->rels[0].table = 0;
-    lv->rels[0].ref = q->tables[0];
-    lv->rel_of_table[0] = 0;
-    for (size_t i = 0; i < q->target_count; i++)
-        TRY_RETURN(prepare_expr(lv, &q->targets[i].expr));
-    TRY_RETURN(prepare_expr(lv, &q->limit));
-    TRY_RETURN(prepare_expr(lv, &q->offset));
-    if (q->sort_count > 0 && q->limit != NULL && !q->limit_with_ties &&
-        !lv->p->c->settings.no_rewrites)
-        limit_operands(lv, q->set_op,
-                       small_count(q->limit) + (q->offset != NULL ? small_count(q->offset) : 0));
-    TRY_RETURN(plan_set_op_node(lv, q->set_op, &n));
-    finish_set_nodes(lv, n, q->tables[0]);
-    return plan_tail(lv, in_order(lv, n), out);
+    note_limit_values(lv, paths);
+    if (q->has_aggregates || q->has_group || q->having != NULL) {
+        last = (struct path_set){0};
+        TRY_RETURN(plan_grouping(lv, paths, &last));
+    }
+    if (q->has_windows)
+        last = window_paths(lv, &last);
+    if (q->has_set_calls && !sets_come_last(q)) {
+        struct plan_node *n = plan_set_calls(lv, path_cheapest(&last), false);
+
+        last = (struct path_set){0};
+        path_offer(lv, &last, n);
+    }
+    if (q->distinct_on_count > 0)
+        last = plan_distinct_on(lv, &last);
+    else if (q->distinct)
+        last = plan_distinct(lv, &last);
+    return plan_result(lv, &last, last.paths == paths->paths, out);
 }

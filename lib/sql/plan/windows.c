@@ -7,8 +7,9 @@
  * follows these positions, and fetches all results. */
 #include "base/sort.h"
 #include "sql/bind/expressions/window.h"
+#include "sql/plan/demand.h"
 #include "sql/plan/expr_set.h"
-#include "sql/plan/planner_internal.h"
+#include "sql/plan/ordering.h"
 
 enum { SHORT_CHAIN_MAX = 64, STASH_EVERY = 16 };
 
@@ -149,6 +150,25 @@ struct exprs all_window_keys(const struct level *lv)
     return keys;
 }
 
+/* Whether the result for a partition's first row may depend on its last one. */
+static bool needs_whole_partition(const struct expr *call)
+{
+    const struct window_def *def = call->window.def;
+    uint32_t                 fn = call->window.fn->oid;
+
+    if (call->window.fn->kind != FUNCTION_AGGREGATE && fn < FN_FIRST_VALUE)
+        return fn == FN_PERCENT_RANK || fn == FN_CUME_DIST || fn == FN_NTILE;
+    return def->edges[FRAME_END] == FRAME_UNBOUNDED ||
+           (def->unit != FRAME_ROWS && call->window.key_count == call->window.partition_count);
+}
+
+static double partitions_of(struct level *lv, const struct expr *call, double rows)
+{
+    size_t count = call->window.partition_count;
+
+    return count > 0 ? group_estimate(lv, call->window.keys, count, rows, 0.1) : 1;
+}
+
 static struct plan_node *window_node(struct level *lv, struct plan_node *input,
                                      const struct exprs *calls)
 {
@@ -166,6 +186,12 @@ static struct plan_node *window_node(struct level *lv, struct plan_node *input,
     for (size_t i = 0; i < calls->count; i++)
         n->window.calls[n->window.count++] = plan_copy_expr(lv->p->a, calls->items[i]);
     n->total += n->rows * COST_OPERATOR * (double)n->window.count;
+    for (size_t i = 0; i < calls->count; i++) {
+        if (needs_whole_partition(calls->items[i])) {
+            n->startup = cost_of_first(n, n->rows / partitions_of(lv, first, n->rows));
+            break;
+        }
+    }
     return n;
 }
 
@@ -215,13 +241,133 @@ static struct plan_node *long_chain(struct level *lv, struct plan_node *n, const
     return n;
 }
 
-struct plan_node *plan_windows(struct level *lv, struct plan_node *n)
-{
-    struct windows w = windows_of(lv);
+/* ---- run conditions ---- */
 
-    if (w.count > SHORT_CHAIN_MAX)
-        return long_chain(lv, n, &w);
-    for (size_t i = 0; i < w.count; i++)
-        n = window_node(lv, n, &w.all[i].calls.list);
+/* A filter of the enclosing query that keeps only the first ranks of each partition. */
+struct rank_filter {
+    struct expr *condition; /* NULL: there is none */
+    struct expr *max;       /* at least the highest rank that passes */
+    size_t       call;      /* of the last window */
+    double       ranks;     /* an estimate of `max` */
+};
+
+static bool may_leave_partition(const struct exprs *calls)
+{
+    for (size_t i = 0; calls->items[0]->window.partition_count > 0 && i < calls->count; i++)
+        if (!window_is_rank(calls->items[i]))
+            return false;
+    return true;
+}
+
+/* Match `rank <= max`, < or =, with the rank as operand `side`. */
+static bool match_rank_filter(struct level *lv, const struct exprs *calls, struct expr *e, int side,
+                              struct rank_filter *out)
+{
+    enum { RANKS_ASSUMED = 10 };
+    int          order = e->kind == EXPR_CALL && e->call.op != NULL ? e->call.op->order : 0;
+    struct expr *column, *max;
+    datum        value;
+    bool         is_null, varies;
+
+    if (order != '=' && order != (side == 0 ? '<' : '>') && order != (side == 0 ? 'l' : 'g'))
+        return false;
+    column = e->call.args[side];
+    max = e->call.args[1 - side];
+    if (column->kind != EXPR_COLUMN || column->column.column <= 0 || !is_integer_type(max->type) ||
+        !expr_is_leakproof(max) || expr_has_kind(max, EXPR_COLUMN) ||
+        expr_has_kind(max, EXPR_OUTER))
+        return false;
+    for (size_t i = 0; i < calls->count; i++) {
+        if (!window_is_rank(calls->items[i]) ||
+            !expr_equal(calls->items[i], lv->q->targets[column->column.column - 1].expr))
+            continue;
+        *out = (struct rank_filter){e, max, i, RANKS_ASSUMED};
+        if (known_value(lv, max, &value, &is_null, &varies) && !is_null)
+            out->ranks = MAX(1, (double)value.i);
+        note_magnitude(lv, max);
+        return true;
+    }
+    return false;
+}
+
+/* The last window may drop rows if nothing in this level depends on them afterwards. */
+static struct rank_filter find_rank_filter(struct level *lv, const struct windows *w)
+{
+    const struct rel   *r = lv->asked != NULL ? lv->asked->rel : NULL;
+    const struct exprs *calls = w->count > 0 ? &w->all[w->count - 1].calls.list : NULL;
+    struct rank_filter  found = {0};
+
+    if (r == NULL || calls == NULL || limits_own_rows(lv->q) || lv->q->distinct_on_count > 0 ||
+        !may_leave_partition(calls))
+        return found;
+    for (size_t i = 0; i < 2 * r->quals.count; i++)
+        if (match_rank_filter(lv, calls, r->quals.items[i / 2], (int)(i % 2), &found))
+            break;
+    return found;
+}
+
+/* The rows that an unpartitioned window reads before its run condition ends it; 0: all. */
+static double rows_until_stop(const struct windows *w, const struct rank_filter *f)
+{
+    return f->condition != NULL &&
+                   w->all[w->count - 1].calls.list.items[0]->window.partition_count == 0
+               ? f->ranks
+               : 0;
+}
+
+double first_window_rows(struct level *lv)
+{
+    struct windows     w = windows_of(lv);
+    struct rank_filter f = find_rank_filter(lv, &w);
+
+    return rows_until_stop(&w, &f);
+}
+
+static void add_run_condition(struct level *lv, struct plan_node *n, const struct rank_filter *f)
+{
+    struct expr *call = n->window.calls[f->call];
+    double       rows = f->ranks * partitions_of(lv, call, n->rows);
+
+    n->window.rank_max = plan_copy_expr(lv->p->a, f->max);
+    n->window.rank_call = f->call;
+    n->shown_condition = make_comparison(lv, call, 'l', f->max);
+    if (call->window.partition_count == 0)
+        n->total = cost_of_first(n, rows);
+    n->rows = MIN(n->rows, rows);
+    lv->asked->counted = f->condition;
+}
+
+/* ---- all windows ---- */
+
+static struct plan_node *window_chain(struct level *lv, struct plan_node *n,
+                                      const struct windows *w, const struct rank_filter *f)
+{
+    if (w->count > SHORT_CHAIN_MAX)
+        return long_chain(lv, n, w);
+    for (size_t i = 0; i < w->count; i++)
+        n = window_node(lv, n, &w->all[i].calls.list);
+    if (f->condition != NULL)
+        add_run_condition(lv, n, f);
     return n;
+}
+
+struct path_set plan_windows(struct level *lv, const struct path_set *paths)
+{
+    struct windows     w = windows_of(lv);
+    struct rank_filter f = find_rank_filter(lv, &w);
+    struct demand      d = {.rows = w.count == 1 ? rows_until_stop(&w, &f) : 0};
+    struct path_set    out = {0};
+    struct plan_node  *whole, *streamed;
+
+    if (w.count > 0)
+        d.order = window_keys(lv, w.all[0].calls.list.items[0]);
+    whole = best_ordered(lv, paths, d);
+    path_offer(lv, &out, window_chain(lv, whole, &w, &f));
+    if (lv->result.rows == 0 || d.rows > 0 || w.count > SHORT_CHAIN_MAX)
+        return out;
+    d.rows = lv->result.rows * whole->rows / out.paths[0]->rows;
+    streamed = best_ordered(lv, paths, d);
+    if (streamed != whole && !sorts_all(streamed))
+        path_offer(lv, &out, window_chain(lv, streamed, &w, &f));
+    return out;
 }

@@ -48,6 +48,12 @@ enum {
 /* Do two EXPR_WINDOW with the same keys have the same frame? */
 bool expr_same_frame(const struct expr *a, const struct expr *b);
 
+/* Whether the EXPR_WINDOW is row_number(), rank() or dense_rank(). */
+static inline bool window_is_rank(const struct expr *e)
+{
+    return e->window.fn->oid >= FN_ROW_NUMBER && e->window.fn->oid <= FN_DENSE_RANK;
+}
+
 static inline bool expr_defines_window(const struct expr *e)
 {
     return e->kind == EXPR_WINDOW && e->window.def->is_definition;

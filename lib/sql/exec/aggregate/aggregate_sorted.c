@@ -2,6 +2,7 @@
  * keys are in the next row of the raw columns, called `n` below. */
 #include "sql/eval/vector/loops.h"
 #include "sql/exec/aggregate/aggregate_internal.h"
+#include "sql/exec/limit.h"
 #include "sql/types/order.h"
 
 static bool is_open_key(struct agg_op *o, size_t n, size_t key, datum value, bool null)
@@ -212,11 +213,22 @@ static status begin_sorted_group(struct agg_op *o, size_t *n, size_t row)
     return STATUS_OK;
 }
 
-/* Add the next rows of the input, and finish all their groups but the last. */
-static status add_sorted(struct agg_op *o, size_t *n)
+/* The number of groups that end within the input batch. */
+static size_t groups_in_reach(const struct agg_op *o)
+{
+    size_t count = o->current != NULL;
+
+    for (size_t i = o->input_at; i < o->input.live.count; i++)
+        count += o->starts[i];
+    return count - 1;
+}
+
+/* Add the next rows of the input, up to the end of `capacity` groups, and finish all these groups
+ * but the last. */
+static status add_sorted(struct agg_op *o, size_t capacity, size_t *n)
 {
     struct live_rows   live = o->input.live;
-    struct sorted_span s = assign_states(o, o->has_effects ? 1 : o->op.x->eval.batch_rows - *n);
+    struct sorted_span s = assign_states(o, capacity);
 
     TRY_RETURN(add_sorted_by_kernels(o, s.end));
     if (!o->adds_by_rows) {
@@ -236,20 +248,28 @@ static status add_sorted(struct agg_op *o, size_t *n)
     return STATUS_OK;
 }
 
-/* Read until a batch of groups is finished, or a single group if there are side effects. No group
- * is open between calls, so each call can reset the arena of the previous batch. */
+/* Read until a batch of groups is finished, or a single group if there are side effects. A LIMIT
+ * above gets the finished groups before more input is read. No group is open
+ * between calls, so each call can reset the arena of the previous batch. */
 status agg_next_sorted(struct agg_op *o, size_t *n)
 {
+    bool is_eager = !o->has_effects && op_is_limited(&o->op);
+
     for (;;) {
+        size_t capacity;
+
         if (o->input_at == o->input.live.count && !o->done)
             TRY_RETURN(fetch_sorted(o, n));
         if (o->done)
             return o->current != NULL ? end_sorted_group(o, n) : STATUS_OK;
         if (o->current != NULL && o->starts[o->input_at]) {
             TRY_RETURN(end_sorted_group(o, n));
-            if (*n == o->op.x->eval.batch_rows || o->has_effects || op_streams_effects(o->op.left))
+            if (*n == o->op.x->eval.batch_rows || o->has_effects || is_eager ||
+                op_streams_effects(o->op.left))
                 return STATUS_OK;
         }
-        TRY_RETURN(add_sorted(o, n));
+        capacity = is_eager ? groups_in_reach(o) : SIZE_MAX;
+        capacity = MIN(capacity, o->op.x->eval.batch_rows - *n);
+        TRY_RETURN(add_sorted(o, o->has_effects ? 1 : MAX(capacity, 1), n));
     }
 }

@@ -8,6 +8,8 @@
 #include "range/keys.h"
 #include "sql/exec/prefetch.h"
 #include "sql/exec/cursor_rows.h"
+#include "sql/exec/limit.h"
+#include "sql/exec/row_merge.h"
 #include "txn/batch.h"
 
 enum { KEPT_MAX = 16 };
@@ -18,8 +20,6 @@ struct reader {
     struct op           *op;    /* NULL: closed */
     struct arena        *arena; /* of `op`; NULL: the execution's */
     struct op_stats     *saved; /* statistics of its nodes while it is closed */
-    const struct batch  *batch; /* of a merge */
-    size_t               at;
     struct reader       *next;
 };
 
@@ -31,13 +31,14 @@ struct inherit_op {
     size_t             kept_count;
     bool               has_subqueries; /* their state is shared, and must outlive a member */
     bool               has_chosen;
-    uint64_t           limit;
+    uint64_t           limit, skipped; /* limit.h */
     struct member    **group;
     size_t             group_count, group_at;
     struct reader     *current; /* read without a merge */
-    struct reader    **heap;    /* of a merge: a min-heap by current row */
-    size_t             heap_count;
-    struct batch       raw, merged;
+    struct reader    **merged;
+    size_t             merged_count;
+    struct row_merge   merge;
+    struct batch       raw;
 };
 
 static status inherit_open(struct op *op)
@@ -55,7 +56,7 @@ static status inherit_open(struct op *op)
     for (size_t i = 0; i < f->condition_count; i++)
         o->has_subqueries |= expr_volatility(f->conditions[i]) == VOLATILITY_VOLATILE;
     if (op->node->order_count > 0)
-        batch_init(x, &o->merged, op->node->raw_types, op->node->raw_count);
+        row_merge_open(&o->merge, op, f->keys, op->node->order_count);
     o->next = x->inherit_scans;
     x->inherit_scans = o;
     x->node_count = MAX(x->node_count, x->plan->node_count);
@@ -133,7 +134,8 @@ static status reader_of(struct inherit_op *o, struct member *m, struct reader **
     return (*out)->op == NULL ? open_reader(o, *out) : STATUS_OK;
 }
 
-static status start_reader(struct inherit_op *o, struct member *m, struct reader **out)
+static status start_reader(struct inherit_op *o, struct member *m, uint64_t limit,
+                           struct reader **out)
 {
     struct op *top;
 
@@ -143,7 +145,7 @@ static status start_reader(struct inherit_op *o, struct member *m, struct reader
         at->is_loose = o->op.is_loose;
     TRY_RETURN(op_rewind(top));
     if (top->node->kind == PLAN_SCAN)
-        scan_expect_limit(top, o->limit);
+        scan_expect_limit(top, limit);
     return STATUS_OK;
 }
 
@@ -152,10 +154,10 @@ static void leave_readers(struct op *op)
     struct inherit_op *o = (struct inherit_op *)op;
 
     release_reader(o, o->current);
-    for (size_t i = 0; i < o->heap_count; i++)
-        release_reader(o, o->heap[i]);
+    for (size_t i = 0; i < o->merged_count; i++)
+        release_reader(o, o->merged[i]);
     o->current = NULL;
-    o->heap_count = 0;
+    o->merged_count = 0;
 }
 
 static void inherit_close(struct op *op)
@@ -172,13 +174,23 @@ static status inherit_rewind(struct op *op)
     struct inherit_op *o = (struct inherit_op *)op;
 
     o->has_chosen = false;
-    o->limit = o->group_count = o->group_at = 0;
+    o->limit = o->skipped = o->group_count = o->group_at = 0;
     return STATUS_OK;
 }
 
 void inherit_expect_limit(struct op *op, uint64_t rows)
 {
     ((struct inherit_op *)op)->limit = op->filter == NULL ? rows : 0;
+}
+
+void inherit_expect_offset(struct op *op, uint64_t skipped, uint64_t rows)
+{
+    struct inherit_op *o = (struct inherit_op *)op;
+
+    o->skipped = skipped;
+    o->limit = rows > 0 ? skipped + rows : 0;
+    if (o->current != NULL)
+        op_expect_offset(o->current->op, skipped, rows);
 }
 
 bool inherit_scans_use_table(const struct execution *x, uint32_t oid)
@@ -277,7 +289,7 @@ static status visit_member(struct inherit_op *o, struct member *m, member_visito
     struct reader *r = NULL;
     status         st;
 
-    TRY_RETURN(start_reader(o, m, &r));
+    TRY_RETURN(start_reader(o, m, 0, &r));
     r->op->stats.loops--;
     st = visit(ctx, r->op, continues);
     release_reader(o, r);
@@ -305,100 +317,27 @@ status inherit_visit(struct op *op, member_visitor *visit, void *ctx, bool *cont
     return st == STATUS_NO_DATA ? STATUS_OK : st;
 }
 
-/* ---- merging ---- */
-
-static bool comes_before(struct inherit_op *o, const struct reader *x, const struct reader *y)
-{
-    size_t i = batch_live_row(x->batch, x->at), k = batch_live_row(y->batch, y->at);
-    int    order = 0;
-
-    for (size_t n = 0; order == 0 && n < o->op.node->order_count; n++) {
-        const struct plan_key *key = &o->op.node->inherit.keys[n];
-        const struct column   *s = &x->batch->columns[key->position];
-        const struct column   *t = &y->batch->columns[key->position];
-
-        order = key_compare(&o->op, key, s->values[i], s->nulls[i], t->values[k], t->nulls[k]);
-    }
-    return order != 0 ? order < 0 : x->member->first_id < y->member->first_id;
-}
-
-static void sift_down(struct inherit_op *o, size_t at)
-{
-    for (size_t child = 2 * at + 1; child < o->heap_count; at = child, child = 2 * at + 1) {
-        struct reader *r = o->heap[at];
-
-        child += child + 1 < o->heap_count && comes_before(o, o->heap[child + 1], o->heap[child]);
-        if (!comes_before(o, o->heap[child], r))
-            return;
-        o->heap[at] = o->heap[child];
-        o->heap[child] = r;
-    }
-}
-
-/* Fetch the next batch for the reader at this heap position, or remove the reader. */
-static status refill(struct inherit_op *o, size_t at)
-{
-    struct reader *r = o->heap[at];
-    status         st = op_next(r->op, &r->batch);
-
-    r->at = 0;
-    if (st != STATUS_NO_DATA)
-        return st;
-    release_reader(o, r);
-    o->heap[at] = o->heap[--o->heap_count];
-    return STATUS_OK;
-}
+/* ---- rows ---- */
 
 static status begin_merge(struct inherit_op *o)
 {
-    o->heap = ARENA_ARRAY(o->op.arena, struct reader *, o->group_count);
+    o->merged = ARENA_ARRAY(o->op.arena, struct reader *, o->group_count);
+    row_merge_begin(&o->merge, o->group_count);
     for (; o->group_at < o->group_count; o->group_at++) {
-        TRY_RETURN(start_reader(o, o->group[o->group_at], &o->heap[o->heap_count]));
-        TRY_RETURN(refill(o, o->heap_count++));
-        TRY_RETURN(sql_maybe_yield(o->op.x->c));
+        struct member  *m = o->group[o->group_at];
+        struct reader **r = &o->merged[o->merged_count++];
+
+        TRY_RETURN(start_reader(o, m, row_merge_first_rows(o->limit), r));
+        TRY_RETURN(row_merge_add(&o->merge, (*r)->op, m->first_id));
     }
-    for (size_t i = o->heap_count / 2; i-- > 0;)
-        sift_down(o, i);
     return STATUS_OK;
 }
-
-/* The rows point into the members' batches, so the output batch ends when one of these is
- * exhausted. */
-static status next_merged(struct inherit_op *o, const struct batch **out)
-{
-    if (o->heap[0]->at == batch_live_count(o->heap[0]->batch)) {
-        TRY_RETURN(refill(o, 0));
-        sift_down(o, 0);
-    }
-    for (o->merged.rows = 0; o->heap_count > 0 && o->merged.rows < o->op.x->eval.batch_rows;) {
-        struct reader *r = o->heap[0];
-        size_t         row = batch_live_row(r->batch, r->at++);
-
-        for (size_t i = 0; i < o->merged.column_count; i++) {
-            o->merged.columns[i].values[o->merged.rows] = r->batch->columns[i].values[row];
-            o->merged.columns[i].nulls[o->merged.rows] = r->batch->columns[i].nulls[row];
-        }
-        o->merged.rows++;
-        if (r->at == batch_live_count(r->batch))
-            break;
-        sift_down(o, 0);
-    }
-    *out = &o->merged;
-    return o->merged.rows > 0 ? STATUS_OK : STATUS_NO_DATA;
-}
-
-/* ---- rows ---- */
 
 static status next_of_current(struct inherit_op *o, const struct batch **out)
 {
     const struct batch *b;
-    status              st = op_next(o->current->op, &b);
 
-    if (st == STATUS_NO_DATA) {
-        release_reader(o, o->current);
-        o->current = NULL;
-    }
-    TRY_RETURN(st);
+    TRY_RETURN(op_next(o->current->op, &b));
     o->raw = *b;
     o->raw.column_count = o->op.node->raw_count;
     *out = &o->raw;
@@ -407,13 +346,17 @@ static status next_of_current(struct inherit_op *o, const struct batch **out)
 
 static status turn_to_next(struct inherit_op *o)
 {
+    leave_readers(&o->op);
     if (o->group_at == o->group_count) {
         o->group_at = 0;
         TRY_RETURN(members_next(o->members, &o->group, &o->group_count));
     }
     if (o->group_count > 1 && o->op.node->order_count > 0)
         return begin_merge(o);
-    return start_reader(o, o->group[o->group_at++], &o->current);
+    TRY_RETURN(start_reader(o, o->group[o->group_at++], o->limit, &o->current));
+    if (o->skipped > 0)
+        op_expect_offset(o->current->op, o->skipped, 0);
+    return STATUS_OK;
 }
 
 /* Members are chosen only at the first row, because pruning may run a subquery. */
@@ -428,9 +371,9 @@ static status inherit_next(struct op *op, const struct batch **out)
             TRY_RETURN(members_lock(o->members));
     }
     for (;;) {
-        status st = o->current != NULL  ? next_of_current(o, out)
-                    : o->heap_count > 0 ? next_merged(o, out)
-                                        : STATUS_NO_DATA;
+        status st = o->current != NULL    ? next_of_current(o, out)
+                    : o->merged_count > 0 ? row_merge_next(&o->merge, out)
+                                          : STATUS_NO_DATA;
 
         if (st != STATUS_NO_DATA)
             return st;

@@ -1,6 +1,7 @@
 /* Table and index scans: reads the rows of the key spans that scan_spans.c computes. */
 #include "base/assert.h"
 #include "range/shard.h"
+#include "sql/exec/limit.h"
 #include "sql/exec/prefetch.h"
 #include "sql/exec/scan/block_batch.h"
 #include "sql/exec/scan/key_spans.h"
@@ -90,7 +91,7 @@ static status scan_rewind(struct op *op)
     o->walk = NULL;
     o->span_count = o->span_capacity = o->span_at = 0;
     o->batch_rows = KNOB(SCAN_FIRST_ROWS);
-    o->limit_hint = 0;
+    o->limit_hint = o->skipped = 0;
     o->has_spans = o->has_given = o->reads_blocks = false;
     o->spans_expected = o->rows_expected = 0;
     o->lock.strength = LOCK_NONE;
@@ -104,17 +105,23 @@ void scan_expect_limit(struct op *op, uint64_t rows)
 {
     struct scan_op *o = (struct scan_op *)op;
 
-    if (rows == 0 || KNOB_REACHED(rows, SCAN_FIRST_ROWS) ||
-        (op->filter != NULL && op->node->scan.index->desc->predicate_text == NULL))
+    if (rows == 0 || (op->filter != NULL && op->node->scan.index->desc->predicate_text == NULL))
         return;
-    o->batch_rows = o->limit_hint = rows;
+    o->batch_rows = o->limit_hint = MIN(rows, (uint64_t)BATCH_ROWS_MAX);
+}
+
+void scan_expect_offset(struct op *op, uint64_t skipped, uint64_t rows)
+{
+    ((struct scan_op *)op)->skipped = skipped;
+    if (skipped == 0)
+        scan_expect_limit(op, rows);
 }
 
 /* ---- prefetching ---- */
 
 static bool fetches_rows(const struct scan_op *o)
 {
-    return o->op.node->scan.reads_row && o->index == o->op.node->scan.index;
+    return o->op.node->scan.reads_row && o->index == o->op.node->scan.index && !o->is_skipping;
 }
 
 /* At READ COMMITTED the snapshot decides whether there is a row to wait for. */
@@ -361,6 +368,12 @@ static status read_entry(struct scan_op *o, slice key, slice value, bool is_kept
     const struct plan_scan *s = &o->op.node->scan;
     bool                    found = true;
 
+    if (UNLIKELY(o->is_skipping) && o->op.filter == NULL) {
+        for (size_t i = 0; i < s->column_count; i++)
+            o->raw.columns[i].nulls[*count] = true;
+        ++*count;
+        return STATUS_OK;
+    }
     if (o->copies && !is_kept) {
         key = arena_copy(o->op.rows, key);
         value = arena_copy(o->op.rows, value);
@@ -636,6 +649,21 @@ static status read_rows_loosely(struct scan_op *o, size_t *count)
     return st;
 }
 
+/* A batch of skipped rows ends at the offset. A filter may need their index entries, but nothing
+ * needs their table rows. */
+static status read_batch(struct scan_op *o, size_t *count)
+{
+    size_t rows = o->batch_rows;
+    status st;
+
+    o->is_skipping = o->skipped > 0 && (o->op.filter == NULL || fetches_rows(o));
+    o->batch_rows = MIN(o->is_skipping ? o->skipped : rows, o->op.x->eval.batch_rows);
+    st = o->op.is_loose ? read_rows_loosely(o, count) : read_rows(o, count);
+    o->batch_rows = o->is_skipping ? rows : op_next_batch_rows(&o->op, o->batch_rows);
+    o->is_skipping = false;
+    return st;
+}
+
 static status scan_next(struct op *op, const struct batch **out)
 {
     struct scan_op *o = (struct scan_op *)op;
@@ -643,11 +671,9 @@ static status scan_next(struct op *op, const struct batch **out)
 
     if (!o->has_spans)
         TRY_RETURN(scan_find_spans(o));
-    o->batch_rows = MIN(o->batch_rows, op->x->eval.batch_rows);
-    TRY_RETURN(op->is_loose ? read_rows_loosely(o, &count) : read_rows(o, &count));
+    TRY_RETURN(read_batch(o, &count));
     if (count == 0)
         return STATUS_NO_DATA;
-    o->batch_rows *= 4;
     o->has_given = true;
     o->raw.rows = count;
     *out = &o->raw;
@@ -747,7 +773,7 @@ static status scan_next_vectors(struct op *op, const struct vector_batch **vecto
     st = next_from_blocks(o, &count);
     if (count == 0 || (!st_ok(st) && st != STATUS_NO_DATA))
         return st;
-    o->batch_rows *= 4;
+    o->batch_rows = op_next_batch_rows(op, o->batch_rows);
     o->raw.rows = count;
     if (o->blocks != NULL && block_batch_has_blocks(o->blocks))
         *vectors = block_batch_finish(o->blocks, count);

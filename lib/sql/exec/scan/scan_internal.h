@@ -40,11 +40,13 @@ struct scan_op {
     size_t              cursor_subspan;
     size_t              points_missed; /* spans before it were prefetched from other regions */
     struct txn_cursor  *cursor;
-    struct shard_merge *merge;             /* in place of the cursor */
-    struct term_search *search;            /* of an inverted index; NULL: the spans are read */
-    const struct index_layout *index;      /* that the spans are of */
-    size_t                     batch_rows; /* grows, since a LIMIT above may need few */
-    uint64_t                   limit_hint; /* for the cursor; 0: none */
+    struct shard_merge *merge;              /* in place of the cursor */
+    struct term_search *search;             /* of an inverted index; NULL: the spans are read */
+    const struct index_layout *index;       /* that the spans are of */
+    size_t                     batch_rows;  /* grows, since a LIMIT above may need few */
+    uint64_t                   limit_hint;  /* for the cursor; 0: none */
+    uint64_t                   skipped;     /* scan_expect_offset() */
+    bool                       is_skipping; /* the rows of this batch will be discarded */
     struct buf                 key, end;
     struct scan_guard          guard;
     /* The number of next spans, and of rows of index entries, that were prefetched or need no

@@ -2,7 +2,9 @@
  * as far as the current row's functions need, and releases the rows that no function can reach
  * again. Arguments are evaluated on the stored rows, and only on those that a function needs. */
 #include "base/assert.h"
+#include "sql/exec/limit.h"
 #include "sql/exec/window/window_internal.h"
+#include "sql/knobs.h"
 
 /* A batch ends early at this size: array_agg() over a long frame returns a large value in each
  * row. */
@@ -27,7 +29,10 @@ struct window_op {
     struct window_call *calls;
     struct frame       *frames;
     size_t              frame_count;
-    bool                is_started;
+    bool                is_started, is_done;
+    size_t              batch_rows; /* grows, since a LIMIT above may need few */
+    struct eval        *rank_limit; /* of the run condition; NULL: there is none */
+    int64_t             rank_max;
 };
 
 /* ---- opening ---- */
@@ -73,7 +78,9 @@ static status window_open(struct op *op)
     o->frames = ARENA_ARRAY(op->x->arena, struct frame, n->window.count);
     for (size_t i = 0; i < n->window.count; i++)
         TRY_RETURN(open_call(o, &o->calls[i], n->window.calls[i]));
-    return STATUS_OK;
+    return n->window.rank_max != NULL
+               ? eval_compile(&op->x->eval, n->window.rank_max, &o->rank_limit)
+               : STATUS_OK;
 }
 
 static void window_close(struct op *op)
@@ -85,16 +92,54 @@ static void window_close(struct op *op)
     row_store_free(o->rows.store);
 }
 
+/* Whether the result of a row never depends on later rows. */
+static bool only_looks_back(const struct plan_node *n)
+{
+    for (size_t i = 0; i < n->window.count; i++)
+        if (!window_is_rank(n->window.calls[i]) && n->window.calls[i]->window.fn->oid != FN_LAG)
+            return false;
+    return true;
+}
+
+static bool limits_row_number(const struct plan_node *n)
+{
+    return n->window.calls[n->window.rank_call]->window.fn->oid == FN_ROW_NUMBER;
+}
+
+void window_expect_limit(struct op *op, struct row_limit limit)
+{
+    if (op->node->window.rank_max == NULL && only_looks_back(op->node))
+        op_expect_limit(op->left, limit);
+}
+
+static status start_run_condition(struct window_op *o)
+{
+    const struct plan_node *n = o->op.node;
+    datum                   value;
+    bool                    is_null;
+
+    TRY_RETURN(eval_one(o->rank_limit, &(struct eval_row){0}, o->op.arena, &value, &is_null));
+    o->rank_max = is_null ? 1 : MAX(value.i, 1);
+    if (n->window.partition_count == 0 && limits_row_number(n) && only_looks_back(n))
+        op_expect_limit(
+            o->op.left,
+            (struct row_limit){.rows = (uint64_t)o->rank_max,
+                               .top = o->rank_max < SORT_TOP_MAX ? (size_t)o->rank_max : 0});
+    return STATUS_OK;
+}
+
 static status window_rewind(struct op *op)
 {
     struct window_op *o = (struct window_op *)op;
 
-    o->is_started = false;
+    o->is_started = o->is_done = false;
+    o->batch_rows = op_is_limited(op) ? KNOB(SCAN_FIRST_ROWS) : BATCH_ROWS_MAX;
     window_rows_rewind(&o->rows);
     for (size_t i = 0; i < op->node->window.count; i++)
         if (o->calls[i].aggregate != NULL)
             window_aggregate_rewind(o->calls[i].aggregate);
-    return op_rewind(op->left);
+    TRY_RETURN(op_rewind(op->left));
+    return o->rank_limit != NULL ? start_run_condition(o) : STATUS_OK;
 }
 
 /* ---- the functions ---- */
@@ -306,6 +351,17 @@ static status fetch_results(struct window_op *o, size_t at)
     return sql_maybe_yield(o->op.x->c);
 }
 
+/* A rank never falls within a partition, so no later row of it can pass the filter above. */
+static void check_run_condition(struct window_op *o, int64_t rank)
+{
+    if (rank < o->rank_max || (rank == o->rank_max && !limits_row_number(o->op.node)))
+        return;
+    if (o->op.node->window.partition_count == 0)
+        o->is_done = true;
+    else
+        o->rows.leaves_partition = true;
+}
+
 static status next_row(struct window_op *o, size_t at)
 {
     size_t          inputs = o->rows.shape.count - 1;
@@ -321,13 +377,15 @@ static status next_row(struct window_op *o, size_t at)
         TRY_RETURN(compute(o, &o->calls[i], &r));
         TRY_RETURN(put_value(o, inputs + i, at, r));
     }
+    if (o->rank_limit != NULL)
+        check_run_condition(o, o->raw.columns[inputs + o->op.node->window.rank_call].values[at].i);
     return o->op.node->window.fetched_count > 0 ? fetch_results(o, at) : STATUS_OK;
 }
 
 /* Whether the input's batch is exhausted. If so, a LIMIT above should get the rows so far first. */
 static bool must_wait_for_input(const struct window_rows *w)
 {
-    return w->current + 1 == w->count && !w->partition_ended &&
+    return (w->current + 1 == w->count || w->leaves_partition) && !w->partition_ended &&
            (w->input == NULL || w->input_at == batch_live_count(w->input));
 }
 
@@ -336,6 +394,9 @@ static status window_next(struct op *op, const struct batch **out)
     struct window_op *o = (struct window_op *)op;
     size_t            n = 0, bytes_max = arena_size(op->rows) + BATCH_BYTES_MAX;
 
+    if (o->is_done)
+        return STATUS_NO_DATA;
+    o->batch_rows = MIN(o->batch_rows, op->x->eval.batch_rows);
     for (size_t i = 0; !o->is_started && i < o->frame_count; i++)
         TRY_RETURN(frame_rewind(&o->frames[i], op));
     o->is_started = true;
@@ -347,10 +408,11 @@ static status window_next(struct op *op, const struct batch **out)
         TRY_RETURN(op_defer_error(op, st, n));
         if (!st_ok(op->failure))
             break;
-    } while (++n < op->x->eval.batch_rows && arena_size(op->rows) < bytes_max &&
+    } while (++n < o->batch_rows && !o->is_done && arena_size(op->rows) < bytes_max &&
              !must_wait_for_input(&o->rows) && !op->node->raw_has_effects);
     if (st_ok(op->failure) && !is_stash(op->node))
         release_rows(o);
+    o->batch_rows = op_next_batch_rows(op, o->batch_rows);
     o->raw.rows = n;
     *out = &o->raw;
     return sql_maybe_yield(op->x->c);

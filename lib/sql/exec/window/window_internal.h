@@ -28,6 +28,7 @@ struct window_rows {
     int64_t             first_group; /* of the partition */
     struct span_of_rows peers;       /* of the current row; the end may not be final */
     bool                has_all_peers;
+    bool                leaves_partition; /* the next step skips the rest of the partition */
 };
 
 void    window_rows_open(struct window_rows *w, struct op *op, size_t readers);

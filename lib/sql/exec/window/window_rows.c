@@ -87,6 +87,8 @@ static status read_more(struct window_rows *w)
         w->partition_ended = !is_first && shared < n->window.partition_count;
         if (w->partition_ended)
             break;
+        if (w->leaves_partition)
+            continue;
         w->group_count += is_first || shared < n->window.key_count;
         w->columns[w->shape.count - 1].values[row].i = w->group_count;
         TRY_RETURN(row_store_add(w->store, w->columns, row));
@@ -108,6 +110,11 @@ status window_rows_step(struct window_rows *w)
     int64_t         next = w->current + 1, end;
     struct kept_row row;
 
+    if (w->leaves_partition) {
+        TRY_RETURN(window_rows_reach(w, INT64_MAX, &next));
+        w->leaves_partition = false;
+        w->current = next - 1;
+    }
     TRY_RETURN(window_rows_reach(w, next + 1, &end));
     if (end == next) {
         if (w->input_ended)

@@ -14,15 +14,19 @@ static bool locks_rows(const struct query *q)
     return query_writes(q) || q->lock_count > 0;
 }
 
-/* Whether the consumer may stop after an unknown number of rows: EXISTS, LIMIT $1, a cursor, or an
- * outer LIMIT over an index. It then pays only for the lookups that it needs. */
+/* Whether the consumer may stop after an unknown number of rows: EXISTS, or a cursor over an index.
+ * It then pays only for the lookups that it needs. Windows and DISTINCT ON are usually read to
+ * their end. */
 static bool may_stop_early(const struct level *lv)
 {
     const struct query *q = lv->q;
 
     if (q->has_aggregates || q->has_group || lv->wanted_rows > 0)
         return false;
-    return q->limit != NULL || q->target_count == 0 || (lv->rel_count == 1 && lv->wanted.count > 0);
+    if (q->limit != NULL || q->target_count == 0)
+        return true;
+    return lv->rel_count == 1 && lv->wanted.count > 0 && !q->has_windows &&
+           q->distinct_on_count == 0;
 }
 
 /* A table that was never analyzed is small, or soon will be analyzed. */
