@@ -134,15 +134,6 @@ static struct from_node *from_of_table(struct level *lv, int table)
     return f;
 }
 
-static bool from_has(const struct from_node *f, int table)
-{
-    if (f == NULL)
-        return false;
-    if (f->kind == FROM_TABLE)
-        return f->table == table;
-    return from_has(f->left, table) || from_has(f->right, table);
-}
-
 /* The target of UPDATE and DELETE is joined with what FROM and USING name. */
 static void complete_from(struct level *lv)
 {
@@ -154,7 +145,7 @@ static void complete_from(struct level *lv)
         q->from = from_of_table(lv, q->source_table);
     if ((q->kind == QUERY_UPDATE || q->kind == QUERY_DELETE) &&
         q->tables[q->target_table]->table->kind != RELATION_VIEW &&
-        !from_has(q->from, q->target_table)) {
+        !from_has_table(q->from, q->target_table)) {
         struct from_node *target = from_of_table(lv, q->target_table), *j;
 
         if (q->from == NULL) {

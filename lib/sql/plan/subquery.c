@@ -6,6 +6,7 @@
 #include "sql/bind/pattern_order.h"
 #include "sql/plan/rewrite/check.h"
 #include "sql/plan/cost/bulk.h"
+#include "sql/plan/demand.h"
 #include "sql/plan/effects.h"
 #include "sql/plan/planner_internal.h"
 #include "sql/plan/rescan.h"
@@ -383,6 +384,8 @@ static status plan_query_of(struct level *lv, const struct rel *r, struct query 
     st = plan_inner(lv, q, inner, out);
     lv->p->secret_depth -= r->ref->has_secrets;
     TRY_RETURN(st);
+    if (r->request != NULL && r->request->answer != NULL) /* two plans share the subplans */
+        return STATUS_OK;
     for (size_t i = first; i < plan->subplan_count; i++)
         if (plan->subplans[i]->only_for == NULL)
             plan->subplans[i]->only_for = *out;

@@ -203,3 +203,9 @@ select u, count(*) from o full join totals using (u) full join empty using (u) w
 select t.typname from (values (23::oid, '{25, 23, null}'::oid[]), (null, null), (16, '{{20}, {21}}')) v (a, b)
   join pg_type t on t.oid = v.a or (v.b is not null and t.oid = any (v.b));
 select typname from pg_type where oid = 23 or oid = 23 or (oid = 25 and typlen > 0);
+
+-- A view that takes a join key may also have a plan for the query's order.
+select u.id, t.u, t.c from u join totals t on t.u = u.id where u.id in (3, 900, 77) order by t.u limit 2;
+select u.id, f.id from u join feed f on f.u = u.id where u.id in (3, 900) order by f.id desc, u.id limit 3;
+select f.id from feed f where f.u = (select max(id) from u where id < 900) order by f.id limit 2;
+select l.* from u join latest l on l.u = u.id where u.name = 'n900' order by l.u limit 1;

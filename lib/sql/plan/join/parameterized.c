@@ -179,6 +179,7 @@ static status apply_keys(struct level *lv, const struct keyed_rel *k)
     q = query_copy(a, r->unplanned);
     give_to_subquery(a, q, exprs_and(a, &k->keys));
     r->unplanned = NULL; /* a further plan of it would lack these conditions */
+    r->request = NULL;   /* and so does its answer */
     return plan_subquery_copy(lv, r, q, &r->subquery);
 }
 
