@@ -46,6 +46,12 @@
     X(JOIN_FILTER_COST_MIN, 2000, 1, 16)                                                           \
     /* A hash join never swaps its sides for a smaller table. */                                   \
     X(JOIN_SWAP_ROWS_MIN, 8192, 2, 32)                                                             \
+    /* After more left rows, a loop over materialized rows becomes a hash join. */                 \
+    X(JOIN_LOOP_ROWS_MAX, 8, 1, 2)                                                                 \
+    /* Lookups that have read fewer rows become a hash join only if they are many. */              \
+    X(JOIN_LOOKUP_ROWS_MIN, 10000, 1, 64)                                                          \
+    /* After so many runs, a hash join builds its table from the side that never changes. */       \
+    X(JOIN_RUNS_BEFORE_SWAP, 4, 1, 2)                                                              \
     /* A hash table with so few rows returns its columns as dictionary codes. */                   \
     X(JOIN_DICTIONARY_ROWS_MAX, 256, 1, 8)                                                         \
     /* Fewer rows are sorted by comparisons. */                                                    \
@@ -86,6 +92,10 @@
     X(PLAN_EVICTION_CHANCE, 0, 2, 8)                                                               \
     /* A prepared statement is planned again although its plan suits the parameters. */            \
     X(REPLAN_CHANCE, 0, 2, 16)                                                                     \
+    /* A cached plan is replaced when a table has grown fourfold, plus so many rows. */            \
+    X(REPLAN_GROWTH_ROWS, 100, 1, 8)                                                               \
+    /* Expressions over parameters that a custom plan is specialized for. */                       \
+    X(PLAN_ASSUMPTIONS_MAX, 64, 1, 3)                                                              \
     /* Compiled routines that a session keeps. */                                                  \
     X(ROUTINE_CACHE_MAX, 2048, 1, 8)                                                               \
     /* Rows that a set-returning SQL function collects before it pauses. */                        \

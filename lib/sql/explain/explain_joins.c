@@ -24,11 +24,17 @@ static const struct op_stats *shown_stats(const struct explain *x, const struct 
     return x->o->analyze && !x->has_secrets && n != NULL ? explain_stats(x, n) : NULL;
 }
 
-const struct plan_node *explain_hashed_side(const struct explain *x, const struct plan_node *n)
+static bool has_become_hash_join(const struct explain *x, const struct plan_node *n)
 {
     const struct op_stats *s = n->kind == PLAN_NESTED_LOOP ? shown_stats(x, n->join.hashed) : NULL;
 
-    return s != NULL && s->batches > 0 ? n->join.hashed->right : NULL;
+    return s != NULL && s->batches > 0;
+}
+
+const struct plan_node *explain_hashed_side(const struct explain *x, const struct plan_node *n)
+{
+    return has_become_hash_join(x, n) && n->right->kind != PLAN_MATERIALIZE ? n->join.hashed->right
+                                                                            : NULL;
 }
 
 const struct plan_node *explain_grouped_plan(const struct explain *x, const struct subplan *s)
@@ -40,7 +46,7 @@ static const char *adaptation_of(const struct explain *x, const struct plan_node
 {
     const struct op_stats *s = shown_stats(x, n);
 
-    if (explain_hashed_side(x, n) != NULL)
+    if (has_become_hash_join(x, n))
         return "changed to Hash Join";
     return s != NULL && s->swapped ? "swapped sides" : NULL;
 }

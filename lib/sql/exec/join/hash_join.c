@@ -10,6 +10,7 @@
 #include "sql/eval/vector/loops.h"
 #include "sql/exec/join/hash_join_internal.h"
 #include "sql/exec/join/join_filter.h"
+#include "sql/exec/scan/scan_cache.h"
 #include "sql/knobs.h"
 
 enum {
@@ -163,7 +164,8 @@ status join_side_next(struct hash_op *o, struct join_side *s)
     if (!is_row_error(st))
         return st;
     st_clear(st);
-    return find_failing_row(o, s);
+    o->gives_back = o->takes_over && s == o->probe && o->parts == NULL;
+    return o->gives_back ? STATUS_NO_DATA : find_failing_row(o, s);
 }
 
 /* The rows of the batch that can matter, with all their columns. */
@@ -173,6 +175,44 @@ static status load_rows(struct join_side *s, struct live_rows *out)
     for (size_t i = 0; i < s->column_count && out->count > 0; i++)
         TRY_RETURN(vector_load(&s->batch.columns[i], *out));
     return STATUS_OK;
+}
+
+/* ---- rescans ---- */
+
+/* Whether the side has the same rows and keys in every run. The filter of another join does not. */
+static bool is_constant(const struct hash_op *o, const struct join_side *s)
+{
+    const struct execution *x = o->op.x;
+
+    if (o->takes_over || s->input->join_filters != NULL || x->eval.effects > 0 ||
+        x->c->settings.no_adaptive_joins)
+        return false;
+    for (size_t i = 0; i < o->op.node->join.key_count; i++)
+        if (!expr_ignores_outer_rows(s->key_exprs[i]))
+            return false;
+    return scan_is_constant(s->input);
+}
+
+/* The table takes op.arena with it. */
+static void keep_constant_table(struct hash_op *o)
+{
+    if (!o->is_constant || o->table == NULL || o->parts != NULL || o->has_read_left ||
+        !st_ok(o->left_failure) || !st_ok(o->right_failure))
+        return;
+    o->kept = o->table;
+    o->keeps_left = is_swapped(o);
+    o->kept_arena = o->op.arena;
+    o->op.arena = arena_new(arena_heap(o->kept_arena), &o->op.x->account);
+}
+
+/* The planner builds on the smaller side, such as the working table of a recursion. If only that
+ * side changes, then many runs are cheaper with one table of the other side. A cursor may run its
+ * plan again, and needs the same order then. */
+static bool should_keep_left(const struct hash_op *o)
+{
+    return o->op.node->join.may_swap && o->op.node->join.kind == JOIN_INNER && !o->has_spilled &&
+           o->op.x->view == NULL && KNOB_REACHED(o->op.left->full_passes, JOIN_RUNS_BEFORE_SWAP) &&
+           is_constant(o, &o->left);
 }
 
 /* ---- the operator ---- */
@@ -222,11 +262,19 @@ static void forget(struct op *op)
     o->left_failure = o->right_failure = o->pair_failure = STATUS_OK;
 }
 
+static void hash_leave_arena(struct op *op)
+{
+    keep_constant_table((struct hash_op *)op);
+    ((struct hash_op *)op)->is_constant = false;
+    forget(op);
+}
+
 static void hash_close(struct op *op)
 {
     struct hash_op *o = (struct hash_op *)op;
 
     forget(op);
+    arena_free(o->kept_arena);
     arena_free(o->left.arena);
     arena_free(o->right.arena);
 }
@@ -242,10 +290,10 @@ static status hash_rewind(struct op *op)
     struct hash_op *o = (struct hash_op *)op;
 
     o->table = NULL;
-    o->is_built = o->has_read_left = o->takes_over = false;
+    o->is_built = o->has_read_left = o->takes_over = o->gives_back = false;
     o->left.input = op->left;
     o->right.input = op->right;
-    choose_sides(o, op->node->join.builds_left);
+    choose_sides(o, o->kept != NULL ? o->keeps_left : op->node->join.builds_left);
     TRY_RETURN(op_rewind(op->left));
     return o->shared != NULL ? STATUS_OK : op_rewind(op->right);
 }
@@ -476,6 +524,7 @@ static status spill(struct hash_op *o, const struct join_table *t)
     status                 st;
 
     note_memory(o, t);
+    o->has_spilled = true;
     if (o->left.shape.types == NULL) {
         row_shape_from_types(o->op.x, o->left.stored_types, o->left.column_count, &o->left.shape);
         row_shape_from_types(o->op.x, o->right.stored_types, o->right.column_count,
@@ -596,10 +645,17 @@ static status fill(struct hash_op *o, struct join_table **t)
 /* Sets o->table, unless the join spills or abandons a takeover. */
 static status make_table(struct hash_op *o)
 {
-    struct join_table *t = new_table(o, o->build, o->op.arena);
-    status             st = fill(o, &t);
+    struct join_table *t;
+    status             st;
 
-    if (o->takes_over && (st_ok(st) || is_row_error(st))) {
+    if (should_keep_left(o)) {
+        choose_sides(o, true);
+        o->op.stats.swapped = true;
+    }
+    o->is_constant = is_constant(o, o->build);
+    t = new_table(o, o->build, o->op.arena);
+    st = fill(o, &t);
+    if (o->takes_over && (st_ok(st) ? !o->may_spill : is_row_error(st))) {
         st_clear(st);
         return STATUS_OK;
     }
@@ -614,7 +670,7 @@ static status make_table(struct hash_op *o)
 static status build(struct hash_op *o)
 {
     o->is_built = true;
-    o->table = o->shared;
+    o->table = o->shared != NULL ? o->shared : o->kept;
     if (o->table == NULL)
         TRY_RETURN(make_table(o));
     if (o->table == NULL)
@@ -644,16 +700,28 @@ void hash_join_use(struct op *op, const struct join_table *t)
     ((struct hash_op *)op)->shared = t;
 }
 
-status hash_join_take_over(struct op *op, struct op *left, const struct batch *first,
-                           bool *is_ready)
+status hash_join_take_over(struct op *op, const struct take_over *t, bool *is_ready)
 {
     struct hash_op *o = (struct hash_op *)op;
 
     o->takes_over = true;
-    o->left.input = left;
-    o->left.first = first;
+    o->may_spill = t->may_spill;
+    o->left.input = t->left;
+    o->left.first = t->first;
+    o->right.input = t->right != NULL ? t->right : op->right;
     TRY_RETURN(build(o));
-    *is_ready = o->table != NULL;
+    *is_ready = o->table != NULL || o->parts != NULL;
+    return STATUS_OK;
+}
+
+status hash_join_give_back(struct op *op, const struct batch **out)
+{
+    struct hash_op *o = (struct hash_op *)op;
+
+    if (!o->gives_back)
+        return STATUS_NO_DATA;
+    TRY_RETURN(batch_of_vectors(&o->left.batch, o->left.arena, &o->raw_datums));
+    *out = &o->raw_datums;
     return STATUS_OK;
 }
 
@@ -687,6 +755,6 @@ static status hash_next(struct op *op, const struct vector_batch **vectors,
 
 const struct op_class op_hash_join = {.size = sizeof(struct hash_op),
                                       .open = hash_open,
-                                      .leave_arena = forget,
+                                      .leave_arena = hash_leave_arena,
                                       .rewind = hash_rewind,
                                       .close = hash_close};

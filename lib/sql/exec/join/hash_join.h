@@ -16,10 +16,21 @@ status MAY_YIELD hash_join_build(struct op *op, const struct join_table **out) M
  * borrowed, and may belong to another thread. The right input is no longer rewound or read. */
 void             hash_join_use(struct op *op, const struct join_table *t);
 
-/* After a rewind: take over from a nested loop, keeping the order of its left rows. These are
- * `first`, then the rest of `left`. *is_ready is false if there are too many right rows, or one of
- * them fails. In that case `left` was not read, and `op` may only be closed. */
-status MAY_YIELD hash_join_take_over(struct op *op, struct op *left, const struct batch *first,
-                                     bool *is_ready) MUST_CHECK;
+/* The inputs of a nested loop that a hash join takes over. */
+struct take_over {
+    const struct batch *first; /* the left rows are these, then the rest of `left` */
+    struct op          *left;
+    struct op          *right;     /* rewound; NULL: the join has its own right input */
+    bool                may_spill; /* else the join keeps the order of the left rows */
+};
+
+/* After a rewind: take over from a nested loop. *is_ready is false if there are too many right
+ * rows, or one of them fails. In that case `left` was not read, and `op` may only be closed. */
+status MAY_YIELD hash_join_take_over(struct op *op, const struct take_over *t, bool *is_ready)
+    MUST_CHECK;
+/* After such a join has returned NO_DATA. Unless it has spilled, it ends before a left batch in
+ * which a key fails, because the loop may never evaluate that key. *out is that batch, valid until
+ * `op` is rewound or `left` is read. NO_DATA: all left rows were joined. */
+status MAY_YIELD hash_join_give_back(struct op *op, const struct batch **out) MUST_CHECK;
 
 #endif

@@ -68,11 +68,19 @@ struct hash_op {
     struct join_side         left, right;
     struct join_side        *build, *probe;
     const struct join_table *table, *shared;
-    bool                     is_built, has_read_left, takes_over;
+    bool                     is_built, has_read_left;
+    bool                     takes_over, may_spill, gives_back; /* hash_join_take_over() */
     struct arena            *ahead; /* of left rows that were read ahead; NULL until some are */
     struct join_filter      *filters;
     struct hash_parts       *parts; /* NULL: all fits in memory */
     struct hash_part         part;  /* being joined */
+
+    /* A table whose rows are the same in every run is built only once. */
+    bool                     is_constant; /* `table` is such a table */
+    bool                     has_spilled; /* in any run */
+    const struct join_table *kept;
+    struct arena            *kept_arena;
+    bool                     keeps_left;
 
     /* Deferred errors, raised after the rows that precede them. */
     status right_failure; /* of the row after the last stored right row */

@@ -7,13 +7,15 @@
  *     SEMI   the first matching pair of a row
  *     ANTI   the end of a row without a match
  *
- * So the rows keep the order of the left side. A loop that looks up many more rows than planned
- * lets a hash join take over the rest of its work. */
+ * So the rows keep the order of the left side. A loop on an equality that gets many left rows lets
+ * a hash join take over the rest of its work. */
+#include <math.h>
 #include <string.h>
 
 #include "sql/exec/prefetch.h"
 #include "sql/exec/join/hash_join.h"
 #include "sql/exec/op_vectors.h"
+#include "sql/knobs.h"
 
 struct loop_op {
     struct op           op;
@@ -35,8 +37,9 @@ struct loop_op {
     size_t              right_at;
     bool                in_row, row_has_pair, right_is_kept;
     bool                left_done;
-    double              left_rows; /* since the rewind */
-    struct op          *hashed;    /* for plan_node.join.hashed; NULL: unused or abandoned */
+    double              left_rows;      /* since the rewind */
+    double              right_rows_max; /* beyond this right->raw_rows, it switches */
+    struct op          *hashed;         /* for plan_node.join.hashed; NULL: unused or abandoned */
     bool                stays_loop;
 };
 
@@ -86,6 +89,24 @@ static void loop_close(struct op *op)
     op_close(((struct loop_op *)op)->hashed);
 }
 
+static bool may_switch(const struct loop_op *o)
+{
+    return o->op.node->join.hashed != NULL && !o->stays_loop &&
+           !o->op.x->c->settings.no_adaptive_joins;
+}
+
+/* Few lookups can be expensive too, if each reads far more rows than estimated. The cost of a scan
+ * is at least the number of rows that it reads. */
+static void limit_lookups(struct loop_op *o)
+{
+    const struct plan_node *n = o->op.node;
+
+    o->right_rows_max = HUGE_VAL;
+    if (may_switch(o) && n->right->kind != PLAN_MATERIALIZE)
+        o->right_rows_max = (double)o->op.right->raw_rows +
+                            MAX(n->join.hashed->right->total, (double)KNOB(JOIN_LOOKUP_ROWS_MIN));
+}
+
 static status loop_rewind(struct op *op)
 {
     struct loop_op *o = (struct loop_op *)op;
@@ -94,6 +115,7 @@ static status loop_rewind(struct op *op)
     o->left = o->right = NULL;
     o->left_done = o->in_row = false;
     o->left_rows = 0;
+    limit_lookups(o);
     if (op->node->right->kind == PLAN_MATERIALIZE)
         materialize_forget(op->right);
     return op_rewind(op->left);
@@ -101,35 +123,133 @@ static status loop_rewind(struct op *op)
 
 /* ---- switching to a hash join ---- */
 
-static status next_hashed(struct op *op, const struct vector_batch **vectors,
-                          UNUSED const struct batch **datums)
-{
-    struct vector_batch *b;
+static status loop_next(struct op *op, const struct batch **out);
 
-    TRY_RETURN(op_next_vectors(((struct loop_op *)op)->hashed, &b));
-    *vectors = b;
+static void start_left_batch(struct loop_op *o)
+{
+    o->left_at = 0;
+    memset(o->matched, 0, o->left->rows);
+}
+
+/* The hash join has ended. NO_DATA: it has joined all left rows. */
+static status resume_loop(struct loop_op *o)
+{
+    TRY_RETURN(hash_join_give_back(o->hashed, &o->left));
+    start_left_batch(o);
+    o->op.next_vectors = NULL;
+    o->stays_loop = true;
     return STATUS_OK;
 }
 
-static bool has_looked_up_enough(const struct loop_op *o)
+static status next_hashed(struct op *op, const struct vector_batch **vectors,
+                          const struct batch **datums)
 {
-    const struct plan_node *n = o->op.node;
+    struct loop_op      *o = (struct loop_op *)op;
+    struct vector_batch *b;
+    status               st = op_next_vectors(o->hashed, &b);
 
-    return n->join.hashed != NULL && o->left_rows > n->join.loops_max && !o->stays_loop &&
-           !o->op.x->c->settings.no_adaptive_joins;
+    if (st_ok(st))
+        *vectors = b;
+    if (st != STATUS_NO_DATA)
+        return st;
+    TRY_RETURN(resume_loop(o));
+    return loop_next(op, datums);
+}
+
+/* It is true only before a left row. */
+static bool has_read_enough(const struct loop_op *o)
+{
+    return !o->in_row && (double)o->op.right->raw_rows > o->right_rows_max &&
+           o->left_at < batch_live_count(o->left);
+}
+
+static bool is_top_of_plan(const struct op *op)
+{
+    const struct plan *p = op->x->plan;
+
+    for (size_t i = 0; i < p->subplan_count; i++)
+        if (p->subplans[i]->node == op->node)
+            return true;
+    return op == op->x->root;
+}
+
+/* Whether it is certain that nothing relies on the order of the operator's rows. */
+static bool may_reorder(const struct op *op)
+{
+    for (;; op = op->parent) {
+        const struct plan_node *n = op->node;
+
+        switch (n->kind) {
+        case PLAN_SORT:
+            return n->sort.presorted == 0;
+        case PLAN_AGGREGATE:
+            return n->aggregate.strategy != AGG_SORTED;
+        case PLAN_HASH_JOIN:
+        case PLAN_MODIFY:
+            return true;
+        case PLAN_NESTED_LOOP:
+        case PLAN_MATERIALIZE:
+        case PLAN_SUBQUERY_SCAN:
+        case PLAN_RESULT:
+        case PLAN_LIMIT:
+        case PLAN_LOCK_ROWS:
+            break;
+        default:
+            return false;
+        }
+        if (n->want != NULL && n->query->sort_count > 0)
+            return false;
+        if (op->parent == NULL)
+            return is_top_of_plan(op);
+    }
+}
+
+/* Materialize the right rows now. If that fails, the loop must not try it again. */
+static status offer_right_rows(struct loop_op *o, struct take_over *t)
+{
+    const struct batch *b;
+    status              st;
+
+    TRY_RETURN(op_rewind(o->op.right));
+    st = op_next(o->op.right, &b);
+    if (st != STATUS_NO_DATA)
+        TRY_RETURN(st);
+    t->right = o->op.right;
+    t->may_spill =
+        !o->op.node->raw_has_effects && (o->op.node->order_count == 0 || may_reorder(&o->op));
+    return op_rewind(o->op.right);
+}
+
+static const struct batch *rest_of_left(struct loop_op *o)
+{
+    struct batch *b = ARENA_NEW(o->op.arena, struct batch);
+    size_t        count = batch_live_count(o->left) - o->left_at;
+    uint16_t     *rows = ARENA_ARRAY(o->op.arena, uint16_t, count);
+
+    for (size_t i = 0; i < count; i++)
+        rows[i] = (uint16_t)batch_live_row(o->left, o->left_at + i);
+    *b = *o->left;
+    b->selected = rows;
+    b->selected_count = count;
+    return b;
 }
 
 /* Sets op.next_vectors, unless the hash join gives up. */
 static status try_hashing(struct loop_op *o)
 {
-    bool is_ready = false;
+    struct take_over t = {.first = rest_of_left(o), .left = o->op.left};
+    bool             is_ready = false;
 
+    o->right_rows_max = HUGE_VAL;
+    if (o->op.node->right->kind == PLAN_MATERIALIZE)
+        TRY_RETURN(offer_right_rows(o, &t));
     if (o->hashed == NULL)
         TRY_RETURN(op_new(o->op.x, o->op.node->join.hashed, &o->hashed));
     TRY_RETURN(op_rewind(o->hashed));
-    TRY_RETURN(hash_join_take_over(o->hashed, o->op.left, o->left, &is_ready));
+    TRY_RETURN(hash_join_take_over(o->hashed, &t, &is_ready));
     if (is_ready) {
         o->op.next_vectors = next_hashed;
+        KNOB_HIT(JOIN_LOOP_ROWS_MAX, t.right != NULL);
         return STATUS_OK;
     }
     op_close(o->hashed);
@@ -174,10 +294,9 @@ static status fetch_left(struct loop_op *o)
         o->left_done = st == STATUS_NO_DATA;
         return st;
     }
-    o->left_at = 0;
-    memset(o->matched, 0, o->left->rows);
+    start_left_batch(o);
     o->left_rows += (double)batch_live_count(o->left);
-    if (UNLIKELY(has_looked_up_enough(o)))
+    if (UNLIKELY(may_switch(o)) && o->left_rows > n->join.loops_max)
         TRY_RETURN(try_hashing(o));
     if (o->op.next_vectors != NULL)
         return STATUS_OK;
@@ -273,6 +392,8 @@ static status collect(struct loop_op *o, size_t *n)
         size_t row = batch_live_row(o->left, o->left_at);
         status st;
 
+        if (UNLIKELY(has_read_enough(o)))
+            break;
         if (wants_one(o) && o->matched[row]) {
             end_row(o);
             continue;
@@ -371,11 +492,18 @@ static status loop_next(struct op *op, const struct batch **out)
 
         if (o->left == NULL)
             TRY_RETURN(fetch_left(o));
-        if (UNLIKELY(op->next_vectors != NULL))
-            return op_next(o->hashed, out);
+        if (KNOB_HIT(JOIN_LOOKUP_ROWS_MIN, has_read_enough(o)))
+            TRY_RETURN(try_hashing(o));
+        if (UNLIKELY(op->next_vectors != NULL)) {
+            status st = op_next(o->hashed, out);
+
+            if (st != STATUS_NO_DATA)
+                return st;
+            TRY_RETURN(resume_loop(o));
+        }
         TRY_RETURN(collect(o, &count));
         if (count == 0) {
-            o->left = NULL;
+            o->left = has_read_enough(o) ? o->left : NULL;
             continue;
         }
         TRY_RETURN(filter_candidates(o, count));

@@ -30,6 +30,11 @@ static bool is_independent_of(struct expr *e, enum expr_kind kind)
     return expr_volatility(e) != VOLATILITY_VOLATILE && lacks_kind(&e, &kind);
 }
 
+bool expr_ignores_outer_rows(struct expr *e)
+{
+    return e == NULL || is_independent_of(e, EXPR_OUTER);
+}
+
 static bool repeats_its_rows(const struct op *op)
 {
     const struct plan_node *n = op->node;
@@ -45,9 +50,19 @@ static bool repeats_its_rows(const struct op *op)
         const struct part_bound *b = &n->scan.bounds[i];
 
         for (size_t k = 0; k < b->value_count; k++)
-            if (b->values[k] != NULL && !is_independent_of(b->values[k], EXPR_OUTER))
+            if (!expr_ignores_outer_rows(b->values[k]))
                 return false;
     }
+    return true;
+}
+
+bool scan_is_constant(const struct op *op)
+{
+    if (!repeats_its_rows(op) || !expr_ignores_outer_rows(op->node->filter))
+        return false;
+    for (size_t i = 0; i < op->node->output_count; i++)
+        if (!expr_ignores_outer_rows(op->node->outputs[i]))
+            return false;
     return true;
 }
 

@@ -1,5 +1,5 @@
 /* lib/sql/exec/scan/scan_cache.h: a temporary hash table in place of a missing index, like SQLite's
- * automatic indexes; for op.c only.
+ * automatic indexes; for sql/exec only.
  *
  * A correlated subquery scans its relation once per outer row. If the scan reads the same rows each
  * time, and its filter equates columns with outer values, the cache indexes the rows by these
@@ -19,5 +19,11 @@ void   scan_cache_free(struct scan_cache *c);
 status scan_cache_seek(struct scan_cache *c, bool *usable) MUST_CHECK;
 /* The next raw rows of the last seek. NO_DATA: there are no more. */
 status scan_cache_next(struct scan_cache *c, const struct batch **out) MUST_CHECK;
+
+/* Whether it has no outer value, subquery or volatile call. Accepts NULL. */
+bool expr_ignores_outer_rows(struct expr *e);
+/* Whether the operator is a scan of a table or a WITH query that returns the same rows after every
+ * rewind. Join filters are not considered. */
+bool scan_is_constant(const struct op *op);
 
 #endif

@@ -4,10 +4,129 @@
 
 #include <string.h>
 
+#include "sql/knobs.h"
 #include "sql/plan/cost/bulk.h"
 
 #define LOOPS_MIN        500.0   /* fewer lookups are quick, and conflict with few writers */
 #define GROUPED_COST_MIN 50000.0 /* the same for the runs of a subquery */
+
+static bool types_hash_alike(uint32_t x, uint32_t y)
+{
+    const struct type *s = type_by_oid(x), *t = type_by_oid(y);
+
+    return s != NULL && t != NULL && s->hash != NULL && s->hash == t->hash &&
+           s->compare == t->compare;
+}
+
+/* A placeholder for an input of a loop, whose operator the hash join takes over. */
+static struct plan_node *placeholder_for(struct planner *p, const struct plan_node *input)
+{
+    struct plan_node *n = ARENA_NEW(p->a, struct plan_node);
+
+    *n = (struct plan_node){.kind = PLAN_RESULT,
+                            .id = (int)p->plan->node_count++,
+                            .query = input->query,
+                            .output_count = input->output_count,
+                            .outputs = input->outputs,
+                            .is_secret = input->is_secret,
+                            .identity = true};
+    return n;
+}
+
+/* ---- loops over materialized rows ---- */
+
+/* The loop is resolved, so the columns of its condition are slots: the left ones, then the right
+ * ones. */
+struct slot_sides {
+    int  left_count;
+    bool has_left, has_right;
+};
+
+static bool note_side(struct expr **place, void *ctx)
+{
+    struct slot_sides *w = ctx;
+
+    if ((*place)->kind == EXPR_SLOT)
+        *((*place)->slot.position < w->left_count ? &w->has_left : &w->has_right) = true;
+    return expr_walk_children(*place, note_side, ctx);
+}
+
+static bool is_over_one_side(const struct plan_node *loop, struct expr *e, bool is_left)
+{
+    struct slot_sides w = {.left_count = (int)loop->left->output_count};
+
+    (void)note_side(&e, &w);
+    return w.has_left == is_left && w.has_right != is_left;
+}
+
+static bool subtract_from_slots(struct expr **place, void *count)
+{
+    if ((*place)->kind == EXPR_SLOT)
+        (*place)->slot.position -= *(const int *)count;
+    return expr_walk_children(*place, subtract_from_slots, count);
+}
+
+/* Whether `e` can be a hash key of the loop. *left and *right are over the outputs of their
+ * sides. */
+static bool is_loop_key(struct planner *p, const struct plan_node *loop, struct expr *e,
+                        struct expr **left, struct expr **right)
+{
+    if (e->kind != EXPR_CALL || e->call.op == NULL || e->call.arg_count != 2 || !expr_is_stable(e))
+        return false;
+    if (strcmp(e->call.op->name, "=") == 0 && (e->call.op->order != '=' || !e->call.op->can_hash))
+        e = equality_in_one_type(level_new(p, NULL, NULL), e);
+    if (!is_equality(e, left, right) || !e->call.op->can_hash ||
+        !types_hash_alike((*left)->type, (*right)->type))
+        return false;
+    if (!is_over_one_side(loop, *left, true))
+        (void)is_equality(e, right, left);
+    if (!is_over_one_side(loop, *left, true) || !is_over_one_side(loop, *right, false))
+        return false;
+    *right = plan_copy_expr(p->a, *right);
+    return subtract_from_slots(right, &(int){(int)loop->left->output_count});
+}
+
+/* The hash join reads the materialized rows, so the switch reads no table. That makes it safe in a
+ * statement that locks or writes rows. */
+static void plan_hashed_rows(struct planner *p, struct plan_node *loop)
+{
+    struct exprs      all = {0}, left = {0}, right = {0}, rest = {0};
+    struct plan_node *n;
+
+    if (loop->join.condition == NULL || p->c->settings.no_adaptive_joins ||
+        p->c->settings.no_hashjoin || expr_calls_volatile(loop->join.condition))
+        return;
+    exprs_add_conjuncts(p->a, &all, loop->join.condition);
+    for (size_t i = 0; i < all.count; i++) {
+        struct expr *x, *y;
+
+        if (is_loop_key(p, loop, all.items[i], &x, &y)) {
+            exprs_add(p->a, &left, x);
+            exprs_add(p->a, &right, y);
+        } else {
+            exprs_add(p->a, &rest, all.items[i]);
+        }
+    }
+    if (left.count == 0)
+        return;
+    n = placeholder_for(p, loop);
+    n->kind = PLAN_HASH_JOIN;
+    n->left = placeholder_for(p, loop->left);
+    n->right = placeholder_for(p, loop->right);
+    n->output_count = n->raw_count = loop->raw_count;
+    n->outputs = NULL;
+    n->raw_types = loop->raw_types;
+    n->join.kind = loop->join.kind;
+    n->join.condition = exprs_and(p->a, &rest);
+    n->join.key_count = left.count;
+    n->join.left_keys = left.items;
+    n->join.right_keys = right.items;
+    n->join.key_types = ARENA_ARRAY(p->a, const struct type *, left.count);
+    for (size_t i = 0; i < left.count; i++)
+        n->join.key_types[i] = type_by_oid(left.items[i]->type);
+    loop->join.hashed = n;
+    loop->join.loops_max = (double)KNOB(JOIN_LOOP_ROWS_MAX);
+}
 
 /* ---- lookup joins ---- */
 
@@ -15,14 +134,22 @@ struct look_up {
     struct level     *lv;
     struct exprs      clauses;
     uint64_t          left_rels;
-    struct plan_node *whole; /* the scan of all rows that the lookups can find */
+    /* The scan of all rows that the lookups can find. NULL: none of the relation's paths has them
+     * in the right order, so their own index is scanned. */
+    struct plan_node *whole;
+    double            right_rows;
 };
+
+static bool is_in_index_order(const struct plan_node *n)
+{
+    return n->kind == PLAN_SCAN && n->child_count == 0 && !n->scan.reverse &&
+           !index_is_inverted(n->scan.index->desc) && n->scan.index->desc->shard_count == 0 &&
+           n->scan.layout->desc->region_column == 0;
+}
 
 static bool is_in_table_order(const struct plan_node *n)
 {
-    return n->kind == PLAN_SCAN && n->child_count == 0 && !n->scan.reverse &&
-           n->scan.index == &n->scan.layout->indexes[0] && n->scan.index->desc->shard_count == 0 &&
-           n->scan.layout->desc->region_column == 0;
+    return is_in_index_order(n) && n->scan.index == &n->scan.layout->indexes[0];
 }
 
 /* Entries with the same values are in the order of their rows. */
@@ -68,10 +195,11 @@ void note_look_up(struct level *lv, const struct join_args *j, struct plan_node 
             (whole == NULL || n->total < whole->total))
             whole = n;
     }
-    if (whole == NULL || whole->total >= COST_AVOIDED || lv->p->c->settings.no_hashjoin)
+    if (lv->p->c->settings.no_hashjoin ||
+        (whole != NULL ? whole->total >= COST_AVOIDED : !is_in_index_order(loop->right)))
         return;
     loop->join.look_up = ARENA_NEW(lv->p->a, struct look_up);
-    *loop->join.look_up = (struct look_up){lv, j->clauses, j->left->rels, whole};
+    *loop->join.look_up = (struct look_up){lv, j->clauses, j->left->rels, whole, j->right->rows};
 }
 
 static bool gives_one_row(const struct plan_node *n)
@@ -79,17 +207,43 @@ static bool gives_one_row(const struct plan_node *n)
     return n->kind == PLAN_SCAN && n->scan.unique_point && finds_one_value(n);
 }
 
+/* The scan of the lookups without its bounds and join conditions. */
+static struct plan_node *whole_index(const struct look_up *l, const struct plan_node *lookup)
+{
+    struct planner         *p = l->lv->p;
+    const struct plan_scan *s = &lookup->scan;
+    const struct rel       *r = &l->lv->rels[l->lv->rel_of_table[s->table]];
+    struct plan_node       *n = node_new(p, PLAN_SCAN);
+
+    n->scan = (struct plan_scan){.table = s->table,
+                                 .layout = s->layout,
+                                 .index = s->index,
+                                 .alias = s->alias,
+                                 .covering = s->covering,
+                                 .reads_row = s->reads_row};
+    n->rels = lookup->rels;
+    n->hides_rows = lookup->hides_rows;
+    n->is_secret = lookup->is_secret;
+    n->filter = r->quals.count > 0 ? plan_copy_expr(p->a, exprs_and(p->a, &r->quals)) : NULL;
+    n->rows = l->right_rows;
+    n->startup = COST_SEEK;
+    n->total = COST_SEEK + r->raw_rows * (COST_ROW + (s->covering ? 0 : COST_LOOKUP));
+    n->lookups = s->covering ? 0 : r->raw_rows;
+    return n;
+}
+
 static struct plan_node *hashed_node(const struct plan_node *loop)
 {
     const struct look_up *l = loop->join.look_up;
     struct planner       *p = l->lv->p;
     struct level         *around = p->level;
-    struct path_set       left = {.rels = l->left_rels}, right = {.rels = l->whole->rels};
+    struct path_set       left = {.rels = l->left_rels}, right = {.rels = loop->right->rels};
     struct join_args      j = {loop->join.kind, &left, &right, l->clauses, .rows = loop->rows};
     struct plan_node     *n;
 
     p->level = l->lv;
-    n = hash_join_node(l->lv, &j, node_new(p, PLAN_RESULT), l->whole);
+    n = hash_join_node(l->lv, &j, placeholder_for(p, loop->left),
+                       l->whole != NULL ? l->whole : whole_index(l, loop->right));
     p->level = around;
     return n;
 }
@@ -99,21 +253,23 @@ status plan_hashed_loop(struct planner *p, struct plan_node *loop, const struct 
 {
     const struct look_up *l = loop->join.look_up;
     struct plan_node     *n;
+    double                cost;
 
-    if (l == NULL || gives_one_row(loop->left) || !all_are_stable(&l->clauses) ||
-        !all_are_stable(&l->lv->rels[__builtin_ctzll(l->whole->rels)].quals))
+    if (loop->kind != PLAN_NESTED_LOOP || gives_one_row(loop->left))
+        return STATUS_OK;
+    if (loop->right->kind == PLAN_MATERIALIZE)
+        plan_hashed_rows(p, loop);
+    if (l == NULL || !all_are_stable(&l->clauses) ||
+        !all_are_stable(&l->lv->rels[__builtin_ctzll(loop->right->rels)].quals))
         return STATUS_OK;
     n = hashed_node(loop);
     if (n->join.key_count == 0)
         return STATUS_OK;
-    /* It only stands for the loop's left input, whose operator the hash join takes over. */
-    n->left->identity = true;
-    n->left->output_count = loop->left->output_count;
-    n->left->outputs = loop->left->outputs;
     n->is_secret = n->left->is_secret = loop->is_secret;
+    cost = n->right->total + n->right->rows * BULK_BUILD +
+           (l->whole == NULL ? n->right->lookups * BULK_LOOKUP : 0);
     loop->join.hashed = n;
-    loop->join.loops_max = MAX(LOOPS_MIN, (n->right->total + n->right->rows * BULK_BUILD) /
-                                              cost_when_repeated(loop->right));
+    loop->join.loops_max = MAX(LOOPS_MIN, cost / cost_when_repeated(loop->right));
     return resolve_hashed_loop(p, n, left, right);
 }
 
@@ -183,16 +339,12 @@ static bool is_outer_column(struct expr *e)
 /* `inner = outer column`, in a type whose hash serves both. */
 static bool is_key(struct expr *e, struct expr **inner, struct expr **outer)
 {
-    const struct type *s, *t;
-
     if (!is_equality(e, inner, outer) || !e->call.op->can_hash || e->call.op->user != NULL)
         return false;
     if (is_outer_column(*inner))
         (void)is_equality(e, outer, inner);
-    s = type_by_oid((*inner)->type);
-    t = type_by_oid((*outer)->type);
-    return is_outer_column(*outer) && !reads_outer(*inner) && s->hash != NULL &&
-           s->hash == t->hash && s->compare == t->compare;
+    return is_outer_column(*outer) && !reads_outer(*inner) &&
+           types_hash_alike((*inner)->type, (*outer)->type);
 }
 
 static void group_by(struct arena *a, struct query *q, const struct exprs *keys)

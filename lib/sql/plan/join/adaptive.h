@@ -1,6 +1,6 @@
 /* lib/sql/plan/join/adaptive.h: alternative plans for adaptive execution. The executor switches to
- * one when a lookup join or a correlated subquery has run far more often than estimated. For
- * sql/plan only. */
+ * one when the inner side of a nested loop or a correlated subquery has run far more often than
+ * estimated. For sql/plan only. */
 #ifndef LINERA_SQL_PLAN_JOIN_ADAPTIVE_H
 #define LINERA_SQL_PLAN_JOIN_ADAPTIVE_H
 
@@ -9,8 +9,8 @@
 /* Record what is needed to build a hash join that could replace this lookup join, if one is
  * possible. */
 void   note_look_up(struct level *lv, const struct join_args *j, struct plan_node *loop);
-/* Build and resolve join.hashed for a nested loop. Its inputs are resolved, and return `left` and
- * `right`. */
+/* Build and resolve join.hashed, if the join is a nested loop on an equality. It is resolved, and
+ * its inputs return `left` and `right`. */
 status plan_hashed_loop(struct planner *p, struct plan_node *loop, const struct exprs *left,
                         const struct exprs *right) MUST_CHECK;
 
