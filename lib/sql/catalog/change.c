@@ -330,6 +330,7 @@ status catalog_put_role(struct catalog_view *v, const struct role_desc *r)
 status catalog_put_statistics(struct catalog_view *v, uint32_t table_oid,
                               const struct table_statistics *s)
 {
+    changes_note_analyzed(v, table_oid);
     return put(v, OBJECT_STATISTICS, table_oid, s);
 }
 

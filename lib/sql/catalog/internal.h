@@ -311,6 +311,8 @@ void virtual_install(struct catalog *c);
 
 /* statistics.c: statistics were replaced or removed, so reset the table's count of changed rows. */
 void changes_forget(struct catalog *c, const struct object *before, const struct object *after);
+/* The view has taken statistics, which include its own rows so far. */
+void changes_note_analyzed(struct catalog_view *v, uint32_t table_oid);
 /* When a view closes: add up the changes that catalog_note_changes() has recorded in it. */
 void changes_count(struct catalog_view *v);
 void changes_free(struct catalog *c);

@@ -81,6 +81,7 @@ void row_set_intersect(struct row_set *s, const struct row_set *other)
 struct changes {
     uint64_t rows; /* changed since the statistics were taken */
     int64_t  growth;
+    int64_t  unseen;   /* like `growth`, but it is reset only when the new statistics arrive */
     uint64_t taken_us; /* when they were taken; 0: before the node started */
     bool     is_due;
 };
@@ -91,6 +92,7 @@ struct own_changes {
     uint32_t            table_oid;
     uint64_t            rows;
     int64_t             growth;
+    int64_t             unseen; /* the growth after the transaction's last ANALYZE */
 };
 
 void changes_forget(struct catalog *c, const struct object *before, const struct object *after)
@@ -138,21 +140,59 @@ static uint64_t pause_us(const struct catalog *c, uint32_t table_oid)
     return PAUSE_US + (hash_u64(table_oid) + kv_node_id(kv)) % TURNS * TURN_US;
 }
 
-void catalog_note_changes(struct catalog_view *v, uint32_t table_oid, uint64_t rows, int64_t growth)
+static struct own_changes *find_own_changes(const struct catalog_view *v, uint32_t table_oid)
 {
     struct own_changes *n = v->own_changes;
 
-    if (rows == 0)
-        return;
     while (n != NULL && n->table_oid != table_oid)
         n = n->next;
+    return n;
+}
+
+static struct own_changes *own_changes_of(struct catalog_view *v, uint32_t table_oid)
+{
+    struct own_changes *n = find_own_changes(v, table_oid);
+
     if (n == NULL) {
         n = ARENA_NEW(v->arena, struct own_changes);
         *n = (struct own_changes){.next = v->own_changes, .table_oid = table_oid};
         v->own_changes = n;
     }
+    return n;
+}
+
+void catalog_note_changes(struct catalog_view *v, uint32_t table_oid, uint64_t rows, int64_t growth)
+{
+    struct own_changes *n;
+
+    if (rows == 0)
+        return;
+    n = own_changes_of(v, table_oid);
     n->rows += rows;
     n->growth += growth;
+    n->unseen += growth;
+}
+
+void changes_note_analyzed(struct catalog_view *v, uint32_t table_oid)
+{
+    struct own_changes *n = find_own_changes(v, table_oid);
+
+    if (n != NULL)
+        n->unseen = 0;
+}
+
+/* Another worker may have inserted the rows that this one deletes. So a negative count does not
+ * show that the table has shrunk. */
+double catalog_growth(const struct catalog_view *v, uint32_t table_oid)
+{
+    const struct own_changes *own = find_own_changes(v, table_oid);
+    const struct changes     *earlier = umap_get(&v->catalog->changes, table_oid);
+    int64_t                   rows = own != NULL ? own->unseen : 0;
+
+    if (earlier != NULL && earlier->unseen > 0 &&
+        umap_get(&v->overlay, object_key(OBJECT_STATISTICS, table_oid)) == NULL)
+        rows += earlier->unseen;
+    return (double)MAX(rows, 0);
 }
 
 bool catalog_lacks_term_statistics(struct catalog_view *v, const struct table_desc *t)
@@ -169,9 +209,15 @@ bool catalog_lacks_term_statistics(struct catalog_view *v, const struct table_de
 void catalog_outdate_statistics(struct catalog_view *v, uint32_t table_oid)
 {
     const struct table_statistics *s = catalog_statistics(v, table_oid);
-    int64_t rows = s != NULL ? (int64_t)(CHANGES_MIN + GROWTH_FACTOR * s->rows) : 0;
+    struct own_changes            *n;
+    int64_t                        rows;
 
-    catalog_note_changes(v, table_oid, (uint64_t)rows, rows);
+    if (s == NULL)
+        return;
+    rows = (int64_t)(CHANGES_MIN + GROWTH_FACTOR * s->rows);
+    n = own_changes_of(v, table_oid);
+    n->rows += (uint64_t)rows;
+    n->growth += rows;
 }
 
 static void count(struct catalog *c, const struct own_changes *own)
@@ -186,6 +232,7 @@ static void count(struct catalog *c, const struct own_changes *own)
     }
     n->rows += own->rows;
     n->growth += own->growth;
+    n->unseen += own->unseen;
     if (!n->is_due && (double)n->rows >= CHANGES_MIN + known / 10 &&
         (n->taken_us == 0 || env_mono_us(c->env) >= n->taken_us + pause_us(c, own->table_oid) ||
          (double)n->growth >= CHANGES_MIN + (GROWTH_FACTOR - 1) * known)) {
@@ -218,7 +265,7 @@ uint32_t catalog_take_due(struct catalog *c)
 
         if (!n->is_due)
             continue;
-        *n = (struct changes){.taken_us = env_mono_us(c->env)};
+        *n = (struct changes){.unseen = n->unseen, .taken_us = env_mono_us(c->env)};
         c->due_count--;
         return (uint32_t)key;
     }

@@ -107,6 +107,10 @@ status catalog_remove_statistics(struct catalog_view *v, uint32_t table_oid) MUS
  * rollback does not undo this. */
 void     catalog_note_changes(struct catalog_view *v, uint32_t table_oid, uint64_t rows,
                               int64_t growth);
+/* By how many rows the table has grown since its statistics were taken, or since it was created if
+ * it has none. It counts this worker's transactions, including the view's own, and is never
+ * negative. */
+double   catalog_growth(const struct catalog_view *v, uint32_t table_oid);
 /* Whether the table has statistics, is large enough to matter, and has an inverted index that they
  * omit. */
 bool     catalog_lacks_term_statistics(struct catalog_view *v, const struct table_desc *t);

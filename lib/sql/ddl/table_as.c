@@ -4,6 +4,7 @@
 #include "sql/ddl/shards.h"
 
 #include "sql/catalog/placement/storage_ids.h"
+#include "sql/catalog/statistics.h"
 #include "sql/facts.h"
 #include "sql/eval/eval.h"
 #include "sql/table/table.h"
@@ -135,6 +136,7 @@ static status fill(const struct ddl *d, struct prepared *p, const PgQuery__Node 
     if (r.instrument)
         TRY(st, d->hooks->measured(d->hooks->measured_arg, &r, false), out);
     TRY(st, runner_run(&r, insert_batch, &to, &d->result->rows), out);
+    catalog_note_changes(d->v, t->oid, d->result->rows, (int64_t)d->result->rows);
     if (r.instrument)
         st = d->hooks->measured(d->hooks->measured_arg, &r, true);
 out:

@@ -246,7 +246,7 @@ struct plan_node {
             bool                builds_left;   /* hash: the left input is the build side */
             bool                may_swap;      /* hash: the executor may swap the sides */
             /* Nested loop: the hash join that takes over after loops_max left rows. It has the same
-             * left input, and returns the loop's raw rows in the same order. NULL: none. */
+             * left input, and returns the loop's raw rows. NULL: none. */
             struct plan_node   *hashed;
             double              loops_max;
             struct look_up     *look_up; /* planner: the input for `hashed` */
@@ -366,6 +366,7 @@ struct plan_modify {
 /* An estimate that depends on a parameter's value. By `order`, it is:
  * - a comparison: the number of rows for which `column order value` is true.
  * - '!': whether the value equals a constant in an index definition.
+ * - 'n': the number of rows of the set-returning call `value`.
  * - 't': the number of rows that a search of `index` finds. `column` is then the position of the
  *   key part, and `type` is that of the value. */
 struct param_estimate {

@@ -1,5 +1,6 @@
 #include "sql/plan/cost/bulk.h"
 
+#include "sql/plan/cost/relation_rows.h"
 #include "sql/plan/hash_memory.h"
 
 #define SEEK_LOOKUPS  2.0  /* opening a cursor, in point reads */
@@ -25,11 +26,10 @@ static bool may_stop_early(const struct level *lv)
     return q->limit != NULL || q->target_count == 0 || (lv->rel_count == 1 && lv->wanted.count > 0);
 }
 
-/* A table that was never analyzed is small, or soon will be analyzed. */
 static bool has_large_relation(const struct level *lv)
 {
     for (const struct rel *r = lv->rels; r < lv->rels + lv->rel_count; r++)
-        if ((r->subquery != NULL ? r->subquery->rows : r->raw_rows) > BULK_FROM)
+        if (relation_rows(lv, r) > BULK_FROM)
             return true;
     return false;
 }
@@ -45,6 +45,11 @@ double in_bulk(const struct level *lv, double count)
 void charge_scan(const struct level *lv, struct plan_node *scan, double seeks, double fetches,
                  double entries)
 {
+    const struct rel *r = &lv->rels[lv->rel_of_table[scan->scan.table]];
+
+    /* A guess must not rule out an index. */
+    if (fetches < r->raw_rows)
+        fetches = MAX(MIN(fetches, seeks), fetches * guess_factor(r));
     scan->lookups = scan->scan.unique_point ? seeks + fetches
                                             : seeks * SEEK_LOOKUPS + fetches +
                                                   MIN(entries, FIRST_ENTRIES) * ENTRY_LOOKUPS;

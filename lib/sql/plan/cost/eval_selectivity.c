@@ -4,6 +4,7 @@
 
 #include "sql/eval/eval.h"
 #include "sql/plan/cost/bulk.h"
+#include "sql/plan/cost/relation_rows.h"
 
 enum { TRIALS_MAX = 64, NODES_MAX = 100, BOUNDS_MIN = 20, VALUE_SIZE_MAX = 256 };
 
@@ -133,7 +134,7 @@ bool evaluated_selectivity(struct level *lv, struct expr *e, double *out)
 
     if ((lv->rel_count == 1 && lv->parent == NULL) || !survey_visit(&e, &s) || s.column == NULL ||
         statistics_of_column(lv, s.column) == NULL ||
-        lv->rels[lv->rel_of_table[s.column->column.table]].raw_rows <= BULK_FROM)
+        relation_rows(lv, &lv->rels[lv->rel_of_table[s.column->column.table]]) <= BULK_FROM)
         return false;
     for (t = lv->trials; t != NULL && !expr_equal(t->condition, e); t = t->next)
         count++;

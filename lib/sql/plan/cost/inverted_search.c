@@ -7,6 +7,7 @@
 #include <math.h>
 
 #include "base/sort.h"
+#include "sql/plan/cost/relation_rows.h"
 #include "sql/table/terms.h"
 
 enum {
@@ -226,7 +227,7 @@ double param_estimate_search_rows(struct sql_context *c, const struct param_esti
 
     if (statistics_of(t, g->index) == NULL)
         return g->rows;
-    return estimate_value(c, t, g, value).found * t->rows;
+    return estimate_value(c, t, g, value).found * table_rows(c->catalog, g->table_oid);
 }
 
 /* ---- while planning ---- */

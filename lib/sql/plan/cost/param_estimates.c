@@ -4,8 +4,13 @@
  * all values, and only its speed depends on them. Each estimate that depends on a value is recorded
  * in the plan. Before the plan runs with new values, these estimates are made again. The plan is
  * kept if they are about the same. */
+#include "sql/plan/cost/param_estimates.h"
+
+#include <math.h>
+
 #include "sql/eval/eval.h"
 #include "sql/plan/cost/inverted_search.h"
+#include "sql/types/container/array.h"
 
 enum { PARAM_ESTIMATES_MAX = 64 };
 
@@ -83,6 +88,66 @@ bool known_value(struct level *lv, struct expr *e, datum *out, bool *null, bool 
     if (w.has_param && v == NULL)
         return false;
     return compute(lv->p->c, lv->p->a, v != NULL ? v : &none, e, out, null);
+}
+
+/* ---- set-returning functions ---- */
+
+enum { FN_UNNEST = 2331, FN_SERIES_FIRST = 1066, FN_SERIES_LAST = 1069 };
+
+/* An array is not computed for an estimate, because it may be large. */
+static bool is_countable(const struct expr *call)
+{
+    uint32_t oid = call->call.fn->oid;
+
+    if (oid != FN_UNNEST)
+        return oid >= FN_SERIES_FIRST && oid <= FN_SERIES_LAST;
+    return call->call.args[0]->kind == EXPR_CONST || call->call.args[0]->kind == EXPR_PARAM;
+}
+
+/* For a countable call. False: an argument is unknown or invalid. */
+static bool count_rows(struct sql_context *c, struct arena *a, const struct plan_values *v,
+                       const struct expr *call, double *out)
+{
+    datum             args[3] = {[2].i = 1};
+    bool              null = false;
+    struct array_view array;
+    status            st;
+
+    *out = 1;
+    for (size_t i = 0; i < call->call.arg_count && !null; i++)
+        if (!compute(c, a, v, call->call.args[i], &args[i], &null))
+            return false;
+    if (null || args[2].i == 0)
+        return true;
+    if (call->call.fn->oid != FN_UNNEST) {
+        *out = MAX(1, floor(((double)args[1].i - (double)args[0].i) / (double)args[2].i) + 1);
+        return true;
+    }
+    st = array_open(args[0].s, &array);
+    if (st_ok(st))
+        *out = MAX(1, (double)array.count);
+    st_clear(st);
+    return true;
+}
+
+double estimate_set_call(struct level *lv, struct expr *call, double fallback)
+{
+    struct computable        w = {.possible = true};
+    const struct plan_values none = {0}, *v = lv->p->values;
+    double                   rows;
+
+    if (call->call.fn->oid == FN_UNNEST && call->call.args[0]->kind == EXPR_ARRAY)
+        return MAX(1, (double)call->call.args[0]->list.count);
+    if (!is_countable(call) || !expr_is_stable(call) ||
+        !expr_walk_children(call, computable_visit, &w))
+        return fallback;
+    if ((w.has_param && v == NULL) ||
+        !count_rows(lv->p->c, lv->p->a, v != NULL ? v : &none, call, &rows))
+        rows = fallback;
+    if (w.has_param)
+        note_param_estimate(lv,
+                            &(struct param_estimate){.order = 'n', .value = call, .rows = rows});
+    return rows;
 }
 
 /* ---- constants of indexes ---- */
@@ -214,6 +279,11 @@ bool plan_suits(struct sql_context *c, const struct plan *p, const struct plan_v
         bool                         null;
         double                       rows;
 
+        if (g->order == 'n') {
+            if (count_rows(c, a, v, g->value, &rows) && !about_the_same(rows, g->rows))
+                return false;
+            continue;
+        }
         if (!compute(c, a, v, g->value, &value, &null))
             continue;
         if (g->order == '!') {

@@ -5,26 +5,35 @@
  * defaults like PostgreSQL's, but treat equality as a little less selective. The methods are
  * PostgreSQL's too: most common values are looked up, and the histogram covers the rest. Conditions
  * are assumed to be independent, except for the two ends of one range. */
+#include <math.h>
+#include <string.h>
+
 #include "base/search.h"
 #include "sql/func/text/collated.h"
 #include "sql/plan/cost/bulk.h"
+#include "sql/plan/cost/column_source.h"
 #include "sql/plan/cost/extended_stats.h"
+#include "sql/plan/cost/relation_rows.h"
 #include "sql/plan/index_match.h"
 #include "sql/plan/join/joins_internal.h"
 #include "sql/plan/cost/eval_selectivity.h"
 #include "sql/plan/system_paths.h"
 #include "sql/types/container/array.h"
+#include "sql/types/datetime/calendar.h"
 
 #define EQUAL_DEFAULT   0.005
 #define RANGE_DEFAULT   (1.0 / 3)
-#define BETWEEN_DEFAULT 0.005 /* both ends of a range are given, and not known yet */
+#define BETWEEN_DEFAULT 0.005  /* both ends of a range are given, and not known yet */
+#define SERIAL_DISTINCT (-0.9) /* column_statistics.distinct of a key, as a sample shows it */
 
 enum { LIST_SAMPLE = 1000, ROWS_MATTER = 200, ELEMENTS_UNKNOWN = 10 };
 
 /* A condition of the form `column op constant`. */
 struct comparison {
     const struct column_statistics *stats;
-    double                          rows; /* of the table */
+    uint32_t                        table_oid;
+    double                          rows, added; /* as in struct column_source */
+    int64_t                         now_us;
     const struct type              *type;
     struct expr                    *column;
     char                            order; /* as seen from the column */
@@ -37,26 +46,33 @@ struct comparison {
 
 /* ---- columns ---- */
 
-static const struct rel *rel_of_column(const struct level *lv, const struct expr *e)
-{
-    int at;
-
-    if (e->kind != EXPR_COLUMN || e->column.levels_up != 0 || e->column.column <= 0)
-        return NULL;
-    at = lv->rel_of_table[e->column.table];
-    return at >= 0 ? &lv->rels[at] : NULL;
-}
-
 const struct column_statistics *statistics_of_column(const struct level *lv, struct expr *e)
 {
-    const struct rel *r;
+    struct column_source s = source_of_column(lv, e);
 
-    e = expr_strip(e);
-    r = rel_of_column(lv, e);
-    if (r == NULL || r->stats == NULL || r->layout == NULL)
-        return NULL;
-    return column_statistics_of(r->stats, e->column.column,
-                                r->layout->desc->columns[e->column.column - 1].type);
+    return s.is_grouped ? NULL : s.stats;
+}
+
+static struct comparison comparison_on(const struct sql_context *c, struct column_source s,
+                                       uint32_t type, char order)
+{
+    return (struct comparison){.stats = s.is_grouped ? NULL : s.stats,
+                               .table_oid = s.table_oid,
+                               .rows = s.rows,
+                               .added = s.added,
+                               .now_us = c->statement_start_us,
+                               .type = type_by_oid(type),
+                               .order = order};
+}
+
+/* Its value is not set. */
+static struct comparison comparison_of(const struct level *lv, struct expr *column, char order)
+{
+    struct comparison c =
+        comparison_on(lv->p->c, source_of_column(lv, column), column->type, order);
+
+    c.column = column;
+    return c;
 }
 
 static double common_sum(const struct column_statistics *s)
@@ -73,14 +89,32 @@ static double distinct_of(const struct column_statistics *s, double rows)
     return MAX(1, s->distinct < 0 ? -s->distinct * rows : s->distinct);
 }
 
+/* lower(x) and upper(x) have about as many values as x. */
+static struct expr *without_case_folding(struct expr *e)
+{
+    e = expr_strip(e);
+    if (e->kind != EXPR_CALL || e->call.fn->user != NULL || e->type != OID_TEXT)
+        return e;
+    return e->call.fn->oid == FN_COLLATED_CASE || strcmp(e->call.fn->name, "lower") == 0 ||
+                   strcmp(e->call.fn->name, "upper") == 0
+               ? expr_strip(e->call.args[0])
+               : e;
+}
+
 double distinct_values(struct level *lv, struct expr *e)
 {
-    const struct column_statistics *s = statistics_of_column(lv, e);
-    const struct rel               *r = rel_of_column(lv, expr_strip(e));
+    struct expr         *column = without_case_folding(e);
+    struct column_source s = source_of_column(lv, column);
+    const struct rel    *r = rel_of_column(lv, column);
+    double               distinct, rows;
 
     if (r != NULL && rel_is_virtual(r))
-        return system_distinct_values(r->ref->table, expr_strip(e)->column.column);
-    return s != NULL && s->distinct != 0 ? distinct_of(s, r->raw_rows) : 0;
+        return system_distinct_values(r->ref->table, column->column.column);
+    if (s.stats == NULL || s.stats->distinct == 0)
+        return 0;
+    distinct = distinct_of(s.stats, s.rows);
+    rows = r->layout != NULL ? distinct : relation_rows(lv, r);
+    return MAX(1, MIN(distinct, rows));
 }
 
 /* ---- comparisons ---- */
@@ -97,15 +131,20 @@ static bool value_matters(const struct comparison *c)
                            : c->stats->bound_count > 1 || c->stats->common_count > 0;
 }
 
-static void note_comparison(struct level *lv, const struct rel *r, const struct comparison *c,
-                            struct expr *value)
+static void note_rows(struct level *lv, const struct comparison *c, char order, struct expr *value,
+                      double fraction)
 {
-    note_param_estimate(lv, &(struct param_estimate){.table_oid = r->ref->table->oid,
+    note_param_estimate(lv, &(struct param_estimate){.table_oid = c->table_oid,
                                                      .type = c->column->type,
-                                                     .column = c->column->column.column,
-                                                     .order = c->order,
+                                                     .column = c->stats->column,
+                                                     .order = order,
                                                      .value = value,
-                                                     .rows = comparison_fraction(c) * c->rows});
+                                                     .rows = fraction * c->rows});
+}
+
+static void note_comparison(struct level *lv, const struct comparison *c, struct expr *value)
+{
+    note_rows(lv, c, c->order, value, comparison_fraction(c));
 }
 
 /* The text whose sort key `e` computes; `e` itself if it is something else. */
@@ -120,8 +159,8 @@ static struct expr *without_sort_key(struct expr *e)
 
 /* `key` computes the sort key of the column. Whether the plan suits another value of a parameter
  * is decided by bytes, which is cheaper. */
-static void take_collated_value(struct level *lv, const struct rel *rel, const struct expr *key,
-                                struct expr *value, struct comparison *out)
+static void take_collated_value(struct level *lv, const struct expr *key, struct expr *value,
+                                struct comparison *out)
 {
     bool varies;
 
@@ -130,7 +169,7 @@ static void take_collated_value(struct level *lv, const struct rel *rel, const s
         out->value = &out->computed;
     }
     if (varies && value_matters(out) && without_sort_key(value) != value)
-        note_comparison(lv, rel, out, without_sort_key(value));
+        note_comparison(lv, out, without_sort_key(value));
     out->locale = arena_cstr(lv->p->a, key->call.args[1]->constant.value.s);
     out->flags = key->call.args[2]->constant.value.i;
 }
@@ -139,7 +178,6 @@ static bool as_comparison(struct level *lv, struct expr *e, struct comparison *o
 {
     struct expr       *key, *value;
     const struct type *t;
-    const struct rel  *rel;
     bool               varies;
 
     if (e->kind != EXPR_CALL || e->call.op == NULL || e->call.op->order == 0 ||
@@ -153,20 +191,14 @@ static bool as_comparison(struct level *lv, struct expr *e, struct comparison *o
         value = e->call.args[0];
         out->order = order_mirrored(out->order);
     }
-    rel = rel_of_column(lv, out->column);
-    if (rel == NULL || expr_rels(lv, value) != 0)
+    if (rel_of_column(lv, out->column) == NULL || expr_rels(lv, value) != 0)
         return false;
-    out->stats = statistics_of_column(lv, out->column);
-    out->rows = rel->raw_rows;
-    out->type = type_by_oid(out->column->type);
-    out->value = NULL;
-    out->is_null = false;
-    out->locale = NULL;
+    *out = comparison_of(lv, out->column, out->order);
     if (out->stats == NULL)
         return false;
     value = expr_strip(value);
     if (expr_strip(key) != out->column) {
-        take_collated_value(lv, rel, expr_strip(key), value, out);
+        take_collated_value(lv, expr_strip(key), value, out);
         return true;
     }
     t = type_by_oid(value->type);
@@ -175,7 +207,7 @@ static bool as_comparison(struct level *lv, struct expr *e, struct comparison *o
     if (known_value(lv, value, &out->computed, &out->is_null, &varies))
         out->value = &out->computed;
     if (varies && value_matters(out))
-        note_comparison(lv, rel, out, value);
+        note_comparison(lv, out, value);
     return true;
 }
 
@@ -192,8 +224,8 @@ static double equal_fraction(const struct comparison *c)
     }
     rest = MAX(0, 1 - s->null_fraction - common_sum(s));
     others = distinct - (double)s->common_count;
-    if (others < 1) /* all values are known, and this is none of them; but rows may be new */
-        return MIN(rest, 1 / MAX(1, c->rows));
+    if (others < 1) /* all old values are known, and this is none of them */
+        return MIN(rest, 1 / MAX(1, c->rows)) + c->added * EQUAL_DEFAULT;
     rest /= others;
     if (s->common_count > 0)
         rest = MIN(rest, s->common_fractions[s->common_count - 1]);
@@ -259,6 +291,46 @@ static double histogram_below(const struct comparison *c)
            (double)(s->bound_count - 1);
 }
 
+/* Times of creation and serial keys grow with the table. For such a column, this is the value that
+ * the newest row probably has. For other columns it is not above the histogram. */
+static double newest_value(const struct comparison *c)
+{
+    const struct column_statistics *s = c->stats;
+    double                          top;
+
+    switch (c->type->oid) {
+    case OID_DATE:
+        return (double)c->now_us / (double)US_PER_DAY;
+    case OID_TIMESTAMP:
+    case OID_TIMESTAMPTZ:
+        return (double)c->now_us;
+    case OID_INT4:
+    case OID_INT8:
+        top = (double)s->bounds[s->bound_count - 1].i;
+        if (s->distinct <= SERIAL_DISTINCT)
+            return top + (top - (double)s->bounds[0].i) * c->added / (1 - c->added);
+        return top;
+    default:
+        return -HUGE_VAL;
+    }
+}
+
+/* The fraction of all rows below the value, given that fraction of the analyzed ones. Newer rows
+ * are spread evenly between the histogram and the newest value, or else like the analyzed ones. */
+static double with_new_rows(const struct comparison *c, double below)
+{
+    double newest, top, part;
+
+    if (c->added == 0 || c->stats->bound_count < 2 || c->type->datum_kind != DATUM_INT)
+        return below;
+    newest = newest_value(c);
+    top = (double)c->stats->bounds[c->stats->bound_count - 1].i;
+    if (newest <= top)
+        return below;
+    part = ((double)c->value->i - top) / (newest - top);
+    return (1 - c->added) * below + c->added * MAX(0, MIN(part, 1));
+}
+
 static double range_fraction(const struct comparison *c)
 {
     const struct column_statistics *s = c->stats;
@@ -273,7 +345,7 @@ static double range_fraction(const struct comparison *c)
         if ((below && d < 0) || (!below && d > 0) || (inclusive && d == 0))
             common += s->common_fractions[i];
     }
-    part = histogram_below(c);
+    part = with_new_rows(c, histogram_below(c));
     /* Never exactly zero: rows added since ANALYZE may be there. */
     return common + MAX(rest * (below ? part : 1 - part), 0.0001);
 }
@@ -288,16 +360,15 @@ static double comparison_fraction(const struct comparison *c)
 double param_estimate_rows(struct sql_context *c, const struct param_estimate *g,
                            const datum *value)
 {
-    const struct table_statistics *t = catalog_statistics(c->catalog, g->table_oid);
-    struct comparison x = {.order = g->order, .value = value, .is_null = value == NULL};
+    struct comparison x = comparison_on(
+        c, source_in_table(c->catalog, g->table_oid, g->column, g->type), g->type, g->order);
     struct array_view view;
     double            elements = 1;
 
-    x.stats = column_statistics_of(t, g->column, g->type);
     if (x.stats == NULL)
         return g->rows; /* no statistics: keep the planned estimate */
-    x.rows = MAX(1, t->rows);
-    x.type = type_by_oid(g->type);
+    x.value = value;
+    x.is_null = value == NULL;
     if (g->order == 'a' && value != NULL) {
         status st = array_open(value->s, &view);
 
@@ -369,28 +440,21 @@ static double array_elements(struct level *lv, struct expr *array, bool *varies)
 
 static double packed_selectivity(struct level *lv, struct expr *e, const struct comparison *c)
 {
-    const struct rel *r = rel_of_column(lv, expr_strip(e->binary.left));
-    bool              varies;
-    double            count = array_elements(lv, e->binary.right, &varies), part;
+    bool   varies;
+    double count = array_elements(lv, e->binary.right, &varies), part;
 
     if (c->stats == NULL)
         return MIN(0.5, EQUAL_DEFAULT * count);
     part = MIN(1, count * equal_fraction(c));
     if (varies && c->rows >= ROWS_MATTER)
-        note_param_estimate(lv, &(struct param_estimate){.table_oid = r->ref->table->oid,
-                                                         .type = c->column->type,
-                                                         .column = c->column->column.column,
-                                                         .order = 'a',
-                                                         .value = e->binary.right,
-                                                         .rows = part * c->rows});
+        note_rows(lv, c, 'a', e->binary.right, part);
     return part;
 }
 
 static double list_fraction(struct level *lv, struct expr *list, struct comparison *c)
 {
-    const struct rel *r = rel_of_column(lv, c->column);
-    size_t            count = MIN(list->list.count, LIST_SAMPLE);
-    double            sum = 0;
+    size_t count = MIN(list->list.count, LIST_SAMPLE);
+    double sum = 0;
 
     for (size_t i = 0; i < count; i++) {
         struct expr       *v = expr_strip(list->list.args[i]);
@@ -403,7 +467,7 @@ static double list_fraction(struct level *lv, struct expr *list, struct comparis
             known_value(lv, v, &c->computed, &c->is_null, &varies))
             c->value = &c->computed;
         if (varies && value_matters(c))
-            note_comparison(lv, r, c, v);
+            note_comparison(lv, c, v);
         if (!c->is_null)
             sum += equal_fraction(c);
     }
@@ -413,13 +477,8 @@ static double list_fraction(struct level *lv, struct expr *list, struct comparis
 
 static double array_selectivity(struct level *lv, struct expr *e)
 {
-    struct expr      *list = e->binary.right, *column = expr_strip(e->binary.left);
-    const struct rel *r = rel_of_column(lv, column);
-    struct comparison c = {.stats = statistics_of_column(lv, column),
-                           .rows = r != NULL ? r->raw_rows : 0,
-                           .type = type_by_oid(column->type),
-                           .column = column,
-                           .order = '='};
+    struct expr      *list = e->binary.right;
+    struct comparison c = comparison_of(lv, expr_strip(e->binary.left), '=');
     double            tried;
 
     if (c.stats == NULL && evaluated_selectivity(lv, e, &tried))
@@ -443,13 +502,11 @@ static double null_selectivity(struct level *lv, struct expr *e)
 
 static double bool_selectivity(struct level *lv, struct expr *e)
 {
-    struct comparison c = {.stats = statistics_of_column(lv, e), .order = '='};
+    struct comparison c = comparison_of(lv, e, '=');
     const datum       yes = {.b = true};
 
     if (c.stats == NULL || e->type != OID_BOOL)
         return 0.5;
-    c.rows = rel_of_column(lv, e)->raw_rows;
-    c.type = type_by_oid(OID_BOOL);
     c.value = &yes;
     return equal_fraction(&c);
 }
@@ -467,6 +524,20 @@ static bool unequal_selectivity(struct level *lv, const struct expr *e, double *
     if (s == NULL || equality.call.op == NULL || equality.call.op->order != '=')
         return false;
     *out = MAX(1 - s->null_fraction - condition_selectivity(lv, &equality, EQUAL_DEFAULT), 0.0001);
+    return true;
+}
+
+/* x = x remains of x = COALESCE($1, x) if $1 is null. It keeps all rows but the nulls. */
+static bool reflexive_selectivity(struct level *lv, const struct expr *e, double *out)
+{
+    char                            order = e->call.op != NULL ? e->call.op->order : '\0';
+    const struct column_statistics *s;
+
+    if ((order != '=' && order != 'l' && order != 'g') ||
+        !expr_equal(e->call.args[0], e->call.args[1]))
+        return false;
+    s = statistics_of_column(lv, e->call.args[0]);
+    *out = 1 - (s != NULL ? s->null_fraction : EQUAL_DEFAULT);
     return true;
 }
 
@@ -488,8 +559,8 @@ double selectivity(struct level *lv, struct expr *e)
     case EXPR_CALL:
         if (as_comparison(lv, e, &c))
             return comparison_fraction(&c);
-        if (search_selectivity(lv, e, &s) || unequal_selectivity(lv, e, &s) ||
-            evaluated_selectivity(lv, e, &s))
+        if (reflexive_selectivity(lv, e, &s) || search_selectivity(lv, e, &s) ||
+            unequal_selectivity(lv, e, &s) || evaluated_selectivity(lv, e, &s))
             return s;
         return e->call.op != NULL && e->call.op->order == '=' ? EQUAL_DEFAULT : RANGE_DEFAULT;
     case EXPR_ARRAY_OP:
@@ -503,6 +574,13 @@ double selectivity(struct level *lv, struct expr *e)
     default:
         return 0.5;
     }
+}
+
+static double guess_factor_of(const struct level *lv, struct expr *e)
+{
+    const struct rel *r = rel_of_column(lv, expr_strip(e));
+
+    return r != NULL ? guess_factor(r) : 1;
 }
 
 double condition_selectivity(struct level *lv, struct expr *e, double fallback)
@@ -529,6 +607,8 @@ double condition_selectivity(struct level *lv, struct expr *e, double fallback)
         distinct = MAX(distinct, other);
         if (distinct > 0)
             return 1 / distinct;
+        if (fallback > 0 && expr_rels(lv, x) != 0 && expr_rels(lv, y) != 0)
+            return fallback * MIN(guess_factor_of(lv, x), guess_factor_of(lv, y));
     }
     return fallback;
 }
@@ -540,14 +620,14 @@ static double distinct_or_rows(struct level *lv, struct expr *e, double *not_nul
 {
     const struct column_statistics *s = statistics_of_column(lv, e);
     const struct rel               *r = rel_of_column(lv, expr_strip(e));
+    double                          distinct = distinct_values(lv, e), rows;
 
-    if (s != NULL && s->distinct != 0) {
-        *not_null *= 1 - s->null_fraction;
-        return distinct_of(s, r->raw_rows);
+    if (distinct > 0 || r == NULL) {
+        *not_null *= s != NULL ? 1 - s->null_fraction : 1;
+        return distinct;
     }
-    if (r != NULL && r->subquery != NULL && in_bulk(lv, r->subquery->rows) > 0)
-        return r->subquery->rows;
-    return r != NULL && r->layout != NULL ? r->raw_rows : distinct_values(lv, e);
+    rows = relation_rows(lv, r);
+    return r->layout != NULL || in_bulk(lv, rows) > 0 ? rows : 0;
 }
 
 double clause_selectivity(struct level *lv, struct expr *e)

@@ -29,7 +29,8 @@ static void add_rows(struct sql_fixture *s, const char *table, int first, int la
     sql_run(s, sql);
 }
 
-/* It has `rows` rows, and its statistics know of the first `known`. */
+/* It has `rows` rows, and the planner knows of the first `known`, as if another node had written
+ * the rest. */
 static void make_table(struct sql_fixture *s, const char *table, int known, int rows)
 {
     char sql[200];
@@ -41,6 +42,8 @@ static void make_table(struct sql_fixture *s, const char *table, int known, int 
     add_rows(s, table, 1, known);
     analyze(s, table);
     add_rows(s, table, known + 1, rows);
+    catalog_close(s->catalog);
+    assert_st_ok(catalog_open(s->f->env, s->f->txns, "admin", &s->catalog));
 }
 
 /* The text of EXPLAIN ANALYZE. */

@@ -146,7 +146,7 @@ SQL_TEST(errors_leave_nothing)
     assert_error(s, "SELECT 1 / (id - 2990) FROM (SELECT * FROM t ORDER BY s, id OFFSET 0) x",
                  "22012: division by zero");
     assert_error(s, "SELECT s, sum(1 / (id - 2990)) FROM t GROUP BY s", "22012: division by zero");
-    assert_error(s, "SELECT * FROM t JOIN r ON t.k = r.k AND 1 / (t.id - 2990) < 5",
+    assert_error(s, "SELECT * FROM t JOIN r ON t.k = r.k AND 1 / (t.id - 2921) < 5",
                  "22012: division by zero");
     assert_int_equal(s->context.temp.used, 0);
 }
