@@ -221,7 +221,7 @@ static status open_insert(struct frame *f, struct trigger_batch *b, struct inser
     b->steps++;
     TRY_RETURN(nested_plan(f, x->statement, false, &x->runner));
     if (p->has_rows || !plan_inserts_one_row(p->planned->plan) ||
-        may_name_sequence(p->planned->variables))
+        planned_depends_on_values(p->planned) || may_name_sequence(p->planned->variables))
         return STATUS_OK;
     x->runner.feed = &x->feed;
     st = runner_open(&x->runner);

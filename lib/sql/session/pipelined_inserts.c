@@ -231,6 +231,7 @@ static bool may_begin(struct sql_session *s, const struct portal *x, uint32_t ro
 {
     return UNLIKELY(may_have_followers(s, x, rows_max)) &&
            settings_get_int(s->settings, SETTING_PIPELINED_INSERTS) != 0 &&
+           !planned_depends_on_values(x->run.planned) &&
            execution_suits_pipelining(x->run.execution);
 }
 

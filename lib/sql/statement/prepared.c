@@ -11,8 +11,11 @@
 #include "sql/catalog/history/historical_view.h"
 #include "sql/facts.h"
 #include "sql/catalog/named/types.h"
+#include "sql/catalog/statistics.h"
 #include "sql/exec/exec.h"
+#include "sql/exec/pipelined_insert.h"
 #include "sql/knobs.h"
+#include "sql/plan/cost/relation_rows.h"
 #include "sql/statement/statement_stats.h"
 #include "txn/txn.h"
 
@@ -51,6 +54,11 @@ void prepared_unref(struct prepared *p)
     statement_entry_unref(p->entry);
     arena_free(p->arena);
     heap_free(p);
+}
+
+bool planned_depends_on_values(const struct planned *p)
+{
+    return p->assumptions.count > 0 || plan_depends_on_values(p->plan);
 }
 
 const struct result_column *planned_columns(const struct planned *p, size_t *count)
@@ -189,6 +197,20 @@ static bool returns_rows(const struct prepared *p)
     return count > 0 || p->node->node_case == PG_QUERY__NODE__NODE_SELECT_STMT;
 }
 
+/* Automatic ANALYZE cannot help a transaction that fills a table and searches it in turns. */
+static void note_table_sizes(struct sql_context *c, struct planned *p)
+{
+    enum { GROWTH_FACTOR = 4 };
+
+    if (p->table_count == 0 || plan_inserts_one_row(p->plan))
+        return;
+    p->growth_max = ARENA_ARRAY(p->arena, double, p->table_count);
+    for (size_t i = 0; i < p->table_count; i++)
+        p->growth_max[i] = catalog_growth(c->catalog, p->table_oids[i]) +
+                           (GROWTH_FACTOR - 1) * table_rows(c->catalog, p->table_oids[i]) +
+                           (double)KNOB(REPLAN_GROWTH_ROWS);
+}
+
 status prepared_plan(struct sql_context *c, struct prepared *p, const struct plan_values *values)
 {
     struct planned   *planned;
@@ -200,12 +222,14 @@ status prepared_plan(struct sql_context *c, struct prepared *p, const struct pla
     planned = p->bound;
     p->bound = NULL;
     span_begin(c->env, &timer, SPAN_PLAN);
+    customize_query(c, planned->arena, planned->query, values, &planned->assumptions);
     st = plan_query_for(c, planned->arena, planned->query, values, &planned->plan);
     span_end(c->env, &timer, !st_ok(st));
     if (!st_ok(st)) {
         planned_unref(planned);
         return st;
     }
+    note_table_sizes(c, planned);
     planned->shape = plan_shape_of(planned->plan, p->syntax.calls);
     planned->uses_catalog = catalog_view_is_validated(c->catalog);
     p->planned = planned;
@@ -238,21 +262,27 @@ static void keep_other(struct prepared *p, struct planned *other)
     p->other_count++;
 }
 
+static bool suits(struct sql_context *c, const struct planned *p, const struct plan_values *values,
+                  struct arena *a)
+{
+    return assumptions_hold(c, &p->assumptions, values, a) && plan_suits(c, p->plan, values, a);
+}
+
 status prepared_suit(struct sql_context *c, struct prepared *p, const struct plan_values *values,
                      struct arena *a)
 {
     struct planned *before = p->planned;
     status          st;
 
-    if (!plan_depends_on_values(before->plan) ||
-        (plan_suits(c, before->plan, values, a) && !KNOB_CHANCE(REPLAN_CHANCE)))
+    if (!planned_depends_on_values(before) ||
+        (suits(c, before, values, a) && !KNOB_CHANCE(REPLAN_CHANCE)))
         return STATUS_OK;
     for (size_t i = 0; i < p->other_count; i++) {
         struct planned *other = p->others[i];
 
         if (other->version != before->version || other->settings != before->settings ||
             other->wants_keys != before->wants_keys || !is_for_role(c, other) ||
-            !plan_suits(c, other->plan, values, a))
+            !suits(c, other, values, a))
             continue;
         take_other(p, i);
         return STATUS_OK;
@@ -274,6 +304,15 @@ static bool plan_is_current(const struct sql_context *c, const struct prepared *
     return p->planned != NULL && p->planned->version == catalog_version(c->catalog) &&
            p->planned->settings == c->settings.generation && is_for_role(c, p->planned) &&
            p->planned->wants_keys == p->wants_keys;
+}
+
+static bool is_outgrown(const struct sql_context *c, const struct planned *p)
+{
+    for (size_t i = 0; p->growth_max != NULL && i < p->table_count; i++)
+        if (KNOB_HIT(REPLAN_GROWTH_ROWS,
+                     catalog_growth(c->catalog, p->table_oids[i]) > p->growth_max[i]))
+            return true;
+    return false;
 }
 
 /* A connection pool that serves several roles on one connection plans once per role. */
@@ -317,7 +356,7 @@ status prepared_lock_tables(struct sql_context *c, struct prepared *p, bool *cur
     }
     if (UNLIKELY(catalog_view_is_historical(c->catalog)))
         TRY_RETURN(lock_current_tables(c, p));
-    *current = plan_is_current(c, p);
+    *current = plan_is_current(c, p) && !is_outgrown(c, p->planned);
     c->queried = true;
     return STATUS_OK;
 }

@@ -7,6 +7,7 @@
 #include "sql/bind/rewrite/authorize.h"
 #include "sql/bind/bind.h"
 #include "sql/plan/plan.h"
+#include "sql/statement/custom_plan.h"
 #include "sql/statement/kind.h"
 #include "sql/statement/plan_shape.h"
 
@@ -34,10 +35,12 @@ struct planned {
     size_t                   key_count;
     const struct cursor_key *keys; /* they follow the statement's columns in each batch */
     const struct bind_variables
-        *variables; /* the routine variables behind its parameters, or NULL */
+                      *variables;   /* the routine variables behind its parameters, or NULL */
+    struct assumptions assumptions; /* about the parameters; the plan is wrong unless they hold */
+    double            *growth_max;  /* by table: the catalog_growth() that makes the plan stale */
 };
 
-enum { OTHER_PLANS_MAX = 3 };
+enum { OTHER_PLANS_MAX = 7 };
 
 /* A parsed statement, planned on demand. Runners hold references, so that replacing the unnamed
  * statement does not free the plan of an open portal. */
@@ -89,6 +92,8 @@ struct prepared *prepared_new(struct sql_context *c, const char *name);
 void             prepared_unref(struct prepared *p);
 void             planned_unref(struct planned *p);
 
+/* Whether other parameter values could need another plan. */
+bool                        planned_depends_on_values(const struct planned *p);
 /* The result columns, without keys. */
 const struct result_column *planned_columns(const struct planned *p, size_t *count);
 
@@ -118,8 +123,9 @@ status prepared_admit(struct sql_context *c, const struct prepared *p,
 /* The first half of prepared_plan(), for a caller that needs the parameter types or
  * p->bound->query before the statement is planned. */
 status MAY_YIELD prepared_bind(struct sql_context *c, struct prepared *p) MUST_CHECK;
-/* Bind, unless prepared_bind() has just done so, and plan with estimates for `values`, which may be
- * NULL. After an error the statement has no plan. */
+/* Bind, unless prepared_bind() has just done so, and plan for `values`. Before the plan runs with
+ * other values, call prepared_suit(). If `values` is NULL, the plan is correct for all values.
+ * After an error the statement has no plan. */
 status MAY_YIELD prepared_plan(struct sql_context *c, struct prepared *p,
                                const struct plan_values *values) MUST_CHECK;
 /* Set p->planned to a plan that suits `values`: the current one, one cached for similar values, or
@@ -128,7 +134,8 @@ status MAY_YIELD prepared_suit(struct sql_context *c, struct prepared *p,
                                const struct plan_values *values, struct arena *a) MUST_CHECK;
 
 /* Lock the plan's tables in this transaction, then report whether the plan is current. The order
- * matters: a plan points into descriptors, and only the lock keeps them from changing. */
+ * matters: a plan points into descriptors, and only the lock keeps them from changing. A plan is
+ * also stale if a table has outgrown its estimate. */
 status MAY_YIELD prepared_lock_tables(struct sql_context *c, struct prepared *p, bool *current)
     MUST_CHECK;
 /* The same, but replace a stale plan. FEATURE_NOT_SUPPORTED: the result columns, which the client

@@ -55,8 +55,8 @@ static status suit(struct runner *r)
 {
     struct plan_values values = {r->params, r->param_nulls, r->param_count};
 
-    /* A feed has no values yet, and EXPLAIN shows the same plan with and without ANALYZE. */
-    if (r->param_count == 0 || r->feed != NULL || r->instrument)
+    /* A feed has no values yet. Its plan must serve all values. */
+    if (r->param_count == 0 || r->feed != NULL)
         return STATUS_OK;
     return prepared_suit(r->context, r->statement, &values, r->arena);
 }

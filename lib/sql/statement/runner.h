@@ -39,7 +39,7 @@ void runner_deinit(struct runner *r);
 /* Allocate `count` zeroed parameters for the caller to fill. */
 void runner_alloc_params(struct runner *r, size_t count);
 
-/* Plan the statement with estimates for the runner's parameters. */
+/* Plan the statement for the runner's parameters. */
 status MAY_YIELD runner_plan(struct runner *r) MUST_CHECK;
 /* Revalidate the statement's plan and keep it, so that its columns can be described long before
  * the run. runner_open() revalidates a kept plan again. */
@@ -50,7 +50,7 @@ status MAY_YIELD runner_suit_plan(struct runner *r) MUST_CHECK;
 /* Open the execution unless it is open. Plans a statement that has no plan. An existing plan must
  * be kept by this runner, or must have been created or validated in this SQL statement. */
 status MAY_YIELD runner_open(struct runner *r) MUST_CHECK;
-/* The same with exactly the plan that prepared_plan() has just created. */
+/* The same with exactly the plan that runner_plan() has just created. */
 status MAY_YIELD runner_open_planned(struct runner *r) MUST_CHECK;
 /* Pass rows to `sink` (NULL: drop them) until the end, or until r->drained is `rows_max` (0: no
  * limit). With a limit, other statements of the transaction may run before the next call. */

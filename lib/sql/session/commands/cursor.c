@@ -229,10 +229,10 @@ static status open_cursor(struct sql_session *s, struct portal *x, int options)
     x->is_scrollable = may_scroll(options, q);
     x->is_holdable = (options & CURSOR_HOLD) != 0;
     (void)cursor_of(x);
-    TRY_RETURN(prepared_plan(&s->context, p, NULL));
+    session_inherit_params(s, &x->run);
+    TRY_RETURN(runner_plan(&x->run));
     audit_plan(s, p);
     x->has_rows = p->has_rows;
-    session_inherit_params(s, &x->run);
     x->run.is_lasting = true;
     TRY_RETURN(runner_open_planned(&x->run));
     TRY_RETURN(execution_lock_members(x->run.execution));

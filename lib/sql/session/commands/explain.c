@@ -240,7 +240,7 @@ static status explain_query(struct explaining *e, const PgQuery__Node *query,
     session_inherit_params(s, &r);
     st = cursor != NULL ? cursor_bind(s, p, cursor->options) : STATUS_OK;
     if (st_ok(st))
-        st = prepared_plan(&s->context, p, NULL);
+        st = runner_plan(&r);
     if (st_ok(st))
         st = explain_plan(e, &r, p->planned);
     runner_deinit(&r);

@@ -167,7 +167,7 @@ static void record_plan(struct sql_session *s, const struct runner *r, bool is_l
             return;
         *e = statement_stats_get(s->server->stats, s->database, s->user, s->log.text);
     }
-    note_plan(s, r, e, !is_own || r->planned->plan->estimate_count > 0, is_large_run);
+    note_plan(s, r, e, !is_own || planned_depends_on_values(r->planned), is_large_run);
     if (!is_own)
         statement_entry_unref(other);
 }
