@@ -3,6 +3,7 @@
  * no reference to it. */
 #include "sql/plan/inherit.h"
 
+#include "sql/plan/cost/relation_rows.h"
 #include "sql/plan/prune.h"
 #include "sql/table/partition_key.h"
 
@@ -14,13 +15,6 @@ enum {
 #define COST_MEMBER 1.0 /* switching to the next member */
 
 /* ---- the sample ---- */
-
-static double rows_of(struct catalog_view *v, uint32_t oid)
-{
-    const struct table_statistics *s = catalog_statistics(v, oid);
-
-    return s != NULL ? s->rows : ROWS_DEFAULT;
-}
 
 /* The largest of some sampled children. *rows is their average size. NULL: none can be read. */
 static const struct table_desc *sample_child(struct catalog_view *v, const struct hierarchy *h,
@@ -38,7 +32,7 @@ static const struct table_desc *sample_child(struct catalog_view *v, const struc
 
         if (t == NULL)
             continue;
-        own = table_is_partitioned(t) ? ROWS_DEFAULT : rows_of(v, oid);
+        own = table_is_partitioned(t) ? ROWS_DEFAULT : table_rows(v, oid);
         *rows += own / (double)count;
         best = own > most ? oid : best;
         most = MAX(most, own);
@@ -50,7 +44,7 @@ void inherit_setup(struct level *lv, struct rel *r)
 {
     struct catalog_view     *v = lv->p->c->catalog;
     const struct table_desc *t = r->ref->table, *child;
-    double                   own = table_is_partitioned(t) ? 0 : rows_of(v, t->oid), rows = 1;
+    double                   own = table_is_partitioned(t) ? 0 : table_rows(v, t->oid), rows = 1;
     double                   average;
 
     r->member_count = 1;

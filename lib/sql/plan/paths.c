@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "sql/plan/cost/bulk.h"
+#include "sql/plan/cost/relation_rows.h"
 #include "sql/plan/inherit.h"
 #include "sql/plan/system_paths.h"
 #include "sql/plan/index_match.h"
@@ -556,8 +557,7 @@ static struct plan_node *function_node(struct level *lv, struct rel *r)
     n->function.ordinality = r->ref->with_ordinality;
     n->function.column_count = r->ref->column_count;
     n->function.column_types = r->ref->column_types;
-    n->rows =
-        r->ref->several_functions || r->ref->function->kind == EXPR_SET_CALL ? ROWS_DEFAULT : 1;
+    n->rows = r->raw_rows;
     n->total = n->rows * COST_ROW;
     return n;
 }
@@ -635,9 +635,7 @@ status rel_setup(struct level *lv, struct rel *r)
         plan_note_table(lv->p, ref->table->oid);
         if (ref->table->virtual_table == NULL)
             TRY_RETURN(table_layout_new(lv->p->c, lv->p->a, ref->table, &r->layout));
-        if (r->layout != NULL)
-            r->stats = catalog_statistics(lv->p->c->catalog, ref->table->oid);
-        r->raw_rows = r->stats != NULL ? MAX(1, r->stats->rows) : ROWS_DEFAULT;
+        estimate_table(lv, r);
         if (ref->has_members)
             inherit_setup(lv, r);
         if (ref->visible != NULL || ref->barrier_count > 0 || lv->p->secret_depth > 0)
@@ -646,7 +644,9 @@ status rel_setup(struct level *lv, struct rel *r)
     case TABLE_REF_SUBQUERY:
         return plan_subquery_in_from(lv, r);
     case TABLE_REF_FUNCTION:
-        return prepare_lateral_expr(lv, r, &ref->function);
+        TRY_RETURN(prepare_lateral_expr(lv, r, &ref->function));
+        estimate_function(lv, r);
+        return STATUS_OK;
     case TABLE_REF_VALUES:
         for (size_t i = 0; i < ref->value_row_count; i++) {
             for (size_t k = 0; k < ref->column_count; k++)
