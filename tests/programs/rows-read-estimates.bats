@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # Wrong or missing estimates, and parameters, must not make a statement read or compare far more rows than it needs.
 # bats file_tags=fast
+# shellcheck disable=SC2016 # $1 is a parameter of SQL
 load common
 
 setup() {
