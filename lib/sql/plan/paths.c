@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "sql/plan/cost/bulk.h"
+#include "sql/plan/cost/relation_rows.h"
 #include "sql/plan/demand.h"
 #include "sql/plan/inherit.h"
 #include "sql/plan/system_paths.h"
@@ -580,18 +581,6 @@ static void filter_rel(struct level *lv, struct rel *r, struct plan_node *n)
         n->rows = clamp_rows(n->rows * selectivity(lv, estimated));
 }
 
-/* Most arrays are short, such as the keys of one request. */
-static double function_rows(const struct table_ref *ref)
-{
-    enum { FN_UNNEST = 2331, ARRAY_ROWS = 100 };
-
-    if (ref->several_functions)
-        return ROWS_DEFAULT;
-    if (ref->function->kind != EXPR_SET_CALL)
-        return 1;
-    return ref->function->call.fn->oid == FN_UNNEST ? ARRAY_ROWS : ROWS_DEFAULT;
-}
-
 static struct plan_node *function_node(struct level *lv, struct rel *r)
 {
     struct plan_node *n = node_new(lv->p, PLAN_FUNCTION_SCAN);
@@ -603,7 +592,7 @@ static struct plan_node *function_node(struct level *lv, struct rel *r)
     n->function.ordinality = r->ref->with_ordinality;
     n->function.column_count = r->ref->column_count;
     n->function.column_types = r->ref->column_types;
-    n->rows = function_rows(r->ref);
+    n->rows = r->raw_rows;
     n->total = n->rows * COST_ROW;
     return n;
 }
@@ -696,9 +685,7 @@ status rel_setup(struct level *lv, struct rel *r)
         plan_note_table(lv->p, ref->table->oid);
         if (ref->table->virtual_table == NULL)
             TRY_RETURN(table_layout_new(lv->p->c, lv->p->a, ref->table, &r->layout));
-        if (r->layout != NULL)
-            r->stats = catalog_statistics(lv->p->c->catalog, ref->table->oid);
-        r->raw_rows = r->stats != NULL ? MAX(1, r->stats->rows) : ROWS_DEFAULT;
+        estimate_table(lv, r);
         if (ref->has_members)
             inherit_setup(lv, r);
         if (ref->visible != NULL || ref->barrier_count > 0 || lv->p->secret_depth > 0)
@@ -708,7 +695,9 @@ status rel_setup(struct level *lv, struct rel *r)
         r->request = lv->asking = request_for_subquery(lv, r);
         return plan_subquery_in_from(lv, r);
     case TABLE_REF_FUNCTION:
-        return prepare_lateral_expr(lv, r, &ref->function);
+        TRY_RETURN(prepare_lateral_expr(lv, r, &ref->function));
+        estimate_function(lv, r);
+        return STATUS_OK;
     case TABLE_REF_VALUES:
         for (size_t i = 0; i < ref->value_row_count; i++) {
             for (size_t k = 0; k < ref->column_count; k++)
