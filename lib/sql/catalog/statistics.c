@@ -2,6 +2,7 @@
 
 #include "kv/kv.h"
 #include "sql/catalog/counters.h"
+#include "rpc/reachability.h"
 #include "sql/catalog/internal.h"
 
 enum { CHANGES_MIN = 500, GROWTH_FACTOR = 4, PAUSE_US = 60 * 1000 * 1000 };
@@ -133,9 +134,8 @@ void changes_free(struct catalog *c)
 static uint64_t pause_us(const struct catalog *c, uint32_t table_oid)
 {
     const struct kv *kv = txn_system_kv(c->txns);
-    uint64_t         nodes[2];
 
-    if (kv_nodes(kv, nodes, ARRAY_LEN(nodes)) < ARRAY_LEN(nodes))
+    if (!rpc_has_peers(kv_rpc(kv)))
         return PAUSE_US;
     return PAUSE_US + (hash_u64(table_oid) + kv_node_id(kv)) % TURNS * TURN_US;
 }
