@@ -689,9 +689,16 @@ status hash_join_build(struct op *op, const struct join_table **out)
     *out = NULL;
     if (!st_ok(st))
         return op_defer_error(op, st, 1);
-    if (o->parts == NULL && !o->has_read_left && o->p.marks == NULL && st_ok(o->right_failure) &&
-        !is_swapped(o))
-        *out = o->table;
+    if (o->parts != NULL || o->has_read_left || o->p.marks != NULL || !st_ok(o->right_failure) ||
+        is_swapped(o))
+        return STATUS_OK;
+    /* The caller may take op.arena, and the table must go with it. */
+    if (o->kept != NULL)
+        arena_adopt(op->arena, o->kept_arena);
+    o->kept = NULL;
+    o->kept_arena = NULL;
+    o->is_constant = false;
+    *out = o->table;
     return STATUS_OK;
 }
 
