@@ -372,7 +372,8 @@ static bool widen_hull(const struct range_match *w, struct hull *h, const struct
         struct expr *value = end_in_hull(w, h, arm->items[i], &is_strict);
 
         nested = nested == NULL && arm->items[i]->kind == EXPR_OR ? arm->items[i] : nested;
-        if (value == NULL)
+        /* A subquery may lock rows or fail, and must run only if a row reaches its arm. */
+        if (value == NULL || expr_has_kind(value, EXPR_SUBQUERY))
             continue;
         exprs_add_new(a, &h->values, value);
         if (!is_strict)
