@@ -527,9 +527,8 @@ void store_sweeper(struct env *env, void *store)
         at_leaderless = sweep(s, at_leaderless, false);
         if (!store_is_ending(s))
             st_clear(store_remove_orphans(s)); /* retried in the next iteration */
-        if (look % SWEEP_POLLS != 0)
-            continue;
-        at = sweep(s, at, true);
         snapshots_sweep(s);
+        if (look % SWEEP_POLLS == 0)
+            at = sweep(s, at, true);
     }
 }

@@ -14,6 +14,9 @@
  * Between distant stores, an interrupted call is retried for RESUME_US. Both sides keep their state
  * meanwhile, and the receiver only acknowledges a chunk that it already has.
  *
+ * A sender that gives up cancels the snapshot with a SNAPSHOT_END that counts no chunks. If that
+ * call is lost, or the sender crashes, the receiver drops the snapshot after a period of silence.
+ *
  * The sender may have garbage-collected versions that readers at the receiver still need. So its GC
  * thresholds come with the data, and the receiver refuses reads below them.
  *
@@ -45,6 +48,7 @@ struct incoming {
     struct received_thresholds thresholds; /* of the store once it is installed */
     uint64_t                   chunks;
     uint64_t                   heard_us;
+    uint64_t                   unreachable_us; /* when the sender's node was last found silent */
     struct engine_builder     *builder;
     struct buf                 end, meta_start, meta_end; /* of what it replaces */
     bool                       is_busy;                   /* a fiber works on it */
@@ -189,16 +193,19 @@ static void give_up(struct snapshots *n)
     env_signal(n->s->env, &n->turn);
 }
 
-/* A sender that may resume is waited for, unless another snapshot needs the turn. */
+/* A sender that may resume is waited for longer while it is unreachable, unless another snapshot
+ * needs the turn. */
 static bool is_abandoned(const struct snapshots *n, bool is_turn_wanted)
 {
     const struct incoming *i = n->incoming;
-    uint64_t               silent_us = env_mono_us(n->s->env) - i->heard_us;
+    uint64_t               now_us = env_mono_us(n->s->env), silent_us = now_us - i->heard_us;
 
+    if (i->is_busy)
+        return false;
     if (i->resumes && !is_turn_wanted)
-        return !i->is_busy && silent_us >= RESUME_US + CALL_US;
-    return !i->is_busy && (silent_us >= SILENCE_US ||
-                           MIN(silent_us, store_silence_us(n->s, i->node_id)) >= DOWN_US);
+        return silent_us >= RESUME_US + CALL_US ||
+               MIN(silent_us, now_us - i->unreachable_us) >= SILENCE_US;
+    return silent_us >= SILENCE_US || MIN(silent_us, store_silence_us(n->s, i->node_id)) >= DOWN_US;
 }
 
 static status await_turn(struct snapshots *n, uint64_t range_id, uint64_t node_id)
@@ -625,10 +632,15 @@ void snapshots_serve(struct store *s)
     rpc_on_call(rpc, RPC_SNAPSHOT_END, &kv__snapshot_end__descriptor, on_end, n);
 }
 
-/* A sender that has died, or no longer leads, sends no notice. */
 void snapshots_sweep(struct store *s)
 {
-    if (s->snapshots->incoming != NULL && is_abandoned(s->snapshots, false))
+    struct incoming *i = s->snapshots->incoming;
+
+    if (i == NULL)
+        return;
+    if (rpc_is_distant_and_silent(s->o.rpc, i->node_id))
+        i->unreachable_us = env_mono_us(s->env);
+    if (is_abandoned(s->snapshots, false))
         give_up(s->snapshots);
 }
 

@@ -11,6 +11,7 @@
 enum {
     DISTANT_CHUNK_MAX = 2 << 20,
     RESUME_PAUSE_US = 200 * 1000,
+    CANCEL_US = 1000 * 1000,
 };
 
 void store_set_snapshot_rate(struct store *s, uint64_t bytes_per_s)
@@ -278,6 +279,18 @@ static status send_state(struct outgoing *g)
     return st;
 }
 
+/* Free the receiver for other snapshots. It refuses an end without chunks, and drops its state. */
+static void cancel(struct outgoing *g)
+{
+    Kv__SnapshotEnd   m = KV__SNAPSHOT_END__INIT;
+    ProtobufCMessage *answer;
+
+    m.snapshot_id = g->id;
+    st_clear(rpc_call(g->s->o.rpc, g->node_id, RPC_SNAPSHOT_END, &m.base,
+                      env_deadline(g->s->env, CANCEL_US), g->arena,
+                      &kv__snapshot_answer__descriptor, &answer));
+}
+
 static void send_fiber(struct env *env, void *arg)
 {
     struct outgoing *g = arg;
@@ -303,6 +316,8 @@ static void send_fiber(struct env *env, void *arg)
             store_schedule_ready(s);
         }
     }
+    if (!st_ok(st) && g->id != 0 && !store_is_ending(s))
+        cancel(g);
     st_clear(st);
     buf_deinit(&g->thresholds);
     engine_batch_deinit(&g->ops);

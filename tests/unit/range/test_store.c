@@ -167,6 +167,86 @@ static void successor_of_a_leader(void **state)
     stores_close(&c);
 }
 
+enum { DISTANT_US = 30000 };
+
+static bool is_receiving(void *node)
+{
+    struct store_work work;
+
+    store_work(((struct cluster_node *)node)->store, &work);
+    return work.snapshots > 0;
+}
+
+static void add_fourth_main(struct env *env, void *node)
+{
+    static const uint64_t       four = 4;
+    const struct replica_change change = {.add = &four, .add_count = 1};
+
+    (void)env;
+    st_clear(store_change_replicas(((struct cluster_node *)node)->store, RANGE_FIRST, &change));
+}
+
+/* Node 1 starts a slow snapshot for node 4, which is `latency_us` away from the others. */
+static void begin_a_snapshot(struct cluster *c, uint64_t latency_us)
+{
+    static const uint64_t others[] = {2, 3};
+    static char           large[20000];
+    struct cluster_node  *n = &c->nodes[1];
+
+    stores_open(c, 4, test_seed(1), NULL);
+    for (size_t i = 1; i <= 3; i++) {
+        sim_link_latency(c->nodes[i].machine, c->nodes[4].machine, latency_us, latency_us);
+        sim_link_latency(c->nodes[4].machine, c->nodes[i].machine, latency_us, latency_us);
+    }
+    stores_await_up(c);
+    stores_await_lease(c, KEY, SECOND_US);
+    assert_int_equal(add_replicas(n, RANGE_FIRST, others, 2), ST_SUCCESS);
+    memset(large, 'x', sizeof large - 1);
+    for (int i = 0; i < 40; i++)
+        assert_int_equal(put(n, KEY, large), ST_SUCCESS);
+    store_set_snapshot_rate(n->store, 200000);
+    assert_st_ok(env_spawn(n->env, "add", add_fourth_main, n, NULL));
+    assert_int_equal(sim_run_until(c->sim, is_receiving, &c->nodes[4], 5 * SECOND_US), SIM_DONE);
+    sim_run_us(c->sim, SECOND_US / 5);
+}
+
+/* Node 1 is cut off from the other voters only. The next leader's snapshot need not wait. */
+static void sender_loses_its_lead(void **state)
+{
+    (void)state;
+    for (int is_distant = 0; is_distant <= 1; is_distant++) {
+        struct cluster c = {0};
+
+        begin_a_snapshot(&c, is_distant ? DISTANT_US : 100);
+        for (size_t i = 2; i <= 3; i++) {
+            sim_link_cut(c.nodes[1].machine, c.nodes[i].machine, true);
+            sim_link_cut(c.nodes[i].machine, c.nodes[1].machine, true);
+        }
+        sim_run_us(c.sim, 5 * SECOND_US);
+        assert_false(is_receiving(&c.nodes[4]));
+        assert_true(engine_applied(c.nodes[4].engine, RANGE_FIRST) > 0);
+        stores_close(&c);
+    }
+}
+
+/* No other node is left to ask for the receiver's turn. */
+static void distant_sender_restarts(void **state)
+{
+    struct cluster c = {0};
+
+    (void)state;
+    begin_a_snapshot(&c, DISTANT_US);
+    for (size_t i = 1; i <= 3; i++)
+        stores_crash(&c.nodes[i], SIM_KILL);
+    sim_run_us(c.sim, 5 * SECOND_US);
+    stores_restart(&c.nodes[1]);
+    sim_run_us(c.sim, 18 * SECOND_US);
+    assert_true(is_receiving(&c.nodes[4]));
+    sim_run_us(c.sim, 7 * SECOND_US);
+    assert_false(is_receiving(&c.nodes[4]));
+    stores_close(&c);
+}
+
 /* Node 3 hears of a split when the new range is led by node 4, which came by a snapshot: its log
  * does not reach back to what a split leaves. */
 static void late_for_a_split(void **state)
@@ -374,6 +454,9 @@ int main(void)
         T("a commit to a range with one replica is never denied", commit_to_a_lone_replica),
         T("a replica that leads does not keep its successor's snapshot waiting",
           successor_of_a_leader),
+        T("a sender that no longer leads cancels its snapshot", sender_loses_its_lead),
+        T("a snapshot is dropped if its sender is back and does not resume it",
+          distant_sender_restarts),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
