@@ -307,6 +307,11 @@ bench-counts: programs ## compare the instructions, calls, messages and bytes of
 	@LINERA_BIN=$(OUT)/bin tests/bench/counts $(ARGS) || [ $$? -eq 77 ]
 .PHONY: bench-counts
 
+bench-readme: programs ## measure the README's table of speeds against PostgreSQL 15; ARGS=--help lists the options
+	@scripts/deps --build postgresql-15 sysbench python3-psycopg2
+	@LINERA_BIN=$(OUT)/bin tests/bench/headline $(ARGS)
+.PHONY: bench-readme
+
 # Needs two libraries that nothing else does; figures that count come from BUILD=release.
 COMPARE_SRC := tests/bench/compare_engines.c $(wildcard tests/bench/target_*.c)
 COMPARE_BIN := $(OUT)/tests/bench/compare_engines

@@ -135,12 +135,12 @@ class Standby(DurablePostgres):
 
 
 @contextlib.contextmanager
-def postgres():
+def postgres(kind=DurablePostgres):
     """PostgreSQL 15 with two streaming standbys. A commit waits for one of them, as a range's does."""
-    with servers((DurablePostgres,)) as (primary,), contextlib.ExitStack() as stack:
+    with servers((kind,)) as (primary,), contextlib.ExitStack() as stack:
         pids = [primary.process.pid]
         for name in "s1", "s2":
-            standby = Standby(f"{primary.folder}-{name}")
+            standby = Standby(f"{primary.folder}-{name}", *primary.flags)
             stack.callback(standby.stop)
             standby.follow(primary, name)
             pids.append(standby.process.pid)
