@@ -21,8 +21,9 @@
 #include "txn/written.h"
 
 enum {
-    SPILL_LEAST = 1 << 20, /* smallest run when memory is short */
+    SPILL_LEAST = 1 << 20, /* the least that a spill must free when memory is short */
     LOCK_SIZE = 1024,      /* one row lock is kept per this many bytes of buffer */
+    LOCK_MEMORY = 256,     /* roughly what a row lock takes */
     YIELD_EVERY = 1024,    /* skipped entries of runs */
 };
 
@@ -406,13 +407,19 @@ static status condense_locks(struct txn *t)
     return STATUS_OK;
 }
 
+/* The first spill also escalates the row locks, which may be far larger than the writes. */
+static size_t memory_to_gain(const struct txn *t)
+{
+    return arena_size(t->buffer.bulk) + (t->spilled == NULL ? t->buffer.live * LOCK_MEMORY : 0);
+}
+
 status txn_spill_if_large(struct txn *t)
 {
     size_t size = arena_size(t->buffer.bulk), limit = t->system->buffer_size;
 
     if (t->spilled != NULL && bulk_lock_count(&t->kv) > t->spilled->locks_max && !speculates(t))
         TRY_RETURN(condense_locks(t));
-    if (LIKELY(size < limit && (size < SPILL_LEAST || !memory_is_short(t->account))))
+    if (LIKELY(size < limit && (memory_to_gain(t) < SPILL_LEAST || !memory_is_short(t->account))))
         return STATUS_OK;
     if (keymap_first(&t->buffer.map) == NULL)
         return STATUS_OK;

@@ -38,6 +38,14 @@ ingests() { curl -s "http://127.0.0.1:$HTTP_PORT/metrics" | awk '/^storage_inges
     [ "$(q 'select count(*), count(*) filter (where k % 6 in (1, 5)) from t')" = "$((rows / 3))|$((rows / 3))" ]
 }
 
+@test "row locks are escalated when memory is short, although the writes are small" {
+    start_node "$BATS_TEST_TMPDIR/store" --sql-memory 9MiB
+    q "create table t (k int primary key, v int, pad text); $fill"
+    await_answer "select count(*) from pg_stats where tablename = 't'" 3 # ANALYZE needs memory too
+    q 'delete from t where k % 2 = 0'
+    [ "$(q 'select count(*) from t')" = $((rows / 2)) ]
+}
+
 @test "statements over many rows keep to their memory: foreign keys, DISTINCT and ORDER BY in aggregates" {
     start_node "$BATS_TEST_TMPDIR/store" --sql-memory 32MiB
     q 'create table p (k int primary key); insert into p select generate_series(1, 100);
