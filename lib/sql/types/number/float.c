@@ -55,35 +55,87 @@ static bool next_reads_back(char *text, double v, bool single)
     return reads_back(text, v, single);
 }
 
-/* Print d.ddde+xx with the fewest digits that parse back. For normal numbers the search starts at
- * the type's guaranteed decimal precision, since trimming zeros finds any shorter form. Subnormal
- * numbers may need only one digit. */
-static void shortest(double v, bool single, char *text, size_t size)
+/* The number digits * 10^exponent. */
+struct decimal {
+    uint64_t digits;
+    int      exponent;
+};
+
+/* The decimal with the fewest digits that parses back to v, which is positive. For normal numbers
+ * the search starts at the type's guaranteed decimal precision, since trimming zeros finds any
+ * shorter form. Subnormal numbers may need only one digit. */
+static struct decimal shortest_by_search(double v, bool single)
 {
-    double least = single ? (double)FLT_MIN : DBL_MIN;
-    int    digits = fabs(v) < least ? 1 : single ? FLT_DIG : DBL_DIG;
-    int    max = single ? FLT_DECIMAL_DIG : DBL_DECIMAL_DIG;
+    double         least = single ? (double)FLT_MIN : DBL_MIN;
+    int            digits = v < least ? 1 : single ? FLT_DIG : DBL_DIG;
+    int            max = single ? FLT_DECIMAL_DIG : DBL_DECIMAL_DIG;
+    char           text[64];
+    const char    *p = text;
+    struct decimal d = {0};
 
     do
-        snprintf(text, size, "%.*e", digits - 1, v);
+        snprintf(text, sizeof text, "%.*e", digits - 1, v);
     while (digits++ < max && !reads_back(text, v, single) && !next_reads_back(text, v, single));
+    for (; *p != 'e'; p++)
+        if (*p != '.')
+            d.digits = d.digits * 10 + (uint64_t)(*p - '0');
+    d.exponent = (int)strtol(p + 1, NULL, 10) - (digits - 2);
+    return d;
 }
 
-/* Convert d.ddde+xx to plain notation if the exponent is small, as PostgreSQL does. */
-static void layout(const char *text, bool single, struct buf *out)
+/* x / 2^shift, rounded down. */
+static uint64_t scale_down(uint128_t x, int shift, bool *is_exact)
 {
-    char        digits[32] = "";
-    size_t      n = 0;
-    const char *p = text;
-    long        exponent;
+    *is_exact = shift <= 0 || x >> shift << shift == x;
+    return (uint64_t)(shift <= 0 ? x << -shift : x >> shift);
+}
 
-    if (*p == '-')
-        buf_put_u8(out, (uint8_t)*p++);
-    for (; *p != 'e'; p++) {
-        if (*p != '.')
-            digits[n++] = *p;
+/* The same decimal by Ryu's method (Adams, 2018), with exact arithmetic in place of its tables.
+ * False: the arithmetic would exceed 128 bits. A float8 from 1e-14 to 1e17 fits. */
+static bool shortest_by_scaling(double v, bool single, struct decimal *out)
+{
+    enum { POWER_MAX = 31 }; /* 5^31 has 72 bits, and a midpoint has 55 */
+    int       bits = single ? FLT_MANT_DIG : DBL_MANT_DIG, exponent;
+    double    fraction = frexp(v, &exponent);
+    uint64_t  mantissa = (uint64_t)(fraction * (double)(UINT64_C(1) << bits));
+    /* Times 10^power, the neighbours of v are between 20 and 200 away. */
+    int       power = (int)ceil(1.30103 - (exponent - bits) * 0.30103);
+    int       shift = 2 - (exponent - bits) - power;
+    uint128_t fives = 1;
+    uint64_t  low, middle, high, unit = 1, rest;
+    bool      is_exact;
+
+    if (power < 0 || power > POWER_MAX)
+        return false;
+    for (int i = 0; i < power; i++)
+        fives *= 5;
+    /* The candidates are above `low`, and at most `high`. Midpoints are excluded. */
+    low = scale_down(fives * (4 * mantissa - (fraction == 0.5 ? 1 : 2)), shift, &is_exact);
+    high = scale_down(fives * (4 * mantissa + 2), shift, &is_exact);
+    high -= is_exact;
+    middle = scale_down(fives * 4 * mantissa, shift, &is_exact);
+    for (out->exponent = -power; high / 10 > low / 10; out->exponent++) {
+        low /= 10;
+        high /= 10;
+        unit *= 10;
     }
-    exponent = strtol(p + 1, NULL, 10);
+    rest = middle % unit * 2;
+    middle /= unit;
+    middle += rest > unit || (rest == unit && (!is_exact || middle % 2 == 1));
+    out->digits = MIN(MAX(middle, low + 1), high);
+    return true;
+}
+
+/* Use plain notation if the exponent is small, as PostgreSQL does. */
+static void layout(struct decimal d, bool single, struct buf *out)
+{
+    char   space[20], *digits = space + sizeof space;
+    size_t n = 0;
+    long   exponent;
+
+    for (; d.digits > 0; d.digits /= 10, n++)
+        *--digits = (char)('0' + d.digits % 10);
+    exponent = d.exponent + (long)n - 1;
     while (n > 1 && digits[n - 1] == '0')
         n--;
     if (exponent < -4 || exponent >= (single ? FLT_DIG : DBL_DIG)) {
@@ -110,8 +162,7 @@ static void layout(const char *text, bool single, struct buf *out)
 
 void float_format(double v, bool single, int extra_digits, struct buf *out)
 {
-    char text[64];
-    int  digits = (single ? FLT_DIG : DBL_DIG) + extra_digits;
+    int digits = (single ? FLT_DIG : DBL_DIG) + extra_digits;
 
     if (isnan(v)) {
         buf_append_cstr(out, "NaN");
@@ -120,8 +171,13 @@ void float_format(double v, bool single, int extra_digits, struct buf *out)
     } else if (v == 0) {
         buf_append_cstr(out, signbit(v) ? "-0" : "0");
     } else if (extra_digits > 0) {
-        shortest(v, single, text, sizeof text);
-        layout(text, single, out);
+        struct decimal d;
+
+        if (v < 0)
+            buf_put_u8(out, '-');
+        if (!shortest_by_scaling(fabs(v), single, &d))
+            d = shortest_by_search(fabs(v), single);
+        layout(d, single, out);
     } else {
         buf_printf(out, "%.*g", MAX(digits, 1), v);
     }
