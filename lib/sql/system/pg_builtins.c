@@ -75,9 +75,14 @@ static status proc_row(struct rows *r, const struct function *f)
     row_int(r, COLUMN_AT(pg_proc, pronargs), f->arg_count);
     row_int(r, COLUMN_AT(pg_proc, pronargdefaults), f->default_count);
     row_int(r, COLUMN_AT(pg_proc, prorettype), f->result_type);
-    TRY_RETURN(row_acl_of(r, COLUMN_AT(pg_proc, proacl), ACL_ON_FUNCTION, f->oid, 0));
-    TRY_RETURN(proc_vectors(r, f));
-    TRY_RETURN(proc_out_columns(r, f));
+    if (rows_want_column(r, COLUMN_AT(pg_proc, proacl)))
+        TRY_RETURN(row_acl_of(r, COLUMN_AT(pg_proc, proacl), ACL_ON_FUNCTION, f->oid, 0));
+    if (rows_want_column(r, COLUMN_AT(pg_proc, proargtypes)))
+        TRY_RETURN(proc_vectors(r, f));
+    if (rows_want_column(r, COLUMN_AT(pg_proc, proargnames)) ||
+        rows_want_column(r, COLUMN_AT(pg_proc, proargmodes)) ||
+        rows_want_column(r, COLUMN_AT(pg_proc, proallargtypes)))
+        TRY_RETURN(proc_out_columns(r, f));
     row_text(r, COLUMN_AT(pg_proc, prosrc), f->source != NULL ? f->source : f->name);
     return row_end(r);
 }
@@ -87,7 +92,8 @@ status scan_pg_proc(struct rows *r)
     const struct function *f;
 
     for (size_t i = 0; (f = function_at(i)) != NULL; i++)
-        if (rows_want_int(r, COLUMN_AT(pg_proc, oid), f->oid) && exists(r, f->oid))
+        if (rows_want_int(r, COLUMN_AT(pg_proc, oid), f->oid) &&
+            rows_want_name(r, COLUMN_AT(pg_proc, proname), f->name) && exists(r, f->oid))
             TRY_RETURN(proc_row(r, f));
     return routine_proc_rows(r);
 }

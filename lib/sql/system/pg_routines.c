@@ -84,7 +84,7 @@ static status proc_row(struct rows *r, const struct named_desc *n)
 {
     const struct routine_desc *d = n->routine;
 
-    if (!rows_want_int(r, AT(oid), n->oid))
+    if (!rows_want_int(r, AT(oid), n->oid) || !rows_want_name(r, AT(proname), n->name))
         return STATUS_OK;
     row_begin(r);
     row_int(r, AT(oid), n->oid);

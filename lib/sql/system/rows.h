@@ -58,6 +58,11 @@ void row_collation_name(struct rows *r, size_t at, uint32_t oid);
  * none. */
 bool rows_want_int(const struct rows *r, size_t at, int64_t v);
 
+static inline bool rows_want_name(const struct rows *r, size_t at, const char *name)
+{
+    return r->key_column != (int)at || slice_eq_cstr(r->key->s, name);
+}
+
 /* Whether anything reads this column. If not, an expensive value need not be computed. */
 static inline bool rows_want_column(const struct rows *r, size_t at)
 {

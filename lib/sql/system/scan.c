@@ -71,7 +71,7 @@ enum key_use system_key_use(const struct table_desc *table, int key_column)
         KEY(pg_collation, oid, KEY_FILTERS),        KEY(pg_constraint, oid, KEY_FILTERS),
         KEY(pg_policy, polrelid, KEY_FILTERS),      KEY(pg_proc, oid, KEY_FILTERS),
         KEY(pg_statistic, starelid, KEY_FILTERS),   KEY(pg_trigger, tgrelid, KEY_FILTERS),
-        KEY(columns, table_name, KEY_FILTERS),
+        KEY(columns, table_name, KEY_FILTERS),      KEY(pg_proc, proname, KEY_FILTERS),
     };
 #undef KEY
 
