@@ -33,7 +33,7 @@ struct pl_array {
     struct arena     *arena;    /* contains this struct, and all old and current elements */
     size_t            size_max; /* beyond it the array is repacked, which frees the old elements */
     struct array_view shape;
-    size_t            capacity;
+    size_t            room_before, room_after; /* unused elements at both ends of the buffers */
     datum            *values;
     bool             *nulls;
 };
@@ -76,7 +76,6 @@ static status unpack_if_large(struct pl_run *r, struct pl_cell *cell)
         return st;
     }
     array->arena = a;
-    array->capacity = array->shape.count;
     array->size_max = 4 * arena_size(a) + GARBAGE_SIZE;
     cell->array = array;
     return STATUS_OK;
@@ -97,39 +96,69 @@ static bool find_position(const struct array_view *shape, const int32_t *subscri
     return count == shape->dimensions;
 }
 
-static bool may_grow(const struct pl_array *array)
+/* Whether a one-dimensional array may grow in place up to the subscript. It at most doubles. */
+static bool may_grow_to(const struct pl_array *array, int64_t subscript)
 {
-    return array != NULL && array->shape.dimensions == 1 &&
-           array->shape.count < ARRAY_ELEMENTS_MAX &&
-           array->shape.lower[0] + (int64_t)array->shape.count < INT32_MAX;
+    int64_t low, count;
+
+    if (array == NULL || array->shape.dimensions != 1)
+        return false;
+    low = array->shape.lower[0];
+    count = (int64_t)array->shape.count;
+    return subscript >= low - count && subscript < low + 2 * count && subscript < INT32_MAX - 1 &&
+           2 * count <= ARRAY_ELEMENTS_MAX;
 }
 
-static status reserve(struct pl_array *array)
+/* Move the elements to buffers with this much room. */
+static status move_elements(struct pl_array *array, size_t before, size_t after)
 {
-    size_t count = array->shape.count;
+    size_t count = array->shape.count, capacity = before + count + after;
     void  *buffer;
+    datum *values;
 
-    if (count < array->capacity)
-        return STATUS_OK;
-    TRY_RETURN(arena_try_alloc(array->arena, 2 * count * (sizeof(datum) + 1), &buffer));
-    mem_account_copy(arena_account(array->arena), buffer, array->values, count * sizeof(datum));
-    array->values = buffer;
-    array->nulls = memcpy(array->values + 2 * count, array->nulls, count);
-    array->capacity = 2 * count;
+    TRY_RETURN(arena_try_alloc(array->arena, capacity * (sizeof(datum) + 1), &buffer));
+    values = buffer;
+    mem_account_copy(arena_account(array->arena), values + before, array->values,
+                     count * sizeof(datum));
+    array->values = values + before;
+    array->nulls = memcpy((bool *)(values + capacity) + before, array->nulls, count);
+    array->room_before = before;
+    array->room_after = after;
     return STATUS_OK;
 }
 
-/* `position` may be one past the last element. */
-static status put_element(struct pl_run *r, int variable, size_t position, datum value, bool null)
+/* Add null elements up to a subscript that may_grow_to() accepts. */
+static status grow_to(struct pl_array *array, int64_t subscript)
+{
+    struct array_view *shape = &array->shape;
+    size_t             before = (size_t)MAX(shape->lower[0] - subscript, 0);
+    size_t after = (size_t)MAX(subscript - shape->lower[0] - (int64_t)shape->count + 1, 0);
+
+    if (before > array->room_before)
+        TRY_RETURN(move_elements(array, shape->count, array->room_after));
+    if (after > array->room_after)
+        TRY_RETURN(move_elements(array, array->room_before, shape->count));
+    memset(array->nulls + shape->count, true, after);
+    array->values -= before;
+    array->nulls = memset(array->nulls - before, true, before);
+    array->room_before -= before;
+    array->room_after -= after;
+    shape->lower[0] -= (int32_t)before;
+    shape->lengths[0] = shape->count += before + after;
+    return STATUS_OK;
+}
+
+/* `position` may lie outside a one-dimensional array, where may_grow_to() allows. */
+static status put_element(struct pl_run *r, int variable, int64_t position, datum value, bool null)
 {
     struct pl_cell  *cell = &r->cells[variable];
     struct pl_array *array = cell->array;
 
     if (!null && array->shape.element->datum_kind == DATUM_SLICE)
         TRY_RETURN(arena_try_copy(array->arena, value.s, &value.s));
-    if (position == array->shape.count) {
-        TRY_RETURN(reserve(array));
-        array->shape.lengths[0] = ++array->shape.count;
+    if (position < 0 || (size_t)position >= array->shape.count) {
+        TRY_RETURN(grow_to(array, array->shape.lower[0] + position));
+        position = MAX(position, 0);
     }
     array->values[position] = value;
     array->nulls[position] = null;
@@ -159,18 +188,17 @@ static bool take_subscripts(const datum *args, const bool *nulls, size_t count, 
     return true;
 }
 
-static status get_element(struct fn_call *call, const datum *args, const bool *nulls, datum *out,
-                          bool *null)
+status pl_array_element(struct pl_run *r, int variable, const int32_t *subscripts, size_t count,
+                        datum *out, bool *null)
 {
-    struct pl_cell *cell = &run_of(call)->cells[args[0].i];
-    int32_t         subscripts[ARRAY_DIMENSIONS_MAX];
-    size_t          count = call->arg_count - 1, position;
+    struct pl_cell *cell = &r->cells[variable];
+    size_t          position;
 
     *null = true;
-    if (cell->value.null || !take_subscripts(args + 1, nulls + 1, count, subscripts))
+    if (cell->value.null)
         return STATUS_OK;
     if (cell->array == NULL && ++cell->searches > SEARCHES_MAX)
-        TRY_RETURN(unpack_if_large(run_of(call), cell));
+        TRY_RETURN(unpack_if_large(r, cell));
     if (cell->array == NULL)
         return array_element(cell->value.datum.s, subscripts, count, NULL, out, null);
     if (find_position(&cell->array->shape, subscripts, count, &position)) {
@@ -178,6 +206,18 @@ static status get_element(struct fn_call *call, const datum *args, const bool *n
         *null = cell->array->nulls[position];
     }
     return STATUS_OK;
+}
+
+static status get_element(struct fn_call *call, const datum *args, const bool *nulls, datum *out,
+                          bool *null)
+{
+    int32_t subscripts[ARRAY_DIMENSIONS_MAX];
+    size_t  count = call->arg_count - 1;
+
+    *null = true;
+    return take_subscripts(args + 1, nulls + 1, count, subscripts)
+               ? pl_array_element(run_of(call), (int)args[0].i, subscripts, count, out, null)
+               : STATUS_OK;
 }
 
 static status get_head(struct fn_call *call, const datum *args, const bool *nulls, datum *out,
@@ -218,10 +258,10 @@ static status set_element(struct fn_call *call, const datum *args, const bool *n
         return status_new(ST_NULL_NOT_ALLOWED, "array subscript in assignment must not be null");
     TRY_RETURN(unpack_if_large(r, cell));
     if (cell->array != NULL && find_position(&cell->array->shape, subscripts, count, &position))
-        return put_element(r, variable, position, args[last], nulls[last]);
-    if (count == 1 && may_grow(cell->array) &&
-        subscripts[0] == cell->array->shape.lower[0] + (int64_t)cell->array->shape.count)
-        return put_element(r, variable, cell->array->shape.count, args[last], nulls[last]);
+        return put_element(r, variable, (int64_t)position, args[last], nulls[last]);
+    if (count == 1 && may_grow_to(cell->array, subscripts[0]))
+        return put_element(r, variable, (int64_t)subscripts[0] - cell->array->shape.lower[0],
+                           args[last], nulls[last]);
 
     datum value =
         args[last]; /* it may point into the packed value, which is about to be replaced */
@@ -247,8 +287,9 @@ static status append_element(struct fn_call *call, const datum *args, const bool
 
     *null = r->has_assigned = true;
     TRY_RETURN(unpack_if_large(r, cell));
-    if (may_grow(cell->array))
-        return put_element(r, variable, cell->array->shape.count, args[1], nulls[1]);
+    if (cell->array != NULL &&
+        may_grow_to(cell->array, cell->array->shape.lower[0] + (int64_t)cell->array->shape.count))
+        return put_element(r, variable, (int64_t)cell->array->shape.count, args[1], nulls[1]);
     TRY_RETURN(pl_pack(r, variable));
     TRY_RETURN(function_by_oid(OID_ARRAY_APPEND)
                    ->scalar(call, (datum[]){cell->value.datum, args[1]},

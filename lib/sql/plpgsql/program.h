@@ -51,8 +51,9 @@ struct pl_variable {
 /* An assignment target: a variable, or a field of one. */
 struct pl_place {
     int         variable;
-    const char *field;    /* NULL: the whole */
-    size_t      position; /* a cache: where the field was found last */
+    const char *field;     /* NULL: the whole */
+    size_t      position;  /* a cache: where the field was found last */
+    int         subscript; /* only in a slot for an element of the array: its variable, plus 1 */
 };
 
 /* The targets for a row: one row variable, or one target per column. */

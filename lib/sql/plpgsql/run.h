@@ -150,6 +150,9 @@ void            pl_read_checks(struct pl_run *r);
 bool   pl_specialize(void *frame, struct nested_simple *s);
 /* In r->scratch. */
 status pl_array_pack(struct pl_run *r, const struct pl_array *array, slice *out) MUST_CHECK;
+/* An element of an array variable; null if it has none there. *out borrows from the variable. */
+status pl_array_element(struct pl_run *r, int variable, const int32_t *subscripts, size_t count,
+                        datum *out, bool *null) MUST_CHECK;
 void   pl_array_forget(struct pl_cell *cell);
 
 /* ---- run_sql.c: values last as long as r->scratch, or until a variable changes ---- */

@@ -227,7 +227,7 @@ static status find_outputs(struct pl_run *r, struct nested *call, struct pl_targ
     TRY_RETURN(nested_call_targets(r->f, call, r->scratch, &slots, &names, &out->count));
     out->places = ARENA_ARRAY(r->scratch, struct pl_place, out->count);
     for (size_t i = 0; i < out->count; i++) {
-        if (slots[i] < 0)
+        if (slots[i] < 0 || pl_place_of_slot(r->program, slots[i]).subscript != 0)
             return status_new(ST_SYNTAX_ERROR,
                               "procedure parameter %s is an output parameter but corresponding "
                               "argument is not writable",

@@ -708,12 +708,15 @@ static int slot_of_field(struct pl_run *r, const struct pl_place *place)
     size_t             at = 0;
 
     while (at < p->field_count && (p->fields[at]->variable != place->variable ||
+                                   p->fields[at]->subscript != place->subscript ||
                                    strcmp(p->fields[at]->field, place->field) != 0))
         at++;
     if (at == p->field_count) {
         ARENA_GROW(a, p->fields, p->field_count, p->field_capacity);
         p->fields[p->field_count++] = ARENA_NEW(a, struct pl_place);
-        *p->fields[at] = (struct pl_place){place->variable, arena_strdup(a, place->field), 0};
+        *p->fields[at] = (struct pl_place){.variable = place->variable,
+                                           .field = arena_strdup(a, place->field),
+                                           .subscript = place->subscript};
     }
     return (int)(p->variable_count + at);
 }
@@ -772,7 +775,8 @@ static status find_by_name(void *frame, const void *scope, const char *const *na
     if (variable == PL_NONE)
         return STATUS_OK;
     if (taken < count)
-        TRY_RETURN(describe_field(r, (struct pl_place){variable, names[taken++], 0}, out));
+        TRY_RETURN(describe_field(
+            r, (struct pl_place){.variable = variable, .field = names[taken++]}, out));
     else
         TRY_RETURN(describe_variable(r, variable, out));
     out->name_count = taken;
@@ -785,6 +789,32 @@ static status find_by_number(void *frame, const void *scope, int number, struct 
     const char    *name = arena_printf(r->scratch, "$%d", number);
 
     return find_by_name(frame, scope, &name, 1, out);
+}
+
+static int element_slot(void *frame, int array, int subscript)
+{
+    struct pl_run           *r = frame;
+    const struct pl_program *p = r->program;
+
+    if ((size_t)MAX(array, subscript) >= p->variable_count ||
+        p->variables[array].type != r->cells[array].value.type ||
+        p->variables[subscript].type != OID_INT4)
+        return -1;
+    return slot_of_field(
+        r, &(struct pl_place){.variable = array, .field = "", .subscript = subscript + 1});
+}
+
+static status read_element(struct pl_run *r, const struct pl_place *place, struct value *out)
+{
+    const struct value *array = &r->cells[place->variable].value;
+    const struct value *subscript = &r->cells[place->subscript - 1].value;
+
+    *out = (struct value){
+        .null = true, .type = type_element_oid(array->type), .typmod = array->typmod};
+    return subscript->null
+               ? STATUS_OK
+               : pl_array_element(r, place->variable, &(int32_t){(int32_t)subscript->datum.i}, 1,
+                                  &out->datum, &out->null);
 }
 
 static status read_slot(void *frame, int slot, struct value *out)
@@ -801,6 +831,8 @@ static status read_slot(void *frame, int slot, struct value *out)
         return STATUS_OK;
     }
     place = r->program->fields[(size_t)slot - r->program->variable_count];
+    if (place->subscript != 0)
+        return read_element(r, place, out);
     if (UNLIKELY(place->position == SYSTEM_FIELD)) {
         *out = (struct value){.type = system_field_type(r, place), .typmod = -1};
         return trigger_column_read(r->f->c, r->scratch, r->f->trigger, place->variable == TG_OLD,
@@ -814,4 +846,4 @@ static status read_slot(void *frame, int slot, struct value *out)
 }
 
 const struct nested_variables pl_variables = {
-    {find_by_name, find_by_number}, read_slot, pl_specialize};
+    {find_by_name, find_by_number, element_slot}, read_slot, pl_specialize};

@@ -198,7 +198,7 @@ static status read_param(void *frame, int slot, struct value *out)
     return STATUS_OK;
 }
 
-static const struct nested_variables dynamic_variables = {{no_name, param_by_number},
+static const struct nested_variables dynamic_variables = {{no_name, param_by_number, NULL},
                                                           .read = read_param};
 
 static struct nested *dynamic_new(struct sql_context *c, const struct value *params, size_t count)

@@ -50,7 +50,7 @@ static status input_by_number(void *self, const void *scope, int number, struct 
     return input_finder.by_number(self, scope, number, out);
 }
 
-static const struct nested_variables inputs = {{input_by_name, input_by_number},
+static const struct nested_variables inputs = {{input_by_name, input_by_number, NULL},
                                                .read = read_input};
 
 static status add_statements(struct sql_context *c, struct routine *r, const char *text,

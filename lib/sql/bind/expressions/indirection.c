@@ -1,5 +1,6 @@
 #include "sql/bind/expressions/indirection.h"
 
+#include "sql/bind/routines/routine_internal.h"
 #include "sql/catalog/named/types.h"
 #include "sql/types/container/array.h"
 #include "sql/types/container/container.h"
@@ -385,7 +386,10 @@ static status bind_steps(struct scope *s, const PgQuery__AIndirection *n, size_t
 
 status bind_indirection(struct scope *s, const PgQuery__AIndirection *n, struct expr **out)
 {
-    return bind_steps(s, n, 0, out);
+    size_t used = s->b->variables != NULL ? s->b->variables->count : 0;
+
+    TRY_RETURN(bind_steps(s, n, 0, out));
+    return s->b->variables != NULL ? variable_element(s->b, used, out) : STATUS_OK;
 }
 
 bool is_field_star(const PgQuery__Node *n)

@@ -16,6 +16,9 @@ status variable_or_column(struct scope *s, const PgQuery__ColumnRef *r, status s
 status variable_by_name(struct scope *s, const PgQuery__ColumnRef *r, struct expr **out) MUST_CHECK;
 status variable_by_number(struct scope *s, const PgQuery__ParamRef *r, struct expr **out)
     MUST_CHECK;
+/* If *e is array[subscript] of two variables, it may become one parameter, so that the statement
+ * does not read the array. `used_before` is the number of parameters before *e was bound. */
+status variable_element(struct binder *b, size_t used_before, struct expr **e) MUST_CHECK;
 /* Give the binder the variables of `params`, or else of the context. */
 void   variables_begin(struct binder *b);
 /* Call after the statement is bound. */

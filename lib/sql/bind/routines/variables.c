@@ -166,6 +166,32 @@ status variable_by_number(struct scope *s, const PgQuery__ParamRef *r, struct ex
     return expr_of(s->b, &v, r->location, out);
 }
 
+/* Elements of a user's type stay with their array, which follows changes of that type. */
+static bool is_element_of_variables(const struct expr *e)
+{
+    return e->kind == EXPR_SUBSCRIPT && !e->subscript.is_slice && e->subscript.count == 1 &&
+           e->subscript.array->kind == EXPR_PARAM && e->subscript.upper[0]->kind == EXPR_PARAM &&
+           e->type < OID_FIRST_USER && !type_is_record(e->type) &&
+           type_by_oid(e->type)->array_oid == e->subscript.array->type;
+}
+
+status variable_element(struct binder *b, size_t used_before, struct expr **e)
+{
+    struct bind_variables *all = b->variables;
+    struct variable v = {.type = (*e)->type, .typmod = (*e)->typmod, .collation = (*e)->collation};
+
+    if (all->finder->element_slot == NULL || all->read != NULL || all->keeps_numbers ||
+        !is_element_of_variables(*e))
+        return STATUS_OK;
+    v.slot = all->finder->element_slot(all->frame,
+                                       all->used[(*e)->subscript.array->param.number - 1].slot,
+                                       all->used[(*e)->subscript.upper[0]->param.number - 1].slot);
+    if (v.slot < 0)
+        return STATUS_OK;
+    all->count = used_before;
+    return expr_of(b, &v, (*e)->location, e);
+}
+
 /* ---- whole statements ---- */
 
 void variables_begin(struct binder *b)
@@ -307,4 +333,4 @@ static status input_by_number(void *frame, const void *scope, int number, struct
     return STATUS_OK;
 }
 
-const struct variable_finder input_finder = {input_by_name, input_by_number};
+const struct variable_finder input_finder = {input_by_name, input_by_number, NULL};

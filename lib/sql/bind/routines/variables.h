@@ -41,6 +41,9 @@ struct variable_finder {
                       struct variable *out);
     /* For $number; name_count is 1 if it exists. */
     status (*by_number)(void *frame, const void *scope, int number, struct variable *out);
+    /* The slot that stands for array[subscript], given the slots of both; -1: there is none. May be
+     * NULL. It must not fail when it is read. */
+    int (*element_slot)(void *frame, int array, int subscript);
 };
 
 /* For struct bind_params. The variables that a statement uses are its parameters, in this order. */
