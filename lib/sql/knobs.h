@@ -30,6 +30,12 @@
     X(SCAN_FOUND_KEYS_MAX, 50000, 1, 32)                                                           \
     /* Combinations of IN lists that are read one by one. More use a skip scan. */                 \
     X(SCAN_COMBINATIONS_MAX, 1024, 1, 8)                                                           \
+    /* Ordered inputs that a Merge Append merges. It keeps a batch of each. */                     \
+    X(MERGED_INPUTS_MAX, 256, 2, 4)                                                                \
+    /* Arms of an OR from which one index range is derived. */                                     \
+    X(RANGE_ARMS_MAX, 32, 1, 4)                                                                    \
+    /* Expression nodes that a statement may plan a second time, for parameterized loops. */       \
+    X(REPLANNED_NODES_MAX, 20000, 16, 512)                                                         \
     /* Bytes of dictionary strings for one column of a scan. */                                    \
     X(DICTIONARY_SIZE_MAX, 64 << 10, 16, 1024)                                                     \
     /* From this row on, a hash table shares equal strings. */                                     \

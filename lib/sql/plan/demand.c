@@ -3,30 +3,19 @@
 #include <math.h>
 
 #include "sql/plan/cost/bulk.h"
+#include "sql/plan/index_match.h"
 #include "sql/plan/ordering.h"
 
 enum { LIMIT_ASSUMED = 100 }; /* a limit whose value is unknown is usually the size of a page */
 
 /* ---- OFFSET ---- */
 
-static bool reads_only_entry(struct expr **place, void *scan)
-{
-    const struct plan_scan *s = scan;
-    const struct expr      *e = *place;
-
-    if (e->kind != EXPR_COLUMN)
-        return plan_walk_children(*place, reads_only_entry, scan);
-    return e->column.table != s->table || e->column.column <= 0 ||
-           s->index->covers[e->column.column - 1];
-}
-
 bool scan_may_skip(const struct plan_node *n)
 {
-    struct plan_scan s = n->scan;
-    struct expr     *filter = n->filter;
+    const struct plan_scan *s = &n->scan;
 
-    return n->child_count == 0 && !s.unique_point && !s.by_ctid && !s.index->may_be_stale &&
-           !index_is_inverted(s.index->desc) && (filter == NULL || reads_only_entry(&filter, &s));
+    return n->child_count == 0 && !s->unique_point && !s->by_ctid && !s->index->may_be_stale &&
+           !index_is_inverted(s->index->desc) && index_covers_filter(n);
 }
 
 /* PostgreSQL computes the targets of skipped rows too, and reports their errors. */

@@ -5,6 +5,7 @@
 #include "sql/bind/system_column.h"
 #include "sql/extension/ltree.h"
 #include "sql/func/text/collated.h"
+#include "sql/knobs.h"
 #include "sql/plan/cost/inverted_search.h"
 #include "sql/table/table_regions.h"
 #include "sql/table/terms.h"
@@ -306,16 +307,14 @@ static bool match_loose_ends(struct range_match *w, struct expr *e, int key)
  * a > x OR (a = y AND b > z), the condition of keyset pagination, implies (a, b) >= (least(x, y),
  * z). x and y may be different parameters, even if the statement has the same literal twice. */
 
-enum { ARM_STEPS_MAX = 32 };
-
 /* One end of the range of one part that all arms of an OR lie in. */
 struct hull {
     const struct layout_part *part;
     size_t                    end;
-    struct expr              *key;                 /* the part, as the conditions write it */
-    struct exprs              values;              /* at which the arms end */
-    struct exprs              open[ARM_STEPS_MAX]; /* the arms that include their value */
-    size_t                    open_count, steps;
+    struct expr              *key;    /* the part, as the conditions write it */
+    struct exprs              values; /* at which the arms end */
+    struct exprs             *open;   /* the arms that include their value */
+    size_t                    open_count, open_capacity, steps;
 };
 
 /* Equality compares the plain values of a part that an ICU default collation orders. */
@@ -365,7 +364,7 @@ static bool widen_hull(const struct range_match *w, struct hull *h, const struct
     struct arena *a = w->lv->p->a;
     struct expr  *nested = NULL;
 
-    if (h->steps++ >= ARM_STEPS_MAX)
+    if (KNOB_EXCEEDED(++h->steps, RANGE_ARMS_MAX))
         return false;
     for (size_t i = 0; i < arm->count; i++) {
         bool         is_strict;
@@ -376,8 +375,10 @@ static bool widen_hull(const struct range_match *w, struct hull *h, const struct
         if (value == NULL || expr_has_kind(value, EXPR_SUBQUERY))
             continue;
         exprs_add_new(a, &h->values, value);
-        if (!is_strict)
+        if (!is_strict) {
+            ARENA_GROW(a, h->open, h->open_count, h->open_capacity);
             h->open[h->open_count++] = *arm;
+        }
         return value->type == h->values.items[0]->type;
     }
     for (size_t k = 0; nested != NULL && k < nested->list.count; k++) {
@@ -645,6 +646,9 @@ static void match_terms(struct level *lv, const struct rel *r, const struct inde
             m->entries += search.entries;
             least = MIN(least, MAX(search.entries, search.found));
             m->seeks++;
+            if (ix->parts[part].terms == TERMS_TSVECTOR && ix->parts[part].expression != NULL &&
+                e->call.op->user == NULL)
+                exprs_add(lv->p->a, &m->text_matches, e);
             exprs_add(lv->p->a, &m->used, e);
             exprs_add(lv->p->a, &m->loose, e);
             break;
@@ -716,11 +720,10 @@ bool match_ctid(struct level *lv, const struct rel *r, struct expr *e, uint64_t 
     return true;
 }
 
-/* A partial index is usable if the conditions contain its predicate. */
-static bool predicate_holds(struct level *lv, const struct rel *r, const struct index_layout *ix,
-                            const struct exprs *conds)
+/* Add the conjuncts of the index's predicate, if it has one. False: they cannot be computed. */
+static bool predicate_parts(struct level *lv, const struct rel *r, const struct index_layout *ix,
+                            struct exprs *parts)
 {
-    struct exprs parts = {0};
     struct expr *predicate;
 
     if (ix->predicate == NULL)
@@ -728,22 +731,78 @@ static bool predicate_holds(struct level *lv, const struct rel *r, const struct 
     predicate = table_expr(lv, r, ix->predicate);
     if (!st_ok(simplify(lv, &predicate)))
         return false;
-    exprs_add_conjuncts(lv->p->a, &parts, predicate);
-    for (size_t i = 0; i < parts.count; i++) {
-        size_t k = 0;
-
-        while (k < conds->count && !expr_equal_for_values(lv, conds->items[k], parts.items[i]))
-            k++;
-        if (k == conds->count)
-            return false;
-    }
+    exprs_add_conjuncts(lv->p->a, parts, predicate);
     return true;
+}
+
+/* The position of the condition that repeats a part of a predicate; conds->count: there is none. */
+static size_t find_repetition(struct level *lv, const struct exprs *conds, struct expr *part)
+{
+    size_t at = 0;
+
+    while (at < conds->count && !expr_equal_for_values(lv, conds->items[at], part))
+        at++;
+    return at;
+}
+
+/* A partial index is usable if the conditions contain its predicate. */
+static bool predicate_holds(struct level *lv, const struct rel *r, const struct index_layout *ix,
+                            const struct exprs *conds)
+{
+    struct exprs parts = {0};
+
+    if (!predicate_parts(lv, r, ix, &parts))
+        return false;
+    for (size_t i = 0; i < parts.count; i++)
+        if (find_repetition(lv, conds, parts.items[i]) == conds->count)
+            return false;
+    return true;
+}
+
+struct expr *filter_without_predicate(struct level *lv, const struct rel *r,
+                                      const struct index_layout *ix, struct expr *filter)
+{
+    struct exprs parts = {0}, conds = {0};
+
+    /* A search of an inverted index may fall back to reading the whole table. */
+    if (ix->predicate == NULL || filter == NULL || ix->may_be_stale ||
+        index_is_inverted(ix->desc) || r->guards.count > 0 || !predicate_parts(lv, r, ix, &parts))
+        return filter;
+    exprs_add_conjuncts(lv->p->a, &conds, filter);
+    for (size_t i = 0; i < parts.count; i++) {
+        size_t at = find_repetition(lv, &conds, parts.items[i]);
+
+        if (at == conds.count)
+            continue;
+        conds.count--;
+        memmove(&conds.items[at], &conds.items[at + 1], (conds.count - at) * sizeof *conds.items);
+    }
+    return exprs_and(lv->p->a, &conds);
 }
 
 bool index_is_usable(struct level *lv, const struct rel *r, const struct index_layout *ix)
 {
     return ix->desc->state == INDEX_PUBLIC && !ix->is_outdated &&
            predicate_holds(lv, r, ix, &r->quals);
+}
+
+static bool reads_only_entry(struct expr **place, void *scan)
+{
+    const struct plan_scan *s = scan;
+    const struct expr      *e = *place;
+
+    if (e->kind != EXPR_COLUMN)
+        return plan_walk_children(*place, reads_only_entry, scan);
+    return e->column.table != s->table || e->column.column <= 0 ||
+           s->index->covers[e->column.column - 1];
+}
+
+bool index_covers_filter(const struct plan_node *scan)
+{
+    struct plan_scan s = scan->scan;
+    struct expr     *filter = scan->filter;
+
+    return filter == NULL || reads_only_entry(&filter, &s);
 }
 
 bool search_selectivity(struct level *lv, struct expr *e, double *out)

@@ -12,8 +12,9 @@
 struct index_match {
     size_t            bound_count;
     struct part_bound bounds[INDEX_KEY_PARTS_MAX];
-    struct exprs      used;  /* conditions that the bounds come from */
-    struct exprs      loose; /* those that the bounds do not express exactly */
+    struct exprs      used;         /* conditions that the bounds come from */
+    struct exprs      loose;        /* those that the bounds do not express exactly */
+    struct exprs      text_matches; /* those that are tsvector expression @@ tsquery */
     double            selectivity, seeks;
     double            keys;      /* estimated combinations of bound values that exist */
     double            entries;   /* inverted index: entries read, as a fraction of rows */
@@ -25,6 +26,14 @@ struct index_match {
 
 /* Whether the index is complete, and has all rows that the relation's conditions keep. */
 bool index_is_usable(struct level *lv, const struct rel *r, const struct index_layout *ix);
+
+/* The filter of a scan of a usable index, without the conditions that its predicate guarantees.
+ * NULL means no filter. */
+struct expr *filter_without_predicate(struct level *lv, const struct rel *r,
+                                      const struct index_layout *ix, struct expr *filter);
+
+/* Whether the scan's index has all columns of its filter. */
+bool index_covers_filter(const struct plan_node *scan);
 
 /* Fill *m. If no condition matches, it has no bounds. */
 void match_index(struct level *lv, const struct rel *r, const struct index_layout *ix,

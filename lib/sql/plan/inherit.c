@@ -5,12 +5,10 @@
 
 #include "sql/plan/cost/relation_rows.h"
 #include "sql/plan/prune.h"
+#include "sql/knobs.h"
 #include "sql/table/partition_key.h"
 
-enum {
-    SAMPLES_MAX = 8,  /* children examined at each level */
-    MERGED_MAX = 256, /* a merge keeps a batch of each member */
-};
+enum { SAMPLES_MAX = 8 }; /* children examined at each level */
 
 #define COST_MEMBER 1.0 /* switching to the next member */
 
@@ -239,7 +237,7 @@ static void add_ordered_path(struct level *lv, const struct rel *r, const struct
         best = keys > count ? e->paths.paths[i] : best;
         count = MAX(count, keys);
     }
-    if (best == NULL || (!e->is_sequence && e->members > MERGED_MAX))
+    if (best == NULL || (!e->is_sequence && KNOB_EXCEEDED((size_t)e->members, MERGED_INPUTS_MAX)))
         return;
     n = inherit_node(lv, r, &(struct exprs){0});
     take_costs(n, r, e, best);

@@ -162,6 +162,7 @@ status member_paths(struct member_planner *m, const struct table_desc *t, const 
         if (request->conditions.items[i]->guard != 0)
             exprs_add(w.a, &r->guards, r->quals.items[i]);
     }
+    memset(r->needed, 0, t->column_count * sizeof *r->needed); /* `quals` do not count */
     for (size_t i = 0; i < request->columns.count; i++)
         exprs_add(w.a, outputs, translate(&w, request->columns.items[i]));
     lv->extremes = (struct exprs){0};

@@ -75,6 +75,10 @@ struct plan_scan {
     struct part_bound *bounds;
     bool               prunes;    /* bounds[bound_count] (EQUAL or IN) selects the regions */
     struct expr       *condition; /* the bounds as a condition, for EXPLAIN */
+    /* The conjuncts of the filter that an exact search makes unnecessary; NULL: none. The planner
+     * knows them by their addresses. */
+    struct expr       *text_matches;
+    struct expr       *exact_filter; /* replaces the filter after an exact search; NULL: never */
     bool               reverse;
     bool               merges_shards; /* merges shards or region partitions to keep the order */
     bool               intersects;    /* a row must be found by all children, not by any */

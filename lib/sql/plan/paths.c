@@ -165,6 +165,19 @@ static void cost_shards(struct plan_node *n, double seeks, double matched)
     n->total += matched * log2(shards) * COST_OPERATOR / 4;
 }
 
+static void note_text_matches(struct level *lv, const struct index_match *m, struct plan_node *n)
+{
+    struct exprs all = {0}, matches = {0};
+
+    if (m->text_matches.count == 0 || n->filter == NULL || !expr_is_stable(n->filter))
+        return;
+    exprs_add_conjuncts(lv->p->a, &all, n->filter);
+    for (size_t i = 0; i < all.count; i++)
+        if (exprs_have(&m->text_matches, all.items[i]))
+            exprs_add(lv->p->a, &matches, all.items[i]);
+    n->scan.text_matches = exprs_and(lv->p->a, &matches);
+}
+
 static struct plan_node *scan_node(struct level *lv, struct rel *r, const struct index_layout *ix,
                                    const struct index_match *m, const struct exprs *conds,
                                    bool reverse)
@@ -198,7 +211,6 @@ static struct plan_node *scan_node(struct level *lv, struct rel *r, const struct
     s->reverse = reverse;
     s->merges_shards = has_subspans(r, ix) && !index_is_inverted(ix->desc) && m->wants_order &&
                        !m->has_in && !scan_names_shards(s);
-    s->covering = ix == &r->layout->indexes[0] || covers_needed(r, ix);
     s->reads_row = ix->may_be_stale && !index_is_inverted(ix->desc);
     s->unique_point = m->all_equal && ix->desc->unique && m->bound_count > 0;
     matched = s->unique_point ? m->keys : clamp_rows(r->raw_rows * m->selectivity);
@@ -213,6 +225,11 @@ static struct plan_node *scan_node(struct level *lv, struct rel *r, const struct
         }
     }
     matched = MAX(n->rows, matched * predicate_selectivity(lv, r, ix));
+    if (!level_locks_rows(lv)) {
+        n->filter = filter_without_predicate(lv, r, ix, n->filter);
+        note_text_matches(lv, m, n);
+    }
+    s->covering = ix == &r->layout->indexes[0] || (covers_needed(r, ix) && index_covers_filter(n));
     n->startup = COST_SEEK;
     if (n->filter != NULL && ix->predicate == NULL && has_partial_index(lv, r))
         n->startup += PILED_UP_SHARE * matched * COST_ROW;

@@ -115,8 +115,6 @@ static void find_needed(struct level *lv, const struct join_node *tree)
     for (size_t i = 0; i < lv->extra.count; i++)
         need(lv, lv->extra.items[i]);
     for (size_t i = 0; i < lv->rel_count; i++) {
-        for (size_t k = 0; k < lv->rels[i].quals.count; k++)
-            need(lv, lv->rels[i].quals.items[k]);
         for (size_t k = 0; k < lv->rels[i].lateral_count; k++)
             need(lv, lv->rels[i].lateral[k].expr);
     }

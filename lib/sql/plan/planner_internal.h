@@ -89,7 +89,7 @@ struct rel {
     uint64_t                       lateral_rels;
     struct plan_node              *subquery;  /* planned FROM subquery */
     struct query                  *unplanned; /* a copy of it for join/parameterized.c; or NULL */
-    bool                          *needed;    /* by column - 1: the query reads it */
+    bool                          *needed;    /* by column - 1: more than `quals` reads it */
     const struct table_desc       *sample;    /* one of its members: inherit.c */
     double                         member_count;
 };

@@ -14,6 +14,7 @@
 #include "sql/plan/recheck.h"
 #include "sql/bind/grouping_sets.h"
 #include "sql/plan/resolve_slots.h"
+#include "sql/table/index_versions.h"
 
 /* ---- what inputs must provide ---- */
 
@@ -68,6 +69,27 @@ static void sort_columns(struct exprs *l)
 
 /* ---- scans ---- */
 
+/* The filter without the conditions that an exact search guarantees. NULL: there are none. */
+static struct expr *exact_filter(struct planner *p, const struct plan_node *n)
+{
+    struct exprs all = {0}, matches = {0}, rest = {0};
+
+    if (n->scan.text_matches == NULL || !index_terms_are_trusted(p->c, p->a, n->scan.index))
+        return NULL;
+    exprs_add_conjuncts(p->a, &all, n->filter);
+    exprs_add_conjuncts(p->a, &matches, n->scan.text_matches);
+    for (size_t i = 0; i < all.count; i++) {
+        size_t k = 0;
+
+        while (k < matches.count && matches.items[k] != all.items[i])
+            k++;
+        if (k == matches.count)
+            exprs_add(p->a, &rest, all.items[i]);
+    }
+    return rest.count > 0 ? conditions_in_order(p, exprs_and(p->a, &rest))
+                          : expr_const(p->a, OID_BOOL, (datum){.b = true}, -1);
+}
+
 static status resolve_scan(struct planner *p, struct plan_node *n, struct expr **want, size_t count)
 {
     struct leaves w = {.p = p};
@@ -99,6 +121,8 @@ static status resolve_scan(struct planner *p, struct plan_node *n, struct expr *
      * unnecessary. */
     n->scan.keys_only &= n->scan.locked_above && n->scan.unique_point &&
                          n->scan.index == &n->scan.layout->indexes[0] && n->filter == NULL;
+    n->scan.exact_filter = exact_filter(p, n);
+    TRY_RETURN(resolve_expr(p, &n->scan.exact_filter, w.list.items, w.list.count));
     TRY_RETURN(resolve_outputs(p, n, want, count, w.list.items, w.list.count));
     n->shown_filter = filter_without_sample(p->a, n);
     return STATUS_OK;

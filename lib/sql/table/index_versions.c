@@ -347,6 +347,32 @@ void index_versions_judge(struct sql_context *c, struct arena *a, struct index_l
     ix->is_outdated |= n.has_stale_collator;
 }
 
+/* A user's configuration or dictionary may be altered. */
+static bool has_fixed_dictionaries(struct expr **place, void *ctx)
+{
+    const struct expr *e = *place;
+
+    if (e != NULL && (e->type == OID_REGCONFIG || e->type == OID_REGDICTIONARY))
+        return e->kind == EXPR_CONST && !e->constant.is_null &&
+               e->constant.value.i < OID_FIRST_USER;
+    return e == NULL || expr_walk_children(*place, has_fixed_dictionaries, ctx);
+}
+
+bool index_terms_are_trusted(struct sql_context *c, struct arena *a, const struct index_layout *ix)
+{
+    struct index_layout copy = *ix;
+    struct needs        n = needs_of(a, &copy);
+    bool                is_trusted = !ix->is_outdated && !calls_routine(&copy), matters;
+
+    for (size_t i = 0; i < n.count; i++)
+        is_trusted &= strcmp(n.names[i], STEMMERS) == 0 || strcmp(n.names[i], UNICODE) == 0;
+    for (size_t i = 0; i < ix->part_count; i++)
+        is_trusted &= has_fixed_dictionaries(&copy.parts[i].expression, NULL);
+    return is_trusted &&
+           (n.count == 0 || (ix->desc->versions != NULL &&
+                             library_changes(c, a, ix->desc->versions, &matters) == NULL));
+}
+
 /* ---- what a REINDEX would change ---- */
 
 static bool is_referenced(const struct catalog_view *v, const struct table_desc *t,

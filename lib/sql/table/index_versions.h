@@ -38,6 +38,11 @@ status MAY_YIELD index_versions_examine(struct sql_context *c, struct arena *a,
 void MAY_YIELD index_versions_judge(struct sql_context *c, struct arena *a,
                                     struct index_layout *ix);
 
+/* Whether a search of this inverted index may omit the recheck. Its terms must depend only on
+ * built-in text search configurations, and on libraries that have their recorded versions. */
+bool MAY_YIELD index_terms_are_trusted(struct sql_context *c, struct arena *a,
+                                       const struct index_layout *ix);
+
 /* The versions of this node for all libraries, in the same form. */
 const char *MAY_YIELD library_versions(struct sql_context *c, struct arena *a);
 

@@ -59,6 +59,7 @@ struct term_search {
     size_t                     budget;         /* bytes that may still be gathered */
     size_t                     work;           /* entries that were read */
     bool                       has_cheap_rows; /* rechecking a row computes no index expression */
+    bool                       is_exact;
     struct buf                 from, text;
 };
 
@@ -153,7 +154,7 @@ static status seek_all(struct term_search *s, struct stream *m, slice target)
         struct stream *child;
         size_t         work = s->work;
 
-        if (i == 0)
+        if (i == 0 && !s->is_exact)
             drop_idle_child(s, m);
         child = m->children[i];
         TRY_RETURN(seek(s, child, target));
@@ -315,8 +316,9 @@ static struct spans spans_of_union(struct term_search *s, const struct term_quer
     return has_span || KNOB_REACHED(spans.count, TERM_UNION_MIN) ? spans : (struct spans){0};
 }
 
-static void add_child(struct stream *m, struct stream *child)
+static void add_child(struct term_search *s, struct stream *m, struct stream *child)
 {
+    s->is_exact &= child != NULL;
     if (child != NULL)
         m->children[m->count++] = child;
     else
@@ -334,7 +336,7 @@ static status open_group(struct term_search *s, const struct term_query *q, stru
     m->children = ARENA_ARRAY(s->arena, struct stream *, q->count + 1);
     if (spans.count > 0) {
         TRY_RETURN(gather(s, &spans, &child));
-        add_child(m, child);
+        add_child(s, m, child);
     }
     for (size_t i = 0; !m->is_done && m->need > 0 && i < q->count; i++) {
         if (spans.count > 0 && q->children[i]->kind != QUERY_GROUP)
@@ -342,7 +344,7 @@ static status open_group(struct term_search *s, const struct term_query *q, stru
         child = NULL;
         if (q->need < q->count || m->count < ALL_OF_MAX)
             TRY_RETURN(open_stream(s, q->children[i], &child));
-        add_child(m, child);
+        add_child(s, m, child);
     }
     m->has_intersection = m->need > 1;
     for (size_t i = 0; i < m->count; i++)
@@ -384,7 +386,7 @@ static status open_regions(struct term_search *s, const struct term_query *q,
     m->children = ARENA_ARRAY(s->arena, struct stream *, where.count + 1);
     for (; m->need > 0 && s->label < where.labels + where.count; s->label++) {
         TRY_RETURN(open_stream(s, q, out));
-        add_child(m, *out);
+        add_child(s, m, *out);
     }
     *out = m->need > 0 ? m : NULL;
     return STATUS_OK;
@@ -460,6 +462,11 @@ static status query_of_request(struct term_search *s, const struct term_request 
         m.part = &r->index->parts[part];
         m.head = head.size > 0 && part == grouped_part(r->index) ? head : slice_make(&number, 1);
         TRY_RETURN(query_of_condition(&m, &r->conditions[i], &q));
+        for (size_t k = 0;
+             m.part->terms == TERMS_TSVECTOR && s->is_exact && k < r->conditions[i].operand_count;
+             k++)
+            TRY_RETURN(
+                tsvector_query_is_exact(s->arena, &r->conditions[i].operands[k], &s->is_exact));
         if (narrow_span(spans[part], q))
             continue;
         if (m.part->terms == TERMS_SCALAR && q != NULL && q->kind == QUERY_SPAN)
@@ -484,6 +491,7 @@ status term_search_open(struct table *t, const struct term_request *request, str
                               .index = request->index,
                               .arena = a,
                               .is_current = request->is_current,
+                              .is_exact = request->wants_exact,
                               .budget = work_mem != 0 ? work_mem : GATHERED_SIZE_MAX};
     s->has_cheap_rows = true;
     for (size_t i = 0; i < s->index->part_count; i++)
@@ -509,6 +517,11 @@ status term_search_next(struct term_search *s, slice *row_key)
     buf_put_u8(&s->from, 0);
     *row_key = slice_make(s->from.data, s->from.size - 1);
     return STATUS_OK;
+}
+
+bool term_search_is_exact(const struct term_search *s)
+{
+    return s->is_exact;
 }
 
 void term_search_close(struct term_search *s)

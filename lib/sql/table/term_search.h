@@ -17,6 +17,7 @@ struct term_request {
     size_t                       condition_count;
     struct region_partitions     region_partitions; /* to search in */
     bool                         is_current;        /* as in struct txn_scan */
+    bool                         wants_exact;       /* see term_search_is_exact() */
 };
 
 struct term_search;
@@ -27,6 +28,8 @@ status MAY_YIELD term_search_open(struct table *t, const struct term_request *re
 /* The key of the next candidate row, in key order and without duplicates. It is valid until the
  * next call. STATUS_NO_DATA after the last. */
 status MAY_YIELD term_search_next(struct term_search *s, slice *row_key) MUST_CHECK;
+/* Whether all candidates satisfy the conditions on tsvector parts. That needs `wants_exact`. */
+bool             term_search_is_exact(const struct term_search *s);
 /* Accepts NULL. */
 void             term_search_close(struct term_search *s);
 

@@ -80,11 +80,13 @@ typedef status MAY_YIELD terms_query_fn(const struct term_maker *m, const struct
                                         struct term_query **out);
 
 /* terms_document.c */
-terms_of_value_fn  jsonb_terms, hstore_terms;
-terms_query_fn     jsonb_query, hstore_query;
+terms_of_value_fn jsonb_terms, hstore_terms;
+terms_query_fn    jsonb_query, hstore_query;
 /* terms_text.c */
-terms_of_value_fn  tsvector_terms, trigram_terms;
-terms_query_fn     tsvector_query, trigram_query;
+terms_of_value_fn tsvector_terms, trigram_terms;
+terms_query_fn    tsvector_query, trigram_query;
+/* Whether tsvector_query() has no false positives for this operand. */
+status tsvector_query_is_exact(struct arena *a, const struct term_operand *o, bool *out) MUST_CHECK;
 struct term_query *query_trigram(const struct term_maker *m, uint64_t trigram);
 /* terms_regex.c */
 status MAY_YIELD   regex_query(const struct term_maker *m, slice pattern, struct term_query **out)

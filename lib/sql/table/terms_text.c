@@ -8,7 +8,7 @@
 #include "sql/extension/trigram.h"
 #include "sql/search/tsquery.h"
 
-enum { CODE_POINT_BITS = 21 };
+enum { CODE_POINT_BITS = 21, EXACT_DEPTH_MAX = 64 };
 
 /* ---- tsvector ---- */
 
@@ -64,6 +64,24 @@ status tsvector_query(const struct term_maker *m, const struct term_operand *o,
     if (q.root != NULL)
         TRY_RETURN(add_operands(m, q.root, false, group));
     *out = query_any_of(group);
+    return STATUS_OK;
+}
+
+/* Terms have neither positions nor weights. */
+static bool is_exact(const struct ts_node *n, unsigned depth)
+{
+    if (n->kind == TS_LEXEME)
+        return n->weights == 0;
+    return (n->kind == TS_AND || n->kind == TS_OR) && depth < EXACT_DEPTH_MAX &&
+           is_exact(n->left, depth + 1) && is_exact(n->right, depth + 1);
+}
+
+status tsvector_query_is_exact(struct arena *a, const struct term_operand *o, bool *out)
+{
+    struct tsquery q;
+
+    TRY_RETURN(tsquery_open(a, o->value.s, &q));
+    *out = q.root != NULL && is_exact(q.root, 0);
     return STATUS_OK;
 }
 

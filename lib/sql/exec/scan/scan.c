@@ -46,6 +46,8 @@ static status scan_open(struct op *op)
         o->finders = ARENA_ARRAY(x->arena, struct op *, op->node->child_count);
     for (size_t i = 0; i < op->node->child_count; i++)
         TRY_RETURN(op_new(x, op->node->children[i], &o->finders[i]));
+    if (s->exact_filter != NULL)
+        TRY_RETURN(eval_compile(&x->eval, s->exact_filter, &o->spare.filter));
     o->values = ARENA_ARRAY(x->arena, struct eval **, s->bound_count + s->prunes);
     for (size_t i = 0; i < s->bound_count + s->prunes; i++) {
         o->values[i] = ARENA_ARRAY(x->arena, struct eval *, s->bounds[i].value_count);

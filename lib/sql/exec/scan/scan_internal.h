@@ -21,6 +21,12 @@ struct walk {
     size_t           steps; /* consecutive entries skipped */
 };
 
+/* A filter, and what op.c has prepared for it. */
+struct spare_filter {
+    struct eval       *filter;
+    struct op_vectors *vectors;
+};
+
 struct scan_op {
     struct op           op;
     struct table       *table;
@@ -40,8 +46,10 @@ struct scan_op {
     size_t              cursor_subspan;
     size_t              points_missed; /* spans before it were prefetched from other regions */
     struct txn_cursor  *cursor;
-    struct shard_merge *merge;              /* in place of the cursor */
-    struct term_search *search;             /* of an inverted index; NULL: the spans are read */
+    struct shard_merge *merge;    /* in place of the cursor */
+    struct term_search *search;   /* of an inverted index; NULL: the spans are read */
+    struct spare_filter spare;    /* the plan's filter or its exact_filter: the one not in use */
+    bool                is_exact; /* exact_filter is in use */
     const struct index_layout *index;       /* that the spans are of */
     size_t                     batch_rows;  /* grows, since a LIMIT above may need few */
     uint64_t                   limit_hint;  /* for the cursor; 0: none */

@@ -249,14 +249,28 @@ static status guard_search(struct scan_op *o, const struct term_request *r)
     return guard(o, buf_slice(&o->key));
 }
 
+static void choose_filter(struct scan_op *o)
+{
+    struct spare_filter used = {o->op.filter, o->op.vectors};
+
+    if (o->is_exact == (o->search != NULL && term_search_is_exact(o->search)))
+        return;
+    o->is_exact = !o->is_exact;
+    o->op.filter = o->spare.filter;
+    o->op.vectors = o->spare.vectors;
+    o->spare = used;
+}
+
 /* If the index cannot narrow the search, the filter selects the same rows from a full scan. */
 static status open_search(struct scan_op *o)
 {
     const struct plan_scan *s = &o->op.node->scan;
     struct term_condition  *conditions =
         ARENA_ARRAY(o->op.arena, struct term_condition, s->bound_count);
-    struct term_request request = {
-        .index = s->index, .conditions = conditions, .condition_count = s->bound_count};
+    struct term_request request = {.index = s->index,
+                                   .conditions = conditions,
+                                   .condition_count = s->bound_count,
+                                   .wants_exact = s->exact_filter != NULL};
 
     TRY_RETURN(key_spans_regions(&o->op, o->values, &o->subspans.region_partitions));
     if (o->subspans.region_partitions.count == 0)
@@ -268,7 +282,9 @@ static status open_search(struct scan_op *o)
         TRY_RETURN(guard_search(o, &request));
     o->index = &s->layout->indexes[0];
     add_span(o, SLICE_EMPTY, SLICE_EMPTY, 0);
-    return term_search_open(o->table, &request, o->op.arena, &o->search);
+    TRY_RETURN(term_search_open(o->table, &request, o->op.arena, &o->search));
+    choose_filter(o);
+    return STATUS_OK;
 }
 
 /* The local region comes first, so that a lookup or a LIMIT may end there. But rows are locked in

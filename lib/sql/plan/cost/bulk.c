@@ -2,6 +2,7 @@
 
 #include "sql/plan/cost/relation_rows.h"
 #include "sql/plan/hash_memory.h"
+#include "sql/table/block_columns.h"
 
 #define SEEK_LOOKUPS  2.0  /* opening a cursor, in point reads */
 #define ENTRY_LOOKUPS 0.08 /* an initial entry of a cursor; these come row by row */
@@ -10,10 +11,13 @@
 #define ROW_BYTES     32.0   /* of a hash join's table */
 #define CONFLICT_ROWS 1000.0 /* added to a writer's full scan */
 
-/* A scan instead of lookups would conflict with all writers of its table. */
-static bool locks_rows(const struct query *q)
+/* Storage keeps wider rows in row blocks, and encodes a column with so few values in one byte. */
+#define COLUMNAR_WIDTH_MAX    256.0
+#define DICTIONARY_VALUES_MAX 64.0
+
+bool level_locks_rows(const struct level *lv)
 {
-    return query_writes(q) || q->lock_count > 0;
+    return query_writes(lv->q) || lv->q->lock_count > 0;
 }
 
 /* Whether the consumer may stop after an unknown number of rows: EXISTS, or a cursor over an index.
@@ -41,7 +45,7 @@ static bool has_large_relation(const struct level *lv)
 
 double in_bulk(const struct level *lv, double count)
 {
-    if (count <= BULK_FROM || lv->p->c->settings.no_bulk_costs || locks_rows(lv->q) ||
+    if (count <= BULK_FROM || lv->p->c->settings.no_bulk_costs || level_locks_rows(lv) ||
         may_stop_early(lv) || !has_large_relation(lv))
         return 0;
     return count - BULK_FROM;
@@ -51,6 +55,31 @@ static bool reads_whole_table(const struct plan_node *scan)
 {
     return scan->scan.bound_count == 0 && scan->child_count == 0 &&
            scan->scan.index->predicate == NULL;
+}
+
+static bool has_wide_rows(const struct rel *r)
+{
+    double width = 0;
+
+    for (size_t i = 0; r->stats != NULL && i < r->stats->column_count; i++) {
+        const struct column_statistics *c = &r->stats->columns[i];
+
+        if (c->distinct <= 0 || c->distinct > DICTIONARY_VALUES_MAX)
+            width += c->width * (1 - c->null_fraction);
+    }
+    return width > COLUMNAR_WIDTH_MAX;
+}
+
+double entries_surcharge(const struct level *lv, const struct plan_scan *s, double entries)
+{
+    struct column_request request = {.layout = s->layout, .index = s->index};
+    double                count = in_bulk(lv, entries);
+
+    if (count == 0 || s->unique_point)
+        return 0;
+    if (s->index == &s->layout->indexes[0] && has_wide_rows(&lv->rels[lv->rel_of_table[s->table]]))
+        return count * BULK_WIDE_ROW;
+    return block_columns_serve(&request) ? 0 : count * BULK_ENTRY;
 }
 
 void charge_scan(const struct level *lv, struct plan_node *scan, double seeks, double fetches,
@@ -64,8 +93,9 @@ void charge_scan(const struct level *lv, struct plan_node *scan, double seeks, d
     scan->lookups = scan->scan.unique_point ? seeks + fetches
                                             : seeks * SEEK_LOOKUPS + fetches +
                                                   MIN(entries, FIRST_ENTRIES) * ENTRY_LOOKUPS;
-    scan->total += in_bulk(lv, scan->lookups) * BULK_LOOKUP;
-    if (locks_rows(lv->q) && reads_whole_table(scan))
+    scan->total +=
+        in_bulk(lv, scan->lookups) * BULK_LOOKUP + entries_surcharge(lv, &scan->scan, entries);
+    if (level_locks_rows(lv) && reads_whole_table(scan))
         scan->total += CONFLICT_ROWS * COST_ROW;
 }
 

@@ -6,6 +6,7 @@
 
 #include "sql/knobs.h"
 #include "sql/plan/cost/bulk.h"
+#include "sql/plan/index_match.h"
 
 #define LOOPS_MIN        500.0   /* fewer lookups are quick, and conflict with few writers */
 #define GROUPED_COST_MIN 50000.0 /* the same for the runs of a subquery */
@@ -185,7 +186,7 @@ void note_look_up(struct level *lv, const struct join_args *j, struct plan_node 
 {
     struct plan_node *whole = NULL;
 
-    if (query_writes(lv->q) || lv->q->lock_count > 0 || loop->right->kind != PLAN_SCAN ||
+    if (level_locks_rows(lv) || loop->right->kind != PLAN_SCAN ||
         lv->p->c->settings.no_adaptive_joins)
         return;
     for (size_t i = 0; i < j->right->count; i++) {
@@ -219,7 +220,6 @@ static struct plan_node *whole_index(const struct look_up *l, const struct plan_
                                  .layout = s->layout,
                                  .index = s->index,
                                  .alias = s->alias,
-                                 .covering = s->covering,
                                  .reads_row = s->reads_row};
     n->rels = lookup->rels;
     n->hides_rows = lookup->hides_rows;
@@ -227,8 +227,10 @@ static struct plan_node *whole_index(const struct look_up *l, const struct plan_
     n->filter = r->quals.count > 0 ? plan_copy_expr(p->a, exprs_and(p->a, &r->quals)) : NULL;
     n->rows = l->right_rows;
     n->startup = COST_SEEK;
-    n->total = COST_SEEK + r->raw_rows * (COST_ROW + (s->covering ? 0 : COST_LOOKUP));
-    n->lookups = s->covering ? 0 : r->raw_rows;
+    n->scan.covering = s->covering && index_covers_filter(n);
+    n->lookups = n->scan.covering ? 0 : r->raw_rows;
+    n->total = COST_SEEK + r->raw_rows * COST_ROW + n->lookups * COST_LOOKUP +
+               entries_surcharge(l->lv, &n->scan, r->raw_rows);
     return n;
 }
 

@@ -4,9 +4,10 @@
  *
  * A second budget limits how much is planned more than once. Each level of nested views could
  * otherwise double the planning time. */
+#include "sql/knobs.h"
 #include "sql/plan/planner_internal.h"
 
-enum { COPIED_NODES_MAX = 50000, REPLANNED_NODES_MAX = 20000 };
+enum { COPIED_NODES_MAX = 50000 };
 
 struct growth {
     const struct query *sub;
@@ -85,7 +86,7 @@ static size_t level_nodes(size_t relations)
 static bool spend(struct planner *p, size_t nodes)
 {
     p->replanned_nodes += nodes;
-    return p->replanned_nodes <= REPLANNED_NODES_MAX;
+    return !KNOB_EXCEEDED(p->replanned_nodes, REPLANNED_NODES_MAX);
 }
 
 static enum walk_step spend_on_expr(UNUSED struct expr **e, UNUSED int depth, void *p)

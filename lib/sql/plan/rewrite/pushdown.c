@@ -1,8 +1,6 @@
 /* Predicate pushdown: conditions on a FROM subquery move into it where that does not change the
  * result. They move below UNION ALL and other set operations. They move below grouping, windows and
  * DISTINCT ON if they refer only to the keys. */
-#include <string.h>
-
 #include "sql/plan/planner_internal.h"
 #include "sql/bind/grouping_sets.h"
 
@@ -155,44 +153,6 @@ static void give_to_set_op(struct arena *a, struct set_op *op, struct expr *e)
         give_to_subquery(a, op->right_query, e);
 }
 
-static bool has_only_window(struct expr **place, void *window)
-{
-    if ((*place)->kind == EXPR_WINDOW)
-        return expr_same_window(*place, window);
-    return expr_walk_children(*place, has_only_window, window);
-}
-
-/* Is the column the position of each row in the subquery's result? */
-static bool numbers_all_rows(const struct query *q, const struct expr *column)
-{
-    struct expr *w;
-
-    if (column->kind != EXPR_COLUMN || column->column.column <= 0 || !query_takes_conditions(q) ||
-        q->sort_count > 0 || q->distinct || q->distinct_on_count > 0)
-        return false;
-    w = q->targets[column->column.column - 1].expr;
-    if (w->kind != EXPR_WINDOW || w->window.partition_count > 0 ||
-        strcmp(w->window.fn->name, "row_number") != 0)
-        return false;
-    for (size_t i = 0; i < q->target_count; i++)
-        if (!has_only_window(&q->targets[i].expr, w))
-            return false;
-    return true;
-}
-
-/* row_number() <= n needs only the first n rows. */
-static void limit_by_row_number(struct arena *a, struct query *q, const struct expr *e)
-{
-    const struct expr *n;
-    int                order = e->kind == EXPR_CALL && e->call.op != NULL ? e->call.op->order : 0;
-
-    if ((order != '<' && order != 'l' && order != '=') || !numbers_all_rows(q, e->call.args[0]))
-        return;
-    n = e->call.args[1];
-    if (n->kind == EXPR_CONST && !n->constant.is_null && n->constant.value.i >= 0)
-        q->limit = expr_const(a, OID_INT8, n->constant.value, -1);
-}
-
 static bool reads_leakproof_columns(struct expr **place, void *sub)
 {
     if ((*place)->kind == EXPR_COLUMN)
@@ -226,7 +186,5 @@ void push_into_subquery(struct level *lv, struct rel *r)
     }
     if (given.count > 0)
         give_to_subquery(lv->p->a, r->ref->query, exprs_and(lv->p->a, &given));
-    for (size_t i = 0; i < kept.count; i++)
-        limit_by_row_number(lv->p->a, r->ref->query, kept.items[i]);
     r->quals = kept;
 }

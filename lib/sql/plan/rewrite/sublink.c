@@ -249,7 +249,7 @@ static status in_to_join(struct level *lv, struct expr *e, enum join_kind kind, 
     int           table;
 
     if (lv->q->from == NULL || sub->kind != QUERY_SELECT || reads_parent_row(sub) ||
-        sub->lock_count > 0 || lv->q->table_count + sub->table_count > RELS_MAX / 2)
+        lv->q->table_count + sub->table_count > RELS_MAX / 2)
         return STATUS_OK;
     for (size_t i = 0; i < e->subquery.left_count; i++) {
         if (e->subquery.ops[i]->order != '=' || !expr_is_stable(e->subquery.left[i]) ||

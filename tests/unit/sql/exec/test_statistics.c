@@ -211,8 +211,8 @@ SQL_TEST(known_values)
                "FROM generate_series(1, 5000) g; CREATE INDEX t_one ON t (x) WHERE k = 1");
     analyze(s, "t");
     sql_begin(s, TXN_SERIALIZABLE);
-    plan_for_number(s, a, "SELECT x FROM t WHERE k = $1", 1, &common);
-    plan_for_number(s, a, "SELECT x FROM t WHERE k = $1", 20, &rare);
+    plan_for_number(s, a, "SELECT k, x FROM t WHERE k = $1", 1, &common);
+    plan_for_number(s, a, "SELECT k, x FROM t WHERE k = $1", 20, &rare);
     plan_for_number(s, a, "SELECT x FROM t WHERE id < $1 + 1", 10, &range);
     plan_for_number(s, a, "SELECT x FROM t WHERE id = $1", 10, &key);
     assert_ptr_equal(common->root->scan.index, &common->root->scan.layout->indexes[0]);
