@@ -30,6 +30,8 @@
     X(SCAN_FOUND_KEYS_MAX, 50000, 1, 32)                                                           \
     /* Combinations of IN lists that are read one by one. More use a skip scan. */                 \
     X(SCAN_COMBINATIONS_MAX, 1024, 1, 8)                                                           \
+    /* From this OFFSET on, a query finds the keys of its page before it fetches the rows. */      \
+    X(LATE_FETCH_OFFSET_MIN, 2048, 1, 4)                                                           \
     /* Ordered inputs that a Merge Append merges. It keeps a batch of each. */                     \
     X(MERGED_INPUTS_MAX, 256, 2, 4)                                                                \
     /* Arms of an OR from which one index range is derived. */                                     \

@@ -64,3 +64,17 @@ jobs_table() {
     done
     [ "$(notices fox own)" = 1 ]
 }
+
+@test "a large OFFSET with a filter or a join sorts only keys, and fetches only the rows of its page" {
+    start_node
+    q "create table post (id int primary key, forum int, at int, title text, body text);
+       create table forum (id int primary key, name text);
+       insert into post select i, i % 10, i * 7 % 6000, i, repeat(md5(i::text), 7) from generate_series(1, 6000) i;
+       insert into forum select i, i from generate_series(0, 9) i; analyze"
+    # With all columns, the sort would spill.
+    spills() { q "set work_mem = '1MB'; explain analyze $1 order by at offset 5000 limit 9" | grep -c 'Disk' || true; }
+    [ "$(spills 'select * from post where forum > 0')" = 0 ]
+    [ "$(spills 'select p.*, f.name from post p join forum f on f.id = p.forum')" = 0 ]
+    [ "$(spills 'select *, 1 / id from post where forum > 0')" = 1 ]
+    reads_at_most 6009 'select * from post where forum > 0 order by at offset 5000 limit 9'
+}

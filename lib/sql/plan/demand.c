@@ -18,8 +18,7 @@ bool scan_may_skip(const struct plan_node *n)
            !index_is_inverted(s->index->desc) && index_covers_filter(n);
 }
 
-/* PostgreSQL computes the targets of skipped rows too, and reports their errors. */
-static bool may_be_skipped(struct expr *e)
+bool target_may_be_skipped(struct expr *e)
 {
     return is_plain_key(e) || expr_is_leakproof(e);
 }
@@ -32,14 +31,14 @@ bool node_may_skip(const struct plan_node *n, struct expr **outputs, size_t coun
             : (n->kind == PLAN_INHERIT_SCAN || n->kind == PLAN_SUBQUERY_SCAN) && n->filter == NULL;
 
     for (size_t i = 0; may && i < count; i++)
-        may = may_be_skipped(outputs[i]);
+        may = target_may_be_skipped(outputs[i]);
     return may;
 }
 
 static bool targets_may_be_skipped(const struct query *q)
 {
     for (size_t i = 0; i < q->target_count; i++)
-        if (!may_be_skipped(q->targets[i].expr))
+        if (!target_may_be_skipped(q->targets[i].expr))
             return false;
     return true;
 }

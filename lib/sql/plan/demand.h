@@ -56,6 +56,9 @@ void answer_request(struct level *lv, const struct path_set *paths, struct plan_
 
 /* ---- OFFSET ---- */
 
+/* Whether it cannot fail. PostgreSQL computes the targets of skipped rows too, and reports their
+ * errors. */
+bool target_may_be_skipped(struct expr *e);
 /* Whether the scan can tell from its index entries alone which rows it returns. */
 bool scan_may_skip(const struct plan_node *n);
 /* For plan_node.may_skip, before the node's expressions are resolved. */

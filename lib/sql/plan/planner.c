@@ -272,8 +272,10 @@ static status plan_this_level(struct level *lv, struct plan_node **out)
 
     lv->asked = request_to(lv);
     complete_from(lv);
-    if (q->set_op == NULL)
+    if (q->set_op == NULL) {
         TRY_RETURN(rewrite_query(lv));
+        fetch_page_late(lv);
+    }
     level_number_tables(lv);
     TRY_RETURN(plan_ctes(lv));
     if (query_writes(q))

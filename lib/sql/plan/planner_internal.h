@@ -220,6 +220,13 @@ bool   query_has_simple_clauses(const struct query *q);
 bool   query_is_simple(const struct query *q);
 /* Append the tables of `sub` to the level's query, and renumber its columns. Returns the offset. */
 int    query_adopt_tables(struct level *lv, struct query *sub);
+/* Append a subquery to the tables of the level's query, and return its position. */
+int    add_subquery_table(struct level *lv, struct query *sub, const char *alias);
+/* Whether `e` is a column of one of the query's tables, and an index begins with it. */
+bool   has_index_on(const struct query *q, struct expr *e);
+
+/* late_fetch.c: with a large OFFSET, find the keys of the page first. */
+void fetch_page_late(struct level *lv);
 
 /* unused_columns.c: make FROM subqueries return nulls for the columns that the level does not
  * read. */

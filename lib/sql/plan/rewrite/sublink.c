@@ -179,8 +179,7 @@ static bool reads_parent_row(struct query *q)
     return f.found;
 }
 
-/* Add the subquery as an entry of FROM. */
-static int add_subquery_table(struct level *lv, struct query *sub)
+int add_subquery_table(struct level *lv, struct query *sub, const char *alias)
 {
     struct arena      *a = lv->p->a;
     struct query      *q = lv->q;
@@ -188,7 +187,7 @@ static int add_subquery_table(struct level *lv, struct query *sub)
     struct table_ref **tables = ARENA_ARRAY(a, struct table_ref *, q->table_count + 1);
 
     t->kind = TABLE_REF_SUBQUERY;
-    t->alias = "ANY_subquery";
+    t->alias = alias;
     t->query = sub;
     t->column_names = ARENA_ARRAY(a, const char *, sub->target_count);
     t->column_types = ARENA_ARRAY(a, uint32_t, sub->target_count);
@@ -258,7 +257,7 @@ static status in_to_join(struct level *lv, struct expr *e, enum join_kind kind, 
     }
     if (query_is_simple(sub) && sub->where != NULL && expr_has_kind(sub->where, EXPR_SUBQUERY))
         TRY_RETURN(join_own_sublinks(lv, sub));
-    table = add_subquery_table(lv, sub);
+    table = add_subquery_table(lv, sub, "ANY_subquery");
     for (size_t i = 0; i < e->subquery.left_count; i++)
         exprs_add(
             lv->p->a, &on,
@@ -450,13 +449,13 @@ static bool ties_outside(struct expr *e, struct expr **inner, struct expr **oute
     return x.inside && !x.outside && y.outside && !y.inside;
 }
 
-/* With an index that begins with this column, the executor starts with a lookup for each row. */
-static bool has_index_on(const struct query *q, struct expr *e)
+bool has_index_on(const struct query *q, struct expr *e)
 {
     const struct table_desc *t;
 
     e = expr_strip(e);
-    if (e->kind != EXPR_COLUMN || q->tables[e->column.table]->kind != TABLE_REF_RELATION)
+    if (e->kind != EXPR_COLUMN || e->column.levels_up > 0 ||
+        q->tables[e->column.table]->kind != TABLE_REF_RELATION)
         return false;
     t = q->tables[e->column.table]->table;
     for (size_t i = 0; i < t->index_count; i++) {
@@ -484,6 +483,7 @@ void exists_to_any(struct level *lv, struct expr *e)
             exprs_add(a, &rest, all.items[i]);
             continue;
         }
+        /* With an index, the executor starts with a lookup for each row. */
         if (!ties_outside(all.items[i], &x, &y) || has_index_on(q, x))
             return;
         exprs_add(a, &inner, x);
