@@ -78,3 +78,10 @@ jobs_table() {
     [ "$(spills 'select *, 1 / id from post where forum > 0')" = 1 ]
     reads_at_most 6009 'select * from post where forum > 0 order by at offset 5000 limit 9'
 }
+
+@test "an OR of hundreds of equalities on two columns uses their indexes" {
+    start_node
+    q "create table post (id int primary key, author int, title text); create index on post (author);
+       insert into post select i, -i, i from generate_series(1, 10000) i; analyze"
+    reads_at_most 800 "select * from post where $(for i in {1..150}; do echo "id = $i or author = -$((i + 500)) or"; done) id = 0"
+}

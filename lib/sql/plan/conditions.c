@@ -280,3 +280,53 @@ double implied_selectivity(struct level *lv, const struct expr *e)
     }
     return part;
 }
+
+/* ---- long ORs ---- */
+
+enum { LONG_OR_ARMS = 16, LISTED_COLUMNS_MAX = 8 };
+
+/* The column that an arm equates with a value that cannot fail; NULL: it is no such equality. */
+static struct expr *equated_column(const struct level *lv, struct expr *arm)
+{
+    struct expr *x, *y;
+
+    return is_equality(arm, &x, &y) && expr_strip(x)->kind == EXPR_COLUMN && expr_is_fixed(lv, y) &&
+                   expr_is_leakproof(arm)
+               ? x
+               : NULL;
+}
+
+static struct expr *or_of(struct arena *a, const struct exprs *arms)
+{
+    struct expr *e;
+
+    if (arms->count == 1)
+        return arms->items[0];
+    e = expr_new(a, EXPR_OR, OID_BOOL, -1, -1);
+    e->list.args = arms->items;
+    e->list.count = arms->count;
+    return e;
+}
+
+struct expr *or_by_columns(struct level *lv, struct expr *e)
+{
+    struct arena *a = lv->p->a;
+    struct exprs  columns = {0}, lists[LISTED_COLUMNS_MAX] = {{0}}, others = {0}, arms = {0};
+
+    if (e->kind != EXPR_OR || e->list.count <= LONG_OR_ARMS || e->guard != 0 || !expr_is_stable(e))
+        return e;
+    for (size_t i = 0; i < e->list.count; i++) {
+        struct expr *column = equated_column(lv, e->list.args[i]);
+        size_t       at = column != NULL ? 0 : LISTED_COLUMNS_MAX;
+
+        while (at < columns.count && !expr_equal(columns.items[at], column))
+            at++;
+        if (at == columns.count && at < LISTED_COLUMNS_MAX)
+            exprs_add(a, &columns, column);
+        exprs_add(a, at < LISTED_COLUMNS_MAX ? &lists[at] : &others, e->list.args[i]);
+    }
+    for (size_t i = 0; i < columns.count; i++)
+        exprs_add(a, &arms, or_of(a, &lists[i]));
+    exprs_add_all(a, &arms, &others);
+    return columns.count > 0 ? or_of(a, &arms) : e;
+}

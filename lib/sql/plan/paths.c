@@ -43,6 +43,19 @@ static bool has_partial_index(struct level *lv, const struct rel *r)
     return false;
 }
 
+/* Whether `e` is an OR that some partial index may need in its original form. */
+static bool may_repeat_predicate(struct level *lv, const struct rel *r, struct expr *e)
+{
+    for (size_t i = 1; e->kind == EXPR_OR && i < r->layout->index_count; i++) {
+        const struct index_layout *ix = &r->layout->indexes[i];
+
+        if (ix->predicate != NULL && expr_has_kind(ix->predicate, EXPR_OR) &&
+            index_is_usable(lv, r, ix))
+            return true;
+    }
+    return false;
+}
+
 /* ---- scan nodes ---- */
 
 static bool covers_needed(const struct rel *r, const struct index_layout *ix)
@@ -568,6 +581,9 @@ struct plan_node *rel_param_path(struct level *lv, struct rel *r, const struct e
 
 static void table_paths(struct level *lv, struct rel *r, struct path_set *out)
 {
+    for (size_t i = 0; i < r->quals.count; i++)
+        if (!may_repeat_predicate(lv, r, r->quals.items[i]))
+            r->quals.items[i] = or_by_columns(lv, r->quals.items[i]);
     for (size_t i = 0; i < r->layout->index_count; i++)
         index_paths(lv, r, &r->layout->indexes[i], out);
     for (size_t i = 0; i < r->quals.count; i++) {

@@ -73,3 +73,13 @@ select proname, pronargs, proargtypes::text from pg_proc where proname = 'pg_bac
 create function named_once(a int, out b int) language sql as 'select a';
 select proname, proargnames from pg_proc where proname = 'named_once';
 select n, (select count(*) from pg_proc where proname = n) from unnest('{named_once,md5,none,NULL,md5,md5,md5,md5,named_once}'::text[]) n;
+
+create index on job (gone);
+create function long_or(arms int) returns bigint language plpgsql as $$
+declare n bigint;
+begin
+  execute 'select sum(id) from job where at = -9 and state = ''new'' or gone = null or '
+          || (select string_agg(format('id = %s or gone = %s', g * 3, g + 3), ' or ') from generate_series(1, arms) g) into n;
+  return n;
+end $$;
+select long_or(5), long_or(9), long_or(150);

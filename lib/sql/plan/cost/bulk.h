@@ -20,8 +20,8 @@
 #define BULK_SPILL    10.0  /* a row that a hash join spills and reads back */
 #define BULK_DROPPED  0.5   /* saved per row that a join filter drops */
 
-/* Whether it locks or writes rows. A scan instead of lookups would then conflict with all writers of
- * its table. */
+/* Whether it locks or writes rows. A scan instead of lookups would then conflict with all writers
+ * of its table. */
 bool   level_locks_rows(const struct level *lv);
 /* How many of `count` steps pay a surcharge. */
 double in_bulk(const struct level *lv, double count);
