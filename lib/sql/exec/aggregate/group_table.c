@@ -7,6 +7,9 @@
  * Slots lead to the groups by open addressing with linear probing. A slot has 32 bits of the hash,
  * so a probe rarely reads another group's record, and growing reads none.
  *
+ * With string or numeric keys, a batch first takes for each row the first group with its hash, and
+ * then checks these groups one key at a time. So the cache misses of different rows overlap.
+ *
  * Where the keys of a batch have few possible combinations (codes, integers with narrow bounds), an
  * array in front of the slots remembers the group of each combination. */
 #include "sql/exec/aggregate/group_table.h"
@@ -19,6 +22,7 @@
 #include "sql/knobs.h"
 #include "sql/types/number/numeric_small.h"
 #include "sql/types/order.h"
+#include "sql/types/text/string.h"
 
 enum {
     SLOTS_FIRST = 16,
@@ -26,6 +30,7 @@ enum {
     SLOTS_CACHED = 16384,  /* with more, records are prefetched */
     PAGE_SIZE_MAX = 2048,  /* unless one record is larger */
     GROUPS_MAX = 1 << 30,
+    SHORT_SIZE_MAX = 64, /* longer strings are hashed and compared by library functions */
     ARRAY_SIZE_MAX = 16384,
     ARRAY_SIZE_PER_ROW = 32, /* array entries that may be cleared per batch row */
 };
@@ -57,7 +62,7 @@ struct group_table {
     struct arena *owner;
     struct key   *keys;
     size_t        key_count;
-    bool          has_words_only;
+    bool          has_words_only, has_other_keys;
     size_t        record_size;
     unsigned      page_shift; /* a page has 2^page_shift records */
     char        **pages;
@@ -111,6 +116,7 @@ struct group_table *group_table_new(struct arena *owner, struct group_options op
         k->offset = size;
         size += k->kind == KEY_WORD ? sizeof(int64_t) : sizeof(datum);
         t->has_words_only &= k->kind == KEY_WORD;
+        t->has_other_keys |= k->kind == KEY_OTHER;
     }
     for (size_t i = 0; i < t->key_count; i++)
         t->keys[i].null_offset = size++;
@@ -131,21 +137,21 @@ static inline uint64_t mix(uint64_t hash, uint64_t value)
     return (uint64_t)product ^ (uint64_t)(product >> 64);
 }
 
-static inline slice compared_bytes(slice s, enum key_kind kind)
-{
-    while (kind == KEY_PADDED && s.size > 0 && s.data[s.size - 1] == ' ')
-        s.size--;
-    return s;
-}
-
 static inline uint64_t MAY_YIELD hash_of_bytes(const struct group_table *t, slice s)
 {
     const uint8_t *p = (const uint8_t *)s.data;
 
     if (s.size >= VALUE_YIELDS_FROM)
         mem_account_yield(arena_account(t->owner));
-    if (s.size > 8)
+    if (s.size > SHORT_SIZE_MAX)
         return hash_bytes(s.data, s.size, 0);
+    if (s.size > 8) {
+        uint64_t hash = mix(UINT64_C(0xc2b2ae3d27d4eb4f), s.size);
+
+        for (size_t at = 0; at + 8 < s.size; at += 8)
+            hash = mix(hash, get_u64le(s.data + at));
+        return mix(hash, get_u64le(s.data + s.size - 8));
+    }
     if (s.size >= 4)
         return get_u32le(s.data) + ((uint64_t)get_u32le(s.data + s.size - 4) << 32) + s.size;
     return s.size == 0 ? 0
@@ -169,6 +175,29 @@ static uint64_t MAY_YIELD hash_of_numeric(const struct group_table *t, slice v, 
     for (; scale > 0 && coefficient % 10 == 0; scale--)
         coefficient /= 10;
     return (uint64_t)coefficient + ((uint64_t)scale << 48);
+}
+
+static inline uint64_t MAY_YIELD hash_of_datum(const struct group_table *t, const struct key *k,
+                                               datum v, struct arena *a)
+{
+    if (k->kind == KEY_BYTES || k->kind == KEY_PADDED)
+        return hash_of_bytes(t, k->kind == KEY_PADDED ? bpchar_trim(v.s) : v.s);
+    return k->kind == KEY_NUMERIC ? hash_of_numeric(t, v.s, a)
+                                  : value_hash(arena_account(t->owner), k->type, v);
+}
+
+/* The hashes of the entries of a small dictionary; else NULL. */
+static uint64_t *hash_dictionary(const struct group_table *t, const struct key *k,
+                                 const struct vector *v, struct live_rows live, struct arena *a)
+{
+    uint64_t *hashes;
+
+    if (v->form != VECTOR_CODES || v->dictionary->count > live.count)
+        return NULL;
+    hashes = arena_alloc(a, v->dictionary->count * sizeof *hashes);
+    for (size_t i = 0; i < v->dictionary->count; i++)
+        hashes[i] = hash_of_datum(t, k, v->dictionary->values[i], a);
+    return hashes;
 }
 
 #define HASH_KEY(value)                                                                            \
@@ -196,14 +225,14 @@ static uint64_t *hash_keys(const struct group_table *t, struct vector *keys, str
             ASSERT(ints != NULL);
             HASH_KEY((uint64_t)ints[row]);
         } else if (k->kind != KEY_CARRIED) {
+            const uint64_t *of_code = hash_dictionary(t, k, v, live, a);
+
+            if (of_code != NULL)
+                HASH_KEY(of_code[v->codes[row]]);
             vector_to_datums(v, live, a);
+            if (of_code == NULL)
+                HASH_KEY(hash_of_datum(t, k, v->datums[row], a));
         }
-        if (k->kind == KEY_BYTES || k->kind == KEY_PADDED)
-            HASH_KEY(hash_of_bytes(t, compared_bytes(v->datums[row].s, k->kind)));
-        else if (k->kind == KEY_NUMERIC)
-            HASH_KEY(hash_of_numeric(t, v->datums[row].s, a));
-        else if (k->kind == KEY_OTHER)
-            HASH_KEY(value_hash(arena_account(t->owner), k->type, v->datums[row]));
     }
     return hashes;
 }
@@ -217,7 +246,18 @@ static inline char *record_of(const struct group_table *t, uint32_t group)
 
 static inline bool same_bytes(slice x, slice y)
 {
-    return x.size == y.size && (x.size == 1 ? x.data[0] == y.data[0] : slice_eq(x, y));
+    uint64_t differs = 0;
+
+    if (x.size != y.size || x.size > SHORT_SIZE_MAX)
+        return slice_eq(x, y);
+    if (x.size < 8) {
+        for (size_t at = 0; at < x.size; at++)
+            differs |= (uint8_t)(x.data[at] ^ y.data[at]);
+        return differs == 0;
+    }
+    for (size_t at = 0; at + 8 < x.size; at += 8)
+        differs |= get_u64le(x.data + at) ^ get_u64le(y.data + at);
+    return differs == 0 && get_u64le(x.data + x.size - 8) == get_u64le(y.data + x.size - 8);
 }
 
 static ALWAYS_INLINE bool has_keys(const struct group_table *t, const char *record,
@@ -343,13 +383,78 @@ static void fetch_ahead(const struct group_table *table, const uint64_t *hashes,
     });
 }
 
+/* The rows that have a group with their hash. Sets groups[row] and records[row] to the first. */
+static struct live_rows find_candidates(const struct group_table *table, const uint64_t *hashes,
+                                        struct live_rows live, struct arena *a, uint32_t *groups,
+                                        const char **records)
+{
+    const struct group_table t = *table;
+    size_t                   mask = t.slot_count - 1;
+    struct live_rows         found;
+
+    if (t.slot_count > SLOTS_CACHED)
+        FOR_LIVE(live, row, PREFETCH_LATER(&t.slots[hashes[row] & mask]));
+    FOR_LIVE(live, row, {
+        size_t at = hashes[row] & mask;
+
+        while (t.slots[at].hash != (uint32_t)hashes[row] && t.slots[at].group != 0)
+            at = (at + 1) & mask;
+        groups[row] = t.slots[at].group - 1;
+    });
+    SELECT_LIVE(found, live, a, row, groups[row] != GROUP_NONE);
+    FOR_LIVE(found, row, {
+        records[row] = record_of(&t, groups[row]);
+        PREFETCH_LATER(records[row] + t.record_size - 1);
+    });
+    return found;
+}
+
+#define CHECK_KEY(is_same)                                                                         \
+    FOR_LIVE(found, row, {                                                                         \
+        const void *stored = records[row] + offset;                                                \
+        bool        null = nulls != NULL && nulls[row];                                            \
+                                                                                                   \
+        if (UNLIKELY(records[row][null_offset] != (char)null || (!null && !(is_same))))            \
+            groups[row] = GROUP_NONE;                                                              \
+    })
+
+/* Withdraw the groups whose value of this key is not identical to the row's. */
+static void check_key(const struct key *k, const struct vector *v, struct live_rows found,
+                      const char *const *records, uint32_t *groups)
+{
+    const size_t offset = k->offset, null_offset = k->null_offset;
+    const bool  *nulls = v->nulls;
+    const datum *datums = v->datums;
+
+    if (k->kind == KEY_WORD)
+        CHECK_KEY(*(const int64_t *)stored == v->ints[row]);
+    else if (k->kind != KEY_CARRIED)
+        CHECK_KEY(same_bytes(((const datum *)stored)->s, datums[row].s));
+}
+
+/* Set groups[row] where that is quick, and return the other rows. */
+static struct live_rows find_identical(const struct group_table *t, const struct vector *keys,
+                                       const uint64_t *hashes, struct live_rows live,
+                                       struct arena *a, uint32_t *groups)
+{
+    const char     **records = VECTOR_ARRAY(a, const char *, live);
+    struct live_rows found = find_candidates(t, hashes, live, a, groups, records), rest;
+
+    for (size_t i = 0; i < t->key_count; i++)
+        check_key(&t->keys[i], &keys[i], found, records, groups);
+    SELECT_LIVE(rest, live, a, row, groups[row] == GROUP_NONE);
+    return rest;
+}
+
 static const uint64_t *find_by_hash(struct group_table *t, struct vector *keys,
                                     struct live_rows live, struct arena *a, bool may_add,
                                     uint32_t *groups)
 {
     const uint64_t *hashes = hash_keys(t, keys, live, a);
 
-    if (t->slot_count > SLOTS_CACHED)
+    if (!t->has_words_only && !t->has_other_keys)
+        live = find_identical(t, keys, hashes, live, a, groups);
+    else if (t->slot_count > SLOTS_CACHED)
         fetch_ahead(t, hashes, live);
     if (t->has_words_only)
         FOR_LIVE(live, row,

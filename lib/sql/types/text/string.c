@@ -229,6 +229,13 @@ status varchar_send(struct sql_context *c, const struct type *t, datum v, struct
 /* Comparisons, keys and hashes of char(n) ignore trailing blanks. */
 slice bpchar_trim(slice s)
 {
+    while (s.size >= 8) {
+        uint64_t others = get_u64le(s.data + s.size - 8) ^ UINT64_C(0x2020202020202020);
+
+        if (others != 0)
+            return slice_make(s.data, s.size - (size_t)__builtin_clzll(others) / 8);
+        s.size -= 8;
+    }
     while (s.size > 0 && s.data[s.size - 1] == ' ')
         s.size--;
     return s;
