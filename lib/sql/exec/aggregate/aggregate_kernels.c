@@ -20,6 +20,8 @@ enum aggregate_kernel aggregate_kernel_of(const struct function *fn, size_t arg_
                    {&agg_sum_int, KERNEL_INT_SUM},
                    {&agg_sum_int8, KERNEL_EXACT_SUM},
                    {&agg_sum_numeric, KERNEL_EXACT_SUM},
+                   {&agg_var_samp_int, KERNEL_MOMENTS},
+                   {&agg_var_samp_numeric, KERNEL_MOMENTS},
                    {&agg_min, KERNEL_MIN},
                    {&agg_max, KERNEL_MAX},
                    {&agg_float_sum, KERNEL_FLOAT_SUM}};
@@ -88,6 +90,19 @@ static inline bool add_packed(struct exact_sum *s, slice v)
 
     return numeric_get_small(v, &value, &scale) && s->x.scale - scale <= POWER_OF_TEN_MAX &&
            add_exactly(s, (int128_t)value * powers_of_ten[s->x.scale - scale], s->x.scale, 1);
+}
+
+static inline bool add_moments(struct moments *m, int64_t value, unsigned scale)
+{
+    int128_t squares;
+
+    if (UNLIKELY(m->xx.scale != 2 * scale && m->sum.count > 0) ||
+        UNLIKELY(__builtin_add_overflow(m->xx.sum, (int128_t)value * value, &squares)) ||
+        !add_exactly(&m->sum, value, scale, 1))
+        return false;
+    m->xx.sum = squares;
+    m->xx.scale = 2 * scale;
+    return true;
 }
 
 static inline bool add_int(struct int_sum *s, int128_t value)
@@ -164,6 +179,13 @@ status aggregate_add_to_one(const struct aggregate_input *in, char *states, stru
     }
     if (v->form == VECTOR_FLOATS && add_floats(state, v->floats, rows))
         return STATUS_OK;
+    if (v->form == VECTOR_INTS && in->kernel == KERNEL_MOMENTS) {
+        FOR_LIVE(rows, row, {
+            if (!add_moments(state, v->ints[row], v->scale))
+                TRY_RETURN(update(in, state, row, a));
+        });
+        return STATUS_OK;
+    }
     if (v->form == VECTOR_INTS) {
         if (in->kernel == KERNEL_MIN || in->kernel == KERNEL_MAX)
             return update(in, state, best_row(v->ints, in->kernel == KERNEL_MAX, rows), a);
@@ -219,6 +241,8 @@ static status add_ints_to_each(const struct aggregate_input *in, char *const *st
 
     if (in->kernel == KERNEL_EXACT_SUM)
         ADD_EACH(add_exactly(state, ints[row], scale, 1));
+    else if (in->kernel == KERNEL_MOMENTS)
+        ADD_EACH(add_moments(state, ints[row], scale));
     else if (in->kernel == KERNEL_INT_SUM)
         ADD_EACH(add_int(state, ints[row]));
     else if (in->type->datum_kind == DATUM_INT)

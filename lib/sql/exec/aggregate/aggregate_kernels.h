@@ -17,6 +17,7 @@ enum aggregate_kernel {
     KERNEL_COUNT,
     KERNEL_INT_SUM,
     KERNEL_EXACT_SUM,
+    KERNEL_MOMENTS,
     KERNEL_MIN,
     KERNEL_MAX,
 };

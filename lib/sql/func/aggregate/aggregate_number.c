@@ -114,12 +114,6 @@ static status total_value(struct arena *a, const struct total *t, slice *out)
 
 /* ---- sum, avg, variance of integers and numeric ---- */
 
-/* The state of a variance. A sum or an average has only the first part. */
-struct moments {
-    struct exact_sum sum;
-    struct total     xx;
-};
-
 static bool has_squares(const struct fn_call *call)
 {
     return call->fn->aggregate->state_size == sizeof(struct moments);

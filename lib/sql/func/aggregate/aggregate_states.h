@@ -28,6 +28,12 @@ struct exact_sum {
     int64_t      count;
 };
 
+/* Variances of integers and numerics. */
+struct moments {
+    struct exact_sum sum;
+    struct total     xx;
+};
+
 /* min() and max(): the best value so far. Slices are copied into the state's buffer, which is
  * reused for the next value that fits, so that a long ascending column does not fill the arena. */
 struct extreme {
@@ -44,6 +50,6 @@ struct float_moments {
 };
 
 extern const struct aggregate agg_count, agg_sum_int, agg_sum_int8, agg_sum_numeric, agg_min,
-    agg_max, agg_float_sum;
+    agg_max, agg_float_sum, agg_var_samp_int, agg_var_samp_numeric;
 
 #endif
