@@ -2,7 +2,8 @@
  * without aggregates.
  *
  * Grouping sets share one hash table. Each input row is added once per set, with nulls for the keys
- * that the set lacks, and the set's number as an extra key.
+ * that the set lacks, and the set's number as an extra key. aggregate_rollup.c avoids that where
+ * it can.
  *
  * The input is read as typed vectors. First the groups of a whole batch are looked up. Then each
  * aggregate with a kernel processes the whole batch, and the others process it row by row. */
@@ -203,6 +204,9 @@ static status agg_open(struct op *op)
     struct execution *x = op->x;
     size_t            effects = x->eval.effects;
 
+    TRY_RETURN(rollup_open(op, &o->rollup));
+    if (o->rollup != NULL)
+        return STATUS_OK;
     batch_init(x, &o->raw, op->node->raw_types, op->node->raw_count);
     o->group_count = op->node->aggregate.group_count;
     o->call_count = op->node->aggregate.aggregate_count;
@@ -261,6 +265,7 @@ static void agg_close(struct op *op)
 {
     struct agg_op *o = (struct agg_op *)op;
 
+    rollup_close(o->rollup);
     st_clear(o->failure);
     forget_parts(o);
     if (o->buffered != NULL)
@@ -282,6 +287,8 @@ static status agg_rewind(struct op *op)
 {
     struct agg_op *o = (struct agg_op *)op;
 
+    if (o->rollup != NULL)
+        return rollup_rewind(o->rollup);
     st_clear(o->failure);
     o->failure = STATUS_OK;
     o->built = o->done = false;
@@ -792,7 +799,19 @@ static void make_tables(struct agg_op *o)
     }
 }
 
-static status end_input(struct agg_op *o)
+status agg_begin_input(struct agg_op *o)
+{
+    o->built = true;
+    make_tables(o);
+    return o->set_count > 0 ? add_empty_sets(o) : STATUS_OK;
+}
+
+status agg_add_input(struct agg_op *o, const struct vector_batch *b)
+{
+    return must_add_each_row(o) ? take_by_rows(o, b) : take_batch(o, b, false);
+}
+
+status agg_end_input(struct agg_op *o)
 {
     note_memory(o);
     return o->full && o->table != NULL ? hash_parts_end(o->parts) : STATUS_OK;
@@ -803,16 +822,13 @@ static status build_groups(struct agg_op *o)
     struct vector_batch *b;
     status               st;
 
-    o->built = true;
-    make_tables(o);
-    if (o->set_count > 0)
-        TRY_RETURN(add_empty_sets(o));
+    TRY_RETURN(agg_begin_input(o));
     while (st_ok(st = op_next_vectors(o->op.left, &b)))
-        TRY_RETURN(must_add_each_row(o) ? take_by_rows(o, b) : take_batch(o, b, false));
+        TRY_RETURN(agg_add_input(o, b));
     if (st != STATUS_NO_DATA)
         return st;
     o->op.stats.batches++;
-    return end_input(o);
+    return agg_end_input(o);
 }
 
 static status group_part(struct agg_op *o)
@@ -835,7 +851,7 @@ static status group_part(struct agg_op *o)
     if (st != STATUS_NO_DATA)
         return st;
     spill_tape_drop(o->part.sides[0]);
-    return end_input(o);
+    return agg_end_input(o);
 }
 
 /* All groups of the table were returned: continue with the next partition. *more: the table has
@@ -870,6 +886,7 @@ static status next_hashed(struct agg_op *o, size_t *n)
         datum set = {0};
         bool  null;
 
+        o->row_states[*n] = states;
         for (size_t i = 0; i < o->group_count; i++) {
             struct column *c = &o->raw.columns[i];
 
@@ -901,6 +918,8 @@ static status agg_next(struct op *op, const struct batch **out)
     size_t                  n = 0;
     status                  st;
 
+    if (o->rollup != NULL)
+        return rollup_next(o->rollup, out);
     if (strategy == AGG_SORTED) {
         ASSERT(o->current == NULL);
         arena_reset(o->sorted);

@@ -1,5 +1,5 @@
 /* lib/sql/exec/aggregate/aggregate_internal.h: the state of the aggregate operator, shared by
- * aggregate.c, aggregate_input.c and aggregate_sorted.c. */
+ * the files of this folder. */
 #ifndef LINERA_SQL_EXEC_AGGREGATE_AGGREGATE_INTERNAL_H
 #define LINERA_SQL_EXEC_AGGREGATE_AGGREGATE_INTERNAL_H
 
@@ -42,8 +42,11 @@ struct agg_call {
     struct group_table          *seen;
 };
 
+struct rollup;
+
 struct agg_op {
     struct op            op;
+    struct rollup       *rollup; /* if set, it does all the work */
     struct batch         raw;
     size_t               group_count, call_count;
     size_t               set_count; /* 0: no grouping sets */
@@ -65,7 +68,7 @@ struct agg_op {
     struct vector_batch  input;
     const struct column *input_columns; /* NULL: its expressions are computed on vectors */
     struct vector       *keys;
-    char               **row_states; /* by row: the states of its group */
+    char               **row_states; /* by input or output row: the states of its group */
     struct arena        *scratch;
     /* Sorted aggregation. */
     size_t               input_at;
@@ -98,6 +101,11 @@ status agg_compute_calls(struct agg_op *o, struct live_rows live) MUST_CHECK;
 
 /* ---- aggregate.c ---- */
 
+/* Push rows into a hash aggregation, which then does not read its own input. After the last call,
+ * op_next() returns its groups. */
+status agg_begin_input(struct agg_op *o) MUST_CHECK;
+status agg_add_input(struct agg_op *o, const struct vector_batch *b) MUST_CHECK;
+status agg_end_input(struct agg_op *o) MUST_CHECK;
 /* Add one input row to the aggregates that have no kernel. */
 status agg_add_row(struct agg_op *o, struct arena *state_arena, char *states, size_t row)
     MUST_CHECK;
@@ -106,6 +114,15 @@ status agg_spill_buffered(struct agg_op *o) MUST_CHECK;
 /* Put the group's results into row `at` of the raw columns, where its keys are. */
 status agg_finish_group(struct agg_op *o, struct arena *a, char *states, size_t set, size_t at)
     MUST_CHECK;
+
+/* ---- aggregate_rollup.c ---- */
+
+/* Sets *out, even on error, if the operator's grouping sets can be computed from each other. The
+ * other functions then replace those of the operator. rollup_close() accepts NULL. */
+status rollup_open(struct op *op, struct rollup **out) MUST_CHECK;
+status rollup_rewind(struct rollup *r) MUST_CHECK;
+status rollup_next(struct rollup *r, const struct batch **out) MUST_CHECK;
+void   rollup_close(struct rollup *r);
 
 /* ---- aggregate_sorted.c ---- */
 
