@@ -1,6 +1,8 @@
 /* UNION ALL (Append and Merge Append), INTERSECT, EXCEPT; set-returning functions of a target list. */
 #include <string.h>
 
+#include "sql/eval/vector/loops.h"
+#include "sql/exec/aggregate/group_table.h"
 #include "sql/exec/hash_parts.h"
 #include "sql/exec/limit.h"
 #include "sql/exec/op_vectors.h"
@@ -116,18 +118,17 @@ const struct op_class op_append = {.size = sizeof(struct append_op),
 /* Count how often each row occurs on each side, then return it as often as SQL specifies. */
 
 struct counts {
-    uint64_t left, right, emit;
+    uint64_t sides[2], returned;
 };
 
 struct hashed_set_op {
     struct append_op     base; /* children */
     struct batch         raw;
     struct row_shape     shape;
-    const struct type  **types;
-    struct row_table    *table;
+    struct group_table  *table; /* its states are the counts */
     size_t               at;
     bool                 built;
-    struct arena        *part_rows; /* for a batch read from a spill partition */
+    struct arena        *scratch; /* for one input batch */
     /* Once the table is full, rows that it lacks are spilled. */
     struct hash_parts   *parts;
     struct hash_part     part;
@@ -147,7 +148,7 @@ static status set_open(struct op *op)
     row_shape_from_types(op->x, op->node->raw_types, op->node->raw_count, &o->shape);
     o->values = ARENA_ARRAY(op->x->arena, datum, o->shape.count);
     o->nulls = ARENA_ARRAY(op->x->arena, bool, o->shape.count);
-    o->part_rows = arena_new(arena_heap(op->arena), &op->x->account);
+    o->scratch = arena_new(arena_heap(op->arena), &op->x->account);
     return append_open(op);
 }
 
@@ -166,7 +167,7 @@ static void set_close(struct op *op)
     struct hashed_set_op *o = (struct hashed_set_op *)op;
 
     set_forget_parts(o);
-    arena_free(o->part_rows);
+    arena_free(o->scratch);
     append_close(op);
 }
 
@@ -181,57 +182,72 @@ static status set_rewind(struct op *op)
     return append_rewind(op);
 }
 
-static status count_row(struct hashed_set_op *o, size_t side, const struct batch *b, size_t row)
+static struct counts *counts_of(const struct hashed_set_op *o, uint32_t group)
 {
-    struct arena     *a = o->base.op.arena;
-    struct row_entry *e;
-    uint64_t          hash;
+    return (void *)group_table_state(o->table, group);
+}
 
-    for (size_t i = 0; i < o->shape.count; i++) {
-        o->values[i] = b->columns[i].values[row];
-        o->nulls[i] = b->columns[i].nulls[row];
-    }
-    hash = row_table_hash(o->table, o->values, o->nulls);
-    e = row_table_find(o->table, hash, o->values, o->nulls);
-    if (e == NULL && o->full)
-        return hash_parts_put(o->parts, side, hash, o->values, o->nulls);
-    if (e == NULL && side == 1)
-        return STATUS_OK; /* neither operation ever returns it */
-    if (e == NULL) {
-        e = row_table_add(o->table, hash, row_keep(a, &o->shape, b->columns, row));
-        e->extra = ARENA_NEW(a, struct counts);
-    }
-    if (side == 0)
-        ((struct counts *)e->extra)->left++;
-    else
-        ((struct counts *)e->extra)->right++;
+static status spill_rows(struct hashed_set_op *o, size_t side, const struct vector *columns,
+                         const uint64_t *hashes, struct live_rows rows)
+{
+    FOR_LIVE(rows, row, {
+        for (size_t i = 0; i < o->shape.count; i++) {
+            o->nulls[i] = vector_is_null(&columns[i], row);
+            o->values[i] = o->nulls[i] ? (datum){0} : vector_value(&columns[i], row, o->scratch);
+        }
+        TRY_RETURN(hash_parts_put(o->parts, side, hashes[row], o->values, o->nulls));
+    });
     return STATUS_OK;
 }
 
-static status count_batch(struct hashed_set_op *o, size_t side, const struct batch *b)
+/* Neither operation returns a row that only the right side has, so such rows are not stored. */
+static status count_rows(struct hashed_set_op *o, size_t side, struct vector_batch *b)
+{
+    uint32_t        *groups = VECTOR_ARRAY(o->scratch, uint32_t, b->live);
+    const uint64_t  *hashes = NULL;
+    struct live_rows missing;
+
+    for (size_t i = 0; i < o->shape.count; i++)
+        TRY_RETURN(vector_load(&b->columns[i], b->live));
+    if (side == 0 && !o->full)
+        TRY_RETURN(group_table_add(o->table, b->columns, b->live, o->scratch, groups));
+    else
+        hashes = group_table_find(o->table, b->columns, b->live, o->scratch, groups);
+    FOR_LIVE(b->live, row, {
+        if (groups[row] != GROUP_NONE)
+            counts_of(o, groups[row])->sides[side]++;
+    });
+    if (hashes == NULL || !o->full)
+        return STATUS_OK;
+    SELECT_LIVE(missing, b->live, o->scratch, row, groups[row] == GROUP_NONE);
+    return spill_rows(o, side, b->columns, hashes, missing);
+}
+
+static status count_batch(struct hashed_set_op *o, size_t side, struct vector_batch *b)
 {
     struct op *op = &o->base.op;
+    size_t     size;
 
-    for (size_t i = 0; i < batch_live_count(b); i++)
-        TRY_RETURN(count_row(o, side, b, batch_live_row(b, i)));
-    if (!o->full && side == 0 && o->part.level < PART_LEVELS_MAX &&
-        hash_spill_wanted(op, arena_size(op->arena))) {
+    TRY_RETURN(count_rows(o, side, b));
+    arena_reset(o->scratch);
+    size = arena_size(op->arena) + group_table_extra_size(o->table);
+    if (!o->full && side == 0 && o->part.level < PART_LEVELS_MAX && hash_spill_wanted(op, size)) {
         if (o->parts == NULL)
             TRY_RETURN(hash_parts_new(op, &o->shape, &o->shape, &o->parts));
         hash_parts_begin(o->parts, o->part.level);
         o->full = true;
     }
-    op->stats.memory_bytes = MAX(op->stats.memory_bytes, arena_size(op->arena));
+    op->stats.memory_bytes = MAX(op->stats.memory_bytes, size);
     TRY_RETURN(mem_account_check(&op->x->account));
     return sql_check_interrupts(op->x->c);
 }
 
 static status count_side(struct hashed_set_op *o, size_t side)
 {
-    const struct batch *b;
-    status              st;
+    struct vector_batch *b;
+    status               st;
 
-    while (st_ok(st = op_next(o->base.children[side], &b)))
+    while (st_ok(st = op_next_vectors(o->base.children[side], &b)))
         TRY_RETURN(count_batch(o, side, b));
     return st == STATUS_NO_DATA ? STATUS_OK : st;
 }
@@ -242,10 +258,13 @@ static status count_part(struct hashed_set_op *o, size_t side)
 
     TRY_RETURN(spill_read_open(o->part.sides[side], true, &o->reader));
     do {
-        arena_reset(o->part_rows);
-        st = spill_read_batch(o->reader, o->part_rows, &o->part_batch);
-        if (st_ok(st))
-            st = count_batch(o, side, &o->part_batch);
+        struct vector_batch b;
+
+        st = spill_read_batch(o->reader, o->scratch, &o->part_batch);
+        if (st_ok(st)) {
+            vectors_of_batch(&o->part_batch, o->scratch, &b);
+            st = count_batch(o, side, &b);
+        }
     } while (st_ok(st));
     spill_read_close(o->reader);
     o->reader = NULL;
@@ -256,72 +275,67 @@ static status count_part(struct hashed_set_op *o, size_t side)
 
 static uint64_t times(const struct plan_node *n, const struct counts *c)
 {
+    uint64_t left = c->sides[0], right = c->sides[1];
+
     if (n->set_op.kind == SET_OP_INTERSECT)
-        return n->set_op.all ? MIN(c->left, c->right) : c->right > 0;
+        return n->set_op.all ? MIN(left, right) : right > 0;
     if (n->set_op.all)
-        return c->left > c->right ? c->left - c->right : 0;
-    return c->right == 0;
+        return left > right ? left - right : 0;
+    return right == 0;
 }
 
-static status set_counted(struct hashed_set_op *o)
+/* Fill a new table from both sides, with count_side() or count_part(). */
+static status set_build(struct hashed_set_op *o,
+                        status (*count)(struct hashed_set_op *o, size_t side))
 {
-    for (size_t i = 0; i < row_table_count(o->table); i++) {
-        struct counts *c = row_table_at(o->table, i)->extra;
+    struct op *op = &o->base.op;
 
-        c->emit = times(o->base.op.node, c);
-    }
+    arena_reset(op->arena);
+    o->table =
+        group_table_new(op->arena, (struct group_options){.keys = &o->shape,
+                                                          .state_size = sizeof(struct counts),
+                                                          .uses_arrays = execution_uses_vectors(
+                                                              op->x, op->x->eval.batch_rows)});
+    o->at = 0;
+    o->built = true;
+    o->full = false;
+    TRY_RETURN(count(o, 0));
+    TRY_RETURN(count(o, 1));
     return o->full ? hash_parts_end(o->parts) : STATUS_OK;
 }
 
-static status set_build(struct hashed_set_op *o)
+/* Put the table's next rows into the raw columns, and return their number. */
+static size_t put_rows(struct hashed_set_op *o)
 {
-    o->built = true;
-    o->table = row_table_new(o->base.op.arena, o->shape.types, o->shape.count);
-    TRY_RETURN(count_side(o, 0));
-    TRY_RETURN(count_side(o, 1));
-    return set_counted(o);
-}
+    size_t n = 0, count = group_table_count(o->table);
 
-/* All rows of the table were returned. *more: it now has those of the next partition. */
-static status set_next_part(struct hashed_set_op *o, bool *more)
-{
-    *more = o->parts != NULL && hash_parts_next(o->parts, &o->part);
-    if (!*more)
-        return STATUS_OK;
-    arena_reset(o->base.op.arena);
-    o->table = row_table_new(o->base.op.arena, o->shape.types, o->shape.count);
-    o->at = 0;
-    o->full = false;
-    TRY_RETURN(count_part(o, 0));
-    TRY_RETURN(count_part(o, 1));
-    return set_counted(o);
+    while (n < o->base.op.x->eval.batch_rows && o->at < count) {
+        struct counts *c = counts_of(o, (uint32_t)o->at);
+
+        mem_account_step(&o->base.op.x->account, o->at);
+        if (c->returned++ == times(o->base.op.node, c)) {
+            o->at++;
+            continue;
+        }
+        for (size_t i = 0; i < o->shape.count; i++)
+            o->raw.columns[i].values[n] =
+                group_table_key(o->table, (const char *)c, i, &o->raw.columns[i].nulls[n]);
+        n++;
+    }
+    return n;
 }
 
 static status set_next(struct op *op, const struct batch **out)
 {
     struct hashed_set_op *o = (struct hashed_set_op *)op;
-    size_t                n = 0;
+    size_t                n;
 
     if (!o->built)
-        TRY_RETURN(set_build(o));
-    while (n == 0) {
-        bool more = true;
-
-        while (n < op->x->eval.batch_rows && o->at < row_table_count(o->table)) {
-            struct row_entry *e = row_table_at(o->table, o->at);
-            struct counts    *c = e->extra;
-
-            if (c->emit == 0) {
-                o->at++;
-                continue;
-            }
-            c->emit--;
-            row_put(&e->row, o->shape.count, o->raw.columns, n++);
-        }
-        if (n == 0)
-            TRY_RETURN(set_next_part(o, &more));
-        if (!more)
+        TRY_RETURN(set_build(o, count_side));
+    while ((n = put_rows(o)) == 0) {
+        if (o->parts == NULL || !hash_parts_next(o->parts, &o->part))
             return STATUS_NO_DATA;
+        TRY_RETURN(set_build(o, count_part));
     }
     o->raw.rows = n;
     *out = &o->raw;

@@ -5,7 +5,10 @@
 #include "sql/plan/demand.h"
 #include "sql/plan/ordering.h"
 
-enum { MERGED_MAX = 256 }; /* a merge reads a batch of each operand before its first row */
+enum {
+    MERGED_MAX = 256,          /* a merge reads a batch of each operand before its first row */
+    SHARED_GROUP_ROWS_MIN = 8, /* rows per group, for partial aggregation to pay off */
+};
 
 /* What each operand of a UNION ALL is asked for, and the answers. */
 struct operands {
@@ -30,6 +33,22 @@ static bool removes_duplicates_of(const struct set_op *op, const struct set_op *
     return true;
 }
 
+/* An operation that removes duplicates makes the DISTINCT of an operand redundant. A DISTINCT that
+ * leaves few rows stays, because workers and other nodes can share it. */
+static struct plan_node *without_distinct(const struct set_op *op, const struct query *q,
+                                          struct plan_node *n)
+{
+    if (op->all || q == NULL || q->cte_count > 0 || n->kind != PLAN_AGGREGATE ||
+        !n->aggregate.whole || n->rows * SHARED_GROUP_ROWS_MIN <= n->left->rows)
+        return n;
+    for (size_t i = 0; i < n->want_count; i++)
+        if (n->want[i]->type != op->types[i] || !expr_is_stable(n->want[i]))
+            return n;
+    n->left->want = n->want;
+    n->left->want_count = n->want_count;
+    return n->left;
+}
+
 static status plan_set_op_node(struct level *lv, struct set_op *op, struct operands *all,
                                struct plan_node **out)
 {
@@ -37,8 +56,9 @@ static status plan_set_op_node(struct level *lv, struct set_op *op, struct opera
 
     TRY_RETURN(plan_operand(lv, op->left_op, op->left_query, all, &l));
     TRY_RETURN(plan_operand(lv, op->right_op, op->right_query, all, &r));
-    l = removes_duplicates_of(op, op->left_op) ? l->left : l;
-    r = removes_duplicates_of(op, op->right_op) ? r->left : r;
+    l = removes_duplicates_of(op, op->left_op) ? l->left : without_distinct(op, op->left_query, l);
+    r = removes_duplicates_of(op, op->right_op) ? r->left
+                                                : without_distinct(op, op->right_query, r);
     n = node_new(lv->p, op->kind == SET_OP_UNION ? PLAN_APPEND : PLAN_SET_OP);
     n->child_count = 2;
     n->children = ARENA_ARRAY(lv->p->a, struct plan_node *, 2);
