@@ -9,6 +9,7 @@
 #include "sql/catalog/change.h"
 #include "sql/catalog/history/historical_view.h"
 #include "sql/catalog/partition_change.h"
+#include "sql/exec/cte_rows.h"
 #include "sql/exec/scan/inherit_scan.h"
 #include "sql/exec/running.h"
 #include "sql/plan/rescan.h"
@@ -222,12 +223,9 @@ status execution_keep_view(struct execution *x)
 
 static status drain_if_writing(struct execution *x, const struct subplan *s)
 {
-    struct kept_row   *rows;
-    struct spill_tape *tape;
-    size_t             count;
+    const struct cte_rows *rows;
 
-    return s->node->kind == PLAN_MODIFY ? cte_rows(x, s->id, SIZE_MAX, &rows, &count, &tape)
-                                        : STATUS_OK;
+    return s->node->kind == PLAN_MODIFY ? cte_rows(x, s->id, SIZE_MAX, &rows) : STATUS_OK;
 }
 
 /* WITH queries that nothing reads run last, in reverse order, as in PostgreSQL. */

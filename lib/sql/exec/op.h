@@ -218,20 +218,14 @@ void   materialize_forget(struct op *op);
  * is called. */
 bool   materialize_in_memory(const struct op *op);
 
-/* The rows that a CTE has produced so far: more than `have`, unless it has ended. A CTE runs only
- * as far as its readers need. The rows after those in memory are on *tape, which may grow; NULL:
- * all are in memory. */
-struct spill_tape;
-status cte_rows(struct execution *x, int subplan, size_t have, struct kept_row **rows,
-                size_t *count, struct spill_tape **tape) MUST_CHECK;
 /* A recursive CTE begins another iteration: reset those of its subplans [from, end) that read its
  * working table. */
-void   subplans_next_round(struct execution *x, size_t from, size_t end);
+void subplans_next_round(struct execution *x, size_t from, size_t end);
 /* The working table of a recursive CTE: the rows of the previous iteration. */
-void   cte_working_rows(struct execution *x, int subplan, struct kept_row **rows, size_t *count);
+void cte_working_rows(struct execution *x, int subplan, struct kept_row **rows, size_t *count);
 /* The same, given its PLAN_RECURSIVE_UNION. */
-void   recursive_union_working(struct op *op, struct kept_row **rows, size_t *count);
-void   subplans_close(struct execution *x);
+void recursive_union_working(struct op *op, struct kept_row **rows, size_t *count);
+void subplans_close(struct execution *x);
 
 extern const struct op_class op_result, op_scan, op_virtual_scan, op_function_scan, op_values_scan,
     op_cte_scan, op_subquery_scan, op_nested_loop, op_hash_join, op_merge_join, op_aggregate,

@@ -1,5 +1,5 @@
-/* Leaf operators other than table scans: Result, VALUES, functions in FROM, system tables and CTE
- * scans. Also Materialize and subquery scans. */
+/* Leaf operators other than table scans: Result, VALUES, functions in FROM and system tables.
+ * Also Materialize and subquery scans. */
 #include <string.h>
 
 #include "base/sort.h"
@@ -205,11 +205,10 @@ struct kept_op {
     size_t               count, capacity, at;
     bool                 filled;
     struct arena        *kept; /* survives rewinds */
-    /* The rows after those in memory. `file` is NULL if the tape is borrowed from a WITH query. */
+    /* The rows after those in memory. */
     struct spill_file   *file;
     struct spill_tape   *tape;
     struct spill_reader *reader;
-    size_t               tape_at;     /* rows read from it */
     bool                 input_fails; /* after the kept rows */
 };
 
@@ -251,9 +250,7 @@ static status kept_next(struct kept_op *o, const struct batch **out)
         return STATUS_NO_DATA;
     if (o->reader == NULL)
         TRY_RETURN(spill_read_open(o->tape, false, &o->reader));
-    TRY_RETURN(spill_read_batch(o->reader, o->op.rows, &o->raw));
-    o->tape_at += o->raw.rows;
-    return STATUS_OK;
+    return spill_read_batch(o->reader, o->op.rows, &o->raw);
 }
 
 /* Restart at the first row. */
@@ -261,7 +258,7 @@ static void kept_start(struct kept_op *o)
 {
     spill_read_close(o->reader);
     o->reader = NULL;
-    o->at = o->tape_at = 0;
+    o->at = 0;
 }
 
 static void kept_begin(struct kept_op *o)
@@ -894,43 +891,6 @@ void materialize_forget(struct op *op)
 {
     kept_reset((struct kept_op *)op);
 }
-
-/* ---- WITH ---- */
-
-static bool cte_is_read_up(const struct kept_op *o)
-{
-    return o->at == o->count && (o->tape == NULL || o->tape_at == spill_tape_rows(o->tape));
-}
-
-static status cte_next(struct op *op, const struct batch **out)
-{
-    struct kept_op *o = (struct kept_op *)op;
-
-    if (op->node->cte.working) {
-        if (!o->filled)
-            cte_working_rows(op->x, op->node->cte.subplan, &o->rows, &o->count);
-    } else if (!o->filled || cte_is_read_up(o)) {
-        TRY_RETURN(cte_rows(op->x, op->node->cte.subplan, o->at + o->tape_at, &o->rows, &o->count,
-                            &o->tape));
-    }
-    o->filled = true;
-    return kept_next(o, out);
-}
-
-static status cte_rewind(struct op *op)
-{
-    struct kept_op *o = (struct kept_op *)op;
-
-    kept_start(o);
-    o->filled = false;
-    return STATUS_OK;
-}
-
-const struct op_class op_cte_scan = {.size = sizeof(struct kept_op),
-                                     .open = kept_open,
-                                     .rewind = cte_rewind,
-                                     .next = cte_next,
-                                     .close = kept_close};
 
 /* ---- subqueries of FROM ---- */
 

@@ -10,7 +10,9 @@
 #include "sql/exec/prefetch.h"
 #include "sql/bind/pattern_order.h"
 #include "sql/eval/eval_internal.h"
-#include "sql/exec/spill.h"
+#include "sql/exec/cte_rows.h"
+#include "sql/exec/hash_parts.h"
+#include "sql/exec/op_vectors.h"
 #include "sql/exec/subplan_attempts.h"
 #include "sql/exec/subquery_cache.h"
 #include "sql/plan/rescan.h"
@@ -38,8 +40,8 @@ struct subplan_state {
     status                 failure; /* hashed: of the row after those in the table */
     bool                   has_null_row;
     bool                   is_not_kept; /* not cached: it runs for each outer row */
-    struct spill_file     *file;        /* WITH: the rows after those in memory */
-    struct spill_tape     *tape;
+    struct cte_rows        cte;
+    struct spill_file     *file;   /* of cte.tape */
     struct arena          *memo;   /* holds `inputs` and their `value` */
     struct kept_row        inputs; /* of the last run; see struct subplan */
     struct subquery_cache *cache;  /* NULL: none */
@@ -115,23 +117,10 @@ static void add_row(struct subplan_state *s, struct kept_row r)
     s->rows[s->count++] = r;
 }
 
-/* A WITH query that runs once may spill. The rows of other subqueries stay in memory. */
-static status keep_rows(struct execution *x, struct subplan_state *s, const struct batch *b,
-                        bool may_spill)
+static status keep_rows(struct execution *x, struct subplan_state *s, const struct batch *b)
 {
-    for (size_t i = 0; i < batch_live_count(b); i++) {
-        size_t row = batch_live_row(b, i);
-
-        if (s->tape != NULL)
-            TRY_RETURN(spill_write_row(s->tape, b->columns, row));
-        else
-            add_row(s, row_keep(s->kept, &s->shape, b->columns, row));
-    }
-    if (may_spill && !s->plan->changes_by_round && !s->plan->uses_outer && s->tape == NULL &&
-        spill_wanted(s->root, arena_size(s->kept))) {
-        TRY_RETURN(spill_open(s->root, &s->file));
-        s->tape = spill_tape_new(s->file, &s->shape);
-    }
+    for (size_t i = 0; i < batch_live_count(b); i++)
+        add_row(s, row_keep(s->kept, &s->shape, b->columns, batch_live_row(b, i)));
     TRY_RETURN(mem_account_check(&x->account));
     return sql_check_interrupts(x->c);
 }
@@ -146,31 +135,78 @@ static status read_all(struct execution *x, struct subplan_state *s)
     s->count = s->capacity = 0;
     TRY_RETURN(op_rewind(s->root));
     while (st_ok(st = op_next(s->root, &b)))
-        TRY_RETURN(keep_rows(x, s, b, false));
+        TRY_RETURN(keep_rows(x, s, b));
     return st == STATUS_NO_DATA ? STATUS_OK : st;
+}
+
+/* ---- WITH ---- */
+
+/* Only a WITH query that runs once may spill. */
+static status store_cte_batch(struct subplan_state *s)
+{
+    struct column_store *store = &s->cte.store;
+    struct vector_batch *b;
+
+    TRY_RETURN(op_next_vectors(s->root, &b));
+    if (store->rows + b->live.count > STORE_ROWS_MAX)
+        return status_new(ST_LIMIT_EXCEEDED, "WITH query has %zu rows in memory, maximum is %d",
+                          store->rows + b->live.count, STORE_ROWS_MAX);
+    for (size_t i = 0; i < store->column_count; i++) {
+        TRY_RETURN(vector_load(&b->columns[i], b->live));
+        b->columns[i].type = store->columns[i].type;
+    }
+    column_store_append(store, b->columns, b->live, s->root->rows);
+    /* Rows without columns take no memory, so count a byte for each. */
+    if (s->plan->changes_by_round || s->plan->uses_outer ||
+        !hash_spill_wanted(s->root, MAX(arena_size(s->kept), store->rows)))
+        return STATUS_OK;
+    TRY_RETURN(spill_open(s->root, &s->file));
+    s->cte.tape = spill_tape_new(s->file, &s->shape);
+    return STATUS_OK;
+}
+
+static status spill_cte_batch(struct subplan_state *s)
+{
+    const struct batch *b;
+
+    TRY_RETURN(op_next(s->root, &b));
+    for (size_t i = 0; i < batch_live_count(b); i++)
+        TRY_RETURN(spill_write_row(s->cte.tape, b->columns, batch_live_row(b, i)));
+    return STATUS_OK;
 }
 
 /* Read one more batch. Sets `computed` after the last. */
 static status read_more(struct execution *x, struct subplan_state *s)
 {
-    const struct batch *b;
-    status              st = op_next(s->root, &b);
+    status st = s->cte.tape != NULL ? spill_cte_batch(s) : store_cte_batch(s);
 
     if (st == STATUS_NO_DATA) {
         s->computed = true;
         return STATUS_OK;
     }
     TRY_RETURN(st);
-    return keep_rows(x, s, b, true);
+    TRY_RETURN(mem_account_check(&x->account));
+    return sql_check_interrupts(x->c);
 }
 
-static size_t rows_so_far(const struct subplan_state *s)
+static size_t rows_so_far(const struct cte_rows *r)
 {
-    return s->count + (s->tape != NULL ? (size_t)spill_tape_rows(s->tape) : 0);
+    return r->store.rows + (r->tape != NULL ? (size_t)spill_tape_rows(r->tape) : 0);
 }
 
-status cte_rows(struct execution *x, int subplan, size_t have, struct kept_row **rows,
-                size_t *count, struct spill_tape **tape)
+static status start_cte(struct subplan_state *s)
+{
+    const struct plan_node *n = s->plan->node;
+    uint32_t               *types = ARENA_ARRAY(s->kept, uint32_t, n->output_count);
+
+    for (size_t i = 0; i < n->output_count; i++)
+        types[i] = n->outputs[i]->type;
+    column_store_init(&s->cte.store, s->kept, types, n->output_count);
+    s->started = true;
+    return op_rewind(s->root);
+}
+
+status cte_rows(struct execution *x, int subplan, size_t have, const struct cte_rows **out)
 {
     const struct subplan_attempts *t = attempts_of(x);
     struct subplan_state          *s;
@@ -178,15 +214,11 @@ status cte_rows(struct execution *x, int subplan, size_t have, struct kept_row *
     if (t != NULL && !is_finished(t->x->subplans[subplan]))
         TRY_RETURN(txn_refuse_attempt(x->c->txn));
     TRY_RETURN(state_of(t != NULL ? t->x : x, subplan, &s));
-    if (!s->started) {
-        s->started = true;
-        TRY_RETURN(op_rewind(s->root));
-    }
-    while (!s->computed && rows_so_far(s) <= have)
+    if (!s->started)
+        TRY_RETURN(start_cte(s));
+    while (!s->computed && rows_so_far(&s->cte) <= have)
         TRY_RETURN(read_more(x, s));
-    *tape = s->tape;
-    *rows = s->rows;
-    *count = s->count;
+    *out = &s->cte;
     return STATUS_OK;
 }
 
@@ -434,7 +466,7 @@ static status keep_all(struct subplan_site *site)
     s->computed = true;
     TRY_RETURN(op_rewind(s->root));
     while (!s->is_not_kept && st_ok(st = op_next(s->root, &b))) {
-        TRY_RETURN(keep_rows(x, s, b, false));
+        TRY_RETURN(keep_rows(x, s, b));
         s->is_not_kept = spill_wanted(s->root, arena_size(s->kept));
     }
     if (st == STATUS_NO_DATA)
