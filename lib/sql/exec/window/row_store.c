@@ -103,7 +103,7 @@ static void page_leave(struct row_store *s, struct page *p)
 static status page_copy(struct row_store *s, struct page *p, slice from, slice *out)
 {
     size_t before = arena_size(p->arena);
-    status st = arena_try_copy(p->arena, from, out);
+    status st = row_value_copy(p->arena, from, out);
 
     s->resident_bytes += arena_size(p->arena) - before;
     return st;

@@ -24,4 +24,16 @@ status row_store_get(struct row_store *s, int64_t position, struct kept_row *out
 /* No row before `position` will be read again. */
 void   row_store_release(struct row_store *s, int64_t position);
 
+/* arena_try_copy() without the check of the memory limits for a small value, which would cost more
+ * than the copy. They are checked for each page and batch. */
+static inline status row_value_copy(struct arena *a, slice from, slice *out)
+{
+    enum { SMALL_SIZE = 256 };
+
+    if (from.size > SMALL_SIZE)
+        return arena_try_copy(a, from, out);
+    *out = arena_copy(a, from);
+    return STATUS_OK;
+}
+
 #endif

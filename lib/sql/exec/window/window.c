@@ -327,7 +327,7 @@ static status put_value(struct window_op *o, size_t column, size_t at, struct re
     c->nulls[at] = r.is_null;
     if (r.is_null || !o->shape.is_slice[column])
         return STATUS_OK;
-    return arena_try_copy(o->op.rows, r.value.s, &c->values[at].s);
+    return row_value_copy(o->op.rows, r.value.s, &c->values[at].s);
 }
 
 /* Fetch the row's results from the stash nodes below. Those of the lowest node come first. */
