@@ -5,6 +5,7 @@
 
 #include "base/planted.h"
 #include "sql/plan/rewrite/check.h"
+#include "sql/plan/rewrite/cte_filters.h"
 #include "sql/plan/planner_internal.h"
 
 enum { PULL_UP_DEPTH_MAX = 1000 };
@@ -464,6 +465,7 @@ status rewrite_query(struct level *lv)
         {"dropping unread columns", drop_unread_columns},
         {"pulling up subqueries", pull_up_subqueries},
         {"dropping unread joins", drop_unread_joins},
+        {"filtering WITH queries", filter_ctes},
     };
     struct tree_check check;
 
