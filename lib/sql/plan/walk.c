@@ -15,10 +15,17 @@ void exprs_add_all(struct arena *a, struct exprs *l, const struct exprs *more)
         exprs_add(a, l, more->items[i]);
 }
 
+/* A shortcut for the join search, which mostly compares columns. */
+static inline bool are_different_columns(const struct expr *x, const struct expr *y)
+{
+    return x->kind == EXPR_COLUMN && y->kind == EXPR_COLUMN &&
+           (x->column.table != y->column.table || x->column.column != y->column.column);
+}
+
 bool exprs_have(const struct exprs *l, const struct expr *e)
 {
     for (size_t i = 0; i < l->count; i++) {
-        if (expr_equal(l->items[i], e))
+        if (!are_different_columns(l->items[i], e) && expr_equal(l->items[i], e))
             return true;
     }
     return false;

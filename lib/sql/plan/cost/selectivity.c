@@ -21,10 +21,12 @@
 #include "sql/types/container/array.h"
 #include "sql/types/datetime/calendar.h"
 
-#define EQUAL_DEFAULT   0.005
-#define RANGE_DEFAULT   (1.0 / 3)
-#define BETWEEN_DEFAULT 0.005  /* both ends of a range are given, and not known yet */
-#define SERIAL_DISTINCT (-0.9) /* column_statistics.distinct of a key, as a sample shows it */
+#define EQUAL_DEFAULT     0.005
+#define RANGE_DEFAULT     (1.0 / 3)
+#define BETWEEN_DEFAULT   0.005 /* both ends of a range are given, and not known yet */
+#define UNMATCHED_DEFAULT 0.5
+#define NARROW_RANGE      0.25   /* of the values of a key */
+#define SERIAL_DISTINCT   (-0.9) /* column_statistics.distinct of a key, as a sample shows it */
 
 enum { LIST_SAMPLE = 1000, ROWS_MATTER = 200, ELEMENTS_UNKNOWN = 10 };
 
@@ -492,11 +494,35 @@ static double array_selectivity(struct level *lv, struct expr *e)
     return MIN(1, list_fraction(lv, list, &c));
 }
 
+static bool null_extends(const struct from_node *f, int table)
+{
+    bool is_left;
+
+    if (f == NULL || f->kind == FROM_TABLE)
+        return false;
+    is_left = from_has_table(f->left, table);
+    if (f->join == JOIN_FULL || f->join == (is_left ? JOIN_RIGHT : JOIN_LEFT))
+        return is_left || from_has_table(f->right, table);
+    return null_extends(is_left ? f->left : f->right, table);
+}
+
+/* Above an outer join, IS NULL selects the unmatched rows, about which the column's statistics say
+ * nothing. */
+static bool tests_for_unmatched(const struct level *lv, struct expr *e)
+{
+    const struct rel *r = rel_of_column(lv, expr_strip(e->unary.arg));
+
+    return r != NULL && !e->unary.negated && null_extends(lv->q->from, r->table) &&
+           !exprs_have(&r->quals, e);
+}
+
 static double null_selectivity(struct level *lv, struct expr *e)
 {
     const struct column_statistics *s = statistics_of_column(lv, e->unary.arg);
     double                          part = s != NULL ? s->null_fraction : EQUAL_DEFAULT;
 
+    if (tests_for_unmatched(lv, e))
+        return MAX(part, UNMATCHED_DEFAULT);
     return e->unary.negated ? 1 - part : part;
 }
 
@@ -541,6 +567,20 @@ static bool reflexive_selectivity(struct level *lv, const struct expr *e, double
     return true;
 }
 
+/* An equality without frequencies. A group key of a subquery still has the number of values of its
+ * column, and is assumed to have each equally often. */
+static double even_selectivity(struct level *lv, const struct expr *e)
+{
+    for (size_t i = 0; i < 2 && e->call.arg_count == 2; i++) {
+        struct column_source s = source_of_column(lv, e->call.args[i]);
+
+        if (s.stats != NULL && s.stats->distinct != 0 && s.is_grouped &&
+            expr_rels(lv, e->call.args[1 - i]) == 0)
+            return MAX(EQUAL_DEFAULT, 1 / distinct_of(s.stats, s.rows));
+    }
+    return EQUAL_DEFAULT;
+}
+
 double selectivity(struct level *lv, struct expr *e)
 {
     struct comparison c;
@@ -562,7 +602,8 @@ double selectivity(struct level *lv, struct expr *e)
         if (reflexive_selectivity(lv, e, &s) || search_selectivity(lv, e, &s) ||
             unequal_selectivity(lv, e, &s) || evaluated_selectivity(lv, e, &s))
             return s;
-        return e->call.op != NULL && e->call.op->order == '=' ? EQUAL_DEFAULT : RANGE_DEFAULT;
+        return e->call.op != NULL && e->call.op->order == '=' ? even_selectivity(lv, e)
+                                                              : RANGE_DEFAULT;
     case EXPR_ARRAY_OP:
         return array_selectivity(lv, e);
     case EXPR_NULL_TEST:
@@ -630,6 +671,84 @@ static double distinct_or_rows(struct level *lv, struct expr *e, double *not_nul
     return r->layout != NULL || in_bulk(lv, rows) > 0 ? rows : 0;
 }
 
+/* The share of the rows of the integer column `key` that lie between the least and the greatest
+ * value of `other`; 1: not known. */
+static double share_in_range(struct level *lv, struct expr *key, struct expr *other)
+{
+    const struct column_statistics *s = source_of_column(lv, other).stats;
+    struct comparison               c = comparison_of(lv, expr_strip(key), '<');
+    datum                           low, high;
+    double                          below;
+
+    if (s == NULL || c.stats == NULL || s->bound_count < 2 || c.stats->bound_count < 2 ||
+        c.type->datum_kind != DATUM_INT || type_by_oid(s->type)->compare != c.type->compare)
+        return 1;
+    low = s->bounds[0];
+    high = s->bounds[s->bound_count - 1];
+    for (size_t i = 0; i < s->common_count; i++) {
+        low.i = MIN(low.i, s->common[i].i);
+        high.i = MAX(high.i, s->common[i].i);
+    }
+    c.value = &low;
+    below = histogram_below(&c);
+    c.value = &high;
+    return histogram_below(&c) - below;
+}
+
+static double filtered_rows(struct level *lv, const struct rel *of_level)
+{
+    struct rel *r = &lv->rels[of_level - lv->rels];
+
+    if (r->rows == 0)
+        r->rows = r->raw_rows * list_selectivity(lv, r->quals.items, r->quals.count);
+    return r->rows;
+}
+
+/* The share of the rows of `r` that remains after its filter, or after a join with a filtered table
+ * on a column other than `key`. */
+static double share_left(struct level *lv, const struct rel *r, const struct expr *key)
+{
+    const struct exprs *joined = &lv->merge_exprs;
+    double              share = filtered_rows(lv, r) / r->raw_rows;
+
+    for (size_t i = 0; i < joined->count; i++) {
+        struct expr *own = joined->items[i];
+
+        if (rel_of_column(lv, own) != r || expr_equal(own, key))
+            continue;
+        for (size_t k = 0; k < joined->count; k++) {
+            const struct rel *other = rel_of_column(lv, joined->items[k]);
+            double            left;
+
+            if (other == NULL || other == r || other->stats == NULL || other->quals.count == 0 ||
+                !exprs_equal_in(lv, own, joined->items[k]))
+                continue;
+            left = distinct_values(lv, own);
+            left = filtered_rows(lv, other) / MAX(left, 1);
+            share = MIN(share, left);
+        }
+    }
+    return share;
+}
+
+/* A calendar table may cover centuries, and the table that refers to it a few years. A filter on
+ * the calendar then selects days of these years, because queries ask for data that exist. So only
+ * the values of `key` in that range count, or all that remain if they are more. */
+static double distinct_in_use(struct level *lv, struct expr *key, double distinct,
+                              struct expr *other, double other_distinct)
+{
+    const struct rel *r = rel_of_column(lv, expr_strip(key));
+    double            in_range, left;
+
+    if (r == NULL || r->stats == NULL || other_distinct > distinct * NARROW_RANGE)
+        return distinct;
+    in_range = share_in_range(lv, key, other);
+    if (in_range <= 0 || in_range > NARROW_RANGE)
+        return distinct;
+    left = share_left(lv, r, expr_strip(key));
+    return MAX(distinct * MAX(in_range, left), other_distinct);
+}
+
 double clause_selectivity(struct level *lv, struct expr *e)
 {
     struct expr *x, *y;
@@ -643,7 +762,8 @@ double clause_selectivity(struct level *lv, struct expr *e)
         return 1; /* both equal one constant, which is already counted */
     distinct = distinct_or_rows(lv, x, &not_null);
     other = distinct_or_rows(lv, y, &not_null);
-    distinct = MAX(distinct, other);
+    distinct = distinct >= other ? distinct_in_use(lv, x, distinct, y, other)
+                                 : distinct_in_use(lv, y, other, x, distinct);
     return distinct > 0 ? not_null / distinct : EQUAL_DEFAULT;
 }
 
@@ -693,10 +813,66 @@ static double key_selectivity(struct level *lv, const struct join_args *j, const
     return product;
 }
 
+/* The rows of the larger of two relations; 0: either number is only a guess. */
+static double larger_rows(const struct level *lv, uint64_t rels)
+{
+    double most = 0;
+
+    for (; rels != 0; rels &= rels - 1) {
+        const struct rel *r = &lv->rels[__builtin_ctzll(rels)];
+        double            rows = relation_rows(lv, r);
+
+        if (r->ref->kind == TABLE_REF_RELATION && r->stats == NULL)
+            return 0;
+        most = MAX(most, rows);
+    }
+    return most;
+}
+
+/* The equalities between two relations. */
+struct equalities {
+    uint64_t rels;
+    double   product, least; /* of their selectivities */
+};
+
+/* By how much the product of the selectivities is too low. The columns that join two relations have
+ * no more combinations than the larger relation has rows. */
+static double combination_factor(struct level *lv, const struct join_args *j)
+{
+    struct equalities pairs[RELS_MAX];
+    size_t            count = 0;
+    double            factor = 1;
+
+    for (size_t i = 0; i < j->clauses.count && count < ARRAY_LEN(pairs); i++) {
+        struct expr *e = j->clauses.items[i], *x, *y;
+        uint64_t     rels = expr_rels(lv, e);
+        size_t       at = 0;
+        double       s;
+
+        if (__builtin_popcountll(rels) != 2 || !join_key_sides(lv, j, e, &x, &y))
+            continue;
+        while (at < count && pairs[at].rels != rels)
+            at++;
+        if (at == count)
+            pairs[count++] = (struct equalities){rels, 1, 1};
+        s = clause_selectivity(lv, e);
+        pairs[at].product *= s;
+        pairs[at].least = MIN(pairs[at].least, s);
+    }
+    for (const struct equalities *p = pairs; p < pairs + count; p++) {
+        double rows = larger_rows(lv, p->rels);
+
+        if (rows > 0 && p->product > 0)
+            factor *= MAX(1, MIN(p->least, 1 / rows) / p->product);
+    }
+    return isfinite(factor) ? factor : 1;
+}
+
 /* The columns of a key are not independent: it has no more combinations than its table has rows. */
 double pair_selectivity(struct level *lv, const struct join_args *j)
 {
-    double product = 1, factor = 0;
+    double product = 1, factor = j->clauses.count > 1 ? combination_factor(lv, j) : 1;
+    double of_keys = 1, last = 1;
 
     for (size_t i = 0; i < j->clauses.count; i++)
         product *= clause_selectivity(lv, j->clauses.items[i]);
@@ -709,24 +885,41 @@ double pair_selectivity(struct level *lv, const struct join_args *j)
             r->layout->indexes[0].part_count > j->clauses.count)
             continue;
         of_key = key_selectivity(lv, j, r, (j->left->rels & rest & -rest) != 0);
-        if (of_key > 0)
-            factor = MAX(factor, 1 / (of_key * r->raw_rows));
+        if (of_key == 0 || of_key == 1)
+            continue;
+        /* The same clauses may cover a key on each side. The larger table then decides. */
+        if (fabs(of_key / last - 1) < 1e-9)
+            of_keys = MIN(of_keys, 1 / (of_key * r->raw_rows));
+        else
+            of_keys = MAX(of_keys, 1 / (of_key * r->raw_rows));
+        last = of_key;
     }
-    return product * MAX(factor, 1);
+    return product * MAX(factor, of_keys);
 }
 
+/* The keys of one relation have no more combinations than it has rows. */
 double group_estimate(struct level *lv, struct expr *const *groups, size_t count, double rows,
                       double fallback)
 {
-    double product = 1;
+    double product = 1, bound = 1, of_rel[RELS_MAX] = {0};
+    bool   has_unknown = count == 0;
 
     for (size_t i = 0; i < count; i++) {
-        double distinct = distinct_values(lv, groups[i]);
+        double distinct = distinct_values(lv, groups[i]), *own;
 
+        has_unknown |= distinct == 0;
         if (distinct == 0)
-            return MAX(1, rows * fallback);
+            continue;
+        own = &of_rel[__builtin_ctzll(expr_rels(lv, groups[i]))];
+        *own = MAX(*own, 1) * distinct;
         product *= distinct;
     }
+    for (size_t i = 0; i < lv->rel_count; i++) {
+        double most = of_rel[i] > 0 ? relation_rows(lv, &lv->rels[i]) : 1;
+
+        bound *= MAX(1, MIN(of_rel[i], most));
+    }
     product /= dependence_of(lv, groups, count);
-    return count == 0 ? MAX(1, rows * fallback) : MAX(1, MIN(product, rows));
+    product = MIN(MIN(product, bound), rows);
+    return MAX(1, has_unknown ? MAX(product, rows * fallback) : product);
 }
