@@ -6,6 +6,7 @@
 #include "kv/catalog_lease.h"
 #include "kv/clocks.pb-c.h"
 #include "kv/gateway/gateway.h"
+#include "kv/kv_locks.h"
 #include "rpc/reachability.h"
 #include "rpc/version.h"
 
@@ -13,8 +14,11 @@ enum {
     MS = 1000,
     POLLED_MAX = 32,        /* nodes; in a larger cluster the messages cost more than they save */
     BACKOFF_US = 2000 * MS, /* after a node has not responded */
-    SILENCE_US = 2500 * MS, /* plus twice the clock offset; longer than a silent node keeps locks */
-    WAITING_US = 6000 * MS, /* by then, polls succeed without a node that has failed */
+    /* Plus twice the clock offset. By then a silent node has lost its locks. */
+    SILENCE_US = KEEP_US + 500 * MS,
+    /* By then, polls succeed without a node that has failed: it counts as silent, and the last poll
+     * that included it has backed off. The margin covers the clock offsets and that poll. */
+    WAITING_US = SILENCE_US + BACKOFF_US + 1500 * MS,
     VERSION_POLLS = 2,
 };
 
