@@ -386,11 +386,39 @@ static void restart_keeps_guarantee(void **state)
     assert_false(outlasts_guarantee(KV_BUG_FORMER_LEASES));
 }
 
+/* The very first request only registers the node as a holder. */
+static void serve_one_request(struct lease_node *n)
+{
+    const char key[] = {KEY_SPACE_SYSTEM, LEASED_DESCRIPTORS, 'a'};
+
+    if (n->id != 3)
+        return;
+    take_table(n, 'b', LOCK_SHARE);
+    st_clear(env_sleep_us(n->env, SECOND_US));
+    take_table(n, 'a', LOCK_SHARE);
+    *(bool *)n->arg = kv_leased_lock(n->kv, slice_make(key, sizeof key)) != 0;
+}
+
+static void caches_first_request(UNUSED void **state)
+{
+    struct world w = {.sim = sim_new(1, NULL)};
+    bool         is_cached = false;
+
+    lease_world_init(&w.leases, w.sim, NULL, 0);
+    for (int i = 0; i < NODES; i++)
+        lease_world_add(&w.leases, true, serve_one_request, &is_cached);
+    (void)sim_run_us(w.sim, 3 * SECOND_US);
+    sim_free(w.sim);
+    lease_world_free(&w.leases);
+    assert_true(is_cached);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         T("no lock is held twice, none is left, and no watch misses a write, under faults", seeds),
         T("most shared locks take no message, near or far", saves_messages),
+        T("the first request for a table caches its lock", caches_first_request),
         T("a lock request outwaits the catalog lease of a gateway that restarts",
           restart_keeps_guarantee),
         T("planted bugs are noticed", planted),

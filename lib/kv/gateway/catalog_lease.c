@@ -24,8 +24,6 @@ enum {
     DISTANT_IDLE_US = 600 * 1000 * MS,
     RETRY_US = 10 * MS,
     REGISTER_PAUSE_US = 1000 * MS,
-    DEMAND_MIN = 3, /* requests for one lock within IDLE_US, unless some node is distant */
-    DEMAND_SLOTS = 512,
 };
 
 struct cover {
@@ -68,12 +66,6 @@ struct catalog_lease {
     struct env_cond   wake;
 };
 
-/* How often a lock was requested. Locks that share a slot evict each other. */
-struct demand {
-    uint64_t hash, since_us;
-    unsigned count;
-};
-
 struct catalog_leases {
     struct list        all;
     struct env_cond    changed; /* a request or a lease has ended */
@@ -84,7 +76,6 @@ struct catalog_leases {
     struct fiber      *registrar;
     kv_head_recall_fn *on_recall;
     void              *on_recall_ctx;
-    struct demand      demands[DEMAND_SLOTS];
 };
 
 /* ---- lease duration ---- */
@@ -591,18 +582,6 @@ static bool may_cover(const struct kv *kv, const struct kv_lock *q)
            !kv->switches.no_cached_locks && kv_has_catalog_leases(kv);
 }
 
-static bool is_in_demand(struct kv *kv, const struct kv_lock *q, uint64_t now_us)
-{
-    struct demand *d = &kv->leases->demands[q->hash % DEMAND_SLOTS];
-
-    if (d->hash != q->hash || now_us - d->since_us > IDLE_US)
-        *d = (struct demand){.hash = q->hash, .since_us = now_us};
-    if (++d->count < DEMAND_MIN)
-        return false;
-    d->count = 0;
-    return true;
-}
-
 /* Invariant 2. `k` may be NULL. */
 static bool may_rely_on(const struct catalog_lease *l, const struct leased_lock *k, uint64_t now_us)
 {
@@ -722,21 +701,19 @@ static struct catalog_lease *MAY_YIELD await_answer(struct catalog_lease *l)
     return l;
 }
 
-/* With a distant node, wait for the lease's lock: a lock of the transaction's own would cost
- * further round trips to confirm. */
+/* Wait for the lease's lock. A lock of the transaction's own would take the same round trip, and
+ * further messages to confirm and release. */
 bool lease_cover(struct kv *kv, struct kv_txn *t, struct kv_lock *q)
 {
     struct catalog_lease *l;
-    bool                  waits;
 
     if (!may_cover(kv, q))
         return false;
     l = lease_of(kv, q->key);
     if (l != NULL && try_cover(l, t, q))
         return true;
-    waits = l != NULL && is_distant(l) && !q->only_here;
-    l = waits || is_in_demand(kv, q, env_mono_us(kv->env)) ? want_lock(kv, q) : NULL;
-    if (l != NULL && waits && (l = await_answer(l)) != NULL && try_cover(l, t, q))
+    l = want_lock(kv, q);
+    if (l != NULL && !q->only_here && (l = await_answer(l)) != NULL && try_cover(l, t, q))
         return true;
     t->coverable++;
     return false;
