@@ -12,6 +12,7 @@
 #include "range/keys.h"
 #include "tests/common/txn_worker.h"
 #include "txn/global.h"
+#include "txn/speculate.h"
 
 enum { NODES = 4, KEYS = 6, KEY_SIZE = 6, VALUES_MAX = 2000, FAULTS = 30, MS = 1000 };
 enum { STORAGE = 7, FAR_US = 40 * MS, FAR_PACE = 40 };
@@ -510,6 +511,83 @@ static void only_where_it_pays(void **state)
     assert_in_range(run_calm(MS, MS, false, &reads).warnings, 1, 1000);
 }
 
+/* ---- large scans ---- */
+
+enum { WIDE_KEY_SIZE = KEY_SIZE + 2, ROWS = 12000, ROWS_PER_PAUSE = 1000 };
+
+static void fill(UNUSED struct env *env, void *arg)
+{
+    struct world *w = arg;
+    char          key[WIDE_KEY_SIZE];
+    struct txn   *t;
+
+    assert_st_ok(txn_begin(w->txns[1], NULL, &t));
+    (void)key_of(key, 0);
+    for (unsigned i = 0; i < ROWS; i++) {
+        key[KEY_SIZE] = (char)(i / 128);
+        key[KEY_SIZE + 1] = (char)(i % 128);
+        assert_st_ok(txn_put(t, slice_make(key, sizeof key), SLICE_LIT("row")));
+    }
+    assert_st_ok(txn_commit(t));
+    txn_free(t);
+}
+
+/* A burst of reads begins a read lease, and the reads after it are too few to pay for it. */
+static void waste_lease(struct world *w, struct env *env)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(env), NULL);
+
+    for (int i = 0; i < 26; i++) {
+        struct txn *t;
+        uint64_t    value;
+
+        assert_st_ok(txn_begin(w->txns[2], NULL, &t));
+        txn_set_brief(t, true);
+        assert_st_ok(get_counter(t, a, 1, false, &value));
+        txn_free(t);
+        if (i >= 20)
+            assert_st_ok(env_sleep_us(env, 50 * MS));
+    }
+}
+
+/* The read lease expires between any two large batches. */
+static void scan_slowly(struct env *env, void *arg)
+{
+    struct world      *w = arg;
+    char               start[KEY_SIZE], end[KEY_SIZE];
+    struct txn_cursor *cursor;
+    struct txn        *t;
+    slice              key, value;
+    size_t             count = 0;
+
+    waste_lease(w, env);
+    assert_st_ok(txn_begin(w->txns[2], NULL, &t));
+    assert_st_ok(txn_scan_open(
+        t, &(struct txn_scan){.start = key_of(start, 0), .end = key_of(end, 1)}, &cursor));
+    while (txn_cursor_next(cursor, &key, &value) == STATUS_OK) {
+        if (++count % ROWS_PER_PAUSE == 0)
+            assert_st_ok(env_sleep_us(env, 15 * MS));
+    }
+    txn_cursor_close(cursor);
+    assert_int_equal(count, ROWS);
+    assert_int_equal(txn_round_trips(t), 1);
+    txn_free(t);
+}
+
+/* Only the first batch comes from the leaseholder. */
+static void large_scans(UNUSED void **state)
+{
+    static struct world w;
+
+    w = (struct world){.read_pause_us = SECOND_US, .write_pause_us = SECOND_US};
+    start(&w, 1);
+    w.has_started = false;
+    sim_do(w.c.sim, w.c.nodes[1].machine, fill, &w);
+    (void)sim_run_us(w.c.sim, SECOND_US);
+    sim_do(w.c.sim, w.c.nodes[2].machine, scan_slowly, &w);
+    sim_free(w.c.sim);
+}
+
 static bool fails(uint64_t seed, uint32_t bug)
 {
     uint64_t served = 0;
@@ -570,6 +648,7 @@ int main(void)
         T("followers serve the reads of a table with few writes", saves_messages),
         T("followers take no read lease for few reads, and few under many writes",
           only_where_it_pays),
+        T("a follower serves a large scan itself, however slowly it is read", large_scans),
         T("planted bugs are noticed", planted),
         T("workers read under read leases as the store thread does, under faults", worker_seeds),
         T("workers serve most of these reads without the store thread", saves_thread_calls),

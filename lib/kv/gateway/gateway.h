@@ -201,8 +201,8 @@ void             leases_start(struct kv *kv);
 /* End all catalog leases of this node. Its transactions must have ended. */
 void MAY_YIELD   leases_stop(struct kv *kv);
 void             leases_free(struct kv *kv);
-/* Try to cover a lock whose leaseholder is another node. True: it is granted. Otherwise the request
- * counts as demand. Waits only if some node is distant. */
+/* Try to cover a lock whose leaseholder is another node. True: it is granted. Waits for the lease
+ * to take the lock, unless q->only_here is set. */
 bool MAY_YIELD   lease_cover(struct kv *kv, struct kv_txn *t, struct kv_lock *q);
 /* How long shared descriptor locks in the local table are guaranteed while its range lease holds: a
  * successor treats this node like any catalog lease holder. 0: it is not a registered holder. */
@@ -219,15 +219,12 @@ status MAY_YIELD catalog_holders_add(struct kv *kv, uint64_t lease_us) MUST_CHEC
 /* ---- read_lease.c ---- */
 
 /* As kv_get() and kv_scan(), under a read lease, for keys whose range lease is remote. False: send
- * the read to the leaseholder. The request then counts as demand for a read lease. */
+ * the read to the leaseholder. The request then counts as demand for a read lease. A large
+ * scan waits for the lease. */
 bool MAY_YIELD read_lease_get(struct kv *kv, struct kv_txn *t, const struct kv_read *read,
                               slice key, uint64_t hash, struct arena *a, struct engine_value *out);
 bool MAY_YIELD read_lease_scan(struct kv *kv, struct kv_txn *t, const struct kv_read *read,
                                struct kv_scan *scan);
-
-/* The leaseholder has served the scan. Many rows count as the demand of many reads. Does not
- * yield. */
-void follower_note_scan(struct kv *kv, const struct kv_scan *scan);
 
 /* How many background fibers are renewing a long read lease. These run without any client. */
 size_t follower_long_renewals(const struct kv *kv);

@@ -134,10 +134,7 @@ static status scan_elsewhere(struct kv *kv, struct kv_txn *t, const struct kv_re
         return STATUS_OK;
     t->round_trips++;
     t->reads++;
-    TRY_RETURN(take_rows(&q, scan));
-    if (!read->untracked)
-        follower_note_scan(kv, scan);
-    return STATUS_OK;
+    return take_rows(&q, scan);
 }
 
 status kv_scan(struct kv *kv, struct kv_txn *t, struct kv_read *read, struct kv_scan *scan)

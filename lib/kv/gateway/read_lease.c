@@ -1,12 +1,13 @@
 /* Read leases at the follower. A read lease covers one index in one range. Reads acquire and renew
  * it, so an unused lease costs nothing. A lease that saves too few messages is dropped, with a
- * backoff. A long read lease (global.h) has its own slot, and the renewer fiber renews it until it
- * has been idle for LONG_IDLE_US. */
+ * backoff if it has delayed writers. A long read lease (global.h) has its own slot, and the renewer
+ * fiber renews it until it has been idle for LONG_IDLE_US. */
 #include "base/assert.h"
 #include "env/store_thread.h"
 #include "env/request.h"
 #include "kv/catalog_lease.h"
 #include "kv/gateway/gateway.h"
+#include "kv/knobs.h"
 #include "kv/util/hash.h"
 #include "kv/read_lease.h"
 #include "kv/to_fast_path.h"
@@ -59,6 +60,7 @@ struct read_lease {
     struct list           blocks;
     size_t                block_count;
     uint64_t              review_us, reads, calls; /* since the last review */
+    bool                  is_invalidated;          /* since then */
 };
 
 /* Spans that share a slot evict each other's demand. */
@@ -72,10 +74,11 @@ struct slot {
 };
 
 struct follower_state {
-    struct slot   slots[SLOTS];
-    struct umap   long_slots; /* by name */
-    struct umap   leases;     /* by id */
-    struct fiber *renewer;    /* NULL: there has been no long lease */
+    struct slot     slots[SLOTS];
+    struct umap     long_slots; /* by name */
+    struct umap     leases;     /* by id */
+    struct fiber   *renewer;    /* NULL: there has been no long lease */
+    struct env_cond answered;   /* a renewal has ended */
 };
 
 /* ---- publishing a lease to workers ---- */
@@ -207,6 +210,7 @@ static void follower_open(struct kv *kv)
     kv->follower = heap_must_alloc(env_heap(kv->env), 1, sizeof *kv->follower);
     umap_init(&kv->follower->long_slots, env_heap(kv->env));
     umap_init(&kv->follower->leases, env_heap(kv->env));
+    env_cond_init(&kv->follower->answered);
 }
 
 static void long_slot_free(struct kv *kv, struct slot *s)
@@ -234,6 +238,7 @@ void follower_free(struct kv *kv)
         long_slot_free(kv, slot);
     umap_deinit(&kv->follower->long_slots);
     umap_deinit(&kv->follower->leases);
+    env_cond_deinit(&kv->follower->answered);
     heap_free(kv->follower);
 }
 
@@ -297,10 +302,10 @@ static void renewal_main(struct env *env, void *arg)
     struct renewal     r = *(struct renewal *)arg;
     struct read_lease *b = lease_by_id(r.kv, r.id);
 
-    (void)env;
     heap_free(arg);
     if (b != NULL)
         renew(r.kv, b);
+    env_broadcast(env, &r.kv->follower->answered);
     DCHECK(read_lease_check(r.kv));
     background_end(&r.kv->background);
 }
@@ -357,14 +362,17 @@ static void begin_lease(struct kv *kv, struct slot *s, slice index,
 static void review(struct kv *kv, struct slot *s, uint64_t now_us)
 {
     struct read_lease *b = s->lease;
+    bool               pays = b->reads > b->calls || kv->options.eager_read_leases;
 
     if (now_us < b->review_us)
         return;
-    if (now_us - b->asked_us > REVIEW_US) { /* unused: free the slot for others */
+    /* A lease that has delayed no writer may begin again as soon as there is demand. */
+    if (now_us - b->asked_us > REVIEW_US || (!pays && !b->is_invalidated)) {
         give_up(kv, s);
-    } else if (b->reads > b->calls || kv->options.eager_read_leases) {
+    } else if (pays) {
         s->failures = 0;
         b->reads = b->calls = 0;
+        b->is_invalidated = false;
         b->review_us = now_us + REVIEW_US;
     } else {
         s->backoff_until_us = now_us + ((uint64_t)BACKOFF_US << s->failures);
@@ -689,6 +697,27 @@ bool read_lease_get(struct kv *kv, struct kv_txn *t, const struct kv_read *read,
            end_reading(kv, &r, out->found && out->ts > read->ts);
 }
 
+static size_t rows_wanted(const struct kv_scan *scan)
+{
+    return scan->rows_max + scan->block_rows_max;
+}
+
+/* A large batch is demand enough for a lease. It waits for the renewal, which takes the same round
+ * trip as the batch would, but carries no rows. */
+static void MAY_YIELD await_lease(struct kv *kv, const struct reading *r, slice key)
+{
+    uint64_t           now_us = env_mono_us(kv->env), id;
+    struct read_lease *b = lease_for(kv, key, DEMAND_MIN, now_us);
+    uint64_t           until_us = now_us + kv->options.grace_us;
+    status             st = STATUS_OK;
+
+    if (b == NULL || is_usable(b, r, now_us))
+        return;
+    for (id = b->id; st_ok(st) && b != NULL && b->is_asking; b = lease_by_id(kv, id))
+        st = env_wait(kv->env, &kv->follower->answered, until_us);
+    st_clear(st);
+}
+
 bool read_lease_scan(struct kv *kv, struct kv_txn *t, const struct kv_read *read,
                      struct kv_scan *scan)
 {
@@ -697,6 +726,9 @@ bool read_lease_scan(struct kv *kv, struct kv_txn *t, const struct kv_read *read
 
     if (global_set_has_key(t->global, scan->start))
         return note_global(t, gateway_global_scan(kv, read, scan));
+    if (!read->untracked && !read->as_of &&
+        KNOB_REACHED(rows_wanted(scan), WORKER_SNAPSHOT_ROWS_MIN))
+        await_lease(kv, &r, scan->start);
     if (!begin_reading(kv, t, scan->start, scan->end, &r) ||
         !local_follower_scan(kv->store, &r.request, scan))
         return false;
@@ -705,16 +737,9 @@ bool read_lease_scan(struct kv *kv, struct kv_txn *t, const struct kv_read *read
     if (!end_reading(kv, &r, scan->ended != KV_SCAN_DONE))
         return false;
     if ((b = lease_by_id(kv, r.id)) != NULL)
-        b->reads += scan->row_count / ROWS_PER_READ;
+        b->reads +=
+            (scan->ended == KV_SCAN_LIMIT ? rows_wanted(scan) : scan->row_count) / ROWS_PER_READ;
     return true;
-}
-
-void follower_note_scan(struct kv *kv, const struct kv_scan *scan)
-{
-    size_t reads = scan->row_count / ROWS_PER_READ;
-
-    if (reads > 0)
-        (void)lease_for(kv, scan->rows[0].key, reads, env_mono_us(kv->env));
 }
 
 bool gateway_read_lease_terms(struct kv *kv, slice key, struct fast_terms *out)
@@ -746,6 +771,7 @@ void gateway_invalidate(struct kv *kv, uint64_t lease_id, const Linera__ReadLeas
     if (b == NULL || read_lease_has_bug(&kv->options, READ_LEASE_BUG_NO_BLOCK))
         return;
     b->calls++;
+    b->is_invalidated = true;
     add_blocks(kv, b, m);
     update_workers(kv, b);
     DCHECK(read_lease_check(kv));
