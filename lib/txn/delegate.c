@@ -60,6 +60,19 @@ bool leaf_pack_writes(const struct txn *t, uint32_t seq, struct kv_span span, si
     return true;
 }
 
+static bool is_this_node(const struct txn *t, uint64_t node)
+{
+    return node == kv_node_id(t->system->kv);
+}
+
+/* The read timestamp came from this node's clock, so it is this node's observed timestamp. */
+static hlc_ts observed_at(const struct txn_cursor *view, uint64_t node)
+{
+    if (is_this_node(view->txn, node))
+        return cursor_ts(view);
+    return view_moves(view) ? kv_observed_at(&view->txn->kv, node) : 0;
+}
+
 bool txn_delegate(struct txn_cursor *view, uint64_t node, struct kv_span span, struct buf *writes,
                   struct leaf_state *out)
 {
@@ -77,7 +90,7 @@ bool txn_delegate(struct txn_cursor *view, uint64_t node, struct kv_span span, s
         .read = {.ts = cursor_ts(view),
                  .limit = MAX(cursor_ts(view), moves ? t->limit_ts : view->limit),
                  .txn_id = t->id,
-                 .observed = moves ? kv_observed_at(&t->kv, node) : 0,
+                 .observed = observed_at(view, node),
                  .records_limit = t->kv.records_limit,
                  .as_of = t->as_of},
         .writes = buf_slice(writes),
@@ -85,7 +98,6 @@ bool txn_delegate(struct txn_cursor *view, uint64_t node, struct kv_span span, s
     return true;
 }
 
-/* The read timestamp came from this node's clock, so it is this node's observed timestamp. */
 void txn_list_observations(const struct txn_cursor *view, struct buf *out)
 {
     buf_reset(out);
@@ -104,7 +116,7 @@ void txn_merge_observations(struct txn_cursor *view, const struct leaf_state *w,
     if (!view_moves(view) || w->snapshot != t->kv.snapshot)
         return;
     while (take_varint(&observations, &node) && take_varint(&observations, &observed))
-        if (node != kv_node_id(t->system->kv) && observed != 0)
+        if (!is_this_node(t, node) && observed != 0)
             kv_note_observed(t->system->kv, &t->kv, node, w->span.start, observed);
 }
 
@@ -114,8 +126,8 @@ status txn_note_leaf_result(struct txn_cursor *view, uint64_t node, const struct
     struct txn *t = view->txn;
 
     TRY_RETURN(txn_enter(t));
-    t->kv.round_trips++;
-    if (view_moves(view) && w->snapshot == t->kv.snapshot)
+    t->kv.round_trips += !is_this_node(t, node);
+    if (!is_this_node(t, node) && view_moves(view) && w->snapshot == t->kv.snapshot)
         kv_note_observed(t->system->kv, &t->kv, node, w->span.start, observed);
     if (uncertain_ts <= cursor_ts(view))
         return STATUS_OK;

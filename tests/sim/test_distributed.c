@@ -26,6 +26,7 @@ struct world {
     struct lab_session *sessions[MACHINES + 1];
     uint32_t            oid;
     uint64_t            storage_id, key_id;
+    uint64_t            splits; /* each new range needs an unused id */
 };
 
 static const char *must(struct world *w, size_t machine, const char *sql)
@@ -563,7 +564,7 @@ static void moving_leases(void **state)
 
         begin_sum(w, gateway, round % 3);
         change(w, (int64_t)sim_rand_below(lab_sim(w->lab), ROWS),
-               round % 10 == 0 ? FIRST_RANGE + RANGES + round : 0, round);
+               round % 10 == 0 ? FIRST_RANGE + RANGES + w->splits++ : 0, round);
         await_sum(w, gateway);
     }
 }
@@ -824,6 +825,69 @@ static void counts_below_a_top(void **state)
     assert_int_equal(total_of(strstr(plan, "Seq Scan"), "\"Actual Rows\":"), ROWS);
 }
 
+/* Every node that leads a range, the gateway too. */
+static void several_workers(void **state)
+{
+    for (size_t machine = 1; machine <= MACHINES; machine++) {
+        const char *plan = explain(*state, machine, SUM);
+
+        assert_int_equal(total_of(plan, "\"Rows Read\":"), ROWS);
+        assert_true(total_of(plan, "\"Pieces\":") > 2 * RANGES);
+        assert_null(strstr(plan, "\"Workers Used\": 1"));
+    }
+}
+
+/* Tiny tables are not worth pushing down, so the pipeline at the gateway gets all the work. */
+static void use_morsels(struct world *w, bool uses)
+{
+    run_everywhere(w, uses ? "set linera.distribution = auto; set force_parallel_mode = on"
+                           : "set linera.distribution = forced; reset force_parallel_mode");
+}
+
+static void remote_morsels(void **state)
+{
+    static const char *const all[] = {
+        "select g, count(*), sum(n), min(s), max(at) from t group by g",
+        "select k, s, f, nullif(g, 2), g > 3, -n from t where g <> 1 order by s",
+        "select k, sum(f) from t group by k",
+        "select k, weight from t join small using (g) where weight > 1",
+    };
+    struct world *w = *state;
+
+    use_morsels(w, true);
+    must(w, 2, "begin; delete from t where k % 9 = 0; update t set n = 0 where k % 10 = 1");
+    for (size_t i = 0; i < ARRAY_LEN(all); i++) {
+        const char *plan = explain(w, 1 + i, all[i]);
+
+        if (strstr(plan, "Morsels") == NULL || strstr(plan, AWAY) == NULL)
+            fail_msg("%s: %s", all[i], plan);
+        expect_same_either_way(
+            w->sessions[1 + i], all[i],
+            (struct way){"set linera.distribution = off; set force_parallel_mode = off",
+                         "set linera.distribution = auto; set force_parallel_mode = on"});
+    }
+    must(w, 2, "rollback");
+    failing_rows(state);
+    counts_as_read(state);
+    expect_acknowledged(w, "select sum(late) from t");
+    cancel(state);
+    moving_leases(state);
+    use_morsels(w, false);
+}
+
+/* Integers of every width and nulls, numerics of one and of several scales, and other values. */
+static void columnar_answers(void **state)
+{
+    static const char query[] = "select k, nullif(g, 3), 7, null::int, g > 2, k * 300, -k * "
+                                "15000000000000000, (k % 2 * 2 - 1) * "
+                                "9223372036854775807, n, k * 0.25, round(n, g), s, nullif(s, s), "
+                                "f, at, at::date from t where k <> 77";
+
+    must(*state, 2, "set linera.vectors = forced");
+    expect_same(*state, 2, query, AS_ROWS);
+    must(*state, 2, "reset linera.vectors");
+}
+
 static void little_memory(void **state)
 {
     struct world       *w = *state;
@@ -872,6 +936,7 @@ int main(int argc, char **argv)
         T("functions of texts, patterns, numbers and times return the same when distributed",
           functions),
         T("EXPLAIN counts all rows of a scan below the first rows of a sort", counts_below_a_top),
+        T("tasks return the same values in the columnar format", columnar_answers),
         T("a statement without memory for a task runs at its gateway", little_memory),
         T("a statement that waits for remote tasks can be cancelled", cancel),
         T("leases that move and ranges that split change no sum", moving_leases),
@@ -892,6 +957,13 @@ int main(int argc, char **argv)
         T("with workers, tasks see a commit of a node whose clock is ahead",
           sees_what_was_acknowledged),
         T("with workers, a statement that waits for remote tasks can be cancelled", cancel),
+        T("with workers, each leaseholder runs the parts of a range on several", several_workers),
+        T("with workers, tasks see the transaction's earlier writes", own_writes),
+        T("with workers, what tasks read counts as read", counts_as_read),
+        T("with workers, a row that fails ends the statement only if it is reached", failing_rows),
+        T("leaseholders scan the remote morsels of a parallel query", remote_morsels),
+        T("with workers, leases that move and ranges that split change no sum", moving_leases),
+        T("with workers, a node that is killed changes no sum", lost_nodes),
     };
     const struct CMUnitTest by_seed[] = {T("a bank adds up under all faults", workload)};
 

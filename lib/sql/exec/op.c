@@ -322,7 +322,7 @@ static status next_raw(struct op *op, struct either_batch *out)
     if (UNLIKELY(op->parallel != NULL))
         return parallel_next(op, &out->vectors);
     if (UNLIKELY(op->distributed != NULL))
-        return distributed_next(op, &out->datums);
+        return distributed_next(op, &out->vectors, &out->datums);
     if (op->from_cache)
         st = scan_cache_next(op->cache, &out->datums);
     else if (op->next_vectors != NULL)

@@ -23,6 +23,11 @@ static const struct distributed_report *shown_report(const struct explain  *x,
     return x->has_secrets ? NULL : s->tasks;
 }
 
+static int worker_count(const struct node_report *r)
+{
+    return __builtin_popcountll(r->workers);
+}
+
 static void put_node_line(struct buf *out, const struct node_report *r, bool is_gateway, int indent)
 {
     buf_printf(out, "%*sNode %llu%s: pieces=%llu read=%llu", indent, "",
@@ -37,6 +42,8 @@ static void put_node_line(struct buf *out, const struct node_report *r, bool is_
     if (r->keys_probed > 0)
         buf_printf(out, " probed=%llu (%llukB)", (unsigned long long)r->keys_probed,
                    (unsigned long long)(r->bytes_probed + 1023) / 1024);
+    if (worker_count(r) > 1)
+        buf_printf(out, " workers=%d", worker_count(r));
     buf_append_cstr(out, r->has_failed ? " failed\n" : "\n");
 }
 
@@ -72,6 +79,7 @@ static void put_node_fields(struct document *d, const struct node_report *r, boo
     document_number(d, "Bytes Sent", (double)r->bytes_sent, 0);
     document_number(d, "Keys Probed", (double)r->keys_probed, 0);
     document_number(d, "Bytes Probed", (double)r->bytes_probed, 0);
+    document_number(d, "Workers Used", worker_count(r), 0);
     document_close(d, node);
 }
 

@@ -2,25 +2,28 @@
  *
  *     UNPLACED -> PLACED -> SENT -> ANSWERED -> accepted, once it is first in the list
  *        ^          |        |        |
- *        |          +--------|------->|   it runs at the gateway
+ *        |          +--------|------->|   it runs inline, in the statement's fiber
  *        +-------------------+--------+   it is retried
  *
- * A task is split at the end of its range, and again at the resume key of its answer. */
+ * A task is split at the end of its range, at the cuts that its node proposes, and at the resume
+ * key of its answer. */
 #include "sql/exec/distributed/dispatch.h"
 
 #include "kv/remote_read.h"
 #include "range/pb.h"
 #include "range/span.h"
+#include "sql/exec/distributed/packed_columns.h"
 #include "sql/exec/distributed/task_prober.h"
 #include "sql/exec/distributed/task_call.h"
+#include "sql/exec/parallel/worker_pool.h"
 #include "txn/historical.h"
 
 enum {
-    WINDOW = 16,           /* tasks that are running or have buffered rows */
-    NODE_WINDOW = 2,       /* running tasks per node */
-    AHEAD_MAX = 64,        /* tasks examined to find work for idle nodes */
-    MISSES_MAX = 3,        /* consecutive unusable answers */
-    FALLBACK_ROWS = 32768, /* read locally before looking for the leaseholder again */
+    WINDOW_MIN = 2,            /* running tasks per node, even if it has no idle worker */
+    AHEAD_SIZE_MAX = 32 << 20, /* of buffered answers, and of those that are expected */
+    AHEAD_MAX = 64,            /* ranges examined to find work for idle nodes */
+    MISSES_MAX = 3,            /* consecutive unusable answers */
+    FALLBACK_ROWS = 32768,     /* read locally before looking for the leaseholder again */
     TINY_ROWS = 2,
 };
 
@@ -32,9 +35,12 @@ struct task {
     struct kv_span             span;
     const struct scan_work    *scan;
     enum task_state            state;
-    uint64_t                   node;        /* from PLACED on */
-    bool                       is_fallback; /* runs locally, because no leaseholder accepts it */
-    bool                       stays_local; /* the rest of its span runs locally too */
+    uint64_t                   node;            /* from PLACED on */
+    bool                       is_inline;       /* runs in the statement's fiber */
+    bool                       is_fallback;     /* runs inline, because no leaseholder accepts it */
+    bool                       stays_local;     /* the rest of its span runs inline too */
+    bool                       continues_range; /* of the task before it */
+    uint32_t                   parts_max;       /* into which its node may cut it */
     unsigned                   misses;
     struct leaf_state          leaf_state; /* without its writes */
     struct task_call          *call;
@@ -52,7 +58,10 @@ struct dispatch {
     struct task            *first;
     bool                    is_accepted; /* `first` is accepted; `rows` has its remaining rows */
     struct packed_rows      rows;
-    uint64_t                rows_max; /* for the next task; 0: no limit */
+    uint64_t                rows_max;          /* for the next task; 0: no limit */
+    unsigned                helpers_max;       /* per node */
+    bool                    has_other_workers; /* that may run this node's tasks */
+    size_t                  call_size; /* expected memory of a call: its inputs and its answer */
     struct env_cond         call_ended;
 };
 
@@ -67,7 +76,8 @@ static struct task *task_new(const struct dispatch *d, struct span_work w, struc
     *p = (struct task){.next = next,
                        .arena = a,
                        .span = {arena_copy(a, w.span.start), arena_copy(a, w.span.end)},
-                       .scan = w.scan};
+                       .scan = w.scan,
+                       .parts_max = d->options.sizes.parts_max};
     return p;
 }
 
@@ -82,15 +92,40 @@ static void drop_first(struct dispatch *d)
     arena_free(p->arena);
 }
 
-/* Split the task at `key`. The keys from there on, if any, become the next task. */
-static void cut(const struct dispatch *d, struct task *p, slice key)
+/* Split the task at `key`. The keys from there on become the next task. False: there are none. */
+static bool cut(const struct dispatch *d, struct task *p, slice key)
 {
     if (key.size == 0 || !key_is_below(key, p->span.end))
-        return;
+        return false;
     ASSERT(slice_cmp(p->span.start, key) < 0);
     p->next = task_new(d, (struct span_work){{key, p->span.end}, p->scan}, p->next);
     p->next->stays_local = p->stays_local;
     p->span.end = arena_copy(p->arena, key);
+    return true;
+}
+
+static void cut_into_parts(const struct dispatch *d, struct task *p)
+{
+    for (size_t i = p->answer->n_cuts; i-- > 0;) {
+        if (!cut(d, p, pb_slice(p->answer->cuts[i])))
+            continue;
+        p->next->state = PLACED;
+        p->next->node = p->node;
+        p->next->parts_max = 0;
+        p->next->continues_range = true;
+    }
+    p->state = PLACED;
+    p->parts_max = 0;
+}
+
+/* Rows that do not fit in one answer show that the span is large, whatever the estimates say. */
+static void cut_off_rest(const struct dispatch *d, struct task *p)
+{
+    if (!cut(d, p, pb_slice(p->answer->resume)))
+        return;
+    p->next->continues_range = true;
+    if (d->options.source->top == TOP_ROWS)
+        p->next->parts_max = TASK_PARTS_MAX;
 }
 
 /* Valid until the next call. */
@@ -117,9 +152,12 @@ static void place(const struct dispatch *d, struct task *p)
     read.as_of = read.ts != 0 && p->misses == 0;
     if (!p->stays_local)
         at = kv_locate_read(d->kv, &read, p->span.start, p->arena);
-    cut(d, p, at.end);
-    p->is_fallback = at.node == 0 || (at.node != d->here && p->misses >= MISSES_MAX);
-    p->node = p->is_fallback ? d->here : at.node;
+    (void)cut(d, p, at.end);
+    p->is_inline = at.node == 0 || p->stays_local || p->misses >= MISSES_MAX ||
+                   report_of(d, at.node)->has_failed ||
+                   (at.node == d->here && !d->has_other_workers);
+    p->is_fallback = p->is_inline && at.node != d->here;
+    p->node = p->is_inline ? d->here : at.node;
     p->state = PLACED;
 }
 
@@ -131,6 +169,8 @@ static Distributed__Request next_request(struct dispatch *d, const struct task *
     for (size_t i = 0; i < q.n_inputs; i++)
         if (d->options.repartitions[i] != NULL)
             q.inputs[i]->buckets = pb_bytes(repartition_buckets(d->options.repartitions[i]));
+    q.parts_max = d->helpers_max > 0 ? p->parts_max : 0;
+    q.parts_min = p->continues_range ? 0 : d->options.sizes.parts_min;
     q.rows_max = d->rows_max;
     if (p->is_fallback && (q.rows_max == 0 || q.rows_max > FALLBACK_ROWS))
         q.rows_max = FALLBACK_ROWS;
@@ -138,15 +178,14 @@ static Distributed__Request next_request(struct dispatch *d, const struct task *
     return q;
 }
 
-/* If the task cannot be sent, it is marked to run locally. */
+/* If the task cannot be sent, it is marked to run inline. */
 static void send_task(struct dispatch *d, struct task *p)
 {
     SCOPED(buf) struct buf writes = {.heap = arena_heap(p->arena)};
     SCOPED(buf) struct buf observations = {.heap = arena_heap(p->arena)};
     Distributed__Request   q;
 
-    p->is_fallback = report_of(d, p->node)->has_failed;
-    if (!p->is_fallback && txn_delegate(d->view, p->node, p->span, &writes, &p->leaf_state)) {
+    if (txn_delegate(d->view, p->node, p->span, &writes, &p->leaf_state)) {
         q = next_request(d, p);
         if (d->options.source->looks_up)
             txn_list_observations(d->view, &observations);
@@ -156,55 +195,57 @@ static void send_task(struct dispatch *d, struct task *p)
     }
     if (p->call == NULL) {
         p->node = d->here;
+        p->is_inline = true;
         return;
     }
     p->state = SENT;
-    for (size_t i = 0; i < d->options.work->n_inputs; i++)
+    report_of(d, p->node)->running++;
+    for (size_t i = 0; p->node != d->here && i < d->options.work->n_inputs; i++)
         report_of(d, p->node)->rows_received += d->options.work->inputs[i]->count;
 }
 
-static size_t count_started(const struct dispatch *d)
+/* The memory that a task has, or will have when its answer arrives. */
+static size_t size_of_task(const struct dispatch *d, const struct task *p)
 {
-    size_t count = 0;
-
-    for (const struct task *p = d->first; p != NULL; p = p->next)
-        count += p->state >= SENT;
-    return count;
+    return p->state == SENT ? d->call_size : p->state == ANSWERED ? arena_size(p->arena) : 0;
 }
 
-static size_t count_running_at(const struct dispatch *d, uint64_t node)
+/* The first task always starts, because all others wait for it. The tasks that follow it directly
+ * are exempt from AHEAD_SIZE_MAX, which answers from far ahead may have used up. */
+static bool may_send(const struct dispatch *d, const struct task *p, size_t position, size_t size)
 {
-    size_t count = 0;
+    const struct node_report *r = report_of(d, p->node);
+    unsigned                  window = MAX(r->window, (unsigned)WINDOW_MIN);
 
-    for (const struct task *p = d->first; p != NULL; p = p->next)
-        count += p->state == SENT && p->node == node;
-    return count;
+    return position == 0 || (r->running < window && (position < window || size < AHEAD_SIZE_MAX) &&
+                             has_memory_to_spare(&d->x->account, size + d->call_size));
 }
 
-/* Send as many tasks as the windows allow. The first task is always started, since all others wait
- * for it. Returns a task that can run locally, or NULL. */
+/* Send as many tasks as the limits allow. Returns a task that can run inline, or NULL. */
 static struct task *start_tasks(struct dispatch *d)
 {
     struct task *own = NULL;
-    size_t       started = count_started(d), seen = 0;
+    size_t       size = 0, position = 0, ranges = 0;
 
-    for (struct task *p = d->first; p != NULL && seen++ < AHEAD_MAX; p = p->next) {
-        if (p != d->first && started >= WINDOW)
-            break;
-        if (p->state == UNPLACED)
+    for (const struct task *p = d->first; p != NULL; p = p->next)
+        size += size_of_task(d, p);
+    for (struct task *p = d->first; p != NULL && ranges < AHEAD_MAX; p = p->next, position++) {
+        ranges += !p->continues_range;
+        if (p->state == UNPLACED ||
+            (p->state == PLACED && !p->is_inline && report_of(d, p->node)->has_failed))
             place(d, p);
-        if (p->state == PLACED && p->node != d->here &&
-            (p == d->first || count_running_at(d, p->node) < NODE_WINDOW)) {
+        if (p->state == PLACED && !p->is_inline && may_send(d, p, position, size)) {
             send_task(d, p);
-            started += p->state == SENT;
+            size += size_of_task(d, p);
         }
-        if (p->state == PLACED && p->node == d->here && own == NULL)
+        if (p->state == PLACED && p->is_inline && own == NULL &&
+            (position == 0 || size < AHEAD_SIZE_MAX / 2))
             own = p;
     }
     return own;
 }
 
-/* ---- running locally ---- */
+/* ---- running inline ---- */
 
 static status next_entry(void *cursor, slice *key, slice *value)
 {
@@ -243,7 +284,7 @@ static status replace_bucket(const struct dispatch *d, uint64_t lost_id)
 
 /* The root transaction reads directly, so it records the reads and handles clock uncertainty
  * itself. */
-static status run_locally(struct dispatch *d, struct task *p)
+static status run_inline(struct dispatch *d, struct task *p)
 {
     Distributed__Request q = next_request(d, p);
     Distributed__Answer *answer = ARENA_NEW(p->arena, Distributed__Answer);
@@ -265,7 +306,7 @@ static status run_locally(struct dispatch *d, struct task *p)
     p->failure = st;
     p->answer = answer;
     p->state = ANSWERED;
-    cut(d, p, pb_slice(answer->resume));
+    cut_off_rest(d, p);
     return STATUS_OK;
 }
 
@@ -287,10 +328,21 @@ static void take_failure(const struct dispatch *d, struct task *p, status st)
     retry(d, p);
 }
 
+static bool are_cuts_after(const Distributed__Answer *m, slice key)
+{
+    for (size_t i = 0; i < m->n_cuts; key = pb_slice(m->cuts[i++]))
+        if (slice_cmp(key, pb_slice(m->cuts[i])) >= 0)
+            return false;
+    return true;
+}
+
 static bool is_well_formed(const struct dispatch *d, const struct task *p)
 {
     const Distributed__Answer *m = p->answer;
 
+    if (m->n_cuts > 0)
+        return m->n_cuts < MIN(p->parts_max, (uint32_t)TASK_PARTS_MAX) &&
+               are_cuts_after(m, p->span.start);
     if (m->uncertain_ts != 0)
         return m->uncertain_ts > p->leaf_state.read.ts && !p->leaf_state.read.as_of;
     if (m->lost_bucket != 0)
@@ -300,16 +352,32 @@ static bool is_well_formed(const struct dispatch *d, const struct task *p)
             slice_cmp(pb_slice(m->resume), p->span.start) >= (m->has_moved ? 0 : 1));
 }
 
-static status take_answer(const struct dispatch *d, struct task *p)
+/* The worker that has just answered is free again, but may not count as idle yet. */
+static void note_answer(struct dispatch *d, uint64_t node, const Distributed__Answer *m)
+{
+    struct node_report *r = report_of(d, node);
+    uint64_t            available = (uint64_t)r->running + MAX(m->idle_workers, 1U);
+
+    r->window = (unsigned)MIN(available, MIN(m->worker_count, d->helpers_max + 1));
+    r->keys_probed += m->keys_sent;
+    r->bytes_probed += m->bytes_probed;
+    if (m->rows == NULL)
+        return;
+    d->call_size = MAX(d->call_size, m->rows->data.len);
+    r->rows_sent += node != d->here ? m->rows->count : 0;
+    r->bytes_sent += node != d->here ? m->rows->data.len : 0;
+}
+
+static status take_answer(struct dispatch *d, struct task *p)
 {
     const Distributed__Answer *m = p->answer;
     slice                      resume = pb_slice(m->resume);
-    struct node_report        *r = report_of(d, p->node);
 
-    r->rows_sent += m->rows != NULL ? m->rows->count : 0;
-    r->bytes_sent += m->rows != NULL ? m->rows->data.len : 0;
-    r->keys_probed += m->keys_sent;
-    r->bytes_probed += m->bytes_probed;
+    note_answer(d, p->node, m);
+    if (m->n_cuts > 0) {
+        cut_into_parts(d, p);
+        return STATUS_OK;
+    }
     txn_merge_observations(d->view, &p->leaf_state, pb_slice(m->others_observed));
     TRY_RETURN(
         txn_note_leaf_result(d->view, p->node, &p->leaf_state, m->observed, m->uncertain_ts));
@@ -324,17 +392,18 @@ static status take_answer(const struct dispatch *d, struct task *p)
         p->misses += m->has_moved;
         retry(d, p);
     } else {
-        cut(d, p, resume);
+        cut_off_rest(d, p);
     }
     return STATUS_OK;
 }
 
-static status finish_call(const struct dispatch *d, struct task *p)
+static status finish_call(struct dispatch *d, struct task *p)
 {
     status st = task_call_finish(p->call, p->arena, &p->answer);
 
     p->call = NULL;
     p->state = ANSWERED;
+    report_of(d, p->node)->running--;
     if (st_ok(st) && !is_well_formed(d, p))
         st = status_new(ST_PROTOCOL_VIOLATION, "malformed answer to a distributed task");
     if (st_ok(st))
@@ -381,12 +450,14 @@ static void count_task(const struct dispatch *d, const struct task *p)
     struct node_report           *r = report_of(d, p->node);
 
     r->tasks++;
+    r->workers |= UINT64_C(1) << p->answer->worker % 64;
     r->rows_read += p->answer->rows_read;
     s->steps[0]->raw_rows += p->answer->rows_read;
     if (p->scan->partition != NULL)
         count_partition(d, p);
     for (size_t i = 0; i < s->step_count; i++) {
         s->steps[i]->stats.filtered += p->answer->steps[i]->filtered;
+        s->steps[i]->stats.joined_away += p->answer->steps[i]->joined_away;
         if (s->top == TOP_PARTIALS || i + 1 < s->step_count)
             s->steps[i]->stats.rows += p->answer->steps[i]->given;
         else if (s->top == TOP_FIRST)
@@ -401,7 +472,7 @@ static status accept_first(struct dispatch *d)
     struct task *p = d->first;
     bool         counts = true;
 
-    if (p->node != d->here)
+    if (!p->is_inline)
         TRY_RETURN(
             txn_accept_delegated(d->view,
                                  &(struct delegated_reads){.span = p->span,
@@ -422,8 +493,8 @@ static status accept_first(struct dispatch *d)
 
 /* ---- rows ---- */
 
-/* Make one step of progress towards the rows of the first task. While it waits for other nodes, the
- * gateway runs its local tasks. */
+/* Make one step of progress towards the rows of the first task. While it waits for answers, the
+ * statement runs the inline tasks. */
 static status advance(struct dispatch *d)
 {
     struct task *p;
@@ -438,7 +509,7 @@ static status advance(struct dispatch *d)
     if (find_ended_call(d) != NULL)
         return STATUS_OK;
     if (p != NULL)
-        return run_locally(d, p);
+        return run_inline(d, p);
     ASSERT(d->first->state == SENT);
     return env_wait(d->x->c->env, &d->call_ended, 0);
 }
@@ -451,6 +522,8 @@ static status give_rows(struct row_source *g, struct op *op, const struct row_sh
     while (d->first != NULL) {
         if (!d->is_accepted)
             TRY_RETURN(advance(d));
+        else if (d->rows.count > 0 && d->first->answer->rows->is_columnar)
+            return columns_unpack(&d->rows, shape, op->x->eval.batch_rows, op->rows, &g->vectors);
         else if (d->rows.count > 0)
             return rows_unpack(&d->rows, shape, op->x->eval.batch_rows, b);
         else if (!st_ok(d->first->failure))
@@ -470,7 +543,10 @@ status dispatch_open(struct arena *a, const struct dispatch_options *options, st
                            .options = *options,
                            .x = x,
                            .kv = txn_system_kv(txn_system_of(x->c->txn)),
-                           .rows_max = options->begins_tiny ? TINY_ROWS : 0};
+                           .rows_max = options->begins_tiny ? TINY_ROWS : 0,
+                           .helpers_max = (unsigned)x->c->settings.helpers_max,
+                           .call_size = options->sizes.call_size};
+    d->has_other_workers = d->helpers_max > 0 && worker_pool_other_count(x->c->worker_pool) > 0;
     TRY_RETURN(txn_keep_view(x->c->txn, &d->view));
     options->report->gateway = d->here = kv_node_id(d->kv);
     env_cond_init(&d->call_ended);

@@ -1,14 +1,17 @@
 /* lib/sql/exec/distributed/dispatch.h: the gateway's scheduler for a distributed scan (distribute.h
  * has the overview). It splits the scan's spans into tasks at range boundaries, runs them
- * concurrently at their leaseholders, and returns their rows in span order. At most 2 tasks run per
- * node, and at most 16 are running or have buffered rows. The first task in span order starts
- * regardless of these limits.
+ * concurrently on the workers of their leaseholders, and returns their rows in span order.
  *
- * A task leaves no state at the remote node, so any task can be retried. If a lease has moved, the
- * task goes to the new leaseholder. If the node is unreachable, the dispatcher looks up the
- * leaseholder again, and sends that node no further task of this scan. The gateway runs the task
- * itself if it finds no other leaseholder, after repeated misses, or if the node has returned an
- * error.
+ * The gateway is a leaseholder like any other: it calls its own task server. A node with several
+ * workers answers a large task with the keys at which to cut it. Each answer also says how many
+ * workers are idle. The node then gets that many further tasks, and always at least two. The first
+ * task in span order starts regardless of this limit, and of the limit on buffered answers.
+ *
+ * A task leaves no state at its node, so any task can be retried. If a lease has moved, the task
+ * goes to the new leaseholder. If the node is unreachable, the dispatcher looks up the leaseholder
+ * again, and sends that node no further task of this scan. A task runs *inline*, in the statement's
+ * fiber, if no other leaseholder is found, after repeated misses, or if the node has returned an
+ * error. So do the gateway's own tasks if it has only one worker.
  *
  * Invariants, with their tests in tests/sim/test_distributed.c:
  * 1. The spans of the listed tasks cover exactly the keys whose rows have not been returned yet, in
@@ -17,12 +20,13 @@
  * 2. A task's answer is used completely or not at all (the same tests).
  * 3. Only the statement's fiber uses the transaction. No test checks this; a call has only copies
  *    (task_call.h).
- * 4. The client never sees the error of a remote task. The task is retried at the gateway, which
+ * 4. The client never sees the error of a remote task. The task is retried inline, which
  *    raises the error if it occurs again (failing_rows). */
 #ifndef LINERA_SQL_EXEC_DISTRIBUTED_DISPATCH_H
 #define LINERA_SQL_EXEC_DISTRIBUTED_DISPATCH_H
 
 #include "kv/write_set.h"
+#include "sql/exec/distributed/cost.h"
 #include "sql/exec/distributed/repartition.h"
 #include "sql/exec/distributed/task.h"
 #include "sql/exec/distributed/report.h"
@@ -48,6 +52,7 @@ struct dispatch_options {
     struct repartition *const    *repartitions; /* per input; NULL if not repartitioned */
     const struct span_work       *spans;
     size_t                        span_count;
+    struct task_sizes             sizes;
     bool                          begins_tiny; /* the first tasks read only a few rows */
     struct distributed_report    *report;
 };

@@ -2,6 +2,7 @@
 #include "sql/exec/distributed/fragment_internal.h"
 #include "sql/func/aggregate/aggregate_split.h"
 #include "sql/func/text/collated.h"
+#include "sql/knobs.h"
 #include "sql/types/datetime/timezone.h"
 
 /* A node whose rules for the time zone differ must refuse the fragment. */
@@ -215,6 +216,7 @@ static struct plan_node *take_hash_join(struct reader *r, struct plan_node *left
         n->raw_types[i] = take_type(r)->oid;
     n->right = row_source_node(r->a, rows, n->raw_types + at, width);
     n->right->id = ID_OF_RIGHT_SIDES;
+    left->total = (double)KNOB(JOIN_FILTER_COST_MIN); /* a task's input is worth a runtime filter */
     n->join.kind = o->kind;
     take_join_keys(r, n);
     n->join.condition = take_optional_expr(r, n->raw_count);

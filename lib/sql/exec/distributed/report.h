@@ -14,7 +14,10 @@ struct node_report {
     uint64_t rows_received;         /* of the right sides of joins */
     uint64_t keys_probed;           /* that its tasks have sent to other nodes */
     uint64_t bytes_probed;          /* of these keys and their matches */
-    bool     has_failed;            /* it gets no further task of this scan */
+    uint64_t workers;               /* a bit for each one that has run one of `tasks` */
+    /* For the dispatcher. */
+    unsigned running, window; /* calls in flight, and their limit if it is above 2 */
+    bool     has_failed;      /* it gets no further task of this scan */
 };
 
 struct distributed_report {
@@ -27,5 +30,8 @@ struct distributed_report {
 
 /* Adds the node if it is new, in `a`. Valid until the next call. */
 struct node_report *report_of_node(struct distributed_report *r, uint64_t node, struct arena *a);
+/* Add the counts of `from` to *to. */
+void                report_add(struct distributed_report *to, const struct distributed_report *from,
+                               struct arena *a);
 
 #endif

@@ -1,10 +1,13 @@
 #include "sql/exec/distributed/task.h"
 
-#include "env/env.h"
+#include "env/worker.h"
 #include "range/keys.h"
 #include "range/pb.h"
+#include "sql/exec/join/join_filter.h"
+#include "sql/exec/op_vectors.h"
 #include "sql/exec/scan/block_batch.h"
 #include "sql/exec/distributed/fragment.h"
+#include "sql/exec/distributed/packed_columns.h"
 #include "sql/knobs.h"
 
 struct task {
@@ -26,7 +29,7 @@ struct task {
     struct buf                  last_key;
     size_t                      memory_at_start; /* when the first entry was read */
     uint64_t                    until_us;
-    bool                        has_ended, is_cut;
+    bool                        has_ended, is_cut, is_columnar;
 };
 
 static status check_interrupts(struct sql_context *c)
@@ -210,19 +213,42 @@ static status decode(struct task *p)
     return STATUS_OK;
 }
 
+/* The first batch decides the format. The gateway joins small batches in the row format into full
+ * ones. */
+static status pack_batch(struct task *p, struct op *root, const struct row_shape *shape,
+                         struct vector_batch *b)
+{
+    if (p->output_rows == 0)
+        p->is_columnar =
+            p->request->accepts_columnar && execution_uses_vectors(root->x, b->live.count);
+    if (p->is_columnar) {
+        TRY_RETURN(columns_pack(shape, b, root->rows, &p->output));
+    } else {
+        struct batch rows;
+
+        TRY_RETURN(batch_of_vectors(b, root->rows, &rows));
+        rows_pack(shape, &rows, &p->output);
+    }
+    p->output_rows += b->live.count;
+    return mem_account_check(&p->account);
+}
+
 static status drain(struct task *p, struct execution *x)
 {
-    struct row_shape    shape;
-    const struct batch *b;
-    status              st;
+    struct row_shape     shape;
+    struct vector_batch *b;
+    status               st;
 
+    if (!join_filters_decode(CONTAINER_OF(x->stats[0], struct op, stats),
+                             pb_slice(p->request->join_filters)))
+        return status_new(ST_PROTOCOL_VIOLATION, "malformed join filter from another node");
     if (p->fragment.kept > 0)
         sort_set_top(x->root, p->fragment.kept);
     row_shape_of(x, x->root->node, &shape);
-    while (st_ok(st = execution_next(x, 0, &b))) {
-        rows_pack(&shape, b, &p->output);
-        TRY_RETURN(mem_account_check(&p->account));
-        p->output_rows += batch_live_count(b);
+    while (st_ok(st = op_next_vectors(x->root, &b))) {
+        if (b->live.count > 0)
+            TRY_RETURN(pack_batch(p, x->root, &shape, b));
+        TRY_RETURN(sql_check_interrupts(x->c));
     }
     return st == STATUS_NO_DATA ? STATUS_OK : st;
 }
@@ -235,6 +261,7 @@ static Distributed__Step *count_step(const struct op_stats *s, const struct inne
     distributed__step__init(m);
     m->given = s->rows;
     m->filtered = s->filtered;
+    m->joined_away = s->joined_away;
     m->inner_loops = inner->loops;
     m->inner_read = inner->read;
     m->inner_filtered = inner->filtered;
@@ -243,22 +270,24 @@ static Distributed__Step *count_step(const struct op_stats *s, const struct inne
 
 static status fill_answer(const struct task *p, const struct execution *x, struct arena *a)
 {
-    Distributed__Answer *m = p->answer;
-    slice                rows;
+    Distributed__Answer   *m = p->answer;
+    const struct op_stats *partition = x->stats[ID_OF_PARTITION];
+    slice                  rows;
 
     TRY_RETURN(arena_try_copy(a, buf_slice(&p->output), &rows));
     m->rows = ARENA_NEW(a, Distributed__Rows);
     distributed__rows__init(m->rows);
     m->rows->data = pb_bytes(rows);
     m->rows->count = p->output_rows;
+    m->rows->is_columnar = p->is_columnar;
     if (p->is_cut)
         m->resume = pb_bytes(key_next(a, buf_slice(&p->last_key)));
     m->n_steps = p->fragment.step_count;
     m->steps = ARENA_ARRAY(a, Distributed__Step *, m->n_steps);
     for (size_t i = 0; i < m->n_steps; i++)
         m->steps[i] = count_step(x->stats[i], &p->fragment.inner[i], a);
-    if (x->stats[ID_OF_PARTITION] != NULL)
-        m->steps[0]->inner_filtered = x->stats[ID_OF_PARTITION]->filtered;
+    if (partition != NULL)
+        m->steps[0]->inner_filtered = partition->filtered + partition->joined_away;
     return STATUS_OK;
 }
 
@@ -292,6 +321,7 @@ status task_run(struct sql_context *host, const Distributed__Request *q, struct 
     status      st;
 
     distributed__answer__init(out);
+    out->worker = worker_number(host->env);
     mem_account_init(&p.account, host->account, "query", 0);
     p.arena = arena_new(env_heap(host->env), &p.account);
     buf_init_in(&p.output, p.arena);

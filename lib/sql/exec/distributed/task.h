@@ -13,6 +13,8 @@
 
 /* After this time a task stops reading, and returns a resume key. */
 enum { TASK_TIME_MAX_US = 4 * 1000 * 1000 };
+/* A node cuts a task's span into at most so many parts. */
+enum { TASK_PARTS_MAX = 256 };
 
 /* Where the task gets its rows. */
 struct task_input {

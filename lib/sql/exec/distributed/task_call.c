@@ -118,6 +118,7 @@ static void fill_request(struct arena *a, const Distributed__Request *q, const s
         out->inputs[i]->data = copy_bytes(a, pb_slice(q->inputs[i]->data));
         out->inputs[i]->buckets = copy_bytes(a, pb_slice(q->inputs[i]->buckets));
     }
+    out->join_filters = copy_bytes(a, pb_slice(q->join_filters));
     out->start = copy_bytes(a, w->span.start);
     out->end = copy_bytes(a, w->span.end);
     out->writes = copy_bytes(a, w->writes);

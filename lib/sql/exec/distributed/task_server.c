@@ -1,6 +1,6 @@
 #include "sql/exec/distributed/task_server.h"
 
-#include "kv/kv.h"
+#include "kv/cuts.h"
 #include "range/pb.h"
 #include "rpc/rpc.h"
 #include "sql/exec/distributed/task_prober.h"
@@ -10,7 +10,11 @@
 #include "sql/exec/distributed/lookup.h"
 #include "txn/delegate.h"
 
-enum { RUNNING_MAX = 32 };
+enum {
+    RUNNING_MAX = 32,
+    RUNNING_PER_WORKER = 4, /* the limit on a node with many workers */
+    PARTS_PER_WORKER = 2,   /* so that the others can take over from a busy worker */
+};
 
 struct task_server {
     struct thread_resources store_thread;
@@ -112,14 +116,39 @@ static void run_on_worker(struct pool_member *worker, void *serving)
     run_at(v, worker_pool_resources(worker));
 }
 
-static void serve_task(struct serving *v)
+/* Only this node is sure to have the rows, so it picks the keys. */
+static status cut_task(const struct serving *v, struct arena *a)
+{
+    const Distributed__Request *q = v->request;
+    Distributed__Answer        *out = v->answer;
+    struct kv_span              span = {pb_slice(q->start), pb_slice(q->end)};
+    unsigned                    workers = worker_pool_other_count(v->server->worker_pool);
+    size_t         parts = MIN(q->parts_max, MAX(q->parts_min, PARTS_PER_WORKER * workers));
+    struct kv_cuts found;
+
+    distributed__answer__init(out);
+    if (workers < 2 || parts < 2 || slice_cmp(span.start, span.end) >= 0)
+        return STATUS_OK;
+    TRY_RETURN(kv_cut_span(v->server->kv, span, MIN(parts, (size_t)TASK_PARTS_MAX), a, &found));
+    out->n_cuts = found.cuts.count;
+    out->cuts = ARENA_ARRAY(a, ProtobufCBinaryData, out->n_cuts);
+    for (size_t i = 0; i < out->n_cuts; i++)
+        out->cuts[i] = pb_bytes(found.cuts.keys[i]);
+    return STATUS_OK;
+}
+
+static void serve_task(struct serving *v, struct arena *a)
 {
     struct task_server *s = v->server;
 
     s->running++;
-    if (!worker_pool_call(s->worker_pool, run_on_worker, v))
+    v->st = cut_task(v, a);
+    if (st_ok(v->st) && v->answer->n_cuts == 0 &&
+        !worker_pool_call(s->worker_pool, run_on_worker, v))
         run_at(v, &s->store_thread);
     s->running--;
+    v->answer->worker_count = worker_pool_other_count(s->worker_pool);
+    v->answer->idle_workers = worker_pool_idle_count(s->worker_pool);
 }
 
 /* ---- joins ---- */
@@ -182,16 +211,18 @@ static status serve(void *ctx, const struct rpc_peer *from, const ProtobufCMessa
                              .answer = ARENA_NEW(a, Distributed__Answer)};
     bool                is_task = v.request->probes == NULL && v.request->filling == NULL;
 
-    if (is_task && s->running >= RUNNING_MAX)
-        return status_new(ST_INSUFFICIENT_RESOURCES, "node already runs %d query tasks",
-                          RUNNING_MAX);
+    if (is_task && s->running >= RUNNING_MAX &&
+        s->running >= (size_t)RUNNING_PER_WORKER * worker_pool_other_count(s->worker_pool))
+        return status_new(ST_INSUFFICIENT_RESOURCES, "node already runs %zu query tasks",
+                          s->running);
     fiber_set_priority(fiber_self(s->store_thread.env), ENV_PRIORITY_SQL);
     if (is_task)
-        serve_task(&v);
+        serve_task(&v, a);
     else
         serve_join(&v, from);
     fiber_set_priority(fiber_self(s->store_thread.env), ENV_PRIORITY_IO);
-    arena_adopt(a, v.results);
+    if (v.results != NULL)
+        arena_adopt(a, v.results);
     if (st_ok(v.st))
         *answer = &v.answer->base;
     return v.st;

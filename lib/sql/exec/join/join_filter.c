@@ -103,6 +103,7 @@ static void push_to_output(struct push *p, struct op *op, int position)
     case PLAN_INHERIT_SCAN:
     case PLAN_CTE_SCAN:
     case PLAN_APPEND:
+    case PLAN_ROW_SOURCE:
         attach(p, op, column);
         break;
     default:
@@ -126,6 +127,34 @@ void join_filters_withdraw(struct join_filter **owned)
         *link = f->next;
     }
     *owned = NULL;
+}
+
+/* ---- for tasks on other nodes ---- */
+
+void join_filters_encode(const struct op *op, size_t size_max, struct buf *out)
+{
+    for (const struct join_filter *f = op->join_filters; f != NULL; f = f->next) {
+        if (out->size + key_filter_size(f->keys) > size_max)
+            continue;
+        buf_put_varint(out, f->column);
+        key_filter_encode(f->keys, out);
+    }
+}
+
+bool join_filters_decode(struct op *op, slice in)
+{
+    struct join_filter *owned = NULL;
+    struct push         p = {.a = op->x->arena, .owned = &owned};
+    uint64_t            column;
+
+    while (in.size > 0) {
+        if (!take_varint(&in, &column) || column >= op->node->raw_count ||
+            type_by_oid(op->node->raw_types[column])->datum_kind != DATUM_INT ||
+            (p.keys = key_filter_decode(p.a, &in)) == NULL)
+            return false;
+        attach(&p, op, (int)column);
+    }
+    return true;
 }
 
 /* ---- applying ---- */

@@ -30,6 +30,12 @@ void join_filters_push(struct op *op, const struct expr *key, const struct key_f
 /* Detach the listed filters from their operators, and empty the list. */
 void join_filters_withdraw(struct join_filter **owned);
 
+/* Append the operator's filters for a task, as far as they fit in `size_max` bytes:
+ * column varint | key filter ... */
+void join_filters_encode(const struct op *op, size_t size_max, struct buf *out);
+/* Attach such filters to the operator, in its execution's arena. False: they are malformed. */
+bool join_filters_decode(struct op *op, slice in) MUST_CHECK;
+
 /* For op.c: filter the raw rows, which are in one of the two batches; the other is NULL. The
  * filtered copy is in op->rows, and may be empty. */
 status join_filters_apply(struct op *op, const struct batch **datums,

@@ -39,14 +39,49 @@ struct key_filter *key_filter_new(struct arena *a, int64_t low, int64_t high, si
     return f;
 }
 
+size_t key_filter_size(const struct key_filter *f)
+{
+    return f->word_count * sizeof *f->words;
+}
+
 struct key_filter *key_filter_copy(struct arena *a, const struct key_filter *f)
 {
     struct key_filter *copy = ARENA_NEW(a, struct key_filter);
-    size_t             size = f->word_count * sizeof *f->words;
+    size_t             size = key_filter_size(f);
 
     *copy = *f;
     copy->words = memcpy(arena_alloc(a, size), f->words, size);
     return copy;
+}
+
+void key_filter_encode(const struct key_filter *f, struct buf *out)
+{
+    buf_put_u64le(out, (uint64_t)f->low);
+    buf_put_u64le(out, (uint64_t)f->high);
+    buf_put_u8(out, f->is_exact);
+    buf_put_varint(out, key_filter_size(f));
+    for (size_t i = 0; i < f->word_count; i++)
+        buf_put_u64le(out, f->words[i]);
+}
+
+struct key_filter *key_filter_decode(struct arena *a, slice *in)
+{
+    struct key_filter *f = ARENA_NEW(a, struct key_filter);
+    slice              head, words;
+
+    if (!take_bytes(in, 17, &head) || !take_sized(in, &words))
+        return NULL;
+    *f = (struct key_filter){.low = (int64_t)get_u64le(head.data),
+                             .high = (int64_t)get_u64le(head.data + 8),
+                             .is_exact = head.data[16] != 0,
+                             .word_count = words.size / sizeof *f->words};
+    if (f->low > f->high || f->word_count == 0 ||
+        (f->is_exact && f->word_count != span_of(f) / 64 + 1))
+        return NULL;
+    f->words = ARENA_ARRAY(a, uint64_t, f->word_count);
+    for (size_t i = 0; i < f->word_count; i++)
+        f->words[i] = get_u64le(words.data + i * sizeof *f->words);
+    return f;
 }
 
 static inline uint64_t bloom_bits(uint64_t hash)

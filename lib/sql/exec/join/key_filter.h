@@ -4,6 +4,7 @@
 #ifndef LINERA_SQL_EXEC_JOIN_KEY_FILTER_H
 #define LINERA_SQL_EXEC_JOIN_KEY_FILTER_H
 
+#include "base/buf.h"
 #include "sql/eval/vector/vector.h"
 
 struct key_filter;
@@ -13,6 +14,12 @@ struct key_filter;
 struct key_filter *key_filter_new(struct arena *a, int64_t low, int64_t high, size_t count,
                                   size_t size_max);
 struct key_filter *key_filter_copy(struct arena *a, const struct key_filter *f);
+/* For other nodes. The format, which includes the hash function, is part of the node protocol:
+ * low u64le | high u64le | is exact u8 | sized words u64le. */
+size_t             key_filter_size(const struct key_filter *f);
+void               key_filter_encode(const struct key_filter *f, struct buf *out);
+/* Decode one from the front of *in, into `a`. NULL: it is malformed. */
+struct key_filter *key_filter_decode(struct arena *a, slice *in);
 /* Add the live rows of a VECTOR_INTS. They must be within the range, or null. */
 void key_filter_add(struct key_filter *f, const struct vector *v, struct live_rows live);
 /* Whether it has every integer of its range. */

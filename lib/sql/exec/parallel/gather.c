@@ -16,19 +16,20 @@ enum morsel_state {
 };
 
 struct gather {
-    struct gather_options    o;
-    struct list              link; /* in worker_pool_gathers(), if there is a pool */
-    struct pipeline_instance instance;
-    uint8_t                 *states;   /* enum morsel_state, by morsel */
-    struct partial_result  **partials; /* by their first morsel */
-    uint32_t                 head;     /* the first morsel whose rows were not returned */
-    struct partial_result   *running;  /* the owner's current one, or NULL */
-    bool                     streams;  /* `running` starts at the head, and is not buffered */
-    size_t                   charged;  /* for job.memory_used */
-    bool                     is_alone; /* its memory was reclaimed; the owner runs serially */
-    unsigned                 failures;
-    uint64_t                 own_us, own_morsels; /* how long morsels take */
-    uint64_t                 waits_since_us;      /* for the head; 0: not waiting */
+    struct gather_options      o;
+    struct list                link; /* in worker_pool_gathers(), if there is a pool */
+    struct pipeline_instance   instance;
+    uint8_t                   *states;   /* enum morsel_state, by morsel */
+    struct partial_result    **partials; /* by their first morsel */
+    uint32_t                   head;     /* the first morsel whose rows were not returned */
+    struct partial_result     *running;  /* the owner's current one, or NULL */
+    bool                       streams;  /* `running` starts at the head, and is not buffered */
+    size_t                     charged;  /* for job.memory_used */
+    bool                       is_alone; /* its memory was reclaimed; the owner runs serially */
+    unsigned                   failures;
+    uint64_t                   own_us, own_morsels; /* how long morsels take */
+    uint64_t                   waits_since_us;      /* for the head; 0: not waiting */
+    struct distributed_report *tasks; /* in the execution's arena; NULL: there were none */
 };
 
 /* ---- memory ---- */
@@ -223,13 +224,25 @@ static bool is_step(const struct gather *g, const struct op *op)
     return op == g->o.origins[0];
 }
 
+static void count_tasks(struct gather *g, const struct distributed_report *tasks)
+{
+    struct arena *a = g->o.x->arena;
+
+    if (g->tasks == NULL)
+        g->tasks = ARENA_NEW(a, struct distributed_report);
+    g->o.origins[g->o.job->pipeline.scan_id]->stats.tasks = g->tasks;
+    report_add(g->tasks, tasks, a);
+}
+
 /* A step counts one loop for all morsels. The last step counts its rows as it returns them, unless
  * they are aggregated or sorted. */
-static void count_partial(const struct gather *g, const struct partial_result *p)
+static void count_partial(struct gather *g, const struct partial_result *p)
 {
     const struct pipeline *pipeline = &g->o.job->pipeline;
     struct worker_share   *share = &g->o.report->shares[p->worker];
 
+    if (p->tasks.node_count > 0)
+        count_tasks(g, &p->tasks);
     share->morsels += p->end - p->first;
     share->rows_read += p->counts[pipeline->scan_id].raw_rows;
     share->rows_given += pipeline->top == PIPELINE_RUNS ? p->counts[0].rows : p->row_count;
@@ -454,6 +467,7 @@ status gather_open(struct arena *a, const struct gather_options *options, struct
                                                .account = &x->account,
                                                .txn = x->c->txn,
                                                .time_zones = x->c->time_zones,
+                                               .worker_pool = x->c->worker_pool,
                                                .check_interrupts = check_interrupts};
     TRY_RETURN(instance_open(&g->instance, options->job, x->c->settings.time_zone));
     /* A single morsel may not fit in memory. It then fails on a helper, and spills on the owner. */

@@ -199,6 +199,7 @@ static status open_helper(struct helper *h)
     h->instance.context = (struct sql_context){.env = resources->env,
                                                .account = &h->account,
                                                .time_zones = resources->time_zones,
+                                               .worker_pool = h->member,
                                                .check_interrupts = check_interrupts};
     env_set_request(resources->env, h->invitation->request);
     TRY_RETURN(find_time_zone(j, resources->time_zones, &zone));

@@ -1,5 +1,6 @@
 #include "sql/exec/parallel/instance.h"
 
+#include "sql/exec/distributed/distribute.h"
 #include "sql/exec/join/hash_join.h"
 #include "sql/exec/join/join_filter.h"
 #include "sql/exec/op_vectors.h"
@@ -12,14 +13,24 @@ static struct op *op_of(const struct pipeline_instance *h, size_t id)
     return CONTAINER_OF(h->x->stats[id], struct op, stats);
 }
 
+static void count_tasks(const struct pipeline_instance *h)
+{
+    struct op_stats *s = h->x->stats[h->job->pipeline.scan_id];
+
+    if (s->tasks != NULL)
+        report_add(&h->partial->tasks, s->tasks, h->partial->arena);
+    s->tasks = NULL;
+}
+
 static status start_morsel(const struct pipeline_instance *h, uint32_t morsel)
 {
     struct op *scan = op_of(h, (size_t)h->job->pipeline.scan_id);
 
     scan->full_passes = 0; /* morsels differ, so the scan must not be cached */
+    count_tasks(h);
     TRY_RETURN(op_rewind(h->last));
     scan_restrict(scan, h->job->morsels[morsel]);
-    return STATUS_OK;
+    return h->job->has_remote_rows ? distribute_morsel(scan, h->job->morsels[morsel]) : STATUS_OK;
 }
 
 static bool is_below_size_max(const struct pipeline_instance *h)
@@ -195,6 +206,7 @@ status instance_next(struct pipeline_instance *h, struct vector_batch **out)
 
 void instance_finish(struct pipeline_instance *h)
 {
+    count_tasks(h);
     for (size_t id = 0; id < h->job->pipeline.node_count; id++) {
         struct op       *op = op_of(h, id);
         struct op_stats *s = &op->stats;

@@ -9,8 +9,8 @@
 struct run_maker;
 
 struct pipeline_instance {
-    /* The caller sets `env`, `txn`, `account`, `time_zones` and `check_interrupts`, and perhaps
-     * `temp`. */
+    /* The caller sets `env`, `txn`, `account`, `time_zones`, `worker_pool` and
+     * `check_interrupts`, and perhaps `temp`. */
     struct sql_context context;
     /* Try to claim this morsel for the current partial result. Called only if the pipeline's top
      * reduces rows. If the morsel is not claimed, the partial result ends. */

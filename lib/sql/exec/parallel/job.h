@@ -13,6 +13,7 @@
 #include <stdatomic.h>
 
 #include "sql/eval/vector/vector.h"
+#include "sql/exec/distributed/report.h"
 #include "sql/exec/parallel/worker_pool.h"
 #include "sql/exec/parallel/pipeline.h"
 
@@ -29,6 +30,7 @@ struct parallel_job {
     int64_t             txn_start_us, statement_start_us;
     size_t              partial_size_max; /* above it, a thread claims no further morsel */
     bool                is_instrumented;
+    bool                has_remote_rows; /* that their leaseholders are to scan */
     struct env         *owner;
 
     _Atomic bool    *is_taken;    /* by morsel */
@@ -55,18 +57,19 @@ struct kept_batch {
 };
 
 struct partial_result {
-    struct thread_message   message;
-    struct list             link;
-    struct parallel_job    *job;
-    struct arena           *arena; /* holds it; on its producer's heap, not charged */
-    size_t                  size;  /* its part of job.memory_used */
-    uint32_t                first, end;
-    unsigned                worker;
-    struct kept_batch      *batches, **last;
-    uint64_t                row_count;
-    struct node_counts     *counts;  /* by node id */
-    struct local_leaf_reads reads;   /* of a helper */
-    status                  failure; /* raised after its last row */
+    struct thread_message     message;
+    struct list               link;
+    struct parallel_job      *job;
+    struct arena             *arena; /* holds it; on its producer's heap, not charged */
+    size_t                    size;  /* its part of job.memory_used */
+    uint32_t                  first, end;
+    unsigned                  worker;
+    struct kept_batch        *batches, **last;
+    uint64_t                  row_count;
+    struct node_counts       *counts;  /* by node id */
+    struct distributed_report tasks;   /* that have scanned its remote rows */
+    struct local_leaf_reads   reads;   /* of a helper */
+    status                    failure; /* raised after its last row */
 };
 
 /* ---- job.c ---- */

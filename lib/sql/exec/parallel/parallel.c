@@ -160,6 +160,25 @@ static size_t partial_size_max(const struct execution *x)
     return size;
 }
 
+/* Rows on other nodes are scanned by their leaseholders, morsel by morsel, unless a step of the
+ * pipeline can push down more work. An index build needs row keys, which tasks do not send. */
+static status accept_remote_rows(const struct parallel *p, bool *is_accepted)
+{
+    bool is_left_to_step = false;
+
+    p->job->has_remote_rows =
+        p->source.top != PIPELINE_ENTRIES && statement_may_distribute(p->op->x);
+    if (p->is_forced)
+        return STATUS_OK;
+    for (struct op *op = p->op;
+         p->job->has_remote_rows && op != p->source.scan && !is_left_to_step;) {
+        op = op->left;
+        TRY_RETURN(distribute_is_preferred(op, p->helpers_max > 0, &is_left_to_step));
+    }
+    *is_accepted = p->job->has_remote_rows && !is_left_to_step;
+    return STATUS_OK;
+}
+
 static status cut_scan(struct parallel *p, bool *is_possible)
 {
     struct parallel_job *j = p->job;
@@ -175,9 +194,8 @@ static status cut_scan(struct parallel *p, bool *is_possible)
     j->morsels = m.spans;
     j->morsel_count = (uint32_t)m.count;
     j->is_taken = arena_zalloc(j->arena, m.count, sizeof *j->is_taken);
-    /* Rows on other nodes are left to an operator below, which may push its work down to them. */
-    *is_possible = p->is_forced ? m.count > 0 : m.count > 1 && m.are_led_here;
-    return STATUS_OK;
+    *is_possible = m.count > (p->is_forced ? 0 : 1);
+    return *is_possible && !m.are_led_here ? accept_remote_rows(p, is_possible) : STATUS_OK;
 }
 
 /* From the last join downwards, as the joins themselves would. */

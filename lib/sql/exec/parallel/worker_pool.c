@@ -213,6 +213,18 @@ static unsigned load_of(const struct pool_member *m)
     return 2 * m->calls + !worker_is_idle(m->resources.env);
 }
 
+unsigned worker_pool_idle_count(const struct pool_member *store_thread)
+{
+    unsigned count = 0;
+
+    for (unsigned i = 1; i <= worker_pool_other_count(store_thread); i++) {
+        const struct pool_member *m = &store_thread->worker_pool->members[i];
+
+        count += is_open(m) && load_of(m) == 0;
+    }
+    return count;
+}
+
 static struct pool_member *least_busy(struct worker_pool *c)
 {
     struct pool_member *best = NULL;

@@ -87,6 +87,9 @@ void     worker_pool_send(struct pool_member *m, unsigned worker, struct work_it
 
 typedef void MAY_YIELD worker_pool_fn(struct pool_member *worker, void *arg);
 
+/* On the store thread: the number of workers that are idle and have no call. A hint. Accepts
+ * NULL. */
+unsigned       worker_pool_idle_count(const struct pool_member *store_thread);
 /* On the store thread: run `fn` on the least busy worker, as env_call() does. False: no worker
  * accepts work, and `fn` has not run. Accepts NULL. */
 bool MAY_YIELD worker_pool_call(struct pool_member *store_thread, worker_pool_fn *fn, void *arg)
