@@ -65,118 +65,12 @@ bool operator_is_portable(const struct operator_def *op)
            strcmp(op->name, "@@") != 0;
 }
 
-/* An allowlist, because volatility does not say what a function needs: some immutable ones read the
- * catalog. These need only the settings in a fragment. docs/guides/distributed.md has the same
- * list. */
-static bool is_self_contained(const struct function *fn)
-{
-    static const char *const names[] = {"abs",
-                                        "acos",
-                                        "array_length",
-                                        "ascii",
-                                        "asin",
-                                        "atan",
-                                        "atan2",
-                                        "bit_length",
-                                        "btrim",
-                                        "cardinality",
-                                        "cbrt",
-                                        "ceil",
-                                        "ceiling",
-                                        "char_length",
-                                        "character_length",
-                                        "chr",
-                                        "concat",
-                                        "concat_ws",
-                                        "cos",
-                                        "date",
-                                        "date_bin",
-                                        "date_part",
-                                        "date_trunc",
-                                        "decode",
-                                        "degrees",
-                                        "div",
-                                        "encode",
-                                        "exp",
-                                        "extract",
-                                        "floor",
-                                        "gcd",
-                                        "initcap",
-                                        "isfinite",
-                                        "jsonb_array_length",
-                                        "jsonb_typeof",
-                                        "lcm",
-                                        "left",
-                                        "length",
-                                        "like_escape",
-                                        "ln",
-                                        "log",
-                                        "log10",
-                                        "lower",
-                                        "lpad",
-                                        "ltrim",
-                                        "make_date",
-                                        "make_interval",
-                                        "make_time",
-                                        "make_timestamp",
-                                        "md5",
-                                        "mod",
-                                        "octet_length",
-                                        "overlay",
-                                        "position",
-                                        "pow",
-                                        "power",
-                                        "radians",
-                                        "regexp_count",
-                                        "regexp_instr",
-                                        "regexp_like",
-                                        "regexp_match",
-                                        "regexp_replace",
-                                        "regexp_substr",
-                                        "repeat",
-                                        "replace",
-                                        "reverse",
-                                        "right",
-                                        "round",
-                                        "rpad",
-                                        "rtrim",
-                                        "scale",
-                                        "sha224",
-                                        "sha256",
-                                        "sha384",
-                                        "sha512",
-                                        "sign",
-                                        "similar_to_escape",
-                                        "sin",
-                                        "split_part",
-                                        "sqrt",
-                                        "starts_with",
-                                        "strpos",
-                                        "substr",
-                                        "substring",
-                                        "tan",
-                                        "timezone",
-                                        "to_char",
-                                        "to_hex",
-                                        "translate",
-                                        "trim_scale",
-                                        "trunc",
-                                        "upper",
-                                        "width_bucket"};
-
-    for (size_t i = 0; i < ARRAY_LEN(names); i++)
-        if (strcmp(names[i], fn->name) == 0)
-            return true;
-    return false;
-}
-
 bool call_is_portable(const struct expr *e)
 {
     if (!is_of_core(e->call.fn) || e->call.shape != NULL)
         return false;
-    return e->call.op != NULL
-               ? operator_is_portable(e->call.op)
-               : e->call.is_cast || is_of_icu(e->call.fn) || is_self_contained(e->call.fn);
+    return e->call.op != NULL ? operator_is_portable(e->call.op)
+                              : e->call.is_cast || is_of_icu(e->call.fn) || e->call.fn->is_portable;
 }
 
 /* Whether the gateway can evaluate it in advance: it needs no row, and runs no user-defined

@@ -428,17 +428,9 @@ static struct plan_key *copy_keys(struct copier *k, const struct plan_key *from,
 }
 
 /* Other aggregates may read the catalog or the settings. */
-static bool is_self_contained(const struct expr *e)
+static bool is_portable(const struct expr *e)
 {
-    static const char *const names[] = {"sum", "avg"};
-    const struct function   *fn = e->aggregate.fn;
-
-    if (aggregate_partial_type(fn, e->type) != 0)
-        return true;
-    for (size_t i = 0; fn->user == NULL && i < ARRAY_LEN(names); i++)
-        if (strcmp(fn->name, names[i]) == 0)
-            return true;
-    return false;
+    return e->aggregate.fn->is_portable || aggregate_partial_type(e->aggregate.fn, e->type) != 0;
 }
 
 static void copy_call(struct copier *k, struct plan_aggregate *g)
@@ -446,7 +438,7 @@ static void copy_call(struct copier *k, struct plan_aggregate *g)
     struct expr *e = COPY_ARRAY(k, g->expr, 1);
 
     need(k, g->grouping == NULL && e->aggregate.order_count == 0 && type_is_plain(e->type) &&
-                is_self_contained(e));
+                is_portable(e));
     if (k->is_refused)
         return;
     e->aggregate.args = copy_exprs(k, e->aggregate.args, e->aggregate.arg_count);
