@@ -1,6 +1,7 @@
 #include "sql/copy/copy_format.h"
 
 #include "base/ascii.h"
+#include "base/codec.h"
 #include "sql/types/text/sql_ascii.h"
 #include "sql/types/text/string.h"
 
@@ -29,6 +30,34 @@ void copy_reader_feed(struct copy_reader *r, slice chunk)
         r->at = 0;
     }
     buf_append_slice(&r->pending, chunk);
+}
+
+/* ---- searching, eight bytes at a time ---- */
+
+/* The lowest set bit is in the first byte of `word` that equals `c`. */
+static ALWAYS_INLINE uint64_t matches(uint64_t word, char c)
+{
+    const uint64_t ones = UINT64_MAX / 255, x = word ^ ones * (uint8_t)c;
+
+    return (x - ones) & ~x & ones << 7;
+}
+
+/* The first position from `at` on that has one of the bytes, or the size of `s`. */
+static ALWAYS_INLINE size_t find_any(slice s, size_t at, const char *bytes, size_t count)
+{
+    for (; at + 8 <= s.size; at += 8) {
+        uint64_t word = get_u64le(s.data + at), found = 0;
+
+        for (size_t i = 0; i < count; i++)
+            found |= matches(word, bytes[i]);
+        if (found != 0)
+            return at + (size_t)__builtin_ctzll(found) / 8;
+    }
+    for (; at < s.size; at++)
+        for (size_t i = 0; i < count; i++)
+            if (s.data[at] == bytes[i])
+                return at;
+    return at;
 }
 
 /* ---- lines ---- */
@@ -133,6 +162,19 @@ static void follow_quotes(struct copy_reader *r, char c)
         r->line++;
 }
 
+/* Move the scan to the next byte that can matter. False: there is none yet. */
+static bool skip_plain(struct copy_reader *r)
+{
+    const char special[] = {'\n', '\r', '\\', r->options->quote, r->options->escape};
+    slice      all = buf_slice(&r->pending);
+    size_t     next = r->options->csv ? find_any(all, r->scanned, special, sizeof special)
+                                      : find_any(all, r->scanned, special, 3);
+
+    r->escaped &= next == r->scanned;
+    r->scanned = next;
+    return next < all.size;
+}
+
 /* Find the end of the line at r->at. The scan stops at the terminator, whose length is *size.
  * *more: the line is incomplete, and the scan will resume at the first byte that needs more
  * input. */
@@ -142,12 +184,10 @@ static status find_end(struct copy_reader *r, bool at_end, bool *more, size_t *s
 
     *more = false;
     *size = 0;
-    for (; r->scanned < r->pending.size; r->scanned++) {
+    for (; skip_plain(r); r->scanned++) {
         char c = r->pending.data[r->scanned];
         bool marker;
 
-        if (c != '\\' && c != '\r' && c != '\n' && !csv)
-            continue;
         if (csv && (c == '\\' || c == '\r'))
             (void)peek(r, 1, at_end, more);
         if (*more)
@@ -201,6 +241,7 @@ struct field_list {
     struct arena      *arena;
     struct copy_field *fields;
     size_t             count, capacity;
+    slice              null_text;
 };
 
 static void field_add(struct field_list *l, slice text, bool is_null)
@@ -249,16 +290,17 @@ static char unescape(slice s, size_t *at)
     }
 }
 
-static status add_text_field(const struct copy_options *o, struct field_list *l, slice raw)
+static status add_text_field(const struct copy_options *o, struct field_list *l, slice raw,
+                             bool has_escapes)
 {
     char  *out;
     size_t n = 0;
 
-    if (slice_eq_cstr(raw, o->null_text)) { /* before unescaping: \N is the two characters */
+    if (slice_eq(raw, l->null_text)) { /* before unescaping: \N is the two characters */
         field_add(l, SLICE_EMPTY, true);
         return STATUS_OK;
     }
-    if (raw.size == 0 || memchr(raw.data, '\\', raw.size) == NULL) {
+    if (!has_escapes) {
         field_add(l, raw, false);
         return STATUS_OK;
     }
@@ -279,19 +321,17 @@ static status add_text_field(const struct copy_options *o, struct field_list *l,
 
 static status split_text(const struct copy_options *o, struct field_list *l, slice line)
 {
-    size_t start = 0;
+    const char special[] = {o->delimiter, '\\'};
 
-    for (size_t i = 0; i <= line.size && l->count < COPY_FIELDS_MAX; i++) {
-        if (i + 1 < line.size && line.data[i] == '\\') {
-            i++;
-            continue;
-        }
-        if (i >= line.size || line.data[i] == o->delimiter) {
-            size_t end = MIN(i, line.size);
+    for (size_t start = 0, end; start <= line.size && l->count < COPY_FIELDS_MAX; start = end + 1) {
+        bool has_escapes = false;
 
-            TRY_RETURN(add_text_field(o, l, slice_make(line.data + start, end - start)));
-            start = end + 1;
+        end = find_any(line, start, special, sizeof special);
+        while (end < line.size && line.data[end] == '\\') {
+            has_escapes = true;
+            end = find_any(line, MIN(end + 2, line.size), special, sizeof special);
         }
+        TRY_RETURN(add_text_field(o, l, slice_make(line.data + start, end - start), has_escapes));
     }
     return STATUS_OK;
 }
@@ -301,10 +341,13 @@ static status split_text(const struct copy_options *o, struct field_list *l, sli
 static status take_csv_field(const struct copy_options *o, struct field_list *l, slice line,
                              size_t *at, char *out)
 {
-    size_t n = 0, i = *at;
-    bool   quoted = false, inside = false;
-    bool   is_null;
+    const char special[] = {o->delimiter, o->quote};
+    size_t     i = find_any(line, *at, special, sizeof special), n = i - *at;
+    bool       quoted = false, inside = false;
+    bool       is_null;
 
+    if (n > 0)
+        memcpy(out, line.data + *at, n);
     for (; i < line.size; i++) {
         char c = line.data[i];
 
@@ -323,7 +366,7 @@ static status take_csv_field(const struct copy_options *o, struct field_list *l,
     if (inside)
         return status_new(ST_BAD_COPY_FILE, "unterminated CSV quoted field");
     *at = i;
-    is_null = slice_eq_cstr(slice_make(out, n), o->null_text);
+    is_null = slice_eq(slice_make(out, n), l->null_text);
     if (is_null) {
         bool forced_not = o->force_not_null != NULL && o->force_not_null[l->count];
         bool forced = o->force_null != NULL && o->force_null[l->count];
@@ -337,7 +380,11 @@ static status take_csv_field(const struct copy_options *o, struct field_list *l,
 status copy_split(const struct copy_options *o, struct arena *a, slice line,
                   struct copy_field **fields, size_t *count)
 {
-    struct field_list l = {.arena = a};
+    enum { FIELDS_USUAL = 32 };
+    struct field_list l = {.arena = a,
+                           .fields = arena_alloc(a, FIELDS_USUAL * sizeof *l.fields),
+                           .capacity = FIELDS_USUAL,
+                           .null_text = slice_cstr(o->null_text)};
 
     if (!o->csv) {
         TRY_RETURN(split_text(o, &l, line));

@@ -319,10 +319,52 @@ status numeric_parse(struct arena *a, slice text, slice *out)
     return parse(a, type_by_oid(OID_NUMERIC), text, out);
 }
 
+static int typmod_scale(int32_t typmod)
+{
+    return (((typmod - 4) & 0x7ff) ^ 1024) - 1024;
+}
+
+static int typmod_precision(int32_t typmod)
+{
+    return ((typmod - 4) >> 16) & 0xffff;
+}
+
+/* Reads [-]digits[.digits] directly at the scale of the type modifier, if that needs no rounding
+ * and the value fits. */
+static bool parse_plain(struct arena *a, slice text, int32_t typmod, slice *out)
+{
+    bool negative = text.size > 0 && text.data[0] == '-';
+    int precision = typmod < 4 ? POWER_OF_TEN_MAX : MIN(typmod_precision(typmod), POWER_OF_TEN_MAX);
+    int fraction = -1, scale;
+    int64_t v = 0;
+
+    text = slice_from(text, negative);
+    if (text.size == 0 || text.size > POWER_OF_TEN_MAX || !ascii_is_digit(text.data[0]))
+        return false;
+    for (size_t i = 0; i < text.size; i++) {
+        if (ascii_is_digit(text.data[i]))
+            v = v * 10 + (text.data[i] - '0');
+        else if (text.data[i] == '.' && fraction < 0)
+            fraction = (int)(text.size - i - 1);
+        else
+            return false;
+    }
+    fraction = MAX(fraction, 0);
+    scale = typmod < 4 ? fraction : typmod_scale(typmod);
+    if (scale < fraction || scale > precision || v >= powers_of_ten[precision - scale + fraction])
+        return false;
+    v *= powers_of_ten[scale - fraction];
+    *out =
+        numeric_put_small(arena_alloc(a, NUMERIC_SMALL_SIZE), negative ? -v : v, (unsigned)scale);
+    return true;
+}
+
 status numeric_input(struct sql_context *c, struct arena *a, const struct type *t, slice text,
                      int32_t typmod, datum *out)
 {
     (void)c;
+    if (parse_plain(a, text, typmod, &out->s))
+        return STATUS_OK;
     TRY_RETURN(parse(a, t, text, &out->s));
     return numeric_apply_typmod(a, out->s, typmod, &out->s);
 }
@@ -400,16 +442,6 @@ status numeric_typmod_input(const int32_t *args, size_t count, int32_t *out)
                           scale, -NUMERIC_DISPLAY_SCALE_MAX, NUMERIC_DISPLAY_SCALE_MAX);
     *out = (precision << 16 | (scale & 0x7ff)) + 4;
     return STATUS_OK;
-}
-
-static int typmod_scale(int32_t typmod)
-{
-    return (((typmod - 4) & 0x7ff) ^ 1024) - 1024;
-}
-
-static int typmod_precision(int32_t typmod)
-{
-    return ((typmod - 4) >> 16) & 0xffff;
 }
 
 void numeric_typmod_output(int32_t typmod, struct buf *out)
