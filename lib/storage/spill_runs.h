@@ -17,6 +17,7 @@
 
 struct engine_runs;
 struct engine_runs_iter;
+struct engine_run_writer;
 
 struct engine_run_entry {
     slice    key;
@@ -44,6 +45,16 @@ void engine_runs_use_ephemeral_key(struct engine_runs *r);
 /* Writes one more run. DISK_FULL, IO_ERROR: nothing was added. */
 status MAY_YIELD engine_runs_write(struct engine_runs *r, engine_run_fn *next, void *ctx)
     MUST_CHECK;
+
+/* The same in several calls, each of which continues the run. The call with `is_last` adds the run.
+ * After it or after an error, only close the writer. Closing discards an unfinished run. */
+struct engine_run_writer *engine_run_writer_open(struct engine_runs *r);
+status MAY_YIELD engine_run_writer_add(struct engine_run_writer *w, engine_run_fn *next, void *ctx,
+                                       bool is_last) MUST_CHECK;
+void MAY_YIELD   engine_run_writer_close(struct engine_run_writer *w);
+
+/* Whether the bounds of a table overlap [start, end). An empty `end` means no upper bound. */
+bool engine_runs_overlap(const struct engine_runs *r, slice start, slice end);
 
 /* Reads the newest entry of `key` at or below `revision`. *out is valid until the next call, or
  * until the caller yields. */

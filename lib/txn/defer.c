@@ -45,6 +45,8 @@ static status duplicate_error(const struct deferred *d)
 /* Run the checks that the write would have run after taking its lock. */
 static status finish_write(struct txn *t, const struct deferred *d, const struct kv_lock *l)
 {
+    status st;
+
     d->node->value2 &= ~(uint64_t)NODE_MAY_EXIST;
     if (!l->newest.found)
         d->node->value2 |= NODE_NEVER_WRITTEN;
@@ -55,8 +57,10 @@ static status finish_write(struct txn *t, const struct deferred *d, const struct
     TRY_RETURN(txn_note_insert_read(t, l));
     if (!txn_lock_found(l))
         return STATUS_OK;
-    t->batches->duplicate = *d;
-    return duplicate_error(d);
+    st = duplicate_error(d);
+    if (!st_ok(st))
+        t->batches->duplicate = *d;
+    return st;
 }
 
 static status wait_for_lock(struct txn *t, const struct deferred *d)

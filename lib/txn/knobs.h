@@ -8,6 +8,14 @@
 #define TXN_KNOBS(X)                                                                               \
     /* Caps the configured size at which the writes of a transaction spill. */                     \
     X(WRITE_BUFFER_SIZE, 1 << 30, 4 << 10, 256 << 10)                                              \
+    /* An INSERT of so many rows becomes a bulk load. */                                           \
+    X(LOAD_ROWS_MIN, 1024, 1, 16)                                                                  \
+    /* Caps the bytes that a load sorts in memory. */                                              \
+    X(LOAD_BATCH_SIZE, 1 << 30, 1 << 10, 64 << 10)                                                 \
+    /* A load writes its entries after so many spills, instead of spilling again. */               \
+    X(LOAD_SPILLS_MAX, 64, 1, 8)                                                                   \
+    /* A load of so many bytes writes SSTables directly. */                                        \
+    X(LOAD_DIRECT_SIZE_MIN, 4 << 20, 8 << 10, 64 << 10)                                            \
     /* Rows in a cursor's first request. Each further request doubles that. */                     \
     X(CURSOR_FIRST_ROWS, 32, 1, 8)                                                                 \
     /* Rows in its largest request; must exceed the first. */                                      \

@@ -2,7 +2,7 @@
 
 #include "txn/knobs.h"
 #include "txn/leaf_internal.h"
-#include "txn/txn_internal.h"
+#include "txn/spill_internal.h"
 
 /* ---- the root ---- */
 
@@ -12,7 +12,7 @@ bool txn_share_writes(const struct txn *t, struct kv_span span, struct arena *a,
     SCOPED(buf) struct buf packed = {.heap = env_heap(t->system->env)};
     bool                   fits;
 
-    if (t->is_loose || (t->spilled != NULL && spill_run(t) > 0))
+    if (t->is_loose || spill_overlaps(t, span))
         return false;
     fits = leaf_pack_writes(t, txn_read_seq(t), span, KNOB(PARALLEL_WRITES_MAX), &writes->count,
                             &packed);

@@ -17,7 +17,9 @@
 #include "range/keys.h"
 #include "txn/batch.h"
 #include "txn/knobs.h"
+#include "txn/load.h"
 #include "txn/speculate_internal.h"
+#include "txn/spill_internal.h"
 #include "txn/written.h"
 
 enum {
@@ -359,9 +361,9 @@ static status spill(struct txn *t)
     return STATUS_OK;
 }
 
-static bool memory_is_short(const struct mem_account *a)
+bool txn_memory_is_short(const struct txn *t)
 {
-    for (; a != NULL; a = a->parent) {
+    for (const struct mem_account *a = t->account; a != NULL; a = a->parent) {
         if (a->limit > 0 && a->used > a->limit / 2)
             return true;
     }
@@ -419,7 +421,7 @@ status txn_spill_if_large(struct txn *t)
 
     if (t->spilled != NULL && bulk_lock_count(&t->kv) > t->spilled->locks_max && !speculates(t))
         TRY_RETURN(condense_locks(t));
-    if (LIKELY(size < limit && (memory_to_gain(t) < SPILL_LEAST || !memory_is_short(t->account))))
+    if (LIKELY(size < limit && (memory_to_gain(t) < SPILL_LEAST || !txn_memory_is_short(t))))
         return STATUS_OK;
     if (keymap_first(&t->buffer.map) == NULL)
         return STATUS_OK;
@@ -445,6 +447,46 @@ void spill_free(struct txn *t)
     heap_free(s->dead);
     heap_free(s);
     t->spilled = NULL;
+}
+
+/* ---- runs that bypass the buffer ---- */
+
+bool spill_overlaps(const struct txn *t, struct kv_span span)
+{
+    return t->spilled != NULL && engine_runs_overlap(t->spilled->runs, span.start, span.end);
+}
+
+status spill_has_entries(struct txn *t, struct kv_span span, bool *has_any)
+{
+    struct engine_runs_iter       *it;
+    const struct engine_run_entry *e = NULL;
+    status                         st;
+
+    *has_any = false;
+    if (!spill_overlaps(t, span))
+        return STATUS_OK;
+    TRY_RETURN(engine_runs_iter_open(t->spilled->runs, span.start, span.end, &it));
+    st = engine_runs_seek(it, span.start, &e);
+    *has_any = e != NULL;
+    engine_runs_iter_close(it);
+    return st;
+}
+
+/* The buffer must not keep older writes, because they would hide those of the run. */
+status spill_begin_run(struct txn *t, struct engine_runs **runs, uint64_t *revision)
+{
+    bool bypasses_log;
+
+    *runs = NULL;
+    TRY_RETURN(txn_expect_bulk(t, &bypasses_log));
+    if (!bypasses_log)
+        return STATUS_OK;
+    TRY_RETURN(txn_flush_locks(t));
+    TRY_RETURN(spill(t));
+    *runs = t->spilled->runs;
+    *revision = revision_of(t->seq, ++t->spilled->run_count);
+    t->wrote_in_step = true;
+    return STATUS_OK;
 }
 
 /* ---- locks on spans ---- */

@@ -10,6 +10,7 @@
 #include "sql/eval/eval.h"
 #include "sql/table/table_feed.h"
 #include "sql/types/user.h"
+#include "txn/load.h"
 
 enum {
     PAIRS_PER_TURN = 64,
@@ -34,13 +35,36 @@ struct plain_copy {
     uint64_t             pairs;
     bool                 holds_rows, is_full;
     struct buf           key;
+    struct txn_load     *load; /* of the current index; or NULL */
+    bool                 has_tried_load;
 };
+
+/* A damaged source may return keys out of order. `key` is without its prefix. */
+static status write_pair(struct plain_copy *x, slice key, slice value)
+{
+    struct txn      *txn = x->c->txn;
+    struct txn_load *ended = x->load;
+
+    if (x->load != NULL &&
+        slice_cmp(key, slice_from(buf_slice(&x->key), x->new_prefix_size)) <= 0) {
+        x->load = NULL;
+        TRY_RETURN(txn_load_close(ended, STATUS_OK));
+    }
+    if (!x->has_tried_load && x->size >= BULK_SIZE) {
+        x->has_tried_load = true;
+        TRY_RETURN(txn_load_open(txn, &x->load));
+    }
+    buf_cut(&x->key, x->new_prefix_size);
+    buf_append_slice(&x->key, key);
+    if (x->load == NULL)
+        return txn_put(txn, buf_slice(&x->key), value);
+    TRY_RETURN(txn_check_loaded(txn, buf_slice(&x->key), value));
+    return txn_load_add(x->load, buf_slice(&x->key), value);
+}
 
 static status copy_pair(void *arg, slice key, slice value)
 {
     struct plain_copy *x = arg;
-    size_t             size_before = x->size;
-    bool               bypasses_log;
 
     key = slice_from(key, x->old_prefix_size);
     x->is_full = x->chunk->size_max != 0 && x->size >= x->chunk->size_max;
@@ -50,11 +74,7 @@ static status copy_pair(void *arg, slice key, slice value)
     }
     x->size += key.size + value.size;
     x->chunk->rows += x->holds_rows;
-    if (size_before < BULK_SIZE && x->size >= BULK_SIZE)
-        TRY_RETURN(txn_expect_bulk(x->c->txn, &bypasses_log));
-    buf_cut(&x->key, x->new_prefix_size);
-    buf_append_slice(&x->key, key);
-    TRY_RETURN(txn_put(x->c->txn, buf_slice(&x->key), value));
+    TRY_RETURN(write_pair(x, key, value));
     return ++x->pairs % PAIRS_PER_TURN == 0 ? sql_maybe_yield(x->c) : STATUS_OK;
 }
 
@@ -64,6 +84,7 @@ static status copy_index(struct plain_copy *x, const struct copier_source *sourc
     SCOPED(arena) struct arena *a = arena_new(arena_heap(x->a), NULL);
     SCOPED(buf) struct buf      start = {.heap = arena_heap(a)};
     slice                       prefix = index_prefix(a, from_storage, x->chunk->key_id);
+    status                      st;
 
     buf_append_slice(&start, prefix);
     buf_append_slice(&start, x->chunk->key);
@@ -71,7 +92,11 @@ static status copy_index(struct plain_copy *x, const struct copier_source *sourc
     key_append_index(&x->key, to_storage, x->chunk->key_id);
     x->old_prefix_size = prefix.size;
     x->new_prefix_size = x->key.size;
-    return source->scan(source->arg, buf_slice(&start), key_prefix_end(a, prefix), copy_pair, x);
+    x->has_tried_load = false;
+    st = source->scan(source->arg, buf_slice(&start), key_prefix_end(a, prefix), copy_pair, x);
+    st = txn_load_close(x->load, st);
+    x->load = NULL;
+    return st;
 }
 
 /* The lowest from `key_id` on; 0: there is none. */

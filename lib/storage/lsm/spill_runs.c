@@ -120,14 +120,18 @@ void engine_runs_use_ephemeral_key(struct engine_runs *r)
 /* Encodes entries as tables. Its steps run on another thread, or on this one when the entries are
  * read from tables. Allocated in the engine's heap, which frees the malloc memory if the node is
  * destroyed first. */
-struct writing {
+struct engine_run_writer {
     struct heap_foreign     foreign; /* the writer */
+    struct engine_runs     *runs;
+    struct table_file       file;    /* of `writer` */
+    struct lsm_ingestion    tables;  /* finished, and not yet handed over */
+    bool                    is_last; /* no entries follow those of `next` */
     engine_run_fn          *next;
     void                   *ctx;
     struct engine_run_entry entry;
     bool                    has_entry; /* an entry was fetched and waits for the next table */
     uint64_t                table_size;
-    struct table_writer    *writer;
+    struct table_writer    *writer;     /* NULL between tables */
     struct table_properties properties; /* once the table is finished */
     bool                    is_finished, is_done;
     struct buf              last; /* the last key, once the table is full; uses malloc */
@@ -136,13 +140,13 @@ struct writing {
 
 static void free_writer(struct heap_foreign *f)
 {
-    struct writing *w = CONTAINER_OF(f, struct writing, foreign);
+    struct engine_run_writer *w = CONTAINER_OF(f, struct engine_run_writer, foreign);
 
     table_writer_free(w->writer);
     buf_deinit(&w->last);
 }
 
-static void write_entry(struct writing *w)
+static void write_entry(struct engine_run_writer *w)
 {
     const struct engine_run_entry *from = &w->entry;
     struct lsm_entry               e = {.key = slice_make(w->key, from->key.size + 1),
@@ -158,7 +162,7 @@ static void write_entry(struct writing *w)
 }
 
 /* Tables end only between different keys. */
-static bool ends_before_entry(const struct writing *w)
+static bool ends_before_entry(const struct engine_run_writer *w)
 {
     return !table_writer_is_empty(w->writer) &&
            (w->entry.begins_table ||
@@ -167,14 +171,14 @@ static bool ends_before_entry(const struct writing *w)
 
 static void writing_step(void *arg)
 {
-    struct writing *w = arg;
+    struct engine_run_writer *w = arg;
 
     while (table_writer_output(w->writer)->size < OUTPUT_SIZE) {
         if (!w->has_entry)
             w->has_entry = w->next(w->ctx, &w->entry);
         if (!w->has_entry || ends_before_entry(w)) {
             w->is_done = !w->has_entry;
-            w->is_finished = !table_writer_is_empty(w->writer);
+            w->is_finished = (w->has_entry || w->is_last) && !table_writer_is_empty(w->writer);
             if (w->is_finished)
                 table_writer_finish(w->writer, &w->properties);
             return;
@@ -183,41 +187,60 @@ static void writing_step(void *arg)
     }
 }
 
-/* Writes one table and adds it to *metas. Sets *done when no entries remain. */
-static status write_table(struct engine_runs *r, struct writing *w, bool offload,
-                          struct lsm_ingestion *metas)
+static status begin_table(struct engine_run_writer *w)
 {
-    struct table_file    f = {0};
     struct table_options o;
-    struct table_meta    meta;
-    status               st = table_file_open(r->lsm, TABLE_ADDS_DATA, &f);
 
-    if (st_ok(st) && r->has_ephemeral_key)
-        st = table_file_use_ephemeral_key(&f);
-    if (!st_ok(st))
-        goto out;
-    o = table_file_options(&f);
+    TRY_RETURN(table_file_open(w->runs->lsm, TABLE_ADDS_DATA, &w->file));
+    if (w->runs->has_ephemeral_key)
+        TRY_RETURN(table_file_use_ephemeral_key(&w->file));
+    o = table_file_options(&w->file);
     w->writer = table_writer_new(&o);
-    w->is_finished = false;
     buf_reset(&w->last);
-    do {
+    return STATUS_OK;
+}
+
+/* Keeps the table if it is finished. */
+static void end_table(struct engine_run_writer *w)
+{
+    if (w->is_finished) {
+        struct table_meta meta;
+
+        w->properties.file_size = w->file.offset;
+        meta = lsm_meta_of(&w->file, 0, &w->properties);
+        lsm_ingestion_add(&w->tables, &meta);
+        table_file_close(&w->file);
+    }
+    table_writer_free(w->writer);
+    table_file_abandon(&w->file);
+    w->writer = NULL;
+    w->file = (struct table_file){0};
+    w->is_finished = false;
+}
+
+/* Writes all entries of `next`. Unless they are the last, the last table stays open. */
+static status write_entries(struct engine_run_writer *w, engine_run_fn *next, void *ctx,
+                            bool is_last, bool offload)
+{
+    w->next = next;
+    w->ctx = ctx;
+    w->is_last = is_last;
+    for (w->is_done = false; !w->is_done;) {
+        status st;
+
+        if (w->writer == NULL)
+            TRY_RETURN(begin_table(w));
         if (offload)
-            env_offload(r->lsm->base.env, ENV_POOL_CPU, writing_step, w);
+            env_offload(w->runs->lsm->base.env, ENV_POOL_CPU, writing_step, w);
         else
             writing_step(w);
-        TRY(st, table_file_write(&f, table_writer_output(w->writer)), out);
-    } while (!w->is_finished && !w->is_done);
-    if (w->is_finished) {
-        w->properties.file_size = f.offset;
-        meta = lsm_meta_of(&f, 0, &w->properties);
-        lsm_ingestion_add(metas, &meta);
-        table_file_close(&f);
+        st = table_file_write(&w->file, table_writer_output(w->writer));
+        w->is_finished &= st_ok(st);
+        TRY_RETURN(st);
+        if (w->is_finished)
+            end_table(w);
     }
-out:
-    table_writer_free(w->writer);
-    w->writer = NULL;
-    table_file_abandon(&f);
-    return st;
+    return STATUS_OK;
 }
 
 static void delete_table(struct engine_runs *r, uint64_t number)
@@ -225,37 +248,36 @@ static void delete_table(struct engine_runs *r, uint64_t number)
     lsm_unlink_table(r->lsm, number, ENV_INLINE);
 }
 
-static void delete_tables(struct engine_runs *r, const struct lsm_ingestion *metas)
+struct engine_run_writer *engine_run_writer_open(struct engine_runs *r)
 {
-    for (size_t i = 0; i < metas->table_count; i++)
-        delete_table(r, metas->tables[i].number);
-}
+    struct engine_run_writer *w = heap_must_alloc(r->lsm->heap, 1, sizeof *w);
 
-/* Writes all entries to tables, and lists them in the empty *metas. After an error no table
- * remains. */
-static status write_tables(struct engine_runs *r, engine_run_fn *next, void *ctx, bool offload,
-                           struct lsm_ingestion *metas)
-{
-    struct writing *w = heap_must_alloc(r->lsm->heap, 1, sizeof *w);
-    status          st = STATUS_OK;
-
+    ASSERT(!r->is_settled);
     w->foreign.close = free_writer;
     heap_attach(r->lsm->heap, &w->foreign);
     buf_init(&w->last, NULL);
-    w->next = next;
-    w->ctx = ctx;
+    w->runs = r;
+    w->tables.lsm = r->lsm;
     w->table_size = r->lsm->picker.options.table_size;
     w->key[0] = LSM_SPACE_DATA;
-    metas->lsm = r->lsm;
-    while (st_ok(st) && !w->is_done)
-        st = write_table(r, w, offload, metas);
+    return w;
+}
+
+/* The tables have a new owner. */
+static void forget_tables(struct engine_run_writer *w)
+{
+    lsm_ingestion_deinit(&w->tables);
+    w->tables = (struct lsm_ingestion){.lsm = w->runs->lsm};
+}
+
+void engine_run_writer_close(struct engine_run_writer *w)
+{
+    end_table(w);
+    for (size_t i = 0; i < w->tables.table_count; i++)
+        delete_table(w->runs, w->tables.tables[i].number);
+    lsm_ingestion_deinit(&w->tables);
     heap_foreign_close(&w->foreign);
     heap_free(w);
-    if (st_ok(st))
-        return st;
-    delete_tables(r, metas);
-    lsm_ingestion_deinit(metas);
-    return st;
 }
 
 /* The tables are newer than all earlier ones, and are disjoint. */
@@ -306,20 +328,45 @@ static bool is_in_gap(const struct engine_runs *r, slice key)
            (r->gap_end.size == 0 || slice_cmp(key, buf_slice(&r->gap_end)) < 0);
 }
 
-status engine_runs_write(struct engine_runs *r, engine_run_fn *next, void *ctx)
+status engine_run_writer_add(struct engine_run_writer *w, engine_run_fn *next, void *ctx,
+                             bool is_last)
 {
-    struct lsm_ingestion metas = {0};
-
-    ASSERT(!r->is_settled);
-    TRY_RETURN(write_tables(r, next, ctx, true, &metas));
-    add_run(r, &metas);
-    if (metas.table_count > 0)
-        find_gap(r, metas.tables[metas.table_count - 1].greatest);
-    lsm_ingestion_deinit(&metas);
+    TRY_RETURN(write_entries(w, next, ctx, is_last, true));
+    if (!is_last)
+        return STATUS_OK;
+    add_run(w->runs, &w->tables);
+    if (w->tables.table_count > 0)
+        find_gap(w->runs, w->tables.tables[w->tables.table_count - 1].greatest);
+    forget_tables(w);
     return STATUS_OK;
 }
 
+status engine_runs_write(struct engine_runs *r, engine_run_fn *next, void *ctx)
+{
+    struct engine_run_writer *w = engine_run_writer_open(r);
+    status                    st = engine_run_writer_add(w, next, ctx, true);
+
+    engine_run_writer_close(w);
+    return st;
+}
+
 /* ---- point lookups ---- */
+
+bool engine_runs_overlap(const struct engine_runs *r, slice start, slice end)
+{
+    const struct version *v = r->set.current;
+
+    for (unsigned level = 0; level < LSM_LEVELS; level++) {
+        for (size_t i = 0; i < v->levels[level].count; i++) {
+            const struct table_meta *t = &v->levels[level].tables[i]->meta;
+
+            if (slice_cmp(slice_from(t->greatest, 1), start) >= 0 &&
+                key_is_below(slice_from(t->least, 1), end))
+                return true;
+        }
+    }
+    return false;
+}
 
 static status look_in(struct engine_runs *r, struct lsm *l, struct version_table *vt, uint64_t hash,
                       uint64_t revision)
@@ -564,11 +611,11 @@ static bool next_merged(void *ctx, struct engine_run_entry *out)
 static status merge_group(struct engine_runs *r, const struct overlap_group *p,
                           const struct engine_runs_filter *f)
 {
-    struct merging       m = {.env = r->lsm->base.env, .filter = f};
-    slice                start = slice_from(p->tables[0]->least, 1);
-    struct lsm_ingestion merged = {0};
-    struct buf           end;
-    status               st;
+    struct merging            m = {.env = r->lsm->base.env, .filter = f};
+    slice                     start = slice_from(p->tables[0]->least, 1);
+    struct engine_run_writer *w = engine_run_writer_open(r);
+    struct buf                end;
+    status                    st;
 
     buf_init(&m.key, r->lsm->heap);
     buf_init(&end, r->lsm->heap);
@@ -576,14 +623,13 @@ static status merge_group(struct engine_runs *r, const struct overlap_group *p,
     buf_put_u8(&end, 0);
     TRY(st, engine_runs_iter_open(r, start, buf_slice(&end), &m.it), out);
     TRY(st, engine_runs_seek(m.it, start, &m.at), out);
-    TRY(st, write_tables(r, next_merged, &m, false, &merged), out);
-    st = m.st;
-    if (!st_ok(st))
-        delete_tables(r, &merged);
-    for (size_t i = 0; st_ok(st) && i < merged.table_count; i++)
-        lsm_ingestion_add(&r->ingestion, &merged.tables[i]);
+    TRY(st, write_entries(w, next_merged, &m, true, false), out);
+    TRY(st, m.st, out);
+    for (size_t i = 0; i < w->tables.table_count; i++)
+        lsm_ingestion_add(&r->ingestion, &w->tables.tables[i]);
+    forget_tables(w);
 out:
-    lsm_ingestion_deinit(&merged);
+    engine_run_writer_close(w);
     engine_runs_iter_close(m.it);
     buf_deinit(&end);
     buf_deinit(&m.key);
