@@ -27,6 +27,7 @@ struct row_feed {
     /* Once `must_count` is set, `next` reads ahead, and sets a lower bound on the number of
      * remaining rows. */
     bool     must_count;
+    uint16_t copied_count; /* COPY: the parameters that are fields of its input; else 0 */
     size_t   rows_to_come;
     /* If set, each row is a separate statement. `recall` restores the values of an earlier row,
      * counted from 0. */

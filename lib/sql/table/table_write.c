@@ -11,7 +11,9 @@
 #include "sql/table/table_build.h"
 #include "sql/table/table_exclusion.h"
 #include "sql/table/table_internal.h"
+#include "sql/table/table_load.h"
 #include "sql/table/table_shards.h"
+#include "txn/load.h"
 #include "txn/row_move.h"
 #include "txn/authors.h"
 
@@ -135,21 +137,18 @@ static int64_t next_row_id(struct table *t, slice label)
     return t->row_id_next++;
 }
 
-/* Set the row's key. A table without a primary key allocates a row id. */
+/* Set the row's key, using t->key. A table without a primary key allocates a row id. */
 static void assign_key(struct table *t, struct arena *a, struct table_row *row)
 {
-    struct buf b;
-
     if (t->layout->desc->has_row_id) {
         slice label = row_label(t->layout, row, a);
 
         row->key = row_id_key(t->layout, a, label, (uint64_t)next_row_id(t, label));
         return;
     }
-    buf_init(&b, arena_heap(a));
-    row_encode_key(t->layout, row, &b, NULL);
-    row->key = arena_copy(a, buf_slice(&b));
-    buf_deinit(&b);
+    buf_reset(&t->key);
+    row_encode_key(t->layout, row, &t->key, NULL);
+    row->key = arena_copy(a, buf_slice(&t->key));
 }
 
 /* ---- inserting ---- */
@@ -376,6 +375,110 @@ status table_insert_or_find(struct table *t, struct table_row *row,
             TRY_RETURN(probe_unique(t, i, row, arbiters, a, out));
     }
     return out->found ? STATUS_OK : table_insert(t, row);
+}
+
+/* ---- inserting in two steps ---- */
+
+/* The error for a duplicate is built from the entry alone, which lacks the inputs of
+ * expressions. */
+bool table_suits_load(const struct table *t)
+{
+    const struct table_layout *l = t->layout;
+
+    if (table_has_regions(l) || l->desc->job != 0 || l->desc->log_key_id != 0)
+        return false;
+    for (const struct index_layout *ix = l->indexes; ix < l->indexes + l->index_count; ix++) {
+        if (ix->desc->state != INDEX_PUBLIC || is_unreliable(ix))
+            return false;
+        for (size_t i = 0; ix->desc->unique && i < ix->part_count; i++)
+            if (ix->parts[i].column == 0)
+                return false;
+    }
+    return true;
+}
+
+static slice row_id_whole_key(struct table *t, int64_t id, struct buf *out)
+{
+    buf_set(out, t->layout->indexes[0].prefix);
+    buf_append_slice(out, row_id_key(t->layout, t->scratch, SLICE_EMPTY, (uint64_t)id));
+    return buf_slice(out);
+}
+
+status table_claim_row_ids(struct table *t, uint32_t count, bool *is_claimed)
+{
+    *is_claimed = false;
+    if (t->layout->indexes[0].desc->shard_count > 0)
+        return STATUS_OK; /* consecutive ids are not one span */
+    if (t->row_id_next == 0)
+        t->row_id_next = next_row_id(t, SLICE_EMPTY);
+    TRY_RETURN(txn_claim_empty_span(t->txn, row_id_whole_key(t, t->row_id_next, &t->key),
+                                    row_id_whole_key(t, t->row_id_next + count - 1, &t->key_old),
+                                    is_claimed));
+    if (*is_claimed)
+        t->row_ids_expected = t->row_id_next + count;
+    return STATUS_OK;
+}
+
+status table_insert_to(struct table *t, struct table_row *row, struct entry_sink *sink)
+{
+    const struct table_layout *l = t->layout;
+
+    TRY_RETURN(admit_values(t, row));
+    begin_row(t);
+    assign_key(t, t->scratch, row);
+    buf_set(&t->key, l->indexes[0].prefix);
+    buf_append_slice(&t->key, row->key);
+    buf_reset(&t->value);
+    row_encode_value(l, row, &t->value);
+    TRY_RETURN(sink->add(sink, 0, buf_slice(&t->key), &t->value));
+    for (size_t i = 1; i < l->index_count; i++) {
+        struct entry e;
+
+        if (!is_plain(&l->indexes[i]))
+            continue;
+        TRY_RETURN(entry_compute(t, i, row, &e));
+        if (!e.exists)
+            continue;
+        buf_reset(&t->key);
+        buf_reset(&t->value);
+        entry_encode(l, &l->indexes[i], &e, row, &t->key, &t->value);
+        TRY_RETURN(sink->add(sink, i, buf_slice(&t->key), &t->value));
+    }
+    return keep_others(t, NULL, row);
+}
+
+status table_write_entry(struct table *t, size_t index, slice key, slice value,
+                         struct txn_duplicate_handler *on_duplicate)
+{
+    struct txn_existing existing;
+
+    if (index > 0 && !t->layout->indexes[index].desc->unique)
+        return txn_put_entry(t->txn, key, value);
+    TRY_RETURN(txn_insert_deferred(t->txn, key, value, on_duplicate, &existing));
+    if (existing.exists)
+        return on_duplicate->object(on_duplicate, key, value, on_duplicate->tag);
+    if (index > 0 || !existing.own_deletion)
+        return STATUS_OK;
+    TRY_RETURN(txn_mark_row_moved(t->txn, key, SLICE_EMPTY));
+    buf_set(&t->value, value);
+    row_mark_successor(&t->value);
+    return txn_put(t->txn, key, buf_slice(&t->value));
+}
+
+status table_duplicate_error(struct table *t, size_t index, slice key, slice value, uint64_t tag)
+{
+    const struct index_layout *ix = &t->layout->indexes[index];
+    struct table_row           row;
+    struct entry               e = {.exists = true};
+
+    t->duplicate_tag = tag;
+    table_row_init(t->layout, t->scratch, &row);
+    TRY_RETURN(table_decode_entry(t->layout, ix, t->scratch, key, value, NULL, &row));
+    for (size_t i = 0; i < ix->part_count; i++) {
+        e.values[i] = row.values[ix->parts[i].column - 1];
+        e.nulls[i] = row.nulls[ix->parts[i].column - 1];
+    }
+    return unique_violation(t, ix, &e);
 }
 
 /* ---- deleting and updating ---- */

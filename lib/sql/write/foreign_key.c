@@ -173,19 +173,19 @@ static bool points_at_itself(const struct write_target *t, const struct constrai
 
 /* Check for the row's parent before the statement ends. The row itself may occupy its table's
  * buffers, so a self-referencing key waits for the end. */
-static status has_parent(struct write_target *t, const struct constraint_desc *k,
-                         const struct table_row *row, bool *found)
+static status has_parent(struct write_target *t, const struct constraint_desc *k, datum *values,
+                         bool *found)
 {
     const struct table_desc *child = t->plan->layout->desc, *parent;
-    datum                    values[INDEX_KEY_PARTS_MAX];
     struct fk_event e = {.child = child, .constraint = k, .target = t, .new_values = values};
 
     *found = false;
     if (points_at_itself(t, k))
         return STATUS_OK;
-    for (size_t i = 0; i < k->column_count; i++)
-        values[i] = row->values[k->columns[i] - 1];
-    return fk_look_for_parent(t->session, &e, &parent, found);
+    TRY_RETURN(fk_look_for_parent(t->session, &e, &parent, found));
+    if (*found)
+        fk_remember_parent(t, k, values);
+    return STATUS_OK;
 }
 
 /* Queue a copy of the event for the end of the statement. */
@@ -219,8 +219,10 @@ status fk_check_unchecked(struct write_session *s)
         if (e == unexpected)
             TRY_RETURN(fk_expect(s, e, &unexpected));
         TRY_RETURN(fk_look_for_parent(s, e, &parent, &found));
-        if (found)
+        if (found) {
+            fk_remember_parent(e->target, e->constraint, e->new_values);
             continue;
+        }
         CONTAINER_OF(e, struct unchecked, event)->previous_miss = miss;
         miss = CONTAINER_OF(e, struct unchecked, event);
     }
@@ -250,8 +252,13 @@ static status note_child(struct write_target *t, const struct constraint_desc *k
      * needed. */
     if (KNOB_REACHED(t->session->event_count, FOREIGN_KEY_EVENTS_MAX) &&
         !constraint_is_deferred(t->session->c, k)) {
-        bool found;
+        datum values[INDEX_KEY_PARTS_MAX];
+        bool  found;
 
+        for (size_t i = 0; i < k->column_count; i++)
+            values[i] = row->values[k->columns[i] - 1];
+        if (fk_parent_is_known(t, k, values))
+            return STATUS_OK;
         if (txn_has_remote_requests(t->session->c->txn) && !points_at_itself(t, k)) {
             add_unchecked(t, k, row);
             return t->session->unchecked_count < EXPECTED_ROWS_MAX ||
@@ -259,7 +266,7 @@ static status note_child(struct write_target *t, const struct constraint_desc *k
                        ? STATUS_OK
                        : fk_check_unchecked(t->session);
         }
-        TRY_RETURN(has_parent(t, k, row, &found));
+        TRY_RETURN(has_parent(t, k, values, &found));
         if (found)
             return STATUS_OK;
     }

@@ -4,6 +4,7 @@
 
 #include "sql/bind/bind.h"
 #include "sql/bind/expressions/collate.h"
+#include "sql/table/table_load.h"
 #include "sql/write/write_internal.h"
 
 /* ---- plans ---- */
@@ -106,6 +107,7 @@ void write_session_close(struct write_session *s)
     s->unchecked_arena = NULL;
     arena_free(s->packed);
     s->packed = NULL;
+    fk_forget_parents(s);
 }
 
 static bool has_fks(const struct table_desc *t)
@@ -152,8 +154,15 @@ status write_target_open_below(struct write_session *s, const struct write_plan 
     t->generated = ARENA_ARRAY(s->a, struct eval *, p->generated_count);
     for (size_t i = 0; i < p->generated_count; i++)
         TRY_RETURN(eval_compile(&t->eval, p->generated[i].value, &t->generated[i]));
+    if (named != NULL && !write_is_unobserved(t))
+        fk_forget_parents(s);
     *out = t;
     return STATUS_OK;
+}
+
+bool write_is_unobserved(const struct write_target *t)
+{
+    return t->triggers == NULL && !t->has_exclusions && !t->eval.is_order_sensitive;
 }
 
 struct table *write_target_table(struct write_target *t)
@@ -257,6 +266,12 @@ static status note_change(struct write_target *t, const struct table_row *old,
 status write_insert(struct write_target *t, struct table_row *row)
 {
     TRY_RETURN(table_insert(t->table, row));
+    return note_change(t, NULL, row);
+}
+
+status write_insert_to(struct write_target *t, struct table_row *row, struct entry_sink *sink)
+{
+    TRY_RETURN(table_insert_to(t->table, row, sink));
     return note_change(t, NULL, row);
 }
 

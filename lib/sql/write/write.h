@@ -7,6 +7,7 @@
 #include "sql/eval/eval.h"
 #include "sql/table/table.h"
 
+struct entry_sink;
 struct trigger_plan;
 
 /* A table's constraints, generated columns and triggers, bound once as part of a plan. Expressions
@@ -54,6 +55,9 @@ status write_check_row(struct write_target *t, struct arena *scratch, const stru
 
 /* Write a row that was checked. Foreign key checks are queued for write_session_finish(). */
 status write_insert(struct write_target *t, struct table_row *row) MUST_CHECK;
+/* The same with table_insert_to(). */
+status write_insert_to(struct write_target *t, struct table_row *row, struct entry_sink *sink)
+    MUST_CHECK;
 status write_insert_or_find(struct write_target *t, struct table_row *row,
                             const struct table_arbiters *arbiters, struct arena *a,
                             struct table_conflict *out) MUST_CHECK;
@@ -62,6 +66,13 @@ status write_update(struct write_target *t, const struct table_row *old, struct 
 status write_delete(struct write_target *t, const struct table_row *old) MUST_CHECK;
 /* Whether write_delete() needs more of the row than its key and its indexed columns. */
 bool   write_delete_needs_columns(const struct write_target *t);
+
+/* Whether no trigger, function or exclusion constraint of the table can see a new row
+ * before the statement ends. */
+bool write_is_unobserved(const struct write_target *t);
+/* The statement itself only inserts. So it looks up each parent of a foreign key only once, as long
+ * as write_is_unobserved() holds for all its tables. */
+void write_session_cache_parents(struct write_session *s);
 
 /* At the end of the statement: check foreign keys, run their actions, and fire AFTER triggers.
  * Deferred ones are postponed to the end of the transaction. */

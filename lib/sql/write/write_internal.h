@@ -146,7 +146,18 @@ struct write_session {
     bool        moves_own_row;  /* the running action changes a row of this transaction */
 
     struct txn_scan_time scan_time; /* SNAPSHOT: of the prefetched searches for children, or zero */
+    struct parent_cache *parents;   /* NULL: none is kept */
 };
+
+/* ---- foreign_key_cache.c: the parents that the statement has found and locked ---- */
+
+/* `values` are those of the child's columns, in the order of the constraint. */
+bool fk_parent_is_known(const struct write_target *child, const struct constraint_desc *k,
+                        const datum *values);
+void fk_remember_parent(const struct write_target *child, const struct constraint_desc *k,
+                        const datum *values);
+/* Free the cache, and remember no further parents. */
+void fk_forget_parents(struct write_session *s);
 
 /* The target for a table that a cascade reaches. */
 status write_target_for(struct write_session *s, const struct table_desc *t,

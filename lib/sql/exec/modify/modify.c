@@ -9,6 +9,7 @@
 #include "sql/bind/rewrite/trigger.h"
 #include "sql/catalog/placement/hot_keys.h"
 #include "sql/catalog/statistics.h"
+#include "sql/exec/modify/bulk_load.h"
 #include "sql/exec/modify/modify_internal.h"
 #include "sql/sequence/sequence.h"
 #include "sql/value_log.h"
@@ -208,19 +209,20 @@ bool modify_has_effects(const struct op *op)
 
 /* ---- errors that are detected after their row ----
  *
- * A row's tag has its COPY line number, and below that the low bits of execution_calls() for the
- * row. */
+ * A row's tag has its COPY line number or its position, and below that the low bits of
+ * execution_calls() for the row. */
 
-enum { TAG_IS_SET = 1 << 23, TAG_LINE_SHIFT = 24 };
+enum { TAG_IS_SET = 1 << (TAG_LINE_SHIFT - 1) };
 
-void modify_tag_row(struct modify_op *o)
+uint64_t modify_tag_row(struct modify_op *o)
 {
     const struct execution *x = o->op.x;
     uint64_t                calls = o->row_calls != 0 ? o->row_calls : execution_calls(x);
+    uint64_t                line = x->feed != NULL ? x->feed->line : o->row_count;
+    uint64_t                tag = line << TAG_LINE_SHIFT | TAG_IS_SET | calls % TAG_IS_SET;
 
-    table_set_tag(write_target_table(o->target),
-                  (x->feed != NULL ? x->feed->line << TAG_LINE_SHIFT : 0) | TAG_IS_SET |
-                      calls % TAG_IS_SET);
+    table_set_tag(write_target_table(o->target), tag);
+    return tag;
 }
 
 /* Clear the tags, because a foreign key action may write to the same table. */
@@ -491,7 +493,8 @@ static status modify_rows(struct modify_op *o)
         triggers_begin_batch(o->named.target, x->plan->query);
         TRY_RETURN(triggers_end_batch(o->named.target, modify_input(o)));
     } else {
-        TRY_RETURN(modify_input(o));
+        TRY_RETURN(
+            modify_end_load(o, modify_is_plain_copy(o) ? modify_copy_rows(o) : modify_input(o)));
     }
     if (!o->is_view) {
         end_tags(o);

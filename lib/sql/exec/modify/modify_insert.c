@@ -1,5 +1,6 @@
 /* Inserts one row, with ON CONFLICT. Also evaluates the constants whose errors must precede the
  * first row. */
+#include "sql/exec/modify/bulk_load.h"
 #include "sql/exec/modify/modify_internal.h"
 
 static status cannot_affect_twice(void)
@@ -92,7 +93,8 @@ status modify_assign_new_row(struct modify_op *o, size_t first, size_t count)
 
 status modify_insert_row(struct modify_op *o, size_t first, size_t count)
 {
-    bool proceeds = true;
+    bool     proceeds = true;
+    uint64_t tag;
 
     TRY_RETURN(modify_assign_new_row(o, first, count));
     if (table_is_partitioned(o->named.layout->desc)) {
@@ -102,6 +104,7 @@ status modify_insert_row(struct modify_op *o, size_t first, size_t count)
         TRY_RETURN(write_route(o->target, &o->row, o->plan->given, o->op.rows, &m));
         TRY_RETURN(modify_switch_to_partition(o, m));
     }
+    TRY_RETURN(modify_prepare_load(o));
     if (o->fires_before)
         TRY_RETURN(triggers_before_row(o->target, NULL, &o->row, o->op.rows, &proceeds));
     if (!proceeds)
@@ -112,10 +115,11 @@ status modify_insert_row(struct modify_op *o, size_t first, size_t count)
     TRY_RETURN(modify_check_row(o, ROW_CHECK_INSERT));
     if (o->at->layout->desc->hierarchy.is_partition)
         TRY_RETURN(write_check_new_row(o->target, &o->row, o->plan->given, o->op.rows));
-    modify_tag_row(o);
+    tag = modify_tag_row(o);
     if (o->plan->on_conflict != NULL)
         return insert_or_resolve(o);
-    TRY_RETURN(write_insert(o->target, &o->row));
+    TRY_RETURN(o->load != NULL ? bulk_load_insert(o->at->loaded, &o->row, tag)
+                               : write_insert(o->target, &o->row));
     o->at->counts.inserted++;
     return modify_keep_returning(o, &o->row);
 }

@@ -19,6 +19,7 @@ struct destination {
     struct table_row           old, row;
     const uint32_t            *arbiters;
     bool                       fires_before;
+    struct load_table         *loaded; /* its part of the statement's load; or NULL */
     struct row_counts {
         uint64_t inserted, updated, deleted;
     } counts, counts_before; /* counts_before: at the start of the speculation */
@@ -51,8 +52,10 @@ struct modify_op {
      * 0. */
     uint64_t                  row_calls;
     struct lines_ahead       *lines; /* modify_speculate.c; NULL: none were read ahead */
-    bool needs_columns;              /* of the stored row; a plain DELETE needs only its input */
-    bool is_large;                   /* a DELETE that has begun to write in bulk */
+    struct bulk_load         *load;  /* NULL: rows are inserted one by one */
+    bool                      has_tried_load;
+    bool needs_columns;   /* of the stored row; a plain DELETE needs only its input */
+    bool is_large;        /* a DELETE that has begun to write in bulk */
     bool has_seen_rows;   /* the input has read each row, and not only computed its key */
     bool has_writing_cte; /* a WITH query writes, and an expression may start it */
     bool is_view;         /* its rows go to INSTEAD OF triggers */
@@ -126,10 +129,21 @@ static inline enum lock_strength change_strength(const struct modify_op *o)
 /* ---- modify.c ---- */
 
 /* Process row `at` of an input batch. */
-status modify_row(struct modify_op *o, const struct batch *b, size_t at) MUST_CHECK;
+status   modify_row(struct modify_op *o, const struct batch *b, size_t at) MUST_CHECK;
 /* Tag the current row before it is written, because a duplicate key may be detected only later
- * (table/table_prefetch.h). */
-void   modify_tag_row(struct modify_op *o);
+ * (table/table_prefetch.h). Returns the tag. */
+uint64_t modify_tag_row(struct modify_op *o);
+
+/* ---- modify_load.c ---- */
+
+/* Call it for each new row, before anything can read its destination. If o->load is set afterwards,
+ * the row must go to o->at->loaded. */
+status modify_prepare_load(struct modify_op *o) MUST_CHECK;
+/* bulk_load_finish(), if there is a load. */
+status modify_end_load(struct modify_op *o, status st) MUST_CHECK;
+/* Whether modify_copy_rows() can insert all rows of the input. */
+bool   modify_is_plain_copy(const struct modify_op *o);
+status modify_copy_rows(struct modify_op *o) MUST_CHECK;
 
 /* ---- modify_speculate.c ---- */
 
