@@ -4,13 +4,17 @@
 #include "sql/access/access.h"
 #include "sql/bind/rewrite/authorize.h"
 #include "sql/copy/copy_binary.h"
-#include "sql/copy/copy_internal.h"
+#include "sql/copy/copy_parallel.h"
 #include "sql/types/text/string.h"
 #include "sql/types/type.h"
 #include "sql/types/user.h"
 #include "txn/txn.h"
 
-enum { CONTEXT_TEXT_MAX = 100, COUNTED_SIZE = 128 << 10 };
+enum {
+    CONTEXT_TEXT_MAX = 100,
+    COUNTED_SIZE = 128 << 10,
+    PARALLEL_LINES_MIN = 8192, /* tests use force_parallel_mode instead */
+};
 
 /* The client's rows. */
 struct source {
@@ -21,14 +25,21 @@ struct source {
     bool                     *nulls;
     struct copy_reader        text;
     struct copy_binary_reader binary;
-    struct copy_field        *fields; /* of a binary row */
-    bool                      at_end; /* the client has sent all */
-    slice                     line;   /* the current row as sent; text and CSV only */
-    bool                      given;  /* that row is being inserted */
-    bool                      header; /* the header line is still to come */
-    struct copy_filter       *filter; /* NULL: there is no WHERE */
-    struct buf unconverted;           /* an incomplete character, or all from an invalid one on */
-    status     wrong_character;       /* owned; reported after the preceding lines */
+    struct copy_field        *fields;  /* of a binary row */
+    bool                      at_end;  /* the client has sent all */
+    slice                     line;    /* the current row as sent; text and CSV only */
+    bool                      given;   /* that row is being inserted */
+    bool                      header;  /* the header line is still to come */
+    struct copy_filter       *filter;  /* NULL: there is no WHERE */
+    struct buf            unconverted; /* an incomplete character, or all from an invalid one on */
+    const struct type   **types;       /* by column */
+    /* Lines that were read ahead of the current one. */
+    struct copy_parallel *parallel; /* NULL: there are none */
+    bool                  has_tried_parallel;
+    bool                  is_blocked; /* the reader's next line cannot join them */
+    uint64_t queued_line;             /* the current line's number, if it was one of them; else 0 */
+    size_t  *unparsed, unparsed_count; /* the columns that other workers leave as text */
+    status   wrong_character;          /* owned; reported after the preceding lines */
 };
 
 /* Convert before splitting into lines: in some encodings a character can end with the byte of a
@@ -87,6 +98,8 @@ static status with_text(status st, const char *place, slice text)
 
 static uint64_t current_line(const struct source *f)
 {
+    if (f->queued_line != 0)
+        return f->queued_line;
     return f->c->options.binary ? f->binary.row : f->text.line;
 }
 
@@ -131,23 +144,18 @@ static status check_header(struct source *f, slice line)
     return STATUS_OK;
 }
 
-static status decode_fields(struct source *f, const struct copy_field *fields, size_t count)
+static status decode_field(struct source *f, size_t i, struct copy_field field)
 {
-    for (size_t i = 0; i < count; i++) {
-        const struct column_desc *column = f->c->columns[i];
-        const struct type        *t = type_by_oid(column->type);
-        status                    st;
+    const struct column_desc *column = f->c->columns[i];
+    const struct type        *t = f->types[i];
+    status                    st;
 
-        f->nulls[i] = fields[i].is_null;
-        if (f->nulls[i]) {
-            TRY_RETURN(domain_check(f->c->context, t, (datum){0}, true));
-            continue;
-        }
-        st = t->input(f->c->context, f->row, t, fields[i].text, column->typmod, &f->values[i]);
-        if (!st_ok(st))
-            return with_text(st, arena_printf(f->row, ", column %s", column->name), fields[i].text);
-    }
-    return STATUS_OK;
+    f->nulls[i] = field.is_null;
+    if (field.is_null)
+        return domain_check(f->c->context, t, (datum){0}, true);
+    st = t->input(f->c->context, f->row, t, field.text, column->typmod, &f->values[i]);
+    return st_ok(st) ? st
+                     : with_text(st, arena_printf(f->row, ", column %s", column->name), field.text);
 }
 
 static status take_line(struct source *f, slice line)
@@ -165,7 +173,8 @@ static status take_line(struct source *f, slice line)
         st = status_new(ST_BAD_COPY_FILE, "extra data after last expected column");
     if (!st_ok(st))
         return with_text(st, "", line);
-    TRY_RETURN(decode_fields(f, fields, count));
+    for (size_t i = 0; i < count; i++)
+        TRY_RETURN(decode_field(f, i, fields[i]));
     if (count < c->column_count)
         return with_text(
             status_new(ST_BAD_COPY_FILE, "missing data for column \"%s\"", c->columns[count]->name),
@@ -173,12 +182,80 @@ static status take_line(struct source *f, slice line)
     return STATUS_OK;
 }
 
+static void try_parallel(struct source *f)
+{
+    struct copy *c = f->c;
+
+    if (f->header || (f->text.line < PARALLEL_LINES_MIN && !c->context->settings.forces_parallel))
+        return;
+    f->has_tried_parallel = true;
+    f->parallel = recoder_is_on(&c->recoder) ? NULL : copy_parallel_new(c);
+    f->unparsed = ARENA_ARRAY(c->arena, size_t, c->column_count);
+    for (size_t i = 0; i < c->column_count; i++)
+        if (!copy_parallel_parses(f->types[i]))
+            f->unparsed[f->unparsed_count++] = i;
+}
+
+/* At an error, at the end or at a long line, the reader is put back. next_line() meets that line
+ * again after the queued ones. */
+static status queue_lines(struct source *f)
+{
+    while (!f->is_blocked && copy_parallel_wants_lines(f->parallel)) {
+        struct copy_reader before = f->text;
+        slice              line;
+        bool               found;
+        status             st = copy_reader_line(&f->text, f->at_end, &line, &found);
+
+        if (st_ok(st) && !found && !f->at_end && !f->text.ended) {
+            TRY_RETURN(receive_chunk(f));
+        } else if (!st_ok(st) || !found || !copy_parallel_add(f->parallel, line, f->text.line)) {
+            st_clear(st);
+            f->text = before;
+            f->is_blocked = true;
+        }
+    }
+    return STATUS_OK;
+}
+
+static status take_parsed(struct source *f, const struct parsed_line *line)
+{
+    memcpy(f->values, line->values, f->c->column_count * sizeof *f->values);
+    memcpy(f->nulls, line->nulls, f->c->column_count);
+    for (const size_t *i = f->unparsed; i < f->unparsed + f->unparsed_count; i++)
+        TRY_RETURN(decode_field(f, *i, (struct copy_field){f->values[*i].s, f->nulls[*i]}));
+    return STATUS_OK;
+}
+
+static status next_queued(struct source *f)
+{
+    struct parsed_line line;
+    status             st;
+
+    copy_parallel_take(f->parallel, &line);
+    f->line = line.text;
+    f->queued_line = line.number;
+    if (f->filter == NULL)
+        f->feed.rows_to_come = copy_parallel_count(f->parallel);
+    st = line.values != NULL ? take_parsed(f, &line) : take_line(f, line.text);
+    f->given = st_ok(st);
+    return st_ok(st) ? st : in_line(f, st);
+}
+
 static status next_line(struct row_feed *feed)
 {
     struct source *f = CONTAINER_OF(feed, struct source, feed);
 
     f->given = false;
+    f->queued_line = 0;
     arena_reset(f->row);
+    if (!f->has_tried_parallel)
+        try_parallel(f);
+    if (f->parallel != NULL) {
+        TRY_RETURN(queue_lines(f));
+        if (copy_parallel_count(f->parallel) > 0)
+            return next_queued(f);
+        f->is_blocked = false;
+    }
     for (;;) {
         slice  line;
         bool   found;
@@ -228,7 +305,7 @@ static status receive_fields(struct source *f)
 {
     for (size_t i = 0; i < f->c->column_count; i++) {
         const struct column_desc *column = f->c->columns[i];
-        const struct type        *t = type_by_oid(column->type);
+        const struct type        *t = f->types[i];
         status                    st;
 
         f->nulls[i] = f->fields[i].is_null;
@@ -308,7 +385,7 @@ static status next_row(struct row_feed *feed)
     struct source *f = CONTAINER_OF(feed, struct source, feed);
 
     f->given = false;
-    if (feed->must_count && feed->rows_to_come == 0 && f->filter == NULL)
+    if (feed->must_count && feed->rows_to_come == 0 && f->filter == NULL && f->parallel == NULL)
         TRY_RETURN(count_rows(f));
     feed->rows_to_come -= feed->rows_to_come > 0;
     TRY_RETURN(f->c->options.binary ? next_binary(feed) : next_line(feed));
@@ -398,10 +475,14 @@ status copy_from(struct copy *c, slice text, uint64_t *rows)
         return status_new(ST_READ_ONLY_TRANSACTION,
                           "cannot execute COPY FROM in a read-only transaction");
     TRY_RETURN(c->sink->copy_in_begin(c->sink, copy_format_of(c), c->column_count));
+    f.feed.copied_count = (uint16_t)c->column_count;
     f.feed.next = f.filter != NULL ? next_passing : next_row;
     f.values = ARENA_ARRAY(c->arena, datum, inserted_count(c));
     f.nulls = ARENA_ARRAY(c->arena, bool, inserted_count(c));
     f.fields = ARENA_ARRAY(c->arena, struct copy_field, c->column_count);
+    f.types = ARENA_ARRAY(c->arena, const struct type *, c->column_count);
+    for (size_t i = 0; i < c->column_count; i++)
+        f.types[i] = type_by_oid(c->columns[i]->type);
     copy_reader_init(&f.text, &c->options, env_heap(c->context->env));
     copy_binary_reader_init(&f.binary, env_heap(c->context->env));
     buf_charge_to(&f.text.pending, c->context->account);
@@ -409,6 +490,7 @@ status copy_from(struct copy *c, slice text, uint64_t *rows)
     buf_init(&f.unconverted, env_heap(c->context->env));
     buf_charge_to(&f.unconverted, c->context->account);
     st = insert_all(&f, rows);
+    copy_parallel_free(f.parallel);
     st_clear(f.wrong_character);
     buf_deinit(&f.unconverted);
     copy_reader_deinit(&f.text);
