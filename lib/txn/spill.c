@@ -41,8 +41,9 @@ struct spilled {
     bool                is_concealed; /* encrypted: the rows may be pinned to another region */
     struct dead        *dead;         /* in order */
     size_t              dead_count, dead_capacity;
-    size_t              locks_max; /* row locks; more are escalated to span locks */
-    bool                has_claim; /* of txn_lock_seen_span(), on [claim_start, claim_end) */
+    size_t              locks_max;      /* row locks; more are escalated to span locks */
+    bool                has_only_loads; /* its other writes are few, and keep their row locks */
+    bool                has_claim;      /* of txn_lock_seen_span(), on [claim_start, claim_end) */
     struct buf          claim_start, claim_end;
     uint32_t            claim_stage;
 };
@@ -327,6 +328,8 @@ status txn_expect_bulk(struct txn *t, bool *bypasses_log)
     if (*bypasses_log && t->spilled == NULL && !t->cannot_spill && t->system->buffer_size != 0)
         TRY_RETURN(begin_spilling(t));
     *bypasses_log &= t->spilled != NULL && !t->spilled->is_concealed;
+    if (*bypasses_log)
+        t->spilled->has_only_loads = false;
     if (*bypasses_log && t->buffer.bulk == NULL)
         buffer_begin_bulk(&t->buffer, env_heap(t->system->env));
     return STATUS_OK;
@@ -432,6 +435,7 @@ status txn_spill_if_large(struct txn *t)
     if (t->cannot_spill)
         return check_share(t);
     TRY_RETURN(txn_flush_locks(t)); /* deferred locks point into the buffer */
+    t->spilled->has_only_loads = false;
     return spill(t);
 }
 
@@ -475,12 +479,14 @@ status spill_has_entries(struct txn *t, struct kv_span span, bool *has_any)
 /* The buffer must not keep older writes, because they would hide those of the run. */
 status spill_begin_run(struct txn *t, struct engine_runs **runs, uint64_t *revision)
 {
-    bool bypasses_log;
+    bool bypasses_log, has_only_loads = !txn_locks_spans(t);
 
     *runs = NULL;
     TRY_RETURN(txn_expect_bulk(t, &bypasses_log));
     if (!bypasses_log)
         return STATUS_OK;
+    t->spilled->has_only_loads = has_only_loads;
+    t->spilled->locks_max = MAX(t->spilled->locks_max, t->system->buffer_size / LOCK_SIZE);
     TRY_RETURN(txn_flush_locks(t));
     TRY_RETURN(spill(t));
     *runs = t->spilled->runs;
@@ -493,7 +499,7 @@ status spill_begin_run(struct txn *t, struct engine_runs **runs, uint64_t *revis
 
 bool txn_locks_spans(const struct txn *t)
 {
-    return t->spilled != NULL;
+    return t->spilled != NULL && !t->spilled->has_only_loads;
 }
 
 status txn_lock_seen_span(struct txn *t, slice first, slice last)

@@ -54,9 +54,15 @@ SQL
     [ "$(metric storage_ingests_total)" = 1 ]
 }
 
-@test "after a load, a transaction still scans other tables in parallel" {
+@test "after a load, a transaction still locks single rows of other tables, and scans them in parallel" {
     start_node "$BATS_TEST_TMPDIR/store" --workers 2
     q 'create table t (k int primary key, pad text); create table o as select generate_series(1, 1000) k'
+    run -0 psql -XqAt <<SQL
+begin; update o set k = k where k in (1, 100); $(insert 0 1); update o set k = k where k = 2; delete from o where k in (200, 300);
+$(other 30s 'update o set k = k where k in (50, 250)')
+rollback;
+SQL
+    [ "$output" = 'UPDATE 2' ]
     run -0 q "$(insert 0 1); set force_parallel_mode = on; explain analyze select sum(k) from o"
     [[ $output == *'Parallel: partial aggregates'* ]]
 }
