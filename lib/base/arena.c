@@ -196,6 +196,13 @@ void arena_adopt(struct arena *a, struct arena *from)
     heap_free(from);
 }
 
+void arena_set_account(struct arena *a, struct mem_account *account)
+{
+    mem_account_release(a->account, a->size);
+    mem_account_charge(account, a->size);
+    a->account = account;
+}
+
 struct arena *arena_new_child(struct arena *a, struct heap *heap)
 {
     struct arena *child = arena_new(a->heap, NULL);

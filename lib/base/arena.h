@@ -82,6 +82,8 @@ status              arena_check(const struct arena *a) MUST_CHECK;
 /* Transfer all memory of `from` to `a`, charge it to `a`, and free `from`. Allocations do not
  * move. */
 void                arena_adopt(struct arena *a, struct arena *from);
+/* Charge the arena's memory to another account, which may be NULL. */
+void                arena_set_account(struct arena *a, struct mem_account *account);
 /* Bytes held by the arena, slack included. */
 size_t              arena_size(const struct arena *a);
 struct heap        *arena_heap(const struct arena *a);

@@ -122,8 +122,9 @@ struct sql_context {
     struct value_log *values;     /* NULL: the transaction cannot be replayed */
     /* The statement had an effect that others can see and that no rollback undoes. */
     bool              touched_outside;
-    bool              queried;      /* the transaction has begun to read or write */
-    uint32_t          planner_bugs; /* planted by tests: plan/rewrite/check.h */
+    bool              queried;        /* the transaction has begun to read or write */
+    bool              has_read_clock; /* set by the input of a value like 'now' or 'today' */
+    uint32_t          planner_bugs;   /* planted by tests: plan/rewrite/check.h */
 
     const struct routine_calls *routines;      /* NULL: user-defined functions are unavailable */
     const struct routine_host  *host;          /* NULL: routines can run only queries and DML */

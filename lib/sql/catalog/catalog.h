@@ -80,6 +80,8 @@ status MAY_YIELD catalog_check_usage(struct catalog_view *v, const char *schema)
 /* A number that grows whenever anything that a cached plan depends on may have changed. It is part
  * of the plan cache's key, and covers the uncommitted changes of the view's own transaction. */
 uint64_t catalog_version(struct catalog_view *v);
+/* Whether the view had only the newest committed descriptors at the last catalog_version(). */
+bool     catalog_version_is_common(const struct catalog_view *v);
 
 /* Table lock modes from weakest to strongest, with PostgreSQL's names for them. */
 enum table_lock_mode {

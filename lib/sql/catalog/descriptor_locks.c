@@ -346,6 +346,11 @@ uint64_t catalog_version(struct catalog_view *v)
                            : v->catalog->version;
 }
 
+bool catalog_version_is_common(const struct catalog_view *v)
+{
+    return v->past == NULL && v->version == 0;
+}
+
 /* ---- locking ---- */
 
 static status note_lock(struct catalog_view *v, uint64_t key, struct object *o,

@@ -62,7 +62,9 @@ static void watch_main(struct env *env, void *arg)
     struct sql_server *server = arg;
 
     while (!server->watch_stopping) {
-        server->watch_until_us = check_sessions(server);
+        server->watch_until_us = server->session_count > 0
+                                     ? check_sessions(server)
+                                     : shared_plans_expire(server->plans, env_mono_us(env));
         st_clear(env_wait(env, &server->watch_changed, server->watch_until_us));
     }
 }

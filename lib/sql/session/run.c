@@ -558,6 +558,7 @@ static status plan_shape(struct sql_session *s, struct prepared **out, struct po
     if (p->param_count > 0)
         TRY(st, portal_bind_literals(s, x), fail);
     TRY(st, runner_plan(&x->run), fail);
+    shared_plans_add(s->server->plans, &s->context, buf_slice(&n->key), p);
     p->references++;
     plan_cache_add(s->plans, buf_slice(&n->key), p);
     *out = p;
@@ -573,31 +574,55 @@ fail:
     return STATUS_OK;
 }
 
+/* Drop the reference *p, and clear it, unless the statement's plan is current. */
+static status check_shape(struct sql_session *s, struct prepared **p)
+{
+    bool   current = false;
+    status st = enter_time_of_shape(s, *p);
+
+    if (st_ok(st)) {
+        st = prepared_lock_tables(&s->context, *p, &current);
+    } else if (!statement_error_is_final(st)) { /* planning the text reports its position */
+        st_clear(st);
+        st = STATUS_OK;
+    }
+    if (!current) {
+        prepared_unref(*p);
+        *p = NULL;
+    }
+    return st;
+}
+
+/* *out gets a reference to a cached statement with a current plan, or is NULL. */
+static status find_planned_shape(struct sql_session *s, struct prepared **out)
+{
+    *out = plan_cache_get(s->plans, buf_slice(&s->normalised.key));
+    if (*out != NULL) {
+        (*out)->references++; /* the cache may be cleared while this waits */
+        TRY_RETURN(check_shape(s, out));
+    }
+    if (*out != NULL)
+        return STATUS_OK;
+    *out = shared_plans_open(s->server->plans, &s->context, buf_slice(&s->normalised.key), "");
+    if (*out != NULL)
+        TRY_RETURN(check_shape(s, out));
+    if (*out != NULL) {
+        (*out)->references++;
+        plan_cache_add(s->plans, buf_slice(&s->normalised.key), *out);
+    }
+    return STATUS_OK;
+}
+
 /* *ran gets a reference to the statement, if one was found. *unknown: nothing has run. */
 static status run_shape_once(struct sql_session *s, struct prepared **ran, bool *unknown)
 {
     struct prepared *p;
     struct portal   *x = NULL;
-    bool             current = false;
     status           st;
 
     TRY_RETURN(transaction_begin_statement(s));
-    p = plan_cache_get(s->plans, buf_slice(&s->normalised.key));
-    if (p != NULL) {
-        p->references++; /* the cache may be cleared while this waits */
-        st = enter_time_of_shape(s, p);
-        if (st_ok(st)) {
-            st = prepared_lock_tables(&s->context, p, &current);
-        } else if (!statement_error_is_final(
-                       st)) { /* planning the text reports it with its position */
-            st_clear(st);
-            st = STATUS_OK;
-        }
-        if (!current)
-            prepared_unref(p);
-        TRY_RETURN(st);
-    }
-    if (!current) /* also after a schema change: the literals may need other types */
+    TRY_RETURN(find_planned_shape(s, &p));
+    if (p == NULL) /* also after a schema change: the literals may need other types */
         TRY_RETURN(plan_shape(s, &p, &x));
     *ran = p;
     *unknown = p == NULL;

@@ -28,6 +28,7 @@
 #include "sql/statement/background.h"
 #include "sql/statement/plan_cache.h"
 #include "sql/statement/runner.h"
+#include "sql/statement/shared_plans.h"
 #include "sql/statement/undo.h"
 #include "sql/types/text/encoding.h"
 #include "txn/txn.h"
@@ -117,9 +118,10 @@ struct sql_server {
     struct env_cond           analyze_due;
     bool                      analyze_stopping;
     struct list               sessions;
-    struct list evictable; /* plan_eviction.c: sessions that may have plans to evict */
-    size_t      session_count, remote_count; /* session_count includes remote sessions */
-    uint64_t    forwarded, forwarded_lost, hosted;
+    struct list          evictable; /* plan_eviction.c: sessions that may have plans to evict */
+    struct shared_plans *plans;
+    size_t               session_count, remote_count; /* session_count includes remote sessions */
+    uint64_t             forwarded, forwarded_lost, hosted;
     const struct session_hooks *hooks; /* NULL: transactions run only here */
     void                       *hooks_ctx;
     uint32_t                    process_id_next; /* counts from process_ids.first */
@@ -353,6 +355,9 @@ bool statement_error_is_final(status st);
 bool statement_find_shape(const struct sql_session *s, struct normalised *n, slice text);
 /* run.c: the arrays are in `a`. */
 struct bind_values literals_as_values(struct arena *a, const struct normalised *n);
+
+/* statements.c */
+plan_environment_fn session_plan_environment;
 
 /* sql_server.c: sorts by process id. */
 void session_infos_sort(struct heap *heap, struct session_info *infos, size_t count);

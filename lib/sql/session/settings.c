@@ -189,6 +189,44 @@ const char *settings_get(const struct settings *s, enum setting_id id)
     return effective(value_of(s, id), defs[id].fallback);
 }
 
+/* These differ between the sessions of a pool, or between transactions. All other settings count,
+ * which costs little and is safe for new ones. */
+static bool is_irrelevant_to_plans(enum setting_id id)
+{
+    switch (id) {
+    case SETTING_APPLICATION_NAME:
+    case SETTING_LAST_COMMIT_TS:
+    case SETTING_LOCK_TIMEOUT:
+    case SETTING_READ_AFTER:
+    case SETTING_STATEMENT_TIMEOUT:
+    case SETTING_TRACEPARENT:
+    case SETTING_TRANSACTION_DEFERRABLE:
+    case SETTING_TRANSACTION_ISOLATION:
+    case SETTING_TRANSACTION_NODE:
+    case SETTING_TRANSACTION_READ_ONLY:
+        return true;
+    default:
+        return false;
+    }
+}
+
+void settings_put_for_plans(const struct settings *s, struct buf *out)
+{
+    for (enum setting_id id = 0; id < SETTING_COUNT; id++) {
+        const char *value;
+
+        if (s->values[id] == NULL || (defs[id].flags & (SETTING_OF_START | SETTING_OF_SERVER)) ||
+            is_irrelevant_to_plans(id))
+            continue;
+        value = effective(s->values[id], NULL);
+        if (value == NULL || strcmp(value, defs[id].fallback) == 0)
+            continue;
+        buf_put_varint(out, id);
+        buf_put_sized(out, slice_cstr(value));
+    }
+    buf_put_varint(out, SETTING_COUNT);
+}
+
 const char *settings_get_reset(const struct settings *s, enum setting_id id)
 {
     return value_of(s, id)->reset != NULL ? value_of(s, id)->reset : defs[id].fallback;

@@ -120,6 +120,10 @@ void   settings_end_scope(struct settings *s, size_t mark, size_t count);
 void   settings_end_transaction(struct settings *s, bool committed);
 void   settings_reset_all(struct settings *s);
 
+/* Append the current values that differ from their defaults, except those that cannot affect a
+ * plan. No encoding is a prefix of another. */
+void settings_put_for_plans(const struct settings *s, struct buf *out);
+
 /* For session state transfer: serialize the values that apply once the transaction has committed.
  * The version increases whenever these may have changed. */
 uint64_t settings_version(const struct settings *s);

@@ -147,7 +147,25 @@ status in_failed_transaction(void)
         "current transaction is aborted, commands ignored until end of transaction block");
 }
 
-/* ---- Parse: unnamed statements often repeat, so they are cached by text ---- */
+/* ---- Parse: statements often repeat, so they are cached by text ---- */
+
+/* The catalog version does not tell whether temporary objects hide others. Routines run with their
+ * own search path and variables. */
+bool session_plan_environment(const struct sql_context *c, struct buf *out)
+{
+    const struct sql_session *s = c->session;
+
+    if (s->temp.schema_oid != 0 || c->frame != NULL || c->variables != NULL)
+        return false;
+    buf_put_u32le(out, c->database_oid);
+    buf_put_u32le(out, c->user_oid);
+    buf_put_u32le(out, c->session_user_oid);
+    buf_put_sized(out, slice_cstr(c->database));
+    buf_put_sized(out, slice_cstr(c->user));
+    buf_put_sized(out, slice_cstr(c->session_user));
+    settings_put_for_plans(s->settings, out);
+    return true;
+}
 
 /* The key differs from the shapes of simple queries in its first byte, which no statement starts
  * with. */
@@ -169,7 +187,7 @@ static bool is_worth_keeping(const struct prepared *p)
 {
     enum { TEXT_MAX = 256 << 10 }; /* planning a longer text is faster than receiving it */
 
-    return p->name[0] == '\0' && p->node != NULL && p->text.size <= TEXT_MAX &&
+    return p->node != NULL && p->text.size <= TEXT_MAX &&
            (statement_is_plannable(p->node) ||
             p->node->node_case == PG_QUERY__NODE__NODE_TRANSACTION_STMT);
 }
@@ -200,43 +218,70 @@ static status check_block(struct sql_session *s, const struct prepared *p)
     return STATUS_OK;
 }
 
-/* Reuse the statement cached for this text, unless its plan is stale: its parameter and column
- * types may then differ too. */
-static status reuse(struct sql_session *s, struct prepared *p, bool *current)
+/* A cached statement is of no use if its plan is stale: its parameter and column types may then
+ * differ too. */
+static status check_cached(struct sql_session *s, struct prepared *p, bool *current)
 {
-    *current = true;
     TRY_RETURN(check_block(s, p));
     p->is_undescribed = p->given_types != NULL;
-    if (statement_is_plannable(p->node) && !p->is_undescribed) {
-        TRY_RETURN(transaction_begin_statement(s));
-        TRY_RETURN(historical_enter_unbound(s, p->node, p->text));
-        TRY_RETURN(prepared_lock_tables(&s->context, p, current));
-    }
-    return *current ? prepared_add(s, p) : STATUS_OK;
+    *current = !statement_is_plannable(p->node) || p->is_undescribed;
+    if (*current)
+        return STATUS_OK;
+    TRY_RETURN(transaction_begin_statement(s));
+    TRY_RETURN(historical_enter_unbound(s, p->node, p->text));
+    return prepared_lock_tables(&s->context, p, current);
 }
 
-static status parse_and_keep(struct sql_session *s, struct prepared *p, slice text,
-                             const uint32_t *param_types, size_t param_count)
+static status add_and_keep(struct sql_session *s, struct prepared *p, slice key)
 {
-    slice key = text_key(s, text, param_types, param_count);
-
-    TRY_RETURN(parse_anew(s, p, text, param_types, param_count));
-    TRY_RETURN(session_note_long_names(s, p->text));
-    TRY_RETURN(check_block(s, p));
-    TRY_RETURN(prepared_analyse(s, p));
     TRY_RETURN(prepared_add(s, p));
-    if (is_worth_keeping(p)) {
+    if (p->name[0] == '\0' && is_worth_keeping(p)) {
         p->references++;
         plan_cache_add(s->plans, key, p);
     }
     return STATUS_OK;
 }
 
+/* After an error, *out is the caller's reference to the statement that failed, or NULL. */
+static status find_or_parse(struct sql_session *s, const char *name, slice text,
+                            const uint32_t *param_types, size_t param_count, struct prepared **out)
+{
+    slice            key = text_key(s, text, param_types, param_count);
+    struct prepared *p = *out = name[0] == '\0' ? plan_cache_get(s->plans, key) : NULL;
+    bool             current;
+
+    if (p != NULL) {
+        p->references++;
+        TRY_RETURN(check_cached(s, p, &current));
+        if (current)
+            return prepared_add(s, p);
+        prepared_unref(p);
+    }
+    p = *out = shared_plans_open(s->server->plans, &s->context, key, name);
+    if (p != NULL) {
+        TRY_RETURN(mem_account_check(&s->account));
+        TRY_RETURN(check_cached(s, p, &current));
+        if (current) {
+            TRY_RETURN(session_note_long_names(s, p->text));
+            return add_and_keep(s, p, key);
+        }
+        prepared_unref(p);
+    }
+    p = *out = prepared_new(&s->context, name);
+    p->literals.arena = p->arena;
+    TRY_RETURN(parse_anew(s, p, text, param_types, param_count));
+    TRY_RETURN(session_note_long_names(s, p->text));
+    TRY_RETURN(check_block(s, p));
+    TRY_RETURN(prepared_analyse(s, p));
+    if (is_worth_keeping(p))
+        shared_plans_add(s->server->plans, &s->context, key, p);
+    return add_and_keep(s, p, key);
+}
+
 status session_parse(struct sql_session *s, const char *name, slice given,
                      const uint32_t *param_types, size_t param_count)
 {
     struct prepared *p = NULL;
-    bool             current = false;
     slice            text = given;
     status           st = STATUS_OK;
 
@@ -247,18 +292,8 @@ status session_parse(struct sql_session *s, const char *name, slice given,
     st = text_respell(s, given, &text);
     if (st_ok(st))
         st = text_admit(s, text);
-    if (st_ok(st) && name[0] == '\0')
-        p = plan_cache_get(s->plans, text_key(s, text, param_types, param_count));
-    if (p != NULL) {
-        p->references++;
-        st = reuse(s, p, &current);
-    }
-    if (st_ok(st) && !current) {
-        prepared_unref(p);
-        p = prepared_new(&s->context, name);
-        p->literals.arena = p->arena;
-        st = parse_and_keep(s, p, text, param_types, param_count);
-    }
+    if (st_ok(st))
+        st = find_or_parse(s, name, text, param_types, param_count, &p);
     if (!st_ok(st)) {
         timing_refuse(s, text, p != NULL ? p->node : NULL, st);
         statement_log_refusal(s, p != NULL ? p->node : NULL, text, st);

@@ -1,7 +1,7 @@
 /* lib/sql/statement/plan_cache.h: an LRU cache of prepared statements, keyed by their text or
  * normalised text (shape), so that each is parsed and planned once. A cache serves one sql_context,
  * because the meaning of a text depends on search path, role and settings, and only one fiber at a
- * time may use a plan. */
+ * time may use a statement. shared_plans.h is the cache behind it. */
 #ifndef LINERA_SQL_STATEMENT_PLAN_CACHE_H
 #define LINERA_SQL_STATEMENT_PLAN_CACHE_H
 

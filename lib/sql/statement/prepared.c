@@ -16,19 +16,21 @@
 #include "sql/exec/pipelined_insert.h"
 #include "sql/knobs.h"
 #include "sql/plan/cost/relation_rows.h"
+#include "sql/statement/shared_plans.h"
 #include "sql/statement/statement_stats.h"
 #include "txn/txn.h"
 
 struct prepared *prepared_new(struct sql_context *c, const char *name)
 {
-    static char      unnamed[] = "";
     struct heap     *heap = c->env != NULL ? env_heap(c->env) : NULL;
-    struct prepared *p = heap_must_alloc(heap, 1, sizeof *p);
+    size_t           name_size = strlen(name) + 1;
+    struct prepared *p = heap_must_alloc(heap, 1, sizeof *p + name_size);
 
     p->references = 1;
     p->prepared_us = c->statement_start_us;
     p->arena = arena_new(heap, c->account);
-    p->name = name[0] != '\0' ? arena_strdup(p->arena, name) : unnamed;
+    p->name = memcpy(p + 1, name, name_size);
+    mem_account_charge(c->account, sizeof *p + name_size);
     return p;
 }
 
@@ -52,6 +54,8 @@ void prepared_unref(struct prepared *p)
     planned_unref(p->bound);
     forget_others(p);
     statement_entry_unref(p->entry);
+    shared_statement_unref(p->shared);
+    mem_account_release(arena_account(p->arena), sizeof *p + strlen(p->name) + 1);
     arena_free(p->arena);
     heap_free(p);
 }
@@ -153,6 +157,22 @@ static status bind_into(struct sql_context *c, struct prepared *p, struct planne
     return STATUS_OK;
 }
 
+/* Binding and planning may run a function, which binds its own statements. Returns the argument for
+ * end_clock_watch(). */
+static bool begin_clock_watch(struct sql_context *c)
+{
+    bool outer = c->has_read_clock;
+
+    c->has_read_clock = false;
+    return outer;
+}
+
+static void end_clock_watch(struct sql_context *c, struct planned *planned, bool outer)
+{
+    planned->reads_clock |= c->has_read_clock;
+    c->has_read_clock |= outer;
+}
+
 status prepared_admit(struct sql_context *c, const struct prepared *p,
                       const struct planned *planned)
 {
@@ -164,6 +184,7 @@ status prepared_bind(struct sql_context *c, struct prepared *p)
     struct arena     *a;
     struct planned   *planned;
     struct span_timer timer;
+    bool              outer;
     status            st;
 
     ASSERT(p->bound == NULL);
@@ -179,7 +200,9 @@ status prepared_bind(struct sql_context *c, struct prepared *p)
     p->planned = NULL;
     p->plan_used = false;
     span_begin(c->env, &timer, SPAN_BIND);
+    outer = begin_clock_watch(c);
     st = span_end_with(c->env, &timer, bind_into(c, p, planned));
+    end_clock_watch(c, planned, outer);
     if (st_ok(st))
         p->bound = planned;
     else
@@ -215,6 +238,7 @@ status prepared_plan(struct sql_context *c, struct prepared *p, const struct pla
 {
     struct planned   *planned;
     struct span_timer timer;
+    bool              outer;
     status            st;
 
     if (p->bound == NULL)
@@ -222,8 +246,10 @@ status prepared_plan(struct sql_context *c, struct prepared *p, const struct pla
     planned = p->bound;
     p->bound = NULL;
     span_begin(c->env, &timer, SPAN_PLAN);
+    outer = begin_clock_watch(c);
     customize_query(c, planned->arena, planned->query, values, &planned->assumptions);
     st = plan_query_for(c, planned->arena, planned->query, values, &planned->plan);
+    end_clock_watch(c, planned, outer);
     span_end(c->env, &timer, !st_ok(st));
     if (!st_ok(st)) {
         planned_unref(planned);
@@ -234,12 +260,35 @@ status prepared_plan(struct sql_context *c, struct prepared *p, const struct pla
     planned->uses_catalog = catalog_view_is_validated(c->catalog);
     p->planned = planned;
     p->has_rows = returns_rows(p);
+    if (p->shared != NULL)
+        shared_statement_add_plan(c, p);
     return STATUS_OK;
 }
 
 static bool is_for_role(const struct sql_context *c, const struct planned *p)
 {
     return p->role == c->user_oid && p->row_security == c->settings.row_security;
+}
+
+/* The settings generation for which a plan of `p` is valid. */
+static uint64_t settings_of(const struct prepared *p, const struct planned *planned)
+{
+    return planned->is_shared ? p->shared_settings : planned->settings;
+}
+
+static bool is_as_current(const struct prepared *p, const struct planned *other)
+{
+    return other->version == p->planned->version &&
+           settings_of(p, other) == settings_of(p, p->planned);
+}
+
+static bool is_outgrown(const struct sql_context *c, const struct planned *p)
+{
+    for (size_t i = 0; p->growth_max != NULL && i < p->table_count; i++)
+        if (KNOB_HIT(REPLAN_GROWTH_ROWS,
+                     catalog_growth(c->catalog, p->table_oids[i]) > p->growth_max[i]))
+            return true;
+    return false;
 }
 
 /* Swap others[i] with the current plan. */
@@ -268,6 +317,28 @@ static bool suits(struct sql_context *c, const struct planned *p, const struct p
     return assumptions_hold(c, &p->assumptions, values, a) && plan_suits(c, p->plan, values, a);
 }
 
+/* Replace the current plan with a shared one that suits the values. A check may evict plans, and
+ * may yield. */
+static bool takes_suiting_plan(struct sql_context *c, struct prepared *p,
+                               const struct plan_values *values, struct arena *a)
+{
+    for (size_t i = 0;; i++) {
+        size_t                 count;
+        struct planned *const *shared = shared_statement_plans(c, p, &count);
+        struct planned        *other = i < count ? shared[i] : NULL;
+
+        if (other == NULL || p->wants_keys || !is_as_current(p, other))
+            return false;
+        other->references++;
+        if (other != p->planned && !is_outgrown(c, other) && suits(c, other, values, a)) {
+            keep_other(p, p->planned);
+            p->planned = other;
+            return true;
+        }
+        planned_unref(other);
+    }
+}
+
 status prepared_suit(struct sql_context *c, struct prepared *p, const struct plan_values *values,
                      struct arena *a)
 {
@@ -280,13 +351,14 @@ status prepared_suit(struct sql_context *c, struct prepared *p, const struct pla
     for (size_t i = 0; i < p->other_count; i++) {
         struct planned *other = p->others[i];
 
-        if (other->version != before->version || other->settings != before->settings ||
-            other->wants_keys != before->wants_keys || !is_for_role(c, other) ||
-            !suits(c, other, values, a))
+        if (!is_as_current(p, other) || other->wants_keys != before->wants_keys ||
+            !is_for_role(c, other) || !suits(c, other, values, a))
             continue;
         take_other(p, i);
         return STATUS_OK;
     }
+    if (takes_suiting_plan(c, p, values, a))
+        return STATUS_OK;
     before->references++;
     st = prepared_plan(c, p, values);
     if (st_ok(st)) {
@@ -302,25 +374,15 @@ status prepared_suit(struct sql_context *c, struct prepared *p, const struct pla
 static bool plan_is_current(const struct sql_context *c, const struct prepared *p)
 {
     return p->planned != NULL && p->planned->version == catalog_version(c->catalog) &&
-           p->planned->settings == c->settings.generation && is_for_role(c, p->planned) &&
+           settings_of(p, p->planned) == c->settings.generation && is_for_role(c, p->planned) &&
            p->planned->wants_keys == p->wants_keys;
-}
-
-static bool is_outgrown(const struct sql_context *c, const struct planned *p)
-{
-    for (size_t i = 0; p->growth_max != NULL && i < p->table_count; i++)
-        if (KNOB_HIT(REPLAN_GROWTH_ROWS,
-                     catalog_growth(c->catalog, p->table_oids[i]) > p->growth_max[i]))
-            return true;
-    return false;
 }
 
 /* A connection pool that serves several roles on one connection plans once per role. */
 static void take_plan_of_role(const struct sql_context *c, struct prepared *p)
 {
     for (size_t i = 0; i < p->other_count && !is_for_role(c, p->planned); i++)
-        if (is_for_role(c, p->others[i]) && p->others[i]->version == p->planned->version &&
-            p->others[i]->settings == p->planned->settings)
+        if (is_for_role(c, p->others[i]) && is_as_current(p, p->others[i]))
             take_other(p, i);
 }
 
@@ -361,22 +423,43 @@ status prepared_lock_tables(struct sql_context *c, struct prepared *p, bool *cur
     return STATUS_OK;
 }
 
+/* Another session may have replaced the stale plan already. */
+static status take_shared_plan(struct sql_context *c, struct prepared *p, bool *current)
+{
+    size_t                 count;
+    struct planned *const *shared = shared_statement_plans(c, p, &count);
+
+    if (count == 0 || shared[0]->version != catalog_version(c->catalog))
+        return STATUS_OK;
+    shared[0]->references++;
+    planned_unref(p->planned);
+    p->planned = shared[0];
+    p->has_rows = returns_rows(p);
+    return prepared_lock_tables(c, p, current);
+}
+
 static status revalidate(struct sql_context *c, struct prepared *p)
 {
-    bool current;
+    bool   current;
+    status st;
 
     TRY_RETURN(prepared_lock_tables(c, p, &current));
     if (current)
         return STATUS_OK;
     if (p->planned != NULL && !is_for_role(c, p->planned) &&
         p->planned->version == catalog_version(c->catalog) &&
-        p->planned->settings == c->settings.generation) {
+        settings_of(p, p->planned) == c->settings.generation) {
         p->planned->references++;
         keep_other(p, p->planned);
     } else {
         forget_others(p);
     }
-    return prepared_plan(c, p, NULL);
+    st = take_shared_plan(c, p, &current);
+    if (st_ok(st))
+        return current ? st : prepared_plan(c, p, NULL);
+    planned_unref(p->planned); /* its columns have not been compared */
+    p->planned = NULL;
+    return st;
 }
 
 static bool same_columns(const struct planned *a, const struct planned *b)

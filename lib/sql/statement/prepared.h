@@ -11,24 +11,27 @@
 #include "sql/statement/kind.h"
 #include "sql/statement/plan_shape.h"
 
-struct cursor_key; /* bind/current_of.h */
+struct cursor_key;       /* bind/current_of.h */
+struct shared_statement; /* shared_plans.h */
 struct statement_entry;
 
 /* A plan and the conditions under which it is valid. Runners hold references, so that replanning
  * the statement does not free a running plan. */
 struct planned {
-    int                      references;
-    struct arena            *arena;
-    struct query            *query;
-    struct plan             *plan;
-    uint64_t                 shape;        /* plan_shape_of() */
-    uint64_t                 identity;     /* plan_identity_of(); 0: not computed yet */
-    uint64_t                 version;      /* the catalog_version() that it is valid for */
-    uint64_t                 settings;     /* the same for the settings generation */
-    uint32_t                 role;         /* query->access and the policies are for this role */
-    bool                     row_security; /* the setting when it was planned */
-    bool                     uses_catalog; /* binding looked something up in the catalog */
-    size_t                   table_count;
+    int           references;
+    struct arena *arena;
+    struct query *query;
+    struct plan  *plan;
+    uint64_t      shape;        /* plan_shape_of() */
+    uint64_t      identity;     /* plan_identity_of(); 0: not computed yet */
+    uint64_t      version;      /* the catalog_version() that it is valid for */
+    uint64_t      settings;     /* the same for the settings generation */
+    uint32_t      role;         /* query->access and the policies are for this role */
+    bool          row_security; /* the setting when it was planned */
+    bool          uses_catalog; /* binding looked something up in the catalog */
+    bool          reads_clock;  /* it may contain the value of a literal like 'now' */
+    bool   is_shared; /* `settings` is another session's: see shared_settings in struct prepared */
+    size_t table_count;
     uint32_t                *table_oids; /* relations that it uses; each transaction locks them */
     bool                    *table_is_written;
     bool                     wants_keys; /* copied from the statement at binding */
@@ -47,7 +50,7 @@ enum { OTHER_PLANS_MAX = 7 };
 struct prepared {
     int                          references;
     char                        *name;  /* "" for the unnamed one */
-    struct arena                *arena; /* text and parse tree */
+    struct arena                *arena; /* text and parse tree, unless they are shared */
     slice                        text;
     slice                        message; /* for pg_cursors and similar, if longer than `text` */
     const PgQuery__Node         *node;    /* NULL: an empty statement */
@@ -80,9 +83,11 @@ struct prepared {
      * values are. */
     const uint32_t *given_types;    /* param_types before it was bound; NULL for other statements */
     bool            is_undescribed; /* no columns have been described to the client yet */
+    struct shared_statement *shared; /* owned reference; NULL: nothing is shared */
+    uint64_t shared_settings; /* the settings generation for which its shared plans are valid */
     /* For session state transfer between nodes (lib/forward). */
-    bool            is_unparsed; /* received from another node; `node` is not set yet */
-    uint64_t        version, slot;
+    bool     is_unparsed; /* received from another node; `node` is not set yet */
+    uint64_t version, slot;
 };
 
 /* An empty statement with one reference, charged to the context's account. The caller sets `text`

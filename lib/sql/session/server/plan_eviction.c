@@ -47,6 +47,8 @@ void plan_eviction_run(struct mem_account *pool, const struct mem_account *full,
     struct sql_server *server = CONTAINER_OF(pool, struct sql_server, account);
     struct list       *it = server->evictable.next;
 
+    if (full == pool && full->used > used_max)
+        shared_plans_evict(server->plans);
     while (it != &server->evictable && full->used > used_max) {
         struct sql_session *s = CONTAINER_OF(it, struct sql_session, evictable_link);
 

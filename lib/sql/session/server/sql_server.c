@@ -67,6 +67,13 @@ static void give_back_all(UNUSED struct env *env, void *server)
     plan_eviction_run(&s->account, &s->account, 0);
 }
 
+static size_t shared_plans_size(size_t sql_memory)
+{
+    enum { SIZE = 32 << 20, MEMORY_DIVISOR = 32 };
+
+    return sql_memory == 0 ? SIZE : MIN((size_t)SIZE, sql_memory / MEMORY_DIVISOR);
+}
+
 static struct sql_server *server_make(struct env *env, struct catalog *c, struct txn_system *txns,
                                       const struct sql_server_options *options)
 {
@@ -87,6 +94,8 @@ static struct sql_server *server_make(struct env *env, struct catalog *c, struct
     txn_system_set_buffer_size(txns, write_buffer_size(options->sql_memory));
     s->account.on_chosen = session_chosen_to_fail;
     s->account.reclaim = plan_eviction_run;
+    s->plans = shared_plans_new(s->heap, &s->account, shared_plans_size(options->sql_memory),
+                                session_plan_environment);
     if (yields_always())
         yields_set_disturber(env, DISTURB_PLANS, give_back_all, s);
     s->account.yield = pause_if_due;
@@ -172,6 +181,7 @@ void sql_server_free(struct sql_server *s)
     }
     feed_free(s->feed);
     umap_deinit(&s->by_process_id);
+    shared_plans_free(s->plans);
     limits_free(s);
     auto_analyze_stop(s);
     temp_sweeper_stop(s->temp_sweeper);

@@ -11,9 +11,12 @@ static const struct time_zone *session_zone(const struct sql_context *c)
     return c != NULL ? c->settings.time_zone : NULL;
 }
 
-static int64_t now_us(const struct sql_context *c)
+static int64_t now_us(struct sql_context *c)
 {
-    return c != NULL ? c->txn_start_us : 0;
+    if (c == NULL)
+        return 0;
+    c->has_read_clock = true;
+    return c->txn_start_us;
 }
 
 static int64_t us_of_day(const struct civil *c)

@@ -415,6 +415,8 @@ static int64_t now_local_us(const struct parser *p)
     const struct time_zone *tz = p->c != NULL ? p->c->settings.time_zone : NULL;
     int64_t                 now = p->c != NULL ? p->c->txn_start_us : 0;
 
+    if (p->c != NULL)
+        p->c->has_read_clock = true;
     return now + time_zone_offset_at(tz, now, NULL) * US_PER_SECOND;
 }
 
