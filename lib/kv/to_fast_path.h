@@ -7,6 +7,7 @@
 
 #include "base/metrics.h"
 #include "kv/fast_path.h"
+#include "kv/lease_token.h"
 #include "kv/switches.h"
 #include "kv/to_store.h"
 
@@ -49,14 +50,16 @@ static inline uint64_t fast_block_bit(uint64_t hash)
 /* ---- on the store thread ---- */
 
 /* Drain the worker's deferred updates. Accepts NULL. Does not yield. */
-void           fast_drain_worker(struct fast_worker *worker);
+void               fast_drain_worker(struct fast_worker *worker);
 /* Apply changed switches. Ends all views and worker leases. */
-void           fast_set_switches(struct kv_store *store, struct kv_switches switches);
-void           fast_plant(struct kv_store *store, unsigned bugs);
+void               fast_set_switches(struct kv_store *store, struct kv_switches switches);
+void               fast_plant(struct kv_store *store, unsigned bugs);
 /* These keys have been written. Copy those that workers are likely to need to the recent rows. */
-void MAY_YIELD fast_share_rows(struct kv_store *store, const struct latch_point *points,
-                               size_t count);
-bool           fast_has_workers(const struct kv_store *store);
+void MAY_YIELD     fast_share_rows(struct kv_store *store, const struct latch_point *points,
+                                   size_t count);
+bool               fast_has_workers(const struct kv_store *store);
+/* As kv_lease_token(). */
+struct lease_token fast_lease_token(struct kv_store *store);
 
 /* The gateway must report each change of terms that it has returned: with fast_publish(), or with
  * fast_withdraw() when they end. Both do nothing if there is no such worker lease, and do not

@@ -87,3 +87,18 @@ rises_through() {
     [ "$(q "begin; alter sequence s as int; select setval('s', 1, false); rollback; select nextval('s')" | paste -sd ' ')" = '1 5' ]
     [ "$(q "alter sequence s start 2; select last_value, is_called from s; select nextval('s')" | paste -sd ' ')" = '5|t 6' ]
 }
+
+@test "workers take reserved values themselves, in order, and see setval() immediately" {
+    LINERA_WORKERS=2 start_node
+    q 'create sequence s; create sequence down increment -3 minvalue -100 cycle'
+    calls() { curl -s "http://127.0.0.1:$HTTP_PORT/metrics" | awk '$1 ~ /env_thread_calls_total/ && $1 != "#" { sum += $2 } END { print sum }'; }
+    before=$(calls)
+    q "do \$\$ begin for i in 1..2000 loop assert nextval('s') = i; end loop; end \$\$"
+    [ "$(calls)" -gt "$before" ]
+    [ "$(calls)" -lt $((before + 500)) ]
+    q "do \$\$ begin for i in 0..99 loop assert nextval('down') = -1 - i % 34 * 3; end loop; end \$\$"
+    [ "$(q "select nextval('s'), nextval('s'), setval('s', 7), nextval('s'), nextval('s'), (select last_value from s)")" = '2001|2002|7|8|9|9' ]
+    q 'create table drawn (n bigint primary key)'
+    pgbench -n -c 4 -t 200 -f - <<<"insert into drawn values (nextval('s'))" >/dev/null
+    [ "$(q 'select count(*), min(n), max(n) from drawn')" = '800|10|809' ]
+}

@@ -4,7 +4,10 @@
  * LINERA_SEEDS=FROM..TO selects the seeds. */
 #include "tests/common/store_faults.h"
 
+#include "env/worker.h"
+#include "kv/fast_path.h"
 #include "kv/kv.h"
+#include "rpc/version.h"
 #include "sql/catalog/internal.h"
 #include "sql/sequence/sequence.h"
 #include "sql/catalog/sequences/sequence.pb-c.h"
@@ -27,7 +30,7 @@ struct world {
     int               running[NODES + 1];
     struct umap       seen;
     int64_t           highest, set_to; /* of calls that have returned */
-    size_t            requests;
+    size_t            requests, offers_taken;
     const char       *wrong;
 };
 
@@ -61,6 +64,17 @@ static int64_t floor_of(const struct world *w)
     return w->scenario == SCENARIO_MIXED ? w->set_to : MAX(w->highest, w->set_to);
 }
 
+/* As a worker does. */
+static bool takes_offer(const struct cluster_node *n, struct sequence_run *run)
+{
+    struct world *w = world_of(n);
+    bool          is_taken = sequence_offers_take(w->catalogs[n->id].sequences.offers, &w->desc, 1,
+                                                  env_mono_us(n->env), run);
+
+    w->offers_taken += is_taken;
+    return is_taken;
+}
+
 static void take(struct env *env, void *arg)
 {
     const struct cluster_node *n = arg;
@@ -69,7 +83,8 @@ static void take(struct env *env, void *arg)
     struct sequence_run        run;
 
     (void)env;
-    if (!succeeds(w, sequence_ask_next(&w->catalogs[n->id], &w->desc, 1, &run)))
+    if (!takes_offer(n, &run) &&
+        !succeeds(w, sequence_ask_next(&w->catalogs[n->id], &w->desc, 1, &run)))
         return;
     for (int64_t v = run.first; v <= run.last; v++)
         expect(w, umap_put(&w->seen, (uint64_t)v, w) == NULL, "a value came twice");
@@ -144,6 +159,10 @@ static void client_main(struct env *env, void *arg)
             set(w, &w->catalogs[n->id]);
         else
             take(env, n);
+        if (dice == 5) { /* before the offer expires */
+            st_clear(env_sleep_us(env, env_rand_below(env, THINK_US / 4)));
+            take(env, n);
+        }
         st_clear(env_sleep_us(env, env_rand_below(env, THINK_US)));
     }
     w->running[n->id]--;
@@ -171,11 +190,17 @@ static status intercept(void *ctx, const struct rpc_peer *from, const ProtobufCM
     return sequence_serve(&w->catalogs[n->id], from, request, arena, answer);
 }
 
+static void open_worker(UNUSED struct env *env, void *kv)
+{
+    kv_worker_open(kv);
+}
+
 static void serve(struct cluster_node *n)
 {
     struct world     *w = world_of(n);
     struct catalog   *c = &w->catalogs[n->id];
     struct kv        *kv;
+    struct env       *worker;
     struct kv_options o = {.clock = n->clock,
                            .engine = n->engine,
                            .replicator = store_replicator(n->store),
@@ -184,8 +209,12 @@ static void serve(struct cluster_node *n)
                            .nodes = all_nodes};
 
     *c = (struct catalog){.env = n->env, .heap = env_heap(n->env)};
+    if (w->scenario == SCENARIO_MIXED)
+        rpc_set_versions(n->rpc, (struct rpc_versions){1, RPC_VERSION_MAX, 1});
     assert_st_ok(kv_open(n->env, &o, &kv));
     assert_st_ok(txn_system_new(n->env, n->clock, kv, &c->txns));
+    assert_st_ok(worker_start(n->env, &worker)); /* without one, nothing is offered */
+    env_call(worker, open_worker, kv);
     sequences_open(c);
     rpc_off(n->rpc, RPC_SEQUENCE);
     rpc_on_call(n->rpc, RPC_SEQUENCE, &sequence__request__descriptor, intercept, n);
@@ -254,6 +283,8 @@ static const char *run_seed(uint64_t seed, enum scenario scenario, uint32_t bugs
     expect(&w, umap_count(&w.seen) > count, "the sequence does not serve after the faults");
     expect(&w, scenario != SCENARIO_PLANNED || umap_count(&w.seen) == (size_t)w.highest,
            "values were skipped");
+    expect(&w, scenario != SCENARIO_PLANNED || w.desc.sequence.cache > 1 || w.offers_taken > 0,
+           "no offer was taken");
     world_close(&w);
     return w.wrong;
 }

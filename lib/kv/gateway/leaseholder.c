@@ -1,6 +1,7 @@
 #include "kv/leaseholder.h"
 
 #include "kv/gateway/gateway.h"
+#include "kv/to_fast_path.h"
 #include "kv/util/hash.h"
 
 enum { ATTEMPT_US = 2 * 1000 * 1000 }; /* long enough for a commit */
@@ -70,6 +71,11 @@ uint64_t leaseholder_range(struct kv *kv, slice key)
     uint64_t           node;
 
     return local_find(kv->store, key, &lease, &node) == RANGE_HERE ? lease.range_id : 0;
+}
+
+struct lease_token kv_lease_token(struct kv *kv)
+{
+    return fast_lease_token(kv->store);
 }
 
 static status lease_has_moved(void)

@@ -187,19 +187,6 @@ static uint32_t gather(struct queue *queue, struct waiter *first, struct list *b
     return count;
 }
 
-static status take_runs(struct waiter *w, struct sequence_position *p)
-{
-    struct sequence_run more;
-
-    if (!sequence_take(&w->desc->sequence, p, &w->run))
-        return used_up(w->desc);
-    for (uint32_t i = 1; i < w->takes && sequence_take(&w->desc->sequence, p, &more); i++) {
-        w->run.last = more.last;
-        w->run.count += more.count;
-    }
-    return STATUS_OK;
-}
-
 static void ask_for_all(struct catalog *c, struct queue *queue, struct waiter *first)
 {
     Sequence__Request        q = SEQUENCE__REQUEST__INIT;
@@ -217,7 +204,9 @@ static void ask_for_all(struct catalog *c, struct queue *queue, struct waiter *f
         list_remove(it);
         w->run.origin = (struct sequence_origin){p, before.sets, before.version};
         if (st_ok(st))
-            w->st = take_runs(w, &p);
+            w->st = sequence_take_runs(&w->desc->sequence, &p, w->takes, &w->run)
+                        ? STATUS_OK
+                        : used_up(w->desc);
         else if (w != first && env_cancelled(c->env)) /* only `first` is cancelled */
             list_push_back(&queue->waiters, it);
         else
@@ -278,6 +267,9 @@ STORE_THREAD_CALL(status, ask_next, (struct catalog *, c), (const struct table_d
 status sequence_ask_next(struct catalog *c, const struct table_desc *d, uint32_t takes,
                          struct sequence_run *out)
 {
-    return c->node_catalog != NULL ? ask_next_on_store_thread(c->node_catalog, d, takes, out)
-                                   : ask_next(c, d, takes, out);
+    if (c->node_catalog == NULL)
+        return ask_next(c, d, takes, out);
+    if (sequence_offers_take(c->node_catalog->sequences.offers, d, takes, env_mono_us(c->env), out))
+        return STATUS_OK;
+    return ask_next_on_store_thread(c->node_catalog, d, takes, out);
 }

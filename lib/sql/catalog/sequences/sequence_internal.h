@@ -4,11 +4,13 @@
  *     sequence.c        the SQL functions, and the session's cache (in sql/sequence)
  *     sequence_client.c    requests to the leaseholder, batched across sessions
  *     sequence_server.c  the leaseholder's side: the stored position and the reserved values
+ *     sequence_offers.c  reserved values that workers take themselves
  *     sequence_step.c   the arithmetic */
 #ifndef LINERA_SQL_CATALOG_SEQUENCES_SEQUENCE_INTERNAL_H
 #define LINERA_SQL_CATALOG_SEQUENCES_SEQUENCE_INTERNAL_H
 
 #include "base/hmap.h"
+#include "kv/lease_token.h"
 #include "rpc/rpc.h"
 #include "sql/catalog/object.h"
 
@@ -20,6 +22,7 @@ struct sequences {
     struct umap queues;   /* storage id -> struct queue *, while sessions wait for values */
     struct umap reserves; /* storage id -> struct reserve * */
     struct umap leaving;  /* range id -> number of lease transfers in progress */
+    struct sequence_offers *offers; /* shared with the workers; NULL in their catalogs */
 };
 
 struct sequence_position {
@@ -50,8 +53,33 @@ uint64_t sequence_advance(const struct sequence_desc *q, struct sequence_positio
  * none is left. */
 bool     sequence_take(const struct sequence_desc *q, struct sequence_position *p,
                        struct sequence_run *out);
+/* The same `takes` times, as one run. Its count stops at UINT64_MAX. */
+bool sequence_take_runs(const struct sequence_desc *q, struct sequence_position *p, uint32_t takes,
+                        struct sequence_run *out);
 /* Whether both definitions produce the same values from a given position. */
-bool     sequence_steps_alike(const struct sequence_desc *a, const struct sequence_desc *b);
+bool sequence_steps_alike(const struct sequence_desc *a, const struct sequence_desc *b);
+
+/* ---- sequence_offers.c; nothing yields ---- */
+
+/* The `count` values after origin.position. They may be taken while the token is valid. */
+struct sequence_offer {
+    uint64_t               storage_id, count;
+    struct sequence_desc   definition;
+    struct sequence_origin origin;
+    struct lease_token     token;
+};
+
+/* The next four are for the store thread. Free the table with heap_free(). */
+struct sequence_offers *sequence_offers_new(struct heap *heap);
+/* The storage id of the offer in this sequence's slot; 0: the slot is free. */
+uint64_t                sequence_offers_occupant(struct sequence_offers *all, uint64_t storage_id);
+/* The slot must be free. */
+void     sequence_offers_put(struct sequence_offers *all, const struct sequence_offer *offer);
+/* End the sequence's offer. Returns how many of its values are left. */
+uint64_t sequence_offers_withdraw(struct sequence_offers *all, uint64_t storage_id);
+/* On any thread: as sequence_ask_next(). False: ask the store thread instead. */
+bool sequence_offers_take(struct sequence_offers *all, const struct table_desc *d, uint32_t takes,
+                          uint64_t now_us, struct sequence_run *out);
 
 /* ---- sequence_client.c; errors as leaseholder_call() ---- */
 

@@ -12,9 +12,10 @@
  * 1. A value is allocated only after a committed position has passed it.
  * 2. A write replaces exactly the version from which it was computed.
  * 3. A leaseholder uses a reserve only while the version that created it is the newest. Each
- *    request verifies that under the lease.
+ *    request verifies that under the lease. Workers rely on that check while its token is valid.
  * 4. Values can be returned only if they were the last to be allocated. That writes a new version,
- *    so a retried request cannot take the same values from their next owner. */
+ *    so a retried request cannot take the same values from their next owner.
+ * 5. A reserve is offered to the workers only between two requests. */
 #include "base/sort.h"
 #include "kv/leaseholder.h"
 #include "sql/catalog/history/foreign.h"
@@ -44,6 +45,7 @@ struct reserve {
     struct sequence_position position;   /* the true one */
     struct sequence_desc     definition; /* by which the values were counted */
     struct stored            written;
+    bool                     is_offered; /* workers may have taken some of the `count` values */
 };
 
 /* One request. */
@@ -70,6 +72,39 @@ static void reserve_drop_if_unused(struct catalog *c, const struct reserve *r)
         reserve_free(umap_remove(&c->sequences.reserves, r->storage_id));
 }
 
+static void reserve_withdraw(struct catalog *c, struct reserve *r)
+{
+    uint64_t left;
+
+    if (!r->is_offered)
+        return;
+    left = sequence_offers_withdraw(c->sequences.offers, r->storage_id);
+    (void)sequence_advance(&r->definition, &r->position, r->count - left);
+    r->count = left;
+    r->is_offered = false;
+}
+
+/* The token was taken before the reserve was verified. */
+static void reserve_offer(struct catalog *c, struct reserve *r, struct lease_token token)
+{
+    uint64_t        occupant = sequence_offers_occupant(c->sequences.offers, r->storage_id);
+    struct reserve *other = occupant != 0 ? umap_get(&c->sequences.reserves, occupant) : NULL;
+
+    if (r->count == 0 || token.generation == NULL)
+        return;
+    if (other != NULL) {
+        reserve_withdraw(c, other);
+        reserve_drop_if_unused(c, other);
+    }
+    sequence_offers_put(c->sequences.offers,
+                        &(struct sequence_offer){r->storage_id,
+                                                 r->count,
+                                                 r->definition,
+                                                 {r->position, r->written.sets, r->written.ts},
+                                                 token});
+    r->is_offered = true;
+}
+
 /* On success the caller ends with reserve_leave(). */
 static status reserve_enter(struct catalog *c, uint64_t storage_id, struct reserve **out)
 {
@@ -87,6 +122,7 @@ static status reserve_enter(struct catalog *c, uint64_t storage_id, struct reser
     r->users++;
     st = env_mutex_lock(c->env, &r->mutex, 0);
     if (st_ok(st)) {
+        reserve_withdraw(c, r);
         *out = r;
         return STATUS_OK;
     }
@@ -119,6 +155,7 @@ void sequence_state_forget(struct catalog *c, const struct object *before,
     r = umap_get(&c->sequences.reserves, before->table->storage_id);
     if (r == NULL)
         return;
+    reserve_withdraw(c, r);
     r->count = 0;
     reserve_drop_if_unused(c, r);
 }
@@ -291,29 +328,15 @@ static struct sequence_position true_position(const struct serving *s)
     return s->r->count > 0 ? s->r->position : s->stored.position;
 }
 
-/* Returns the number of values taken, UINT64_MAX at most. */
-static uint64_t take_runs(const struct sequence_desc *q, struct sequence_position *p,
-                          uint32_t takes)
-{
-    struct sequence_run run;
-    uint64_t            count = 0;
-
-    for (uint32_t i = 0; i < takes && sequence_take(q, p, &run); i++)
-        count += MIN(run.count, UINT64_MAX - count);
-    return count;
-}
-
 static bool take_reserved(struct reserve *r, const struct sequence_desc *q, uint32_t takes)
 {
     struct sequence_position p = r->position;
-    uint64_t                 count;
+    struct sequence_run      run;
 
-    if (r->count == 0 || !sequence_steps_alike(q, &r->definition))
+    if (r->count == 0 || !sequence_steps_alike(q, &r->definition) ||
+        !sequence_take_runs(q, &p, takes, &run) || run.count > r->count)
         return false;
-    count = take_runs(q, &p, takes);
-    if (count > r->count)
-        return false;
-    r->count -= count;
+    r->count -= run.count;
     r->position = p;
     return true;
 }
@@ -324,13 +347,14 @@ static status take_unreserved(struct serving *s, const struct sequence_desc *q, 
 {
     struct reserve          *r = s->r;
     struct sequence_position p, end;
+    struct sequence_run      run;
     uint64_t                 count = 0;
 
     /* The fallback cannot extend its reserve if another node has reserved the following values. */
     if (s->stored.position.last != r->written.position.last)
         r->count = 0;
     *from = p = true_position(s);
-    if (take_runs(q, &p, takes) == 0)
+    if (!sequence_take_runs(q, &p, takes, &run))
         return STATUS_OK;
     end = p;
     if (!umap_has(&s->c->sequences.leaving, reserve_range(s->c, r)))
@@ -382,6 +406,7 @@ static status serve(struct serving *s, const ProtobufCMessage *request, struct a
 {
     const Sequence__Request *m = (const Sequence__Request *)request;
     Sequence__Position      *out = ARENA_NEW(a, Sequence__Position);
+    struct lease_token       token;
     status                   st;
 
     if (m->increment == 0 || m->cache <= 0 || m->min > m->max || m->takes > SEQUENCE_TAKES_MAX ||
@@ -390,7 +415,10 @@ static status serve(struct serving *s, const ProtobufCMessage *request, struct a
     sequence__position__init(out);
     *answer = &out->base;
     TRY_RETURN(reserve_enter(s->c, m->storage_id, &s->r));
+    token = kv_lease_token(txn_system_kv(s->c->txns));
     st = evaluate(s, m, a, out);
+    if (st_ok(st) && s->txn == NULL)
+        reserve_offer(s->c, s->r, token);
     reserve_leave(s->c, s->r);
     return st;
 }
@@ -513,6 +541,8 @@ void sequences_open(struct catalog *c)
     umap_init(&c->sequences.queues, c->heap);
     umap_init(&c->sequences.reserves, c->heap);
     umap_init(&c->sequences.leaving, c->heap);
+    if (c->node_catalog == NULL)
+        c->sequences.offers = sequence_offers_new(c->heap);
     if (rpc != NULL)
         rpc_on_call(rpc, RPC_SEQUENCE, &sequence__request__descriptor, sequence_serve, c);
 }
@@ -530,6 +560,7 @@ void sequences_close(struct catalog *c)
     give_back_all(c, 0);
     while (umap_next(&c->sequences.reserves, &pos, &id, &r))
         reserve_free(r);
+    heap_free(c->sequences.offers);
     umap_deinit(&c->sequences.queues);
     umap_deinit(&c->sequences.reserves);
     umap_deinit(&c->sequences.leaving);

@@ -40,6 +40,20 @@ bool sequence_take(const struct sequence_desc *q, struct sequence_position *p,
     return true;
 }
 
+bool sequence_take_runs(const struct sequence_desc *q, struct sequence_position *p, uint32_t takes,
+                        struct sequence_run *out)
+{
+    struct sequence_run more;
+
+    if (!sequence_take(q, p, out))
+        return false;
+    for (uint32_t i = 1; i < takes && sequence_take(q, p, &more); i++) {
+        out->last = more.last;
+        out->count += MIN(more.count, UINT64_MAX - out->count);
+    }
+    return true;
+}
+
 bool sequence_steps_alike(const struct sequence_desc *a, const struct sequence_desc *b)
 {
     return a->increment == b->increment && a->min == b->min && a->max == b->max &&
