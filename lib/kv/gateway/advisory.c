@@ -2,6 +2,7 @@
 
 #include "kv/gateway/claims.h"
 #include "kv/gateway/dispatch.h"
+#include "rpc/reachability.h"
 
 /* Bytes per lock, including allocator overhead. tests/programs/resident-memory.bats checks them. */
 enum {
@@ -37,6 +38,11 @@ void kv_end_and_wait(struct kv *kv, struct kv_txn *const *txns, size_t count)
     uint64_t    node;
     void       *value;
 
+    /* Without peers, any request for the lock reaches the store thread after the message. */
+    if (on_worker() && count == 1 && !rpc_has_peers(kv->options.rpc)) {
+        dispatch_end(kv, txns[0], false);
+        return;
+    }
     if (on_worker()) {
         dispatch_end_and_wait(kv, txns, count);
         return;
