@@ -13,3 +13,4 @@ play() { /usr/bin/python3 "$BATS_TEST_DIRNAME/shared_plan_cases.py" "$1" "$HTTP_
 @test "sessions with different settings read literals and print values differently" { play settings; }
 @test "a new session does not get another session's value of 'now'" { play clock; }
 @test "a shared plan shows no uncommitted schema change, and misses no committed one" { play schema_changes; }
+@test "cached BEGIN, COMMIT and ROLLBACK keep their options and their errors" { play block_commands; }

@@ -156,6 +156,18 @@ def custom_plans() -> None:
     equal(times_planned("marked"), planned)
 
 
+def block_commands() -> None:
+    Session().run("create table t (k int)")
+    for s in Session(), Session():
+        for _ in range(2):
+            for sql, result in (("begin isolation level read committed;", None), ("show transaction_isolation", "read committed"),
+                                ("insert into t values (1)", None), ("select 1 / 0", "22012"), ("begin", "25P02"), ("commit", None),
+                                ("begin read only", None), ("insert into t values (2)", "25006"), ("rollback;", None),
+                                ("begin", None), ("insert into t values (3)", None), ("commit", None)):
+                equal(s.value(sql), result)
+    equal(Session().value("select sum(k) from t"), "12")
+
+
 for mode in MODES:
     Session(database="postgres").run(f"create database {mode}")
     globals()[sys.argv[1]]()

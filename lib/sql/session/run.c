@@ -780,9 +780,37 @@ static bool has_copy(const struct parse_result *parsed)
     return false;
 }
 
+/* `cached` may be NULL. */
+static status run_query(struct sql_session *s, const struct parse_result *parsed,
+                        struct prepared *cached, slice text)
+{
+    status st;
+
+    if (parsed->count == 0)
+        return s->sink->empty(s->sink);
+    if (has_copy(parsed)) /* its rows overwrite the message */
+        s->client_query = arena_copy(s->scratch, s->client_query);
+    s->is_multi = parsed->count > 1;
+    if (s->is_multi) {
+        s->multi_start_us = sql_now_us(s->server->env) + s->context.clock_offset_us;
+        st = run_several(s, parsed, text);
+        s->multi_start_us = 0;
+        return st;
+    }
+    statement_started(s, parsed->statements->text);
+    timing_classify(s, parsed->statements->node);
+    s->message = text;
+    st = run_parsed(s, parsed->statements);
+    s->message = SLICE_EMPTY;
+    note_statement(s, cached, parsed->statements->text, measure(s, !st_ok(st), 0));
+    audit_statement(s, parsed->statements->node, parsed->statements->text, st);
+    return statement_ended(s, st);
+}
+
 static status simple_query(struct sql_session *s, slice text)
 {
     struct parse_result parsed;
+    struct prepared    *cached = NULL;
     slice               other;
     status              st = text_admit(s, text);
 
@@ -806,34 +834,16 @@ static status simple_query(struct sql_session *s, slice text)
     }
     if (st_ok(st)) {
         interruptible_begin(s);
-        st = parse_query_in(&s->context, s->scratch, text, &parsed);
+        st = session_parse_query(s, text, &parsed, &cached);
         st = interruptible_end(s, st_ok(st) ? session_note_long_names(s, text) : st);
     }
     if (status_code(st) == ST_SYNTAX_ERROR && respell_snapshot(s->scratch, text, &other)) {
         st_clear(st);
         return simple_query(s, other);
     }
-    if (!st_ok(st))
-        return refuse_query(s, text, st);
-    if (parsed.count == 0)
-        return s->sink->empty(s->sink);
-    if (has_copy(&parsed)) /* its rows overwrite the message */
-        s->client_query = arena_copy(s->scratch, s->client_query);
-    s->is_multi = parsed.count > 1;
-    if (s->is_multi) {
-        s->multi_start_us = sql_now_us(s->server->env) + s->context.clock_offset_us;
-        st = run_several(s, &parsed, text);
-        s->multi_start_us = 0;
-        return st;
-    }
-    statement_started(s, parsed.statements[0].text);
-    timing_classify(s, parsed.statements[0].node);
-    s->message = text;
-    st = run_parsed(s, &parsed.statements[0]);
-    s->message = SLICE_EMPTY;
-    note_statement(s, NULL, parsed.statements[0].text, measure(s, !st_ok(st), 0));
-    audit_statement(s, parsed.statements[0].node, parsed.statements[0].text, st);
-    return statement_ended(s, st);
+    st = st_ok(st) ? run_query(s, &parsed, cached, text) : refuse_query(s, text, st);
+    prepared_unref(cached);
+    return st;
 }
 
 /* These buffers are not charged to any account, so an idle session keeps only small ones. */

@@ -358,6 +358,10 @@ struct bind_values literals_as_values(struct arena *a, const struct normalised *
 
 /* statements.c */
 plan_environment_fn session_plan_environment;
+/* statements.c: the same as parse_query_in() in s->scratch. If the tree is a cached one, *cached
+ * gets a reference to its statement. Otherwise it is NULL. */
+status MAY_YIELD    session_parse_query(struct sql_session *s, slice text, struct parse_result *out,
+                                        struct prepared **cached) MUST_CHECK;
 
 /* sql_server.c: sorts by process id. */
 void session_infos_sort(struct heap *heap, struct session_info *infos, size_t count);

@@ -1,5 +1,6 @@
 /* A session's prepared statements by name: Parse, Describe, Close (PostgreSQL 15, chapter
  * 55.2.3). */
+#include "sql/parse/own_syntax.h"
 #include "sql/parse/respell.h"
 #include "sql/session/routines.h"
 #include "sql/session/monitor/timing.h"
@@ -304,6 +305,63 @@ status session_parse(struct sql_session *s, const char *name, slice given,
     arena_reset(s->scratch);
     return interruptible_end(s, conflict_explain(s, s->context.user_oid, st));
 }
+
+/* ---- simple queries: most drivers send BEGIN and COMMIT that way, so these are cached too ---- */
+
+/* Savepoints often have unique names, which would evict the plans. */
+static bool is_block_command(const PgQuery__Node *node)
+{
+    return node != NULL && node->node_case == PG_QUERY__NODE__NODE_TRANSACTION_STMT &&
+           node->transaction_stmt->savepoint_name[0] == '\0' &&
+           node->transaction_stmt->gid[0] == '\0' && own_syntax_of(node) == NULL;
+}
+
+static struct prepared *find_block_command(struct sql_session *s, slice key)
+{
+    struct prepared *p = plan_cache_get(s->plans, key);
+
+    if (p == NULL && (p = shared_plans_open(s->server->plans, &s->context, key, "")) != NULL)
+        plan_cache_add(s->plans, key, p);
+    return p != NULL && is_block_command(p->node) ? p : NULL;
+}
+
+static status keep_block_command(struct sql_session *s, slice key, slice text)
+{
+    struct prepared *p = prepared_new(&s->context, "");
+    status           st = prepared_parse(&s->context, p, text);
+
+    if (!st_ok(st)) {
+        prepared_unref(p);
+        return st;
+    }
+    shared_plans_add(s->server->plans, &s->context, key, p);
+    plan_cache_add(s->plans, key, p);
+    return STATUS_OK;
+}
+
+status session_parse_query(struct sql_session *s, slice text, struct parse_result *out,
+                           struct prepared **cached)
+{
+    enum { TEXT_MAX = 100 };
+    slice bare =
+        slice_make(text.data, text.size - (text.size > 0 && text.data[text.size - 1] == ';'));
+    slice key = bare.size > 0 && bare.size <= TEXT_MAX ? text_key(s, bare, NULL, 0) : SLICE_EMPTY;
+
+    *cached = key.size > 0 ? find_block_command(s, key) : NULL;
+    if (*cached != NULL) {
+        (*cached)->references++;
+        *out = (struct parse_result){1, ARENA_NEW(s->scratch, struct parse_statement)};
+        *out->statements = (struct parse_statement){.node = (*cached)->node, .text = bare};
+        return STATUS_OK;
+    }
+    TRY_RETURN(parse_query_in(&s->context, s->scratch, text, out));
+    if (key.size > 0 && out->count == 1 && is_block_command(out->statements->node) &&
+        slice_eq(out->statements->text, bare))
+        return keep_block_command(s, key, bare);
+    return STATUS_OK;
+}
+
+/* ---- Close and Describe ---- */
 
 void session_close_statement(struct sql_session *s, const char *name)
 {
