@@ -14,6 +14,10 @@
     X(PREPARED_PART_SIZE, 2 << 20, 4096, 64 << 10)                                                 \
     /* A worker leaves further locks to the store thread, if they form a batch. */                 \
     X(WORKER_LOCKS_MAX, 512, 1, 16)                                                                \
+    /* So many requests form such a batch. */                                                      \
+    X(BATCH_LOCKS_MIN, 32, 1, 8)                                                                   \
+    /* Frequently written rows that the store thread shares with the workers. */                   \
+    X(RECENT_ROWS, 512, 1, 8)                                                                      \
     /* More locks are released in a fiber, which yields. */                                        \
     X(RELEASED_LOCKS_MAX, 1000, 1, 32)                                                             \
     /* The bytes after which a store leaves the rest of a batch unanswered. */                     \

@@ -12,9 +12,6 @@
 #include "kv/knobs.h"
 #include "kv/to_fast_path.h"
 
-/* The worker takes fewer locks than this itself, however many the transaction holds. */
-enum { BATCH_LOCKS_MIN = 32 };
-
 /* The worker creates it, and the thread that ends it last frees it. */
 struct kv_proxy {
     struct kv_txn            txn;
@@ -369,7 +366,8 @@ static size_t MAY_YIELD serve_items_here(struct kv *kv, struct kv_txn *t, struct
         if (i % 16 == 15 && env_yield_due(running_worker))
             env_yield(running_worker);
         if (item->kind == KV_ITEM_LOCK)
-            is_served = may_lock = may_lock && (count < BATCH_LOCKS_MIN || !prefers_batches(t)) &&
+            is_served = may_lock = may_lock &&
+                                   !(prefers_batches(t) && KNOB_REACHED(count, BATCH_LOCKS_MIN)) &&
                                    locks_item_here(kv, t, &read, item, a);
         else
             is_served = reads_item_here(kv, t, &read, item, a);

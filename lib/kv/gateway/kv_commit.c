@@ -510,9 +510,9 @@ static bool is_full(const struct parts *p, const struct part *part)
     return part != p->parts[0] && KNOB_REACHED(part->size, PREPARED_PART_SIZE);
 }
 
-/* Fix the bounds of all parts before any is filled, because a range clear precedes the keys that it
- * covers, and is divided at the same bounds. Keys come in order. */
-static status choose_bounds(struct parts *p, slice encoded)
+/* Create the parts for the operations, whose keys come in order. If `fills`, add each operation to
+ * its part. Otherwise end each part when it would be full. */
+static status cut_ops(struct parts *p, slice encoded, bool fills)
 {
     struct part    *part = NULL;
     struct batch_op op;
@@ -521,40 +521,33 @@ static status choose_bounds(struct parts *p, slice encoded)
         if (count % YIELD_EVERY == 0)
             env_yield(p->kv->env);
         if (op.kind == BATCH_CLEAR_RANGE) {
-            TRY_RETURN(cut_clear(p, op.key, op.end, false));
+            TRY_RETURN(cut_clear(p, op.key, op.end, fills));
             continue;
         }
-        if (part != NULL && key_is_below(op.key, part->end) && is_full(p, part))
+        if (!fills && part != NULL && key_is_below(op.key, part->end) && is_full(p, part))
             part->end = arena_copy(p->arena, op.key);
         if (part == NULL || !key_is_below(op.key, part->end))
             TRY_RETURN(part_of(p, op.key, &part));
-        part->size += op.key.size + op.value.size + OP_OVERHEAD;
-    }
-    return STATUS_OK;
-}
-
-static status cut(struct parts *p, slice encoded)
-{
-    struct part    *part = NULL;
-    struct batch_op op;
-
-    TRY_RETURN(choose_bounds(p, encoded));
-    for (size_t count = 1; batch_take_op(&encoded, &op); count++) {
-        if (count % YIELD_EVERY == 0)
-            env_yield(p->kv->env);
-        if (op.kind == BATCH_CLEAR_RANGE) {
-            TRY_RETURN(cut_clear(p, op.key, op.end, true));
-            continue;
-        }
-        if (part == NULL || !key_is_below(op.key, part->end))
-            TRY_RETURN(part_of(p, op.key, &part));
-        if (op.kind == BATCH_PUT)
+        if (!fills)
+            part->size += op.key.size + op.value.size + OP_OVERHEAD;
+        else if (op.kind == BATCH_PUT)
             TRY_RETURN(engine_batch_put(&part->batch, op.key, 0, op.value));
         else
             TRY_RETURN(engine_batch_delete(&part->batch, op.key, 0));
     }
+    return STATUS_OK;
+}
+
+/* If a part can become full, fix all bounds before any part is filled. A range clear precedes the
+ * keys that it covers, and is divided at the same bounds. */
+static status cut(struct parts *p, slice encoded)
+{
+    if (encoded.size >= KNOB(PREPARED_PART_SIZE))
+        TRY_RETURN(cut_ops(p, encoded, false));
+    TRY_RETURN(cut_ops(p, encoded, true));
     for (size_t i = 0; i < p->count; i++) {
-        part = p->parts[i];
+        struct part *part = p->parts[i];
+
         if (part->has_latch)
             continue;
         part->has_latch = true;

@@ -152,25 +152,30 @@ void advisory_sweep(struct sql_session *s)
     advisory_release_unused(s);
 }
 
-void advisory_undo_statement(struct sql_session *s)
+/* Forget what the running replay has locked, or else the running statement. */
+static void forget_counts(struct sql_session *s, bool of_replay)
 {
     struct advisory_lock *l;
 
     for (size_t at = 0; (l = next_lock(s, &at)) != NULL;) {
-        l->count -= MIN(l->count, l->new_count);
-        l->new_count = 0;
+        if (of_replay) {
+            l->replay_count = 0;
+        } else {
+            l->count -= MIN(l->count, l->new_count);
+            l->new_count = 0;
+        }
         s->advisory.has_unused |= !is_used(l);
     }
 }
 
+void advisory_undo_statement(struct sql_session *s)
+{
+    forget_counts(s, false);
+}
+
 void advisory_end_replay(struct sql_session *s)
 {
-    struct advisory_lock *l;
-
-    for (size_t at = 0; (l = next_lock(s, &at)) != NULL;) {
-        l->replay_count = 0;
-        s->advisory.has_unused |= !is_used(l);
-    }
+    forget_counts(s, true);
 }
 
 void advisory_end_since(struct sql_session *s, txn_savepoint_id savepoint)
@@ -435,7 +440,8 @@ static status unlock(const struct named_lock *n, unsigned flags, datum *out)
     struct advisory_lock *l = n->held;
     bool                  is_replay = replay_is_running(s);
 
-    /* A replay releases only the locks that it has taken itself, or its digest differs. */
+    /* A replay can unlock only what it has locked itself. For any other lock, the call returns
+     * false. The step's digest then differs from the original's, which ends the replay. */
     out->b = l != NULL && (is_replay ? l->replay_count : l->count) > 0;
     if (!out->b) {
         s->context.notice(&s->context, "WARNING",

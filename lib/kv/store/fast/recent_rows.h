@@ -14,7 +14,8 @@
 
 #include "storage/engine.h"
 
-enum { RECENT_ROWS = 512, RECENT_ROW_WORDS = 64 };
+/* The knob RECENT_ROWS is the number of slots in use. */
+enum { RECENT_SLOTS = 512, RECENT_ROW_WORDS = 64 };
 
 /* A row in private memory. It is as large as a slot. */
 struct recent_copy {
@@ -25,11 +26,11 @@ struct recent_copy {
 };
 
 struct recent_rows {
-    _Atomic uint64_t serials[RECENT_ROWS];
-    _Atomic uint64_t wanted[RECENT_ROWS]; /* key hashes; hints, which order nothing */
-    _Atomic uint64_t slots[RECENT_ROWS][RECENT_ROW_WORDS];
+    _Atomic uint64_t serials[RECENT_SLOTS];
+    _Atomic uint64_t wanted[RECENT_SLOTS]; /* key hashes; hints, which order nothing */
+    _Atomic uint64_t slots[RECENT_SLOTS][RECENT_ROW_WORDS];
     /* Owned by the store thread. */
-    uint64_t         hashes[RECENT_ROWS]; /* of the keys in the slots */
+    uint64_t         hashes[RECENT_SLOTS]; /* of the keys in the slots */
     uint64_t         serial_last;
     bool             keeps_stale; /* FAST_BUG_STALE_ROW */
 };
