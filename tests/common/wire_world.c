@@ -185,6 +185,25 @@ bool wire_world_settle(struct wire_world *w, uint64_t us)
     return sim_run_until(w->sim, has_settled, w, us) == SIM_DONE;
 }
 
+static bool has_no_memory(void *arg)
+{
+    struct sql_counters counters;
+
+    sql_server_counters(((struct wire_world *)arg)->sql, &counters);
+    return counters.memory_bytes == 0;
+}
+
+/* Shared plans outlive the last session by up to two seconds. */
+static void let_plans_expire(struct wire_world *w)
+{
+    struct env *env = wire_world_server_env(w);
+
+    if (fiber_self(env) == NULL)
+        (void)sim_run_until(w->sim, has_no_memory, w, 3 * SECOND_US);
+    else if (!has_no_memory(w))
+        st_clear(env_sleep_us(env, 3 * SECOND_US));
+}
+
 void wire_world_check(struct wire_world *w)
 {
     struct txn_stats    stats;
@@ -193,10 +212,11 @@ void wire_world_check(struct wire_world *w)
     txn_system_stats(w->txns, &stats);
     sql_server_counters(w->sql, &counters);
     ASSERT(counters.sessions == 0);
-    ASSERT(counters.memory_bytes == 0);
     ASSERT(stats.active == 0);
     ASSERT(lock_table_count(eval_locks(kv_evaluator(w->kv))) == 0);
     ASSERT(lock_table_waiter_count(eval_locks(kv_evaluator(w->kv))) == 0);
+    let_plans_expire(w);
+    ASSERT(has_no_memory(w));
 }
 
 struct env *wire_world_server_env(struct wire_world *w)
