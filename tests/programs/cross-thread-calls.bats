@@ -24,3 +24,13 @@ context_switches() { cat "/proc/$NODE_PID"/task/*/status | awk '/^voluntary/ { s
     echo "$switches context switches"
     ((switches < 25000))
 }
+
+@test "a worker takes uncontended advisory locks itself" {
+    start_node mem: --workers 2
+    calls() { curl -s "http://127.0.0.1:$HTTP_PORT/metrics" | awk '$1 ~ /env_thread_calls_total/ { sum += $2 } END { print sum }'; }
+    before=$(calls)
+    [ "$(q "select count(pg_advisory_xact_lock(i)) from generate_series(1, 20000) i;
+            select count(*) from pg_locks where locktype = 'advisory'")" = $'20000\n20000' ]
+    echo "$(($(calls) - before)) calls"
+    (($(calls) > before && $(calls) < before + 10000))
+}

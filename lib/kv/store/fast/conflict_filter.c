@@ -2,6 +2,7 @@
 
 #include "base/assert.h"
 #include "base/planted.h"
+#include "kv/lock/advisory_key.h"
 #include "kv/util/hash.h"
 #include "range/keys.h"
 
@@ -151,10 +152,15 @@ bool filter_span_is_clean(const struct conflict_filter *m, struct kv_span span, 
 
 /* ---- locks ---- */
 
+bool filter_locks_as_row(slice key)
+{
+    return key.data[0] == KEY_SPACE_TABLE || advisory_key_take(key, NULL);
+}
+
 filter_word *filter_lock_word(struct conflict_filter *m, slice key, uint64_t hash)
 {
-    return key.data[0] == KEY_SPACE_TABLE ? &m->keys[hash % FILTER_KEYS].locked
-                                          : &m->descriptors[hash % FILTER_DESCRIPTORS];
+    return filter_locks_as_row(key) ? &m->keys[hash % FILTER_KEYS].locked
+                                    : &m->descriptors[hash % FILTER_DESCRIPTORS];
 }
 
 void lock_word_enter(filter_word *word)

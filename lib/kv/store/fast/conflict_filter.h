@@ -55,6 +55,8 @@ bool filter_key_is_latched(const struct conflict_filter *m, uint64_t hash);
 
 /* ---- locks ---- */
 
+/* Whether a worker may reserve the key's lock word: that of a row or an advisory lock. */
+bool         filter_locks_as_row(slice key);
 /* The lock word of a row or a descriptor. */
 filter_word *filter_lock_word(struct conflict_filter *m, slice key, uint64_t hash);
 

@@ -186,7 +186,7 @@ void fast_note_lease(struct fast_path *f)
 static bool lock_concerns(slice key, enum lock_strength strength)
 {
     return key.size > 0 &&
-           (key.data[0] == KEY_SPACE_TABLE || (strength > LOCK_SHARE && is_leased_descriptor(key)));
+           (filter_locks_as_row(key) || (strength > LOCK_SHARE && is_leased_descriptor(key)));
 }
 
 static void lock_enter(void *ctx, slice key, uint64_t hash)

@@ -659,8 +659,7 @@ uint64_t fast_lock(struct fast_worker *worker, const struct fast_holder *h, stru
                    enum lock_keep keep)
 {
     ASSERT(l->key.size > 0 && l->strength != LOCK_NONE);
-    if ((l->key.data[0] != KEY_SPACE_TABLE && !is_shared_descriptor_lock(l)) ||
-        (l->note && !l->read))
+    if ((!filter_locks_as_row(l->key) && !is_shared_descriptor_lock(l)) || (l->note && !l->read))
         return 0;
     return lock_in_view(worker, h, l, keep);
 }
