@@ -145,8 +145,9 @@ def schema_changes() -> None:
 
 def custom_plans() -> None:
     sql = "select count(*) as marked from t where ($1::int = 0 or a = $1::int) and ($2::int = 0 or b = $2::int)"
-    Session().run("create table t as select k a, k % 2 + 1 b from generate_series(1, 100) k; create index on t (a); analyze t")
-    cases = [(("0", "0"), "100"), (("3", "0"), "1"), (("0", "1"), "50"), (("3", "1"), "0")]
+    # Too few rows for automatic ANALYZE, which would make the plans stale.
+    Session().run("create table t as select k a, k % 2 + 1 b from generate_series(1, 20) k; create index on t (a)")
+    cases = [(("0", "0"), "20"), (("3", "0"), "1"), (("0", "1"), "10"), (("3", "1"), "0")]
     for start in range(len(cases)):
         s = Session()
         for params, count in cases[start:] + cases[:start]:
@@ -168,6 +169,7 @@ def block_commands() -> None:
     equal(Session().value("select sum(k) from t"), "12")
 
 
+keeper = Session(database="postgres")  # a worker without sessions drops its plans
 for mode in MODES:
-    Session(database="postgres").run(f"create database {mode}")
+    keeper.run(f"create database {mode}")
     globals()[sys.argv[1]]()

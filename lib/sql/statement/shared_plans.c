@@ -156,6 +156,12 @@ void shared_plans_free(struct shared_plans *all)
 /* Sets all->key. */
 static bool finds_environment(struct shared_plans *all, const struct sql_context *c)
 {
+    enum { KEPT_SIZE = 64 << 10 }; /* the buffer is not charged to any account */
+
+    if (all->key.size > KEPT_SIZE) {
+        buf_deinit(&all->key);
+        buf_init(&all->key, all->heap);
+    }
     buf_reset(&all->key);
     return all->environment(c, &all->key);
 }
@@ -246,7 +252,7 @@ struct prepared *shared_plans_open(struct shared_plans *all, struct sql_context 
     struct shared_statement *s;
     struct prepared         *p;
 
-    if (!finds_environment(all, c))
+    if (key.size > all->size_max / SIZE_DIVISOR || !finds_environment(all, c))
         return NULL;
     buf_append_slice(&all->key, key);
     s = hmap_get(&all->by_key, buf_slice(&all->key));
