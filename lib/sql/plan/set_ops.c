@@ -2,13 +2,11 @@
 #include <math.h>
 #include <string.h>
 
+#include "sql/knobs.h"
 #include "sql/plan/demand.h"
 #include "sql/plan/ordering.h"
 
-enum {
-    MERGED_MAX = 256,          /* a merge reads a batch of each operand before its first row */
-    SHARED_GROUP_ROWS_MIN = 8, /* rows per group, for partial aggregation to pay off */
-};
+enum { SHARED_GROUP_ROWS_MIN = 8 }; /* rows per group, for partial aggregation to pay off */
 
 /* What each operand of a UNION ALL is asked for, and the answers. */
 struct operands {
@@ -168,7 +166,7 @@ static bool is_union_all(const struct set_op *op)
  * share with the scans below them. */
 static bool is_worth_merging(const struct level *lv, const struct operands *all)
 {
-    if (all->answers.count < all->count || all->count > MERGED_MAX)
+    if (all->answers.count < all->count || KNOB_EXCEEDED(all->count, MERGED_INPUTS_MAX))
         return false;
     for (size_t i = 0; i < all->count; i++)
         if (!sorts_all(all->answers.paths[i]))
