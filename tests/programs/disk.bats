@@ -110,7 +110,7 @@ state_of() { psql -X -q -At -v VERBOSITY=sqlstate -c "$1" 2>&1; }
 @test "TRUNCATE on a full disk frees space" {
     start_on_bad_disk
     q 'create table t (a int primary key, b text)'
-    q "insert into t select -i, repeat(md5(i::text), 100) from generate_series(1, 5000) i" # into a second segment
+    q "insert into t select -i, repeat(md5(i::text), 100) from generate_series(1, 5000) i on conflict do nothing" # no bulk load: into a second segment
     echo 100000 >"$BAD_DISK_FULL"
     fill
     q 'truncate t'

@@ -167,7 +167,8 @@ refused() {
     metric() { curl -sf "http://127.0.0.1:$HTTP_PORT/metrics" | awk -v name="$1" '$1 == name { print $2 }'; }
     [ "$(metric storage_flushes_total)" -eq 0 ]
     q "create table t (a int primary key, b text)"
-    q "insert into t select i, repeat(md5(i::text), 100) from generate_series(1, 12000) i" # more than a memtable
+    # More than a memtable. ON CONFLICT keeps it from being a bulk load, which would bypass the memtable.
+    q "insert into t select i, repeat(md5(i::text), 100) from generate_series(1, 12000) i on conflict do nothing"
     [ "$(metric storage_memtable_bytes)" -gt 1000000 ]
     end_node
     start_node "$BATS_TEST_TMPDIR/store"
