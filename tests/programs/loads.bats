@@ -66,3 +66,10 @@ SQL
     run -0 q "$(insert 0 1); set force_parallel_mode = on; explain analyze select sum(k) from o"
     [[ $output == *'Parallel: partial aggregates'* ]]
 }
+
+@test "a function in the WHERE of COPY sees the earlier rows" {
+    start_node "$BATS_TEST_TMPDIR/store"
+    q "create table t (k int primary key);
+       create function is_new(n int) returns bool language plpgsql as 'begin return not exists (select from t where k = n); end'"
+    [ "$(printf '1\n2\n1\n' | psql -X -c 'copy t from stdin where is_new(k)')" = 'COPY 2' ]
+}

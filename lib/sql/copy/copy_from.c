@@ -475,7 +475,8 @@ status copy_from(struct copy *c, slice text, uint64_t *rows)
         return status_new(ST_READ_ONLY_TRANSACTION,
                           "cannot execute COPY FROM in a read-only transaction");
     TRY_RETURN(c->sink->copy_in_begin(c->sink, copy_format_of(c), c->column_count));
-    f.feed.copied_count = (uint16_t)c->column_count;
+    if (f.filter == NULL || !copy_filter_sees_rows(f.filter)) /* otherwise it is no bulk load */
+        f.feed.copied_count = (uint16_t)c->column_count;
     f.feed.next = f.filter != NULL ? next_passing : next_row;
     f.values = ARENA_ARRAY(c->arena, datum, inserted_count(c));
     f.nulls = ARENA_ARRAY(c->arena, bool, inserted_count(c));

@@ -44,6 +44,8 @@ status copy_from(struct copy *c, slice text, uint64_t *rows) MUST_CHECK;
 /* The WHERE clause, in the COPY's arena. `text` is the statement's. */
 struct copy_filter;
 status copy_filter_new(struct copy *c, slice text, struct copy_filter **out) MUST_CHECK;
+/* Whether it may read the rows that the statement has inserted. */
+bool   copy_filter_sees_rows(const struct copy_filter *f);
 /* Fills in the computed columns. */
 status copy_filter_run(struct copy_filter *f, struct arena *a, datum *values, bool *nulls,
                        bool *passes) MUST_CHECK;

@@ -114,6 +114,11 @@ status copy_filter_new(struct copy *c, slice text, struct copy_filter **out)
     return st_ok(f->error) ? eval_compile(&f->context, e, &f->condition) : f->error;
 }
 
+bool copy_filter_sees_rows(const struct copy_filter *f)
+{
+    return f->context.is_order_sensitive;
+}
+
 status copy_filter_run(struct copy_filter *f, struct arena *a, datum *values, bool *nulls,
                        bool *passes)
 {
