@@ -1,10 +1,13 @@
 /* Any bytes as what nodes exchange for a distributed query: a fragment, a table, a list of buckets,
- * and rows. The first byte gives the number of joins, and whether they probe buckets.
+ * rows in both formats, and a join's key filter. The first byte gives the number of joins, and
+ * whether they probe buckets. It also picks the type of a column.
  *
  * No fragment is run. A node trusts another to send expressions whose types fit. */
 #include "base/assert.h"
 #include "sql/exec/distributed/repartition.h"
 #include "sql/exec/distributed/fragment.h"
+#include "sql/exec/distributed/packed_columns.h"
+#include "sql/exec/join/key_filter.h"
 #include "sql/types/datetime/timezone.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -74,6 +77,39 @@ static void read_fragment(struct arena *a, uint8_t kind, slice bytes)
     time_zones_free(c.time_zones);
 }
 
+/* As batches of one column. Each value can be read, and is valid for its type. */
+static void read_columns(struct arena *a, uint8_t kind, slice bytes)
+{
+    static const uint32_t      oids[] = {OID_BOOL, OID_INT2,    OID_INT4,   OID_INT8,
+                                         OID_DATE, OID_NUMERIC, OID_FLOAT8, OID_TEXT};
+    const struct type         *t = type_by_oid(oids[kind % ARRAY_LEN(oids)]);
+    struct row_shape           shape = {.count = 1, .types = &t};
+    struct packed_rows         rows = {bytes, BATCH_ROWS_MAX};
+    const struct vector_batch *b;
+    status                     st;
+
+    while (st_ok(st = columns_unpack(&rows, &shape, BATCH_ROWS_MAX, a, &b)))
+        for (size_t i = 0; i < b->live.count; i++)
+            ASSERT(vector_is_null(b->columns, i) ||
+                   type_value_is_sound(t, vector_value(b->columns, i, a)));
+    st_clear(st);
+}
+
+/* A filter is applied to the extreme keys and to some near zero. */
+static void read_key_filter(struct arena *a, slice bytes)
+{
+    static const int64_t     keys[] = {INT64_MIN, -1, 0, 1, 63, 64, 1000, INT64_MAX};
+    const struct key_filter *f = key_filter_decode(a, &bytes);
+    struct vector            v = {.type = OID_INT8, .form = VECTOR_INTS, .ints = keys};
+    struct live_rows         passed;
+
+    if (f == NULL)
+        return;
+    passed = key_filter_select(f, &v, all_rows(ARRAY_LEN(keys)), a);
+    for (size_t i = 0; i < passed.count; i++)
+        ASSERT(key_filter_may_have(f, keys[live_row(passed, i)], INT64_MAX));
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     slice              bytes = slice_from(slice_make(data, size), 1);
@@ -82,6 +118,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct bucket_list buckets;
 
     read_fragment(a, size > 0 ? data[0] : 0, bytes);
+    read_columns(a, size > 0 ? data[0] : 0, bytes);
+    read_key_filter(a, bytes);
     st_clear(fragment_decode_table(a, bytes, ARENA_NEW(a, struct fragment_table)));
     if (bucket_list_decode(bytes, &buckets))
         ASSERT(buckets.count > 0 && buckets.count <= BUCKETS_MAX);
