@@ -62,6 +62,12 @@ with w as (select a, 'x' k from f union select id, 'y' from f), v as (select * f
 with w as (select f.a from f, (values (1), (2)) g (a) where f.a = g.a + 2 group by 1) select * from w x, w y where 6 / (x.a - 1) = 3 and 6 / (y.a - 2) = 3;
 with w as (select 6 / (f.a - 1) q from f, (values (1), (2)) g (a) where f.a = g.a + 2 group by 1) select * from w x, w y where x.q = 3 and y.q = 2;
 with w as (select a, count(*) from f group by 1) select * from (with w as (select 1 a) select * from w where a = 1) i, w x, w y where x.a = 2 and y.a = 3;
+with w as (select a from f) select case when 0 <> 0 then (select count(*) from w where a > 6 / 0) end, (select count(*) from w where a = 1);
+prepare guarded (int) as with w as (select a from f) select count(*) from w where $1 <> 0 and a > 6 / $1 union all select count(*) from w where a = 1;
+execute guarded (2);
+execute guarded (0);
+execute guarded (3);
+execute guarded (null);
 
 set work_mem = '64kB';
 select id / 2, c, b, grouping(c, b), count(*), avg(n), max(d) from f group by rollup (id / 2, c, b);

@@ -55,15 +55,52 @@ static bool add_join_conditions(struct arena *a, const struct from_node *f, int 
     return (is_left && !keeps_right) || (is_right && !keeps_left);
 }
 
-/* PostgreSQL computes such an expression while it plans, so its error does not depend on rows. */
-static bool is_foldable(struct expr **place, void *ctx)
+/* Whether it is known, and not null. */
+static bool has_value(struct level *lv, struct expr *e, datum *out)
 {
-    struct expr *e = *place;
+    bool is_null, varies;
+
+    return known_value(lv, e, out, &is_null, &varies) && !is_null;
+}
+
+/* Whether it depends only on constants, and on parameters that fix_parameters() can fix. */
+static bool is_foldable(struct expr **place, void *lv)
+{
+    struct expr       *e = *place;
+    const struct type *t = type_by_oid(e->type);
 
     if (e->kind == EXPR_CALL)
         return e->call.fn->user == NULL && e->call.fn->volatility == VOLATILITY_IMMUTABLE &&
-               expr_walk_children(e, is_foldable, ctx);
-    return e->kind == EXPR_CONST || e->kind == EXPR_PARAM;
+               expr_walk_children(e, is_foldable, lv);
+    return e->kind == EXPR_CONST || (e->kind == EXPR_PARAM && t != NULL && t->compare != NULL &&
+                                     has_value(lv, e, &(datum){0}));
+}
+
+/* A call such as 10 / $1 that succeeds with the current values. A call that fails must stay with
+ * its reference, which may never evaluate it. */
+static bool is_safe_call(struct level *lv, struct expr *e)
+{
+    return e->kind == EXPR_CALL && is_foldable(&e, lv) && has_value(lv, e, &(datum){0});
+}
+
+/* Restrict the plan to the current values of the parameters. */
+static bool fix_parameters(struct expr **place, void *ctx)
+{
+    struct level         *lv = ctx;
+    struct expr          *e = *place;
+    struct param_estimate fixed = {.type = e->type, .order = '!', .value = e, .is_exact = true};
+
+    if (e->kind == EXPR_PARAM && has_value(lv, e, &fixed.exact)) {
+        fixed.exact = datum_copy(lv->p->a, type_by_oid(e->type), fixed.exact);
+        note_param_estimate(lv, &fixed);
+    }
+    return expr_walk_children(e, fix_parameters, lv);
+}
+
+static bool keep_calls_safe(struct expr **place, void *lv)
+{
+    return is_safe_call(lv, *place) ? fix_parameters(place, lv)
+                                    : expr_walk_children(*place, keep_calls_safe, lv);
 }
 
 struct target_cte {
@@ -84,19 +121,21 @@ static bool reads_plain_columns(struct expr **place, void *ctx)
            expr_walk_children(*place, reads_plain_columns, ctx);
 }
 
-static bool erase_foldable(struct expr **place, void *a)
+static bool erase_safe_calls(struct expr **place, void *ctx)
 {
-    if (!is_foldable(place, NULL))
-        return expr_walk_children(*place, erase_foldable, a);
-    *place = expr_null(a, (*place)->type, -1);
+    struct level *lv = ctx;
+
+    if (!is_safe_call(lv, *place))
+        return expr_walk_children(*place, erase_safe_calls, lv);
+    *place = expr_null(lv->p->a, (*place)->type, -1);
     return true;
 }
 
-static bool cannot_fail(struct arena *a, const struct expr *e)
+static bool cannot_fail(struct level *lv, const struct expr *e)
 {
-    struct expr *copy = plan_copy_expr(a, e);
+    struct expr *copy = plan_copy_expr(lv->p->a, e);
 
-    (void)expr_walk_children(copy, erase_foldable, a);
+    (void)expr_walk_children(copy, erase_safe_calls, lv);
     return expr_is_leakproof(copy);
 }
 
@@ -120,7 +159,7 @@ static struct expr *movable_filter(struct target_cte *t, struct reference r)
     for (size_t i = 0; i < all.count; i++) {
         struct expr *e = all.items[i];
 
-        if (!reads_plain_columns(&e, t) || !expr_has_kind(e, EXPR_COLUMN) || !cannot_fail(a, e))
+        if (!reads_plain_columns(&e, t) || !expr_has_kind(e, EXPR_COLUMN) || !cannot_fail(t->lv, e))
             continue;
         e = expr_map_columns(plan_copy_expr(a, e), 0, to_first_table, NULL);
         if (subquery_takes(t->lv, &t->rel, t->rel.ref->query, e))
@@ -150,6 +189,7 @@ static void filter_cte(struct level *lv, struct query *cte, const struct referen
     any = expr_new(a, EXPR_OR, OID_BOOL, -1, -1);
     any->list.args = arms.items;
     any->list.count = arms.count;
+    (void)keep_calls_safe(&any, lv);
     give_to_subquery(a, cte, arms.count == 1 ? arms.items[0] : any);
 }
 
