@@ -20,6 +20,10 @@ bool txn_memory_is_short(const struct txn *t);
 status MAY_YIELD txn_span_has_rows(struct txn *t, slice first, slice last, bool *has_any)
     MUST_CHECK;
 
+/* Whether a span lock at this key adds little contention: the transaction will probably end with
+ * this statement, it locks spans anyway, or the key is private. */
+bool txn_span_lock_is_cheap(const struct txn *t, slice key);
+
 /* Take one lock on the keys [first, last] of one index, for inserts that need no further checks.
  * *is_claimed is false if a key there has a value, has changed after the snapshot, has a write of
  * this transaction, or is locked by another. It never waits for a lock. */

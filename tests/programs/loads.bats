@@ -7,6 +7,8 @@ metric() { curl -s "http://127.0.0.1:$HTTP_PORT/metrics" | awk -v name="$1" '$1 
 
 # insert FIRST STEP: 5 MB in scattered order.
 insert() { echo "insert into t select $1 + $2 * (i * 7919 % 5000), repeat('x', 1000) from generate_series(1, 5000) i"; }
+# Even in a transaction block, those 5 MB are then enough for a span lock.
+start_with_early_spans() { LINERA_KNOBS=LOAD_DIRECT_SIZE_MIN=65536 start_node "$BATS_TEST_TMPDIR/store" --workers 2; }
 other() { echo "\\! psql -XAt -v VERBOSITY=sqlstate -c \"set lock_timeout = '$1'\" -c \"$2\" 2>&1 | tail -1"; }
 
 @test "loads give the errors and rows of PostgreSQL 15" {
@@ -33,7 +35,7 @@ other() { echo "\\! psql -XAt -v VERBOSITY=sqlstate -c \"set lock_timeout = '$1'
 }
 
 @test "a load locks its keys, but no existing row, and sees rows that were committed after its snapshot" {
-    start_node "$BATS_TEST_TMPDIR/store" --workers 2
+    start_with_early_spans
     q "create table t (k int primary key, pad text); insert into t values (-1, ''), (100001, '')"
     run -0 psql -XqAt -v VERBOSITY=sqlstate <<SQL
 begin; $(insert 0 2);
@@ -55,7 +57,7 @@ SQL
 }
 
 @test "after a load, a transaction still locks single rows of other tables, and scans them in parallel" {
-    start_node "$BATS_TEST_TMPDIR/store" --workers 2
+    start_with_early_spans
     q 'create table t (k int primary key, pad text); create table o as select generate_series(1, 1000) k'
     run -0 psql -XqAt <<SQL
 begin; update o set k = k where k in (1, 100); $(insert 0 1); update o set k = k where k = 2; delete from o where k in (200, 300);
@@ -72,4 +74,19 @@ SQL
     q "create table t (k int primary key);
        create function is_new(n int) returns bool language plpgsql as 'begin return not exists (select from t where k = n); end'"
     [ "$(printf '1\n2\n1\n' | psql -X -c 'copy t from stdin where is_new(k)')" = 'COPY 2' ]
+}
+
+@test "a load of a few MB in a transaction block leaves the keys between its own unlocked" {
+    start_node "$BATS_TEST_TMPDIR/store" --workers 2
+    q 'create table t (k int primary key, pad text)'
+    run -0 psql -XqAt <<SQL
+begin;
+$(insert 0 2);
+$(other 5s "insert into t values (11, '')")
+commit;
+SQL
+    [ "$output" = 'INSERT 0 1' ]
+    [ "$(metric storage_ingests_total)" = 0 ]
+    psql -Xq -c begin -c 'truncate t' -c "$(insert 0 2)" -c commit # nobody else sees the new storage
+    [ "$(metric storage_ingests_total)" = 1 ]
 }

@@ -330,8 +330,21 @@ static status flush_index(struct load_index *x, bool *is_direct)
     return txn_defer_end(l->c->txn, txn_load_close(direct, st));
 }
 
+/* A claimed span also blocks the keys between those of the load. Row ids have no such gaps. */
+static bool claims_would_block(const struct load_table *t)
+{
+    for (size_t i = table_layout_of(t->table)->desc->has_row_id; i < t->index_count; i++) {
+        const struct load_index *x = &t->indexes[i];
+
+        if (x->size > 0 && is_unique(x) &&
+            !txn_span_lock_is_cheap(t->load->c->txn, buf_slice(&x->first)))
+            return true;
+    }
+    return false;
+}
+
 /* Small SSTables are not worth their syncs. If they overlap existing entries, they also fill level
- * 0, so such a load must be as large as a memtable. */
+ * 0, so such a load must be as large as a memtable. So must a load that would block others. */
 static status is_worth_sstables(const struct load_table *t, bool *is_worth)
 {
     enum { OVERLAP_FACTOR = 8 };
@@ -343,6 +356,10 @@ static status is_worth_sstables(const struct load_table *t, bool *is_worth)
     *is_worth = KNOB_REACHED(size, LOAD_DIRECT_SIZE_MIN);
     if (!*is_worth || size / OVERLAP_FACTOR >= KNOB(LOAD_DIRECT_SIZE_MIN))
         return STATUS_OK;
+    if (claims_would_block(t)) {
+        *is_worth = false;
+        return STATUS_OK;
+    }
     for (const struct load_index *x = t->indexes + 1; x < t->indexes + t->index_count && !overlaps;
          x++)
         if (x->size > 0)
