@@ -97,6 +97,7 @@ state_of() { psql -X -q -At -v VERBOSITY=sqlstate -c "$1" 2>&1; }
     [ "$(q 'delete from t where a < 1500 returning 1' | wc -l)" = 500 ]
     q 'begin; delete from t where a < 1700; commit'
     [ "$(q 'select count(*) from t')" = $((ACKNOWLEDGED - 700)) ]
+    cat "$BATS_TEST_TMPDIR/node.err"
     [ "$(grep -vc "kept the worker" "$BATS_TEST_TMPDIR/node.err")" = 1 ] # the watchdog also reports a busy machine
     grep -q 'error the disk is full, the store refuses writes' "$BATS_TEST_TMPDIR/node.err"
     rm "$BAD_DISK_FULL"
