@@ -2,7 +2,7 @@
 
 #include "txn/knobs.h"
 #include "txn/leaf_internal.h"
-#include "txn/spill_internal.h"
+#include "txn/bulk/spill_internal.h"
 
 /* ---- the root ---- */
 

@@ -14,7 +14,7 @@
 #include "txn/exempt.h"
 #include "txn/fresh.h"
 #include "txn/global.h"
-#include "txn/load.h"
+#include "txn/bulk/load.h"
 #include "txn/knobs.h"
 #include "txn/pace.h"
 #include "txn/snapshots.h"

@@ -10,7 +10,7 @@
 #include "sql/eval/eval.h"
 #include "sql/table/table_feed.h"
 #include "sql/types/user.h"
-#include "txn/load.h"
+#include "txn/bulk/load.h"
 
 enum {
     PAIRS_PER_TURN = 64,

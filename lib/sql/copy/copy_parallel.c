@@ -16,7 +16,7 @@
 #include "sql/types/text/string.h"
 #include "sql/types/type.h"
 #include "sql/types/user.h"
-#include "txn/load.h"
+#include "txn/bulk/load.h"
 
 enum {
     HELPERS_MAX = 3, /* more would wait for the statement's thread */

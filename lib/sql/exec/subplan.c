@@ -11,8 +11,6 @@
 #include "sql/bind/pattern_order.h"
 #include "sql/eval/eval_internal.h"
 #include "sql/exec/cte_rows.h"
-#include "sql/exec/hash_parts.h"
-#include "sql/exec/op_vectors.h"
 #include "sql/exec/subplan_attempts.h"
 #include "sql/exec/subquery_cache.h"
 #include "sql/plan/rescan.h"
@@ -41,7 +39,6 @@ struct subplan_state {
     bool                   has_null_row;
     bool                   is_not_kept; /* not cached: it runs for each outer row */
     struct cte_rows        cte;
-    struct spill_file     *file;   /* of cte.tape */
     struct arena          *memo;   /* holds `inputs` and their `value` */
     struct kept_row        inputs; /* of the last run; see struct subplan */
     struct subquery_cache *cache;  /* NULL: none */
@@ -104,7 +101,7 @@ void subplans_close(struct execution *x)
         if (x->subplans[i] == NULL)
             continue;
         st_clear(x->subplans[i]->failure);
-        spill_close(x->subplans[i]->file);
+        spill_close(x->subplans[i]->cte.file);
         subquery_cache_free(x->subplans[i]->cache);
         arena_free(x->subplans[i]->memo);
         arena_free(x->subplans[i]->kept);
@@ -141,44 +138,11 @@ static status read_all(struct execution *x, struct subplan_state *s)
 
 /* ---- WITH ---- */
 
-/* Only a WITH query that runs once may spill. */
-static status store_cte_batch(struct subplan_state *s)
-{
-    struct column_store *store = &s->cte.store;
-    struct vector_batch *b;
-
-    TRY_RETURN(op_next_vectors(s->root, &b));
-    if (store->rows + b->live.count > STORE_ROWS_MAX)
-        return status_new(ST_LIMIT_EXCEEDED, "WITH query has %zu rows in memory, maximum is %d",
-                          store->rows + b->live.count, STORE_ROWS_MAX);
-    for (size_t i = 0; i < store->column_count; i++) {
-        TRY_RETURN(vector_load(&b->columns[i], b->live));
-        b->columns[i].type = store->columns[i].type;
-    }
-    column_store_append(store, b->columns, b->live, s->root->rows);
-    /* Rows without columns take no memory, so count a byte for each. */
-    if (s->plan->changes_by_round || s->plan->uses_outer ||
-        !hash_spill_wanted(s->root, MAX(arena_size(s->kept), store->rows)))
-        return STATUS_OK;
-    TRY_RETURN(spill_open(s->root, &s->file));
-    s->cte.tape = spill_tape_new(s->file, &s->shape);
-    return STATUS_OK;
-}
-
-static status spill_cte_batch(struct subplan_state *s)
-{
-    const struct batch *b;
-
-    TRY_RETURN(op_next(s->root, &b));
-    for (size_t i = 0; i < batch_live_count(b); i++)
-        TRY_RETURN(spill_write_row(s->cte.tape, b->columns, batch_live_row(b, i)));
-    return STATUS_OK;
-}
-
-/* Read one more batch. Sets `computed` after the last. */
+/* Read one more batch. Sets `computed` after the last. Only a WITH query that runs once may spill. */
 static status read_more(struct execution *x, struct subplan_state *s)
 {
-    status st = s->cte.tape != NULL ? spill_cte_batch(s) : store_cte_batch(s);
+    status st =
+        cte_rows_add_batch(&s->cte, s->root, !s->plan->changes_by_round && !s->plan->uses_outer);
 
     if (st == STATUS_NO_DATA) {
         s->computed = true;
@@ -189,23 +153,6 @@ static status read_more(struct execution *x, struct subplan_state *s)
     return sql_check_interrupts(x->c);
 }
 
-static size_t rows_so_far(const struct cte_rows *r)
-{
-    return r->store.rows + (r->tape != NULL ? (size_t)spill_tape_rows(r->tape) : 0);
-}
-
-static status start_cte(struct subplan_state *s)
-{
-    const struct plan_node *n = s->plan->node;
-    uint32_t               *types = ARENA_ARRAY(s->kept, uint32_t, n->output_count);
-
-    for (size_t i = 0; i < n->output_count; i++)
-        types[i] = n->outputs[i]->type;
-    column_store_init(&s->cte.store, s->kept, types, n->output_count);
-    s->started = true;
-    return op_rewind(s->root);
-}
-
 status cte_rows(struct execution *x, int subplan, size_t have, const struct cte_rows **out)
 {
     const struct subplan_attempts *t = attempts_of(x);
@@ -214,9 +161,12 @@ status cte_rows(struct execution *x, int subplan, size_t have, const struct cte_
     if (t != NULL && !is_finished(t->x->subplans[subplan]))
         TRY_RETURN(txn_refuse_attempt(x->c->txn));
     TRY_RETURN(state_of(t != NULL ? t->x : x, subplan, &s));
-    if (!s->started)
-        TRY_RETURN(start_cte(s));
-    while (!s->computed && rows_so_far(&s->cte) <= have)
+    if (!s->started) {
+        s->started = true;
+        cte_rows_begin(&s->cte, s->kept, s->plan->node, &s->shape);
+        TRY_RETURN(op_rewind(s->root));
+    }
+    while (!s->computed && cte_rows_count(&s->cte) <= have)
         TRY_RETURN(read_more(x, s));
     *out = &s->cte;
     return STATUS_OK;

@@ -13,7 +13,7 @@
 #include "sql/table/table_internal.h"
 #include "sql/table/table_load.h"
 #include "sql/table/table_shards.h"
-#include "txn/load.h"
+#include "txn/bulk/load.h"
 #include "txn/row_move.h"
 #include "txn/authors.h"
 

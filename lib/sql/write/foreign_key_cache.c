@@ -6,7 +6,7 @@
 #include "base/hmap.h"
 #include "sql/table/table_build.h"
 #include "sql/write/write_internal.h"
-#include "txn/load.h"
+#include "txn/bulk/load.h"
 
 enum { KEY_SIZE = 24, SLOTS_FIRST = 256, MEMORY_SHARE = 4 };
 

@@ -1,6 +1,6 @@
 /* An external merge sort for each index. Entries gather in memory. When they exceed the budget,
  * those of each index are sorted and become a tape in a temporary file. A *flush* merges the tapes
- * and the rest, and writes the result: as SSTables if it can (txn/load.h), else key by key.
+ * and the rest, and writes the result: as SSTables if it can (txn/bulk/load.h), else key by key.
  *
  * The value of an entry is followed by its row's tag. Sorting and merging are stable, so of two
  * equal keys the second is the duplicate. The duplicate of the earliest row is reported. */
@@ -14,7 +14,7 @@
 #include "sql/table/table_build.h"
 #include "sql/table/table_load.h"
 #include "txn/knobs.h"
-#include "txn/load.h"
+#include "txn/bulk/load.h"
 
 enum {
     TABLES_MAX = 256,

@@ -3,7 +3,7 @@
 #include "sql/exec/modify/bulk_load.h"
 #include "sql/exec/modify/modify_internal.h"
 #include "txn/knobs.h"
-#include "txn/load.h"
+#include "txn/bulk/load.h"
 
 static bool is_copy(const struct modify_op *o)
 {

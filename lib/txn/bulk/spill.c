@@ -17,9 +17,9 @@
 #include "range/keys.h"
 #include "txn/batch.h"
 #include "txn/knobs.h"
-#include "txn/load.h"
+#include "txn/bulk/load.h"
 #include "txn/speculate_internal.h"
-#include "txn/spill_internal.h"
+#include "txn/bulk/spill_internal.h"
 #include "txn/written.h"
 
 enum {

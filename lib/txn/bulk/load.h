@@ -1,8 +1,8 @@
-/* lib/txn/load.h: bulk loads, which write sorted keys directly to the SSTables that the commit
+/* lib/txn/bulk/load.h: bulk loads, which write sorted keys directly to the SSTables that the commit
  * ingests. They bypass the write buffer, the row locks, the log and the memtable
  * (docs/design/06-transactions.md). */
-#ifndef LINERA_TXN_LOAD_H
-#define LINERA_TXN_LOAD_H
+#ifndef LINERA_TXN_BULK_LOAD_H
+#define LINERA_TXN_BULK_LOAD_H
 
 #include "txn/txn.h"
 

@@ -3,7 +3,7 @@
  *
  * While the writing fiber runs, its block and `result` belong to that fiber and to the threads that
  * it calls. */
-#include "txn/load.h"
+#include "txn/bulk/load.h"
 
 #include "base/assert.h"
 #include "base/codec.h"
@@ -12,7 +12,7 @@
 #include "range/keys.h"
 #include "txn/batch.h"
 #include "txn/speculate_internal.h"
-#include "txn/spill_internal.h"
+#include "txn/bulk/spill_internal.h"
 
 enum { BLOCK_SIZE_MAX = 2 << 20, ENTRY_HEADER_SIZE = 8 };
 

@@ -1,6 +1,6 @@
-/* lib/txn/spill_internal.h: access to the spill runs by span, mainly for bulk loads (load.c). */
-#ifndef LINERA_TXN_SPILL_INTERNAL_H
-#define LINERA_TXN_SPILL_INTERNAL_H
+/* lib/txn/bulk/spill_internal.h: access to the spill runs by span, mainly for bulk loads (load.c). */
+#ifndef LINERA_TXN_BULK_SPILL_INTERNAL_H
+#define LINERA_TXN_BULK_SPILL_INTERNAL_H
 
 #include "txn/txn_internal.h"
 
