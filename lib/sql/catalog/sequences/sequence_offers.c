@@ -66,7 +66,7 @@ uint64_t sequence_offers_withdraw(struct sequence_offers *all, uint64_t storage_
 
 static void read_offer(const struct offer_slot *slot, struct sequence_offer *out)
 {
-    uint64_t words[OFFER_WORDS];
+    uint64_t words[OFFER_WORDS] = {0};
 
     for (size_t i = 0; i < OFFER_WORDS; i++)
         words[i] = atomic_load_explicit(&slot->words[i], memory_order_acquire);
