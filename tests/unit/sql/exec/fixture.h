@@ -248,13 +248,12 @@ static inline int compare_lines(const void *a, const void *b, void *ctx)
     return slice_cmp(*(const slice *)a, *(const slice *)b);
 }
 
-/* The rows as malloc'ed text; sorted as lines if the query has no order of its own. */
-static inline char *sql_answer(struct sql_fixture *s, const char *query, bool sorted)
+/* The result is malloc'ed. */
+static inline char *sorted_lines(const char *text)
 {
-    const char *text = sql_rows(s, query);
-    size_t      size = strlen(text), count = 0, at = 0;
-    slice      *lines = calloc(size + 1, sizeof *lines);
-    char       *out = calloc(1, size + 1);
+    size_t size = strlen(text), count = 0, at = 0;
+    slice *lines = calloc(size + 1, sizeof *lines);
+    char  *out = calloc(1, size + 1);
 
     while (*text != '\0') {
         const char *end = strchr(text, '\n');
@@ -262,14 +261,19 @@ static inline char *sql_answer(struct sql_fixture *s, const char *query, bool so
         lines[count++] = slice_make(text, (size_t)(end - text) + 1);
         text = end + 1;
     }
-    if (sorted)
-        sort_stable(NULL, lines, count, sizeof *lines, compare_lines, NULL);
+    sort_stable(NULL, lines, count, sizeof *lines, compare_lines, NULL);
     for (size_t i = 0; i < count; i++) {
         memcpy(out + at, lines[i].data, lines[i].size);
         at += lines[i].size;
     }
     free(lines);
     return out;
+}
+
+/* The rows as malloc'ed text; sorted as lines if the query has no order of its own. */
+static inline char *sql_answer(struct sql_fixture *s, const char *query, bool sorted)
+{
+    return sorted ? sorted_lines(sql_rows(s, query)) : strdup(sql_rows(s, query));
 }
 
 #endif
