@@ -31,6 +31,8 @@ END
 @test "parallel helpers share the limit" {
     q 'create table t as select md5(i::text) from generate_series(1, 100000) i'
     q 'analyze t'
+    # The block cache and the first use of each thread take 8 MiB, which --sql-memory does not cover.
+    for _ in {1..16}; do q 'select max(reverse(md5)) from t'; done
     stays_within_limit 12 4 'select max(repeat(md5, 30000)) is null from t'
 }
 

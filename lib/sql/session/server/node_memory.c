@@ -7,6 +7,7 @@
  * limit. */
 #include "base/account_pool.h"
 #include "sql/exec/parallel/gather.h"
+#include "sql/exec/parallel/worker_pool.h"
 #include "sql/session/server/workers_internal.h"
 
 enum {
@@ -172,11 +173,19 @@ static struct sql_session *session_at_work(const struct sql_server *s)
     return NULL;
 }
 
-/* Uses the true total. A reclaim request hides part of it from each pool, and an overdraft can
- * outlast its request. */
+/* The true usage. A reclaim request hides part of it from each pool, and an overdraft can outlast
+ * its request. Parallel helpers are charged to their statements only between batches. */
+static size_t most_used_by_others(struct sql_server *s)
+{
+    const struct pool_member *m = s->background.worker_pool;
+
+    return used_by_others(s) +
+           (m != NULL ? atomic_load_explicit(worker_pool_memory(m), memory_order_relaxed) : 0);
+}
+
 static bool is_exhausted(struct sql_server *s, size_t asked)
 {
-    size_t                    used = node_memory_own(s) + used_by_others(s);
+    size_t                    used = node_memory_own(s) + most_used_by_others(s);
     const struct sql_session *asker = used + asked > s->account.limit ? session_at_work(s) : NULL;
 
     return asker != NULL && mem_pool_is_exhausted(&s->account, used, &asker->account, asked);
@@ -229,7 +238,7 @@ static void reclaim_in_pool(struct sql_server *s, size_t used_max)
     if (UNLIKELY(pool->used > used_max))
         give_back_here(s, pool, used_max);
     if (UNLIKELY(is_exhausted(s, asked)))
-        count_foreign(s, used_by_others(s));
+        count_foreign(s, most_used_by_others(s));
     else if (pool->used > used_max && node_memory_own(s) <= used_max)
         request_reclaim(s, used_max);
     publish_usage(s, pool->used <= used_max ? asked : 0, PUBLISH_DELTA_MIN);
