@@ -14,6 +14,8 @@
     X(LOAD_BATCH_SIZE, 1 << 30, 1 << 10, 64 << 10)                                                 \
     /* A load writes its entries after so many spills, instead of spilling again. */               \
     X(LOAD_SPILLS_MAX, 64, 1, 8)                                                                   \
+    /* Partitions in one load. The rows of further ones are inserted one by one. */                \
+    X(LOAD_TABLES_MAX, 256, 1, 4)                                                                  \
     /* A load of so many bytes writes SSTables directly. */                                        \
     X(LOAD_DIRECT_SIZE_MIN, 4 << 20, 8 << 10, 64 << 10)                                            \
     /* Rows in a cursor's first request. Each further request doubles that. */                     \

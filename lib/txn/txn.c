@@ -14,7 +14,6 @@
 #include "txn/exempt.h"
 #include "txn/fresh.h"
 #include "txn/global.h"
-#include "txn/bulk/load.h"
 #include "txn/knobs.h"
 #include "txn/pace.h"
 #include "txn/snapshots.h"
@@ -709,11 +708,6 @@ bool txn_is_private(const struct txn *t, slice key)
             return true;
     }
     return false;
-}
-
-bool txn_span_lock_is_cheap(const struct txn *t, slice key)
-{
-    return t->is_brief || txn_locks_spans(t) || txn_is_private(t, key);
 }
 
 status txn_add_hook(struct txn *t, txn_hook_fn *fn, void *arg)

@@ -350,6 +350,9 @@ status MAY_YIELD txn_overwrite(struct txn *t, slice key, slice value) MUST_CHECK
  * write one other key, whose lock then covers both. For example, a row covers its index entries. */
 status MAY_YIELD txn_write_covered(struct txn *t, slice key, slice value) MUST_CHECK;
 
+/* The errors of txn_put() that depend on neither locks nor memory. */
+status MAY_YIELD txn_check_write(struct txn *t, slice key, slice value) MUST_CHECK;
+
 struct txn_existing {
     bool  exists;       /* the key already has a value, so nothing was written */
     slice value;        /* that value, a copy in the caller's arena */

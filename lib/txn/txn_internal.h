@@ -302,7 +302,6 @@ status MAY_YIELD txn_enter(struct txn *t) MUST_CHECK;
 /* Call after a read that found nothing. txn_delete_range() leaves no versions, so the result is
  * valid only if the transaction still holds the lock that excludes such deletions. */
 status MAY_YIELD txn_confirm_absence(struct txn *t) MUST_CHECK;
-status MAY_YIELD txn_check_write(struct txn *t, slice key, slice value) MUST_CHECK;
 /* Read at `ts` from now on, with a full uncertainty interval above it. */
 void             txn_begin_snapshot(struct txn *t, hlc_ts ts);
 /* Take the read timestamp if there is none: `ts`, or now when that is 0. */

@@ -58,7 +58,7 @@ static status write_pair(struct plain_copy *x, slice key, slice value)
     buf_append_slice(&x->key, key);
     if (x->load == NULL)
         return txn_put(txn, buf_slice(&x->key), value);
-    TRY_RETURN(txn_check_loaded(txn, buf_slice(&x->key), value));
+    TRY_RETURN(txn_check_write(txn, buf_slice(&x->key), value));
     return txn_load_add(x->load, buf_slice(&x->key), value);
 }
 

@@ -35,6 +35,11 @@ static uint64_t digits_at(slice key, size_t offset)
     return get_u64be(bytes);
 }
 
+uint64_t entry_batch_lead(const struct entry_batch *b, slice key)
+{
+    return digits_at(key, b->prefix_size);
+}
+
 size_t entry_batch_add(struct entry_batch *b, slice key, slice value, bool is_unique)
 {
     size_t              size = offsetof(struct batch_entry, bytes) + key.size + value.size;

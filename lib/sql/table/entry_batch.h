@@ -19,6 +19,8 @@ size_t         entry_batch_add(struct entry_batch *b, slice key, slice value, bo
 /* A stable sort. A large batch is sorted on another thread. */
 void MAY_YIELD entry_batch_sort(struct entry_batch *b, struct env *env);
 /* The slices point into the arena. Returns the entry's `is_unique`. */
-bool entry_batch_get(const struct entry_batch *b, size_t position, slice *key, slice *value);
+bool     entry_batch_get(const struct entry_batch *b, size_t position, slice *key, slice *value);
+/* A number that sorts like the key, but may be equal for different keys (base/tournament.h). */
+uint64_t entry_batch_lead(const struct entry_batch *b, slice key);
 
 #endif

@@ -28,11 +28,6 @@ bool txn_may_load(const struct txn *t)
            t->kv.global.count == 0 && t->pinned == NULL && bulk_can_ingest(t->system->bulk);
 }
 
-status txn_check_loaded(struct txn *t, slice key, slice value)
-{
-    return txn_check_write(t, key, value);
-}
-
 /* ---- claiming a span ---- */
 
 static status has_own_writes(struct txn *t, struct kv_span span, bool *has_any)
@@ -65,13 +60,17 @@ status txn_span_has_rows(struct txn *t, slice first, slice last, bool *has_any)
     return STATUS_OK;
 }
 
+bool txn_span_lock_is_cheap(const struct txn *t, slice key)
+{
+    return t->is_brief || txn_locks_spans(t) || txn_is_private(t, key);
+}
+
 /* The span is locked only if it looks empty, so that the lock blocks no writer of existing rows. */
 status txn_claim_empty_span(struct txn *t, slice first, slice last, bool *is_claimed)
 {
     SCOPED(arena) struct arena *a = arena_new(env_heap(t->system->env), NULL);
     struct kv_span              span = {first, key_next(a, last)};
     bool                        is_used;
-    hlc_ts                      now;
 
     *is_claimed = false;
     TRY_RETURN(txn_enter(t));
@@ -84,14 +83,10 @@ status txn_claim_empty_span(struct txn *t, slice first, slice last, bool *is_cla
     if (t->must_guard_insert)
         TRY_RETURN(txn_guard_insert(t, first));
     TRY_RETURN(txn_span_has_rows(t, first, last, &is_used));
-    if (is_used || !kv_lock_span(t->system->kv, &t->kv, first, last))
+    if (!is_used)
+        TRY_RETURN(spill_lock_span(t, span, is_claimed));
+    if (!*is_claimed)
         return STATUS_OK;
-    TRY_RETURN(hlc_now(t->system->clock, &now));
-    TRY_RETURN(txn_fail(t, kv_refresh(t->system->kv, t->id, &span, 1, t->read_ts, now, &is_used)));
-    if (is_used)
-        return STATUS_OK;
-    *is_claimed = true;
-    t->floor_ts = MAX(t->floor_ts, t->read_ts + 1); /* above the span's tombstones */
     /* As in txn_note_insert_read(): a rollback would release the lock, but not the knowledge. */
     if (savepoint_shows_undone(t->savepoint)) {
         t->has_read = t->snapshot_used = true;

@@ -10,9 +10,6 @@
  * call. */
 bool txn_may_load(const struct txn *t);
 
-/* The errors of txn_put() that depend on neither locks nor memory. */
-status MAY_YIELD txn_check_loaded(struct txn *t, slice key, slice value) MUST_CHECK;
-
 /* Whether more than half of a memory limit of the transaction is in use. */
 bool txn_memory_is_short(const struct txn *t);
 
@@ -36,7 +33,7 @@ struct txn_load;
  * transaction must not read, write or use its cursors until txn_load_close(). */
 status MAY_YIELD txn_load_open(struct txn *t, struct txn_load **out) MUST_CHECK;
 /* As txn_write_covered() of a value: the key is claimed, or another key's lock covers it. Keys must
- * ascend, belong to one index, and have passed txn_check_loaded(). The slices are copied. */
+ * ascend, belong to one index, and have passed txn_check_write(). The slices are copied. */
 status MAY_YIELD txn_load_add(struct txn_load *l, slice key, slice value) MUST_CHECK;
 /* Wait until all keys are written, and free the load. Returns `st` if that is an error. After an
  * error, the statement must be rolled back. Accepts NULL. */

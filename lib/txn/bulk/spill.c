@@ -502,29 +502,37 @@ bool txn_locks_spans(const struct txn *t)
     return t->spilled != NULL && !t->spilled->has_only_loads;
 }
 
+status spill_lock_span(struct txn *t, struct kv_span span, bool *is_claimed)
+{
+    bool   changed;
+    hlc_ts now;
+
+    *is_claimed = false;
+    if (!kv_lock_span(t->system->kv, &t->kv, span.start,
+                      slice_make(span.end.data, span.end.size - 1)))
+        return STATUS_OK;
+    TRY_RETURN(hlc_now(t->system->clock, &now));
+    TRY_RETURN(txn_fail(t, kv_refresh(t->system->kv, t->id, &span, 1, t->read_ts, now, &changed)));
+    *is_claimed = !changed;
+    t->floor_ts = MAX(t->floor_ts, t->read_ts + 1); /* above the span's versions */
+    return STATUS_OK;
+}
+
 status txn_lock_seen_span(struct txn *t, slice first, slice last)
 {
     struct spilled *s = t->spilled;
-    struct kv_span  span;
-    bool            changed;
-    hlc_ts          now;
 
     ASSERT(txn_locks_spans(t));
     TRY_RETURN(txn_enter(t));
     s->has_claim = false;
-    if (t->read_ts == 0 || txn_is_private(t, first) ||
-        !kv_lock_span(t->system->kv, &t->kv, first, last))
+    if (t->read_ts == 0 || txn_is_private(t, first))
         return STATUS_OK;
     buf_set(&s->claim_start, first);
     buf_set(&s->claim_end, last);
     buf_append(&s->claim_end, "", 1);
-    span = (struct kv_span){buf_slice(&s->claim_start), buf_slice(&s->claim_end)};
-    TRY_RETURN(hlc_now(t->system->clock, &now));
-    TRY_RETURN(txn_fail(t, kv_refresh(t->system->kv, t->id, &span, 1, t->read_ts, now, &changed)));
-    s->has_claim = !changed;
     s->claim_stage = t->kv.owner.stage;
-    t->floor_ts = MAX(t->floor_ts, t->read_ts + 1);
-    return STATUS_OK;
+    return spill_lock_span(
+        t, (struct kv_span){buf_slice(&s->claim_start), buf_slice(&s->claim_end)}, &s->has_claim);
 }
 
 bool spill_has_claimed(const struct txn *t, slice key)

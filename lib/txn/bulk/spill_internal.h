@@ -14,4 +14,8 @@ status MAY_YIELD spill_has_entries(struct txn *t, struct kv_span span, bool *has
 status MAY_YIELD spill_begin_run(struct txn *t, struct engine_runs **runs, uint64_t *revision)
     MUST_CHECK;
 
+/* Lock a span whose end is key_next() of its last key, without waiting. *is_claimed: the lock was
+ * granted, and the span has no version above the snapshot. */
+status MAY_YIELD spill_lock_span(struct txn *t, struct kv_span span, bool *is_claimed) MUST_CHECK;
+
 #endif

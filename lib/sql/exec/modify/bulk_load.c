@@ -8,6 +8,7 @@
 
 #include "base/assert.h"
 #include "base/sort.h"
+#include "base/tournament.h"
 #include "sql/exec/flat_row.h"
 #include "sql/exec/spill.h"
 #include "sql/table/entry_batch.h"
@@ -17,7 +18,6 @@
 #include "txn/bulk/load.h"
 
 enum {
-    TABLES_MAX = 256,
     TAG_SIZE = 8,
     TAPE_HEADER_SIZE = FLAT_SIZE_BYTES + 4, /* then the key's size, the key and the value */
     SPILL_SIZE_MIN = 1 << 20,               /* when memory is short */
@@ -54,8 +54,8 @@ struct bulk_load {
     size_t              size, size_max;
     struct spill_file  *file; /* NULL: there are no tapes */
     size_t              spill_count;
-    struct load_table  *tables[TABLES_MAX];
-    size_t              table_count;
+    struct load_table **tables;
+    size_t              table_count, table_capacity;
     bool                only_checks; /* the statement will fail */
     bool                has_failed;  /* in a spill or a flush */
     struct {
@@ -181,8 +181,8 @@ static status spill_batches(struct bulk_load *l)
 /* ---- merging ---- */
 
 struct merge_input {
-    slice                key, value;
-    struct spill_reader *reader; /* NULL: the batch */
+    slice                key, value; /* the key is empty after the last entry */
+    struct spill_reader *reader;     /* NULL: the batch */
     struct arena        *scratch;
     size_t               next; /* in the batch */
 };
@@ -190,79 +190,77 @@ struct merge_input {
 struct merge {
     const struct load_index *index;
     struct merge_input      *inputs; /* oldest first */
-    struct merge_input     **heap;   /* of those that have an entry; the least is first */
-    size_t                   heap_count;
+    struct tournament        tournament;
 };
 
 static status advance(const struct merge *m, struct merge_input *in)
 {
-    slice row;
+    slice  row;
+    status st;
 
+    in->key = SLICE_EMPTY;
     if (in->reader == NULL) {
-        if (in->next == m->index->batch.count)
-            return STATUS_NO_DATA;
-        (void)entry_batch_get(&m->index->batch, in->next++, &in->key, &in->value);
+        if (in->next < m->index->batch.count)
+            (void)entry_batch_get(&m->index->batch, in->next++, &in->key, &in->value);
         return STATUS_OK;
     }
-    TRY_RETURN(spill_read_flat(in->reader, in->scratch, &row));
+    st = spill_read_flat(in->reader, in->scratch, &row);
+    if (!st_ok(st))
+        return st == STATUS_NO_DATA ? STATUS_OK : st;
     in->key = slice_make(row.data + TAPE_HEADER_SIZE, get_u32le(row.data + FLAT_SIZE_BYTES));
     in->value = slice_from(row, TAPE_HEADER_SIZE + in->key.size);
     return STATUS_OK;
 }
 
-static bool is_before(const struct merge_input *a, const struct merge_input *b)
+static uint64_t lead_of(const struct merge *m, const struct merge_input *in)
 {
-    int order = slice_cmp(a->key, b->key);
-
-    return order != 0 ? order < 0 : a < b;
+    return in->key.size > 0 ? entry_batch_lead(&m->index->batch, in->key) : UINT64_MAX;
 }
 
-static void sift_down(struct merge *m, size_t at)
+static bool is_before(const void *merge, size_t x, size_t y)
 {
-    struct merge_input *in = m->heap[at];
+    const struct merge_input *inputs = ((const struct merge *)merge)->inputs;
+    int                       order;
 
-    for (size_t child; (child = 2 * at + 1) < m->heap_count; at = child) {
-        child += child + 1 < m->heap_count && is_before(m->heap[child + 1], m->heap[child]);
-        if (!is_before(m->heap[child], in))
-            break;
-        m->heap[at] = m->heap[child];
-    }
-    m->heap[at] = in;
+    if (inputs[x].key.size == 0 || inputs[y].key.size == 0)
+        return inputs[x].key.size > 0;
+    order = slice_cmp(inputs[x].key, inputs[y].key);
+    return order != 0 ? order < 0 : x < y;
 }
 
 static status merge_open(struct merge *m)
 {
     const struct load_index *x = m->index;
     const struct bulk_load  *l = x->owner->load;
+    size_t                   count = x->tape_count + 1;
 
-    m->inputs = ARENA_ARRAY(l->entries, struct merge_input, x->tape_count + 1);
-    m->heap = ARENA_ARRAY(l->entries, struct merge_input *, x->tape_count + 1);
-    for (size_t i = 0; i <= x->tape_count; i++) {
+    m->inputs = ARENA_ARRAY(l->entries, struct merge_input, count);
+    m->tournament = tournament_make(ARENA_ARRAY(l->entries, struct player, count), count);
+    for (size_t i = 0; i < count; i++) {
         struct merge_input *in = &m->inputs[i];
 
         if (i < x->tape_count) {
             in->scratch = arena_new(env_heap(l->c->env), &l->op->x->account);
             TRY_RETURN(spill_read_open(x->tapes[i], true, &in->reader));
-        } else if (x->batch.count == 0) {
-            break;
         }
         TRY_RETURN(advance(m, in));
-        m->heap[m->heap_count++] = in;
+        tournament_enter(m->tournament, (struct player){lead_of(m, in), i}, is_before, m);
     }
-    for (size_t i = m->heap_count / 2; i-- > 0;)
-        sift_down(m, i);
     return STATUS_OK;
 }
 
-static status merge_next(struct merge *m)
+/* The input that has the least entry. */
+static struct merge_input *merge_least(const struct merge *m)
 {
-    status st = advance(m, m->heap[0]);
+    return &m->inputs[tournament_winner(m->tournament)];
+}
 
-    if (st == STATUS_NO_DATA)
-        m->heap[0] = m->heap[--m->heap_count];
-    else
-        TRY_RETURN(st);
-    sift_down(m, 0);
+static status merge_next(const struct merge *m)
+{
+    struct merge_input *in = merge_least(m);
+
+    TRY_RETURN(advance(m, in));
+    tournament_replay(m->tournament, lead_of(m, in), is_before, m);
     return STATUS_OK;
 }
 
@@ -278,16 +276,16 @@ static void merge_close(struct merge *m)
 
 /* `direct` is NULL if the entries are written key by key. In a claimed span, a statement that fails
  * need not write them at all. */
-static status write_merged(struct load_index *x, struct merge *m, bool is_claimed,
+static status write_merged(struct load_index *x, const struct merge *m, bool is_claimed,
                            struct txn_load *direct)
 {
     struct bulk_load      *l = x->owner->load;
     SCOPED(buf) struct buf previous = {.heap = env_heap(l->c->env)};
     bool                   checks = is_unique(x);
 
-    for (size_t count = 0; m->heap_count > 0; count++) {
-        slice    key = m->heap[0]->key;
-        slice    value = slice_make(m->heap[0]->value.data, m->heap[0]->value.size - TAG_SIZE);
+    for (size_t count = 0; merge_least(m)->key.size > 0; count++) {
+        const struct merge_input *in = merge_least(m);
+        slice    key = in->key, value = slice_make(in->value.data, in->value.size - TAG_SIZE);
         uint64_t tag = get_u64le(value.data + value.size);
 
         x->on_duplicate.tag = tag;
@@ -429,7 +427,7 @@ static status add_entry(struct entry_sink *sink, size_t index, slice key, struct
     struct load_table *t = CONTAINER_OF(sink, struct load_table, sink);
     struct load_index *x = &t->indexes[index];
 
-    TRY_RETURN(txn_check_loaded(t->load->c->txn, key, buf_slice(value)));
+    TRY_RETURN(txn_check_write(t->load->c->txn, key, buf_slice(value)));
     buf_put_u64le(value, t->tag);
     t->load->size += entry_batch_add(&x->batch, key, buf_slice(value), false);
     x->size += key.size + value->size;
@@ -453,6 +451,7 @@ static struct load_table *add_table(struct bulk_load *l, struct write_target *ta
         buf_init(&t->indexes[i].first, env_heap(l->c->env));
         buf_init(&t->indexes[i].last, env_heap(l->c->env));
     }
+    ARENA_GROW(l->op->x->arena, l->tables, l->table_count, l->table_capacity);
     return l->tables[l->table_count++] = t;
 }
 
@@ -462,8 +461,9 @@ status bulk_load_prepare(struct bulk_load *l, struct write_target *target,
 {
     struct load_table *t = *table;
 
-    *is_ready = t != NULL || (l->table_count < TABLES_MAX && write_is_unobserved(target) &&
-                              table_suits_load(write_target_table(target)));
+    *is_ready =
+        t != NULL || (!KNOB_REACHED(l->table_count, LOAD_TABLES_MAX) &&
+                      write_is_unobserved(target) && table_suits_load(write_target_table(target)));
     if (!*is_ready)
         return STATUS_OK;
     if (t == NULL)
