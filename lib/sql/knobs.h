@@ -36,6 +36,10 @@
     X(MERGED_INPUTS_MAX, 256, 2, 4)                                                                \
     /* Arms of an OR from which one index range is derived. */                                     \
     X(RANGE_ARMS_MAX, 32, 1, 4)                                                                    \
+    /* The equalities of an OR with more arms are joined by column. */                             \
+    X(LONG_OR_ARMS, 16, 1, 3)                                                                      \
+    /* A WITH query with more references does not receive their filters. */                        \
+    X(CTE_REFERENCES_MAX, 32, 1, 2)                                                                \
     /* Expression nodes that a statement may plan a second time, for parameterized loops. */       \
     X(REPLANNED_NODES_MAX, 20000, 16, 512)                                                         \
     /* Bytes of dictionary strings for one column of a scan. */                                    \
@@ -50,6 +54,8 @@
     X(GROUP_ARRAY_ROWS_MIN, 16, 1, 4)                                                              \
     /* Rows per group for which a batch is partitioned before it is aggregated. */                 \
     X(GROUP_PARTITION_ROWS_MIN, 16, 1, 2)                                                          \
+    /* Grouping sets that are computed from one another, at most. Each has its own batches. */     \
+    X(ROLLUP_STAGES_MAX, 12, 2, 3)                                                                 \
     /* The cost of a probe side that is worth a runtime filter. */                                 \
     X(JOIN_FILTER_COST_MIN, 2000, 1, 16)                                                           \
     /* A hash join never swaps its sides for a smaller table. */                                   \
@@ -72,6 +78,10 @@
     X(DISTRIBUTED_COST_MIN, 20000, 4, 256)                                                         \
     /* A remote fragment stops after so many bytes, and is resumed by another call. */             \
     X(DISTRIBUTED_OUTPUT_SIZE, 1 << 20, 64, 4096)                                                  \
+    /* Bytes of buffered answers, and of those that are expected. */                               \
+    X(DISTRIBUTED_AHEAD_SIZE, 32 << 20, 4 << 10, 512 << 10)                                        \
+    /* Bytes of the runtime filters of joins. Each task gets a copy. */                            \
+    X(DISTRIBUTED_FILTERS_SIZE, 256 << 10, 16, 1024)                                               \
     /* Elements from which an IN list is hashed. */                                                \
     X(HASHED_IN_LIST_MIN, 9, 1, 3)                                                                 \
     /* Equalities from which an OR is hashed. */                                                   \

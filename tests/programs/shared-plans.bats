@@ -3,6 +3,7 @@
 
 load common
 
+# One worker, so that all sessions use the same cache.
 setup() { LINERA_WORKERS=1 start_node; }
 play() { /usr/bin/python3 "$BATS_TEST_DIRNAME/shared_plan_cases.py" "$1" "$HTTP_PORT"; }
 

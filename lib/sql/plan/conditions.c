@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "sql/catalog/named/routine.h"
+#include "sql/knobs.h"
 #include "sql/plan/planner_internal.h"
 
 /* ---- what a condition costs ---- */
@@ -283,7 +284,7 @@ double implied_selectivity(struct level *lv, const struct expr *e)
 
 /* ---- long ORs ---- */
 
-enum { LONG_OR_ARMS = 16, LISTED_COLUMNS_MAX = 8 };
+enum { LISTED_COLUMNS_MAX = 8 };
 
 /* The column that an arm equates with a value that cannot fail; NULL: it is no such equality. */
 static struct expr *equated_column(const struct level *lv, struct expr *arm)
@@ -313,7 +314,8 @@ struct expr *or_by_columns(struct level *lv, struct expr *e)
     struct arena *a = lv->p->a;
     struct exprs  columns = {0}, lists[LISTED_COLUMNS_MAX] = {{0}}, others = {0}, arms = {0};
 
-    if (e->kind != EXPR_OR || e->list.count <= LONG_OR_ARMS || e->guard != 0 || !expr_is_stable(e))
+    if (e->kind != EXPR_OR || !KNOB_EXCEEDED(e->list.count, LONG_OR_ARMS) || e->guard != 0 ||
+        !expr_is_stable(e))
         return e;
     for (size_t i = 0; i < e->list.count; i++) {
         struct expr *column = equated_column(lv, e->list.args[i]);

@@ -22,7 +22,9 @@ def random_query(g, a, b):
     query = g.pick(
         f"select {of_a}, {aggregate(g, a, 'a.')} from {a} a where {where}",
         f"select a.{key}, {of_a} from {a} a where {where} group by {g.pick('1', f'rollup (a.{key})')}",
+        f"select a.k, a.{key}, {of_a} from {a} a where {where} group by {g.pick('rollup', 'cube')} (a.k, a.{key})",
         f"select * from {a} where {g.condition(a)}",
+        f"select id, k from {a} where " + " or ".join(f"{g.pick('id', 'id', 'k')} = {g.randrange(99)}" for _ in range(g.pick(4, 40))),
         f"select {key} from {a} where {g.condition(a)}",
         f"select a.id, a.{key} from {a} a where {where} order by 2 {g.pick('asc', 'desc')}, 1 limit {g.pick(1, 20, 500)} offset {g.pick(0, 9)}",
         f"select a.k, {of_a}, {of_b} from {a} a {g.pick('', 'left', 'right', 'full')} join {b} b on b.id = a.{g.pick('id', 'k')} "
@@ -37,6 +39,7 @@ def random_query(g, a, b):
         f"select a.id, rank() over w, sum(a.id) over w from {a} a where {where} window w as (partition by a.k order by a.{key})",
         f"select id, k from {a} {g.pick('union', 'intersect', 'except all')} select id, k from {b}",
         f"with w as materialized (select * from {a} a where {where}) select {of_a} from w a join w b on b.id = a.id + 1",
+        f"with w as (select a.k, {of_a} n from {a} a group by 1) select * from w x join w y on y.k = x.k + 1 where x.k < 9 and y.k in (2, 5, 30)",
     )
     return query if a.last_id + b.last_id < 500 else f"select count(*), sum(hashtext(q::text)) from ({query}) q"
 

@@ -14,8 +14,7 @@
 #include <string.h>
 
 #include "sql/func/aggregate/aggregate_split.h"
-
-enum { STAGES_MAX = 12 }; /* each has its own batches */
+#include "sql/knobs.h"
 
 struct stage {
     struct plan_node node;
@@ -24,12 +23,12 @@ struct stage {
 };
 
 struct rollup {
-    struct op   *op;
-    struct stage stages[STAGES_MAX];
-    size_t       count, at;
-    bool         has_input;
-    struct batch raw;
-    struct batch absent; /* the keys, all null */
+    struct op    *op;
+    struct stage *stages;
+    size_t        count, at;
+    bool          has_input;
+    struct batch  raw;
+    struct batch  absent; /* the keys, all null */
 };
 
 /* ---- planning the stages ---- */
@@ -196,7 +195,7 @@ static void plan_stage(struct rollup *r, struct set_list *rest)
                                                .may_spill = true}};
     plan_keys(a, whole, before, s);
     finest = finest_set(whole, *rest, s->keys, keys);
-    if (finest == rest->count || r->count == STAGES_MAX) {
+    if (finest == rest->count || KNOB_REACHED(r->count, ROLLUP_STAGES_MAX)) {
         plan_sets(a, whole, *rest, s);
         plan_calls(a, whole, before, *rest, &s->node);
         rest->count = 0;
@@ -251,6 +250,7 @@ status rollup_open(struct op *op, struct rollup **out)
         return STATUS_OK;
     r = ARENA_NEW(x->arena, struct rollup);
     r->op = op;
+    r->stages = ARENA_ARRAY(x->arena, struct stage, MIN(rest.count, KNOB(ROLLUP_STAGES_MAX)));
     rest.numbers = ARENA_ARRAY(x->arena, size_t, rest.count);
     for (size_t i = 0; i < rest.count; i++)
         rest.numbers[i] = i;

@@ -16,14 +16,14 @@
 #include "sql/exec/distributed/task_prober.h"
 #include "sql/exec/distributed/task_call.h"
 #include "sql/exec/parallel/worker_pool.h"
+#include "sql/knobs.h"
 #include "txn/historical.h"
 
 enum {
-    WINDOW_MIN = 2,            /* running tasks per node, even if it has no idle worker */
-    AHEAD_SIZE_MAX = 32 << 20, /* of buffered answers, and of those that are expected */
-    AHEAD_MAX = 64,            /* ranges examined to find work for idle nodes */
-    MISSES_MAX = 3,            /* consecutive unusable answers */
-    FALLBACK_ROWS = 32768,     /* read locally before looking for the leaseholder again */
+    WINDOW_MIN = 2,        /* running tasks per node, even if it has no idle worker */
+    AHEAD_MAX = 64,        /* ranges examined to find work for idle nodes */
+    MISSES_MAX = 3,        /* consecutive unusable answers */
+    FALLBACK_ROWS = 32768, /* read locally before looking for the leaseholder again */
     TINY_ROWS = 2,
 };
 
@@ -211,13 +211,14 @@ static size_t size_of_task(const struct dispatch *d, const struct task *p)
 }
 
 /* The first task always starts, because all others wait for it. The tasks that follow it directly
- * are exempt from AHEAD_SIZE_MAX, which answers from far ahead may have used up. */
+ * are exempt from DISTRIBUTED_AHEAD_SIZE, which answers from far ahead may have used up. */
 static bool may_send(const struct dispatch *d, const struct task *p, size_t position, size_t size)
 {
     const struct node_report *r = report_of(d, p->node);
     unsigned                  window = MAX(r->window, (unsigned)WINDOW_MIN);
 
-    return position == 0 || (r->running < window && (position < window || size < AHEAD_SIZE_MAX) &&
+    return position == 0 || (r->running < window &&
+                             (position < window || !KNOB_REACHED(size, DISTRIBUTED_AHEAD_SIZE)) &&
                              has_memory_to_spare(&d->x->account, size + d->call_size));
 }
 
@@ -239,7 +240,7 @@ static struct task *start_tasks(struct dispatch *d)
             size += size_of_task(d, p);
         }
         if (p->state == PLACED && p->is_inline && own == NULL &&
-            (position == 0 || size < AHEAD_SIZE_MAX / 2))
+            (position == 0 || size < KNOB(DISTRIBUTED_AHEAD_SIZE) / 2))
             own = p;
     }
     return own;

@@ -22,7 +22,6 @@ enum {
     PARTITIONS_MAX = 1024,
     LOCATED_MAX = 256, /* remote ranges that are located in advance */
     FORCED_PARTS = 3,
-    JOIN_FILTERS_SIZE_MAX = 256 << 10, /* each task gets a copy */
 };
 
 struct placement {
@@ -166,7 +165,7 @@ static slice encode_join_filters(const struct distributed *d)
     SCOPED(buf) struct buf filters = {.heap = arena_heap(d->arena)};
 
     if (d->source.steps[0]->node->kind == PLAN_SCAN)
-        join_filters_encode(d->source.steps[0], JOIN_FILTERS_SIZE_MAX, &filters);
+        join_filters_encode(d->source.steps[0], KNOB(DISTRIBUTED_FILTERS_SIZE), &filters);
     return arena_copy(d->arena, buf_slice(&filters));
 }
 

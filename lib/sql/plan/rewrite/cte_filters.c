@@ -2,7 +2,7 @@
  * the WITH query they may see more rows, so a condition moves only if no row can make it fail. */
 #include "sql/plan/rewrite/cte_filters.h"
 
-enum { REFERENCES_MAX = 32 };
+#include "sql/knobs.h"
 
 struct reference {
     const struct query *q;
@@ -195,7 +195,8 @@ static void filter_cte(struct level *lv, struct query *cte, const struct referen
 
 static bool may_take_filter(const struct cte *cte)
 {
-    return cte->query != NULL && cte->ref_count > 0 && cte->ref_count <= REFERENCES_MAX &&
+    return cte->query != NULL && cte->ref_count > 0 &&
+           !KNOB_EXCEEDED((size_t)cte->ref_count, CTE_REFERENCES_MAX) &&
            cte->materialize != CTE_MATERIALIZED && cte->recursive == NULL &&
            query_takes_conditions(cte->query);
 }
