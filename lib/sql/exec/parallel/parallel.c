@@ -15,6 +15,7 @@
 /* Costs are the planner's: about 1 for a row that is scanned. */
 enum {
     MORSEL_COST = 32768,
+    REMOTE_MORSEL_COST_MIN = 16384,
     MORSELS_PER_THREAD_MIN = 8,
     MORSELS_MAX = 1024,
     FORCED_MORSELS = 8,
@@ -179,18 +180,28 @@ static status accept_remote_rows(const struct parallel *p, bool *is_accepted)
     return STATUS_OK;
 }
 
-static status cut_scan(struct parallel *p, bool *is_possible)
+static status cut_morsels(const struct parallel *p, double count_min, struct morsels *out)
 {
-    struct parallel_job *j = p->job;
-    double               wanted =
-        MAX(p->cost / MORSEL_COST, (double)MORSELS_PER_THREAD_MIN * (p->helpers_max + 1));
+    double                wanted = MAX(p->cost / MORSEL_COST, count_min);
     struct morsel_request r = {.scan = p->source.scan,
                                .count = p->is_forced ? FORCED_MORSELS
                                                      : (size_t)MIN(wanted, (double)MORSELS_MAX),
                                .key_parts = p->key_parts};
-    struct morsels        m;
 
-    TRY_RETURN(morsels_cut(&r, j->arena, &m));
+    return morsels_cut(&r, p->job->arena, out);
+}
+
+/* Small morsels balance the threads, but each remote one costs a round trip. */
+static status cut_scan(struct parallel *p, bool *is_possible)
+{
+    struct parallel_job *j = p->job;
+    double               count_min = (double)MORSELS_PER_THREAD_MIN * (p->helpers_max + 1);
+    double               remote_count = MAX(p->cost / REMOTE_MORSEL_COST_MIN, 2);
+    struct morsels       m;
+
+    TRY_RETURN(cut_morsels(p, count_min, &m));
+    if (!m.are_led_here && remote_count < count_min)
+        TRY_RETURN(cut_morsels(p, remote_count, &m));
     j->morsels = m.spans;
     j->morsel_count = (uint32_t)m.count;
     j->is_taken = arena_zalloc(j->arena, m.count, sizeof *j->is_taken);
