@@ -250,6 +250,7 @@ static void class_join(struct level *lv, struct eq_classes *s, struct expr *x, s
         if (s->count == ARRAY_LEN(s->classes))
             return; /* more than enough; the rest stays as written */
         cx = &s->classes[s->count++];
+        *cx = (struct eq_class){0}; /* a merge leaves a copy of the last class here */
     } else if (cx == NULL) {
         cx = cy;
     } else if (cy != NULL && cx != cy) {
