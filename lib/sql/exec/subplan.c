@@ -34,10 +34,10 @@ struct subplan_state {
     bool                   null;
     struct kept_row       *rows;
     size_t                 count, capacity;
-    struct row_table      *table;   /* hashed: the distinct rows without nulls */
-    status                 failure; /* hashed: of the row after those in the table */
-    bool                   has_null_row;
-    bool                   is_not_kept; /* not cached: it runs for each outer row */
+    struct row_table      *table;          /* hashed: the distinct rows without nulls */
+    status                 failure;        /* hashed: of the row after those in the table */
+    size_t                 null_row_count; /* hashed: those with a null come first in `rows` */
+    bool                   is_not_kept;    /* not cached: it runs for each outer row */
     struct cte_rows        cte;
     struct arena          *memo;   /* holds `inputs` and their `value` */
     struct kept_row        inputs; /* of the last run; see struct subplan */
@@ -49,7 +49,8 @@ struct subplan_site {
     const struct expr    *expr;
     struct subplan_state *state;
     struct eval         **left, **args;
-    struct fn_call       *ops; /* of ANY and ALL, one per column */
+    struct fn_call       *ops;   /* of ANY and ALL, one per column */
+    char                  order; /* row_comparison_order() of these; 0 for a single column */
 };
 
 /* ---- states ---- */
@@ -174,7 +175,7 @@ status cte_rows(struct execution *x, int subplan, size_t have, const struct cte_
 
 static void forget(struct subplan_state *s)
 {
-    s->computed = s->started = s->has_null_row = s->is_not_kept = false;
+    s->computed = s->started = s->is_not_kept = false;
     arena_reset(s->kept);
     s->rows = NULL;
     s->count = s->capacity = 0;
@@ -207,6 +208,8 @@ static void prepare_ops(struct subplan_site *site)
     const struct expr *e = site->expr;
     struct arena      *a = site->context->arena;
 
+    if (e->subquery.left_count > 1)
+        site->order = row_comparison_order(e->subquery.ops[0]->name);
     site->ops = ARENA_ARRAY(a, struct fn_call, e->subquery.left_count);
     for (size_t i = 0; i < e->subquery.left_count; i++) {
         uint32_t *types = ARENA_ARRAY(a, uint32_t, 2);
@@ -322,21 +325,13 @@ static status array_value(struct subplan_site *site, struct arena *a, datum *out
     return array_build(a, type_by_oid(t->element_oid), values, nulls, s->count, &out->s);
 }
 
-/* 0 for a single column. */
-static char row_order(const struct subplan_site *site)
-{
-    return site->expr->subquery.left_count > 1
-               ? row_comparison_order(site->expr->subquery.ops[0]->name)
-               : 0;
-}
-
 /* The first pair that differs decides the order. A null before that pair makes the result
  * unknown. */
 static void compare_ordered(const struct subplan_site *site, const datum *left,
                             const bool *left_nulls, const struct column *columns, size_t row,
                             datum *out, bool *null)
 {
-    char order = row_order(site);
+    char order = site->order;
     int  c = 0;
 
     *null = false;
@@ -357,7 +352,7 @@ static status compare_row(struct subplan_site *site, const datum *left, const bo
                           const struct column *columns, size_t row, struct arena *a, datum *out,
                           bool *null)
 {
-    char order = row_order(site);
+    char order = site->order;
     bool decides = order == '!';
 
     if (order != 0 && order != '=' && order != '!') {
@@ -502,10 +497,13 @@ static status add_to_table(struct subplan_site *site, const struct batch *b)
         hash = row_table_hash(s->table, values, nulls);
         if (row_table_find(s->table, hash, values, nulls) != NULL)
             continue;
-        s->has_null_row |= has_null;
         kept = row_keep(s->kept, &s->shape, b->columns, row);
         row_table_add(s->table, hash, kept);
         add_row(s, kept);
+        if (has_null) {
+            s->rows[s->count - 1] = s->rows[s->null_row_count];
+            s->rows[s->null_row_count++] = kept;
+        }
     }
     TRY_RETURN(mem_account_check(&site->state->x->account));
     return sql_check_interrupts(site->context->c);
@@ -521,7 +519,7 @@ static status build_table(struct subplan_site *site)
 
     arena_reset(s->kept);
     s->rows = NULL;
-    s->count = s->capacity = 0;
+    s->count = s->capacity = s->null_row_count = 0;
     st_clear(s->failure);
     s->failure = STATUS_OK;
     s->table = row_table_new(s->kept, s->shape.types, site->expr->subquery.left_count);
@@ -557,9 +555,9 @@ static status hashed_any(struct subplan_site *site, const datum *left, const boo
     }
     if (!st_ok(s->failure))
         return status_copy(s->failure);
-    if (site->expr->subquery.only_true || (!left_null && !s->has_null_row))
+    if (site->expr->subquery.only_true)
         return STATUS_OK;
-    for (size_t i = 0; i < s->count; i++) {
+    for (size_t i = 0; i < (left_null ? s->count : s->null_row_count); i++) {
         struct column columns[FUNCTION_ARGS_MAX];
         datum         v;
         bool          is_null;
@@ -573,6 +571,8 @@ static status hashed_any(struct subplan_site *site, const datum *left, const boo
             *null = true;
             return STATUS_OK;
         }
+        if (i % ROWS_PER_LOOK == ROWS_PER_LOOK - 1)
+            TRY_RETURN(eval_yield(site->context, ROWS_PER_LOOK));
     }
     return STATUS_OK;
 }

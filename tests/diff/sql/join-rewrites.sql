@@ -209,3 +209,11 @@ select u.id, t.u, t.c from u join totals t on t.u = u.id where u.id in (3, 900, 
 select u.id, f.id from u join feed f on f.u = u.id where u.id in (3, 900) order by f.id desc, u.id limit 3;
 select f.id from feed f where f.u = (select max(id) from u where id < 900) order by f.id limit 2;
 select l.* from u join latest l on l.u = u.id where u.name = 'n900' order by l.u limit 1;
+
+-- An equivalence class that begins after two others have merged has none of their members.
+create table pairs as select 1 as id, 7 as d;
+select count(*) from pairs a, pairs b, pairs c, pairs e where a.id = b.id and c.id = e.id and a.id = c.id and b.d = c.d;
+
+-- NOT IN on several columns, with nulls on either side.
+select x, y, (x, y) not in (values (1, 1), (null, 2), (3, 3), (4, null), (5, 5))
+  from (values (1), (3), (4), (9), (null)) a (x), (values (1), (2), (9), (null::int)) b (y);
