@@ -35,6 +35,14 @@ reads_at_most() {
 # blocks_read QUERY [SETUP]: the size of all keys and rows that it reads, in units of 8 kB.
 blocks_read() { q "${2:-}; explain (analyze, buffers, format json) $1" | jq '.[0].Plan."Shared Hit Blocks"'; }
 
+@test "groups that may all be dropped are not fetched row by row" {
+    shop
+    q 'create table narrow as select id, user_id, total from orders; create index on narrow (user_id); analyze narrow'
+    [[ $(q 'explain select user_id from narrow group by 1 having sum(total) > 999 order by 1 limit 5') != *'Index Scan'* ]]
+    [[ $(q 'explain select user_id, sum(total) from narrow where user_id > 3990.5 group by 1 order by 1 limit 1') != *'Index Scan'* ]]
+    reads_at_most 100 'select user_id, sum(total) from narrow group by 1 order by 1 limit 5'
+}
+
 @test "GROUP BY, DISTINCT and DISTINCT ON over an index stop at the LIMIT" {
     shop
     reads_at_most 100 'select user_id, sum(total) from orders group by 1 order by 1 limit 10'

@@ -385,19 +385,39 @@ static status grouping_node(struct level *lv, struct plan_node *input,
     return plan_grouping_sets(lv, n);
 }
 
+static bool lacks_key(struct expr **e, void *key)
+{
+    return !expr_equal(*e, key) && plan_walk_children(*e, lacks_key, key);
+}
+
+/* Whether the estimates cannot tell where in this order the first rows are: HAVING has no
+ * statistics, and a filter on the leading key may drop all early rows. */
+static bool may_start_late(const struct plan_node *n, struct plan_node *input,
+                           struct path_keys order)
+{
+    for (; input != NULL; input = input->left)
+        if (input->filter != NULL && !lacks_key(&input->filter, order.keys[0].expr))
+            return true;
+    return n->filter != NULL;
+}
+
 /* The input from which `n` can stream its first `rows` rows, if it gets them in this order. NULL:
- * it would need a full sort. */
+ * it would need a full sort, or is too risky. If it may read anything from its first rows to all,
+ * the geometric mean of the two costs gives the choice that is wrong by the smaller factor. */
 static struct plan_node *streamed_input(struct level *lv, const struct path_set *paths,
                                         const struct plan_node *n, struct path_keys order,
                                         double rows)
 {
+    struct demand     d = {.order = order, .rows = rows * MAX(1, n->left->rows / n->rows)};
     struct plan_node *input;
 
     if (rows == 0 || order.count == 0)
         return NULL;
-    input = best_ordered(
-        lv, paths, (struct demand){.order = order, .rows = rows * MAX(1, n->left->rows / n->rows)});
-    return sorts_all(input) ? NULL : input;
+    input = best_ordered(lv, paths, d);
+    if (sorts_all(input) || (may_start_late(n, input, order) &&
+                             cost_of_first(input, d.rows) * input->total > n->total * n->total))
+        return NULL;
+    return input;
 }
 
 static status plan_grouping(struct level *lv, const struct path_set *paths, struct path_set *out)
