@@ -8,6 +8,7 @@
 #include "kv/catalog_lease.h"
 #include "kv/gateway/gateway.h"
 #include "kv/knobs.h"
+#include "kv/store/eval/scan_rows.h"
 #include "kv/util/hash.h"
 #include "kv/read_lease.h"
 #include "kv/to_fast_path.h"
@@ -567,13 +568,20 @@ struct reading {
     bool                 is_observed; /* uncertainty is the same as at the leaseholder */
 };
 
+/* 0: the snapshot has not observed the clock of the lease's grantor. */
+static hlc_ts observed_at(const struct kv_txn *t, const struct read_lease *b)
+{
+    const struct kv_participant *c = participant_get(t, b->grantor);
+
+    return c != NULL && c->snapshot == t->snapshot ? c->observed : 0;
+}
+
 /* A snapshot's uncertainty ends at the leaseholder's clock as the snapshot first observed it. A
  * long transaction must observe it early, or later writes would advance its timestamp
  * repeatedly. */
 static bool bound_uncertainty(struct kv_txn *t, const struct read_lease *b, struct reading *r)
 {
-    const struct kv_participant *c = participant_get(t, b->grantor);
-    hlc_ts observed = c != NULL && c->snapshot == t->snapshot ? c->observed : 0;
+    hlc_ts observed = observed_at(t, b);
 
     r->is_observed = observed != 0 || r->request.read.limit == r->request.read.ts;
     r->request.read.observed =
@@ -697,25 +705,25 @@ bool read_lease_get(struct kv *kv, struct kv_txn *t, const struct kv_read *read,
            end_reading(kv, &r, out->found && out->ts > read->ts);
 }
 
-static size_t rows_wanted(const struct kv_scan *scan)
-{
-    return scan->rows_max + scan->block_rows_max;
-}
-
 /* A large batch is demand enough for a lease. It waits for the renewal, which takes the same round
- * trip as the batch would, but carries no rows. */
-static void MAY_YIELD await_lease(struct kv *kv, const struct reading *r, slice key)
+ * trip as the batch would, but carries no rows. False: the leaseholder must serve it anyway,
+ * because the scan will probably continue and has no observed timestamp. */
+static bool MAY_YIELD await_lease(struct kv *kv, const struct kv_txn *t, const struct reading *r,
+                                  slice key)
 {
     uint64_t           now_us = env_mono_us(kv->env), id;
     struct read_lease *b = lease_for(kv, key, DEMAND_MIN, now_us);
     uint64_t           until_us = now_us + kv->options.grace_us;
     status             st = STATUS_OK;
 
-    if (b == NULL || is_usable(b, r, now_us))
-        return;
+    if (b == NULL || (observed_at(t, b) == 0 && r->request.read.limit != r->request.read.ts))
+        return false;
+    if (is_usable(b, r, now_us))
+        return true;
     for (id = b->id; st_ok(st) && b != NULL && b->is_asking; b = lease_by_id(kv, id))
         st = env_wait(kv->env, &kv->follower->answered, until_us);
     st_clear(st);
+    return true;
 }
 
 bool read_lease_scan(struct kv *kv, struct kv_txn *t, const struct kv_read *read,
@@ -727,8 +735,9 @@ bool read_lease_scan(struct kv *kv, struct kv_txn *t, const struct kv_read *read
     if (global_set_has_key(t->global, scan->start))
         return note_global(t, gateway_global_scan(kv, read, scan));
     if (!read->untracked && !read->as_of &&
-        KNOB_REACHED(rows_wanted(scan), WORKER_SNAPSHOT_ROWS_MIN))
-        await_lease(kv, &r, scan->start);
+        KNOB_REACHED(scan_rows_wanted(scan), WORKER_SNAPSHOT_ROWS_MIN) &&
+        !await_lease(kv, t, &r, scan->start))
+        return false;
     if (!begin_reading(kv, t, scan->start, scan->end, &r) ||
         !local_follower_scan(kv->store, &r.request, scan))
         return false;
@@ -737,8 +746,8 @@ bool read_lease_scan(struct kv *kv, struct kv_txn *t, const struct kv_read *read
     if (!end_reading(kv, &r, scan->ended != KV_SCAN_DONE))
         return false;
     if ((b = lease_by_id(kv, r.id)) != NULL)
-        b->reads +=
-            (scan->ended == KV_SCAN_LIMIT ? rows_wanted(scan) : scan->row_count) / ROWS_PER_READ;
+        b->reads += (scan->ended == KV_SCAN_LIMIT ? scan_rows_wanted(scan) : scan->row_count) /
+                    ROWS_PER_READ;
     return true;
 }
 

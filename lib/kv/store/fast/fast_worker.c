@@ -412,9 +412,11 @@ static bool scan_view(struct fast_worker *worker, const struct fast_follower *b,
     if (!begin_reading(&a, &r) || ((scan->reverse || a.kind == WORKER_LEASE_READ) &&
                                    span_ends_before(a.worker_lease->span.end, scan->end)))
         return false;
-    cut = scan_cut_to(scan, a.worker_lease->span);
     /* A scan that continues needs the observed timestamp now. Later it would have to advance, and
-     * fail. */
+     * fail. A large one will probably continue. */
+    if (r.is_unobserved && KNOB_REACHED(scan_rows_wanted(scan), WORKER_SNAPSHOT_ROWS_MIN))
+        return false;
+    cut = scan_cut_to(scan, a.worker_lease->span);
     counts =
         (is_closed || span_is_clean(&a, scan)) &&
         reads_rows(worker, a.view->snapshot, (struct scan_source){.limit = r.limit}, read, scan) &&
