@@ -76,7 +76,10 @@ struct expr {
      * policy; higher: from views, innermost first; 0: none. It runs before any other condition that
      * can fail, unless that has a lower level. */
     uint8_t        guard;
-    bool           is_ascii; /* for fn_call.is_ascii: bind/expressions/collate.h sets it */
+    bool           is_ascii : 1; /* for fn_call.is_ascii: bind/expressions/collate.h sets it */
+    /* Planner: it runs a routine with side effects that is not in the tree: in the constraint of a
+     * domain, or as a step of an aggregate. */
+    bool           hides_effects : 1;
     /* For a routine call: the collation of its arguments if that differs from `collation`, else 0.
      * Also set for a built-in call that gets C from the type name. bind/expressions/collate.h sets
      * it. */

@@ -7,6 +7,8 @@
 #include "sql/bind/expressions/collate.h"
 #include "sql/eval/eval.h"
 #include "sql/eval/services.h"
+#include "sql/types/container/record.h"
+#include "sql/types/user.h"
 
 struct rule {
     const char  *name;
@@ -117,6 +119,37 @@ static status check_domain(struct sql_context *c, const struct type *t, datum v,
                               catalog_type_format(c->catalog, a, t->oid, -1), r->items[i].name);
     }
     return STATUS_OK;
+}
+
+static status fields_have_effects(struct sql_context *c, uint32_t type, bool *out)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(c->env), c->account);
+    const struct record_shape  *shape;
+
+    TRY_RETURN(record_shape_of(c, a, type, &shape));
+    for (size_t i = 0; shape != NULL && i < shape->count && !*out; i++)
+        TRY_RETURN(domain_checks_have_effects(c, shape->types[i], out));
+    return STATUS_OK;
+}
+
+status domain_checks_have_effects(struct sql_context *c, uint32_t type, bool *out)
+{
+    const struct type *t = type_oid_is_user(type) && c->catalog != NULL ? type_by_oid(type) : NULL;
+    struct rules      *r;
+
+    *out = false;
+    if (t == NULL)
+        return STATUS_OK;
+    TRY_RETURN(sql_check_stack(c));
+    TRY_RETURN(sql_maybe_yield(c));
+    if (t->kind == TYPE_COMPOSITE)
+        return fields_have_effects(c, type, out);
+    if (t->kind != TYPE_DOMAIN)
+        return domain_checks_have_effects(c, t->element_oid != 0 ? t->element_oid : t->subtype_oid,
+                                          out);
+    TRY_RETURN(find_rules(c, type, &r));
+    *out = r->context.effects > 0;
+    return *out ? STATUS_OK : domain_checks_have_effects(c, t->base_oid, out);
 }
 
 const struct sql_services sql_services = {.composite_shape = catalog_composite_shape,

@@ -15,4 +15,8 @@ struct statement_effects {
 /* Whether its calls must run row by row, once each, and only for rows that are consumed. */
 bool function_has_effects(const struct function *fn, struct statement_effects statement);
 
+/* Whether making a value of the type may check a domain whose constraint has side effects. */
+status MAY_YIELD domain_checks_have_effects(struct sql_context *c, uint32_t type, bool *out)
+    MUST_CHECK;
+
 #endif

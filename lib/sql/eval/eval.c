@@ -341,6 +341,12 @@ static void note_effect(struct eval_context *ec, const struct function *fn)
         is_volatile && (fn->user != NULL || strcmp(fn->name, "set_config") == 0);
 }
 
+void eval_note_hidden_effects(struct eval_context *ec)
+{
+    ec->effects++;
+    ec->is_order_sensitive = ec->changes_settings = true;
+}
+
 static status compile_call(struct eval *e)
 {
     const struct expr *x = e->expr;
@@ -627,7 +633,10 @@ status eval_compile(struct eval_context *ec, const struct expr *x, struct eval *
     e->context = ec;
     e->type = type_by_oid(x->type);
     TRY_RETURN(compile_kind(e));
-    keep_if_fixed(e);
+    if (UNLIKELY(x->hides_effects))
+        eval_note_hidden_effects(ec);
+    else
+        keep_if_fixed(e);
     *out = e;
     return STATUS_OK;
 }

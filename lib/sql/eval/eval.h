@@ -70,6 +70,8 @@ struct subquery_runner {
 
 /* Compile `e`. Its slots refer to the columns of the batches or rows that it will be given. */
 status eval_compile(struct eval_context *ec, const struct expr *e, struct eval **out) MUST_CHECK;
+/* For an expression with hides_effects that is not compiled here: an aggregate. */
+void   eval_note_hidden_effects(struct eval_context *ec);
 
 /* Less than, equal to or greater than 0, for values of two types that one operator compares. */
 int eval_compare(const struct eval_context *ec, const struct type *s, datum x, const struct type *t,

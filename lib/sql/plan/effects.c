@@ -3,20 +3,53 @@
 #include <string.h>
 
 #include "sql/bind/walk.h"
+#include "sql/catalog/named/routine.h"
 #include "sql/catalog/trigger.h"
 
 /* ---- the statement ---- */
 
 struct survey {
-    struct plan *plan;
-    size_t       timed_calls; /* they read the clock, or may do so, or take time */
+    struct sql_context *c;
+    struct plan        *plan;
+    size_t              timed_calls; /* they read the clock, or may do so, or take time */
+    status              st;
 };
+
+static bool is_volatile_routine(const struct survey *s, uint32_t oid)
+{
+    const struct named_desc *n = catalog_pin_routine(s->c->catalog, oid);
+
+    return n != NULL && n->routine->volatility == VOLATILITY_VOLATILE;
+}
+
+/* Casts and some built-in functions check the domains in their result. */
+static status find_hidden_effects(const struct survey *s, const struct expr *e, bool *out)
+{
+    const struct function *fn = expr_function(e);
+
+    *out = false;
+    if (fn != NULL && fn->user != NULL && fn->user->routine->kind == ROUTINE_AGGREGATE)
+        *out = is_volatile_routine(s, fn->user->routine->aggregate.transition) ||
+               is_volatile_routine(s, fn->user->routine->aggregate.final);
+    else if (e->kind == EXPR_CAST || (fn != NULL && strstr(fn->name, "populate_record") != NULL))
+        TRY_RETURN(domain_checks_have_effects(s->c, e->type, out));
+    return STATUS_OK;
+}
 
 static enum walk_step survey_call(struct expr **e, UNUSED int depth, void *ctx)
 {
     struct survey         *s = ctx;
     const struct function *fn = expr_function(*e);
+    bool                   hides_effects;
 
+    s->st = find_hidden_effects(s, *e, &hides_effects);
+    if (!st_ok(s->st))
+        return WALK_STOP;
+    if (hides_effects) {
+        (*e)->hides_effects = true;
+        s->plan->may_have_effects = s->plan->effects.calls_volatile_routine = true;
+        s->timed_calls++;
+    }
     if (fn == NULL || !function_has_effects(fn, (struct statement_effects){.orders_clock = true}))
         return WALK_INTO;
     s->plan->may_have_effects = true;
@@ -37,12 +70,13 @@ static bool fires_before_rows(const struct query *q)
     return false;
 }
 
-void plan_survey_effects(struct plan *p)
+status plan_survey_effects(struct sql_context *c, struct plan *p)
 {
-    struct survey s = {.plan = p, .timed_calls = fires_before_rows(p->query)};
+    struct survey s = {.c = c, .plan = p, .timed_calls = fires_before_rows(p->query)};
 
     (void)walk_query(p->query, 0, &(struct walker){.expr = survey_call, .ctx = &s});
     p->effects.orders_clock = s.timed_calls > 1;
+    return s.st;
 }
 
 /* ---- expressions ---- */
@@ -52,7 +86,8 @@ static enum walk_step stop_at_effect(struct expr **e, UNUSED int depth, void *ct
     const struct statement_effects *statement = ctx;
     const struct function          *fn = expr_function(*e);
 
-    return fn != NULL && function_has_effects(fn, *statement) ? WALK_STOP : WALK_INTO;
+    return (*e)->hides_effects || (fn != NULL && function_has_effects(fn, *statement)) ? WALK_STOP
+                                                                                       : WALK_INTO;
 }
 
 bool expr_has_effects(const struct plan *p, struct expr *e)

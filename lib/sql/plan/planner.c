@@ -399,7 +399,7 @@ static status plan_one(struct sql_context *c, struct arena *a, struct query *q,
     p->plan = ARENA_NEW(a, struct plan);
     p->plan->query = q;
     set_columns(p, q);
-    plan_survey_effects(p->plan);
+    TRY_RETURN(plan_survey_effects(p->c, p->plan));
     lv = level_new(p, NULL, q);
     TRY_RETURN(plan_level(lv, &p->plan->root));
     TRY_RETURN(resolve_plan(p, p->plan->root, p->plan->root->want, p->plan->root->want_count));

@@ -91,3 +91,18 @@ create sequence window_key;
 select i, nextval('window_key'), rank() over (order by nextval('window_key')) from generate_series(1, 3) i order by i desc;
 select nextval('window_key'), count(*) over (partition by nextval('window_key')) from generate_series(1, 3) i order by -i limit 2;
 select currval('window_key');
+-- A volatile function in a domain's constraint or in an aggregate sees the rows that the statement has written.
+create table chain (id int primary key, n int);
+create function has_row(n int) returns bool language plpgsql as 'begin return exists (select from chain where id = n); end';
+create domain successor as int check (value = 1 or has_row(value - 1));
+create domain unused as int check (not has_row(value));
+create type link as (n successor);
+insert into chain select i, i::successor from generate_series(1, 3000) i;
+insert into chain select i, (array[i]::successor[])[1] from generate_series(3001, 6000) i;
+insert into chain select i, (json_populate_record(null::link, json_build_object('n', i))).n from generate_series(6001, 9000) i;
+insert into chain select -i, (i % 5 - 5)::unused from generate_series(1, 10) i;
+create function follows_row(state int, n int) returns int language plpgsql as 'begin return has_row(n - 1)::int; end';
+create aggregate follows(int) (sfunc = follows_row, stype = int);
+insert into chain select i, follows(i) over (rows current row) from generate_series(9001, 9010) i;
+insert into chain select i, (select follows(i + z) from (values (0)) v (z)) from generate_series(9011, 9020) i;
+select count(*), sum(n) from chain where id > 9000;

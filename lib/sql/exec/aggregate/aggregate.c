@@ -216,8 +216,11 @@ static status agg_open(struct op *op)
     for (size_t i = 0; i < o->group_count; i++)
         TRY_RETURN(eval_compile(&x->eval, op->node->aggregate.groups[i], &o->groups[i].eval));
     o->calls = ARENA_ARRAY(x->arena, struct agg_call, o->call_count);
-    for (size_t i = 0; i < o->call_count; i++)
+    for (size_t i = 0; i < o->call_count; i++) {
         TRY_RETURN(open_call(o, &o->calls[i], &op->node->aggregate.aggregates[i]));
+        if (op->node->aggregate.aggregates[i].expr->hides_effects)
+            eval_note_hidden_effects(&x->eval);
+    }
     o->has_effects = x->eval.effects > effects;
     o->is_typed = !o->has_effects && execution_uses_vectors(x, x->eval.batch_rows);
     plan_states(o);

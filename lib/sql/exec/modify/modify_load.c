@@ -17,8 +17,10 @@ static enum walk_step stop_at_routine(struct expr **place, UNUSED int depth, UNU
 {
     const struct function *fn = expr_function(*place);
 
-    return fn != NULL && fn->user != NULL && fn->volatility != VOLATILITY_IMMUTABLE ? WALK_STOP
-                                                                                    : WALK_INTO;
+    return (*place)->hides_effects ||
+                   (fn != NULL && fn->user != NULL && fn->volatility != VOLATILITY_IMMUTABLE)
+               ? WALK_STOP
+               : WALK_INTO;
 }
 
 static bool only_inserts(const struct modify_op *o)

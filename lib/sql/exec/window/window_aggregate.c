@@ -81,6 +81,8 @@ static status compile_arguments(struct window_aggregate *g, const struct expr *c
         TRY_RETURN(eval_compile(&x->eval, call->window.args[i], &g->args[i]));
         g->is_volatile |= expr_calls_volatile(call->window.args[i]);
     }
+    if (call->hides_effects)
+        eval_note_hidden_effects(&x->eval);
     if (call->window.filter == NULL)
         return STATUS_OK;
     g->is_volatile |= expr_calls_volatile(call->window.filter);
