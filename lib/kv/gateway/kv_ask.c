@@ -149,6 +149,7 @@ struct destination {
     struct kv *kv;
     slice      key;
     uint64_t   node;
+    bool       is_commit;
 };
 
 /* The leader of the key's range according to a local replica; 0: unknown. */
@@ -171,7 +172,8 @@ static uint64_t known_leader(struct kv *kv, slice key)
 
 /* Stop waiting for a node that no longer leads: it may be frozen or partitioned, and the timeouts
  * of locks and commits are long. A local replica learns of the new leader much earlier. Without
- * one, heartbeats show that a distant node has failed. */
+ * one, heartbeats show that a distant node has failed. But only its response tells that a commit
+ * may be sent again, and a node that has transferred its lease responds soon. */
 static bool should_abandon(void *ctx)
 {
     const struct destination *e = ctx;
@@ -179,12 +181,15 @@ static bool should_abandon(void *ctx)
 
     if (leader == 0 && rpc_distance_us(e->kv->options.rpc, e->node) > 0)
         return kv_health(e->kv, e->node) == PEER_SILENT;
-    return leader != 0 && leader != e->node;
+    return leader != 0 && leader != e->node &&
+           !(e->is_commit && kv_health(e->kv, e->node) == PEER_ALIVE);
 }
 
 status ask_node(struct kv *kv, struct kv_txn *t, struct ask *q, uint64_t node, uint64_t timeout_us)
 {
-    struct destination      e = {kv, q->key, node};
+    struct destination      e = {kv, q->key, node,
+                                 q->request.of_case == KV__REQUEST__OF_COMMIT ||
+                                     q->request.of_case == KV__REQUEST__OF_PREPARE};
     struct rpc_watch        by_key = {should_abandon, &e};
     const struct rpc_watch *watch = q->watch == NULL && q->key.size > 0 ? &by_key : q->watch;
     ProtobufCMessage       *answer = NULL;

@@ -1,4 +1,4 @@
-/* Reads at a store that has its keys from another one: one case each, on replicated stores. */
+/* Reads and commits at a store that has its keys from another one: one case each, on replicated stores. */
 #include "tests/common/store_cluster.h"
 
 #include <time.h>
@@ -30,6 +30,7 @@ struct world {
     hlc_ts             old_ts;
     enum status_code   code;
     uint64_t           since;
+    struct fiber      *committer;
     void (*step)(struct world *w, struct arena *a);
 };
 
@@ -495,6 +496,46 @@ static void many_leases(void **state)
     sim_free(w.c.sim);
 }
 
+/* ---- commits ---- */
+
+static void commit_main(UNUSED struct env *env, void *world)
+{
+    struct world *w = world;
+
+    assert_st_ok(txn_commit(w->txn));
+    txn_free(w->txn);
+}
+
+static void begin_slow_commit(struct world *w, UNUSED struct arena *a)
+{
+    struct cluster_node *here = &w->c.nodes[w->node];
+
+    assert_st_ok(txn_begin(w->txns[w->node], NULL, &w->txn));
+    assert_st_ok(txn_put(w->txn, KEPT, SLICE_LIT("row")));
+    sim_link_latency(here->machine, w->c.nodes[1].machine, 3 * RPC_POLL_US, 3 * RPC_POLL_US);
+    assert_st_ok(env_spawn(here->env, "commit", commit_main, w, &w->committer));
+}
+
+static void await_commit(struct world *w, UNUSED struct arena *a)
+{
+    fiber_join(w->committer);
+}
+
+/* The gateway learns of the new leader before the old one has received the commit. */
+static void commit_during_transfer(void **state)
+{
+    struct world w;
+
+    (void)state;
+    world_open(&w, 0);
+    move(&w, add_main, 2);
+    move(&w, add_main, 3);
+    (void)at(&w, 3, begin_slow_commit);
+    move(&w, transfer_main, 2);
+    (void)at(&w, 3, await_commit);
+    sim_free(w.c.sim);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -515,6 +556,8 @@ int main(void)
           no_read_lease_on_private_keys),
         T("a read lease restarts when the range's lease has been elsewhere", returning_lease),
         T("leases that begin together take linear time, and still allow read leases", many_leases),
+        T("a commit that a lease transfer overtakes is sent to the new leaseholder",
+          commit_during_transfer),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
