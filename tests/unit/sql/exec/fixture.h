@@ -249,7 +249,7 @@ static inline int compare_lines(const void *a, const void *b, void *ctx)
 }
 
 /* The result is malloc'ed. */
-static inline char *sorted_lines(const char *text)
+static inline char *sort_lines_of(const char *text)
 {
     size_t size = strlen(text), count = 0, at = 0;
     slice *lines = calloc(size + 1, sizeof *lines);
@@ -273,7 +273,7 @@ static inline char *sorted_lines(const char *text)
 /* The rows as malloc'ed text; sorted as lines if the query has no order of its own. */
 static inline char *sql_answer(struct sql_fixture *s, const char *query, bool sorted)
 {
-    return sorted ? sorted_lines(sql_rows(s, query)) : strdup(sql_rows(s, query));
+    return sorted ? sort_lines_of(sql_rows(s, query)) : strdup(sql_rows(s, query));
 }
 
 #endif

@@ -523,7 +523,7 @@ static char *normalize_values(char *rows)
         buf_put_u8(&out, (uint8_t)*end);
     }
     free(rows);
-    return sorted_lines(buf_cstr(&out));
+    return sort_lines_of(buf_cstr(&out));
 }
 
 /* `plain` runs without vectors and in memory. The order of groups depends on what spills, and with
