@@ -77,6 +77,11 @@ struct kv_scan {
     hlc_ts              uncertain_ts;
 };
 
+static inline size_t scan_rows_wanted(const struct kv_scan *scan)
+{
+    return scan->rows_max + scan->block_rows_max;
+}
+
 /* Build a scan for tombstones newer than `after`, on `key` and on all keys that extend it with a
  * zero byte. Its bounds are in `a`. */
 struct kv_scan deletions_of_key(struct arena *a, slice key, hlc_ts after);

@@ -8,7 +8,6 @@
 #include "kv/catalog_lease.h"
 #include "kv/gateway/gateway.h"
 #include "kv/knobs.h"
-#include "kv/store/eval/scan_rows.h"
 #include "kv/util/hash.h"
 #include "kv/read_lease.h"
 #include "kv/to_fast_path.h"

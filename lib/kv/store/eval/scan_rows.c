@@ -175,11 +175,6 @@ status scan_source(const struct scan_source *from, const struct kv_read *read, s
 
 /* ---- sizes and bounds ---- */
 
-size_t scan_rows_wanted(const struct kv_scan *scan)
-{
-    return scan->rows_max + scan->block_rows_max;
-}
-
 size_t scan_rows_read(const struct kv_scan *scan)
 {
     size_t count = scan->row_count;

@@ -18,8 +18,7 @@ struct scan_source {
 status MAY_YIELD scan_source(const struct scan_source *from, const struct kv_read *read,
                              struct kv_scan *scan) MUST_CHECK;
 
-/* How many rows the batch may have, and how many it has. */
-size_t         scan_rows_wanted(const struct kv_scan *scan);
+/* How many rows the batch has. */
 size_t         scan_rows_read(const struct kv_scan *scan);
 /* The part of the scan's span that was actually read. */
 struct kv_span scan_covered(const struct kv_scan *scan);
