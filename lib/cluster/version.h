@@ -61,7 +61,9 @@ enum { CLUSTER_VERSION_OLDEST = 1, CLUSTER_VERSION_NEWEST = 4 };
     X(CONCURRENT_DDL, 4, "this schema change without blocking the table")                          \
     X(FOURTH_FUNCTIONS, 4, "this function in a stored definition")                                 \
     X(TRANSACTION_TIMEOUT, 4, "transaction_timeout")                                               \
-    X(SQL_ASCII_DATABASES, 4, "a database with the encoding SQL_ASCII")
+    X(SQL_ASCII_DATABASES, 4, "a database with the encoding SQL_ASCII")                            \
+    X(FEEDS, 4, "range feeds")                                                                     \
+    X(SYSTEM_SPLITS, 4, "splits of the system keys")
 
 enum gate {
 #define X(name, version, what) GATE_##name,
