@@ -22,6 +22,8 @@
     X(RELEASED_LOCKS_MAX, 1000, 1, 32)                                                             \
     /* The bytes after which a store leaves the rest of a batch unanswered. */                     \
     X(BATCH_RESPONSE_SIZE, 2 << 20, 64, 4096)                                                      \
+    /* In a larger cluster, a gateway reports only to the stores that it uses. */                  \
+    X(FULL_MESH_NODES_MAX, 32, 1, 4)                                                               \
     /* A worker's scan of so many rows gets a snapshot of its own. */                              \
     X(WORKER_SNAPSHOT_ROWS_MIN, 512, 2, 32)
 

@@ -7,14 +7,15 @@
  * stamp.
  *
  * A new leaseholder begins with a *grace period*, in which it grants no locks. It announces its
- * lease to all gateways, and these *reclaim* their locks by presenting the claims. A *tenure* is
- * the time during which one store's lock table has the locks of a key.
+ * lease to the *claimants*, the gateways that may have locks there. These *reclaim* their locks by
+ * presenting the claims. A *tenure* is the time during which one store's lock table has the locks
+ * of a key.
  *
  * Before a commit, the stamps are *confirmed*. A confirmation guarantees the locks for another
  * `grace_us`, because no successor grants a lock earlier.
  *
  * - store/kv_tenure.c: tracks the tenures, and accepts or refuses claims
- * - store/kv_announce.c: announces a new lease to all gateways
+ * - store/kv_announce.c: finds the claimants of a new lease, and announces it to them
  * - store/kv_validate.c: confirms the locks of another node's transaction
  * - gateway/kv_follow.c: handles an announcement
  * - gateway/kv_claim.c: the claims of a transaction
@@ -30,6 +31,7 @@
 #ifndef LINERA_KV_KV_LOCKS_H
 #define LINERA_KV_KV_LOCKS_H
 
+#include "base/search.h"
 #include "kv/protocol.h"
 
 struct kv;
@@ -41,6 +43,9 @@ void claims_check(const struct kv *kv);
 enum {
     KEEP_US = 2 * 1000 * 1000,
     REPORT_US = 500 * 1000, /* interval of a gateway's reports, and of their review */
+    /* From this cluster version on, announcements, deadlock searches and reports go only to the
+     * nodes involved. */
+    VERSION_TARGETED = 4,
 };
 
 /* The minimum time that passes on another clock while `us` pass on this one, given 1% drift. */
@@ -84,6 +89,16 @@ static inline Kv__Stamp *stamp_put(struct arena *a, const struct stamp *s)
 static inline struct stamp stamp_take(const Kv__Stamp *m)
 {
     return (struct stamp){m->node, m->epoch, {m->range_id, m->term, m->version}};
+}
+
+/* The lease in `m` that contains the key; NULL: none. */
+static inline const Kv__NewLease *announcement_find(const Kv__Announce *m, slice key)
+{
+    size_t upto;
+
+    LOWER_BOUND(upto, m->n_leases, slice_cmp(pb_slice(m->leases[upto]->start), key) <= 0);
+    return upto > 0 && key_is_below(key, pb_slice(m->leases[upto - 1]->end)) ? m->leases[upto - 1]
+                                                                             : NULL;
 }
 
 #endif

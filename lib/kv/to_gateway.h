@@ -32,6 +32,8 @@ hlc_ts gateway_oldest_read(const struct kv *kv);
 hlc_ts gateway_lowest_commit(const struct kv *kv);
 /* Whether the transaction runs at this gateway and has used another store. */
 bool   gateway_runs(const struct kv *kv, uint64_t txn_id);
+/* Set the `remote_waits` of `out`, in `a`. */
+void   gateway_put_waits(const struct kv *kv, struct arena *a, Kv__Edges *out);
 /* The store drops a lock of `o` because the lease ended at `now_us`. The lock becomes a claim of
  * the transaction. A row lock has an empty `end`. Does not yield or call the store. */
 void   gateway_take_lock(struct kv *kv, struct lock_owner *o, const struct span_lock *lock,

@@ -73,8 +73,8 @@ status MAY_YIELD local_span_cuts(struct kv_store *store, struct kv_span span, si
 /* As meta_index_find(). */
 size_t MAY_YIELD local_find_routes(struct kv_store *store, slice key, struct arena *a,
                                    struct route out[META_INDEX_ANSWER_MAX]);
-/* Whether that node's reports arrive on time. This health hint also covers nodes that share no
- * range with this one. */
+/* Whether that node's reports arrive on time, if any are expected. This health hint also covers
+ * nodes that share no range with this one. */
 bool             local_hears_reports(const struct kv_store *store, uint64_t node_id);
 /* Whether a node of version 1 has reported recently. Its leases have no grace period. */
 bool             local_has_old_peers(const struct kv_store *store);

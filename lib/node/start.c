@@ -39,6 +39,7 @@
 #include "pgwire/server.h"
 #include "forward/forward.h"
 #include "txn/adaptive.h"
+#include "rpc/reachability.h"
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/placement/hot_keys.h"
 #include "sql/catalog/cache/workers.h"
@@ -215,6 +216,14 @@ static size_t nodes_to_ask(void *ctx, uint64_t *nodes, size_t max)
     return count;
 }
 
+static bool is_suspect(void *ctx, uint64_t node_id)
+{
+    const struct node  *n = ctx;
+    struct cluster_node other;
+
+    return n->cluster != NULL && cluster_node(n->cluster, node_id, &other) && !other.live;
+}
+
 static void list_names(struct node *n)
 {
     const struct node_options *o = &n->options;
@@ -373,6 +382,7 @@ static status start_transactions(struct node *n)
         TRY_RETURN(start_replication(n));
         o.replicator = store_replicator(n->store);
         o.rpc = n->rpc;
+        rpc_set_detector(n->rpc, is_suspect, n);
         o.node_id = cluster_self(n->cluster);
     }
     TRY_RETURN(kv_open(n->env, &o, &n->kv));

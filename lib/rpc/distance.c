@@ -1,5 +1,6 @@
 #include "rpc/distance.h"
 
+#include "rpc/reachability.h"
 #include "rpc/rpc_internal.h"
 
 static const struct node *node_of(const struct rpc *r, uint64_t node_id)
@@ -73,6 +74,8 @@ bool rpc_is_distant_and_silent(const struct rpc *r, uint64_t node_id)
     enum { SILENCE_US = 600 * 1000, LOST_ROUND_TRIPS = 3 };
     uint64_t us = rpc_distance_us(r, node_id);
 
+    if (us > 0 && r->lacks_reports)
+        return rpc_is_suspected(r, node_id);
     return us > 0 &&
            env_mono_us(r->env) - node_of(r, node_id)->heard_us > SILENCE_US + LOST_ROUND_TRIPS * us;
 }

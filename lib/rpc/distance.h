@@ -27,7 +27,7 @@ uint64_t rpc_distance_us(const struct rpc *r, uint64_t node_id);
 /* The highest distance among the nodes that were not expelled. Takes constant time. */
 uint64_t rpc_farthest_us(const struct rpc *r);
 /* Whether a distant node has been silent for longer than packet loss explains. For nodes that
- * exchange no heartbeats with this one: each node reports to all others twice a second. */
+ * exchange no heartbeats with this one. Without rpc_expects_reports(), it must be suspected. */
 bool     rpc_is_distant_and_silent(const struct rpc *r, uint64_t node_id);
 
 /* The value of the tier "region", or else of the first tier. Points into `locality`. */

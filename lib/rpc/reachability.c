@@ -23,6 +23,32 @@ bool rpc_is_down(const struct rpc *r, uint64_t node_id)
     return !inbound_has_node(r, node_id);
 }
 
+bool rpc_is_suspected(const struct rpc *r, uint64_t node_id)
+{
+    enum { SILENCE_US = 2500 * 1000 };
+    const struct node *n = r != NULL && r->suspects != NULL ? umap_get(&r->nodes, node_id) : NULL;
+
+    return n != NULL && env_mono_us(r->env) - MAX(n->heard_us, r->detects_from_us) > SILENCE_US &&
+           r->suspects(r->suspects_ctx, node_id);
+}
+
+void rpc_set_detector(struct rpc *r, bool (*suspects)(void *ctx, uint64_t node_id), void *ctx)
+{
+    r->suspects = suspects;
+    r->suspects_ctx = ctx;
+    r->detects_from_us = env_mono_us(r->env);
+}
+
+void rpc_expect_reports(struct rpc *r, bool expects)
+{
+    r->lacks_reports = !expects;
+}
+
+bool rpc_expects_reports(const struct rpc *r)
+{
+    return !r->lacks_reports;
+}
+
 hlc_ts rpc_clock_seen(const struct rpc *r, uint64_t node_id)
 {
     const struct node *n = umap_get(&r->nodes, node_id);

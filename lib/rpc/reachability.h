@@ -12,6 +12,17 @@ bool rpc_is_gone(const struct rpc *r, const struct rpc_peer *peer, uint64_t sile
  * A call would only wait for the next attempt. A hint; false for this node. */
 bool rpc_is_down(const struct rpc *r, uint64_t node_id);
 
+/* Whether the cluster's failure detector suspects the node, and this node has not heard from it
+ * lately either. It covers nodes that exchange no heartbeats with this one. A hint; accepts NULL. */
+bool rpc_is_suspected(const struct rpc *r, uint64_t node_id);
+/* Set that failure detector, which must not yield. NULL: no node is suspected. */
+void rpc_set_detector(struct rpc *r, bool (*suspects)(void *ctx, uint64_t node_id), void *ctx);
+
+/* Whether all nodes send to this one twice a second, so that a short silence is a sign of failure.
+ * True at first. */
+void rpc_expect_reports(struct rpc *r, bool expects);
+bool rpc_expects_reports(const struct rpc *r);
+
 /* The highest clock reading in a frame from the node, or 0. It may omit the frames that arrived
  * before this node started. */
 hlc_ts rpc_clock_seen(const struct rpc *r, uint64_t node_id);

@@ -129,6 +129,12 @@ struct rpc {
     struct log_limit       refused_limit, denied_limit, broken_limit;
     struct metrics        *metrics;
     struct rpc_metrics     by_class[RPC_CLASS_COUNT];
+
+    /* reachability.h */
+    bool (*suspects)(void *ctx, uint64_t node_id);
+    void    *suspects_ctx;
+    uint64_t detects_from_us;
+    bool     lacks_reports;
 };
 
 /* ---- the byte stream ---- */

@@ -172,8 +172,8 @@ static void client_main(struct env *env, void *arg)
 
 static size_t all_nodes(void *ctx, uint64_t *nodes, size_t max)
 {
-    (void)ctx, (void)max;
-    for (size_t i = 0; i < NODES; i++)
+    (void)ctx;
+    for (size_t i = 0; i < NODES && i < max; i++)
         nodes[i] = i + 1;
     return NODES;
 }

@@ -99,11 +99,9 @@ Kv__LockStamps *locks_put_stamps(struct kv *kv, struct kv_txn *t,
 /* Call after a commit with an unknown outcome: invariant 6 of catalog_lease.h. Not cancellable. */
 void MAY_YIELD locks_outlast_guarantee(struct kv *kv, const struct kv_txn *t);
 
-/* ---- kv_follow.c, batch.c ---- */
+/* ---- batch.c ---- */
 
-/* The lease in `m` that contains the key; NULL: none. */
-const Kv__NewLease *announcement_find(const Kv__Announce *m, slice key);
 /* New leases were announced while the batch is in flight: see struct lock_request. */
-void                batch_note_announce(struct kv_batch *b, const Kv__Announce *m);
+void batch_note_announce(struct kv_batch *b, const Kv__Announce *m);
 
 #endif

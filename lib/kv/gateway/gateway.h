@@ -25,8 +25,8 @@
 
 /* A lock request in flight to another store. */
 struct lock_request {
-    slice           key;
-    struct lease_id announced; /* a lease announced for the key meanwhile; zeroes: none */
+    const struct ask *ask;
+    struct lease_id   announced; /* a lease announced for the key meanwhile; zeroes: none */
 };
 
 #define FOLLOWER_METRICS(X)                                                                        \
@@ -73,7 +73,9 @@ struct kv {
     uint64_t           poll_wait_until_us; /* clocks.c; 0: the last poll succeeded */
     struct list        distributed_txns;   /* struct kv_txn.link: those with participants */
     uint64_t           reports;            /* sent so far */
-    struct unfinished *unfinished;         /* kv_finish.c */
+    struct umap        reportees;      /* the nodes that were participants since the last report */
+    bool               has_old_reader; /* at the last report */
+    struct unfinished *unfinished;     /* kv_finish.c */
     bool               finishing;
 
     /* claims.h */
@@ -192,7 +194,7 @@ void                   send_ended(struct kv *kv, uint64_t node, uint64_t txn_id)
 /* Tell the participants to release the locks from `stage` on. */
 void                   participants_undo(struct kv *kv, const struct kv_txn *t, uint32_t stage);
 
-/* Report to all other stores which transactions run here, and their oldest read timestamp. */
+/* Report to other stores which transactions run here, and their oldest read timestamp. */
 void participants_report(struct kv *kv);
 
 /* ---- catalog_lease.c, catalog_holders.c ---- */

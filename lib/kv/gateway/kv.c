@@ -197,7 +197,7 @@ static status lock_elsewhere(struct kv *kv, struct kv_txn *t, struct kv_lock *l,
     struct ask          q;
     Kv__Lock            m;
     const Kv__Locked   *got;
-    struct lock_request lock_request = {.key = l->key};
+    struct lock_request lock_request = {.ask = &q};
     status              st;
 
     ask_init(&q, l->key, l->arena != NULL ? l->arena : scratch);

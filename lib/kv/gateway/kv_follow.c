@@ -1,26 +1,8 @@
 /* Handles a store's announcement of new leases (store/kv_announce.c): reclaims the locks of this
  * node's transactions there. */
 #include "base/assert.h"
-#include "base/sort.h"
 #include "kv/gateway/claims.h"
 #include "kv/read_lease.h"
-
-static int compare_start(const void *item, const void *key, void *ctx)
-{
-    const Kv__NewLease *const *x = item;
-
-    (void)ctx;
-    return slice_cmp(pb_slice((*x)->start), *(const slice *)key) <= 0 ? -1 : 1;
-}
-
-const Kv__NewLease *announcement_find(const Kv__Announce *m, slice key)
-{
-    size_t upto =
-        sort_lower_bound(m->leases, m->n_leases, sizeof(Kv__NewLease *), &key, compare_start, NULL);
-    const Kv__NewLease *l = upto > 0 ? m->leases[upto - 1] : NULL;
-
-    return l != NULL && key_is_below(key, pb_slice(l->end)) ? l : NULL;
-}
 
 /* The previous leaseholder may have granted a lock whose response is still in flight. */
 static void note_in_requests(struct kv *kv, const Kv__Announce *m)
@@ -28,7 +10,7 @@ static void note_in_requests(struct kv *kv, const Kv__Announce *m)
     LIST_FOR_EACH (it, &kv->distributed_txns) {
         const struct kv_txn *t = CONTAINER_OF(it, struct kv_txn, link);
         struct lock_request *e = t->lock_request;
-        const Kv__NewLease  *l = e != NULL ? announcement_find(m, e->key) : NULL;
+        const Kv__NewLease  *l = e != NULL ? announcement_find(m, e->ask->key) : NULL;
 
         if (l != NULL)
             e->announced = (struct lease_id){l->range_id, l->term, VERSION_UNKNOWN};

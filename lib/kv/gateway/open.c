@@ -36,6 +36,7 @@ static void gateway_free(struct kv *kv)
     follower_free(kv);
     routes_free(kv);
     grants_free(kv);
+    umap_deinit(&kv->reportees);
     heap_free(kv);
 }
 
@@ -67,6 +68,7 @@ status kv_open(struct env *env, const struct kv_options *options, struct kv **ou
     background_init(&kv->background, env);
     list_init(&kv->distributed_txns);
     list_init(&kv->claimants);
+    umap_init(&kv->reportees, env_heap(env));
     umap_init(&kv->grantors, env_heap(env));
     env_cond_init(&kv->grants_changed);
     if (!kv_is_alone(kv))

@@ -117,21 +117,17 @@ static struct lock *lock_find(const struct lock_table *t, slice key, uint64_t ha
     return NULL;
 }
 
-/* Double the buckets at a load factor of 1/2: most lookups are for unlocked keys, and each lock in
- * the chain costs a cache miss. If memory is short, keep the old size. */
-static void grow(struct lock_table *t)
+/* If memory is short, keep the old size. */
+static void resize(struct lock_table *t, size_t count)
 {
     size_t        old_count = t->bucket_count;
     struct lock **old = t->buckets;
-    struct lock **buckets;
+    struct lock **buckets = heap_zalloc(env_heap(t->env), count * sizeof *buckets);
 
-    if (t->count < old_count / 2)
-        return;
-    buckets = heap_zalloc(env_heap(t->env), 2 * old_count * sizeof *buckets);
     if (buckets == NULL)
         return;
     t->buckets = buckets;
-    t->bucket_count = 2 * old_count;
+    t->bucket_count = count;
     for (size_t i = 0; i < old_count; i++) {
         PREFETCH(old[(i + 64) & (old_count - 1)]);
         for (struct lock *l = old[i], *next; l != NULL; l = next) {
@@ -152,7 +148,9 @@ static struct lock *lock_add(struct lock_table *t, slice key, uint64_t hash)
 
     if (l == NULL)
         return NULL;
-    grow(t);
+    /* Most lookups are for unlocked keys, and each lock in a chain costs a cache miss. */
+    if (t->count >= t->bucket_count / 2)
+        resize(t, 2 * t->bucket_count);
     bucket = bucket_of(t, hash);
     *l = (struct lock){.hash = hash, .key_size = (uint32_t)key.size, .bucket_next = *bucket};
     if (key.size > 0)
@@ -936,6 +934,9 @@ void lock_table_drop(struct lock_table *t, slice start, slice end, lock_keep_fn 
     const struct drop d = {start, end, keep, ctx};
 
     lock_spans_drop(t, start, end);
+    /* Thousands of leases may end in a row, long after a large transaction has grown the table. */
+    if (t->bucket_count > BUCKETS_MIN && t->count < t->bucket_count / 16)
+        resize(t, t->bucket_count / 2);
     for (size_t i = 0; i < t->bucket_count && t->count > 0; i++) {
         for (struct lock *l = t->buckets[i], *next; l != NULL; l = next) {
             next = l->bucket_next;

@@ -2,11 +2,12 @@
  * (lock/deadlock.c). Cycles over several tables are searched for when a transaction has waited
  * long.
  *
- * A store with such a waiter collects the wait-for edges of all stores twice. Locks are held until
- * the end of a transaction, so an edge that is present both times was present in between. All
- * remaining edges therefore existed at the same time, and a cycle among them is no phantom. The
- * victim is the cycle's transaction with the highest id, and the store where it waits ends that
- * wait. So there is one victim, even if several stores find the cycle.
+ * A store with such a waiter follows its wait-for edges. It asks each blocker's gateway where the
+ * blocker waits, and asks that store for its edges. Then it collects the edges of these stores a
+ * second time. Locks are held until the end of a transaction, so an edge that is present both times
+ * was present in between. All remaining edges therefore existed at the same time, and a cycle among
+ * them is no phantom. The victim is the cycle's transaction with the highest id, and the store
+ * where it waits ends that wait. So there is one victim, even if several stores find the cycle.
  *
  * A session has a separate owner for each advisory lock, so no table sees a cycle through these.
  * Here an edge leads to whichever owner of the blocker's session is waiting. A wait for an advisory
@@ -22,10 +23,11 @@
 #include "kv/lock/evidence.h"
 #include "kv/util/fan_out.h"
 #include "kv/store/kv_store.h"
+#include "rpc/version.h"
 
 enum {
     LONG_US = 500 * 1000, /* a wait that triggers a search */
-    SHORT_US = 10 * 1000, /* the same while alert; at least NODE_US per node */
+    SHORT_US = 10 * 1000, /* the same while alert; at least NODE_US per node asked */
     NODE_US = 1000,
     ALERT_US = 30 * 1000 * 1000,
     ASK_US = 500 * 1000,
@@ -55,83 +57,209 @@ static void add_edge(struct graph *g, struct lock_edge e)
     g->edges[g->count++] = e;
 }
 
-static void add_own(struct kv_store *store, uint64_t age_us, struct graph *g)
+/* ---- the waits at one node ---- */
+
+/* Local waits count from age `age_us` on. */
+static Kv__Edges *put_waits(struct kv_store *store, uint64_t age_us, struct arena *a)
 {
+    Kv__Edges              *out = ARENA_NEW(a, Kv__Edges);
     size_t                  count;
     const struct lock_edge *edges =
-        lock_table_cycle_edges(eval_locks(store->evaluator), age_us, g->arena, &count);
+        lock_table_cycle_edges(eval_locks(store->evaluator), age_us, a, &count);
 
-    for (size_t i = 0; i < count; i++)
-        add_edge(g, edges[i]);
+    kv__edges__init(out);
+    out->waiters = ARENA_ARRAY(a, uint64_t, count + 1);
+    out->waits = ARENA_ARRAY(a, uint64_t, count + 1);
+    out->blockers = ARENA_ARRAY(a, uint64_t, count + 1);
+    out->waiter_processes = ARENA_ARRAY(a, uint32_t, count + 1);
+    out->blocker_processes = ARENA_ARRAY(a, uint32_t, count + 1);
+    out->are_advisory = ARENA_ARRAY(a, protobuf_c_boolean, count + 1);
+    out->keys = ARENA_ARRAY(a, ProtobufCBinaryData, count + 1);
+    out->strengths = ARENA_ARRAY(a, uint32_t, count + 1);
+    out->blocker_gateways = ARENA_ARRAY(a, uint64_t, count + 1);
+    out->n_keys = out->n_strengths = out->n_blocker_gateways = count;
+    out->n_waiters = out->n_waits = out->n_blockers = count;
+    out->n_waiter_processes = out->n_blocker_processes = out->n_are_advisory = count;
+    for (size_t i = 0; i < count; i++) {
+        const struct remote_owner *v = umap_get(&store->remote_owners, edges[i].blocker);
+
+        out->waiters[i] = edges[i].waiter;
+        out->waits[i] = edges[i].wait;
+        out->blockers[i] = edges[i].blocker;
+        out->waiter_processes[i] = edges[i].waiter_process;
+        out->blocker_processes[i] = edges[i].blocker_process;
+        out->are_advisory[i] = edges[i].is_advisory;
+        out->keys[i] = pb_bytes(edges[i].key);
+        out->strengths[i] = edges[i].strength;
+        out->blocker_gateways[i] = v != NULL ? v->gateway.node_id : store->options.node_id;
+    }
+    gateway_put_waits(store->gateway, a, out);
+    return out;
 }
 
-struct question {
-    struct kv_store *store;
+Kv__Edges *waits_serve(struct kv_store *store, struct arena *a)
+{
+    return put_waits(store, 0, a);
+}
+
+static size_t edge_count(const Kv__Edges *m)
+{
+    return MIN(m->n_waiters, MIN(m->n_waits, m->n_blockers));
+}
+
+static struct lock_edge take_edge(const Kv__Edges *m, size_t i)
+{
+    struct lock_edge e = {.waiter = m->waiters[i], .wait = m->waits[i], .blocker = m->blockers[i]};
+
+    if (i < m->n_waiter_processes && i < m->n_blocker_processes && i < m->n_are_advisory) {
+        e.waiter_process = m->waiter_processes[i];
+        e.blocker_process = m->blocker_processes[i];
+        e.is_advisory = m->are_advisory[i];
+    }
+    if (i < m->n_keys && i < m->n_strengths && m->strengths[i] < LOCK_STRENGTH_COUNT) {
+        e.key = pb_slice(m->keys[i]);
+        e.strength = (enum lock_strength)m->strengths[i];
+    }
+    return e;
+}
+
+/* ---- following edges ---- */
+
+struct probe {
+    struct search   *search;
     uint64_t         node;
-    struct graph    *graph;
-    bool             has_waiters; /* result */
+    const Kv__Edges *waits; /* NULL: no response */
 };
 
-/* Treat a node that does not respond as having no waiters. */
-static void add_others(struct env *env, void *arg)
+struct search {
+    struct kv_store *store;
+    struct arena    *arena;
+    uint64_t         age_us;
+    struct probe    *probes; /* the first is for this node */
+    size_t           count, capacity;
+    struct umap      nodes;          /* of the probes */
+    struct umap      txns, sessions; /* that a local waiter waits for, directly or not */
+};
+
+static void add_probe(struct search *s, uint64_t node)
 {
-    struct question  *question = arg;
-    struct graph     *g = question->graph;
+    if (s->count == KV_NODES_MAX || umap_put(&s->nodes, node, s) != NULL)
+        return;
+    ARENA_GROW(s->arena, s->probes, s->count, s->capacity);
+    s->probes[s->count++] = (struct probe){.search = s, .node = node};
+}
+
+/* Treat a node that does not respond as having no waiters. */
+static void send_probe(struct env *env, void *arg)
+{
+    struct probe     *p = arg;
+    struct kv_store  *store = p->search->store;
     Kv__Request       q = KV__REQUEST__INIT;
     Kv__Waits         m = KV__WAITS__INIT;
     ProtobufCMessage *answer = NULL;
-    const Kv__Edges  *edges;
-    status            st;
 
+    p->waits = NULL;
+    if (local_health(store, p->node) == PEER_SILENT)
+        return;
     q.of_case = KV__REQUEST__OF_WAITS;
     q.waits = &m;
-    st = rpc_call(question->store->options.rpc, question->node, RPC_KV, &q.base,
-                  env_deadline(env, ASK_US), g->arena, &kv__answer__descriptor, &answer);
-    if (!st_ok(st) || ((const Kv__Answer *)answer)->of_case != KV__ANSWER__OF_EDGES) {
-        st_clear(st);
-        return;
-    }
-    edges = ((const Kv__Answer *)answer)->edges;
-    question->has_waiters = edges->n_waiters > 0;
-    for (size_t i = 0; i < MIN(edges->n_waiters, MIN(edges->n_waits, edges->n_blockers)); i++) {
-        struct lock_edge e = {
-            .waiter = edges->waiters[i], .wait = edges->waits[i], .blocker = edges->blockers[i]};
+    metric_add(&store->calls.probes, 1);
+    st_clear(rpc_call(store->options.rpc, p->node, RPC_KV, &q.base, env_deadline(env, ASK_US),
+                      p->search->arena, &kv__answer__descriptor, &answer));
+    if (answer != NULL && ((const Kv__Answer *)answer)->of_case == KV__ANSWER__OF_EDGES)
+        p->waits = ((const Kv__Answer *)answer)->edges;
+}
 
-        if (i < edges->n_waiter_processes && i < edges->n_blocker_processes &&
-            i < edges->n_are_advisory) {
-            e.waiter_process = edges->waiter_processes[i];
-            e.blocker_process = edges->blocker_processes[i];
-            e.is_advisory = edges->are_advisory[i];
-        }
-        if (i < edges->n_keys && i < edges->n_strengths &&
-            edges->strengths[i] < LOCK_STRENGTH_COUNT) {
-            e.key = pb_slice(edges->keys[i]);
-            e.strength = (enum lock_strength)edges->strengths[i];
-        }
-        add_edge(g, e);
+static void send_probes(struct search *s, size_t from)
+{
+    fan_out(s->store->env, "kv waits", send_probe, s->probes + from, s->count - from,
+            sizeof *s->probes);
+}
+
+static bool is_reached(const struct search *s, uint64_t txn_id, uint32_t process_id)
+{
+    return umap_has(&s->txns, txn_id) || (process_id != 0 && umap_has(&s->sessions, process_id));
+}
+
+static void follow_edges(struct search *s, const Kv__Edges *m, bool is_local)
+{
+    for (size_t i = 0; i < MIN(edge_count(m), m->n_blocker_gateways); i++) {
+        struct lock_edge e = take_edge(m, i);
+
+        if (!is_local && !is_reached(s, e.waiter, e.waiter_process))
+            continue;
+        umap_put(&s->txns, e.blocker, s);
+        umap_put(&s->sessions, e.blocker_process, s);
+        add_probe(s, m->blocker_gateways[i]);
+    }
+    for (size_t i = 0; i < m->n_remote_waits; i++) {
+        const Kv__RemoteWait *w = m->remote_waits[i];
+
+        if (is_reached(s, w->txn_id, w->process_id))
+            add_probe(s, w->node);
     }
 }
 
-/* Query the nodes, and keep only those that have waiters. Local waits count from age `age_us`
- * on. */
-static void collect(struct kv_store *store, uint64_t *nodes, size_t *node_count, uint64_t age_us,
-                    struct graph *g)
+/* Add a probe for each node that the responses lead to. */
+static void follow_responses(struct search *s)
 {
-    struct question *questions = ARENA_ARRAY(g->arena, struct question, *node_count + 1);
-    size_t           count = 0;
+    size_t before;
 
-    for (size_t i = 0; i < *node_count; i++) {
-        if (nodes[i] != store->options.node_id && local_health(store, nodes[i]) != PEER_SILENT)
-            questions[count++] = (struct question){.store = store, .node = nodes[i], .graph = g};
+    do {
+        before = umap_count(&s->txns);
+        for (size_t i = 0; i < s->count; i++) {
+            if (s->probes[i].waits != NULL)
+                follow_edges(s, s->probes[i].waits, i == 0);
+        }
+        env_yield(s->store->env);
+    } while (umap_count(&s->txns) > before);
+}
+
+static void probe_involved(struct search *s)
+{
+    const struct kv_options *o = &s->store->options;
+
+    add_probe(s, o->node_id);
+    s->probes[0].waits = put_waits(s->store, s->age_us, s->arena);
+    if (!rpc_has_version(o->rpc, VERSION_TARGETED)) { /* older nodes name no gateways */
+        uint64_t *nodes = ARENA_ARRAY(s->arena, uint64_t, KV_NODES_MAX);
+
+        for (size_t i = options_nodes(o, nodes, KV_NODES_MAX); i-- > 0;)
+            add_probe(s, nodes[i]);
     }
-    fan_out(store->env, "kv waits", add_others, questions, count, sizeof *questions);
-    *node_count = 0;
-    for (size_t i = 0; i < count; i++) {
-        if (questions[i].has_waiters)
-            nodes[(*node_count)++] = questions[i].node;
+    follow_responses(s);
+    for (size_t asked = 1; asked < s->count; follow_responses(s)) {
+        send_probes(s, asked);
+        asked = s->count;
     }
-    add_own(store, age_us, g);
-    sort_stable(env_heap(store->env), g->edges, g->count, sizeof *g->edges, compare_edges, NULL);
+}
+
+/* Ask the nodes that had waiters again. */
+static void probe_again(struct search *s)
+{
+    size_t kept = 1;
+
+    for (size_t i = 1; i < s->count; i++) {
+        if (s->probes[i].waits != NULL && edge_count(s->probes[i].waits) > 0)
+            s->probes[kept++] = s->probes[i];
+    }
+    s->count = kept;
+    send_probes(s, 1);
+    s->probes[0].waits = put_waits(s->store, s->age_us, s->arena);
+}
+
+/* ---- cycles ---- */
+
+static struct graph graph_of(const struct search *s)
+{
+    struct graph g = {.arena = s->arena};
+
+    for (const struct probe *p = s->probes; p < s->probes + s->count; p++) {
+        for (size_t i = 0; p->waits != NULL && i < edge_count(p->waits); i++)
+            add_edge(&g, take_edge(p->waits, i));
+    }
+    sort_stable(env_heap(s->store->env), g.edges, g.count, sizeof *g.edges, compare_edges, NULL);
+    return g;
 }
 
 /* Keep only the edges that are also in `other`. */
@@ -250,13 +378,24 @@ static bool break_cycles(struct kv_store *store, const struct graph *g)
     return found;
 }
 
-static bool search_once(struct kv_store *store, uint64_t *nodes, size_t count, uint64_t age_us)
+/* *asked is the number of nodes that the search has reached. */
+static bool search_once(struct kv_store *store, uint64_t age_us, size_t *asked)
 {
     SCOPED(arena) struct arena *a = arena_new(env_heap(store->env), NULL);
-    struct graph                first = {.arena = a}, second = {.arena = a};
+    struct search               s = {.store = store, .arena = a, .age_us = age_us};
+    struct graph                first, second;
 
-    collect(store, nodes, &count, age_us, &first);
-    collect(store, nodes, &count, age_us, &second);
+    umap_init(&s.nodes, env_heap(store->env));
+    umap_init(&s.txns, env_heap(store->env));
+    umap_init(&s.sessions, env_heap(store->env));
+    probe_involved(&s);
+    umap_deinit(&s.sessions);
+    umap_deinit(&s.txns);
+    umap_deinit(&s.nodes);
+    *asked = s.count;
+    first = graph_of(&s);
+    probe_again(&s);
+    second = graph_of(&s);
     intersect(&second, &first);
     follow_sessions(store, &second);
     return break_cycles(store, &second);
@@ -265,14 +404,13 @@ static bool search_once(struct kv_store *store, uint64_t *nodes, size_t count, u
 static void search_main(struct env *env, void *arg)
 {
     struct kv_store *store = arg;
-    uint64_t         nodes[KV_NODES_MAX], age_us = LONG_US, alert_until_us = 0;
+    uint64_t         age_us = LONG_US, alert_until_us = 0;
 
     while (!store->background.is_stopping) {
-        size_t count =
-            store->options.rpc != NULL ? options_nodes(&store->options, nodes, KV_NODES_MAX) : 0;
+        size_t count = 0;
 
         if (lock_has_waited(eval_locks(store->evaluator), age_us) &&
-            search_once(store, nodes, count, age_us))
+            search_once(store, age_us, &count))
             alert_until_us = env_deadline(env, ALERT_US);
         if (store->background.is_stopping || env_mono_us(env) >= alert_until_us)
             break;

@@ -15,6 +15,7 @@
 #include "kv/store/durable/stage.h"
 #include "storage/history.h"
 #include "storage/span_cuts.h"
+#include "rpc/reachability.h"
 
 enum {
     SUCCESSOR_US = 2 * 1000 * 1000, /* for an abandoned lease: support_us and an election */
@@ -50,7 +51,10 @@ bool local_may_ingest(struct kv_store *store)
 
 enum peer_health local_health(struct kv_store *store, uint64_t node_id)
 {
-    return replicator_health(store->replicator, node_id);
+    enum peer_health health = replicator_health(store->replicator, node_id);
+
+    return health == PEER_UNKNOWN && rpc_is_suspected(store->options.rpc, node_id) ? PEER_SILENT
+                                                                                   : health;
 }
 
 size_t local_find_routes(struct kv_store *store, slice key, struct arena *a,

@@ -665,35 +665,8 @@ static status serve_decide(struct served *s, const Kv__Decide *m)
 
 static status serve_waits(struct served *s)
 {
-    Kv__Edges              *out = ARENA_NEW(s->arena, Kv__Edges);
-    size_t                  count;
-    const struct lock_edge *edges =
-        lock_table_cycle_edges(eval_locks(s->store->evaluator), 0, s->arena, &count);
-
-    kv__edges__init(out);
-    out->waiters = ARENA_ARRAY(s->arena, uint64_t, count + 1);
-    out->waits = ARENA_ARRAY(s->arena, uint64_t, count + 1);
-    out->blockers = ARENA_ARRAY(s->arena, uint64_t, count + 1);
-    out->waiter_processes = ARENA_ARRAY(s->arena, uint32_t, count + 1);
-    out->blocker_processes = ARENA_ARRAY(s->arena, uint32_t, count + 1);
-    out->are_advisory = ARENA_ARRAY(s->arena, protobuf_c_boolean, count + 1);
-    out->keys = ARENA_ARRAY(s->arena, ProtobufCBinaryData, count + 1);
-    out->strengths = ARENA_ARRAY(s->arena, uint32_t, count + 1);
-    out->n_keys = out->n_strengths = count;
-    out->n_waiters = out->n_waits = out->n_blockers = count;
-    out->n_waiter_processes = out->n_blocker_processes = out->n_are_advisory = count;
-    for (size_t i = 0; i < count; i++) {
-        out->waiters[i] = edges[i].waiter;
-        out->waits[i] = edges[i].wait;
-        out->blockers[i] = edges[i].blocker;
-        out->waiter_processes[i] = edges[i].waiter_process;
-        out->blocker_processes[i] = edges[i].blocker_process;
-        out->are_advisory[i] = edges[i].is_advisory;
-        out->keys[i] = pb_bytes(edges[i].key);
-        out->strengths[i] = edges[i].strength;
-    }
     s->answer->of_case = KV__ANSWER__OF_EDGES;
-    s->answer->edges = out;
+    s->answer->edges = waits_serve(s->store, s->arena);
     return STATUS_OK;
 }
 
@@ -759,7 +732,7 @@ static status serve(struct served *s)
     case KV__REQUEST__OF_FINISH:
         return serve_finish(s->store, s->q->finish, s->arena, s->answer);
     case KV__REQUEST__OF_ANNOUNCE:
-        return announcement_serve(s->store, s->from->node_id, s->q->announce);
+        return announcement_serve(s->store, s->from->node_id, s->q->announce, s->arena, s->answer);
     case KV__REQUEST__OF_RECLAIM:
         return serve_reclaim(s, s->q->reclaim);
     case KV__REQUEST__OF_CONFIRM:

@@ -16,6 +16,7 @@
 #include "base/hmap.h"
 #include "base/log.h"
 #include "kv/util/background.h"
+#include "kv/util/keymap.h"
 #include "kv/store/eval/eval.h"
 #include "kv/store/fast/fast_store.h"
 #include "kv/to_gateway.h"
@@ -57,6 +58,8 @@ struct remote_gateway {
     struct rpc_peer peer;
     uint64_t        heard_us;
     hlc_ts          oldest_read;   /* 0 until its first report */
+    uint64_t        reported_us;   /* when `oldest_read` was set */
+    uint64_t        dropped_us;    /* when a lease last ended with locks of it; 0: never */
     uint64_t        claimed_us;    /* when it last reclaimed locks */
     uint64_t        kept_from;     /* its locks of earlier epochs were released */
     uint64_t        safe_until_us; /* its catalog leases last until then */
@@ -71,6 +74,15 @@ struct remote_gateway {
 
 struct grantor_metrics {
     GRANTOR_METRICS(METRIC_FIELD)
+};
+
+#define CALL_METRICS(X)                                                                            \
+    X(COUNTER, announcements, "lease_announcements_total",                                         \
+      "Calls that announced new leases to another node.")                                          \
+    X(COUNTER, probes, "deadlock_probes_total", "Calls that asked another node for its lock waits.")
+
+struct call_metrics {
+    CALL_METRICS(METRIC_FIELD)
 };
 
 #define CLOSING_METRICS(X)                                                                         \
@@ -127,15 +139,15 @@ struct kv_store {
     bool        has_old_peers; /* see local_has_old_peers() */
 
     /* kv_locks.h */
-    uint64_t         epoch;
-    struct tenure  **tenures;
-    size_t           tenure_count, tenure_capacity;
-    size_t           collecting; /* leases that are in their grace period */
-    struct env_cond  tenures_changed;
-    struct log_limit refusals;    /* of claims */
-    struct round    *next_round;  /* leases that are not announced yet */
-    struct list      open_rounds; /* that round, and those that still wait for gateways */
-    size_t           rounds;      /* in progress */
+    uint64_t            epoch;
+    struct keymap       tenures; /* struct tenure, by start key */
+    struct tenure      *newest_tenure;
+    size_t              collecting; /* leases that are in their grace period */
+    struct env_cond     tenures_changed;
+    struct log_limit    refusals;    /* of claims */
+    struct round       *next_round;  /* leases that are not announced yet */
+    size_t              open_rounds; /* that round, and those that still wait for gateways */
+    struct call_metrics calls;
 
     struct catalog_grants leases;
 
@@ -232,7 +244,7 @@ bool           closing_is_allowed(const struct kv_store *store);
 /* Whether `o` has lost no lock, and the leases of all its locks are still held. */
 bool locks_hold_here(struct kv_store *store, const struct lock_owner *o);
 /* Drop the locks of an ended lease. Those of local transactions become claims of the gateway. */
-void locks_end_lease(struct kv_store *store, const struct lease_event *ended);
+void locks_end_lease(struct kv_store *store, const struct lease_event *ended, uint64_t now_us);
 
 /* ---- kv_serve.c, batch_serve.c, stage_serve.c ---- */
 
@@ -282,15 +294,23 @@ hlc_ts         remote_owners_oldest_read(const struct kv_store *store);
 /* Begin a new lock epoch of this store, and return it. */
 uint64_t next_epoch(struct kv_store *store);
 
-/* Returns the epoch of the new tenure, which grants no lock before tenure_open(). */
+/* Returns the epoch of the new tenure, which grants no lock until its announcement ends. */
 uint64_t tenure_begin(struct kv_store *store, const struct lease_event *e);
-/* End the grace period. `has_peers`: other nodes may have relied on the guarantees of the previous
- * lease. */
-void tenure_open(struct kv_store *store, slice start, slice end, uint64_t epoch, bool has_peers);
+void     tenure_begin_announcement(struct kv_store *store, slice start, slice end);
+/* Also ends the grace period of the tenure of `epoch` (0: none). `has_peers`: other nodes may have
+ * relied on the guarantees of the previous lease. */
+void     tenure_end_announcement(struct kv_store *store, slice start, slice end, uint64_t epoch,
+                                 bool has_peers);
+/* The `is_announcing` of struct replicator_events. */
+bool     tenure_is_announcing(void *store, slice start, slice end);
 /* The span continues under the lease of a range that was split off. */
-void tenure_rename(struct kv_store *store, const struct lease_event *e);
-void tenure_end(struct kv_store *store, const struct lease_event *e);
-void tenures_free(struct kv_store *store);
+void     tenure_rename(struct kv_store *store, const struct lease_event *e);
+void     tenure_end(struct kv_store *store, const struct lease_event *e, uint64_t now_us);
+/* Whether this store held the lease before `l`, and accepts no further claims under it. If so, and
+ * if that lease has ended, lowers *ended_us to the time of its end. */
+bool     tenure_precedes(const struct kv_store *store, const Kv__NewLease *l, uint64_t *ended_us);
+void     tenures_init(struct kv_store *store);
+void     tenures_free(struct kv_store *store);
 
 /* Whether the key is in a grace period, so that lock requests must wait. `tenures_changed` is
  * signalled when it ends. */
@@ -320,19 +340,14 @@ Kv__Reclaimed *tenure_reclaim(struct kv_store *store, struct lock_owner *owner, 
 
 /* ---- kv_announce.c ---- */
 
-/* Announce the lease to all gateways in the background, then open the tenure of `epoch` (0:
- * none). */
-void announce_lease(struct kv_store *store, const struct lease_event *e, uint64_t epoch);
+/* Begin a tenure, or continue one under a new lease id. Announce the lease in the background. */
+void             announce_lease(struct kv_store *store, const struct lease_event *e, bool begins);
 /* Retry an announcement whose fiber could not start. */
-void announce_upkeep(struct kv_store *store);
-void announce_free(struct kv_store *store);
-/* The `is_announcing` of struct replicator_events. */
-bool announce_is_under_way(void *store, slice start, slice end);
-/* Whether a pending announcement will open the tenure of `epoch`. */
-bool announce_will_open(const struct kv_store *store, uint64_t epoch);
-/* Pass another node's announcement to the gateway. */
-status MAY_YIELD announcement_serve(struct kv_store *store, uint64_t node, const Kv__Announce *m)
-    MUST_CHECK;
+void             announce_upkeep(struct kv_store *store);
+void             announce_free(struct kv_store *store);
+/* Pass another node's announcement to the gateway, and name the other claimants. */
+status MAY_YIELD announcement_serve(struct kv_store *store, uint64_t node, const Kv__Announce *m,
+                                    struct arena *a, Kv__Answer *answer) MUST_CHECK;
 
 /* ---- kv_validate.c ---- */
 
@@ -346,9 +361,11 @@ Kv__Confirmed *locks_confirm_here(struct kv_store *store, uint64_t txn_id, const
 /* ---- kv_recover.c, kv_deadlock.c ---- */
 
 /* Finish local commits whose coordinators have failed, in the background. */
-void recover_leftovers(struct kv_store *store);
+void       recover_leftovers(struct kv_store *store);
 /* If a transaction has waited long here, search for distributed deadlocks in the background. */
-void search_deadlocks(struct kv_store *store);
+void       search_deadlocks(struct kv_store *store);
+/* Serve a Waits request, in `a`. */
+Kv__Edges *waits_serve(struct kv_store *store, struct arena *a);
 
 /* ---- catalog_lease_serve.c ---- */
 

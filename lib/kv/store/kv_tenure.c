@@ -1,18 +1,19 @@
 /* A *tenure* is the time during which this store's lock table has the locks of a key: from the
- * start of a lease to its end, through all splits. The tenures form a sorted array that covers the
+ * start of a lease to its end, through all splits. The tenures form a sorted map that covers the
  * key space. Each extends to the start of the next. */
 #include "base/assert.h"
-#include "base/sort.h"
 #include "kv/util/hash.h"
 #include "kv/lock/lock_span.h"
 #include "kv/store/kv_store.h"
 
 struct tenure {
-    slice           start; /* stored after the struct */
+    struct tenure  *next; /* in key order */
+    slice           start;
     uint64_t        epoch; /* that began with it; 0: this store has never led these keys */
     uint64_t        begun_us;
     hlc_ts          begun_ts;
-    uint64_t        opened_us; /* when it began to grant locks; 0: not yet, or it had no peers */
+    uint64_t        ended_us;
+    uint32_t        announcements; /* of its keys that are in progress, also of earlier tenures */
     struct lease_id lease;
     struct lease_id previous, parent; /* the previous lease, which has two ids after a split */
     bool            is_held;          /* it has not ended */
@@ -26,68 +27,59 @@ uint64_t next_epoch(struct kv_store *store)
     return store->epoch;
 }
 
-/* ---- the array ---- */
+/* ---- the map ---- */
 
-static int compare_start(const void *item, const void *key, void *ctx)
+static struct tenure *tenure_add(struct kv_store *store, slice key, const struct tenure *like)
 {
-    const struct tenure *const *x = item;
+    struct keymap_node *n = keymap_add(&store->tenures, key);
+    struct tenure      *t = n->value.ptr = ARENA_NEW(store->tenures.arena, struct tenure);
 
-    (void)ctx;
-    return slice_cmp((*x)->start, *(const slice *)key) <= 0 ? -1 : 1;
+    *t = *like;
+    t->start = keymap_key(n);
+    return t;
 }
 
-/* The number of tenures that start at or below `key`. */
-static size_t count_upto(const struct kv_store *store, slice key)
+void tenures_init(struct kv_store *store)
 {
-    return sort_lower_bound(store->tenures, store->tenure_count, sizeof(struct tenure *), &key,
-                            compare_start, NULL);
-}
-
-static const struct tenure *tenure_at(const struct kv_store *store, slice key)
-{
-    static const struct tenure none = {0};
-    size_t                     count = count_upto(store, key);
-
-    return count > 0 ? store->tenures[count - 1] : &none;
-}
-
-/* Make a tenure start at `key`, and return its position. */
-static size_t cut_at(struct kv_store *store, slice key)
-{
-    size_t         at = count_upto(store, key);
-    struct tenure *t;
-
-    if (at > 0 && slice_eq(store->tenures[at - 1]->start, key))
-        return at - 1;
-    t = heap_must_alloc(env_heap(store->env), 1, sizeof *t + key.size);
-    *t = *tenure_at(store, key);
-    if (key.size > 0)
-        memcpy(t + 1, key.data, key.size);
-    t->start = slice_make((const char *)(t + 1), key.size);
-    HEAP_GROW(env_heap(store->env), store->tenures, store->tenure_count, store->tenure_capacity);
-    memmove(&store->tenures[at + 1], &store->tenures[at],
-            (store->tenure_count++ - at) * sizeof(struct tenure *));
-    store->tenures[at] = t;
-    return at;
-}
-
-/* The positions of the tenures that make up a span. */
-struct positions {
-    size_t at, end;
-};
-
-static struct positions cut_out(struct kv_store *store, slice start, slice end)
-{
-    size_t first = cut_at(store, start);
-
-    return (struct positions){first, end.size > 0 ? cut_at(store, end) : store->tenure_count};
+    keymap_init(&store->tenures, arena_new(env_heap(store->env), NULL));
+    store->newest_tenure = tenure_add(store, SLICE_EMPTY, &(struct tenure){0});
 }
 
 void tenures_free(struct kv_store *store)
 {
-    while (store->tenure_count > 0)
-        heap_free(store->tenures[--store->tenure_count]);
-    heap_free(store->tenures);
+    arena_free(store->tenures.arena);
+}
+
+static struct tenure *tenure_at(const struct kv_store *store, slice key)
+{
+    const struct keymap_node *n = keymap_before(&store->tenures, key);
+    struct tenure            *t = (n != NULL ? n : keymap_first(&store->tenures))->value.ptr;
+
+    return t->next != NULL && slice_eq(t->next->start, key) ? t->next : t;
+}
+
+/* The tenure after `t`, if it starts below `end`. */
+static struct tenure *next_below(const struct tenure *t, slice end)
+{
+    return t->next != NULL && key_is_below(t->next->start, end) ? t->next : NULL;
+}
+
+/* Make a tenure start at `key`. */
+static struct tenure *cut_at(struct kv_store *store, slice key)
+{
+    struct tenure *t = tenure_at(store, key);
+
+    if (slice_eq(t->start, key))
+        return t;
+    t->next = tenure_add(store, key, t);
+    return t->next;
+}
+
+/* Make the span consist of whole tenures, and return the first. */
+static struct tenure *cut_out(struct kv_store *store, slice start, slice end)
+{
+    (void)cut_at(store, end);
+    return cut_at(store, start);
 }
 
 /* ---- events ---- */
@@ -103,43 +95,85 @@ uint64_t tenure_begin(struct kv_store *store, const struct lease_event *e)
                            .is_held = true,
                            .is_collecting = true};
 
-    for (struct positions p = cut_out(store, e->start, e->end); p.at < p.end; p.at++) {
-        DASSERT(!store->tenures[p.at]->is_held); /* its locks would pass without a claim */
-        begun.start = store->tenures[p.at]->start;
-        *store->tenures[p.at] = begun;
+    store->newest_tenure = cut_out(store, e->start, e->end);
+    for (struct tenure *t = store->newest_tenure; t != NULL; t = next_below(t, e->end)) {
+        DASSERT(!t->is_held); /* its locks would pass without a claim */
+        begun.next = t->next;
+        begun.start = t->start;
+        begun.announcements = t->announcements;
+        *t = begun;
     }
     store->collecting++;
     return begun.epoch;
 }
 
-void tenure_open(struct kv_store *store, slice start, slice end, uint64_t epoch, bool has_peers)
+void tenure_begin_announcement(struct kv_store *store, slice start, slice end)
 {
-    ASSERT(store->collecting > 0);
-    for (struct positions p = cut_out(store, start, end); p.at < p.end; p.at++) {
-        struct tenure *t = store->tenures[p.at];
+    for (struct tenure *t = cut_out(store, start, end); t != NULL; t = next_below(t, end))
+        t->announcements++;
+}
 
-        if (t->epoch != epoch)
+void tenure_end_announcement(struct kv_store *store, slice start, slice end, uint64_t epoch,
+                             bool has_peers)
+{
+    for (struct tenure *t = tenure_at(store, start); t != NULL; t = next_below(t, end)) {
+        ASSERT(t->announcements > 0);
+        t->announcements--;
+        if (epoch == 0 || t->epoch != epoch)
             continue;
         ASSERT(t->is_collecting);
         t->is_collecting = false;
-        t->opened_us = has_peers ? env_mono_us(store->env) : 0;
+        /* Invariant 3. */
+        ASSERT(!has_peers || env_mono_us(store->env) - t->begun_us >= store->options.grace_us);
     }
+    if (epoch == 0)
+        return;
+    ASSERT(store->collecting > 0);
     store->collecting--;
     env_broadcast(store->env, &store->tenures_changed);
 }
 
-void tenure_rename(struct kv_store *store, const struct lease_event *e)
+bool tenure_is_announcing(void *store, slice start, slice end)
 {
-    for (struct positions p = cut_out(store, e->start, e->end); p.at < p.end; p.at++)
-        store->tenures[p.at]->lease = (struct lease_id){e->range_id, e->term, VERSION_UNKNOWN};
+    const struct tenure *t = tenure_at(store, start);
+
+    while (t != NULL && t->announcements == 0)
+        t = next_below(t, end);
+    return t != NULL;
 }
 
-void tenure_end(struct kv_store *store, const struct lease_event *e)
+void tenure_rename(struct kv_store *store, const struct lease_event *e)
+{
+    for (struct tenure *t = cut_out(store, e->start, e->end); t != NULL; t = next_below(t, e->end))
+        t->lease = (struct lease_id){e->range_id, e->term, VERSION_UNKNOWN};
+}
+
+void tenure_end(struct kv_store *store, const struct lease_event *e, uint64_t now_us)
 {
     tenure_rename(store, e); /* it may have been split off without a term of its own */
-    for (struct positions p = cut_out(store, e->start, e->end); p.at < p.end; p.at++)
-        store->tenures[p.at]->is_held = false;
+    for (struct tenure *t = tenure_at(store, e->start); t != NULL; t = next_below(t, e->end)) {
+        t->is_held = false;
+        t->ended_us = now_us;
+    }
     env_broadcast(store->env, &store->tenures_changed);
+}
+
+bool tenure_precedes(const struct kv_store *store, const Kv__NewLease *l, uint64_t *ended_us)
+{
+    struct lease_id previous = {l->range_id, l->previous_term, VERSION_UNKNOWN};
+    struct lease_id parent = {l->parent_range_id, l->parent_term, VERSION_UNKNOWN};
+    uint64_t        first_us = *ended_us;
+
+    for (const struct tenure *t = tenure_at(store, pb_slice(l->start)); t != NULL;
+         t = next_below(t, pb_slice(l->end))) {
+        if (t->epoch == 0 || t->is_collecting ||
+            !(is_same_term(t->lease, previous) || is_same_term(t->lease, parent)))
+            return false;
+        if (!t->is_held)
+            first_us = MIN(first_us, t->ended_us);
+    }
+    *ended_us = first_us;
+    return true;
 }
 
 bool local_keeps_locks_of(const struct kv_store *store, slice key)
@@ -163,13 +197,7 @@ uint64_t tenure_began(const struct kv_store *store, slice key, uint64_t *begun_u
 void tenure_note_start(const struct kv_store *store, slice start, slice end,
                        struct tenure_start *newest)
 {
-    size_t first = count_upto(store, start);
-
-    for (size_t i = first - (first > 0); i < store->tenure_count; i++) {
-        const struct tenure *t = store->tenures[i];
-
-        if (i >= first && !key_is_below(t->start, end))
-            return;
+    for (const struct tenure *t = tenure_at(store, start); t != NULL; t = next_below(t, end)) {
         newest->us = MAX(newest->us, t->begun_us);
         newest->ts = MAX(newest->ts, t->begun_ts);
     }
@@ -177,13 +205,9 @@ void tenure_note_start(const struct kv_store *store, slice start, slice end,
 
 bool tenure_find_newest(const struct kv_store *store, uint64_t us, slice *start)
 {
-    const struct tenure *newest = NULL;
+    const struct tenure *newest = store->newest_tenure;
 
-    for (size_t i = 0; i < store->tenure_count; i++) {
-        if (store->tenures[i]->epoch > (newest != NULL ? newest->epoch : 0))
-            newest = store->tenures[i];
-    }
-    if (newest == NULL || env_mono_us(store->env) - newest->begun_us >= us)
+    if (newest->epoch == 0 || env_mono_us(store->env) - newest->begun_us >= us)
         return false;
     *start = newest->start;
     return true;
@@ -221,13 +245,11 @@ static bool take_over(struct kv_store *store, const struct tenure *t, struct loc
 }
 
 /* The result for a span claim extends only to the end of its first key's tenure and lease. */
-static slice reclaimed_end(const struct kv_store *store, const Kv__Claim *m, slice lease_end)
+static slice reclaimed_end(const struct tenure *t, const Kv__Claim *m, slice lease_end)
 {
-    size_t next = count_upto(store, pb_slice(m->key));
-    slice  end = pb_slice(m->end);
+    const struct tenure *next = next_below(t, pb_slice(m->end));
+    slice                end = next != NULL ? next->start : pb_slice(m->end);
 
-    if (next < store->tenure_count && slice_cmp(store->tenures[next]->start, end) < 0)
-        end = store->tenures[next]->start;
     return lease_end.size > 0 && slice_cmp(lease_end, end) < 0 ? lease_end : end;
 }
 
@@ -260,7 +282,7 @@ static Kv__ClaimResult *reclaim(struct kv_store *store, struct lock_owner *owner
         next.lease = lease_id_of(&lease);
     if (m->end.len > 0)
         out->end =
-            pb_bytes(arena_copy(a, reclaimed_end(store, m, out->serves ? lease.end : SLICE_EMPTY)));
+            pb_bytes(arena_copy(a, reclaimed_end(t, m, out->serves ? lease.end : SLICE_EMPTY)));
     if (out->kept || take_over(store, t, owner, m, out))
         out->stamp = stamp_put(a, &next);
     else if (out->serves)
@@ -299,26 +321,29 @@ static void check_table(const struct kv_store *store)
     }
 }
 
+static void check_tenures(const struct kv_store *store, const struct tenure *t)
+{
+    enum { CHECKED_MAX = 32 }; /* keeps the check fast */
+
+    for (size_t i = 0; i < CHECKED_MAX && t != NULL; i++, t = t->next) {
+        ASSERT(t->next == NULL || slice_cmp(t->start, t->next->start) < 0);
+        ASSERT(t->epoch <= store->epoch);
+        /* Invariant 2: a lease accepts claims only during its announcement, and grants nothing
+         * then. */
+        ASSERT(!t->is_collecting || (store->collecting > 0 && t->announcements > 0));
+        ASSERT(t->announcements == 0 || store->open_rounds > 0);
+    }
+}
+
 void local_check_locks(const struct kv_store *store)
 {
-    enum { LISTED_MAX = 1024, SOUGHT_MAX = 16 }; /* keeps the check fast */
-    size_t sought = 0;
+    enum { LISTED_MAX = 1024 }; /* keeps the check fast */
 
     if (store->options.rpc == NULL)
         return;
     if (lock_table_count(eval_locks(store->evaluator)) <= LISTED_MAX)
         check_table(store);
-    for (size_t i = 0; i < store->tenure_count; i++) {
-        const struct tenure *t = store->tenures[i];
-
-        ASSERT(i == 0 || slice_cmp(store->tenures[i - 1]->start, t->start) < 0);
-        ASSERT(t->epoch <= store->epoch);
-        /* Invariant 2: a lease accepts claims only during its announcement, and grants nothing
-         * then. */
-        if (t->is_collecting && sought++ < SOUGHT_MAX)
-            ASSERT(store->collecting > 0 && announce_will_open(store, t->epoch));
-        /* Invariant 3. */
-        ASSERT(t->opened_us == 0 || t->opened_us - t->begun_us >= store->options.grace_us);
-    }
+    check_tenures(store, tenure_at(store, SLICE_EMPTY));
+    check_tenures(store, store->newest_tenure);
     remote_owners_check(store);
 }

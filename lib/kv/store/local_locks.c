@@ -107,18 +107,23 @@ Kv__Reclaimed *local_reclaim(struct kv_store *store, struct lock_owner *o, const
 /* ---- the end of a lease ---- */
 
 struct ending {
-    struct kv      *gateway;
-    struct lease_id lease;
-    uint64_t        now_us;
+    struct kv_store *store;
+    struct lease_id  lease;
+    uint64_t         now_us;
 };
 
 static bool keep_span(void *ctx, struct lock_owner *o, const struct span_lock *lock)
 {
     const struct ending *e = ctx;
 
-    if (o->is_remote)
-        return remote_owner_has_claims(CONTAINER_OF(o, struct remote_owner, owner));
-    gateway_take_lock(e->gateway, o, lock, e->lease, e->now_us);
+    if (o->is_remote) {
+        const struct remote_owner *v = CONTAINER_OF(o, struct remote_owner, owner);
+        struct remote_gateway     *g = umap_get(&e->store->gateways, v->gateway.node_id);
+
+        g->dropped_us = e->now_us;
+        return remote_owner_has_claims(v);
+    }
+    gateway_take_lock(e->store->gateway, o, lock, e->lease, e->now_us);
     return true;
 }
 
@@ -128,11 +133,10 @@ static bool keep_row(void *ctx, struct lock_owner *o, slice key, enum lock_stren
     return keep_span(ctx, o, &(struct span_lock){key, SLICE_EMPTY, strength, stage});
 }
 
-void locks_end_lease(struct kv_store *store, const struct lease_event *ended)
+void locks_end_lease(struct kv_store *store, const struct lease_event *ended, uint64_t now_us)
 {
-    struct ending e = {.gateway = store->gateway,
-                       .lease = {ended->range_id, ended->term, VERSION_UNKNOWN},
-                       .now_us = env_mono_us(store->env)};
+    struct ending e = {
+        .store = store, .lease = {ended->range_id, ended->term, VERSION_UNKNOWN}, .now_us = now_us};
 
     lock_spans_take(eval_locks(store->evaluator), ended->start, ended->end, keep_span, &e);
     lock_table_drop(eval_locks(store->evaluator), ended->start, ended->end, keep_row, &e);

@@ -43,11 +43,9 @@ static void on_lease_begins(void *ctx, const struct lease_event *e)
     fast_note_lease(store->fast);
     meta_index_lead(store->meta_index, e->start, e->end);
     if (store->options.rpc != NULL) {
-        uint64_t epoch = tenure_begin(store, e);
-
+        announce_lease(store, e, true);
         store->closing.highest = hlc_last(store->options.clock);
         read_leases_presume(store, e->start, e->end);
-        announce_lease(store, e, epoch);
     }
     if (slice_cmp(e->start, slice_make(behind, 1)) < 0 &&
         (e->end.size == 0 || slice_cmp(e->end, slice_make(first, 1)) > 0))
@@ -60,18 +58,18 @@ static void on_lease_continues(void *ctx, const struct lease_event *e)
     struct kv_store *store = ctx;
 
     meta_index_lead(store->meta_index, e->start, e->end);
-    tenure_rename(store, e);
-    announce_lease(store, e, 0);
+    announce_lease(store, e, false);
 }
 
 static void on_lease_ends(void *ctx, const struct lease_event *e)
 {
     struct kv_store *store = ctx;
+    uint64_t         now_us = env_mono_us(store->env);
 
     fast_note_lease(store->fast);
     meta_index_leave(store->meta_index, e->start, e->end);
-    locks_end_lease(store, e);
-    tenure_end(store, e);
+    locks_end_lease(store, e, now_us);
+    tenure_end(store, e, now_us);
 }
 
 static void on_urgent(void *store)
@@ -147,7 +145,7 @@ static struct kv_store *store_new(struct env *env, const struct kv_options *opti
     umap_init(&store->leases.watches, env_heap(env));
     umap_init(&store->global, env_heap(env));
     list_init(&store->remote_owner_list);
-    list_init(&store->open_rounds);
+    tenures_init(store);
     list_init(&store->read_leases);
     list_init(&store->presumed);
     list_init(&store->bulk_txns);
@@ -165,7 +163,7 @@ status local_open(struct env *env, const struct kv_options *options, struct kv *
                                      .lease_begins = on_lease_begins,
                                      .lease_continues = on_lease_continues,
                                      .lease_ends = on_lease_ends,
-                                     .is_announcing = announce_is_under_way,
+                                     .is_announcing = tenure_is_announcing,
                                      .ctx = store};
     status               st;
 
@@ -193,6 +191,7 @@ void local_stop(struct kv_store *store)
         rpc_off(rpc, services[i].method);
     if (store->registry != NULL) {
         metrics_remove(store->registry, &store->metrics);
+        metrics_remove(store->registry, &store->calls);
         metrics_remove(store->registry, &store->closing.metrics);
         metrics_remove(store->registry, &store->fast_settings.metrics);
     }
@@ -307,9 +306,13 @@ void local_register_metrics(struct kv_store *store, struct metrics *m)
 #define X(...) METRIC_DESC(struct fast_metrics, __VA_ARGS__)
     static const struct metric_desc fast[] = {FAST_METRICS(X)};
 #undef X
+#define X(...) METRIC_DESC(struct call_metrics, __VA_ARGS__)
+    static const struct metric_desc calls[] = {CALL_METRICS(X)};
+#undef X
 
     store->registry = m;
     metrics_add(m, read_leases, ARRAY_LEN(read_leases), &store->metrics, NULL);
+    metrics_add(m, calls, ARRAY_LEN(calls), &store->calls, NULL);
     metrics_add(m, closing, ARRAY_LEN(closing), &store->closing.metrics, NULL);
     metrics_add(m, fast, ARRAY_LEN(fast), &store->fast_settings.metrics, NULL);
 }

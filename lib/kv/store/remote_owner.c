@@ -6,6 +6,7 @@
 #include "base/assert.h"
 #include "kv/store/kv_store.h"
 #include "kv/store/durable/stage.h"
+#include "rpc/reachability.h"
 
 enum { SILENCE_US = 5 * 1000 * 1000 }; /* after this long without a report, a gateway has failed */
 
@@ -78,6 +79,7 @@ struct remote_gateway *remote_gateway_heard(struct kv_store *store, const struct
     if (g == NULL) {
         g = heap_must_alloc(env_heap(store->env), 1, sizeof *g);
         g->kept_from = store->epoch;
+        g->reported_us = env_mono_us(store->env);
         umap_put(&store->gateways, peer->node_id, g);
     }
     if (g->peer.incarnation != peer->incarnation) /* invariant 5 of catalog_lease.h */
@@ -214,6 +216,7 @@ static void take_report(struct kv_store *store, const struct rpc_peer *from, con
     struct remote_gateway *g = remote_gateway_heard(store, from);
 
     g->oldest_read = m->oldest_read;
+    g->reported_us = g->heard_us;
     g->is_old = m->number == 0;
     store->has_old_peers |= g->is_old;
     umap_init(&alive, env_heap(store->env));
@@ -333,13 +336,15 @@ hlc_ts remote_owners_oldest_read(const struct kv_store *store)
     hlc_ts   oldest = HLC_TS_MAX;
     size_t   pos = 0;
     uint64_t node;
-    void    *g;
+    void    *value;
 
     if (misses_first_report(store))
         return 0;
-    while (umap_next(&store->gateways, &pos, &node, &g)) {
-        if (!is_silent(store, g, SILENCE_US))
-            oldest = MIN(oldest, ((const struct remote_gateway *)g)->oldest_read);
+    while (umap_next(&store->gateways, &pos, &node, &value)) {
+        const struct remote_gateway *g = value;
+
+        if (env_mono_us(store->env) - g->reported_us <= SILENCE_US)
+            oldest = MIN(oldest, g->oldest_read);
     }
     return oldest;
 }
@@ -348,7 +353,8 @@ bool local_hears_reports(const struct kv_store *store, uint64_t node_id)
 {
     const struct remote_gateway *g = umap_get(&store->gateways, node_id);
 
-    return g != NULL && !is_silent(store, g, REPORT_US + REPORT_US / 2);
+    return !rpc_expects_reports(store->options.rpc) ||
+           (g != NULL && !is_silent(store, g, REPORT_US + REPORT_US / 2));
 }
 
 bool local_has_old_peers(const struct kv_store *store)

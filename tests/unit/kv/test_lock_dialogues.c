@@ -299,8 +299,8 @@ static void open_fake(struct lease_node *n)
 
 static size_t all_nodes(void *ctx, uint64_t *nodes, size_t max)
 {
-    (void)ctx, (void)max;
-    for (size_t i = 0; i < NODES; i++)
+    (void)ctx;
+    for (size_t i = 0; i < NODES && i < max; i++)
         nodes[i] = i + 1;
     return NODES;
 }

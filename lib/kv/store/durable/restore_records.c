@@ -1,35 +1,43 @@
 /* Loads and drops records when a lease begins and ends. A new leaseholder reads the durable latches
  * (store/durable/durable_latch.h) and the decisions of its span before it serves. */
+#include "base/assert.h"
 #include "base/keyenc.h"
 #include "base/log.h"
 #include "kv/store/eval/eval_internal.h"
 #include "kv/store/durable/span_latch.h"
 #include "range/pb.h"
+#include "range/route_map.h"
 #include "rpc/message.h"
 
-enum { RESTORE_RETRY_US = 100 * 1000 };
+enum {
+    RESTORE_RETRY_US = 100 * 1000,
+    RESTORE_BATCH = 64, /* spans between two yields */
+};
+
+/* The first span in [start, end) whose records are unread; NULL: none. A single key is {key, key}. */
+static struct restoring *find_unread(const struct evaluator *e, slice start, slice end)
+{
+    const struct route *r = route_map_from(e->unrestored, start);
+
+    if (r == NULL || (slice_cmp(r->start, start) > 0 && !key_is_below(r->start, end)))
+        return NULL;
+    return (struct restoring *)(uintptr_t)r->mark;
+}
 
 bool eval_may_split(void *ctx, slice key)
 {
-    struct evaluator *e = ctx;
-
-    LIST_FOR_EACH (it, &e->restoring) {
-        const struct restoring *r = CONTAINER_OF(it, struct restoring, link);
-
-        if (key_is_within(key, r->start, r->end))
-            return false;
-    }
-    return durable_latch_may_split(e, key);
+    return find_unread(ctx, key, key) == NULL && durable_latch_may_split(ctx, key);
 }
 
 void eval_drop_records(struct evaluator *e, slice start, slice end)
 {
+    struct restoring *r;
+
     durable_latch_drop(e, start, end);
     eval_drop_decisions(e, start, end);
-    LIST_FOR_EACH (it, &e->restoring) {
-        struct restoring *r = CONTAINER_OF(it, struct restoring, link);
-
-        r->ended |= key_is_within(r->start, start, end) || key_is_within(start, r->start, r->end);
+    while ((r = find_unread(e, start, end)) != NULL) {
+        r->ended = true;
+        route_map_clear(e->unrestored, r->start, r->end);
     }
     env_broadcast(e->env, &e->restored);
     env_broadcast(e->env, &e->resolved);
@@ -47,27 +55,22 @@ void eval_restore(struct evaluator *e, slice start, slice end)
         memcpy(bytes + start.size, end.data, end.size);
     r->start = slice_make(bytes, start.size);
     r->end = slice_make(bytes + start.size, end.size);
+    DASSERT(find_unread(e, start, end) == NULL); /* the previous lease has ended */
+    (void)route_map_put(e->unrestored,
+                        &(struct route){.start = start, .end = end, .mark = (uintptr_t)r});
     list_push_back(&e->restoring, &r->link);
     env_broadcast(e->env, &e->restore);
 }
 
-/* Whether records of [start, end) are still unread. A single key is {key, key}. */
-static bool is_restoring(const struct evaluator *e, slice start, slice end)
-{
-    LIST_FOR_EACH (it, &e->restoring) {
-        const struct restoring *r = CONTAINER_OF(it, struct restoring, link);
-
-        if (!r->ended && (key_is_within(start, r->start, r->end) ||
-                          (slice_cmp(r->start, start) > 0 && key_is_below(r->start, end))))
-            return true;
-    }
-    return false;
-}
-
 status eval_await_restored(struct evaluator *e, slice start, slice end)
 {
-    while (is_restoring(e, start, end))
+    struct restoring *r;
+
+    while ((r = find_unread(e, start, end)) != NULL) {
+        list_remove(&r->link); /* thousands that nobody waits for may be ahead of it */
+        list_push_front(&e->restoring, &r->link);
         TRY_RETURN(env_wait(e->env, &e->restored, 0));
+    }
     return STATUS_OK;
 }
 
@@ -222,6 +225,8 @@ static void restore_next(struct evaluator *e)
         return;
     }
     st_clear(st);
+    if (!r->ended)
+        route_map_clear(e->unrestored, r->start, r->end);
     list_remove(&r->link);
     heap_free(r);
     env_broadcast(e->env, &e->restored);
@@ -231,9 +236,11 @@ static void restorer_main(struct env *env, void *arg)
 {
     struct evaluator *e = arg;
 
-    while (!e->closing) {
+    for (size_t turn = 1; !e->closing; turn++) {
         if (list_empty(&e->restoring))
             st_clear(env_wait(env, &e->restore, 0));
+        else if (turn % RESTORE_BATCH == 0)
+            env_yield(env);
         else
             restore_next(e);
     }
@@ -241,7 +248,9 @@ static void restorer_main(struct env *env, void *arg)
 
 status eval_restorer_start(struct evaluator *e)
 {
-    return env_spawn(e->env, "kv restorer", restorer_main, e, &e->restorer);
+    TRY_RETURN(env_spawn(e->env, "kv restorer", restorer_main, e, &e->restorer));
+    e->unrestored = route_map_new(env_heap(e->env));
+    return STATUS_OK;
 }
 
 void eval_restorer_stop(struct evaluator *e)
@@ -255,4 +264,5 @@ void eval_restorer_stop(struct evaluator *e)
     eval_drop_records(e, SLICE_EMPTY, SLICE_EMPTY);
     while ((link = list_pop_front(&e->restoring)) != NULL)
         heap_free(CONTAINER_OF(link, struct restoring, link));
+    route_map_free(e->unrestored);
 }

@@ -103,6 +103,7 @@ struct evaluator {
     hlc_ts                     certain_from;
     struct list                decisions, deciding, doubts;
     struct list                restoring;
+    struct route_map          *unrestored; /* an index of those that have not ended */
     struct durable_latch_table durable;
     struct env_cond            restore, restored, resolved;
     struct fiber              *restorer;
