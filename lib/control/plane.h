@@ -7,6 +7,13 @@
 #include "cluster/bootstrap.h"
 #include "http/http.h"
 
+/* A worker thread that runs SQL over HTTP. */
+struct sql_worker {
+    struct env        *env;
+    struct sql_server *sql;
+    size_t             request_count; /* in progress */
+};
+
 /* The node sets each field once it has started that component. Everything is borrowed. */
 struct control_plane {
     struct env        *env;
@@ -37,6 +44,8 @@ struct control_plane {
     struct catalog    *catalog;
     struct sql_server *sql;
     struct backups    *backups;
+    struct sql_worker *workers; /* none: sessions run on the store thread */
+    size_t             worker_count;
 
     bool             is_stopping;    /* /ready returns 503, so that load balancers go elsewhere */
     uint64_t         store_waits_us; /* since when the clock waits for a commit; 0: it does not */

@@ -1,6 +1,7 @@
 #include "control/sql_answer.h"
 
 #include "base/assert.h"
+#include "env/store_thread.h"
 #include "pgwire/result.h"
 #include "sql/catalog/descriptor.h"
 #include "sql/types/type.h"
@@ -172,9 +173,11 @@ static status refuse_copy(struct result_sink *k, enum copy_format format, size_t
                        "Use the SQL port.");
 }
 
+STORE_THREAD_CALL_SYNC(bool, http_is_gone, (const struct http_request *, request));
+
 static bool is_gone(struct result_sink *k)
 {
-    return http_is_gone(CONTAINER_OF(k, struct sql_answer, sink.base)->request);
+    return VIA_STORE_THREAD(http_is_gone)(CONTAINER_OF(k, struct sql_answer, sink.base)->request);
 }
 
 struct sql_answer *sql_answer_new(struct call *c, size_t rows_max)

@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "base/assert.h"
 #include "cluster/zones/zones_worker.h"
 #include "env/request.h"
 #include "env/time_slices.h"
@@ -166,13 +167,20 @@ status workers_start(struct node *n)
     if (n->options.workers <= 1)
         return STATUS_OK;
     n->workers = heap_must_alloc(env_heap(n->env), n->options.workers, sizeof *n->workers);
-    for (unsigned i = 0; i < n->options.workers; i++)
-        TRY_RETURN(start_worker(n, &n->workers[i]));
+    n->control.workers =
+        heap_must_alloc(env_heap(n->env), n->options.workers, sizeof *n->control.workers);
+    for (struct node_worker *w = n->workers; w < n->workers + n->options.workers; w++) {
+        TRY_RETURN(start_worker(n, w));
+        n->control.workers[n->control.worker_count++] =
+            (struct sql_worker){.env = w->env, .sql = w->sql};
+    }
     return env_spawn_service(n->env, "worker wake-ups", news_main, n, &n->worker_news);
 }
 
 void workers_close(struct node *n)
 {
+    ASSERT(n->control.sql_request_count == 0);
+    n->control.worker_count = 0;
     fiber_stop(n->worker_news);
     for (unsigned i = 0; i < n->worker_count; i++)
         env_call(n->workers[i].env, close_main, &n->workers[i]);
@@ -186,6 +194,7 @@ void workers_stop(struct node *n)
         metrics_remove(n->metrics, env_metrics(env));
         worker_stop(env);
     }
+    heap_free(n->control.workers);
     heap_free(n->workers);
 }
 

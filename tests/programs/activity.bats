@@ -254,6 +254,24 @@ CREATE ROLE ann by an operator without a role' json '.events[] | select(.type ==
     curl -s "${token[@]}" -H 'Content-Type: application/json' -d '{"sql": "select 1"}' "$LINERA_HTTP/api/v1/sql" | jq -e '.sqlstate == "53300"'
 }
 
+@test "SQL over HTTP runs on a worker, and ends when its client leaves" {
+    LINERA_WORKERS=2 one_node
+    post=(curl -s -H "Authorization: Bearer $(linera-admin token create postgres)" -H 'Content-Type: application/json' "$LINERA_HTTP/api/v1/sql" -d)
+    calls() { curl -sf "$LINERA_HTTP/metrics" | awk '/^linera_env_thread_calls_total.worker/ { sum += $2 } END { print sum + 0 }'; }
+    before=$(calls)
+    for _ in {1..20}; do
+        "${post[@]}" '{"sql": "select 1 + 1"}' | jq -e '.results[0].rows == [["2"]]'
+    done
+    [ "$(calls)" -ge $((before + 40)) ] # each login calls the store thread twice
+    "${post[@]}" '{"sql": "select 1 / 0"}' | jq -e '.sqlstate == "22012"'
+    "${post[@]}" '{"sql": "select 1", "database": "none"}' | jq -e '.sqlstate == "3D000"'
+    "${post[@]}" '{"sql": "select pg_sleep(600)"}' 3>&- &
+    request=$!
+    until_true 20 has 1 json '.sessions | length' session list --state active
+    kill "$request"
+    until_true 20 has 0 json '.sessions | length' session list --state active
+}
+
 @test "a node that stops lets SQL over HTTP finish" {
     one_node "$PWD/store"
     curl -s -H "Authorization: Bearer $(linera-admin token create postgres)" -H 'Content-Type: application/json' \

@@ -1,8 +1,10 @@
-/* SQL over HTTP. A request is a whole session: it logs in as a connection does, runs, and ends. */
+/* SQL over HTTP. A request is a whole session: it logs in as a connection does, runs, and ends.
+ * The session runs on a worker. The connection stays on the store thread, whose fiber waits. */
 #include <strings.h>
 
 #include "control/guard.h"
 #include "control/sql_answer.h"
+#include "env/store_thread.h"
 #include "sql/types/text/encoding.h"
 #include "sql/types/text/sql_ascii.h"
 #include "sql/types/text/string.h"
@@ -11,8 +13,19 @@ enum { REQUESTS_MAX = 32, ROWS_DEFAULT = 1000 };
 
 /* ---- the session ---- */
 
-static status open_session(struct call *c, struct login_attempt *t, struct result_sink *sink,
-                           struct sql_session **out)
+STORE_THREAD_CALL(status, login_enter_database, (struct login *, l), (struct login_attempt *, t),
+                  (const struct caller *, caller));
+
+static status enter_database(const struct call *c, struct login_attempt *t)
+{
+    UNUSED SCOPED(arena_attachment) struct arena_attachment attachment =
+        arena_attach_child(on_worker() ? &t->arena : NULL);
+
+    return VIA_STORE_THREAD(login_enter_database)(c->plane->login, t, c->caller);
+}
+
+static status open_session(struct call *c, struct sql_server *server, struct login_attempt *t,
+                           struct result_sink *sink, struct sql_session **out)
 {
     const char            *as_of = call_text(c, "as_of");
     struct session_setting settings[] = {{"application_name", "SQL over HTTP"},
@@ -25,14 +38,15 @@ static status open_session(struct call *c, struct login_attempt *t, struct resul
                                     .tls = c->request->tls,
                                     .hides_literals = true};
 
-    TRY_RETURN(login_enter_database(c->plane->login, t, c->caller));
-    TRY_RETURN(session_open(c->plane->sql, &start, sink, out));
+    TRY_RETURN(enter_database(c, t));
+    TRY_RETURN(session_open(server, &start, sink, out));
     t->process_id = session_process_id(*out);
     t->audit_classes = session_audit_classes(*out);
     return STATUS_OK;
 }
 
-static status log_in(struct call *c, struct result_sink *sink, struct sql_session **out)
+static status log_in(struct call *c, struct sql_server *server, struct result_sink *sink,
+                     struct sql_session **out)
 {
     const char          *database = call_text(c, "database");
     struct login_attempt t = {.arena = c->arena,
@@ -44,7 +58,7 @@ static status log_in(struct call *c, struct result_sink *sink, struct sql_sessio
     if (t.database[0] == '\0' || strlen(t.database) > NAME_BYTES_MAX)
         return status_new(ST_INVALID_PARAMETER_VALUE, "a database's name has 1 to %d bytes",
                           NAME_BYTES_MAX);
-    return login_end(c->plane->login, &t, open_session(c, &t, sink, out));
+    return login_end(c->plane->login, &t, open_session(c, server, &t, sink, out));
 }
 
 /* JSON is UTF-8, whatever client_encoding says. An SQL_ASCII database gets its bytes. */
@@ -121,12 +135,12 @@ static status run_statements(struct call *c, struct sql_session *s, struct resul
     return STATUS_OK;
 }
 
-static status run_session(struct call *c)
+static status run_session(struct call *c, struct env *env, struct sql_server *server)
 {
     struct sql_answer  *answer = sql_answer_new(c, call_number(c, "limit", ROWS_DEFAULT));
     struct sql_session *s = NULL;
-    status              st = log_in(c, sql_answer_sink(answer), &s);
-    uint64_t            start_us = env_mono_us(c->plane->env);
+    status              st = log_in(c, server, sql_answer_sink(answer), &s);
+    uint64_t            start_us = env_mono_us(env);
 
     if (st_ok(st)) {
         sql_answer_charge_to(answer, session_account(s));
@@ -135,10 +149,43 @@ static status run_session(struct call *c)
         sql_answer_recode(answer, NULL);
         sql_answer_charge_to(answer, NULL);
     }
-    http_add_number(c->answer, "duration_us", env_mono_us(c->plane->env) - start_us);
+    http_add_number(c->answer, "duration_us", env_mono_us(env) - start_us);
     session_close(s);
     sql_answer_end(answer);
     return st;
+}
+
+struct worker_call {
+    struct call        call; /* a copy, which gets an arena of the worker */
+    struct sql_server *server;
+    status             result;
+};
+
+static void worker_call_main(struct env *env, void *arg)
+{
+    struct worker_call *w = arg;
+
+    w->call.arena = arena_new(env_heap(env), NULL);
+    w->result = run_session(&w->call, env, w->server);
+    arena_free(w->call.arena);
+}
+
+/* Uses the worker with the fewest such requests, and among these an idle one. */
+static status run_on_worker(const struct call *c)
+{
+    struct sql_worker *all = c->plane->workers, *best = all;
+    struct worker_call call = {.call = *c};
+
+    for (struct sql_worker *w = all + 1; w < all + c->plane->worker_count; w++) {
+        if (w->request_count < best->request_count ||
+            (w->request_count == best->request_count && !worker_is_idle(best->env)))
+            best = w;
+    }
+    call.server = best->sql;
+    best->request_count++;
+    env_call(best->env, worker_call_main, &call);
+    best->request_count--;
+    return call.result;
 }
 
 /* ---- the request ---- */
@@ -211,7 +258,7 @@ status serve_sql(struct call *c)
                            "Try again, or use the SQL port.");
     p->sql_request_count++;
     fiber_set_priority(fiber_self(p->env), ENV_PRIORITY_SQL);
-    st = run_session(c);
+    st = p->worker_count > 0 ? run_on_worker(c) : run_session(c, p->env, p->sql);
     fiber_set_priority(fiber_self(p->env), ENV_PRIORITY_IO);
     p->sql_request_count--;
     if (!st_ok(st))
