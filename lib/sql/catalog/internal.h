@@ -69,6 +69,7 @@ struct catalog {
     bool               shared;
     uint64_t           head_version; /* of the cached descriptors */
     hlc_ts             head_since;   /* at or after the commit of that version */
+    hlc_ts             refresh_ts;   /* the cache has all commits up to this; 0: unknown */
     _Atomic uint64_t
              invalidations; /* commits of descriptors elsewhere; counted in the node's catalog */
     uint64_t invalidations_read;

@@ -2,17 +2,22 @@
  *
  * A refresh reads the head and the descriptors that it lists at one snapshot, and then installs all
  * of them without yielding. This node's own commits update the cache from their hooks (change.c).
+ * A cache that has missed more than the head lists scans the versions written since its last
+ * refresh.
  *
  * Nodes of older versions do not write the head. While the cluster may have such a node, a refresh
  * reads all descriptors whenever catalog_note_change() has reported a possible change. */
+#include "cluster/version.h"
 #include "range/keys.h"
 #include "sql/catalog/cache/head.h"
 #include "sql/catalog/history/catalog_snapshot.h"
+#include "txn/versions.h"
 
 enum { RETRY_US = 1000 };
 
 struct reading {
     struct umap objects; /* object_key() -> struct object *; NULL: it has been dropped */
+    bool        is_scan; /* `objects` may include unchanged descriptors */
     bool        is_all;  /* anything missing from `objects` was dropped too */
 };
 
@@ -37,16 +42,69 @@ done:
 }
 
 /* Types come first: statistics contain values, which cannot be decoded without their types. */
-static status read_all(struct catalog *c, struct txn *t, struct arena *a, struct reading *r)
+static void descriptor_spans(struct arena *a, struct kv_span out[2])
 {
-    SCOPED(buf) struct buf all = {0}, types = {0};
+    SCOPED(buf) struct buf all = {.heap = arena_heap(a)}, types = {.heap = arena_heap(a)};
 
-    buf_init(&all, c->heap);
-    buf_init(&types, c->heap);
     catalog_key_all_descriptors(&all);
     catalog_key_descriptor(&types, OBJECT_TYPE, 0);
-    TRY_RETURN(read_span(c, t, buf_slice(&types), key_prefix_end(a, buf_slice(&all)), r));
-    return read_span(c, t, buf_slice(&all), buf_slice(&types), r);
+    out[0] = (struct kv_span){arena_copy(a, buf_slice(&types)), key_prefix_end(a, buf_slice(&all))};
+    out[1] = (struct kv_span){arena_copy(a, buf_slice(&all)), out[0].start};
+}
+
+/* The first version of each key is its newest. */
+static status take_version(void *reading, const struct txn_version *v)
+{
+    struct reading  *r = reading;
+    struct object   *o = NULL;
+    enum object_kind kind;
+    uint32_t         oid;
+
+    if (!catalog_key_is_descriptor(v->key, &kind, &oid) ||
+        umap_has(&r->objects, object_key(kind, oid)))
+        return STATUS_OK;
+    if (!v->is_tombstone)
+        TRY_RETURN(object_decode(r->objects.heap, v->value, &o));
+    umap_put(&r->objects, object_key(kind, oid), o);
+    return STATUS_OK;
+}
+
+/* False: the scan has failed, usually because that history is no longer retained. */
+static bool read_versions(struct catalog *c, const struct kv_span spans[2], hlc_ts to,
+                          struct reading *r)
+{
+    struct txn *past = NULL;
+    status      st = txn_begin(c->txns, &(struct txn_options){.as_of = c->refresh_ts}, &past);
+    bool        is_read;
+
+    if (st_ok(st))
+        st = txn_scan_versions(past, spans, 2, to, take_version, r);
+    txn_free(past);
+    is_read = st_ok(st);
+    st_clear(st);
+    return is_read;
+}
+
+/* Whether the versions since the last refresh show all changes, and are fewer than all descriptors. */
+static bool may_read_versions(const struct catalog *c, const catalog_head *h, hlc_ts to)
+{
+    return c->head_is_complete && c->noted == c->refreshed && c->refresh_ts != 0 &&
+           c->refresh_ts < to && h->version > c->head_version &&
+           h->version - c->head_version < umap_count(&c->objects) &&
+           gate_is_open(c->txns, GATE_HISTORY);
+}
+
+static status read_unlisted(struct catalog *c, struct txn *t, struct arena *a,
+                            const catalog_head *h, struct reading *r)
+{
+    struct kv_span spans[2];
+
+    descriptor_spans(a, spans);
+    if (may_read_versions(c, h, txn_read_ts(t)) && read_versions(c, spans, txn_read_ts(t), r))
+        return STATUS_OK;
+    r->is_all = true;
+    TRY_RETURN(read_span(c, t, spans[0].start, spans[0].end, r));
+    return read_span(c, t, spans[1].start, spans[1].end, r);
 }
 
 static status read_one(struct catalog *c, struct txn *t, struct arena *a, uint64_t which,
@@ -68,7 +126,7 @@ static status read_one(struct catalog *c, struct txn *t, struct arena *a, uint64
     return STATUS_OK;
 }
 
-/* The `count` descriptors before `end`. Statistics last, as in read_all(). */
+/* The `count` descriptors before `end`. Statistics last, as in descriptor_spans(). */
 static status read_changed(struct catalog *c, struct txn *t, struct arena *a, const uint64_t *end,
                            size_t count, struct reading *r)
 {
@@ -96,7 +154,7 @@ static void install(struct catalog *c, struct reading *r, hlc_ts ts)
         /* A descriptor that the head lists has changed, even if it was removed and has the same
          * version again. */
         if ((o == before && !announces_purge) ||
-            (r->is_all && o != NULL && before != NULL && before->version == o->version))
+            (r->is_scan && o != NULL && before != NULL && before->version == o->version))
             continue;
         if (o != NULL)
             catalog_date(c, object_ref(o), before, ts);
@@ -113,9 +171,9 @@ static status refresh_in(struct catalog *c, struct txn *t, struct reading *r)
 
     TRY_RETURN(head_read(t, a, &h));
     /* The version decreases when a range is recovered from a lagging replica. */
-    r->is_all = noted != c->refreshed || h->version < from || h->version - from > h->n_changed;
-    if (r->is_all)
-        TRY_RETURN(read_all(c, t, a, r));
+    r->is_scan = noted != c->refreshed || h->version < from || h->version - from > h->n_changed;
+    if (r->is_scan)
+        TRY_RETURN(read_unlisted(c, t, a, h, r));
     else if (h->version > from)
         TRY_RETURN(read_changed(c, t, a, h->changed + h->n_changed, h->version - from, r));
     if (c->head_version != from)
@@ -124,15 +182,16 @@ static status refresh_in(struct catalog *c, struct txn *t, struct reading *r)
     if (h->version < from || noted != c->refreshed)
         snapshots_forget(c);
     /* Changes that cancel out install nothing here. But a worker may have cached the state between
-     * them, and refreshes only when this version increases. A full read cannot detect a purge, so
+     * them, and refreshes only when this version increases. A scan may not detect a purge, so
      * it assumes one. */
     if (h->version != from)
         c->version = ++c->version_last;
-    if (h->version != from && r->is_all)
+    if (h->version != from && r->is_scan)
         c->version_permanent = c->version;
     if (h->version != from || noted != c->refreshed)
         c->head_since = txn_read_ts(t);
     c->head_version = h->version;
+    c->refresh_ts = txn_read_ts(t);
     snapshots_note_current(c, txn_read_ts(t));
     c->head_is_complete = h->complete;
     c->refreshed = noted;

@@ -100,6 +100,35 @@ TXN_TEST(far_behind)
     pair_close(&p);
 }
 
+/* The first descriptor is overwritten without the head, so a full read would fail to decode it. */
+TXN_TEST(reads_only_changes)
+{
+    SCOPED(buf) struct buf key = {0};
+    struct pair            p = pair_open(f);
+    struct actor           a;
+
+    for (uint32_t i = 0; i < 200; i++)
+        make_table(f, p.here, 30000 + 2 * i, arena_printf(f->arena, "t%u", i));
+    assert_true(has_table(f, p.there, "t199"));
+    a = actor_begin(f, p.here);
+    catalog_key_descriptor(&key, OBJECT_TABLE, 30000);
+    assert_st_ok(txn_put(a.txn, buf_slice(&key), SLICE_LIT("\xff")));
+    actor_commit(&a);
+    assert_st_ok(catalog_refresh(p.there));
+
+    a = actor_begin(f, p.here);
+    assert_st_ok(catalog_remove(a.view, OBJECT_TABLE, 30002));
+    actor_commit(&a);
+    for (uint32_t i = 0; i < 150; i++)
+        make_table(f, p.here, 40000 + i / 2 * 2, arena_printf(f->arena, "u%u", i));
+    assert_true(has_table(f, p.there, "t0"));
+    assert_false(has_table(f, p.there, "t1"));
+    assert_false(has_table(f, p.there, "u0"));
+    assert_true(has_table(f, p.there, "u1"));
+    assert_true(has_table(f, p.there, "u149"));
+    pair_close(&p);
+}
+
 TXN_TEST(one_name)
 {
     struct pair  p = pair_open(f);
@@ -193,7 +222,8 @@ int main(void)
         T("a table made on another node is found by its name", finds_new),
         T("what another node drops or renames is gone at once", follows_drops_and_renames),
         T("a refresh leaves what has not changed as it is", keeps_unchanged),
-        T("a node that has missed more than the head lists reads everything", far_behind),
+        T("a node that has missed more than the head lists catches up", far_behind),
+        T("in a large catalog, such a node reads only what has changed", reads_only_changes),
         T("a name is taken once, even without a claim", one_name),
         T("two nodes never take the same value of a sequence", values_differ),
         T("a setval() on one node counts on the other", setval_is_seen),
