@@ -2,17 +2,20 @@
 
 #include "cluster/settings.h"
 #include "control/state.h"
+#include "range/system_keys.h"
 
-/* Node states are stored in the first range. Without its quorum the request would wait, and take
+/* Node states are stored with the settings. Without their quorum the request would wait, and take
  * effect just when the missing node is back and needed. */
 static status check_quorum(const struct control_plane *p, uint64_t node_id)
 {
     SCOPED(arena) struct arena *a = arena_new(env_heap(p->env), NULL);
+    struct kv_span              settings = system_section_span(SECTION_SETTINGS);
     struct range_state         *first;
     size_t                      count;
 
-    TRY_RETURN(ranges_list(p->ranges, a, SLICE_EMPTY, SLICE_EMPTY, 1, &first, &count));
-    if (count > 0 && first->desc.id == RANGE_FIRST && state_has_quorum(p->cluster, &first->desc))
+    TRY_RETURN(ranges_list(p->ranges, a, settings.start, settings.end, 1, &first, &count));
+    if (count > 0 && range_desc_has(&first->desc, settings.start) &&
+        state_has_quorum(p->cluster, &first->desc))
         return STATUS_OK;
     return status_hint(status_new(ST_WRONG_STATE,
                                   "the cluster has no quorum, and may need node %llu for one",

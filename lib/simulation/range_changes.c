@@ -3,6 +3,7 @@
 #include "cluster/placement/placement.h"
 #include "range/keys.h"
 #include "range/replica/store.h"
+#include "range/system_keys.h"
 #include "simulation/simulation_internal.h"
 
 enum { SPLITS_MAX = 16, FIRST_ID = 1000000, REPLICAS_WANTED = 3, MOVES_MAX = 2 };
@@ -91,12 +92,17 @@ static status split(struct env *env, struct change *c)
 {
     SCOPED(buf) struct buf key = {0};
     struct store          *store = node_store(c->m->node);
-    struct range_desc     *d;
-    struct range_info      r;
-    status                 st;
+    slice                  boundary =
+        system_section_span((enum system_section)env_rand_below(env, SYSTEM_SECTION_COUNT)).start;
+    struct range_desc *d;
+    struct range_info  r;
+    status             st;
 
     if (!store_range(store, c->range_id, &r))
         return STATUS_OK;
+    if (slice_cmp(boundary, r.desc->start) > 0 && range_desc_has(r.desc, boundary) &&
+        env_rand_below(env, 3) == 0)
+        return store_split(store, c->range_id, boundary, c->other);
     d = range_desc_copy(env_heap(env), r.desc);
     st = c->m->s->changes_schemas
              ? any_key(env, node_engine(c->m->node), d, &key)

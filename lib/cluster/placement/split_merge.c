@@ -2,8 +2,10 @@
 #include "cluster/placement/placement_internal.h"
 #include "cluster/placement/range_ids.h"
 #include "cluster/ranges.h"
+#include "cluster/version.h"
 #include "range/keys.h"
 #include "range/shard.h"
+#include "range/system_keys.h"
 
 enum {
     MEAN_PARTS = 4, /* an overloaded node splits ranges with more load than mean / MEAN_PARTS */
@@ -156,12 +158,11 @@ status split_merge_find_row(const struct placement *p, struct arena *a, slice fr
     return st;
 }
 
-/* A row is one key, so every table key is a valid boundary between rows. System keys stay
- * together. */
+/* A row is one key, so every table key is a valid boundary between rows. */
 static bool may_be_bound(const struct range_check *l, slice key)
 {
-    return splitter_table_of(key).size > 0 && slice_cmp(key, l->d.start) > 0 &&
-           range_desc_has(&l->d, key);
+    return (splitter_table_of(key).size > 0 || system_key_is_boundary(key)) &&
+           slice_cmp(key, l->d.start) > 0 && range_desc_has(&l->d, key);
 }
 
 static status split(const struct range_check *l, slice key, const char *reason)
@@ -329,10 +330,12 @@ static const char *why_no_split_on_host(const struct range_check *l, slice key)
 static status split_busy_range(const struct range_check *l)
 {
     slice       key = SLICE_EMPTY;
+    slice       above = l->d.start;
     const char *why_not;
 
-    switch (
-        splitter_choose(l->samples, l->count, l->d.start, l->p->settings.straddle_percent, &key)) {
+    if (splitter_table_of(above).size == 0 && !gate_is_open(l->txns, GATE_SYSTEM_SPLITS))
+        above = system_section_span(SECTION_SETTINGS).end;
+    switch (splitter_choose(l->samples, l->count, above, l->p->settings.straddle_percent, &key)) {
     case SPLIT_FOUND:
         if ((why_not = why_no_split_on_host(l, key)) != NULL) {
             l->n->why_split = why_not;

@@ -4,6 +4,7 @@
 #include "base/sort.h"
 #include "range/keys.h"
 #include "range/shard.h"
+#include "range/system_keys.h"
 
 enum {
     SAMPLES_MIN = 32,
@@ -153,7 +154,7 @@ static bool belongs_to(slice key, slice row)
     return slice_starts_with(key, row) && (key.size == row.size || key.data[row.size] == 0);
 }
 
-/* The system's keys stay with the first busy table: its writers lock a descriptor among them. */
+/* The catalog stays with the first busy table, whose writers lock a descriptor in it. */
 enum split_result splitter_choose(const struct load_sample *samples, size_t count, slice start,
                                   unsigned straddle_percent, slice *key)
 {
@@ -166,16 +167,16 @@ enum split_result splitter_choose(const struct load_sample *samples, size_t coun
         return SPLIT_FEW_SAMPLES;
     for (size_t i = 1; i < count; i++) {
         slice    before = key_of(&samples[i - 1]), at = key_of(&samples[i]);
-        slice    bound = bound_between(before, at);
-        bool     is_bound = bound.size < at.size;
+        bool     is_system = splitter_table_of(before).size == 0;
+        slice    bound = is_system ? system_load_boundary(before, at) : bound_between(before, at);
+        bool     is_bound = is_system || bound.size < at.size;
         unsigned side, both;
         int      score;
 
         if (belongs_to(at, row))
             continue;
         row = at;
-        if ((i < due && !is_bound) || splitter_table_of(before).size == 0 ||
-            slice_cmp(bound, start) <= 0)
+        if ((i < due && !is_bound) || slice_cmp(bound, start) <= 0)
             continue;
         due = i + count / CANDIDATES;
         side = side_percent(samples, count, i);

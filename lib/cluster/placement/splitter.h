@@ -18,7 +18,8 @@ enum split_result {
 
 /* Choose the key above `start` that best halves the work; it points into a sample. The start of a
  * table, an index or a shard is preferred. At most `straddle_percent` of the work may come from
- * transactions that use both sides. That limit does not apply between shards. */
+ * transactions that use both sides. That limit does not apply between shards. The system keys are
+ * split only at a system_load_boundary(). */
 enum split_result splitter_choose(const struct load_sample *samples, size_t count, slice start,
                                   unsigned straddle_percent, slice *key);
 

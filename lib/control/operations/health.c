@@ -11,6 +11,7 @@
 #include "sql/session/server/workers.h"
 #include "sql/statement/background.h"
 #include "txn/txn.h"
+#include "range/system_keys.h"
 
 enum { STALLED_COMMIT_US = 5 * 1000 * 1000 };
 
@@ -30,19 +31,34 @@ static bool hears_everybody(const struct cluster *c)
     return true;
 }
 
-/* Every session needs the first range, which has the catalog. */
+/* *end is the end of the section's range, in `a`. */
+static status check_section(const struct control_plane *p, struct arena *a,
+                            enum system_section section, slice *end)
+{
+    struct kv_span      span = system_section_span(section);
+    struct range_state *first;
+    size_t              count;
+
+    TRY_RETURN(ranges_list(p->ranges, a, span.start, span.end, 1, &first, &count));
+    if (count == 0 || !range_desc_has(&first->desc, span.start) ||
+        !state_has_quorum(p->cluster, &first->desc))
+        return status_new(ST_CANNOT_CONNECT_NOW, "the node does not reach a quorum");
+    *end = arena_copy(a, first->desc.end);
+    return STATUS_OK;
+}
+
+/* Every session needs the descriptors and the catalog head, which usually share a range. */
 static status check_quorum(const struct control_plane *p)
 {
     SCOPED(arena) struct arena *a = arena_new(env_heap(p->env), NULL);
-    struct range_state         *first;
-    size_t                      count;
+    slice                       end = SLICE_EMPTY;
 
     if (hears_everybody(p->cluster))
         return STATUS_OK;
-    TRY_RETURN(ranges_list(p->ranges, a, SLICE_EMPTY, SLICE_EMPTY, 1, &first, &count));
-    if (count == 0 || first->desc.start.size > 0 || !state_has_quorum(p->cluster, &first->desc))
-        return status_new(ST_CANNOT_CONNECT_NOW, "the node does not reach a quorum");
-    return STATUS_OK;
+    TRY_RETURN(check_section(p, a, SECTION_DESCRIPTORS, &end));
+    if (key_is_below(system_section_span(SECTION_CATALOG_HEAD).start, end))
+        return STATUS_OK;
+    return check_section(p, a, SECTION_CATALOG_HEAD, &end);
 }
 
 /* A full disk does not count: reads and deletes still work. */

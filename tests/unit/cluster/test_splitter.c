@@ -79,6 +79,43 @@ static void token_lock_stays_with_row(void **state)
     assert_int_equal(splitter_choose(samples, SAMPLES, SLICE_EMPTY, 30, &key), SPLIT_ONE_PLACE);
 }
 
+/* Half of the work is on each of the two keys. Returns the printed split key, or "/". */
+static const char *split_between(struct arena *a, const char *left, const char *right)
+{
+    static struct load_sample samples[SAMPLES];
+    slice                     key;
+
+    for (size_t i = 0; i < SAMPLES; i++) {
+        samples[i] = (struct load_sample){.age_us = i % 2 * 1000, .weight_us = 10, .cost_us = 1};
+        assert_st_ok(key_parse(a, i < SAMPLES / 2 ? left : right, &key));
+        load_key_set(&samples[i].key, key);
+        samples[i].low = samples[i].high = samples[i].key;
+    }
+    return splitter_choose(samples, SAMPLES, SLICE_EMPTY, 30, &key) == SPLIT_FOUND
+               ? key_print(a, key)
+               : "/";
+}
+
+static void system_keys_have_fixed_boundaries(void **state)
+{
+    static const char *const cases[][3] = {
+        {"/system/1001", "/system/1301", "/"},
+        {"/system/1001", "/system/14", "/"},
+        {"/system/1001", "/table/9/1/01", "/"},
+        {"/system/3001", "/system/3002", "/"},
+        {"/system/3101", "/system/3201", "/"},
+        {"/system/14", "/system/2101", "/system/20"},
+        {"/system/1301", "/system/3001", "/system/30"},
+        {"/system/3001", "/system/3201", "/system/31"},
+        {"/system/3201", "/table/9/1/01", "/system/33"},
+    };
+    SCOPED(arena) struct arena *a = arena_new(NULL, NULL);
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++)
+        assert_string_equal(split_between(a, cases[i][0], cases[i][1]), cases[i][2]);
+}
+
 static void finds_commits(void **state)
 {
     static struct load_sample samples[SAMPLES];
@@ -182,6 +219,8 @@ int main(void)
           past_hides_nothing),
         T("a hot row is not split from the token locks of its forwarded transactions",
           token_lock_stays_with_row),
+        T("the system keys are split at fixed boundaries, and the catalog stays whole",
+          system_keys_have_fixed_boundaries),
         T("a cut parts commits if they are most of the work on both sides", finds_commits),
         T("tables with the same colocation groups are cut at the same group", cuts_groups),
         T("groups are not cut if transactions use several, if they ascend, or if other tables have "
