@@ -5,6 +5,7 @@
 #include "env/env.h"
 #include "env/request.h"
 #include "kv/kv.h"
+#include "rpc/reachability.h"
 #include "rpc/rpc.h"
 #include "sql/catalog/change.h"
 #include "sql/catalog/cache/workers.h"
@@ -13,7 +14,6 @@
 enum {
     ROUND_US = 5 * 1000 * 1000,
     ABSENT_ROUNDS_MAX = 12,
-    NODES_ASKED_MAX = 64,
     LOCK_TIMEOUT_US = 1000 * 1000, /* a schema that is in use must not delay the others */
 };
 
@@ -26,20 +26,24 @@ struct temp_sweeper {
     struct umap              absent; /* node id -> the first round that did not reach it */
 };
 
-/* A node that is itself partitioned cannot judge the others. */
+/* A node that is itself partitioned cannot judge the others. A missing connection proves nothing:
+ * nodes that share no range may have none. */
 static bool is_out_of_reach(const struct temp_sweeper *w, uint64_t node_id)
 {
     struct kv *kv = txn_system_kv(w->node->txns);
-    uint64_t   ids[NODES_ASKED_MAX];
+    uint64_t   ids[KV_NODES_MAX];
     size_t     count, reached = 0;
 
     if (kv_rpc(kv) == NULL || node_id == kv_node_id(kv))
         return true;
-    if (rpc_is_connected(kv_rpc(kv), node_id))
-        return false;
-    count = kv_nodes(kv, ids, NODES_ASKED_MAX);
-    for (size_t i = 0; i < count; i++)
-        reached += rpc_is_connected(kv_rpc(kv), ids[i]);
+    count = kv_nodes(kv, ids, ARRAY_LEN(ids));
+    for (size_t i = 0; i < count; i++) {
+        if (rpc_is_suspected(kv_rpc(kv), ids[i]))
+            continue;
+        if (ids[i] == node_id)
+            return false;
+        reached++;
+    }
     return 2 * reached >= count;
 }
 
