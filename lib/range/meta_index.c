@@ -8,6 +8,7 @@
 #include "range/meta_index.pb-c.h"
 #include "range/pb.h"
 #include "rpc/distance.h"
+#include "rpc/reachability.h"
 #include "range/span.h"
 #include "rpc/version.h"
 
@@ -144,7 +145,8 @@ static const Linera__Meta__Answer *MAY_YIELD call_server(struct meta_index *x, s
     uint64_t          node = c->node;
     ProtobufCMessage *answer = NULL;
     status            st =
-        x->o.gets_reports && rpc_is_distant_and_silent(x->o.rpc, node)
+        rpc_is_suspected(x->o.rpc, node) ||
+                (x->o.gets_reports && rpc_is_distant_and_silent(x->o.rpc, node))
                        ? status_new(ST_CONNECTION_REFUSED, "the meta index server is silent")
                        : rpc_call(x->o.rpc, node, RPC_RANGE_INDEX, &q->base, env_deadline(x->env, CALL_US), a,
                                   &linera__meta__answer__descriptor, &answer);

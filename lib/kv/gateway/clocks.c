@@ -71,13 +71,24 @@ static uint64_t take_silent(const struct kv *kv, uint64_t *nodes, size_t *count)
 /* A silent node could still commit alone, if it had the only replica of the catalog's range. */
 static bool has_catalog_without(struct kv *kv, uint64_t silent)
 {
-    hlc_ts now = hlc_last(kv->options.clock);
-    bool   changed;
-    status st = kv_refresh(kv, 0, &(struct kv_span){.start = leased_head()}, 1, now, now, &changed);
-    bool   is_served = st_ok(st);
+    static const char first[] = {KEY_SPACE_SYSTEM, LEASED_DESCRIPTORS, 0};
+    struct kv_span point = {slice_make(first, sizeof first - 1), slice_make(first, sizeof first)};
+    hlc_ts         now = hlc_last(kv->options.clock);
+    bool           changed;
+    status         st = kv_refresh(kv, 0, &point, 1, now, now, &changed);
+    bool           is_served = st_ok(st);
 
     st_clear(st);
     return is_served && is_silent(kv, silent);
+}
+
+static bool has_suspect(const struct kv *kv, const uint64_t *nodes, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        if (rpc_is_suspected(kv_rpc(kv), nodes[i]))
+            return true;
+    }
+    return false;
 }
 
 static bool poll_all(struct kv *kv, uint64_t timeout_us)
@@ -86,16 +97,21 @@ static bool poll_all(struct kv *kv, uint64_t timeout_us)
     Linera__Clocks__Poll m = LINERA__CLOCKS__POLL__INIT;
     size_t               count = kv_nodes(kv, nodes, POLLED_MAX), answered;
 
-    if (count == POLLED_MAX || env_mono_us(kv->env) < kv->next_poll_us)
+    if (count == POLLED_MAX)
         return false;
     if (count > 1)
         silent = take_silent(kv, nodes, &count);
+    /* The node that caused the backoff can be left out now, and the caller would wait anyway. */
+    if (env_mono_us(kv->env) < kv->next_poll_us &&
+        (silent == 0 || env_mono_us(kv->env) >= kv->poll_wait_until_us))
+        return false;
     memcpy(answering, nodes, count * sizeof *nodes);
     nodes[count] = kv_node_id(kv);
     m.nodes = nodes;
     m.n_nodes = count + 1;
-    answered =
-        kv_call_all(kv, answering, count, RPC_CLOCK, &m.base, env_deadline(kv->env, timeout_us));
+    answered = has_suspect(kv, nodes, count) ? 0
+                                             : kv_call_all(kv, answering, count, RPC_CLOCK, &m.base,
+                                                           env_deadline(kv->env, timeout_us));
     if (answered == count && (silent == 0 || has_catalog_without(kv, silent))) {
         kv->poll_wait_until_us = 0;
         return true;

@@ -10,6 +10,7 @@
 #include "kv/gateway/kv_route.h"
 #include "kv/forwarding.h"
 #include "rpc/distance.h"
+#include "rpc/reachability.h"
 
 enum {
     MS = 1000,
@@ -60,6 +61,10 @@ uint64_t attempt_guess(struct kv *kv, slice key, struct attempts *t)
     if (place == RANGE_UNKNOWN) {
         const struct route *r = route_at(kv, key);
 
+        if (r != NULL && kv_health(kv, r->node) == PEER_SILENT) { /* it has a successor by now */
+            route_forget(kv, key);
+            r = NULL;
+        }
         node = r != NULL ? r->node : route_look_up(kv, key);
     }
     return node == kv->options.node_id ? 0 : node;
@@ -181,8 +186,9 @@ static bool should_abandon(void *ctx)
 
     if (leader == 0 && rpc_distance_us(e->kv->options.rpc, e->node) > 0)
         return kv_health(e->kv, e->node) == PEER_SILENT;
-    return leader != 0 && leader != e->node &&
-           !(e->is_commit && kv_health(e->kv, e->node) == PEER_ALIVE);
+    if (leader == 0)
+        return rpc_is_suspected(e->kv->options.rpc, e->node);
+    return leader != e->node && !(e->is_commit && kv_health(e->kv, e->node) == PEER_ALIVE);
 }
 
 status ask_node(struct kv *kv, struct kv_txn *t, struct ask *q, uint64_t node, uint64_t timeout_us)

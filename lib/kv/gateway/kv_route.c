@@ -4,6 +4,7 @@
 
 #include "kv/forwarding.h"
 #include "rpc/distance.h"
+#include "rpc/reachability.h"
 
 enum {
     CALL_US = 400 * 1000,
@@ -125,7 +126,7 @@ uint64_t route_ask(struct kv *kv, slice key, uint64_t node)
     const Kv__Place            *place;
     status                      st;
 
-    if (rpc_is_distant_and_silent(kv->options.rpc, node))
+    if (rpc_is_distant_and_silent(kv->options.rpc, node) || rpc_is_suspected(kv->options.rpc, node))
         return 0;
     kv__lookup__init(&q);
     q.key = pb_bytes(key);

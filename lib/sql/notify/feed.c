@@ -19,7 +19,6 @@ enum {
     ENTRY_SIZE = 32 << 10, /* an entry takes notifications up to this size */
     ENTRY_COST = 64,       /* overhead of its header and queue slot */
     SHARDS_APART = 21,     /* between the first shards of consecutive nodes */
-    NODES_MAX = 256,
 };
 
 struct feed_entry {
@@ -390,8 +389,8 @@ status feed_append(struct feed *f, struct txn *t, const struct notification *lis
 static void tell_nodes(struct feed *f)
 {
     Notify__Message m = NOTIFY__MESSAGE__INIT;
-    uint64_t        nodes[NODES_MAX];
-    size_t          count = kv_rpc(kv_of(f)) != NULL ? kv_nodes(kv_of(f), nodes, NODES_MAX) : 0;
+    uint64_t        nodes[KV_NODES_MAX];
+    size_t          count = kv_rpc(kv_of(f)) != NULL ? kv_nodes(kv_of(f), nodes, KV_NODES_MAX) : 0;
 
     for (size_t i = 0; i < count; i++)
         if (nodes[i] != kv_node_id(kv_of(f)))

@@ -351,7 +351,8 @@ struct survey {
 
 static bool is_down(const struct kv *kv, uint64_t node_id)
 {
-    return kv_rpc(kv) != NULL && rpc_is_down(kv_rpc(kv), node_id);
+    return kv_rpc(kv) != NULL &&
+           (rpc_is_down(kv_rpc(kv), node_id) || rpc_is_suspected(kv_rpc(kv), node_id));
 }
 
 STORE_THREAD_CALL_SYNC(bool, is_down, (const struct kv *, kv), (uint64_t, node_id));
