@@ -65,6 +65,18 @@ static inline struct list *list_pop_front(struct list *head)
     return link;
 }
 
+/* Move all links of `from` to the end of `head`, in constant time. */
+static inline void list_splice(struct list *head, struct list *from)
+{
+    if (list_empty(from))
+        return;
+    from->next->prev = head->prev;
+    head->prev->next = from->next;
+    from->prev->next = head;
+    head->prev = from->prev;
+    list_init(from);
+}
+
 /* Safe against removal of `it` in the body. */
 #define LIST_FOR_EACH(it, head)                                                                    \
     for (struct list *it = (head)->next, *it##_next = it->next; it != (head);                      \

@@ -580,8 +580,10 @@ static void apply(struct applier *a)
         return;
     }
     raft_applied(r->raft, r->applied);
-    if (r->applied >= r->cut_at_index || r->log_bytes >= r->cut_at_bytes)
+    if (r->applied >= r->cut_at_index || r->log_bytes >= r->cut_at_bytes) {
         cut_log(r);
+        replica_report_change(r); /* its size */
+    }
     replica_want_apply(r); /* for entries that were committed meanwhile */
     replica_mark(r);
     env_broadcast(r->s->env, &r->s->idle);
@@ -606,6 +608,8 @@ void store_applier(struct env *env, void *store)
         a.r = CONTAINER_OF(link, struct replica, applying);
         apply(&a);
         store_process_ready(s);
+        if (!list_empty(&s->applying) && env_yield_due(env))
+            env_yield(env);
     }
     engine_batch_deinit(&a.batch);
     heap_free(a.commands);

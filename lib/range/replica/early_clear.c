@@ -99,24 +99,15 @@ static void tell(struct store *s, uint64_t node_id)
 
 void early_clears_tell(struct store *s)
 {
-    struct umap told;
+    uint64_t node_id;
+    void    *serial;
 
     if (s->applied_clears == NULL || !rpc_has_version(s->o.rpc, VERSION_EARLY_CLEARS))
         return;
-    umap_init(&told, s->heap);
-    for (size_t i = 0; i < s->replica_count; i++) {
-        const struct range_desc *d = s->by_start[i]->desc;
-
-        for (size_t k = 0; k < d->replica_count; k++) {
-            uint64_t node_id = d->replicas[k].node_id;
-
-            if (!liveness_is_full(s->live, node_id) || umap_has(&told, node_id))
-                continue;
-            umap_put(&told, node_id, s);
+    for (size_t at = 0; umap_next(&s->peer_serials, &at, &node_id, &serial);) {
+        if (liveness_is_full(s->live, node_id) && liveness_health(s->live, node_id) != PEER_UNKNOWN)
             tell(s, node_id);
-        }
     }
-    umap_deinit(&told);
 }
 
 /* ---- applying ---- */

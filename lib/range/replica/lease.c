@@ -67,15 +67,12 @@ static uint64_t previous_term(const struct replica *r)
  * served its keys, because a leader applies all earlier entries first. */
 static void find_parent(const struct replica *r, struct lease_event *e)
 {
-    for (size_t i = 1; i < r->s->replica_count; i++) {
-        const struct replica *left = r->s->by_start[i - 1];
+    const struct replica *left = store_replica_before(r->s, r->desc->start);
 
-        if (r->s->by_start[i] != r || replica_is_halted(left) || left->split_index == 0 ||
-            !slice_eq(left->desc->end, r->desc->start))
-            continue;
-        e->parent_range_id = left->range_id;
-        e->parent_term = raft_entry_term(left->raft, left->split_index);
-    }
+    if (left == NULL || replica_is_halted(left) || left->split_index == 0)
+        return;
+    e->parent_range_id = left->range_id;
+    e->parent_term = raft_entry_term(left->raft, left->split_index);
 }
 
 static void tell_begun(const struct replica *r)
@@ -98,6 +95,7 @@ static void continue_after_split(struct replica *r)
 
     r->lease = LEASE_OWN;
     r->lease_term = r->term;
+    replica_report_change(r);
     e = event_of(r);
     if (events != NULL)
         events->lease_continues(events->ctx, &e);
@@ -113,12 +111,14 @@ static void begin(struct replica *r)
     r->split_from = 0;
     metric_add(&s->metrics.leases, 1);
     metric_gauge_add(&s->metrics.leases_held, 1);
+    replica_report_change(r);
     tell_begun(r);
     replica_leave_joint(r);
 }
 
 static void drop(struct replica *r)
 {
+    replica_report_change(r);
     r->lease = LEASE_NONE;
     metric_gauge_add(&r->s->metrics.leases_held, -1);
     closed_ts_note(r);
@@ -399,6 +399,8 @@ static enum range_place op_find(struct replicator *base, slice key, struct range
     *leader_node = 0;
     if (r == NULL)
         return RANGE_UNKNOWN;
+    if (UNLIKELY(r->is_deferred || r->peer_serial != r->s->peer_serial))
+        replica_catch_up(r);
     if (UNLIKELY(!lease_holds(r))) {
         if (is_coming(r))
             return RANGE_SOON;

@@ -113,6 +113,7 @@ struct replica *replica_new(struct store *s, uint64_t range_id, uint64_t id,
     closed_ts_add(r);
     r->remembers_us = env_mono_us(s->env);
     r->may_keep_parts = true;
+    r->peer_serial = s->peer_serial;
     if (desc != NULL)
         replica_set_desc(r, desc);
     ASSERT(!umap_has(&s->replicas, r->range_id));
@@ -142,11 +143,13 @@ void replica_set_desc(struct replica *r, const struct range_desc *desc)
     struct range_desc *was = r->desc;
 
     if (was != NULL) {
+        ASSERT(slice_eq(was->start, desc->start)); /* so it keeps its position in by_start */
+        ASSERT(store_replica_in(r->s, desc->start, desc->end, r) == NULL);
         closed_ts_leave_desc(r, desc);
-        store_index_remove(r->s, r);
     }
     r->desc = range_desc_copy(r->s->heap, desc);
-    store_index_add(r->s, r);
+    if (was == NULL)
+        store_index_add(r->s, r);
     watch_nodes(r, r->desc, liveness_watch);
     watch_nodes(r, was, liveness_unwatch);
     if (was == NULL || !slice_eq(was->end, r->desc->end) || was->frozen_for != r->desc->frozen_for)
@@ -154,6 +157,7 @@ void replica_set_desc(struct replica *r, const struct range_desc *desc)
     r->lease_until_us = 0;
     replica_note_space(r);
     update_is_alone(r);
+    replica_report_change(r);
     heap_free(was);
 }
 
@@ -162,7 +166,7 @@ void replica_free(struct replica *r)
     ASSERT(list_empty(&r->waiters));
     ASSERT(r->s->applying_now != r);
     list_remove(&r->dirty);
-    list_remove(&r->ticking);
+    ticker_remove(r);
     list_remove(&r->applying);
     if (r->desc != NULL)
         store_index_remove(r->s, r);
@@ -215,17 +219,10 @@ void store_schedule_ready(struct store *s)
     env_signal(s->env, &s->ready_wake);
 }
 
-static bool is_frozen(const struct replica *r)
+void replica_report_change(const struct replica *r)
 {
-    return r->desc != NULL && r->desc->frozen_for != 0;
-}
-
-static void want_ticks(struct replica *r)
-{
-    if (!list_empty(&r->ticking))
-        return;
-    list_push_back(&r->s->ticking, &r->ticking);
-    env_signal(r->s->env, &r->s->tick_wake);
+    if (r->lease != LEASE_NONE && r->s->on_range_change != NULL)
+        r->s->on_range_change(r->s->on_range_change_ctx, r->range_id);
 }
 
 /* Tell removed replicas about their removal once a quorum knows of it: then no election can undo
@@ -262,14 +259,14 @@ static void note_status(struct replica *r)
         tell_removed(r);
     lease_update(r, &st);
     closed_ts_note(r);
-    if (raft_needs_tick(r->raft) || is_frozen(r))
-        want_ticks(r);
+    ticker_update(r);
 }
 
 static void handle_ready(struct replica *r)
 {
     struct raft_ready ready;
 
+    replica_note_peers(r);
     raft_ready(r->raft, &ready);
     outbox_add(r, ready.messages, ready.message_count);
     if (ready.write_id != 0)
@@ -305,41 +302,6 @@ void store_ready_loop(struct env *env, void *store)
         if (list_empty(&s->dirty))
             env_wait_uncancelled(env, &s->ready_wake);
         env_yield(env); /* let runnable fibers propose, to share messages and the write */
-        store_process_ready(s);
-    }
-}
-
-/* ---- ticks ---- */
-
-static void tick_all(struct store *s)
-{
-    LIST_FOR_EACH (link, &s->ticking) {
-        struct replica *r = CONTAINER_OF(link, struct replica, ticking);
-
-        if (is_frozen(r))
-            merge_cleanup_tick(r);
-        if (raft_needs_tick(r->raft)) {
-            raft_tick(r->raft);
-            replica_mark(r);
-        } else if (!is_frozen(r)) {
-            list_remove(&r->ticking);
-        }
-    }
-}
-
-/* Until this store may vote it may not campaign either, so its groups get no ticks. */
-void store_ticker(struct env *env, void *store)
-{
-    struct store *s = store;
-
-    while (!s->is_closing) {
-        if (list_empty(&s->ticking)) {
-            env_wait_uncancelled(env, &s->tick_wake);
-            continue;
-        }
-        st_clear(env_sleep_us(env, s->o.tick_us));
-        if (liveness_may_vote(s->live))
-            tick_all(s);
         store_process_ready(s);
     }
 }

@@ -11,7 +11,7 @@ static void stop_work(struct replica *r)
 {
     list_remove(&r->dirty);
     list_remove(&r->applying);
-    list_remove(&r->ticking);
+    ticker_remove(r);
     if (r->state != REPLICA_SUBSUMED)
         lease_end(r);
     proposals_fail(r);

@@ -170,21 +170,10 @@ void store_abdicate(struct store *s)
     s->abdicates = true;
 }
 
-static void on_peer_changed(void *ctx, uint64_t node_id)
+void store_on_range_change(struct store *s, store_range_fn *fn, void *ctx)
 {
-    struct store *s = ctx;
-
-    for (size_t i = 0; i < s->replica_count; i++) {
-        struct replica            *r = s->by_start[i];
-        const struct replica_desc *d = range_desc_on_node(r->desc, node_id);
-
-        if (d == NULL || replica_is_halted(r))
-            continue;
-        raft_peer_changed(r->raft, d->replica_id);
-        replica_note_space(r);
-        replica_mark(r);
-    }
-    store_schedule_ready(s);
+    s->on_range_change = fn;
+    s->on_range_change_ctx = ctx;
 }
 
 /* ---- opening ---- */
@@ -212,9 +201,12 @@ static struct store *store_new(struct env *env, const struct store_options *o)
     s->log = engine_raft_log(o->engine);
     umap_init(&s->replicas, heap);
     umap_init(&s->spent, heap);
+    umap_init(&s->peer_serials, heap);
     umap_init(&s->direct_until_s, heap);
     list_init(&s->dirty);
     list_init(&s->ticking);
+    list_init(&s->deferred);
+    list_init(&s->quiescent);
     list_init(&s->applying);
     list_init(&s->pins);
     env_cond_init(&s->ready_wake);
@@ -238,6 +230,8 @@ static void store_free(struct store *s)
     uint64_t id;
     void    *r;
 
+    while (s->replica_count > 0) /* from the end, so that by_start is not shifted */
+        replica_free(s->by_start[s->replica_count - 1]);
     for (size_t at = 0; umap_next(&s->replicas, &at, &id, &r);)
         replica_free(r);
     if (s->registry != NULL)
@@ -256,6 +250,7 @@ static void store_free(struct store *s)
     outbox_free(s->outbox);
     umap_deinit(&s->replicas);
     umap_deinit(&s->spent);
+    umap_deinit(&s->peer_serials);
     umap_deinit(&s->direct_until_s);
     heap_free(s->by_start);
     heap_free(s);
@@ -292,7 +287,7 @@ static status start_liveness(struct store *s)
         .remember = remember_extra,
         .is_fit = is_fit,
         .is_full = is_full,
-        .changed = on_peer_changed,
+        .changed = store_on_peer_changed,
         .ctx = s,
     };
 
@@ -384,8 +379,14 @@ static status open_ranges(struct store *s, bool is_first)
     TRY_RETURN(store_remove_orphans(s));
     TRY_RETURN(snapshots_recover(s));
     s->is_open = true;
-    for (size_t i = 0; i < s->replica_count; i++)
-        TRY_RETURN(replica_join(s->by_start[i]));
+    for (size_t i = 0; i < s->replica_count; i++) {
+        struct replica *r = s->by_start[i];
+
+        TRY_RETURN(replica_join(r));
+        list_remove(&r->dirty);
+        if (!replica_is_halted(r))
+            ticker_defer(r);
+    }
     return STATUS_OK;
 }
 
@@ -457,7 +458,7 @@ status store_open(struct env *env, const struct store_options *options, bool is_
     snapshots_serve(s);
     digests_serve(s);
     closed_ts_serve(s->base.closed_ts);
-    store_schedule_ready(s);
+    ticker_resume_first(s);
     *out = s;
     return STATUS_OK;
 
@@ -492,22 +493,24 @@ static bool transfer_to_best(struct replica *r)
     return true;
 }
 
+/* Transfers are paced like elections. Ranges that miss the deadline elect a leader later. */
 static void transfer_all_leases(struct store *s)
 {
     uint64_t deadline_us = env_deadline(s->env, TRANSFER_ALL_US);
-    bool     some = true;
+    size_t   at = 0;
 
-    for (size_t i = 0; i < s->replica_count; i++) {
-        if (leads_others(s->by_start[i]))
-            transfer_to_best(s->by_start[i]);
+    while (at < s->replica_count && env_mono_us(s->env) < deadline_us) {
+        for (size_t budget = ticker_budget(s); at < s->replica_count && budget > 0; at++)
+            budget -= leads_others(s->by_start[at]) && transfer_to_best(s->by_start[at]);
+        store_process_ready(s);
+        if (at < s->replica_count)
+            st_clear(env_sleep_us(s->env, s->o.tick_us));
     }
-    store_process_ready(s);
-    while (some && env_mono_us(s->env) < deadline_us) {
-        some = false;
-        for (size_t i = 0; i < s->replica_count && !some; i++)
-            some = leads_others(s->by_start[i]);
-        if (some)
+    for (at = 0; at < s->replica_count && env_mono_us(s->env) < deadline_us;) {
+        if (leads_others(s->by_start[at]))
             st_clear(env_wait(s->env, &s->changed, deadline_us));
+        else
+            at++;
     }
 }
 
@@ -591,6 +594,23 @@ bool store_range_of(struct store *s, slice key, struct range_info *out)
 }
 
 /* The position is the start key of the last range, after a byte that shows that there was one. */
+static void set_position(struct buf *position, const struct replica *last)
+{
+    buf_reset(position);
+    buf_put_u8(position, 1);
+    buf_append_slice(position, last->desc->start);
+}
+
+void store_seek_range(struct store *s, struct buf *position, slice key)
+{
+    size_t at = position_behind(s, key);
+
+    at -= at > 0 && range_desc_has(s->by_start[at - 1]->desc, key);
+    buf_reset(position);
+    if (at > 0)
+        set_position(position, s->by_start[at - 1]);
+}
+
 bool store_next_range(struct store *s, struct buf *position, struct range_info *out)
 {
     size_t at = position->size == 0 ? 0 : position_behind(s, slice_from(buf_slice(position), 1));
@@ -599,9 +619,7 @@ bool store_next_range(struct store *s, struct buf *position, struct range_info *
         at++;
     if (at >= s->replica_count)
         return false;
-    buf_reset(position);
-    buf_put_u8(position, 1);
-    buf_append_slice(position, s->by_start[at]->desc->start);
+    set_position(position, s->by_start[at]);
     tell(s->by_start[at], out);
     return true;
 }
@@ -623,11 +641,7 @@ size_t store_range_count(const struct store *s)
 
 size_t store_lease_count(const struct store *s)
 {
-    size_t count = 0;
-
-    for (size_t i = 0; i < s->replica_count; i++)
-        count += s->by_start[i]->lease != LEASE_NONE;
-    return count;
+    return (size_t)metric_gauge_get(&s->metrics.leases_held);
 }
 
 size_t store_range_peers(struct store *s, uint64_t range_id, struct raft_peer *out, size_t max)

@@ -88,6 +88,8 @@ bool         store_range(struct store *s, uint64_t range_id, struct range_info *
 bool         store_range_of(struct store *s, slice key, struct range_info *out);
 /* Iterate over the ranges in key order; start with an empty buf. False at the end. */
 bool         store_next_range(struct store *s, struct buf *position, struct range_info *out);
+/* Make the iteration continue at the first range that ends after `key`. */
+void         store_seek_range(struct store *s, struct buf *position, slice key);
 /* Call `fn`, which must not yield, for each replica that leads. Much cheaper than the above. */
 typedef void store_leader_fn(void *ctx, const struct range_desc *d, uint64_t term, bool has_lease);
 void         store_each_leader(struct store *s, store_leader_fn *fn, void *ctx);
@@ -98,6 +100,12 @@ size_t       store_lease_count(const struct store *s);
 uint64_t MAY_YIELD store_span_size(struct store *s, slice start, slice end);
 /* What the leaseholder knows of the others; see raft_peers(). */
 size_t store_range_peers(struct store *s, uint64_t range_id, struct raft_peer *out, size_t max);
+
+/* Called when this store gains or loses a range's lease. While it holds the lease, also when the
+ * descriptor changes, and after about 256 KiB of writes. Must not yield or call the store. */
+typedef void store_range_fn(void *ctx, uint64_t range_id);
+/* There is one listener; NULL removes it. */
+void         store_on_range_change(struct store *s, store_range_fn *fn, void *ctx);
 
 /* The following changes must be called on the leaseholder's store; elsewhere they fail with
  * WRONG_STATE and a hint to the leader. They return when the change is applied here. Errors as

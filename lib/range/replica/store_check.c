@@ -61,6 +61,8 @@ void replica_check(const struct replica *r)
     check_state(r);
     if (replica_is_halted(r))
         check_halted(r);
+    else /* or it would miss the changes of its peers */
+        ASSERT(!list_empty(&r->ticking) || !list_empty(&r->dirty));
     if (r->lease != LEASE_NONE)
         check_lease(r);
     ASSERT(r->split_at == NULL || r->lease != LEASE_NONE); /* it ends with its lease */
@@ -70,14 +72,18 @@ void replica_check(const struct replica *r)
 
 void store_check(const struct store *s)
 {
-    size_t   placed = 0;
+    size_t   placed = 0, leases = 0, ticking = 0;
     uint64_t id;
     void    *r;
 
     for (size_t at = 0; umap_next(&s->replicas, &at, &id, &r);) {
         replica_check(r);
         placed += ((const struct replica *)r)->desc != NULL;
+        leases += ((const struct replica *)r)->lease != LEASE_NONE;
+        ticking += ((const struct replica *)r)->is_ticking;
     }
+    ASSERT(leases == store_lease_count(s));
+    ASSERT(ticking == s->ticking_count);
     ASSERT(placed == s->replica_count);
     raft_log_check(s->log);
 }

@@ -86,6 +86,12 @@ struct replica {
     bool               is_leaving;               /* a fiber is leaving the joint configuration */
     struct list        dirty, ticking, applying; /* in the store's lists; else empty */
 
+    /* ticker.c */
+    bool     is_ticking;
+    bool     is_deferred; /* it needs a ready pass even if no peer has changed */
+    uint64_t turn_ticks;
+    uint64_t peer_serial; /* the store's, up to which Raft knows the changes */
+
     /* The Raft status after the last ready pass. */
     enum raft_role      role;
     uint64_t            term, leader;
@@ -167,6 +173,7 @@ struct log_write {
     X(HISTOGRAM, commit_us, "raft_commit_us",                                                      \
       "Time from a proposal until it is applied here, microseconds.")                              \
     X(COUNTER, turns, "raft_turns_total", "Passes that gathered messages and writes.")             \
+    X(COUNTER, ticks, "raft_ticks_total", "Ticks given to Raft groups; idle groups get none.")     \
     X(COUNTER, messages, "raft_messages_total", "Messages between replicas, sent.")                \
     X(COUNTER, log_writes, "raft_log_writes_total", "Writes to the log for all ranges together.")  \
     X(COUNTER, snapshots_sent, "raft_snapshots_sent_total", "Snapshots sent and installed.")       \
@@ -212,7 +219,12 @@ struct store {
     uint64_t elections;    /* store_elections() */
     uint64_t lease_serial; /* incremented when all leases must be checked again */
 
-    struct list     dirty, ticking, applying;
+    struct list ticking, deferred, quiescent; /* ticker.c */
+    size_t      ticking_count;
+    uint64_t    peer_serial;  /* counts the changes that liveness has reported */
+    struct umap peer_serials; /* node id -> peer_serial of its last change */
+
+    struct list     dirty, applying;
     struct replica *applying_now;
     struct env_cond ready_wake, write_wake, apply_wake, tick_wake;
     struct env_cond changed; /* a role, a leader, a descriptor */
@@ -233,6 +245,9 @@ struct store {
 
     struct list pins; /* of comparisons: store_digest.c */
     size_t      pin_count;
+
+    store_range_fn *on_range_change;
+    void           *on_range_change_ctx;
 
     store_lease_move_fn *on_lease_move;
     void                *on_lease_move_ctx;
@@ -314,7 +329,29 @@ void            replica_mark(struct replica *r);
 void            store_process_ready(struct store *s);
 /* Schedule a ready pass, after the fibers that are runnable now. */
 void            store_schedule_ready(struct store *s);
-env_fn          store_ready_loop, store_ticker;
+env_fn          store_ready_loop;
+/* Call the listener of store_on_range_change(), if the lease is here. */
+void            replica_report_change(const struct replica *r);
+
+/* ---- ticker.c: ticks and pacing */
+
+/* After a ready pass: start the replica's ticks, if it needs them. */
+void   ticker_update(struct replica *r);
+/* Postpone the ticks of a replica that is not halted, until its turn or its next ready pass. */
+void   ticker_defer(struct replica *r);
+/* The replica is being halted or freed. */
+void   ticker_remove(struct replica *r);
+/* Resume the ranges with system keys, and a first batch of the other deferred replicas. */
+void   ticker_resume_first(struct store *s);
+/* How many more groups may become active in this tick; at least one. */
+size_t ticker_budget(const struct store *s);
+/* The `changed` callback of liveness.h. Its cost does not depend on the number of idle replicas. */
+void   store_on_peer_changed(void *store, uint64_t node_id);
+/* Tell Raft about the peer stores that have changed. Returns whether there were any. */
+bool   replica_note_peers(struct replica *r);
+/* Schedule a ready pass if the replica has deferred work. Returns whether it has. */
+bool   replica_catch_up(struct replica *r);
+env_fn store_ticker;
 
 /* ---- replica_state.c */
 
