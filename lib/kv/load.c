@@ -488,6 +488,15 @@ void load_sum(const struct load *l, slice start, slice end, struct load_sum *out
 }
 
 /* One sample at every `step_us` of the running total of weights. */
+const struct load_key *load_next_key(const struct load *l, slice from)
+{
+    for (size_t at = position_of(l, from); at < l->sorted.count; at++) {
+        if (!l->sorted.at[at]->is_thinned)
+            return &l->sorted.at[at]->sample.key;
+    }
+    return NULL;
+}
+
 size_t load_pick(const struct load *l, slice start, slice end, bool recent, struct load_sample *out,
                  size_t max)
 {

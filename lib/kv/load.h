@@ -98,6 +98,9 @@ struct load_sum {
 };
 void load_sum(const struct load *l, slice start, slice end, struct load_sum *out);
 
+/* The first key at or after `from` that has a recent sample; NULL: none. Borrowed until the samples
+ * change. */
+const struct load_key *load_next_key(const struct load *l, slice from);
 /* Pick up to `max` of the recent samples, or of the older ones, in key order. Their weights add up
  * to the total weight. Returns their number. */
 size_t load_pick(const struct load *l, slice start, slice end, bool recent, struct load_sample *out,

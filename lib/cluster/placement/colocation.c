@@ -126,17 +126,19 @@ static const char *find_spans(struct plan *t)
     size_t                 count = pick_samples(p, samples);
     struct colocation_cut  cut;
     struct range_info      info;
-    slice                 *ends;
 
     if (!splitter_cut_groups(t->a, samples, count, p->settings.straddle_percent,
                              wanted_weight_us(p), &cut))
         return "the busy tables share no leading key, or one value of it has nearly all work";
-    ends = ARENA_ARRAY(t->a, slice, cut.count);
-    for (size_t i = 0; i < cut.count; i++)
-        ends[i] = key_prefix_end(t->a, key_group(cut.starts[i]));
-    while (store_next_range(p->o.store, &position, &info)) {
-        for (size_t i = 0; i < cut.count && info.leaseholder; i++)
-            add_span(t, &info, cut.starts[i], ends[i]);
+    for (size_t i = 0; i < cut.count; i++) {
+        slice end = key_prefix_end(t->a, key_group(cut.starts[i]));
+
+        store_seek_range(p->o.store, &position, cut.starts[i]);
+        while (store_next_range(p->o.store, &position, &info) &&
+               key_is_below(info.desc->start, end)) {
+            if (info.leaseholder)
+                add_span(t, &info, cut.starts[i], end);
+        }
     }
     return t->count == 0 || t->must_stay ? "their ranges are pinned, just moved, or used locally"
                                          : NULL;

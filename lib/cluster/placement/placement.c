@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "cluster/placement/allocator_internal.h"
 #include "cluster/placement/placement_internal.h"
 #include "cluster/settings.h"
 #include "env/cpu.h"
@@ -31,6 +32,7 @@ enum {
     TIE_WINDOWS = 2,   /* how long a tie outlasts its evidence */
     BYTES_PER_US = 128,
     LAG_ENTRIES = 1024,
+    SURVEY_US = 10 * 1000, /* how long placement_survey() reuses the nodes */
 };
 
 #define X(...) METRIC_DESC(struct placement_metrics, __VA_ARGS__)
@@ -50,6 +52,7 @@ static uint64_t setting(const struct placement *p, const char *name, uint64_t le
 static void read_settings(struct placement *p)
 {
     p->settings_serial = cluster_settings_serial(p->o.cluster);
+    queue_invalidate(&p->queue);
     p->settings = (struct placement_settings){
         .window_us = 1000 * setting(p, "range.load_window_ms", WINDOW_MS_MIN, UINT32_MAX),
         .dead_after_us = 1000 * setting(p, "node.dead_after_ms", 0, UINT32_MAX),
@@ -112,6 +115,23 @@ static void read_node(struct placement *p, const struct cluster_node *n, size_t 
     note_state(p, n, &p->nodes[at]);
 }
 
+/* Load changes all the time, and is left to the scan. */
+static void note_state_changes(struct placement *p)
+{
+    uint64_t hash = p->is_active;
+
+    for (const struct allocator_node *n = p->nodes; n < p->nodes + p->node_count; n++) {
+        bool states[] = {n->live, n->dead, n->draining, n->leaving, is_disk_full(n)};
+
+        hash = hash_bytes(states, sizeof states, hash ^ n->id);
+        hash = hash_bytes(n->locality, strlen(n->locality), hash);
+    }
+    if (hash == p->states_hash)
+        return;
+    p->states_hash = hash;
+    queue_invalidate(&p->queue);
+}
+
 static void read_nodes(struct placement *p)
 {
     struct cluster_node n;
@@ -141,6 +161,7 @@ static void read_nodes(struct placement *p)
         p->is_one_host &= strcmp(host, n.host) == 0;
     }
     p->scale = gauge_fit_scale(&fit);
+    p->nodes_read_us = env_mono_us(p->env);
 }
 
 struct allocator_node *placement_node(struct placement *p, uint64_t id)
@@ -225,13 +246,49 @@ struct tracked_range *placement_track(struct placement *p, uint64_t range_id)
         n = heap_must_alloc(env_heap(p->env), 1, sizeof *n);
         n->id = range_id;
         n->known_us = env_mono_us(p->env);
+        list_init(&n->link);
+        queue_put(&p->queue, &n->link, QUEUE_CHANGED, false);
         umap_put(&p->tracked, range_id, n);
     }
     return n;
 }
 
+static void on_range_change(void *placement, uint64_t range_id)
+{
+    struct placement *p = placement;
+
+    queue_put(&p->queue, &placement_track(p, range_id)->link, QUEUE_CHANGED, false);
+}
+
+static void track_leader(void *placement, const struct range_desc *d, UNUSED uint64_t term,
+                         UNUSED bool has_lease)
+{
+    on_range_change(placement, d->id);
+}
+
+/* The number of samples is bounded, so this does not depend on the number of ranges. */
+static void queue_sampled(struct placement *p)
+{
+    struct range_info      info;
+    const struct load_key *key = load_next_key(p->load, SLICE_EMPTY);
+
+    while (key != NULL) {
+        char  after[LOAD_KEY_SIZE_MAX + 1] = {0};
+        slice from = slice_make(memcpy(after, key->data, key->size), key->size + 1U);
+
+        if (store_range_of(p->o.store, load_key_slice(key), &info)) {
+            from = info.desc->end;
+            if (info.leaseholder)
+                queue_put(&p->queue, &placement_track(p, info.desc->id)->link, QUEUE_CHANGED,
+                          false);
+        }
+        key = from.size > 0 ? load_next_key(p->load, from) : NULL;
+    }
+}
+
 static void tracked_range_free(struct tracked_range *n)
 {
+    list_remove(&n->link);
     heap_free(n->last);
     heap_free(n->advice);
     heap_free(n->rule);
@@ -258,25 +315,19 @@ bool placement_is_quiet(const struct placement *p, const struct tracked_range *n
            MAX(n->sum.cpu_us, n->sum.lasting_cpu_us) <= p->policy.busy_cpu_us / QUIET_PARTS;
 }
 
-/* This node does not know what happens to a range while another node leads it. */
-static void sweep_tracked(struct placement *p)
+/* A leader whose support has lapsed may get its lease back without an event. */
+void placement_release(struct placement *p, struct tracked_range *n)
 {
-    uint64_t now_us = env_mono_us(p->env), id;
-    void    *value;
+    struct range_info info;
 
-    for (size_t at = 0; umap_next(&p->tracked, &at, &id, &value);) {
-        struct tracked_range *n = value;
-        struct range_info     info;
-
-        if (n->is_busy || (store_range(p->o.store, id, &info) && info.leaseholder))
-            continue;
-        n->is_led = false;
-        if (now_us < n->told_until_us)
-            continue;
-        n->known_us = now_us;
-        if (!placement_is_manual(p, n))
-            tracked_range_free(umap_remove(&p->tracked, id));
-    }
+    n->is_led = false;
+    if (env_mono_us(p->env) < n->told_until_us ||
+        (store_range(p->o.store, n->id, &info) && info.raft.role == RAFT_LEADER))
+        queue_put(&p->queue, &n->link, QUEUE_WATCHED, false);
+    else if (placement_is_manual(p, n))
+        queue_put(&p->queue, &n->link, QUEUE_SETTLED, false);
+    else
+        tracked_range_free(umap_remove(&p->tracked, n->id));
 }
 
 void placement_refresh(struct placement *p)
@@ -288,13 +339,15 @@ void placement_refresh(struct placement *p)
         read_settings(p);
     read_nodes(p);
     p->is_active = p->node_count > 1 && rpc_has_version(p->o.rpc, RPC_VERSION_ANY_GATEWAY);
+    note_state_changes(p);
     if (now_us - p->advanced_us >= placement_tick_us(p)) {
         uint64_t served_us = p->is_active ? load_advance(p->load, p->settings.window_us) : 0;
 
         metric_add(&p->metrics.work, gauge_advance(&p->gauge, served_us, p->settings.window_us));
         metric_set(&p->metrics.cpu, (int64_t)p->gauge.smoothed.cpu_us / 1000);
         p->advanced_us = now_us;
-        sweep_tracked(p);
+        queue_tick(&p->queue);
+        queue_sampled(p);
         judge_host(p);
     }
     self = placement_node(p, p->self);
@@ -310,13 +363,16 @@ void placement_refresh(struct placement *p)
 void placement_size(struct placement *p, struct tracked_range *n)
 {
     uint64_t           now_us = env_mono_us(p->env), window_us = p->settings.window_us;
-    uint64_t           due_us = n->sum.writes > 0 ? window_us / 2 : IDLE_SIZE_WINDOWS * window_us;
     struct range_info  info;
     struct range_desc *d;
+    uint64_t           due_us;
 
-    if (!store_range(p->o.store, n->id, &info) ||
-        (info.desc->generation == n->generation && now_us - n->sized_us < due_us))
+    if (!store_range(p->o.store, n->id, &info) || !info.leaseholder)
         return;
+    due_us = info.raft.applied != n->sized_index ? window_us / 2 : IDLE_SIZE_WINDOWS * window_us;
+    if (info.desc->generation == n->generation && now_us - n->sized_us < due_us)
+        return;
+    n->sized_index = info.raft.applied;
     d = range_desc_copy(env_heap(p->env), info.desc);
     n->generation = d->generation;
     n->sized_us = now_us;
@@ -506,7 +562,8 @@ static unsigned find_lagging(const struct placement *p, const struct range_info 
 
 struct allocator_input placement_survey(struct placement *p)
 {
-    read_nodes(p);
+    if (env_mono_us(p->env) - p->nodes_read_us >= SURVEY_US)
+        read_nodes(p);
     return (struct allocator_input){
         .nodes = p->nodes, .node_count = p->node_count, .replicas_wanted = p->settings.replicas};
 }
@@ -540,6 +597,9 @@ void placement_weigh(struct placement *p, struct tracked_range *n, const struct 
 
     if (n->is_led && n->weighed_us == p->advanced_us)
         return;
+    /* This node does not know what happened to the range while another node led it. */
+    if (!n->is_led && env_mono_us(p->env) >= n->told_until_us)
+        n->known_us = env_mono_us(p->env);
     n->is_led = true;
     n->weighed_us = p->advanced_us;
     load_sum(p->load, d->start, d->end, &n->sum);
@@ -560,6 +620,25 @@ void placement_weigh(struct placement *p, struct tracked_range *n, const struct 
     }
 }
 
+struct allocator_decision placement_decide(struct placement *p, struct tracked_range *n,
+                                           const struct range_info *info)
+{
+    struct allocator_input    in;
+    struct allocator_decision d;
+
+    placement_weigh(p, n, info->desc);
+    in = placement_input(p, n, info);
+    d = allocator_decide(&in);
+    if (d.move.replica)
+        placement_set_text(
+            p, &n->rule,
+            placement_spans(p, info->desc->start, info->desc->end, &(size_t){0})->text);
+    n->has_lagging_replica = in.lagging != 0 && !allocator_has_absent_replica(&in);
+    n->why_replicas = d.why_replicas;
+    n->why_lease = d.why_lease;
+    return d;
+}
+
 /* ---- reports ---- */
 
 static char *report_text(struct arena *a, const char *text)
@@ -570,7 +649,8 @@ static char *report_text(struct arena *a, const char *text)
 Cluster__RangeLoad *placement_report(struct placement *p, struct arena *a, uint64_t range_id,
                                      uint64_t size, bool explain)
 {
-    const struct tracked_range  *n = umap_get(&p->tracked, range_id);
+    struct range_info            info;
+    struct tracked_range        *n = umap_get(&p->tracked, range_id);
     const struct allocator_node *self = placement_node(p, p->self);
     Cluster__RangeLoad          *out;
 
@@ -582,6 +662,12 @@ Cluster__RangeLoad *placement_report(struct placement *p, struct arena *a, uint6
     out->advice = report_text(a, n->advice);
     if (!explain)
         return out;
+    /* The scan may not have reached an idle range for minutes. */
+    if (!n->is_busy && p->advanced_us - n->weighed_us > p->settings.window_us &&
+        store_range(p->o.store, range_id, &info) && info.leaseholder) {
+        (void)placement_decide(p, n, &info);
+        (void)split_merge_decide(p, n, info.desc);
+    }
     out->cpu_us = n->load.lease_cpu_us;
     out->lasting_cpu_us = n->load.lasting_cpu_us;
     out->reads = n->sum.reads;
@@ -611,6 +697,9 @@ struct placement *placement_open(struct env *env, const struct placement_options
     p->load = load_new(env, p->self);
     p->texts = arena_new(env_heap(env), NULL);
     umap_init(&p->tracked, env_heap(env));
+    queue_init(&p->queue);
+    store_each_leader(options->store, track_leader, p);
+    store_on_range_change(options->store, on_range_change, p);
     gauge_init(&p->gauge, env, options->store);
     kv_set_load(options->kv, p->load);
     metrics_add(options->metrics, metric_descs, ARRAY_LEN(metric_descs), &p->metrics, NULL);
@@ -627,6 +716,7 @@ void placement_close(struct placement *p)
     if (p == NULL)
         return;
     placement_serve_zones(p, false);
+    store_on_range_change(p->o.store, NULL, NULL);
     metrics_remove(p->o.metrics, &p->metrics);
     kv_set_load(p->o.kv, NULL);
     for (size_t at = 0; umap_next(&p->tracked, &at, &id, &note);)

@@ -7,6 +7,7 @@
 #include "base/log.h"
 #include "cluster/placement/load_gauge.h"
 #include "cluster/placement/placement.h"
+#include "cluster/placement/queue.h"
 #include "cluster/placement/splitter.h"
 
 struct ranges;
@@ -14,9 +15,12 @@ struct txn_system;
 
 /* The placement state that this node tracks for one range. Times are from env_mono_us(). */
 struct tracked_range {
-    uint64_t id, generation;
-    bool     is_led;  /* the lease was here at the last check, so the statistics are valid */
-    bool     is_busy; /* a fiber is working on the range, and uses this struct */
+    struct list link; /* in the replica queue */
+    uint64_t    id, generation;
+    bool        is_led;     /* the lease was here at the last check, so the statistics are valid */
+    bool        is_busy;    /* a fiber is working on the range, and uses this struct */
+    bool        has_failed; /* its last task changed nothing */
+    bool has_lagging_replica; /* on a live node, which its zone rule may prefer for the lease */
 
     /* These are sent to the next leaseholder. */
     uint64_t known_us; /* its load has been measured since then */
@@ -32,6 +36,7 @@ struct tracked_range {
     struct load_sum       sum;
     struct allocator_load load;
     uint64_t              sized_us, weighed_us, tied_us;
+    uint64_t              sized_index; /* the applied index when load.bytes was measured */
 
     /* The earliest times for the next attempt of each action. */
     uint64_t move_us, border_us, size_split_us, load_split_us, merge_us, warn_us;
@@ -58,6 +63,7 @@ struct placement_settings {
       "Smoothed cores that the store and the workers use; the allocator evens it out.")            \
     X(COUNTER, work, "linera_node_work_total",                                                     \
       "Estimated work as leaseholder and follower; one unit is about a microsecond.")              \
+    X(COUNTER, checks, "linera_placement_checks_total", "Ranges taken from the replica queue.")    \
     X(COUNTER, splits, "linera_placement_splits_total", "Automatic range splits by this node.")    \
     X(COUNTER, merges, "linera_placement_merges_total", "Automatic range merges by this node.")    \
     X(COUNTER, lease_moves, "linera_placement_lease_moves_total", "Leases transferred away.")      \
@@ -75,6 +81,7 @@ struct placement {
     struct load              *load;
     struct gauge              gauge;
     struct umap               tracked; /* by range */
+    struct replica_queue      queue;
     struct placement_settings settings;
     uint64_t                  settings_serial; /* when they were read */
     struct allocator_policy   policy;
@@ -99,6 +106,8 @@ struct placement {
     struct allocator_node *nodes; /* in order of id */
     uint64_t *kept_until_us;      /* per node: until then, local statistics override gossip */
     size_t    node_count, node_capacity;
+    uint64_t  nodes_read_us;
+    uint64_t  states_hash; /* of the nodes' properties that repairs depend on */
 };
 
 /* The interval between two measurements. */
@@ -109,7 +118,7 @@ static inline uint64_t placement_tick_us(const struct placement *p)
 
 /* ---- placement.c ---- */
 
-/* Reload settings and nodes, and take a measurement if one is due. */
+/* Reload settings and nodes, take a measurement if one is due, and queue the affected ranges. */
 void                   placement_refresh(struct placement *p);
 /* Returns NULL for an unknown node. Valid until the caller yields. This node's own statistics are
  * current. */
@@ -117,11 +126,16 @@ struct allocator_node *placement_node(struct placement *p, uint64_t id);
 /* Mark the node's statistics as newer than gossip. */
 void                   placement_keep(struct placement *p, const struct allocator_node *n);
 
-/* Find or create the range's state. It is valid until placement_refresh(), or for as long as
- * is_busy is set. */
-struct tracked_range *placement_track(struct placement *p, uint64_t range_id);
+/* Find or create the range's state. It is valid until the caller yields, or for as long as
+ * is_busy is set. Only the fiber that serves the queue frees it. */
+struct tracked_range     *placement_track(struct placement *p, uint64_t range_id);
+/* The lease is not here: free the state, or queue it again if it is still needed. */
+void                      placement_release(struct placement *p, struct tracked_range *n);
+/* Update the range's load, ask the allocator, and record its reasons. */
+struct allocator_decision placement_decide(struct placement *p, struct tracked_range *n,
+                                           const struct range_info *info);
 /* Update the range's size, if that is due. */
-void MAY_YIELD        placement_size(struct placement *p, struct tracked_range *n);
+void MAY_YIELD            placement_size(struct placement *p, struct tracked_range *n);
 /* Update the range's load. */
 void placement_weigh(struct placement *p, struct tracked_range *n, const struct range_desc *d);
 /* Add the load of `s` to *out. */
@@ -196,8 +210,9 @@ status MAY_YIELD split_merge_split_at(struct placement *p, struct txn_system *tx
  * no such key. */
 status MAY_YIELD split_merge_find_row(const struct placement *p, struct arena *a, slice from,
                                       slice end, slice *out) MUST_CHECK;
-/* Examine the range in detail, and perform the action if it applies. */
-void MAY_YIELD split_merge_run(struct placement *p, struct ranges *ranges, struct txn_system *txns,
+/* Examine the range in detail, and perform the action if it applies. Returns whether the
+ * range has changed. */
+bool MAY_YIELD split_merge_run(struct placement *p, struct ranges *ranges, struct txn_system *txns,
                                struct tracked_range *n, enum split_merge_action what);
 
 #endif

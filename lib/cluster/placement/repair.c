@@ -3,6 +3,7 @@
 #include "cluster/lost_keys.h"
 #include "cluster/placement/placement_internal.h"
 #include "cluster/settings.h"
+#include "cluster/voters.h"
 #include "cluster/zones/zones.h"
 #include "env/fiber_stop.h"
 
@@ -12,12 +13,15 @@ enum {
     RELEASE_US = 1000 * 1000,
     REPAIRS_AT_ONCE = 4,
     RANGES_AT_ONCE = 1000,
+    CHECKS_AT_ONCE = 256, /* then the queue pauses for PAUSE_US */
+    PAUSE_US = 10 * 1000,
+    SCAN_RANGES = 32,      /* settled ranges that are examined per tick */
     SMALL_BYTES = 1 << 20, /* a smaller range is no cheaper to copy */
 };
 
-/* Each slot runs one task at a time, so a slow copy delays neither lease transfers nor splits. */
-enum task_slot { SLOT_LEASES, SLOT_REPLICAS, SLOT_SPLITS, SLOT_MERGES, SLOT_REPAIRS };
-enum { SLOT_COUNT = SLOT_REPAIRS + REPAIRS_AT_ONCE };
+/* Each slot runs one task at a time, so a slow copy delays neither lease transfers nor splits.
+ * Slots are numbered like the lists of the ranges that wait for them. */
+enum { SLOT_COUNT = QUEUE_REPAIRS + REPAIRS_AT_ONCE };
 
 struct task {
     struct repair            *r;
@@ -36,6 +40,7 @@ struct repair {
     struct env_cond       wake;
     bool                  stopping, woken;
     uint64_t              start_us, release_us;
+    uint64_t              scan_us; /* when the scan continues */
     struct task           slots[SLOT_COUNT];
 
     /* Of the leases that this overloaded node could shed, the one with the most load per byte. */
@@ -52,6 +57,13 @@ static void wake(struct repair *r)
 {
     r->woken = true;
     env_broadcast(r->env, &r->wake);
+}
+
+/* Where one range needed a change, others probably do. */
+static void continue_scan(struct repair *r)
+{
+    r->scan_us = 0;
+    wake(r);
 }
 
 /* ---- one move ---- */
@@ -79,7 +91,7 @@ static bool needs_reservation(const struct placement *p, const struct allocator_
     return p->is_active && !is_urgent(d);
 }
 
-static void try_move(struct task *t)
+static bool try_move(struct task *t)
 {
     struct placement                *p = t->r->p;
     const struct allocator_decision *d = &t->decision;
@@ -90,7 +102,7 @@ static void try_move(struct task *t)
     if (reserves && !reserve_move(p, n->id, d, n->load.lease_cpu_us)) {
         metric_add(&p->metrics.refusals, 1);
         n->move_us = env_deadline(p->env, placement_tick_us(p));
-        return;
+        return false;
     }
     log_debug(env_log(p->env), "moving a replica or lease", kv_u64("range", n->id),
               kv_u64("from", d->from), kv_u64("to", d->to), kv_str("because", d->reason));
@@ -98,7 +110,7 @@ static void try_move(struct task *t)
     if (d->move.cpu_us > p->policy.busy_cpu_us / 100)
         t->calm_until_us = env_deadline(p->env, placement_tick_us(p) / 2);
     if (st_ok(st))
-        return;
+        return true;
     log_warn(env_log(p->env), "could not move a replica or lease; trying again",
              kv_u64("range", n->id), kv_u64("from", d->from), kv_u64("to", d->to),
              kv_str("because", d->reason), kv_status(st));
@@ -113,22 +125,32 @@ static void try_move(struct task *t)
         st_clear(env_sleep_us(p->env, RETRY_US));
     else
         n->move_us = env_deadline(p->env, p->settings.window_us);
+    return false;
 }
 
 /* ---- task slots ---- */
 
-static void task_main(struct env *env, void *arg)
+static enum queue_list list_of(const struct task *t)
+{
+    return (enum queue_list)MIN(t - t->r->slots, (ptrdiff_t)QUEUE_REPAIRS);
+}
+
+/* A range whose task has failed lets the waiting ranges go first. */
+static void task_main(UNUSED struct env *env, void *arg)
 {
     struct task   *t = arg;
     struct repair *r = t->r;
+    bool           has_changed =
+        t->split_merge != SPLIT_MERGE_NONE
+                      ? split_merge_run(r->p, r->options.ranges, r->options.txns, t->range, t->split_merge)
+                      : try_move(t);
 
-    (void)env;
-    if (t->split_merge != SPLIT_MERGE_NONE)
-        split_merge_run(r->p, r->options.ranges, r->options.txns, t->range, t->split_merge);
-    else
-        try_move(t);
+    queue_put(&r->p->queue, &t->range->link, has_changed ? QUEUE_CHANGED : QUEUE_DUE, has_changed);
+    t->range->has_failed = !has_changed;
     t->range->is_busy = false;
     t->range = NULL;
+    if (has_changed && list_empty(&r->p->queue.lists[list_of(t)]))
+        continue_scan(r);
     wake(r);
 }
 
@@ -165,7 +187,7 @@ static void start_task(struct task *t, struct tracked_range *n, const struct all
 
 static struct task *free_repair_slot(struct repair *r)
 {
-    for (size_t i = SLOT_REPAIRS; i < SLOT_COUNT; i++) {
+    for (size_t i = QUEUE_REPAIRS; i < SLOT_COUNT; i++) {
         if (r->slots[i].range == NULL)
             return &r->slots[i];
     }
@@ -191,27 +213,9 @@ static bool knows_nodes_of(const struct repair *r, const struct range_desc *d)
     return true;
 }
 
-static struct allocator_decision decide(struct placement *p, struct tracked_range *n,
-                                        const struct range_info *info)
-{
-    struct allocator_input    in;
-    struct allocator_decision d;
-
-    placement_weigh(p, n, info->desc);
-    in = placement_input(p, n, info);
-    d = allocator_decide(&in);
-    if (d.move.replica)
-        placement_set_text(
-            p, &n->rule,
-            placement_spans(p, info->desc->start, info->desc->end, &(size_t){0})->text);
-    n->why_replicas = d.why_replicas;
-    n->why_lease = d.why_lease;
-    return d;
-}
-
 static struct task *slot_of(struct repair *r, const struct allocator_decision *d)
 {
-    return &r->slots[d->move.replica ? SLOT_REPLICAS : SLOT_LEASES];
+    return &r->slots[d->move.replica ? QUEUE_REPLICAS : QUEUE_LEASES];
 }
 
 static bool is_free(const struct task *t)
@@ -244,74 +248,124 @@ static bool delays_copies(struct placement *p)
 }
 
 /* A range whose lease can move whole is not split by load. */
-static void improve_range(struct repair *r, struct tracked_range *n,
-                          const struct allocator_decision *d, enum split_merge_action what)
+static enum queue_list improve_range(struct repair *r, struct tracked_range *n,
+                                     const struct allocator_decision *d,
+                                     enum split_merge_action          what)
 {
     bool moves = d->action != ALLOCATOR_NOTHING && env_mono_us(r->env) >= n->move_us &&
                  what != SPLIT_BY_SIZE &&
                  (d->move.lease || (what != SPLIT_BY_LOAD && !delays_copies(r->p)));
     struct task *t =
-        moves ? slot_of(r, d) : &r->slots[what == MERGE_LEFT ? SLOT_MERGES : SLOT_SPLITS];
+        moves ? slot_of(r, d) : &r->slots[what == MERGE_LEFT ? QUEUE_MERGES : QUEUE_SPLITS];
 
+    if (!moves && what == SPLIT_MERGE_NONE)
+        return QUEUE_SETTLED;
     if (!is_free(t) || r->sheds_groups)
-        return;
+        return list_of(t);
     if (moves && sheds_lease(d))
         consider_hottest(r, n);
-    else if (moves || what != SPLIT_MERGE_NONE)
+    else
         start_task(t, n, d, moves ? SPLIT_MERGE_NONE : what);
+    return QUEUE_WATCHED;
 }
 
 /* An oversized range is split before it gets its first copy, which might never catch up. Otherwise
- * repairs come first. Returns false if the range needs a repair and no slot is free. */
-static bool process_range(struct repair *r, struct tracked_range *n, const struct range_info *info)
+ * repairs come first. Returns where the range waits next. */
+static enum queue_list process_range(struct repair *r, struct tracked_range *n,
+                                     const struct range_info *info)
 {
-    struct allocator_decision d = decide(r->p, n, info);
+    struct allocator_decision d = placement_decide(r->p, n, info);
     enum split_merge_action   what = split_merge_decide(r->p, n, info->desc);
     struct task              *t;
 
-    if (n->is_busy || info->is_changing || range_desc_is_joint(info->desc))
-        return true;
+    if (info->is_changing || range_desc_is_joint(info->desc))
+        return QUEUE_WATCHED;
     if (is_urgent(&d) ? what == SPLIT_BY_SIZE && info->desc->replica_count == 1
-                      : what != SPLIT_BY_ZONE) {
-        improve_range(r, n, &d, what);
-        return true;
-    }
-    if ((t = free_repair_slot(r)) != NULL)
-        start_task(t, n, &d, is_urgent(&d) ? SPLIT_MERGE_NONE : what);
-    return t != NULL;
+                      : what != SPLIT_BY_ZONE)
+        return improve_range(r, n, &d, what);
+    if ((t = free_repair_slot(r)) == NULL)
+        return QUEUE_REPAIRS;
+    start_task(t, n, &d, is_urgent(&d) ? SPLIT_MERGE_NONE : what);
+    return QUEUE_WATCHED;
 }
 
-/* ---- all ranges ---- */
-
-/* Waits for a free slot if the range needs one. */
-static void process_id(struct repair *r, uint64_t range_id)
+/* Whether the decision may change soon without any event. */
+static bool needs_watching(const struct repair *r, const struct tracked_range *n,
+                           const struct range_info *info)
 {
-    struct tracked_range *n = placement_track(r->p, range_id);
-    struct range_info     info;
+    uint64_t now_us = env_mono_us(r->env);
 
-    if (n->is_busy)
+    return r->p->is_active &&
+           (n->sum.lasting_cpu_us > 0 || n->load.is_tied || n->sized_index != info->raft.applied ||
+            now_us < n->move_us || now_us < n->border_us || n->has_lagging_replica);
+}
+
+/* Ranges that clients use go first, and those that one more failure would make unavailable. */
+static bool goes_first(struct repair *r, const struct tracked_range *n, const struct range_desc *d)
+{
+    struct voters v = state_count_voters(r->p->o.cluster, d, REPLICA_INCOMING);
+
+    return d->id == RANGE_FIRST || n->sum.cpu_us > 0 || (v.live < v.all && v.live <= v.all / 2 + 1);
+}
+
+static void examine(struct repair *r, struct tracked_range *n)
+{
+    struct placement *p = r->p;
+    struct range_info info;
+    enum queue_list   next = QUEUE_WATCHED;
+
+    metric_add(&p->metrics.checks, 1);
+    if (p->is_active && !n->is_busy)
+        placement_size(p, n);
+    if (n->is_busy || r->stopping) {
+        queue_put(&p->queue, &n->link, QUEUE_WATCHED, false);
         return;
-    if (r->p->is_active)
-        placement_size(r->p, n);
-    while (!r->stopping && store_range(r->p->o.store, range_id, &info) && info.leaseholder &&
-           !process_range(r, placement_track(r->p, range_id), &info)) {
-        st_clear(env_wait(r->env, &r->wake, env_deadline(r->env, placement_tick_us(r->p))));
-        placement_refresh(r->p);
     }
+    if (!store_range(p->o.store, n->id, &info) || !info.leaseholder) {
+        placement_release(p, n);
+        return;
+    }
+    if (knows_nodes_of(r, info.desc))
+        next = process_range(r, n, &info);
+    if (next == QUEUE_SETTLED && needs_watching(r, n, &info))
+        next = QUEUE_WATCHED;
+    queue_put(&p->queue, &n->link, next,
+              next <= QUEUE_REPAIRS && !n->has_failed && goes_first(r, n, info.desc));
 }
 
-static void process_all(struct repair *r)
-{
-    SCOPED(buf) struct buf position = {0};
-    struct range_info      info;
+/* ---- the queue ---- */
 
-    buf_init(&position, env_heap(r->env));
-    while (!r->stopping && store_next_range(r->p->o.store, &position, &info)) {
-        if (info.leaseholder && knows_nodes_of(r, info.desc))
-            process_id(r, info.desc->id);
+static unsigned free_slots(struct repair *r)
+{
+    unsigned bits = free_repair_slot(r) != NULL ? 1U << QUEUE_REPAIRS : 0;
+
+    for (unsigned i = 0; i < QUEUE_REPAIRS && !r->sheds_groups; i++) {
+        if (!list_empty(&r->p->queue.lists[i]) && is_free(&r->slots[i]))
+            bits |= 1U << i;
+    }
+    return bits;
+}
+
+/* Returns whether more ranges may be ready. */
+static bool serve_queue(struct repair *r)
+{
+    struct replica_queue *q = &r->p->queue;
+
+    if (env_mono_us(r->env) >= r->scan_us) {
+        r->scan_us = UINT64_MAX;
+        queue_advance(q, QUEUE_WATCHED, SCAN_RANGES);
+        queue_advance(q, QUEUE_SETTLED, SCAN_RANGES);
+    }
+    for (size_t i = 0; i < CHECKS_AT_ONCE && !r->stopping; i++) {
+        struct list *link = queue_take(q, free_slots(r));
+
+        if (link == NULL)
+            return false;
+        examine(r, CONTAINER_OF(link, struct tracked_range, link));
         if (env_yield_due(r->env))
             env_yield(r->env);
     }
+    return true;
 }
 
 /* ---- an overloaded node sheds load one step at a time ---- */
@@ -325,7 +379,7 @@ static void shed_hottest(struct repair *r)
     if (!store_range(r->p->o.store, r->hottest_id, &info) || !info.leaseholder)
         return;
     n = placement_track(r->p, r->hottest_id);
-    d = decide(r->p, n, &info);
+    d = placement_decide(r->p, n, &info);
     if (!n->is_busy && sheds_lease(&d) && is_free(slot_of(r, &d)))
         start_task(slot_of(r, &d), n, &d, SPLIT_MERGE_NONE);
 }
@@ -333,7 +387,7 @@ static void shed_hottest(struct repair *r)
 /* Whether a split or the move of a lease may be about to end the overload. */
 static bool expects_relief(const struct repair *r)
 {
-    for (const struct task *t = r->slots; t < r->slots + SLOT_MERGES; t++) {
+    for (const struct task *t = r->slots; t < r->slots + QUEUE_MERGES; t++) {
         if (!is_free(t) && (t->split_merge != SPLIT_MERGE_NONE || t->decision.move.lease))
             return true;
     }
@@ -347,7 +401,7 @@ static void colocation_main(struct env *env, void *arg)
     r->p->policy.keeps_ties = colocation_shed(r->p, r->options.txns);
     r->colocation_us = env_deadline(env, r->p->settings.window_us / 4);
     r->sheds_groups = false;
-    wake(r);
+    continue_scan(r);
 }
 
 static void shed_groups(struct repair *r)
@@ -445,11 +499,11 @@ static uint64_t next_look_us(const struct repair *r)
     uint64_t due_us =
         r->p->advanced_us + (r->p->node_count > 1 ? placement_tick_us(r->p) : ALONE_US);
 
-    for (size_t i = 0; i < SLOT_REPAIRS; i++) {
+    for (size_t i = 0; i < QUEUE_REPAIRS; i++) {
         if (r->slots[i].calm_until_us > now_us)
             due_us = MIN(due_us, r->slots[i].calm_until_us);
     }
-    return MAX(due_us, now_us + RETRY_US / 10);
+    return MAX(due_us, now_us + PAUSE_US);
 }
 
 static void repair_main(struct env *env, void *arg)
@@ -457,10 +511,12 @@ static void repair_main(struct env *env, void *arg)
     struct repair *r = arg;
 
     while (!r->stopping) {
+        bool has_more;
+
         r->woken = false;
         placement_refresh(r->p);
         r->hottest_id = 0;
-        process_all(r);
+        has_more = serve_queue(r);
         if (r->hottest_id != 0)
             shed_hottest(r);
         else
@@ -469,8 +525,11 @@ static void repair_main(struct env *env, void *arg)
             release_nodes(r);
             r->release_us = env_deadline(env, RELEASE_US);
         }
-        if (!r->woken)
-            st_clear(env_wait(env, &r->wake, next_look_us(r)));
+        r->scan_us = MIN(r->scan_us, next_look_us(r));
+        if (has_more)
+            st_clear(env_sleep_us(env, PAUSE_US));
+        else if (!r->woken)
+            st_clear(env_wait(env, &r->wake, r->scan_us));
     }
 }
 
@@ -483,7 +542,10 @@ static void on_change(void *ctx, uint64_t node_id, const char *setting)
 
 static void on_zones(void *ctx)
 {
-    wake(ctx);
+    struct repair *r = ctx;
+
+    queue_invalidate(&r->p->queue);
+    wake(r);
 }
 
 static void repair_free(struct repair *r)

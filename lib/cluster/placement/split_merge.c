@@ -449,7 +449,7 @@ static status run_action(const struct range_check *l, enum split_merge_action wh
     case WARN_ASCENDING:
         warn(l);
         return STATUS_OK;
-    default: /* finding the neighbour queries all nodes, so back off */
+    default: /* finding the neighbour takes calls, so back off */
         l->n->merge_us =
             env_deadline(env, window_us << MIN(l->n->merge_misses, (uint64_t)MERGE_DOUBLINGS_MAX));
         l->n->merge_misses++;
@@ -457,7 +457,7 @@ static status run_action(const struct range_check *l, enum split_merge_action wh
     }
 }
 
-void split_merge_run(struct placement *p, struct ranges *ranges, struct txn_system *txns,
+bool split_merge_run(struct placement *p, struct ranges *ranges, struct txn_system *txns,
                      struct tracked_range *n, enum split_merge_action what)
 {
     SCOPED(arena) struct arena *a = arena_new(env_heap(p->env), NULL);
@@ -467,7 +467,7 @@ void split_merge_run(struct placement *p, struct ranges *ranges, struct txn_syst
 
     if (!store_range(p->o.store, n->id, &info) || !info.leaseholder ||
         (info.desc->generation != n->generation && what != SPLIT_BY_ZONE))
-        return;
+        return false;
     set_range(&l, info.desc);
     l.samples = placement_samples(p, a, &l.d, &l.count);
     st = run_action(&l, what);
@@ -475,4 +475,5 @@ void split_merge_run(struct placement *p, struct ranges *ranges, struct txn_syst
         log_info(env_log(p->env), "could not split or merge a range; trying again later",
                  kv_u64("range", n->id), kv_status(st));
     st_clear(st);
+    return !store_range(p->o.store, n->id, &info) || info.desc->generation != l.d.generation;
 }
