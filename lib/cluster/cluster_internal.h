@@ -14,11 +14,12 @@ enum { CLUSTER_ID_SIZE = 16 };
 
 /* The latest known state of a node. */
 struct member {
-    uint64_t       id;
-    Cluster__Node *record;   /* owned; preserves fields that this version does not know */
-    uint64_t       heard_us; /* env_mono_us(); 0: not since this process started */
-    bool           is_news;  /* not gossiped yet */
-    bool           connected;
+    uint64_t        id;
+    Cluster__Node  *record;   /* owned; preserves fields that this version does not know */
+    uint64_t        heard_us; /* env_mono_us(); 0: not since this process started */
+    bool            is_news;  /* not gossiped yet */
+    bool            connected;
+    enum node_state declared; /* by the settings; NODE_ACTIVE: the record decides */
 };
 
 struct setting {

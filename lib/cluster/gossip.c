@@ -13,6 +13,8 @@ enum {
     PEERS_PER_ROUND = 3,
     NEWS_PEERS = 8, /* each forwards it, so it reaches hundreds in a few steps */
     LIVE_SILENCE_US = 3 * 1000 * 1000,
+    FEW_MEMBERS = 12,
+    DOUBLING_US = 2 * 1000 * 1000, /* more silence is normal for each doubling of those */
     LOST_SILENCE_US = 10 * 1000 * 1000,
     NEWS_RETRY_US = 100 * 1000, /* while connections are being established */
     NEWS_TRIES = 10,
@@ -87,25 +89,11 @@ static struct setting *setting_get_or_add(struct cluster *c, const char *name)
     return s;
 }
 
-/* Like stpcpy(), for the number's decimal digits. */
-static char *copy_number(char *to, uint64_t number)
-{
-    char digit[] = {(char)('0' + number % 10), '\0'};
-
-    return stpcpy(number >= 10 ? copy_number(to, number / 10) : to, digit);
-}
-
-/* The setting "node.ID.WHAT". Every lookup of a node needs two of these, so snprintf() is too
- * slow. */
 static const struct setting *setting_of_node(const struct cluster *c, uint64_t id, const char *what)
 {
-    char  name[64];
-    char *end = stpcpy(name, "node.");
+    char name[64];
 
-    end = copy_number(end, id);
-    end = stpcpy(end, ".");
-    ASSERT(strlen(what) < (size_t)(name + sizeof name - end));
-    stpcpy(end, what);
+    snprintf(name, sizeof name, "node.%llu.%s", (unsigned long long)id, what);
     return setting_get(c, name);
 }
 
@@ -117,7 +105,7 @@ bool cluster_has_left(const struct cluster *c, uint64_t id)
 }
 
 /* Settings may override a node's state; see membership.h. */
-static enum node_state state_of(const struct cluster *c, const struct member *m)
+static enum node_state declared_state(const struct cluster *c, const struct member *m)
 {
     const struct setting *s = setting_of_node(c, m->id, "state");
 
@@ -127,7 +115,12 @@ static enum node_state state_of(const struct cluster *c, const struct member *m)
         if (strcmp(s->value, node_state_name((enum node_state)state)) == 0)
             return (enum node_state)state;
     }
-    return m->record->draining ? NODE_DRAINING : NODE_ACTIVE;
+    return NODE_ACTIVE;
+}
+
+static enum node_state state_of(const struct member *m)
+{
+    return m->declared == NODE_ACTIVE && m->record->draining ? NODE_DRAINING : m->declared;
 }
 
 /* ---- nodes ---- */
@@ -153,6 +146,7 @@ static struct member *member_add(struct cluster *c, uint64_t id)
     struct member *m = heap_must_alloc(env_heap(c->env), 1, sizeof *m);
 
     m->id = id;
+    m->declared = declared_state(c, m);
     c->members = insert_pointer(c, c->members, c->member_count++, at);
     c->members[at] = m;
     return m;
@@ -191,7 +185,7 @@ static void apply_node(struct cluster *c, const struct member *m)
         rpc_declare_lost(c->options.rpc, m->id);
         return;
     }
-    if (state_of(c, m) > NODE_LOST) {
+    if (state_of(m) > NODE_LOST) {
         rpc_expel(c->options.rpc, m->id);
         return;
     }
@@ -317,22 +311,23 @@ static void merge_node(struct cluster *c, const Cluster__Node *n)
         member_update(c, n);
 }
 
-static void setting_changed(struct cluster *c, const struct setting *s)
+/* `m` is the node that the setting is about, or NULL. */
+static void setting_changed(struct cluster *c, const struct setting *s, const struct member *m)
 {
-    unsigned long long id;
-
     events_add(c->events, EVENT_SETTING, 0, 0, "%s is %s", s->name,
                cluster_setting_is_about_logins(s->name) ? "changed" : s->value);
-    if (sscanf(s->name, "node.%llu.", &id) == 1 && member_get(c, id) != NULL) {
-        apply_node(c, member_get(c, id));
-        notify_listeners(c, id, NULL);
+    if (m != NULL) {
+        apply_node(c, m);
+        notify_listeners(c, m->id, NULL);
     }
     notify_listeners(c, 0, s->name);
 }
 
 void cluster_put_setting(struct cluster *c, const char *name, const char *value, uint64_t version)
 {
-    struct setting *s = setting_get_or_add(c, name);
+    struct setting    *s = setting_get_or_add(c, name);
+    struct member     *m = NULL;
+    unsigned long long id;
 
     if (version <= s->version && s->value != NULL)
         return;
@@ -340,11 +335,13 @@ void cluster_put_setting(struct cluster *c, const char *name, const char *value,
     s->value = heap_strdup(env_heap(c->env), value);
     s->version = version;
     c->settings_serial++;
+    if (sscanf(name, "node.%llu.", &id) == 1 && (m = member_get(c, id)) != NULL)
+        m->declared = declared_state(c, m);
     if (c->recalling)
         return;
     s->is_news = true;
     note_news(c);
-    setting_changed(c, s);
+    setting_changed(c, s, m);
 }
 
 enum rpc_presence cluster_look_for(struct cluster *c, uint64_t node_id)
@@ -531,7 +528,7 @@ static bool send_to_some(struct cluster *c, const Cluster__Gossip *g, size_t max
     for (size_t i = 0; i < c->member_count && told < max; i++) {
         const struct member *m = c->members[(start + i) % c->member_count];
 
-        if (m->id == c->node_id || state_of(c, m) >= NODE_LOST)
+        if (m->id == c->node_id || state_of(m) >= NODE_LOST)
             continue;
         all &= rpc_send(c->options.rpc, m->id, RPC_GOSSIP, &g->base);
         told++;
@@ -676,28 +673,37 @@ void gossip_free(struct cluster *c)
 
 /* ---- queries ---- */
 
+uint64_t cluster_silence_max_us(const struct cluster *c)
+{
+    uint64_t us = LIVE_SILENCE_US;
+
+    for (size_t count = FEW_MEMBERS; count < c->member_count; count *= 2)
+        us += DOUBLING_US;
+    return us;
+}
+
 static void describe(const struct cluster *c, const struct member *m, struct cluster_node *out)
 {
     const Cluster__Node *r = m->record;
     uint64_t silence_us = m->heard_us != 0 ? env_mono_us(c->env) - m->heard_us : UINT64_MAX;
 
-    *out = (struct cluster_node){.id = r->id,
-                                 .incarnation = r->incarnation,
-                                 .host = r->host,
-                                 .sql_address = r->sql_address,
-                                 .http_address = r->http_address,
-                                 .locality = r->locality,
-                                 .version = release_number(r->version, r->program_version),
-                                 .port = (uint16_t)r->port,
-                                 .state = state_of(c, m),
-                                 .started_us = r->started_us,
-                                 .silence_us = silence_us,
-                                 .live = m->id == c->node_id || silence_us < LIVE_SILENCE_US ||
-                                         rpc_is_connected(c->options.rpc, m->id),
-                                 .load = {r->capacity, r->used, r->available, r->ranges, r->leases,
-                                          r->cannot_flush, r->cpu_us, r->lasting_cpu_us, r->work_us,
-                                          r->writes, r->strained, r->sync_us, r->clock_stopped,
-                                          r->disk_size}};
+    *out = (struct cluster_node){
+        .id = r->id,
+        .incarnation = r->incarnation,
+        .host = r->host,
+        .sql_address = r->sql_address,
+        .http_address = r->http_address,
+        .locality = r->locality,
+        .version = release_number(r->version, r->program_version),
+        .port = (uint16_t)r->port,
+        .state = state_of(m),
+        .started_us = r->started_us,
+        .silence_us = silence_us,
+        .live = m->id == c->node_id || silence_us < cluster_silence_max_us(c) ||
+                rpc_is_connected(c->options.rpc, m->id),
+        .load = {r->capacity, r->used, r->available, r->ranges, r->leases, r->cannot_flush,
+                 r->cpu_us, r->lasting_cpu_us, r->work_us, r->writes, r->strained, r->sync_us,
+                 r->clock_stopped, r->disk_size}};
     if (out->state == NODE_DECOMMISSIONED) /* its last gossip may predate its last move */
         out->load.ranges = out->load.leases = 0;
 }

@@ -112,23 +112,26 @@ struct cluster_node {
     enum node_state     state;
     uint64_t            started_us; /* since 1970 */
     uint64_t            silence_us; /* since its record last changed; UINT64_MAX: never */
-    bool                live; /* this node, or connected, or heard from in the last 3 seconds */
+    bool                live; /* this node, or connected, or within cluster_silence_max_us() */
     struct cluster_load load;
 };
 
 /* False: there is no such node. */
-bool   cluster_node(const struct cluster *c, uint64_t id, struct cluster_node *out);
+bool     cluster_node(const struct cluster *c, uint64_t id, struct cluster_node *out);
 /* Whether that node was decommissioned. Works even if nothing else is known about it: it may have
  * died before any node saved its record. */
-bool   cluster_has_left(const struct cluster *c, uint64_t id);
+bool     cluster_has_left(const struct cluster *c, uint64_t id);
 /* Whether some node has accepted an old copy of that node's store, so that commits may be
  * missing. */
-bool   cluster_has_accepted_copy(const struct cluster *c, uint64_t id);
+bool     cluster_has_accepted_copy(const struct cluster *c, uint64_t id);
 /* Get the first node with an id above `after`. Includes this node and decommissioned ones. */
-bool   cluster_next_node(const struct cluster *c, uint64_t after, struct cluster_node *out);
-size_t cluster_node_count(const struct cluster *c);
+bool     cluster_next_node(const struct cluster *c, uint64_t after, struct cluster_node *out);
+size_t   cluster_node_count(const struct cluster *c);
+/* How long the record of a live node may stay unchanged: 3 s, and more in a large cluster, where it
+ * passes through several nodes. */
+uint64_t cluster_silence_max_us(const struct cluster *c);
 /* Set the addresses for clients, if they were not known at cluster_open(). They are copied. */
-void   cluster_set_addresses(struct cluster *c, const char *sql_address, const char *http_address);
+void cluster_set_addresses(struct cluster *c, const char *sql_address, const char *http_address);
 /* Probe an unresponsive node's address, to see whether its process may still exist. */
 enum rpc_presence MAY_YIELD cluster_look_for(struct cluster *c, uint64_t node_id);
 /* Declare a node permanently lost, with all its data. It is refused if it returns, and ranges
