@@ -95,6 +95,26 @@ uint64_t allocator_rank(const struct allocator_input *in, const struct allocator
     return figure * 256 + hash_u64(in->range->id << 20 ^ n->id) % (BLUR_MIN * 256 + figure * 16);
 }
 
+size_t allocator_non_neighbors(const struct allocator_input *in, const struct allocator_node *n,
+                               uint64_t leaving)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; in->copysets != NULL && i < in->range->replica_count; i++) {
+        uint64_t id = in->range->replicas[i].node_id;
+
+        count += id != leaving && !copysets_are_neighbors(in->copysets, n->id, id);
+    }
+    return count;
+}
+
+uint64_t allocator_target_rank(const struct allocator_input *in, const struct allocator_node *n,
+                               uint64_t leaving)
+{
+    return ((uint64_t)allocator_non_neighbors(in, n, leaving) << 56) +
+           allocator_rank(in, n, n->ranges);
+}
+
 const struct allocator_node *allocator_best_target(const struct allocator_input *in,
                                                    uint64_t leaving, size_t crowd_below)
 {
@@ -112,7 +132,7 @@ const struct allocator_node *allocator_best_target(const struct allocator_input 
         c = allocator_locality_overlap(in, n, leaving);
         if (c >= crowd_below)
             continue;
-        rank = allocator_rank(in, n, n->ranges);
+        rank = allocator_target_rank(in, n, leaving);
         if ((best == NULL || c < best_crowd || (c == best_crowd && rank < best_rank)) &&
             zone_allows_swap(in, leaving, n)) {
             best = n;

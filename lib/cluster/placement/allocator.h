@@ -18,7 +18,7 @@
  * range further from its rule. The remaining rules are *improvements* (balance.c,
  * docs/design/08-cluster.md):
  * 5. The lease moves to the node that leases are pinned to.
- * 6. Replicas spread over failure domains.
+ * 6. Replicas spread over failure domains, and then gather in one copyset (copysets.h).
  * 7. The lease follows its clients, or else the ranges that it is used with.
  * 8. An overloaded node sheds leases, then replicas.
  * 9. Replicas leave nodes that have fuller disks or more writes than others.
@@ -30,6 +30,7 @@
 #ifndef LINERA_CLUSTER_PLACEMENT_ALLOCATOR_H
 #define LINERA_CLUSTER_PLACEMENT_ALLOCATOR_H
 
+#include "cluster/placement/copysets.h"
 #include "cluster/zones/zone_rule.h"
 #include "range/descriptor.h"
 
@@ -58,11 +59,12 @@ struct allocator_policy {
     uint64_t pinned;         /* rule 5: a node; 0: none */
     uint64_t busy_cpu_us;    /* below this no node is overloaded */
     /* Statistics of the nodes that accept leases; see allocator_survey(). */
-    uint64_t mean_cpu_us, mean_lasting_cpu_us, mean_writes, mean_ranges;
-    bool     has_vacancy; /* one of them has no lease */
+    uint64_t mean_cpu_us, mean_lasting_cpu_us, mean_writes;
+    uint64_t giving_ranges; /* rule 10 takes no replica from a node with fewer */
+    bool     has_vacancy;   /* one of them has no lease */
 };
 
-/* Compute the means and has_vacancy. */
+/* Compute the statistics. */
 void allocator_survey(struct allocator_policy *p, const struct allocator_node *nodes, size_t count);
 /* Whether the node is busy, and clearly busier than the mean. */
 bool allocator_is_above(const struct allocator_policy *p, const struct allocator_node *n);
@@ -88,6 +90,7 @@ struct allocator_input {
     bool                         is_resting;  /* moved recently: skip rules 7 and later */
     const struct allocator_node *nodes;       /* in order of id */
     size_t                       node_count;
+    const struct copysets       *copysets;        /* of those nodes; may be NULL */
     size_t                       replicas_wanted; /* 0: 3 */
     const struct zone_rule      *rule;            /* of its first key; NULL: none */
     bool                         has_border; /* it spans several zone rules, and must be split */

@@ -47,6 +47,13 @@ bool     allocator_has_absent_replica(const struct allocator_input *in);
  * one on `leaving`. */
 size_t allocator_locality_overlap(const struct allocator_input *in, const struct allocator_node *n,
                                   uint64_t leaving);
+/* The number of the range's other replicas that are not the node's neighbors (copysets.h), ignoring
+ * the one on `leaving`. */
+size_t allocator_non_neighbors(const struct allocator_input *in, const struct allocator_node *n,
+                               uint64_t leaving);
+/* The sort key for choosing a node for a new replica: neighbors first, then few ranges. */
+uint64_t allocator_target_rank(const struct allocator_input *in, const struct allocator_node *n,
+                               uint64_t leaving);
 /* A node's `figure` as a sort key for choosing the minimum. In a large cluster it gets a per-range
  * jitter; otherwise all leaseholders would choose the same node. */
 uint64_t allocator_rank(const struct allocator_input *in, const struct allocator_node *n,

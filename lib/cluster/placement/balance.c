@@ -1,4 +1,5 @@
 /* The allocator's rules 5 and later: optional moves that improve balance and locality. */
+#include "base/search.h"
 #include "cluster/placement/allocator_internal.h"
 #include "cluster/zones/zone_fit.h"
 
@@ -14,6 +15,7 @@ enum {
     FILL_POINTS = 10, /* percentage points by which disk usage may differ */
     BYTES_MIN = 1 << 20,
     BYTES_CHEAP = 32 << 20, /* a range up to this size is cheap to copy */
+    GIVING_PERCENT = 85,    /* of the mean number of ranges */
     SPREAD_MIN = 2,         /* nodes may differ by this many ranges or leases ... */
     SPREAD_PERCENT = 5,     /* ... or by this fraction of their count */
 };
@@ -39,7 +41,9 @@ void allocator_survey(struct allocator_policy *p, const struct allocator_node *n
     p->mean_cpu_us = cpu_us / active;
     p->mean_lasting_cpu_us = lasting_cpu_us / active;
     p->mean_writes = writes / active;
-    p->mean_ranges = ranges / active;
+    /* A new node is filled by its neighbors, which must give more than their surplus. */
+    p->giving_ranges =
+        ranges / active * (active > COPYSETS_SMALL_CLUSTER ? GIVING_PERCENT : 100) / 100;
 }
 
 bool allocator_is_above(const struct allocator_policy *p, const struct allocator_node *n)
@@ -141,7 +145,7 @@ static bool would_give(const struct allocator_policy *p, const struct allocator_
     case MOTIVE_WRITES:
         return writes_much(p, from) && m->writes > 0;
     case MOTIVE_COUNT:
-        return !m->replica || from->ranges >= p->mean_ranges;
+        return !m->replica || from->ranges >= p->giving_ranges;
     case MOTIVE_FIRST_LEASE:
         return p->balance && from->cpu_us >= p->busy_cpu_us && is_uneven(from->leases, 0);
     default:
@@ -262,9 +266,10 @@ static bool suits(const struct allocator_input *in, const struct allocator_move 
                     : keeps_domains(in, from, to);
 }
 
-static const struct allocator_node *best_target(const struct allocator_input *in,
+static const struct allocator_node *find_target(const struct allocator_input *in,
                                                 const struct allocator_move  *m,
-                                                const struct allocator_node  *from)
+                                                const struct allocator_node  *from,
+                                                bool                          only_neighbors)
 {
     const struct allocator_node *best = NULL;
     uint64_t                     best_rank = UINT64_MAX;
@@ -276,12 +281,125 @@ static const struct allocator_node *best_target(const struct allocator_input *in
         const struct allocator_node *n = m->replica ? &in->nodes[i] : follower_at(in, i);
         uint64_t rank = n != NULL ? allocator_rank(in, n, figure_of(m, n)) : UINT64_MAX;
 
-        if (rank < best_rank && suits(in, m, from, n)) {
+        if (rank < best_rank && suits(in, m, from, n) &&
+            (!only_neighbors || allocator_non_neighbors(in, n, from->id) == 0)) {
             best = n;
             best_rank = rank;
         }
     }
     return best;
+}
+
+/* Why the lease must not be moved for balance; NULL if it may be. */
+static const char *why_lease_is_bound(const struct allocator_input *in)
+{
+    const struct allocator_node *holder = find_node(in, in->leaseholder);
+
+    if (in->policy.pinned != 0)
+        return in->policy.pinned == in->leaseholder
+                   ? "range.pin_leases names this node"
+                   : "range.pin_leases names a node that cannot take the lease";
+    if (in->policy.follow_clients && in->load.client == in->leaseholder)
+        return "its clients are at this node";
+    if (in->load.is_tied && (in->policy.keeps_ties || !allocator_is_saturated(holder)))
+        return "its transactions also use other ranges of this node";
+    return NULL;
+}
+
+/* ---- copysets ---- */
+
+static bool is_neighbor_of_all(const struct allocator_input *in, uint64_t id, const uint64_t *nodes,
+                               size_t count)
+{
+    while (count > 0 && copysets_are_neighbors(in->copysets, id, nodes[count - 1]))
+        count--;
+    return count == 0;
+}
+
+/* The replicas that stay, which are all neighbors. Newer ones have precedence, so a range follows a
+ * replica that has moved to another copyset. A lease that must stay has precedence over all. */
+static size_t list_staying(const struct allocator_input *in, uint64_t nodes[REPLICAS_MAX + 1])
+{
+    size_t count = 0;
+
+    if (why_lease_is_bound(in) != NULL)
+        nodes[count++] = in->leaseholder;
+    for (size_t i = in->range->replica_count; i-- > 0;) {
+        if (is_neighbor_of_all(in, in->range->replicas[i].node_id, nodes, count))
+            nodes[count++] = in->range->replicas[i].node_id;
+    }
+    return count;
+}
+
+/* The next move that brings the replicas into one copyset. Each such move adds a replica that stays,
+ * so they end. The leaseholder's replica moves last. Returns the target; NULL: there is no move. */
+static const struct allocator_node *next_gathering(const struct allocator_input *in,
+                                                   const struct allocator_node **from)
+{
+    const struct allocator_node *best = NULL;
+    uint64_t                     staying[REPLICAS_MAX + 1], best_rank = UINT64_MAX;
+    size_t                       count = list_staying(in, staying);
+
+    for (size_t i = 0; i < in->range->replica_count; i++) {
+        const struct allocator_node *n = find_node(in, in->range->replicas[i].node_id);
+
+        if (n == NULL || u64s_contain(staying, count, n->id))
+            continue;
+        for (const struct allocator_node *to = in->nodes; to < in->nodes + in->node_count; to++) {
+            uint64_t rank =
+                allocator_rank(in, to, to->ranges) + ((uint64_t)(n->id == in->leaseholder) << 62);
+
+            if (rank < best_rank && is_neighbor_of_all(in, to->id, staying, count) &&
+                allocator_can_take(in, to) && keeps_domains(in, n, to)) {
+                *from = n;
+                best = to;
+                best_rank = rank;
+            }
+        }
+    }
+    return best;
+}
+
+/* Like a replica change, this puts the new replica last. */
+static void swap_replica(struct range_desc *d, uint64_t from, uint64_t to)
+{
+    size_t              at = (size_t)(range_desc_on_node(d, from) - d->replicas);
+    struct replica_desc r = {.node_id = to, .type = d->replicas[at].type};
+
+    memmove(&d->replicas[at], &d->replicas[at + 1], (d->replica_count - at - 1) * sizeof r);
+    d->replicas[d->replica_count - 1] = r;
+}
+
+/* A replica that leaves its copyset takes the others along. Each of those moves must be beneficial
+ * too, or another range would move in the opposite direction. */
+static bool may_others_follow(const struct allocator_input *in, const struct allocator_move *m,
+                              const struct allocator_node *from, const struct allocator_node *to)
+{
+    struct range_desc      range = *in->range;
+    struct allocator_input after = *in;
+
+    after.range = &range;
+    if (why_lease_is_bound(in) != NULL)
+        return false;
+    for (size_t i = 0; i < range.replica_count && to != NULL; i++) {
+        if (!allocator_is_beneficial(&in->policy, m, from, to))
+            return false;
+        swap_replica(&range, from->id, to->id);
+        to = next_gathering(&after, &from);
+    }
+    return true;
+}
+
+static const struct allocator_node *best_target(const struct allocator_input *in,
+                                                const struct allocator_move  *m,
+                                                const struct allocator_node  *from)
+{
+    const struct allocator_node *to = find_target(in, m, from, false);
+
+    if (to == NULL || m->lease || allocator_non_neighbors(in, to, from->id) == 0 ||
+        may_others_follow(in, m, from, to))
+        return to;
+    return find_target(in, m, from, true);
 }
 
 /* ---- the rules ---- */
@@ -357,20 +475,15 @@ static bool spread_domains(const struct allocator_input *in, struct allocator_de
     return false;
 }
 
-/* Why the lease must not be moved for balance; NULL if it may be. */
-static const char *why_lease_is_bound(const struct allocator_input *in)
+static bool gather_replicas(const struct allocator_input *in, struct allocator_decision *out)
 {
-    const struct allocator_node *holder = find_node(in, in->leaseholder);
+    struct allocator_move        m = move_of(in, MOTIVE_DOMAINS, true, false);
+    const struct allocator_node *from = NULL, *to;
 
-    if (in->policy.pinned != 0)
-        return in->policy.pinned == in->leaseholder
-                   ? "range.pin_leases names this node"
-                   : "range.pin_leases names a node that cannot take the lease";
-    if (in->policy.follow_clients && in->load.client == in->leaseholder)
-        return "its clients are at this node";
-    if (in->load.is_tied && (in->policy.keeps_ties || !allocator_is_saturated(holder)))
-        return "its transactions also use other ranges of this node";
-    return NULL;
+    if (in->copysets == NULL || allocator_has_absent_replica(in))
+        return false;
+    to = next_gathering(in, &from);
+    return decide(in, &m, from, to, "the other replicas are in another copyset", out);
 }
 
 static bool follow(const struct allocator_input *in, struct allocator_decision *out)
@@ -507,7 +620,7 @@ void balance_decide(const struct allocator_input *in, struct allocator_decision 
             "unless the setting range.hold_ms is changed";
         return;
     }
-    if (p->balance && spread_domains(in, out))
+    if (p->balance && (spread_domains(in, out) || gather_replicas(in, out)))
         return;
     if (in->is_resting) {
         out->why_replicas = out->why_lease = "it moved recently, and is in its cool-down";

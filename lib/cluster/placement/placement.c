@@ -32,6 +32,7 @@ enum {
     TIE_WINDOWS = 2,   /* how long a tie outlasts its evidence */
     BYTES_PER_US = 128,
     LAG_ENTRIES = 1024,
+    VERSION_COPYSETS = 4,
     SURVEY_US = 10 * 1000, /* how long placement_survey() reuses the nodes */
 };
 
@@ -91,7 +92,10 @@ static void note_state(const struct placement *p, const struct cluster_node *n,
     uint64_t silence =
         n->id == p->self ? 0 : MIN(n->silence_us, store_silence_us(p->o.store, n->id));
 
-    out->live = silence < LIVE_SILENCE_US;
+    /* Without heartbeats, only gossip tells. */
+    out->live = silence < (replicator_health(store_replicator(p->o.store), n->id) == PEER_UNKNOWN
+                               ? cluster_silence_max_us(p->o.cluster)
+                               : LIVE_SILENCE_US);
     out->dead = silence != UINT64_MAX && silence > p->settings.dead_after_us;
     out->draining = n->state == NODE_DRAINING;
     out->leaving = n->state >= NODE_DECOMMISSIONING;
@@ -115,10 +119,30 @@ static void read_node(struct placement *p, const struct cluster_node *n, size_t 
     note_state(p, n, &p->nodes[at]);
 }
 
+static void update_copysets(struct placement *p)
+{
+    struct heap         *heap = env_heap(p->env);
+    struct copyset_node *all =
+        heap_must_alloc(heap, cluster_node_count(p->o.cluster) + 1, sizeof *all);
+    size_t              count = 0;
+    struct cluster_node n;
+
+    for (uint64_t id = 0; cluster_next_node(p->o.cluster, id, &n); id = n.id) {
+        const struct allocator_node *x = allocator_find(p->nodes, p->node_count, n.id);
+
+        all[count++] = (struct copyset_node){n.id, n.locality, x == NULL || x->dead || x->leaving};
+    }
+    copysets_free(p->copysets);
+    /* An older release would move the replicas apart again. */
+    p->copysets =
+        rpc_has_version(p->o.rpc, VERSION_COPYSETS) ? copysets_new(heap, all, count) : NULL;
+    heap_free(all);
+}
+
 /* Load changes all the time, and is left to the scan. */
 static void note_state_changes(struct placement *p)
 {
-    uint64_t hash = p->is_active;
+    uint64_t hash = rpc_active_version(p->o.rpc);
 
     for (const struct allocator_node *n = p->nodes; n < p->nodes + p->node_count; n++) {
         bool states[] = {n->live, n->dead, n->draining, n->leaving, is_disk_full(n)};
@@ -129,6 +153,7 @@ static void note_state_changes(struct placement *p)
     if (hash == p->states_hash)
         return;
     p->states_hash = hash;
+    update_copysets(p);
     queue_invalidate(&p->queue);
 }
 
@@ -583,6 +608,7 @@ struct allocator_input placement_input(struct placement *p, const struct tracked
                                     .nodes = p->nodes,
                                     .node_count = p->node_count,
                                     .replicas_wanted = p->settings.replicas,
+                                    .copysets = p->copysets,
                                     .rule = zone->rule,
                                     .has_border = count > 1,
                                     .lagging = zone->rule != NULL ? find_lagging(p, info) : 0,
@@ -722,6 +748,7 @@ void placement_close(struct placement *p)
     for (size_t at = 0; umap_next(&p->tracked, &at, &id, &note);)
         tracked_range_free(note);
     umap_deinit(&p->tracked);
+    copysets_free(p->copysets);
     load_free(p->load);
     arena_free(p->texts);
     heap_free(p->nodes);

@@ -102,12 +102,13 @@ struct placement {
     uint64_t    spare_id; /* unused range id of a split that failed; 0: none */
     const char *why_groups_stay; /* static: why the last attempt shed no colocation group */
 
-    struct arena          *texts; /* localities of `nodes` */
-    struct allocator_node *nodes; /* in order of id */
-    uint64_t *kept_until_us;      /* per node: until then, local statistics override gossip */
-    size_t    node_count, node_capacity;
-    uint64_t  nodes_read_us;
-    uint64_t  states_hash; /* of the nodes' properties that repairs depend on */
+    struct arena          *texts;   /* localities of `nodes` */
+    struct allocator_node *nodes;   /* in order of id */
+    uint64_t        *kept_until_us; /* per node: until then, local statistics override gossip */
+    size_t           node_count, node_capacity;
+    struct copysets *copysets; /* may be NULL */
+    uint64_t         nodes_read_us;
+    uint64_t         states_hash; /* of the nodes' properties that repairs depend on */
 };
 
 /* The interval between two measurements. */

@@ -363,7 +363,7 @@ static void set_ties(const struct fit *f, const struct seat *from, const struct 
     s->ties[0] = s->from == in->leaseholder;
     s->ties[1] = to != NULL && range_desc_on_node(in->range, to->id) == NULL;
     s->ties[2] = MIDDLE + (to != NULL ? allocator_locality_overlap(in, to->node, s->from) : 0);
-    s->ties[3] = to != NULL ? allocator_rank(in, to->node, to->node->ranges) : MIDDLE;
+    s->ties[3] = to != NULL ? allocator_target_rank(in, to->node, s->from) : MIDDLE;
     if (from != NULL && from->node != NULL) {
         s->ties[2] -= allocator_locality_overlap(in, from->node, s->from);
         s->ties[3] -= to == NULL ? MIN(from->node->ranges, (uint64_t)MIDDLE) : 0;
