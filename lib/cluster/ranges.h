@@ -1,8 +1,8 @@
 /* lib/cluster/ranges.h: administration of the cluster's ranges: list, split, merge, move, compare
  * and scatter.
  *
- * Any node accepts a change and forwards it to the range's leaseholder. Lists are assembled from
- * all reachable nodes, and never wait for a range that has no leader. */
+ * Any node accepts a change and forwards it to the range's leaseholder. Lists come from the
+ * leaseholders, or else from any replicas, and never wait for a range that has no leader. */
 #ifndef LINERA_CLUSTER_RANGES_H
 #define LINERA_CLUSTER_RANGES_H
 
@@ -48,6 +48,21 @@ status MAY_YIELD ranges_get(struct ranges *r, struct arena *a, uint64_t range_id
 status MAY_YIELD ranges_ask_all(struct ranges *r, struct arena *a, uint64_t range_id,
                                 struct range_state *own, struct range_state **others, size_t *count)
     MUST_CHECK;
+
+/* The ranges whose leaseholders report them as healthy: they have all their voters, on nodes that
+ * are live and not leaving, obey their zone rule, are not changing, and have no advice. Set the first
+ * two fields, and zero the rest. */
+struct range_survey {
+    struct arena   *arena;
+    size_t          nodes; /* as for ranges_check_copies() */
+    bool            is_taken;
+    struct kv_span *healthy;
+    size_t          count, at;
+};
+/* For a caller that pages through ranges_list() to find problems: move `from`, the end of its last
+ * page, past healthy ranges. Returns false at the end of the key space, where `from` is empty. All
+ * calls together ask each node at most once. Only on the store thread. */
+bool MAY_YIELD ranges_skip_healthy(struct ranges *r, struct range_survey *s, struct buf *from);
 
 /* Check that every range has as many voters as `nodes` nodes allow, or as the known nodes allow if
  * there are more of those. WRONG_STATE: the message names an under-replicated range. */

@@ -1,12 +1,13 @@
 /* lib/kv/leaseholder.h: for higher-layer services that run at the leaseholder of a key.
  *
- * leaseholder_call() routes a request there. The other functions are for the handler: they work
+ * leaseholder_call() routes a request there. The last three functions are for the handler: they work
  * only under a local lease, outside any transaction, and never call another node. They lock the key
  * briefly, so transactions may write the same key. */
 #ifndef LINERA_KV_LEASEHOLDER_H
 #define LINERA_KV_LEASEHOLDER_H
 
 #include "kv/kv.h"
+#include "range/route_map.h"
 
 struct leaseholder_call {
     slice                             key;
@@ -24,6 +25,11 @@ struct leaseholder_call {
  * errors are the handler's, or CANCELLED. */
 status MAY_YIELD leaseholder_call(struct kv *kv, const struct leaseholder_call *call,
                                   struct arena *a, ProtobufCMessage **answer) MUST_CHECK;
+
+/* Look up the leaseholders of `key` and of the following ranges, as meta_index_list() does. Only on
+ * the store thread. */
+size_t MAY_YIELD leaseholder_routes(struct kv *kv, slice key, size_t max, struct arena *a,
+                                    struct route **out);
 
 /* The id of the key's range if this store holds its lease; else 0. */
 uint64_t leaseholder_range(struct kv *kv, slice key);

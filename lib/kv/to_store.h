@@ -61,23 +61,22 @@ struct local_work local_work(const struct kv_store *store);
 
 /* ---- locating keys and nodes: as the functions of range/replicator.h ---- */
 
-enum range_place local_find(struct kv_store *store, slice key, struct range_lease *out,
-                            uint64_t *leader_node);
-bool             local_holds(struct kv_store *store, struct lease_id lease);
-bool             local_copy(struct kv_store *store, slice key, struct range_replica *out);
-bool             local_may_ingest(struct kv_store *store);
-enum peer_health local_health(struct kv_store *store, uint64_t node_id);
+enum range_place   local_find(struct kv_store *store, slice key, struct range_lease *out,
+                              uint64_t *leader_node);
+bool               local_holds(struct kv_store *store, struct lease_id lease);
+bool               local_copy(struct kv_store *store, slice key, struct range_replica *out);
+bool               local_may_ingest(struct kv_store *store);
+enum peer_health   local_health(struct kv_store *store, uint64_t node_id);
 /* As engine_span_cuts(), regardless of leases. */
-status MAY_YIELD local_span_cuts(struct kv_store *store, struct kv_span span, size_t parts,
-                                 struct arena *a, struct cuts *out) MUST_CHECK;
-/* As meta_index_find(). */
-size_t MAY_YIELD local_find_routes(struct kv_store *store, slice key, struct arena *a,
-                                   struct route out[META_INDEX_ANSWER_MAX]);
+status MAY_YIELD   local_span_cuts(struct kv_store *store, struct kv_span span, size_t parts,
+                                   struct arena *a, struct cuts *out) MUST_CHECK;
+/* NULL on a node without RPC. */
+struct meta_index *local_meta_index(struct kv_store *store);
 /* Whether that node's reports arrive on time. This health hint also covers nodes that share no
  * range with this one. */
-bool             local_hears_reports(const struct kv_store *store, uint64_t node_id);
+bool               local_hears_reports(const struct kv_store *store, uint64_t node_id);
 /* Whether a node of version 1 has reported recently. Its leases have no grace period. */
-bool             local_has_old_peers(const struct kv_store *store);
+bool               local_has_old_peers(const struct kv_store *store);
 
 /* ---- any request of kv.proto that holds no lock ---- */
 

@@ -19,6 +19,8 @@ enum {
     SHUN_US = 10000 * MS, /* how long an unresponsive server is skipped */
     CANDIDATES = 16,      /* the nodes that may become servers */
     REPORT_ROUTES = 512,  /* in one call */
+    LIST_ROUTES = 1024,   /* in one response */
+    RECENT_LEASES = 256,  /* a server that lacks more costs a scan of all leases */
     KEPT_MAX = 4 << 20,   /* routes */
 };
 
@@ -37,6 +39,7 @@ struct meta_index {
     uint64_t                  edition; /* of `kept`; not 0 */
     struct route_map *led; /* this node's leases, marked 1, 2, ... in order of acquisition */
     uint64_t          last_mark;
+    struct buf        recent[RECENT_LEASES]; /* the start keys of the last marks, as a ring */
     struct candidate  candidates[CANDIDATES];
     struct fiber     *reporter;
     struct env_cond   changed;
@@ -86,7 +89,7 @@ static status on_request(void *ctx, const struct rpc_peer *from, const ProtobufC
     struct meta_index           *x = ctx;
     const Linera__Meta__Request *q = (const Linera__Meta__Request *)request;
     Linera__Meta__Answer        *out = ARENA_NEW(a, Linera__Meta__Answer);
-    size_t                       wanted = MIN(q->wanted, (uint32_t)META_INDEX_ANSWER_MAX);
+    size_t                       wanted = MIN(q->wanted, (uint32_t)LIST_ROUTES);
 
     for (size_t i = 0; i < q->n_led; i++)
         TRY_RETURN(keep(x, from->node_id, q->led[i]));
@@ -170,6 +173,7 @@ void meta_index_lead(struct meta_index *x, slice start, slice end)
                                                 .node = x->o.node_id,
                                                 .since = hlc_last(rpc_clock(x->o.rpc)),
                                                 .mark = ++x->last_mark});
+    buf_set(&x->recent[x->last_mark % RECENT_LEASES], start);
     env_signal(x->env, &x->changed);
 }
 
@@ -187,7 +191,15 @@ static void MAY_YIELD report_to(struct meta_index *x, struct candidate *c)
     size_t                      count = 0, sent = 0;
     Linera__Meta__Route       **unsent = NULL;
 
-    if (told != mark) {
+    if (mark - told <= RECENT_LEASES) {
+        unsent = ARENA_ARRAY(a, Linera__Meta__Route *, mark - told + 1);
+        for (uint64_t m = told + 1; m <= mark; m++) {
+            const struct route *r = route_map_at(x->led, buf_slice(&x->recent[m % RECENT_LEASES]));
+
+            if (r != NULL && r->mark == m)
+                unsent[count++] = route_pack(a, r);
+        }
+    } else {
         unsent = ARENA_ARRAY(a, Linera__Meta__Route *, route_map_count(x->led));
         for (const struct route *r = route_map_from(x->led, SLICE_EMPTY); r != NULL;
              r = route_map_next(x->led, r)) {
@@ -256,42 +268,58 @@ static void reporter_main(struct env *env, void *arg)
 
 /* ---- lookups ---- */
 
-static size_t take_routes(const Linera__Meta__Answer *answer, slice key, struct route *out)
+static size_t take_routes(const Linera__Meta__Answer *answer, slice key, size_t max,
+                          struct route *out)
 {
     size_t count = 0;
 
-    while (count < MIN(answer->n_routes, (size_t)META_INDEX_ANSWER_MAX) &&
-           route_unpack(answer->routes[count], &out[count]))
+    while (count < MIN(answer->n_routes, max) && route_unpack(answer->routes[count], &out[count]))
         count++;
     if (count == 0 || slice_cmp(key, out->start) < 0 || !key_is_below(key, out->end))
         return 0;
     return count;
 }
 
-size_t meta_index_find(struct meta_index *x, slice key, struct arena *a,
-                       struct route out[META_INDEX_ANSWER_MAX])
+static size_t find_routes(struct meta_index *x, slice key, size_t max, struct arena *a,
+                          struct route *out)
 {
     struct candidate     *servers[META_INDEX_SERVERS];
     size_t                count = x != NULL ? list_servers(x, servers) : 0, found = 0;
     Linera__Meta__Request q = LINERA__META__REQUEST__INIT;
 
     q.key = pb_bytes(key);
-    q.wanted = META_INDEX_ANSWER_MAX;
+    q.wanted = (uint32_t)max;
     for (size_t i = 0; i < count && found == 0 && !env_cancelled(x->env); i++) {
         /* Nodes begin with different servers, which spreads the load. */
         const Linera__Meta__Answer *answer =
             call_server(x, servers[(x->o.node_id + i) % count], &q, a);
 
         if (answer != NULL)
-            found = take_routes(answer, key, out);
+            found = take_routes(answer, key, max, out);
     }
     return found;
+}
+
+size_t meta_index_find(struct meta_index *x, slice key, struct arena *a,
+                       struct route out[META_INDEX_ANSWER_MAX])
+{
+    return find_routes(x, key, META_INDEX_ANSWER_MAX, a, out);
+}
+
+size_t meta_index_list(struct meta_index *x, slice key, size_t max, struct arena *a,
+                       struct route **out)
+{
+    max = MIN(max, (size_t)LIST_ROUTES);
+    *out = ARENA_ARRAY(a, struct route, max + 1);
+    return find_routes(x, key, max, a, *out);
 }
 
 /* ---- lifecycle ---- */
 
 static void meta_index_free(struct meta_index *x)
 {
+    for (size_t i = 0; i < RECENT_LEASES; i++)
+        buf_deinit(&x->recent[i]);
     route_map_free(x->kept);
     route_map_free(x->led);
     env_cond_deinit(&x->changed);
@@ -308,6 +336,8 @@ status meta_index_open(struct env *env, const struct meta_index_options *options
     x->o = *options;
     x->kept = route_map_new(env_heap(env));
     x->led = route_map_new(env_heap(env));
+    for (size_t i = 0; i < RECENT_LEASES; i++)
+        buf_init(&x->recent[i], env_heap(env));
     x->edition = env_rand64(env) | 1;
     env_cond_init(&x->changed);
     TRY(st, env_spawn(env, "meta index", reporter_main, x, &x->reporter), fail);

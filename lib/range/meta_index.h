@@ -45,5 +45,8 @@ void meta_index_leave(struct meta_index *x, slice start, slice end);
  * key's route is unknown, or no server responded. The bounds are in `a`. Accepts NULL. */
 size_t MAY_YIELD meta_index_find(struct meta_index *x, slice key, struct arena *a,
                                  struct route out[META_INDEX_ANSWER_MAX]);
+/* The same for up to `max` routes, of which a server returns 1,024 at most. *out is in `a`. */
+size_t MAY_YIELD meta_index_list(struct meta_index *x, slice key, size_t max, struct arena *a,
+                                 struct route **out);
 
 #endif

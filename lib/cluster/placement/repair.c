@@ -424,9 +424,11 @@ static void shed_groups(struct repair *r)
 static bool may_have_replicas(struct repair *r, uint64_t node_id, const struct lost_keys *lost,
                               bool *has_gap)
 {
-    SCOPED(buf) struct buf from = {.heap = env_heap(r->env)};
-    bool                   is_gapped = false;
-    size_t                 count = 0;
+    SCOPED(buf) struct buf      from = {.heap = env_heap(r->env)};
+    SCOPED(arena) struct arena *spans = arena_new(env_heap(r->env), NULL);
+    struct range_survey         survey = {.arena = spans};
+    bool                        is_gapped = false;
+    size_t                      count = 0;
 
     *has_gap = false;
     do {
@@ -447,7 +449,7 @@ static bool may_have_replicas(struct repair *r, uint64_t node_id, const struct l
             is_gapped |= slice_cmp(gap.start, gap.end) < 0 && !lost_keys_cover(lost, gap);
             buf_set(&from, states[i].desc.end);
         }
-    } while (count > 0 && from.size > 0);
+    } while (count > 0 && ranges_skip_healthy(r->options.ranges, &survey, &from));
     *has_gap = is_gapped ||
                (count == 0 && !lost_keys_cover(lost, (struct kv_span){.start = buf_slice(&from)}));
     return *has_gap;
@@ -485,7 +487,9 @@ static void release_nodes(struct repair *r)
     for (size_t i = 0; i < r->p->node_count && leads_first_range(r); i++) {
         uint64_t id = r->p->nodes[i].id;
 
-        if (!r->p->nodes[i].leaving || !is_empty(r, id))
+        /* A live node reports when it is nearly empty. */
+        if (!r->p->nodes[i].leaving ||
+            (r->p->nodes[i].live && r->p->nodes[i].ranges > RANGES_AT_ONCE) || !is_empty(r, id))
             continue;
         st_clear(
             cluster_change_node_state(r->p->o.cluster, r->options.txns, id, NODE_DECOMMISSIONED));

@@ -172,6 +172,7 @@ static status examine_ranges(struct findings *f)
 {
     SCOPED(arena) struct arena *step = arena_new(env_heap(f->facts.plane->env), NULL);
     SCOPED(buf) struct buf      from = {0};
+    struct range_survey         survey = {.arena = f->facts.a};
     struct range_state         *ranges;
     size_t                      count;
 
@@ -190,7 +191,7 @@ static status examine_ranges(struct findings *f)
             buf_set(&from, ranges[i].desc.end);
         }
         env_yield(f->facts.plane->env);
-    } while (count == RANGES_A_STEP && from.size > 0);
+    } while (count == RANGES_A_STEP && ranges_skip_healthy(f->facts.plane->ranges, &survey, &from));
     if (count == 0 || from.size > 0)
         note_gap(f, buf_slice(&from), SLICE_EMPTY, true);
     return STATUS_OK;

@@ -180,7 +180,7 @@ uint64_t route_look_up(struct kv *kv, slice key)
 {
     SCOPED(arena) struct arena *a = arena_new(env_heap(kv->env), NULL);
     struct route                found[META_INDEX_ANSWER_MAX];
-    size_t                      count = local_find_routes(kv->store, key, a, found);
+    size_t                      count = meta_index_find(local_meta_index(kv->store), key, a, found);
     const struct route         *r;
     uint64_t                    node;
 

@@ -6,6 +6,11 @@
 
 enum { ATTEMPT_US = 2 * 1000 * 1000 }; /* long enough for a commit */
 
+size_t leaseholder_routes(struct kv *kv, slice key, size_t max, struct arena *a, struct route **out)
+{
+    return meta_index_list(local_meta_index(kv->store), key, max, a, out);
+}
+
 /* ---- calls ---- */
 
 struct attempt {

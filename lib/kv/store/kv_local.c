@@ -53,10 +53,9 @@ enum peer_health local_health(struct kv_store *store, uint64_t node_id)
     return replicator_health(store->replicator, node_id);
 }
 
-size_t local_find_routes(struct kv_store *store, slice key, struct arena *a,
-                         struct route out[META_INDEX_ANSWER_MAX])
+struct meta_index *local_meta_index(struct kv_store *store)
 {
-    return meta_index_find(store->meta_index, key, a, out);
+    return store->meta_index;
 }
 
 /* ---- single keys ---- */
