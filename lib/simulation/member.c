@@ -13,10 +13,7 @@
 
 enum { WATCH_US = 10 * MS, RESTART_MAX_US = 500 * MS, PROBE_MAX_US = 400 * MS };
 
-enum { STRANGER = SIMULATION_NODES_MAX + 1, LOAD_BUFFER_SIZE = 1500 };
-
-static const char *const names[STRANGER] = {"n1", "n2", "n3",  "n4",  "n5",  "n6",   "n7",
-                                            "n8", "n9", "n10", "n11", "n12", "fresh"};
+enum { STRANGER = SIMULATION_MEMBERS_MAX + 1, LOAD_BUFFER_SIZE = 1500 };
 
 bool member_serves(const struct member *m)
 {
@@ -25,7 +22,7 @@ bool member_serves(const struct member *m)
 
 const char *member_name(const struct member *m)
 {
-    return names[m->number - 1];
+    return m->name;
 }
 
 bool members_all_serve(const struct simulation *s)
@@ -42,7 +39,6 @@ size_t members_stores(void *simulation, struct store *out[ORACLE_STORES_MAX])
     const struct simulation *s = simulation;
     size_t                   count = 0;
 
-    _Static_assert((int)SIMULATION_NODES_MAX <= (int)ORACLE_STORES_MAX, "all stores fit");
     for (size_t i = 0; i < s->member_count; i++) {
         if (member_serves(&s->members[i]))
             out[count++] = node_store(s->members[i].node);
@@ -124,17 +120,18 @@ static void open_log(struct member *m, struct env *env)
         env_set_log(env, log_new(env_heap(env), &o));
 }
 
-/* The addresses of all other members, for a node that has to join. */
+/* The addresses of the first other members, for a node that has to join. */
 static const char *join_list(struct member *m)
 {
     size_t size = 0;
 
     if (m->founds)
         return NULL;
-    for (size_t i = 0; i < m->s->member_count; i++) {
+    for (size_t i = 0; i < MIN(m->s->member_count, (size_t)SIMULATION_NODES_MAX); i++) {
         if (i + 1 != m->number)
-            size += (size_t)snprintf(m->join + size, sizeof m->join - size, "%s%s:%d",
-                                     size > 0 ? "," : "", names[i], SIMULATION_RPC_PORT);
+            size +=
+                (size_t)snprintf(m->join + size, sizeof m->join - size, "%s%s:%d",
+                                 size > 0 ? "," : "", m->s->members[i].name, SIMULATION_RPC_PORT);
     }
     return m->join;
 }
@@ -284,12 +281,13 @@ void member_add(struct simulation *s)
     struct member *m = &s->members[s->member_count++];
 
     *m = (struct member){.s = s, .number = s->member_count, .founds = s->member_count == 1};
-    m->machine = sim_add_node(s->sim, names[m->number - 1], node_main, m);
+    snprintf(m->name, sizeof m->name, "n%u", (unsigned)m->number);
+    m->machine = sim_add_node(s->sim, m->name, node_main, m);
     region_take_member(m);
 }
 
 void member_add_standalone(struct simulation *s, struct member *m)
 {
-    *m = (struct member){.s = s, .number = STRANGER, .founds = true};
+    *m = (struct member){.s = s, .number = STRANGER, .name = "fresh", .founds = true};
     m->machine = sim_add_node(s->sim, member_name(m), node_main, m);
 }

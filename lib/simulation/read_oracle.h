@@ -14,7 +14,7 @@
 
 struct read_oracle;
 
-enum { ORACLE_STORES_MAX = 12 };
+enum { ORACLE_STORES_MAX = 128 };
 
 /* Lists the stores that are open now, and returns their number. */
 typedef size_t oracle_stores_fn(void *ctx, struct store *out[ORACLE_STORES_MAX]);

@@ -37,15 +37,17 @@ static const char *name_of(const struct simulation *s, size_t region)
 void region_take_member(struct member *m)
 {
     struct simulation *s = m->s;
-    int                zone = 'a';
+    int                zone = 0;
 
     if (s->o.topology == NULL)
         return;
     m->region = topology_region_of(s->o.topology, m->number - 1);
     for (const struct member *other = s->members; other < m; other++)
         zone += other->region == m->region;
-    snprintf(m->locality, sizeof m->locality, "region=%s,zone=%c", name_of(s, m->region), zone);
-    lay_links(s);
+    snprintf(m->locality, sizeof m->locality, "region=%s,zone=%c", name_of(s, m->region),
+             'a' + zone % ('z' - 'a' + 1));
+    for (struct member *other = s->members; other < m; other++)
+        lay_link(m, other);
 }
 
 void region_kill(struct simulation *s, size_t region, uint64_t for_us)

@@ -298,6 +298,7 @@ void simulation_init(struct simulation *s, const struct simulation_options *opti
     *out = (struct simulation_result){0};
     buf_init(&s->history, NULL);
     umap_init(&s->leaders, NULL);
+    umap_init(&s->holders, NULL);
     umap_init(&s->changes, NULL);
     s->oracle = oracle_new(members_stores, s);
     set_defaults(s, options);
@@ -314,6 +315,7 @@ void simulation_deinit(struct simulation *s)
     drill_free(s->drill);
     oracle_free(s->oracle);
     umap_deinit(&s->leaders);
+    umap_deinit(&s->holders);
     umap_deinit(&s->changes);
     buf_deinit(&s->history);
     buf_deinit(&s->placement.why);

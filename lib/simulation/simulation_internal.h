@@ -12,6 +12,9 @@
 
 enum { SIMULATION_SQL_PORT = 5432, SIMULATION_RPC_PORT = 7432, MS = 1000, SECOND_US = 1000000 };
 
+/* Only a manual simulation has more than SIMULATION_NODES_MAX. */
+enum { SIMULATION_MEMBERS_MAX = ORACLE_STORES_MAX };
+
 #define MEMBER_STORE "store"
 
 /* A machine and its node, across restarts and replacements. */
@@ -34,6 +37,7 @@ struct member {
     struct sim_disk_faults disk;                      /* the persistent ones */
     uint64_t               led[32];                   /* some of its keys in simulation.leaders */
     char                   join[SIMULATION_NODES_MAX * 16];
+    char                   name[16];
     size_t                 region;
     char                   locality[TOPOLOGY_NAME_MAX + 16];
     uint64_t               down_until_us; /* it is not restarted before this */
@@ -57,7 +61,7 @@ struct simulation {
     struct buf               *report;
     struct simulation_result *result;
 
-    struct member members[SIMULATION_NODES_MAX];
+    struct member members[SIMULATION_MEMBERS_MAX];
     size_t        member_count;
 
     /* Clients. */
@@ -97,9 +101,11 @@ struct simulation {
     size_t wrong; /* number of failures */
 
     struct umap leaders; /* range and term -> the member that led it */
+    struct umap holders; /* range -> the member that had its lease at the last check */
     struct umap changes; /* range and generation of the transitional configurations seen */
     unsigned    sides[SIMULATION_NODES_MAX]; /* for the upcoming partition; see cut_sides() */
     uint64_t    verified_us;
+    uint64_t    verify_every_us; /* 0: the default */
     struct read_oracle *oracle;
     uint64_t            marked_us; /* of the last oracle_update_marks() */
 

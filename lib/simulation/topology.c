@@ -164,7 +164,6 @@ struct topology topology_even(size_t regions, size_t nodes, struct topology_link
     struct topology t = {.region_count = regions};
 
     ASSERT(regions <= TOPOLOGY_REGIONS_MAX);
-    ASSERT(regions * nodes <= TOPOLOGY_NODES_MAX);
     for (size_t a = 0; a < regions; a++) {
         t.regions[a] = (struct topology_region){.name = {(char)('a' + a)}, .nodes = nodes};
         for (size_t b = 0; b < regions; b++)

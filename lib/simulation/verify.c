@@ -22,28 +22,15 @@ enum {
 
 /* ---- continuous checks ---- */
 
-/* The current holder of each lease. */
-struct holders {
-    struct member *asked;
-    uint64_t       ranges[RANGES_MAX];
-    struct member *members[RANGES_MAX];
-    size_t         count;
-};
-
 /* Leases of one range never overlap. Each node is checked against its own clock, even while it is
  * paused. */
-static void verify_lease(struct holders *h, struct member *m, uint64_t range_id)
+static void verify_lease(struct member *m, uint64_t range_id)
 {
-    for (size_t i = 0; i < h->count; i++) {
-        if (h->ranges[i] == range_id)
-            simulation_fail(m->s, "%s and %s both hold the lease of range %llu",
-                            member_name(h->members[i]), member_name(m),
-                            (unsigned long long)range_id);
-    }
-    if (h->count < RANGES_MAX) {
-        h->ranges[h->count] = range_id;
-        h->members[h->count++] = m;
-    }
+    const struct member *other = umap_put(&m->s->holders, range_id, m);
+
+    if (other != NULL)
+        simulation_fail(m->s, "%s and %s both hold the lease of range %llu", member_name(other),
+                        member_name(m), (unsigned long long)range_id);
 }
 
 /* Raft §5.2: at most one leader per term. */
@@ -62,33 +49,31 @@ static void verify_term(struct member *m, uint64_t range_id, uint64_t term)
                         member_name(m), (unsigned long long)term, (unsigned long long)range_id);
 }
 
-static void verify_leader(void *holders, const struct range_desc *d, uint64_t term, bool has_lease)
+static void verify_leader(void *member, const struct range_desc *d, uint64_t term, bool has_lease)
 {
-    struct holders *h = holders;
+    struct member *m = member;
 
     if (has_lease) {
-        verify_lease(h, h->asked, d->id);
-        placement_check_range(h->asked->s, d);
+        verify_lease(m, d->id);
+        placement_check_range(m->s, d);
     }
-    verify_term(h->asked, d->id, term);
-    nemesis_on_range(h->asked->s, h->asked, d);
+    verify_term(m, d->id, term);
+    nemesis_on_range(m->s, m, d);
 }
 
 void verify_invariants(struct simulation *s)
 {
-    struct holders h; /* too large to be cleared on every call */
-
-    if (sim_now_us(s->sim) < s->verified_us + LOOK_US)
+    if (sim_now_us(s->sim) < s->verified_us + MAX(s->verify_every_us, (uint64_t)LOOK_US))
         return;
     s->verified_us = sim_now_us(s->sim);
     if (s->verified_us >= s->marked_us + MARK_US && !s->load_over) {
         s->marked_us = s->verified_us;
         oracle_update_marks(s->oracle);
     }
-    h.count = 0;
-    for (h.asked = s->members; h.asked < s->members + s->member_count; h.asked++) {
-        if (member_serves(h.asked))
-            store_each_leader(node_store(h.asked->node), verify_leader, &h);
+    umap_reset(&s->holders);
+    for (struct member *m = s->members; m < s->members + s->member_count; m++) {
+        if (member_serves(m))
+            store_each_leader(node_store(m->node), verify_leader, m);
     }
 }
 

@@ -82,6 +82,18 @@ void lab_pass(struct lab *l, uint64_t us)
     simulation_pass(&l->s, us);
 }
 
+size_t lab_add_node(struct lab *l)
+{
+    ASSERT(l->s.member_count < SIMULATION_MEMBERS_MAX);
+    member_add(&l->s);
+    return l->s.member_count;
+}
+
+void lab_verify_every(struct lab *l, uint64_t us)
+{
+    l->s.verify_every_us = us;
+}
+
 /* ---- fibers ---- */
 
 struct member_call {

@@ -32,6 +32,10 @@ struct sim_node *lab_machine(const struct lab *l, size_t number);
 struct node     *lab_node(const struct lab *l, size_t number);
 uint64_t         lab_node_id(const struct lab *l, size_t number);
 void             lab_pass(struct lab *l, uint64_t us);
+/* Add a machine, whose node joins as time passes. Returns its number. */
+size_t           lab_add_node(struct lab *l);
+/* Check leases and terms only this often, because the cost grows with the number of replicas. */
+void             lab_verify_every(struct lab *l, uint64_t us);
 /* Run fn in a fiber of the node, until it returns. */
 void             lab_run(struct lab *l, size_t number, env_fn *fn, void *arg);
 /* Move to that node the leases of all ranges for which it has a voter. Returns false if some lease
