@@ -11,7 +11,7 @@ enum {
     ALONE_US = 5 * 1000 * 1000, /* between two checks on a single node, which measures nothing */
     RETRY_US = 100 * 1000,
     RELEASE_US = 1000 * 1000,
-    REPAIRS_AT_ONCE = 4,
+    TASKS_AT_ONCE = 4, /* of one kind */
     RANGES_AT_ONCE = 1000,
     CHECKS_AT_ONCE = 256, /* then the queue pauses for PAUSE_US */
     PAUSE_US = 10 * 1000,
@@ -19,9 +19,9 @@ enum {
     SMALL_BYTES = 1 << 20, /* a smaller range is no cheaper to copy */
 };
 
-/* Each slot runs one task at a time, so a slow copy delays neither lease transfers nor splits.
- * Slots are numbered like the lists of the ranges that wait for them. */
-enum { SLOT_COUNT = QUEUE_REPAIRS + REPAIRS_AT_ONCE };
+/* Each kind of task has its own slots, so a slow copy delays neither lease transfers nor splits.
+ * Kinds are numbered like the lists of the ranges that wait for them. */
+enum { SLOT_COUNT = (QUEUE_REPAIRS + 1) * TASKS_AT_ONCE };
 
 struct task {
     struct repair            *r;
@@ -132,7 +132,7 @@ static bool try_move(struct task *t)
 
 static enum queue_list list_of(const struct task *t)
 {
-    return (enum queue_list)MIN(t - t->r->slots, (ptrdiff_t)QUEUE_REPAIRS);
+    return (enum queue_list)((t - t->r->slots) / TASKS_AT_ONCE);
 }
 
 /* A range whose task has failed lets the waiting ranges go first. */
@@ -185,13 +185,33 @@ static void start_task(struct task *t, struct tracked_range *n, const struct all
     }
 }
 
-static struct task *free_repair_slot(struct repair *r)
+static bool is_free(const struct task *t)
 {
-    for (size_t i = QUEUE_REPAIRS; i < SLOT_COUNT; i++) {
-        if (r->slots[i].range == NULL)
-            return &r->slots[i];
+    return t->range == NULL &&
+           (t->calm_until_us == 0 || env_mono_us(t->r->env) >= t->calm_until_us);
+}
+
+/* A move of load must show in the statistics before the next one is chosen. Copies of idle ranges
+ * mostly wait for round trips, so they run concurrently, like repairs. */
+static bool excludes_others(const struct task *t)
+{
+    if (list_of(t) == QUEUE_REPAIRS || is_free(t))
+        return false;
+    return list_of(t) != QUEUE_REPLICAS || t->decision.move.cpu_us > 0;
+}
+
+/* NULL: no task of that kind can start now. */
+static struct task *free_slot(struct repair *r, enum queue_list kind)
+{
+    struct task *first = &r->slots[(size_t)kind * TASKS_AT_ONCE], *found = NULL;
+
+    for (struct task *t = first; t < first + TASKS_AT_ONCE; t++) {
+        if (excludes_others(t))
+            return NULL;
+        if (found == NULL && t->range == NULL)
+            found = t;
     }
-    return NULL;
+    return kind == QUEUE_REPAIRS || !r->sheds_groups ? found : NULL;
 }
 
 /* ---- one range ---- */
@@ -213,14 +233,9 @@ static bool knows_nodes_of(const struct repair *r, const struct range_desc *d)
     return true;
 }
 
-static struct task *slot_of(struct repair *r, const struct allocator_decision *d)
+static enum queue_list kind_of(const struct allocator_decision *d)
 {
-    return &r->slots[d->move.replica ? QUEUE_REPLICAS : QUEUE_LEASES];
-}
-
-static bool is_free(const struct task *t)
-{
-    return t->range == NULL && env_mono_us(t->r->env) >= t->calm_until_us;
+    return d->move.replica ? QUEUE_REPLICAS : QUEUE_LEASES;
 }
 
 static bool sheds_lease(const struct allocator_decision *d)
@@ -255,13 +270,13 @@ static enum queue_list improve_range(struct repair *r, struct tracked_range *n,
     bool moves = d->action != ALLOCATOR_NOTHING && env_mono_us(r->env) >= n->move_us &&
                  what != SPLIT_BY_SIZE &&
                  (d->move.lease || (what != SPLIT_BY_LOAD && !delays_copies(r->p)));
-    struct task *t =
-        moves ? slot_of(r, d) : &r->slots[what == MERGE_LEFT ? QUEUE_MERGES : QUEUE_SPLITS];
+    enum queue_list kind = moves ? kind_of(d) : what == MERGE_LEFT ? QUEUE_MERGES : QUEUE_SPLITS;
+    struct task    *t;
 
     if (!moves && what == SPLIT_MERGE_NONE)
         return QUEUE_SETTLED;
-    if (!is_free(t) || r->sheds_groups)
-        return list_of(t);
+    if ((t = free_slot(r, kind)) == NULL)
+        return kind;
     if (moves && sheds_lease(d))
         consider_hottest(r, n);
     else
@@ -283,7 +298,7 @@ static enum queue_list process_range(struct repair *r, struct tracked_range *n,
     if (is_urgent(&d) ? what == SPLIT_BY_SIZE && info->desc->replica_count == 1
                       : what != SPLIT_BY_ZONE)
         return improve_range(r, n, &d, what);
-    if ((t = free_repair_slot(r)) == NULL)
+    if ((t = free_slot(r, QUEUE_REPAIRS)) == NULL)
         return QUEUE_REPAIRS;
     start_task(t, n, &d, is_urgent(&d) ? SPLIT_MERGE_NONE : what);
     return QUEUE_WATCHED;
@@ -337,10 +352,10 @@ static void examine(struct repair *r, struct tracked_range *n)
 
 static unsigned free_slots(struct repair *r)
 {
-    unsigned bits = free_repair_slot(r) != NULL ? 1U << QUEUE_REPAIRS : 0;
+    unsigned bits = 0;
 
-    for (unsigned i = 0; i < QUEUE_REPAIRS && !r->sheds_groups; i++) {
-        if (!list_empty(&r->p->queue.lists[i]) && is_free(&r->slots[i]))
+    for (unsigned i = 0; i <= QUEUE_REPAIRS; i++) {
+        if (!list_empty(&r->p->queue.lists[i]) && free_slot(r, (enum queue_list)i) != NULL)
             bits |= 1U << i;
     }
     return bits;
@@ -375,19 +390,20 @@ static void shed_hottest(struct repair *r)
     struct range_info         info;
     struct allocator_decision d;
     struct tracked_range     *n;
+    struct task              *t;
 
     if (!store_range(r->p->o.store, r->hottest_id, &info) || !info.leaseholder)
         return;
     n = placement_track(r->p, r->hottest_id);
     d = placement_decide(r->p, n, &info);
-    if (!n->is_busy && sheds_lease(&d) && is_free(slot_of(r, &d)))
-        start_task(slot_of(r, &d), n, &d, SPLIT_MERGE_NONE);
+    if (!n->is_busy && sheds_lease(&d) && (t = free_slot(r, kind_of(&d))) != NULL)
+        start_task(t, n, &d, SPLIT_MERGE_NONE);
 }
 
 /* Whether a split or the move of a lease may be about to end the overload. */
 static bool expects_relief(const struct repair *r)
 {
-    for (const struct task *t = r->slots; t < r->slots + QUEUE_MERGES; t++) {
+    for (const struct task *t = r->slots; list_of(t) < QUEUE_MERGES; t++) {
         if (!is_free(t) && (t->split_merge != SPLIT_MERGE_NONE || t->decision.move.lease))
             return true;
     }
@@ -503,7 +519,7 @@ static uint64_t next_look_us(const struct repair *r)
     uint64_t due_us =
         r->p->advanced_us + (r->p->node_count > 1 ? placement_tick_us(r->p) : ALONE_US);
 
-    for (size_t i = 0; i < QUEUE_REPAIRS; i++) {
+    for (size_t i = 0; list_of(&r->slots[i]) < QUEUE_REPAIRS; i++) {
         if (r->slots[i].calm_until_us > now_us)
             due_us = MIN(due_us, r->slots[i].calm_until_us);
     }
