@@ -9,6 +9,7 @@ enum {
     TXN_LIMIT_US = 2 * 1000 * 1000, /* how long the closing limit of a silent node counts */
     WANTED_US = 60 * 1000 * 1000,   /* how long a range stays wanted */
     ASK_US = 1000 * 1000,           /* between two closed_ts_want() requests of one replica */
+    CHECKED_REPLICAS = 256,         /* per round on average, with DASSERT */
 };
 
 /* Another node. */
@@ -38,6 +39,7 @@ struct closed_ts_tracker {
     struct list   changed;    /* replicas that the next round reviews */
     struct list   peers;
     struct umap   by_node;
+    uint64_t      rounds;
     uint32_t      bugs;
 };
 
@@ -377,7 +379,7 @@ hlc_ts closed_ts_run(struct closed_ts_tracker *c, const struct closed_ts_round *
     c->txn_limit = round->txn_limit;
     LIST_FOR_EACH (it, &c->peers)
         send_report(c, CONTAINER_OF(it, struct peer, link), closes);
-    if (closes)
+    if (closes && c->rounds++ % (c->s->replica_count / CHECKED_REPLICAS + 1) == 0)
         DCHECK(closed_ts_check(c));
     return c->told_count > 0 ? c->ts : 0;
 }

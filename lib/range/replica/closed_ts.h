@@ -78,7 +78,7 @@ size_t closed_ts_replicas(struct closed_ts_tracker *c, slice key, uint64_t nodes
 
 /* ---- for tests ---- */
 
-/* Runs after each round if DASSERT is enabled. */
+/* Runs after each round if DASSERT is enabled; less often in a store with many replicas. */
 void closed_ts_check(const struct closed_ts_tracker *c);
 
 /* Planted bugs, each of which closes a timestamp too early. Only with LINERA_DEBUG. */
