@@ -13,7 +13,7 @@ bool rpc_is_gone(const struct rpc *r, const struct rpc_peer *peer, uint64_t sile
 bool rpc_is_down(const struct rpc *r, uint64_t node_id);
 
 /* Whether the cluster's failure detector suspects the node, and this node has not heard from it
- * lately either. It covers nodes that exchange no heartbeats with this one. A hint; accepts NULL. */
+ * lately either. It also covers nodes without heartbeats to this one. A hint; accepts NULL. */
 bool rpc_is_suspected(const struct rpc *r, uint64_t node_id);
 /* Set that failure detector, which must not yield. NULL: no node is suspected. */
 void rpc_set_detector(struct rpc *r, bool (*suspects)(void *ctx, uint64_t node_id), void *ctx);

@@ -4,6 +4,7 @@
 
 #include "cluster/membership.h"
 #include "cluster/ranges.h"
+#include "cluster/settings.h"
 #include "control/split.h"
 #include "control/tables.h"
 #include "kv/store/eval/eval_internal.h"
@@ -129,6 +130,24 @@ static size_t next_gateway(const struct world *w, size_t after)
     return 0;
 }
 
+struct setting_change {
+    struct node *node;
+    const char  *name, *value;
+};
+
+static void set_main(UNUSED struct env *env, void *arg)
+{
+    const struct setting_change *c = arg;
+
+    assert_st_ok(
+        cluster_change_setting(node_cluster(c->node), node_txns(c->node), c->name, c->value));
+}
+
+static void set(struct world *w, const char *name, const char *value)
+{
+    lab_run(w->lab, 1, set_main, &(struct setting_change){node_at(w, 1), name, value});
+}
+
 static void open_world(struct world *w, size_t count)
 {
     *w = (struct world){.topology = topology_even(1, count, (struct topology_link){0}),
@@ -139,6 +158,8 @@ static void open_world(struct world *w, size_t count)
             .seed = test_seed(1), .topology = &w->topology, .workers = 2, .default_knobs = true},
         &w->report);
     lab_verify_every(w->lab, PROMPT_US);
+    set(w, "range.balance", "0"); /* automatic moves would change the counts */
+    set(w, "range.follow_clients", "0");
     for (size_t i = 1; i <= count; i++) {
         w->sessions[i] = lab_session(w->lab, i);
         must(w, i, "set linera.shipping = off");
@@ -339,6 +360,25 @@ static void forty_nodes(UNUSED void **state)
     check_cluster(40);
 }
 
+static void temporary_tables_end_with_their_node(UNUSED void **state)
+{
+    struct world w;
+    size_t       live, dead;
+
+    open_world(&w, 5);
+    live = next_gateway(&w, 0);
+    dead = next_gateway(&w, live);
+    must(&w, live, "create temporary table kept (k int)");
+    must(&w, dead, "create temporary table orphan (k int)");
+    lab_kill(w.lab, dead);
+    lab_pass(w.lab, 90 * SECOND_US);
+    assert_string_equal(
+        must(&w, 1,
+             "select string_agg(relname, ' ') from pg_class where relname in ('kept', 'orphan')"),
+        "kept");
+    close_world(&w);
+}
+
 /* ---- many leases ---- */
 
 enum { LEASES = 50000, LEASES_PER_MS = 50, UNUSED_STORAGE = 1 << 30 };
@@ -413,6 +453,26 @@ static void system_keys_split(UNUSED void **state)
     close_world(&w);
 }
 
+static void system_keys_split_by_load(UNUSED void **state)
+{
+    slice             boundary = system_section_span(SECTION_NOTIFICATIONS).start;
+    struct world      w;
+    struct range_info r;
+    unsigned          rounds = 0;
+
+    open_world(&w, 3);
+    set(&w, "range.busy_cpu_us", "1");
+    set(&w, "range.split_by_load", "2");
+    do {
+        assert_true(++rounds < 5000);
+        must(&w, 2, "select pg_advisory_xact_lock(i) from generate_series(1, 5) i");
+        must(&w, 3, "notify c");
+        lab_pass(w.lab, 10 * MS);
+        assert_true(store_range_of(node_store(node_at(&w, 1)), boundary, &r));
+    } while (!slice_eq(r.desc->start, boundary));
+    close_world(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -420,10 +480,14 @@ int main(void)
           twelve_nodes),
         T("40 nodes: the same counts and latencies, and idle gateways send no reports",
           forty_nodes),
+        T("a node without replicas keeps its temporary tables, and a dead one loses them",
+          temporary_tables_end_with_their_node),
         T("50,000 leases that begin within a second share a few fibers and calls",
           leases_share_rounds),
         T("sequences, jobs, advisory locks and notifications work in ranges of their own",
           system_keys_split),
+        T("busy advisory locks and notifications are split automatically",
+          system_keys_split_by_load),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

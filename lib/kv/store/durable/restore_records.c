@@ -14,7 +14,7 @@ enum {
     RESTORE_BATCH = 64, /* spans between two yields */
 };
 
-/* The first span in [start, end) whose records are unread; NULL: none. A single key is {key, key}. */
+/* The first span in [start, end) with unread records; NULL: none. A single key is {key, key}. */
 static struct restoring *find_unread(const struct evaluator *e, slice start, slice end)
 {
     const struct route *r = route_map_from(e->unrestored, start);

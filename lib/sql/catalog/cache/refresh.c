@@ -85,7 +85,7 @@ static bool read_versions(struct catalog *c, const struct kv_span spans[2], hlc_
     return is_read;
 }
 
-/* Whether the versions since the last refresh show all changes, and are fewer than all descriptors. */
+/* Whether the versions since the last refresh show all changes, and are cheaper to read. */
 static bool may_read_versions(const struct catalog *c, const catalog_head *h, hlc_ts to)
 {
     return c->head_is_complete && c->noted == c->refreshed && c->refresh_ts != 0 &&
