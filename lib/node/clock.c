@@ -6,6 +6,7 @@
 #include "env/file.h"
 #include "env/store_thread.h"
 #include "node/node_internal.h"
+#include "rpc/reachability.h"
 
 enum {
     CLOCK_PROOF_US = 2500 * 1000, /* within this, all nodes have reported their time again */
@@ -207,6 +208,16 @@ static bool agrees_with_others(const struct node *n)
     return count > 1 && agree > count / 2;
 }
 
+/* The offsets of idle connections may have been measured before the jump. */
+static void measure_offsets(const struct node *n)
+{
+    struct cluster_node other;
+
+    for (uint64_t id = 0; n->cluster != NULL && cluster_next_node(n->cluster, id, &other);
+         id = other.id)
+        rpc_ping_soon(n->rpc, other.id);
+}
+
 /* A jump may also be a correction, when the time service fixes a clock that was behind. So the node
  * serves again once other nodes confirm its time. */
 void node_clock_watch(struct node *n)
@@ -219,6 +230,7 @@ void node_clock_watch(struct node *n)
     }
     if (n->clock_stopped_us == 0)
         n->clock_stopped_us = now_us;
+    measure_offsets(n);
     if (now_us - n->clock_stopped_us < CLOCK_PROOF_US || !agrees_with_others(n))
         return;
     log_warn(env_log(n->env), "the clock agrees with most nodes, and resumes");

@@ -14,7 +14,6 @@ enum {
     BUFFER_KEEP_MAX = 1 << 20,
     PACK_LEAST = 256, /* smallest write to compress: less would not offset the second header */
     LAST_WORDS_US = 1000 * 1000,
-    SILENT_WAITS_MAX = RPC_SILENCE_US / RPC_PING_US,
 };
 
 /* A call of this node, on the stack of the calling fiber. */
@@ -46,6 +45,7 @@ void channel_init(struct channel *ch, struct rpc *r, enum rpc_class class, struc
     struct heap *heap = env_heap(r->env);
 
     *ch = (struct channel){.rpc = r,
+                           .ping.expects_from_us = UINT64_MAX,
                            .metrics = &r->by_class[class],
                            .class = class,
                            .open = true,
@@ -123,6 +123,7 @@ static uint64_t queued_more(struct channel *ch, size_t size_before)
 {
     uint64_t place = ch->queued;
 
+    ch->ping.is_used = true;
     ch->queued += ch->out.size - size_before;
     if (size_before == 0)
         env_signal(ch->rpc->env, &ch->work);
@@ -256,20 +257,6 @@ status channel_flush(struct channel *ch, uint64_t deadline_us)
     return st;
 }
 
-/* Send a ping, as a keepalive and to measure the round trip. */
-static void ping_if_due(struct channel *ch)
-{
-    uint64_t now_us;
-
-    if (!ch->dialled)
-        return;
-    now_us = env_mono_us(ch->rpc->env);
-    if (now_us < ch->ping_us)
-        return;
-    ch->ping_us = now_us + RPC_PING_US;
-    (void)channel_put(ch, FRAME_PING, 0, now_us, NULL);
-}
-
 static status write_late(struct channel *ch, slice bytes)
 {
     status st = write_chunks(ch, bytes, 0);
@@ -288,8 +275,7 @@ static void writer_main(struct env *env, void *arg)
         uint64_t wake_us;
         slice    late;
 
-        ping_if_due(ch);
-        wake_us = ch->ping_us;
+        wake_us = ping_if_due(ch);
         late = delay_line_peek(ch, &ch->late_out, &wake_us);
         if (late.size > 0)
             st = write_late(ch, late);
@@ -361,7 +347,7 @@ static status read_more(struct channel *ch, uint64_t deadline_us)
         st = may_fail(ch) || ch->late_in.size > 0 ? fault_read(ch, to, size, by_us, &n)
                                                   : stream_read(&ch->stream, to, size, by_us, &n);
     }
-    if (status_code(st) == ST_TIMED_OUT && deadline_us == 0 && ++ch->silence < SILENT_WAITS_MAX) {
+    if (status_code(st) == ST_TIMED_OUT && deadline_us == 0 && ping_tolerates_silence(ch)) {
         st_clear(st);
         return STATUS_OK;
     }
@@ -794,45 +780,6 @@ static status serve_request(struct channel *ch, const struct frame *f, slice pay
 
 /* ---- other frames ---- */
 
-static void answer_ping(struct channel *ch, const struct frame *f)
-{
-    Rpc__Clock clock = RPC__CLOCK__INIT;
-
-    clock.wall_us = env_wall_us(ch->rpc->env);
-    if (channel_has_capacity(ch, FRAME_HEADER_SIZE))
-        (void)channel_put(ch, FRAME_PONG, 0, f->call, &clock.base);
-}
-
-/* The ping's number is the time when it was sent. */
-static status take_pong(struct channel *ch, const struct frame *f, slice payload)
-{
-    struct env       *env = ch->rpc->env;
-    uint64_t          now_us = env_mono_us(env), round_trip_us = now_us - f->call;
-    ProtobufCMessage *message;
-    uint64_t          then_us;
-
-    if (f->call > now_us)
-        return status_new(ST_PROTOCOL_VIOLATION,
-                          "received the answer to a ping that was never sent");
-    arena_reset(ch->scratch);
-    TRY_RETURN(
-        message_unpack(&ch->rpc->types, &rpc__clock__descriptor, payload, ch->scratch, &message));
-    metric_observe(&ch->metrics->round_trip_us, round_trip_us);
-    if (ch->node == NULL || ch->class == RPC_CLASS_SNAPSHOT) /* bulk traffic delays its pings */
-        return STATUS_OK;
-    then_us = env_wall_us(env) - round_trip_us / 2;
-    distance_note(ch->node, f->call, now_us);
-    /* A ping that was retransmitted in one direction would look like a clock offset of half the
-     * delay. */
-    if (ch->node->measured && rpc_distance_us(ch->rpc, ch->node->id) > 0 &&
-        round_trip_us > ch->node->trips.least_us * 3 / 2)
-        return STATUS_OK;
-    ch->node->measured = true;
-    ch->node->round_trip_us = round_trip_us;
-    ch->node->clock_offset_us = (int64_t)(((Rpc__Clock *)message)->wall_us - then_us);
-    return STATUS_OK;
-}
-
 static void take_cancel(struct channel *ch, const struct frame *f)
 {
     struct served *s = umap_get(&ch->served, f->call);
@@ -871,10 +818,9 @@ static status serve_frame(struct channel *ch, const struct frame *f, slice paylo
         take_cancel(ch, f);
         return STATUS_OK;
     case FRAME_PING:
-        answer_ping(ch, f);
-        return STATUS_OK;
+        return ping_answer(ch, f, payload);
     case FRAME_PONG:
-        return take_pong(ch, f, payload);
+        return ping_take_answer(ch, f, payload);
     case FRAME_HELLO:
     case FRAME_PACKED:
         break;

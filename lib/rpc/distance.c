@@ -73,8 +73,7 @@ bool rpc_is_distant_and_silent(const struct rpc *r, uint64_t node_id)
     enum { SILENCE_US = 600 * 1000, LOST_ROUND_TRIPS = 3 };
     uint64_t us = rpc_distance_us(r, node_id);
 
-    return us > 0 &&
-           env_mono_us(r->env) - node_of(r, node_id)->heard_us > SILENCE_US + LOST_ROUND_TRIPS * us;
+    return us > 0 && node_silence_us(node_of(r, node_id)) > SILENCE_US + LOST_ROUND_TRIPS * us;
 }
 
 /* ---- what other nodes have measured ---- */

@@ -3,7 +3,7 @@
  * distant otherwise.
  *
  * The times come from the pings of connections. They decrease immediately, increase within four
- * seconds, and are kept when a node is gone. Functions that do not yield accept NULL for `r`. */
+ * pings, and are kept when a node is gone. Functions that do not yield accept NULL for `r`. */
 #ifndef LINERA_RPC_DISTANCE_H
 #define LINERA_RPC_DISTANCE_H
 

@@ -156,7 +156,9 @@ static void link_serve(struct link *l, struct channel *ch)
              kv_str("class", class_name(l->class)));
     link_set(l, LINK_UP, ch, STATUS_OK);
     link_tell(l, &peer, true);
+    r->links_up++;
     st = channel_run(ch);
+    r->links_up--;
     metric_add(&ch->metrics->broken, 1);
     log_warn_limited(env_log(r->env), &r->broken_limit, "connection ended",
                      kv_u64("to", l->node->id), kv_str("class", class_name(l->class)),

@@ -8,7 +8,7 @@ bool rpc_is_gone(const struct rpc *r, const struct rpc_peer *peer, uint64_t sile
 
     if (n == NULL || peer->node_id == r->self.node_id)
         return false;
-    return n->incarnation > peer->incarnation || env_mono_us(r->env) - n->heard_us > silence_us;
+    return n->incarnation > peer->incarnation || node_silence_us(n) > silence_us;
 }
 
 bool rpc_is_down(const struct rpc *r, uint64_t node_id)

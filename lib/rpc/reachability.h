@@ -4,9 +4,13 @@
 
 #include "rpc/rpc.h"
 
-/* Whether that incarnation of a node has ended, or has sent nothing for `silence_us`. Nodes ping
- * each other once a second. A hint; false for this node. */
+/* Whether that incarnation of a node has ended, or has sent nothing for `silence_us`. Only time in
+ * which it is pinged once a second counts. A hint; false for this node. */
 bool rpc_is_gone(const struct rpc *r, const struct rpc_peer *peer, uint64_t silence_us);
+
+/* Connect to the node if necessary, and ping it within a second even if the connection is idle.
+ * That updates rpc_is_connected() and rpc_measured(). Does nothing for this node. */
+void rpc_ping_soon(struct rpc *r, uint64_t node_id);
 
 /* Whether there is no connection to or from the node, after one has broken or could not be made.
  * A call would only wait for the next attempt. A hint; false for this node. */

@@ -23,7 +23,8 @@
 
 enum {
     RPC_METHOD_MAX = 128,             /* method numbers are below this */
-    RPC_PING_US = 1000 * 1000,        /* between two pings of a link */
+    RPC_PING_US = 1000 * 1000,        /* between two pings of a link that is in use */
+    RPC_IDLE_PINGS = 16,              /* per second, for all idle links together */
     RPC_SILENCE_US = 5 * 1000 * 1000, /* a connection that is silent this long is dead */
     RPC_UNIDENTIFIED_MESSAGE_MAX = 64
                                    << 10, /* before the hello, and from peers without a node id */
@@ -115,6 +116,7 @@ struct rpc {
     char                  *region;      /* of this node; may be NULL */
     _Atomic uint64_t       farthest_us; /* rpc_farthest_us() */
     _Atomic bool           has_peers;   /* rpc_has_peers() */
+    size_t                 links_up;
     struct list            inbound;
     size_t                 inbound_count;
     struct preauth_list    preauth;
@@ -175,6 +177,13 @@ status MAY_YIELD fault_on_hello(struct channel *ch, uint64_t node_id, uint64_t d
 
 /* ---- channels ---- */
 
+struct pings {
+    uint64_t count, sent_us;
+    uint64_t pause_us;        /* announced by the last one */
+    uint64_t expects_from_us; /* since when the peer owes responses; UINT64_MAX: during a pause */
+    bool     is_used;         /* another frame was sent after the last one */
+};
+
 struct channel {
     struct rpc         *rpc;
     struct rpc_metrics *metrics;
@@ -196,10 +205,10 @@ struct channel {
     struct buf      out, writing;
     uint64_t        queued, handed; /* total bytes put into `out`, and passed to a write */
     size_t          read_again;     /* loopback: bytes of `writing` that were read */
-    uint64_t        ping_us;        /* when the next ping is due */
-    unsigned        silence;        /* consecutive read timeouts */
-    uint64_t        deaf_since_us;  /* when the first frame was dropped (fault.c); 0: none */
-    size_t          turn_bytes;     /* read and served since the last yield */
+    struct pings    ping;
+    unsigned        silence;       /* consecutive read timeouts */
+    uint64_t        deaf_since_us; /* when the first frame was dropped (fault.c); 0: none */
+    size_t          turn_bytes;    /* read and served since the last yield */
     struct fiber   *writer;
     struct env_cond work, drained;
 
@@ -365,6 +374,18 @@ void             link_want(struct link *l);
 struct channel  *link_channel(const struct link *l);
 /* Wait for the attempt in progress. Fails with CONNECTION_REFUSED and the reason. */
 status MAY_YIELD link_await(struct link *l, uint64_t deadline_us, struct channel **out) MUST_CHECK;
+
+/* ---- ping.c ---- */
+
+/* Queue a ping if one is due. Returns when the next one is due; 0: never. */
+uint64_t ping_if_due(struct channel *ch);
+/* Serve a ping, and the response to one. */
+status   ping_answer(struct channel *ch, const struct frame *f, slice payload) MUST_CHECK;
+status   ping_take_answer(struct channel *ch, const struct frame *f, slice payload) MUST_CHECK;
+/* Nothing has arrived for another RPC_PING_US. False: the connection is dead. */
+bool     ping_tolerates_silence(struct channel *ch);
+/* How long the node has been silent. Pauses between pings do not count. */
+uint64_t node_silence_us(const struct node *n);
 
 /* ---- distance.c ---- */
 

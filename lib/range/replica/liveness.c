@@ -36,6 +36,7 @@ enum {
 struct peer {
     uint64_t node_id;
     unsigned watchers;
+    bool     is_active;   /* it is in `peers` */
     uint64_t incarnation; /* the last one that was heard; 0: none */
     uint64_t heard_us;    /* when */
     bool     is_reachable, is_full;
@@ -64,9 +65,8 @@ struct liveness {
     bool                    may_vote, is_stopping;
     bool                    clock_is_stuck; /* the HLC could not be advanced */
     struct umap             by_id;          /* node id -> struct peer */
-    struct peer           **peers;
-    size_t                  peer_count;
-    size_t                  watched;
+    struct peer           **peers;          /* those that are watched, supported or reachable */
+    size_t                  peer_count, peer_capacity;
     struct fiber           *fiber;
     struct env_cond         wake;
     bool                    is_due; /* send heartbeats now, not at the next interval */
@@ -122,23 +122,22 @@ static struct peer *peer_of(const struct liveness *l, uint64_t node_id)
     return umap_get(&l->by_id, node_id);
 }
 
-static struct peer *peer_get_or_add(struct liveness *l, uint64_t node_id)
+static struct peer *activate_peer(struct liveness *l, uint64_t node_id)
 {
-    struct heap  *heap = env_heap(l->env);
-    struct peer  *p = peer_of(l, node_id);
-    struct peer **grown;
+    struct heap *heap = env_heap(l->env);
+    struct peer *p = peer_of(l, node_id);
 
-    if (p != NULL)
-        return p;
-    p = heap_must_alloc(heap, 1, sizeof *p);
-    p->node_id = node_id;
-    grown = heap_must_alloc(heap, l->peer_count + 1, sizeof(struct peer *));
-    if (l->peer_count > 0)
-        memcpy(grown, l->peers, l->peer_count * sizeof(struct peer *));
-    heap_free(l->peers);
-    l->peers = grown;
-    l->peers[l->peer_count++] = p;
-    umap_put(&l->by_id, node_id, p);
+    if (p == NULL) {
+        p = heap_must_alloc(heap, 1, sizeof *p);
+        p->node_id = node_id;
+        umap_put(&l->by_id, node_id, p);
+    }
+    if (!p->is_active) {
+        p->is_active = true;
+        HEAP_GROW(heap, l->peers, l->peer_count, l->peer_capacity);
+        l->peers[l->peer_count++] = p;
+        env_signal(l->env, &l->wake);
+    }
     return p;
 }
 
@@ -516,10 +515,11 @@ static void on_heartbeat(void *ctx, const struct rpc_peer *from, const ProtobufC
     if (from->node_id == RPC_NODE_UNKNOWN || from->node_id == l->o.node_id || m->incarnation == 0 ||
         !is_limit_sane(l, m->read_limit))
         return;
-    p = peer_get_or_add(l, from->node_id);
+    p = activate_peer(l, from->node_id);
     note_incarnation(l, p, m->incarnation);
     if (p->incarnation != m->incarnation)
         return;
+    activate_peer(l, p->node_id); /* again, after a possible yield */
     note_heard(l, p);
     note_disk_full(l, p, m->is_full);
     if (m->answer_incarnation != 0) {
@@ -537,7 +537,8 @@ static void on_heartbeat(void *ctx, const struct rpc_peer *from, const ProtobufC
 
 static void check_reachable(struct liveness *l, struct peer *p)
 {
-    bool is_reachable = rpc_is_connected(l->o.rpc, p->node_id) && p->incarnation != 0 &&
+    bool is_reachable = (p->watchers == 0 || rpc_is_connected(l->o.rpc, p->node_id)) &&
+                        p->incarnation != 0 &&
                         env_mono_us(l->env) - p->heard_us < silence_max_us(l, p);
 
     if (is_reachable == p->is_reachable)
@@ -558,12 +559,25 @@ static void send_heartbeats(struct liveness *l)
 {
     note_clock(l, env_mono_us(l->env));
     for (size_t i = 0; i < l->peer_count; i++) {
-        if (l->peers[i]->watchers > 0) {
-            check_reachable(l, l->peers[i]);
-            if (is_heartbeat_due(l, l->peers[i]))
-                send_heartbeat(l, l->peers[i]);
-        }
+        check_reachable(l, l->peers[i]);
+        if (l->peers[i]->watchers > 0 && is_heartbeat_due(l, l->peers[i]))
+            send_heartbeat(l, l->peers[i]);
     }
+}
+
+/* Periodic work must not grow with the number of stores that once shared a range with this one. */
+static void drop_former_peers(struct liveness *l)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < l->peer_count; i++) {
+        struct peer *p = l->peers[i];
+
+        p->is_active = p->watchers > 0 || p->is_supported || p->is_reachable;
+        if (p->is_active)
+            l->peers[count++] = p;
+    }
+    l->peer_count = count;
 }
 
 static uint64_t sooner(uint64_t a_us, uint64_t b_us)
@@ -575,7 +589,7 @@ static uint64_t sooner(uint64_t a_us, uint64_t b_us)
  * stuck is retried a little later. */
 static uint64_t next_us(const struct liveness *l, uint64_t heartbeat_at_us)
 {
-    uint64_t at_us = l->watched > 0 ? heartbeat_at_us : 0;
+    uint64_t at_us = l->peer_count > 0 ? heartbeat_at_us : 0;
     uint64_t soon_us = env_mono_us(l->env) + (l->clock_is_stuck ? CLOCK_RETRY_US : 1000);
 
     if (!l->may_vote)
@@ -598,6 +612,7 @@ static void live(struct env *env, void *arg)
             l->is_due = false;
             heartbeat_at_us = env_mono_us(env) + l->o.heartbeat_us;
             send_heartbeats(l);
+            drop_former_peers(l);
         }
         check_start(l);
         for (size_t i = 0; i < l->peer_count; i++)
@@ -609,8 +624,6 @@ static void live(struct env *env, void *arg)
 
 void liveness_check(const struct liveness *l)
 {
-    size_t watched = 0;
-
     for (size_t i = 0; i < l->peer_count; i++) {
         const struct peer *p = l->peers[i];
 
@@ -620,9 +633,8 @@ void liveness_check(const struct liveness *l)
         ASSERT(p->epoch == 0 || p->epoch > l->incarnation);
         ASSERT(!p->is_supported || p->epoch != 0);
         ASSERT(p->extra_until_us <= p->given_until_us);
-        watched += p->watchers > 0;
+        ASSERT(p->is_active);
     }
-    ASSERT(watched == l->watched);
 }
 
 void liveness_watch(struct liveness *l, uint64_t node_id)
@@ -631,10 +643,9 @@ void liveness_watch(struct liveness *l, uint64_t node_id)
 
     if (node_id == l->o.node_id)
         return;
-    p = peer_get_or_add(l, node_id);
+    p = activate_peer(l, node_id);
     if (p->watchers++ > 0)
         return;
-    l->watched++;
     l->is_due = true;
     env_signal(l->env, &l->wake);
 }
@@ -647,16 +658,18 @@ void liveness_unwatch(struct liveness *l, uint64_t node_id)
         return;
     p = peer_of(l, node_id);
     ASSERT(p != NULL && p->watchers > 0);
-    if (--p->watchers == 0)
-        l->watched--;
+    p->watchers--;
 }
 
 /* ---- lifecycle ---- */
 
 static void free_all(struct liveness *l)
 {
-    for (size_t i = 0; i < l->peer_count; i++)
-        heap_free(l->peers[i]);
+    uint64_t id;
+    void    *p;
+
+    for (size_t at = 0; umap_next(&l->by_id, &at, &id, &p);)
+        heap_free(p);
     heap_free(l->peers);
     umap_deinit(&l->by_id);
     env_cond_deinit(&l->wake);

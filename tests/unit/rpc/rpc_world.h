@@ -10,13 +10,14 @@
 #include "rpc/rpc_internal.h"
 #include "tests/unit/env/sim_fixture.h"
 
-enum { WORLD_NODES_MAX = 5, WORLD_PORT = 7432, WORLD_COUNTED_MAX = 20000 };
+enum { WORLD_NODES_MAX = 100, WORLD_PORT = 7432, WORLD_COUNTED_MAX = 20000 };
 
 struct world;
 
 struct world_node {
     struct world      *w;
     struct sim_node   *machine;
+    char               name[24];
     uint64_t           id, incarnation;
     hlc_ts             recovered; /* what its store remembers of the clock */
     unsigned           refusals;  /* by rpc_on_refused(), over all incarnations */
@@ -153,13 +154,13 @@ static void world_node_main(struct env *env, void *arg)
 
 static inline void world_add(struct world *w, uint64_t id, uint8_t cluster)
 {
-    static const char *const names[] = {"", "n1", "n2", "n3", "n4", "n5"};
-    struct world_node       *n = &w->nodes[++w->count];
+    struct world_node *n = &w->nodes[++w->count];
 
     n->w = w;
     n->id = id;
     n->cluster = cluster;
-    n->machine = sim_add_node(w->s, names[w->count], world_node_main, n);
+    snprintf(n->name, sizeof n->name, "n%zu", w->count);
+    n->machine = sim_add_node(w->s, n->name, world_node_main, n);
 }
 
 static inline void world_open(struct world *w, size_t count, uint64_t seed,
