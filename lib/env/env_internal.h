@@ -127,7 +127,12 @@ struct disk_latency {
     _Atomic uint64_t slow_until_us;
     _Atomic uint64_t sync_began_us; /* of the log; 0: no sync is running */
     _Atomic uint64_t last_sync_us, earlier_sync_us;
+    _Atomic uint64_t peer_delay_us; /* env_peer_disk_delay_us() */
 };
+
+struct env_io;
+/* The write or sync of the log that began at `sync_began_us` has ended, and took `us`. */
+void disk_latency_end(struct disk_latency *d, const struct env_io *io, uint64_t us);
 
 /* worker.c describes the memory ordering. */
 struct mailbox {

@@ -35,8 +35,8 @@ enum env_pool env_set_file_pool(struct env *env, enum env_pool pool);
 /* Whether a write was slow in the last few seconds, so that inline calls would stall the worker. */
 bool     env_disk_is_slow(struct env *env);
 /* The latency of a log sync: the shorter of the last two syncs. A sync that takes a second or more
- * overrides that, even while it is still running. Measured on the syncing thread. Always 0 in a
- * simulation. */
+ * overrides that, even while it is still running. Measured on the syncing thread. For timeouts,
+ * see env/disk_stall.h. */
 uint64_t env_disk_sync_us(struct env *env);
 
 /* Open a file. On success *out belongs to the caller; on error it is untouched. */

@@ -4,6 +4,7 @@
 
 #include "base/assert.h"
 #include "base/hmap.h"
+#include "env/disk_stall.h"
 #include "env/fiber_stop.h"
 #include "env/store_thread.h"
 #include "env/net.h"
@@ -269,7 +270,7 @@ static uint64_t timeout_of(const struct exchange *x, bool is_node_silent)
 {
     if (x->c->forwarding->is_pinned)
         return PINNED_TIMEOUT_US;
-    return is_node_silent ? SILENT_US : TIMEOUT_US;
+    return is_node_silent ? SILENT_US : TIMEOUT_US + env_commit_delay_us(x->c->env);
 }
 
 /* Runs on the store thread. */

@@ -6,6 +6,7 @@
 #include "base/arena_child.h"
 #include "base/assert.h"
 #include "base/hmap.h"
+#include "env/disk_stall.h"
 #include "env/fiber_stop.h"
 #include "env/store_thread.h"
 #include "env/request.h"
@@ -634,6 +635,8 @@ static void reaper_main(struct env *env, void *arg)
     struct remote_sessions *all = arg;
 
     while (!env_cancelled(env)) {
+        /* A node whose disk has just become slow reads keepalives late. */
+        int      unread = (int)(SYNCS_PER_WRITE * env_disk_delay_us(env) / REMOTE_KEEPALIVE_US);
         uint64_t id;
         void    *value;
 
@@ -641,7 +644,7 @@ static void reaper_main(struct env *env, void *arg)
             struct remote_session *t = value;
             bool has_locks = t->c.session != NULL && forward_has_locks(t->c.session);
 
-            if (++t->silences > (has_locks ? SILENCES_WITH_LOCKS : SILENCES_MAX) &&
+            if (++t->silences > unread + (has_locks ? SILENCES_WITH_LOCKS : SILENCES_MAX) &&
                 !kv_is_planted(all->kv, REMOTE_BUG_IMMORTAL))
                 remote_session_end(t);
         }

@@ -3,6 +3,7 @@
 #include "base/assert.h"
 #include "base/hmap.h"
 #include "base/log.h"
+#include "env/disk_stall.h"
 #include "env/fiber_stop.h"
 #include "env/store_thread.h"
 #include "env/request.h"
@@ -226,8 +227,9 @@ static status adopt_in(struct job_runner *r, struct txn *t, struct arena *a, con
 static status look_after(struct job_runner *r, struct arena *a, const job_record *j)
 {
     const struct known_job *k = wants_steps(j) ? know(r, j) : NULL;
-    uint64_t                still_us =
-        STILL_US + STEP_ROUND_TRIPS * rpc_farthest_us(kv_rpc(txn_system_kv(r->txns)));
+    uint64_t                still_us = STILL_US +
+                        STEP_ROUND_TRIPS * rpc_farthest_us(kv_rpc(txn_system_kv(r->txns))) +
+                        2 * env_commit_delay_us(r->env);
     struct txn *t;
     status      st;
 

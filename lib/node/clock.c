@@ -3,6 +3,8 @@
 
 #include "cluster/membership.h"
 #include "env/clock_ahead.h"
+#include "env/disk_stall.h"
+#include "env/fiber_stop.h"
 #include "env/file.h"
 #include "env/store_thread.h"
 #include "node/node_internal.h"
@@ -14,6 +16,7 @@ enum {
     WRONG_DATE_US = 60 * SECOND_US, /* a shorter wait needs no operator */
     CLOCK_BOUND_AHEAD_US = 500 * 1000,
     CLOCK_BOUND_FULL_AHEAD_US = 3 * 1000 * 1000, /* on a full disk, where log space is scarce */
+    CLOCK_BOUND_SLOW_AHEAD_US = 25 * SECOND_US,  /* at most, on a slow disk */
 };
 
 /* ---- the clock's persisted bound lives in the engine, as an unversioned key ---- */
@@ -35,13 +38,17 @@ static uint64_t mono_us(void *ctx)
  * would wait forever. After a crash, the next start waits correspondingly longer. */
 static uint64_t further_ahead_us(const struct node *n)
 {
-    uint64_t sync_us = env_disk_sync_us(n->env);
+    uint64_t us = SYNCS_PER_WRITE * env_disk_delay_us(n->env);
+    /* A bound must last until the next one is durable: for two writes and the pause between them.
+     * A start must not add that to the bound which it has found. */
+    uint64_t sustained_us = n->clock_keeper != NULL
+                                ? (2 * SYNCS_PER_WRITE + 1) * env_disk_sustained_delay_us(n->env)
+                                : 0;
 
-    if (engine_state(n->engine) == ENGINE_READ_ONLY)
-        return CLOCK_BOUND_FULL_AHEAD_US;
-    return sync_us > CLOCK_BOUND_AHEAD_US / 4
-               ? MIN(4 * sync_us, (uint64_t)CLOCK_BOUND_FULL_AHEAD_US)
-               : 0;
+    if (engine_state(n->engine) == ENGINE_READ_ONLY || us > CLOCK_BOUND_FULL_AHEAD_US)
+        us = CLOCK_BOUND_FULL_AHEAD_US;
+    sustained_us = MIN(sustained_us, (uint64_t)CLOCK_BOUND_SLOW_AHEAD_US);
+    return MAX(us, sustained_us);
 }
 
 /* The clock commits several times a second, so this is where /ready detects a stalled store. */
@@ -57,16 +64,13 @@ static status commit_bound(struct node *n, struct engine_batch *b)
 }
 
 /* Several fibers may run this concurrently. The written bound only increases. */
-static status persist_bound(void *ctx, hlc_ts bound)
+static status write_bound(struct node *n, hlc_ts bound)
 {
-    struct node        *n = ctx;
     struct engine_batch b;
     char                value[8];
     uint64_t            ahead_us = further_ahead_us(n);
     status              st;
 
-    if (bound <= n->clock_bound_durable)
-        return STATUS_OK;
     bound = MAX(bound, hlc_make(hlc_wall_us(bound) + ahead_us, 0));
     n->clock_bound = MAX(n->clock_bound, bound);
     bound = n->clock_bound;
@@ -81,6 +85,32 @@ static status persist_bound(void *ctx, hlc_ts bound)
     if (st_ok(st))
         n->clock_bound_durable = MAX(n->clock_bound_durable, bound);
     return st;
+}
+
+/* The clock asks for a new bound shortly before it needs one, which is too late on a slow disk.
+ * This fiber then renews the bound continuously. Its syncs also show when the disk recovers. */
+static void keep_bound_ahead(struct env *env, void *arg)
+{
+    struct node *n = arg;
+
+    while (!env_cancelled(env)) {
+        if (env_disk_delay_us(env) == 0 || engine_state(n->engine) != ENGINE_RUNNING) {
+            st_clear(env_wait(env, &n->clock_keeper_wake, 0));
+            continue;
+        }
+        st_clear(
+            write_bound(n, hlc_make(hlc_wall_us(hlc_peek(n->clock)) + CLOCK_BOUND_AHEAD_US, 0)));
+        st_clear(env_sleep_us(env, DISK_DELAY_LEAST_US + env_disk_sustained_delay_us(env)));
+    }
+}
+
+static status persist_bound(void *ctx, hlc_ts bound)
+{
+    struct node *n = ctx;
+
+    if (n->clock_keeper != NULL && env_disk_delay_us(n->env) > 0)
+        env_signal(n->env, &n->clock_keeper_wake);
+    return bound <= n->clock_bound_durable ? STATUS_OK : write_bound(n, bound);
 }
 
 STORE_THREAD_CALL(status, persist_bound, (void *, ctx), (hlc_ts, bound));
@@ -168,14 +198,25 @@ status node_clock_start(struct node *n)
     hlc_register_metrics(n->clock, n->metrics, NULL);
     /* After a crash the clock starts above any timestamp that it may have issued. That is ahead of
      * the wall clock by the remainder of the bound, so this waits for at most a quarter of a
-     * second. */
+     * second, unless the disk was slow or full. */
     for (uint64_t us; (us = hlc_ready_in_us(n->clock)) > 0;) {
         if (us > CLOCK_BOUND_AHEAD_US)
             log_warn(env_log(n->env), "the wall clock is behind the store's newest data; waiting",
                      kv_u64("wait_us", us));
         TRY_RETURN(env_sleep_us(n->env, us));
     }
-    return STATUS_OK;
+    env_cond_init(&n->clock_keeper_wake);
+    return durable ? env_spawn(n->env, "clock bound", keep_bound_ahead, n, &n->clock_keeper)
+                   : STATUS_OK;
+}
+
+void node_clock_stop(struct node *n)
+{
+    if (n->clock_keeper == NULL)
+        return;
+    fiber_stop(n->clock_keeper);
+    n->clock_keeper = NULL;
+    env_cond_deinit(&n->clock_keeper_wake);
 }
 
 uint64_t node_clock_bound_us(const struct node *n)

@@ -218,6 +218,7 @@ void node_stop(struct node *n, uint64_t grace_us)
     close_replication(n, grace_us > 0);
     rpc_stop(n->rpc);
     fiber_stop(n->upkeep);
+    node_clock_stop(n);
     if (n->engine != NULL)
         metrics_remove(n->metrics, engine_metrics(n->engine));
     engine_close(n->engine);

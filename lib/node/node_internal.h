@@ -39,6 +39,8 @@ struct node {
     hlc_ts               clock_bound;         /* the largest requested */
     hlc_ts               clock_bound_durable; /* the largest written */
     unsigned             clock_writers;       /* fibers waiting for that write */
+    struct fiber        *clock_keeper;        /* renews the bound on a slow disk */
+    struct env_cond      clock_keeper_wake;
     struct tls          *tls; /* of all three ports; NULL: the node has no certificates */
     struct certs        *certs;
     struct rpc          *rpc; /* does not listen for a store in memory */
@@ -110,6 +112,7 @@ void node_on_cluster_change(void *ctx, uint64_t node_id, const char *setting);
 /* Returns when the clock has passed every timestamp that the previous incarnation may have
  * issued. */
 status MAY_YIELD node_clock_start(struct node *n) MUST_CHECK;
+void MAY_YIELD   node_clock_stop(struct node *n);
 /* Resume a clock that has stopped after a jump, once most nodes agree with it. */
 void             node_clock_watch(struct node *n);
 

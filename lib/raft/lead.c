@@ -487,7 +487,8 @@ static void tick_peer(struct raft *r, struct progress *p)
  * lease in this term any longer, so it steps down. */
 static void tick_transfer(struct raft *r)
 {
-    if (r->lead->transfer_to == RAFT_NONE || ++r->lead->transfer_ticks < 2 * raft_round_ticks(r))
+    if (r->lead->transfer_to == RAFT_NONE ||
+        !raft_writes_are_overdue(r, ++r->lead->transfer_ticks, 2 * raft_round_ticks(r)))
         return;
     r->lead->transfer_to = RAFT_NONE;
     if (r->lead->abdicated)
@@ -504,16 +505,24 @@ static uint64_t leadership_value(const struct raft *r, const struct progress *p)
     return until_value(r, p);
 }
 
+/* Only slow disks keep an unsupported leader from stepping down. Its retries would then keep the
+ * followers that have ended their support from electing another. */
+static bool may_retry(const struct raft *r, const struct progress *p)
+{
+    return r->lead->ticks_alone == 0 || r->lead->ticks_alone < 2 * raft_round_ticks(r) ||
+           r->driver->supported_until(r->driver->ctx, p->id, RAFT_ANY_EPOCH) != 0;
+}
+
 void raft_lead_tick(struct raft *r)
 {
     if (raft_quorum(r, leadership_value) > 0) {
         r->lead->ticks_alone = 0;
-    } else if (++r->lead->ticks_alone >= 2 * raft_round_ticks(r)) {
+    } else if (raft_writes_are_overdue(r, ++r->lead->ticks_alone, 2 * raft_round_ticks(r))) {
         raft_become_follower(r, r->hard.term, RAFT_NONE);
         return;
     }
     for (size_t i = 0; i < r->lead->peer_count; i++) {
-        if (r->lead->peers[i].id != r->id)
+        if (r->lead->peers[i].id != r->id && may_retry(r, &r->lead->peers[i]))
             tick_peer(r, &r->lead->peers[i]);
     }
     tick_transfer(r);

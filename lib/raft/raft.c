@@ -89,7 +89,7 @@ struct raft_message *raft_send(struct raft *r, enum raft_message_type type, uint
     return &o->items[o->count++];
 }
 
-/* ---- distance ---- */
+/* ---- distance and slow disks ---- */
 
 static uint32_t rtt_ticks(const struct raft *r, uint64_t id)
 {
@@ -121,6 +121,12 @@ uint32_t raft_retry_ticks(const struct raft *r, uint64_t id)
     return r->retry_ticks + 2 * rtt_ticks(r, id);
 }
 
+bool raft_writes_are_overdue(const struct raft *r, uint32_t ticks, uint32_t timeout)
+{
+    return ticks >= timeout && (r->driver->disk_ticks == NULL ||
+                                ticks - timeout >= r->driver->disk_ticks(r->driver->ctx));
+}
+
 /* ---- followers ---- */
 
 /* A random number from `ticks` to twice that, so that replicas which begin to wait together do not
@@ -134,6 +140,7 @@ static void set_timeout(struct raft *r, uint32_t ticks)
 {
     r->ticks = 0;
     r->timeout = random_ticks(r, ticks);
+    r->election = ELECTION_NONE;
 }
 
 /* Wait longer after each failed campaign: this replica may have been removed, or its group may have
@@ -191,6 +198,7 @@ void raft_wait_for_campaign(struct raft *r, uint32_t ticks)
 {
     raft_become_follower(r, r->hard.term, RAFT_NONE);
     set_timeout(r, MAX(ticks, backoff_ticks(r)));
+    r->election = ELECTION_EXPECTED;
 }
 
 bool raft_is_staying(const struct raft *r, uint64_t id)
@@ -352,6 +360,7 @@ static void begin_pre_vote(struct raft *r)
 void raft_begin_campaign(struct raft *r, bool by_transfer)
 {
     begin_round(r, RAFT_CANDIDATE);
+    r->election = ELECTION_VOTED;
     r->by_transfer = by_transfer;
     r->hard.term++;
     r->hard.vote = r->id;
@@ -393,6 +402,7 @@ void raft_count_votes(struct raft *r)
     } else if (raft_quorum(r, possible_vote_value) ==
                0) { /* lost: no need to wait for the others */
         r->timeout = MIN(r->timeout, r->ticks + random_ticks(r, backoff_ticks(r)));
+        r->election = ELECTION_NONE;
     }
 }
 
@@ -499,7 +509,10 @@ void raft_tick(struct raft *r)
     } else if (raft_is_bound(r)) {
         r->ticks = 0;
     } else if (++r->ticks >= r->timeout || (is_alone(r) && r->role == RAFT_FOLLOWER)) {
-        miss_leader(r);
+        if (r->election == ELECTION_NONE || raft_writes_are_overdue(r, r->ticks, r->timeout))
+            miss_leader(r);
+        else if (r->role == RAFT_CANDIDATE && r->asked && r->ticks % raft_round_ticks(r) == 0)
+            ask_all(r, RAFT_VOTE, r->hard.term); /* a lost request must not cost the whole wait */
     }
 }
 

@@ -103,6 +103,9 @@ struct raft_driver {
     /* The round-trip time to the store of replica `id`, in ticks; 0 for a nearby one. It is added
      * to the timeouts for responses. NULL: all are nearby. */
     uint32_t (*rtt_ticks)(void *ctx, uint64_t id);
+    /* How much longer a write here and then one on a quorum may take because disks are slow. It is
+     * added to timeouts that wait for writes, also while they run. NULL: disks are fast. */
+    uint32_t (*disk_ticks)(void *ctx);
 };
 
 /* Zero values select the defaults. */

@@ -37,6 +37,13 @@ struct raft_lead {
     bool abdicated; /* it asked another replica to campaign: no more lease in this term */
 };
 
+/* The election that a replica waits for. Slow disks extend its timeout. */
+enum raft_election {
+    ELECTION_NONE,
+    ELECTION_EXPECTED, /* another replica campaigns, and has not asked for a vote yet */
+    ELECTION_VOTED,    /* for itself or for another */
+};
+
 struct raft {
     struct heap              *heap;
     const struct raft_driver *driver;
@@ -47,6 +54,7 @@ struct raft {
     uint32_t bugs;
 
     enum raft_role         role;
+    enum raft_election     election;
     struct raft_hard_state hard;           /* current */
     struct raft_hard_state durable;        /* on disk */
     uint64_t               commit_written; /* perhaps not synced */
@@ -123,6 +131,8 @@ uint32_t raft_rtt_ticks(const struct raft *r);
 uint32_t raft_round_ticks(const struct raft *r);
 /* How long to wait for the response of one replica. */
 uint32_t raft_retry_ticks(const struct raft *r, uint64_t id);
+/* Whether `ticks` have reached a timeout that slow disks extend. */
+bool     raft_writes_are_overdue(const struct raft *r, uint32_t ticks, uint32_t timeout);
 /* Give another replica's campaign this much time. */
 void     raft_wait_for_campaign(struct raft *r, uint32_t ticks);
 /* Follow `leader`, of this term, and be bound to it while this store supports its store. */

@@ -51,6 +51,14 @@ static bool goes_first(const struct raft *r, const struct raft_message *m)
            (m->log_term != r->last_term || m->index != r->last || m->context > r->lead->lot);
 }
 
+/* A pre-vote needs no write. On slow disks it would overtake every election, and begin the next
+ * one before the votes of this term are durable. */
+static bool defends_election(const struct raft *r, const struct raft_message *m)
+{
+    return r->election == ELECTION_VOTED && r->hard.vote != m->from &&
+           !raft_writes_are_overdue(r, r->ticks, 0);
+}
+
 static void step_pre_vote(struct raft *r, const struct raft_message *m)
 {
     bool reject;
@@ -63,7 +71,7 @@ static void step_pre_vote(struct raft *r, const struct raft_message *m)
     }
     if (m->term > r->hard.term && m->from == r->leader)
         raft_become_follower(r, r->hard.term, RAFT_NONE);
-    reject = m->term <= r->hard.term || !is_up_to_date(r, m);
+    reject = m->term <= r->hard.term || !is_up_to_date(r, m) || defends_election(r, m);
     if (!reject && (r->role == RAFT_FOLLOWER || goes_first(r, m)))
         raft_wait_for_campaign(r, 2 * r->election_ticks + raft_rtt_ticks(r));
     answer_vote(r, m, RAFT_PRE_VOTE_ACK, reject);
@@ -79,6 +87,7 @@ static void step_vote(struct raft *r, const struct raft_message *m)
         return;
     }
     raft_wait_for_campaign(r, raft_round_ticks(r)); /* for two disk writes and two messages */
+    r->election = ELECTION_VOTED;
     r->hard.vote = m->from;
     r->vote_owed = true; /* raft_ready() sends it once it is durable */
 }
@@ -230,8 +239,10 @@ static bool step_new(struct raft *r, const struct raft_message *m)
         raft_become_follower(r, m->term, RAFT_NONE);
         return true;
     }
-    if (m->reject && r->role != RAFT_FOLLOWER)
+    if (m->reject && r->role != RAFT_FOLLOWER) {
         raft_become_follower(r, m->term, RAFT_NONE);
+        r->election = ELECTION_EXPECTED; /* the sender may be writing its own vote */
+    }
     return false;
 }
 

@@ -3,6 +3,7 @@
  * Senders append to `out`. The writer takes all of it in one step, so everything that any fibers
  * sent in one time slice shares a write. A channel without a connection is a loopback to this node:
  * it reads what it writes. */
+#include "env/disk_stall.h"
 #include "env/spans.h"
 #include "rpc/rpc.pb-c.h"
 #include "rpc/rpc_internal.h"
@@ -504,24 +505,34 @@ static status await_capacity(struct channel *ch, size_t size, uint64_t deadline_
                       (unsigned long long)ch->peer.node_id);
 }
 
+/* Disks may become slow while the call is pending, so this is computed at each timeout. */
+static bool extend_deadline(struct env *env, const struct request *q, uint64_t *deadline_us)
+{
+    if (!q->may_commit)
+        return false;
+    *deadline_us = q->deadline_us + env_commit_delay_us(env);
+    return *deadline_us > q->deadline_us && *deadline_us > env_mono_us(env);
+}
+
 /* Wait until the call is answered, its deadline passes, or the caller no longer needs it. */
 static status await_answer(struct channel *ch, struct call *c)
 {
     struct env             *env = ch->rpc->env;
     const struct request   *q = c->request;
     const struct rpc_watch *w = q->watch;
+    uint64_t                deadline_us = q->deadline_us;
 
     while (!c->done) {
         uint64_t look_us = w != NULL ? env_deadline(env, RPC_POLL_US) : 0;
-        bool     looks = look_us != 0 && (q->deadline_us == 0 || look_us < q->deadline_us);
-        status   st = env_wait(env, &c->answered, looks ? look_us : q->deadline_us);
+        bool     looks = look_us != 0 && (deadline_us == 0 || look_us < deadline_us);
+        status   st = env_wait(env, &c->answered, looks ? look_us : deadline_us);
 
-        if (!looks || status_code(st) != ST_TIMED_OUT) {
+        if (status_code(st) != ST_TIMED_OUT || !(looks || extend_deadline(env, q, &deadline_us))) {
             TRY_RETURN(st);
             continue;
         }
         st_clear(st);
-        if (w->should_abandon(w->ctx))
+        if (looks && w->should_abandon(w->ctx))
             return status_new(ST_TIMED_OUT, "the call was abandoned in favour of another node");
     }
     return STATUS_OK;

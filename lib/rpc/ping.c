@@ -4,6 +4,7 @@
  * a fixed rate, so a node with many of them pauses between their pings. A ping announces the pause
  * that may follow it, and the other side tolerates that much more silence. Any traffic ends the
  * pause. */
+#include "env/disk_stall.h"
 #include "rpc/reachability.h"
 #include "rpc/rpc_internal.h"
 
@@ -122,9 +123,10 @@ status ping_answer(struct channel *ch, const struct frame *f, slice payload)
 
 /* ---- silence ---- */
 
+/* When all disks become slow, the peer reads nothing until it has synced its clock's bound. */
 bool ping_tolerates_silence(struct channel *ch)
 {
-    uint64_t limit_us = RPC_SILENCE_US;
+    uint64_t limit_us = RPC_SILENCE_US + SYNCS_PER_WRITE * env_disk_delay_us(ch->rpc->env);
 
     if (ch->dialled && ch->ping.expects_from_us == UINT64_MAX)
         return true;

@@ -14,6 +14,8 @@ enum {
     CONNECT_TIMEOUT_US = 1000 * 1000,
     RETRY_MAX_US = 1000 * 1000,
     CALL_ROUND_TRIPS = 3, /* one for the response, two for lost packets or the callee's own calls */
+    /* A call with a shorter timeout is a probe, or an attempt that its caller repeats. */
+    COMMIT_TIMEOUT_LEAST_US = 1500 * 1000,
     LOG_INTERVAL_US = 10 * 1000 * 1000,
     DENIED_INTERVAL_US = 1000 * 1000,
 };
@@ -396,6 +398,7 @@ status rpc_call_watched(struct rpc *r, uint64_t node_id, enum rpc_method method,
 
     ASSERT(!on_worker());
     env_add_cross_region_waits(r->env, rpc_is_in_other_region(r, node_id));
+    q.may_commit = deadline_us >= start_us + COMMIT_TIMEOUT_LEAST_US;
     if (deadline_us != 0 && deadline_us < UINT64_MAX / 2)
         q.deadline_us += CALL_ROUND_TRIPS * rpc_distance_us(r, node_id);
     rpc_enter(r);

@@ -252,7 +252,8 @@ struct request {
     enum rpc_method                   method;
     const ProtobufCMessage           *message;
     uint64_t                          deadline_us;
-    const struct rpc_watch           *watch; /* may be NULL */
+    bool                              may_commit; /* slow disks extend the deadline */
+    const struct rpc_watch           *watch;      /* may be NULL */
     struct arena                     *arena;
     const ProtobufCMessageDescriptor *answer_type;
     ProtobufCMessage                 *answer;

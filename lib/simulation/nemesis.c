@@ -21,6 +21,7 @@ enum {
     CLOCK_US = HLC_MAX_OFFSET_US * 2 / 5, /* maximum offset from the true time */
     DRIFT_PPM = 300,
     DISK_SLOWER = 30,
+    SYNC_DELAY_US = 2 * SECOND_US,
 };
 
 static struct member *any_member(struct simulation *s)
@@ -241,10 +242,38 @@ static void rein_in_clocks(struct simulation *s)
 
 /* ---- disks ---- */
 
+static void end_sync_delay(struct sim *sim, void *member)
+{
+    struct member *m = member;
+
+    (void)sim;
+    m->disk.sync_delay_us = 0;
+    sim_disk_set_faults(m->machine, &m->disk);
+}
+
+/* Throttle one disk, or with NULL all disks, for a few seconds. Short delays are likelier. */
+static void delay_syncs(struct simulation *s, const struct member *only)
+{
+    uint64_t us = (uint64_t)SYNC_DELAY_US >> below(s, 6), for_us = us + below(s, PAUSE_US);
+
+    for (struct member *m = s->members; m < s->members + s->member_count; m++) {
+        if (only != NULL && m != only)
+            continue;
+        simulation_say(s, "syncs of %s take %llu us", member_name(m), (unsigned long long)us);
+        m->disk.sync_delay_us = us;
+        sim_disk_set_faults(m->machine, &m->disk);
+        sim_after_us(s->sim, for_us, end_sync_delay, m);
+    }
+}
+
 static void slow_disk(struct simulation *s)
 {
     struct member *m = any_member(s);
 
+    if (below(s, 3) == 0) {
+        delay_syncs(s, below(s, 2) == 0 ? m : NULL);
+        return;
+    }
     m->disk.latency_factor = 1 + below(s, DISK_SLOWER);
     simulation_say(s, "the disk of %s is %llu times slower", member_name(m),
                    (unsigned long long)m->disk.latency_factor);

@@ -274,7 +274,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     static struct world world; /* lines behind the end of its log may be of an earlier run */
     struct world       *w = &world;
     struct raft_driver driver = {w,         log_first, log_last, log_term, support, supported_until,
-                                 reachable, lost,      NULL};
+                                 reachable, lost,      NULL,     NULL};
     struct raft_conf   conf;
     struct raft_options o = {.id = 1, .seed = 1, .conf = &conf, .applied = 1, .driver = &driver};
 

@@ -44,6 +44,24 @@ finds() { grep -qx "$2" <(findings "$1"); }
     linera-chaos heal 3>&-
 }
 
+@test "with slow disks on all nodes, reads and commits continue, nodes stay ready, and doctor names the disks" {
+    local ms node rows=100
+    three_nodes
+    names_all() { [ "$(findings 1 | grep -c '^slow-disk [123]$')" = 3 ]; }
+    for ms in 300 2000; do
+        for node in 1 2 3; do
+            curl -sf -d "{\"kind\": \"disk-slow\", \"ms\": $ms}" "http://$(http_of "$node")/api/v1/faults"
+        done
+        for node in 1 2 3; do
+            PGCONNECT_TIMEOUT=60 on "$node" "insert into t values ($((++rows)))"
+            [ "$(PGCONNECT_TIMEOUT=60 on $((node % 3 + 1)) 'select count(*) from t')" = "$rows" ]
+        done
+        until_true 60 names_all
+        until_true 30 ready_says 2 '"ready"'
+    done
+    linera-chaos heal 3>&-
+}
+
 @test "a disk that turns very slow under writes never blocks the worker, and its node is named and stays not ready" {
     three_nodes
     on 1 'create table w (a int)'

@@ -6,6 +6,7 @@
 #include "cluster/settings.h"
 #include "env/cpu.h"
 #include "kv/switches.h"
+#include "range/replica/slow_disk.h"
 #include "rpc/version.h"
 #include "storage/history.h"
 #include "storage/block_slice.h"
@@ -90,7 +91,7 @@ static void note_state(const struct placement *p, const struct cluster_node *n,
 
     out->live = silence < LIVE_SILENCE_US;
     out->dead = silence != UINT64_MAX && silence > p->settings.dead_after_us;
-    out->draining = n->state == NODE_DRAINING;
+    out->draining = n->state == NODE_DRAINING || store_has_slow_disk(p->o.store, n->id);
     out->leaving = n->state >= NODE_DECOMMISSIONING;
 }
 

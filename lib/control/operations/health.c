@@ -55,10 +55,10 @@ static status check_able(const struct control_plane *p)
         return status_new(ST_CANNOT_CONNECT_NOW, "the store has stopped");
     if (hlc_is_stopped(p->clock))
         return status_new(ST_CANNOT_CONNECT_NOW, "the clock has stopped after a jump");
-    if (sync_us >= STALLED_SYNC_US)
+    if (env_disk_is_stalled(p->env))
         return status_new(ST_CANNOT_CONNECT_NOW, "the disk stalls: a sync of the log takes %llu ms",
                           (unsigned long long)sync_us / 1000);
-    if (waited_us >= STALLED_COMMIT_US)
+    if (waited_us >= STALLED_COMMIT_US + SYNCS_PER_WRITE * env_peer_disk_delay_us(p->env))
         return status_new(ST_CANNOT_CONNECT_NOW,
                           "the store stalls: a commit has waited for %llu ms",
                           (unsigned long long)waited_us / 1000);

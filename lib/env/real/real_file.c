@@ -361,7 +361,6 @@ static void write_job(void *arg)
         atomic_store(&io->env->pace.slow_until_us, now_us + DISK_SLOW_MEMORY_US);
 }
 
-/* A write without a sync says something about the disk only if it is slow. */
 static void log_job(void *arg)
 {
     struct env_io       *io = arg;
@@ -370,11 +369,7 @@ static void log_job(void *arg)
 
     atomic_store(&pace->sync_began_us, began_us);
     write_job(io);
-    if (io->kind == IO_SYNC || (io->file->flags & ENV_DSYNC) != 0 ||
-        env_mono_us(io->env) - began_us > DISK_SLOW_US)
-        atomic_store(&pace->earlier_sync_us,
-                     atomic_exchange(&pace->last_sync_us, env_mono_us(io->env) - began_us));
-    atomic_store(&pace->sync_began_us, 0);
+    disk_latency_end(pace, io, env_mono_us(io->env) - began_us);
 }
 
 static env_job_fn *job_for(const struct env_io *io, enum env_pool pool)

@@ -134,6 +134,7 @@ struct sim_disk_faults {
     uint64_t misdirect_at;   /* this write lands at another offset of the same file */
     uint64_t space_max;      /* disk capacity in bytes; 0: unlimited */
     uint64_t latency_factor; /* multiplies the latencies; 0 and 1: normal speed */
+    uint64_t sync_delay_us;  /* added to each sync for which a fiber yields */
     bool     syncs_lie;      /* every sync succeeds but makes nothing durable */
 };
 

@@ -343,14 +343,18 @@ static ptrdiff_t io_do(struct sim_node *node, struct env_io *io, const char *pat
 
 /* ---- time and crashes ---- */
 
+static bool is_sync(const struct env_io *io)
+{
+    return io->kind == IO_SYNC || io->kind == IO_SYNC_DIR ||
+           (io->kind == IO_WRITE && (io->file->flags & ENV_DSYNC));
+}
+
 static uint64_t io_latency_us(struct sim_node *node, const struct env_io *io)
 {
     const struct sim_options *o = &node->sim->options;
     struct prng              *rng = &node->sim->rng;
-    bool                      sync = io->kind == IO_SYNC || io->kind == IO_SYNC_DIR ||
-                (io->kind == IO_WRITE && (io->file->flags & ENV_DSYNC));
-    uint64_t us = sync ? sim_between(rng, o->sync_latency_min_us, o->sync_latency_max_us)
-                       : sim_between(rng, o->disk_latency_min_us, o->disk_latency_max_us);
+    uint64_t us = is_sync(io) ? sim_between(rng, o->sync_latency_min_us, o->sync_latency_max_us)
+                              : sim_between(rng, o->disk_latency_min_us, o->disk_latency_max_us);
 
     return us * MAX(node->faults.latency_factor, (uint64_t)1);
 }
@@ -363,7 +367,20 @@ static void crash_in_io(struct sim_node *node, struct env_io *io)
     sim_crash_self(node, node->crash_at_io_how);
 }
 
-static void pass_time(struct env *env, uint64_t us, enum env_pool pool)
+static void await_disk(struct env *env, const struct env_io *io, uint64_t us, enum env_pool pool)
+{
+    bool is_log = pool == ENV_POOL_LOG_SYNC && (io->kind == IO_WRITE || io->kind == IO_SYNC);
+
+    if (is_sync(io))
+        us += sim_node_of(env)->faults.sync_delay_us;
+    if (is_log)
+        atomic_store(&env->pace.sync_began_us, env_mono_us(env));
+    sim_hold(env, us);
+    if (is_log)
+        disk_latency_end(&env->pace, io, us);
+}
+
+static void pass_time(struct env *env, const struct env_io *io, uint64_t us, enum env_pool pool)
 {
     struct sim *s = sim_node_of(env)->sim;
 
@@ -372,7 +389,7 @@ static void pass_time(struct env *env, uint64_t us, enum env_pool pool)
     if (pool == ENV_INLINE || env->no_yield > 0)
         s->now_us += us; /* no other fiber runs meanwhile */
     else
-        sim_hold(env, us);
+        await_disk(env, io, us, pool);
 }
 
 void sim_io(struct env *env, struct env_io *io, enum env_pool pool)
@@ -389,7 +406,7 @@ void sim_io(struct env *env, struct env_io *io, enum env_pool pool)
     serial = node->disk->serial;
     sim_trace(node->sim, TRACE_IO, node, (uint64_t)io->kind << 32 | (uint32_t)pool,
               (uint64_t)io->result ^ io->offset << 20);
-    pass_time(env, io_latency_us(node, io), pool);
+    pass_time(env, io, io_latency_us(node, io), pool);
     sim_disk_finish_sync(node, io, path, serial_before, serial);
     heap_free(path);
     heap_free(path_to);

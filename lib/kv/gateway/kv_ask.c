@@ -4,6 +4,7 @@
  * a hint: a store that does not hold the lease refuses the request, and names the leaseholder if it
  * knows it. */
 #include "base/assert.h"
+#include "env/disk_stall.h"
 #include "env/spans.h"
 #include "range/keys.h"
 #include "kv/bulk.h"
@@ -39,7 +40,7 @@ status attempt_pause(struct kv *kv, struct attempts *t, slice key)
 
     if (t->give_up_us == 0)
         t->give_up_us = now_us + kv->options.retry_timeout_us;
-    else if (now_us >= t->give_up_us)
+    else if (now_us >= t->give_up_us + 2 * env_commit_delay_us(kv->env))
         return nobody_answers(kv, key);
     t->pause_us = t->pause_us == 0 ? MS / 2 : MIN(2 * t->pause_us, (uint64_t)PAUSE_MAX_US);
     return env_sleep_us(kv->env, t->pause_us / 2 + env_rand_below(kv->env, t->pause_us));

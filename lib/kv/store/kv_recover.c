@@ -1,6 +1,7 @@
 /* Recovers multi-range commits whose coordinator has failed. The store finds their records, and its
  * gateway contacts the other parts. A staged part probes for the decision, a prepared part queries
  * the anchor range, and an anchor range resolves its parts. */
+#include "env/disk_stall.h"
 #include "kv/store/eval/eval_internal.h"
 #include "kv/store/kv_store.h"
 
@@ -39,6 +40,11 @@ static bool is_older(const struct sweep *s, hlc_ts made, uint64_t age_us)
     return hlc_wall_us(s->now) >= hlc_wall_us(made) + age_us;
 }
 
+static bool is_left_behind(const struct sweep *s, hlc_ts made)
+{
+    return is_older(s, made, LEFT_BEHIND_US + env_commit_delay_us(s->store->env));
+}
+
 static void add(struct sweep *s, struct leftover l, uint64_t *looked_us)
 {
     const slice *others = l.others;
@@ -61,10 +67,8 @@ static bool needs_recovery(const struct sweep *s, const struct durable_latch *p)
     if (p->is_busy || p->kind == DURABLE_SPAN)
         return false;
     if (p->state == PART_LATCHED || p->state == PART_STAGED || p->state == PART_DOUBTFUL)
-        return (p->is_restored && p->kind == DURABLE_STAGED) ||
-               is_older(s, p->made, LEFT_BEHIND_US);
-    return p->state == PART_COMMITTED && !p->is_resolved_everywhere &&
-           is_older(s, p->made, LEFT_BEHIND_US);
+        return (p->is_restored && p->kind == DURABLE_STAGED) || is_left_behind(s, p->made);
+    return p->state == PART_COMMITTED && !p->is_resolved_everywhere && is_left_behind(s, p->made);
 }
 
 static void find_leftovers(struct sweep *s, struct evaluator *e)
@@ -85,8 +89,7 @@ static void find_leftovers(struct sweep *s, struct evaluator *e)
     LIST_FOR_EACH (it, &e->decisions) {
         struct decision *d = CONTAINER_OF(it, struct decision, link);
 
-        if (!d->done && !d->is_resolved_everywhere && d->ts != 0 &&
-            is_older(s, d->made, LEFT_BEHIND_US))
+        if (!d->done && !d->is_resolved_everywhere && d->ts != 0 && is_left_behind(s, d->made))
             add(s,
                 (struct leftover){s->store, RECORD_DECISION, d->txn_id, d->anchor, d->parts,
                                   d->part_count, d->ts, NULL},

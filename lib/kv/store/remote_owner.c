@@ -4,6 +4,7 @@
  * removed when its gateway reports the end of the transaction, omits it from a periodic report,
  * restarts, or is silent for too long. */
 #include "base/assert.h"
+#include "env/disk_stall.h"
 #include "kv/store/kv_store.h"
 #include "kv/store/durable/stage.h"
 
@@ -267,6 +268,12 @@ static bool is_silent(const struct kv_store *store, const struct remote_gateway 
     return env_mono_us(store->env) - g->heard_us > us;
 }
 
+/* A node whose disk has just become slow reads its messages late. */
+static uint64_t read_delay_us(const struct kv_store *store)
+{
+    return SYNCS_PER_WRITE * env_disk_delay_us(store->env);
+}
+
 static bool has_silent_gateway(const struct remote_owner *v, const void *arg)
 {
     const struct kv_store       *store = arg;
@@ -285,7 +292,7 @@ void review_gateways(struct kv_store *store)
         struct remote_gateway *g = value;
 
         store->has_old_peers |= g->is_old && !is_silent(store, g, SILENCE_US);
-        if (g->is_dismissed || !is_silent(store, g, KEEP_US))
+        if (g->is_dismissed || !is_silent(store, g, KEEP_US + read_delay_us(store)))
             continue;
         g->is_dismissed = true;
         g->kept_from = next_epoch(store);
@@ -338,7 +345,7 @@ hlc_ts remote_owners_oldest_read(const struct kv_store *store)
     if (misses_first_report(store))
         return 0;
     while (umap_next(&store->gateways, &pos, &node, &g)) {
-        if (!is_silent(store, g, SILENCE_US))
+        if (!is_silent(store, g, SILENCE_US + read_delay_us(store)))
             oldest = MIN(oldest, ((const struct remote_gateway *)g)->oldest_read);
     }
     return oldest;

@@ -15,8 +15,11 @@
 #include "base/assert.h"
 #include "base/hmap.h"
 #include "base/log.h"
+#include "env/disk_stall.h"
+#include "raft/quorum.h"
 #include "range/replica/raft.pb-c.h"
 #include "rpc/distance.h"
+#include "rpc/reachability.h"
 #include "rpc/version.h"
 
 enum {
@@ -30,30 +33,44 @@ enum {
         30 * 1000 * 1000, /* then the persisted value may decrease; longer than any support */
     REMEMBER_RETRY_US = 1000 * 1000,
     HEARTBEATS_PER_ROUND_TRIP = 3, /* to a distant store */
+    VERSION_DISK_DELAY = 4,
+    /* A disk is slow if its delay is at least this, and SLOW_FACTOR times the median. */
+    SLOW_DELAY_US = 200 * 1000,
+    SLOW_FACTOR = 4,
+    SLOW_AFTER_US = 3 * 1000 * 1000, /* a single stall moves no leases */
+    HEALTHY_AFTER_US = 10 * 1000 * 1000,
+};
+
+/* The disk of this store or of another. */
+struct disk {
+    uint64_t delay_us;
+    bool     is_slow;
+    uint64_t differs_us; /* since when its delay contradicts `is_slow`; 0: it does not */
 };
 
 /* Another node's store. */
 struct peer {
-    uint64_t node_id;
-    unsigned watchers;
-    bool     is_active;   /* it is in `peers` */
-    uint64_t incarnation; /* the last one that was heard; 0: none */
-    uint64_t heard_us;    /* when */
-    bool     is_reachable, is_full;
+    uint64_t    node_id;
+    unsigned    watchers;
+    bool        is_active;   /* it is in `peers` */
+    uint64_t    incarnation; /* the last one that was heard; 0: none */
+    uint64_t    heard_us;    /* when */
+    bool        is_reachable, is_full;
+    struct disk disk;
     /* Its support for this store. */
-    uint64_t their_epoch;
-    uint64_t seen_epoch;     /* valid at the last liveness_support_has_changed(); 0: none */
-    uint64_t their_sent_us;  /* of the last heartbeat that it answered */
-    uint64_t their_extra_us; /* of that grant */
-    uint64_t offered_us;     /* extra time in its last response, with or without a grant */
-    uint64_t sent_us;        /* of the last heartbeat */
-    uint64_t answer_us;      /* from a heartbeat to its response, smoothed */
-    uint64_t answered_us;    /* when the last response arrived */
+    uint64_t    their_epoch;
+    uint64_t    seen_epoch;     /* valid at the last liveness_support_has_changed(); 0: none */
+    uint64_t    their_sent_us;  /* of the last heartbeat that it answered */
+    uint64_t    their_extra_us; /* of that grant */
+    uint64_t    offered_us;     /* extra time in its last response, with or without a grant */
+    uint64_t    sent_us;        /* of the last heartbeat */
+    uint64_t    answer_us;      /* from a heartbeat to its response, smoothed */
+    uint64_t    answered_us;    /* when the last response arrived */
     /* This store's support for it. */
-    bool     is_supported;
-    uint64_t epoch, given_until_us;
-    uint64_t extra_until_us; /* the end of the grants with extra time */
-    hlc_ts   read_limit;
+    bool        is_supported;
+    uint64_t    epoch, given_until_us;
+    uint64_t    extra_until_us; /* the end of the grants with extra time */
+    hlc_ts      read_limit;
 };
 
 struct liveness {
@@ -67,6 +84,7 @@ struct liveness {
     struct umap             by_id;          /* node id -> struct peer */
     struct peer           **peers;          /* those that are watched, supported or reachable */
     size_t                  peer_count, peer_capacity;
+    struct disk             disk;
     struct fiber           *fiber;
     struct env_cond         wake;
     bool                    is_due; /* send heartbeats now, not at the next interval */
@@ -95,6 +113,24 @@ static uint64_t extra_us(const struct liveness *l, const struct peer *p)
 static uint64_t silence_max_us(const struct liveness *l, const struct peer *p)
 {
     return l->o.support_us + extra_us(l, p);
+}
+
+/* A message is read only once the clock's durable bound is above its timestamp. So when this disk
+ * becomes slow, healthy peers seem silent for a few syncs. A closed connection is not explained by
+ * that. */
+static uint64_t read_delay_us(const struct liveness *l, const struct peer *p)
+{
+    uint64_t us = env_disk_delay_us(l->env);
+
+    return us > 0 && rpc_is_connected(l->o.rpc, p->node_id) ? SYNCS_PER_WRITE * us : 0;
+}
+
+/* Whether `until_us` has passed, so that a message which arrived before it would have been read. */
+static bool is_overdue(const struct liveness *l, const struct peer *p, uint64_t until_us)
+{
+    uint64_t now_us = env_mono_us(l->env);
+
+    return now_us >= until_us && now_us - until_us >= read_delay_us(l, p);
 }
 
 static uint64_t on_any_clock(uint64_t us)
@@ -265,7 +301,7 @@ enum peer_health liveness_health(const struct liveness *l, uint64_t node_id)
         return PEER_UNKNOWN;
     /* A leader that has died must count as silent as soon as its support has lapsed. */
     limit_us = p->is_supported ? silence_max_us(l, p) : silence_max_us(l, p) / 2;
-    return env_mono_us(l->env) - p->answered_us < limit_us ? PEER_ALIVE : PEER_SILENT;
+    return is_overdue(l, p, p->answered_us + limit_us) ? PEER_SILENT : PEER_ALIVE;
 }
 
 bool liveness_may_vote(const struct liveness *l)
@@ -299,7 +335,7 @@ static void check_support(struct liveness *l, struct peer *p)
 {
     hlc_ts limit = p->read_limit;
 
-    if (!p->is_supported || env_mono_us(l->env) < p->given_until_us || !raise_clock(l, limit))
+    if (!p->is_supported || !is_overdue(l, p, p->given_until_us) || !raise_clock(l, limit))
         return;
     if (p->is_supported && env_mono_us(l->env) >= p->given_until_us && p->read_limit == limit)
         end_support(l, p);
@@ -371,6 +407,74 @@ static uint64_t grant_extra(struct liveness *l, uint64_t asked_us)
     return MIN(asked_us, l->extra_max_us);
 }
 
+/* ---- slow disks ---- */
+
+uint64_t liveness_disk_delay_us(const struct liveness *l, uint64_t node_id)
+{
+    const struct peer *p = peer_of(l, node_id);
+
+    if (node_id == l->o.node_id)
+        return env_disk_delay_us(l->env);
+    return p != NULL ? p->disk.delay_us : 0;
+}
+
+bool liveness_is_slow(const struct liveness *l, uint64_t node_id)
+{
+    const struct peer *p = peer_of(l, node_id);
+
+    if (node_id == l->o.node_id)
+        return l->peer_count > 0 && l->disk.is_slow;
+    return p != NULL && p->watchers > 0 && p->disk.is_slow;
+}
+
+/* The disk delay that most reachable peers have at least; `own_us` counts too unless it is NULL. */
+static uint64_t median_delay_us(const struct liveness *l, const uint64_t *own_us)
+{
+    uint64_t *delays = heap_must_alloc(env_heap(l->env), l->peer_count + 1, sizeof *delays), us;
+    size_t    count = 0;
+
+    if (own_us != NULL)
+        delays[count++] = *own_us;
+    for (size_t i = 0; i < l->peer_count; i++) {
+        if (l->peers[i]->is_reachable)
+            delays[count++] = l->peers[i]->disk.delay_us;
+    }
+    us = count > 0 ? quorum_reached(delays, count) : 0;
+    heap_free(delays);
+    return us;
+}
+
+static void classify_disk(const struct liveness *l, struct disk *d, uint64_t median_us)
+{
+    bool seems_slow = d->delay_us >= SLOW_DELAY_US && d->delay_us >= SLOW_FACTOR * median_us;
+
+    if (median_us >= SLOW_DELAY_US && d->delay_us < 2 * median_us)
+        d->is_slow = false; /* the others have become as slow */
+    if (seems_slow == d->is_slow) {
+        d->differs_us = 0;
+    } else if (d->differs_us == 0) {
+        d->differs_us = env_mono_us(l->env);
+    } else if (env_mono_us(l->env) - d->differs_us >=
+               (seems_slow ? SLOW_AFTER_US : HEALTHY_AFTER_US)) {
+        d->is_slow = seems_slow;
+        d->differs_us = 0;
+    }
+}
+
+static void compare_disks(struct liveness *l)
+{
+    uint64_t median_us;
+
+    l->disk.delay_us = env_disk_delay_us(l->env);
+    if (!rpc_has_version(l->o.rpc, VERSION_DISK_DELAY))
+        return;
+    env_set_peer_disk_delay_us(l->env, median_delay_us(l, NULL));
+    median_us = median_delay_us(l, &l->disk.delay_us);
+    classify_disk(l, &l->disk, median_us);
+    for (size_t i = 0; i < l->peer_count; i++)
+        classify_disk(l, &l->peers[i]->disk, median_us);
+}
+
 /* ---- messages ---- */
 
 /* Support counts from when it was requested. If the response takes nearly as long as the support
@@ -392,6 +496,14 @@ static void note_answer(const struct liveness *l, struct peer *p, const Kv__Hear
     p->answer_us = (p->answer_us * (SMOOTHING - 1) + us) / SMOOTHING;
 }
 
+static void send_with_disk_state(const struct liveness *l, const struct peer *p, Kv__Heartbeat *m)
+{
+    m->is_full = l->o.is_full(l->o.ctx);
+    if (rpc_has_version(l->o.rpc, VERSION_DISK_DELAY))
+        m->disk_delay_us = l->disk.delay_us;
+    rpc_send(l->o.rpc, p->node_id, RPC_LIVENESS, &m->base);
+}
+
 static void send_heartbeat(struct liveness *l, struct peer *p)
 {
     Kv__Heartbeat m = KV__HEARTBEAT__INIT;
@@ -403,11 +515,11 @@ static void send_heartbeat(struct liveness *l, struct peer *p)
     l->asked_until_us[0] = MAX(l->asked_until_us[0], now_us + l->o.support_us + m.extra_us);
     m.read_limit = limit_after(l, hlc_peek(l->o.clock));
     /* A store that cannot receive, or cannot write, must not remain leader just because it can
-     * send. */
+     * send. But a peer whose disk is as slow would be no better as leader. */
     m.asks = p->incarnation != 0 && now_us - p->heard_us < silence_max_us(l, p) &&
-             is_timely(l, p) && l->o.is_fit(l->o.ctx);
-    m.is_full = l->o.is_full(l->o.ctx);
-    rpc_send(l->o.rpc, p->node_id, RPC_LIVENESS, &m.base);
+             is_timely(l, p) &&
+             l->o.is_fit(l->o.ctx, l->o.support_us + SYNCS_PER_COMMIT * p->disk.delay_us);
+    send_with_disk_state(l, p, &m);
 }
 
 static void answer(struct liveness *l, struct peer *p, const Kv__Heartbeat *asked, uint64_t epoch,
@@ -420,8 +532,7 @@ static void answer(struct liveness *l, struct peer *p, const Kv__Heartbeat *aske
     m.answer_sent_us = asked->sent_us;
     m.epoch = epoch;
     m.extra_us = granted_us;
-    m.is_full = l->o.is_full(l->o.ctx);
-    rpc_send(l->o.rpc, p->node_id, RPC_LIVENESS, &m.base);
+    send_with_disk_state(l, p, &m);
 }
 
 /* A restarted store leads nothing, so ending the support for its previous incarnation only requires
@@ -520,6 +631,7 @@ static void on_heartbeat(void *ctx, const struct rpc_peer *from, const ProtobufC
     if (p->incarnation != m->incarnation)
         return;
     activate_peer(l, p->node_id); /* again, after a possible yield */
+    p->disk.delay_us = MIN(m->disk_delay_us, (uint64_t)DISK_DELAY_MAX_US);
     note_heard(l, p);
     note_disk_full(l, p, m->is_full);
     if (m->answer_incarnation != 0) {
@@ -539,8 +651,11 @@ static void check_reachable(struct liveness *l, struct peer *p)
 {
     bool is_reachable = (p->watchers == 0 || rpc_is_connected(l->o.rpc, p->node_id)) &&
                         p->incarnation != 0 &&
-                        env_mono_us(l->env) - p->heard_us < silence_max_us(l, p);
+                        !is_overdue(l, p, p->heard_us + silence_max_us(l, p));
 
+    /* Two followers send each other nothing that would open the connection for Raft messages. */
+    if (p->watchers > 0 && !rpc_is_connected(l->o.rpc, p->node_id))
+        rpc_ping_soon(l->o.rpc, p->node_id);
     if (is_reachable == p->is_reachable)
         return;
     p->is_reachable = is_reachable;
@@ -578,6 +693,8 @@ static void drop_former_peers(struct liveness *l)
             l->peers[count++] = p;
     }
     l->peer_count = count;
+    if (count == 0)
+        env_set_peer_disk_delay_us(l->env, 0);
 }
 
 static uint64_t sooner(uint64_t a_us, uint64_t b_us)
@@ -586,11 +703,12 @@ static uint64_t sooner(uint64_t a_us, uint64_t b_us)
 }
 
 /* The time of the next work; 0: wait for a signal. Support that cannot end because the clock is
- * stuck is retried a little later. */
+ * stuck or the disk is slow is retried a little later. */
 static uint64_t next_us(const struct liveness *l, uint64_t heartbeat_at_us)
 {
     uint64_t at_us = l->peer_count > 0 ? heartbeat_at_us : 0;
-    uint64_t soon_us = env_mono_us(l->env) + (l->clock_is_stuck ? CLOCK_RETRY_US : 1000);
+    uint64_t soon_us =
+        env_mono_us(l->env) + (l->clock_is_stuck || l->disk.delay_us > 0 ? CLOCK_RETRY_US : 1000);
 
     if (!l->may_vote)
         at_us = sooner(at_us, MAX(l->start_us + grace_us(l), soon_us));
@@ -611,6 +729,7 @@ static void live(struct env *env, void *arg)
         if (l->is_due || env_mono_us(env) >= heartbeat_at_us) {
             l->is_due = false;
             heartbeat_at_us = env_mono_us(env) + l->o.heartbeat_us;
+            compare_disks(l);
             send_heartbeats(l);
             drop_former_peers(l);
         }
@@ -722,5 +841,6 @@ void liveness_stop(struct liveness *l)
     fiber_join(l->fiber);
     if (l->extra_fiber != NULL)
         fiber_join(l->extra_fiber);
+    env_set_peer_disk_delay_us(l->env, 0);
     free_all(l);
 }

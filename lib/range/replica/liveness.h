@@ -11,6 +11,9 @@
  * Distant stores need longer support (docs/design/08-cluster.md). A heartbeat requests extra time,
  * and its response states how much of that is granted.
  *
+ * Slow disks never change how long support counts for the requester. A grantor with a slow disk
+ * only waits longer before it ends support that has expired.
+ *
  * Invariants. end_support() asserts the clock condition of the first, and liveness_check() the
  * second. No assertion covers the last two.
  * 1. Granted support ends only when it has expired by this store's clock, and this store's HLC is
@@ -37,8 +40,9 @@ struct liveness_options {
     uint64_t    extra_us;             /* the last value passed to `remember`, in any incarnation */
     /* Persist the extra time. */
     status (*MAY_YIELD remember)(void *ctx, uint64_t extra_us);
-    /* Whether this store is fit to lead. Called before each heartbeat. */
-    bool (*is_fit)(void *ctx);
+    /* Whether this store is fit to lead, if a log write may take that long.
+     * Called before each heartbeat. */
+    bool (*is_fit)(void *ctx, uint64_t write_max_us);
     /* Whether its log is out of disk space. Sent with each heartbeat. */
     bool (*is_full)(void *ctx);
     /* Called when support for or from that node's store begins or ends, when its reachability
@@ -70,6 +74,10 @@ bool     liveness_support_has_changed(struct liveness *l);
 bool     liveness_is_reachable(const struct liveness *l, uint64_t node_id);
 /* Whether that store last reported that its log is out of disk space. */
 bool     liveness_is_full(const struct liveness *l, uint64_t node_id);
+/* The disk delay (env/disk_stall.h) of this store, or the one that another last reported. */
+uint64_t liveness_disk_delay_us(const struct liveness *l, uint64_t node_id);
+/* As store_has_slow_disk(). */
+bool     liveness_is_slow(const struct liveness *l, uint64_t node_id);
 /* Microseconds since the last message from that store; UINT64_MAX: there never was one. */
 uint64_t liveness_silence_us(const struct liveness *l, uint64_t node_id);
 

@@ -3,6 +3,7 @@
 #include "range/replica/store_internal.h"
 
 #include "base/search.h"
+#include "range/replica/slow_disk.h"
 
 /* ---- driver callbacks ---- */
 
@@ -105,6 +106,7 @@ struct replica *replica_new(struct store *s, uint64_t range_id, uint64_t id,
                                      .supported_until = driver_supported_until,
                                      .reachable = driver_reachable,
                                      .lost = driver_lost,
+                                     .disk_ticks = replica_disk_ticks,
                                      .rtt_ticks = driver_rtt_ticks};
     list_init(&r->dirty);
     list_init(&r->ticking);

@@ -139,13 +139,13 @@ void store_fail(struct store *s, status reason)
     raft_log_stop(s->log, reason);
 }
 
-/* A store whose log write takes longer than a lease is not fit to lead. */
-static bool is_fit(void *ctx)
+/* A store whose log write takes longer than `write_max_us` is not fit to lead. */
+static bool is_fit(void *ctx, uint64_t write_max_us)
 {
     const struct store *s = ctx;
 
     return !s->is_stopped && !s->abdicates && !s->is_full &&
-           (s->write_from_us == 0 || env_mono_us(s->env) - s->write_from_us < s->o.support_us);
+           (s->write_from_us == 0 || env_mono_us(s->env) - s->write_from_us < write_max_us);
 }
 
 static bool is_full(void *ctx)

@@ -27,6 +27,7 @@
 #include "base/list.h"
 #include "base/log.h"
 #include "base/planted.h"
+#include "env/disk_stall.h"
 #include "range/intake.h"
 #include "range/replica/closed_ts.h"
 #include "range/replica/liveness.h"
@@ -256,10 +257,11 @@ static inline bool replica_is_halted(const struct replica *r)
 }
 
 /* The deadline for an operation that takes `us` within one region, and needs that many round
- * trips. */
+ * trips. Slow disks extend it. */
 static inline uint64_t store_deadline(const struct store *s, uint64_t us, unsigned round_trips)
 {
-    return env_deadline(s->env, us + round_trips * rpc_farthest_us(s->o.rpc));
+    return env_deadline(s->env,
+                        us + round_trips * rpc_farthest_us(s->o.rpc) + env_commit_delay_us(s->env));
 }
 
 static inline bool store_is_ending(const struct store *s)

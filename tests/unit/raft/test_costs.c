@@ -173,7 +173,7 @@ static void any_message(void **state)
     for (int attempt = 0; attempt < 2000; attempt++) {
         struct nonsense     n = {0};
         struct raft_driver  driver = {&n,        first_index, last_index, term_at, some_epoch,
-                                      some_time, always,      never,      NULL};
+                                      some_time, always,      never,      NULL,    NULL};
         struct raft_options o = {.id = 1, .seed = prng_next(&p), .conf = &conf, .driver = &driver};
         struct raft        *r;
 
@@ -198,7 +198,7 @@ static void snapshot_for_a_leader(void **state)
                            others = {.voters = {1, 2, 3}, .voter_count = 3};
     struct nonsense     n = {.last = 1, .terms = {0, 1}};
     struct raft_driver  driver = {&n,        first_index, last_index, term_at, some_epoch,
-                                  some_time, always,      never,      NULL};
+                                  some_time, always,      never,      NULL,    NULL};
     struct raft_options o = {.id = 1, .seed = 1, .conf = &alone, .driver = &driver, .applied = 1};
     struct raft_status  now;
     struct raft        *r;
@@ -231,7 +231,7 @@ static void entry_of_an_older_term(void **state)
     const struct raft_conf conf = {.voters = {1, 2, 3}, .voter_count = 3};
     struct nonsense        n = {.last = 2, .terms = {0, 1, 5}};
     struct raft_driver     driver = {&n,        first_index, last_index, term_at, some_epoch,
-                                     some_time, always,      never,      NULL};
+                                     some_time, always,      never,      NULL,    NULL};
     struct raft_options    o = {.id = 1, .seed = 1, .conf = &conf, .driver = &driver, .applied = 2};
     struct raft_entry      entries[] = {{.index = 2, .term = 1}, {.index = 3, .term = 1}};
     struct raft_message    m = {.type = RAFT_APPEND,

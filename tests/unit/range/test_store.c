@@ -1,6 +1,7 @@
 /* Replicated stores in the simulator, one guarantee at a time. tests/sim/test_replication.c tests
  * everything together. */
 #include "range/replica/raft.pb-c.h"
+#include "rpc/rpc_internal.h"
 #include "tests/common/store_cluster.h"
 #include "tests/unit/range/store_fixture.h"
 
@@ -280,6 +281,38 @@ static void late_for_a_split(void **state)
     stores_close(&c);
 }
 
+static uint64_t liveness_messages_per_second(struct cluster *c, size_t node)
+{
+    const struct rpc_metrics *m = &c->nodes[node].rpc->by_class[RPC_CLASS_LIVENESS];
+    uint64_t                  before;
+
+    sim_run_us(c->sim, SECOND_US);
+    before = metric_get(&m->messages_sent);
+    sim_run_us(c->sim, SECOND_US);
+    return metric_get(&m->messages_sent) - before;
+}
+
+static void heartbeats_follow_ranges(UNUSED void **state)
+{
+    static const uint64_t others[] = {2, 3};
+    struct cluster        c = {0};
+    struct change         drop = {.n = &c.nodes[1],
+                                  .range_id = RANGE_FIRST,
+                                  .change = {.remove = &others[1], .remove_count = 1}};
+
+    stores_open(&c, 3, test_seed(1), NULL);
+    stores_await_up(&c);
+    stores_await_lease(&c, KEY, SECOND_US);
+    assert_int_equal(add_replicas(drop.n, RANGE_FIRST, others, 2), ST_SUCCESS);
+    /* For each peer: 33 heartbeats and a ping, and as many responses. */
+    assert_in_range(liveness_messages_per_second(&c, 3), 130, 142);
+    sim_do(c.sim, drop.n->machine, change_main, &drop);
+    assert_int_equal(drop.code, ST_SUCCESS);
+    assert_in_range(liveness_messages_per_second(&c, 3), 0, 4);
+    assert_false(store_supports(drop.n->store, 3));
+    stores_close(&c);
+}
+
 static size_t all_nodes(void *ctx, uint64_t *nodes, size_t max)
 {
     const struct cluster *c = ctx;
@@ -439,6 +472,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         T("three stores hold the same, and two of them continue without the leader", three_nodes),
+        T("stores exchange heartbeats only while they share a range", heartbeats_follow_ranges),
         T("a leader whose messages take as long as a lease is replaced", late_leader),
         T("a replica that comes late by a split gets what its leader's log has not",
           late_for_a_split),
