@@ -32,9 +32,32 @@ static status scan(void *arg, slice start, slice end, copier_pair_fn *fn, void *
     return st;
 }
 
+static slice table_key(struct arena *a, uint64_t storage_id)
+{
+    SCOPED(buf) struct buf key = {.heap = arena_heap(a)};
+
+    key_append_table(&key, storage_id);
+    return arena_copy(a, buf_slice(&key));
+}
+
+static status load_tables(const struct backup_source *s, struct arena *a)
+{
+    const struct table_desc *t;
+    struct restore_span     *spans = NULL;
+    size_t                   count = 0, capacity = 0;
+
+    while ((t = catalog_restore_table(s->restorer, count)) != NULL) {
+        ARENA_GROW(a, spans, count, capacity);
+        spans[count++] =
+            (struct restore_span){table_key(a, t->storage_id), table_key(a, t->storage_id + 1)};
+    }
+    return restore_point_load(s->point, spans, count);
+}
+
 status backup_source_open(struct backups *b, struct objstore *store, const restore_spec *spec,
                           struct backup_source **out)
 {
+    SCOPED(arena) struct arena    *a = arena_new(env_heap(b->env), NULL);
     struct backup_source          *s = *out = heap_must_alloc(env_heap(b->env), 1, sizeof *s);
     struct restore_point_options   options = {.temp_dir = b->background->temp_dir};
     struct catalog_restore_request request = {
@@ -42,14 +65,18 @@ status backup_source_open(struct backups *b, struct objstore *store, const resto
         .is_isolated = spec->is_isolated, .without_placement = spec->without_placement};
 
     *s = (struct backup_source){.store = store};
+    /* Only the backup's catalog tells which tables are needed. */
+    if (request.database != NULL || request.table != NULL)
+        options.defers_from = table_key(a, 0);
     TRY_RETURN(restore_point_open(b->env, store, pb_slice(spec->packed_plan), &options, &s->point));
     TRY_RETURN(contents_check_version(env_heap(b->env), restore_point_extras(s->point),
                                       rpc_active_version(b->rpc)));
     TRY_RETURN(restore_point_check_files(s->point));
     request.only_database_oid = restore_point_backup(s->point)->scope.database_oid;
     request.only_table_oid = restore_point_backup(s->point)->scope.table_oid;
-    return catalog_restore_open(b->env, &(struct copier_source){.scan = scan, .arg = s}, &request,
-                                &s->restorer);
+    TRY_RETURN(catalog_restore_open(b->env, &(struct copier_source){.scan = scan, .arg = s},
+                                    &request, &s->restorer));
+    return options.defers_from.size > 0 ? load_tables(s, a) : STATUS_OK;
 }
 
 void backup_source_close(struct backup_source *s)
@@ -64,17 +91,12 @@ void backup_source_close(struct backup_source *s)
 
 uint64_t backup_source_size(const struct backup_source *s, struct arena *a)
 {
-    SCOPED(buf) struct buf   start = {.heap = arena_heap(a)}, end = {.heap = arena_heap(a)};
     const struct table_desc *t;
     uint64_t                 size = 0;
 
-    for (size_t i = 0; (t = catalog_restore_table(s->restorer, i)) != NULL; i++) {
-        buf_reset(&start);
-        buf_reset(&end);
-        key_append_table(&start, t->storage_id);
-        key_append_table(&end, t->storage_id + 1);
-        size += restore_point_size(s->point, buf_slice(&start), buf_slice(&end));
-    }
+    for (size_t i = 0; (t = catalog_restore_table(s->restorer, i)) != NULL; i++)
+        size += restore_point_size(s->point, table_key(a, t->storage_id),
+                                   table_key(a, t->storage_id + 1));
     return size;
 }
 

@@ -139,7 +139,7 @@ static status forget_and_prune(struct backups *b, struct arena *a, const schedul
     TRY_RETURN(backups_open_store(b, s->plan->url, OBJSTORE_RETENTION, &store));
     TRY(st, repository_find(b->env, store, s->retention_due, a, &newest), done);
     TRY(st, repository_forget(b->env, store, &request, a, &decisions, &count), done);
-    st = repository_prune(b->env, store, false, &(struct prune_result){0});
+    st = repository_prune_forgotten(b->env, store, decisions, count, &(struct prune_result){0});
 done:
     objstore_close(store);
     return st;

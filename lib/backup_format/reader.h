@@ -27,14 +27,25 @@ struct restore_point;
 struct restore_point_options {
     const char *temp_dir;  /* for encrypted sort runs; NULL: sort in memory */
     size_t      sort_size; /* bytes sorted in memory; 0: the default, a few megabytes */
+    /* If not empty, keys from this one on can be scanned only after restore_point_load(). */
+    slice       defers_from;
 };
 
-/* Expensive, because it reads all archive segments, so keep the result open. `store` is borrowed,
- * and `options` may be NULL. On success *out belongs to the caller. Several fibers may scan
- * concurrently. */
+/* Expensive, because it reads the archive since the backup, so keep the result open. `store` is
+ * borrowed, and `options` may be NULL. On success *out belongs to the caller. Several fibers
+ * may scan concurrently. */
 status MAY_YIELD restore_point_open(struct env *env, struct objstore *store, slice packed_plan,
                                     const struct restore_point_options *options,
                                     struct restore_point              **out) MUST_CHECK;
+
+struct restore_span {
+    slice start, end;
+};
+
+/* Read the deferred changes of these disjoint spans, which are copied. A scan of deferred keys must
+ * lie within one of them. Call it once, while no scan runs. After an error, only close `m`. */
+status MAY_YIELD restore_point_load(struct restore_point *m, const struct restore_span *spans,
+                                    size_t count) MUST_CHECK;
 /* Accepts NULL. */
 void MAY_YIELD   restore_point_close(struct restore_point *m);
 

@@ -88,5 +88,11 @@ struct prune_result {
  * use. Removes nothing if a backup's manifest is unreadable. Needs OBJSTORE_RETENTION. */
 status MAY_YIELD repository_prune(struct env *env, struct objstore *store, bool is_dry_run,
                                   struct prune_result *out) MUST_CHECK;
+/* The same after repository_forget() has returned these decisions. It normally lists only the
+ * archive segments that it removes. The archive of a cluster without any backup stays until it
+ * begins before the oldest backup of another cluster. */
+status MAY_YIELD repository_prune_forgotten(struct env *env, struct objstore *store,
+                                            const struct forget_decision *decisions, size_t count,
+                                            struct prune_result *out) MUST_CHECK;
 
 #endif

@@ -9,7 +9,7 @@
 #include "backup_format/task.h"
 #include "backup_format/restore_plan.h"
 
-enum { ALTERNATIVES_MAX = 10 };
+enum { ALTERNATIVES_MAX = 10, BASES_TRIED = 2 };
 
 struct choice {
     const struct backup  *backup;
@@ -581,22 +581,83 @@ static status make_plan(const struct survey *s, const struct choice *c,
     return STATUS_OK;
 }
 
+/* ---- how much of the archive is listed ---- */
+
+static status choose_among_listed(const struct survey *s, const struct restore_point_request *q,
+                                  struct choice *out)
+{
+    struct resolver r = {.survey = s, .request = q};
+
+    *out = (struct choice){0};
+    r.is_eligible = ARENA_ARRAY(s->arena, bool, s->backup_count);
+    r.is_related = ARENA_ARRAY(s->arena, bool, s->segment_count);
+    TRY_RETURN(choose(&r, out));
+    return out->backup->is_whole ? STATUS_OK
+                                 : with_alternatives(&r, survey_check_whole(s, out->backup));
+}
+
+/* Choose among the newest segments. False: older segments could change the choice or the error. */
+static bool choose_for_certain(const struct survey *s, const struct restore_point_request *q,
+                               struct choice *out)
+{
+    status st = choose_among_listed(s, q, out);
+    bool   is_chosen = st_ok(st);
+    size_t tips = 0;
+
+    st_clear(st);
+    for (size_t i = 0; i < s->segment_count; i++)
+        tips += s->segments[i].is_tip;
+    if (!is_chosen || tips > 1 || (out->segment != NULL && out->segment->is_stub))
+        return false;
+    if (q->as_of != 0)
+        return out->time == q->as_of;
+    return s->segment_count == 0 || out->time >= s->segments[s->segment_count - 1].name.to;
+}
+
+/* List the archive only from the last backup before the requested time, or from the few before
+ * that one if no segment names it. NO_DATA: that does not settle the choice. */
+static status resolve_recent(struct env *env, struct objstore *store,
+                             const struct restore_point_request *q, struct arena *a,
+                             slice *packed_plan)
+{
+    SCOPED(survey) struct survey s;
+    struct choice                choice;
+    hlc_ts                       before = q->as_of != 0 ? q->as_of : HLC_TS_MAX;
+
+    survey_init(&s, env, store);
+    TRY_RETURN(survey_backups(&s));
+    const struct backup *named = survey_backup(&s, q->backup_id);
+    if (named != NULL && choose_for_certain(&s, q, &choice))
+        return make_plan(&s, &choice, q->secret, a, packed_plan);
+    if (named != NULL)
+        before = MIN(before, named->header.to);
+    for (int i = 0; i < BASES_TRIED && s.damaged_count == 0; i++) {
+        const struct backup *base = survey_backup_before(&s, before);
+
+        if (base == NULL)
+            break;
+        TRY_RETURN(survey_segments(&s, base->header.to, HLC_TS_MAX));
+        if (choose_for_certain(&s, q, &choice) && choice.backup->header.to >= base->header.to)
+            return make_plan(&s, &choice, q->secret, a, packed_plan);
+        before = base->header.to - 1;
+    }
+    return STATUS_NO_DATA;
+}
+
 status restore_point_resolve(struct env *env, struct objstore *store,
                              const struct restore_point_request *request, struct arena *a,
                              slice *packed_plan)
 {
     SCOPED(survey) struct survey s;
-    struct resolver              r = {.survey = &s, .request = request};
-    struct choice                choice = {0};
+    struct choice                choice;
+    status                       st = resolve_recent(env, store, request, a, packed_plan);
 
     survey_init(&s, env, store);
+    if (st != STATUS_NO_DATA)
+        return st;
     /* List the segments first, so that the list of backups includes every base that they name. */
     TRY_RETURN(survey_segments(&s, HLC_TS_MIN, HLC_TS_MAX));
     TRY_RETURN(survey_backups(&s));
-    r.is_eligible = ARENA_ARRAY(s.arena, bool, s.backup_count);
-    r.is_related = ARENA_ARRAY(s.arena, bool, s.segment_count);
-    TRY_RETURN(choose(&r, &choice));
-    if (!choice.backup->is_whole)
-        return with_alternatives(&r, survey_check_whole(&s, choice.backup));
+    TRY_RETURN(choose_among_listed(&s, request, &choice));
     return make_plan(&s, &choice, request->secret, a, packed_plan);
 }

@@ -1,22 +1,23 @@
 /* Opening a restore point. Images, and the changes of a few incremental backups, are read lazily by
- * scans. The changes of all other layers go through the sorter when the restore point is opened. */
+ * scans. The changes of all other layers go through the sorter when the restore point is opened, or
+ * when the caller has chosen the spans that it needs. */
 #include "backup_format/restore_point.h"
 
 #include "backup_format/survey.h"
 #include "backup_format/task.h"
-#include "backup_format/restore_plan.h"
+#include "base/assert.h"
+#include "base/search.h"
 
 enum { UNSORTED_LAYERS_MAX = 8, SORT_BUFFER_SIZE = 16 << 20 };
 
 struct opener {
-    struct restore_point     *point;
-    struct arena             *arena; /* scratch */
-    struct restore_point_plan packed_plan;
-    const struct segment    **segments; /* newest first; the backups follow them */
-    size_t                    segment_count;
-    size_t                    extras_position, layer_capacity, sorted_run_capacity;
-    struct hmap               images;  /* the newest for each pair of bounds */
-    struct sorted_run         changes; /* in any order */
+    struct restore_point  *point;
+    struct arena          *arena;    /* scratch */
+    const struct segment **segments; /* newest first; the backups follow them */
+    size_t                 segment_count;
+    size_t                 extras_position, layer_capacity;
+    struct hmap            images;  /* the newest for each pair of bounds */
+    struct sorted_run      changes; /* in any order */
 };
 
 /* ---- layers ---- */
@@ -38,7 +39,7 @@ static status find_key(const struct restore_point_plan *t, const struct manifest
 /* The plan was made from an unauthenticated header. Check it against the authenticated one. */
 static status check_backup(const struct opener *o, size_t position, const struct manifest *f)
 {
-    const struct restore_point_plan *t = &o->packed_plan;
+    const struct restore_point_plan *t = &o->point->plan;
 
     if (f->header.parent != (position + 1 < t->backup_count ? t->backups[position + 1] : 0) ||
         (position == 0 && f->header.to != t->backup_time))
@@ -60,14 +61,19 @@ static bool keep_image(struct opener *o, struct extent *x)
     return true;
 }
 
+static bool is_deferred(const struct restore_point *m, const struct extent *x)
+{
+    return m->defers_from.size > 0 && slice_cmp(x->start, m->defers_from) >= 0;
+}
+
 /* *is_kept: the restore point now has pointers into the data segment. */
 static status take_data_segment(struct opener *o, size_t position, struct data_segment *p,
-                                bool *is_kept)
+                                bool *is_kept, bool *has_deferred)
 {
     struct restore_point *m = o->point;
     bool                  is_segment = position < o->segment_count;
     bool   is_sorted = is_segment || position - o->segment_count >= UNSORTED_LAYERS_MAX;
-    hlc_ts known = is_segment ? o->packed_plan.backup_time : 0;
+    hlc_ts known = is_segment ? o->point->plan.backup_time : 0;
 
     for (struct extent *x = p->extents; x < p->extents + p->extent_count; x++) {
         if (is_segment && x->to <= known)
@@ -75,7 +81,9 @@ static status take_data_segment(struct opener *o, size_t position, struct data_s
         if (x->is_image) {
             *is_kept |= x->to <= m->time && keep_image(o, x);
         } else if (is_sorted || x->to > m->time) {
-            if (x->from < m->time)
+            if (is_sorted && is_deferred(m, x))
+                *has_deferred = true;
+            else if (x->from < m->time)
                 TRY_RETURN(sorter_add(m->sorter, x, known, m->time));
         } else {
             ARENA_GROW(o->arena, o->changes.extents, o->changes.count, o->changes.capacity);
@@ -87,18 +95,24 @@ static status take_data_segment(struct opener *o, size_t position, struct data_s
     return STATUS_OK;
 }
 
+static status read_manifest(const struct restore_point *m, const char *name, struct arena *a,
+                            struct manifest *f)
+{
+    struct seal_key key;
+
+    TRY_RETURN(manifest_get(m->store, name, true, a, f));
+    TRY_RETURN(find_key(&m->plan, f, &key));
+    return manifest_unseal(m->env, f, &key, a);
+}
+
 static status open_layer(struct opener *o, size_t position, struct arena *a, struct manifest *f)
 {
     struct restore_point *m = o->point;
     bool                  is_segment = position < o->segment_count;
-    struct name           name = is_segment
-                                     ? name_of_segment(&o->segments[position]->name)
-                                     : name_of_backup(o->packed_plan.backups[position - o->segment_count]);
-    struct seal_key       key;
+    struct name           name = is_segment ? name_of_segment(&o->segments[position]->name)
+                                            : name_of_backup(m->plan.backups[position - o->segment_count]);
 
-    TRY_RETURN(manifest_get(m->store, name.text, true, a, f));
-    TRY_RETURN(find_key(&o->packed_plan, f, &key));
-    TRY_RETURN(manifest_unseal(m->env, f, &key, a));
+    TRY_RETURN(read_manifest(m, name.text, a, f));
     if (!is_segment)
         TRY_RETURN(check_backup(o, position - o->segment_count, f));
     if (f->extras.size > 0 && position < o->extras_position) {
@@ -116,12 +130,17 @@ static status take_layer(void *arg, size_t position)
     struct restore_point *m = o->point;
     struct arena         *a = arena_new(env_heap(m->env), NULL);
     struct manifest      *f = ARENA_NEW(a, struct manifest);
-    bool                  is_kept = position == o->segment_count;
+    bool                  is_kept = position == o->segment_count, has_deferred = false;
     status                st = open_layer(o, position, a, f);
 
     for (size_t i = 0; st_ok(st) && i < f->data_segment_count; i++) {
-        st = take_data_segment(o, position, &f->data_segments[i], &is_kept);
+        st = take_data_segment(o, position, &f->data_segments[i], &is_kept, &has_deferred);
         blocks_forget(m->cache, &f->data_segments[i]);
+    }
+    if (has_deferred) {
+        ARENA_GROW(m->arena, m->deferred, m->deferred_count, m->deferred_capacity);
+        m->deferred[m->deferred_count++] = (struct deferred_layer){
+            arena_strdup(m->arena, f->name), position < o->segment_count ? m->plan.backup_time : 0};
     }
     if (is_kept) {
         arena_adopt(m->arena, a);
@@ -135,7 +154,7 @@ static status take_layer(void *arg, size_t position)
 
 static status find_segments(struct opener *o, struct survey *s)
 {
-    const struct restore_point_plan *t = &o->packed_plan;
+    const struct restore_point_plan *t = &o->point->plan;
     hlc_ts                           to = t->segment_to;
     uint64_t                         id = t->segment;
 
@@ -204,13 +223,22 @@ static status make_covers(struct opener *o)
     return STATUS_OK;
 }
 
-static struct sorted_run *add_sorted_run(struct opener *o, struct sorted_run l)
+static struct sorted_run *add_sorted_run(struct restore_point *m, struct sorted_run l)
 {
-    struct restore_point *m = o->point;
-
-    ARENA_GROW(m->arena, m->sorted_runs, m->sorted_run_count, o->sorted_run_capacity);
+    ARENA_GROW(m->arena, m->sorted_runs, m->sorted_run_count, m->sorted_run_capacity);
     m->sorted_runs[m->sorted_run_count] = l;
     return &m->sorted_runs[m->sorted_run_count++];
+}
+
+static status finish_sorting(struct restore_point *m, struct sorter *sorter)
+{
+    const struct sorted_run *sorted;
+    size_t                   count;
+
+    TRY_RETURN(sorter_finish(sorter, &sorted, &count));
+    for (size_t i = 0; i < count; i++)
+        add_sorted_run(m, sorted[i]);
+    return STATUS_OK;
 }
 
 static int compare_bounds(const void *a, const void *b, void *ctx)
@@ -224,9 +252,7 @@ static int compare_bounds(const void *a, const void *b, void *ctx)
 
 static status make_sorted_runs(struct opener *o)
 {
-    struct restore_point    *m = o->point;
-    const struct sorted_run *sorted;
-    size_t                   count;
+    struct restore_point *m = o->point;
 
     TRY_RETURN(task_sort(o->point->env, o->changes.extents, o->changes.count,
                          sizeof *o->changes.extents, compare_bounds));
@@ -239,25 +265,88 @@ static status make_sorted_runs(struct opener *o)
                 0)
                 l = &m->sorted_runs[k];
         if (l == NULL)
-            l = add_sorted_run(o, (struct sorted_run){0});
+            l = add_sorted_run(m, (struct sorted_run){0});
         ARENA_GROW(m->arena, l->extents, l->count, l->capacity);
         l->extents[l->count++] = x;
         TRY_RETURN(task_pause(m->env));
     }
-    TRY_RETURN(sorter_finish(m->sorter, &sorted, &count));
-    for (size_t i = 0; i < count; i++)
-        add_sorted_run(o, sorted[i]);
+    return finish_sorting(m, m->sorter);
+}
+
+/* ---- deferred changes ---- */
+
+/* The first loaded span that ends above `key`; NULL: none. */
+static const struct restore_span *find_loaded(const struct restore_point *m, slice key)
+{
+    size_t at;
+
+    LOWER_BOUND(at, m->loaded_count, slice_cmp(m->loaded[at].end, key) <= 0);
+    return at < m->loaded_count ? &m->loaded[at] : NULL;
+}
+
+bool restore_point_is_loaded(const struct restore_point *m, slice start, slice end)
+{
+    const struct restore_span *s = find_loaded(m, start);
+
+    return m->defers_from.size == 0 || slice_cmp(end, m->defers_from) <= 0 ||
+           (s != NULL && slice_cmp(s->start, start) <= 0 && slice_cmp(end, s->end) <= 0);
+}
+
+static status load_data_segment(struct restore_point *m, const struct data_segment *p, hlc_ts known)
+{
+    for (const struct extent *x = p->extents; x < p->extents + p->extent_count; x++) {
+        const struct restore_span *s = find_loaded(m, x->start);
+
+        if (!x->is_image && x->to > known && x->from < m->time && is_deferred(m, x) && s != NULL &&
+            slice_cmp(s->start, x->end) <= 0)
+            TRY_RETURN(sorter_add(m->deferred_sorter, x, known, m->time));
+        TRY_RETURN(task_pause(m->env));
+    }
     return STATUS_OK;
+}
+
+/* The manifest is read again: those of a day's archive would take too much memory. */
+static status load_layer(void *point, size_t position)
+{
+    struct restore_point       *m = point;
+    SCOPED(arena) struct arena *a = arena_new(env_heap(m->env), NULL);
+    struct manifest             f;
+    status                      st = read_manifest(m, m->deferred[position].name, a, &f);
+
+    for (size_t i = 0; st_ok(st) && i < f.data_segment_count; i++) {
+        st = load_data_segment(m, &f.data_segments[i], m->deferred[position].known);
+        blocks_forget(m->cache, &f.data_segments[i]);
+    }
+    return st;
+}
+
+static int compare_spans(const void *a, const void *b, UNUSED void *ctx)
+{
+    return slice_cmp(((const struct restore_span *)a)->start,
+                     ((const struct restore_span *)b)->start);
+}
+
+status restore_point_load(struct restore_point *m, const struct restore_span *spans, size_t count)
+{
+    ASSERT(m->deferred_sorter != NULL && m->loaded == NULL);
+    m->loaded = ARENA_ARRAY(m->arena, struct restore_span, count + 1);
+    m->loaded_count = count;
+    for (size_t i = 0; i < count; i++)
+        m->loaded[i] = (struct restore_span){arena_copy(m->arena, spans[i].start),
+                                             arena_copy(m->arena, spans[i].end)};
+    TRY_RETURN(task_sort(m->env, m->loaded, count, sizeof *m->loaded, compare_spans));
+    TRY_RETURN(task_each(m->env, m->deferred_count, load_layer, m));
+    return finish_sorting(m, m->deferred_sorter);
 }
 
 /* ---- the restore point ---- */
 
 static status build(struct opener *o, struct survey *s, slice packed_plan)
 {
-    TRY_RETURN(restore_plan_decode(packed_plan, o->arena, &o->packed_plan));
-    o->point->time = o->packed_plan.time;
+    TRY_RETURN(restore_plan_decode(packed_plan, o->point->arena, &o->point->plan));
+    o->point->time = o->point->plan.time;
     TRY_RETURN(find_segments(o, s));
-    TRY_RETURN(task_each(s->env, o->segment_count + o->packed_plan.backup_count, take_layer, o));
+    TRY_RETURN(task_each(s->env, o->segment_count + o->point->plan.backup_count, take_layer, o));
     TRY_RETURN(make_covers(o));
     return make_sorted_runs(o);
 }
@@ -275,8 +364,13 @@ status restore_point_open(struct env *env, struct objstore *store, slice packed_
     m->store = store;
     m->arena = arena_new(env_heap(env), NULL);
     m->cache = blocks_new(env, store);
-    m->sorter = sorter_new(env, m->cache, given.temp_dir,
-                           given.sort_size != 0 ? given.sort_size : SORT_BUFFER_SIZE);
+    if (given.sort_size == 0)
+        given.sort_size = SORT_BUFFER_SIZE;
+    m->sorter = sorter_new(env, m->cache, given.temp_dir, given.sort_size);
+    if (given.defers_from.size > 0) {
+        m->defers_from = arena_copy(m->arena, given.defers_from);
+        m->deferred_sorter = sorter_new(env, m->cache, given.temp_dir, given.sort_size);
+    }
     buf_init(&m->extras, env_heap(env));
 
     struct opener o = {.point = m, .arena = s.arena, .extras_position = SIZE_MAX};
@@ -295,6 +389,7 @@ void restore_point_close(struct restore_point *m)
     if (m == NULL)
         return;
     sorter_free(m->sorter);
+    sorter_free(m->deferred_sorter);
     blocks_free(m->cache);
     buf_deinit(&m->extras);
     heap_free(m->covers);

@@ -5,12 +5,19 @@
 
 #include "backup_format/manifest.h"
 #include "backup_format/reader.h"
+#include "backup_format/restore_plan.h"
 #include "backup_format/sorter.h"
 
 /* A span of keys for which `image` is the newest image. */
 struct cover {
     slice                start, end;
     const struct extent *image;
+};
+
+/* A layer with changes that were not sorted when the restore point was opened. */
+struct deferred_layer {
+    const char *name;
+    hlc_ts      known; /* older layers have the versions up to here */
 };
 
 struct restore_point {
@@ -25,7 +32,18 @@ struct restore_point {
     struct manifest   **layers;      /* those that have an extent here */
     struct cover       *covers;      /* sorted and disjoint */
     struct sorted_run  *sorted_runs; /* without versions above `time` */
-    size_t              layer_count, cover_count, sorted_run_count;
+    size_t              layer_count, cover_count, sorted_run_count, sorted_run_capacity;
+
+    /* For restore_point_load(). */
+    struct restore_point_plan plan;
+    slice                     defers_from;
+    struct deferred_layer    *deferred;
+    struct restore_span      *loaded; /* sorted */
+    size_t                    deferred_count, deferred_capacity, loaded_count;
+    struct sorter            *deferred_sorter;
 };
+
+/* Whether the changes of all keys in [start, end) have been read. */
+bool restore_point_is_loaded(const struct restore_point *m, slice start, slice end);
 
 #endif

@@ -7,6 +7,7 @@
 #include "backup_format/repository.h"
 #include "backup_format/survey.h"
 #include "backup_format/task.h"
+#include "base/assert.h"
 #include "base/search.h"
 
 /* An archive without any backup may be waiting for its first one, as long as it is still being
@@ -96,9 +97,13 @@ static status search_segment(void *search, const struct objstore_entry *e)
 static status keep_base_of_window(const struct survey *s, const struct layer_header *newest,
                                   uint64_t start_us, struct forget_decision *d)
 {
-    struct base_search q = {.survey = s, .newest = newest, .point = hlc_make(start_us, 0)};
+    struct base_search   q = {.survey = s, .newest = newest, .point = hlc_make(start_us, 0)};
+    const struct backup *likely = survey_backup_before(s, q.point);
+    struct name          after = name_before_segments(likely != NULL ? likely->header.to : q.point);
 
-    TRY_RETURN(objstore_list(s->store, FOLDER_ARCHIVE, NULL, search_segment, &q));
+    TRY_RETURN(objstore_list(s->store, FOLDER_ARCHIVE, after.text, search_segment, &q));
+    if (q.is_archived && q.base != likely)
+        TRY_RETURN(objstore_list(s->store, FOLDER_ARCHIVE, NULL, search_segment, &q));
     if (q.is_archived && q.base != NULL)
         keep(&d[q.base - s->backups], "needed by the archive");
     return STATUS_OK;
@@ -260,6 +265,7 @@ struct pruner {
     struct prune_result *result;
     struct umap          gone;    /* the ids of the layers whose files are deleted */
     struct umap          cutoffs; /* by cluster: delete its segments that end before this time */
+    size_t               gone_position; /* of the next layer in `gone` */
 };
 
 static status remove_object(struct pruner *p, const char *name, uint64_t size)
@@ -293,15 +299,22 @@ static void lower_cutoff(struct pruner *p, uint64_t cluster, hlc_ts time)
     *cutoff = MIN(*cutoff, time);
 }
 
+static void cut_off_at_backups(struct pruner *p)
+{
+    const struct survey *s = p->survey;
+
+    for (size_t i = 0; i < s->backup_count; i++)
+        if (scope_is_cluster(&s->backups[i].header.scope))
+            lower_cutoff(p, s->backups[i].header.cluster, s->backups[i].header.to);
+}
+
 static void find_cutoffs(struct pruner *p)
 {
     const struct survey *s = p->survey;
     bool                *is_named = ARENA_ARRAY(s->arena, bool, s->backup_count);
     uint64_t             now_us = env_wall_us(s->env);
 
-    for (size_t i = 0; i < s->backup_count; i++)
-        if (scope_is_cluster(&s->backups[i].header.scope))
-            lower_cutoff(p, s->backups[i].header.cluster, s->backups[i].header.to);
+    cut_off_at_backups(p);
     for (size_t i = s->segment_count; i-- > 0;) {
         const struct segment_name *g = &s->segments[i].name;
         const struct backup       *base = survey_backup(s, g->base);
@@ -323,26 +336,20 @@ static bool is_useless(const struct pruner *p, const struct segment *g)
     return g->name.to < *(const hlc_ts *)umap_get(&p->cutoffs, g->name.cluster);
 }
 
-/* Oldest first, so that the remaining segments have no gap. */
-static status prune_segments(struct pruner *p)
+static status prune_segment(void *pruner, size_t position)
 {
-    const struct survey *s = p->survey;
+    struct pruner        *p = pruner;
+    const struct segment *g = &p->survey->segments[position];
 
-    for (size_t i = 0; i < s->segment_count; i++) {
-        const struct segment *g = &s->segments[i];
-
-        TRY_RETURN(task_pause(s->env));
-        if (!is_useless(p, g))
-            continue;
-        if (g->name.files_size > 0) {
-            umap_put(&p->gone, g->name.id, p);
-            if (!p->is_dry_run)
-                TRY_RETURN(layer_abandon(s->store, g->name.id));
-        }
-        struct name name = name_of_segment(&g->name);
-        TRY_RETURN(remove_object(p, name.text, g->manifest_size));
+    if (!is_useless(p, g))
+        return STATUS_OK;
+    if (g->name.files_size > 0) {
+        umap_put(&p->gone, g->name.id, p);
+        if (!p->is_dry_run)
+            TRY_RETURN(layer_abandon(p->survey->store, g->name.id));
     }
-    return STATUS_OK;
+    struct name name = name_of_segment(&g->name);
+    return remove_object(p, name.text, g->manifest_size);
 }
 
 static status remove_file(void *arg, const struct objstore_entry *e)
@@ -350,44 +357,71 @@ static status remove_file(void *arg, const struct objstore_entry *e)
     return remove_object(arg, e->name, e->size);
 }
 
-static status prune_files(struct pruner *p)
+static status prune_next_folder(void *pruner, UNUSED size_t position)
+{
+    struct pruner *p = pruner;
+    uint64_t       id;
+    void          *unused;
+
+    if (!umap_next(&p->gone, &p->gone_position, &id, &unused))
+        UNREACHABLE();
+    struct name folder = name_of_folder(id), mark = name_of_gone(id);
+    TRY_RETURN(objstore_list(p->survey->store, folder.text, NULL, remove_file, p));
+    return p->is_dry_run ? STATUS_OK : objstore_remove(p->survey->store, mark.text);
+}
+
+static status prune_listed(struct pruner *p)
 {
     const struct survey *s = p->survey;
-    size_t               position = 0;
-    uint64_t             id;
-    void                *unused;
 
+    TRY_RETURN(check_readable(s, &(struct forget_request){0}));
+    find_cutoffs(p);
+    TRY_RETURN(task_each(s->env, s->segment_count, prune_segment, p));
     for (size_t i = 0; i < s->backup_count; i++)
         umap_remove(&p->gone, s->backups[i].header.id);
     for (size_t i = 0; i < s->segment_count; i++)
         if (!is_useless(p, &s->segments[i]))
             umap_remove(&p->gone, s->segments[i].name.id);
-    while (umap_next(&p->gone, &position, &id, &unused)) {
-        struct name folder = name_of_folder(id), mark = name_of_gone(id);
-
-        TRY_RETURN(objstore_list(s->store, folder.text, NULL, remove_file, p));
-        if (!p->is_dry_run)
-            TRY_RETURN(objstore_remove(s->store, mark.text));
-    }
-    return STATUS_OK;
+    return task_each(s->env, umap_count(&p->gone), prune_next_folder, p);
 }
 
-static status prune(struct pruner *p)
+static status list_all(struct pruner *p)
+{
+    /* In this order, so that a layer that is finished concurrently is seen. */
+    TRY_RETURN(objstore_list(p->survey->store, FOLDER_GONE, NULL, note_gone, p));
+    TRY_RETURN(survey_segments(p->survey, HLC_TS_MIN, HLC_TS_MAX));
+    return survey_backups(p->survey);
+}
+
+/* List only the segments before each cluster's oldest backup. NO_DATA: later segments matter. A
+ * marked layer that is not a known backup may be one of them, and then keeps its files. They also
+ * show whether a cluster without a backup still writes. */
+static status list_oldest(struct pruner *p, const struct forget_decision *known, size_t count)
 {
     struct survey *s = p->survey;
+    size_t         explained = 0;
+    hlc_ts         end = HLC_TS_MIN;
+    uint64_t       cluster;
+    void          *cutoff;
 
-    /* In this order, so that a layer that is finished concurrently is seen. */
     TRY_RETURN(objstore_list(s->store, FOLDER_GONE, NULL, note_gone, p));
-    TRY_RETURN(survey_segments(s, HLC_TS_MIN, HLC_TS_MAX));
+    for (size_t i = 0; i < count; i++)
+        explained += known[i].backup.to != 0 && umap_has(&p->gone, known[i].backup.id);
+    if (explained < umap_count(&p->gone))
+        return STATUS_NO_DATA;
     TRY_RETURN(survey_backups(s));
-    TRY_RETURN(check_readable(s, &(struct forget_request){0}));
-    find_cutoffs(p);
-    TRY_RETURN(prune_segments(p));
-    return prune_files(p);
+    cut_off_at_backups(p);
+    for (size_t at = 0; umap_next(&p->cutoffs, &at, &cluster, &cutoff);)
+        end = MAX(end, *(const hlc_ts *)cutoff);
+    TRY_RETURN(survey_segments(s, HLC_TS_MIN, end));
+    for (size_t i = 0; i < s->segment_count; i++)
+        if (!umap_has(&p->cutoffs, s->segments[i].name.cluster))
+            return STATUS_NO_DATA;
+    return end != HLC_TS_MIN ? STATUS_OK : STATUS_NO_DATA;
 }
 
-status repository_prune(struct env *env, struct objstore *store, bool is_dry_run,
-                        struct prune_result *out)
+static status prune(struct env *env, struct objstore *store, bool is_dry_run,
+                    const struct forget_decision *known, size_t count, struct prune_result *out)
 {
     SCOPED(survey) struct survey s;
     struct pruner                p = {.survey = &s, .is_dry_run = is_dry_run, .result = out};
@@ -396,8 +430,25 @@ status repository_prune(struct env *env, struct objstore *store, bool is_dry_run
     *out = (struct prune_result){0};
     umap_init(&p.gone, env_heap(env));
     umap_init(&p.cutoffs, env_heap(env));
-    status st = prune(&p);
+    status st = count > 0 ? list_oldest(&p, known, count) : list_all(&p);
+    if (st_ok(st))
+        st = prune_listed(&p);
     umap_deinit(&p.gone);
     umap_deinit(&p.cutoffs);
     return st;
+}
+
+status repository_prune(struct env *env, struct objstore *store, bool is_dry_run,
+                        struct prune_result *out)
+{
+    return prune(env, store, is_dry_run, NULL, 0, out);
+}
+
+status repository_prune_forgotten(struct env *env, struct objstore *store,
+                                  const struct forget_decision *decisions, size_t count,
+                                  struct prune_result *out)
+{
+    status st = prune(env, store, false, decisions, count, out);
+
+    return st == STATUS_NO_DATA ? repository_prune(env, store, false, out) : st;
 }

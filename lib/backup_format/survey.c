@@ -130,6 +130,17 @@ struct backup *survey_backup(const struct survey *s, uint64_t id)
     return umap_get(&s->backups_by_id, id);
 }
 
+const struct backup *survey_backup_before(const struct survey *s, hlc_ts time)
+{
+    for (size_t i = s->backup_count; i-- > 0;) {
+        const struct backup *b = &s->backups[i];
+
+        if (b->is_whole && b->header.to <= time && scope_is_cluster(&b->header.scope))
+            return b;
+    }
+    return NULL;
+}
+
 status survey_check_readable(const struct survey *s)
 {
     return s->damaged_count > 0 ? status_copy(s->backups[s->backup_count].problem) : STATUS_OK;
@@ -248,6 +259,7 @@ status survey_segments(struct survey *s, hlc_ts from, hlc_ts to)
     struct segment_list list = {.survey = s, .to = to};
     struct name         after = name_before_segments(from);
 
+    s->segment_count = 0;
     TRY_RETURN(objstore_list(s->store, FOLDER_ARCHIVE, after.text, note_segment, &list));
     for (size_t i = 0; i < s->segment_count; i++) {
         struct segment *g = &s->segments[i];

@@ -40,12 +40,14 @@ void survey_init(struct survey *s, struct env *env, struct objstore *store);
 void survey_scoped_end(struct survey *s);
 
 status MAY_YIELD survey_backups(struct survey *s) MUST_CHECK;
-/* The segments that end in [from, to]. */
+/* The segments that end in [from, to]. They replace those of an earlier call. */
 status MAY_YIELD survey_segments(struct survey *s, hlc_ts from, hlc_ts to) MUST_CHECK;
 
 /* NULL: not found. The result may be a damaged backup. */
 struct backup       *survey_backup(const struct survey *s, uint64_t id);
 struct segment      *survey_segment(const struct survey *s, hlc_ts to, uint64_t id);
+/* The newest complete backup of a whole cluster at or before `time`; NULL: none. */
+const struct backup *survey_backup_before(const struct survey *s, hlc_ts time);
 /* The error of the first damaged manifest, or OK. */
 status               survey_check_readable(const struct survey *s) MUST_CHECK;
 /* Why the backup's chain is incomplete, or OK. */

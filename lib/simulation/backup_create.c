@@ -250,7 +250,7 @@ static status forget(struct drill *d, struct env *env, struct objstore *store)
                        (unsigned long long)decisions[i].backup.id);
         drill_count(d, EXERCISE_FORGOTTEN);
     }
-    TRY_RETURN(repository_prune(env, store, false, &pruned));
+    TRY_RETURN(repository_prune_forgotten(env, store, decisions, count, &pruned));
     d->s->result->exercised[EXERCISE_PRUNED] += pruned.objects;
     return STATUS_OK;
 }
