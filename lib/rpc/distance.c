@@ -76,8 +76,7 @@ bool rpc_is_distant_and_silent(const struct rpc *r, uint64_t node_id)
 
     if (us > 0 && r->lacks_reports)
         return rpc_is_suspected(r, node_id);
-    return us > 0 &&
-           env_mono_us(r->env) - node_of(r, node_id)->heard_us > SILENCE_US + LOST_ROUND_TRIPS * us;
+    return us > 0 && node_silence_us(node_of(r, node_id)) > SILENCE_US + LOST_ROUND_TRIPS * us;
 }
 
 /* ---- what other nodes have measured ---- */

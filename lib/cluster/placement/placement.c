@@ -7,6 +7,7 @@
 #include "cluster/settings.h"
 #include "env/cpu.h"
 #include "kv/switches.h"
+#include "range/replica/slow_disk.h"
 #include "rpc/version.h"
 #include "storage/history.h"
 #include "storage/block_slice.h"
@@ -97,7 +98,7 @@ static void note_state(const struct placement *p, const struct cluster_node *n,
                                ? cluster_silence_max_us(p->o.cluster)
                                : LIVE_SILENCE_US);
     out->dead = silence != UINT64_MAX && silence > p->settings.dead_after_us;
-    out->draining = n->state == NODE_DRAINING;
+    out->draining = n->state == NODE_DRAINING || store_has_slow_disk(p->o.store, n->id);
     out->leaving = n->state >= NODE_DECOMMISSIONING;
 }
 
