@@ -1,28 +1,13 @@
 #include "control/split.h"
 
 #include "cluster/placement/range_ids.h"
-#include "cluster/version.h"
 #include "range/keys.h"
-#include "range/system_keys.h"
-
-static status check_system_key(const struct control_plane *p, slice key)
-{
-    if (system_key_is_boundary(key))
-        return gate_require(p->txns, GATE_SYSTEM_SPLITS);
-    return status_hint(
-        status_new(ST_INVALID_PARAMETER_VALUE,
-                   "the system keys can be split only at fixed boundaries"),
-        "Use /system/13 (sequences), /system/14 (catalog version), /system/20 (jobs), /system/30 "
-        "(advisory locks), /system/31 (notifications) or /system/33 (the rest).");
-}
 
 status split_range(const struct control_plane *p, const struct range_desc *d, slice key,
                    uint64_t *id)
 {
     bool is_automatic = false;
 
-    if (key_is_system(key))
-        TRY_RETURN(check_system_key(p, key));
     if (slice_eq(d->start, key))
         TRY_RETURN(range_id_is_automatic(p->txns, d->id, &is_automatic));
     if (is_automatic) {

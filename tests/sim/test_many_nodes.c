@@ -435,7 +435,6 @@ static void system_keys_split(UNUSED void **state)
     struct world w;
 
     open_world(&w, 5);
-    assert_int_equal(split(&w, NULL, SLICE_LIT("\x04\x11")).result, ST_INVALID_PARAMETER_VALUE);
     must(&w, 4, "select pg_advisory_lock(7); listen c");
     for (enum system_section s = SECTION_SEQUENCES; s < SYSTEM_SECTION_COUNT; s++) {
         assert_int_equal(split(&w, NULL, system_section_span(s).start).result, ST_SUCCESS);
