@@ -5,6 +5,7 @@
 #include "certs/certs_internal.h"
 #include "range/keys.h"
 #include "txn/txn.h"
+#include "cluster/shutdown.h"
 
 /* One use of a token. */
 struct use {
@@ -94,7 +95,7 @@ static status check_address(const struct certs *c, const Certs__Sign *s)
 
     for (uint64_t id = 0; c->cluster != NULL && cluster_next_node(c->cluster, id, &n); id = n.id)
         if (n.port == s->port && strcmp(n.host, s->host) == 0 &&
-            (n.id == cluster_self(c->cluster) || rpc_is_connected(c->options.rpc, n.id)))
+            (n.id == cluster_self(c->cluster) || cluster_is_running(c->cluster, &n)))
             return status_hint(status_new(ST_INSUFFICIENT_PRIVILEGE, "node %llu runs at %s:%u",
                                           (unsigned long long)n.id, n.host, (unsigned)n.port),
                                "Check --rpc and --advertise.");

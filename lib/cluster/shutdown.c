@@ -1,6 +1,12 @@
 #include "cluster/shutdown.h"
 
 #include "cluster/cluster_internal.h"
+#include "rpc/reachability.h"
+
+bool cluster_is_running(const struct cluster *c, const struct cluster_node *n)
+{
+    return n->id != c->node_id && n->live && !rpc_is_down(c->options.rpc, n->id);
+}
 
 struct cluster_census cluster_take_census(const struct cluster *c)
 {
@@ -15,8 +21,7 @@ struct cluster_census cluster_take_census(const struct cluster *c)
         census.live += n.live;
         census.stopping += n.live && record->draining;
         census.paused += n.live && record->has_paused;
-        census.is_pause_requested |=
-            record->requests_pause && rpc_is_connected(c->options.rpc, n.id);
+        census.is_pause_requested |= record->requests_pause && cluster_is_running(c, &n);
     }
     return census;
 }

@@ -20,4 +20,9 @@ bool                  cluster_is_stopping(const struct cluster *c); /* this node
 void cluster_request_pause(struct cluster *c);
 void cluster_set_paused(struct cluster *c, bool has_paused);
 
+struct cluster_node;
+/* Whether another node is live, and has not just closed its connections. Nodes that share no range
+ * may have no connection at all. */
+bool cluster_is_running(const struct cluster *c, const struct cluster_node *n);
+
 #endif
