@@ -351,7 +351,9 @@ static bool rescue_lease(const struct allocator_input *in, struct allocator_deci
 
     if (holder == NULL || next == NULL)
         return false;
-    if (holder->draining || holder->leaving)
+    if (holder->slow)
+        reason = "the leaseholder's disk is slow";
+    else if (holder->draining || holder->leaving)
         reason = "the leaseholder is about to stop";
     else if (is_disk_full(holder) && !is_disk_full(next))
         reason = "the leaseholder's disk is full";

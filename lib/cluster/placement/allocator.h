@@ -42,6 +42,7 @@ struct allocator_node {
     bool        live;     /* currently responding */
     bool        dead;     /* unresponsive for so long that its replicas are replaced */
     bool        draining; /* takes no leases */
+    bool        slow;     /* it is draining because of its disk */
     bool        leaving;  /* being decommissioned: takes no replicas, and sheds its own */
     bool        strained; /* allocator_is_above() has been true for long enough */
     uint64_t    ranges, leases;

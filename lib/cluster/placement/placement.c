@@ -98,7 +98,8 @@ static void note_state(const struct placement *p, const struct cluster_node *n,
                                ? cluster_silence_max_us(p->o.cluster)
                                : LIVE_SILENCE_US);
     out->dead = silence != UINT64_MAX && silence > p->settings.dead_after_us;
-    out->draining = n->state == NODE_DRAINING || store_has_slow_disk(p->o.store, n->id);
+    out->slow = store_has_slow_disk(p->o.store, n->id);
+    out->draining = n->state == NODE_DRAINING || out->slow;
     out->leaving = n->state >= NODE_DECOMMISSIONING;
 }
 
