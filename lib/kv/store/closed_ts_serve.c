@@ -8,6 +8,8 @@
 #include "kv/store/eval/write_ts.h"
 #include "kv/store/kv_store.h"
 #include "range/replica/closed_ts.h"
+#include "rpc/distance.h"
+#include "rpc/reachability.h"
 #include "rpc/version.h"
 
 enum {
@@ -60,6 +62,20 @@ static hlc_ts MAY_YIELD take_top(struct kv_store *store)
     return top;
 }
 
+/* The limit is sent to all nodes. A large cluster omits it while the next round would still be in
+ * time, so short transactions cause no such messages. */
+static hlc_ts closing_limit(const struct kv_store *store)
+{
+    const struct kv_options *o = &store->options;
+    hlc_ts                   limit = gateway_lowest_commit(store->gateway);
+
+    if (limit != 0 && !rpc_expects_reports(o->rpc) &&
+        age_us(store, limit) + o->closed_round_us * 3 / 2 + rpc_farthest_us(o->rpc) <
+            o->closed_lag_us)
+        return 0;
+    return limit;
+}
+
 /* False: no other node takes part. */
 static bool MAY_YIELD run_round(struct kv_store *store, uint64_t *nodes)
 {
@@ -72,7 +88,7 @@ static bool MAY_YIELD run_round(struct kv_store *store, uint64_t *nodes)
         !closing_is_allowed(store))
         return false;
     round.top = store->closing.is_off ? 0 : take_top(store);
-    round.txn_limit = gateway_lowest_commit(store->gateway);
+    round.txn_limit = closing_limit(store);
     eval_limit_closing(store->evaluator, round.top, c);
     closed = closed_ts_run(c, &round);
     metric_set(&store->closing.metrics.lag_us, closed != 0 ? (int64_t)age_us(store, closed) : 0);
