@@ -110,7 +110,7 @@ static status take_descriptor(void *writing, slice key, slice value)
     return st;
 }
 
-static status take_change(void *writing, const struct txn_version *v)
+static status take_change(void *writing, const struct kv_version *v)
 {
     return v->is_base ? STATUS_OK : add(writing, v->key, v->ts, v->is_tombstone, v->value);
 }
@@ -190,7 +190,7 @@ static status pass_starts(struct positions *p, hlc_ts ts)
     return STATUS_OK;
 }
 
-static status take_position_change(void *positions, const struct txn_version *v)
+static status take_position_change(void *positions, const struct kv_version *v)
 {
     struct positions *p = positions;
 
@@ -252,7 +252,7 @@ static status note_position(void *positions, slice key, slice value)
     return raise_to(known, p->increment, value);
 }
 
-static status note_position_change(void *positions, const struct txn_version *v)
+static status note_position_change(void *positions, const struct kv_version *v)
 {
     return v->is_tombstone ? STATUS_OK : note_position(positions, v->key, v->value);
 }

@@ -137,7 +137,7 @@ static status take_pair(void *image, slice key, slice value)
     return STATUS_NO_DATA;
 }
 
-static status take_later_version(void *data_segment, const struct txn_version *v)
+static status take_later_version(void *data_segment, const struct kv_version *v)
 {
     return v->is_base ? STATUS_OK : add(data_segment, v->key, v->ts, v->is_tombstone, v->value);
 }
@@ -192,7 +192,7 @@ static void cut_changes(struct data_segment_state *p)
 }
 
 /* NO_DATA ends the scan; the current position records where to resume. */
-static status take_change(void *data_segment, const struct txn_version *v)
+static status take_change(void *data_segment, const struct kv_version *v)
 {
     struct data_segment_state *p = data_segment;
     bool                       is_same = p->is_open && slice_eq(v->key, buf_slice(&p->last_key));

@@ -81,7 +81,7 @@ status plan_check_restricted(struct backups *b, const checkpoint_record *c, uint
     return st;
 }
 
-static status refuse_restricted_version(void *database_oid, const struct txn_version *v)
+static status refuse_restricted_version(void *database_oid, const struct kv_version *v)
 {
     return v->is_tombstone ? STATUS_OK : refuse_restricted(database_oid, v->key, v->value);
 }
@@ -338,7 +338,7 @@ static void step_back(struct planner *r, struct object *older, hlc_ts older_ts)
     r->newer_ts = older_ts;
 }
 
-static status take_version(void *planner, const struct txn_version *v)
+static status take_version(void *planner, const struct kv_version *v)
 {
     struct planner *r = planner;
     struct object  *o = NULL;

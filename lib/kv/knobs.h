@@ -18,6 +18,10 @@
     X(BATCH_LOCKS_MIN, 32, 1, 8)                                                                   \
     /* Frequently written rows that the store thread shares with the workers. */                   \
     X(RECENT_ROWS, 512, 1, 8)                                                                      \
+    /* Row versions that a feed, a backup or a change query reads at a time. */                    \
+    X(VERSION_PAGE_ROWS, 1024, 2, 32)                                                              \
+    /* Changed spans that a store keeps apart for one range feed. */                               \
+    X(FEED_SPANS_MAX, 8192, 1, 4)                                                                  \
     /* More locks are released in a fiber, which yields. */                                        \
     X(RELEASED_LOCKS_MAX, 1000, 1, 32)                                                             \
     /* The bytes after which a store leaves the rest of a batch unanswered. */                     \

@@ -27,6 +27,9 @@ struct retention {
  * historical reads wait. After a range clear they also wait, for a newer retention. Waiting reads
  * signal `wanted`, which is borrowed until the next call. NULL: there is no listener. */
 void kv_await_retention(struct kv *kv, struct env_cond *wanted);
+/* Whether the store needs a recent retention: reads would wait for one, or recent writes have left
+ * garbage that it collects only below `read_ts`. */
+bool kv_wants_retention(struct kv *kv);
 /* The store takes ownership of the maps. Never yields. */
 void kv_set_retention(struct kv *kv, struct retention *r);
 

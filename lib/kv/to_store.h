@@ -43,6 +43,7 @@ void             local_await_retention(struct kv_store *store, struct env_cond *
 void             local_set_retention(struct kv_store *store, struct retention *r);
 status MAY_YIELD local_raise_thresholds(struct kv_store *store, struct kv_span span,
                                         hlc_ts *threshold) MUST_CHECK;
+bool             local_wants_retention(struct kv_store *store);
 hlc_ts           local_threshold_limit(struct kv_store *store);
 /* As kv_register_metrics() and kv_set_load(). */
 void             local_register_metrics(struct kv_store *store, struct metrics *m);
@@ -195,6 +196,12 @@ bool              local_keeps_waiting(const struct kv_store *store, const struct
 rpc_call_fn       local_serve_holders;
 /* The same for RPC_CATALOG_LEASE. */
 rpc_call_fn       local_serve_lease;
+
+/* ---- feed.h ---- */
+
+/* The handler of RPC_FEED; `ctx` is the store, and `from` is NULL for its own gateway. */
+rpc_call_fn local_serve_feed;
+void        local_plant_feed_bugs(struct kv_store *store, uint32_t bugs);
 
 /* ---- commits in one range ---- */
 

@@ -36,7 +36,7 @@ enum rpc_class {
     X(LOCK_HOLDERS, 25, KV, CALL, NODE, "which transactions hold a lock, at its leaseholder")      \
     X(CLOCK, 26, KV, CALL, NODE, "a node's clock, for a snapshot without uncertainty")             \
     X(CATALOG_LEASE, 27, KV, CALL, NODE, "renews and recalls a lease on the catalog's keys")       \
-    X(FEED, 28, SNAPSHOT, CALL, NODE, "new versions and the resolved timestamp of a span")         \
+    X(FEED, 28, KV, CALL, NODE, "which keys of a range feed have changed")                         \
     X(RANGE_LOOKUP, 30, KV, CALL, NODE, "which range has a key, and where it is")                  \
     X(RANGE_ADMIN, 31, KV, CALL, NODE, "splits, moves, transfers of leases, at the leaseholder")   \
     X(RANGE_INDEX, 33, KV, CALL, NODE, "reads and writes the index of all ranges")                 \

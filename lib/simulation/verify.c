@@ -280,7 +280,7 @@ static void put_work(const struct member *m, struct buf *out)
     count(out, "transactions of others", kv.remote_owners);
     count(out, "fibers of transactions", kv.background);
     count(out, "transactions", txns.active);
-    count(out, "requests served", rpc_serving(node_rpc(m->node)));
+    count(out, "requests served", rpc_serving(node_rpc(m->node)) - kv_feed_waits(node_kv(m->node)));
 }
 
 /* A node may start background work at any time, so being idle once is enough. */

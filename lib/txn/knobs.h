@@ -33,9 +33,7 @@
     /* The same for a distributed scan. */                                                         \
     X(DISTRIBUTED_WRITES_MAX, 16384, 1, 16)                                                        \
     /* A speculative attempt gives up at this many locks. */                                       \
-    X(SPECULATION_LOCKS_MAX, 1 << 15, 2, 32)                                                       \
-    /* Row versions that a backup or a change query reads at a time. */                            \
-    X(VERSION_PAGE_ROWS, 1024, 2, 32)
+    X(SPECULATION_LOCKS_MAX, 1 << 15, 2, 32)
 
 TXN_KNOBS(KNOB_DECLARE)
 

@@ -14,6 +14,7 @@
 #include "kv/bulk.pb-c.h"
 #include "kv/catalog_lease.pb-c.h"
 #include "kv/clocks.pb-c.h"
+#include "kv/feed.pb-c.h"
 #include "kv/holders.pb-c.h"
 #include "kv/read_lease.pb-c.h"
 #include "range/meta_index.pb-c.h"
@@ -67,6 +68,7 @@ static const struct service {
     {RPC_RANGE_COMMITS, &kv__range_numbers__descriptor, false},
     {RPC_ROUND_TRIPS, &rpc__round_trips__descriptor, false},
     {RPC_ZONES, &cluster__zone_question__descriptor, false},
+    {RPC_FEED, &linera__feed__request__descriptor, false},
 };
 
 struct world {
@@ -90,6 +92,8 @@ static void call(struct env *env, struct node *n, struct any_source *source,
     const ProtobufCMessage     *m = any_message(source, a, s->request);
     status                      st;
 
+    if (s->method == RPC_FEED && ((const Linera__Feed__Request *)m)->waits)
+        return; /* it may rightly take a minute */
     if (s->is_one_way) {
         (void)rpc_send(node_rpc(n), node_id(n), s->method, m);
         return;

@@ -232,6 +232,11 @@ void kv_await_retention(struct kv *kv, struct env_cond *wanted)
     local_await_retention(kv->store, wanted);
 }
 
+bool kv_wants_retention(struct kv *kv)
+{
+    return local_wants_retention(kv->store);
+}
+
 void kv_set_retention(struct kv *kv, struct retention *r)
 {
     local_set_retention(kv->store, r);

@@ -11,3 +11,8 @@ uint64_t kv_read_lease_invalidations(const struct kv *kv)
 {
     return metric_get(&gateway_store(kv)->metrics.invalidations);
 }
+
+size_t kv_feed_waits(const struct kv *kv)
+{
+    return gateway_store(kv)->subscriptions.remote_waits;
+}

@@ -9,5 +9,7 @@
 struct evaluator *kv_evaluator(const struct kv *kv);
 /* The number of invalidations that the store has sent. */
 uint64_t          kv_read_lease_invalidations(const struct kv *kv);
+/* The requests of other nodes' range feeds that wait for a change. */
+size_t            kv_feed_waits(const struct kv *kv);
 
 #endif

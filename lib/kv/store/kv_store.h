@@ -16,6 +16,7 @@
 #include "base/hmap.h"
 #include "base/log.h"
 #include "kv/util/background.h"
+#include "kv/store/feed_serve.h"
 #include "kv/store/eval/eval.h"
 #include "kv/store/fast/fast_store.h"
 #include "kv/to_gateway.h"
@@ -148,6 +149,8 @@ struct kv_store {
     struct metrics        *registry; /* where they are registered; may be NULL */
 
     struct closing closing;
+
+    struct subscriptions subscriptions;
 
     struct fast_path    *fast; /* NULL: the node has no workers */
     struct fast_settings fast_settings;

@@ -1,6 +1,7 @@
 /* The lifecycle of a store, and the events of its leases. */
 #include "kv/bulk.pb-c.h"
 #include "kv/catalog_lease.pb-c.h"
+#include "kv/feed.pb-c.h"
 #include "kv/holders.pb-c.h"
 #include "kv/store/kv_store.h"
 #include "kv/store/durable/stage.h"
@@ -72,6 +73,7 @@ static void on_lease_ends(void *ctx, const struct lease_event *e)
     meta_index_leave(store->meta_index, e->start, e->end);
     locks_end_lease(store, e);
     tenure_end(store, e);
+    subscriptions_end_lease(store, e);
 }
 
 static void on_urgent(void *store)
@@ -93,6 +95,7 @@ static const struct service {
     {RPC_RANGE_LOOKUP, &kv__lookup__descriptor, serve_lookup},
     {RPC_LOCK_HOLDERS, &linera__holders__request__descriptor, local_serve_holders},
     {RPC_LOAN, &linera__read_lease__request__descriptor, read_lease_serve},
+    {RPC_FEED, &linera__feed__request__descriptor, local_serve_feed},
 };
 
 static void serve_others(struct kv_store *store)
@@ -117,6 +120,7 @@ static void upkeep_main(struct env *env, void *arg)
         recover_leftovers(store);
         search_deadlocks(store);
         bulk_expire_permits(store, PERMIT_US);
+        subscriptions_upkeep(store);
         global_forget(store, env_mono_us(store->env));
         background_pause(&store->background, REPORT_US);
     }
@@ -153,6 +157,7 @@ static struct kv_store *store_new(struct env *env, const struct kv_options *opti
     list_init(&store->bulk_txns);
     env_cond_init(&store->tenures_changed);
     env_cond_init(&store->bulk_txn_idle);
+    subscriptions_init(store);
     return store;
 }
 
@@ -189,11 +194,13 @@ void local_stop(struct kv_store *store)
 {
     struct rpc *rpc = store->options.rpc;
 
+    subscriptions_stop(store);
     for (size_t i = 0; i < ARRAY_LEN(services) && rpc != NULL; i++)
         rpc_off(rpc, services[i].method);
     if (store->registry != NULL) {
         metrics_remove(store->registry, &store->metrics);
         metrics_remove(store->registry, &store->closing.metrics);
+        metrics_remove(store->registry, &store->subscriptions.metrics);
         metrics_remove(store->registry, &store->fast_settings.metrics);
     }
     background_stop(&store->background);
@@ -210,6 +217,7 @@ void local_close(struct kv_store *store)
     if (store->closing.fiber != NULL)
         fiber_join(store->closing.fiber);
     eval_close(store->evaluator);
+    subscriptions_deinit(store);
     fast_free(store->fast);
     meta_index_close(store->meta_index);
     bulk_expire_permits(store, 0);
@@ -245,6 +253,11 @@ void local_gc_stop(struct kv_store *store)
 void local_await_retention(struct kv_store *store, struct env_cond *wanted)
 {
     eval_await_retention(store->evaluator, wanted);
+}
+
+bool local_wants_retention(struct kv_store *store)
+{
+    return eval_wants_retention(store->evaluator);
 }
 
 void local_set_retention(struct kv_store *store, struct retention *r)
@@ -312,4 +325,5 @@ void local_register_metrics(struct kv_store *store, struct metrics *m)
     metrics_add(m, read_leases, ARRAY_LEN(read_leases), &store->metrics, NULL);
     metrics_add(m, closing, ARRAY_LEN(closing), &store->closing.metrics, NULL);
     metrics_add(m, fast, ARRAY_LEN(fast), &store->fast_settings.metrics, NULL);
+    subscriptions_register_metrics(store, m);
 }

@@ -268,6 +268,7 @@ static void inherit(struct replica *right, const struct replica *left)
     right->remembers_us = left->remembers_us;
     right->closed.ts = left->closed.ts;
     right->closed.wanted_until_us = left->closed.wanted_until_us;
+    closed_ts_note(right);
 }
 
 /* Remove the replica that has only voted, before the range existed here. Its vote is on disk. */

@@ -36,6 +36,7 @@ struct closed_ts_tracker {
     hlc_ts        txn_limit;  /* of the last round */
     size_t        told_count; /* replicas with a published update */
     struct list   changed;    /* replicas that the next round reviews */
+    struct list   unchecked;  /* replicas whose lease may be suspended */
     struct list   peers;
     struct umap   by_node;
     uint32_t      bugs;
@@ -207,6 +208,8 @@ static void publish(struct closed_ts_tracker *c, struct replica *r, struct close
 
 void closed_ts_note(struct replica *r)
 {
+    if (list_empty(&r->closed.unchecked) && r->lease != LEASE_NONE)
+        list_push_back(&r->s->base.closed_ts->unchecked, &r->closed.unchecked);
     if (list_empty(&r->closed.link) &&
         ((r->lease == LEASE_OWN && !r->is_alone) || r->closed.told.generation != 0))
         list_push_back(&r->s->base.closed_ts->changed, &r->closed.link);
@@ -226,9 +229,9 @@ void closed_ts_limit(struct closed_ts_tracker *c, slice first, slice last, hlc_t
 
 /* Query Raft directly, because the expiry that lease_holds() caches may pass without any event.
  * Once a split or a freeze is proposed, some keys may get another leaseholder. */
-static bool may_close(struct replica *r)
+static bool may_serve(struct replica *r)
 {
-    if (r->lease != LEASE_OWN || replica_is_halted(r) || r->is_alone || r->split_at != NULL ||
+    if (r->lease != LEASE_OWN || replica_is_halted(r) || r->split_at != NULL ||
         r->desc->frozen_for != 0)
         return false;
     return (lease_holds(r) && raft_lease_until(r->raft) > env_mono_us(r->s->env)) ||
@@ -249,7 +252,7 @@ static bool review(struct closed_ts_tracker *c, struct replica *r,
 {
     bool   is_wanted = env_mono_us(c->s->env) < r->closed.wanted_until_us;
     hlc_ts ts = MIN(is_wanted ? round->top : common, r->closed.limit);
-    bool   is_leased = may_close(r);
+    bool   is_leased = !r->is_alone && may_serve(r);
 
     r->closed.limit = HLC_TS_MAX;
     (void)closed_ts_known(r); /* before the last update is replaced */
@@ -314,6 +317,33 @@ static void close_up_to_top(struct closed_ts_tracker *c, const struct closed_ts_
         return;
     protect(c, round, (struct kv_span){0}, common);
     c->ts = common;
+}
+
+/* ---- leases, for range feeds ---- */
+
+void closed_ts_list_served(struct closed_ts_tracker *c, struct kv_span span, closed_ts_span_fn *fn,
+                           void *ctx)
+{
+    for (struct replica *r = store_replica_in(c->s, span.start, span.end, NULL); r != NULL;
+         r = next_replica(r, span.end)) {
+        slice end = span_ends_before(r->desc->end, span.end) ? r->desc->end : span.end;
+
+        if (may_serve(r))
+            fn(ctx, (struct kv_span){key_max(r->desc->start, span.start), end});
+    }
+}
+
+void closed_ts_list_suspended(struct closed_ts_tracker *c, closed_ts_span_fn *fn, void *ctx)
+{
+    note_silent_changes(c->s);
+    LIST_FOR_EACH (it, &c->unchecked) {
+        struct replica *r = CONTAINER_OF(it, struct replica, closed.unchecked);
+
+        if (r->lease == LEASE_NONE || may_serve(r))
+            list_remove(it);
+        else
+            fn(ctx, (struct kv_span){r->desc->start, r->desc->end});
+    }
 }
 
 /* ---- sending ---- */
@@ -493,6 +523,7 @@ static void on_report(void *ctx, const struct rpc_peer *from, const ProtobufCMes
 void closed_ts_add(struct replica *r)
 {
     list_init(&r->closed.link);
+    list_init(&r->closed.unchecked);
     r->closed.limit = HLC_TS_MAX;
 }
 
@@ -500,6 +531,7 @@ void closed_ts_remove(struct replica *r)
 {
     withdraw(r->s->base.closed_ts, r);
     list_remove(&r->closed.link);
+    list_remove(&r->closed.unchecked);
 }
 
 void closed_ts_leave_desc(struct replica *r, const struct range_desc *next)
@@ -516,6 +548,7 @@ struct closed_ts_tracker *closed_ts_new(struct store *s)
 
     c->s = s;
     list_init(&c->changed);
+    list_init(&c->unchecked);
     list_init(&c->peers);
     umap_init(&c->by_node, s->heap);
     return c;
@@ -557,6 +590,8 @@ void closed_ts_check(const struct closed_ts_tracker *c)
         copies += r->closed.node_count;
         ASSERT(p->index <= r->applied);
         ASSERT(p->ts <= hlc_last(c->s->o.clock));
+        if (r->lease != LEASE_NONE && list_empty(&r->closed.unchecked))
+            ASSERT(r->lease == LEASE_OWN && r->split_at == NULL && r->desc->frozen_for == 0);
         if (p->generation == 0 || !list_empty(&r->closed.link) || c->s->applying_now == r)
             continue;
         /* Invariant 2, for the replicas that the next round would not review. */

@@ -56,6 +56,17 @@ hlc_ts closed_ts_run(struct closed_ts_tracker *c, const struct closed_ts_round *
 /* The lowest closing limit that another node has sent to this store; HLC_TS_MAX: none. */
 hlc_ts closed_ts_remote_limit(const struct closed_ts_tracker *c);
 
+/* ---- for range feeds, which rely on many leases without checking each ---- */
+
+/* The span is borrowed for the call. */
+typedef void closed_ts_span_fn(void *ctx, struct kv_span span);
+/* List, in key order, the parts of the span that this store may serve now. */
+void closed_ts_list_served(struct closed_ts_tracker *c, struct kv_span span, closed_ts_span_fn *fn,
+                           void *ctx);
+/* List the ranges that this store may not serve now, although their lease has not ended. The cost
+ * is proportional to the ranges that have changed since the last call. */
+void closed_ts_list_suspended(struct closed_ts_tracker *c, closed_ts_span_fn *fn, void *ctx);
+
 /* ---- at any replica ---- */
 
 struct closed_range {

@@ -70,7 +70,8 @@ struct replica_closed {
     size_t                  node_count;
     hlc_ts                  limit; /* for the next round */
     uint64_t                wanted_until_us;
-    struct list             link; /* in the list that the next round reviews; else empty */
+    struct list             link;      /* in the list that the next round reviews; else empty */
+    struct list             unchecked; /* the same for closed_ts_list_suspended() */
 };
 
 struct replica {

@@ -237,7 +237,7 @@ static status emit_newer(struct changes *x, slice before)
     return ts != 0 ? emit(x, ts, before, x->newer_row) : STATUS_OK;
 }
 
-static status take_version(void *ctx, const struct txn_version *v)
+static status take_version(void *ctx, const struct kv_version *v)
 {
     struct changes *x = ctx;
     struct arena   *a = x->older_arena;
@@ -483,7 +483,7 @@ static status list_periods(struct changes *x, struct period periods[2])
 
 /* ---- the table and its privileges ---- */
 
-static status take_commit(void *ctx, const struct txn_version *v)
+static status take_commit(void *ctx, const struct kv_version *v)
 {
     struct changes *x = ctx;
 

@@ -1,5 +1,6 @@
 /* The scan of versions between two times. */
 #include "tests/common/txn_fixture.h"
+#include "kv/feed.h"
 #include "txn/versions.h"
 
 struct seen {
@@ -7,7 +8,7 @@ struct seen {
     hlc_ts last_ts;
 };
 
-static status note(void *ctx, const struct txn_version *v)
+static status note(void *ctx, const struct kv_version *v)
 {
     struct seen *s = ctx;
 
@@ -61,10 +62,45 @@ TXN_TEST(page_ends_in_a_key)
     }
 }
 
+TXN_TEST(feed_without_replication)
+{
+    const struct kv_span spans[] = {{slice_cstr("a"), slice_cstr("i")}, {.start = slice_cstr("l")}};
+    struct seen          s = {0};
+    struct kv_feed      *feed;
+    uint64_t             scans;
+
+    txn_fixture_put(f, "lost", "base");
+    feed = kv_feed_open(txn_system_kv(f->txns), spans, ARRAY_LEN(spans), now(f));
+    txn_fixture_put(f, "before the first poll", "v");
+    assert_st_ok(kv_feed_read(feed, now(f), note, &s));
+    assert_int_equal(s.others, 1);
+
+    txn_fixture_put(f, "hot", "v");
+    hlc_ts to = now(f);
+
+    DIALOGUE(f, "a begin -> ok", "a delete lost -> ok", "a commit -> ok");
+    assert_st_ok(kv_feed_read(feed, to, note, &s));
+    assert_int_equal(kv_feed_resolved(feed), to);
+    assert_int_equal(s.of_hot, 1);
+    assert_int_equal(s.tombstones, 0);
+    assert_st_ok(kv_feed_read(feed, now(f), note, &s));
+    assert_int_equal(s.tombstones, 1);
+    assert_int_equal(s.bases, 1);
+
+    scans = kv_feed_stats(feed).scans;
+    txn_fixture_put(f, "in no span", "v");
+    assert_st_ok(kv_feed_read(feed, now(f), note, &s));
+    assert_int_equal(kv_feed_stats(feed).scans, scans);
+    assert_int_equal(s.of_hot + s.others, 3);
+    kv_feed_close(feed);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         T("each version and each base comes once, wherever a page ends", page_ends_in_a_key),
+        T("a feed needs neither Raft nor RPC, and scans only its changed spans",
+          feed_without_replication),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -189,6 +189,7 @@ hlc_ts           eval_gc_threshold(const struct evaluator *e);
 
 /* As the functions of kv/retention.h. */
 void             eval_await_retention(struct evaluator *e, struct env_cond *wanted);
+bool             eval_wants_retention(const struct evaluator *e);
 void             eval_set_retention(struct evaluator *e, struct retention *r);
 status MAY_YIELD eval_raise_thresholds(struct evaluator *e, struct kv_span span, hlc_ts *threshold)
     MUST_CHECK;

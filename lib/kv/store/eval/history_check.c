@@ -62,6 +62,14 @@ void eval_await_retention(struct evaluator *e, struct env_cond *wanted)
     eval_note_clear(e, SLICE_EMPTY, SLICE_EMPTY);
 }
 
+bool eval_wants_retention(const struct evaluator *e)
+{
+    enum { RECENT_US = 4 * RETENTION_GRACE_US };
+
+    return e->history.doubts.count > 0 ||
+           e->history.retention.read_ts < e->gc.written + hlc_make(RECENT_US, 0);
+}
+
 static hlc_ts unless_settled(void *read_ts, hlc_ts doubt, hlc_ts other)
 {
     (void)other;

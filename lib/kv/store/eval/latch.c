@@ -311,9 +311,18 @@ void latches_force(struct latches *l, struct latch *latch)
         filter_latch(l->filter, latch);
 }
 
+static bool is_observed(const struct latch_observer *o, const struct latch *latch)
+{
+    if (latch->span_count > 0 || latch->point_count == 0 || latch->points[0].key.size == 0)
+        return o->below > 0;
+    return (uint8_t)latch->points[0].key.data[0] < o->below;
+}
+
 void latches_release(struct latches *l, struct latch *latch)
 {
     ASSERT(!list_empty(&latch->link) && l->point_count >= latch->point_count); /* it is held */
+    if (UNLIKELY(is_observed(&l->observer, latch)))
+        l->observer.on_release(l->observer.ctx, latch);
     list_remove(&latch->link);
     list_remove(&latch->span_link);
     l->open_count -= latch->state == LATCH_OPEN;

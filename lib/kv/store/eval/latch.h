@@ -29,6 +29,13 @@
 #include "hlc/hlc.h"
 #include "kv/write_set.h"
 
+/* Is told of released latches that have spans, or a key whose first byte is below `below`. */
+struct latch_observer {
+    unsigned below; /* 0: there is no observer */
+    void (*on_release)(void *ctx, const struct latch *latch);
+    void *ctx;
+};
+
 struct latches {
     struct env          *env;
     struct list          held, with_spans;
@@ -44,6 +51,7 @@ struct latches {
     status (*MAY_YIELD force_apply)(void *ctx, struct latch *latch);
     void                   *force_apply_ctx;
     struct conflict_filter *filter; /* NULL: the node has no workers */
+    struct latch_observer   observer;
 };
 
 /* Whether the latch covers a key of the span. */

@@ -13,7 +13,7 @@ struct collector {
     bool                  lacks_base;
 };
 
-static status collect(void *collector, const struct txn_version *version)
+static status collect(void *collector, const struct kv_version *version)
 {
     struct collector     *c = collector;
     struct table_history *h = c->history;
@@ -43,6 +43,5 @@ status catalog_table_history(struct catalog_view *v, struct arena *a, uint32_t o
     status         st = txn_scan_versions(reader, &span, 1, now, collect, &c);
 
     txn_free(reader);
-    return st_ok(st) && c.lacks_base ? collect(&c, &(struct txn_version){.is_tombstone = true})
-                                     : st;
+    return st_ok(st) && c.lacks_base ? collect(&c, &(struct kv_version){.is_tombstone = true}) : st;
 }
