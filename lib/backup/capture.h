@@ -67,6 +67,7 @@ struct capture {
     uint64_t               rate_due_us; /* rate limiter: when reading may continue */
     struct capture_metrics metrics;
     struct fiber          *gauge_fiber;
+    struct kv_watch       *watch;       /* of the locations, for that fiber */
     bool                   has_archive; /* as of the last locations_read() */
     /* flush.c */
     struct fiber          *pauser; /* NULL until a node requests a pause */
@@ -184,8 +185,8 @@ static inline bool is_lost_backup(status st)
            status_code(st) == ST_CORRUPT;
 }
 
-/* A fiber that keeps the gauges up to date. */
-env_fn locations_gauge;
+/* Start the fiber that keeps the gauges up to date, and its watch. */
+status locations_start_gauges(struct backups *b) MUST_CHECK;
 
 /* Borrows the names. */
 struct layer_header header_of(const struct backups *b, const header_record *h);

@@ -3,6 +3,8 @@
 
 #include "base/codec.h"
 #include "cluster/membership.h"
+#include "env/request.h"
+#include "kv/watch.h"
 #include "range/keys.h"
 
 enum {
@@ -278,21 +280,33 @@ status backup_note_forgotten(struct backups *b, const char *url,
 }
 
 /* Without a quorum, the ages keep growing from the last records that were read. */
-void locations_gauge(struct env *env, void *backups)
+static void gauges_main(struct env *env, void *backups)
 {
+    struct kv_watch  *watch = ((struct backups *)backups)->capture->watch;
     struct arena     *known = NULL;
     location_record **locations = NULL;
     size_t            count = 0;
 
     for (st_clear(env_sleep_us(env, GAUGE_US)); !env_cancelled(env);
          st_clear(env_sleep_us(env, GAUGE_US))) {
-        struct arena *a = arena_new(env_heap(env), NULL);
-        status        st = locations_read(backups, a, &locations, &count);
+        if (kv_watch_take(watch)) {
+            struct arena *a = arena_new(env_heap(env), NULL);
+            status        st = locations_read(backups, a, &locations, &count);
 
-        arena_free(st_ok(st) ? known : a);
-        known = st_ok(st) ? a : known;
-        st_clear(st);
+            arena_free(st_ok(st) ? known : a);
+            known = st_ok(st) ? a : known;
+            kv_watch_note_read(watch, st);
+        }
         set_gauges(backups, locations, count);
     }
     arena_free(known);
+}
+
+status locations_start_gauges(struct backups *b)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(b->env), NULL);
+
+    TRY_RETURN(kv_watch_start(txn_system_kv(b->txns), capture_system_span(a, SYSTEM_LOCATIONS),
+                              NULL, &b->capture->watch));
+    return env_spawn_service(b->env, "backup-gauges", gauges_main, b, &b->capture->gauge_fiber);
 }

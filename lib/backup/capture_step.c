@@ -7,6 +7,7 @@
 #include "cluster/version.h"
 #include "env/fiber_stop.h"
 #include "env/request.h"
+#include "kv/watch.h"
 #include "retention/history.h"
 #include "range/keys.h"
 
@@ -50,7 +51,7 @@ status capture_open(struct backups *b)
     flush_open(b);
     if (b->access.prefix_count == 0 && !b->access.allows_all)
         return STATUS_OK;
-    return env_spawn_service(b->env, "backup-gauges", locations_gauge, b, &c->gauge_fiber);
+    return locations_start_gauges(b);
 }
 
 void capture_close(struct backups *b)
@@ -64,6 +65,7 @@ void capture_close(struct backups *b)
     rpc_off(b->rpc, RPC_BACKUP);
     flush_close(b);
     fiber_stop(c->gauge_fiber);
+    kv_watch_stop(c->watch);
     for (size_t pos = 0; umap_next(&c->runs, &pos, &id, &run);)
         run_free(run);
     umap_deinit(&c->runs);

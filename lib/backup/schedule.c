@@ -15,9 +15,6 @@
 #include "retention/history.h"
 #include "rpc/message.h"
 
-#define PROOFS_START SCHEDULES_END
-#define PROOFS_END   SLICE_LIT("\x04\x58")
-
 #define SECOND_US UINT64_C(1000000)
 #define HOUR_US   (3600 * SECOND_US)
 #define DAY_US    (24 * HOUR_US)

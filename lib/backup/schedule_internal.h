@@ -6,6 +6,9 @@
 #include "backup/backup_internal.h"
 #include "backup/schedule.h"
 
+#define PROOFS_START SCHEDULES_END
+#define PROOFS_END   SLICE_LIT("\x04\x58")
+
 /* ---- schedule.c ---- */
 
 /* Write back a modified copy of a record. NO_DATA: it has been changed or removed since it was

@@ -1,4 +1,4 @@
-/* A node's backup scheduler. It polls all schedules, and runs the next step of those that it is
+/* A node's backup scheduler. It watches the schedules, and runs the next step of those that it is
  * responsible for: start the backup, record its end, apply the retention policy. Each step runs in
  * its own fiber, so a slow object store delays only its own schedule. */
 #include "backup/schedule_internal.h"
@@ -6,10 +6,10 @@
 #include "base/metrics.h"
 #include "cluster/membership.h"
 #include "env/fiber_stop.h"
+#include "kv/watch.h"
 
 #define SECOND_US    UINT64_C(1000000)
 #define LOOK_US      SECOND_US
-#define IDLE_LOOK_US (10 * SECOND_US) /* without a schedule, and for restore tests */
 #define TAKE_OVER_US (60 * SECOND_US) /* from a live node that fails to start a backup */
 #define RETRY_US     (2 * SECOND_US)  /* doubles with each failure */
 #define RETRY_MAX_US (900 * SECOND_US)
@@ -34,6 +34,10 @@ struct step {
 struct scheduler {
     struct backups          *b;
     struct fiber            *watcher;
+    struct kv_watch         *watch; /* of the schedules and the restore tests */
+    struct arena            *arena; /* of the cached schedules */
+    schedule_record        **schedules;
+    size_t                   count;
     struct env_cond          woken;
     bool                     is_woken;
     struct step             *steps;
@@ -184,7 +188,7 @@ static status take_step(struct backups *b, const char *name)
     return STATUS_NO_DATA;
 }
 
-/* After a KV error, the next poll retries. */
+/* After a KV error, the next round retries. */
 static void step_main(struct env *env, void *arg)
 {
     struct step *step = arg;
@@ -235,16 +239,28 @@ static status start_step(struct scheduler *r, const char *name)
     return STATUS_OK;
 }
 
-static status look(struct scheduler *r, size_t *count)
+static status read_records(struct scheduler *r, hlc_ts *proven)
 {
-    SCOPED(arena) struct arena *a = arena_new(env_heap(r->b->env), NULL);
-    schedule_record           **all;
+    struct arena     *a = arena_new(env_heap(r->b->env), NULL);
+    schedule_record **all;
+    size_t            count;
+    status            st = schedule_list(r->b, a, &all, &count);
 
+    arena_free(st_ok(st) ? r->arena : a);
+    TRY_RETURN(st);
+    r->arena = a;
+    r->schedules = all;
+    r->count = count;
+    return proof_find(r->b, NULL, proven);
+}
+
+/* The cache is a hint: a step reads its schedule again. */
+static status start_due_steps(struct scheduler *r)
+{
     join_steps(r, false);
-    TRY_RETURN(schedule_list(r->b, a, &all, count));
-    for (size_t i = 0; i < *count; i++) {
-        if (has_work(r->b, all[i]))
-            TRY_RETURN(start_step(r, all[i]->plan->name));
+    for (size_t i = 0; i < r->count; i++) {
+        if (has_work(r->b, r->schedules[i]))
+            TRY_RETURN(start_step(r, r->schedules[i]->plan->name));
     }
     return STATUS_OK;
 }
@@ -264,23 +280,19 @@ void scheduler_note_proof(struct scheduler *r, hlc_ts ts)
 static void watcher_main(struct env *env, void *arg)
 {
     struct scheduler *r = arg;
-    uint64_t          proofs_due_us = 0;
-    size_t            count = 1; /* so the first poll comes soon */
 
     for (;;) {
         hlc_ts proven = 0;
 
         if (!r->is_woken)
-            st_clear(
-                env_wait(env, &r->woken, env_deadline(env, count > 0 ? LOOK_US : IDLE_LOOK_US)));
-        r->is_woken = false;
+            st_clear(env_wait(env, &r->woken, env_deadline(env, LOOK_US)));
         if (env_cancelled(env))
             return;
-        st_clear(look(r, &count));
-        if (env_mono_us(env) >= proofs_due_us) {
-            st_clear(proof_find(r->b, NULL, &proven));
-            proofs_due_us = env_deadline(env, IDLE_LOOK_US);
+        if (kv_watch_take(r->watch) || r->is_woken) {
+            r->is_woken = false;
+            kv_watch_note_read(r->watch, read_records(r, &proven));
         }
+        st_clear(start_due_steps(r));
         scheduler_note_proof(r, proven);
     }
 }
@@ -298,11 +310,14 @@ status scheduler_start(struct backups *b, struct scheduler **out)
 
     *r = (struct scheduler){.b = b};
     env_cond_init(&r->woken);
-    st = env_spawn(b->env, "scheduler", watcher_main, r, &r->watcher);
+    st = kv_watch_start(txn_system_kv(b->txns), (struct kv_span){SCHEDULES_START, PROOFS_END}, NULL,
+                        &r->watch);
+    if (st_ok(st))
+        st = env_spawn(b->env, "scheduler", watcher_main, r, &r->watcher);
     if (st_ok(st))
         *out = r;
     else
-        heap_free(r);
+        scheduler_stop(r);
     return st;
 }
 
@@ -312,6 +327,8 @@ void scheduler_stop(struct scheduler *r)
         return;
     fiber_stop(r->watcher);
     join_steps(r, true);
+    kv_watch_stop(r->watch);
+    arena_free(r->arena);
     if (r->proven != 0 && r->b->metrics != NULL)
         metrics_remove(r->b->metrics, &r->metrics);
     env_cond_deinit(&r->woken);

@@ -1,18 +1,12 @@
 #include "jobs/job.h"
 
 #include "base/assert.h"
+#include "jobs/job_keys.h"
 #include "jobs/supersede.h"
 #include "range/keys.h"
 #include "kv/kv.h"
 #include "range/pb.h"
 #include "rpc/message.h"
-
-/* Subspaces of /system. Formats: docs/reference/formats.md. */
-enum {
-    SYSTEM_JOB_IDS = 0x20,   /* counter */
-    SYSTEM_JOB = 0x21,       /* <id>: a job that has not ended */
-    SYSTEM_ENDED_JOB = 0x22, /* <id> */
-};
 
 enum { ATTEMPTS_MAX = 20 };
 

@@ -6,11 +6,14 @@
 #include "env/fiber_stop.h"
 #include "env/store_thread.h"
 #include "env/request.h"
+#include "jobs/job_keys.h"
 #include "kv/kv.h"
+#include "kv/watch.h"
+#include "range/keys.h"
 #include "rpc/distance.h"
 
 enum {
-    WATCH_US = 1000 * 1000, /* between two polls of all jobs */
+    WATCH_US = 1000 * 1000, /* between two checks that the running jobs make progress */
     STILL_US = 2000 * 1000, /* a job without a step for this long is adopted */
     STEP_ROUND_TRIPS = 30,  /* ... plus this many cross-region round trips */
     WAIT_US = 100 * 1000,   /* between two polls of a job that has a waiter */
@@ -41,7 +44,10 @@ struct job_runner {
     uint64_t           node;
     struct umap        known; /* id -> struct known_job * */
     struct fiber      *watcher;
-    struct env_cond    ended; /* signalled when a job's fiber ends */
+    struct kv_watch   *watch; /* of the open jobs */
+    struct env_cond    changed;
+    bool               has_running; /* as of the last check */
+    struct env_cond    ended;       /* signalled when a job's fiber ends */
     bool               is_stopping;
     struct log_limit   warnings;
 };
@@ -239,7 +245,7 @@ static status look_after(struct job_runner *r, struct arena *a, const job_record
     return st;
 }
 
-static status watch(struct job_runner *r)
+static status check_jobs(struct job_runner *r)
 {
     SCOPED(arena) struct arena *a = arena_new(env_heap(r->env), NULL);
     uint64_t                    began_us = env_mono_us(r->env), id;
@@ -248,8 +254,11 @@ static status watch(struct job_runner *r)
     void                       *value;
 
     TRY_RETURN(job_list(r->txns, false, a, &jobs, &count));
-    for (size_t i = 0; i < count; i++)
+    r->has_running = false;
+    for (size_t i = 0; i < count; i++) {
+        r->has_running |= wants_steps(jobs[i]);
         st_clear(look_after(r, a, jobs[i]));
+    }
     for (size_t pos = 0; umap_next(&r->known, &pos, &id, &value);) {
         const struct known_job *k = value;
 
@@ -259,14 +268,29 @@ static status watch(struct job_runner *r)
     return STATUS_OK;
 }
 
+/* A job whose node has failed changes nothing, so running jobs need a timer. */
 static void watcher_main(struct env *env, void *arg)
 {
+    struct job_runner *r = arg;
+
     for (;;) {
         st_clear(env_sleep_us(env, WATCH_US));
+        while (!r->has_running && !env_cancelled(env) && !kv_watch_take(r->watch))
+            st_clear(env_wait(env, &r->changed, 0));
         if (env_cancelled(env))
             return;
-        st_clear(watch(arg)); /* without a quorum, just poll again */
+        kv_watch_note_read(r->watch, check_jobs(r));
     }
+}
+
+static status start_watcher(struct job_runner *r)
+{
+    static const char start[] = {KEY_SPACE_SYSTEM, SYSTEM_JOB};
+    static const char end[] = {KEY_SPACE_SYSTEM, SYSTEM_JOB + 1};
+    struct kv_span    open = {slice_make(start, sizeof start), slice_make(end, sizeof end)};
+
+    TRY_RETURN(kv_watch_start(txn_system_kv(r->txns), open, &r->changed, &r->watch));
+    return env_spawn(r->env, "job-watcher", watcher_main, r, &r->watcher);
 }
 
 /* ---- start and stop ---- */
@@ -285,11 +309,12 @@ status job_runner_start(struct env *env, struct txn_system *txns, const struct j
         job_runner_add_kind(r, &kinds[i]);
     umap_init(&r->known, env_heap(env));
     env_cond_init(&r->ended);
-    st = env_spawn(env, "job-watcher", watcher_main, r, &r->watcher);
+    env_cond_init(&r->changed);
+    st = start_watcher(r);
     if (st_ok(st))
         *out = r;
     else
-        heap_free(r);
+        job_runner_stop(r);
     return st;
 }
 
@@ -302,6 +327,7 @@ void job_runner_stop(struct job_runner *r)
         return;
     r->is_stopping = true;
     fiber_stop(r->watcher);
+    kv_watch_stop(r->watch);
     for (size_t pos = 0; umap_next(&r->known, &pos, &id, &value);) {
         struct known_job *k = value;
 
@@ -313,6 +339,7 @@ void job_runner_stop(struct job_runner *r)
     }
     umap_deinit(&r->known);
     env_cond_deinit(&r->ended);
+    env_cond_deinit(&r->changed);
     heap_free(r);
 }
 

@@ -5,10 +5,17 @@
 #include "cluster/settings.h"
 #include "cluster/version.h"
 #include "env/request.h"
+#include "kv/leaseholder.h"
+#include "kv/watch.h"
 #include "retention/pressure.h"
 #include "retention/windows.h"
 
-enum { ATTEMPTS_MAX = 10, RETRY_US = 100 * 1000, WARNING_US = 60 * 1000 * 1000 };
+enum {
+    ATTEMPTS_MAX = 10,
+    RETRY_US = 100 * 1000,
+    WARNING_US = 60 * 1000 * 1000,
+    IDLE_RENEWAL_US = 30 * 1000 * 1000, /* an idle store collects expired history this late */
+};
 
 struct history_node *history_of(const struct txn_system *s)
 {
@@ -65,6 +72,7 @@ static void broadcast_rules(struct history_node *h, hlc_ts before, bool has_chan
     SCOPED(buf) struct buf data = {.heap = env_heap(h->env)};
     struct rules_update    n = {h->read_ts, before};
 
+    h->broadcast_ts = h->read_ts;
     if (list_empty(&h->workers))
         return;
     buf_append(&data, &n, sizeof n);
@@ -293,12 +301,35 @@ static void run_rounds(struct history_node *h, int fiber, status (*round)(struct
     }
 }
 
+/* A worker reads the rules itself only if it has missed the store thread's updates. */
+static status catch_up_with_primary(struct history_node *h)
+{
+    bool has_missed = h->read_ts == 0 || h->read_ts < h->expected_ts;
+
+    h->expected_ts = h->primary->broadcast_ts;
+    return has_missed ? history_read_rules(h) : STATUS_OK;
+}
+
+/* A watch is only a hint. Removing history needs the proof that no rule has committed up to a
+ * recent time, which takes a read. The leaseholder of the rules removes retired storage. */
+static bool needs_recent_rules(const struct history_node *h)
+{
+    return kv_wants_retention(h->kv) || leaseholder_range(h->kv, records_of_rules().start) != 0 ||
+           h->read_ts < ts_before(history_now(h), IDLE_RENEWAL_US);
+}
+
 static status refresh_round(struct history_node *h)
 {
-    /* A worker reads the rules itself only if it has missed the store thread's updates. */
-    if (h->primary != NULL && h->read_ts > ts_before(history_now(h), 2 * HISTORY_TICK_US))
+    status st;
+
+    if (h->primary != NULL)
+        return catch_up_with_primary(h);
+    if (h->read_ts != 0 && !(is_keeping(h) && (kv_watch_take(h->watch) || needs_recent_rules(h))))
         return STATUS_OK;
-    return h->read_ts == 0 || is_keeping(h) ? history_read_rules(h) : STATUS_OK;
+    st = history_read_rules(h);
+    if (!st_ok(st))
+        kv_watch_note_read(h->watch, status_copy(st));
+    return st;
 }
 
 static void refresher_main(struct env *env, void *h)
@@ -346,6 +377,8 @@ static status open_node(struct env *env, const struct history_options *options,
     } else {
         kv_await_retention(h->kv, &h->wakes[HISTORY_REFRESHER]);
         cluster_on_change(options->cluster, on_cluster_change, h);
+        TRY(st, kv_watch_start(h->kv, records_of_rules(), &h->wakes[HISTORY_REFRESHER], &h->watch),
+            fail);
     }
     TRY(st, env_spawn(env, "history rules", refresher_main, h, &h->fibers[HISTORY_REFRESHER]),
         fail);
@@ -395,6 +428,7 @@ void history_close(struct history_node *h)
     for (int i = 0; i < HISTORY_FIBERS; i++)
         if (h->fibers[i] != NULL)
             fiber_join(h->fibers[i]);
+    kv_watch_stop(h->watch);
     txn_system_set_history(h->o.txns, NULL);
     if (h->primary == NULL) {
         cluster_off_change(h->o.cluster, h);

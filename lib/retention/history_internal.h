@@ -21,6 +21,9 @@ struct history_node {
     struct history_node     *primary; /* NULL on the store thread, which alone has `pressure` */
     struct rules            *rules;   /* may be replaced at any yield */
     hlc_ts                   read_ts; /* of the rules; 0: they were never read */
+    _Atomic hlc_ts           broadcast_ts;    /* the last read_ts that was sent to the workers */
+    hlc_ts                   expected_ts;     /* on a worker: that, as of its last round */
+    struct kv_watch         *watch;           /* of the rules; NULL on a worker */
     uint64_t                 catalog_version; /* of history_follow() */
     struct env_mutex         refreshing;
     struct fiber            *fibers[HISTORY_FIBERS];

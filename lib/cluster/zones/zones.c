@@ -16,6 +16,7 @@
 #include "env/store_thread.h"
 #include "env/request.h"
 #include "kv/kv.h"
+#include "kv/watch.h"
 #include "range/descriptor.h"
 #include "range/keys.h"
 #include "range/pb.h"
@@ -267,6 +268,7 @@ static void wake(void *zones, UNUSED slice data)
 {
     struct zones *z = zones;
 
+    z->is_behind = true;
     env_signal(z->env, &z->wake);
 }
 
@@ -276,8 +278,7 @@ static void on_txn_event(void *arg, enum txn_event event, UNUSED txn_savepoint_i
 
     if (event != TXN_EVENT_COMMITTED)
         return;
-    z->is_behind = true;
-    env_signal(z->env, &z->wake);
+    wake(z, SLICE_EMPTY);
     if (z->primary != NULL)
         env_notify(z->primary->env, wake, z->primary, SLICE_EMPTY);
 }
@@ -431,25 +432,15 @@ void zones_tell(const struct zones *z)
             z->listeners[i].fn(z->listeners[i].ctx);
 }
 
-/* Needs no transaction while nothing changes. */
-static status look(struct zones *z)
+static void refresh_if_changed(struct zones *z)
 {
-    struct kv_span head = {subspace(SYSTEM_HEAD), subspace(SYSTEM_ROW)};
-    hlc_ts         since = z->read_ts, now;
-    bool           has_changed;
-
     if (!gate_is_open(z->txns, GATE_ZONES))
-        return STATUS_OK;
-    if (since == 0 ||
-        strcmp(cluster_setting_text(z->cluster, ZONE_SETTING), zone_map_cluster(z->map)) != 0)
-        return zones_refresh(z);
-    TRY_RETURN(hlc_now(txn_system_clock(z->txns), &now));
-    TRY_RETURN(kv_refresh(txn_system_kv(z->txns), txn_system_next_id(z->txns), &head, 1, since, now,
-                          &has_changed));
-    if (has_changed)
-        return zones_refresh(z);
-    z->read_ts = MAX(z->read_ts, now);
-    return STATUS_OK;
+        return;
+    if (kv_watch_take(z->watch) || z->is_behind || z->read_ts == 0 ||
+        strcmp(cluster_setting_text(z->cluster, ZONE_SETTING), zone_map_cluster(z->map)) != 0) {
+        z->is_behind = false;
+        kv_watch_note_read(z->watch, zones_refresh(z));
+    }
 }
 
 static status sync_with_primary(struct zones *z)
@@ -476,9 +467,12 @@ static void zones_main(struct env *env, void *arg)
     env_begin_request(env, 0, REQUEST_LOW);
     while (!z->is_stopping) {
         /* Without a quorum, the only option is to retry. */
-        st_clear(z->primary != NULL ? sync_with_primary(z) : look(z));
-        if (z->primary == NULL)
+        if (z->primary != NULL) {
+            st_clear(sync_with_primary(z));
+        } else {
+            refresh_if_changed(z);
             (void)zones_have_new_failure(z); /* so that the end of a failure is seen too */
+        }
         if (!z->is_stopping)
             st_clear(env_wait(env, &z->wake, env_deadline(env, LOOK_US)));
     }
@@ -495,8 +489,9 @@ static void on_cluster_change(void *ctx, uint64_t node_id, const char *setting)
 static status open_copy(struct env *env, struct txn_system *txns, struct cluster *cluster,
                         struct zones *primary, struct zones **out)
 {
-    struct zones *z = heap_must_alloc(env_heap(env), 1, sizeof *z);
-    status        st;
+    struct zones  *z = heap_must_alloc(env_heap(env), 1, sizeof *z);
+    struct kv_span head = {subspace(SYSTEM_HEAD), subspace(SYSTEM_ROW)};
+    status         st;
 
     *z = (struct zones){.env = env,
                         .txns = txns,
@@ -508,7 +503,10 @@ static status open_copy(struct env *env, struct txn_system *txns, struct cluster
     txn_system_set_zones(txns, z);
     if (primary == NULL)
         cluster_on_change(cluster, on_cluster_change, z);
-    st = env_spawn(env, "zone rules", zones_main, z, &z->fiber);
+    st = primary == NULL ? kv_watch_start(txn_system_kv(txns), head, &z->wake, &z->watch)
+                         : STATUS_OK;
+    if (st_ok(st))
+        st = env_spawn(env, "zone rules", zones_main, z, &z->fiber);
     if (st_ok(st))
         *out = z;
     else
@@ -536,6 +534,7 @@ void zones_close(struct zones *z)
         return;
     z->is_stopping = true;
     fiber_stop(z->fiber);
+    kv_watch_stop(z->watch);
     if (z->primary == NULL)
         cluster_off_change(z->cluster, z);
     txn_system_set_zones(z->txns, NULL);

@@ -14,7 +14,7 @@ struct zones {
     struct zones      *primary;   /* the store thread's instance; NULL in that instance */
     _Atomic uint64_t   changes;   /* counts changes of the copy; workers read the primary's */
     uint64_t           followed;  /* on a worker: the primary's count at the last sync */
-    bool               is_behind; /* on a worker: it has written rows since */
+    bool               is_behind; /* this node has written rows since the last refresh */
     struct placement  *placement; /* NULL: the node is in memory, or is stopping */
 
     struct zone_map *map;
@@ -36,9 +36,10 @@ struct zones {
         zones_listener_fn *fn;
         void              *ctx;
     } listeners[ZONE_LISTENERS_MAX];
-    struct fiber   *fiber;
-    struct env_cond wake;
-    bool            is_stopping;
+    struct kv_watch *watch; /* of the head; NULL on a worker */
+    struct fiber    *fiber;
+    struct env_cond  wake;
+    bool             is_stopping;
 };
 
 void zones_tell(const struct zones *z);
