@@ -10,6 +10,7 @@
 #include "simulation/simulation_internal.h"
 #include "txn/txn.h"
 #include "sql/session/session.h"
+#include "sql/statement/background.h"
 
 enum { WATCH_US = 10 * MS, RESTART_MAX_US = 500 * MS, PROBE_MAX_US = 400 * MS };
 
@@ -187,6 +188,14 @@ static void read_past(struct env *env, void *arg)
     }
 }
 
+/* Each worker has its own limit. */
+static void set_buffer_size(struct node *n, size_t size)
+{
+    txn_system_set_buffer_size(node_txns(n), size);
+    for (unsigned i = 0; node_worker_sql(n, i) != NULL; i++)
+        txn_system_set_buffer_size(sql_server_background(node_worker_sql(n, i))->txns, size);
+}
+
 static void node_main(struct env *env, void *arg)
 {
     struct member *m = arg;
@@ -206,15 +215,16 @@ static void node_main(struct env *env, void *arg)
         return;
     if (st_ok(st)) {
         if (m->s->drill != NULL && m->s->o.seed % 4 != 0) /* loads are large transactions */
-            txn_system_set_buffer_size(node_txns(m->node), LOAD_BUFFER_SIZE);
+            set_buffer_size(m->node, LOAD_BUFFER_SIZE);
         if (m->s->o.seed % 8 == 3) /* every transaction is larger than its buffer */
-            txn_system_set_buffer_size(node_txns(m->node), 1);
+            set_buffer_size(m->node, 1);
         if ((m->s->o.own_bugs & SIMULATION_BUG_CLOSED_EARLY) != 0)
             closed_ts_plant(store_replicator(node_store(m->node))->closed_ts,
                             CLOSED_TS_BUG_NO_LIMIT);
         kv_plant_fast_bugs(node_kv(m->node), m->s->o.fast_bugs);
         simulation_spawn(env, "historical reader", read_past, m);
         window_begin(m, env);
+        feeds_begin(m, env);
         store_note_start(m);
         eager_begin(m);
         return;

@@ -27,6 +27,7 @@ struct key_history {
     hlc_ts          closed;
     struct versions written, read;
     bool            is_unreliable; /* it was cleared, or written before its transaction committed */
+    bool            is_cleared;    /* without being retired */
     hlc_ts retired; /* if not 0: earlier reads must stay correct, or be refused after the clear */
 };
 
@@ -38,17 +39,33 @@ struct ingested {
     struct ingested *next;
 };
 
+struct delivery {
+    struct keymap_node *key;
+    struct version      version;
+};
+
+struct oracle_interval {
+    struct read_oracle     *oracle;
+    struct kv_span          span;
+    hlc_ts                  from, to;
+    struct delivery        *all; /* with the bases, at `from` */
+    size_t                  count, capacity;
+    struct oracle_interval *next;
+};
+
 struct read_oracle {
-    struct arena        *arena;
-    oracle_stores_fn    *stores;
-    void                *ctx;
-    struct keymap        keys;   /* of struct key_history */
-    struct keymap_node **tables; /* the table keys among them */
-    size_t               table_count, table_capacity;
-    struct umap          early; /* the provisional timestamps of large transactions */
-    struct ingested     *ingested;
-    slice                bulk_prefix;
-    const char          *wrong;
+    struct arena           *arena;
+    oracle_stores_fn       *stores;
+    void                   *ctx;
+    struct keymap           keys;   /* of struct key_history */
+    struct keymap_node    **tables; /* the table keys among them */
+    size_t                  table_count, table_capacity;
+    struct umap             early; /* the provisional timestamps of large transactions */
+    struct umap             bulk;  /* their commit timestamps, and those of ingested SSTables */
+    struct oracle_interval *intervals;
+    struct ingested        *ingested;
+    slice                   bulk_prefix;
+    const char             *wrong;
 };
 
 struct read_oracle *oracle_new(oracle_stores_fn *stores, void *ctx)
@@ -62,12 +79,14 @@ struct read_oracle *oracle_new(oracle_stores_fn *stores, void *ctx)
         .arena = a, .stores = stores, .ctx = ctx, .bulk_prefix = arena_copy(a, buf_slice(&prefix))};
     keymap_init(&p->keys, a);
     umap_init(&p->early, NULL);
+    umap_init(&p->bulk, NULL);
     return p;
 }
 
 void oracle_free(struct read_oracle *p)
 {
     umap_deinit(&p->early);
+    umap_deinit(&p->bulk);
     arena_free(p->arena);
 }
 
@@ -85,11 +104,16 @@ static void complain(struct read_oracle *p, const char *what, slice key, hlc_ts 
     p->wrong = arena_copy(p->arena, buf_slice(&text)).data;
 }
 
+static struct version version_of(hlc_ts ts, const slice *value)
+{
+    return (struct version){ts,
+                            value != NULL ? hash_bytes(value->data, value->size, 0) | 1 : NO_VALUE};
+}
+
 static void add_version(struct read_oracle *p, struct versions *v, hlc_ts ts, const slice *value)
 {
     ARENA_GROW(p->arena, v->all, v->count, v->capacity);
-    v->all[v->count++] = (struct version){
-        ts, value != NULL ? hash_bytes(value->data, value->size, 0) | 1 : NO_VALUE};
+    v->all[v->count++] = version_of(ts, value);
 }
 
 /* ---- writes ---- */
@@ -165,6 +189,7 @@ static void note_clear(struct read_oracle *p, const struct batch_op *op)
         struct key_history *c = n->value.ptr;
 
         c->is_unreliable |= c->retired == 0;
+        c->is_cleared |= c->retired == 0;
     }
 }
 
@@ -195,6 +220,7 @@ static void note_record(struct read_oracle *p, const struct batch_op *op)
 {
     struct keymap_node *n = keymap_add(&p->keys, op->key);
 
+    umap_put(&p->bulk, op->ts, p);
     if (n->value.ptr != NULL)
         return;
     n->value.ptr = ARENA_NEW(p->arena, struct key_history);
@@ -207,6 +233,7 @@ static void note_tables(struct read_oracle *p, const struct write_tables *t, hlc
     size_t position = 0;
     slice  least, greatest;
 
+    umap_put(&p->bulk, ts, p);
     for (size_t i = 0; i < t->clear_count; i++)
         note_clear(p, &(struct batch_op){.key = t->clears[i].start, .end = t->clears[i].end});
     while (engine_runs_span(t->runs, &position, &least, &greatest)) {
@@ -382,6 +409,54 @@ status oracle_read_storage(struct read_oracle *p, struct env *env, struct txn *t
     return read_keys(&g, env);
 }
 
+/* ---- range feeds ---- */
+
+struct oracle_interval *oracle_begin_interval(struct read_oracle *p, struct kv_span span,
+                                              hlc_ts from, hlc_ts to)
+{
+    struct oracle_interval *n = ARENA_NEW(p->arena, struct oracle_interval);
+
+    *n = (struct oracle_interval){.oracle = p, .span = span, .from = from, .to = to};
+    return n;
+}
+
+status oracle_take_version(void *interval, const struct kv_version *v)
+{
+    struct oracle_interval *n = interval;
+    struct delivery         d = {node_of(n->oracle, v->key),
+                                 version_of(MAX(v->ts, n->from), v->is_tombstone ? NULL : &v->value)};
+    const struct delivery  *last = n->count > 0 ? &n->all[n->count - 1] : NULL;
+
+    if (v->ts > n->to || v->is_base != (v->ts <= n->from) ||
+        (last != NULL && last->key == d.key && last->version.ts <= d.version.ts))
+        complain(n->oracle, "a feed has a version out of order", v->key, v->ts, n->to);
+    ARENA_GROW(n->oracle->arena, n->all, n->count, n->capacity);
+    n->all[n->count++] = d;
+    return STATUS_OK;
+}
+
+/* A key's base, or its absence, is checked like a historical read. */
+void oracle_end_interval(struct oracle_interval *n, uint64_t *versions, uint64_t *bulk_versions)
+{
+    struct read_oracle *p = n->oracle;
+
+    for (size_t i = 0; i < n->count; i++) {
+        const struct delivery *d = &n->all[i];
+        struct key_history    *c = d->key->value.ptr;
+        bool                   is_base = d->version.ts == n->from;
+
+        *versions += !is_base;
+        *bulk_versions += !is_base && umap_has(&p->bulk, d->version.ts);
+        if (i + 1 < n->count && d[1].key == d->key)
+            continue;
+        add_version(p, &c->read, n->from, NULL);
+        if (is_base)
+            c->read.all[c->read.count - 1] = d->version;
+    }
+    n->next = p->intervals;
+    p->intervals = n;
+}
+
 /* ---- the final check ---- */
 
 static bool was_ingested(const struct read_oracle *p, slice key, hlc_ts after, hlc_ts until)
@@ -407,6 +482,52 @@ static void judge_read(struct read_oracle *p, slice key, const struct key_histor
         complain(p, "a historical read differs from the version before it", key, read.ts, right.ts);
 }
 
+/* The key has the deliveries from `first` up to `behind`. A feed need not have the versions that
+ * precede the commit of their storage, or follow its retirement. */
+static void judge_deliveries(const struct oracle_interval *n, const struct keymap_node *key,
+                             size_t first, size_t behind)
+{
+    struct read_oracle       *p = n->oracle;
+    const struct key_history *c = key->value.ptr;
+
+    for (size_t i = first; i < behind; i++) {
+        hlc_ts ts = n->all[i].version.ts;
+
+        if (ts > n->from && !is_known(c, ts) && !was_ingested(p, keymap_key(key), ts - 1, ts))
+            complain(p, "a feed has a version that was never written", keymap_key(key), ts, n->to);
+    }
+    for (size_t k = 0; k < c->written.count && !c->is_cleared; k++) {
+        struct version v = c->written.all[k];
+        size_t         i = first;
+
+        if (v.ts <= n->from || v.ts > n->to || umap_has(&p->early, v.ts) ||
+            (c->retired != 0 && v.ts >= c->retired))
+            continue;
+        while (i < behind && n->all[i].version.ts != v.ts)
+            i++;
+        if (i == behind || n->all[i].version.hash != v.hash)
+            complain(p, "a feed lacks a version at or below its resolved timestamp",
+                     keymap_key(key), v.ts, n->to);
+    }
+}
+
+static void judge_interval(const struct oracle_interval *n)
+{
+    size_t at = 0;
+
+    for (const struct keymap_node *key = keymap_seek(&n->oracle->keys, n->span.start);
+         key != NULL && key_is_below(keymap_key(key), n->span.end); key = keymap_next(key)) {
+        size_t first = at;
+
+        while (at < n->count && n->all[at].key == key)
+            at++;
+        judge_deliveries(n, key, first, at);
+    }
+    if (at < n->count)
+        complain(n->oracle, "a feed has a key out of order", keymap_key(n->all[at].key), n->from,
+                 n->to);
+}
+
 const char *oracle_check(struct read_oracle *p)
 {
     for (size_t i = 0; i < p->table_count; i++) {
@@ -416,5 +537,7 @@ const char *oracle_check(struct read_oracle *p)
             if (c->retired == 0 || c->read.all[k].ts < c->retired)
                 judge_read(p, keymap_key(p->tables[i]), c, c->read.all[k]);
     }
+    for (const struct oracle_interval *n = p->intervals; n != NULL; n = n->next)
+        judge_interval(n);
     return p->wrong;
 }

@@ -4,11 +4,12 @@
  * The oracle observes every version that any replica applies. For each key it keeps a *mark*: the
  * highest timestamp that any replica has known to be closed. A new version at or below that mark is
  * a violation. The oracle also performs historical reads, and at the end compares their results
- * with the versions. */
+ * and the intervals of range feeds with the versions. */
 #ifndef LINERA_SIMULATION_READ_ORACLE_H
 #define LINERA_SIMULATION_READ_ORACLE_H
 
 #include "env/env.h"
+#include "kv/versions.h"
 #include "range/replica/store.h"
 #include "txn/txn.h"
 
@@ -43,6 +44,16 @@ uint64_t         oracle_pick_storage(const struct read_oracle *p, struct env *en
  * txn_options.as_of. */
 status MAY_YIELD oracle_read_storage(struct read_oracle *p, struct env *env, struct txn *t,
                                      uint64_t storage_id) MUST_CHECK;
+
+/* What a range feed delivers for the keys of `span`, which is borrowed, in (from, to]. The oracle
+ * owns the interval, and ignores it unless it is ended. */
+struct oracle_interval;
+struct oracle_interval *oracle_begin_interval(struct read_oracle *p, struct kv_span span,
+                                              hlc_ts from, hlc_ts to);
+/* Its context is the interval. */
+kv_version_fn           oracle_take_version;
+/* The feed has resolved `to`. Adds the number of versions, and of those that were written in bulk. */
+void oracle_end_interval(struct oracle_interval *n, uint64_t *versions, uint64_t *bulk_versions);
 
 /* Call this when no write is in progress. Returns the first violation (borrowed), or NULL. */
 const char *oracle_check(struct read_oracle *p);

@@ -266,6 +266,7 @@ static void sum_up(struct simulation *s)
     r->ok = s->work.ok;
     r->refused = s->work.failed;
     r->unknown = s->work.unknown;
+    feeds_report(s);
     if (s->drill != NULL) {
         buf_printf(s->report, "%zu nodes, backup: %llu restores compared, %llu faults, %.0f s\n",
                    s->o.nodes,

@@ -124,6 +124,7 @@ struct simulation_options {
     uint32_t    backup_bugs;     /* of backup/backup.h */
     uint32_t    read_lease_bugs; /* of kv/options.h */
     uint32_t    fast_bugs;       /* of kv/fast_path.h */
+    uint32_t    feed_bugs;       /* of kv/feed.h */
     bool        disaster;        /* finally lose two stores together, and declare them lost */
     /* Receives each line of the nodes' logs and of the injected faults. May be NULL. */
     void (*trace)(void *ctx, const char *line, size_t size);
@@ -136,6 +137,14 @@ struct simulation_options {
     unsigned               workers; /* per node. simulation_run() chooses 1 to 4 by the seed */
     bool                   default_knobs; /* otherwise most seeds randomize them (base/knob.h) */
     bool                   traces;        /* see node_options; changes the run of a given seed */
+};
+
+/* What range feeds have delivered, and the oracle has checked. */
+struct simulation_feeds {
+    uint64_t intervals, versions;
+    uint64_t bulk_versions; /* of large transactions and ingested SSTables */
+    /* Intervals in which the subscriber's store applied these, and in which a lease was lost. */
+    uint64_t splits, merges, snapshots, lease_changes;
 };
 
 struct simulation_result {
@@ -152,6 +161,8 @@ struct simulation_result {
     uint64_t    placements; /* changes of zone rules and localities, and of their tables */
     uint64_t    old_copies; /* that were refused ten times */
     uint64_t    exercised[EXERCISE_COUNT];
+
+    struct simulation_feeds feeds;
 };
 
 /* Whether the cluster's retention window may become 0. That starts an erasure, which takes

@@ -251,6 +251,13 @@ bool locality_put_change(struct simulation *s, struct buf *sql);
 /* The member's node has started. */
 void window_begin(struct member *m, struct env *env);
 
+/* ---- feed.c */
+
+/* The member's node has started. */
+void feeds_begin(struct member *m, struct env *env);
+/* Write the counters to the trace. */
+void feeds_report(struct simulation *s);
+
 /* ---- verify.c */
 
 /* Check the invariants that must always hold. */
