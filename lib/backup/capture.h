@@ -17,6 +17,7 @@
 #include "backup/capture.pb-c.h"
 #include "base/hmap.h"
 #include "base/log.h"
+#include "kv/feed.h"
 #include "range/pb.h"
 #include "range/span.h"
 #include "backup_format/writer.h"
@@ -131,11 +132,11 @@ typedef status MAY_YIELD data_segment_tail_fn(void *arg, struct data_segment_wri
                                               bool *has_added);
 
 /* Write one data segment with all of the work order, or with its beginning. `tail` may be NULL.
- * *out is in `a`. */
+ * With a `feed`, polled up to the layer's end, only changed keys are scanned. *out is in `a`. */
 status MAY_YIELD data_segment_write(struct backups *b, struct objstore *store,
-                                    const data_segment_order *order, data_segment_tail_fn *tail,
-                                    void *tail_arg, struct arena *a, data_segment_result **out)
-    MUST_CHECK;
+                                    const data_segment_order *order, const struct kv_feed *feed,
+                                    data_segment_tail_fn *tail, void *tail_arg, struct arena *a,
+                                    data_segment_result **out) MUST_CHECK;
 /* The handler of RPC_BACKUP. UNDEFINED_FILE: this node does not share the job's directory. */
 rpc_call_fn      data_segment_serve;
 /* UNDEFINED_FILE: the store is a directory, and lacks the marker. */
@@ -197,6 +198,7 @@ struct layer_header header_of(const struct backups *b, const header_record *h);
 struct run {
     struct objstore *store; /* NULL: not open yet */
     struct plan      plan;
+    struct kv_feed  *feed;         /* of all tables; NULL for a backup */
     struct umap      failed_nodes; /* set of nodes that failed to write a data segment */
     uint64_t         failed_until_us;
     uint64_t         fresh_layer; /* this node finished its data, and has not tried its manifest */

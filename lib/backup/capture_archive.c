@@ -4,7 +4,6 @@
 
 #include "backup/contents.pb-c.h"
 #include "cluster/shutdown.h"
-#include "kv/closed_read.h"
 #include "txn/historical.h"
 
 #define SEGMENT_US_MAX  (300 * CAPTURE_SECOND_US)  /* while catching up */
@@ -15,10 +14,7 @@
 enum {
     INTERVAL_US = 2 * 1000 * 1000,
     STOPPING_INTERVAL_US = 200 * 1000,
-    /* A segment ends this far behind the present, or up to the second limit if a running
-     * transaction needs that. */
-    TRAIL_US = 1000 * 1000,
-    TRAIL_US_MAX = 5 * 1000 * 1000,
+    TRAIL_US = 1000 * 1000, /* a segment ends at least this long ago */
     PAUSE_US_MIN = 100 * 1000,
     PAUSE_US_MAX = 1000 * 1000,       /* other nodes adopt a job that is idle for longer */
     PIN_STEP_US = 10 * 1000 * 1000,   /* moving a pin makes all nodes reload the rules */
@@ -258,16 +254,6 @@ status archive_restore(struct backups *b, struct txn *t, struct arena *a, slice 
 
 /* ---- segments ---- */
 
-/* A SERIALIZABLE transaction that is pushed above its snapshot may fail, so wait briefly for it. */
-static status choose_end(struct step *k, hlc_ts *out)
-{
-    hlc_ts now, closing_limit = kv_closing_limit(txn_system_kv(k->b->txns));
-
-    TRY_RETURN(hlc_now(txn_system_clock(k->b->txns), &now));
-    *out = MAX(MIN(now - span_of(TRAIL_US), closing_limit - 1), now - span_of(TRAIL_US_MAX));
-    return STATUS_OK;
-}
-
 /* The bucket may be emptied, or another cluster may forget the backup. ensure_base() then replaces
  * it. */
 static status check_base(struct step *k)
@@ -303,7 +289,7 @@ static status begin_segment(struct step *k)
     hlc_ts              due = chain->to + span_of(current_interval_us(k)), to;
     layer_record       *l;
 
-    TRY_RETURN(choose_end(k, &to));
+    TRY_RETURN(kv_feed_choose_ts(txn_system_kv(k->b->txns), TRAIL_US, &to));
     if (to < due) {
         k->s->pause_us =
             MIN(MAX(hlc_wall_us(due - to), (uint64_t)PAUSE_US_MIN), (uint64_t)PAUSE_US_MAX);

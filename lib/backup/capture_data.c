@@ -16,6 +16,7 @@ struct data_segment_state {
     struct backups             *b;
     const data_segment_order   *o;
     const header_record        *h;
+    const struct kv_feed       *feed; /* NULL: any key may have changed */
     struct data_segment_writer *w;
     data_segment_result        *result;
     uint64_t                    until_us, size;
@@ -220,6 +221,16 @@ static status take_change(void *data_segment, const struct kv_version *v)
     return add(p, v->key, v->ts, v->is_tombstone, v->value);
 }
 
+static status scan_changed_keys(struct data_segment_state *p, struct kv_span rest)
+{
+    for (struct kv_span span = rest; key_is_below(rest.start, rest.end); rest.start = span.end) {
+        if (p->feed != NULL && !kv_feed_find_changed(p->feed, rest, &span))
+            break;
+        TRY_RETURN(txn_scan_versions(p->reader, &span, 1, p->h->to, take_change, p));
+    }
+    return STATUS_OK;
+}
+
 /* Scan the lifetimes from `at` up to `behind`. It can be called again after an error. */
 static status scan_changes(struct data_segment_state *p, size_t behind)
 {
@@ -235,7 +246,7 @@ static status scan_changes(struct data_segment_state *p, size_t behind)
     span.start = buf_slice(&start);
     p->strays = 0;
     TRY_RETURN(use_reader(p, from));
-    st = txn_scan_versions(p->reader, &span, 1, p->h->to, take_change, p);
+    st = scan_changed_keys(p, span);
     while (st_ok(st) && p->at < behind)
         pass_lifetime(p);
     return st == STATUS_NO_DATA ? STATUS_OK : st;
@@ -326,12 +337,14 @@ static status fill(struct data_segment_state *p, data_segment_tail_fn *tail, voi
 }
 
 status data_segment_write(struct backups *b, struct objstore *store,
-                          const data_segment_order *order, data_segment_tail_fn *tail,
-                          void *tail_arg, struct arena *a, data_segment_result **out)
+                          const data_segment_order *order, const struct kv_feed *feed,
+                          data_segment_tail_fn *tail, void *tail_arg, struct arena *a,
+                          data_segment_result **out)
 {
     struct data_segment_state p = {.b = b,
                                    .o = order,
                                    .h = order->header,
+                                   .feed = feed,
                                    .result = ARENA_NEW(a, data_segment_result),
                                    .until_us = env_deadline(b->env, DATA_SEGMENT_US)};
     struct backup_data_key    key;
@@ -383,7 +396,7 @@ status data_segment_serve(void *ctx, const struct rpc_peer *from, const Protobuf
     TRY_RETURN(backups_open_store(b, order->url, OBJSTORE_WRITER, &store));
     st = capture_check_marker(store, order->marker);
     if (st_ok(st))
-        st = data_segment_write(b, store, order, NULL, NULL, arena, &result);
+        st = data_segment_write(b, store, order, NULL, NULL, NULL, arena, &result);
     objstore_close(store);
     if (st_ok(st))
         *answer = &result->base;

@@ -8,6 +8,7 @@
 #include "cluster/ranges.h"
 #include "kv/util/fan_out.h"
 #include "range/keys.h"
+#include "retention/windows.h"
 
 typedef Linera__Capture__WorkSpan work_span_record;
 
@@ -190,7 +191,8 @@ static status write_own_data_segment(struct round *r)
         order_of(k, r->l->next.len > 0 ? pb_slice(r->l->next) : end, end, FIRST_DATA_SEGMENT_SIZE);
     data_segment_result *data_segment;
 
-    TRY_RETURN(data_segment_write(k->b, k->run->store, &o, add_catalog, k, k->a, &data_segment));
+    TRY_RETURN(data_segment_write(k->b, k->run->store, &o, k->run->feed, add_catalog, k, k->a,
+                                  &data_segment));
     add_data_segment(r, data_segment);
     r->l->next = data_segment->resume;
     r->l->stage = data_segment->resume.len > 0 ? STAGE(RANGES) : STAGE(MANIFEST);
@@ -225,19 +227,36 @@ static void fit_to_range(const struct round *r, work_span_record *work_span)
     }
 }
 
+/* Advance l->next to the first key that may have something to write. Returns the position of its
+ * lifetime, or the number of lifetimes. */
+static size_t skip_to_work(struct round *r)
+{
+    const struct plan    *p = r->plan;
+    const struct kv_feed *feed = r->k->run->feed;
+    slice                 next = pb_slice(r->l->next);
+    size_t at = next.size > 0 ? lifetimes_find(p->lifetimes, p->count, next) : p->count;
+
+    for (; at < p->count; at++) {
+        const span_lifetime *l = p->lifetimes[at];
+        struct kv_span       rest = {key_max(next, pb_slice(l->start)), pb_slice(l->end)};
+
+        if (feed == NULL || l->image_ts != 0 || kv_feed_find_changed(feed, rest, &rest)) {
+            r->l->next = pb_bytes(arena_copy(r->k->a, rest.start));
+            return at;
+        }
+    }
+    r->l->next.len = 0;
+    return at;
+}
+
 /* NULL: none is left for this step. */
 static work_span_record *take_work_span(struct round *r)
 {
     const struct plan *p = r->plan;
     layer_record      *l = r->l;
-    size_t             at =
-        l->next.len > 0 ? lifetimes_find(p->lifetimes, p->count, pb_slice(l->next)) : p->count;
-    work_span_record *work_span;
+    size_t             at = skip_to_work(r);
+    work_span_record  *work_span;
 
-    if (at == p->count)
-        l->next.len = 0;
-    else if (slice_cmp(pb_slice(l->next), pb_slice(p->lifetimes[at]->start)) < 0)
-        l->next = p->lifetimes[at]->start;
     if (l->n_work_spans > 0)
         return l->work_spans[--l->n_work_spans];
     if (at == p->count || (r->range_count == RANGES_LISTED &&
@@ -309,7 +328,7 @@ static status write_data_segment(struct worker *w, const work_span_record *work_
         k->run->failed_until_us = env_deadline(k->b->env, SHUN_US);
         w->node = self;
     }
-    return data_segment_write(k->b, k->run->store, &o, NULL, NULL, k->a, out);
+    return data_segment_write(k->b, k->run->store, &o, k->run->feed, NULL, NULL, k->a, out);
 }
 
 static void work(struct env *env, void *worker)
@@ -362,6 +381,24 @@ static status write_work_spans(struct round *r)
     return r->error;
 }
 
+/* A new feed reports all keys as changed, so a job that moves to another node loses nothing. */
+static void poll_feed(struct step *k, const header_record *h)
+{
+    struct run *run = k->run;
+
+    if (run->feed == NULL || kv_feed_resolved(run->feed) > h->from) {
+        SCOPED(buf) struct buf end = {.heap = arena_heap(k->a)};
+
+        key_append_table(&end, HISTORY_UNKEPT_FROM);
+        kv_feed_close(run->feed);
+        run->feed = kv_feed_open(txn_system_kv(k->b->txns),
+                                 &(struct kv_span){slice_make(tables_start, 1), buf_slice(&end)}, 1,
+                                 h->from);
+    }
+    kv_feed_advance(run->feed, h->from);
+    kv_feed_poll(run->feed, h->to);
+}
+
 status layer_advance(struct step *k)
 {
     struct round r = {.k = k, .l = k->c->layer, .plan = &k->run->plan};
@@ -369,6 +406,8 @@ status layer_advance(struct step *k)
     TRY_RETURN(plan_make(k->b, r.l->header, &k->run->plan));
     TRY_RETURN(plan_check_layer(k->b, k->c));
     TRY_RETURN(file_receipts(k));
+    if (r.l->header->kind == LAYER_ARCHIVE)
+        poll_feed(k, r.l->header);
     return r.l->stage == STAGE(RANGES) ? write_work_spans(&r) : write_own_data_segment(&r);
 }
 

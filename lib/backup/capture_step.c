@@ -22,6 +22,7 @@ static void run_free(struct run *r)
         return;
     objstore_close(r->store);
     plan_deinit(&r->plan);
+    kv_feed_close(r->feed);
     umap_deinit(&r->failed_nodes);
     heap_free(r);
 }
