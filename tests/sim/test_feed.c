@@ -7,6 +7,7 @@
 #include "range/replica/store.h"
 #include "retention/windows.h"
 #include "rpc/rpc_internal.h"
+#include "rpc/version.h"
 #include "sql/session/session.h"
 #include "sql/statement/background.h"
 #include "txn/txn.h"
@@ -33,16 +34,16 @@ struct reader {
     size_t          machine;
     struct kv_feed *feed;
     /* The last interval. */
-    struct interval {
+    struct delivery {
         enum status_code code;
         uint64_t         versions, tombstones, bases, polls, scans, lag_us;
         hlc_ts           least, greatest;
     } got;
 };
 
-static status count_version(void *interval, const struct kv_version *v)
+static status count_version(void *delivery, const struct kv_version *v)
 {
-    struct interval *n = interval;
+    struct delivery *n = delivery;
 
     n->bases += v->is_base;
     if (v->is_base)
@@ -70,7 +71,7 @@ static void read_main(struct env *env, void *reader)
         r->feed =
             kv_feed_open(kv, &(struct kv_span){buf_slice(&start), buf_slice(&end)}, 1, to - 1);
     before = kv_feed_stats(r->feed);
-    r->got = (struct interval){.least = HLC_TS_MAX};
+    r->got = (struct delivery){.least = HLC_TS_MAX};
     st = kv_feed_read(r->feed, to, count_version, &r->got);
     r->got.code = status_code(st);
     r->got.polls = kv_feed_stats(r->feed).polls - before.polls;
@@ -79,14 +80,14 @@ static void read_main(struct env *env, void *reader)
     st_clear(st);
 }
 
-static struct interval try_next(struct reader *r)
+static struct delivery try_next(struct reader *r)
 {
     lab_pass(r->lab, SECOND_US);
     lab_run(r->lab, r->machine, read_main, r);
     return r->got;
 }
 
-static struct interval next(struct reader *r)
+static struct delivery next(struct reader *r)
 {
     assert_int_equal(try_next(r).code, status_code(STATUS_OK));
     return r->got;
@@ -291,6 +292,31 @@ static void watches_follow_leases(UNUSED void **state)
     close_world(&w);
 }
 
+static void before_the_upgrade(UNUSED void **state)
+{
+    struct world    w;
+    struct watching tables;
+    struct reader   r;
+    struct rpc     *rpc;
+
+    open_nodes(&w, 1);
+    rpc = node_rpc(lab_node(w.lab, 1));
+    rpc_set_versions(rpc, (struct rpc_versions){3, RPC_VERSION_MAX, 3});
+    tables = (struct watching){.kv = node_kv(lab_node(w.lab, 1)), .span.start = SLICE_LIT("\x05")};
+    lab_run(w.lab, 1, start_watcher, &tables);
+    r = subscribe(&w, 1);
+    assert_in_range(tables.notifications, 2, 3);
+    must(w.in[A], "UPDATE t SET v = 1");
+    assert_int_equal(next(&r).versions, 2);
+    assert_int_equal(kv_feed_stats(r.feed).polls, 0);
+
+    rpc_set_versions(rpc, (struct rpc_versions){3, RPC_VERSION_MAX, RPC_VERSION_MAX});
+    expect_notification(&w, w.in[A], &tables);
+    assert_int_equal(next(&r).versions, 2);
+    assert_int_equal(r.got.polls, 1);
+    close_world(&w);
+}
+
 struct counted {
     struct handler inner;
     uint64_t      *calls;
@@ -389,6 +415,7 @@ int main(void)
         T("the requests of a feed do not depend on the number of ranges", many_ranges),
         T("a watch pushes no transaction, and a feed only after five seconds", no_new_conflicts),
         T("a watch follows splits, lease transfers and failures", watches_follow_leases),
+        T("until an upgrade is finalized, a feed scans and a watch is a timer", before_the_upgrade),
         T("an idle node does not poll system keys", idle_requests),
         T("checked feeds meet splits, merges, snapshots and bulk loads", events_are_met),
         T("planted early resolved timestamps are noticed", planted),
