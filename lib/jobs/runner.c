@@ -70,7 +70,7 @@ status job_step_begin(struct job_step *s, struct txn *t, struct arena *a)
 status job_step_end(struct job_step *s, struct txn *t, struct arena *a)
 {
     s->job->adoptions = 0;
-    return job_write(s->runner->env, t, a, s->job);
+    return job_write(on_worker() ? running_worker : s->runner->env, t, a, s->job);
 }
 
 bool job_error_is_transient(status st)

@@ -2,6 +2,9 @@
 #include "tests/sim/by_row_lab.h"
 
 #include "jobs/job.h"
+#include "sql/session/session.h"
+#include "sql/statement/background.h"
+#include "txn/txn_internal.h"
 
 static void expect_state(struct txn_system *txns, struct arena *a, uint64_t id, int state)
 {
@@ -55,11 +58,38 @@ static void cancel_tells_refusals_apart(UNUSED void **state)
     close_world(&w);
 }
 
+static uint64_t commits_of_workers(const struct node *n)
+{
+    uint64_t sum = 0;
+
+    for (unsigned i = 0; node_worker_sql(n, i) != NULL; i++)
+        sum += sql_server_background(node_worker_sql(n, i))->txns->stats.committed;
+    return sum;
+}
+
+/* With the workload "online", a step takes three rows. */
+static void steps_run_on_workers(UNUSED void **state)
+{
+    struct simulation_options o = {
+        .seed = test_seed(1), .nodes = 1, .workers = 2, .workload = "online"};
+    struct world w = {0};
+    uint64_t     before;
+
+    w.lab = lab_open(&o, &w.report);
+    w.in[A] = lab_session(w.lab, 1);
+    must(w.in[A], "CREATE TABLE t AS SELECT generate_series(1, 90) AS v");
+    before = commits_of_workers(lab_node(w.lab, 1));
+    must(w.in[A], "CREATE INDEX CONCURRENTLY ON t (v)");
+    assert_true(commits_of_workers(lab_node(w.lab, 1)) - before >= 30);
+    close_world(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         T("a cancel that the clock refuses is an error, and one that comes too late is not",
           cancel_tells_refusals_apart),
+        T("the steps of a schema change run on workers", steps_run_on_workers),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

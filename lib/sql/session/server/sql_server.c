@@ -115,6 +115,16 @@ static struct sql_server *server_make(struct env *env, struct catalog *c, struct
     return s;
 }
 
+static status schema_change_on_worker(void *root, struct job_step *step)
+{
+    return workers_run_step(root, schema_change_step, step);
+}
+
+static status analyze_on_worker(void *root, struct job_step *step)
+{
+    return workers_run_step(root, auto_analyze_step, step);
+}
+
 status sql_server_new(struct env *env, struct catalog *c, struct txn_system *txns,
                       const struct sql_server_options *options, struct sql_server **out)
 {
@@ -124,9 +134,9 @@ status sql_server_new(struct env *env, struct catalog *c, struct txn_system *txn
     s->options.temp_dir = s->temp_dir;
     peers_start(s);
     s->feed = feed_new(env, txns, &s->account, NULL);
-    s->job_kinds[0] = (struct job_kind){DDL_JOB_KIND, schema_change_step, s};
-    s->job_kinds[1] = (struct job_kind){ANALYZE_JOB_KIND, auto_analyze_step, s};
-    s->job_kinds[2] = (struct job_kind){RESTORE_JOB_KIND, schema_change_step, s};
+    s->job_kinds[0] = (struct job_kind){DDL_JOB_KIND, schema_change_on_worker, s};
+    s->job_kinds[1] = (struct job_kind){ANALYZE_JOB_KIND, analyze_on_worker, s};
+    s->job_kinds[2] = (struct job_kind){RESTORE_JOB_KIND, schema_change_on_worker, s};
     s->job_kinds[3] = (struct job_kind){ERASURE_JOB_KIND, erasure_step, options->erasures};
     st = session_watch_start(s);
     if (st_ok(st))

@@ -211,6 +211,7 @@ void server_take_temp(struct sql_server *s, struct temp_space *space)
 static struct root_state claim_slot(struct sql_server *worker)
 {
     *slot_of(worker) = (struct worker_slot){.server = worker, .env = worker->env};
+    list_init(&slot_of(worker)->steps);
     return state_of(worker->root);
 }
 
@@ -229,7 +230,8 @@ static void release_slot(const struct sql_server *worker)
     struct worker_slot *p = slot_of(worker);
 
     p->server = NULL;
-    while (p->questions > 0)
+    workers_cancel_steps(p);
+    while (p->questions > 0 || !list_empty(&p->steps))
         env_wait_uncancelled(worker->root->env, &worker->root->workers->answered);
 }
 

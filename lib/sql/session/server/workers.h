@@ -2,10 +2,11 @@
  * docs/design/02-environment.md).
  *
  * Each worker has a server with its own sessions. The server on the store thread is the *root
- * server*. It runs the jobs, and represents all servers to other nodes and the control plane.
+ * server*. It schedules jobs, and represents all servers to other nodes and the control plane.
  *
  *     workers.c         the lifecycle of a worker's server, and its reports
  *     worker_peers.c    requests about sessions, which the root server fans out to the workers
+ *     worker_jobs.c     the steps of jobs, which the root server hands to the workers
  *     node_memory.c     --sql-memory, which the servers share; limits.c has the limits of roles */
 #ifndef LINERA_SQL_SESSION_SERVER_WORKERS_H
 #define LINERA_SQL_SESSION_SERVER_WORKERS_H

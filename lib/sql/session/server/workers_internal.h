@@ -22,6 +22,7 @@ struct worker_slot {
     struct env          *env;
     struct worker_report report;
     unsigned             questions; /* requests in progress */
+    struct list          steps;     /* of jobs, in progress */
 };
 
 struct server_workers {
@@ -44,6 +45,15 @@ uint64_t       workers_oldest_transaction_us(const struct sql_server *root);
 void           workers_heaviest(const struct sql_server *root, size_t *bytes, slice *text);
 /* The session ends: have its temporary schema dropped. */
 void           server_take_temp(struct sql_server *s, struct temp_space *space);
+
+/* ---- worker_jobs.c; on the store thread ---- */
+
+typedef status MAY_YIELD server_step_fn(void *server, struct job_step *step);
+/* Run the step with the server of a worker, on its thread; without workers, with `root`. */
+status MAY_YIELD         workers_run_step(struct sql_server *root, server_step_fn *fn,
+                                          struct job_step *step) MUST_CHECK;
+/* The worker is stopping. The runner restarts its jobs. */
+void                     workers_cancel_steps(struct worker_slot *p);
 
 /* ---- node_memory.c: for servers with `shares_limits` ---- */
 
