@@ -423,9 +423,9 @@ struct oracle_interval *oracle_begin_interval(struct read_oracle *p, struct kv_s
 status oracle_take_version(void *interval, const struct kv_version *v)
 {
     struct oracle_interval *n = interval;
-    struct delivery         d = {node_of(n->oracle, v->key),
-                                 version_of(MAX(v->ts, n->from), v->is_tombstone ? NULL : &v->value)};
-    const struct delivery  *last = n->count > 0 ? &n->all[n->count - 1] : NULL;
+    const slice            *value = v->is_tombstone ? NULL : &v->value;
+    struct delivery        d = {node_of(n->oracle, v->key), version_of(MAX(v->ts, n->from), value)};
+    const struct delivery *last = n->count > 0 ? &n->all[n->count - 1] : NULL;
 
     if (v->ts > n->to || v->is_base != (v->ts <= n->from) ||
         (last != NULL && last->key == d.key && last->version.ts <= d.version.ts))

@@ -52,7 +52,7 @@ struct oracle_interval *oracle_begin_interval(struct read_oracle *p, struct kv_s
                                               hlc_ts from, hlc_ts to);
 /* Its context is the interval. */
 kv_version_fn           oracle_take_version;
-/* The feed has resolved `to`. Adds the number of versions, and of those that were written in bulk. */
+/* The feed has resolved `to`. Adds the number of versions, and of those written in bulk. */
 void oracle_end_interval(struct oracle_interval *n, uint64_t *versions, uint64_t *bulk_versions);
 
 /* Call this when no write is in progress. Returns the first violation (borrowed), or NULL. */
