@@ -53,7 +53,7 @@ static void descriptor_spans(struct arena *a, struct kv_span out[2])
 }
 
 /* The first version of each key is its newest. */
-static status take_version(void *reading, const struct txn_version *v)
+static status take_version(void *reading, const struct kv_version *v)
 {
     struct reading  *r = reading;
     struct object   *o = NULL;
