@@ -500,8 +500,10 @@ static void miss_leader(struct raft *r)
     }
 }
 
-void raft_tick(struct raft *r)
+bool raft_tick(struct raft *r)
 {
+    enum raft_role role = r->role;
+
     raft_enter(r);
     tick_commit(r);
     if (r->role == RAFT_LEADER) {
@@ -514,6 +516,8 @@ void raft_tick(struct raft *r)
         else if (r->role == RAFT_CANDIDATE && r->asked && r->ticks % raft_round_ticks(r) == 0)
             ask_all(r, RAFT_VOTE, r->hard.term); /* a lost request must not cost the whole wait */
     }
+    return role == RAFT_LEADER || role != r->role || r->outbox.count > 0 || r->commit_overdue ||
+           r->hard.term != r->durable.term;
 }
 
 /* ---- writing and applying ---- */

@@ -164,8 +164,9 @@ bool raft_is_ack(enum raft_message_type type);
 /* For a follower: whether its leader's store is healthy, or the leader was heard from recently. */
 bool raft_hears_leader(const struct raft *r);
 
-/* Advance time by one tick. Only for replicas for which raft_needs_tick() is true. */
-void raft_tick(struct raft *r);
+/* Advance time by one tick. Only for replicas for which raft_needs_tick() is true. False: the tick
+ * has only been counted, and needs no raft_ready(). */
+bool raft_tick(struct raft *r);
 bool raft_needs_tick(const struct raft *r);
 
 /* Append an entry at the leader; `data` is copied. `term` 0 matches any term. Returns the entry's

@@ -10,6 +10,8 @@
     X(RAFT_ENTRY_SIZE, 256 << 10, 1024, 32 << 10)                                                  \
     /* Raft groups of a store that get ticks concurrently, unless requests wait for more. */       \
     X(RAFT_TICKING_MAX, 1024, 1, 16)                                                               \
+    /* Leases that are verified at a time after store liveness has changed. */                     \
+    X(LEASE_CHECK_BATCH, 512, 1, 4)                                                                \
     /* By default, a follower that lags by more needs a snapshot. */                               \
     X(RAFT_LOG_SIZE_MAX, 64 << 20, 64 << 10, 1 << 20)                                              \
     /* Bytes of the log that are applied between two yields. */                                    \

@@ -2,6 +2,7 @@
 
 #include "base/codec.h"
 #include "range/replica/closed_ts.pb-c.h"
+#include "range/knobs.h"
 #include "range/pb.h"
 #include "range/replica/store_internal.h"
 
@@ -9,6 +10,7 @@ enum {
     TXN_LIMIT_US = 2 * 1000 * 1000, /* how long the closing limit of a silent node counts */
     WANTED_US = 60 * 1000 * 1000,   /* how long a range stays wanted */
     ASK_US = 1000 * 1000,           /* between two closed_ts_want() requests of one replica */
+    RETIRED_MAX = 1024,             /* when a stream ends; other replicas keep an older timestamp */
     CHECKED_REPLICAS = 256,         /* per round on average, with DASSERT */
 };
 
@@ -33,11 +35,12 @@ struct peer {
 
 struct closed_ts_tracker {
     struct store *s;
-    hlc_ts        ts;         /* the store timestamp; never decreases */
-    hlc_ts        txn_limit;  /* of the last round */
-    size_t        told_count; /* replicas with a published update */
-    struct list   changed;    /* replicas that the next round reviews */
-    struct list   unchecked;  /* replicas whose lease may be suspended */
+    hlc_ts        ts;                   /* the store timestamp; never decreases */
+    hlc_ts        txn_limit;            /* of the last round */
+    size_t        told_count;           /* replicas with a published update */
+    struct list   changed;              /* replicas that the next round reviews */
+    struct list   unchecked;            /* replicas whose lease may be suspended */
+    struct list   verified, unverified; /* leases, since support last changed */
     struct list   peers;
     struct umap   by_node;
     uint64_t      rounds;
@@ -210,6 +213,8 @@ static void publish(struct closed_ts_tracker *c, struct replica *r, struct close
 
 void closed_ts_note(struct replica *r)
 {
+    if (list_empty(&r->closed.lease) && r->lease != LEASE_NONE)
+        list_push_back(&r->s->base.closed_ts->verified, &r->closed.lease);
     if (list_empty(&r->closed.unchecked) && r->lease != LEASE_NONE)
         list_push_back(&r->s->base.closed_ts->unchecked, &r->closed.unchecked);
     if (list_empty(&r->closed.link) &&
@@ -291,26 +296,49 @@ static hlc_ts common_ts(const struct closed_ts_tracker *c, const struct closed_t
     return MAX(MIN(ts, others - 1), c->ts);
 }
 
-/* A lease ends in a ready pass of its replica, or when support expires. The applier may be between
- * two batches, and report its progress only later. */
-static void note_silent_changes(struct store *s)
+static void verify_batch(struct closed_ts_tracker *c)
 {
+    for (size_t i = 0; !list_empty(&c->unverified) && !KNOB_REACHED(i, LEASE_CHECK_BATCH); i++) {
+        struct replica *r =
+            CONTAINER_OF(list_pop_front(&c->unverified), struct replica, closed.lease);
+
+        if (r->closed.told.generation != 0 && may_serve(r))
+            list_push_back(&c->verified, &r->closed.lease);
+        else
+            closed_ts_note(r);
+    }
+}
+
+/* A lease ends in a ready pass of its replica, or when support expires. The applier may be between
+ * two batches, and report its progress only later. False: any lease may have expired, until the
+ * ticker has verified them all. */
+static bool note_silent_changes(struct closed_ts_tracker *c)
+{
+    struct store *s = c->s;
+
     if (s->applying_now != NULL)
         closed_ts_note(s->applying_now);
     if (!liveness_covers_clock(s->live, env_mono_us(s->env)))
         s->lease_serial++;
-    if (!liveness_support_has_changed(s->live))
-        return;
-    for (size_t i = 0; i < s->replica_count; i++)
-        closed_ts_note(s->by_start[i]);
+    if (liveness_support_has_changed(s->live))
+        list_splice(&c->unverified, &c->verified);
+    verify_batch(c);
+    if (list_empty(&c->unverified))
+        return true;
+    env_signal(s->env, &s->tick_wake);
+    return false;
+}
+
+bool closed_ts_verify_leases(struct closed_ts_tracker *c)
+{
+    return list_empty(&c->unverified) || note_silent_changes(c);
 }
 
 static void close_up_to_top(struct closed_ts_tracker *c, const struct closed_ts_round *round)
 {
-    hlc_ts common = common_ts(c, round);
+    hlc_ts common = note_silent_changes(c) ? common_ts(c, round) : c->ts;
 
     ASSERT(round->top <= hlc_last(c->s->o.clock)); /* invariant 1 */
-    note_silent_changes(c->s);
     LIST_FOR_EACH (it, &c->changed) {
         if (!review(c, CONTAINER_OF(it, struct replica, closed.link), round, common))
             list_remove(it);
@@ -337,15 +365,24 @@ void closed_ts_list_served(struct closed_ts_tracker *c, struct kv_span span, clo
 
 void closed_ts_list_suspended(struct closed_ts_tracker *c, closed_ts_span_fn *fn, void *ctx)
 {
-    note_silent_changes(c->s);
+    bool   is_exact = note_silent_changes(c);
+    size_t count = 0;
+
     LIST_FOR_EACH (it, &c->unchecked) {
         struct replica *r = CONTAINER_OF(it, struct replica, closed.unchecked);
 
-        if (r->lease == LEASE_NONE || may_serve(r))
+        if (r->lease == LEASE_NONE || may_serve(r)) {
             list_remove(it);
-        else
+        } else if (KNOB_REACHED(count, LEASE_CHECK_BATCH)) {
+            is_exact = false;
+            break;
+        } else {
             fn(ctx, (struct kv_span){r->desc->start, r->desc->end});
+            count++;
+        }
     }
+    if (!is_exact)
+        fn(ctx, (struct kv_span){0});
 }
 
 /* ---- sending ---- */
@@ -437,7 +474,8 @@ static void drop_updates(struct closed_ts_tracker *c, struct peer *from)
     uint64_t range_id;
     void    *p;
 
-    for (size_t at = 0; umap_next(&from->updates, &at, &range_id, &p);)
+    for (size_t at = 0, i = 0; i < RETIRED_MAX && umap_next(&from->updates, &at, &range_id, &p);
+         i++)
         retire_update(c, from, range_id, p);
     for (size_t at = 0; umap_next(&from->updates, &at, &range_id, &p);)
         heap_free(p);
@@ -525,6 +563,7 @@ static void on_report(void *ctx, const struct rpc_peer *from, const ProtobufCMes
 void closed_ts_add(struct replica *r)
 {
     list_init(&r->closed.link);
+    list_init(&r->closed.lease);
     list_init(&r->closed.unchecked);
     r->closed.limit = HLC_TS_MAX;
 }
@@ -533,6 +572,7 @@ void closed_ts_remove(struct replica *r)
 {
     withdraw(r->s->base.closed_ts, r);
     list_remove(&r->closed.link);
+    list_remove(&r->closed.lease);
     list_remove(&r->closed.unchecked);
 }
 
@@ -551,6 +591,8 @@ struct closed_ts_tracker *closed_ts_new(struct store *s)
     c->s = s;
     list_init(&c->changed);
     list_init(&c->unchecked);
+    list_init(&c->verified);
+    list_init(&c->unverified);
     list_init(&c->peers);
     umap_init(&c->by_node, s->heap);
     return c;
@@ -590,6 +632,7 @@ void closed_ts_check(const struct closed_ts_tracker *c)
 
         told += p->generation != 0;
         copies += r->closed.node_count;
+        ASSERT(r->lease == LEASE_NONE || !list_empty(&r->closed.lease));
         ASSERT(p->index <= r->applied);
         ASSERT(p->ts <= hlc_last(c->s->o.clock));
         if (r->lease != LEASE_NONE && list_empty(&r->closed.unchecked))

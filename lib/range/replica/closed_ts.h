@@ -64,7 +64,8 @@ typedef void closed_ts_span_fn(void *ctx, struct kv_span span);
 void closed_ts_list_served(struct closed_ts_tracker *c, struct kv_span span, closed_ts_span_fn *fn,
                            void *ctx);
 /* List the ranges that this store may not serve now, although their lease has not ended. The cost
- * is proportional to the ranges that have changed since the last call. */
+ * is proportional to the ranges that have changed since the last call. If there may be many such
+ * ranges, all keys are listed. */
 void closed_ts_list_suspended(struct closed_ts_tracker *c, closed_ts_span_fn *fn, void *ctx);
 
 /* ---- at any replica ---- */

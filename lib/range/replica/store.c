@@ -349,6 +349,8 @@ static status load_replicas(struct store *s)
         for (st = engine_iter_first(it); st_ok(st) && it->valid;) {
             if (range_desc_is_key(it->key))
                 st = load_value(s, it->value);
+            if (env_yield_due(s->env))
+                env_yield(s->env);
             if (st_ok(st))
                 st = engine_iter_next(it);
         }
@@ -364,9 +366,14 @@ static status load_replicas(struct store *s)
  * committed yet; applying the split will find them. */
 static status replay(void *ctx, uint64_t range_id, const struct raft_entry *e)
 {
-    struct replica *r = store_replica(ctx, range_id);
+    struct store   *s = ctx;
+    struct replica *r = store_replica(s, range_id);
 
-    return r != NULL && e->index == r->applied + 1 ? replica_apply_entry(r, e) : STATUS_OK;
+    if (r != NULL && e->index == r->applied + 1)
+        TRY_RETURN(replica_apply_entry(r, e));
+    if (env_yield_due(s->env))
+        env_yield(s->env);
+    return STATUS_OK;
 }
 
 static status open_ranges(struct store *s, bool is_first)
@@ -613,12 +620,20 @@ void store_seek_range(struct store *s, struct buf *position, slice key)
 
 bool store_next_range(struct store *s, struct buf *position, struct range_info *out)
 {
-    size_t at = position->size == 0 ? 0 : position_behind(s, slice_from(buf_slice(position), 1));
+    size_t at = 0;
 
+    if (position->size > 0) {
+        slice last = slice_from(buf_slice(position), 1);
+
+        at = s->iterated < s->replica_count && slice_eq(s->by_start[s->iterated]->desc->start, last)
+                 ? s->iterated + 1
+                 : position_behind(s, last);
+    }
     while (at < s->replica_count && s->by_start[at]->raft == NULL)
         at++;
     if (at >= s->replica_count)
         return false;
+    s->iterated = at;
     set_position(position, s->by_start[at]);
     tell(s->by_start[at], out);
     return true;

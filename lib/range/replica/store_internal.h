@@ -73,6 +73,7 @@ struct replica_closed {
     uint64_t                wanted_until_us;
     struct list             link;      /* in the list that the next round reviews; else empty */
     struct list             unchecked; /* the same for closed_ts_list_suspended() */
+    struct list             lease;     /* among the verified or the unverified leases; else empty */
 };
 
 struct replica {
@@ -215,16 +216,18 @@ struct store {
     struct umap      spent;    /* range id -> lowest replica id that was not removed from here */
     struct replica **by_start;
     size_t           replica_count, replica_capacity;
-    size_t           found; /* position of the last lookup by key */
-    uint64_t splitting_off; /* a range being created by a split; its messages are too early */
+    size_t           found;    /* position of the last lookup by key */
+    size_t           iterated; /* ... and of the last store_next_range() */
+    uint64_t splitting_off;    /* a range being created by a split; its messages are too early */
     uint64_t versions;
     uint64_t elections;    /* store_elections() */
     uint64_t lease_serial; /* incremented when all leases must be checked again */
 
     struct list ticking, deferred, quiescent; /* ticker.c */
     size_t      ticking_count;
-    uint64_t    peer_serial;  /* counts the changes that liveness has reported */
-    struct umap peer_serials; /* node id -> peer_serial of its last change */
+    unsigned    resume_halvings; /* of the budget, while ticks are late */
+    uint64_t    peer_serial;     /* counts the changes that liveness has reported */
+    struct umap peer_serials;    /* node id -> peer_serial of its last change */
 
     struct list     dirty, applying;
     struct replica *applying_now;
@@ -491,6 +494,8 @@ void                      closed_ts_remove(struct replica *r);
 void                      closed_ts_note(struct replica *r);
 /* Its descriptor is about to be replaced. Nothing is closed for keys that it gains. */
 void                      closed_ts_leave_desc(struct replica *r, const struct range_desc *next);
+/* Verify a batch of the leases whose support may have changed. False: more are left. */
+bool                      closed_ts_verify_leases(struct closed_ts_tracker *c);
 /* As `ts` of struct closed_range. */
 hlc_ts                    closed_ts_known(struct replica *r);
 

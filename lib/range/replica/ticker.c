@@ -13,10 +13,10 @@
 #include "range/replica/store_internal.h"
 
 enum {
-    TURN_TICKS = 50, /* then a group that makes no progress gives way to others */
-    /* Replicas resumed per tick, as fractions of RAFT_TICKING_MAX. */
-    RESUME_MOST_PARTS = 8,
-    RESUME_LEAST_PARTS = 64,
+    TURN_TICKS = 50,  /* then a group that makes no progress gives way to others */
+    RESUME_PARTS = 8, /* of RAFT_TICKING_MAX: the most that one tick resumes */
+    RESUME_LEAST = 2,
+    PAUSE_FACTOR = 4, /* the ticker pauses this much longer than it has run */
 };
 
 static bool is_frozen(const struct replica *r)
@@ -105,7 +105,7 @@ size_t ticker_budget(const struct store *s)
 {
     size_t max = KNOB(RAFT_TICKING_MAX), unused = max - MIN(max, s->ticking_count);
 
-    return MAX(MIN(unused, max / RESUME_MOST_PARTS), max / RESUME_LEAST_PARTS + 1);
+    return MAX(MIN(unused, max / RESUME_PARTS) >> s->resume_halvings, (size_t)RESUME_LEAST);
 }
 
 /* Unaffected replicas cost little, so they have a higher limit. */
@@ -154,9 +154,9 @@ void store_on_peer_changed(void *store, uint64_t node_id)
 
 static bool gives_way(struct replica *r)
 {
-    return ++r->turn_ticks > TURN_TICKS && KNOB_EXCEEDED(r->s->ticking_count, RAFT_TICKING_MAX) &&
-           list_empty(&r->waiters) && r->change == CHANGE_NONE && !is_frozen(r) &&
-           !has_system_keys(r);
+    return ++r->turn_ticks > TURN_TICKS &&
+           KNOB_EXCEEDED(2 * r->s->ticking_count, RAFT_TICKING_MAX) && list_empty(&r->waiters) &&
+           r->change == CHANGE_NONE && !is_frozen(r) && !has_system_keys(r);
 }
 
 static void tick_all(struct store *s)
@@ -173,28 +173,47 @@ static void tick_all(struct store *s)
             quiesce(r);
         } else if (gives_way(r)) {
             ticker_defer(r);
-        } else if (raft_needs_tick(r->raft)) {
-            raft_tick(r->raft);
+        } else if (raft_needs_tick(r->raft) && raft_tick(r->raft)) {
             replica_mark(r);
         }
     }
+}
+
+/* Raft has priority over requests, so a late tick means that the thread has no time left for them.
+ * Heartbeats would be late next. */
+static void adapt_budget(struct store *s, uint64_t period_us)
+{
+    if (list_empty(&s->deferred))
+        s->resume_halvings = 0;
+    else if (period_us > s->o.tick_us * 3 / 2)
+        s->resume_halvings += ticker_budget(s) > RESUME_LEAST;
+    else
+        s->resume_halvings -= s->resume_halvings > 0;
 }
 
 /* Until this store may vote it may not campaign either, so its groups get no ticks. */
 void store_ticker(struct env *env, void *store)
 {
     struct store *s = store;
+    uint64_t      busy_us = 0;
 
     while (!s->is_closing) {
-        if (list_empty(&s->ticking) && list_empty(&s->deferred)) {
+        bool     has_unverified = !closed_ts_verify_leases(s->base.closed_ts);
+        uint64_t slept_us, woken_us;
+
+        if (list_empty(&s->ticking) && list_empty(&s->deferred) && !has_unverified) {
             env_wait_uncancelled(env, &s->tick_wake);
             continue;
         }
-        st_clear(env_sleep_us(env, s->o.tick_us));
+        slept_us = env_mono_us(env);
+        st_clear(env_sleep_us(env, MAX(s->o.tick_us, PAUSE_FACTOR * busy_us)));
+        woken_us = env_mono_us(env);
+        adapt_budget(s, woken_us - slept_us);
         if (liveness_may_vote(s->live))
             tick_all(s);
         if (liveness_may_vote(s->live) || s->ticking_count < KNOB(RAFT_TICKING_MAX))
             resume_some(s);
         store_process_ready(s);
+        busy_us = list_empty(&s->deferred) ? 0 : MIN(env_mono_us(env) - woken_us, s->o.tick_us);
     }
 }
