@@ -7,6 +7,7 @@
 #include "cluster/cluster_internal.h"
 #include "env/store_thread.h"
 #include "rpc/distance.h"
+#include "rpc/reachability.h"
 #include "cluster/settings.h"
 
 enum {
@@ -591,6 +592,17 @@ static void move_clock(struct cluster *c)
     st_clear(hlc_now(rpc_clock(c->options.rpc), &ts));
 }
 
+/* An idle connection is pinged rarely, and would keep a frozen node live. */
+static void ping_silent(const struct cluster *c)
+{
+    uint64_t now_us = env_mono_us(c->env), limit_us = cluster_silence_max_us(c) * 2 / 3;
+
+    for (size_t i = 0; i < c->member_count; i++) {
+        if (c->members[i]->connected && now_us - c->members[i]->heard_us > limit_us)
+            rpc_ping_soon(c->options.rpc, c->members[i]->id);
+    }
+}
+
 static bool is_alone(const struct cluster *c)
 {
     for (size_t i = 0; i < c->member_count; i++) {
@@ -641,6 +653,7 @@ void gossip_main(struct env *env, void *arg)
         move_clock(c);
         gossip_put_self(c);
         (void)tell(c, false);
+        ping_silent(c);
         if (c->options.join != NULL && is_alone(c))
             join_ask_again(c);
         st = gossip_until(c, env_deadline(env, us / 2 + env_rand_below(env, us)));
