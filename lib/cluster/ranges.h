@@ -51,10 +51,11 @@ status MAY_YIELD ranges_ask_all(struct ranges *r, struct arena *a, uint64_t rang
 
 /* The ranges whose leaseholders report them as healthy: they have all their voters, on nodes that
  * are live and not leaving, obey their zone rule, are not changing, and have no advice. Set the first
- * two fields, and zero the rest. */
+ * three fields, and zero the rest. */
 struct range_survey {
     struct arena   *arena;
-    size_t          nodes; /* as for ranges_check_copies() */
+    size_t          nodes;       /* as for ranges_check_copies() */
+    bool            only_voters; /* it suffices that some replica lists enough voters */
     bool            is_taken;
     struct kv_span *healthy;
     size_t          count, at;

@@ -29,24 +29,34 @@ static size_t voters_wanted(const struct ranges *r, size_t nodes)
 static size_t voters_by_rule(struct ranges *r, const struct range_state *s, size_t voters,
                              size_t wanted)
 {
-    struct allocator_input    in = placement_survey(r->placement);
+    const struct zone_rule *rule =
+        placement_spans(r->placement, s->desc.start, s->desc.end, &(size_t){0})->rule;
+    struct allocator_input    in;
     struct allocator_decision d = {0};
 
+    if (rule == NULL)
+        return wanted;
+    in = placement_survey(r->placement);
     in.range = &s->desc;
     in.leaseholder = s->leaseholder;
-    in.rule = placement_spans(r->placement, s->desc.start, s->desc.end, &(size_t){0})->rule;
-    if (in.rule == NULL)
-        return wanted;
+    in.rule = rule;
     return voters + (zone_decide(&in, &d) && d.move.replica && d.from == 0 && !d.adds_non_voter);
+}
+
+static size_t count_voters(const struct range_desc *d)
+{
+    size_t voters = 0;
+
+    for (size_t i = 0; i < d->replica_count; i++)
+        voters += d->replicas[i].type == REPLICA_VOTER;
+    return voters;
 }
 
 static status check_copies(struct ranges *r, const struct range_state *s, size_t wanted)
 {
     const struct range_desc *d = &s->desc;
-    size_t                   voters = 0;
+    size_t                   voters = count_voters(d);
 
-    for (size_t i = 0; i < d->replica_count; i++)
-        voters += d->replicas[i].type == REPLICA_VOTER;
     if (r->placement != NULL)
         wanted = voters_by_rule(r, s, voters, wanted);
     if (voters >= wanted && s->is_settling)
@@ -62,7 +72,7 @@ status ranges_check_copies(struct ranges *r, size_t nodes)
 {
     SCOPED(buf) struct buf      from = {0};
     SCOPED(arena) struct arena *spans = arena_new(env_heap(r->env), NULL);
-    struct range_survey         survey = {.arena = spans, .nodes = nodes};
+    struct range_survey         survey = {.arena = spans, .nodes = nodes, .only_voters = true};
     size_t                      wanted = voters_wanted(r, nodes);
 
     buf_init(&from, env_heap(r->env));
@@ -113,43 +123,61 @@ size_t ranges_list_violations(struct ranges *r, struct arena *a, const struct ra
 
 /* ---- surveys ---- */
 
-static bool is_healthy(struct ranges *r, const struct range_info *info,
-                       const Cluster__RangeSurvey *q)
+static bool is_on_nodes(const struct range_desc *d, const Cluster__RangeSurvey *q)
 {
-    const struct range_desc    *d = info->desc;
-    const struct tracked_range *n = umap_get(&r->placement->tracked, d->id);
-    size_t                      voters = 0, rules, at;
-
-    if (info->raft.conf_pending || range_desc_is_joint(d) || (n != NULL && n->advice != NULL))
-        return false;
     for (const struct replica_desc *x = d->replicas; x < d->replicas + d->replica_count; x++) {
+        size_t at;
+
         LOWER_BOUND(at, q->n_nodes, q->nodes[at] < x->node_id);
         if (at == q->n_nodes || q->nodes[at] != x->node_id)
             return false;
-        voters += x->type == REPLICA_VOTER;
     }
-    if (placement_spans(r->placement, d->start, d->end, &rules)->rule == NULL && rules == 1)
-        return voters >= q->voters;
+    return true;
+}
 
-    SCOPED(arena) struct arena *a = arena_new(env_heap(r->env), NULL);
-    struct range_state          s = {.desc = *d, .leaseholder = cluster_self(r->cluster)};
+static bool is_healthy(struct ranges *r, struct arena *scratch, const struct range_info *info,
+                       const Cluster__RangeSurvey *q)
+{
+    const struct tracked_range *n;
+    struct range_state          s = {.desc = *info->desc, .leaseholder = cluster_self(r->cluster)};
     struct zone_violation       violations[ZONE_VIOLATIONS_MAX];
+    size_t                      voters = count_voters(&s.desc);
 
-    return voters >= voters_by_rule(r, &s, voters, q->voters) &&
-           ranges_list_violations(r, a, &s, violations) == 0;
+    if ((info->leaseholder ? info->raft.conf_pending : !q->only_voters) ||
+        range_desc_is_joint(&s.desc) || voters < voters_by_rule(r, &s, voters, q->voters))
+        return false;
+    if (q->only_voters)
+        return true;
+    n = umap_get(&r->placement->tracked, s.desc.id);
+    arena_reset(scratch);
+    return (n == NULL || n->advice == NULL) && is_on_nodes(&s.desc, q) &&
+           ranges_list_violations(r, scratch, &s, violations) == 0;
+}
+
+/* `end_at` is the position of the last span's end, which an adjacent range replaces. */
+static void put_span(struct buf *spans, size_t *end_at, const struct range_desc *d)
+{
+    slice rest = spans->size > 0 ? slice_from(buf_slice(spans), *end_at) : SLICE_EMPTY, end;
+
+    if (take_sized(&rest, &end) && slice_eq(end, d->start))
+        spans->size = *end_at;
+    else
+        buf_put_sized(spans, d->start);
+    *end_at = spans->size;
+    buf_put_sized(spans, d->end);
 }
 
 slice ranges_serve_survey(struct ranges *r, struct arena *a, const Cluster__RangeSurvey *q)
 {
-    SCOPED(buf) struct buf position = {.heap = env_heap(r->env)};
-    SCOPED(buf) struct buf spans = {.heap = env_heap(r->env)};
-    struct range_info      info;
+    SCOPED(arena) struct arena *scratch = arena_new(env_heap(r->env), NULL);
+    SCOPED(buf) struct buf      position = {.heap = env_heap(r->env)};
+    SCOPED(buf) struct buf      spans = {.heap = env_heap(r->env)};
+    struct range_info           info;
+    size_t                      end_at = 0;
 
     while (spans.size < SURVEY_SIZE_MAX && store_next_range(r->store, &position, &info)) {
-        if (info.leaseholder && is_healthy(r, &info, q)) {
-            buf_put_sized(&spans, info.desc->start);
-            buf_put_sized(&spans, info.desc->end);
-        }
+        if (is_healthy(r, scratch, &info, q))
+            put_span(&spans, &end_at, info.desc);
         if (env_yield_due(r->env))
             env_yield(r->env);
     }
@@ -161,11 +189,6 @@ static void add_spans(struct range_survey *s, size_t *capacity, slice encoded)
     struct kv_span span;
 
     while (take_sized(&encoded, &span.start) && take_sized(&encoded, &span.end)) {
-        if (s->count > 0 && span.start.size > 0 &&
-            slice_eq(s->healthy[s->count - 1].end, span.start)) {
-            s->healthy[s->count - 1].end = span.end;
-            continue;
-        }
         ARENA_GROW(s->arena, s->healthy, s->count, *capacity);
         s->healthy[s->count++] = span;
     }
@@ -179,6 +202,7 @@ static void take_survey(struct ranges *r, struct range_survey *s)
     struct cluster_node   n;
     size_t                capacity = 0;
 
+    what.only_voters = s->only_voters;
     what.voters = voters_wanted(r, s->nodes);
     what.nodes = ARENA_ARRAY(s->arena, uint64_t, cluster_node_count(r->cluster) + 1);
     for (uint64_t id = 0; cluster_next_node(r->cluster, id, &n); id = n.id) {
@@ -188,7 +212,8 @@ static void take_survey(struct ranges *r, struct range_survey *s)
     q.what_case = CLUSTER__RANGE_REQUEST__WHAT_SURVEY;
     q.survey = &what;
     add_spans(s, &capacity, ranges_serve_survey(r, s->arena, &what));
-    ranges_call(r, s->arena, calls, &q, SURVEY_US);
+    if (s->count != 1 || s->healthy->start.size + s->healthy->end.size > 0) /* not all keys */
+        ranges_call(r, s->arena, calls, &q, SURVEY_US);
     for (size_t i = 0; i < calls.count; i++) {
         if (calls.items[i].answer != NULL)
             add_spans(s, &capacity, pb_slice(calls.items[i].answer->healthy));

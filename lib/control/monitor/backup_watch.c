@@ -169,10 +169,20 @@ bool backup_watch_survey(const struct control_plane *p, struct arena *a, struct 
     return is_known;
 }
 
+/* The size of the tables takes a call for each range. With many, estimate it from the stores. */
 static status read_size(void *arg)
 {
-    struct reading *r = arg;
+    enum { MEASURED_RANGES_MAX = 500 };
+    struct reading     *r = arg;
+    struct cluster_node n;
+    uint64_t            leases = 0;
 
+    for (uint64_t id = 0; cluster_next_node(r->p->cluster, id, &n); id = n.id) {
+        leases += n.load.leases;
+        r->size += n.load.used / MAX(n.load.ranges, (uint64_t)1) * n.load.leases;
+    }
+    if (leases > MEASURED_RANGES_MAX)
+        return STATUS_OK;
     return txn_system_span_size(r->p->txns, slice_make((const char[]){KEY_SPACE_TABLE}, 1),
                                 slice_make((const char[]){KEY_SPACE_END}, 1), &r->size);
 }
