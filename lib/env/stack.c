@@ -30,7 +30,7 @@ static size_t guard_size(void)
     return MAX(page_size(), (size_t)64 << 10);
 }
 
-status stack_map(size_t size, struct stack *out)
+static status map(size_t size, bool is_guarded, struct stack *out)
 {
     size_t page = page_size(), guard = guard_size();
     char  *base;
@@ -40,14 +40,19 @@ status stack_map(size_t size, struct stack *out)
                 MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE | MAP_STACK, -1, 0);
     if (base == MAP_FAILED)
         return STATUS_OOM;
-    if (mprotect(base, guard, PROT_NONE) != 0) {
+    if (is_guarded && mprotect(base, guard, PROT_NONE) != 0) {
         munmap(base, size + guard);
         return STATUS_OOM;
     }
     /* With huge pages, touching one byte would cost two megabytes. */
-    (void)madvise(base + guard, size, MADV_NOHUGEPAGE);
+    (void)madvise(base, size + guard, MADV_NOHUGEPAGE);
     *out = (struct stack){.low = base + guard, .size = size};
     return STATUS_OK;
+}
+
+status stack_map(size_t size, struct stack *out)
+{
+    return map(size, true, out);
 }
 
 void stack_unmap(struct stack *s)
@@ -86,8 +91,12 @@ void stack_pool_deinit(struct stack_pool *p)
 
 status stack_pool_get(struct stack_pool *p, struct stack *out)
 {
-    if (p->free_count == 0)
-        return stack_map(p->stack_size, out);
+    if (p->free_count == 0) {
+        TRY_RETURN(
+            map(p->stack_size, p->guarded_max == 0 || p->mapped_count < p->guarded_max, out));
+        p->mapped_count++;
+        return STATUS_OK;
+    }
     *out = p->free[--p->free_count];
     p->trimmed_count = MIN(p->trimmed_count, p->free_count);
     return STATUS_OK;
@@ -98,6 +107,7 @@ void stack_pool_put(struct stack_pool *p, struct stack s)
     ASSERT(s.low != NULL);
     if (p->free_count == POOL_MAX) {
         stack_unmap(&s);
+        p->mapped_count--;
         return;
     }
     p->free[p->free_count++] = s;

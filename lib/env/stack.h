@@ -27,6 +27,9 @@ void   stack_unmap(struct stack *s);
 void   stack_trim(const struct stack *s, size_t keep);
 
 struct stack_pool {
+    /* Stacks beyond this many get no guard; 0: all get one. A guarded stack takes two of the 65,530
+     * mappings that Linux allows a process, too few for a simulation of a hundred nodes. */
+    size_t        guarded_max, mapped_count;
     size_t        stack_size;
     struct stack *free; /* most recently used last */
     size_t        free_count, trimmed_count;

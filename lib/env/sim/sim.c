@@ -17,6 +17,7 @@ enum {
     STACK_SIZE = 2 << 20,
     SHUFFLE_WINDOW = 16,  /* the next fiber is any of this many at the queue's head */
     SQL_FIRST_ONE_IN = 8, /* how often an SQL fiber overtakes the IO fibers */
+    GUARDED_STACKS_MAX = 8192,
     SLICE_US_MAX = 2,
     CLOCK_READ_US_MAX = 1,
     OFFLOAD_US_MAX = 200,
@@ -736,6 +737,7 @@ struct sim *sim_new(uint64_t seed, const struct sim_options *options)
     s->port_last = 40000;
     prng_init(&s->rng, seed);
     stack_pool_init(&s->stacks, (size_t)STACK_SIZE * STACK_FACTOR);
+    s->stacks.guarded_max = GUARDED_STACKS_MAX;
     list_init(&s->streams);
     trace_word(s, seed);
     return s;
