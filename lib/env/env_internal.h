@@ -158,14 +158,15 @@ struct env {
     _Atomic int64_t       wall_error_us; /* workers use the store thread's value */
     pthread_t             thread;        /* the only thread that may run its fibers */
 
-    struct list    fibers;
-    struct list    ready[ENV_PRIORITY_COUNT];
-    size_t         ready_count[ENV_PRIORITY_COUNT];
-    unsigned       io_streak; /* consecutive IO fibers run while an SQL fiber was ready */
-    size_t         fiber_count;
-    uint64_t       fiber_id_last, wait_serial;
-    uint64_t       trace_last; /* starts at a random number */
-    struct fiber **timers;     /* binary heap by (deadline, serial) */
+    struct list fibers;
+    struct list ready[ENV_PRIORITY_COUNT];
+    size_t      ready_count[ENV_PRIORITY_COUNT];
+    uint64_t *idle_until_us; /* of a simulated node, reset when a fiber becomes ready; else NULL */
+    unsigned  io_streak;     /* consecutive IO fibers run while an SQL fiber was ready */
+    size_t    fiber_count;
+    uint64_t  fiber_id_last, wait_serial;
+    uint64_t  trace_last;  /* starts at a random number */
+    struct fiber **timers; /* binary heap by (deadline, serial) */
     size_t         timer_count, timer_capacity;
 
     struct fiber       *running;

@@ -106,6 +106,8 @@ void sched_ready(struct fiber *f)
     f->state = FIBER_READY;
     list_push_back(&f->env->ready[f->priority], &f->link);
     f->env->ready_count[f->priority]++;
+    if (UNLIKELY(f->env->idle_until_us != NULL))
+        *f->env->idle_until_us = 0;
 }
 
 static struct fiber *take(struct env *env, enum env_priority priority, struct list *link)

@@ -18,6 +18,7 @@ enum {
     SHUFFLE_WINDOW = 16,  /* the next fiber is any of this many at the queue's head */
     SQL_FIRST_ONE_IN = 8, /* how often an SQL fiber overtakes the IO fibers */
     GUARDED_STACKS_MAX = 8192,
+    SERIAL_NODES_MAX = 16,
     SLICE_US_MAX = 2,
     CLOCK_READ_US_MAX = 1,
     OFFLOAD_US_MAX = 200,
@@ -148,6 +149,15 @@ static uint64_t world_us_at(const struct sim_node *n, uint64_t mono_us)
     return n->clock_base_us + scale((uint64_t)ahead, 1000000, rate_ppm(n)) + 1;
 }
 
+/* Nodes run one at a time, so the time of one node's work passes for all. In a large cluster that
+ * would leave them no idle time, and only a share of the work counts. */
+static void spend_up_to(struct sim *s, uint64_t us)
+{
+    if (s->node_count <= SERIAL_NODES_MAX ||
+        prng_below(&s->rng, s->node_count) < SERIAL_NODES_MAX / 2)
+        s->now_us += prng_below(&s->rng, us + 1);
+}
+
 /* Reading a clock takes a little time, and occasionally the fiber stalls at exactly that point. */
 static void clock_read(struct sim_node *n)
 {
@@ -155,7 +165,7 @@ static void clock_read(struct sim_node *n)
 
     if (s->running != n)
         return; /* called by the test, outside fibers */
-    s->now_us += prng_below(&s->rng, CLOCK_READ_US_MAX + 1);
+    spend_up_to(s, CLOCK_READ_US_MAX);
     if (s->options.stall_ppm > 0 && prng_below(&s->rng, 1000000) < s->options.stall_ppm)
         s->now_us += prng_below(&s->rng, s->options.stall_max_us + 1);
 }
@@ -191,6 +201,7 @@ void sim_clock_drift(struct sim_node *n, int32_t ppm)
     n->local_base_us = local_us(n);
     n->clock_base_us = n->sim->now_us;
     n->drift_ppm = ppm;
+    n->sim->idle_until_us[n->number] = 0;
     sim_trace(n->sim, TRACE_CLOCK, n, 0, (uint64_t)ppm);
 }
 
@@ -271,6 +282,7 @@ static struct sim_env *sim_env_new(struct sim_node *n, const struct env_ops *ops
 
     e->node = n;
     env_init(&e->base, ops, heap, name, prng_next(&n->sim->rng), &n->sim->stacks);
+    e->base.idle_until_us = &n->sim->idle_until_us[n->number];
     return e;
 }
 
@@ -322,6 +334,7 @@ void sim_block_worker(struct sim_node *n, unsigned number, uint64_t us)
     if (n->env == NULL || number == 0 || number >= env_count(n))
         return;
     env_at(n, number)->blocked_until_us = n->sim->now_us + us;
+    n->sim->idle_until_us[n->number] = 0;
     sim_trace(n->sim, TRACE_CLOCK, n, us, (uint64_t)number << 8);
 }
 
@@ -459,6 +472,7 @@ void sim_restart(struct sim_node *n)
 void sim_pause(struct sim_node *n, uint64_t us)
 {
     n->paused_until_us = n->sim->now_us + us;
+    n->sim->idle_until_us[n->number] = 0;
     sim_trace(n->sim, TRACE_CLOCK, n, us, 1);
 }
 
@@ -487,6 +501,34 @@ static bool node_is_ready(const struct sim_node *n)
     return false;
 }
 
+/* The time of the worker's next activity, unless it is woken earlier. */
+static uint64_t env_next_us(const struct sim_env *e)
+{
+    uint64_t timer_us = timer_next_us(&e->base);
+
+    if (has_work(&e->base))
+        return MAX(e->node->sim->now_us, e->blocked_until_us);
+    return timer_us != 0 ? world_us_at(e->node, timer_us) : NEVER;
+}
+
+static uint64_t node_next_us(const struct sim_node *n)
+{
+    uint64_t next_us = NEVER;
+
+    for (size_t i = 0; n->env != NULL && i < env_count(n); i++) {
+        uint64_t env_us = env_next_us(env_at(n, i));
+
+        next_us = MIN(next_us, env_us);
+    }
+    return next_us == NEVER ? NEVER : MAX(next_us, n->paused_until_us);
+}
+
+/* A timer may fire a microsecond before the cached time; see world_us_at(). */
+static bool is_idle(const struct sim *s, size_t number)
+{
+    return s->now_us + 1 < s->idle_until_us[number];
+}
+
 /* Choose a thread of a ready node. Threads have no order, so the choice is random even in ordered
  * mode. */
 static struct env *pick_env(struct sim *s, const struct sim_node *n)
@@ -507,14 +549,22 @@ static struct sim_node *pick_node(struct sim *s)
 {
     size_t ready = 0, skip;
 
-    for (size_t i = 0; i < s->node_count; i++)
-        ready += node_is_ready(s->nodes[i]);
+    for (size_t i = 0; i < s->node_count; i++) {
+        if (is_idle(s, i))
+            continue;
+        if (node_is_ready(s->nodes[i])) {
+            s->idle_until_us[i] = 0;
+            ready++;
+        } else {
+            s->idle_until_us[i] = node_next_us(s->nodes[i]);
+        }
+    }
     if (ready == 0)
         return NULL;
     skip = s->options.ordered ? 0 : prng_below(&s->rng, ready);
     do
         s->last_run = s->last_run + 1 < s->node_count ? s->last_run + 1 : 0;
-    while (!node_is_ready(s->nodes[s->last_run]) || skip-- > 0);
+    while (is_idle(s, s->last_run) || !node_is_ready(s->nodes[s->last_run]) || skip-- > 0);
     return s->nodes[s->last_run];
 }
 
@@ -552,7 +602,7 @@ static void run_slice(struct sim *s, struct sim_node *n)
     running_worker = NULL;
     assert_set_context(NULL);
     heap_set_current(heap);
-    s->now_us += prng_below(&s->rng, SLICE_US_MAX + 1);
+    spend_up_to(s, SLICE_US_MAX);
     if (n->crash_pending)
         node_down(n, n->crash_how);
     else if (env->stopping)
@@ -569,42 +619,17 @@ static void fire_due(struct sim *s)
     for (size_t i = 0; i < s->node_count; i++) {
         const struct sim_node *n = s->nodes[i];
 
-        for (size_t k = 0; node_runs(n) && k < env_count(n); k++)
+        for (size_t k = 0; !is_idle(s, i) && node_runs(n) && k < env_count(n); k++)
             timers_fire(&env_at(n, k)->base, mono_now_us(n));
     }
-}
-
-/* The time of the worker's next activity, unless it is woken earlier. */
-static uint64_t env_next_us(const struct sim_env *e)
-{
-    uint64_t timer_us = timer_next_us(&e->base);
-
-    if (has_work(&e->base))
-        return MAX(e->node->sim->now_us, e->blocked_until_us);
-    return timer_us != 0 ? world_us_at(e->node, timer_us) : NEVER;
-}
-
-static uint64_t node_next_us(const struct sim_node *n)
-{
-    uint64_t next_us = NEVER;
-
-    for (size_t i = 0; n->env != NULL && i < env_count(n); i++) {
-        uint64_t env_us = env_next_us(env_at(n, i));
-
-        next_us = MIN(next_us, env_us);
-    }
-    return next_us == NEVER ? NEVER : MAX(next_us, n->paused_until_us);
 }
 
 static uint64_t next_us(const struct sim *s)
 {
     uint64_t next = s->event_count > 0 ? s->events[0].at_us : NEVER;
 
-    for (size_t i = 0; i < s->node_count; i++) {
-        uint64_t node_us = node_next_us(s->nodes[i]);
-
-        next = MIN(next, node_us);
-    }
+    for (size_t i = 0; i < s->node_count; i++) /* as pick_node() has left them */
+        next = MIN(next, s->idle_until_us[i]);
     return next;
 }
 
@@ -629,6 +654,7 @@ enum sim_result sim_run_until(struct sim *s, bool (*predicate)(void *arg), void 
     uint64_t end_us = s->now_us + us;
 
     ASSERT(s->running == NULL);
+    memset(s->idle_until_us, 0, s->node_count * sizeof *s->idle_until_us);
     for (;;) {
         struct sim_node *n;
         uint64_t         next;

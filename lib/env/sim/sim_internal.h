@@ -37,6 +37,8 @@ struct sim {
     uint64_t          event_serial;
 
     struct sim_node *nodes[SIM_NODES_MAX];
+    /* The cached time of each node's next activity, so that a step skips idle nodes; 0: unknown. */
+    uint64_t         idle_until_us[SIM_NODES_MAX];
     size_t           node_count, last_run;
     struct sim_node *running;
     struct env      *running_env; /* that node's store thread, or one of its workers */
