@@ -14,6 +14,7 @@ enum {
     PEERS_PER_ROUND = 3,
     NEWS_PEERS = 8, /* each forwards it, so it reaches hundreds in a few steps */
     LIVE_SILENCE_US = 3 * 1000 * 1000,
+    MESH_MEMBERS_MAX = 32, /* a larger cluster gossips with fixed peers */
     FEW_MEMBERS = 12,
     DOUBLING_US = 2 * 1000 * 1000, /* more silence is normal for each doubling of those */
     LOST_SILENCE_US = 10 * 1000 * 1000,
@@ -520,6 +521,41 @@ Cluster__Gossip *gossip_copy(const struct cluster *c, struct arena *arena)
     return copy;
 }
 
+/* Send to the member at that position, or else to the last earlier one that has not left. If that one
+ * is silent, also send to the last one that is not. Returns false if one was unreachable. */
+static bool send_from(struct cluster *c, const Cluster__Gossip *g, size_t position)
+{
+    uint64_t now_us = env_mono_us(c->env), limit_us = cluster_silence_max_us(c);
+    bool     all = true, is_first = true, is_heard = false;
+
+    for (size_t i = 0; i < c->member_count && !is_heard; i++) {
+        const struct member *m = c->members[(position + c->member_count - i) % c->member_count];
+
+        if (m->id == c->node_id || state_of(m) >= NODE_LOST)
+            continue;
+        is_heard = m->heard_us != 0 && now_us - m->heard_us < limit_us;
+        if (is_first || is_heard)
+            all &= rpc_send(c->options.rpc, m->id, RPC_GOSSIP, &g->base);
+        is_first = false;
+    }
+    return all;
+}
+
+/* The fingers are the members 1, 2, 4 and so on positions before this one, as in Chord. With random
+ * peers, every node would keep a connection to every other. */
+static bool send_to_fingers(struct cluster *c, const Cluster__Gossip *g, size_t max)
+{
+    size_t own = member_position(c, c->node_id) + c->member_count, count = 1, start;
+    bool   all = true;
+
+    while ((size_t)1 << count < c->member_count)
+        count++;
+    start = env_rand_below(c->env, count);
+    for (size_t i = 0; i < MIN(max, count); i++)
+        all &= send_from(c, g, own - ((size_t)1 << (start + i) % count));
+    return all;
+}
+
 /* Send to `max` other nodes, starting at a random one. Returns false if one was unreachable. */
 static bool send_to_some(struct cluster *c, const Cluster__Gossip *g, size_t max)
 {
@@ -537,12 +573,24 @@ static bool send_to_some(struct cluster *c, const Cluster__Gossip *g, size_t max
     return all;
 }
 
+static bool is_alone(const struct cluster *c)
+{
+    for (size_t i = 0; i < c->member_count; i++) {
+        if (c->members[i]->id != c->node_id && c->members[i]->heard_us != 0 &&
+            env_mono_us(c->env) - c->members[i]->heard_us < 5 * c->options.gossip_us)
+            return false;
+    }
+    return true;
+}
+
 static bool tell(struct cluster *c, bool news_only)
 {
     SCOPED(arena) struct arena *arena = arena_new(env_heap(c->env), NULL);
     Cluster__Gossip             g = CLUSTER__GOSSIP__INIT;
 
     gossip_fill(c, news_only, arena, &g);
+    if (c->member_count > MESH_MEMBERS_MAX && !is_alone(c))
+        return send_to_fingers(c, &g, news_only ? SIZE_MAX : PEERS_PER_ROUND);
     return send_to_some(c, &g, news_only ? NEWS_PEERS : PEERS_PER_ROUND);
 }
 
@@ -601,16 +649,6 @@ static void ping_silent(const struct cluster *c)
         if (c->members[i]->connected && now_us - c->members[i]->heard_us > limit_us)
             rpc_ping_soon(c->options.rpc, c->members[i]->id);
     }
-}
-
-static bool is_alone(const struct cluster *c)
-{
-    for (size_t i = 0; i < c->member_count; i++) {
-        if (c->members[i]->id != c->node_id && c->members[i]->heard_us != 0 &&
-            env_mono_us(c->env) - c->members[i]->heard_us < 5 * c->options.gossip_us)
-            return false;
-    }
-    return true;
 }
 
 /* Until the next round is due, save and forward changes. Ranges may soon have replicas on a node
