@@ -14,6 +14,12 @@ enum {
     DESCRIPTORS_PER_WORKER = 5,
     DESCRIPTORS_SHARE = 4,       /* workers take at most a quarter */
     MEMORY_PER_WORKER = 1 << 30, /* a third of this is reserved as address space */
+    COMPACTIONS_MIN = 2,
+    COMPACTIONS_MAX = 16,
+    CORES_PER_COMPACTION = 4,
+    READS_MIN = 2, /* concurrent disk reads of one worker */
+    READS_MAX = 8,
+    AMPLE_THREADS_PER_CORE = 64,
 };
 
 uint64_t env_cpu_us(const struct env *env)
@@ -36,9 +42,14 @@ static unsigned count_cores(void)
     return (unsigned)MIN((uint64_t)CPU_COUNT(&set), quota);
 }
 
+static bool is_simulated(const struct env *env)
+{
+    return env->ops->http == NULL;
+}
+
 unsigned env_core_count(const struct env *env)
 {
-    return env->ops->http == NULL /* a simulation */ ? 1 : count_cores();
+    return is_simulated(env) ? 1 : count_cores();
 }
 
 static uint64_t thread_limit(void)
@@ -56,6 +67,11 @@ static uint64_t descriptor_limit(void)
     struct rlimit limit;
 
     return getrlimit(RLIMIT_NOFILE, &limit) == 0 ? limit.rlim_max : UINT64_MAX;
+}
+
+uint64_t env_descriptor_limit(const struct env *env)
+{
+    return is_simulated(env) ? UINT64_MAX : descriptor_limit();
 }
 
 /* A count of 1 needs no thread other than the store thread. */
@@ -76,4 +92,40 @@ struct worker_choice env_choose_workers(void)
     lower_to(&c, descriptor_limit() / DESCRIPTORS_SHARE / DESCRIPTORS_PER_WORKER, "open files");
     lower_to(&c, (threads - MIN(threads, (uint64_t)BASE_THREADS)) / THREADS_PER_WORKER, "threads");
     return c;
+}
+
+/* Under a tight limit, optional threads would take the places or the address space of essential
+ * ones. */
+static bool has_ample_threads(void)
+{
+    struct rlimit space;
+
+    return thread_limit() / AMPLE_THREADS_PER_CORE >= count_cores() &&
+           getrlimit(RLIMIT_AS, &space) == 0 && space.rlim_cur == RLIM_INFINITY;
+}
+
+static unsigned count_compactions(void)
+{
+    uint64_t count = MIN((uint64_t)count_cores() / CORES_PER_COMPACTION,
+                         (uint64_t)env_memory_size() / MEMORY_PER_WORKER);
+
+    if (count <= COMPACTIONS_MIN || !has_ample_threads())
+        return COMPACTIONS_MIN;
+    return (unsigned)MIN(count, (uint64_t)COMPACTIONS_MAX);
+}
+
+unsigned env_compaction_count(const struct env *env)
+{
+    return is_simulated(env) ? COMPACTIONS_MIN : count_compactions();
+}
+
+/* One additional thread lets a flush run beside the compactions. */
+struct pool_sizes env_choose_pools(void)
+{
+    unsigned compactions = count_compactions();
+    bool     is_ample = has_ample_threads();
+
+    return (struct pool_sizes){.io = is_ample ? MAX(compactions, (unsigned)READS_MAX) : READS_MIN,
+                               .write = compactions + 1,
+                               .cpu = compactions + (is_ample && count_cores() > compactions)};
 }

@@ -1,4 +1,4 @@
-/* lib/env/cpu.h: CPU usage, and the choice of the number of worker threads. */
+/* lib/env/cpu.h: CPU usage, and the choice of the number of threads. */
 #ifndef LINERA_ENV_CPU_H
 #define LINERA_ENV_CPU_H
 
@@ -19,5 +19,20 @@ struct worker_choice {
 
 /* Choose one worker per core, as far as the process's resource limits allow. Reads small files. */
 struct worker_choice env_choose_workers(void);
+
+/* The number of compactions that the machine can run concurrently, from 2 to 16: one for every
+ * four cores, as far as the process's resource limits allow. 2 in a simulation. */
+unsigned env_compaction_count(const struct env *env);
+
+/* The most threads of the offload pools that depend on the machine. They start on demand. */
+struct pool_sizes {
+    unsigned io, write, cpu;
+};
+
+/* Reads small files. */
+struct pool_sizes env_choose_pools(void);
+
+/* The most descriptors that the process may have open. UINT64_MAX in a simulation. */
+uint64_t env_descriptor_limit(const struct env *env);
 
 #endif

@@ -10,6 +10,10 @@
     X(MEMTABLE_SIZE, 32 << 20, 64 << 10, 1 << 20)                                                  \
     /* The default size at which a compaction starts another table file. */                        \
     X(TABLE_SIZE, 32 << 20, 16 << 10, 512 << 10)                                                   \
+    /* A level of this many tables gets tables of twice the size. */                               \
+    X(LEVEL_TABLES, 512, 2, 8)                                                                     \
+    /* Caps the number of open table files. */                                                     \
+    X(OPEN_TABLES_MAX, 1 << 20, 1, 4)                                                              \
     /* The default minimum size of the base level. */                                              \
     X(BASE_LEVEL_SIZE, 64 << 20, 4 << 10, 256 << 10)                                               \
     /* Caps the default size of data and index blocks. */                                          \

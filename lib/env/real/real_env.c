@@ -214,8 +214,6 @@ static struct env_options options_filled(const struct env_options *given)
     o.name = o.name != NULL ? o.name : "worker";
     o.stack_size = (o.stack_size != 0 ? o.stack_size : STACK_SIZE_DEFAULT) * STACK_FACTOR;
     o.offload_max = o.offload_max != 0 ? o.offload_max : 256;
-    o.io_threads = o.io_threads != 0 ? o.io_threads : 2;
-    o.cpu_threads = o.cpu_threads != 0 ? o.cpu_threads : 2;
     return o;
 }
 

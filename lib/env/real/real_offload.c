@@ -11,6 +11,7 @@
 #include <signal.h>
 
 #include "base/assert.h"
+#include "env/cpu.h"
 #include "env/real/real_internal.h"
 
 /* ---- the threads' side ---- */
@@ -197,22 +198,23 @@ static int pool_init(struct real_env *r, struct offload_pool *pool, unsigned thr
 }
 
 enum {
-    WRITE_THREADS = 3, /* lets a flush run while compactions wait for the disk */
-    SQL_THREADS = 2,   /* each holds one statement's parse trees, which limits memory use */
+    SQL_THREADS = 2, /* each holds one statement's parse trees, which limits memory use */
     CONFINED_THREADS = 4,
 };
 
 int real_offload_init(struct real_env *r, const struct env_options *o)
 {
-    const unsigned threads[POOL_ALL_COUNT] = {[ENV_POOL_LOG_SYNC] = 1,
-                                              [ENV_POOL_IO] = o->io_threads,
-                                              [ENV_POOL_WRITE] = WRITE_THREADS,
-                                              [ENV_POOL_CPU] = o->cpu_threads,
-                                              [ENV_POOL_SQL] = SQL_THREADS,
-                                              [POOL_LOOKUP] = 1,
-                                              [POOL_CONFINED] = CONFINED_THREADS,
-                                              [POOL_HTTP] = HTTP_THREADS};
-    int            error = 0;
+    const struct pool_sizes sizes = env_choose_pools();
+    const unsigned          threads[POOL_ALL_COUNT] = {
+                 [ENV_POOL_LOG_SYNC] = 1,
+                 [ENV_POOL_IO] = o->io_threads != 0 ? o->io_threads : sizes.io,
+                 [ENV_POOL_WRITE] = sizes.write,
+                 [ENV_POOL_CPU] = o->cpu_threads != 0 ? o->cpu_threads : sizes.cpu,
+                 [ENV_POOL_SQL] = SQL_THREADS,
+                 [POOL_LOOKUP] = 1,
+                 [POOL_CONFINED] = CONFINED_THREADS,
+                 [POOL_HTTP] = HTTP_THREADS};
+    int error = 0;
 
     pthread_mutex_init(&r->mutex, NULL);
     list_init(&r->done);

@@ -26,6 +26,7 @@ struct lsm_builder {
     struct buf            cut;    /* first key of the current table; clears below it are written */
     struct table_writer  *writer; /* NULL: no table is being written */
     struct table_file     file;
+    uint64_t              table_size;
     struct lsm_ingestion  ingestion;   /* the finished tables, by key */
     bool                  is_finished; /* the last table is finished */
 };
@@ -109,7 +110,7 @@ out:
 /* Tables end only between different keys. */
 static status ensure_table(struct lsm_builder *b, slice key)
 {
-    if (b->writer != NULL && table_writer_size(b->writer) >= b->lsm->picker.options.table_size &&
+    if (b->writer != NULL && table_writer_size(b->writer) >= b->table_size &&
         !slice_eq(slice_from(key, 1), buf_slice(&b->base.last_key)))
         TRY_RETURN(end_table(b, key));
     return b->writer == NULL ? begin_table(b) : STATUS_OK;
@@ -242,7 +243,9 @@ static bool is_needed(const struct version *v, const struct table_meta *t,
     if (t->entries > 0)
         return true;
     for (unsigned level = 0; level < LSM_LEVELS; level++) {
-        for (size_t i = 0; i < v->levels[level].count; i++) {
+        size_t first, count = version_overlaps(v, level, t->least, t->greatest, &first);
+
+        for (size_t i = first; i < first + count; i++) {
             const struct table_meta *other = &v->levels[level].tables[i]->meta;
 
             if (table_meta_overlaps(other, t->least, t->greatest) &&
@@ -513,6 +516,7 @@ status lsm_builder_open(struct engine *e, const struct engine_builder_options *o
     b->foreign.close = free_writer;
     heap_attach(l->heap, &b->foreign);
     b->lsm = b->ingestion.lsm = l;
+    b->table_size = picker_table_size(&l->picker, l->set.current->levels[LSM_LEVELS - 1].size);
     b->ingestion.clears = b->clears;
     buf_init(&b->bounds, l->heap);
     buf_init(&b->cut, l->heap);

@@ -7,6 +7,7 @@
 
 #include "base/assert.h"
 #include "base/log.h"
+#include "env/cpu.h"
 #include "env/request.h"
 #include "storage/knobs.h"
 #include "storage/lsm/sstable/bloom.h"
@@ -17,7 +18,6 @@
 
 enum {
     CACHE_SIZE_DEFAULT = 128 << 20,
-    COMPACTIONS_DEFAULT = 2,
     EDIT_SPACE = 64 << 10, /* ballast released per attempt at an edit */
 };
 
@@ -93,6 +93,7 @@ static NOINLINE status open_table(struct lsm *l, const struct version_table *vt)
     struct version_file     *f = vt->file;
     struct lsm_table_options o = {.number = f->number,
                                   .cache = l->cache,
+                                  .files = &l->files,
                                   .codec = l->codec,
                                   .keyring = l->keyring,
                                   .seal = &f->seal,
@@ -246,10 +247,12 @@ static void apply(struct engine *e, slice encoded, enum apply_how how)
         memtable_apply(l->memtable, &op);
         if (op.kind == BATCH_CLEAR_RANGE)
             l->trim.is_wanted = true;
-        if (op.kind == BATCH_APPLIED)
+        if (op.kind == BATCH_APPLIED) {
             applied_set(
                 applied_of(&l->applied, op.range_id, version_set_applied(&l->set, op.range_id)),
                 op.index, how);
+            l->has_unsynced_index |= how == APPLY_UNSYNCED;
+        }
     }
     ASSERT(encoded.size == 0); /* batches are validated when built or read */
     note_memory(l);
@@ -258,7 +261,11 @@ static void apply(struct engine *e, slice encoded, enum apply_how how)
 
 static void note_durable(struct engine *e)
 {
-    applied_note_durable(&lsm_of(e)->applied);
+    struct lsm *l = lsm_of(e);
+
+    if (l->has_unsynced_index) /* rare, and the call visits every range */
+        applied_note_durable(&l->applied);
+    l->has_unsynced_index = false;
 }
 
 static uint64_t data_size(struct engine *e)
@@ -607,10 +614,8 @@ static void lsm_stats(struct engine *e, struct engine_stats *out)
         out->entries += versions_count(&CONTAINER_OF(it, struct memtable, link)->versions);
         out->memory_size += memtable_memory(CONTAINER_OF(it, struct memtable, link));
     }
-    for (unsigned level = 0; level < LSM_LEVELS; level++) {
-        for (size_t i = 0; i < v->levels[level].count; i++)
-            out->entries += v->levels[level].tables[i]->meta.entries;
-    }
+    for (unsigned level = 0; level < LSM_LEVELS; level++)
+        out->entries += v->levels[level].entries;
     out->disk_size += version_size(v) + manifest_size(l->manifest);
     out->cannot_flush = !st_ok(l->flush_error);
     out->damage = metric_get(&l->metrics.corrupt_reads) + metric_get(&l->metrics.scrub_faults);
@@ -737,7 +742,8 @@ static void on_disk_full(struct engine *e)
 
 static uint64_t rewrite_size(struct engine *e)
 {
-    return MAX(lsm_of(e)->picker.options.table_size, (uint64_t)lsm_of(e)->memtable_size);
+    return MAX(picker_table_size(&lsm_of(e)->picker, data_size(e)),
+               (uint64_t)lsm_of(e)->memtable_size);
 }
 
 static void shorten_log(struct engine *e)
@@ -858,9 +864,10 @@ static struct lsm *lsm_new(struct env *env, const struct engine_options *o)
     umap_init(&l->applied, heap);
     umap_init(&l->orphans, heap);
     l->cache = cache_new(heap, o->cache_size != 0 ? o->cache_size : CACHE_SIZE_DEFAULT);
+    file_cache_init(&l->files, env, &l->metrics);
     l->codec = block_codec_new(heap);
     picker_init(&l->picker, heap, &sizes);
-    l->compactions_max = o->compactions_max != 0 ? o->compactions_max : COMPACTIONS_DEFAULT;
+    l->compactions_max = o->compactions_max != 0 ? o->compactions_max : env_compaction_count(env);
     l->compaction_rate = o->compaction_rate;
     l->picks =
         heap_must_alloc(heap, l->compactions_max + 1, sizeof *l->picks); /* + 1 for lsm_compact() */

@@ -69,9 +69,11 @@ struct lsm {
     size_t           waiting_count;
     uint64_t         rotations; /* memtables made immutable so far */
     struct version_set  set;
-    struct umap         applied;  /* range id -> struct applied; newer than the copy in `set` */
-    struct manifest    *manifest; /* NULL until it is opened or created */
+    struct umap         applied; /* range id -> struct applied; newer than the copy in `set` */
+    bool                has_unsynced_index; /* in `applied` */
+    struct manifest    *manifest;           /* NULL until it is opened or created */
     struct cache       *cache;
+    struct file_cache   files;
     struct block_codec *codec;
     struct picker       picker;
     bool                is_flushing, is_closing;

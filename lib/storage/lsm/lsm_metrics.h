@@ -18,6 +18,8 @@
       "Bytes compactions read.")                                                                   \
     X(GAUGE, debt_bytes, "storage_compaction_debt_bytes", "Bytes above the targets of levels.")    \
     X(GAUGE, tables_open, "storage_tables_open", "Tables whose file is open.")                     \
+    X(COUNTER, table_reopens, "storage_table_reopens_total",                                       \
+      "Table files reopened after an eviction.")                                                   \
     X(COUNTER, filter_checks, "storage_filter_checks_total", "Bloom filter checks.")               \
     X(COUNTER, filter_negatives, "storage_filter_negatives_total",                                 \
       "Table reads that a Bloom filter avoided.")                                                  \

@@ -2,10 +2,9 @@
  * run on it as they do on the engine.
  *
  * A *clone* is the reader's shallow copy of an open table. It borrows the index, the cipher and the
- * file descriptor of the engine's table, which stay valid while any snapshot has that table. */
+ * file of the engine's table, which stay valid while any snapshot has that table. */
 #include "base/assert.h"
 #include "base/codec.h"
-#include "env/file_share.h"
 #include "env/store_thread.h"
 #include "storage/lsm/lsm_internal.h"
 #include "storage/lsm/sstable/table_internal.h"
@@ -40,7 +39,7 @@ static struct table_clone *clone_new(struct lsm *l, const struct table_clone *co
     t->env = l->base.env;
     t->heap = l->heap;
     t->codec = l->codec;
-    t->file = env_file_share(t->env, t->file);
+    t->file = file_handle_share(t->env, &t->file);
     t->readers = 0;
     list_init(&t->loads);
     env_cond_init(&t->loaded);
@@ -53,7 +52,7 @@ static void clone_free(struct table_clone *table_clone)
         return;
     ASSERT(table_clone->table.readers == 0);
     env_cond_deinit(&table_clone->table.loaded);
-    env_file_unshare(table_clone->table.file);
+    file_handle_unshare(&table_clone->table.file);
     heap_free(table_clone);
 }
 

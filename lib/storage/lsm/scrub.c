@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "base/log.h"
+#include "base/sort.h"
 #include "env/fiber_stop.h"
 #include "storage/lsm/lsm_internal.h"
 #include "storage/lsm/sstable/table_walk.h"
@@ -71,41 +72,28 @@ static status walk(struct scrub *s, struct version_table *t)
     return STATUS_OK;
 }
 
-/* Returns the current table with the lowest number above `after`, or NULL. */
-static struct version_table *next_table(const struct version *v, uint64_t after)
-{
-    struct version_table *next = NULL;
-
-    for (unsigned level = 0; level < LSM_LEVELS; level++) {
-        for (size_t i = 0; i < v->levels[level].count; i++) {
-            struct version_table *t = v->levels[level].tables[i];
-
-            if (t->meta.number > after && (next == NULL || t->meta.number < next->meta.number))
-                next = t;
-        }
-    }
-    return next;
-}
-
-/* Scrubs every table that existed at the start of the round and still exists. It pins only one
- * version at a time. */
+/* Scrubs every table that existed at the start of the round and still exists, oldest first. It pins
+ * only one version at a time. */
 static status scrub_round(struct scrub *s)
 {
-    uint64_t last = s->lsm->set.next_file_number, number = 0;
-    status   st = STATUS_OK;
+    struct version_set *set = &s->lsm->set;
+    uint64_t *numbers = heap_must_alloc(set->heap, umap_count(&set->files) + 1, sizeof *numbers);
+    size_t    count = 0;
+    void     *file;
+    status    st = STATUS_OK;
 
-    while (st_ok(st)) {
-        struct version       *v = version_ref(s->lsm->set.current);
-        struct version_table *t = next_table(v, number);
+    for (size_t at = 0; umap_next(&set->files, &at, &numbers[count], &file);)
+        count++;
+    sort_stable(set->heap, numbers, count, sizeof *numbers, sort_compare_u64, NULL);
+    for (size_t i = 0; i < count && st_ok(st); i++) {
+        struct version       *v = version_ref(set->current);
+        struct version_table *t = version_set_table(set, numbers[i]);
 
-        if (t == NULL || t->meta.number >= last) {
-            version_unref(v);
-            break;
-        }
-        number = t->meta.number;
-        st = walk(s, t);
+        if (t != NULL)
+            st = walk(s, t);
         version_unref(v);
     }
+    heap_free(numbers);
     if (st_ok(st))
         metric_add(&s->lsm->metrics.scrub_rounds, 1);
     return st;

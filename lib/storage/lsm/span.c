@@ -234,8 +234,9 @@ void lsm_remove_inside(const struct version *before, const struct version *now,
 {
     for (unsigned level = 0; level < LSM_LEVELS; level++) {
         const struct version_level *old = &before->levels[level];
+        size_t first, count = version_overlaps(before, level, s->start, s->end, &first);
 
-        for (size_t i = 0; i < old->count; i++) {
+        for (size_t i = first; i < first + count; i++) {
             const struct table_meta *t = &old->tables[i]->meta;
 
             if (table_meta_is_inside(t, s->start, s->end) && version_has(now, level, t->number))

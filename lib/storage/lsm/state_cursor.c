@@ -21,8 +21,9 @@ struct level_cursor {
     hlc_ts                      ts_min, ts_max, after; /* as in struct lsm_read_bounds */
     struct lsm_cursor          *table;                 /* of tables[at]; NULL: none is open */
     size_t                      at;
-    struct lsm_clear           *clears; /* of all tables */
-    size_t                      clear_count;
+    size_t first, end;        /* the tables that overlap the read bounds; no others are opened */
+    struct lsm_clear *clears; /* of these tables */
+    size_t            clear_count;
 };
 
 static struct level_cursor *level_of(struct lsm_cursor *c)
@@ -48,9 +49,13 @@ static bool has_time(const struct table_meta *t, hlc_ts ts_min, hlc_ts ts_max)
  * position past the end, also when moving backward. */
 static size_t find_table(const struct level_cursor *c, size_t at, bool back)
 {
-    while (at < c->level->count && !has_time(&c->level->tables[at]->meta, c->ts_min, c->ts_max))
-        at = back ? at - 1 : at + 1;
-    return MIN(at, c->level->count);
+    if (at < c->level->count)
+        at = back ? MIN(at, c->end - 1) : MAX(at, c->first);
+    for (; at >= c->first && at < c->end; at = back ? at - 1 : at + 1) {
+        if (has_time(&c->level->tables[at]->meta, c->ts_min, c->ts_max))
+            return at;
+    }
+    return c->level->count;
 }
 
 static status open_table(struct level_cursor *c, size_t at)
@@ -195,10 +200,10 @@ static const struct lsm_cursor_ops level_ops = {.seek = level_seek,
                                                 .take = level_take,
                                                 .close = level_close};
 
-/* Collects the range tombstones of all tables. */
+/* Collects the range tombstones of the cursor's tables. */
 static status collect_clears(struct level_cursor *c)
 {
-    for (size_t i = 0; i < c->level->count; i++) {
+    for (size_t i = c->first; i < c->end; i++) {
         const struct lsm_clear *clears;
         struct lsm_clear       *all;
         struct lsm_table       *t;
@@ -298,9 +303,12 @@ static status add_level(struct collector *k, const struct version *v, unsigned n
 {
     const struct version_level *level = &v->levels[number];
     struct level_cursor        *c;
+    size_t                      first = 0, count = level->count;
     status                      st;
 
-    if (level->count == 0)
+    if (count > 0)
+        count = version_overlaps(v, number, k->wanted.start, k->wanted.end, &first);
+    if (count == 0)
         return STATUS_OK;
     c = heap_must_alloc(k->lsm->heap, 1, sizeof *c);
     c->base.ops = &level_ops;
@@ -308,6 +316,8 @@ static status add_level(struct collector *k, const struct version *v, unsigned n
     c->version = v;
     c->level = level;
     c->number = number;
+    c->first = first;
+    c->end = first + count;
     c->ts_min = k->wanted.ts_min;
     c->ts_max = k->wanted.ts_max;
     c->after = k->wanted.after;

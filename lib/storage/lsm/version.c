@@ -7,7 +7,18 @@
 #include "base/sort.h"
 #include "storage/lsm/entry.h"
 
+/* The tables of a level. Versions share it until an edit changes that level. */
+struct level_array {
+    size_t                refs, capacity;
+    struct version_table *tables[];
+};
+
 /* ---- references ---- */
+
+static struct level_array *array_of(const struct version_level *l)
+{
+    return (struct level_array *)(void *)((char *)l->tables - offsetof(struct level_array, tables));
+}
 
 static struct version *version_new(struct version_set *s)
 {
@@ -38,7 +49,9 @@ static struct version_table *table_new(struct version_set *s, const struct table
     struct version_table *t = heap_must_alloc(s->heap, 1, sizeof *t);
 
     table_meta_copy(s->heap, m, &t->meta);
+    t->refs = 1;
     t->file = file_of(s, m);
+    t->file->current = t;
     return t;
 }
 
@@ -64,9 +77,11 @@ static void version_free(struct version *v, version_obsolete_fn *gone)
     for (unsigned level = 0; level < LSM_LEVELS; level++) {
         struct version_level *l = &v->levels[level];
 
+        if (l->tables == NULL || --array_of(l)->refs > 0)
+            continue;
         for (size_t i = 0; i < l->count; i++)
             table_unref(v->set, l->tables[i], gone);
-        heap_free(l->tables);
+        heap_free(array_of(l));
     }
     heap_free(v);
 }
@@ -126,30 +141,10 @@ hlc_ts version_set_gc_least(const struct version_set *s, slice start, slice end)
 
 /* ---- edits ---- */
 
-static bool edit_touches(const struct manifest_edit *e, unsigned level)
-{
-    for (size_t i = 0; i < e->removed_count; i++)
-        if (e->removed[i].level == level)
-            return true;
-    for (size_t i = 0; i < e->added_count; i++)
-        if (e->added[i].level == level)
-            return true;
-    return false;
-}
-
 static status reject(const struct table_meta *t, const char *why)
 {
     return status_new(ST_CORRUPT, "table %020" PRIu64 " of level %u %s", t->number,
                       (unsigned)t->level, why);
-}
-
-static const struct version_table *find_number(const struct version *v, unsigned level,
-                                               uint64_t number)
-{
-    for (size_t i = 0; i < v->levels[level].count; i++)
-        if (v->levels[level].tables[i]->meta.number == number)
-            return v->levels[level].tables[i];
-    return NULL;
 }
 
 static status check_removed(const struct version *v, const struct manifest_edit *e, size_t at)
@@ -157,7 +152,7 @@ static status check_removed(const struct version *v, const struct manifest_edit 
     const struct table_ref *r = &e->removed[at];
     struct table_meta       t = {.number = r->number, .level = r->level};
 
-    if (r->level >= LSM_LEVELS || find_number(v, r->level, r->number) == NULL)
+    if (r->level >= LSM_LEVELS || !version_has(v, r->level, r->number))
         return reject(&t, "is removed, but does not exist");
     for (size_t i = 0; i < at; i++)
         if (e->removed[i].number == r->number)
@@ -167,42 +162,47 @@ static status check_removed(const struct version *v, const struct manifest_edit 
 
 static status check_added(const struct version_set *s, const struct manifest_edit *e, size_t at)
 {
-    const struct table_meta *t = &e->added[at];
+    const struct table_meta    *t = &e->added[at];
+    const struct version_table *old = version_set_table(s, t->number);
 
     if (!table_meta_is_valid(t))
         return reject(t, "has invalid metadata");
     for (size_t i = 0; i < at; i++)
         if (e->added[i].number == t->number)
             return reject(t, "is added twice");
-    if (!umap_has(&s->files, t->number))
-        return STATUS_OK;
-    for (unsigned level = 0; level < LSM_LEVELS; level++) {
-        const struct version_table *old = find_number(s->current, level, t->number);
-
-        if (old != NULL && !manifest_edit_removes(e, &old->meta))
-            return reject(t, "is added, but already exists");
-    }
+    if (old != NULL && !manifest_edit_removes(e, &old->meta))
+        return reject(t, "is added, but already exists");
     return STATUS_OK;
+}
+
+/* Returns whether `t` overlaps a table of its level that the edit keeps. */
+static bool overlaps_kept(const struct version *v, const struct manifest_edit *e,
+                          const struct table_meta *t)
+{
+    const struct version_level *l = &v->levels[t->level];
+
+    for (size_t i = version_seek(v, t->level, t->least);
+         i < l->count && !table_meta_is_before(t, &l->tables[i]->meta); i++) {
+        if (!manifest_edit_removes(e, &l->tables[i]->meta))
+            return true;
+    }
+    return false;
 }
 
 static status check_level(const struct version_set *s, const struct manifest_edit *e,
                           unsigned level)
 {
-    const struct version_level *l = &s->current->levels[level];
-    const struct table_meta   **metas;
-    size_t                      count = 0;
-    status                      st = STATUS_OK;
+    const struct table_meta **metas = heap_must_alloc(s->heap, e->added_count + 1, sizeof *metas);
+    size_t                    count = 0;
+    status                    st = STATUS_OK;
 
-    metas = heap_must_alloc(s->heap, l->count + e->added_count + 1, sizeof *metas);
-    for (size_t i = 0; i < l->count; i++)
-        if (!manifest_edit_removes(e, &l->tables[i]->meta))
-            metas[count++] = &l->tables[i]->meta;
     for (size_t i = 0; i < e->added_count; i++)
         if (e->added[i].level == level)
             metas[count++] = &e->added[i];
     sort_stable(s->heap, metas, count, sizeof *metas, table_meta_compare, NULL);
-    for (size_t i = 1; i < count && st_ok(st); i++)
-        if (!table_meta_is_before(metas[i - 1], metas[i]))
+    for (size_t i = 0; i < count && st_ok(st); i++)
+        if ((i > 0 && !table_meta_is_before(metas[i - 1], metas[i])) ||
+            overlaps_kept(s->current, e, metas[i]))
             st = reject(metas[i], "overlaps another one");
     heap_free(metas);
     return st;
@@ -217,45 +217,88 @@ status version_set_check_edit(const struct version_set *s, const struct manifest
     for (size_t i = 0; i < e->added_count; i++)
         TRY_RETURN(check_added(s, e, i));
     for (unsigned level = 1; level < LSM_LEVELS; level++)
-        if (edit_touches(e, level))
-            TRY_RETURN(check_level(s, e, level));
+        TRY_RETURN(check_level(s, e, level));
     return STATUS_OK;
 }
 
-static int compare_tables(const void *a, const void *b, void *ctx)
+/* Gives the level an array of its own, with space for another table. */
+static void level_unshare(struct heap *heap, struct version_level *l)
 {
-    const struct version_table *const *x = a, *const *y = b;
+    struct level_array *old = l->tables != NULL ? array_of(l) : NULL, *own;
+    size_t              capacity = l->count + l->count / 8 + 8;
 
-    (void)ctx;
-    return slice_cmp((*x)->meta.least, (*y)->meta.least);
-}
-
-static void level_push(struct version_level *l, struct version_table *t)
-{
-    l->tables[l->count++] = t;
-    l->size += t->meta.size;
-    t->refs++;
-}
-
-/* Builds a level by applying the edit to `from`. */
-static void make_level(struct version_set *s, const struct version_level *from,
-                       const struct manifest_edit *e, unsigned level, struct version_level *to)
-{
-    size_t capacity = from->count + e->added_count;
-
-    if (capacity == 0)
+    if (old != NULL && old->refs == 1 && l->count < old->capacity)
         return;
-    to->tables = heap_must_alloc(s->heap, capacity, sizeof *to->tables);
-    /* The table added last is the newest, and level 0 starts with the newest. */
-    for (size_t i = e->added_count; i > 0; i--)
-        if (e->added[i - 1].level == level)
-            level_push(to, table_new(s, &e->added[i - 1]));
-    for (size_t i = 0; i < from->count; i++)
-        if (!manifest_edit_removes(e, &from->tables[i]->meta))
-            level_push(to, from->tables[i]);
-    if (level > 0 && edit_touches(e, level))
-        sort_stable(s->heap, to->tables, to->count, sizeof(struct version_table *), compare_tables,
-                    NULL);
+    own = heap_must_alloc(heap, 1, sizeof *own + capacity * sizeof(struct version_table *));
+    own->refs = 1;
+    own->capacity = capacity;
+    l->tables = own->tables;
+    if (old == NULL)
+        return;
+    memcpy(own->tables, old->tables, l->count * sizeof(struct version_table *));
+    if (--old->refs == 0) {
+        heap_free(old);
+        return;
+    }
+    for (size_t i = 0; i < l->count; i++)
+        own->tables[i]->refs++;
+}
+
+/* The caller takes over the level's reference. */
+static void remove_table(struct version *v, struct version_table *t)
+{
+    struct version_level *l = &v->levels[t->meta.level];
+    size_t at = t->meta.level > 0 ? version_seek(v, t->meta.level, t->meta.least) : 0;
+
+    while (at < l->count && l->tables[at] != t)
+        at++;
+    ASSERT(at < l->count);
+    level_unshare(v->set->heap, l);
+    memmove(l->tables + at, l->tables + at + 1, (--l->count - at) * sizeof(struct version_table *));
+    l->size -= t->meta.size;
+    l->entries -= t->meta.entries;
+    t->file->current = NULL;
+}
+
+/* The table added last is the newest, and level 0 starts with the newest. */
+static void add_table(struct version *v, const struct table_meta *m)
+{
+    struct version_level *l = &v->levels[m->level];
+    size_t                at = m->level > 0 ? version_seek(v, m->level, m->least) : 0;
+
+    level_unshare(v->set->heap, l);
+    memmove(l->tables + at + 1, l->tables + at, (l->count++ - at) * sizeof(struct version_table *));
+    l->tables[at] = table_new(v->set, m);
+    l->size += m->size;
+    l->entries += m->entries;
+    version_set_note_number(v->set, m->number);
+}
+
+/* The old version is released first. Unless a reader has pinned it, no level is copied. */
+static void apply_tables(struct version_set *s, const struct manifest_edit *e)
+{
+    struct version        *next = version_new(s);
+    struct version_table **removed =
+        heap_must_alloc(s->heap, e->removed_count + 1, sizeof *removed);
+
+    for (unsigned level = 0; level < LSM_LEVELS; level++) {
+        next->levels[level] = s->current->levels[level];
+        if (next->levels[level].tables != NULL)
+            array_of(&next->levels[level])->refs++;
+    }
+    version_unref(s->current);
+    s->current = next;
+    for (size_t i = 0; i < e->removed_count; i++) {
+        removed[i] = version_set_table(s, e->removed[i].number);
+        remove_table(next, removed[i]);
+    }
+    for (size_t i = 0; i < e->added_count; i++)
+        add_table(next, &e->added[i]);
+    DCHECK(version_check(next));
+    for (size_t i = 0; i < e->removed_count;
+         i++) /* only now, so that a moved table keeps its file */
+        table_unref(s, removed[i], s->gone);
+    heap_free(removed);
 }
 
 static void apply_rest(struct version_set *s, const struct manifest_edit *e)
@@ -278,17 +321,8 @@ static void apply_rest(struct version_set *s, const struct manifest_edit *e)
 
 void version_set_apply(struct version_set *s, const struct manifest_edit *e)
 {
-    if (e->added_count + e->removed_count > 0) {
-        struct version *next = version_new(s), *old = s->current;
-
-        for (unsigned level = 0; level < LSM_LEVELS; level++)
-            make_level(s, &old->levels[level], e, level, &next->levels[level]);
-        s->current = next;
-        for (size_t i = 0; i < e->added_count; i++)
-            version_set_note_number(s, e->added[i].number);
-        DCHECK(version_check(next));
-        version_unref(old);
-    }
+    if (e->added_count + e->removed_count > 0)
+        apply_tables(s, e);
     apply_rest(s, e);
 }
 
@@ -322,9 +356,9 @@ static status dump_tables(struct dump *d, const struct version *v)
     for (unsigned level = 0; level < LSM_LEVELS; level++) {
         const struct version_level *l = &v->levels[level];
 
-        /* Oldest first, since what is added later is newer. */
-        for (size_t i = l->count; i > 0; i--) {
-            const struct table_meta *t = &l->tables[i - 1]->meta;
+        /* Level 0 starts with its oldest table, since what is added later is newer. */
+        for (size_t i = 0; i < l->count; i++) {
+            const struct table_meta *t = &l->tables[level > 0 ? i : l->count - 1 - i]->meta;
 
             manifest_edit_add(&d->edit, t);
             TRY_RETURN(dump_grown(d, 64 + t->least.size + t->greatest.size));
@@ -370,6 +404,13 @@ out:
 }
 
 /* ---- look-ups ---- */
+
+struct version_table *version_set_table(const struct version_set *s, uint64_t number)
+{
+    const struct version_file *f = umap_get(&s->files, number);
+
+    return f != NULL ? f->current : NULL;
+}
 
 uint64_t version_set_new_number(struct version_set *s)
 {
@@ -418,9 +459,11 @@ size_t version_overlaps(const struct version *v, unsigned level, slice start, sl
                         size_t *first)
 {
     const struct version_level *l = &v->levels[level];
-    size_t                      from = version_seek(v, level, start), n;
+    size_t                      from = level > 0 ? version_seek(v, level, start) : 0, n;
 
     *first = from;
+    if (level == 0)
+        return l->count;
     LOWER_BOUND(n, l->count - from, key_is_below(l->tables[from + n]->meta.least, end));
     return n;
 }
@@ -441,7 +484,15 @@ bool version_any_overlap(const struct version *v, unsigned level, slice start, s
 
 bool version_has(const struct version *v, unsigned level, uint64_t number)
 {
-    return find_number(v, level, number) != NULL;
+    if (v == v->set->current) {
+        const struct version_table *t = version_set_table(v->set, number);
+
+        return t != NULL && t->meta.level == level;
+    }
+    for (size_t i = 0; i < v->levels[level].count; i++)
+        if (v->levels[level].tables[i]->meta.number == number)
+            return true;
+    return false;
 }
 
 size_t version_table_count(const struct version *v)
@@ -466,7 +517,7 @@ void version_check(const struct version *v)
 {
     for (unsigned level = 0; level < LSM_LEVELS; level++) {
         const struct version_level *l = &v->levels[level];
-        uint64_t                    size = 0;
+        uint64_t                    size = 0, entries = 0;
 
         for (size_t i = 0; i < l->count; i++) {
             const struct table_meta *t = &l->tables[i]->meta;
@@ -475,8 +526,11 @@ void version_check(const struct version *v)
             ASSERT(t->level == level);
             ASSERT(l->tables[i]->refs > 0);
             ASSERT(level == 0 || i == 0 || table_meta_is_before(&l->tables[i - 1]->meta, t));
+            ASSERT(v != v->set->current || l->tables[i]->file->current == l->tables[i]);
             size += t->size;
+            entries += t->entries;
         }
         ASSERT(size == l->size);
+        ASSERT(entries == l->entries);
     }
 }

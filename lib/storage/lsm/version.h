@@ -2,8 +2,8 @@
  *
  * A *version* is an immutable, reference-counted set of tables, which readers pin. The *version
  * set* holds the current version and the related state: applied indexes, GC thresholds, and the
- * first log record to replay. Applying an edit creates the next version. Everything belongs to one
- * thread, and nothing here yields.
+ * first log record to replay. Applying an edit creates the next version, which shares the unchanged
+ * levels. Everything belongs to one thread, and nothing here yields.
  *
  * Invariants, checked by version_check() after every edit in tests:
  * 1. Level 0 is ordered from the newest table to the oldest.
@@ -19,21 +19,22 @@
  * version_table with the same number and the same `file`. */
 struct version_table {
     struct table_meta    meta; /* owns its keys */
-    uint32_t             refs; /* versions that have it */
+    uint32_t             refs; /* level arrays that have it */
     struct version_file *file;
 };
 
 /* A table's file, shared by its version_tables at all levels that it has been in. */
 struct version_file {
-    uint64_t         number;
-    struct file_seal seal;      /* as in struct table_meta */
-    hlc_ts           global_ts; /* likewise */
-    uint32_t         refs;      /* version_tables */
-    void            *handle;    /* for the engine, e.g. the open table; initially NULL */
+    uint64_t              number;
+    struct file_seal      seal;      /* as in struct table_meta */
+    hlc_ts                global_ts; /* likewise */
+    uint32_t              refs;      /* version_tables */
+    void                 *handle;    /* for the engine, e.g. the open table; initially NULL */
+    struct version_table *current;   /* in the current version; NULL: it was removed */
     /* How many of its CLEARED entries are known to be meta keys. Counted on first use. */
-    uint64_t         cleared_meta;
-    bool             is_counted;
-    bool             is_surveyed;
+    uint64_t              cleared_meta;
+    bool                  is_counted;
+    bool                  is_surveyed;
     /* The results of the last history review, in entries. Except for `unburied`, the counts are set
      * only for a table with parts. */
     struct {
@@ -46,9 +47,10 @@ struct version_file {
 };
 
 struct version_level {
-    struct version_table **tables;
+    struct version_table **tables; /* copy-on-write; may be NULL if there are none */
     size_t                 count;
     uint64_t               size; /* total file size */
+    uint64_t               entries;
 };
 
 struct version_set;
@@ -98,6 +100,9 @@ status version_set_dump(const struct version_set *s, size_t                     
                         status (*emit)(void *ctx, const struct manifest_edit *e), void *ctx)
     MUST_CHECK;
 
+/* Returns the table of the current version with that number, or NULL. */
+struct version_table *version_set_table(const struct version_set *s, uint64_t number);
+
 /* Allocates a file number. The next edit makes the allocation durable. */
 uint64_t version_set_new_number(struct version_set *s);
 /* Marks `number` as used, because a file with it was found. */
@@ -121,8 +126,8 @@ struct version_table *version_find(const struct version *v, unsigned level, slic
 /* Returns the position of the first table of `level` (1 or deeper) that ends at or after `key`, or
  * the level's count if there is none. */
 size_t                version_seek(const struct version *v, unsigned level, slice key);
-/* Returns the number of tables of `level` (1 or deeper) that overlap [start, end), and sets *first
- * to the position of the first. An empty `end` means no upper bound. */
+/* Returns the number of tables of `level` that overlap [start, end), and sets *first to the
+ * position of the first. An empty `end` means no upper bound. In level 0 all tables count. */
 size_t   version_overlaps(const struct version *v, unsigned level, slice start, slice end,
                           size_t *first);
 /* Returns whether any table of `level` or a deeper level overlaps the span. */

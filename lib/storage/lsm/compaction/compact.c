@@ -364,7 +364,7 @@ hlc_ts lsm_garbage_max(struct lsm *l, const struct pick *p)
 static status merge_tables(struct compaction *c)
 {
     struct merge_options o = {.pick = c->pick,
-                              .table_size = c->lsm->picker.options.table_size,
+                              .table_size = c->pick->table_size,
                               .gc_max = lsm_garbage_max(c->lsm, c->pick)};
 
     o.gc_count = gc_map_spans(&c->lsm->set.gc, c->pick->start, c->pick->end, &o.gc);

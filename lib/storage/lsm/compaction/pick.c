@@ -193,6 +193,11 @@ static bool fill(const struct pick_context *c, struct pick *pk)
     return ok;
 }
 
+static uint64_t table_size_of(const struct pick_context *c, unsigned level)
+{
+    return picker_table_size(c->picker, c->version->levels[level].size);
+}
+
 struct pick *pick_make(const struct pick_context *c, enum pick_reason reason, unsigned level,
                        unsigned output_level, struct version_table *const *tables, size_t count)
 {
@@ -214,10 +219,14 @@ struct pick *pick_make(const struct pick_context *c, enum pick_reason reason, un
         if (is_in_the_way(c->running[i], pk))
             goto busy;
     note_older(pk);
-    if (output_level > 0 && output_level < LSM_LEVELS - 1)
-        pk->grandparents = pk->older[pick_level_below(c, output_level)];
-    pk->grandparents_max_bytes = o->grandparents_max * o->table_size;
-    pk->cut_size = o->table_size / 8 * 5;
+    pk->table_size = table_size_of(c, output_level);
+    pk->cut_size = pk->table_size / 8 * 5;
+    if (output_level > 0 && output_level < LSM_LEVELS - 1) {
+        unsigned below = pick_level_below(c, output_level);
+
+        pk->grandparents = pk->older[below];
+        pk->grandparents_max_bytes = o->grandparents_max * table_size_of(c, below);
+    }
     pk->is_move = may_move(c, pk);
     return pk;
 

@@ -6,7 +6,8 @@
 #include "storage/lsm/compaction/picker_internal.h"
 
 enum {
-    DRAIN_SCORE = 1500, /* for a level above the base level, which blocks level 0 */
+    DRAIN_SCORE = 1500,   /* for a level above the base level, which blocks level 0 */
+    TABLE_GROWTH_MAX = 4, /* keeps a table well below the size of a range */
     GARBAGE_DIVISOR = 4,
     SMALL_RUN = 4, /* adjacent small tables that are worth merging */
     /* Limits the inputs from level 0, which has hundreds of tables when a full disk blocks
@@ -37,6 +38,16 @@ void picker_deinit(struct picker *p)
 }
 
 /* ---- targets and scores ---- */
+
+uint64_t picker_table_size(const struct picker *p, uint64_t level_size)
+{
+    uint64_t size = p->options.table_size;
+
+    while (size < TABLE_GROWTH_MAX * p->options.table_size &&
+           KNOB_REACHED(level_size / size, LEVEL_TABLES))
+        size *= 2;
+    return size;
+}
 
 unsigned picker_targets(const struct picker *p, const struct version *v,
                         uint64_t targets[LSM_LEVELS])
@@ -151,6 +162,8 @@ static unsigned free_score(const struct pick_context *c, unsigned level)
     uint64_t                    size = 0;
     size_t                      count = 0;
 
+    if (level == LSM_LEVELS - 1) /* it has no target, and most of the tables */
+        return 0;
     for (size_t i = 0; i < l->count; i++)
         if (!pick_is_busy(c, l->tables[i])) {
             size += l->tables[i]->meta.size;
@@ -537,6 +550,8 @@ static enum garbage_action choose_action(const struct pick_context *c, unsigned 
     struct garbage           g;
     struct buf               end;
 
+    if (t->entries == t->keys && t->tombstones + t->cleared + t->clears == 0)
+        return LEAVE;
     buf_init(&end, c->picker->heap);
     pick_put_end(&end, t);
     g = garbage_of(c, vt, buf_slice(&end));
@@ -698,10 +713,8 @@ static bool is_free(const struct version *v, unsigned level, slice start, slice 
                     const struct manifest_edit *edit)
 {
     const struct version_level *l = &v->levels[level];
-    size_t                      first = 0, count = l->count;
+    size_t                      first, count = version_overlaps(v, level, start, end, &first);
 
-    if (level > 0)
-        count = version_overlaps(v, level, start, end, &first);
     for (size_t i = first; i < first + count; i++) {
         const struct table_meta *t = &l->tables[i]->meta;
 

@@ -19,7 +19,7 @@
 
 /* A zero field selects its default. */
 struct picker_options {
-    uint64_t table_size;    /* of outputs; default 32 MiB */
+    uint64_t table_size;    /* of outputs in small levels; default 32 MiB */
     uint64_t base_size_min; /* minimum target of a level; default 64 MiB */
     /* Level 0 reaches a score of 1 when it is as large as the base level, which is rewritten with
      * it. These fields clamp the resulting number of tables. Default 6 and 10. */
@@ -39,6 +39,10 @@ struct picker {
 
 void picker_init(struct picker *p, struct heap *heap, const struct picker_options *options);
 void picker_deinit(struct picker *p);
+
+/* Returns the target table size for a level of `level_size` bytes: options.table_size, doubled up
+ * to twice for a level that would have many tables. */
+uint64_t picker_table_size(const struct picker *p, uint64_t level_size);
 
 enum pick_reason {
     PICK_LEVEL0,  /* level 0 has many tables */
@@ -78,6 +82,7 @@ struct pick {
      * (pick_cutter_before()). */
     struct pick_bounds     grandparents;
     uint64_t               grandparents_max_bytes;
+    uint64_t               table_size; /* of the outputs */
     uint64_t               cut_size; /* above this size an output ends at a grandparent boundary */
     /* For an erasure, borrowed: the GC thresholds to apply, whatever newer sources hold. NULL: use
      * the engine's thresholds. */

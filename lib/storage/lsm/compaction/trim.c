@@ -126,13 +126,9 @@ static status search(struct pass *p)
 
 static struct version_table *find(const struct lsm *l, const struct candidate *c)
 {
-    const struct version_level *level = &l->set.current->levels[c->level];
+    struct version_table *t = version_set_table(&l->set, c->number);
 
-    for (size_t i = 0; i < level->count; i++) {
-        if (level->tables[i]->meta.number == c->number)
-            return level->tables[i];
-    }
-    return NULL;
+    return t != NULL && t->meta.level == c->level ? t : NULL;
 }
 
 /* CANCELLED: the table was removed meanwhile, or the store is closing. */

@@ -50,7 +50,7 @@ static status concerns(const struct lsm_table *t, status st)
     return status_hint(st,
                        "\"linera-dump sst --verify %s\" shows which parts are damaged. Restore the "
                        "store from a backup.",
-                       env_file_path(t->file));
+                       file_handle_path(&t->file));
 }
 
 static status note_damage(const struct lsm_table *t, status st)
@@ -65,14 +65,14 @@ static status note_damage(const struct lsm_table *t, status st)
 status table_damaged(const struct lsm_table *t, uint64_t offset, status st)
 {
     st = note_damage(t, st);
-    return status_wrap(st, "file \"%s\", block at %" PRIu64, env_file_path(t->file), offset);
+    return status_wrap(st, "file \"%s\", block at %" PRIu64, file_handle_path(&t->file), offset);
 }
 
-status table_read_stored(const struct lsm_table *t, void *stored, size_t size, uint64_t offset)
+status table_read_stored(struct lsm_table *t, void *stored, size_t size, uint64_t offset)
 {
     size_t n;
 
-    TRY_RETURN(env_file_fetch_at(t->file, stored, size, offset, &n));
+    TRY_RETURN(file_handle_read(&t->file, stored, size, offset, &n));
     if (n < size)
         return status_new(ST_CORRUPT, "the file ends at %" PRIu64, offset + n);
     return STATUS_OK;
@@ -257,7 +257,6 @@ static status read_footer(struct lsm_table *t, const struct lsm_table_options *o
     size_t size;
     slice  end;
 
-    TRY_RETURN(env_file_size(t->file, &t->file_size));
     if (t->file_size < TABLE_FOOTER_SIZE)
         return status_new(ST_CORRUPT, "the file is too short for a table");
     size = (size_t)MIN(t->file_size, sizeof bytes);
@@ -344,15 +343,12 @@ status lsm_table_open(struct env *env, const struct lsm_table_options *o, struct
     t->metrics = o->metrics;
     list_init(&t->loads);
     env_cond_init(&t->loaded);
-    TRY(st, env_file_open(env, o->path, ENV_READ, &t->file), fail);
+    TRY(st, file_handle_open(env, o->files, o->path, &t->file, &t->file_size), fail);
     TRY(st, read_footer(t, o), damaged);
     TRY(st, read_index(t, TABLE_NEWEST, t->footer.index_level, &t->footer.index), fail);
     TRY(st, read_index(t, TABLE_HISTORY, t->footer.history_level, &t->footer.history), fail);
     TRY(st, read_clears(t), fail);
     TRY(st, read_properties(t), fail);
-    if (t->metrics != NULL)
-        metric_gauge_add(&t->metrics->tables_open, 1);
-    t->is_open = true;
     *out = t;
     return STATUS_OK;
 
@@ -368,10 +364,8 @@ void lsm_table_close(struct lsm_table *t)
     if (t == NULL)
         return;
     ASSERT(t->readers == 0);
-    if (t->metrics != NULL && t->is_open)
-        metric_gauge_add(&t->metrics->tables_open, -1);
     env_cond_deinit(&t->loaded);
-    env_file_close(t->file);
+    file_handle_close(&t->file);
     for (unsigned part = 0; part < TABLE_PARTS; part++)
         heap_free(t->parts[part].root);
     heap_free(t->clears_block);
@@ -590,7 +584,7 @@ const struct table_footer *lsm_table_footer(const struct lsm_table *t)
 
 const char *lsm_table_file_path(const struct lsm_table *t)
 {
-    return env_file_path(t->file);
+    return file_handle_path(&t->file);
 }
 
 struct heap *lsm_table_heap(const struct lsm_table *t)

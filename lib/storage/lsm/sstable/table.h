@@ -11,6 +11,7 @@
 
 #include "env/file.h"
 #include "storage/lsm/sstable/cache.h"
+#include "storage/lsm/sstable/file_cache.h"
 #include "storage/lsm/cursor.h"
 #include "storage/lsm/lsm_metrics.h"
 #include "storage/lsm/sstable/table_format.h"
@@ -21,6 +22,7 @@ struct lsm_table_options {
     const char             *path;   /* of the file */
     uint64_t                number; /* of the table */
     struct cache           *cache;  /* must outlive the table */
+    struct file_cache      *files;  /* likewise; NULL: the file stays open */
     struct block_codec     *codec;  /* the thread's codec; must outlive the table */
     /* Borrowed during lsm_table_open(). NULL: the store is not encrypted. */
     const struct keyring   *keyring;

@@ -14,7 +14,7 @@ struct table_index {
 struct lsm_table {
     struct env             *env;
     struct heap            *heap;
-    struct env_file        *file;
+    struct file_handle      file;
     uint64_t                file_size;
     struct table_seal       seal;
     struct cipher          *cipher; /* owns seal.cipher */
@@ -28,7 +28,6 @@ struct lsm_table {
     struct table_properties properties;  /* owns its keys */
     slice               least, greatest; /* from the properties; from the options while opening */
     struct lsm_metrics *metrics;         /* may be NULL */
-    bool                is_open;
     size_t              readers;
     struct list         loads;        /* block reads in flight */
     struct env_cond     loaded;       /* signalled when one of them finishes */
@@ -51,10 +50,10 @@ status MAY_YIELD table_get_block(struct lsm_table *t, const struct block_handle 
                                  bool fill, struct readahead_buffer *ahead, struct cached **out)
     MUST_CHECK;
 /* Reads the raw bytes [offset, offset + size) of the file. */
-status MAY_YIELD table_read_stored(const struct lsm_table *t, void *stored, size_t size,
-                                   uint64_t offset) MUST_CHECK;
+status MAY_YIELD table_read_stored(struct lsm_table *t, void *stored, size_t size, uint64_t offset)
+    MUST_CHECK;
 /* Adds the file, the block and the affected keys to the error `st`, and counts the damage. */
-status           table_damaged(const struct lsm_table *t, uint64_t offset, status st) MUST_CHECK;
+status table_damaged(const struct lsm_table *t, uint64_t offset, status st) MUST_CHECK;
 
 /* Merges two cursors that have no entry in common. Takes ownership of both. */
 struct lsm_cursor *table_pair_cursor(struct heap *heap, struct lsm_cursor *a, struct lsm_cursor *b);
