@@ -163,11 +163,23 @@ static bool find_cached(const struct raft_log *l, uint64_t sequence, slice *ops)
 {
     size_t at;
 
+    if (l->last_read.data != NULL && l->last_read.sequence == sequence) {
+        *ops = slice_make(l->last_read.data, l->last_read.size);
+        return true;
+    }
     LOWER_BOUND(at, l->cache_end, at < l->cache_first || l->cache[at].sequence < sequence);
     if (at == l->cache_end || l->cache[at].sequence != sequence)
         return false;
     *ops = slice_make(l->cache[at].data, l->cache[at].size);
     return true;
+}
+
+static void keep_last_read(struct raft_log *l, uint64_t sequence, slice ops)
+{
+    heap_free(l->last_read.data);
+    l->last_read = (struct raft_cached){sequence, ops.size, heap_alloc(l->heap, ops.size)};
+    if (l->last_read.data != NULL)
+        memcpy(l->last_read.data, ops.data, ops.size);
 }
 
 /* ---- reading from disk ---- */
@@ -324,6 +336,8 @@ status raft_batch_fetch(struct raft_log *l, struct log_location place, struct bu
     buf_deinit(&a.from.record);
     buf_deinit(&a.from.plain);
     *ops = buf_slice(bytes);
+    if (st_ok(st))
+        keep_last_read(l, place.sequence, *ops);
     return st;
 }
 

@@ -47,7 +47,8 @@ status raft_batch_append(struct raft_batch *b, uint64_t range_id, const struct r
 void raft_batch_set_hard_state(struct raft_batch *b, uint64_t range_id,
                                const struct raft_hard_state *s);
 /* Discards all entries after a snapshot was installed; the next entry has index + 1. The snapshot
- * must already be durable: engine_applied_flushed() must be at least `index`. */
+ * must already be durable: engine_applied_flushed() must be at least `index`, or a synced commit
+ * must have set it as the first applied index of the range. */
 void raft_batch_reset_log(struct raft_batch *b, uint64_t range_id, uint64_t index, uint64_t term);
 /* Removes all state of a replica, including its entries and hard state. */
 void raft_batch_remove(struct raft_batch *b, uint64_t range_id);

@@ -7,6 +7,7 @@
  * (durable_write_raft()). */
 #include "base/assert.h"
 #include "base/log.h"
+#include "base/sort.h"
 
 #include "env/request.h"
 #include "storage/wal/durable_internal.h"
@@ -91,6 +92,16 @@ static void list_range(struct mover *m, const struct raft_range *r)
                      (struct move_item){.kind = RAFT_ENTRY, .range_id = r->id, .run = r->runs[i]});
 }
 
+static int compare_places(const void *a, const void *b, void *ctx)
+{
+    const struct move_item *x = a, *y = b;
+
+    if (x->run.sequence != y->run.sequence)
+        return sort_compare_u64(&x->run.sequence, &y->run.sequence, ctx);
+    return sort_compare_u64(&x->run.origin, &y->run.origin, ctx);
+}
+
+/* In the order of the log, so that each batch is read once, both now and in a replay. */
 static void list_items(struct mover *m)
 {
     size_t   pos = 0;
@@ -99,6 +110,7 @@ static void list_items(struct mover *m)
 
     while (umap_next(&m->l->ranges, &pos, &id, &r))
         list_range(m, r);
+    sort_stable(m->l->heap, m->items, m->count, sizeof *m->items, compare_places, NULL);
 }
 
 static bool is_there(const struct raft_log *l, uint64_t range_id, uint64_t index, uint64_t sequence)

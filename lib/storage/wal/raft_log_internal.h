@@ -9,7 +9,8 @@
  * 1. The runs of a range are contiguous and in order, starting at `truncated` + 1. During recovery
  *    there may be gaps, but only where entries are no longer needed.
  * 2. Terms never decrease from one run to the next, and none is below `truncated_term`.
- * 3. The effects of truncated entries are durable in SSTables.
+ * 3. The effects of truncated entries are durable in SSTables, or in the commit that gave the range
+ *    its first applied index.
  * 4. The records at or above raft_log_oldest() hold every live entry, hard state and truncation, so
  *    older records may be freed. A segment is freed only after the log has durably recorded that
  *    (`start_segment`), so that a lost segment is not mistaken for a freed one. */
@@ -64,6 +65,8 @@ struct raft_log {
     struct raft_cached *cache;  /* by sequence; live items start at cache_first */
     size_t              cache_first, cache_end, cache_capacity;
     uint64_t            cache_size, cache_size_max;
+    /* The batch last read from disk. A replay or a relocation needs it for many ranges in a row. */
+    struct raft_cached  last_read;
     uint64_t            cuts;          /* how often entries of any range were discarded */
     bool                is_used;       /* the log holds or has held Raft data */
     uint64_t            start_segment; /* segments below this are known to hold no live Raft data */

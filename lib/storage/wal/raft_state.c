@@ -7,7 +7,7 @@
 #include "base/assert.h"
 
 #include "base/search.h"
-#include "storage/wal/raft_log_internal.h"
+#include "storage/wal/durable_internal.h"
 
 enum { STATE_SIZE = 48 }; /* approximate log bytes of a hard state and a truncation */
 
@@ -35,6 +35,7 @@ void raft_log_deinit(struct raft_log *l)
     for (size_t i = l->cache_first; i < l->cache_end; i++)
         heap_free(l->cache[i].data);
     heap_free(l->cache);
+    heap_free(l->last_read.data);
 }
 
 /* ---- runs ---- */
@@ -452,6 +453,13 @@ static status foresee_entry(const struct raft_log *l, struct projection *o,
     return STATUS_OK;
 }
 
+static uint64_t reset_index_max(const struct raft_log *l, uint64_t range_id)
+{
+    uint64_t flushed = raft_log_flushed(l, range_id);
+
+    return flushed > 0 ? flushed : engine_applied_durable(l->d->e, range_id);
+}
+
 status raft_log_check_batch(const struct raft_log *l, slice ops)
 {
     struct projection o = {0};
@@ -467,7 +475,7 @@ status raft_log_check_batch(const struct raft_log *l, slice ops)
         } else if (op.kind == RAFT_REMOVE) {
             o = (struct projection){.range_id = op.range_id};
         } else if (op.kind == RAFT_RESET) {
-            if (op.entry.index > raft_log_flushed(l, op.range_id))
+            if (op.entry.index > reset_index_max(l, op.range_id))
                 return wrong(&op, "the engine has not flushed the state before it");
             o = (struct projection){.range_id = op.range_id,
                                     .truncated = op.entry.index,
