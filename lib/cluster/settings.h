@@ -57,6 +57,8 @@
       "a larger table is split from its neighbours; 0: never")                                     \
     X("range.straddle_percent", "30", 0, 100,                                                      \
       "share of a range's work whose transactions a split or move may divide")                     \
+    X("snapshot.adaptive", "1", 0, 2,                                                              \
+      "copies exceed snapshot.rate_mib while commits stay fast; 1: unless it was set; 2: always")  \
     X("snapshot.rate_mib", "16", 1, 1 << 20,                                                       \
       "MiB a second of a replica's copy on its way to another node")                               \
     X("trace.enabled", "1", 0, 1, "1: statements are timed by kind and by phase, and traced")      \

@@ -12,6 +12,10 @@
     X(RAFT_LOG_SIZE_MAX, 64 << 20, 64 << 10, 1 << 20)                                              \
     /* Bytes of the log that are applied between two yields. */                                    \
     X(APPLY_BATCH_SIZE, 256 << 10, 256, 16 << 10)                                                  \
+    /* Snapshots that a store receives concurrently. */                                            \
+    X(INCOMING_SNAPSHOTS, 8, 1, 2)                                                                 \
+    /* A larger snapshot is written to SSTables instead of the log. */                             \
+    X(LOGGED_SNAPSHOT_SIZE, 128 << 10, 64, 4096)                                                   \
     /* One message of a snapshot to a nearby node. */                                              \
     X(SNAPSHOT_CHUNK_SIZE, 256 << 10, 1024, 32 << 10)
 

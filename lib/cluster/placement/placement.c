@@ -4,6 +4,7 @@
 
 #include "cluster/placement/placement_internal.h"
 #include "cluster/settings.h"
+#include "range/replica/snapshot_pace.h"
 #include "env/cpu.h"
 #include "kv/switches.h"
 #include "rpc/version.h"
@@ -78,6 +79,10 @@ static void read_settings(struct placement *p)
     engine_write_columns(p->o.engine, setting(p, "node.column_blocks", 0, 1) != 0);
     engine_skip_history(p->o.engine, setting(p, "node.skip_history", 0, 1) != 0);
     store_set_snapshot_rate(p->o.store, setting(p, "snapshot.rate_mib", 1, RATE_MIB_MAX) << 20);
+    if (setting(p, "snapshot.adaptive", 0, 2) >=
+        (cluster_setting(p->o.cluster, "snapshot.rate_mib", NULL) != NULL ? 2 : 1))
+        store_adapt_snapshot_rate(p->o.store, setting(p, "snapshot.rate_mib", 1, RATE_MIB_MAX)
+                                                  << 20);
 }
 
 /* ---- nodes ---- */

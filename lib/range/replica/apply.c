@@ -233,7 +233,8 @@ static bool take_split(const struct replica *r, slice data, struct split *d)
 
 static void note_split(struct replica *left, uint64_t index)
 {
-    left->split_index = left->bounds_index = index;
+    left->split_index = index;
+    replica_note_bounds(left, index);
     if (left->split_from == 0)
         left->split_from = ++left->s->versions;
 }

@@ -43,8 +43,10 @@ void eraser_note_snapshot(struct eraser *e, const struct range_desc *d, const ui
 
 /* `e` is borrowed; NULL: there is none. */
 void     snapshots_set_eraser(struct store *s, struct eraser *e);
-/* The id of the snapshot that is being received; 0: none. */
-uint64_t snapshots_incoming(const struct store *s);
+/* The id of the last snapshot that was accepted. Ids increase. */
+uint64_t snapshots_last_id(const struct store *s);
+/* Whether a snapshot with that id or a lower one is being received. */
+bool     snapshots_receive_up_to(const struct store *s, uint64_t id);
 /* Whether a snapshot was accepted, but none of it has arrived yet. */
 bool     snapshots_expect_state(const struct store *s);
 

@@ -196,10 +196,10 @@ static status await_records(struct store *s)
 
 status store_settle(struct store *s, struct buf *step)
 {
-    uint64_t incoming = snapshots_incoming(s), pause_us = 0;
+    uint64_t last_id = snapshots_last_id(s), pause_us = 0;
 
     buf_set(step, SLICE_LIT("receiving a snapshot"));
-    while (incoming != 0 && snapshots_incoming(s) == incoming)
+    while (snapshots_receive_up_to(s, last_id))
         TRY_RETURN(pause_longer(s, &pause_us));
     TRY_RETURN(catch_up(s, step));
     buf_set(step, SLICE_LIT("waiting for records of commits to expire"));

@@ -160,16 +160,16 @@ status threshold_receive(struct engine *e, struct heap *heap, hlc_ts highest, sl
     return st;
 }
 
-status threshold_put_received(struct engine_builder *b, struct heap *heap,
+status threshold_put_received(struct engine_batch *b, struct heap *heap,
                               const struct received_thresholds *r)
 {
     SCOPED(buf) struct buf key = {.heap = heap}, value = {.heap = heap};
 
     buf_put_u64le(&value, r->all);
-    TRY_RETURN(engine_builder_put_meta(b, key_of(&key, RECEIVED), buf_slice(&value)));
+    TRY_RETURN(engine_batch_put_meta(b, key_of(&key, RECEIVED), buf_slice(&value)));
     if (r->spans.count == 0)
         return STATUS_OK;
     buf_reset(&value);
     threshold_map_encode(&r->spans, &value);
-    return engine_builder_put_meta(b, key_of(&key, RECEIVED_MAP), buf_slice(&value));
+    return engine_batch_put_meta(b, key_of(&key, RECEIVED_MAP), buf_slice(&value));
 }

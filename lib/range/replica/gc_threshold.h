@@ -8,7 +8,7 @@
 #define LINERA_RANGE_REPLICA_GC_THRESHOLD_H
 
 #include "range/replica/threshold_map.h"
-#include "storage/ingest.h"
+#include "storage/engine.h"
 
 /* ---- the store's own thresholds ---- */
 
@@ -49,9 +49,8 @@ status MAY_YIELD threshold_of_snapshot(struct engine *e, struct heap *heap, stru
  * PROTOCOL_VIOLATION: `spans` is malformed. */
 status MAY_YIELD threshold_receive(struct engine *e, struct heap *heap, hlc_ts highest, slice spans,
                                    hlc_ts now, struct received_thresholds *out) MUST_CHECK;
-/* Add them to the snapshot's SSTables: after the log start record, and before the keys of the
- * range. */
-status MAY_YIELD threshold_put_received(struct engine_builder *b, struct heap *heap,
+/* Add them to a batch, which must be durable no later than the snapshot. */
+status           threshold_put_received(struct engine_batch *b, struct heap *heap,
                                         const struct received_thresholds *r) MUST_CHECK;
 
 #endif

@@ -158,7 +158,7 @@ status replica_subsume(struct replica *left, uint64_t index, const struct merge_
     closed = MIN(closed_ts_known(left), closed_ts_known(right));
     held_from = lease_give_up(right, left);
     left->remembers_us = MAX(left->remembers_us, right->remembers_us);
-    left->bounds_index = index;
+    replica_note_bounds(left, index);
     left->split_index = 0;
     store_note_spent(s, right->range_id, SPENT_ALL);
     replica_free(right);

@@ -17,7 +17,8 @@ enum {
     SWEEP_US = SWEEP_POLLS * POLL_US,
     NODES_MAX = 64,
     ASK_US = 20 * 1000,   /* between the first two questions of a removed replica */
-    SWEEP_REPLICAS = 256, /* that ask in one sweep */
+    ISOLATED_MAX = 256,   /* replicas without a leader that ask in one sweep */
+    SETTLED_MAX = 128,    /* other replicas that one sweep visits */
     WAY_US = 1000 * 1000, /* how long a new replica waits for the old one's removal */
 };
 
@@ -89,6 +90,7 @@ uint64_t store_spent_ids(const struct store *s, uint64_t range_id)
 void store_note_spent(struct store *s, uint64_t range_id, uint64_t spent)
 {
     umap_put(&s->spent, range_id, (void *)(uintptr_t)spent);
+    s->may_have_orphans |= spent == SPENT_ALL;
 }
 
 static status load_spent(struct store *s, slice prefix)
@@ -141,15 +143,28 @@ status store_put_gone(struct store *s, struct engine_batch *b, uint64_t range_id
 
 /* ---- splits and merges that are not flushed ---- */
 
-static bool are_bounds_settled(const struct store *s)
+void replica_note_bounds(struct replica *r, uint64_t index)
 {
-    for (size_t i = 0; i < s->replica_count; i++) {
-        const struct replica *r = s->by_start[i];
+    r->bounds_index = index;
+    buf_put_u64le(&r->s->unsettled, r->range_id);
+}
 
-        if (r->bounds_index > engine_applied_flushed(s->o.engine, r->range_id))
-            return false;
+/* Forgets the ranges before the first one that is not flushed. */
+static bool are_bounds_settled(struct store *s)
+{
+    struct buf *ids = &s->unsettled;
+    size_t      at = 0;
+
+    for (; at < ids->size; at += sizeof(uint64_t)) {
+        const struct replica *r = store_replica(s, get_u64le(ids->data + at));
+
+        if (r != NULL && r->bounds_index > engine_applied_flushed(s->o.engine, r->range_id))
+            break;
     }
-    return true;
+    if (at > 0)
+        memmove(ids->data, ids->data + at, ids->size - at);
+    ids->size -= at;
+    return ids->size == 0;
 }
 
 status store_settle_bounds(struct store *s)
@@ -360,12 +375,16 @@ static bool is_orphan(const struct store *s, uint64_t range_id, bool is_settled)
 
 status store_remove_orphans(struct store *s)
 {
-    struct arena *arena = arena_new(s->heap, NULL);
+    struct arena *arena;
     size_t        count = 0, position = 0;
     uint64_t      id, *ids = NULL;
     status        st = STATUS_OK;
     bool          is_settled = are_bounds_settled(s) || store_has_bug(s, STORE_BUG_MERGE_EARLY_LOG);
 
+    if (s->is_open && !(is_settled && s->may_have_orphans))
+        return STATUS_OK;
+    s->may_have_orphans &= !is_settled;
+    arena = arena_new(s->heap, NULL);
     while (raft_log_next_range(s->log, &position, &id)) {
         if (!is_orphan(s, id, is_settled))
             continue;
@@ -374,6 +393,7 @@ status store_remove_orphans(struct store *s)
     }
     for (size_t i = 0; st_ok(st) && i < count; i++)
         st = remove_log(s, ids[i]);
+    s->may_have_orphans |= !st_ok(st);
     arena_free(arena);
     return st;
 }
@@ -504,15 +524,16 @@ void store_take_notices(struct store *s, uint64_t node_id, const Kv__RaftMessage
  * removal. Begins at position `at`, and returns where the next sweep continues. */
 static size_t sweep(struct store *s, size_t at, bool all)
 {
-    size_t asked = 0;
+    size_t isolated = 0;
 
-    for (size_t i = 0; i < s->replica_count && asked < SWEEP_REPLICAS; i++, at++) {
+    for (size_t i = 0;
+         i < s->replica_count && isolated < ISOLATED_MAX && i - isolated < SETTLED_MAX; i++, at++) {
         struct replica *r = s->by_start[at % s->replica_count];
+        bool            is_cut_off = !replica_is_halted(r) && is_isolated(r);
 
-        if (!replica_is_halted(r) && (is_isolated(r) || (all && r->role != RAFT_LEADER))) {
+        if (is_cut_off || (all && !replica_is_halted(r) && r->role != RAFT_LEADER))
             replica_ask_membership(r);
-            asked++;
-        }
+        isolated += is_cut_off;
     }
     return at;
 }

@@ -2,17 +2,19 @@
  * reaches. This file has the receiver, and snapshot_send.c has the sender.
  *
  *     sender                                      receiver
- *     SNAPSHOT_BEGIN  request                ->   waits for its turn: one at a time
+ *     SNAPSHOT_BEGIN  request                ->   waits for its turn
  *     takes an engine snapshot
  *     SNAPSHOT_CHUNK  state, operations      ->   feeds an engine_builder
  *     SNAPSHOT_END                           ->   installs
  *
- * To install, the receiver pauses the replica. One atomic ingestion then replaces the range's data,
- * sets the applied index, and stores a record of where the log must begin. Finally the log is
- * reset. After a crash between the two steps, the next start finds the record and resets the log.
+ * Several snapshots are received concurrently, and installed one at a time. To install, the
+ * receiver pauses the replica, and stores a record of where the log must begin. One atomic
+ * ingestion then replaces the range's data and sets the applied index. Finally the log is reset.
+ * After a crash before that step, the next start finds the record and resets the log. A small
+ * snapshot of a range that is new here is committed as a batch instead, and creates no SSTable.
  *
- * Between distant stores, an interrupted call is retried for RESUME_US. Both sides keep their state
- * meanwhile, and the receiver only acknowledges a chunk that it already has.
+ * An interrupted call is retried for RESUME_US. Both sides keep their state meanwhile, and the
+ * receiver only acknowledges a chunk that it already has.
  *
  * A sender that gives up cancels the snapshot with a SNAPSHOT_END that counts no chunks. If that
  * call is lost, or the sender crashes, the receiver drops the snapshot after a period of silence.
@@ -27,8 +29,8 @@
 
 #include "range/replica/erase_internal.h"
 #include "range/keys.h"
+#include "range/knobs.h"
 #include "range/pb.h"
-#include "range/replica/gc_threshold.h"
 #include "range/replica/snapshot_internal.h"
 #include "storage/ingest.h"
 
@@ -42,18 +44,23 @@ enum {
 };
 
 struct incoming {
-    uint64_t                   id, node_id, range_id, to;
-    struct range_desc         *desc; /* set by the first chunk */
-    uint64_t                   term, index, log_term;
-    struct received_thresholds thresholds; /* of the store once it is installed */
-    uint64_t                   chunks;
-    uint64_t                   heard_us;
-    uint64_t                   unreachable_us; /* when the sender's node was last found silent */
-    struct engine_builder     *builder;
-    struct buf                 end, meta_start, meta_end; /* of what it replaces */
-    bool                       is_busy;                   /* a fiber works on it */
-    bool                       resumes;
+    struct list            link;
+    uint64_t               id, node_id, range_id, to;
+    struct range_desc     *desc; /* set by the first chunk */
+    uint64_t               term, index, log_term;
+    hlc_ts                 threshold; /* these two as in SnapshotState */
+    struct buf             thresholds;
+    uint64_t               chunks;
+    uint64_t               heard_us;
+    uint64_t               unreachable_us; /* when the sender's node was last found silent */
+    struct engine_batch    batch;          /* the operations, until there is a builder */
+    struct engine_builder *builder;
+    struct buf             end, meta_start, meta_end; /* of what it replaces */
+    bool                   is_busy;                   /* a fiber works on it */
+    bool                   resumes;
 };
+
+#define INCOMING_OF(it) CONTAINER_OF(it, struct incoming, link)
 
 struct snapshots *snapshots_new(struct store *s)
 {
@@ -61,7 +68,12 @@ struct snapshots *snapshots_new(struct store *s)
 
     n->s = s;
     env_cond_init(&n->turn);
-    env_sem_init(&n->sending, 2);
+    env_sem_init(&n->sending, OUTGOING_MAX);
+    env_mutex_init(&n->installing);
+    list_init(&n->incoming);
+    n->pace.commands = &s->metrics.applied;
+    n->pace.probes[0].latency = &s->metrics.commit_us;
+    n->pace.probes[1].latency = &engine_metrics(s->o.engine)->sync_us;
     return n;
 }
 
@@ -69,7 +81,8 @@ void snapshots_free(struct snapshots *n)
 {
     if (n == NULL)
         return;
-    ASSERT(n->incoming == NULL);
+    ASSERT(n->incoming_count == 0);
+    env_mutex_deinit(&n->installing);
     threshold_map_deinit(&n->received.spans);
     env_cond_deinit(&n->turn);
     env_sem_deinit(&n->sending);
@@ -91,6 +104,11 @@ static void start_value(char out[16], uint64_t index, uint64_t term)
 }
 
 /* An engine without SSTables keeps ingested data in the log until the next checkpoint. */
+static status flush_state(struct store *s, uint64_t range_id, uint64_t index)
+{
+    return engine_applied_flushed(s->o.engine, range_id) < index ? store_checkpoint(s) : STATUS_OK;
+}
+
 static status reset_log(struct store *s, uint64_t range_id, uint64_t index, uint64_t log_term,
                         struct raft_hard_state hard)
 {
@@ -100,8 +118,6 @@ static status reset_log(struct store *s, uint64_t range_id, uint64_t index, uint
     if (hard.term < log_term)
         hard = (struct raft_hard_state){.term = log_term};
     hard.commit = index;
-    if (engine_applied_flushed(s->o.engine, range_id) < index)
-        TRY_RETURN(store_checkpoint(s));
     raft_batch_init(&b, s->heap);
     b.may_use_reserve = true;
     raft_batch_reset_log(&b, range_id, index, log_term);
@@ -136,6 +152,7 @@ static status recover_start(struct replica *r)
     if (r->applied != index ||
         (raft_log_term(s->log, r->range_id, index, &term) && term == log_term))
         return STATUS_OK;
+    TRY_RETURN(flush_state(s, r->range_id, index));
     raft_log_hard_state(s->log, r->range_id, &hard);
     return reset_log(s, r->range_id, index, log_term, hard);
 }
@@ -176,29 +193,28 @@ static status answer_with(struct arena *arena, uint64_t id, ProtobufCMessage **a
     return STATUS_OK;
 }
 
-static void give_up(struct snapshots *n)
+static void give_up(struct snapshots *n, struct incoming *i)
 {
-    struct incoming *i = n->incoming;
-
     ASSERT(!i->is_busy);
     i->is_busy = true; /* closing yields */
     engine_builder_close(i->builder);
-    threshold_map_deinit(&i->thresholds.spans);
+    engine_batch_deinit(&i->batch);
+    buf_deinit(&i->thresholds);
     buf_deinit(&i->end);
     buf_deinit(&i->meta_start);
     buf_deinit(&i->meta_end);
     heap_free(i->desc);
+    list_remove(&i->link);
+    n->incoming_count--;
     heap_free(i);
-    n->incoming = NULL;
-    env_signal(n->s->env, &n->turn);
+    env_broadcast(n->s->env, &n->turn);
 }
 
 /* A sender that may resume is waited for longer while it is unreachable, unless another snapshot
  * needs the turn. */
-static bool is_abandoned(const struct snapshots *n, bool is_turn_wanted)
+static bool is_abandoned(const struct snapshots *n, const struct incoming *i, bool is_turn_wanted)
 {
-    const struct incoming *i = n->incoming;
-    uint64_t               now_us = env_mono_us(n->s->env), silent_us = now_us - i->heard_us;
+    uint64_t now_us = env_mono_us(n->s->env), silent_us = now_us - i->heard_us;
 
     if (i->is_busy)
         return false;
@@ -208,15 +224,36 @@ static bool is_abandoned(const struct snapshots *n, bool is_turn_wanted)
     return silent_us >= SILENCE_US || MIN(silent_us, store_silence_us(n->s, i->node_id)) >= DOWN_US;
 }
 
+/* Whether a new snapshot must wait. Sets *stale to a snapshot in its way that can be dropped. */
+static bool must_wait(const struct snapshots *n, uint64_t range_id, uint64_t node_id,
+                      struct incoming **stale)
+{
+    bool is_full = n->has_fixed_rate || KNOB_REACHED(n->incoming_count, INCOMING_SNAPSHOTS);
+    bool waits = false;
+
+    *stale = NULL;
+    LIST_FOR_EACH (it, &n->incoming) {
+        struct incoming *i = INCOMING_OF(it);
+
+        if (!is_full && i->range_id != range_id)
+            continue;
+        waits = true;
+        /* If the same sender starts again, its previous attempt has failed. */
+        if (is_abandoned(n, i, true) ||
+            (!i->is_busy && i->node_id == node_id && i->range_id == range_id))
+            *stale = i;
+    }
+    return waits;
+}
+
 static status await_turn(struct snapshots *n, uint64_t range_id, uint64_t node_id)
 {
-    uint64_t deadline_us = env_deadline(n->s->env, TURN_US);
+    uint64_t         deadline_us = env_deadline(n->s->env, TURN_US);
+    struct incoming *stale;
 
-    while (n->incoming != NULL && !n->is_stopping) {
-        /* The same sender starts again, so its previous attempt has failed. */
-        if (is_abandoned(n, true) || (!n->incoming->is_busy && n->incoming->node_id == node_id &&
-                                      n->incoming->range_id == range_id))
-            give_up(n);
+    while (must_wait(n, range_id, node_id, &stale) && !n->is_stopping) {
+        if (stale != NULL)
+            give_up(n, stale);
         else
             TRY_RETURN(env_wait(n->s->env, &n->turn, deadline_us));
     }
@@ -298,6 +335,7 @@ static status on_begin(void *ctx, const struct rpc_peer *from, const ProtobufCMe
     struct snapshots        *n = ctx;
     const Kv__SnapshotBegin *m = (const Kv__SnapshotBegin *)request;
     struct range_desc        desc;
+    struct incoming         *i;
     slice                    bytes = slice_make(m->descriptor.data, m->descriptor.len);
 
     if (!range_desc_take(&bytes, &desc) || desc.id != m->range_id)
@@ -308,36 +346,46 @@ static status on_begin(void *ctx, const struct rpc_peer *from, const ProtobufCMe
         return answer_with(arena, 0, answer); /* a split has initialized it */
     TRY_RETURN(await_turn(n, m->range_id, from->node_id));
     TRY_RETURN(check_place(n->s, &desc, m->to));
-    if (n->incoming != NULL)
-        return status_new(ST_LOCK_NOT_AVAILABLE, "another snapshot came first");
     /* A retried call may reach the next incarnation of this store, and must not find its id in use
      * there. */
     if (m->resumes)
         n->last_id = MAX(n->last_id, hlc_last(n->s->o.clock));
-    n->incoming = heap_must_alloc(n->s->heap, 1, sizeof *n->incoming);
-    *n->incoming = (struct incoming){.id = ++n->last_id,
-                                     .node_id = from->node_id,
-                                     .range_id = m->range_id,
-                                     .to = m->to,
-                                     .resumes = m->resumes,
-                                     .heard_us = env_mono_us(n->s->env)};
-    buf_init(&n->incoming->end, n->s->heap);
-    buf_init(&n->incoming->meta_start, n->s->heap);
-    buf_init(&n->incoming->meta_end, n->s->heap);
-    TRY_RETURN(answer_with(arena, n->incoming->id, answer));
+    i = heap_must_alloc(n->s->heap, 1, sizeof *i);
+    *i = (struct incoming){.id = ++n->last_id,
+                           .node_id = from->node_id,
+                           .range_id = m->range_id,
+                           .to = m->to,
+                           .resumes = m->resumes,
+                           .heard_us = env_mono_us(n->s->env)};
+    engine_batch_init(&i->batch, n->s->heap);
+    buf_init(&i->thresholds, n->s->heap);
+    buf_init(&i->end, n->s->heap);
+    buf_init(&i->meta_start, n->s->heap);
+    buf_init(&i->meta_end, n->s->heap);
+    list_push_back(&n->incoming, &i->link);
+    n->incoming_count++;
+    TRY_RETURN(answer_with(arena, i->id, answer));
     ((Kv__SnapshotAnswer *)*answer)->resumes = m->resumes;
     return STATUS_OK;
+}
+
+static struct incoming *find_incoming(const struct snapshots *n, uint64_t id)
+{
+    LIST_FOR_EACH (it, &n->incoming) {
+        if (INCOMING_OF(it)->id == id)
+            return INCOMING_OF(it);
+    }
+    return NULL;
 }
 
 /* Reserve the snapshot with that id for the caller, until release(). */
 static struct incoming *claim(struct snapshots *n, const struct rpc_peer *from, uint64_t id)
 {
-    struct incoming *i = n->incoming;
+    struct incoming *i = find_incoming(n, id);
 
-    if (i == NULL || i->id != id || i->node_id != from->node_id || i->is_busy || n->is_stopping)
+    if (i == NULL || i->node_id != from->node_id || i->is_busy || n->is_stopping)
         return NULL;
     i->is_busy = true;
-    i->heard_us = env_mono_us(n->s->env);
     return i;
 }
 
@@ -345,45 +393,32 @@ static struct incoming *claim(struct snapshots *n, const struct rpc_peer *from, 
 static void release(struct snapshots *n, struct incoming *i, bool continues)
 {
     i->is_busy = false;
+    i->heard_us = env_mono_us(n->s->env);
     if (!continues || n->is_stopping)
-        give_up(n);
+        give_up(n, i);
 }
 
 static status not_known(const struct snapshots *n, uint64_t id)
 {
-    if (n->incoming != NULL && n->incoming->id == id && n->incoming->is_busy)
+    const struct incoming *i = find_incoming(n, id);
+
+    if (i != NULL && i->is_busy)
         return status_new(ST_OBJECT_IN_USE, "an earlier call of the snapshot is still served");
     return status_new(ST_WRONG_STATE, "there is no such snapshot under way");
 }
 
 /* The snapshot replaces all of the replica's data, including keys that were split off without the
  * replica knowing. */
-static status open_builder(struct store *s, struct incoming *i)
+static void set_spans(struct store *s, struct incoming *i)
 {
-    const struct replica         *r = store_replica(s, i->range_id);
-    struct engine_builder_options o = {
-        .replaces = true, .start = i->desc->start, .end = i->desc->end, .replaces_meta = true};
-    struct buf key;
-    char       value[16];
-    status     st;
+    const struct replica *r = store_replica(s, i->range_id);
+    slice                 end = i->desc->end;
 
-    if (r != NULL && r->desc != NULL &&
-        (r->desc->end.size == 0 || (o.end.size > 0 && slice_cmp(r->desc->end, o.end) > 0)))
-        o.end = r->desc->end;
-    buf_init(&key, s->heap);
-    buf_append_slice(&i->end, o.end);
-    key_append_local(&i->meta_start, o.start);
-    key_append_local_end(&i->meta_end, o.end);
-    o.meta_start = buf_slice(&i->meta_start);
-    o.meta_end = buf_slice(&i->meta_end);
-    st = engine_builder_open(s->o.engine, &o, &i->builder);
-    start_key(&key, i->range_id);
-    start_value(value, i->index, i->log_term);
-    if (st_ok(st))
-        st = engine_builder_put_meta(i->builder, buf_slice(&key), slice_make(value, sizeof value));
-    buf_deinit(&key);
-    TRY_RETURN(st);
-    return threshold_put_received(i->builder, s->heap, &i->thresholds);
+    if (r != NULL && r->desc != NULL && span_ends_before(end, r->desc->end))
+        end = r->desc->end;
+    buf_append_slice(&i->end, end);
+    key_append_local(&i->meta_start, i->desc->start);
+    key_append_local_end(&i->meta_end, end);
 }
 
 /* A range never changes its first key. */
@@ -392,19 +427,6 @@ static bool has_same_start(const struct store *s, const struct range_desc *d)
     const struct replica *r = store_replica(s, d->id);
 
     return r == NULL || r->desc == NULL || slice_eq(r->desc->start, d->start);
-}
-
-/* A read at the present time needs only the newest versions, whatever the sender's clock was. */
-static status take_thresholds(struct store *s, struct incoming *i, const Kv__SnapshotState *m)
-{
-    hlc_ts   now = MAX(hlc_last(s->o.clock), hlc_make(env_wall_us(s->env), 0));
-    uint64_t now_us = hlc_wall_us(now);
-    hlc_ts   highest = m->threshold != 0
-                           ? m->threshold
-                           : hlc_make(now_us - MIN(now_us, (uint64_t)OLD_RETENTION_US), 0);
-
-    return threshold_receive(s->o.engine, s->heap, highest, pb_slice(m->thresholds), now,
-                             &i->thresholds);
 }
 
 static status take_first(struct store *s, struct incoming *i, const Kv__SnapshotState *m)
@@ -423,8 +445,10 @@ static status take_first(struct store *s, struct incoming *i, const Kv__Snapshot
     i->term = m->term;
     i->index = m->index;
     i->log_term = m->log_term;
-    TRY_RETURN(take_thresholds(s, i, m));
-    return open_builder(s, i);
+    i->threshold = m->threshold;
+    buf_set(&i->thresholds, pb_slice(m->thresholds));
+    set_spans(s, i);
+    return STATUS_OK;
 }
 
 /* Whether the operation is within the span that the snapshot replaces. */
@@ -436,24 +460,50 @@ static bool is_of_range(const struct incoming *i, const struct batch_op *op)
            slice_cmp(op->key, buf_slice(&i->meta_end)) < 0;
 }
 
-static status build(struct incoming *i, slice ops)
+static status build(struct engine_builder *b, const struct batch_op *op)
 {
+    if (op->kind == BATCH_PUT)
+        return engine_builder_put(b, op->key, op->ts, op->value);
+    return op->kind == BATCH_DELETE ? engine_builder_delete(b, op->key, op->ts)
+                                    : engine_builder_put_meta(b, op->key, op->value);
+}
+
+/* The builder starts with the operations of the batch. */
+static status open_builder(struct store *s, struct incoming *i)
+{
+    struct engine_builder_options o = {.replaces = true,
+                                       .start = i->desc->start,
+                                       .end = buf_slice(&i->end),
+                                       .replaces_meta = true,
+                                       .meta_start = buf_slice(&i->meta_start),
+                                       .meta_end = buf_slice(&i->meta_end)};
+    struct batch_op               op;
+
+    TRY_RETURN(engine_builder_open(s->o.engine, &o, &i->builder));
+    for (slice ops = engine_batch_encoded(&i->batch); batch_take_op(&ops, &op);)
+        TRY_RETURN(build(i->builder, &op));
+    return STATUS_OK;
+}
+
+static status take_operations(struct store *s, struct incoming *i, slice ops)
+{
+    slice           rest = ops;
     struct batch_op op;
 
-    while (batch_take_op(&ops, &op)) {
+    if (i->builder == NULL &&
+        KNOB_EXCEEDED(engine_batch_size(&i->batch) + ops.size, LOGGED_SNAPSHOT_SIZE))
+        TRY_RETURN(open_builder(s, i));
+    while (batch_take_op(&rest, &op)) {
         if (!is_of_range(i, &op))
             return status_new(ST_PROTOCOL_VIOLATION, "a snapshot has keys of another range");
-        if (op.kind == BATCH_PUT)
-            TRY_RETURN(engine_builder_put(i->builder, op.key, op.ts, op.value));
-        else if (op.kind == BATCH_DELETE)
-            TRY_RETURN(engine_builder_delete(i->builder, op.key, op.ts));
-        else if (op.kind == BATCH_PUT_META)
-            TRY_RETURN(engine_builder_put_meta(i->builder, op.key, op.value));
-        else
+        if (op.kind != BATCH_PUT && op.kind != BATCH_DELETE && op.kind != BATCH_PUT_META)
             return status_new(ST_PROTOCOL_VIOLATION, "a snapshot has an invalid operation");
+        if (i->builder != NULL)
+            TRY_RETURN(build(i->builder, &op));
     }
-    return ops.size == 0 ? STATUS_OK
-                         : status_new(ST_PROTOCOL_VIOLATION, "a part of a snapshot is malformed");
+    if (rest.size > 0)
+        return status_new(ST_PROTOCOL_VIOLATION, "a part of a snapshot is malformed");
+    return i->builder == NULL ? engine_batch_append_encoded(&i->batch, ops) : STATUS_OK;
 }
 
 static status on_chunk(void *ctx, const struct rpc_peer *from, const ProtobufCMessage *request,
@@ -478,7 +528,9 @@ static status on_chunk(void *ctx, const struct rpc_peer *from, const ProtobufCMe
         st = take_first(n->s, i, m->state);
     i->chunks++;
     if (st_ok(st))
-        st = build(i, slice_make(m->operations.data, m->operations.len));
+        st = take_operations(n->s, i, pb_slice(m->operations));
+    if (st_ok(st) && !n->has_fixed_rate)
+        st = snapshots_pace(n, PACE_RECEIVE, m->operations.len);
     env_set_cancellable(n->s->env, cancellable);
     release(n, i, st_ok(st));
     return st_ok(st) ? answer_with(arena, m->snapshot_id, answer) : st;
@@ -542,6 +594,8 @@ static status adopt(struct replica *r, const struct incoming *i)
     struct raft_status now;
     struct raft_conf   conf;
 
+    if (i->builder != NULL)
+        TRY_RETURN(flush_state(s, i->range_id, i->index));
     raft_status(r->raft, &now);
     TRY_RETURN(reset_log(s, i->range_id, i->index, i->log_term,
                          (struct raft_hard_state){.term = now.term, .vote = now.vote}));
@@ -557,6 +611,75 @@ static status adopt(struct replica *r, const struct incoming *i)
     return STATUS_OK;
 }
 
+/* False if that cannot be determined. */
+static bool is_empty(struct store *s, enum engine_iter_mode mode, slice start, slice end)
+{
+    struct engine_iter_options o = {.mode = mode, .start = start, .end = end, .ts = HLC_TS_MAX};
+    struct engine_iter        *it = NULL;
+    status                     st = engine_iter_open(s->o.engine, &o, &it);
+    bool                       has_none;
+
+    if (st_ok(st))
+        st = engine_iter_first(it);
+    has_none = st_ok(st) && !it->valid;
+    engine_iter_close(it);
+    st_clear(st);
+    return has_none;
+}
+
+/* Whether the snapshot replaces nothing, so that a commit can install it. */
+static bool may_commit(struct store *s, const struct incoming *i)
+{
+    return !s->is_low_on_space && engine_applied(s->o.engine, i->range_id) == 0 &&
+           is_empty(s, ENGINE_ITER_META, buf_slice(&i->meta_start), buf_slice(&i->meta_end)) &&
+           is_empty(s, ENGINE_ITER_VERSIONS, i->desc->start, buf_slice(&i->end));
+}
+
+/* A read at the present time needs only the newest versions, whatever the sender's clock was. */
+static status merge_thresholds(struct store *s, const struct incoming *i,
+                               struct received_thresholds *out)
+{
+    hlc_ts   now = MAX(hlc_last(s->o.clock), hlc_make(env_wall_us(s->env), 0));
+    uint64_t now_us = hlc_wall_us(now);
+    hlc_ts   highest = i->threshold != 0
+                           ? i->threshold
+                           : hlc_make(now_us - MIN(now_us, (uint64_t)OLD_RETENTION_US), 0);
+
+    return threshold_receive(s->o.engine, s->heap, highest, buf_slice(&i->thresholds), now, out);
+}
+
+/* Write the log start record and the GC thresholds. They become durable before the data, and are
+ * harmless without it. */
+static status write_records(struct store *s, const struct incoming *i)
+{
+    SCOPED(buf) struct buf     key = {.heap = s->heap};
+    struct received_thresholds thresholds = {0};
+    struct engine_batch        b;
+    char                       value[16];
+    status                     st;
+
+    engine_batch_init(&b, s->heap);
+    start_key(&key, i->range_id);
+    start_value(value, i->index, i->log_term);
+    TRY(st, engine_batch_put_meta(&b, buf_slice(&key), slice_make(value, sizeof value)), done);
+    TRY(st, merge_thresholds(s, i, &thresholds), done);
+    TRY(st, threshold_put_received(&b, s->heap, &thresholds), done);
+    TRY(st, engine_commit(s->o.engine, &b, false), done);
+    set_received(s, &thresholds);
+done:
+    threshold_map_deinit(&thresholds.spans);
+    engine_batch_deinit(&b);
+    return st;
+}
+
+static status write_data(struct store *s, struct incoming *i)
+{
+    if (i->builder != NULL)
+        return engine_ingest(s->o.engine, i->builder, i->range_id, i->index);
+    TRY_RETURN(engine_batch_set_applied(&i->batch, i->range_id, i->index));
+    return engine_commit(s->o.engine, &i->batch, true);
+}
+
 static status install_over(struct replica *r, struct incoming *i)
 {
     struct store *s = r->s;
@@ -566,10 +689,12 @@ static status install_over(struct replica *r, struct incoming *i)
     TRY_RETURN(pause_covered(r, i));
     TRY_RETURN(store_settle_bounds(s));
     TRY_RETURN(condemn_covered(s, i->desc));
-    set_received(s, &i->thresholds);
+    if (i->builder == NULL && !may_commit(s, i))
+        TRY_RETURN(open_builder(s, i));
+    TRY_RETURN(write_records(s, i));
     if (s->events != NULL && s->events->clears != NULL)
         s->events->clears(s->events->ctx, i->desc->start, i->desc->end);
-    TRY_RETURN(engine_ingest(s->o.engine, i->builder, i->range_id, i->index));
+    TRY_RETURN(write_data(s, i));
     st = adopt(r, i);
     if (st_ok(st))
         return STATUS_OK;
@@ -577,7 +702,7 @@ static status install_over(struct replica *r, struct incoming *i)
     return store_check_running(s);
 }
 
-static status install(struct store *s, struct incoming *i)
+static status install_locked(struct store *s, struct incoming *i)
 {
     struct replica *r;
     status          st;
@@ -591,12 +716,22 @@ static status install(struct store *s, struct incoming *i)
     replica_halt(r, REPLICA_PAUSED);
     st = wants(r, i) ? install_over(r, i) : STATUS_OK;
     replica_resume(r);
-    for (size_t k = 0; k < s->replica_count; k++) {
-        if (s->by_start[k]->state == REPLICA_PAUSED)
-            replica_resume(s->by_start[k]);
+    for (r = NULL; (r = next_other(s, i->desc, buf_slice(&i->end), r)) != NULL;) {
+        if (r->state == REPLICA_PAUSED)
+            replica_resume(r);
     }
     if (st_ok(st))
         metric_add(&s->metrics.snapshots_installed, 1);
+    return st;
+}
+
+static status install(struct store *s, struct incoming *i)
+{
+    status st;
+
+    TRY_RETURN(env_mutex_lock(s->env, &s->snapshots->installing, 0));
+    st = install_locked(s, i);
+    env_mutex_unlock(s->env, &s->snapshots->installing);
     return st;
 }
 
@@ -632,31 +767,52 @@ void snapshots_serve(struct store *s)
     rpc_on_call(rpc, RPC_SNAPSHOT_END, &kv__snapshot_end__descriptor, on_end, n);
 }
 
+static struct incoming *find_abandoned(struct snapshots *n)
+{
+    LIST_FOR_EACH (it, &n->incoming) {
+        struct incoming *i = INCOMING_OF(it);
+
+        if (rpc_is_distant_and_silent(n->s->o.rpc, i->node_id))
+            i->unreachable_us = env_mono_us(n->s->env);
+        if (is_abandoned(n, i, false))
+            return i;
+    }
+    return NULL;
+}
+
 void snapshots_sweep(struct store *s)
 {
-    struct incoming *i = s->snapshots->incoming;
+    struct snapshots *n = s->snapshots;
+    struct incoming  *i;
 
-    if (i == NULL)
-        return;
-    if (rpc_is_distant_and_silent(s->o.rpc, i->node_id))
-        i->unreachable_us = env_mono_us(s->env);
-    if (is_abandoned(s->snapshots, false))
-        give_up(s->snapshots);
+    snapshot_pace_adjust(&n->pace, s->o.snapshot_rate, env_mono_us(s->env));
+    metric_set(&s->metrics.snapshot_rate, (int64_t)snapshots_rate(n));
+    while ((i = find_abandoned(n)) != NULL)
+        give_up(n, i);
 }
 
 bool snapshots_is_receiving(const struct store *s)
 {
-    return s->snapshots->incoming != NULL;
+    return s->snapshots->incoming_count > 0;
 }
 
-uint64_t snapshots_incoming(const struct store *s)
+uint64_t snapshots_last_id(const struct store *s)
 {
-    return snapshots_is_receiving(s) ? s->snapshots->incoming->id : 0;
+    return s->snapshots->last_id;
+}
+
+bool snapshots_receive_up_to(const struct store *s, uint64_t id)
+{
+    return snapshots_is_receiving(s) && INCOMING_OF(s->snapshots->incoming.next)->id <= id;
 }
 
 bool snapshots_expect_state(const struct store *s)
 {
-    return snapshots_is_receiving(s) && s->snapshots->incoming->desc == NULL;
+    LIST_FOR_EACH (it, &s->snapshots->incoming) {
+        if (INCOMING_OF(it)->desc == NULL)
+            return true;
+    }
+    return false;
 }
 
 void snapshots_set_eraser(struct store *s, struct eraser *e)
@@ -673,6 +829,10 @@ void snapshots_stop(struct store *s)
     rpc_off(s->o.rpc, RPC_SNAPSHOT_BEGIN);
     rpc_off(s->o.rpc, RPC_SNAPSHOT_CHUNK);
     rpc_off(s->o.rpc, RPC_SNAPSHOT_END);
-    if (n->incoming != NULL)
-        give_up(n);
+    while (n->incoming_count > 0) {
+        if (INCOMING_OF(n->incoming.next)->is_busy) /* the sweeper is dropping it */
+            env_wait_uncancelled(s->env, &n->turn);
+        else
+            give_up(n, INCOMING_OF(n->incoming.next));
+    }
 }

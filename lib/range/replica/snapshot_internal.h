@@ -2,16 +2,24 @@
 #ifndef LINERA_RANGE_REPLICA_SNAPSHOT_INTERNAL_H
 #define LINERA_RANGE_REPLICA_SNAPSHOT_INTERNAL_H
 
+#include "range/replica/gc_threshold.h"
+#include "range/replica/snapshot_pace.h"
 #include "range/replica/store_internal.h"
 
 enum {
     RESUME_US = 30 * 1000 * 1000,
+    OUTGOING_MAX = 8,
+    OUTGOING_AT_FIXED_RATE = 2,
     CALL_US = 10 * 1000 * 1000,
 };
 
 struct snapshots {
     struct store              *s;
-    struct incoming           *incoming; /* one at a time */
+    struct list                incoming; /* by id; at most one for each range */
+    size_t                     incoming_count;
+    struct env_mutex           installing; /* held while a replica gains keys from a snapshot */
+    bool                       has_fixed_rate;
+    struct snapshot_pace       pace; /* otherwise */
     uint64_t                   last_id;
     struct env_cond            turn;
     struct env_sem             sending;
@@ -19,5 +27,11 @@ struct snapshots {
     bool                       is_stopping;
     struct eraser             *eraser; /* may be NULL */
 };
+
+/* Wait as long as the adaptive rate requires for `size` bytes. */
+status MAY_YIELD snapshots_pace(struct snapshots *n, enum pace_direction direction, size_t size)
+    MUST_CHECK;
+/* The current limit, in bytes/s. */
+uint64_t snapshots_rate(const struct snapshots *n);
 
 #endif

@@ -18,21 +18,43 @@ void store_set_snapshot_rate(struct store *s, uint64_t bytes_per_s)
 {
     ASSERT(bytes_per_s > 0);
     s->o.snapshot_rate = bytes_per_s;
+    s->snapshots->has_fixed_rate = true;
+}
+
+void store_adapt_snapshot_rate(struct store *s, uint64_t rate_min)
+{
+    store_set_snapshot_rate(s, rate_min);
+    s->snapshots->has_fixed_rate = false;
+}
+
+uint64_t snapshots_rate(const struct snapshots *n)
+{
+    return n->s->o.snapshot_rate + (n->has_fixed_rate ? 0 : n->pace.extra);
+}
+
+status snapshots_pace(struct snapshots *n, enum pace_direction direction, size_t size)
+{
+    struct store *s = n->s;
+    uint64_t      us =
+        snapshot_pace_take(&n->pace, direction, size, s->o.snapshot_rate, env_mono_us(s->env));
+
+    return us > 0 ? env_sleep_us(s->env, us) : STATUS_OK;
 }
 
 struct outgoing {
     struct store           *s;
     uint64_t                range_id, from, to, node_id;
     struct arena           *arena; /* of one call */
-    uint64_t                id, chunks, index;
+    uint64_t                id, chunks, bytes, index;
     struct engine_snapshot *state;
     struct range_desc      *desc;
     Kv__SnapshotState      *first; /* for the first chunk */
     struct erase_filter     filter;
     struct buf              thresholds; /* of `first` */
     struct engine_batch     ops;
-    uint64_t                paced_us;          /* when the rate limit allows the next chunk */
-    bool                    resumes, has_slot; /* has_slot: of `sending` */
+    uint64_t                paced_us; /* when a fixed rate allows the next chunk */
+    unsigned                permits;  /* of `sending` */
+    bool                    resumes, is_distant;
 };
 
 /* The replica that started the snapshot, if it is still the leader. */
@@ -49,20 +71,24 @@ static status no_longer(void)
     return status_new(ST_WRONG_STATE, "this replica is no longer the leader");
 }
 
+/* A fixed rate applies to each snapshot, so fewer of them may run. */
 static void take_slot(struct outgoing *g)
 {
-    status st =
-        g->has_slot ? STATUS_OK : env_sem_acquire(g->s->env, &g->s->snapshots->sending, 1, 0);
+    struct snapshots *n = g->s->snapshots;
+    status            st;
 
+    if (g->permits > 0)
+        return;
+    g->permits = n->has_fixed_rate ? OUTGOING_MAX / OUTGOING_AT_FIXED_RATE : 1;
+    st = env_sem_acquire(g->s->env, &n->sending, g->permits, 0);
     ASSERT(st_ok(st));
-    g->has_slot = true;
 }
 
 static void leave_slot(struct outgoing *g)
 {
-    if (g->has_slot)
-        env_sem_release(g->s->env, &g->s->snapshots->sending, 1);
-    g->has_slot = false;
+    if (g->permits > 0)
+        env_sem_release(g->s->env, &g->s->snapshots->sending, g->permits);
+    g->permits = 0;
 }
 
 static status call_once(struct outgoing *g, enum rpc_method method, const ProtobufCMessage *request,
@@ -110,7 +136,8 @@ static status call(struct outgoing *g, enum rpc_method method, const ProtobufCMe
  * trip. */
 static size_t chunk_size(const struct outgoing *g)
 {
-    uint64_t size = g->s->o.snapshot_rate / 1000 * rpc_distance_us(g->s->o.rpc, g->node_id) / 1000;
+    uint64_t size =
+        snapshots_rate(g->s->snapshots) / 1000 * rpc_distance_us(g->s->o.rpc, g->node_id) / 1000;
 
     return MAX(MIN(size, (uint64_t)DISTANT_CHUNK_MAX), (uint64_t)KNOB(SNAPSHOT_CHUNK_SIZE));
 }
@@ -133,14 +160,15 @@ static status send_begin(struct outgoing *g)
     m.log_first = raft_log_first(g->s->log, g->range_id);
     m.descriptor.data = (uint8_t *)desc.data;
     m.descriptor.len = desc.size;
-    m.resumes = rpc_distance_us(g->s->o.rpc, g->node_id) > 0;
+    m.resumes = true;
     st = call_once(g, RPC_SNAPSHOT_BEGIN, &m.base, &answer);
     buf_deinit(&desc);
     TRY_RETURN(st);
     g->id = answer->snapshot_id;
     r = leader_of(g);
     g->resumes = answer->resumes && r != NULL;
-    if (g->resumes)
+    g->is_distant = g->resumes && rpc_distance_us(g->s->o.rpc, g->node_id) > 0;
+    if (g->is_distant)
         r->resumable_snapshots++;
     return STATUS_OK;
 }
@@ -183,10 +211,12 @@ static status send_chunk(struct outgoing *g)
     Kv__SnapshotChunk m = KV__SNAPSHOT_CHUNK__INIT;
     slice             ops = engine_batch_encoded(&g->ops);
     uint64_t          now_us = env_mono_us(g->s->env);
+    struct replica   *r = leader_of(g);
 
-    if (leader_of(g) == NULL)
+    if (r == NULL)
         return no_longer();
-    g->paced_us = MAX(g->paced_us, now_us) + ops.size * 1000000 / g->s->o.snapshot_rate;
+    r->snapshot_bytes = g->bytes;
+    g->bytes += ops.size;
     m.snapshot_id = g->id;
     m.number = ++g->chunks;
     m.state = g->first;
@@ -196,6 +226,9 @@ static status send_chunk(struct outgoing *g)
     g->first = NULL;
     metric_add(&g->s->metrics.snapshot_bytes, ops.size);
     engine_batch_reset(&g->ops);
+    if (!g->s->snapshots->has_fixed_rate)
+        return snapshots_pace(g->s->snapshots, PACE_SEND, ops.size);
+    g->paced_us = MAX(g->paced_us, now_us) + ops.size * 1000000 / g->s->o.snapshot_rate;
     now_us = env_mono_us(g->s->env);
     return g->paced_us > now_us + 1000 ? env_sleep_us(g->s->env, g->paced_us - now_us) : STATUS_OK;
 }
@@ -309,7 +342,8 @@ static void send_fiber(struct env *env, void *arg)
     r = store_replica(s, g->range_id);
     if (r != NULL && r->id == g->from) {
         r->snapshots--;
-        r->resumable_snapshots -= g->resumes;
+        r->resumable_snapshots -= g->is_distant;
+        r->snapshot_bytes = 0;
         if (!replica_is_halted(r)) {
             raft_snapshot_sent(r->raft, g->to, g->index, st_ok(st) && g->index > 0);
             replica_mark(r);

@@ -226,6 +226,7 @@ static struct store *store_new(struct env *env, const struct store_options *o)
     for (size_t i = 0; i < ARRAY_LEN(s->writes); i++)
         raft_batch_init(&s->writes[i].batch, heap);
     buf_init(&s->scratch, heap);
+    buf_init(&s->unsettled, heap);
     s->base.closed_ts = closed_ts_new(s);
     s->outbox = outbox_new(s);
     s->outcomes = outcomes_new(s);
@@ -249,6 +250,7 @@ static void store_free(struct store *s)
         heap_free(s->writes[i].items);
     }
     buf_deinit(&s->scratch);
+    buf_deinit(&s->unsettled);
     clear_ring_free(s->applied_clears);
     clear_ring_free(s->told_clears);
     snapshots_free(s->snapshots);

@@ -6,7 +6,7 @@
 #include "base/search.h"
 
 enum {
-    CATCH_UP_US = 60 * 1000 * 1000, /* for a new replica */
+    CATCH_UP_US = 60 * 1000 * 1000, /* for a new replica, without progress */
     SILENT_US = 5 * 1000 * 1000,    /* then its silent node is no longer waited for */
     LEAVE_US = 10 * 1000 * 1000,    /* to leave a joint configuration */
     TRANSFER_US = 2 * 1000 * 1000,
@@ -428,6 +428,7 @@ static status await_future_voters(struct store *s, uint64_t range_id,
                                   const struct replica_change *change)
 {
     uint64_t begun_us = env_mono_us(s->env), looked_us = begun_us, far_us = 0, now_us;
+    uint64_t sent = 0; /* a repeated snapshot makes progress only beyond this */
 
     for (;;) {
         struct replica *r = store_replica(s, range_id);
@@ -438,6 +439,11 @@ static status await_future_voters(struct store *s, uint64_t range_id,
             ((change->add_count > 0 && !change->adds_non_voters) || may_remove(s, r->desc, change)))
             return STATUS_OK;
         now_us = env_mono_us(s->env);
+        if (r->snapshot_bytes > sent) {
+            sent = r->snapshot_bytes;
+            begun_us = looked_us = now_us;
+            far_us = 0;
+        }
         /* A resumable snapshot has its own timeouts. The bound is for one that fails repeatedly. */
         if (r->resumable_snapshots > 0 && far_us < 10 * (uint64_t)CATCH_UP_US)
             far_us += now_us - looked_us;

@@ -119,8 +119,9 @@ struct replica {
 
     /* The log. */
     unsigned writes_pending;
-    unsigned resumable_snapshots; /* outgoing snapshots that survive an interruption */
+    unsigned resumable_snapshots; /* outgoing snapshots that wait for a distant store */
     unsigned snapshots;           /* all outgoing snapshots */
+    uint64_t snapshot_bytes;      /* sent so far by the last outgoing snapshot that made progress */
     uint64_t compacted;           /* the log up to this index is not needed */
     uint64_t log_bytes;           /* approximate size of the entries that are still needed */
     uint64_t mark, mark_bytes;    /* mark_bytes of log_bytes are up to index `mark` */
@@ -172,6 +173,8 @@ struct log_write {
     X(COUNTER, snapshots_sent, "raft_snapshots_sent_total", "Snapshots sent and installed.")       \
     X(COUNTER, snapshots_installed, "raft_snapshots_installed_total", "Snapshots installed here.") \
     X(COUNTER, snapshot_bytes, "raft_snapshot_bytes_total", "Bytes of snapshots sent.")            \
+    X(GAUGE, snapshot_rate, "raft_snapshot_rate_bytes",                                            \
+      "Current limit on snapshot bytes a second.")                                                 \
     X(COUNTER, splits, "raft_splits_total", "Splits applied.")                                     \
     X(COUNTER, merges, "raft_merges_total", "Merges applied.")                                     \
     X(COUNTER, unfreezes, "raft_merges_abandoned_total", "Merges that were begun and abandoned.")  \
@@ -228,6 +231,10 @@ struct store {
     struct snapshots *snapshots;
     struct buf        scratch;
     uint64_t          reserved; /* bytes of log space, for proposals in progress */
+
+    /* replica_gc.c */
+    struct buf unsettled; /* ids of ranges whose bounds_index may not be flushed, oldest first */
+    bool       may_have_orphans; /* logs of ranges that were merged away */
 
     struct clear_ring *applied_clears, *told_clears; /* early_clear.c; may be NULL */
 
@@ -548,6 +555,8 @@ void             store_note_spent(struct store *s, uint64_t range_id, uint64_t s
 status MAY_YIELD replica_forget(struct replica *r, const slice *from, uint64_t spent) MUST_CHECK;
 /* Remove the replica, in a background fiber. Does nothing while it is halted. */
 void             replica_retire(struct replica *r);
+/* The entry at `index` was a split or a merge. */
+void             replica_note_bounds(struct replica *r, uint64_t index);
 /* A split or merge that is not flushed to SSTables yet exists only in the logs. Flush these before
  * a log is removed or a range is replaced. */
 status MAY_YIELD store_settle_bounds(struct store *s) MUST_CHECK;

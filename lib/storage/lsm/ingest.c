@@ -107,6 +107,17 @@ out:
     return st;
 }
 
+/* A table with both meta keys and versioned keys would overlap all ranges before its own. It would
+ * then force a flush, and be compacted with their tables. */
+static status end_meta_keys(struct lsm_builder *b)
+{
+    static const char first_data[] = {LSM_SPACE_DATA};
+
+    if (b->writer == NULL || b->base.last_space != BUILDER_META)
+        return STATUS_OK;
+    return end_table(b, slice_make(first_data, sizeof first_data));
+}
+
 /* Tables end only between different keys. */
 static status ensure_table(struct lsm_builder *b, slice key)
 {
@@ -128,6 +139,8 @@ static status add(struct engine_builder *base, const struct builder_entry *entry
     ASSERT(!b->is_finished);
     scratch[0] = (char)(entry->space == BUILDER_META ? LSM_SPACE_META : LSM_SPACE_DATA);
     memcpy(scratch + 1, entry->key.data, entry->key.size);
+    if (entry->space == BUILDER_DATA)
+        TRY_RETURN(end_meta_keys(b));
     TRY_RETURN(ensure_table(b, e.key));
     table_writer_add(b->writer, &e);
     return table_writer_output(b->writer)->size < OUTPUT_SIZE ? STATUS_OK : write_output(b);
@@ -138,6 +151,7 @@ static status finish(struct lsm_builder *b)
 {
     if (b->is_finished)
         return STATUS_OK;
+    TRY_RETURN(end_meta_keys(b));
     if (b->writer == NULL)
         TRY_RETURN(begin_table(b));
     TRY_RETURN(end_table(b, SLICE_EMPTY));

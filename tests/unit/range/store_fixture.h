@@ -188,4 +188,34 @@ static inline void hand_over_main(struct env *env, void *arg)
     st_clear(st);
 }
 
+/* ---- many ranges ---- */
+
+/* Valid until the next call. */
+static inline slice row_key(uint64_t range_id, unsigned row)
+{
+    static char key[32];
+
+    snprintf(key, sizeof key, "\x05%05u.%05u", (unsigned)range_id, row);
+    return slice_cstr(key);
+}
+
+/* Split the only range into the ranges 1 to `count`, each with `rows` incompressible kilobytes. */
+static inline void make_ranges(struct cluster *c, uint64_t count, unsigned rows)
+{
+    char value[1024] = "";
+
+    for (uint64_t id = 1; id <= count; id++) {
+        struct cluster_node *n = stores_await_lease(c, row_key(id, 0), SECOND_US);
+
+        if (id > 1)
+            assert_int_equal(split(n, id - 1, row_key(id, 0), id), ST_SUCCESS);
+        n = stores_await_lease(c, row_key(id, 0), SECOND_US);
+        for (unsigned row = 0; row < rows; row++) {
+            for (size_t i = 0; i + 1 < sizeof value; i++)
+                value[i] = (char)(1 + sim_rand_below(c->sim, 255));
+            assert_int_equal(put(n, row_key(id, row), value), ST_SUCCESS);
+        }
+    }
+}
+
 #endif
