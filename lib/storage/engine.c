@@ -3,6 +3,7 @@
 #include "base/assert.h"
 #include "base/keyenc.h"
 #include "env/file.h"
+#include "storage/damage.h"
 #include "storage/engine_internal.h"
 #include "storage/history.h"
 #include "storage/lsm/lsm.h"
@@ -258,6 +259,12 @@ void engine_levels(struct engine *e, struct engine_level out[ENGINE_LEVELS])
 enum engine_state engine_state(const struct engine *e)
 {
     return e->state;
+}
+
+status engine_review_damage(struct engine *e, struct arena *a, struct damage_report *out)
+{
+    *out = (struct damage_report){0};
+    return e->ops->review_damage != NULL ? e->ops->review_damage(e, a, out) : STATUS_OK;
 }
 
 void engine_stats(struct engine *e, struct engine_stats *out)

@@ -14,6 +14,8 @@
 
 struct block_slice; /* block_slice.h */
 struct block_slice_limits;
+struct arena;
+struct damage_report; /* damage.h */
 
 enum engine_applied_as { ENGINE_APPLIED_NOW, ENGINE_APPLIED_DURABLE, ENGINE_APPLIED_FLUSHED };
 
@@ -63,6 +65,8 @@ struct engine_ops {
     status (*builder_open)(struct engine *e, const struct engine_builder_options *options,
                            struct engine_builder **out);
     status (*runs_open)(struct engine *e, struct engine_runs **out); /* or NULL */
+    status (*review_damage)(struct engine *e, struct arena *a,
+                            struct damage_report *out); /* or NULL */
     void (*stats)(struct engine *e, struct engine_stats *out);
     void (*register_metrics)(struct engine *e, struct metrics *m,
                              const char *labels); /* the implementation's own; or NULL */

@@ -100,6 +100,7 @@ static NOINLINE status open_table(struct lsm *l, const struct version_table *vt)
                                   .global_ts = f->global_ts,
                                   .least = vt->meta.least,
                                   .greatest = vt->meta.greatest,
+                                  .is_suspect = &f->is_suspect,
                                   .metrics = &l->metrics};
     struct lsm_table        *t = NULL;
     char                    *path;
@@ -132,6 +133,7 @@ static void close_table(void *ctx, struct version_file *f)
 {
     (void)ctx;
     lsm_table_close(f->handle);
+    lsm_forget_damage(f);
 }
 
 void lsm_unlink_table(struct lsm *l, uint64_t number, enum env_pool pool)
@@ -618,7 +620,7 @@ static void lsm_stats(struct engine *e, struct engine_stats *out)
         out->entries += v->levels[level].entries;
     out->disk_size += version_size(v) + manifest_size(l->manifest);
     out->cannot_flush = !st_ok(l->flush_error);
-    out->damage = metric_get(&l->metrics.corrupt_reads) + metric_get(&l->metrics.scrub_faults);
+    out->damage = lsm_damage_count(l);
 }
 
 static void lsm_register_metrics(struct engine *e, struct metrics *m, const char *labels)
@@ -837,6 +839,7 @@ static const struct engine_ops lsm_ops = {
     .copy = lsm_copy,
     .builder_open = lsm_builder_open,
     .runs_open = lsm_runs_open,
+    .review_damage = lsm_review_damage,
     .stats = lsm_stats,
     .register_metrics = lsm_register_metrics,
     .checkpoint = lsm_checkpoint,

@@ -111,9 +111,11 @@ struct lsm {
     bool              is_rekeying;
     struct lsm_review review;
     struct lsm_trim   trim;
-    unsigned          reclaims;     /* running calls of lsm_reclaim() */
-    bool              is_churning;  /* yield_stress.c is flushing */
-    struct umap       table_clones; /* in a reader: by table number */
+    unsigned          reclaims;         /* running calls of lsm_reclaim() */
+    bool              is_churning;      /* yield_stress.c is flushing */
+    uint64_t          damage_resolved;  /* the part of the damage metrics that no longer applies */
+    bool        has_unexplained_damage; /* compactions fail on tables that pass verification */
+    struct umap table_clones;           /* in a reader: by table number */
 };
 
 static inline struct lsm *lsm_of(struct engine *e)
@@ -294,6 +296,17 @@ void MAY_YIELD lsm_churn_stop(struct lsm *l);
 /* scrub.c */
 status         lsm_scrub_start(struct lsm *l) MUST_CHECK;
 void MAY_YIELD lsm_scrub_stop(struct lsm *l);
+
+/* damage.c */
+status MAY_YIELD lsm_review_damage(struct engine *e, struct arena *a, struct damage_report *out)
+    MUST_CHECK;
+/* Returns engine_stats.damage. */
+uint64_t lsm_damage_count(const struct lsm *l);
+/* Reports that a compaction has failed with CORRUPT. */
+void     lsm_suspect_inputs(struct lsm *l, const struct pick *p);
+/* Lets a compaction's scan skip the table's damaged blocks, if their keys have been replaced. */
+void     lsm_skip_replaced_blocks(const struct version_file *f, struct lsm_table_scan *scan);
+void     lsm_forget_damage(struct version_file *f);
 
 /* compact.c */
 /* Starts compactions, one fiber each, while there is work and the concurrency limit allows. */

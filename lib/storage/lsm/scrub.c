@@ -14,10 +14,10 @@ enum {
 };
 
 struct scrub {
-    struct lsm       *lsm;
-    uint64_t          start_us, bytes; /* of this table */
-    struct lsm_table *table;
-    uint64_t          faults;
+    struct lsm          *lsm;
+    uint64_t             start_us, bytes; /* of this table */
+    struct lsm_table    *table;
+    struct version_file *file;
 };
 
 /* Sleeps until the bytes read so far are within the rate limit. */
@@ -45,7 +45,7 @@ static status note_fault(void *ctx, const struct table_fault *f)
 {
     struct scrub *s = ctx;
 
-    s->faults++;
+    atomic_store(&s->file->is_suspect, true);
     metric_add(&s->lsm->metrics.scrub_faults, 1);
     log_error(env_log(s->lsm->base.env), "a table is damaged",
               kv_str("file", lsm_table_file_path(s->table)), kv_u64("offset", f->offset),
@@ -61,6 +61,7 @@ static status walk(struct scrub *s, struct version_table *t)
 
     s->start_us = env_mono_us(s->lsm->base.env);
     s->bytes = 0;
+    s->file = t->file;
     if (st_ok(st))
         st = lsm_table_walk(s->table, &o);
     if (status_code(st) != ST_CORRUPT)

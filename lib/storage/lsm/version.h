@@ -35,6 +35,10 @@ struct version_file {
     uint64_t              cleared_meta;
     bool                  is_counted;
     bool                  is_surveyed;
+    /* damage.c */
+    _Atomic bool          is_suspect; /* a read has failed, on any thread */
+    unsigned              verifications;
+    struct damaged_table *damage; /* NULL: none is known */
     /* The results of the last history review, in entries. Except for `unburied`, the counts are set
      * only for a table with parts. */
     struct {

@@ -128,6 +128,7 @@ static status next_chunk(struct compaction *c, struct input *in, struct lsm_tabl
             learn_format(c->lsm, t);
             in->seal = lsm_table_seal(t);
             in->scan = lsm_table_scan_open(t, in->part);
+            lsm_skip_replaced_blocks(in->tables[in->next - 1]->file, in->scan);
         }
         TRY_RETURN(lsm_table_scan_next(in->scan, (uint32_t)KNOB(COMPACTION_READ_SIZE), out));
         if (KNOB_HIT(COMPACTION_READ_SIZE, out->count > 0))
@@ -441,6 +442,8 @@ static status compact(struct lsm *l, struct pick *p, uint64_t drops)
         st = merge_tables(c);
     if (st_ok(st))
         st = install(c);
+    if (status_code(st) == ST_CORRUPT)
+        lsm_suspect_inputs(l, p);
     if (!st_ok(st) &&
         !manifest_has_failed(l->manifest)) /* otherwise the edit may have taken effect */
         delete_outputs(c);
@@ -520,8 +523,6 @@ static void compaction_fiber(struct env *env, void *arg)
         metric_add(&l->base.metrics.compactions, 1);
     else if (status_code(st) != ST_CANCELLED && !l->is_closing) {
         metric_add(&l->base.metrics.compaction_failures, 1);
-        if (status_code(st) == ST_CORRUPT)
-            metric_add(&l->metrics.corrupt_reads, 1);
         if (status_code(st) == ST_DISK_FULL)
             lsm_start_trim(l);
         env_broadcast(env, &l->idle);

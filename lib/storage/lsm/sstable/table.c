@@ -57,6 +57,8 @@ static status note_damage(const struct lsm_table *t, status st)
 {
     if (status_code(st) != ST_CORRUPT)
         return st;
+    if (t->is_suspect != NULL)
+        atomic_store(t->is_suspect, true);
     if (t->metrics != NULL)
         metric_add(&t->metrics->corrupt_reads, 1);
     return concerns(t, st);
@@ -341,6 +343,7 @@ status lsm_table_open(struct env *env, const struct lsm_table_options *o, struct
     t->least = o->least;
     t->greatest = o->greatest;
     t->metrics = o->metrics;
+    t->is_suspect = o->is_suspect;
     list_init(&t->loads);
     env_cond_init(&t->loaded);
     TRY(st, file_handle_open(env, o->files, o->path, &t->file, &t->file_size), fail);

@@ -30,6 +30,7 @@ struct lsm_table_options {
     hlc_ts                  global_ts;   /* as in struct table_meta; 0: use the stored timestamps */
     slice               least, greatest; /* key bounds for error messages, borrowed; may be empty */
     struct lsm_metrics *metrics;         /* must outlive the table; may be NULL */
+    _Atomic bool       *is_suspect;      /* likewise; set when a read finds damage */
 };
 
 /* Opens the table and reads its footer, index root, range tombstones and properties. Errors include
@@ -103,6 +104,9 @@ struct lsm_table_scan;
 
 struct lsm_table_scan *lsm_table_scan_open(struct lsm_table *t, enum table_part part);
 void                   lsm_table_scan_close(struct lsm_table_scan *s);
+/* Omits the data and index blocks at these offsets, with everything below them. Copies the array.
+ * Call it at most once, before reading. */
+void lsm_table_scan_skip(struct lsm_table_scan *s, const uint64_t *offsets, size_t count);
 
 /* Raw bytes of the file, not yet verified or decoded. */
 struct lsm_table_chunk {

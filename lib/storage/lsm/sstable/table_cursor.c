@@ -1,5 +1,6 @@
 /* Iterates over a table: paths through its index, the cursor, and chunks for compactions. */
 #include "base/assert.h"
+#include "base/search.h"
 #include "storage/lsm/sstable/table_internal.h"
 
 /* ---- paths through the index ---- */
@@ -356,6 +357,8 @@ struct lsm_table_scan {
     struct path path;     /* down to level 1, at the next data block */
     uint64_t    read_end; /* the file has been read up to here */
     bool        begun;
+    uint64_t   *skipped; /* offsets of blocks */
+    size_t      skipped_count;
 };
 
 struct lsm_table_scan *lsm_table_scan_open(struct lsm_table *t, enum table_part part)
@@ -371,7 +374,16 @@ void lsm_table_scan_close(struct lsm_table_scan *s)
     if (s == NULL)
         return;
     path_deinit(&s->path);
+    heap_free(s->skipped);
     heap_free(s);
+}
+
+void lsm_table_scan_skip(struct lsm_table_scan *s, const uint64_t *offsets, size_t count)
+{
+    ASSERT(!s->begun && s->skipped == NULL);
+    s->skipped = heap_must_alloc(s->path.t->heap, count + 1, sizeof *offsets);
+    for (; s->skipped_count < count; s->skipped_count++)
+        s->skipped[s->skipped_count] = offsets[s->skipped_count];
 }
 
 void lsm_table_chunk_free(struct lsm_table_chunk *p)
@@ -379,6 +391,31 @@ void lsm_table_chunk_free(struct lsm_table_chunk *p)
     buf_deinit(&p->bytes);
     heap_free(p->blocks);
     p->blocks = NULL;
+}
+
+/* Moves to the next data block that is not skipped. Level 1 is invalid at the end. */
+static status advance(struct lsm_table_scan *s)
+{
+    struct path *p = &s->path;
+    unsigned     level = s->begun ? 1 : p->top;
+
+    (s->begun ? move : move_to_end)(p, level, false);
+    s->begun = true;
+    for (;;) {
+        const struct block_cursor *at = &p->levels[level].at;
+
+        if (!at->valid && level < p->top) {
+            move(p, ++level, false);
+        } else if (at->valid && u64s_contain(s->skipped, s->skipped_count,
+                                             block_child(at->block, at->pos).block.offset)) {
+            move(p, level, false);
+        } else if (at->valid && level > 1) {
+            TRY_RETURN(path_load(p, --level));
+            move_to_end(p, level, false);
+        } else {
+            return STATUS_OK;
+        }
+    }
 }
 
 /* Gets the next data block, and the offset of its first value block. */
@@ -404,8 +441,7 @@ static status collect(struct lsm_table_scan *s, uint32_t size, struct lsm_table_
     size_t capacity = 0;
 
     if (!s->begun)
-        TRY_RETURN(path_end(&s->path, 1, false));
-    s->begun = true;
+        TRY_RETURN(advance(s));
     while (s->path.levels[1].at.valid && s->read_end - p->offset < size) {
         struct block_handle h;
         uint64_t            from;
@@ -418,7 +454,7 @@ static status collect(struct lsm_table_scan *s, uint32_t size, struct lsm_table_
         HEAP_GROW(NULL, p->blocks, p->count, capacity);
         p->blocks[p->count++] = h;
         s->read_end = h.offset + h.size;
-        TRY_RETURN(path_step(&s->path, 1, false));
+        TRY_RETURN(advance(s));
     }
     return STATUS_OK;
 }

@@ -28,6 +28,7 @@ struct lsm_table {
     struct table_properties properties;  /* owns its keys */
     slice               least, greatest; /* from the properties; from the options while opening */
     struct lsm_metrics *metrics;         /* may be NULL */
+    _Atomic bool       *is_suspect;      /* likewise */
     size_t              readers;
     struct list         loads;        /* block reads in flight */
     struct env_cond     loaded;       /* signalled when one of them finishes */
