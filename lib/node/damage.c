@@ -2,11 +2,13 @@
 #include <unistd.h>
 
 #include "cluster/membership.h"
+#include "range/replica/replica_repair.h"
 #include "range/replica/store.h"
 #include "node/node_internal.h"
 
 enum {
     PASS_AGAIN_US = 1000 * 1000,
+    PASSES_MAX = 3,                        /* of one lease, each within that time of the last */
     DAMAGE_PATIENCE_US = 10 * 1000 * 1000, /* wait for nodes that could replace the store */
 };
 
@@ -42,7 +44,7 @@ uint64_t damage_count(const struct node *n)
 }
 
 /* Request a rebuild. Clients fail over to the other nodes, whose replicas are intact. Returns false
- * if there is no damage, or if the other nodes cannot do without this one. */
+ * if the store is sound or can repair itself, or if the other nodes cannot do without this one. */
 static bool request_rebuild(struct node *n)
 {
     status st;
@@ -50,7 +52,7 @@ static bool request_rebuild(struct node *n)
     if (n->is_damaged)
         return true;
     if (!n->is_started || n->store == NULL || n->options.on_damaged == NULL ||
-        (damage_count(n) == 0 && n->corrupt_us == 0) ||
+        (store_repair_damage(n->store) != STORE_BEYOND_REPAIR && n->corrupt_us == 0) ||
         !rebuild_is_safe(n->store, cluster_self(n->cluster)))
         return false;
     n->is_damaged = true; /* before any yield, so that it is reported only once */
@@ -86,12 +88,25 @@ void damage_on_store_stopped(void *ctx, status reason)
     n->options.on_store_stopped(n->options.on_store_stopped_ctx, reason);
 }
 
+static void report_repair(struct node *n)
+{
+    if (!n->is_started || n->store == NULL || n->is_damaged ||
+        n->is_repairing == (damage_count(n) > 0))
+        return;
+    n->is_repairing = !n->is_repairing;
+    events_add(cluster_events(n->cluster), n->is_repairing ? EVENT_PROBLEM : EVENT_RANGE_REPAIRED,
+               cluster_self(n->cluster), 0, "%s",
+               n->is_repairing ? "an SSTable is corrupt; check the disk"
+                               : "no corrupt SSTable is left");
+}
+
 /* A stopped store receives nothing from other nodes, because its clock has stopped too. So if the
  * others cannot do without this node, or appear not to, the store is reopened after a while. It can
  * serve until it hits the damage again, and the others may be back by then. There may be no
  * operator to restart it. */
 void damage_watch(struct node *n)
 {
+    report_repair(n);
     if (request_rebuild(n) || n->corrupt_us == 0 ||
         env_mono_us(n->env) - n->corrupt_us < DAMAGE_PATIENCE_US)
         return;
@@ -101,21 +116,24 @@ void damage_watch(struct node *n)
     n->options.on_damaged(n->options.on_store_stopped_ctx);
 }
 
-/* A store that cannot be replaced yet keeps voting, but transfers the range's lease to another
- * store. If the lease returns immediately, that store is damaged too, and the client gets the
+/* Until it is repaired or replaced, the store keeps voting, but transfers the range's lease to
+ * another store. If the lease keeps returning, the others are damaged too, and the client gets the
  * error. */
 bool damage_on_read(void *ctx, uint64_t range_id)
 {
     struct node *n = ctx;
+    unsigned     passes;
 
     if (request_rebuild(n))
         return true;
     if (!n->is_started || n->store == NULL || damage_count(n) == 0)
         return false;
-    if (n->passed_range == range_id && env_mono_us(n->env) < n->passed_us + PASS_AGAIN_US)
+    if (n->passed_range != range_id || env_mono_us(n->env) >= n->passed_us + PASS_AGAIN_US)
+        n->passes = 0;
+    passes = n->passes; /* concurrent readers count once */
+    if (passes == PASSES_MAX || !rebuild_pass_lease(n->store, n->rpc, n->cluster, range_id))
         return false;
-    if (!rebuild_pass_lease(n->store, n->rpc, n->cluster, range_id))
-        return false;
+    n->passes = passes + 1;
     n->passed_range = range_id;
     n->passed_us = env_mono_us(n->env);
     return true;

@@ -32,6 +32,8 @@ struct node {
     bool                 is_damaged;              /* and this was reported */
     uint64_t             corrupt_us;              /* when damage stopped the store; 0: it runs */
     uint64_t             passed_range, passed_us; /* the last lease transferred because of damage */
+    unsigned             passes;                  /* of that lease in quick succession */
+    bool                 is_repairing;            /* and this was reported */
     struct former        former;                  /* the node that it replaces; in `texts` */
     struct arena        *texts;
     struct fiber        *successor;           /* announces the replacement */
@@ -118,7 +120,7 @@ void             node_clock_watch(struct node *n);
 /* Save what a start with a damaged store would need. */
 void MAY_YIELD damage_note_peers(struct node *n);
 void MAY_YIELD damage_keep_state(struct node *n);
-/* How many times the engine has encountered damaged data. */
+/* How many times the engine has encountered damaged data since it was last sound. */
 uint64_t       damage_count(const struct node *n);
 /* Have a damaged store replaced or reopened, when that is due. */
 void MAY_YIELD damage_watch(struct node *n);

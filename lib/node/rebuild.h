@@ -1,6 +1,7 @@
-/* lib/node/rebuild.h: rebuilds a node whose store is damaged. The node rejoins its cluster as a new
- * node with an empty store, which the other nodes fill. The store cannot be repaired in place,
- * because a replica that has lost state must not vote. The damaged store is set aside, not deleted.
+/* lib/node/rebuild.h: rebuilds a node whose store is damaged beyond the repair of single replicas
+ * (range/replica/replica_repair.h). The node rejoins its cluster as a new node with an empty store,
+ * which the other nodes fill, because a replica that has lost its Raft state must not vote. The
+ * damaged store is set aside, not deleted.
  *
  * To make this possible, each node saves its id and the other nodes' addresses in the file "peers",
  * next to its data. */

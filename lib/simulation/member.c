@@ -152,6 +152,7 @@ static status start(struct member *m, struct env *env)
                    .cache_size = 64 << 10,
                    .table_size = 32 << 10,
                    .level_size = 64 << 10,
+                   .scrub_interval_us = m->s->o.faults & 1u << SIMULATION_ROT ? 2 * SECOND_US : 0,
                    .log_segment_size = 256 << 10},
         .sql_memory = (uint64_t)64 << 20,
         .connections_max = 50,

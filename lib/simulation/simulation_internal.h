@@ -26,6 +26,7 @@ struct member {
     bool                   is_refused;   /* by the cluster, or by the node: a new store is needed */
     bool                   is_corrupt;   /* a bit of the store was flipped */
     uint64_t               notice_us;    /* when an operator replaces that disk */
+    const char            *corrupt_path; /* the file, while is_corrupt */
     bool                   is_leaving;   /* its node is leaving; the machine then gets a new one */
     bool                   is_old;       /* an old copy of the store was put back */
     unsigned               old_starts;   /* starts refused since then */

@@ -320,6 +320,34 @@ static bool may_rot(const struct member *m, const char *path)
     return !is_last;
 }
 
+static bool has_file(const struct member *m, const char *wanted)
+{
+    const char *path;
+    uint64_t    size;
+
+    for (size_t i = 0; (path = sim_disk_file(m->machine, i, &size)) != NULL; i++) {
+        if (strcmp(path, wanted) == 0)
+            return true;
+    }
+    return false;
+}
+
+static bool is_table(const char *path)
+{
+    return store_file_kind(path + MIN(strlen(path), sizeof MEMBER_STORE), &(uint64_t){0}) ==
+           STORE_FILE_TABLE;
+}
+
+/* Such a store stays, so the final comparison of replicas checks the repair. */
+static bool has_repaired(const struct member *m)
+{
+    struct engine_stats stats;
+
+    engine_stats(node_engine(m->node), &stats);
+    return is_table(m->corrupt_path) && !has_file(m, m->corrupt_path) && stats.damage == 0 &&
+           !store_has_failed(node_store(m->node)) && !has_file(m, MEMBER_STORE "/damaged");
+}
+
 /* A node that is down or starting may already have a new store with replicas, and wiping its disk
  * would be a second loss. Which store it has is known only when its start has finished. */
 static void replace_flawed(struct sim *sim, void *arg)
@@ -328,30 +356,51 @@ static void replace_flawed(struct sim *sim, void *arg)
 
     if (!m->is_corrupt || sim_now_us(sim) < m->notice_us)
         return;
-    if (member_serves(m))
-        store_replace(m);
-    else
+    if (!member_serves(m)) {
         sim_after_us(sim, ROUND_US, replace_flawed, m);
+    } else if (has_repaired(m)) {
+        simulation_say(m->s, "%s has removed its corrupt table", member_name(m));
+        m->is_corrupt = false;
+    } else {
+        store_replace(m);
+    }
+}
+
+/* Tables are a small part of a simulated store, but most of a real one. So every other choice is
+ * the largest table. */
+static const char *choose_file(const struct member *m, uint64_t *size)
+{
+    size_t      files = 0, chosen = 0;
+    uint64_t    largest = 0;
+    const char *path;
+
+    for (; (path = sim_disk_file(m->machine, files, size)) != NULL; files++) {
+        if (is_table(path) && *size > largest) {
+            largest = *size;
+            chosen = files;
+        }
+    }
+    if (largest == 0 || sim_rand_below(m->s->sim, 2) == 0)
+        chosen = sim_rand_below(m->s->sim, files);
+    return sim_disk_file(m->machine, chosen, size);
 }
 
 void store_corrupt(struct simulation *s)
 {
     struct member *m = &s->members[sim_rand_below(s->sim, s->member_count)];
-    size_t         files = 0;
     uint64_t       size, offset;
     const char    *path;
 
     if (!may_lose_one(s) || !member_serves(m))
         return;
-    while (sim_disk_file(m->machine, files, &size) != NULL)
-        files++;
-    path = sim_disk_file(m->machine, sim_rand_below(s->sim, files), &size);
+    path = choose_file(m, &size);
     if (size == 0 || !may_rot(m, path))
         return;
     offset = sim_rand_below(s->sim, size);
     simulation_say(s, "a bit flips at %llu of %llu bytes of \"%s\" of %s",
                    (unsigned long long)offset, (unsigned long long)size, path, member_name(m));
     st_clear(sim_disk_flip(m->machine, path, offset, (int)sim_rand_below(s->sim, 8)));
+    m->corrupt_path = arena_strdup(s->arena, path);
     m->is_corrupt = s->had_corruption = true;
     m->notice_us = sim_now_us(s->sim) + sim_rand_below(s->sim, NOTICE_US);
     sim_after_us(s->sim, m->notice_us - sim_now_us(s->sim), replace_flawed, m);

@@ -250,10 +250,52 @@ papers() { on "$1" 'select count(*), sum(id), min(text), max(text) from papers' 
 # The new store is a new node. It need not be node 4: a request for an id that times out uses one up.
 newest() { cluster_file | jq '[.nodes[].id] | max'; }
 has_rejoined() { [ "$(newest)" -gt 3 ]; }
+has_repaired() { [[ $(curl -s "http://$(field_of "$1" http)/api/v1/events?limit=1000") == *'no corrupt SSTable is left'* ]]; }
+counter_of() { curl -s "http://$(field_of "$1" http)/metrics" | sed -n "s/^$2 //p"; }
 
-@test "corruption that a running node finds does not affect clients, and the other nodes rebuild its store automatically" {
+# A flush writes node 2's own keys and the rows to one table, so that damage at its beginning affects the whole store.
+mix_own_keys_with_rows() {
+    has_flushed() { [ "$(counter_of 2 storage_flush_bytes_total)" -gt 5000000 ]; }
+    has_compacted() { [ "$(counter_of 2 storage_compactions_running)" = 0 ]; }
+    until_true 30 linera-admin range lease 1 --to 1
+    for _ in 1 2 3 4 5; do on 1 "update papers set text = text || '!'" 15s; done
+    until_true 30 has_flushed
+    linera-cluster restart 2 --dir "$LINERA_CLUSTER" 3>&- # with an empty cache
+    until_true 60 has_compacted
+}
+
+@test "after one damaged block in the last level, at most ten of 100 ranges are copied, and clients notice nothing" {
     three_nodes_with_tables
     ask_node 1
+    local whole table copies
+    whole=$(papers 1)
+    for id in $(seq 200 200 19800); do until_true 30 linera-admin range split papers "$id" >/dev/null; done
+    [ "$(linera-admin range list --no-header | wc -l)" -ge 100 ]
+    linera-admin settings set range.pin_leases 1
+    linera-cluster kill 2 --dir "$LINERA_CLUSTER"
+    table=$(linera-dump manifest "$LINERA_CLUSTER/n2" -F ndjson | jq -s 'map(select(.level == 6)) | max_by(.size) | .number')
+    table=$(printf '%s/n2/%012d.sst' "$LINERA_CLUSTER" "$table")
+    printf damage | dd of="$table" bs=1 seek=3000000 conv=notrunc status=none
+    linera-cluster restart 2 --dir "$LINERA_CLUSTER" 3>&-
+    linera-admin settings set range.pin_leases 2
+    reads_until_repaired() {
+        [ "$(papers 2)" = "$whole" ] || touch "$BATS_TEST_TMPDIR/noticed"
+        has_repaired 2 && [ ! -e "$table" ]
+    }
+    until_true 60 reads_until_repaired
+    [ ! -e "$BATS_TEST_TMPDIR/noticed" ]
+    copies=$(counter_of 2 raft_snapshots_installed_total)
+    echo "$copies ranges were copied"
+    ((copies >= 1 && copies <= 10))
+    refute has_rejoined
+    refute finds table-damaged
+    linera-admin range check
+}
+
+@test "corruption of a running node's own keys does not affect clients, and the other nodes rebuild its store automatically" {
+    three_nodes_with_tables
+    ask_node 1
+    mix_own_keys_with_rows
     local whole urls
     whole=$(papers 1)
     urls=$(cluster_file | jq -r '[.nodes[].sql | "postgresql://postgres@\(.)/defaultdb"] | join(",")')
@@ -279,6 +321,7 @@ has_rejoined() { [ "$(newest)" -gt 3 ]; }
 @test "a node that is told to stop while it takes its damaged store down ends without a crash" {
     three_nodes_with_tables
     ask_node 1
+    mix_own_keys_with_rows
     local pid
     pid=$(field_of 2 pid)
     # A statement that is under way keeps the node from being down at once.
@@ -297,7 +340,7 @@ has_rejoined() { [ "$(newest)" -gt 3 ]; }
     refute grep 'assertion failed\|crashed' "$LINERA_CLUSTER/n2.log"
 }
 
-@test "corruption that only a compaction finds is repaired too, once no other node is missing" {
+@test "corruption that only a compaction finds is repaired too, even while another node is missing" {
     three_nodes_with_tables
     ask_node 1
     local whole
@@ -311,12 +354,12 @@ has_rejoined() { [ "$(newest)" -gt 3 ]; }
     compaction_fails() { grep -q 'a compaction failed' "$LINERA_CLUSTER/n2.log"; }
     until_true 20 compaction_fails
     whole=$(papers 1)
+    until_true 30 has_repaired 2
     linera-cluster restart 3 --dir "$LINERA_CLUSTER" 3>&-
-    until_true 20 has_rejoined
-    await_replicas
     until_true 15 finds_nothing
-    until_true 30 linera-admin range lease 1 --to "$(newest)"
-    [ "$(papers "$(newest)")" = "$whole" ]
+    until_true 30 linera-admin range lease 1 --to 2
+    [ "$(papers 2)" = "$whole" ]
+    refute has_rejoined
 }
 
 @test "a damaged store that nobody can replace yet lets the other one serve" {
@@ -338,9 +381,8 @@ has_rejoined() { [ "$(newest)" -gt 3 ]; }
     three_nodes_with_tables
     ask_node 2
     local whole
+    mix_own_keys_with_rows # and node 2 has not read the catalog from its own tables
     whole=$(papers 1)
-    until_true 30 linera-admin range lease 1 --to 1
-    linera-cluster restart 2 --dir "$LINERA_CLUSTER" 3>&- # it has not read the catalog from its own tables
     linera-cluster kill 3 --dir "$LINERA_CLUSTER"
     on 1 'create table later (k int)' 15s # node 3 lacks this entry, so that it cannot win against node 2
     for table in "$LINERA_CLUSTER"/n2/*.sst; do

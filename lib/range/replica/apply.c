@@ -470,6 +470,12 @@ static uint64_t next_index(const struct applier *a)
     return (a->count > 0 ? a->last : a->r->applied) + 1;
 }
 
+static bool may_apply(const struct replica *r, uint64_t index)
+{
+    return index < r->apply_end &&
+           (LIKELY(r->apply_limit == 0) || index <= r->apply_limit || r->role == RAFT_LEADER);
+}
+
 /* Apply entries that are no longer in memory. */
 static status apply_from_log(struct applier *a, uint64_t index)
 {
@@ -483,6 +489,8 @@ static status apply_from_log(struct applier *a, uint64_t index)
         st = raft_log_read(r->s->log, r->range_id, index, r->apply_end, KNOB(APPLY_BATCH_SIZE),
                            arena, &entries, &count);
     for (size_t i = 0; st_ok(st) && i < count && entries[i].index == next_index(a); i++) {
+        if (!may_apply(r, entries[i].index))
+            break;
         if (is_command(r, &entries[i]))
             st = apply_command(a, &entries[i]);
         else
@@ -545,7 +553,7 @@ void replica_want_apply(struct replica *r)
 
     /* A replica without a descriptor only votes: it has no state yet. */
     if (r->desc == NULL || s->applying_now == r || replica_is_halted(r) ||
-        !list_empty(&r->applying) || r->applied + 1 >= r->apply_end)
+        !list_empty(&r->applying) || !may_apply(r, r->applied + 1))
         return;
     list_push_back(&s->applying, &r->applying);
     env_signal(s->env, &s->apply_wake);
@@ -556,7 +564,7 @@ static status apply_all(struct applier *a)
     struct replica *r = a->r;
     status          st = STATUS_OK;
 
-    while (st_ok(st) && next_index(a) < r->apply_end && !replica_is_halted(r) && !r->s->is_closing)
+    while (st_ok(st) && may_apply(r, next_index(a)) && !replica_is_halted(r) && !r->s->is_closing)
         st = apply_next(a);
     return st_ok(st) ? finish_commands(a) : st;
 }

@@ -9,6 +9,8 @@
 
 #include "range/keys.h"
 #include "range/pb.h"
+#include "range/replica/replica_repair.h"
+#include "range/replica/snapshot_internal.h"
 #include "rpc/version.h"
 
 enum {
@@ -509,6 +511,8 @@ void store_take_notices(struct store *s, uint64_t node_id, const Kv__RaftMessage
 {
     for (size_t i = 0; i < m->n_asks; i++)
         answer_question(s, node_id, m->asks[i]);
+    for (size_t i = 0; i < m->n_repairs; i++)
+        repair_take_request(s, node_id, m->repairs[i]);
     for (size_t i = 0; i < m->n_fates; i++)
         merge_take_fate(s, m->fates[i]);
     for (size_t i = 0; i < m->n_removed; i++) {
@@ -549,6 +553,7 @@ void store_sweeper(struct env *env, void *store)
         if (!store_is_ending(s))
             st_clear(store_remove_orphans(s)); /* retried in the next iteration */
         snapshots_sweep(s);
+        (void)store_repair_damage(s);
         if (look % SWEEP_POLLS == 0)
             at = sweep(s, at, true);
     }

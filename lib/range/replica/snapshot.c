@@ -39,6 +39,7 @@ enum {
     PLACE_US = 1000 * 1000,        /* how long it waits for an overlapping replica to go away */
     SILENCE_US = 20 * 1000 * 1000, /* a snapshot whose sender is silent this long is dropped */
     DOWN_US = 3 * 1000 * 1000,     /* the same if its store sends no heartbeats either */
+    APPLY_US = 5 * 1000 * 1000,    /* how long a repair waits for the entries before its index */
     /* Release 0.1.0 keeps versions for 4 s at least; a second is left for the clocks. */
     OLD_RETENTION_US = 3 * 1000 * 1000,
 };
@@ -58,6 +59,7 @@ struct incoming {
     struct buf             end, meta_start, meta_end; /* of what it replaces */
     bool                   is_busy;                   /* a fiber works on it */
     bool                   resumes;
+    bool                   repairs; /* replica_repair.h */
 };
 
 #define INCOMING_OF(it) CONTAINER_OF(it, struct incoming, link)
@@ -193,10 +195,22 @@ static status answer_with(struct arena *arena, uint64_t id, ProtobufCMessage **a
     return STATUS_OK;
 }
 
+/* Let a replica that is being repaired apply its log up to `index`; 0: without a limit. */
+static void limit_applying(struct store *s, const struct incoming *i, uint64_t index)
+{
+    struct replica *r = store_replica(s, i->range_id);
+
+    if (!i->repairs || r == NULL || r->id != i->to)
+        return;
+    r->apply_limit = index;
+    replica_want_apply(r);
+}
+
 static void give_up(struct snapshots *n, struct incoming *i)
 {
     ASSERT(!i->is_busy);
     i->is_busy = true; /* closing yields */
+    limit_applying(n->s, i, 0);
     engine_builder_close(i->builder);
     engine_batch_deinit(&i->batch);
     buf_deinit(&i->thresholds);
@@ -211,14 +225,14 @@ static void give_up(struct snapshots *n, struct incoming *i)
 }
 
 /* A sender that may resume is waited for longer while it is unreachable, unless another snapshot
- * needs the turn. */
+ * needs the turn, or a repair keeps the replica from applying its log. */
 static bool is_abandoned(const struct snapshots *n, const struct incoming *i, bool is_turn_wanted)
 {
     uint64_t now_us = env_mono_us(n->s->env), silent_us = now_us - i->heard_us;
 
     if (i->is_busy)
         return false;
-    if (i->resumes && !is_turn_wanted)
+    if (i->resumes && !i->repairs && !is_turn_wanted)
         return silent_us >= RESUME_US + CALL_US ||
                MIN(silent_us, now_us - i->unreachable_us) >= SILENCE_US;
     return silent_us >= SILENCE_US || MIN(silent_us, store_silence_us(n->s, i->node_id)) >= DOWN_US;
@@ -329,6 +343,22 @@ static bool has_state(const struct store *s, const Kv__SnapshotBegin *m)
     return r != NULL && r->desc != NULL && m->log_first <= LOG_START_INDEX + 1;
 }
 
+/* The replica, if a repair snapshot may replace its data. */
+static struct replica *repairable(const struct store *s, uint64_t range_id, uint64_t id)
+{
+    struct replica *r = store_replica(s, range_id);
+
+    return r != NULL && r->id == id && r->wants_repair && r->state == REPLICA_MEMBER &&
+                   r->role != RAFT_LEADER
+               ? r
+               : NULL;
+}
+
+static status not_repairable(void)
+{
+    return status_new(ST_WRONG_STATE, "the replica cannot use this repair snapshot");
+}
+
 static status on_begin(void *ctx, const struct rpc_peer *from, const ProtobufCMessage *request,
                        struct arena *arena, ProtobufCMessage **answer)
 {
@@ -342,10 +372,12 @@ static status on_begin(void *ctx, const struct rpc_peer *from, const ProtobufCMe
         return status_new(ST_PROTOCOL_VIOLATION, "the descriptor of a range cannot be read");
     TRY_RETURN(store_await_old_replica(n->s, m->range_id, m->to));
     TRY_RETURN(await_place(n->s, &desc));
-    if (has_state(n->s, m))
+    if (!m->repairs && has_state(n->s, m))
         return answer_with(arena, 0, answer); /* a split has initialized it */
     TRY_RETURN(await_turn(n, m->range_id, from->node_id));
     TRY_RETURN(check_place(n->s, &desc, m->to));
+    if (m->repairs && repairable(n->s, m->range_id, m->to) == NULL)
+        return not_repairable();
     /* A retried call may reach the next incarnation of this store, and must not find its id in use
      * there. */
     if (m->resumes)
@@ -356,6 +388,7 @@ static status on_begin(void *ctx, const struct rpc_peer *from, const ProtobufCMe
                            .range_id = m->range_id,
                            .to = m->to,
                            .resumes = m->resumes,
+                           .repairs = m->repairs,
                            .heard_us = env_mono_us(n->s->env)};
     engine_batch_init(&i->batch, n->s->heap);
     buf_init(&i->thresholds, n->s->heap);
@@ -364,6 +397,8 @@ static status on_begin(void *ctx, const struct rpc_peer *from, const ProtobufCMe
     buf_init(&i->meta_end, n->s->heap);
     list_push_back(&n->incoming, &i->link);
     n->incoming_count++;
+    if (i->repairs) /* the sender has yet to choose the index */
+        limit_applying(n->s, i, store_replica(n->s, i->range_id)->applied);
     TRY_RETURN(answer_with(arena, i->id, answer));
     ((Kv__SnapshotAnswer *)*answer)->resumes = m->resumes;
     return STATUS_OK;
@@ -414,7 +449,7 @@ static void set_spans(struct store *s, struct incoming *i)
     const struct replica *r = store_replica(s, i->range_id);
     slice                 end = i->desc->end;
 
-    if (r != NULL && r->desc != NULL && span_ends_before(end, r->desc->end))
+    if (!i->repairs && r != NULL && r->desc != NULL && span_ends_before(end, r->desc->end))
         end = r->desc->end;
     buf_append_slice(&i->end, end);
     key_append_local(&i->meta_start, i->desc->start);
@@ -448,7 +483,9 @@ static status take_first(struct store *s, struct incoming *i, const Kv__Snapshot
     i->threshold = m->threshold;
     buf_set(&i->thresholds, pb_slice(m->thresholds));
     set_spans(s, i);
-    return STATUS_OK;
+    limit_applying(s, i, i->index);
+    return i->repairs && engine_applied(s->o.engine, i->range_id) > i->index ? not_repairable()
+                                                                             : STATUS_OK;
 }
 
 /* Whether the operation is within the span that the snapshot replaces. */
@@ -695,7 +732,7 @@ static status install_over(struct replica *r, struct incoming *i)
     if (s->events != NULL && s->events->clears != NULL)
         s->events->clears(s->events->ctx, i->desc->start, i->desc->end);
     TRY_RETURN(write_data(s, i));
-    st = adopt(r, i);
+    st = i->repairs ? STATUS_OK : adopt(r, i);
     if (st_ok(st))
         return STATUS_OK;
     store_fail(s, status_wrap(st, "could not install a snapshot"));
@@ -725,12 +762,51 @@ static status install_locked(struct store *s, struct incoming *i)
     return st;
 }
 
+static bool has_same_state(const struct replica *r, const struct incoming *i)
+{
+    return r->applied == i->index && r->desc->generation == i->desc->generation &&
+           slice_eq(r->desc->end, i->desc->end);
+}
+
+static status repair_locked(struct store *s, struct incoming *i)
+{
+    struct replica *r = repairable(s, i->range_id, i->to);
+    status          st;
+
+    if (r == NULL)
+        return not_repairable();
+    replica_halt(r, REPLICA_PAUSED);
+    st = has_same_state(r, i) ? install_over(r, i) : not_repairable();
+    r->version = ++s->versions; /* outdates damage reports that were made during the pause */
+    replica_resume(r);
+    TRY_RETURN(st);
+    ASSERT(has_same_state(r, i));
+    r->wants_repair = false;
+    metric_add(&s->metrics.snapshots_installed, 1);
+    metric_add(&s->metrics.repaired, 1);
+    log_info(env_log(s->env), "a damaged replica was repaired", kv_u64("range", i->range_id),
+             kv_u64("from_node", i->node_id));
+    return STATUS_OK;
+}
+
+static status await_index(struct store *s, const struct incoming *i)
+{
+    uint64_t              deadline_us = env_deadline(s->env, APPLY_US);
+    const struct replica *r;
+
+    while ((r = repairable(s, i->range_id, i->to)) != NULL && r->applied < i->index)
+        TRY_RETURN(env_wait(s->env, &s->idle, deadline_us));
+    return STATUS_OK;
+}
+
 static status install(struct store *s, struct incoming *i)
 {
     status st;
 
+    if (i->repairs)
+        TRY_RETURN(await_index(s, i));
     TRY_RETURN(env_mutex_lock(s->env, &s->snapshots->installing, 0));
-    st = install_locked(s, i);
+    st = i->repairs ? repair_locked(s, i) : install_locked(s, i);
     env_mutex_unlock(s->env, &s->snapshots->installing);
     return st;
 }

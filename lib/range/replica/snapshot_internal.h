@@ -25,7 +25,8 @@ struct snapshots {
     struct env_sem             sending;
     struct received_thresholds received;
     bool                       is_stopping;
-    struct eraser             *eraser; /* may be NULL */
+    struct eraser             *eraser;                         /* may be NULL */
+    bool                       is_repairing, is_beyond_repair; /* replica_repair.c */
 };
 
 /* Wait as long as the adaptive rate requires for `size` bytes. */
@@ -33,5 +34,9 @@ status MAY_YIELD snapshots_pace(struct snapshots *n, enum pace_direction directi
     MUST_CHECK;
 /* The current limit, in bytes/s. */
 uint64_t snapshots_rate(const struct snapshots *n);
+/* Like snapshot_send(), for a repair snapshot (replica_repair.h). */
+void     snapshot_send_repair(struct replica *r, uint64_t to);
+/* Handle a node's request for one. */
+void     repair_take_request(struct store *s, uint64_t node_id, const Kv__ReplicaNotice *n);
 
 #endif

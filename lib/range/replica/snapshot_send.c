@@ -54,7 +54,7 @@ struct outgoing {
     struct engine_batch     ops;
     uint64_t                paced_us; /* when a fixed rate allows the next chunk */
     unsigned                permits;  /* of `sending` */
-    bool                    resumes, is_distant;
+    bool                    resumes, is_distant, repairs;
 };
 
 /* The replica that started the snapshot, if it is still the leader. */
@@ -161,6 +161,7 @@ static status send_begin(struct outgoing *g)
     m.descriptor.data = (uint8_t *)desc.data;
     m.descriptor.len = desc.size;
     m.resumes = true;
+    m.repairs = g->repairs;
     st = call_once(g, RPC_SNAPSHOT_BEGIN, &m.base, &answer);
     buf_deinit(&desc);
     TRY_RETURN(st);
@@ -344,7 +345,9 @@ static void send_fiber(struct env *env, void *arg)
         r->snapshots--;
         r->resumable_snapshots -= g->is_distant;
         r->snapshot_bytes = 0;
-        if (!replica_is_halted(r)) {
+        if (g->repairs) {
+            r->repairs_id = 0;
+        } else if (!replica_is_halted(r)) {
             raft_snapshot_sent(r->raft, g->to, g->index, st_ok(st) && g->index > 0);
             replica_mark(r);
             store_schedule_ready(s);
@@ -361,7 +364,7 @@ static void send_fiber(struct env *env, void *arg)
     store_background_ended(s);
 }
 
-void snapshot_send(struct replica *r, uint64_t to)
+static void start(struct replica *r, uint64_t to, bool repairs)
 {
     struct outgoing *g = heap_must_alloc(r->s->heap, 1, sizeof *g);
     status           st;
@@ -370,11 +373,24 @@ void snapshot_send(struct replica *r, uint64_t to)
                            .range_id = r->range_id,
                            .from = r->id,
                            .to = to,
+                           .repairs = repairs,
                            .node_id = replica_node_of(r, to)};
     st = store_spawn(r->s, "snapshot sender", send_fiber, g);
+    if (st_ok(st) && repairs)
+        r->repairs_id = to;
     if (st_ok(st))
         r->snapshots++;
     else
         heap_free(g);
     st_clear(st);
+}
+
+void snapshot_send(struct replica *r, uint64_t to)
+{
+    start(r, to, false);
+}
+
+void snapshot_send_repair(struct replica *r, uint64_t to)
+{
+    start(r, to, true);
 }

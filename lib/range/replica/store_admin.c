@@ -676,7 +676,8 @@ static status begin_transfer(struct store *s, uint64_t range_id, uint64_t node_i
     *has_begun = to->replica_id == r->id;
     if (*has_begun)
         return STATUS_OK;
-    is_possible = r->change != CHANGE_MERGE && liveness_is_reachable(s->live, node_id);
+    is_possible = r->change != CHANGE_MERGE && r->repairs_id != to->replica_id &&
+                  liveness_is_reachable(s->live, node_id);
     *has_begun = is_possible && raft_transfer(r->raft, to->replica_id);
     replica_mark(r);
     store_schedule_ready(s);

@@ -127,6 +127,11 @@ struct replica {
     uint64_t mark, mark_bytes;    /* mark_bytes of log_bytes are up to index `mark` */
     uint64_t cut_at_index, cut_at_bytes;
 
+    /* replica_repair.h */
+    bool     wants_repair;
+    uint64_t apply_limit; /* a follower applies no later entry; 0: no limit */
+    uint64_t repairs_id;  /* the replica that this one sends a repair snapshot to; 0: none */
+
     struct replica_closed closed;
 
     /* Load. */
@@ -175,6 +180,7 @@ struct log_write {
     X(COUNTER, snapshot_bytes, "raft_snapshot_bytes_total", "Bytes of snapshots sent.")            \
     X(GAUGE, snapshot_rate, "raft_snapshot_rate_bytes",                                            \
       "Current limit on snapshot bytes a second.")                                                 \
+    X(COUNTER, repaired, "raft_replicas_repaired_total", "Damaged replicas copied again.")         \
     X(COUNTER, splits, "raft_splits_total", "Splits applied.")                                     \
     X(COUNTER, merges, "raft_merges_total", "Merges applied.")                                     \
     X(COUNTER, unfreezes, "raft_merges_abandoned_total", "Merges that were begun and abandoned.")  \
