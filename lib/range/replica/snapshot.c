@@ -56,6 +56,7 @@ struct incoming {
     uint64_t               unreachable_us; /* when the sender's node was last found silent */
     struct engine_batch    batch;          /* the operations, until there is a builder */
     struct engine_builder *builder;
+    bool                   needs_empty_span;          /* the builder clears no versions */
     struct buf             end, meta_start, meta_end; /* of what it replaces */
     bool                   is_busy;                   /* a fiber works on it */
     bool                   resumes;
@@ -505,17 +506,42 @@ static status build(struct engine_builder *b, const struct batch_op *op)
                                     : engine_builder_put_meta(b, op->key, op->value);
 }
 
-/* The builder starts with the operations of the batch. */
+/* False if that cannot be determined. */
+static bool is_empty(struct store *s, enum engine_iter_mode mode, slice start, slice end)
+{
+    struct engine_iter_options o = {.mode = mode, .start = start, .end = end, .ts = HLC_TS_MAX};
+    struct engine_iter        *it = NULL;
+    status                     st = engine_iter_open(s->o.engine, &o, &it);
+    bool                       has_none;
+
+    if (st_ok(st))
+        st = engine_iter_first(it);
+    has_none = st_ok(st) && !it->valid;
+    engine_iter_close(it);
+    st_clear(st);
+    return has_none;
+}
+
+static bool has_no_versions(struct store *s, const struct incoming *i)
+{
+    return is_empty(s, ENGINE_ITER_VERSIONS, i->desc->start, buf_slice(&i->end));
+}
+
+/* The builder starts with the operations of the batch. A new replica usually needs no range
+ * tombstone, which would make a compaction rewrite each of its tables. */
 static status open_builder(struct store *s, struct incoming *i)
 {
-    struct engine_builder_options o = {.replaces = true,
-                                       .start = i->desc->start,
-                                       .end = buf_slice(&i->end),
-                                       .replaces_meta = true,
-                                       .meta_start = buf_slice(&i->meta_start),
-                                       .meta_end = buf_slice(&i->meta_end)};
-    struct batch_op               op;
+    struct engine_builder_options o = {
+        .replaces = store_replica_in(s, i->desc->start, buf_slice(&i->end), NULL) != NULL ||
+                    !has_no_versions(s, i),
+        .start = i->desc->start,
+        .end = buf_slice(&i->end),
+        .replaces_meta = true,
+        .meta_start = buf_slice(&i->meta_start),
+        .meta_end = buf_slice(&i->meta_end)};
+    struct batch_op op;
 
+    i->needs_empty_span = !o.replaces;
     TRY_RETURN(engine_builder_open(s->o.engine, &o, &i->builder));
     for (slice ops = engine_batch_encoded(&i->batch); batch_take_op(&ops, &op);)
         TRY_RETURN(build(i->builder, &op));
@@ -648,28 +674,12 @@ static status adopt(struct replica *r, const struct incoming *i)
     return STATUS_OK;
 }
 
-/* False if that cannot be determined. */
-static bool is_empty(struct store *s, enum engine_iter_mode mode, slice start, slice end)
-{
-    struct engine_iter_options o = {.mode = mode, .start = start, .end = end, .ts = HLC_TS_MAX};
-    struct engine_iter        *it = NULL;
-    status                     st = engine_iter_open(s->o.engine, &o, &it);
-    bool                       has_none;
-
-    if (st_ok(st))
-        st = engine_iter_first(it);
-    has_none = st_ok(st) && !it->valid;
-    engine_iter_close(it);
-    st_clear(st);
-    return has_none;
-}
-
 /* Whether the snapshot replaces nothing, so that a commit can install it. */
 static bool may_commit(struct store *s, const struct incoming *i)
 {
     return !s->is_low_on_space && engine_applied(s->o.engine, i->range_id) == 0 &&
            is_empty(s, ENGINE_ITER_META, buf_slice(&i->meta_start), buf_slice(&i->meta_end)) &&
-           is_empty(s, ENGINE_ITER_VERSIONS, i->desc->start, buf_slice(&i->end));
+           has_no_versions(s, i);
 }
 
 /* A read at the present time needs only the newest versions, whatever the sender's clock was. */
@@ -725,6 +735,8 @@ static status install_over(struct replica *r, struct incoming *i)
     TRY_RETURN(store_check_running(s));
     TRY_RETURN(pause_covered(r, i));
     TRY_RETURN(store_settle_bounds(s));
+    if (i->needs_empty_span && !has_no_versions(s, i))
+        return status_new(ST_WRONG_STATE, "the span of a snapshot is no longer empty");
     TRY_RETURN(condemn_covered(s, i->desc));
     if (i->builder == NULL && !may_commit(s, i))
         TRY_RETURN(open_builder(s, i));

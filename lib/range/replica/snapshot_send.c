@@ -50,8 +50,10 @@ struct outgoing {
     struct range_desc      *desc;
     Kv__SnapshotState      *first; /* for the first chunk */
     struct erase_filter     filter;
-    struct buf              thresholds; /* of `first` */
-    struct engine_batch     ops;
+    struct buf              thresholds;  /* of `first` */
+    struct engine_batch     ops, chunk;  /* being read, and being sent */
+    struct fiber           *chunk_fiber; /* NULL: none is left to join */
+    status                  chunk_status;
     uint64_t                paced_us; /* when a fixed rate allows the next chunk */
     unsigned                permits;  /* of `sending` */
     bool                    resumes, is_distant, repairs;
@@ -210,7 +212,7 @@ static status take_state(struct outgoing *g, Kv__SnapshotState *first, struct bu
 static status send_chunk(struct outgoing *g)
 {
     Kv__SnapshotChunk m = KV__SNAPSHOT_CHUNK__INIT;
-    slice             ops = engine_batch_encoded(&g->ops);
+    slice             ops = engine_batch_encoded(&g->chunk);
     uint64_t          now_us = env_mono_us(g->s->env);
     struct replica   *r = leader_of(g);
 
@@ -226,12 +228,43 @@ static status send_chunk(struct outgoing *g)
     TRY_RETURN(call(g, RPC_SNAPSHOT_CHUNK, &m.base));
     g->first = NULL;
     metric_add(&g->s->metrics.snapshot_bytes, ops.size);
-    engine_batch_reset(&g->ops);
+    engine_batch_reset(&g->chunk);
     if (!g->s->snapshots->has_fixed_rate)
         return snapshots_pace(g->s->snapshots, PACE_SEND, ops.size);
     g->paced_us = MAX(g->paced_us, now_us) + ops.size * 1000000 / g->s->o.snapshot_rate;
     now_us = env_mono_us(g->s->env);
     return g->paced_us > now_us + 1000 ? env_sleep_us(g->s->env, g->paced_us - now_us) : STATUS_OK;
+}
+
+static void chunk_main(struct env *env, void *outgoing)
+{
+    struct outgoing *g = outgoing;
+
+    (void)env;
+    g->chunk_status = send_chunk(g);
+}
+
+static status await_chunk(struct outgoing *g)
+{
+    if (g->chunk_fiber == NULL)
+        return STATUS_OK;
+    fiber_join(g->chunk_fiber);
+    g->chunk_fiber = NULL;
+    return g->chunk_status;
+}
+
+/* Send the operations in another fiber, so that the next ones are read meanwhile. */
+static status begin_chunk(struct outgoing *g)
+{
+    struct engine_batch full = g->ops;
+
+    TRY_RETURN(await_chunk(g));
+    g->ops = g->chunk;
+    g->chunk = full;
+    TRY_RETURN(env_spawn(g->s->env, "snapshot chunk", chunk_main, g, &g->chunk_fiber));
+    env_yield(g->s->env); /* lets it make the call, */
+    env_yield(g->s->env); /* and lets the connection write it */
+    return STATUS_OK;
 }
 
 static status add_entry(struct engine_batch *b, enum engine_iter_mode mode,
@@ -258,7 +291,7 @@ static status send_span(struct outgoing *g, enum engine_iter_mode mode, slice st
             env_yield(g->s->env);
         if (st_ok(st) && KNOB_REACHED(engine_batch_size(&g->ops), SNAPSHOT_CHUNK_SIZE) &&
             engine_batch_size(&g->ops) >= chunk_size(g))
-            st = send_chunk(g);
+            st = begin_chunk(g);
         if (st_ok(st))
             st = engine_iter_next(it);
     }
@@ -283,7 +316,11 @@ static status send_all(struct outgoing *g)
     if (st_ok(st))
         st = send_span(g, ENGINE_ITER_VERSIONS, d->start, d->end);
     if (st_ok(st))
-        st = send_chunk(g);
+        st = begin_chunk(g);
+    if (st_ok(st))
+        st = await_chunk(g);
+    else
+        st_clear(await_chunk(g));
     TRY_RETURN(st);
     m.snapshot_id = g->id;
     m.chunks = g->chunks;
@@ -334,6 +371,7 @@ static void send_fiber(struct env *env, void *arg)
 
     take_slot(g);
     engine_batch_init(&g->ops, s->heap);
+    engine_batch_init(&g->chunk, s->heap);
     g->arena = arena_new(s->heap, NULL);
     st = send_state(g);
     leave_slot(g);
@@ -358,6 +396,7 @@ static void send_fiber(struct env *env, void *arg)
     st_clear(st);
     buf_deinit(&g->thresholds);
     engine_batch_deinit(&g->ops);
+    engine_batch_deinit(&g->chunk);
     arena_free(g->arena);
     heap_free(g->desc);
     heap_free(g);

@@ -7,13 +7,15 @@
  * output could overlap the new tables. */
 #include "base/assert.h"
 #include "base/log.h"
+#include "env/request.h"
 #include "storage/ingest_internal.h"
 #include "storage/lsm/lsm_internal.h"
 #include "storage/lsm/sstable/table_writer.h"
 
 enum {
     OUTPUT_SIZE = 1 << 20,
-    TRIES = 8, /* attempts before commits are blocked for the flush too */
+    OUTPUTS_MIN = 4, /* per table */
+    TRIES = 8,       /* attempts before commits are blocked for the flush too */
     CLEARS_MAX = 2,
 };
 
@@ -29,6 +31,10 @@ struct lsm_builder {
     uint64_t              table_size;
     struct lsm_ingestion  ingestion;   /* the finished tables, by key */
     bool                  is_finished; /* the last table is finished */
+    /* Output that is being written while the next is built. */
+    struct buf            behind;      /* from malloc */
+    struct fiber         *write_fiber; /* NULL: none is left to join */
+    status                write_status;
 };
 
 static struct lsm_builder *builder_of(struct engine_builder *b)
@@ -41,6 +47,7 @@ static struct lsm_builder *builder_of(struct engine_builder *b)
 static void free_writer(struct heap_foreign *f)
 {
     table_writer_free(CONTAINER_OF(f, struct lsm_builder, foreign)->writer);
+    buf_deinit(&CONTAINER_OF(f, struct lsm_builder, foreign)->behind);
 }
 
 static status begin_table(struct lsm_builder *b)
@@ -69,8 +76,37 @@ static void add_clears(struct lsm_builder *b, slice cut)
     }
 }
 
+static void write_main(struct env *env, void *builder)
+{
+    struct lsm_builder *b = builder;
+
+    (void)env;
+    b->write_status = table_file_write(&b->file, &b->behind);
+}
+
+static status await_write(struct lsm_builder *b)
+{
+    if (b->write_fiber != NULL)
+        fiber_join(b->write_fiber);
+    b->write_fiber = NULL;
+    return st_ok(b->write_status) ? STATUS_OK : status_copy(b->write_status);
+}
+
+static status write_behind(struct lsm_builder *b)
+{
+    struct buf full = *table_writer_output(b->writer);
+
+    TRY_RETURN(await_write(b));
+    TRY_RETURN(env_spawn_service(b->lsm->base.env, "table write", write_main, b, &b->write_fiber));
+    *table_writer_output(b->writer) = b->behind;
+    b->behind = full;
+    env_yield(b->lsm->base.env); /* lets the write start */
+    return STATUS_OK;
+}
+
 static status write_output(struct lsm_builder *b)
 {
+    TRY_RETURN(await_write(b));
     return table_file_write(&b->file, table_writer_output(b->writer));
 }
 
@@ -143,7 +179,10 @@ static status add(struct engine_builder *base, const struct builder_entry *entry
         TRY_RETURN(end_meta_keys(b));
     TRY_RETURN(ensure_table(b, e.key));
     table_writer_add(b->writer, &e);
-    return table_writer_output(b->writer)->size < OUTPUT_SIZE ? STATUS_OK : write_output(b);
+    if (table_writer_output(b->writer)->size <=
+        MIN((uint64_t)OUTPUT_SIZE, b->table_size / OUTPUTS_MIN))
+        return STATUS_OK;
+    return write_behind(b);
 }
 
 /* Finishes the last table, which may have only range tombstones, and syncs the directory. */
@@ -468,6 +507,8 @@ static void close(struct engine_builder *base)
 {
     struct lsm_builder *b = builder_of(base);
 
+    st_clear(await_write(b));
+    st_clear(b->write_status);
     table_file_abandon(&b->file);
     heap_foreign_close(&b->foreign);
     for (size_t i = 0; i < b->ingestion.table_count; i++) {

@@ -81,6 +81,7 @@ static void adaptive_and_fixed(void **state)
         us = await_copies(&x);
         rate = bytes_sent(&x) * SECOND_US / us;
         assert_int_equal(x.concurrent_max, is_fixed ? 1 : 4);
+        assert_true(metric_get(&engine_metrics(x.c.nodes[2].engine)->compaction_bytes) < MIB);
         assert_true(is_fixed ? rate <= MIB : rate > 2 * MIB);
         stores_close(&x.c);
     }
