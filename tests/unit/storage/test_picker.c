@@ -833,9 +833,22 @@ static void ingest_levels(void **state)
     store_deinit(&s);
 }
 
+static void table_sizes(void **state)
+{
+    struct picker p;
+
+    (void)state;
+    picker_init(&p, NULL, &(struct picker_options){0});
+    assert_int_equal(picker_table_size(&p, UINT64_C(15) << 30), 32 << 20);
+    assert_int_equal(picker_table_size(&p, UINT64_C(16) << 30), 64 << 20);
+    assert_int_equal(picker_table_size(&p, UINT64_C(1) << 40), 128 << 20);
+    picker_deinit(&p);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        T("large levels get larger tables, up to a limit", table_sizes),
         T("levels meet their targets, and a uniform fill is written less than 12 times",
           uniform_fill),
         T("a load in order is written once", ordered_fill),

@@ -4,6 +4,7 @@
 #include "env/sim/sim.h"
 #include "storage/wal/raft_log.h"
 #include "tests/unit/env/sim_crashes.h"
+#include "tests/unit/env/sim_fixture.h"
 #include "tests/unit/storage/raft_log_fixture.h"
 
 enum { QUIET = 300, HOT_WRITES = 1500, QUIET_ENTRIES = 3 };
@@ -265,9 +266,71 @@ static void crowd_of_writers(void **state)
     }
 }
 
+enum { MANY = 100000, RANGES_PER_WRITE = 1000 };
+
+static status count_entry(void *count, uint64_t range_id, const struct raft_entry *e)
+{
+    (void)range_id, (void)e;
+    ++*(uint64_t *)count;
+    return STATUS_OK;
+}
+
+/* Nothing is cached. Overwritten entries of one range make the log relocate all others. */
+static void many_ranges_main(struct env *env, void *node)
+{
+    static const char     filler[256 << 10];
+    struct engine_options o = {
+        .type = ENGINE_LSM, .path = "store", .log_segment_size = 1 << 20, .raft_cache_size = 1};
+    struct raft_log_stats stats = {0};
+    struct engine        *e;
+    struct raft_batch     b;
+    uint64_t              replayed = 0;
+
+    assert_st_ok(engine_open(env, &o, &e));
+    raft_batch_init(&b, NULL);
+    for (uint64_t id = 1; id <= MANY; id++) {
+        assert_st_ok(raft_batch_append(&b, id, &(struct raft_entry){.index = 1, .term = 1}));
+        raft_batch_set_hard_state(&b, id, &(struct raft_hard_state){.term = 1, .commit = 1});
+        if (id % RANGES_PER_WRITE == 0) {
+            assert_st_ok(raft_log_write(engine_raft_log(e), &b, true));
+            raft_batch_reset(&b);
+        }
+    }
+    for (uint64_t term = 1; stats.moved_size < 16 * MANY; term++) {
+        struct raft_entry large = {
+            .index = 1, .term = term, .data = slice_make(filler, sizeof filler)};
+
+        assert_true(term < 1000);
+        assert_st_ok(raft_batch_append(&b, MANY + 1, &large));
+        assert_st_ok(raft_log_write(engine_raft_log(e), &b, true));
+        raft_batch_reset(&b);
+        assert_st_ok(env_sleep_us(env, 100000));
+        raft_log_stats(engine_raft_log(e), &stats);
+    }
+    raft_batch_deinit(&b);
+    engine_close(e);
+    assert_st_ok(engine_open(env, &o, &e));
+    assert_st_ok(raft_log_replay(engine_raft_log(e), count_entry, &replayed));
+    assert_int_equal(replayed, MANY);
+    print_message("%u file operations\n", (unsigned)sim_io_count(node));
+    assert_true(sim_io_count(node) < MANY / 10);
+    engine_close(e);
+}
+
+static void many_ranges(void **state)
+{
+    struct sim      *sim = sim_new(test_seed(1), NULL);
+    struct sim_node *node = sim_add_node(sim, "a", sim_idle_main, NULL);
+
+    (void)state;
+    sim_do(sim, node, many_ranges_main, node);
+    sim_free(sim);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        T("100,000 ranges are relocated and replayed without a read for each", many_ranges),
         T("quiet ranges keep no segments and lose nothing with them", quiet_ranges),
         T("restarts leave no pile of segments", restarts),
         T("what many fibers write at once is whole, and there once acknowledged", crowd_of_writers),

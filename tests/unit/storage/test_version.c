@@ -441,9 +441,41 @@ static void thresholds(void **state)
     }
 }
 
+static void add_one(struct version_set *s, uint32_t level, slice key)
+{
+    struct manifest_edit e;
+
+    manifest_edit_init(&e, NULL);
+    manifest_edit_add(&e, &(struct table_meta){.number = version_set_new_number(s),
+                                               .level = level,
+                                               .least = key,
+                                               .greatest = key});
+    assert_st_ok(version_set_check_edit(s, &e));
+    version_set_apply(s, &e);
+    manifest_edit_deinit(&e);
+}
+
+static void shared_levels(void **state)
+{
+    struct version_set s;
+    struct version    *pinned;
+
+    (void)state;
+    version_set_init(&s, NULL, NULL, NULL);
+    add_one(&s, 6, SLICE_LIT("\1b"));
+    add_one(&s, 5, SLICE_LIT("\1b"));
+    pinned = version_ref(s.current);
+    add_one(&s, 5, SLICE_LIT("\1a"));
+    assert_ptr_equal(s.current->levels[6].tables, pinned->levels[6].tables);
+    assert_ptr_equal(s.current->levels[5].tables[1], pinned->levels[5].tables[0]);
+    version_unref(pinned);
+    version_set_deinit(&s, NULL);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        T("versions share the levels that an edit does not change", shared_levels),
         T("look-ups agree with a scan, and files go with their last version", random_edits),
         T("a dumped state makes the same set again", dumped),
         T("an edit that does not fit is refused", refused_edits),
