@@ -18,21 +18,45 @@ void store_set_snapshot_rate(struct store *s, uint64_t bytes_per_s)
 {
     ASSERT(bytes_per_s > 0);
     s->o.snapshot_rate = bytes_per_s;
+    s->snapshots->has_fixed_rate = true;
+}
+
+void store_adapt_snapshot_rate(struct store *s, uint64_t rate_min)
+{
+    store_set_snapshot_rate(s, rate_min);
+    s->snapshots->has_fixed_rate = false;
+}
+
+uint64_t snapshots_rate(const struct snapshots *n)
+{
+    return n->s->o.snapshot_rate + (n->has_fixed_rate ? 0 : n->pace.extra);
+}
+
+status snapshots_pace(struct snapshots *n, enum pace_direction direction, size_t size)
+{
+    struct store *s = n->s;
+    uint64_t      us =
+        snapshot_pace_take(&n->pace, direction, size, s->o.snapshot_rate, env_mono_us(s->env));
+
+    return us > 0 ? env_sleep_us(s->env, us) : STATUS_OK;
 }
 
 struct outgoing {
     struct store           *s;
     uint64_t                range_id, from, to, node_id;
     struct arena           *arena; /* of one call */
-    uint64_t                id, chunks, index;
+    uint64_t                id, chunks, bytes, index;
     struct engine_snapshot *state;
     struct range_desc      *desc;
     Kv__SnapshotState      *first; /* for the first chunk */
     struct erase_filter     filter;
-    struct buf              thresholds; /* of `first` */
-    struct engine_batch     ops;
-    uint64_t                paced_us;          /* when the rate limit allows the next chunk */
-    bool                    resumes, has_slot; /* has_slot: of `sending` */
+    struct buf              thresholds;  /* of `first` */
+    struct engine_batch     ops, chunk;  /* being read, and being sent */
+    struct fiber           *chunk_fiber; /* NULL: none is left to join */
+    status                  chunk_status;
+    uint64_t                paced_us; /* when a fixed rate allows the next chunk */
+    unsigned                permits;  /* of `sending` */
+    bool                    resumes, is_distant, repairs;
 };
 
 /* The replica that started the snapshot, if it is still the leader. */
@@ -49,20 +73,24 @@ static status no_longer(void)
     return status_new(ST_WRONG_STATE, "this replica is no longer the leader");
 }
 
+/* A fixed rate applies to each snapshot, so fewer of them may run. */
 static void take_slot(struct outgoing *g)
 {
-    status st =
-        g->has_slot ? STATUS_OK : env_sem_acquire(g->s->env, &g->s->snapshots->sending, 1, 0);
+    struct snapshots *n = g->s->snapshots;
+    status            st;
 
+    if (g->permits > 0)
+        return;
+    g->permits = n->has_fixed_rate ? OUTGOING_MAX / OUTGOING_AT_FIXED_RATE : 1;
+    st = env_sem_acquire(g->s->env, &n->sending, g->permits, 0);
     ASSERT(st_ok(st));
-    g->has_slot = true;
 }
 
 static void leave_slot(struct outgoing *g)
 {
-    if (g->has_slot)
-        env_sem_release(g->s->env, &g->s->snapshots->sending, 1);
-    g->has_slot = false;
+    if (g->permits > 0)
+        env_sem_release(g->s->env, &g->s->snapshots->sending, g->permits);
+    g->permits = 0;
 }
 
 static status call_once(struct outgoing *g, enum rpc_method method, const ProtobufCMessage *request,
@@ -110,7 +138,8 @@ static status call(struct outgoing *g, enum rpc_method method, const ProtobufCMe
  * trip. */
 static size_t chunk_size(const struct outgoing *g)
 {
-    uint64_t size = g->s->o.snapshot_rate / 1000 * rpc_distance_us(g->s->o.rpc, g->node_id) / 1000;
+    uint64_t size =
+        snapshots_rate(g->s->snapshots) / 1000 * rpc_distance_us(g->s->o.rpc, g->node_id) / 1000;
 
     return MAX(MIN(size, (uint64_t)DISTANT_CHUNK_MAX), (uint64_t)KNOB(SNAPSHOT_CHUNK_SIZE));
 }
@@ -133,14 +162,16 @@ static status send_begin(struct outgoing *g)
     m.log_first = raft_log_first(g->s->log, g->range_id);
     m.descriptor.data = (uint8_t *)desc.data;
     m.descriptor.len = desc.size;
-    m.resumes = rpc_distance_us(g->s->o.rpc, g->node_id) > 0;
+    m.resumes = true;
+    m.repairs = g->repairs;
     st = call_once(g, RPC_SNAPSHOT_BEGIN, &m.base, &answer);
     buf_deinit(&desc);
     TRY_RETURN(st);
     g->id = answer->snapshot_id;
     r = leader_of(g);
     g->resumes = answer->resumes && r != NULL;
-    if (g->resumes)
+    g->is_distant = g->resumes && rpc_distance_us(g->s->o.rpc, g->node_id) > 0;
+    if (g->is_distant)
         r->resumable_snapshots++;
     return STATUS_OK;
 }
@@ -181,12 +212,14 @@ static status take_state(struct outgoing *g, Kv__SnapshotState *first, struct bu
 static status send_chunk(struct outgoing *g)
 {
     Kv__SnapshotChunk m = KV__SNAPSHOT_CHUNK__INIT;
-    slice             ops = engine_batch_encoded(&g->ops);
+    slice             ops = engine_batch_encoded(&g->chunk);
     uint64_t          now_us = env_mono_us(g->s->env);
+    struct replica   *r = leader_of(g);
 
-    if (leader_of(g) == NULL)
+    if (r == NULL)
         return no_longer();
-    g->paced_us = MAX(g->paced_us, now_us) + ops.size * 1000000 / g->s->o.snapshot_rate;
+    r->snapshot_bytes = g->bytes;
+    g->bytes += ops.size;
     m.snapshot_id = g->id;
     m.number = ++g->chunks;
     m.state = g->first;
@@ -195,9 +228,43 @@ static status send_chunk(struct outgoing *g)
     TRY_RETURN(call(g, RPC_SNAPSHOT_CHUNK, &m.base));
     g->first = NULL;
     metric_add(&g->s->metrics.snapshot_bytes, ops.size);
-    engine_batch_reset(&g->ops);
+    engine_batch_reset(&g->chunk);
+    if (!g->s->snapshots->has_fixed_rate)
+        return snapshots_pace(g->s->snapshots, PACE_SEND, ops.size);
+    g->paced_us = MAX(g->paced_us, now_us) + ops.size * 1000000 / g->s->o.snapshot_rate;
     now_us = env_mono_us(g->s->env);
     return g->paced_us > now_us + 1000 ? env_sleep_us(g->s->env, g->paced_us - now_us) : STATUS_OK;
+}
+
+static void chunk_main(struct env *env, void *outgoing)
+{
+    struct outgoing *g = outgoing;
+
+    (void)env;
+    g->chunk_status = send_chunk(g);
+}
+
+static status await_chunk(struct outgoing *g)
+{
+    if (g->chunk_fiber == NULL)
+        return STATUS_OK;
+    fiber_join(g->chunk_fiber);
+    g->chunk_fiber = NULL;
+    return g->chunk_status;
+}
+
+/* Send the operations in another fiber, so that the next ones are read meanwhile. */
+static status begin_chunk(struct outgoing *g)
+{
+    struct engine_batch full = g->ops;
+
+    TRY_RETURN(await_chunk(g));
+    g->ops = g->chunk;
+    g->chunk = full;
+    TRY_RETURN(env_spawn(g->s->env, "snapshot chunk", chunk_main, g, &g->chunk_fiber));
+    env_yield(g->s->env); /* lets it make the call, */
+    env_yield(g->s->env); /* and lets the connection write it */
+    return STATUS_OK;
 }
 
 static status add_entry(struct engine_batch *b, enum engine_iter_mode mode,
@@ -224,7 +291,7 @@ static status send_span(struct outgoing *g, enum engine_iter_mode mode, slice st
             env_yield(g->s->env);
         if (st_ok(st) && KNOB_REACHED(engine_batch_size(&g->ops), SNAPSHOT_CHUNK_SIZE) &&
             engine_batch_size(&g->ops) >= chunk_size(g))
-            st = send_chunk(g);
+            st = begin_chunk(g);
         if (st_ok(st))
             st = engine_iter_next(it);
     }
@@ -249,7 +316,11 @@ static status send_all(struct outgoing *g)
     if (st_ok(st))
         st = send_span(g, ENGINE_ITER_VERSIONS, d->start, d->end);
     if (st_ok(st))
-        st = send_chunk(g);
+        st = begin_chunk(g);
+    if (st_ok(st))
+        st = await_chunk(g);
+    else
+        st_clear(await_chunk(g));
     TRY_RETURN(st);
     m.snapshot_id = g->id;
     m.chunks = g->chunks;
@@ -300,6 +371,7 @@ static void send_fiber(struct env *env, void *arg)
 
     take_slot(g);
     engine_batch_init(&g->ops, s->heap);
+    engine_batch_init(&g->chunk, s->heap);
     g->arena = arena_new(s->heap, NULL);
     st = send_state(g);
     leave_slot(g);
@@ -309,8 +381,11 @@ static void send_fiber(struct env *env, void *arg)
     r = store_replica(s, g->range_id);
     if (r != NULL && r->id == g->from) {
         r->snapshots--;
-        r->resumable_snapshots -= g->resumes;
-        if (!replica_is_halted(r)) {
+        r->resumable_snapshots -= g->is_distant;
+        r->snapshot_bytes = 0;
+        if (g->repairs) {
+            r->repairs_id = 0;
+        } else if (!replica_is_halted(r)) {
             raft_snapshot_sent(r->raft, g->to, g->index, st_ok(st) && g->index > 0);
             replica_mark(r);
             store_schedule_ready(s);
@@ -321,13 +396,14 @@ static void send_fiber(struct env *env, void *arg)
     st_clear(st);
     buf_deinit(&g->thresholds);
     engine_batch_deinit(&g->ops);
+    engine_batch_deinit(&g->chunk);
     arena_free(g->arena);
     heap_free(g->desc);
     heap_free(g);
     store_background_ended(s);
 }
 
-void snapshot_send(struct replica *r, uint64_t to)
+static void start(struct replica *r, uint64_t to, bool repairs)
 {
     struct outgoing *g = heap_must_alloc(r->s->heap, 1, sizeof *g);
     status           st;
@@ -336,11 +412,24 @@ void snapshot_send(struct replica *r, uint64_t to)
                            .range_id = r->range_id,
                            .from = r->id,
                            .to = to,
+                           .repairs = repairs,
                            .node_id = replica_node_of(r, to)};
     st = store_spawn(r->s, "snapshot sender", send_fiber, g);
+    if (st_ok(st) && repairs)
+        r->repairs_id = to;
     if (st_ok(st))
         r->snapshots++;
     else
         heap_free(g);
     st_clear(st);
+}
+
+void snapshot_send(struct replica *r, uint64_t to)
+{
+    start(r, to, false);
+}
+
+void snapshot_send_repair(struct replica *r, uint64_t to)
+{
+    start(r, to, true);
 }

@@ -7,13 +7,15 @@
  * output could overlap the new tables. */
 #include "base/assert.h"
 #include "base/log.h"
+#include "env/request.h"
 #include "storage/ingest_internal.h"
 #include "storage/lsm/lsm_internal.h"
 #include "storage/lsm/sstable/table_writer.h"
 
 enum {
     OUTPUT_SIZE = 1 << 20,
-    TRIES = 8, /* attempts before commits are blocked for the flush too */
+    OUTPUTS_MIN = 4, /* per table */
+    TRIES = 8,       /* attempts before commits are blocked for the flush too */
     CLEARS_MAX = 2,
 };
 
@@ -26,8 +28,13 @@ struct lsm_builder {
     struct buf            cut;    /* first key of the current table; clears below it are written */
     struct table_writer  *writer; /* NULL: no table is being written */
     struct table_file     file;
+    uint64_t              table_size;
     struct lsm_ingestion  ingestion;   /* the finished tables, by key */
     bool                  is_finished; /* the last table is finished */
+    /* Output that is being written while the next is built. */
+    struct buf            behind;      /* from malloc */
+    struct fiber         *write_fiber; /* NULL: none is left to join */
+    status                write_status;
 };
 
 static struct lsm_builder *builder_of(struct engine_builder *b)
@@ -40,6 +47,7 @@ static struct lsm_builder *builder_of(struct engine_builder *b)
 static void free_writer(struct heap_foreign *f)
 {
     table_writer_free(CONTAINER_OF(f, struct lsm_builder, foreign)->writer);
+    buf_deinit(&CONTAINER_OF(f, struct lsm_builder, foreign)->behind);
 }
 
 static status begin_table(struct lsm_builder *b)
@@ -68,8 +76,37 @@ static void add_clears(struct lsm_builder *b, slice cut)
     }
 }
 
+static void write_main(struct env *env, void *builder)
+{
+    struct lsm_builder *b = builder;
+
+    (void)env;
+    b->write_status = table_file_write(&b->file, &b->behind);
+}
+
+static status await_write(struct lsm_builder *b)
+{
+    if (b->write_fiber != NULL)
+        fiber_join(b->write_fiber);
+    b->write_fiber = NULL;
+    return st_ok(b->write_status) ? STATUS_OK : status_copy(b->write_status);
+}
+
+static status write_behind(struct lsm_builder *b)
+{
+    struct buf full = *table_writer_output(b->writer);
+
+    TRY_RETURN(await_write(b));
+    TRY_RETURN(env_spawn_service(b->lsm->base.env, "table write", write_main, b, &b->write_fiber));
+    *table_writer_output(b->writer) = b->behind;
+    b->behind = full;
+    env_yield(b->lsm->base.env); /* lets the write start */
+    return STATUS_OK;
+}
+
 static status write_output(struct lsm_builder *b)
 {
+    TRY_RETURN(await_write(b));
     return table_file_write(&b->file, table_writer_output(b->writer));
 }
 
@@ -106,10 +143,21 @@ out:
     return st;
 }
 
+/* A table with both meta keys and versioned keys would overlap all ranges before its own. It would
+ * then force a flush, and be compacted with their tables. */
+static status end_meta_keys(struct lsm_builder *b)
+{
+    static const char first_data[] = {LSM_SPACE_DATA};
+
+    if (b->writer == NULL || b->base.last_space != BUILDER_META)
+        return STATUS_OK;
+    return end_table(b, slice_make(first_data, sizeof first_data));
+}
+
 /* Tables end only between different keys. */
 static status ensure_table(struct lsm_builder *b, slice key)
 {
-    if (b->writer != NULL && table_writer_size(b->writer) >= b->lsm->picker.options.table_size &&
+    if (b->writer != NULL && table_writer_size(b->writer) >= b->table_size &&
         !slice_eq(slice_from(key, 1), buf_slice(&b->base.last_key)))
         TRY_RETURN(end_table(b, key));
     return b->writer == NULL ? begin_table(b) : STATUS_OK;
@@ -127,9 +175,14 @@ static status add(struct engine_builder *base, const struct builder_entry *entry
     ASSERT(!b->is_finished);
     scratch[0] = (char)(entry->space == BUILDER_META ? LSM_SPACE_META : LSM_SPACE_DATA);
     memcpy(scratch + 1, entry->key.data, entry->key.size);
+    if (entry->space == BUILDER_DATA)
+        TRY_RETURN(end_meta_keys(b));
     TRY_RETURN(ensure_table(b, e.key));
     table_writer_add(b->writer, &e);
-    return table_writer_output(b->writer)->size < OUTPUT_SIZE ? STATUS_OK : write_output(b);
+    if (table_writer_output(b->writer)->size <=
+        MIN((uint64_t)OUTPUT_SIZE, b->table_size / OUTPUTS_MIN))
+        return STATUS_OK;
+    return write_behind(b);
 }
 
 /* Finishes the last table, which may have only range tombstones, and syncs the directory. */
@@ -137,6 +190,7 @@ static status finish(struct lsm_builder *b)
 {
     if (b->is_finished)
         return STATUS_OK;
+    TRY_RETURN(end_meta_keys(b));
     if (b->writer == NULL)
         TRY_RETURN(begin_table(b));
     TRY_RETURN(end_table(b, SLICE_EMPTY));
@@ -242,7 +296,9 @@ static bool is_needed(const struct version *v, const struct table_meta *t,
     if (t->entries > 0)
         return true;
     for (unsigned level = 0; level < LSM_LEVELS; level++) {
-        for (size_t i = 0; i < v->levels[level].count; i++) {
+        size_t first, count = version_overlaps(v, level, t->least, t->greatest, &first);
+
+        for (size_t i = first; i < first + count; i++) {
             const struct table_meta *other = &v->levels[level].tables[i]->meta;
 
             if (table_meta_overlaps(other, t->least, t->greatest) &&
@@ -451,6 +507,8 @@ static void close(struct engine_builder *base)
 {
     struct lsm_builder *b = builder_of(base);
 
+    st_clear(await_write(b));
+    st_clear(b->write_status);
     table_file_abandon(&b->file);
     heap_foreign_close(&b->foreign);
     for (size_t i = 0; i < b->ingestion.table_count; i++) {
@@ -513,6 +571,7 @@ status lsm_builder_open(struct engine *e, const struct engine_builder_options *o
     b->foreign.close = free_writer;
     heap_attach(l->heap, &b->foreign);
     b->lsm = b->ingestion.lsm = l;
+    b->table_size = picker_table_size(&l->picker, l->set.current->levels[LSM_LEVELS - 1].size);
     b->ingestion.clears = b->clears;
     buf_init(&b->bounds, l->heap);
     buf_init(&b->cut, l->heap);

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "base/log.h"
+#include "base/sort.h"
 #include "env/fiber_stop.h"
 #include "storage/lsm/lsm_internal.h"
 #include "storage/lsm/sstable/table_walk.h"
@@ -13,10 +14,10 @@ enum {
 };
 
 struct scrub {
-    struct lsm       *lsm;
-    uint64_t          start_us, bytes; /* of this table */
-    struct lsm_table *table;
-    uint64_t          faults;
+    struct lsm          *lsm;
+    uint64_t             start_us, bytes; /* of this table */
+    struct lsm_table    *table;
+    struct version_file *file;
 };
 
 /* Sleeps until the bytes read so far are within the rate limit. */
@@ -44,7 +45,7 @@ static status note_fault(void *ctx, const struct table_fault *f)
 {
     struct scrub *s = ctx;
 
-    s->faults++;
+    atomic_store(&s->file->is_suspect, true);
     metric_add(&s->lsm->metrics.scrub_faults, 1);
     log_error(env_log(s->lsm->base.env), "a table is damaged",
               kv_str("file", lsm_table_file_path(s->table)), kv_u64("offset", f->offset),
@@ -60,6 +61,7 @@ static status walk(struct scrub *s, struct version_table *t)
 
     s->start_us = env_mono_us(s->lsm->base.env);
     s->bytes = 0;
+    s->file = t->file;
     if (st_ok(st))
         st = lsm_table_walk(s->table, &o);
     if (status_code(st) != ST_CORRUPT)
@@ -71,41 +73,28 @@ static status walk(struct scrub *s, struct version_table *t)
     return STATUS_OK;
 }
 
-/* Returns the current table with the lowest number above `after`, or NULL. */
-static struct version_table *next_table(const struct version *v, uint64_t after)
-{
-    struct version_table *next = NULL;
-
-    for (unsigned level = 0; level < LSM_LEVELS; level++) {
-        for (size_t i = 0; i < v->levels[level].count; i++) {
-            struct version_table *t = v->levels[level].tables[i];
-
-            if (t->meta.number > after && (next == NULL || t->meta.number < next->meta.number))
-                next = t;
-        }
-    }
-    return next;
-}
-
-/* Scrubs every table that existed at the start of the round and still exists. It pins only one
- * version at a time. */
+/* Scrubs every table that existed at the start of the round and still exists, oldest first. It pins
+ * only one version at a time. */
 static status scrub_round(struct scrub *s)
 {
-    uint64_t last = s->lsm->set.next_file_number, number = 0;
-    status   st = STATUS_OK;
+    struct version_set *set = &s->lsm->set;
+    uint64_t *numbers = heap_must_alloc(set->heap, umap_count(&set->files) + 1, sizeof *numbers);
+    size_t    count = 0;
+    void     *file;
+    status    st = STATUS_OK;
 
-    while (st_ok(st)) {
-        struct version       *v = version_ref(s->lsm->set.current);
-        struct version_table *t = next_table(v, number);
+    for (size_t at = 0; umap_next(&set->files, &at, &numbers[count], &file);)
+        count++;
+    sort_stable(set->heap, numbers, count, sizeof *numbers, sort_compare_u64, NULL);
+    for (size_t i = 0; i < count && st_ok(st); i++) {
+        struct version       *v = version_ref(set->current);
+        struct version_table *t = version_set_table(set, numbers[i]);
 
-        if (t == NULL || t->meta.number >= last) {
-            version_unref(v);
-            break;
-        }
-        number = t->meta.number;
-        st = walk(s, t);
+        if (t != NULL)
+            st = walk(s, t);
         version_unref(v);
     }
+    heap_free(numbers);
     if (st_ok(st))
         metric_add(&s->lsm->metrics.scrub_rounds, 1);
     return st;

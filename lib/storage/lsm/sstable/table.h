@@ -11,6 +11,7 @@
 
 #include "env/file.h"
 #include "storage/lsm/sstable/cache.h"
+#include "storage/lsm/sstable/file_cache.h"
 #include "storage/lsm/cursor.h"
 #include "storage/lsm/lsm_metrics.h"
 #include "storage/lsm/sstable/table_format.h"
@@ -21,6 +22,7 @@ struct lsm_table_options {
     const char             *path;   /* of the file */
     uint64_t                number; /* of the table */
     struct cache           *cache;  /* must outlive the table */
+    struct file_cache      *files;  /* likewise; NULL: the file stays open */
     struct block_codec     *codec;  /* the thread's codec; must outlive the table */
     /* Borrowed during lsm_table_open(). NULL: the store is not encrypted. */
     const struct keyring   *keyring;
@@ -28,6 +30,7 @@ struct lsm_table_options {
     hlc_ts                  global_ts;   /* as in struct table_meta; 0: use the stored timestamps */
     slice               least, greatest; /* key bounds for error messages, borrowed; may be empty */
     struct lsm_metrics *metrics;         /* must outlive the table; may be NULL */
+    _Atomic bool       *is_suspect;      /* likewise; set when a read finds damage */
 };
 
 /* Opens the table and reads its footer, index root, range tombstones and properties. Errors include
@@ -101,6 +104,9 @@ struct lsm_table_scan;
 
 struct lsm_table_scan *lsm_table_scan_open(struct lsm_table *t, enum table_part part);
 void                   lsm_table_scan_close(struct lsm_table_scan *s);
+/* Omits the data and index blocks at these offsets, with everything below them. Copies the array.
+ * Call it at most once, before reading. */
+void lsm_table_scan_skip(struct lsm_table_scan *s, const uint64_t *offsets, size_t count);
 
 /* Raw bytes of the file, not yet verified or decoded. */
 struct lsm_table_chunk {
