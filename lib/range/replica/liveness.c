@@ -33,6 +33,7 @@ enum {
         30 * 1000 * 1000, /* then the persisted value may decrease; longer than any support */
     REMEMBER_RETRY_US = 1000 * 1000,
     HEARTBEATS_PER_ROUND_TRIP = 3, /* to a distant store */
+    FEW_PEERS = 11,                /* a store with more sends half as many of those */
     VERSION_DISK_DELAY = 4,
     /* A disk is slow if its delay is at least this, and SLOW_FACTOR times the median. */
     SLOW_DELAY_US = 200 * 1000,
@@ -662,9 +663,11 @@ static void check_reachable(struct liveness *l, struct peer *p)
     changed(l, p);
 }
 
+/* Support from a distant store lasts four round trips longer, which allows for longer pauses. */
 static bool is_heartbeat_due(const struct liveness *l, const struct peer *p)
 {
-    uint64_t pause_us = rpc_distance_us(l->o.rpc, p->node_id) / HEARTBEATS_PER_ROUND_TRIP;
+    uint64_t pause_us = rpc_distance_us(l->o.rpc, p->node_id) / HEARTBEATS_PER_ROUND_TRIP *
+                        (l->peer_count > FEW_PEERS ? 2 : 1);
 
     return pause_us == 0 || p->sent_us < l->jumped_us ||
            env_mono_us(l->env) - p->sent_us >= pause_us;
