@@ -201,7 +201,10 @@ END
 
 @test "a node whose store is damaged begins again as another one, and the others fill its store" {
     three_nodes
-    linera-cluster restart 2 3>&- # its data is in tables then
+    on 1 'create table filler (v text)'
+    has_flushed() { curl -s "http://$(field_of 2 http)/metrics" | grep '^storage_flushes_total [1-9]'; }
+    for _ in 1 2 3 4 5; do on 1 "insert into filler select repeat('x', 8000) from generate_series(1, 1000)" 15s; done
+    until_true 30 has_flushed
     linera-cluster kill 2
     for table in "$LINERA_CLUSTER"/n2/0*.sst; do echo damaged >"$table"; done
     linera-cluster start >/dev/null 3>&-

@@ -1,4 +1,4 @@
-/* Damage at any offset of an SSTable is located, and is removed once its keys have been replaced. */
+/* Damage in any block of an SSTable is located, and is removed once its keys are replaced. */
 #include "storage/damage.h"
 #include "storage/history.h"
 #include "storage/ingest.h"
