@@ -483,14 +483,6 @@ static struct traffic measure_idle_traffic(void)
     return t;
 }
 
-static void assert_quiet(struct traffic small)
-{
-    struct traffic t = measure_idle_traffic();
-
-    assert_in_range(t.mean, 1, 2 * small.mean);
-    assert_in_range(t.most, 1, 2 * small.most);
-}
-
 /* Like a growing table, the ranges split further after they have spread. */
 static void grow_world(size_t nodes, size_t ranges)
 {
@@ -524,14 +516,14 @@ static void large_cluster_converges(UNUSED void **state)
 {
     size_t         nodes = size_from("LINERA_NODES", short_or_full(15, 30));
     size_t         ranges = size_from("LINERA_RANGES", 4 * nodes);
-    struct traffic small;
+    struct traffic small, before, after;
     struct census  c;
 
     grow_world(12, 60);
     small = measure_idle_traffic();
     close_world();
     grow_world(nodes, ranges);
-    assert_quiet(small);
+    before = measure_idle_traffic();
     lab_run(w.lab, 1, shorten_dead_after, NULL);
     w.is_loaded = true;
     pass_second();
@@ -549,8 +541,10 @@ static void large_cluster_converges(UNUSED void **state)
     assert_in_range(c.most, 1, 5 * c.least / 2);
     verify_transfers();
     assert_int_equal(list_ranges((struct listing){.page = ranges / 7}).count, ranges);
-    assert_quiet(small);
+    after = measure_idle_traffic();
     close_world();
+    assert_in_range(MAX(before.mean, after.mean), 1, 2 * small.mean);
+    assert_in_range(MAX(before.most, after.most), 1, 2 * small.most);
 }
 
 static void survey_finds_unhealthy(UNUSED void **state)
