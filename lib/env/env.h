@@ -39,8 +39,8 @@ struct env_options {
     const char *name;        /* of the worker, for messages; copied; default "worker" */
     size_t      stack_size;  /* usable bytes of a fiber's stack; default 2 MiB */
     uint32_t    offload_max; /* jobs queued per pool before env_offload() waits; default 256 */
-    uint32_t    io_threads;  /* threads of ENV_POOL_IO; default 2 */
-    uint32_t    cpu_threads; /* threads of ENV_POOL_CPU; default 2 */
+    uint32_t    io_threads;  /* threads of ENV_POOL_IO; default: env_choose_pools() */
+    uint32_t    cpu_threads; /* threads of ENV_POOL_CPU; likewise */
 };
 
 /* Create a worker on the calling thread, which must then call env_run(). `options` may be NULL.

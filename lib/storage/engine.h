@@ -54,7 +54,7 @@ struct engine_options {
      * rewritten (4 MiB). */
     size_t           memtable_size, cache_size;
     uint64_t         table_size, level_size, manifest_size;
-    /* ENGINE_LSM: maximum number of concurrent compactions, on disjoint tables and spans (2). */
+    /* ENGINE_LSM: maximum number of concurrent compactions (env_compaction_count()). */
     uint32_t         compactions_max;
     /* ENGINE_LSM: total write rate of compactions in bytes/s (64 MiB). The rate rises automatically
      * when compactions fall behind. It does not limit flushes. */
@@ -307,7 +307,7 @@ struct engine_stats {
     uint64_t memory_size;  /* bytes held for data */
     uint64_t log_size;     /* bytes of log that a recovery would read */
     uint64_t disk_size;    /* bytes of all files */
-    uint64_t damage;       /* damaged SSTable blocks found since the engine was opened */
+    uint64_t damage;       /* damaged SSTable blocks found since the store was last sound */
     bool     cannot_flush; /* the last flush failed */
 };
 

@@ -27,7 +27,7 @@ struct store_options {
     uint64_t       heartbeat_us;  /* 30,000 */
     uint64_t       support_us;    /* 200,000 */
     uint64_t       tick_us;       /* of Raft groups that need ticks; 10,000 */
-    uint64_t       snapshot_rate; /* bytes per second for each outgoing snapshot (16 MiB) */
+    uint64_t       snapshot_rate; /* bytes/s of snapshots at least: snapshot_pace.h (16 MiB) */
     size_t         part_size;     /* larger batches take several entries of the log (256 KiB) */
     uint64_t       log_size_max;  /* kept for a follower that is behind (64 MiB) */
     uint32_t       bugs;          /* enum raft_bug, store_bug; only with LINERA_DEBUG */
@@ -166,7 +166,7 @@ bool     store_supports(struct store *s, uint64_t node_id);
 /* Microseconds since it last answered; 0: it answers. UINT64_MAX: it never has. */
 uint64_t store_silence_us(struct store *s, uint64_t node_id);
 
-/* Replace options.snapshot_rate. */
+/* Send each snapshot at this fixed rate. */
 void store_set_snapshot_rate(struct store *s, uint64_t bytes_per_s);
 
 /* The metrics stay registered until store_close(). */
