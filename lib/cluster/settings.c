@@ -87,6 +87,14 @@ const char *cluster_setting_text(const struct cluster *c, const char *name)
     return value != NULL ? value : s->default_value;
 }
 
+bool cluster_setting_is_default(const struct cluster *c, const char *name)
+{
+    const struct cluster_setting_info *s = find_setting(name);
+
+    ASSERT(s != NULL);
+    return strcmp(cluster_setting_text(c, name), s->default_value) == 0;
+}
+
 bool cluster_setting_is_about_logins(const char *name)
 {
     return strcmp(name, RULES_SETTING) == 0 || strcmp(name, NAME_MAP_SETTING) == 0;

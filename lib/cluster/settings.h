@@ -58,7 +58,7 @@
     X("range.straddle_percent", "30", 0, 100,                                                      \
       "share of a range's work whose transactions a split or move may divide")                     \
     X("snapshot.adaptive", "1", 0, 2,                                                              \
-      "copies exceed snapshot.rate_mib while commits stay fast; 1: unless it was set; 2: always")  \
+      "copies exceed snapshot.rate_mib while commits stay fast; 1: if at its default; 2: always")  \
     X("snapshot.rate_mib", "16", 1, 1 << 20,                                                       \
       "MiB a second of a replica's copy on its way to another node")                               \
     X("trace.enabled", "1", 0, 1, "1: statements are timed by kind and by phase, and traced")      \
@@ -98,6 +98,7 @@ extern const struct cluster_setting_info cluster_settings[];
 const char *cluster_setting_text(const struct cluster *c, const char *name);
 /* This node's copy of a numeric setting. */
 uint64_t    cluster_setting_number(const struct cluster *c, const char *name);
+bool cluster_setting_is_default(const struct cluster *c, const char *name);
 /* Changes whenever a setting does. Never 0. */
 uint64_t    cluster_settings_serial(const struct cluster *c);
 

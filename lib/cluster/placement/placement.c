@@ -85,7 +85,7 @@ static void read_settings(struct placement *p)
     engine_skip_history(p->o.engine, setting(p, "node.skip_history", 0, 1) != 0);
     store_set_snapshot_rate(p->o.store, setting(p, "snapshot.rate_mib", 1, RATE_MIB_MAX) << 20);
     if (setting(p, "snapshot.adaptive", 0, 2) >=
-        (cluster_setting(p->o.cluster, "snapshot.rate_mib", NULL) != NULL ? 2 : 1))
+        (cluster_setting_is_default(p->o.cluster, "snapshot.rate_mib") ? 1 : 2))
         store_adapt_snapshot_rate(p->o.store, setting(p, "snapshot.rate_mib", 1, RATE_MIB_MAX)
                                                   << 20);
 }
