@@ -32,6 +32,7 @@
 #include "range/knobs.h"
 #include "range/pb.h"
 #include "range/replica/snapshot_internal.h"
+#include "rpc/reachability.h"
 #include "storage/ingest.h"
 
 enum {
@@ -46,7 +47,7 @@ enum {
 
 struct incoming {
     struct list            link;
-    uint64_t               id, node_id, range_id, to;
+    uint64_t               id, node_id, incarnation, range_id, to;
     struct range_desc     *desc; /* set by the first chunk */
     uint64_t               term, index, log_term;
     hlc_ts                 threshold; /* these two as in SnapshotState */
@@ -229,10 +230,13 @@ static void give_up(struct snapshots *n, struct incoming *i)
  * needs the turn, or a repair keeps the replica from applying its log. */
 static bool is_abandoned(const struct snapshots *n, const struct incoming *i, bool is_turn_wanted)
 {
-    uint64_t now_us = env_mono_us(n->s->env), silent_us = now_us - i->heard_us;
+    uint64_t        now_us = env_mono_us(n->s->env), silent_us = now_us - i->heard_us;
+    struct rpc_peer sender = {.node_id = i->node_id, .incarnation = i->incarnation};
 
     if (i->is_busy)
         return false;
+    if (rpc_is_gone(n->s->o.rpc, &sender, UINT64_MAX)) /* it has restarted */
+        return true;
     if (i->resumes && !i->repairs && !is_turn_wanted)
         return silent_us >= RESUME_US + CALL_US ||
                MIN(silent_us, now_us - i->unreachable_us) >= SILENCE_US;
@@ -386,6 +390,7 @@ static status on_begin(void *ctx, const struct rpc_peer *from, const ProtobufCMe
     i = heap_must_alloc(n->s->heap, 1, sizeof *i);
     *i = (struct incoming){.id = ++n->last_id,
                            .node_id = from->node_id,
+                           .incarnation = from->incarnation,
                            .range_id = m->range_id,
                            .to = m->to,
                            .resumes = m->resumes,

@@ -106,6 +106,24 @@ static void interrupted(void **state)
     stores_close(&x.c);
 }
 
+static void sender_restarts(UNUSED void **state)
+{
+    struct copy x;
+
+    open_two(&x, 1, 4, 2000);
+    store_adapt_snapshot_rate(x.c.nodes[1].store, SLOW_RATE);
+    begin_copies(&x);
+    sim_run_us(x.c.sim, SECOND_US / 5);
+    assert_int_equal(x.c.nodes[2].store->snapshots->incoming_count, 4);
+    stores_crash(&x.c.nodes[1], SIM_POWER_LOSS);
+    stores_restart(&x.c.nodes[1]);
+    stores_await_up(&x.c);
+    store_set_snapshot_rate(x.c.nodes[1].store, SLOW_RATE); /* it sends only two again */
+    sim_run_us(x.c.sim, 3 * SECOND_US);
+    assert_in_range(x.c.nodes[2].store->snapshots->incoming_count, 0, 2);
+    stores_close(&x.c);
+}
+
 static void slow_but_steady(void **state)
 {
     struct copy x;
@@ -192,6 +210,7 @@ int main(void)
         T("idle stores copy in parallel and speed up, unless the rate is fixed",
           adaptive_and_fixed),
         T("a snapshot continues where an interruption stopped it", interrupted),
+        T("a receiver drops the transfers of a sender that has restarted", sender_restarts),
         T("a new replica may take minutes while its snapshot makes progress", slow_but_steady),
         T("small ranges are copied without an SSTable or a flush each", small_ranges),
         T("an installation survives a power loss at any time", receiver_loses_power),
