@@ -381,11 +381,14 @@ mix_own_keys_with_rows() {
     three_nodes_with_tables
     ask_node 2
     local whole
+    on 1 "$(for i in {1..8}; do printf "create view w$i as select '%010000d';" 0; done)"
     mix_own_keys_with_rows # and node 2 has not read the catalog from its own tables
     whole=$(papers 1)
     linera-cluster kill 3 --dir "$LINERA_CLUSTER"
     on 1 'create table later (k int)' 15s # node 3 lacks this entry, so that it cannot win against node 2
-    for table in "$LINERA_CLUSTER"/n2/*.sst; do
+    # Only tables with the store's own keys: other damage would be repaired.
+    for number in $(linera-dump manifest "$LINERA_CLUSTER"/n2/*.manifest -F ndjson | jq 'select(.least | startswith("meta:")) | .number'); do
+        table=$(printf '%s/n2/%012d.sst' "$LINERA_CLUSTER" "$number")
         head -c $(($(stat -c %s "$table") * 9 / 10)) /dev/urandom | dd of="$table" bs=1M conv=notrunc status=none
     done
     until_true 30 linera-admin range lease 1 --to 2
