@@ -284,14 +284,6 @@ static const struct restore_span *find_loaded(const struct restore_point *m, sli
     return at < m->loaded_count ? &m->loaded[at] : NULL;
 }
 
-bool restore_point_is_loaded(const struct restore_point *m, slice start, slice end)
-{
-    const struct restore_span *s = find_loaded(m, start);
-
-    return m->defers_from.size == 0 || slice_cmp(end, m->defers_from) <= 0 ||
-           (s != NULL && slice_cmp(s->start, start) <= 0 && slice_cmp(end, s->end) <= 0);
-}
-
 static status load_data_segment(struct restore_point *m, const struct data_segment *p, hlc_ts known)
 {
     for (const struct extent *x = p->extents; x < p->extents + p->extent_count; x++) {
@@ -328,7 +320,9 @@ static int compare_spans(const void *a, const void *b, UNUSED void *ctx)
 
 status restore_point_load(struct restore_point *m, const struct restore_span *spans, size_t count)
 {
-    ASSERT(m->deferred_sorter != NULL && m->loaded == NULL);
+    ASSERT(m->deferred_sorter != NULL);
+    if (m->loaded != NULL)
+        return STATUS_OK;
     m->loaded = ARENA_ARRAY(m->arena, struct restore_span, count + 1);
     m->loaded_count = count;
     for (size_t i = 0; i < count; i++)
@@ -336,7 +330,22 @@ status restore_point_load(struct restore_point *m, const struct restore_span *sp
                                              arena_copy(m->arena, spans[i].end)};
     TRY_RETURN(task_sort(m->env, m->loaded, count, sizeof *m->loaded, compare_spans));
     TRY_RETURN(task_each(m->env, m->deferred_count, load_layer, m));
-    return finish_sorting(m, m->deferred_sorter);
+    TRY_RETURN(finish_sorting(m, m->deferred_sorter));
+    m->is_loaded = true;
+    return STATUS_OK;
+}
+
+status restore_point_require(struct restore_point *m, slice start, slice end)
+{
+    const struct restore_span *s;
+
+    if (m->defers_from.size == 0 || slice_cmp(end, m->defers_from) <= 0)
+        return STATUS_OK;
+    TRY_RETURN(restore_point_load(m, &(struct restore_span){SLICE_EMPTY, SLICE_LIT("\xff")}, 1));
+    s = find_loaded(m, start);
+    if (!m->is_loaded || s == NULL || slice_cmp(start, s->start) < 0 || slice_cmp(s->end, end) < 0)
+        return status_new(ST_INTERNAL, "a scan of a backup needs keys that were not loaded");
+    return STATUS_OK;
 }
 
 /* ---- the restore point ---- */

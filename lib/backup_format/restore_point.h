@@ -41,9 +41,10 @@ struct restore_point {
     struct restore_span      *loaded; /* sorted */
     size_t                    deferred_count, deferred_capacity, loaded_count;
     struct sorter            *deferred_sorter;
+    bool                      is_loaded; /* without an error */
 };
 
-/* Whether the changes of all keys in [start, end) have been read. */
-bool restore_point_is_loaded(const struct restore_point *m, slice start, slice end);
+/* Ensure that the changes of all keys in [start, end) have been read. */
+status MAY_YIELD restore_point_require(struct restore_point *m, slice start, slice end) MUST_CHECK;
 
 #endif

@@ -156,8 +156,7 @@ status restore_point_scan(struct restore_point *m, slice start, slice end,
         return status_new(ST_INTERNAL, "a scan of a backup needs an end");
     if (slice_cmp(start, end) >= 0)
         return STATUS_OK;
-    if (!restore_point_is_loaded(m, start, end))
-        return status_new(ST_INTERNAL, "a scan of a backup needs keys that were not loaded");
+    TRY_RETURN(restore_point_require(m, start, end));
     TRY_RETURN(check_covered(m, start, end));
     s.image = extent_reader_new(m->cache);
     s.changes = merger_new(m->env, m->cache, m->sorted_runs, m->sorted_run_count, start, end);

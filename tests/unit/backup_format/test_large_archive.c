@@ -173,7 +173,6 @@ REPO_TEST(one_table)
 
     r->options.defers_from = SLICE_LIT("t");
     assert_st_ok(repo_open(r, (struct restore_point_request){0}, &m));
-    assert_int_equal(scan_table(r, m, 42), 0);
     assert_st_ok(restore_point_load(m, &span, 1));
     assert_int_equal(scan_table(r, m, 42), 1 + TABLE_SEGMENTS);
     assert_int_equal(scan_table(r, m, 43), 0);
@@ -181,6 +180,13 @@ REPO_TEST(one_table)
     /* No row of another table was sorted. */
     assert_in_range(restore_point_size(m, SLICE_LIT("a"), SLICE_LIT("z")), ROW_SIZE,
                     2 * ROW_SIZE - 1);
+    restore_point_close(m);
+
+    /* The repair of an orphaned table reads rows before the restore has chosen its tables. */
+    assert_st_ok(repo_open(r, (struct restore_point_request){0}, &m));
+    assert_int_equal(scan_table(r, m, 43), 1 + TABLE_SEGMENTS);
+    assert_st_ok(restore_point_load(m, &span, 1));
+    assert_int_equal(scan_table(r, m, 42), 1 + TABLE_SEGMENTS);
     restore_point_close(m);
 }
 
