@@ -121,6 +121,13 @@ static status lock(struct step *s)
     return txn_lock(s->txn, KEY, LOCK_UPDATE, LOCK_NOWAIT, NULL);
 }
 
+/* The next lease is announced only to gateways with locks. */
+static status lock_another(struct step *s)
+{
+    TRY_RETURN(txn_begin(world_of(s->n)->txns[s->n->id], NULL, &s->txn));
+    return txn_lock(s->txn, SLICE_LIT("\005b"), LOCK_UPDATE, LOCK_NOWAIT, NULL);
+}
+
 /* Keys behind KEY, whose claims need several messages. */
 static status lock_many(struct step *s)
 {
@@ -268,7 +275,7 @@ static void survives_planned_changes(uint64_t seed)
 static void random_changes(void **state)
 {
     (void)state;
-    for (uint64_t i = 0; i < 40; i++)
+    for (uint64_t i = 0; i < short_or_full(40, 500); i++)
         survives_planned_changes(test_seed(1) + i);
 }
 
@@ -281,6 +288,7 @@ static bool commits_without_lock(uint64_t seed, uint32_t bugs)
 
     world_open(&w, seed, bugs);
     assert_int_equal(run(&holder, lock), ST_SUCCESS);
+    assert_int_equal(run(&(struct step){.n = holder.n}, lock_another), ST_SUCCESS);
     sim_isolate(holder.n->machine, true);
     change(&w, 1, split, RANGE_FIRST, RIGHT);
     change(&w, 1, transfer, RIGHT, 2);

@@ -334,6 +334,7 @@ struct batch {
     size_t        *positions; /* of the message's claims in the list */
     uint64_t       node, sent_us;
     bool           is_served; /* the store holds the lease of some claim */
+    bool has_conflict; /* a concurrent reclaim has given some claim the stamp of another lease */
 };
 
 /* How long the store may have been free to release the locks. */
@@ -402,8 +403,12 @@ static void take_results(struct batch *b, const Kv__Reclaimed *reclaimed)
         struct stamp           sent = stamp_take(b->message.claims[i]->stamp);
 
         b->is_served |= v->serves;
-        if (!has_stamp(m->group, &sent))
+        if (!has_stamp(m->group, &sent)) {
+            b->has_conflict |=
+                m->group != NULL && v->stamp != NULL &&
+                !is_same_term(m->group->grant->stamp.lease, stamp_take(v->stamp).lease);
             continue;
+        }
         if (v->stamp != NULL && is_across(b->claims, m, pb_slice(v->end)))
             m = cut_claim(b->kv, b->claims, b->positions[i], pb_slice(v->end));
         /* Compare the times again: the request may have been delayed. */
@@ -488,7 +493,7 @@ status claims_follow(struct kv *kv, struct claims *c, uint64_t node, const Kv__A
     ASSERT(c->pins > 0);
     for (size_t at = 0; at < c->count && !c->txn->owner.lost; env_yield(kv->env)) {
         SCOPED(arena) struct arena *a = arena_new(env_heap(kv->env), NULL);
-        size_t                      end = MIN(c->count, at + BATCH_LOOKS);
+        size_t                      first = at, end = MIN(c->count, at + BATCH_LOOKS);
         struct batch                b;
 
         batch_init(&b, kv, c, node, a);
@@ -498,6 +503,8 @@ status claims_follow(struct kv *kv, struct claims *c, uint64_t node, const Kv__A
                 batch_add(&b, at);
         }
         TRY_RETURN(present(&b, SLICE_EMPTY));
+        if (b.has_conflict) /* after the announcement, an older stamp would be refused */
+            at = first;
     }
     return STATUS_OK;
 }
