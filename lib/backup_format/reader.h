@@ -27,8 +27,8 @@ struct restore_point;
 struct restore_point_options {
     const char *temp_dir;  /* for encrypted sort runs; NULL: sort in memory */
     size_t      sort_size; /* bytes sorted in memory; 0: the default, a few megabytes */
-    /* If not empty, the changes of keys from this one on are left to restore_point_load(). A scan of
-     * such keys before that call loads all of them. */
+    /* If not empty, the changes of keys from this one on are left to restore_point_load(). A scan
+     * of such keys before that call loads all of them. */
     slice       defers_from;
 };
 

@@ -521,8 +521,8 @@ Cluster__Gossip *gossip_copy(const struct cluster *c, struct arena *arena)
     return copy;
 }
 
-/* Send to the member at that position, or else to the last earlier one that has not left. If that one
- * is silent, also send to the last one that is not. Returns false if one was unreachable. */
+/* Send to the member at that position, or else to the last earlier one that has not left. If that
+ * one is silent, also send to the last one that is not. Returns false if one was unreachable. */
 static bool send_from(struct cluster *c, const Cluster__Gossip *g, size_t position)
 {
     uint64_t now_us = env_mono_us(c->env), limit_us = cluster_silence_max_us(c);

@@ -50,8 +50,8 @@ status MAY_YIELD ranges_ask_all(struct ranges *r, struct arena *a, uint64_t rang
     MUST_CHECK;
 
 /* The ranges whose leaseholders report them as healthy: they have all their voters, on nodes that
- * are live and not leaving, obey their zone rule, are not changing, and have no advice. Set the first
- * three fields, and zero the rest. */
+ * are live and not leaving, obey their zone rule, are not changing, and have no advice. Set the
+ * first three fields, and zero the rest. */
 struct range_survey {
     struct arena   *arena;
     size_t          nodes;       /* as for ranges_check_copies() */

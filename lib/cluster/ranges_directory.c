@@ -318,8 +318,9 @@ static void skip_all(struct range_calls c, bool is_skipped)
         c.items[i].is_skipped = is_skipped;
 }
 
-/* Narrow the calls to the probable leaseholders, and the span to its first `limit` ranges. The hints
- * come from local replicas, and then from the meta index. Without hints, all nodes are called. */
+/* Narrow the calls to the probable leaseholders, and the span to its first `limit` ranges. The
+ * hints come from local replicas, and then from the meta index. Without hints, all nodes are
+ * called. */
 static void locate(struct ranges *r, struct arena *a, struct range_calls c,
                    Cluster__RangeList *what)
 {

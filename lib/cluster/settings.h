@@ -98,7 +98,7 @@ extern const struct cluster_setting_info cluster_settings[];
 const char *cluster_setting_text(const struct cluster *c, const char *name);
 /* This node's copy of a numeric setting. */
 uint64_t    cluster_setting_number(const struct cluster *c, const char *name);
-bool cluster_setting_is_default(const struct cluster *c, const char *name);
+bool        cluster_setting_is_default(const struct cluster *c, const char *name);
 /* Changes whenever a setting does. Never 0. */
 uint64_t    cluster_settings_serial(const struct cluster *c);
 

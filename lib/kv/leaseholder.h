@@ -1,8 +1,8 @@
 /* lib/kv/leaseholder.h: for higher-layer services that run at the leaseholder of a key.
  *
- * leaseholder_call() routes a request there. The last three functions are for the handler: they work
- * only under a local lease, outside any transaction, and never call another node. They lock the key
- * briefly, so transactions may write the same key. */
+ * leaseholder_call() routes a request there. The last three functions are for the handler: they
+ * work only under a local lease, outside any transaction, and never call another node. They lock
+ * the key briefly, so transactions may write the same key. */
 #ifndef LINERA_KV_LEASEHOLDER_H
 #define LINERA_KV_LEASEHOLDER_H
 

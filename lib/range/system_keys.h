@@ -1,6 +1,6 @@
 /* lib/range/system_keys.h: the fixed boundaries at which the system keys may be split
- * (docs/design/08-cluster.md). A *section* is the span between two of them, and only an operator splits it.
- * docs/reference/formats.md lists the keys. */
+ * (docs/design/08-cluster.md). A *section* is the span between two of them, and only an operator
+ * splits it. docs/reference/formats.md lists the keys. */
 #ifndef LINERA_RANGE_SYSTEM_KEYS_H
 #define LINERA_RANGE_SYSTEM_KEYS_H
 

@@ -331,8 +331,9 @@ static size_t list_staying(const struct allocator_input *in, uint64_t nodes[REPL
     return count;
 }
 
-/* The next move that brings the replicas into one copyset. Each such move adds a replica that stays,
- * so they end. The leaseholder's replica moves last. Returns the target; NULL: there is no move. */
+/* The next move that brings the replicas into one copyset. Each such move adds a replica that
+ * stays, so they end. The leaseholder's replica moves last. Returns the target; NULL: there is no
+ * move. */
 static const struct allocator_node *next_gathering(const struct allocator_input *in,
                                                    const struct allocator_node **from)
 {

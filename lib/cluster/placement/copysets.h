@@ -2,8 +2,8 @@
  * copyset replication (Cidon et al., 2013; docs/design/08-cluster.md, "Copysets").
  *
  * Stores that share a range exchange heartbeats. So each node has a bounded set of *neighbors*, and
- * the allocator keeps the replicas of a range on nodes that are all neighbors of each other. This is
- * a preference, which ranks below failure domains and zone rules.
+ * the allocator keeps the replicas of a range on nodes that are all neighbors of each other. This
+ * is a preference, which ranks below failure domains and zone rules.
  *
  * Nodes have fixed positions on a ring, as in consistent hashing. A node's neighbors are the next
  * few nodes of each region, and the nodes for which it is one of those. Every node derives the same
