@@ -5,10 +5,12 @@
 #include "backup/backup.h"
 #include "base/hmap.h"
 #include "jobs/runner.h"
+#include "sql/session/server/worker_jobs.h"
 #include "sql/statement/background.h"
 
 /* The options of backups_open(), and the components that it started. */
 struct backups {
+    struct backups          *root; /* itself, except in a view: see backups_run_on() */
     struct env              *env;
     struct txn_system       *txns;
     struct catalog          *catalog;
@@ -27,6 +29,14 @@ struct backups {
     struct scheduler        *scheduler;
     struct umap              backup_sources; /* job id -> struct backup_source *, between steps */
 };
+
+typedef status MAY_YIELD backups_work_fn(struct backups *view, void *arg);
+
+/* Like workers_run(). `view` lives during the call, and has that thread's env, transactions and
+ * catalog. The components that belong to the store thread are NULL in it: reach them through
+ * view->root, with env/store_thread.h. */
+status MAY_YIELD backups_run_on(struct backups *b, struct env *thread, backups_work_fn *fn,
+                                void *arg) MUST_CHECK;
 
 /* The step functions of the jobs, for the table in backups.c. `ctx` is the struct backups. */
 status MAY_YIELD backup_step(void *ctx, struct job_step *s) MUST_CHECK;

@@ -1,4 +1,4 @@
-/* lib/backup/backups.c: starts and stops a node's backup service. */
+/* lib/backup/backups.c: starts and stops a node's backup service, and runs its work on workers. */
 #include "backup/backup_internal.h"
 #include "backup/schedule_internal.h"
 #include "sql/session/session.h"
@@ -15,7 +15,8 @@ status backups_open(struct env *env, const struct backups_options *o, struct bac
     struct backups *b = heap_must_alloc(env_heap(env), 1, sizeof *b);
     status          st;
 
-    *b = (struct backups){.env = env,
+    *b = (struct backups){.root = b,
+                          .env = env,
                           .txns = o->txns,
                           .catalog = o->catalog,
                           .sql = o->sql,
@@ -40,6 +41,35 @@ status backups_open(struct env *env, const struct backups_options *o, struct bac
     else
         backups_close(b);
     return st;
+}
+
+struct work {
+    struct backups  *root;
+    backups_work_fn *fn;
+    void            *arg;
+};
+
+static status run_with_view(struct sql_server *server, void *arg)
+{
+    const struct work       *w = arg;
+    const struct background *own = sql_server_background(server);
+    struct backups           view = {.root = w->root,
+                                     .env = own->env,
+                                     .txns = own->txns,
+                                     .catalog = own->catalog,
+                                     .sql = server,
+                                     .background = own,
+                                     .access = w->root->access,
+                                     .is_encrypted = w->root->is_encrypted,
+                                     .tiny_chunks = w->root->tiny_chunks,
+                                     .bugs = w->root->bugs};
+
+    return w->fn(&view, w->arg);
+}
+
+status backups_run_on(struct backups *b, struct env *thread, backups_work_fn *fn, void *arg)
+{
+    return workers_run(b->sql, thread, run_with_view, &(struct work){b, fn, arg});
 }
 
 void backups_close(struct backups *b)

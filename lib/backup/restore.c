@@ -3,7 +3,8 @@
  *     copy a chunk ... -> publish -> change the cluster's settings -> succeeded
  *     before publishing, after an error or a cancel: clear the rows -> failed, cancelled
  *
- * sql/ddl/restore/catalog_restore.h does the work on the catalog. */
+ * sql/ddl/restore/catalog_restore.h does the work on the catalog. The start and the steps run on
+ * a worker: the one that has the source open. */
 #include "backup/restore.h"
 
 #include "backup/job_event.h"
@@ -11,6 +12,7 @@
 #include "base/format.h"
 #include "cluster/membership.h"
 #include "cluster/version.h"
+#include "env/store_thread.h"
 #include "hlc/time_text.h"
 #include "jobs/supersede.h"
 #include "range/keys.h"
@@ -96,11 +98,13 @@ void backup_restore_close(struct backups *b)
 /* ---- starting ---- */
 
 struct starting {
-    struct backups       *b;
-    restore_spec          spec;
-    struct backup_source *source;
-    uint64_t              size;
-    job_record            job; /* without its strings */
+    struct backups                      *b;
+    const struct backup_restore_request *request;
+    uint64_t                             cluster_id;
+    restore_spec                         spec;
+    struct backup_source                *source;
+    uint64_t                             size;
+    job_record                           job; /* without its strings */
 };
 
 /* The start of a job's description. */
@@ -149,15 +153,21 @@ static status name_restore_point(status st, const struct restore_point *m, struc
                        buf_cstr(&time), (unsigned long long)restore_point_backup(m)->id);
 }
 
-static status start(struct starting *x, struct arena *a, const struct backup_restore_request *q)
-{
-    const char *const            names[] = {q->point.database, q->point.table, q->into};
-    struct backups              *b = x->b;
-    struct restore_point_request point = q->point;
-    struct objstore             *store;
-    slice                        packed_plan;
-    status                       st;
+STORE_THREAD_CALL(status, restore_check_space, (struct backups *, b),
+                  (const struct backup_source *, s), (uint64_t, size));
 
+static status start(struct backups *b, void *starting)
+{
+    SCOPED(arena) struct arena          *a = arena_new(env_heap(b->env), NULL);
+    struct starting                     *x = starting;
+    const struct backup_restore_request *q = x->request;
+    const char *const                    names[] = {q->point.database, q->point.table, q->into};
+    struct restore_point_request         point = q->point;
+    struct objstore                     *store;
+    slice                                packed_plan;
+    status                               st;
+
+    x->b = b;
     for (size_t i = 0; i < ARRAY_LEN(names); i++)
         if (names[i] != NULL && names[i][0] == '\0')
             return status_new(ST_INVALID_PARAMETER_VALUE, "a name cannot be empty");
@@ -165,7 +175,7 @@ static status start(struct starting *x, struct arena *a, const struct backup_res
     if (q->is_isolated)
         TRY_RETURN(gate_require(b->txns, GATE_ISOLATED_RESTORES));
     TRY_RETURN(backups_open_store(b, q->url, OBJSTORE_WRITER, &store));
-    point.into_cluster = get_u64be(cluster_id(b->cluster));
+    point.into_cluster = x->cluster_id;
     st = restore_point_resolve(b->env, store, &point, a, &packed_plan);
     if (!st_ok(st)) {
         objstore_close(store);
@@ -185,7 +195,7 @@ static status start(struct starting *x, struct arena *a, const struct backup_res
         return name_restore_point(st, x->source->point, a);
     TRY_RETURN(st);
     x->size = backup_source_size(x->source, a);
-    TRY_RETURN(restore_check_space(b, x->source, x->size));
+    TRY_RETURN(VIA_STORE_THREAD(restore_check_space)(b->root, x->source, x->size));
     return background_run(b->background,
                           &(struct background_options){.isolation = TXN_READ_COMMITTED,
                                                        .lock_timeout_us = START_LOCK_WAIT_US},
@@ -196,8 +206,11 @@ status backup_restore_start(struct backups *b, const struct backup_restore_reque
                             uint64_t *job_id)
 {
     SCOPED(arena) struct arena *a = arena_new(env_heap(b->env), NULL);
-    struct starting             x = {.b = b, .job.kind = arena_strdup(a, BACKUP_RESTORE_JOB_KIND)};
-    status                      st = start(&x, a, request);
+    struct starting             x = {.request = request,
+                                     .cluster_id = get_u64be(cluster_id(b->cluster)),
+                                     .job.kind = arena_strdup(a, BACKUP_RESTORE_JOB_KIND)};
+    status                      st =
+        backups_run_on(b, workers_choose(b->sql, umap_count(&b->backup_sources)), start, &x);
 
     if (!st_ok(st)) {
         backup_source_close(x.source);
@@ -258,6 +271,8 @@ static uint64_t next_node(const struct cluster *c)
     return n.id;
 }
 
+STORE_THREAD_CALL(uint64_t, next_node, (const struct cluster *, c));
+
 /* Another node may see a different directory under the path, or have other prefixes and
  * credentials. So only the node that last read the backup can conclude that it is damaged. Other
  * nodes pass the job on. */
@@ -279,7 +294,7 @@ static status open_source(struct stepping *x)
         (!objstore_error_is_temporary(st) && x->progress->last_reader == x->job->node))
         return st;
     if (status_code(st) != ST_CONNECTION_FAILURE)
-        x->job->node = next_node(x->b->cluster);
+        x->job->node = VIA_STORE_THREAD(next_node)(x->b->root->cluster);
     wait_for_backup(x, st);
     return STATUS_OK;
 }
@@ -359,12 +374,16 @@ static status publish(struct stepping *x)
     return txn_rollback_to(x->c->txn, start);
 }
 
+STORE_THREAD_CALL(status, restore_settings, (struct backups *, b), (struct arena *, a),
+                  (const restore_progress *, progress),
+                  (struct catalog_restore_warnings *, warnings));
+
 /* The objects are published, so it is too late to cancel. */
 static status finish(struct stepping *x)
 {
     struct catalog_restore_warnings warnings = {x->job->warnings, x->job->n_warnings};
 
-    TRY_RETURN(restore_settings(x->b, x->a, x->progress, &warnings));
+    TRY_RETURN(VIA_STORE_THREAD(restore_settings)(x->b->root, x->a, x->progress, &warnings));
     x->job->warnings = warnings.texts;
     x->job->n_warnings = warnings.count;
     x->job->error.len = 0;
@@ -427,24 +446,35 @@ static status note_absence(struct sql_context *c, struct arena *a, void *arg)
     return job_step_end(n->x->step, c->txn, a);
 }
 
-status backup_restore_step(void *ctx, struct job_step *step)
+static status run_step(struct backups *b, void *stepping)
 {
-    struct backups           *b = ctx;
+    struct stepping          *x = stepping;
     struct background_options o = {.isolation = TXN_READ_COMMITTED};
-    struct stepping           x = {b, step, .source = umap_remove(&b->backup_sources, step->id)};
-    status                    st = background_run(b->background, &o, step_in, &x);
+    status                    st;
 
-    if (st_ok(st) && x.has_ended)
-        backups_emit_end_event(b->cluster, step->id, BACKUP_RESTORE_JOB_KIND, x.end_state);
-    if (objstore_error_is_temporary(st) && x.source != NULL && x.source->is_unavailable) {
-        struct absence n = {&x, st};
+    x->b = b;
+    st = background_run(b->background, &o, step_in, x);
+    x->has_ended = x->has_ended && st_ok(st);
+    if (objstore_error_is_temporary(st) && x->source != NULL && x->source->is_unavailable) {
+        struct absence n = {x, st};
 
-        x.source->is_unavailable = false;
+        x->source->is_unavailable = false;
         st = background_run(b->background, &o, note_absence, &n);
         st_clear(n.why);
     }
-    if (x.source == NULL || st == STATUS_NO_DATA || (st_ok(st) && x.has_ended) ||
-        env_cancelled(b->env))
+    return st;
+}
+
+status backup_restore_step(void *ctx, struct job_step *step)
+{
+    struct backups *b = ctx;
+    struct stepping x = {.step = step, .source = umap_remove(&b->backup_sources, step->id)};
+    struct env     *thread = x.source != NULL ? x.source->env : workers_choose(b->sql, step->id);
+    status          st = backups_run_on(b, thread, run_step, &x);
+
+    if (x.has_ended)
+        backups_emit_end_event(b->cluster, step->id, BACKUP_RESTORE_JOB_KIND, x.end_state);
+    if (x.source == NULL || st == STATUS_NO_DATA || x.has_ended || env_cancelled(b->env))
         backup_source_close(x.source);
     else
         keep_source(b, step->id, x.source);

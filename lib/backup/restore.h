@@ -12,6 +12,7 @@ typedef Linera__Backup__RestoreProgress restore_progress;
 /* ---- restore_source.c: the backup, opened on this node ---- */
 
 struct backup_source {
+    struct env             *env; /* the thread that opened it; no other may use it */
     struct objstore        *store;
     struct restore_point   *point;
     struct catalog_restore *restorer;
@@ -23,7 +24,7 @@ struct backup_source {
 status MAY_YIELD backup_source_open(struct backups *b, struct objstore *store,
                                     const restore_spec *spec, struct backup_source **out)
     MUST_CHECK;
-/* Accepts NULL. */
+/* Call it on the source's thread or the store thread. Accepts NULL. */
 void MAY_YIELD backup_source_close(struct backup_source *s);
 /* Estimate the bytes of keys and values to be copied. */
 uint64_t       backup_source_size(const struct backup_source *s, struct arena *a);

@@ -3,6 +3,7 @@
 #include "backup/restore.h"
 #include "backup/contents.h"
 #include "cluster/settings.h"
+#include "env/worker.h"
 #include "range/keys.h"
 #include "range/pb.h"
 #include "rpc/version.h"
@@ -54,23 +55,24 @@ static status load_tables(const struct backup_source *s, struct arena *a)
     return restore_point_load(s->point, spans, count);
 }
 
+/* The source may outlive the SQL server of its worker, so it borrows nothing from that. */
 status backup_source_open(struct backups *b, struct objstore *store, const restore_spec *spec,
                           struct backup_source **out)
 {
     SCOPED(arena) struct arena    *a = arena_new(env_heap(b->env), NULL);
     struct backup_source          *s = *out = heap_must_alloc(env_heap(b->env), 1, sizeof *s);
-    struct restore_point_options   options = {.temp_dir = b->background->temp_dir};
+    struct restore_point_options   options = {.temp_dir = b->root->background->temp_dir};
     struct catalog_restore_request request = {
         cstr_or_null(spec->database), cstr_or_null(spec->table), .into = cstr_or_null(spec->into),
         .is_isolated = spec->is_isolated, .without_placement = spec->without_placement};
 
-    *s = (struct backup_source){.store = store};
+    *s = (struct backup_source){.env = b->env, .store = store};
     /* Only the backup's catalog tells which tables are needed. */
     if (request.database != NULL || request.table != NULL)
         options.defers_from = table_key(a, 0);
     TRY_RETURN(restore_point_open(b->env, store, pb_slice(spec->packed_plan), &options, &s->point));
     TRY_RETURN(contents_check_version(env_heap(b->env), restore_point_extras(s->point),
-                                      rpc_active_version(b->rpc)));
+                                      rpc_active_version(b->root->rpc)));
     TRY_RETURN(restore_point_check_files(s->point));
     request.only_database_oid = restore_point_backup(s->point)->scope.database_oid;
     request.only_table_oid = restore_point_backup(s->point)->scope.table_oid;
@@ -79,14 +81,24 @@ status backup_source_open(struct backups *b, struct objstore *store, const resto
     return options.defers_from.size > 0 ? load_tables(s, a) : STATUS_OK;
 }
 
-void backup_source_close(struct backup_source *s)
+static void close_main(UNUSED struct env *env, void *source)
 {
-    if (s == NULL)
-        return;
+    struct backup_source *s = source;
+
     catalog_restore_close(s->restorer);
     restore_point_close(s->point);
     objstore_close(s->store);
     heap_free(s);
+}
+
+void backup_source_close(struct backup_source *s)
+{
+    if (s == NULL)
+        return;
+    if (env_or_store_thread(s->env) == s->env)
+        close_main(s->env, s);
+    else
+        env_call(s->env, close_main, s);
 }
 
 uint64_t backup_source_size(const struct backup_source *s, struct arena *a)

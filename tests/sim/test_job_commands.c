@@ -1,7 +1,9 @@
 /* Job commands on a complete node (lib/jobs/job.h). */
 #include "tests/sim/by_row_lab.h"
 
+#include "backup/backup_internal.h"
 #include "jobs/job.h"
+#include "objstore/sim.h"
 #include "sql/session/session.h"
 #include "sql/statement/background.h"
 #include "txn/txn_internal.h"
@@ -84,12 +86,56 @@ static void steps_run_on_workers(UNUSED void **state)
     close_world(&w);
 }
 
+static void await_success(struct backups *b, uint64_t job)
+{
+    status outcome;
+
+    assert_st_ok(job_runner_wait(b->jobs, job, &outcome));
+    assert_st_ok(outcome);
+}
+
+enum { WIDE_ROWS = 60 }; /* each fills a tiny chunk of a restore */
+
+static void back_up_and_restore(UNUSED struct env *env, void *node)
+{
+    struct backups               *b = node_backups(node);
+    struct backup_restore_request restore = {
+        .url = "sim://a", .point = {.database = "postgres", .table = "t"}, .into = "u"};
+    uint64_t job, backup, before;
+
+    assert_st_ok(backup_start(b, &(struct backup_request){.url = restore.url}, &job, &backup));
+    await_success(b, job);
+    before = commits_of_workers(node);
+    assert_st_ok(backup_restore_start(b, &restore, &job));
+    await_success(b, job);
+    assert_in_range(commits_of_workers(node) - before, WIDE_ROWS, 2 * WIDE_ROWS);
+}
+
+static void restores_run_on_workers(UNUSED void **state)
+{
+    struct simulation_options o = {
+        .seed = test_seed(1), .nodes = 1, .workers = 2, .workload = "online"};
+    struct objstore_sim *objects = objstore_sim_new(o.seed);
+    struct world         w = {0};
+
+    w.lab = lab_open(&o, &w.report);
+    w.in[A] = lab_session(w.lab, 1);
+    must(w.in[A], "CREATE TABLE t AS SELECT string_agg(md5(i::text), '') AS v "
+                  "FROM generate_series(1, 9000) i GROUP BY mod(i, 60)");
+    node_backups(lab_node(w.lab, 1))->access =
+        (struct objstore_access){.allows_all = true, .sim = objects};
+    lab_run(w.lab, 1, back_up_and_restore, lab_node(w.lab, 1));
+    close_world(&w);
+    objstore_sim_free(objects);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         T("a cancel that the clock refuses is an error, and one that comes too late is not",
           cancel_tells_refusals_apart),
         T("the steps of a schema change run on workers", steps_run_on_workers),
+        T("the steps of a restore run on workers", restores_run_on_workers),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

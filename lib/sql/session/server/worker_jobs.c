@@ -1,14 +1,15 @@
-/* Runs the steps of SQL jobs on workers. The job runner stays on the store thread, and waits for
- * each step. A step keeps nothing in memory, so the next one may run on another thread. */
+/* Runs the work of jobs on workers. The job runner stays on the store thread, and waits for it. */
+#include "sql/session/server/worker_jobs.h"
+
 #include "sql/session/server/workers_internal.h"
 #include "txn/workers.h"
 
 struct worker_step {
     struct list        link;  /* in its slot */
-    struct fiber      *fiber; /* of the job, on the store thread */
-    server_step_fn    *fn;
+    struct fiber      *fiber; /* that waits, on the store thread */
+    server_work_fn    *fn;
     struct sql_server *server;
-    struct job_step   *step;
+    void              *arg;
     status             result;
 };
 
@@ -17,39 +18,61 @@ static void step_main(UNUSED struct env *env, void *arg)
 {
     struct worker_step *x = arg;
 
-    x->result = x->fn(x->server, x->step);
+    x->result = x->fn(x->server, x->arg);
     txn_system_report(x->server->txns);
 }
 
-/* Prefer an idle worker. Otherwise jobs are spread by their ids. NULL: no worker is running. */
-static struct worker_slot *choose_worker(struct server_workers *w, uint64_t job_id)
+struct env *workers_choose(const struct sql_server *root, uint64_t spread)
 {
-    struct worker_slot *first = NULL;
+    const struct server_workers *w = root->workers;
+    struct env                  *first = NULL;
 
     for (unsigned i = 0; w != NULL && i < w->count; i++) {
-        struct worker_slot *p = &w->slots[(job_id + i) % w->count];
+        const struct worker_slot *p = &w->slots[(spread + i) % w->count];
 
         if (p->server != NULL && list_empty(&p->steps) && worker_is_idle(p->env))
-            return p;
+            return p->env;
         if (p->server != NULL && first == NULL)
-            first = p;
+            first = p->env;
     }
-    return first;
+    return first != NULL ? first : root->env;
 }
 
-status workers_run_step(struct sql_server *root, server_step_fn *fn, struct job_step *step)
+status workers_run(struct sql_server *root, struct env *thread, server_work_fn *fn, void *arg)
 {
-    struct worker_slot *p = choose_worker(root->workers, step->id);
-    struct worker_step  x = {.fiber = fiber_self(root->env), .fn = fn, .step = step};
+    struct worker_step  x = {.fiber = fiber_self(root->env), .fn = fn, .arg = arg};
+    struct worker_slot *p;
 
-    if (p == NULL)
-        return fn(root, step);
+    if (thread == root->env)
+        return fn(root, arg);
+    p = &root->workers->slots[worker_number(thread) - 1];
+    if (p->server == NULL)
+        return status_new(ST_ADMIN_SHUTDOWN, "the node is shutting down");
     x.server = p->server;
     list_push_back(&p->steps, &x.link);
     env_call(p->env, step_main, &x);
     list_remove(&x.link);
     env_broadcast(root->env, &root->workers->answered);
     return x.result;
+}
+
+struct sql_step {
+    server_step_fn  *fn;
+    struct job_step *step;
+};
+
+static status run_sql_step(struct sql_server *server, void *arg)
+{
+    const struct sql_step *x = arg;
+
+    return x->fn(server, x->step);
+}
+
+/* These steps keep nothing in memory, so each may run on a different thread. */
+status workers_run_step(struct sql_server *root, server_step_fn *fn, struct job_step *step)
+{
+    return workers_run(root, workers_choose(root, step->id), run_sql_step,
+                       &(struct sql_step){fn, step});
 }
 
 void workers_cancel_steps(struct worker_slot *p)
