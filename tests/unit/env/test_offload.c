@@ -98,7 +98,7 @@ static void separate_pools_body(struct env *env, void *arg)
 static void pools_do_not_wait_for_each_other(void **state)
 {
     (void)state;
-    run_on_worker(NULL, separate_pools_body, NULL);
+    run_on_worker(&(struct env_options){.io_threads = 2}, separate_pools_body, NULL);
 }
 
 static void cancel_offload_body(struct env *env, void *arg)
