@@ -10,6 +10,7 @@
 #include "kv/catalog_lease.h"
 #include "kv/kv.h"
 #include "rpc/distance.h"
+#include "rpc/reachability.h"
 #include "sql/catalog/cache/head.h"
 #include "sql/catalog/history/catalog_snapshot.h"
 
@@ -18,6 +19,7 @@ enum {
     LEASE_US = 300 * 1000,
     LEASE_WAIT_US = LEASE_US + LEASE_US / 100, /* clocks run at different rates */
     NEAR_REVIEW_US = 1000 * 1000,
+    IDLE_US = 20 * 1000 * 1000, /* in a large cluster, renewals end this long after a request */
     ENROL_PAUSE_US = 1000 * 1000,
     FAILURE_SHARED_US = 5 * 1000 * 1000,
 };
@@ -207,11 +209,14 @@ static status check_head(struct catalog *c)
 }
 
 /* If nodes are far apart, an idle node renews its lease too, so that no statement waits for it.
- * Recent historical reads need a check that is newer than their timestamp. In a local cluster the
- * returned time is never reached. */
-static uint64_t next_check_us(const struct catalog *c, uint64_t last_us)
+ * Recent historical reads need a check that is newer than their timestamp. Without such renewals,
+ * the returned time is never reached. */
+static uint64_t next_check_us(const struct catalog *c, uint64_t last_us, uint64_t idle_from_us)
 {
-    if (rpc_farthest_us(kv_rpc(kv_of(c))) == 0 || !kv_has_catalog_leases(kv_of(c)))
+    const struct rpc *rpc = kv_rpc(kv_of(c));
+
+    if (rpc_farthest_us(rpc) == 0 || !kv_has_catalog_leases(kv_of(c)) ||
+        (!rpc_expects_reports(rpc) && last_us >= idle_from_us && !snapshots_are_in_use(c)))
         return env_deadline(c->env, NEAR_REVIEW_US);
     if (c->lease.end_us == 0 || snapshots_are_in_use(c))
         return last_us + LEASE_US;
@@ -222,16 +227,18 @@ static void renewer_main(struct env *env, void *arg)
 {
     struct catalog       *c = arg;
     struct catalog_lease *l = &c->lease;
-    uint64_t              began_us = 0;
+    uint64_t              began_us = 0, idle_from_us = 0;
 
     while (!env_cancelled(env)) {
-        uint64_t due_us = next_check_us(c, began_us);
+        uint64_t due_us = next_check_us(c, began_us, idle_from_us);
 
         if (l->begun >= l->wanted && env_mono_us(env) < due_us) {
             st_clear(env_wait(env, &l->wake, due_us));
             continue;
         }
         began_us = env_mono_us(env);
+        if (l->begun < l->wanted)
+            idle_from_us = began_us + IDLE_US;
         l->begun++;
         status st = check_head(c);
 
