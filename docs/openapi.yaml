@@ -24,9 +24,8 @@ paths:
     get:
       summary: "Readiness probe: the node accepts clients, and the data is replicated."
       description: "Returns 503 while the node is stopping, is waiting for its cluster or for the initial replication, or cannot serve: it cannot
-        reach a quorum, its clock or store is stalled, or a disk sync takes 2 s longer than at most other nodes.
-        Once the data has been fully replicated, only the doctor's findings
-        report missing replicas. Requires no credentials."
+        reach a quorum, its clock or store is stalled, or a disk sync takes 2 s longer than at most other nodes. Once the data has been fully
+        replicated, only the doctor's findings report missing replicas. Requires no credentials."
       parameters:
         - {name: nodes, in: query, description: "The expected number of nodes; default: the current number.", schema: {type: integer, minimum: 0}}
       responses:
