@@ -161,7 +161,7 @@ static void receiver_loses_power(void **state)
 {
     (void)state;
     for (uint64_t seed = 1; seed <= short_or_full(40, 400); seed++) {
-        struct copy          x;
+        struct copy          x = {0};
         struct cluster_node *n = &x.c.nodes[2];
 
         open_two(&x, seed, 3, seed % 4 == 0 ? 140 : 2);
