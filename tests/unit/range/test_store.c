@@ -239,11 +239,10 @@ static void distant_sender_restarts(void **state)
     begin_a_snapshot(&c, DISTANT_US);
     for (size_t i = 1; i <= 3; i++)
         stores_crash(&c.nodes[i], SIM_KILL);
-    sim_run_us(c.sim, 5 * SECOND_US);
-    stores_restart(&c.nodes[1]);
-    sim_run_us(c.sim, 18 * SECOND_US);
+    sim_run_us(c.sim, 23 * SECOND_US);
     assert_true(is_receiving(&c.nodes[4]));
-    sim_run_us(c.sim, 7 * SECOND_US);
+    stores_restart(&c.nodes[1]);
+    sim_run_us(c.sim, 3 * SECOND_US);
     assert_false(is_receiving(&c.nodes[4]));
     stores_close(&c);
 }
