@@ -187,6 +187,9 @@ class Actions:
     def split(self, table, value):
         self._range("split", f"{self.cluster.database}.public.{table}", value)
 
+    def split_system(self, section):
+        self._range("split", f"/system/{section}")
+
     def change_range(self, verb, number, *options):
         ranges = self.cluster.node().ranges()
         self._range(verb, ranges[number % len(ranges)]["id"], *options)

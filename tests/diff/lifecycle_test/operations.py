@@ -275,6 +275,12 @@ def change_ranges(g):
     yield g.pick(split, split, ("change_range", "merge", g.randrange(99)), ("change_range", "lease", g.randrange(99), "--to", g.randint(1, 3)))
 
 
+@operation(0.6)
+def split_system(g):
+    """The boundaries of sequences, the catalog head, jobs, advisory locks, notifications and settings."""
+    yield "split_system", g.choice([13, 14, 20, 30, 31, 33])
+
+
 @operation(0.4)
 def stop_node(g):
     yield "stop_node", g.chance(0.5)

@@ -19,7 +19,8 @@ def shrink(steps, finding, fails, seconds):
 
     suspects = tables_in(finding) | tables_in(steps[-1])
     yield from attempt([step for step in steps if tables_in(step) <= suspects])
-    for actions in ({"interrupt", "stop_node", "start_node"}, {"idle", "verify", "split", "change_range"}, {"query", "execute", "check_table"}):
+    for actions in ({"interrupt", "stop_node", "start_node"}, {"idle", "verify", "split", "split_system", "change_range"},
+                    {"query", "execute", "check_table"}):
         yield from attempt([step for step in steps[:-1] if step[1] not in actions] + steps[-1:])
     for table in sorted(tables_in(steps) - suspects):
         yield from attempt([step for step in steps if table not in tables_in(step)])
