@@ -66,6 +66,7 @@ struct capture_metrics {
 struct capture {
     struct umap            runs;        /* job id -> struct run * */
     uint64_t               rate_due_us; /* rate limiter: when reading may continue */
+    uint64_t               orders;      /* handed to workers */
     struct capture_metrics metrics;
     struct fiber          *gauge_fiber;
     struct kv_watch       *watch;       /* of the locations, for that fiber */
@@ -131,8 +132,9 @@ static inline bool is_lost_history(status st)
 typedef status MAY_YIELD data_segment_tail_fn(void *arg, struct data_segment_writer *w,
                                               bool *has_added);
 
-/* Write one data segment with all of the work order, or with its beginning. `tail` may be NULL.
- * With a `feed`, polled up to the layer's end, only changed keys are scanned. *out is in `a`. */
+/* Write one data segment with all of the work order, or with its beginning. Without a `tail`, a
+ * worker reads the keys. With a `feed`, polled up to the layer's end, only changed keys are
+ * scanned. *out is in `a`. */
 status MAY_YIELD data_segment_write(struct backups *b, struct objstore *store,
                                     const data_segment_order *order, const struct kv_feed *feed,
                                     data_segment_tail_fn *tail, void *tail_arg, struct arena *a,

@@ -4,21 +4,26 @@
 
 #include "base/planted.h"
 #include "cluster/settings.h"
+#include "env/store_thread.h"
 #include "txn/versions.h"
 
 enum {
     DATA_SEGMENT_US = 2 * 1000 * 1000, /* a job cannot be paused or cancelled during this time */
-    LOOK_SIZE = 64 << 10,              /* between two checks of the clock */
+    LOOK_SIZE = 256 << 10,             /* between two checks of the clock */
     STRAYS_MAX = 2048,                 /* skipped versions after which a new scan is cheaper */
 };
 
 struct data_segment_state {
-    struct backups             *b;
+    struct backups             *b; /* of the thread that reads */
+    struct objstore            *store;
+    data_segment_tail_fn       *tail;
+    void                       *tail_arg;
     const data_segment_order   *o;
     const header_record        *h;
     const struct kv_feed       *feed; /* NULL: any key may have changed */
     struct data_segment_writer *w;
     data_segment_result        *result;
+    struct arena               *result_arena; /* of the store thread */
     uint64_t                    until_us, size;
     uint64_t                    unpaid_size; /* read since the last check */
     bool                        is_full, has_sections;
@@ -78,25 +83,28 @@ static status begin_section(struct data_segment_state *p, struct kv_span span, h
 /* ---- rate limiting ---- */
 
 /* All backups of a node share the rate limit. The archive is exempt, because it must keep up. */
-static status pay(struct data_segment_state *p, uint64_t size)
+static status pay(struct backups *b, uint64_t size)
 {
-    struct capture *c = p->b->capture;
-    uint64_t        rate = cluster_setting_number(p->b->cluster, BACKUP_RATE_SETTING) << 20;
-    uint64_t        now_us = env_mono_us(p->b->env);
+    struct capture *c = b->capture;
+    uint64_t        rate = cluster_setting_number(b->cluster, BACKUP_RATE_SETTING) << 20;
+    uint64_t        now_us = env_mono_us(b->env);
 
-    if (rate == 0 || p->h->kind == LAYER_ARCHIVE)
+    if (rate == 0)
         return STATUS_OK;
     /* The time between two checks counts, but a long pause earns no credit. */
     c->rate_due_us = MAX(c->rate_due_us, now_us - MIN(now_us, CAPTURE_SECOND_US / 10)) +
                      size * CAPTURE_SECOND_US / rate;
-    return c->rate_due_us > now_us ? env_sleep_us(p->b->env, c->rate_due_us - now_us) : STATUS_OK;
+    return c->rate_due_us > now_us ? env_sleep_us(b->env, c->rate_due_us - now_us) : STATUS_OK;
 }
+
+STORE_THREAD_CALL(status, pay, (struct backups *, b), (uint64_t, size));
 
 static status look(struct data_segment_state *p)
 {
     struct env *env = p->b->env;
 
-    TRY_RETURN(pay(p, p->unpaid_size));
+    if (p->h->kind != LAYER_ARCHIVE && p->unpaid_size > 0)
+        TRY_RETURN(VIA_STORE_THREAD(pay)(p->b->root, p->unpaid_size));
     p->unpaid_size = 0;
     if (env_yield_due(env))
         env_yield(env);
@@ -314,26 +322,56 @@ static status write_lifetimes(struct data_segment_state *p)
     return STATUS_OK;
 }
 
-static status fill(struct data_segment_state *p, data_segment_tail_fn *tail, void *tail_arg,
-                   struct arena *a)
+static ProtobufCBinaryData copy_for_result(struct data_segment_state *p, slice bytes)
 {
-    struct capture_metrics *m = &p->b->capture->metrics;
-    slice                   receipt;
+    return pb_bytes(arena_copy(p->result_arena, bytes));
+}
+
+STORE_THREAD_CALL(ProtobufCBinaryData, copy_for_result, (struct data_segment_state *, p),
+                  (slice, bytes));
+
+static status fill(struct data_segment_state *p)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(p->b->env), NULL);
+    struct capture_metrics     *m = &p->b->root->capture->metrics;
+    slice                       receipt;
 
     TRY_RETURN(write_lifetimes(p));
     if (p->at < p->o->n_lifetimes)
-        p->result->resume = pb_bytes(arena_copy(a, rest_of(p, p->o->lifetimes[p->at]).start));
-    else if (tail != NULL)
-        TRY_RETURN(tail(tail_arg, p->w, &p->has_sections));
+        p->result->resume =
+            VIA_STORE_THREAD(copy_for_result)(p, rest_of(p, p->o->lifetimes[p->at]).start);
+    else if (p->tail != NULL)
+        TRY_RETURN(p->tail(p->tail_arg, p->w, &p->has_sections));
     if (!p->has_sections)
         return STATUS_OK;
     p->result->size = data_segment_size(p->w);
     /* Never inline: the receipt is stored under /system, where PURGE would not find its rows. */
     TRY_RETURN(data_segment_finish(p->w, a, &receipt));
-    p->result->receipt = pb_bytes(receipt);
+    p->result->receipt = VIA_STORE_THREAD(copy_for_result)(p, receipt);
     metric_add(&m->bytes, p->result->size);
     metric_add(&m->data_segments, 1);
     return STATUS_OK;
+}
+
+static status write_on_thread(struct backups *b, void *data_segment)
+{
+    struct data_segment_state *p = data_segment;
+    struct backup_data_key     key;
+    status                     st;
+
+    TRY_RETURN(capture_take_key(p->o->data_key, &key, sizeof key));
+    p->b = b;
+    p->until_us = env_deadline(b->env, DATA_SEGMENT_US);
+    buf_init(&p->from, env_heap(b->env));
+    buf_init(&p->last_key, env_heap(b->env));
+    buf_set(&p->from, pb_slice(p->o->start));
+    p->w = data_segment_writer_new(b->env, p->store, p->h->id, &key);
+    st = fill(p);
+    data_segment_writer_free(p->w);
+    txn_free(p->reader);
+    buf_deinit(&p->from);
+    buf_deinit(&p->last_key);
+    return st;
 }
 
 status data_segment_write(struct backups *b, struct objstore *store,
@@ -341,28 +379,19 @@ status data_segment_write(struct backups *b, struct objstore *store,
                           data_segment_tail_fn *tail, void *tail_arg, struct arena *a,
                           data_segment_result **out)
 {
-    struct data_segment_state p = {.b = b,
+    struct data_segment_state p = {.store = store,
+                                   .tail = tail,
+                                   .tail_arg = tail_arg,
                                    .o = order,
                                    .h = order->header,
                                    .feed = feed,
                                    .result = ARENA_NEW(a, data_segment_result),
-                                   .until_us = env_deadline(b->env, DATA_SEGMENT_US)};
-    struct backup_data_key    key;
-    status                    st;
+                                   .result_arena = a};
 
-    TRY_RETURN(capture_take_key(order->data_key, &key, sizeof key));
-    linera__capture__data_segment__init(p.result);
-    buf_init(&p.from, env_heap(b->env));
-    buf_init(&p.last_key, env_heap(b->env));
-    buf_set(&p.from, pb_slice(order->start));
-    p.w = data_segment_writer_new(b->env, store, p.h->id, &key);
-    st = fill(&p, tail, tail_arg, a);
-    data_segment_writer_free(p.w);
-    txn_free(p.reader);
-    buf_deinit(&p.from);
-    buf_deinit(&p.last_key);
-    *out = p.result;
-    return st;
+    linera__capture__data_segment__init(*out = p.result);
+    if (tail != NULL)
+        return write_on_thread(b, &p);
+    return backups_run_on(b, workers_choose(b->sql, b->capture->orders++), write_on_thread, &p);
 }
 
 /* ---- for other nodes ---- */

@@ -67,9 +67,8 @@ static const char *objection(const struct backups *b, const struct cluster_setti
         return "it allows no node of this cluster";
     if (strcmp(s->name, "range.pin_leases") == 0)
         return "it names a node of the old cluster";
-    return strcmp(cluster_setting_text(b->cluster, s->name), s->default_value) != 0
-               ? "this cluster has a value of its own"
-               : NULL;
+    return !cluster_setting_is_default(b->cluster, s->name) ? "this cluster has a value of its own"
+                                                            : NULL;
 }
 
 static status restore_setting(struct backups *b, struct arena *a,

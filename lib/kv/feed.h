@@ -61,7 +61,7 @@ status MAY_YIELD kv_feed_read(struct kv_feed *f, hlc_ts to, kv_version_fn *fn, v
 void MAY_YIELD kv_feed_poll(struct kv_feed *f, hlc_ts to);
 /* Find the first part of `within` that may have versions above the resolved timestamp, up to the
  * `to` of the last poll. *out borrows from `within`, and from the feed until its next poll or
- * advance. */
+ * advance. Until then, workers may call it too. */
 bool kv_feed_find_changed(const struct kv_feed *f, struct kv_span within, struct kv_span *out);
 /* The subscriber needs no more versions at or below `ts`. */
 void kv_feed_advance(struct kv_feed *f, hlc_ts ts);

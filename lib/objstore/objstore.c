@@ -1,6 +1,7 @@
 /* What all backends share: name validation, retries, metrics, and idempotent puts. */
 #include "objstore/objstore.h"
 
+#include "env/store_thread.h"
 #include "objstore/objstore_internal.h"
 
 enum {
@@ -178,11 +179,16 @@ static status compare(struct objstore *s, const char *name, slice data)
     return STATUS_OK;
 }
 
+STORE_THREAD_CALL(status, objstore_put, (struct objstore *, s), (const char *, name),
+                  (slice, data));
+
 status objstore_put(struct objstore *s, const char *name, slice data)
 {
     struct retry r = {0};
     status       st;
 
+    if (on_worker() && s->env != running_worker)
+        return objstore_put_on_store_thread(s, name, data);
     TRY_RETURN(check_name(s, slice_cstr(name)));
     if (data.size > OBJSTORE_OBJECT_SIZE_MAX)
         return status_too_large("the object", data.size, OBJSTORE_OBJECT_SIZE_MAX);

@@ -69,8 +69,8 @@ bool             objstore_is_directory(const struct objstore *s);
  * borrowed. */
 bool objstore_error_is_temporary(status st);
 
-/* DUPLICATE_FILE: the object exists with different contents. Identical contents are not an
- * error. */
+/* DUPLICATE_FILE: the object exists with different contents. Identical contents are not an error.
+ * Unlike the other calls, a worker may make this one on a store of the store thread. */
 status MAY_YIELD objstore_put(struct objstore *s, const char *name, slice data) MUST_CHECK;
 /* Append up to `size` bytes from `offset`; fewer only at the object's end. UNDEFINED_FILE. */
 status MAY_YIELD objstore_get(struct objstore *s, const char *name, uint64_t offset, size_t size,
