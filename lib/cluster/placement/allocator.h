@@ -57,6 +57,7 @@ struct allocator_policy {
     bool     balance_load;   /* rule 8, and the second part of rule 7 */
     bool     follow_clients; /* the first part of rule 7 */
     bool     keeps_ties;     /* even a saturated node: it may still shed colocation groups */
+    bool     has_slow_disks; /* a move would stall its range for seconds: skip rules 7 and later */
     uint64_t pinned;         /* rule 5: a node; 0: none */
     uint64_t busy_cpu_us;    /* below this no node is overloaded */
     /* Statistics of the nodes that accept leases; see allocator_survey(). */

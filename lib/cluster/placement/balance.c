@@ -623,6 +623,10 @@ void balance_decide(const struct allocator_input *in, struct allocator_decision 
     }
     if (p->balance && (spread_domains(in, out) || gather_replicas(in, out)))
         return;
+    if (p->has_slow_disks) {
+        out->why_replicas = out->why_lease = "balancing is paused while most disks are very slow";
+        return;
+    }
     if (in->is_resting) {
         out->why_replicas = out->why_lease = "it moved recently, and is in its cool-down";
         return;

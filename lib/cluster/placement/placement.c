@@ -7,6 +7,7 @@
 #include "cluster/settings.h"
 #include "range/replica/snapshot_pace.h"
 #include "env/cpu.h"
+#include "env/disk_stall.h"
 #include "kv/switches.h"
 #include "range/replica/slow_disk.h"
 #include "rpc/version.h"
@@ -14,6 +15,7 @@
 #include "storage/block_slice.h"
 
 enum {
+    BALANCED_SYNC_MAX_US = 500 * 1000, /* a lease transfer stalls its range for about five syncs */
     RATE_MIB_MAX = 1 << 20,
     WINDOW_MS_MIN = 100,
     LIVE_SILENCE_US = 3 * 1000 * 1000, /* gossip arrives once a second */
@@ -372,6 +374,7 @@ void placement_refresh(struct placement *p)
     read_nodes(p);
     p->is_active = p->node_count > 1 && rpc_has_version(p->o.rpc, RPC_VERSION_ANY_GATEWAY);
     note_state_changes(p);
+    p->policy.has_slow_disks = env_peer_disk_delay_us(p->env) > BALANCED_SYNC_MAX_US;
     if (now_us - p->advanced_us >= placement_tick_us(p)) {
         uint64_t served_us = p->is_active ? load_advance(p->load, p->settings.window_us) : 0;
 

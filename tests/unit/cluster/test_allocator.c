@@ -384,7 +384,8 @@ static void scale_is_slope(void **state)
 static void stays(void **state)
 {
     struct scenario s;
-    bool *const     reasons[] = {&s.in.is_manual, &s.in.is_resting, &s.in.load.is_tied};
+    bool *const     reasons[] = {&s.in.is_manual, &s.in.is_resting, &s.in.policy.has_slow_disks,
+                                 &s.in.load.is_tied};
 
     (void)state;
     for (size_t i = 0; i < ARRAY_LEN(reasons); i++) {
