@@ -105,13 +105,23 @@ static bool serves_clients(const struct rpc *r, const struct cluster *c, uint64_
     return false;
 }
 
+/* Each store begins with the replica after its own. Otherwise two damaged stores could pass the
+ * lease back and forth, and never try an intact one. */
+static uint64_t node_after(const struct range_desc *d, uint64_t node_id, size_t distance)
+{
+    const struct replica_desc *own = range_desc_on_node(d, node_id);
+    size_t                     first = own != NULL ? (size_t)(own - d->replicas) + 1 : 0;
+
+    return d->replicas[(first + distance) % d->replica_count].node_id;
+}
+
 bool rebuild_pass_lease(struct store *s, const struct rpc *r, const struct cluster *c,
                         uint64_t range_id)
 {
     struct range_info info;
 
     for (size_t i = 0; store_range(s, range_id, &info) && i < info.desc->replica_count; i++) {
-        uint64_t node = info.desc->replicas[i].node_id;
+        uint64_t node = node_after(info.desc, cluster_self(c), i);
         status   st;
 
         if (!info.leaseholder || info.is_changing)

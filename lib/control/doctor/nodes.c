@@ -277,9 +277,10 @@ bool doctor_has_met_damage(const struct facts *s, const struct cluster_node *n, 
         return false;
     out->what = arena_printf(
         s->a, "node %" PRIu64 " has found a corrupt block in its store's table files", n->id);
-    out->advice = "the XX001 errors and \"linera-dump store DIR --verify\" name the file, the "
-                  "block and its keys; the node copies them from another replica if it can; "
-                  "otherwise restore those from a backup";
+    out->advice = "the node copies its keys from an intact replica; without one, the range cannot "
+                  "be replicated: "
+                  "\"linera-admin range check\" names the range and the file, and you must restore "
+                  "its table from a backup";
     return true;
 }
 

@@ -59,18 +59,28 @@ struct outgoing {
     bool                    resumes, is_distant, repairs;
 };
 
-/* The replica that started the snapshot, if it is still the leader. */
+/* The receiver of a repair applies no entries. So it would have no replica of a range that is split
+ * off meanwhile, and would not learn of a merge or of new voters. */
+static bool delays_change(const struct outgoing *g, const struct replica *r)
+{
+    return g->repairs && g->desc != NULL &&
+           (r->desc->generation != g->desc->generation ||
+            r->desc->frozen_for != g->desc->frozen_for);
+}
+
+/* The replica that started the snapshot, if it is still the leader and may continue. */
 static struct replica *leader_of(const struct outgoing *g)
 {
     struct replica *r = store_replica(g->s, g->range_id);
 
-    return r != NULL && r->id == g->from && r->role == RAFT_LEADER && !replica_is_halted(r) ? r
-                                                                                            : NULL;
+    if (r == NULL || r->id != g->from || r->role != RAFT_LEADER || replica_is_halted(r))
+        return NULL;
+    return delays_change(g, r) ? NULL : r;
 }
 
 static status no_longer(void)
 {
-    return status_new(ST_WRONG_STATE, "this replica is no longer the leader");
+    return status_new(ST_WRONG_STATE, "the range or its leader has changed");
 }
 
 /* A fixed rate applies to each snapshot, so fewer of them may run. */

@@ -59,7 +59,10 @@ static status ask_all(struct comparer *m)
             continue;
         }
         if (kept == 0 && i + 1 == m->count)
-            return st;
+            return status_code(st) != ST_CORRUPT
+                       ? st
+                       : status_wrap(st, "no replica could be read; node %llu",
+                                     (unsigned long long)m->nodes[i]);
         m->c->failures[m->c->failure_count++] = (struct replica_failure){
             m->nodes[i], status_code(st), arena_strdup(m->results, status_message(st))};
         st_clear(st);

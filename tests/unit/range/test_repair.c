@@ -11,6 +11,7 @@ enum { ROWS = 8, FEW_RANGES = 8 };
 struct damage {
     struct cluster_node *n;
     uint64_t             range_id; /* 0: the meta keys */
+    unsigned             row;
     char                 path[64];
     uint64_t             offset;
 };
@@ -38,7 +39,7 @@ static void damage_main(struct env *env, void *arg)
     assert_st_ok(env_sleep_us(env, 3 * SECOND_US));
     buf_put_u8(&start, d->range_id != 0 ? LSM_SPACE_DATA : LSM_SPACE_META);
     if (d->range_id != 0)
-        buf_append_slice(&start, row_key(d->range_id, 1));
+        buf_append_slice(&start, row_key(d->range_id, d->row));
     buf_set(&end, buf_slice(&start));
     buf_put_u8(&end, 0);
     vt = l->set.current->levels[LSM_LEVELS - 1]
@@ -77,7 +78,8 @@ static enum store_damage scrub(struct cluster_node *n)
 
 static void damage(struct cluster_node *n, uint64_t range_id)
 {
-    sim_do(n->c->sim, n->machine, damage_main, &(struct damage){.n = n, .range_id = range_id});
+    sim_do(n->c->sim, n->machine, damage_main,
+           &(struct damage){.n = n, .range_id = range_id, .row = 1});
 }
 
 static bool is_sound(void *node)
@@ -200,6 +202,30 @@ static void writes_and_crashes(void **state)
     }
 }
 
+static bool is_receiving(void *node)
+{
+    return store_replica(((struct cluster_node *)node)->store, 1)->apply_limit != 0;
+}
+
+static void split_keeps_its_voters(UNUSED void **state)
+{
+    struct cluster c = {0};
+
+    open_three(&c, test_seed(1));
+    make_ranges(&c, 1, 4000);
+    sim_do(c.sim, c.nodes[2].machine, damage_main,
+           &(struct damage){.n = &c.nodes[2], .range_id = 1, .row = 1000});
+    store_set_snapshot_rate(c.nodes[1].store, 256 << 10);
+    assert_int_equal(scrub(&c.nodes[2]), STORE_REPAIRING);
+    assert_int_equal(sim_run_until(c.sim, is_receiving, &c.nodes[2], 5 * SECOND_US), SIM_DONE);
+    sim_run_us(c.sim, SECOND_US / 2);
+    assert_int_equal(split(&c.nodes[1], 1, row_key(1, 2000), 2), ST_SUCCESS);
+    sim_run_us(c.sim, 2 * SECOND_US);
+    assert_int_equal(store_range_count(c.nodes[2].store), 2);
+    await_repair(&c.nodes[2]);
+    close_equal(&c, 2);
+}
+
 /* The bounds of the block include range 24, which has left the store. */
 static void keys_without_a_replica(void **state)
 {
@@ -243,6 +269,7 @@ int main(void)
         T("after one damaged block, at most ten of 100 ranges are copied", hundred_ranges),
         T("damaged data stays until a sound copy is reachable", without_a_sound_copy),
         T("a repair survives writes, a split and a power loss at either end", writes_and_crashes),
+        T("a store applies a split without waiting for a slow repair", split_keeps_its_voters),
         T("lost keys that no local replica owns are cleared", keys_without_a_replica),
         T("damaged meta keys, or an unfinished upgrade, require a new store", beyond_repair),
     };

@@ -48,8 +48,8 @@ static status concerns(const struct lsm_table *t, status st)
     st = status_detail(st, "The table holds keys %s.", buf_cstr(&keys));
     buf_deinit(&keys);
     return status_hint(st,
-                       "\"linera-dump sst --verify %s\" shows which parts are damaged. Restore the "
-                       "store from a backup.",
+                       "\"linera-dump sst --verify %s\" shows which parts are damaged. If no "
+                       "other node has an intact replica, restore them from a backup.",
                        file_handle_path(&t->file));
 }
 
