@@ -109,6 +109,10 @@ teardown() {
     [ "$(linera-admin range list --format csv --no-header | cut -d , -f 6 | sort -u)" = '1 2 4' ]
     run ! linera-admin range move 1 --from 4 --to 3
     [[ $output == *'node 3 is decommissioned, and takes no replica'* ]]
+    until_true 20 grep -q 'the cluster refuses this node' "$LINERA_CLUSTER/n3.log"
+    linera-cluster stop
+    run -0 linera-cluster start 3>&-
+    [[ $output == *'node 3 was decommissioned, and stays down'* ]]
 }
 
 @test "linera-admin recover says what is left of ranges without a quorum, and does nothing until the lost nodes are named" {
