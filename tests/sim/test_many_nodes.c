@@ -452,6 +452,23 @@ static void system_keys_split(UNUSED void **state)
     close_world(&w);
 }
 
+/* The locks stay in the left half, whose lease is not announced. */
+static void idle_locks_outlast_splits(UNUSED void **state)
+{
+    struct world w;
+
+    open_world(&w, 5);
+    for (size_t i = 1; i <= w.count; i++)
+        must(&w, i, "select pg_advisory_lock_shared(i) from generate_series(1, 200) i");
+    for (enum system_section s = SECTION_SETTINGS; s > SECTION_ADVISORY_LOCKS; s--) {
+        assert_int_equal(split(&w, NULL, system_section_span(s).start).result, ST_SUCCESS);
+        lab_pass(w.lab, 5000 * MS);
+    }
+    for (size_t i = 1; i <= w.count; i++)
+        assert_string_equal(must(&w, i, "select pg_advisory_unlock_shared(200)"), "t");
+    close_world(&w);
+}
+
 static void system_keys_split_by_load(UNUSED void **state)
 {
     slice             boundary = system_section_span(SECTION_NOTIFICATIONS).start;
@@ -485,6 +502,8 @@ int main(void)
           leases_share_rounds),
         T("sequences, jobs, advisory locks and notifications work in ranges of their own",
           system_keys_split),
+        T("idle sessions keep their advisory locks when the range splits",
+          idle_locks_outlast_splits),
         T("busy advisory locks and notifications are split automatically",
           system_keys_split_by_load),
     };

@@ -40,6 +40,8 @@ void          grants_free(struct kv *kv);
 
 /* ---- kv_claim.c ---- */
 
+enum { RECLAIMERS_MAX = 64 }; /* fibers that reclaim the locks of many transactions */
+
 /* The claims of one transaction that have the same stamp. */
 struct claim_group {
     struct list   link;
@@ -55,6 +57,8 @@ struct claims {
     size_t         count, capacity;
     struct buf     keys;
     size_t         pins;
+    struct claims *next_doubted; /* in kv.doubted */
+    bool           is_renewing;  /* in that list, or in one of its fibers */
 };
 
 /* Record a lock of `t`. The caller sets the times of the returned grant. */
@@ -74,6 +78,8 @@ status MAY_YIELD claims_follow(struct kv *kv, struct claims *c, uint64_t node,
                                const Kv__Announce *m) MUST_CHECK;
 /* Reclaim the doubted claims at their leaseholders. After an error some have no result. */
 status MAY_YIELD claims_renew(struct kv *kv, struct claims *c) MUST_CHECK;
+/* The same in the background, for a transaction that is idle. An error is not reported. */
+void             claims_renew_soon(struct kv *kv, struct claims *c);
 
 /* The key of some claim in the group, borrowed until the caller yields. */
 slice claims_key_of(const struct claims *c, const struct claim_group *s);

@@ -80,6 +80,8 @@ struct kv {
 
     /* claims.h */
     struct list     claimants; /* struct claims.link */
+    struct claims  *doubted;   /* pinned; see claims_renew_soon() */
+    unsigned        renewers;  /* fibers that empty that list */
     struct umap     grantors;  /* by node */
     struct env_cond grants_changed;
 

@@ -555,10 +555,39 @@ status claims_renew(struct kv *kv, struct claims *c)
     size_t          at = 0;
 
     claims_pin(c);
-    while (st_ok(st) && !c->txn->owner.lost && (at = next_doubted(c, at)) < c->count)
+    while (st_ok(st) && (at = next_doubted(c, at)) < c->count && !c->txn->owner.lost)
         st = renew_from(kv, c, at, &tries);
     claims_unpin(c);
     return st;
+}
+
+static void renewer_main(UNUSED struct env *env, void *arg)
+{
+    struct kv     *kv = arg;
+    struct claims *c;
+
+    while ((c = kv->doubted) != NULL) {
+        kv->doubted = c->next_doubted;
+        st_clear(claims_renew(kv, c));
+        c->is_renewing = false;
+        claims_unpin(c);
+    }
+    kv->renewers--;
+    background_end(&kv->background);
+}
+
+void claims_renew_soon(struct kv *kv, struct claims *c)
+{
+    if (c->is_renewing)
+        return;
+    if (kv->renewers < RECLAIMERS_MAX)
+        kv->renewers += background_start(&kv->background, "kv renew", renewer_main, kv);
+    if (kv->renewers == 0)
+        return;
+    claims_pin(c);
+    c->is_renewing = true;
+    c->next_doubted = kv->doubted;
+    kv->doubted = c;
 }
 
 /* ---- the invariants of kv_locks.h ---- */

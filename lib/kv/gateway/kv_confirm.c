@@ -235,6 +235,8 @@ static uint64_t held_at(struct kv *kv, struct kv_txn *t)
     LIST_FOR_EACH (it, &t->claims->groups) {
         const struct grant *g = CONTAINER_OF(it, struct claim_group, link)->grant;
 
+        if (g->is_doubted) /* for example, a split has outdated the stamp */
+            claims_renew_soon(kv, t->claims);
         if (g->held_us + RECENT_US < held_us)
             grants_ask(kv, g->stamp.node);
         held_us = MIN(held_us, g->held_us);

@@ -44,10 +44,9 @@ static void reclaimer_main(struct env *env, void *arg)
 
 status gateway_follow(struct kv *kv, uint64_t node, const Kv__Announce *m)
 {
-    enum { FIBERS_MAX = 64 };
     SCOPED(arena) struct arena *a = arena_new(env_heap(kv->env), NULL);
     struct reclaimers           f = {.kv = kv, .node = node, .message = m};
-    struct fiber               *fibers[FIBERS_MAX] = {NULL};
+    struct fiber               *fibers[RECLAIMERS_MAX] = {NULL};
 
     DCHECK(claims_check(kv));
     DCHECK(read_lease_check(kv));
@@ -62,9 +61,9 @@ status gateway_follow(struct kv *kv, uint64_t node, const Kv__Announce *m)
         f.all[f.count++] = c;
         claims_pin(c);
     }
-    for (size_t i = 0; i < MIN(f.count, (size_t)FIBERS_MAX); i++)
+    for (size_t i = 0; i < MIN(f.count, (size_t)RECLAIMERS_MAX); i++)
         st_clear(env_spawn(kv->env, "kv reclaim", reclaimer_main, &f, &fibers[i]));
-    for (size_t i = 0; i < FIBERS_MAX; i++) {
+    for (size_t i = 0; i < RECLAIMERS_MAX; i++) {
         if (fibers[i] != NULL)
             fiber_join(fibers[i]);
     }
