@@ -292,6 +292,25 @@ mix_own_keys_with_rows() {
     linera-admin range check
 }
 
+@test "a parallel scan at the leaseholder succeeds despite a damaged index block" {
+    three_nodes_with_tables
+    ask_node 1
+    local whole table offset
+    whole=$(papers 1)
+    on 1 'analyze papers' 15s
+    linera-admin settings set range.pin_leases 1
+    linera-cluster kill 2 --dir "$LINERA_CLUSTER"
+    table=$(linera-dump manifest "$LINERA_CLUSTER/n2" -F ndjson | jq -s 'max_by(.size) | .number')
+    table=$(printf '%s/n2/%012d.sst' "$LINERA_CLUSTER" "$table")
+    offset=$(linera-dump sst --show blocks "$table" -F ndjson | jq -es 'map(select(.kind == "index" and .level == 1)) | .[1].offset')
+    printf damage | dd of="$table" bs=1 seek="$offset" conv=notrunc status=none
+    linera-cluster restart 2 --dir "$LINERA_CLUSTER" 3>&-
+    linera-admin settings set range.pin_leases 2
+    until_true 30 linera-admin range lease 1 --to 2
+    [ "$(papers 2)" = "$whole" ]
+    until_true 60 has_repaired 2
+}
+
 @test "corruption of a running node's own keys does not affect clients, and the other nodes rebuild its store automatically" {
     three_nodes_with_tables
     ask_node 1
