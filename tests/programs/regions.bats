@@ -239,3 +239,16 @@ END
     until_true 30 is_refused
     admin doctor -F tsv | grep "archive-stalled.*job cancel $job, and start the archive again with --with-restricted"
 }
+
+@test "the keys of tokens and audit anchors are not read as zone rules" {
+    three_regions
+    eval "$(linera-cluster env)"
+    linera-admin token create postgres >/dev/null
+    linera-admin settings set audit.classes all
+    answers <<'END'
+create table a (); create table b (); create table c () =>
+alter database defaultdb configure zone using 'replicas=3' =>
+create table d (); create table e (); create table f () =>
+create table g () =>
+END
+}

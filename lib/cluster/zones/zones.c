@@ -26,7 +26,6 @@
 enum {
     SYSTEM_HEAD = 0x60,
     SYSTEM_ROW = 0x61,
-    SYSTEM_END = 0x62,
     CHANGED_MAX = 512, /* a node that has missed more reads all rows */
     ATTEMPTS_MAX = 10,
     LOOK_US = 1000 * 1000,
@@ -34,11 +33,18 @@ enum {
 
 static slice subspace(uint8_t which)
 {
-    static const char all[][2] = {{KEY_SPACE_SYSTEM, SYSTEM_HEAD},
-                                  {KEY_SPACE_SYSTEM, SYSTEM_ROW},
-                                  {KEY_SPACE_SYSTEM, SYSTEM_END}};
+    static const char all[][2] = {{KEY_SPACE_SYSTEM, SYSTEM_HEAD}, {KEY_SPACE_SYSTEM, SYSTEM_ROW}};
 
     return slice_make(all[which - SYSTEM_HEAD], 2);
+}
+
+/* SYSTEM_ROW is the letter "a", so the keys "audit/" and "auth/" follow in the same subspace. A
+ * storage id begins with the number of its bytes. */
+static slice rows_end(void)
+{
+    static const char end[] = {KEY_SPACE_SYSTEM, SYSTEM_ROW, sizeof(uint64_t) + 1};
+
+    return slice_make(end, sizeof end);
 }
 
 static slice row_key(struct arena *a, uint64_t storage_id)
@@ -107,7 +113,7 @@ static slice encode_row(struct arena *a, const struct storage_zones *s)
 static status read_all(const struct zones *z, struct txn *t, struct zone_map *map)
 {
     SCOPED(arena) struct arena *a = arena_new(env_heap(z->env), NULL);
-    struct txn_scan             scan = {.start = subspace(SYSTEM_ROW), .end = subspace(SYSTEM_END)};
+    struct txn_scan             scan = {.start = subspace(SYSTEM_ROW), .end = rows_end()};
     struct txn_cursor          *cursor;
     slice                       key, value;
     status                      st;
