@@ -191,6 +191,7 @@ void sql_server_free(struct sql_server *s)
     }
     feed_free(s->feed);
     umap_deinit(&s->by_process_id);
+    session_watch_stop(s); /* it expires the plans */
     shared_plans_free(s->plans);
     limits_free(s);
     auto_analyze_stop(s);
@@ -198,7 +199,6 @@ void sql_server_free(struct sql_server *s)
     if (s->root == NULL)
         job_runner_stop(s->jobs);
     worker_pool_leave(s->background.worker_pool);
-    session_watch_stop(s);
     sql_server_stop_timing(s);
     statement_stats_free(s->stats);
     heap_free(s->workers);
