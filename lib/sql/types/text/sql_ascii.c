@@ -34,7 +34,7 @@ uint8_t sql_ascii_take(slice *text)
     bool is_wide = text->size >= SQL_ASCII_WIDE_SIZE && p[0] == 0xef && (p[1] & 0xfe) == 0x9e;
 
     *text = slice_from(*text, is_wide ? SQL_ASCII_WIDE_SIZE : 1);
-    return is_wide ? (uint8_t)(p[1] << 6 | (p[2] & 0x3f)) : p[0];
+    return (uint8_t)(is_wide ? p[1] << 6 | (p[2] & 0x3f) : p[0]);
 }
 
 static void convert(slice s, bool widens, struct buf *out)
