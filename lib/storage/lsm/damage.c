@@ -6,12 +6,17 @@
 #include "storage/lsm/lsm_internal.h"
 #include "storage/lsm/sstable/table_walk.h"
 
-enum { VERIFICATIONS_MAX = 3 }; /* of tables whose compaction keeps failing */
+enum {
+    VERIFICATIONS_MAX = 3,          /* of tables whose compaction keeps failing */
+    REVERIFY_US = 10 * 1000 * 1000, /* a damaged table in which reads keep failing */
+    LOCK_WAIT_US = 100 * 1000,
+};
 
 struct damaged_table {
     struct clear_set *lost;    /* NULL if only filters are damaged */
     uint64_t         *offsets; /* of the blocks that a compaction must skip */
     size_t            count, capacity;
+    uint64_t          verified_us;
     bool              is_unusable; /* no part of it can be kept */
     bool              is_replaced; /* all lost keys are, so compactions skip the blocks */
 };
@@ -146,15 +151,28 @@ static status verify(struct lsm *l, const struct version_table *vt)
     if (v.found->is_unusable)
         add_span(l->heap, &v.found->lost,
                  (struct lsm_clear){.start = v.bounds.start, .end = v.bounds.end});
+    v.found->verified_us = env_mono_us(l->base.env);
+    vt->file->verifications += vt->file->damage == NULL;
+    if (st_ok(st))
+        lsm_forget_damage(vt->file);
     if (st_ok(st) && v.is_damaged)
         vt->file->damage = v.found;
     else
         damaged_table_free(v.found);
-    vt->file->verifications++;
     atomic_store(&vt->file->is_suspect, !st_ok(st));
     buf_deinit(&v.start);
     buf_deinit(&v.end);
     return st;
+}
+
+/* Further blocks may fail while the known ones wait for an intact copy. After that wait, a failing
+ * compaction reports them. */
+static bool needs_verifying(const struct lsm *l, const struct version_file *f)
+{
+    const struct damaged_table *d = f->damage;
+
+    return d == NULL || (!d->is_replaced && atomic_load(&f->is_suspect) &&
+                         env_mono_us(l->base.env) - d->verified_us >= REVERIFY_US);
 }
 
 /* ---- compactions ---- */
@@ -275,13 +293,18 @@ static status drop(struct lsm *l, const struct version_table *t)
     return st;
 }
 
-/* Does nothing if other compactions are in the way. They or the next review rewrite the table. */
+/* Does nothing if other compactions are in the way. They or the next review rewrite the table. An
+ * erasure may hold the lock while it waits for a compaction that fails until the next review. */
 static status rewrite(struct lsm *l, const struct version_file *f)
 {
     struct pick *p = NULL;
-    status       st;
+    status st = env_mutex_lock(l->base.env, &l->trim.lock, env_deadline(l->base.env, LOCK_WAIT_US));
 
-    TRY_RETURN(env_mutex_lock(l->base.env, &l->trim.lock, 0));
+    if (status_code(st) == ST_TIMED_OUT) {
+        st_clear(st);
+        return STATUS_OK;
+    }
+    TRY_RETURN(st);
     if (f->current != NULL && !l->is_write_blocked && l->pick_count < l->compactions_max)
         p = picker_pick_in_place(&l->picker, l->set.current, f->current, l->picks, l->pick_count);
     st = p != NULL ? lsm_compact(l, p) : STATUS_OK;
@@ -294,7 +317,7 @@ static status review_table(struct lsm *l, const struct version *v, const struct 
 {
     struct version_file  *f = vt->file;
     struct clear_set     *hidden = clears_above(l, v, vt);
-    status                st = f->damage == NULL ? verify(l, vt) : STATUS_OK;
+    status                st = needs_verifying(l, f) ? verify(l, vt) : STATUS_OK;
     struct damaged_table *d = f->current != NULL ? f->damage : NULL;
     size_t                exposed = 0;
 
@@ -302,9 +325,8 @@ static status review_table(struct lsm *l, const struct version *v, const struct 
         exposed += report_exposed(a, d->lost->items[i], hidden, out);
     clear_set_unref(hidden);
     out->affects_store |= !st_ok(st) && f->verifications >= VERIFICATIONS_MAX;
-    if (d == NULL || exposed > 0)
+    if (d == NULL || exposed > 0 || !st_ok(st))
         return st;
-    ASSERT(st_ok(st));
     d->is_replaced = true;
     return d->is_unusable ? drop(l, f->current) : rewrite(l, f);
 }

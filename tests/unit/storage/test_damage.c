@@ -1,4 +1,5 @@
 /* Damage in any block of an SSTable is located, and is removed once its keys are replaced. */
+#include "env/fiber_stop.h"
 #include "storage/damage.h"
 #include "storage/history.h"
 #include "storage/ingest.h"
@@ -169,11 +170,68 @@ static void every_block(void **state)
     }
 }
 
+/* The position of the first data block after `at`. */
+static size_t next_data_block(const struct trial *t, size_t at)
+{
+    while (t->blocks[++at].kind != TABLE_BLOCK_DATA)
+        assert_true(at < t->block_count);
+    return at;
+}
+
+/* Like an erasure that waits for the damaged table, until it is cancelled. */
+static void hold_trim_lock(struct env *env, void *engine)
+{
+    assert_st_ok(env_mutex_lock(env, &lsm_of(engine)->trim.lock, 0));
+    assert_st_code(env_sleep_us(env, 100 * SECOND_US), ST_CANCELLED);
+    env_mutex_unlock(env, &lsm_of(engine)->trim.lock);
+}
+
+static void growth_main(struct env *env, void *trial)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(env), NULL);
+    struct trial               *t = trial;
+    char                       *path = make_damage(env, t);
+    size_t first = next_data_block(t, 0), second = next_data_block(t, next_data_block(t, first));
+    struct damage_report r;
+    struct fiber        *erasure;
+
+    assert_st_ok(sim_disk_flip(t->node, path, t->blocks[t->victim].handle.offset, 0)); /* undo */
+    assert_st_ok(engine_open(env, &options, &t->e));
+    assert_st_ok(env_spawn(env, "erasure", hold_trim_lock, t->e, &erasure));
+    for (size_t count = 1; count <= 2; count++) {
+        assert_st_ok(
+            sim_disk_flip(t->node, path, t->blocks[count == 1 ? first : second].handle.offset, 0));
+        cache_evict_all(lsm_of(t->e)->cache);
+        assert_true(read_all(t) > 0);
+        assert_st_ok(env_sleep_us(env, 11 * SECOND_US));
+        assert_st_ok(engine_review_damage(t->e, a, &r));
+        assert_int_equal(r.count, count);
+    }
+    assert_true(clear_lost(env, t) > 0);
+    assert_int_equal(clear_lost(env, t), 0);
+    fiber_stop(erasure);
+    assert_st_ok(env_sleep_us(env, 2 * SECOND_US));
+    assert_int_equal(clear_lost(env, t), 0);
+    assert_int_equal(read_all(t), 0);
+    engine_close(t->e);
+    heap_free(path);
+}
+
+static void growing_damage(UNUSED void **state)
+{
+    struct sim  *sim = sim_new(test_seed(1), NULL);
+    struct trial t = {.node = sim_add_node(sim, "a", sim_idle_main, NULL)};
+
+    sim_do(sim, t.node, growth_main, &t);
+    sim_free(sim);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         T("any damaged block goes away with only its keys, and no old version returns",
           every_block),
+        T("later damage in the same table is found too, also during an erasure", growing_damage),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
