@@ -449,6 +449,11 @@ void heap_advise_huge(void *p, size_t size)
         (void)madvise((void *)from, to - from, MADV_HUGEPAGE);
 }
 
+void heap_stop_huge(void *p, size_t size)
+{
+    (void)madvise(p, size, MADV_NOHUGEPAGE);
+}
+
 size_t heap_used(const struct heap *h)
 {
     return atomic_load_explicit(&h->used, memory_order_relaxed) -

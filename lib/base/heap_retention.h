@@ -12,5 +12,7 @@ void heap_limit_retention(unsigned threads, size_t budget);
 /* heap_free() for a block that belongs to work in `h`. If an offload thread allocated it, its pages
  * are returned to the system now, because that thread may stay idle. */
 void heap_free_adopted(const struct heap *h, void *p);
+/* End heap_advise_huge() for whole huge pages. Those that exist stay. */
+void heap_stop_huge(void *p, size_t size);
 
 #endif

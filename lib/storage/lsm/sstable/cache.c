@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "base/heap_retention.h"
 #include "base/assert.h"
 #include "base/hmap.h"
 #include "base/list.h"
@@ -25,7 +26,8 @@ enum {
     PREFETCH_MAX = 8 << 10,
     HUGE_FROM = 64 << 20,
     REGION_SIZE = 32 << 20, /* the unit in which the allocator maps memory */
-    GHOST_BLOCK = 4096,     /* bytes of capacity per ghost entry */
+    HUGE_REGIONS = 64,
+    GHOST_BLOCK = 4096, /* bytes of capacity per ghost entry */
 };
 
 /* A slot of the open-addressing hash table. It duplicates the fields needed to prefetch a block. */
@@ -57,7 +59,7 @@ struct cache {
     char                 apart[CACHE_LINE_SIZE];
     /* These imply no memory ordering. */
     _Atomic size_t       size_reached;
-    _Atomic uintptr_t    huge_region; /* the last one */
+    _Atomic uintptr_t    huge_regions[HUGE_REGIONS]; /* by a hash of the address; 0: none */
     struct cache_metrics metrics;
 };
 
@@ -417,8 +419,20 @@ void cache_release(struct cached *b)
 
 /* ---- admission ---- */
 
+/* `region` may be 0. */
+static void replace_huge_region(_Atomic uintptr_t *slot, uintptr_t region)
+{
+    uintptr_t old = atomic_exchange(slot, region);
+
+    if (old != region && old != 0)
+        heap_stop_huge((void *)old, REGION_SIZE);
+    if (old != region && region != 0)
+        heap_advise_huge((void *)region, REGION_SIZE);
+}
+
 /* While a large cache grows, the allocator's region around a new block will soon be full of blocks.
- * With small pages, page faults and TLB misses would cost as much as the reads. */
+ * With small pages, page faults and TLB misses would cost as much as the reads. Evictions
+ * leave holes, which the kernel would gradually fill, so the request ends before they begin. */
 static void ask_for_huge_pages(struct cache *c, const struct block *block)
 {
     uintptr_t region = (uintptr_t)block / REGION_SIZE * REGION_SIZE;
@@ -427,8 +441,13 @@ static void ask_for_huge_pages(struct cache *c, const struct block *block)
     if (size <= HUGE_FROM || size <= c->size_reached)
         return;
     c->size_reached = size;
-    if (atomic_exchange(&c->huge_region, region) != region)
-        heap_advise_huge((void *)region, REGION_SIZE);
+    if (size < c->shard_capacity / 8 * 7 * c->shard_count) {
+        replace_huge_region(&c->huge_regions[region / REGION_SIZE % HUGE_REGIONS], region);
+        return;
+    }
+    c->size_reached = SIZE_MAX;
+    for (size_t i = 0; i < HUGE_REGIONS; i++)
+        replace_huge_region(&c->huge_regions[i], 0);
 }
 
 struct cached *cache_wrap(struct cache *c, struct block *block)
