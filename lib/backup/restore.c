@@ -16,6 +16,7 @@
 #include "hlc/time_text.h"
 #include "jobs/supersede.h"
 #include "range/keys.h"
+#include "sql/catalog/cache/recovery.h"
 #include "range/pb.h"
 #include "rpc/message.h"
 #include "sql/catalog/placement/placement.h"
@@ -401,7 +402,13 @@ static status undo(struct stepping *x)
 
 static status advance(struct stepping *x)
 {
-    if (x->progress->is_published)
+    struct catalog_restore_plan plan = plan_of(x->progress);
+    bool                        is_published = x->progress->is_published;
+
+    if (!is_published) /* a recovery of the job's range may have lost its last steps */
+        TRY_RETURN(
+            catalog_uses_storage(x->b->catalog, plan.first_id, plan.id_count, 0, &is_published));
+    if (is_published)
         return finish(x);
     if (x->job->state == JOB_REVERTING)
         return undo(x);

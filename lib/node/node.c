@@ -52,6 +52,7 @@ static struct node *node_new(struct env *env, const struct node_options *options
     control_plane_init(&n->control, env);
     buf_init(&n->peers, env_heap(env));
     env_cond_init(&n->upkeep_wake);
+    env_mutex_init(&n->catalog_use);
     n->shed_limit.interval_us = LOG_INTERVAL_US;
     env_register_metrics(env, n->metrics, NULL);
     n->options.backup.metrics = &n->objstore_metrics;
@@ -142,6 +143,18 @@ static void close_replication(struct node *n, bool transfer_leases)
     cluster_close(cluster);
 }
 
+static void close_catalog(struct node *n)
+{
+    struct catalog *catalog = n->catalog;
+    bool            cancellable = env_set_cancellable(n->env, false);
+
+    n->catalog = NULL;
+    st_clear(env_mutex_lock(n->env, &n->catalog_use, 0)); /* cannot fail */
+    env_mutex_unlock(n->env, &n->catalog_use);
+    env_set_cancellable(n->env, cancellable);
+    catalog_close(catalog);
+}
+
 /* SQL over HTTP gets the same grace period as the SQL port. No session may outlive the
  * forwarder. */
 static void end_sql_requests(struct node *n, uint64_t deadline_us)
@@ -209,7 +222,7 @@ void node_stop(struct node *n, uint64_t grace_us)
         cluster_accept_joins(n->cluster, NULL, NULL);
     if (n->txns != NULL)
         txn_system_on_system_write(n->txns, NULL, NULL);
-    catalog_close(n->catalog);
+    close_catalog(n);
     zones_close(n->zones);
     history_close(n->history);
     txn_system_free(n->txns);
@@ -231,6 +244,7 @@ void node_stop(struct node *n, uint64_t grace_us)
     metrics_free(n->metrics);
     buf_deinit(&n->peers);
     env_cond_deinit(&n->upkeep_wake);
+    env_mutex_deinit(&n->catalog_use);
     arena_free(n->texts);
     control_plane_deinit(&n->control);
     refusals_free(n->refusals);

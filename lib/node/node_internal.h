@@ -67,8 +67,9 @@ struct node {
     struct refusals     *refusals;
     struct crash_record  previous_process; /* its crash record */
     struct catalog      *catalog;
-    struct spreader     *spreader; /* NULL in memory */
-    struct copier       *copier;   /* NULL in memory, and without a control plane */
+    struct env_mutex     catalog_use; /* by the retention layer, which stops after the catalog */
+    struct spreader     *spreader;    /* NULL in memory */
+    struct copier       *copier;      /* NULL in memory, and without a control plane */
     struct sql_server   *sql;
     struct backups      *backups;
     struct forwarder    *forwarder;   /* NULL: the node is standalone */
@@ -134,5 +135,12 @@ bool damage_on_read(void *ctx, uint64_t range_id);
 void damage_on_expelled(void *ctx, status reason);
 void damage_on_removed(struct node *n, status reason);
 void damage_retire_former(struct env *env, void *arg);
+
+/* ---- lost_nodes.c ---- */
+
+void             lost_nodes_on_setting(struct node *n, const char *setting);
+/* For history_options.check_storage. */
+status MAY_YIELD lost_nodes_check_storage(void *node, uint64_t storage_id, bool *is_used)
+    MUST_CHECK;
 
 #endif

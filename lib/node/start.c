@@ -358,6 +358,8 @@ static status start_history(struct node *n)
                                 .path = is_in_memory(n) ? NULL : n->options.store,
                                 .memory_size = env_memory_left(),
                                 .metrics = n->metrics,
+                                .check_storage = lost_nodes_check_storage,
+                                .ctx = n,
                                 .ignores_pins = n->options.ignores_pins};
 
     return history_open(n->env, &o, &n->history);

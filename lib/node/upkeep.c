@@ -40,7 +40,8 @@ void node_on_cluster_change(void *ctx, uint64_t node_id, const char *setting)
 {
     struct node *n = ctx;
 
-    (void)node_id, (void)setting;
+    if (node_id == 0 && setting != NULL)
+        lost_nodes_on_setting(n, setting);
     n->peers_are_stale = true;
     env_signal(n->env, &n->upkeep_wake);
 }

@@ -168,12 +168,16 @@ static status clear_batch(struct history_node *h, struct txn *t, const void *bat
     for (size_t i = 0; i < b->count; i++) {
         struct history_retired r = b->all[i];
         status                 st = records_lock_retired(t, &r, LOCK_SKIP);
+        bool                   is_used = false;
 
         if (st == STATUS_NO_DATA)
             continue;
         TRY_RETURN(st);
         TRY_RETURN(records_remove_retired(t, &r));
-        TRY_RETURN(clear(h, t, &r, newest_of_storage(b, r.storage_id), b->lost));
+        if (r.key_id == 0 && h->o.check_storage != NULL)
+            TRY_RETURN(h->o.check_storage(h->o.ctx, r.storage_id, &is_used));
+        if (!is_used)
+            TRY_RETURN(clear(h, t, &r, newest_of_storage(b, r.storage_id), b->lost));
     }
     return STATUS_OK;
 }

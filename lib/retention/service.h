@@ -17,6 +17,10 @@ struct history_options {
     uint64_t           memory_size;  /* bytes that the process may use */
     struct metrics    *metrics;      /* may be NULL */
     bool               ignores_pins; /* a planted bug */
+    /* Whether a table uses retired storage after all, so that it must not be cleared. A recovered
+     * range may have lost the UNDROP. May be NULL. */
+    status MAY_YIELD (*check_storage)(void *ctx, uint64_t storage_id, bool *is_used);
+    void *ctx;
 };
 
 /* Call it right after txn_system_new(), without a yield in between. On success *out belongs to the

@@ -76,6 +76,7 @@ struct catalog {
     bool     head_is_complete;
     struct catalog_lease lease;
     uint64_t             noted, refreshed; /* if they differ, all descriptors must be reread */
+    _Atomic uint64_t     recoveries;       /* that `noted` includes; see cache/recovery.h */
     struct env_mutex     refresh_mutex;
     bool                 churns;   /* churn.c */
     struct umap          unpinned; /* object_key()s that views unpinned since the last yield */

@@ -277,7 +277,7 @@ STORE_THREAD_CALL(status, validate_for_worker, (struct catalog *, c), (uint64_t,
 static status validate_on_worker(struct catalog *c, uint64_t deadline_us)
 {
     const struct catalog_lease *l = &c->node_catalog->lease;
-    uint64_t                    version = 0;
+    uint64_t                    version = 0, recoveries;
 
     if (LIKELY(env_mono_us(c->env) < l->published_renew_us &&
                l->published_version == c->node_catalog_version))
@@ -286,6 +286,9 @@ static status validate_on_worker(struct catalog *c, uint64_t deadline_us)
     if (version <= c->node_catalog_version)
         return STATUS_OK;
     c->noted += !c->head_is_complete; /* older nodes do not write the head */
+    recoveries = c->node_catalog->recoveries;
+    c->noted += recoveries != c->recoveries;
+    c->recoveries = recoveries;
     TRY_RETURN(catalog_refresh(c));
     c->node_catalog_version = MAX(c->node_catalog_version, version);
     return STATUS_OK;

@@ -8,6 +8,7 @@
 #include "rpc/message.h"
 #include "sql/catalog/history/journal.h"
 #include "sql/catalog/history/purge.h"
+#include "sql/catalog/search.h"
 #include "sql/catalog/statistics.h"
 #include "sql/catalog/placement/storage_ids.h"
 #include "sql/catalog/named/types.h"
@@ -395,7 +396,6 @@ static status publish(struct table_restore *r, struct job_step *step)
 
 static status advance(struct table_restore *r, struct job_step *step)
 {
-    TRY_RETURN(catalog_view_validate(r->d->v));
     TRY_RETURN(open_past(r));
     if (r->plan->began == 0)
         r->plan->began = MAX(hlc_make(step->job->created_us, 0), r->plan->time);
@@ -421,6 +421,25 @@ static status revert(const struct table_restore *r, job_record *job)
     }
     end(r->d, job);
     return history_unpin(catalog_view_txns(r->d->v), pin_holder(r->d, job));
+}
+
+/* A recovery of the job's range may have lost its last steps. */
+static bool is_published(const struct table_restore *r)
+{
+    for (size_t i = 0; i < MAX(r->plan->n_table_oids, (size_t)1); i++)
+        if (catalog_table_of_storage(r->d->v, r->plan->storage_id + i) != NULL)
+            return true;
+    return false;
+}
+
+static status run_step(struct table_restore *r, struct job_step *step)
+{
+    TRY_RETURN(catalog_view_validate(r->d->v));
+    if (!is_published(r))
+        return step->job->state == JOB_REVERTING ? revert(r, step->job) : advance(r, step);
+    step->job->error.len = 0;
+    end(r->d, step->job);
+    return history_unpin(catalog_view_txns(r->d->v), pin_holder(r->d, step->job));
 }
 
 /* A step has no client, so its warnings go to the job record. Those of the dry run are omitted,
@@ -455,7 +474,7 @@ status restore_step(const struct ddl *d, struct job_step *step)
     *x = (struct stepping){.c = *d->c, .d = *d, .r = {.d = &x->d, .plan = (table_restore_plan *)m}};
     x->c.notice = keep_warning;
     x->d.c = &x->c;
-    st = step->job->state == JOB_REVERTING ? revert(r, step->job) : advance(r, step);
+    st = run_step(r, step);
     close_past(r);
     if (step->job->state == JOB_SUCCEEDED) {
         step->job->warnings = x->warnings.texts;

@@ -339,12 +339,20 @@ static status advance(struct online *o)
 {
     bool                     must_undo = o->job->state == JOB_REVERTING && !o->job->is_undone;
     const struct table_desc *referenced;
+    status                   st;
 
     if (!must_undo && (o->change->must_list_writers || o->change->n_writers > 0))
         return await_writers(o);
     if (o->job->is_undone && o->change->stage < STAGE_ABANDON)
         return remove_garbage(o);
-    TRY_RETURN(lock_table(o, o->job->table_oid, TABLE_LOCK_READ, &o->table));
+    st = lock_table(o, o->job->table_oid, TABLE_LOCK_READ, &o->table);
+    if (status_code(st) == ST_UNDEFINED_TABLE && o->job->state == JOB_REVERTING) {
+        st_clear(
+            st); /* a recovery of the job's range has lost its end, and nothing is left to undo */
+        job_end(o->job);
+        return STATUS_OK;
+    }
+    TRY_RETURN(st);
     o->storage_id = o->table->storage_id;
     if (o->change->referenced_oid != 0)
         TRY_RETURN(lock_table(o, o->change->referenced_oid, TABLE_LOCK_WRITE, &referenced));

@@ -1,0 +1,38 @@
+/* Once nodes are declared lost, the system ranges may disagree. The descriptors then decide. */
+#include "cluster/membership.h"
+#include "node/node_internal.h"
+#include "sql/catalog/cache/recovery.h"
+
+enum { CHECK_US = 2 * 1000 * 1000 }; /* a shutdown waits for the check */
+
+static bool declares_loss(const char *setting)
+{
+    return strncmp(setting, "node.", 5) == 0 && strcmp(strrchr(setting, '.'), ".lost") == 0;
+}
+
+void lost_nodes_on_setting(struct node *n, const char *setting)
+{
+    if (n->catalog != NULL && declares_loss(setting))
+        catalog_note_recovery(n->catalog);
+}
+
+status lost_nodes_check_storage(void *node, uint64_t storage_id, bool *is_used)
+{
+    struct node *n = node;
+    const char  *setting = "";
+    status       st;
+
+    *is_used = false;
+    do
+        setting = cluster_next_setting(n->cluster, setting);
+    while (setting != NULL && !declares_loss(setting));
+    if (setting == NULL)
+        return STATUS_OK;
+    TRY_RETURN(env_mutex_lock(n->env, &n->catalog_use, 0));
+    st = n->is_started && n->catalog != NULL
+             ? catalog_uses_storage(n->catalog, storage_id, 1, env_deadline(n->env, CHECK_US),
+                                    is_used)
+             : status_new(ST_CANNOT_CONNECT_NOW, "the node is starting or stopping");
+    env_mutex_unlock(n->env, &n->catalog_use);
+    return st;
+}

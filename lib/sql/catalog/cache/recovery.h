@@ -1,0 +1,18 @@
+/* lib/sql/catalog/cache/recovery.h: the catalog after a loss-of-quorum recovery, in which each
+ * system range may have lost different commits (docs/design/09-failures.md). */
+#ifndef LINERA_SQL_CATALOG_CACHE_RECOVERY_H
+#define LINERA_SQL_CATALOG_CACHE_RECOVERY_H
+
+#include "sql/catalog/catalog.h"
+
+/* Make the node and its workers read all descriptors again, because the head may no longer list
+ * their changes. Call it on the store thread. Never yields. */
+void catalog_note_recovery(struct catalog *c);
+
+/* Whether a committed table has one of the `count` storage ids from `first` on. A record that calls
+ * such storage private or retired is outdated. TIMED_OUT: the cache could not be validated by the
+ * deadline, which may be 0 for none. */
+status MAY_YIELD catalog_uses_storage(struct catalog *c, uint64_t first, uint64_t count,
+                                      uint64_t deadline_us, bool *out) MUST_CHECK;
+
+#endif
