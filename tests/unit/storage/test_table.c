@@ -542,6 +542,32 @@ static void pinned_blocks_stay(void **state)
     heap_destroy(heap);
 }
 
+static size_t count_huge_page_mappings(void)
+{
+    FILE  *file = fopen("/proc/self/smaps", "r");
+    char   line[512];
+    size_t count = 0;
+
+    assert_non_null(file);
+    while (fgets(line, sizeof line, file) != NULL)
+        count += strncmp(line, "VmFlags:", 8) == 0 && strstr(line, " hg") != NULL;
+    fclose(file);
+    return count;
+}
+
+static void full_cache_wants_no_huge_pages(UNUSED void **state)
+{
+    struct heap  *heap = heap_new();
+    struct cache *c = cache_new(heap, 96 << 20);
+    size_t        before = count_huge_page_mappings();
+
+    for (uint64_t i = 0; i < 120000; i++)
+        touch(heap, c, 1, i);
+    assert_in_range(count_huge_page_mappings(), 0, before);
+    cache_free(c);
+    heap_destroy(heap);
+}
+
 static void full_cache_shrinks_on_release(void **state)
 {
     enum { PINNED = 100, CAPACITY = 20000 };
@@ -577,6 +603,7 @@ int main(void)
         T("a failed read is reported, and not cached", a_failed_read_is_said_and_not_kept),
         T("a scan through the cache leaves what is used again", a_scan_leaves_what_is_used_again),
         T("pinned blocks stay, even when their table is deleted", pinned_blocks_stay),
+        T("a full cache requests no more huge pages", full_cache_wants_no_huge_pages),
         T("a cache full of pinned blocks shrinks as they are released",
           full_cache_shrinks_on_release),
     };
