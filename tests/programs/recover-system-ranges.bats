@@ -1,0 +1,77 @@
+#!/usr/bin/env bats
+# System ranges are recovered from a lagging replica, while the descriptors and the tables have lost nothing.
+bats_require_minimum_version 1.5.0
+load common
+load cluster
+
+# The range at /system/14 has the catalog head, the jobs and the retention rules. It is on nodes 1, 4 and 5, and all else on nodes 1, 2 and 3.
+place_ranges() {
+    local moves id from to
+    moves=$(linera-admin range list --format ndjson | jq -r '(if .start_key == "/system/14" then [1, 4, 5] else [1, 2, 3] end) as $wanted
+        | select(.nodes | sort != $wanted) | "\(.id) \((.nodes - $wanted)[0]) \(($wanted - .nodes)[0])"') || return
+    [ -n "$moves" ] || return 0
+    while read -r id from to; do linera-admin range move "$id" --from "$from" --to "$to"; done <<<"$moves"
+    return 1
+}
+
+answers() { [ "$(on "$1" "$2")" = "$3" ]; }
+await_waiters() { until_true 30 answers 2 'select count(*) from pg_locks where not granted' "$1"; }
+find_holder() { holder=$(on 2 "select pid from pg_locks where locktype = 'advisory' and objid = $1") && [ -n "$holder" ]; }
+end_holder() { answers 2 "select pg_terminate_backend($holder)" t; }
+in_background() { on 2 "$1" 600s 3>&- & SESSIONS+=($!); }
+recovers() { linera-admin recover 4 5 --yes && [ "$(linera-admin node list | cut -f 2 | grep -cE 'lost|decommissioned')" = 2 ]; }
+# The same transaction would clear the other dropped tables.
+is_last_cleared() { [[ $(linera-admin range check "$range_of_last" 2>&1) == *' '?' key'* ]]; }
+open_jobs() { answers 2 "select count(*) from linera_catalog.jobs where state in ('running', 'reverting') and kind <> 'statistics'" "$1"; }
+
+@test "outdated jobs, retired storage and catalog heads destroy no rows" {
+    export LINERA_CLUSTER=$BATS_TEST_TMPDIR/cluster LINERA_HTTP
+    linera-cluster start --nodes 5 -- --chaos --user postgres --log-level warn >/dev/null 3>&-
+    LINERA_HTTP=http://$(field_of 2 http)
+    linera-admin settings set range.balance 0
+    linera-admin settings set range.follow_clients 0
+    for table in undone rewound indexed; do on 2 "create table $table as select generate_series(1, 100) k"; done
+    on 2 'create table parent (k int primary key); insert into parent table undone'
+    on 2 'create table restored (k int references parent); insert into restored table undone'
+    on 2 'create table last as table undone; create table beyond ()'
+    until_true 30 linera-admin range split /system/14
+    until_true 30 linera-admin range split undone
+    until_true 30 linera-admin range split last
+    until_true 30 linera-admin range split beyond
+    range_of_last=$(linera-admin range list --no-header | grep -F public.last | cut -f 1)
+    until_true 120 place_ranges
+    linera-admin backup create "$LINERA_CLUSTER/backups/a"
+    on 2 'drop table undone, restored, last'
+    time=$(on 2 'select linera_hlc()')
+
+    # A transaction keeps three jobs from ending until node 1 is isolated. It queues behind the dry run of RESTORE TABLE.
+    in_background 'delete from rewound; select pg_advisory_xact_lock(1); select pg_sleep(600)'
+    until_true 30 find_holder 1
+    in_background "restore table rewound to system time '$time'"
+    await_waiters 1
+    in_background 'delete from rewound; delete from indexed; insert into parent values (0); select pg_advisory_xact_lock(2); select pg_sleep(600)'
+    await_waiters 2
+    end_holder
+    until_true 30 find_holder 2
+    in_background 'create unique index concurrently on indexed (k)'
+    linera-admin restore "$LINERA_CLUSTER/backups/a" --database defaultdb --table restored --detach
+    until_true 30 open_jobs 3
+    answers 1 'select count(*) from indexed' 100
+    linera-chaos inject isolate 1
+    end_holder
+    until_true 60 open_jobs 0
+    on 2 'undrop table undone'
+    for table in undone rewound restored; do on 2 "update $table set k = 1"; done
+
+    place_ranges # nothing has moved
+    linera-cluster kill 4
+    linera-cluster kill 5
+    for node in 1 2 3; do curl -fsS -X DELETE "http://$(field_of "$node" http)/api/v1/faults"; done
+    until_true 90 recovers
+    until_true 60 open_jobs 0
+    until_true 60 answers 1 "select count(*) from pg_index where indisvalid and indrelid = 'indexed'::regclass" 1
+    refute is_last_cleared
+    linera-admin settings set history.gc_window_ms 0
+    until_true 90 is_last_cleared
+    for table in undone rewound restored; do answers 1 "select sum(k) from $table" 100; done
+}
