@@ -46,7 +46,8 @@ finds() { grep -qx "$2" <(findings "$1"); }
 
 @test "with slow disks on all nodes, reads and commits continue, nodes stay ready, and doctor names the disks" {
     # The limit of five seconds is for failover. Here one statement can take four syncs; test_slow_disks.c bounds that in simulated time.
-    local ms node rows=100 LINERA_STATEMENT_TIMEOUT=60s
+    local -x LINERA_STATEMENT_TIMEOUT=60s
+    local ms node rows=100
     three_nodes
     names_all() { [ "$(findings 1 | grep -c '^slow-disk [123]$')" = 3 ]; }
     for ms in 300 2000; do
