@@ -15,7 +15,7 @@
 enum {
     MS = 1000,
     SECOND_US = 1000 * MS,
-    NODES_MAX = 40,
+    NODES_MAX = 100,
     PROMPT_US = 100 * MS, /* below every timeout for a node that does not respond */
 };
 
@@ -357,7 +357,9 @@ static void twelve_nodes(UNUSED void **state)
 
 static void forty_nodes(UNUSED void **state)
 {
-    check_cluster(40);
+    const char *nodes = getenv("LINERA_NODES");
+
+    check_cluster(nodes != NULL ? MIN((size_t)atoi(nodes), (size_t)NODES_MAX) : 40);
 }
 
 static void temporary_tables_end_with_their_node(UNUSED void **state)
