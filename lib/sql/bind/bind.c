@@ -45,6 +45,7 @@ static const struct {
     [CLAUSE_GENERATED]        = {"GENERATED AS", "column generation expressions", "column generation expression", false, false, true},
     [CLAUSE_PARTITION_KEY]    = {"PARTITION BY", "partition key expressions", "partition key expression", false, false, true},
     [CLAUSE_PARTITION_BOUND]  = {"partition bound", "partition bound", "partition bound", false, false, false},
+    [CLAUSE_PUBLICATION]      = {"PUBLICATION WHERE", "WHERE", "publication WHERE expression", false, false, true},
 };
 /* clang-format on */
 
@@ -334,7 +335,7 @@ static status bind_alone(struct binder *b, const PgQuery__Node *node,
     }
     s->clause = clause;
     TRY_RETURN(bind_expr(s, node, &e));
-    if (clause == CLAUSE_CHECK || clause == CLAUSE_INDEX_PREDICATE)
+    if (clause == CLAUSE_CHECK || clause == CLAUSE_INDEX_PREDICATE || clause == CLAUSE_PUBLICATION)
         TRY_RETURN(coerce_to_boolean(b, e, clause_name(clause), &e));
     *out = e;
     return STATUS_OK;

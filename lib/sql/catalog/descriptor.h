@@ -317,6 +317,8 @@ struct view_source {
     const char **columns;
 };
 
+enum { TRUNCATED_CASCADE = 1, TRUNCATED_RESTART_IDENTITY = 2 }; /* stored */
+
 enum on_commit { ON_COMMIT_PRESERVE, ON_COMMIT_DELETE_ROWS, ON_COMMIT_DROP };
 
 /* Stored. It applies only in a database with regions (catalog/placement/placement.h). */
@@ -371,12 +373,16 @@ struct table_desc {
     bool                    is_temporary; /* in a temporary schema: catalog/temporary.h */
     enum on_commit          on_commit;
     bool                    is_unpopulated; /* a materialized view WITH NO DATA */
-    /* For display only: pg_class.relreplident (0: the default), and the indexes that ALTER TABLE
-     * named. */
+    /* pg_class.relreplident (0: the default), and the indexes that ALTER TABLE named. */
     char                    replica_identity;
     uint32_t                replica_index_oid, cluster_index_oid;
     /* The key prefix of the table's data. TRUNCATE and table rewrites allocate a new one. */
     uint64_t                storage_id;
+    /* With these, logical replication tells why the storage changed. Only TRUNCATE sets the first
+     * two. UNDROP sets the third to the last committed storage_id before the drop. */
+    uint32_t                truncate_count;
+    uint8_t                 truncate_options; /* of the last TRUNCATE: TRUNCATED_... */
+    uint64_t                undropped_storage_id;
     size_t                  column_count; /* dropped ones included; columns[i].number == i + 1 */
     struct column_desc     *columns;
     /* For tables, indexes[0] is the primary index. It stores the rows and has key_id 1. Without a

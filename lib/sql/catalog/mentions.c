@@ -4,6 +4,7 @@
 
 #include "sql/catalog/history/catalog_snapshot.h"
 #include "sql/catalog/named/operator.h"
+#include "sql/catalog/named/publication.h"
 #include "sql/catalog/named/routine.h"
 #include "sql/catalog/trigger.h"
 #include "sql/catalog/search.h"
@@ -197,12 +198,25 @@ static void add_operator_or_cast(struct mention_list *l, const struct named_desc
     add_use(l, needs.function);
 }
 
+static void add_member(struct mention_list *l, const struct named_desc *n)
+{
+    add(l, mention_of_name(MENTION_NAME, named_parent(n), named_key(n)));
+    add(l, mention_term(MENTION_PUBLISHED, n->member->target));
+    add_text(l, n->member->filter);
+    if (n->kind == OBJECT_PUBLISHED_SCHEMA)
+        add(l, mention_term(MENTION_PARENT, n->schema_oid));
+}
+
 static void add_named(struct mention_list *l, const struct named_desc *n)
 {
     if (n->kind == OBJECT_ROUTINE)
         add_routine(l, n);
     if (n->kind == OBJECT_OPERATOR || n->kind == OBJECT_CAST)
         add_operator_or_cast(l, n);
+    if (n->member != NULL)
+        add_member(l, n);
+    if (n->kind == OBJECT_PUBLICATION && (n->number & PUBLICATION_ALL_TABLES) != 0)
+        add(l, mention_term(MENTION_PUBLISHED, n->database_oid));
     if (n->kind == OBJECT_EXTENSION) {
         add(l, mention_of_extension(n->database_oid, n->number));
         add(l, mention_term(MENTION_PARENT, n->schema_oid)); /* it is dropped with its schema */

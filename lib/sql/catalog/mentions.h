@@ -21,6 +21,7 @@ enum mention_kind {
     MENTION_USE,        /* the OID of a used object; 0: a text refers to a relation by name */
     MENTION_OLD_TEXT,   /* 0 */
     MENTION_EXTENSION,  /* mention_of_extension() */
+    MENTION_PUBLISHED,  /* the OID of a published table or schema; for ALL TABLES, the database */
 };
 
 struct mention {

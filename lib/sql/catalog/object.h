@@ -24,12 +24,27 @@ enum object_kind {
     OBJECT_ROUTINE,
     OBJECT_OPERATOR,
     OBJECT_CAST,
+    OBJECT_PUBLICATION,
+    OBJECT_PUBLISHED_TABLE, /* the members of a publication: named/publication.h */
+    OBJECT_PUBLISHED_SCHEMA,
+    OBJECT_SUBSCRIPTION,
     OBJECT_KIND_END
 };
 
 static inline bool object_kind_is_named(enum object_kind kind)
 {
     return kind >= OBJECT_TYPE && kind < OBJECT_KIND_END;
+}
+
+static inline bool object_kind_is_published(enum object_kind kind)
+{
+    return kind == OBJECT_PUBLISHED_TABLE || kind == OBJECT_PUBLISHED_SCHEMA;
+}
+
+/* Publications, their members, and subscriptions. Their namespace is the database. */
+static inline bool object_kind_is_replication(enum object_kind kind)
+{
+    return kind >= OBJECT_PUBLICATION && kind <= OBJECT_SUBSCRIPTION;
 }
 
 /* The cache, each view that looked it up, and each overlay hold one reference. Immutable except for

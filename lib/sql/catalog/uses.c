@@ -7,6 +7,7 @@
 #include "sql/catalog/builtin/index_class.h"
 #include "sql/catalog/internal.h"
 #include "sql/catalog/named/operator.h"
+#include "sql/catalog/named/publication.h"
 #include "sql/catalog/policy.h"
 #include "sql/catalog/named/routine.h"
 #include "sql/catalog/search.h"
@@ -139,6 +140,8 @@ struct uses named_uses(const struct catalog_view *v, struct arena *a, const stru
     note(&s, USE_WHOLE, 0, operands.function);
     if (n->kind == OBJECT_ROUTINE)
         note_routine(&s, n->routine);
+    if (n->member != NULL)
+        note_text(&s, USE_WHOLE, 0, n->member->filter);
     for (size_t i = 0; i < n->need_count; i++)
         if (!n->needs[i].is_part && n->needs[i].kind != OBJECT_TABLE)
             note(&s, USE_WHOLE, 0, n->needs[i].oid);

@@ -108,6 +108,7 @@ struct table_desc *copier_finished_table(struct arena *a, const struct table_des
         copy->columns[i].refuses_null = false;
     copy->job = copy->log_key_id = 0;
     copy->is_being_copied = false;
+    copy->undropped_storage_id = copy->truncate_count = copy->truncate_options = 0;
     return copy;
 }
 
@@ -134,7 +135,7 @@ static status finish_tables(struct copier *k)
         if (d->kind == OBJECT_TABLE || d->kind == OBJECT_TYPE)
             umap_put(&k->by_oid, d->oid, d);
     for (struct descriptor *d = k->objects; d < k->objects + k->count; d++) {
-        if (d->kind != OBJECT_TABLE || (d->table->job == 0 && d->table->inbound_count == 0))
+        if (d->kind != OBJECT_TABLE)
             continue;
         struct table_desc *t = copier_finished_table(k->a, d->table);
 

@@ -29,7 +29,8 @@ struct copier_snapshot {
 };
 struct copier_source copier_source_of(struct copier_snapshot *s);
 
-/* A copy of the table in `a`, without the parts that its job has not finished. */
+/* A copy of the table in `a`, without the parts that its job has not finished, and without
+ * the markers of TRUNCATE and UNDROP. */
 struct table_desc *copier_finished_table(struct arena *a, const struct table_desc *t);
 
 /* Whether a copy changes the values of the type, or any values in the rows or keys of the table. */

@@ -111,6 +111,10 @@ static status walk_data(const struct walk *w, Linera__Catalog__Named *n)
     case OBJECT_ROUTINE:
     case OBJECT_OPERATOR:
     case OBJECT_CAST:
+    case OBJECT_PUBLICATION:
+    case OBJECT_PUBLISHED_TABLE:
+    case OBJECT_PUBLISHED_SCHEMA:
+    case OBJECT_SUBSCRIPTION: /* never copied */
         return STATUS_OK;
     case OBJECT_TABLE:
     case OBJECT_SCHEMA:

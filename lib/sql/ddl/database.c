@@ -339,6 +339,22 @@ static status drop_schemas(const struct ddl *d, uint32_t database)
     return STATUS_OK;
 }
 
+static status refuse_subscriptions(const struct ddl *d, const struct database_desc *database)
+{
+    struct descriptors in = catalog_contents_of(d->v, d->a, database->oid);
+    size_t             count = 0;
+
+    for (size_t i = 0; i < in.named_count; i++)
+        count += in.named[i]->kind == OBJECT_SUBSCRIPTION;
+    if (count == 0)
+        return STATUS_OK;
+    return status_detail(
+        status_new(ST_OBJECT_IN_USE,
+                   "database \"%s\" is being used by logical replication subscription",
+                   database->name),
+        count == 1 ? "There is %zu subscription." : "There are %zu subscriptions.", count);
+}
+
 static status remove_database(const struct ddl *d, uint32_t database)
 {
     TRY_RETURN(drop_contents(d, database));
@@ -464,9 +480,11 @@ status ddl_drop_database(const struct ddl *d, const PgQuery__DropdbStmt *s)
         return status_new(ST_WRONG_OBJECT_TYPE, "cannot drop a template database");
     if (database->oid == catalog_view_database(d->v))
         return status_new(ST_OBJECT_IN_USE, "cannot drop the currently open database");
+    TRY_RETURN(refuse_subscriptions(d, database));
     TRY_RETURN(refuse_in_use(d, database, is_forced(s))); /* first: its sessions may lock it */
     TRY_RETURN(lock_own(d, ACL_ON_DATABASE, database->oid, true));
     TRY_RETURN(lock_with_schemas(d, database->oid));
+    TRY_RETURN(refuse_subscriptions(d, database)); /* one may have committed during the wait */
     return remove_database(d, database->oid);
 }
 

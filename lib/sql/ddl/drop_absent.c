@@ -105,7 +105,6 @@ static const struct kind kinds[] = {
     KIND(LANGUAGE, "DROP LANGUAGE", "language", find_by_name, " internal c sql plpgsql "),
     KIND(OPCLASS, "DROP OPERATOR CLASS", "operator class", find_class, NULL),
     KIND(OPFAMILY, "DROP OPERATOR FAMILY", "operator family", find_class, NULL),
-    KIND(PUBLICATION, "DROP PUBLICATION", "publication", find_by_name, NULL),
     KIND(TRANSFORM, "DROP TRANSFORM", "transform", find_transform, NULL),
     KIND(TSPARSER, "DROP TEXT SEARCH PARSER", "text search parser", find_by_name, " default "),
     KIND(TSTEMPLATE, "DROP TEXT SEARCH TEMPLATE", "text search template", find_by_name,

@@ -603,9 +603,10 @@ static status schema_dependents(struct drop *p, uint32_t schema, size_t at)
     for (size_t i = 0, k = 0; i < in.table_count || k < in.named_count;) {
         bool is_table =
             k == in.named_count || (i < in.table_count && in.tables[i]->oid < in.named[k]->oid);
+        bool     silent = !is_table && in.named[k]->kind == OBJECT_PUBLISHED_SCHEMA;
         uint32_t oid = is_table ? in.tables[i++]->oid : in.named[k++]->oid;
 
-        TRY_RETURN(add_item(p, is_table ? DROP_RELATION : DROP_NAMED, oid, 0, false, at));
+        TRY_RETURN(add_item(p, is_table ? DROP_RELATION : DROP_NAMED, oid, 0, silent, at));
     }
     return STATUS_OK;
 }

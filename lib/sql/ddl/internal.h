@@ -418,6 +418,10 @@ status ddl_create_materialized(const struct ddl *d, const PgQuery__CreateTableAs
 status ddl_refresh(const struct ddl *d, const PgQuery__RefreshMatViewStmt *s) MUST_CHECK;
 status ddl_create_statistics(const struct ddl *d, const PgQuery__CreateStatsStmt *s) MUST_CHECK;
 status ddl_alter_statistics(const struct ddl *d, const PgQuery__AlterStatsStmt *s) MUST_CHECK;
+status ddl_create_publication(const struct ddl *d, const PgQuery__CreatePublicationStmt *s)
+    MUST_CHECK;
+status ddl_alter_publication(const struct ddl *d, const PgQuery__AlterPublicationStmt *s)
+    MUST_CHECK;
 status ddl_select_into(const struct ddl *d, const PgQuery__Node *node) MUST_CHECK;
 status ddl_create_index(const struct ddl *d, const PgQuery__IndexStmt *s) MUST_CHECK;
 status ddl_reindex(const struct ddl *d, const PgQuery__ReindexStmt *s) MUST_CHECK;

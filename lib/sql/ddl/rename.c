@@ -1,4 +1,5 @@
 /* ALTER ... RENAME and SET SCHEMA. */
+#include "sql/ddl/named/publication.h"
 #include "sql/ddl/trigger.h"
 #include "sql/ddl/view.h"
 #include "sql/ddl/named/named.h"
@@ -224,6 +225,7 @@ status relation_rename_column(const struct ddl *d, uint32_t oid, const char *fro
     c->name = to;
     if (t->kind == RELATION_TABLE)
         TRY_RETURN(rename_texts(d, before, t));
+    TRY_RETURN(publications_follow_names(d, before, t));
     return catalog_put_table(d->v, t);
 }
 

@@ -1,6 +1,7 @@
 /* TRUNCATE and COMMENT ON. */
 #include "sql/ddl/privileges/privileges.h"
 
+#include "cluster/version.h"
 #include "sql/ddl/trigger.h"
 #include "sql/facts.h"
 #include "sql/table/table.h"
@@ -134,15 +135,22 @@ static status add_referencing(const struct ddl *d, struct targets *p, bool casca
     return STATUS_OK;
 }
 
-static status truncate_one(const struct ddl *d, const struct table_desc *before, bool restart)
+static status truncate_one(const struct ddl *d, const struct table_desc *before,
+                           const PgQuery__TruncateStmt *s)
 {
     struct table_desc *t = table_desc_copy(d->a, before, 0);
 
+    if (!t->is_temporary && gate_is_open(catalog_view_txns(d->v), GATE_LOGICAL_REPLICATION)) {
+        t->truncate_count++;
+        t->truncate_options = s->restart_seqs ? TRUNCATED_RESTART_IDENTITY : 0;
+        if (s->behavior == PG_QUERY__DROP_BEHAVIOR__DROP_CASCADE)
+            t->truncate_options |= TRUNCATED_CASCADE;
+    }
     TRY_RETURN(catalog_new_storage(d->v, t));
     TRY_RETURN(storage_is_new(d, t));
     TRY_RETURN(catalog_put_table(d->v, t));
     TRY_RETURN(table_wipe(d->c, before, SIZE_MAX));
-    if (!restart)
+    if (!s->restart_seqs)
         return STATUS_OK;
     struct descriptors owned = catalog_owned_sequences(d->v, d->a, t->oid, 0);
 
@@ -166,7 +174,8 @@ static status fire_triggers(const struct ddl *d, const struct targets *p, unsign
 }
 
 /* The table as BEFORE triggers have left it. */
-static status truncate_after_triggers(const struct ddl *d, uint32_t oid, bool restart)
+static status truncate_after_triggers(const struct ddl *d, uint32_t oid,
+                                      const PgQuery__TruncateStmt *s)
 {
     const struct table_desc *t;
 
@@ -174,7 +183,7 @@ static status truncate_after_triggers(const struct ddl *d, uint32_t oid, bool re
     if (t == NULL)
         return STATUS_OK;
     TRY_RETURN(ddl_refuse_in_use(d, t, "TRUNCATE"));
-    return truncate_one(d, t, restart);
+    return truncate_one(d, t, s);
 }
 
 status ddl_truncate(const struct ddl *d, const PgQuery__TruncateStmt *s)
@@ -205,8 +214,8 @@ status ddl_truncate(const struct ddl *d, const PgQuery__TruncateStmt *s)
     }
     TRY_RETURN(fire_triggers(d, &p, TRIGGER_BEFORE));
     for (size_t i = 0; i < p.count; i++)
-        TRY_RETURN(fires ? truncate_after_triggers(d, p.items[i]->oid, s->restart_seqs)
-                         : truncate_one(d, p.items[i], s->restart_seqs));
+        TRY_RETURN(fires ? truncate_after_triggers(d, p.items[i]->oid, s)
+                         : truncate_one(d, p.items[i], s));
     return fire_triggers(d, &p, TRIGGER_AFTER);
 }
 

@@ -13,6 +13,7 @@
 #include "sql/plan/ordering.h"
 #include "sql/plan/prune.h"
 #include "sql/table/partition_key.h"
+#include "sql/write/published.h"
 
 /* A table of the inheritance tree that a run has reached. */
 struct relative {
@@ -210,6 +211,8 @@ static status plan_member(struct members *m, struct relative *r)
     if (UNLIKELY(catalog_view_is_historical(c->catalog)))
         TRY_RETURN(status_context(history_protect(c->txn, r->member.desc->storage_id),
                                   "table \"%s\"", r->member.desc->name));
+    if (planner->query->kind != QUERY_SELECT && f->table == planner->query->target_table)
+        TRY_RETURN(write_check_published(c->catalog, planner->query, r->member.desc));
     r->member.first_id = planner->plan.node_count = *m->node_count;
     TRY_RETURN(member_paths(planner, r->member.desc, r->columns, &request, &outputs, &paths));
     n = best_path(&planner->level, &paths);

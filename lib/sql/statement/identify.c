@@ -23,6 +23,8 @@ enum { KIND, SCHEMA, NAME, IDENTITY, FIELDS };
 #define GLOBAL(name) NULL, NULL, "quote_ident(" name ")", "quote_ident(" name ")"
 #define IN_SCHEMA(schema, name) NULL, NSP(schema), "quote_ident(" name ")", QUALIFIED(schema, name)
 #define PART(name, table) NULL, NULL, NULL, "quote_ident(" name ") || ' on ' || " RELATION(table)
+#define PUBLISHED(target, publication) \
+    NULL, NULL, NULL, target " || ' in publication ' || (SELECT pubname FROM pg_catalog.pg_publication u WHERE u.oid = " publication ")"
 #define FOR_METHOD(schema, name, method) \
     NULL, NSP(schema), "quote_ident(" name ")", QUALIFIED(schema, name) " || ' USING ' || " METHOD(method)
 
@@ -66,8 +68,12 @@ static const struct object_class {
         "CASE prokind WHEN 'a' THEN 'aggregate' WHEN 'p' THEN 'procedure' ELSE 'function' END", NSP("pronamespace"), NULL,
         QUALIFIED("pronamespace", "proname") " || '(' || coalesce((SELECT string_agg(" TYPE("argument") ", ',' ORDER BY place) "
         "FROM unnest(proargtypes::pg_catalog.oid[]) WITH ORDINALITY u (argument, place)), '') || ')'"}},
+    {"pg_publication", "publication", {GLOBAL("pubname")}},
+    {"pg_publication_namespace", "publication namespace", {PUBLISHED(NSP("pnnspid"), "pnpubid")}},
+    {"pg_publication_rel", "publication relation", {PUBLISHED(RELATION("prrelid"), "prpubid")}},
     {"pg_rewrite", "rule", {PART("rulename", "ev_class")}},
     {"pg_statistic_ext", "statistics object", {IN_SCHEMA("stxnamespace", "stxname")}},
+    {"pg_subscription", "subscription", {GLOBAL("subname")}},
     {"pg_tablespace", "tablespace", {GLOBAL("spcname")}},
     {"pg_trigger", "trigger", {PART("tgname", "tgrelid")}},
     {"pg_ts_config", "text search configuration", {IN_SCHEMA("cfgnamespace", "cfgname")}},

@@ -1,5 +1,6 @@
 /* SQL functions that look things up in the catalog: visibility, descriptions, privileges, sizes,
  * sequences, names of types and functions. */
+#include "sql/catalog/named/publication.h"
 #include "sql/catalog/temporary.h"
 #include "sql/catalog/trigger.h"
 #include "sql/facts.h"
@@ -222,8 +223,7 @@ FN(pg_relation_is_publishable)
     const struct object *o = peek(call, OBJECT_TABLE, (uint32_t)args[0].i);
 
     *null = o == NULL;
-    out->b = o != NULL && o->table->kind == RELATION_TABLE && o->oid >= OID_FIRST_USER &&
-             !o->table->is_temporary && !relation_is_materialized(o->table);
+    out->b = o != NULL && table_is_publishable(o->table);
     return STATUS_OK;
 }
 

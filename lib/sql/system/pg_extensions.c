@@ -3,6 +3,7 @@
 
 #include "sql/catalog/builtin/index_class.h"
 #include "sql/catalog/named/operator.h"
+#include "sql/catalog/named/publication.h"
 #include "sql/catalog/named/routine.h"
 #include "sql/extension/members.h"
 #include "sql/func/implement.h"
@@ -137,7 +138,7 @@ status depends_of_extensions(struct rows *r)
     return builtin_row(r, IN_PG_TS_DICT, OID_DICTIONARY_UNACCENT);
 }
 
-/* ---- pg_describe_object(), for the kinds of extension members ---- */
+/* ---- pg_describe_object(), for the kinds of extension members and of logical replication ---- */
 
 static status put_as(struct fn_call *call, const char *label, uint32_t type, uint32_t oid,
                      struct buf *out)
@@ -197,6 +198,15 @@ static status describe_relation(struct fn_call *call, uint32_t oid, struct buf *
 /* Nothing for an object that does not exist. */
 static status describe(struct fn_call *call, int64_t class, uint32_t oid, struct buf *out)
 {
+    for (enum object_kind kind = OBJECT_PUBLICATION; object_kind_is_replication(kind); kind++) {
+        if (class != named_class(kind))
+            continue;
+        const struct named_desc *n = catalog_pin_named(call->context->catalog, oid);
+
+        if (n != NULL && n->kind == kind)
+            buf_append_cstr(out, publication_describe(call->context->catalog, call->arena, n));
+        return STATUS_OK;
+    }
     switch (class) {
     case IN_PG_TYPE:
         return type_by_oid(oid) != NULL ? put_as(call, "type ", OID_REGTYPE, oid, out) : STATUS_OK;

@@ -258,7 +258,9 @@ static status depends_of_named(struct rows *r, const struct named_desc *n)
 {
     struct address self = {named_class(n->kind), n->oid, 0};
 
-    if (n->kind != OBJECT_CAST)
+    if (n->kind == OBJECT_PUBLISHED_SCHEMA)
+        TRY_RETURN(depend(r, self, (struct address){CLASS_PG_NAMESPACE, n->schema_oid, 0}, 'a'));
+    else if (n->kind != OBJECT_CAST && !object_kind_is_replication(n->kind))
         TRY_RETURN(depend(r, self, (struct address){CLASS_PG_NAMESPACE, n->schema_oid, 0}, 'n'));
     if (n->kind == OBJECT_TYPE)
         TRY_RETURN(depend(r, type_address(n->oid + OID_ARRAY_OFFSET), self, 'i'));
@@ -269,7 +271,7 @@ static status depends_of_named(struct rows *r, const struct named_desc *n)
             TRY_RETURN(depend(r, self, (struct address){CLASS_PG_CLASS, need->oid, need->column},
                               need->is_part ? 'a' : 'n'));
         else if (need->is_part)
-            TRY_RETURN(depend(r, self, used_address(r, need->oid), 'i'));
+            TRY_RETURN(depend(r, self, used_address(r, need->oid), n->member != NULL ? 'a' : 'i'));
     }
     for (size_t i = 0; i < n->type.check_count; i++) {
         struct address check = {CLASS_PG_CONSTRAINT, n->type.checks[i].oid, 0};

@@ -4,6 +4,7 @@
 
 #include "sql/bind/default.h"
 #include "sql/bind/expressions/collate.h"
+#include "sql/catalog/named/publication.h"
 #include "sql/facts.h"
 #include "sql/routine_calls.h"
 #include "sql/table/table_prefetch.h"
@@ -268,6 +269,10 @@ static status visit_table(struct write_session *s, struct write_target *child, s
 {
     int searches = 0;
 
+    if (child->plan->is_restricted && fk_changes_children(e))
+        TRY_RETURN(publications_check(
+            s->c->catalog, e->child,
+            fk_action_of(e) == FK_CASCADE && e->deletes ? PUBLISH_DELETE : PUBLISH_UPDATE));
     for (bool all = fk_changes_children(e);; all = true) {
         struct found_rows rows = {0};
 

@@ -4,6 +4,7 @@
 
 #include "sql/bind/bind.h"
 #include "sql/bind/expressions/collate.h"
+#include "sql/catalog/named/publication.h"
 #include "sql/table/table_load.h"
 #include "sql/write/write_internal.h"
 
@@ -67,6 +68,7 @@ status write_plan_new(struct sql_context *c, struct arena *a, const struct table
     struct write_plan *p = ARENA_NEW(a, struct write_plan);
 
     p->layout = l;
+    p->is_restricted = publications_restrict(c->catalog, l->desc);
     TRY_RETURN(plan_checks(c, a, p));
     TRY_RETURN(plan_generated(c, a, p));
     if (l->desc->trigger_count > 0)

@@ -24,7 +24,8 @@ struct write_plan {
         int16_t      column;
         struct expr *value;
     } * generated;
-    const struct trigger_plan *triggers; /* NULL: the relation has none */
+    const struct trigger_plan *triggers;      /* NULL: the relation has none */
+    bool                       is_restricted; /* publications_restrict() */
 };
 
 /* MAY_YIELD. */

@@ -42,8 +42,6 @@ drop server if exists far cascade;
 drop foreign data wrapper if exists far;
 drop user mapping if exists for current_user server far;
 drop user mapping for public server far;
-drop publication if exists feed;
-drop publication feed;
 drop subscription if exists feed;
 drop subscription feed;
 drop tablespace if exists fast;

@@ -5,6 +5,7 @@
 #include "base/sort.h"
 #include "sql/catalog/internal.h"
 #include "sql/catalog/named/operator.h"
+#include "sql/catalog/named/publication.h"
 #include "sql/types/standard_domains.h"
 #include "sql/types/type.h"
 
@@ -25,11 +26,18 @@ static const struct {
     [OBJECT_ROUTINE] = {"function", 1255},
     [OBJECT_OPERATOR] = {"operator", 2617},
     [OBJECT_CAST] = {"cast", 2605},
+    [OBJECT_PUBLICATION] = {"publication", 6104},
+    [OBJECT_PUBLISHED_TABLE] = {"publication of table", 6106},
+    [OBJECT_PUBLISHED_SCHEMA] = {"publication of schema", 6237},
+    [OBJECT_SUBSCRIPTION] = {"subscription", 6100},
 };
 
 uint32_t named_parent(const struct named_desc *n)
 {
-    return n->kind == OBJECT_EXTENSION || n->kind == OBJECT_CAST ? n->database_oid : n->schema_oid;
+    return n->kind == OBJECT_EXTENSION || n->kind == OBJECT_CAST ||
+                   object_kind_is_replication(n->kind)
+               ? n->database_oid
+               : n->schema_oid;
 }
 
 const char *named_key(const struct named_desc *n)
@@ -37,6 +45,7 @@ const char *named_key(const struct named_desc *n)
     return n->kind == OBJECT_ROUTINE    ? n->routine->key
            : n->kind == OBJECT_OPERATOR ? n->op->key
            : n->kind == OBJECT_CAST     ? n->cast->key
+           : n->member != NULL          ? n->member->key
                                         : n->name;
 }
 
@@ -106,7 +115,7 @@ status catalog_find_named(struct catalog_view *v, enum object_kind kind, const c
     size_t                      count = 1;
 
     TRY_RETURN(catalog_view_validate(v));
-    if (kind != OBJECT_EXTENSION)
+    if (kind != OBJECT_EXTENSION && !object_kind_is_replication(kind))
         TRY_RETURN(view_schemas_to_search(v, a, schema, &parents, &count));
     for (size_t i = 0; i < count && oid == 0; i++)
         oid = view_find_name(v, kind, parents[i], name);

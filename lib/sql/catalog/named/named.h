@@ -49,31 +49,34 @@ struct named_need {
     bool             is_part; /* the object is dropped with it, without CASCADE */
 };
 
-struct cast_desc;     /* operator.h */
-struct operator_desc; /* operator.h */
-struct routine_desc;  /* routine.h */
+struct cast_desc;          /* operator.h */
+struct operator_desc;      /* operator.h */
+struct routine_desc;       /* routine.h */
+struct publication_member; /* publication.h */
 
 struct named_desc {
-    enum object_kind            kind;
-    uint32_t                    oid;
-    const char                 *name;
-    uint32_t                    database_oid, schema_oid, owner_oid;
-    const char                 *comment;
-    const struct acl           *acl;
-    size_t                      need_count;
-    struct named_need          *needs;
+    enum object_kind                 kind;
+    uint32_t                         oid;
+    const char                      *name;
+    uint32_t                         database_oid, schema_oid, owner_oid;
+    const char                      *comment;
+    const struct acl                *acl;
+    size_t                           need_count;
+    struct named_need               *needs;
     /* The meaning of these two depends on the kind. An extension's number identifies its built-in
      * members: see catalog_builtin_schema(). */
-    uint32_t                    number;
-    slice                       data;
-    struct type_desc            type;    /* OBJECT_TYPE */
-    const struct routine_desc  *routine; /* OBJECT_ROUTINE */
-    const struct operator_desc *op;      /* OBJECT_OPERATOR */
-    const struct cast_desc     *cast;    /* OBJECT_CAST */
-    const void                 *stored; /* the decoded message, to preserve fields of newer nodes */
+    uint32_t                         number;
+    slice                            data;
+    struct type_desc                 type;    /* OBJECT_TYPE */
+    const struct routine_desc       *routine; /* OBJECT_ROUTINE */
+    const struct operator_desc      *op;      /* OBJECT_OPERATOR */
+    const struct cast_desc          *cast;    /* OBJECT_CAST */
+    const struct publication_member *member;  /* OBJECT_PUBLISHED_... */
+    const void *stored; /* the decoded message, to preserve fields of newer nodes */
 };
 
-/* The namespace of the name: the database for an extension or a cast, otherwise the schema. */
+/* The namespace of the name: the database for an extension, a cast and the objects of logical
+ * replication, otherwise the schema. */
 uint32_t    named_parent(const struct named_desc *n);
 /* The key that is unique in that namespace: the name, plus the input types for a routine, operator
  * or cast. */

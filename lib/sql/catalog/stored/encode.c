@@ -125,6 +125,9 @@ struct unknown_fields {
     N(is_temporary)                                                                                \
     N(on_commit)                                                                                   \
     N(is_unpopulated)                                                                              \
+    N(truncate_count)                                                                              \
+    N(truncate_options)                                                                            \
+    N(undropped_storage_id)                                                                        \
     N(replica_identity)                                                                            \
     N(replica_index_oid)                                                                           \
     N(cluster_index_oid)                                                                           \

@@ -1,6 +1,7 @@
 #include "sql/catalog/stored/encode_named.h"
 
 #include "base/sort.h"
+#include "sql/catalog/named/publication.h"
 #include "sql/catalog/stored/encode_access.h"
 #include "sql/catalog/stored/encode_operator.h"
 #include "sql/catalog/stored/encode_routine.h"
@@ -79,6 +80,17 @@ static Linera__Catalog__Need *encode_need(struct arena *a, const struct named_ne
     return m;
 }
 
+static Linera__Catalog__PublicationMember *encode_member(struct arena                    *a,
+                                                         const struct publication_member *d)
+{
+    Linera__Catalog__PublicationMember *m = arena_alloc(a, sizeof *m);
+
+    linera__catalog__publication_member__init(m);
+    m->listed_count = (uint32_t)d->listed_count;
+    m->filter = borrowed(d->filter);
+    return m;
+}
+
 Linera__Catalog__Named *encode_named(struct arena *a, const struct named_desc *d)
 {
     const Linera__Catalog__Named *before = d->stored;
@@ -105,6 +117,8 @@ Linera__Catalog__Named *encode_named(struct arena *a, const struct named_desc *d
         m->op = encode_operator(a, d->op);
     if (d->kind == OBJECT_CAST)
         m->cast = encode_cast(a, d->cast);
+    if (object_kind_is_published(d->kind))
+        m->member = encode_member(a, d->member);
     if (before != NULL)
         carry_unknown(&m->base, &before->base);
     if (before != NULL && m->type != NULL && before->type != NULL)
@@ -115,6 +129,8 @@ Linera__Catalog__Named *encode_named(struct arena *a, const struct named_desc *d
         carry_unknown(&m->op->base, &before->op->base);
     if (before != NULL && m->cast != NULL && before->cast != NULL)
         carry_unknown(&m->cast->base, &before->cast->base);
+    if (before != NULL && m->member != NULL && before->member != NULL)
+        carry_unknown(&m->member->base, &before->member->base);
     return m;
 }
 
@@ -184,6 +200,27 @@ static bool decode_type(struct arena *a, const Linera__Catalog__Type *m, struct 
            (d->kind == TYPE_DOMAIN || d->kind == TYPE_RANGE || d->kind == TYPE_MULTIRANGE);
 }
 
+static bool decode_member(struct arena *a, const Linera__Catalog__PublicationMember *m,
+                          struct named_desc *n)
+{
+    struct publication_member *d = ARENA_NEW(a, struct publication_member);
+    bool                       is_table = n->kind == OBJECT_PUBLISHED_TABLE;
+    size_t                     fixed = is_table ? 2 : 1;
+
+    if (m == NULL || has_field_zero(&m->base) || n->need_count < fixed + m->listed_count)
+        return false;
+    *d = (struct publication_member){.filter = cstr_or_null(m->filter),
+                                     .listed_count = m->listed_count,
+                                     .publication = n->needs[0].oid,
+                                     .target = is_table ? n->needs[1].oid : n->schema_oid,
+                                     .listed = n->needs + n->need_count - m->listed_count,
+                                     .filtered = n->needs + fixed,
+                                     .filtered_count = n->need_count - fixed - m->listed_count};
+    publication_member_key(d->publication, d->target, d->key);
+    n->member = d;
+    return true;
+}
+
 status decode_named(struct arena *a, const Linera__Catalog__Named *m, struct object *o)
 {
     struct named_desc *d = ARENA_NEW(a, struct named_desc);
@@ -217,6 +254,7 @@ status decode_named(struct arena *a, const Linera__Catalog__Named *m, struct obj
         (d->kind == OBJECT_ROUTINE && (d->routine == NULL || has_field_zero(&m->routine->base))) ||
         (d->kind == OBJECT_OPERATOR && (d->op == NULL || has_field_zero(&m->op->base))) ||
         (d->kind == OBJECT_CAST && (d->cast == NULL || has_field_zero(&m->cast->base))) ||
+        (object_kind_is_published(d->kind) && !decode_member(a, m->member, d)) ||
         (d->kind == OBJECT_TYPE && (m->type == NULL || !decode_type(a, m->type, &d->type))))
         return status_new(ST_CORRUPT, "descriptor %u (\"%s\") is damaged", o->oid, d->name);
     o->kind = d->kind;

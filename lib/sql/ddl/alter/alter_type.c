@@ -41,16 +41,16 @@ static status refuse_rules(const struct table_desc *of, const struct table_desc 
     return STATUS_OK;
 }
 
-static status refuse_routine(const struct ddl *d, const struct named_desc *n,
-                             const struct table_desc *t, int16_t number)
+static status refuse_named(const struct ddl *d, const struct named_desc *n,
+                           const struct table_desc *t, int16_t number)
 {
-    for (size_t i = 0; n->kind == OBJECT_ROUTINE && i < n->need_count; i++)
+    for (size_t i = 0; (n->kind == OBJECT_ROUTINE || n->member != NULL) && i < n->need_count; i++)
         if (n->needs[i].oid == t->oid && n->needs[i].column == number)
             return status_detail(
-                status_new(ST_FEATURE_NOT_SUPPORTED,
-                           "cannot alter type of a column used by a function or procedure"),
-                "function %s depends on column \"%s\"", routine_signature(d->v, d->a, n),
-                t->columns[number - 1].name);
+                status_new(ST_FEATURE_NOT_SUPPORTED, "cannot alter type of a column used by a %s",
+                           n->member != NULL ? "publication WHERE clause"
+                                             : "function or procedure"),
+                "%s depends on column \"%s\"", named_describe(d, n), t->columns[number - 1].name);
     return STATUS_OK;
 }
 
@@ -80,7 +80,7 @@ status column_refuse_readers(const struct ddl *d, const struct table_desc *t, in
                     "rule _RETURN on view %s depends on column \"%s\"", tables[i]->name,
                     t->columns[number - 1].name);
     for (size_t i = 0; i < users.named_count; i++)
-        TRY_RETURN(refuse_routine(d, users.named[i], t, number));
+        TRY_RETURN(refuse_named(d, users.named[i], t, number));
     return STATUS_OK;
 }
 

@@ -10,6 +10,7 @@
 #include "sql/ddl/drop_readers.h"
 #include "sql/ddl/named/named.h"
 #include "sql/ddl/history/rederive.h"
+#include "sql/ddl/named/publication.h"
 #include "sql/ddl/rule.h"
 #include "sql/ddl/view.h"
 #include "sql/system/statistics_object.h"
@@ -408,6 +409,7 @@ static status replace(struct table_restore *r, struct restore_member *m, struct 
     TRY_RETURN(claim_index_names(d, t, m->now));
     TRY_RETURN(restore_unlink_keys(r, m, t));
     tell_lost_parts(d, m->now, t);
+    TRY_RETURN(publications_follow_names(d, m->now, t));
     TRY_RETURN(catalog_put_table(d->v, t));
     TRY_RETURN(table_wipe(d->c, m->now, SIZE_MAX));
     TRY_RETURN(table_follow_name(d, t->oid, m->then->name));

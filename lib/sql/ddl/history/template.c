@@ -271,7 +271,8 @@ static status copy_past(struct copying *k, const struct database_desc *template,
 {
     const struct ddl           *d = k->d;
     const struct database_desc *then = catalog_own_database(k->past);
-    struct descriptor          *contents = catalog_list_contents(k->past, d->a, &k->count);
+    size_t                      count;
+    struct descriptor          *contents = catalog_list_contents(k->past, d->a, &count);
 
     if (then == NULL)
         return status_new(ST_UNDEFINED_DATABASE, "template database \"%s\" did not exist at %s",
@@ -288,11 +289,12 @@ static status copy_past(struct copying *k, const struct database_desc *template,
     regions_inherit(&database, template);
     if (is_past)
         database.acl = closed_acl(d, database.owner_oid);
-    k->objects = ARENA_ARRAY(d->a, struct descriptor, 2 * k->count + 1);
+    k->objects = ARENA_ARRAY(d->a, struct descriptor, 2 * count + 1);
     k->objects[0] = (struct descriptor){OBJECT_DATABASE, database.oid, {&database}};
-    for (size_t i = 0; i < k->count; i++)
-        k->objects[i + 1] = contents[i];
-    k->count++;
+    k->count = 1;
+    for (size_t i = 0; i < count; i++)
+        if (contents[i].kind != OBJECT_SUBSCRIPTION) /* a copy would compete for its slot */
+            k->objects[k->count++] = contents[i];
     TRY_RETURN(list_storage(k, is_past));
     TRY_RETURN(fix_rights(k, is_past));
     if (is_past)

@@ -114,6 +114,8 @@ struct revival *undrop_add(struct undrop *u, struct deletion *from, struct descr
 
 static bool belongs_to(struct descriptor x, struct descriptor whole)
 {
+    if (object_kind_is_replication(x.kind)) /* undrop_dependents() checks the other members */
+        return whole.kind == OBJECT_DATABASE && x.kind != OBJECT_SUBSCRIPTION;
     if (whole.kind == OBJECT_DATABASE || whole.kind == OBJECT_SCHEMA)
         return whole.kind == OBJECT_DATABASE || descriptor_schema(x) == whole.oid;
     if (x.kind == OBJECT_TABLE)
@@ -474,11 +476,24 @@ static void keep_sure_links(const struct undrop *u, const struct revival *r, str
 
 /* ---- putting ---- */
 
+static status mark_undropped(const struct ddl *d, const struct revival *r, struct table_desc *t)
+{
+    struct descriptor committed;
+
+    if (t->kind != RELATION_TABLE ||
+        !gate_is_open(catalog_view_txns(d->v), GATE_LOGICAL_REPLICATION))
+        return STATUS_OK;
+    TRY_RETURN(catalog_read(d->v, r->deletion->as_of.reader, OBJECT_TABLE, t->oid, &committed));
+    t->undropped_storage_id = committed.any != NULL ? committed.table->storage_id : 0;
+    return STATUS_OK;
+}
+
 static status draft_relation(struct undrop *u, const struct revival *r, struct descriptor *x)
 {
     struct table_desc *t = table_desc_copy(u->d->a, x->table, 0);
 
     x->table = t;
+    TRY_RETURN(mark_undropped(u->d, r, t));
     keep_sure_links(u, r, t);
     TRY_RETURN(keep_relatives(u, r, t));
     TRY_RETURN(place_relation(u, r, t));

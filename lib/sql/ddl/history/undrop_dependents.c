@@ -6,6 +6,7 @@
 #include "sql/catalog/uses.h"
 #include "sql/ddl/hierarchy/hierarchy.h"
 #include "sql/ddl/named/operator.h"
+#include "sql/ddl/named/publication.h"
 #include "sql/ddl/trigger.h"
 #include "sql/ddl/history/undrop.h"
 #include "sql/types/text/keywords.h"
@@ -277,6 +278,42 @@ static status check_place(const struct ddl *d, struct descriptor x)
     return taken == 0 ? STATUS_OK : status_new(ST_WRONG_STATE, "its name is taken");
 }
 
+static bool has_new_name(const struct undrop *u, const struct revival *r)
+{
+    struct descriptor first = u->revivals[0]->was;
+
+    if (u->is_for_restore || (!r->is_asked_for && !r->is_below_asked))
+        return false;
+    if (first.kind == OBJECT_SCHEMA)
+        return !ddl_equal(first.schema->name, u->name);
+    return !ddl_equal(first.table->name, u->name) ||
+           (u->schema != first.table->schema_oid &&
+            catalog_peek_schema(u->d->v, first.table->schema_oid) != NULL);
+}
+
+/* A table or schema returns to its publication, unless it has a name that subscribers do not know. */
+static status try_member(struct undrop *u, struct deletion *from, struct descriptor x)
+{
+    const struct revival *r =
+        undrop_find(u, x.kind == OBJECT_PUBLISHED_TABLE ? OBJECT_TABLE : OBJECT_SCHEMA,
+                    x.named->member->target);
+    status mismatch;
+
+    if (r == NULL || r->deletion != from)
+        return STATUS_OK;
+    if (has_new_name(u, r))
+        mismatch = status_new(ST_WRONG_STATE, "a copy under a new name is not published");
+    else
+        TRY_RETURN(check_fit(u, from, x, &mismatch));
+    if (st_ok(mismatch))
+        TRY_RETURN(publication_check_return(u->d, x.named, &mismatch));
+    if (st_ok(mismatch))
+        return undrop_put(u, undrop_add(u, from, x));
+    umap_put(&u->lost, x.oid, from);
+    stays_away(u->d, named_describe(u->d, x.named), mismatch);
+    return STATUS_OK;
+}
+
 /* With `tells`, a mismatch is final. The only tables that CASCADE drops are typed tables. */
 static status try_dependent(struct undrop *u, struct deletion *from, struct descriptor x,
                             bool tells)
@@ -290,6 +327,8 @@ static status try_dependent(struct undrop *u, struct deletion *from, struct desc
         umap_has(&u->lost, x.oid) ||
         (is_table && undrop_find(u, OBJECT_TABLE, x.table->of_type) == NULL))
         return STATUS_OK;
+    if (object_kind_is_published(x.kind))
+        return tells ? try_member(u, from, x) : STATUS_OK;
     TRY_RETURN(uses_revived(u, from, x, &is_dependent));
     if (!is_dependent)
         return STATUS_OK;

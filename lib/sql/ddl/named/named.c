@@ -2,6 +2,7 @@
 
 #include "cluster/version.h"
 #include "sql/ddl/named/operator.h"
+#include "sql/ddl/named/publication.h"
 #include "sql/ddl/privileges/privileges.h"
 #include "sql/ddl/named/routine.h"
 #include "sql/types/text/keywords.h"
@@ -28,6 +29,8 @@ static const struct kind_of_statement {
     {OBJECT(AGGREGATE), OBJECT_ROUTINE, "ALTER AGGREGATE", NULL},
     {OBJECT(OPERATOR), OBJECT_OPERATOR, "ALTER OPERATOR", NULL},
     {OBJECT(CAST), OBJECT_CAST, NULL, NULL},
+    {OBJECT(PUBLICATION), OBJECT_PUBLICATION, "ALTER PUBLICATION", "DROP PUBLICATION"},
+    {OBJECT(SUBSCRIPTION), OBJECT_SUBSCRIPTION, "ALTER SUBSCRIPTION", NULL},
 };
 
 /* NULL: the statement is about something else. */
@@ -84,6 +87,8 @@ const char *named_describe(const struct ddl *d, const struct named_desc *n)
     if (n->kind == OBJECT_CAST)
         return arena_printf(d->a, "cast from %s to %s", ddl_type_name(d, n->cast->source_type),
                             ddl_type_name(d, n->cast->target_type));
+    if (object_kind_is_replication(n->kind))
+        return publication_describe(d->v, d->a, n);
     buf_init_in(&text, d->a);
     buf_printf(&text, "%s ", named_kind_name(n->kind));
     if (!catalog_named_is_visible(d->v, n)) {
@@ -227,7 +232,7 @@ static status check_owns(const struct ddl *d, uint32_t oid, bool to_drop)
         place = (struct type_place){n->name, n->schema_oid, n->owner_oid};
     else if (!catalog_type_place(d->v, oid, &place))
         return dropped_meanwhile();
-    schema = to_drop && (n == NULL || n->kind != OBJECT_EXTENSION)
+    schema = to_drop && (n == NULL || named_parent(n) == n->schema_oid)
                  ? catalog_peek_schema(d->v, place.schema_oid)
                  : NULL;
     if (access_has_role(d->v, d->c->user_oid, place.owner_oid) ||
@@ -388,6 +393,11 @@ static status rename_subject(const struct ddl *d, const struct kind_of_statement
 
     d->result->tag = k->alter_tag;
     TRY_RETURN(find_subject(d, k, s->object, &x));
+    if (object_kind_is_replication(k->kind)) {
+        TRY_RETURN(claim_name(d, k->kind, x.named->database_oid, s->newname));
+        x.named->name = s->newname;
+        return catalog_put_named(d->v, x.named);
+    }
     return move(d, &x, 0, s->newname);
 }
 
@@ -432,7 +442,9 @@ static status set_owner(const struct ddl *d, const struct kind_of_statement *k,
     if (owner == x.named->owner_oid)
         return STATUS_OK;
     TRY_RETURN(role_check_member(d, owner));
-    if (!access_is_superuser(d->v, d->c->user_oid))
+    if (object_kind_is_replication(k->kind))
+        TRY_RETURN(replication_check_owner(d, x.named, owner));
+    else if (!access_is_superuser(d->v, d->c->user_oid))
         TRY_RETURN(access_check(d->v, owner, ACL_ON_SCHEMA, x.named->schema_oid, ACL_CREATE));
     TRY_RETURN(role_lock(d, owner));
     return named_give(d, x.named, owner);

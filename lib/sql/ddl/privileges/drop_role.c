@@ -186,7 +186,7 @@ static status doom_owned(const struct ddl *d, const struct role_dependency *x, s
         struct named_desc *n;
 
         TRY_RETURN(named_lock_any(d, x->target.oid, true, &n));
-        if (n->owner_oid == x->role)
+        if (n->owner_oid == x->role && n->kind != OBJECT_SUBSCRIPTION)
             doom(d, list, DROP_NAMED, n->oid);
         return STATUS_OK;
     }

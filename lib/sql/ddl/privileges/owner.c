@@ -2,6 +2,7 @@
 #include "cluster/version.h"
 #include "sql/access/dependency.h"
 #include "sql/ddl/named/named.h"
+#include "sql/ddl/named/publication.h"
 #include "sql/ddl/privileges/privileges.h"
 
 static const struct acl *handed_over(const struct ddl *d, const struct acl *acl, uint32_t from,
@@ -169,6 +170,8 @@ static status reassign(const struct ddl *d, const struct role_dependency *x, uin
         struct named_desc *n;
 
         TRY_RETURN(named_lock_any(d, x->target.oid, false, &n));
+        if (n->owner_oid == x->role && object_kind_is_replication(n->kind))
+            TRY_RETURN(replication_check_owner(d, n, owner));
         return n->owner_oid == x->role ? named_give(d, n, owner) : STATUS_OK;
     }
     TRY_RETURN(catalog_table_by_oid_for_change(d->v, x->target.oid, &t));

@@ -13,6 +13,7 @@
 #include "sql/exec/modify/modify_internal.h"
 #include "sql/sequence/sequence.h"
 #include "sql/value_log.h"
+#include "sql/write/published.h"
 #include "sql/write/speculation.h"
 #include "txn/adaptive.h"
 #include "txn/speculate.h"
@@ -145,6 +146,8 @@ static status modify_open(struct op *op)
     o->plan = m;
     if (!m->layout->desc->is_temporary)
         TRY_RETURN(refuse_in_read_only(x, command_name(o)));
+    if (UNLIKELY(m->write->is_restricted))
+        TRY_RETURN(write_check_published(x->c->catalog, op->node->query, m->layout->desc));
     txn_note_target(x->c->txn, m->layout->desc->oid);
     if (m->kind != QUERY_INSERT || m->on_conflict != NULL)
         value_log_note_lock(x->c, PRIOR_WRITE);

@@ -3,6 +3,7 @@
 #include "sql/bind/rewrite/authorize.h"
 #include "sql/catalog/late_lock.h"
 #include "sql/exec/modify/modify_internal.h"
+#include "sql/write/published.h"
 
 void modify_switch_to(struct modify_op *o, struct destination *d)
 {
@@ -52,6 +53,8 @@ status modify_switch_to_member(struct modify_op *o, struct write_member *m)
         if (o->snapshot != 0)
             TRY_RETURN(late_lock(x->c->catalog, m->layout->desc->oid, TABLE_LOCK_WRITE, o->snapshot,
                                  &locked));
+        if (o->plan->on_conflict != NULL) /* the scan checks the members of other statements */
+            TRY_RETURN(write_check_published(x->c->catalog, o->op.node->query, m->layout->desc));
         *d = (struct destination){.target = m->target, .layout = m->layout, .columns = m->columns};
         table_row_init(d->layout, x->arena, &d->old);
         table_row_init(d->layout, x->arena, &d->row);
