@@ -387,7 +387,7 @@ static bool may_call(struct expr **child, void *ctx)
     struct callable       *w = ctx;
     const struct function *fn = expr_function(*child);
 
-    if (fn != NULL)
+    if (fn != NULL && fn->oid != 0) /* syntax such as IS DOCUMENT has no entry in pg_proc */
         w->st = access_check_function(w->c->catalog, w->c->user_oid, fn->oid);
     return st_ok(w->st) && expr_walk_children(*child, may_call, ctx);
 }
