@@ -89,7 +89,7 @@ jobs_in() { linera-admin job list -F ndjson | jq --arg states "$1" 'select(.stat
     start_postgres
     local n=0 statement
     for statement in 'create text search template t (lexize = dsimple_lexize)' \
-        'create publication p' 'select lo_create(0)' 'create type shell'; do
+        'create foreign data wrapper w' 'select lo_create(0)' 'create type shell'; do
         in_postgres run_sql -U postgres -d postgres -c "create database d$((++n))" -c "\\connect d$n" -c "$statement"
         PGUSER=postgres in_postgres run -1 --separate-stderr linera-dump schema "d$n"
         [[ $stderr == *'is of a kind that this program does not support' && -z $output ]]

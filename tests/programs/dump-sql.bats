@@ -112,7 +112,7 @@ NOTES
     pg_dump -Fc | fails 1 'use pg_restore for' restore -d copy
     fails 1 'use pg_restore for' restore -d copy .
     gzip <good.sql | head -c 200 | fails 1 'the gzip stream is truncated' restore -d copy
-    sed 's/^CREATE TABLE/CREATE PUBLICATION p; &/' good.sql | fails 1 'remove that statement from the dump' restore -d copy
+    sed 's/^CREATE TABLE/CREATE FOREIGN DATA WRAPPER w; &/' good.sql | fails 1 'remove that statement from the dump' restore -d copy
     sed 's/^CREATE TABLE/\\! touch ran\n&/' good.sql | fails 1 'psql commands are not supported' restore -d copy
     sed 's/^CREATE TABLE/COMMIT; &/' good.sql | fails 1 'cannot begin or end transactions' restore -d copy
     sed 's/^2/x/' good.sql | fails 1 "line $row: invalid input syntax" restore -d copy

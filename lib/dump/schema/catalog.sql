@@ -96,7 +96,7 @@ triggers AS (SELECT g.*, r.name AS table_name, r.only_name FROM pg_trigger g JOI
 view_uses AS (
     SELECT DISTINCT ev_class AS id, refclassid, refobjid FROM pg_rewrite w JOIN pg_depend ON classid = 'pg_rewrite'::regclass AND objid = w.oid
     WHERE rulename = '_RETURN' AND refobjid <> ev_class),
--- Objects that are neither relations nor types, and have a schema and an owner.
+-- Objects that are neither relations nor types, and have an owner.
 others AS (
     SELECT classid, o.oid, kind, format('%I.%I', nspname, name) AS name, owner
     FROM (SELECT 'pg_collation'::regclass::oid AS classid, oid, 'COLLATION' AS kind, collname AS name, collnamespace AS schema, collowner AS owner
@@ -108,6 +108,7 @@ others AS (
         JOIN user_schemas s ON s.oid = o.schema, wanted
     WHERE (everything OR kind = 'STATISTICS') AND (classid, o.oid) NOT IN (SELECT classid, objid FROM members)
     UNION ALL SELECT 'pg_proc'::regclass, oid, kind, name, proowner FROM routines
+    UNION ALL SELECT 'pg_publication'::regclass, oid, 'PUBLICATION', quote_ident(pubname), pubowner FROM pg_publication, wanted WHERE everything
     UNION ALL SELECT 'pg_operator'::regclass, oid, 'OPERATOR', name, oprowner FROM operators)
 
 --@ refuse: objects that no section below can dump
@@ -124,13 +125,12 @@ UNION ALL SELECT format('%s is of a kind that this program does not support', wh
             UNION SELECT classid, objid FROM pg_shdepend WHERE dbid IN (SELECT oid FROM this_database)
             UNION SELECT classoid, objoid FROM pg_description
             UNION SELECT 'pg_largeobject'::regclass, oid FROM pg_largeobject_metadata
-            UNION SELECT 'pg_publication'::regclass, oid FROM pg_publication
             UNION SELECT 'pg_subscription'::regclass, oid FROM pg_subscription
             UNION SELECT 'pg_foreign_data_wrapper'::regclass, oid FROM pg_foreign_data_wrapper
             EXCEPT SELECT classid, objid FROM pg_depend WHERE deptype IN ('e', 'i')) o
         WHERE everything AND objid >= 16384 AND classid::regclass::text NOT IN ('pg_attrdef', 'pg_class', 'pg_collation', 'pg_constraint',
             'pg_default_acl', 'pg_extension', 'pg_namespace', 'pg_policy', 'pg_proc', 'pg_rewrite', 'pg_statistic_ext', 'pg_ts_config', 'pg_ts_dict',
-            'pg_trigger', 'pg_type', 'pg_operator', 'pg_cast')
+            'pg_trigger', 'pg_type', 'pg_operator', 'pg_cast', 'pg_publication', 'pg_publication_rel', 'pg_publication_namespace')
     UNION ALL SELECT 'function ' || name FROM routines WHERE prokind <> 'a' AND prolang NOT IN (SELECT oid FROM pg_language WHERE lanpltrusted)
     UNION ALL SELECT 'aggregate ' || name FROM routines r JOIN pg_aggregate ON aggfnoid = r.oid WHERE aggkind <> 'n'
     UNION ALL SELECT 'a security label' FROM pg_seclabel) unknown
@@ -405,6 +405,20 @@ SELECT sql FROM (
     UNION ALL SELECT 10, format('ALTER TABLE %s ENABLE ROW LEVEL SECURITY', name) FROM relations WHERE relrowsecurity
     UNION ALL SELECT 10, format('ALTER TABLE %s FORCE ROW LEVEL SECURITY', name) FROM relations WHERE relforcerowsecurity) s
 ORDER BY step, sql
+
+--@ after: publications
+SELECT sql FROM wanted, (
+    SELECT 1 AS step, format('CREATE PUBLICATION %I%s WITH (publish = %L%s)', pubname, CASE WHEN puballtables THEN ' FOR ALL TABLES' END,
+            concat_ws(', ', CASE WHEN pubinsert THEN 'insert' END, CASE WHEN pubupdate THEN 'update' END, CASE WHEN pubdelete THEN 'delete' END,
+                CASE WHEN pubtruncate THEN 'truncate' END), CASE WHEN pubviaroot THEN ', publish_via_partition_root = true' END) AS sql
+        FROM pg_publication
+    UNION ALL SELECT 2, format('ALTER PUBLICATION %I ADD TABLES IN SCHEMA %I', pubname, nspname)
+        FROM pg_publication_namespace JOIN pg_publication p ON p.oid = pnpubid JOIN schemas s ON s.oid = pnnspid
+    UNION ALL SELECT 2, concat(format('ALTER PUBLICATION %I ADD TABLE ONLY %s', pubname, name),
+            (SELECT ' (' || string_agg(quote_ident(attname), ', ' ORDER BY attnum) || ')' FROM pg_attribute
+                WHERE attrelid = prrelid AND attnum = ANY (prattrs)), ' WHERE (' || pg_get_expr(prqual, prrelid) || ')')
+        FROM pg_publication_rel JOIN pg_publication p ON p.oid = prpubid JOIN relations r ON r.oid = prrelid) s
+WHERE everything ORDER BY step, sql
 
 --@ after: comments
 SELECT format('COMMENT ON %s IS %L', what, description) AS sql FROM (

@@ -122,3 +122,7 @@ create constraint trigger late after delete on public.watched initially deferred
 alter table public.watched disable trigger late, enable always trigger "Fill; it";
 comment on trigger "Fill; it" on public.watched is 'fills words';
 comment on constraint late on public.watched is 'never fires';
+create publication "Odd; feed" for table public.watched (id, "Odd text") where ("Odd text" <> 'it''s') with (publish = 'insert, truncate');
+create publication silent for tables in schema public with (publish = '', publish_via_partition_root);
+create publication everything for all tables with (publish = 'insert');
+comment on publication "Odd; feed" is 'has a filter';
