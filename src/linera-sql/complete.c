@@ -26,6 +26,7 @@ enum names {
     VARIABLES = 1 << 13,
     FILES = 1 << 14,
     AS_WRITTEN = 1 << 15, /* keywords do not adopt the case of the typed prefix */
+    PUBLICATIONS = 1 << 16,
     RELATIONS = TABLES | VIEWS,
 };
 
@@ -340,6 +341,7 @@ static void add_catalogue(struct shell *s, struct matches *m, unsigned names, co
         const char *query;
     } lists[] = {
         {POLICIES, "SELECT pg_catalog.quote_ident(polname) FROM pg_catalog.pg_policy"},
+        {PUBLICATIONS, "SELECT pg_catalog.quote_ident(pubname) FROM pg_catalog.pg_publication"},
         {SCHEMAS, "SELECT pg_catalog.quote_ident(nspname) FROM pg_catalog.pg_namespace"},
         {DATABASES, "SELECT pg_catalog.quote_ident(datname) FROM pg_catalog.pg_database"},
         {ROLES, "SELECT pg_catalog.quote_ident(rolname) FROM pg_catalog.pg_roles"},

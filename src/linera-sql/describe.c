@@ -15,8 +15,8 @@ struct footer {
 /* One table about one object. */
 struct detail {
     const char          *query;
-    const struct footer *footers; /* terminated by one without a query; may be NULL */
-    bool                 is_counted;
+    const struct footer *footers;    /* terminated by one without a query; may be NULL */
+    bool                 is_counted; /* unless it has footers */
 };
 
 struct listing {
@@ -31,6 +31,7 @@ struct listing {
     /* If set, the query's rows are not printed. Each has an OID, further flags, and a title for
      * each of these tables. Terminated by one without a query. */
     const struct detail *details;
+    const struct footer *footer; /* of a list with a pattern; may be NULL */
     const char          *query;
 };
 
@@ -99,7 +100,7 @@ static bool show_detail(struct shell *s, const struct detail *d, const struct te
     for (const struct footer *f = d->footers; good && f != NULL && f->query != NULL; f++)
         good = put_footer(s, f, v, &footers);
     if (good)
-        show_titled(s, r, title, d->is_counted ? NULL : buf_cstr(&footers));
+        show_titled(s, r, title, d->is_counted && footers.size == 0 ? NULL : buf_cstr(&footers));
     PQclear(r);
     return good;
 }
@@ -152,6 +153,7 @@ static bool run_listing(struct shell *s, struct arena *a, const struct listing *
 {
     PGresult *r = template_query(s, l->query, v);
     bool      good = l->needs != '1', is_uncounted = l->is_uncounted && !is_for_scripts(s);
+    SCOPED(buf) struct buf footer = {0};
 
     if (r == NULL)
         return false;
@@ -159,8 +161,11 @@ static bool run_listing(struct shell *s, struct arena *a, const struct listing *
         say_not_found(s, l, v);
     else if (l->details != NULL)
         good = show_objects(s, a, l, r, strchr(v->flags, '+') != NULL);
+    else if (l->footer != NULL && v->pattern_count > 0 && !put_footer(s, l->footer, v, &footer))
+        good = false;
     else
-        show_titled(s, r, template_text(a, l->title, v), is_uncounted ? "" : NULL);
+        show_titled(s, r, template_text(a, l->title, v),
+                    is_uncounted || footer.size > 0 ? buf_cstr(&footer) : NULL);
     PQclear(r);
     return good;
 }
