@@ -68,6 +68,8 @@ static bool is_in_scope(struct writing *x, const struct object *o)
         return o->schema->database_oid == database;
     case OBJECT_DATABASE:
         return o->oid == database;
+    case OBJECT_SUBSCRIPTION: /* it is never restored, and may contain a password */
+        return false;
     case OBJECT_STATISTICS:
         return umap_has(&x->tables, o->oid);
     default:

@@ -221,8 +221,11 @@ FN(pg_tablespace_location)
 FN(pg_relation_is_publishable)
 {
     const struct object *o = peek(call, OBJECT_TABLE, (uint32_t)args[0].i);
+    uint32_t             schema;
+    const char          *name;
 
-    *null = o == NULL;
+    *null = call->context->catalog == NULL ||
+            !catalog_relation_name(call->context->catalog, (uint32_t)args[0].i, &schema, &name);
     out->b = o != NULL && table_is_publishable(o->table);
     return STATUS_OK;
 }

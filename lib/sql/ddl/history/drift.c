@@ -8,6 +8,8 @@
 
 const char *drift_name(struct descriptor x)
 {
+    if (object_kind_is_replication(x.kind)) /* no expression can use it */
+        return NULL;
     return x.kind == OBJECT_TABLE         ? x.table->name
            : object_kind_is_named(x.kind) ? x.named->name
            : x.kind == OBJECT_SCHEMA      ? x.schema->name

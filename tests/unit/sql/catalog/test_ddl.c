@@ -1,6 +1,7 @@
 /* Statements that change the catalog, from text to descriptors, messages and rows. */
 #include "range/keys.h"
 #include "sql/bind/bind.h"
+#include "sql/catalog/named/publication.h"
 #include "sql/eval/services.h"
 #include "sql/facts.h"
 #include "sql/sequence/sequence.h"
@@ -600,6 +601,96 @@ DDL_TEST(temporary_versions)
     assert_true(catalog_close_temp(d->c, &own));
 }
 
+/* ---- logical replication ---- */
+
+CATALOG_TEST(storage_markers)
+{
+    struct ddl_client d;
+
+    ddl_client_open(&d, f, c);
+    ok(&d,
+       "create table t (k int, v int) partition by list (k); create table u partition of t default;"
+       "truncate u; truncate t restart identity cascade; alter table t alter v type text;"
+       "create table twin (like u including all)");
+    commit(&d);
+    assert_int_equal(table(&d, "t")->truncate_count, 1);
+    assert_int_equal(table(&d, "u")->truncate_count, 2);
+    assert_int_equal(table(&d, "u")->truncate_options,
+                     TRUNCATED_CASCADE | TRUNCATED_RESTART_IDENTITY);
+    assert_int_equal(table(&d, "twin")->truncate_count, 0);
+    ddl_client_close(&d);
+}
+
+/* Each letter of `names` is a publication. */
+static status resolve(struct ddl_client *d, const char *names, const char *relation,
+                      struct published *out)
+{
+    const struct named_desc *list[4];
+
+    for (size_t i = 0; names[i] != '\0'; i++)
+        assert_st_ok(catalog_find_named(d->a.view, OBJECT_PUBLICATION, NULL,
+                                        (char[]){names[i], '\0'}, &list[i]));
+    return publications_resolve(d->a.view, d->f->arena, list, strlen(names), table(d, relation),
+                                out);
+}
+
+CATALOG_TEST(publications_combine)
+{
+    struct ddl_client d;
+    struct published  p;
+
+    ddl_client_open(&d, f, c);
+    ok(&d,
+       "create table t (k int, v int) partition by list (k); create table u partition of t default;"
+       "create publication a for table u where (k = 1);"
+       "create publication b for table u (k, v) where (k = 2) with (publish = 'insert');"
+       "create publication c for table u (k);"
+       "create publication r for table t (v) with (publish_via_partition_root)");
+    assert_st_ok(resolve(&d, "ab", "u", &p));
+    assert_non_null(strstr(p.filters[PUBLISH_INSERT], " OR "));
+    assert_null(strstr(p.filters[PUBLISH_DELETE], " OR "));
+    assert_st_ok(resolve(&d, "acr", "u", &p));
+    assert_string_equal(p.as->name, "t");
+    assert_true(!p.columns[0] && p.columns[1] && p.filters[PUBLISH_INSERT] == NULL);
+    assert_st_ok(resolve(&d, "a", "t", &p));
+    assert_false(p.actions[PUBLISH_INSERT]);
+    status st = resolve(&d, "ac", "u", &p);
+
+    assert_int_equal(status_code(st), ST_FEATURE_NOT_SUPPORTED);
+    st_clear(st);
+    ddl_client_close(&d);
+}
+
+CATALOG_TEST(subscription_owners)
+{
+    struct ddl_client d;
+    struct named_desc n = {.kind = OBJECT_SUBSCRIPTION,
+                           .name = "s",
+                           .database_oid = TEST_DATABASE,
+                           .schema_oid = OID_SCHEMA_PG_CATALOG,
+                           .owner_oid = OID_ROLE_BOOTSTRAP};
+
+    ddl_client_open(&d, f, c);
+    assert_st_ok(catalog_new_oid(d.a.view, &n.oid));
+    assert_st_ok(catalog_put_named(d.a.view, &n));
+    ok(&d, "create role boss superuser; create role clerk; alter subscription s rename to feed;"
+           "comment on subscription feed is 'a'; alter subscription feed owner to boss; drop owned "
+           "by boss");
+    fails(&d, "drop role boss",
+          "2BP01: role \"boss\" cannot be dropped because some objects depend on it\n"
+          "DETAIL: owner of subscription feed");
+    fails(&d, "reassign owned by boss to clerk",
+          "42501: permission denied to change owner of subscription \"feed\"\n"
+          "HINT: The owner of a subscription must be a superuser.");
+    n.database_oid = OID_DATABASE_BOOTSTRAP;
+    assert_st_ok(catalog_new_oid(d.a.view, &n.oid));
+    assert_st_ok(catalog_put_named(d.a.view, &n));
+    fails(&d, "drop database admin",
+          "55006: database \"admin\" is being used by logical replication subscription\n"
+          "DETAIL: There is 1 subscription.");
+    ddl_client_close(&d);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -617,6 +708,11 @@ int main(void)
         T("a temporary table leaves the plans of other sessions current", temporary_versions),
         T("every system table has rows of its own shape", system_tables),
         T("a database in use is not dropped, unless its sessions are terminated", databases_in_use),
+        T("only TRUNCATE counts as a truncation", storage_markers),
+        T("publications combine their filters, and the highest ancestor wins",
+          publications_combine),
+        T("a subscription keeps its owner and its database from being dropped",
+          subscription_owners),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
