@@ -7,7 +7,7 @@ function __linera_admin_words
     for word in (commandline -opc)[2..]
         if test -n "$option"
             set option ''
-        else if contains -- $word --after --as-of --at --backup --backup-credentials --by --certs --class --connection-limit --database --dbname --every --format --from --full-every --host --http --interval --into --keep-daily --keep-hourly --keep-last --keep-monthly --keep-weekly --keep-within --keep-yearly --key --limit --lines --node --note --of --out --outcome --password-file --port --public-key --schema --slower-than --sort --state --statement --table --timeout --to --url --user --uses --valid --valid-until --window -F -U -n -t
+        else if contains -- $word --after --as-of --at --backup --backup-credentials --by --certs --class --connection-limit --database --dbname --duration --every --format --from --full-every --host --http --interval --into --keep-daily --keep-hourly --keep-last --keep-monthly --keep-weekly --keep-within --keep-yearly --key --limit --lines --margin --node --note --of --out --outcome --password-file --peer --port --public-key --schema --slower-than --sort --state --statement --table --timeout --to --tolerance --url --user --uses --valid --valid-until --window -F -U -n -t
             set option $word
         else if not string match -q -- '-*' $word
             set place $place(string replace -a -- / . $word)/
@@ -32,7 +32,7 @@ function __linera_admin_words
         case 'token/'; set found 'create list revoke'
         case 'key/'; set found 'list rotate'
         case 'audit/'; set found 'tail verify'
-        case 'upgrade/'; set found 'status finalize'
+        case 'upgrade/'; set found 'status canary finalize'
         case 'session/'; set found 'list cancel kill'
         case 'check/'; set found 'disk'
         case 'debug/'; set found 'zip'
@@ -152,6 +152,9 @@ function __linera_admin_words
         case 'audit/verify/*--node'; set found ':node list'
         case 'audit/verify/*-'; set found '--node'
         case 'upgrade/status/*-'; set found '--watch --interval'
+        case 'upgrade/canary/*--peer'; set found ':node list'
+        case 'upgrade/canary/*-'; set found '--duration --peer --tolerance --margin --drain'
+        case 'upgrade/canary/'; set found ':node list'
         case 'session/list/*--state'; set found 'active idle open waiting'
         case 'session/list/*-'; set found '--state --of --watch --interval'
         case 'session/cancel/'; set found ':session list'

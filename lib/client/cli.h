@@ -19,6 +19,7 @@ enum cli_exit {
     CLI_NOT_AUTHORISED = 4,
     CLI_VIOLATION = 5,
     CLI_TIMED_OUT = 6,
+    CLI_INCONCLUSIVE = 7,
     CLI_INTERRUPTED = 130,
 };
 

@@ -55,6 +55,10 @@ status correct_findings(struct admin *a, const cJSON *findings) MUST_CHECK;
 /* Check all replicas and indexes, and add to `findings` what "range check" would print
  * (check.c). */
 status check_everything(struct admin *a, cJSON *findings) MUST_CHECK;
+/* Drain a node, and wait until it has no leases (node.c). */
+status drain_node(struct admin *a, uint64_t id) MUST_CHECK;
+/* The sum of a metric over all its labels (top.c). */
+double read_metric(const char *text, const char *name);
 /* Nodes reject relative paths in the "url" parameter (backup.c). */
 void   make_url_absolute(struct admin *a);
 

@@ -70,11 +70,23 @@ static status change_and_wait(struct admin *a, const struct goal *goal, int *exi
     return st;
 }
 
+static const struct goal drained = {.left = "leases"};
+
 status verb_node_drain(struct admin *a, int *exit)
 {
-    static const struct goal goal = {.left = "leases"};
+    return change_and_wait(a, &drained, exit);
+}
 
-    return change_and_wait(a, &goal, exit);
+status drain_node(struct admin *a, uint64_t id)
+{
+    cJSON *node;
+    status st;
+
+    TRY_RETURN(
+        api_send(a, "POST", cJSON_CreateObject(), &node, "/api/v1/nodes/%" PRIu64 "/drain", id));
+    st = wait_for(a, id, &drained, &node);
+    cJSON_Delete(node);
+    return st;
 }
 
 /* Describe the action and ask for confirmation. Sets *exit to nonzero if it must not proceed. */

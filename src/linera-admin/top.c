@@ -66,8 +66,7 @@ static const struct answer_column columns[] = {
 
 /* ---- samples ---- */
 
-/* The sum of a metric over all its labels. */
-static double read_metric(const char *text, const char *name)
+double read_metric(const char *text, const char *name)
 {
     size_t n = strlen(name);
     double sum = 0;
