@@ -20,7 +20,7 @@ version() { linera-node --version | cut -d' ' -f2; }
         head -1 "$prefix/share/man/man1/${program##*/}.1" | grep -qF "\"LineraDB $(version)\""
     done
     [ -s "$prefix/share/man/man1/linera.1" ]
-    [[ -s $prefix/share/man/man7/linera-runbook.7 && -s $prefix/share/man/man5/linera.conf.5 ]]
+    [[ -s $prefix/share/man/man7/linera-runbook.7 && -s $prefix/share/man/man7/linera-upgrade.7 && -s $prefix/share/man/man5/linera.conf.5 ]]
     grep -q '^ExecStart="/opt/my linera/bin/linera-node" ' "$prefix/lib/systemd/system/linera-node.service"
     grep -q '^u linera ' "$prefix/lib/sysusers.d/linera.conf"
     [[ -f $prefix/share/doc/linera/docs/guides/runbook.md && -x $prefix/share/doc/linera/examples/rolling-restart && -x $prefix/bin/vault-store-key ]]
