@@ -2,43 +2,67 @@
 
 #include <string.h>
 
+#include "base/assert.h"
+#include "env/env.h"
 #include "sql/exec/sort_runs.h"
 
-enum { KEY_COUNT = 3 };
+enum { KEYS_MAX = 3 };
 
-struct sorted_set {
-    struct op        *op;
-    struct arena     *arena; /* of the rows that are in no run */
-    struct row_shape  shape;
-    struct plan_key   keys[KEY_COUNT];
-    struct kept_row  *rows;
-    size_t            count, capacity, given;
-    struct sort_runs *runs; /* NULL: nothing has spilled */
-    bool              is_sorted;
+/* What spilling needs of an operator. */
+struct own_operator {
+    struct execution execution;
+    struct op        op;
 };
 
-static struct sorted_set *set_new(struct op *op, const uint32_t *types, size_t count)
+struct sorted_set {
+    struct op           *op;
+    struct arena        *arena; /* of the rows that are in no run */
+    struct row_shape     shape;
+    struct plan_key      keys[KEYS_MAX];
+    size_t               key_count;
+    struct own_operator *own; /* NULL: `op` is part of a plan */
+    struct kept_row     *rows;
+    size_t               count, capacity, given;
+    struct sort_runs    *runs; /* NULL: nothing has spilled */
+    bool                 is_sorted;
+};
+
+static struct sorted_set *set_new(struct op *op, const uint32_t *types, size_t count,
+                                  size_t key_count)
 {
     struct sorted_set *s = heap_must_alloc(arena_heap(op->arena), 1, sizeof *s);
 
+    ASSERT(key_count <= KEYS_MAX);
     s->op = op;
+    s->key_count = key_count;
     s->arena = arena_new(arena_heap(op->arena), arena_account(op->arena));
     row_shape_from_types(op->x, types, count, &s->shape);
-    for (int i = 0; i < KEY_COUNT; i++)
+    for (int i = 0; i < (int)key_count; i++)
         s->keys[i] = (struct plan_key){.position = i, .type = s->shape.types[i]};
     return s;
 }
 
 struct sorted_set *sorted_set_new(struct op *op, const struct function *fn)
 {
-    return strcmp(fn->name, "linera_changes") == 0 ? set_new(op, fn->column_types, fn->column_count)
-                                                   : NULL;
+    return strcmp(fn->name, "linera_changes") == 0
+               ? set_new(op, fn->column_types, fn->column_count, KEYS_MAX)
+               : NULL;
 }
 
-struct sorted_set *sorted_set_new_sibling(const struct sorted_set *s, const uint32_t *types,
-                                          size_t count)
+struct sorted_set *sorted_set_open(struct sql_context *c, const uint32_t *types, size_t count,
+                                   size_t key_count)
 {
-    return set_new(s->op, types, count);
+    struct own_operator *own = heap_must_alloc(env_heap(c->env), 1, sizeof *own);
+    struct execution    *x = &own->execution;
+    struct sorted_set   *s;
+
+    x->c = c;
+    mem_account_init(&x->account, c->account, "sort", 0);
+    own->op.x = x;
+    own->op.arena = x->arena = arena_new(env_heap(c->env), &x->account);
+    s = set_new(&own->op, types, count, key_count);
+    s->own = own;
+    return s;
 }
 
 void sorted_set_free(struct sorted_set *s)
@@ -47,14 +71,17 @@ void sorted_set_free(struct sorted_set *s)
         return;
     sort_runs_free(s->runs);
     arena_free(s->arena);
+    if (s->own != NULL)
+        arena_free(s->op->arena);
+    heap_free(s->own);
     heap_free(s);
 }
 
 static status spill_run(struct sorted_set *s)
 {
     if (s->runs == NULL)
-        s->runs = sort_runs_new(s->op, &s->shape, s->keys, KEY_COUNT);
-    TRY_RETURN(rows_sort(s->op, s->keys, KEY_COUNT, s->rows, s->count));
+        s->runs = sort_runs_new(s->op, &s->shape, s->keys, s->key_count);
+    TRY_RETURN(rows_sort(s->op, s->keys, s->key_count, s->rows, s->count));
     TRY_RETURN(sort_runs_add(s->runs, s->rows, s->count));
     arena_reset(s->arena);
     s->rows = NULL;
@@ -73,7 +100,8 @@ static status sort(struct sorted_set *s)
 {
     s->is_sorted = true;
     if (s->runs == NULL)
-        return s->count > 1 ? rows_sort(s->op, s->keys, KEY_COUNT, s->rows, s->count) : STATUS_OK;
+        return s->count > 1 ? rows_sort(s->op, s->keys, s->key_count, s->rows, s->count)
+                            : STATUS_OK;
     if (s->count > 0)
         TRY_RETURN(spill_run(s));
     return sort_runs_start(s->runs);

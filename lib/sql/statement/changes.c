@@ -3,8 +3,7 @@
  *
  * The versions of the table's descriptor divide time into *periods*. While the storage stays the
  * same, the changes are the MVCC versions of the rows. Where a commit replaces the storage, they
- * are the difference between the old storage just before that commit and the new storage at it,
- * because the versions in the new storage may be older than the commit. */
+ * come from storage_diff.h. */
 #include "retention/history.h"
 #include "kv/clocks.h"
 #include "range/keys.h"
@@ -15,6 +14,7 @@
 #include "sql/facts.h"
 #include "sql/func/implement.h"
 #include "sql/statement/row_policy.h"
+#include "sql/statement/storage_diff.h"
 #include "sql/statement/system_time.h"
 #include "sql/types/datetime/hlc_value.h"
 #include "sql/types/json/jsonb.h"
@@ -87,30 +87,23 @@ static status period_look_up(const struct changes *x, hlc_ts ts, struct period *
 
 static status period_open(const struct changes *x, hlc_ts first, hlc_ts last, struct period *e)
 {
-    struct table_desc *bare;
-
     TRY_RETURN(period_look_up(x, last, e));
     e->first = first;
     if (e->table == NULL)
         return STATUS_OK;
     e->arena = arena_new(arena_heap(x->arena), arena_account(x->arena));
     TRY_RETURN(begin_at(x, first, e->table->storage_id, &e->reader));
-    bare = ARENA_NEW(e->arena, struct table_desc);
-    *bare = *e->table;
-    bare->index_count = 1;
-    bare->constraint_count = 0;
-    TRY_RETURN(table_layout_new(&e->c, e->arena, bare, &e->layout));
-    e->rows.start = e->layout->indexes[0].prefix;
-    e->rows.end = key_prefix_end(e->arena, e->rows.start);
-    e->shape =
-        (struct record_shape){.type = OID_RECORD,
-                              .names = ARENA_ARRAY(e->arena, const char *, bare->column_count + 1),
-                              .types = ARENA_ARRAY(e->arena, uint32_t, bare->column_count + 1)};
-    for (size_t i = 0; i < bare->column_count; i++) {
-        if (bare->columns[i].dropped)
+    TRY_RETURN(rows_layout_new(&e->c, e->arena, e->table, &e->layout));
+    e->rows = rows_span(e->arena, e->table);
+    e->shape = (struct record_shape){
+        .type = OID_RECORD,
+        .names = ARENA_ARRAY(e->arena, const char *, e->table->column_count + 1),
+        .types = ARENA_ARRAY(e->arena, uint32_t, e->table->column_count + 1)};
+    for (size_t i = 0; i < e->table->column_count; i++) {
+        if (e->table->columns[i].dropped)
             continue;
-        e->shape.names[e->shape.count] = bare->columns[i].name;
-        e->shape.types[e->shape.count++] = bare->columns[i].type;
+        e->shape.names[e->shape.count] = e->table->columns[i].name;
+        e->shape.types[e->shape.count++] = e->table->columns[i].type;
     }
     return STATUS_OK;
 }
@@ -214,10 +207,10 @@ static status show_row(struct changes *x, struct period *e, struct arena *a, sli
     return to_jsonb_with_texts(x, e, a, &row, out);
 }
 
-static status emit(const struct changes *x, hlc_ts ts, slice before, slice after)
+static status emit(const struct changes *x, struct arena *a, hlc_ts ts, slice before, slice after)
 {
     const char *operation = before.size == 0 ? "insert" : after.size == 0 ? "delete" : "update";
-    datum       values[] = {{.s = hlc_to_numeric(x->older_arena, ts)},
+    datum       values[] = {{.s = hlc_to_numeric(a, ts)},
                             {.i = hlc_to_timestamptz(ts)},
                             {.s = slice_cstr(operation)},
                             {.s = before},
@@ -234,7 +227,7 @@ static status emit_newer(struct changes *x, slice before)
     hlc_ts ts = x->newer_ts;
 
     x->newer_ts = 0;
-    return ts != 0 ? emit(x, ts, before, x->newer_row) : STATUS_OK;
+    return ts != 0 ? emit(x, x->older_arena, ts, before, x->newer_row) : STATUS_OK;
 }
 
 static status take_version(void *ctx, const struct kv_version *v)
@@ -265,187 +258,39 @@ static status list_versions(struct changes *x, hlc_ts to)
 
 /* ---- from one storage to another ---- */
 
-struct side {
-    struct period     *period;
-    struct txn_cursor *cursor; /* NULL after the last row */
-    slice              key, value;
-};
-
-static status side_next(struct side *s)
+static status show_side(void *ctx, bool is_next, struct arena *a, slice key, slice value,
+                        struct diff_row *out)
 {
-    status st = txn_cursor_next(s->cursor, &s->key, &s->value);
+    struct changes *x = ctx;
 
-    if (st != STATUS_NO_DATA)
-        return st;
-    txn_cursor_close(s->cursor);
-    s->cursor = NULL;
-    return STATUS_OK;
+    return show_row(x, is_next ? x->next : x->old, a, key, value, &out->image);
 }
 
-static status side_open(struct side *s, struct txn *t)
+static void identify(void *ctx, bool is_next, slice row, struct buf *out)
 {
-    if (s->period->table == NULL)
-        return STATUS_OK;
-    TRY_RETURN(history_protect(t, s->period->table->storage_id));
-    TRY_RETURN(txn_scan_open(
-        t, &(struct txn_scan){.start = s->period->rows.start, .end = s->period->rows.end},
-        &s->cursor));
-    return side_next(s);
+    const struct changes    *x = ctx;
+    const struct table_desc *t = (is_next ? x->next : x->old)->table;
+    const struct index_desc *key = &t->indexes[0];
+    slice                    value;
+
+    if (!have_same_key_columns(x->old->table, x->next->table))
+        return;
+    for (size_t i = 0; i < key->part_count; i++)
+        if (jsonb_get(row, slice_cstr(t->columns[key->parts[i].column - 1].name), &value))
+            buf_put_sized(out, value);
 }
 
-static status side_take(struct changes *x, struct side *s, slice *row)
+static status emit_difference(void *ctx, struct arena *a, struct diff_row before,
+                              struct diff_row after)
 {
-    TRY_RETURN(show_row(x, s->period, x->older_arena, s->key, s->value, row));
-    return side_next(s);
-}
+    const struct changes *x = ctx;
 
-static bool have_same_key_columns(const struct table_desc *a, const struct table_desc *b)
-{
-    const struct index_desc *p = &a->indexes[0], *q = &b->indexes[0];
-    bool                     same = p->part_count == q->part_count;
-
-    for (size_t i = 0; same && i < p->part_count; i++)
-        same = p->parts[i].column == q->parts[i].column;
-    return same;
-}
-
-/* Whether equal key bytes identify the same row. */
-static bool have_same_key(const struct table_desc *a, const struct table_desc *b)
-{
-    const struct index_desc *p = &a->indexes[0], *q = &b->indexes[0];
-    bool same = have_same_key_columns(a, b) && p->shard_count == q->shard_count &&
-                a->region_column == b->region_column;
-
-    for (size_t i = 0; same && i < p->part_count; i++)
-        same = p->parts[i].type == q->parts[i].type;
-    return same;
-}
-
-static int side_order(const struct side *old, const struct side *next)
-{
-    if (old->cursor == NULL || next->cursor == NULL)
-        return old->cursor != NULL ? -1 : 1;
-    return have_same_key(old->period->table, next->period->table)
-               ? slice_cmp(slice_from(old->key, old->period->rows.start.size),
-                           slice_from(next->key, next->period->rows.start.size))
-               : -1;
-}
-
-/* A row's key bytes may differ in the new storage, because of a new row id, a shard or a wider
- * type. Such *strays* are sorted by identity, old rows first. The identity is the jsonb of the key
- * columns, or the whole row if the two sides have no common key. */
-enum { STRAY_IDENTITY, STRAY_IS_NEW, STRAY_ROW, STRAY_COLUMNS };
-
-static status add_stray(const struct changes *x, struct sorted_set *strays, const struct period *e,
-                        slice row)
-{
-    const struct index_desc *key = &e->table->indexes[0];
-    bool has_key = key->part_count > 0 && have_same_key_columns(x->old->table, x->next->table);
-    SCOPED(buf) struct buf identity = {.heap = arena_heap(x->arena)};
-    slice                  value;
-
-    for (size_t i = 0; has_key && i < key->part_count; i++)
-        if (jsonb_get(row, slice_cstr(e->table->columns[key->parts[i].column - 1].name), &value))
-            buf_put_sized(&identity, value);
-    return sorted_set_add(strays,
-                          (datum[]){{.s = has_key ? buf_slice(&identity) : row},
-                                    {.b = e == x->next},
-                                    {.s = has_key ? row : SLICE_EMPTY}},
-                          (bool[STRAY_COLUMNS]){false});
-}
-
-/* Old strays of equal identity that are not yet matched with new ones. */
-struct waiting {
-    slice  identity, row;
-    size_t count;
-};
-
-static status emit_waiting(const struct changes *x, struct waiting *w)
-{
-    for (; w->count > 0; w->count--) {
-        arena_reset(x->older_arena);
-        TRY_RETURN(sql_maybe_yield(x->c));
-        TRY_RETURN(emit(x, x->next->first, w->row, SLICE_EMPTY));
-    }
-    return STATUS_OK;
-}
-
-static status take_stray(struct changes *x, struct waiting *w, const datum *stray)
-{
-    slice identity = stray[STRAY_IDENTITY].s;
-    slice row = stray[STRAY_ROW].s.size > 0 ? stray[STRAY_ROW].s : identity;
-    bool  is_new = stray[STRAY_IS_NEW].b;
-
-    if (w->count > 0 && (!slice_eq(identity, w->identity) || (!is_new && !slice_eq(row, w->row))))
-        TRY_RETURN(emit_waiting(x, w));
-    if (is_new) {
-        slice before = w->count > 0 ? w->row : SLICE_EMPTY;
-
-        w->count -= w->count > 0;
-        arena_reset(x->older_arena);
-        return slice_eq(before, row) ? STATUS_OK : emit(x, x->next->first, before, row);
-    }
-    if (w->count++ > 0)
-        return STATUS_OK;
-    arena_reset(x->newer_arena);
-    TRY_RETURN(arena_try_copy(x->newer_arena, identity, &w->identity));
-    return arena_try_copy(x->newer_arena, row, &w->row);
-}
-
-static status pair_strays(struct changes *x, struct sorted_set *strays)
-{
-    SCOPED(arena) struct arena *a = arena_new(arena_heap(x->arena), arena_account(x->arena));
-    struct waiting              w = {0};
-    datum                       stray[STRAY_COLUMNS];
-    bool                        nulls[STRAY_COLUMNS];
-    status                      st;
-
-    while (st_ok(st = sorted_set_next(strays, a, stray, nulls))) {
-        TRY_RETURN(take_stray(x, &w, stray));
-        TRY_RETURN(sql_maybe_yield(x->c));
-        arena_reset(a);
-    }
-    return st == STATUS_NO_DATA ? emit_waiting(x, &w) : st;
-}
-
-static status merge_sides(struct changes *x, struct side *old, struct side *next,
-                          struct sorted_set *strays)
-{
-    bool has_strays;
-
-    TRY_RETURN(side_open(old, old->period->c.txn));
-    TRY_RETURN(side_open(next, next->period->reader));
-    has_strays =
-        old->cursor != NULL && next->cursor != NULL &&
-        (old->period->table->has_row_id || !have_same_key(old->period->table, next->period->table));
-    while (old->cursor != NULL || next->cursor != NULL) {
-        int   order = side_order(old, next);
-        slice before = SLICE_EMPTY, after = SLICE_EMPTY;
-
-        arena_reset(x->older_arena);
-        if (order <= 0)
-            TRY_RETURN(side_take(x, old, &before));
-        if (order >= 0)
-            TRY_RETURN(side_take(x, next, &after));
-        if (slice_eq(before, after))
-            continue;
-        if (has_strays && order != 0)
-            TRY_RETURN(order < 0 ? add_stray(x, strays, old->period, before)
-                                 : add_stray(x, strays, next->period, after));
-        else
-            TRY_RETURN(emit(x, next->period->first, before, after));
-    }
-    return pair_strays(x, strays);
+    return emit(x, a, x->next->first, before.image, after.image);
 }
 
 /* The changes after the start of x->old, up to the start of x->next. */
 static status list_period(struct changes *x)
 {
-    static const uint32_t stray_types[STRAY_COLUMNS] = {OID_BYTEA, OID_BOOL, OID_BYTEA};
-    struct side           old = {.period = x->old}, next = {.period = x->next};
-    struct sorted_set    *strays;
-    status                st;
-
     if (x->next != NULL && x->old->table != NULL && x->next->table != NULL &&
         x->old->table->storage_id == x->next->table->storage_id)
         return list_versions(x, x->next->first);
@@ -453,12 +298,16 @@ static status list_period(struct changes *x)
         TRY_RETURN(list_versions(x, x->old->last));
     if (x->next == NULL)
         return STATUS_OK;
-    strays = sorted_set_new_sibling(x->out, stray_types, STRAY_COLUMNS);
-    st = merge_sides(x, &old, &next, strays);
-    sorted_set_free(strays);
-    txn_cursor_close(old.cursor);
-    txn_cursor_close(next.cursor);
-    return st;
+    if (x->old->table != NULL)
+        TRY_RETURN(history_protect(x->old->c.txn, x->old->table->storage_id));
+    return storage_diff_run(
+        &(struct storage_diff){.c = x->c,
+                               .old = {x->old->table, x->old->c.txn, x->old->rows},
+                               .next = {x->next->table, x->next->reader, x->next->rows},
+                               .show = show_side,
+                               .identify = identify,
+                               .emit = emit_difference,
+                               .ctx = x});
 }
 
 static status list_periods(struct changes *x, struct period periods[2])
