@@ -57,6 +57,8 @@
       "a larger table is split from its neighbours; 0: never")                                     \
     X("range.straddle_percent", "30", 0, 100,                                                      \
       "share of a range's work whose transactions a split or move may divide")                     \
+    X(SLOT_AGE_SETTING, "259200000", 10000, WINDOW_MS_MAX,                                         \
+      "a replication slot that falls further behind is invalidated")                               \
     X("snapshot.adaptive", "1", 0, 2,                                                              \
       "copies exceed snapshot.rate_mib while commits stay fast; 1: if at its default; 2: always")  \
     X("snapshot.rate_mib", "16", 1, 1 << 20,                                                       \
@@ -70,6 +72,7 @@
 
 #define WINDOW_MS_MAX       (UINT64_C(3650) * 24 * 3600 * 1000)
 #define WINDOW_SETTING      "history.gc_window_ms"
+#define SLOT_AGE_SETTING    "replication.slot_max_age_ms"
 #define BACKUP_RATE_SETTING "backup.rate_mib"
 #define SHARDS_SETTING      "range.new_table_shards"
 #define HOST_NAMES_SETTING  "http.host_names"

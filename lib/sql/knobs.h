@@ -122,6 +122,14 @@
     X(EXPANDED_ARRAY_SIZE_MIN, 256, 1, 64)                                                         \
     /* A cache that has missed more changes reads all descriptors. */                              \
     X(CATALOG_LOG_LENGTH, 128, 1, 8)                                                               \
+    /* Bytes of changes after which logical decoding shortens its interval. */                     \
+    X(DECODE_INTERVAL_SIZE, 128 << 20, 256, 16 << 10)                                              \
+    /* Schema changes in one such interval. */                                                     \
+    X(DECODE_EPOCHS_MAX, 8, 1, 2)                                                                  \
+    /* If a transaction's updates change more unique keys, all become a delete and an insert. */   \
+    X(DECODE_KEYS_MAX, 256 << 10, 8, 64)                                                           \
+    /* Changes whose locks a subscription requests together. */                                    \
+    X(APPLY_BATCH_ROWS, 512, 1, 8)                                                                 \
     /* Unused historical catalogs that stay cached. */                                             \
     X(CATALOG_SNAPSHOTS_MAX, 8, 1, 2)
 

@@ -10,9 +10,9 @@
 
 /* ---- plans ---- */
 
-static status bind_over_row(struct sql_context *c, struct arena *a, const char *text,
-                            const struct table_desc *t, uint32_t type, int32_t typmod,
-                            struct expr **out)
+status write_bind_over_row(struct sql_context *c, struct arena *a, const char *text,
+                           const struct table_desc *t, uint32_t type, int32_t typmod,
+                           struct expr **out)
 {
     TRY_RETURN(bind_expression_text(c, a, text, t, type, typmod, out));
     TRY_RETURN(collate_expression(c, a, *out));
@@ -38,7 +38,7 @@ static status plan_checks(struct sql_context *c, struct arena *a, struct write_p
         p->check_count++;
         check = &p->checks[at];
         check->constraint = k;
-        TRY_RETURN(bind_over_row(c, a, k->check_text, t, OID_BOOL, -1, &check->condition));
+        TRY_RETURN(write_bind_over_row(c, a, k->check_text, t, OID_BOOL, -1, &check->condition));
     }
     return STATUS_OK;
 }
@@ -56,8 +56,8 @@ static status plan_generated(struct sql_context *c, struct arena *a, struct writ
             continue;
         g = &p->generated[p->generated_count++];
         g->column = column->number;
-        TRY_RETURN(
-            bind_over_row(c, a, column->default_text, t, column->type, column->typmod, &g->value));
+        TRY_RETURN(write_bind_over_row(c, a, column->default_text, t, column->type, column->typmod,
+                                       &g->value));
     }
     return STATUS_OK;
 }

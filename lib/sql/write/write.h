@@ -32,6 +32,11 @@ struct write_plan {
 status write_plan_new(struct sql_context *c, struct arena *a, const struct table_layout *l,
                       const struct write_plan **out) MUST_CHECK;
 
+/* Bind a stored expression of the table in that form. */
+status MAY_YIELD write_bind_over_row(struct sql_context *c, struct arena *a, const char *text,
+                                     const struct table_desc *t, uint32_t type, int32_t typmod,
+                                     struct expr **out) MUST_CHECK;
+
 /* A statement's writes: the tables it touches and the foreign keys to check when it ends. */
 struct write_session;
 

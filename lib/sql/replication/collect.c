@@ -1,0 +1,389 @@
+#include "sql/replication/collect.h"
+
+#include "sql/catalog/replication/lsn.h"
+#include "sql/statement/storage_diff.h"
+#include "txn/versions.h"
+
+/* A row, and the version of the table that has decoded it. */
+struct source_row {
+    struct source_table *table; /* NULL: there is no row */
+    struct table_row     row;
+};
+
+struct collector {
+    struct reorder      *out;
+    struct source_table *table;
+    struct source_table *old; /* the table before a rewrite */
+    struct arena        *scratch;
+    struct buf           before, after, keys;
+    /* The version that waits for its predecessor. It has no timestamp if there is none. */
+    struct buf           newer_key, newer_value;
+    hlc_ts               newer_ts;
+    bool                 is_newer_deleted;
+};
+
+static void collector_init(struct collector *x, struct reorder *r, struct source_table *t)
+{
+    struct arena *a = arena_new(arena_heap(t->epoch->arena), t->epoch->c.account);
+    struct buf    empty = {.heap = arena_heap(a)};
+
+    *x = (struct collector){r, t, NULL, a, empty, empty, empty, empty, .newer_value = empty};
+}
+
+static void collector_scoped_end(struct collector *x)
+{
+    struct buf *buffers[] = {&x->before, &x->after, &x->keys, &x->newer_key, &x->newer_value};
+
+    for (size_t i = 0; i < ARRAY_LEN(buffers); i++)
+        buf_deinit(buffers[i]);
+    arena_free(x->scratch);
+}
+
+/* ---- one row ---- */
+
+static status decode(struct source_table *t, struct arena *a, slice key, slice value,
+                     struct source_row *out)
+{
+    TRY_RETURN(source_table_prepare(t));
+    out->table = t;
+    table_row_init(t->layout, a, &out->row);
+    return table_decode_entry(t->layout, &t->layout->indexes[0], a, key, value, NULL, &out->row);
+}
+
+static bool has_column(const struct table_desc *t, size_t position)
+{
+    return position < t->column_count && !t->columns[position].dropped;
+}
+
+/* NULL if the value is null. */
+static const struct type *type_of(const struct source_row *r, size_t position)
+{
+    return has_column(r->table->desc, position) && !r->row.nulls[position]
+               ? r->table->layout->types[position]
+               : NULL;
+}
+
+static bool is_unchanged(const struct source_row *a, const struct source_row *b, size_t position)
+{
+    const struct type *t = type_of(a, position);
+
+    return t == type_of(b, position) &&
+           (t == NULL || table_same_image(t, a->row.values[position], b->row.values[position]));
+}
+
+enum { ONLY_KEY = 1 << 0, AS_TEXT = 1 << 1 };
+
+/* Replace `out` by the row as a tuple of `t`. */
+static status put_tuple(const struct source_table *t, const struct source_row *r, unsigned flags,
+                        struct buf *out)
+{
+    bool may_be_binary = t->epoch->options->is_binary && !(flags & AS_TEXT) && r->table == t;
+
+    buf_reset(out);
+    for (size_t i = 0; i < t->relation.column_count; i++) {
+        const struct type *type = type_of(r, t->positions[i]);
+        bool               is_binary;
+        size_t             start;
+
+        if (type == NULL || ((flags & ONLY_KEY) && !t->relation.columns[i].is_key)) {
+            buf_put_u8(out, VALUE_NULL);
+            continue;
+        }
+        is_binary = may_be_binary && type->send != NULL;
+        buf_put_u8(out, is_binary ? VALUE_BINARY : VALUE_TEXT);
+        buf_put_u32be(out, 0);
+        start = out->size;
+        TRY_RETURN((is_binary ? type->send : type->output)(&r->table->epoch->c, type,
+                                                           r->row.values[t->positions[i]], out));
+        put_u32be(out->data + start - 4, (uint32_t)(out->size - start));
+    }
+    return STATUS_OK;
+}
+
+static status apply_filter(struct source_row *r, enum publish_action action, struct arena *a)
+{
+    struct eval_row row = {.values = r->row.values, .nulls = r->row.nulls};
+    bool            holds = true;
+
+    if (r->table != NULL && r->table->filters[action] != NULL)
+        TRY_RETURN(eval_condition(r->table->filters[action], &row, a, &holds));
+    if (!holds)
+        r->table = NULL;
+    return STATUS_OK;
+}
+
+/* As in struct key_change. */
+static uint64_t hash_key(const struct unique_key *k, size_t column_count,
+                         const struct source_row *r)
+{
+    uint64_t hash = hash_u64(k->index->oid);
+
+    for (size_t i = 0; i < column_count; i++) {
+        const struct type *t = k->hashed[i] ? type_of(r, i) : NULL;
+
+        if (k->hashed[i] && t == NULL && !k->index->nulls_not_distinct)
+            return 0;
+        if (t != NULL && t->hash != NULL)
+            hash = hash_u64(hash ^ t->hash(r->row.values[i]));
+    }
+    return hash | 1;
+}
+
+static void put_changed_keys(const struct source_table *t, const struct source_row *before,
+                             const struct source_row *after, struct buf *out)
+{
+    size_t count = t->desc->column_count;
+
+    for (const struct unique_key *k = t->keys; k < t->keys + t->key_count; k++) {
+        bool is_changed = false;
+
+        for (size_t i = 0; i < count && !is_changed; i++)
+            is_changed = k->reads[i] && !is_unchanged(before, after, i);
+        if (!is_changed)
+            continue;
+        buf_put_u64le(out, hash_key(k, count, before));
+        buf_put_u64le(out, hash_key(k, count, after));
+    }
+}
+
+static bool keeps_identity(const struct source_table *t, const struct source_row *before,
+                           const struct source_row *after)
+{
+    for (size_t i = 0; i < t->relation.column_count; i++)
+        if (t->relation.columns[i].is_key && !is_unchanged(before, after, t->positions[i]))
+            return false;
+    return true;
+}
+
+/* As in PostgreSQL, an update that enters or leaves the row filter becomes an insert or a delete. */
+static status add_change(struct collector *x, struct arena *a, hlc_ts ts, struct source_row *before,
+                         struct source_row *after)
+{
+    const struct source_table *t = x->table;
+    struct row_change          c = {CHANGE_UPDATE, ts, .relation = &t->relation};
+    bool                is_full = t->epoch->options->has_old_rows || t->relation.identity == 'f';
+    enum publish_action action = before->table == NULL  ? PUBLISH_INSERT
+                                 : after->table == NULL ? PUBLISH_DELETE
+                                                        : PUBLISH_UPDATE;
+
+    if (!t->published.actions[action])
+        return STATUS_OK;
+    TRY_RETURN(apply_filter(before, action, a));
+    TRY_RETURN(apply_filter(after, action, a));
+    if (before->table == NULL && after->table == NULL)
+        return STATUS_OK;
+    if (before->table == NULL || after->table == NULL) {
+        c.kind = before->table == NULL ? CHANGE_INSERT : CHANGE_DELETE;
+    } else {
+        buf_reset(&x->keys);
+        if (is_full || t->relation.key_count > 0)
+            put_changed_keys(t, before, after, &x->keys);
+        c.keys = buf_slice(&x->keys);
+        c.omits_before = !is_full && keeps_identity(t, before, after);
+    }
+    if (before->table != NULL && (!c.omits_before || c.keys.size > 0)) {
+        TRY_RETURN(put_tuple(t, before, is_full ? 0 : ONLY_KEY, &x->before));
+        c.before = buf_slice(&x->before);
+    }
+    if (after->table != NULL) {
+        TRY_RETURN(put_tuple(t, after, 0, &x->after));
+        c.after = buf_slice(&x->after);
+    }
+    return reorder_add(x->out, &c);
+}
+
+/* ---- versions ---- */
+
+/* `older` is NULL if the key had no value before. */
+static status add_newer(struct collector *x, const slice *older)
+{
+    struct source_row before = {0}, after = {0};
+    slice             key = buf_slice(&x->newer_key);
+
+    if (x->newer_ts == 0 || x->newer_ts > reorder_end(x->out))
+        return STATUS_OK;
+    arena_reset(x->scratch);
+    if (older != NULL)
+        TRY_RETURN(decode(x->table, x->scratch, key, *older, &before));
+    if (!x->is_newer_deleted)
+        TRY_RETURN(decode(x->table, x->scratch, key, buf_slice(&x->newer_value), &after));
+    return add_change(x, x->scratch, x->newer_ts, &before, &after);
+}
+
+static status take_version(void *collector, const struct kv_version *v)
+{
+    struct collector *x = collector;
+    bool              is_older = !v->is_tombstone && slice_eq(v->key, buf_slice(&x->newer_key));
+
+    TRY_RETURN(add_newer(x, is_older ? &v->value : NULL));
+    x->newer_ts = v->is_base ? 0 : v->ts;
+    x->is_newer_deleted = v->is_tombstone;
+    buf_set(&x->newer_key, v->key);
+    buf_set(&x->newer_value, v->is_base ? SLICE_EMPTY : v->value);
+    return sql_maybe_yield(&x->table->epoch->c);
+}
+
+status collect_versions(struct reorder *r, struct source_table *t, struct txn *reader,
+                        struct kv_span span, hlc_ts to)
+{
+    SCOPED(collector) struct collector x;
+
+    collector_init(&x, r, t);
+    TRY_RETURN(txn_scan_versions(reader, &span, 1, MIN(to, reorder_end(r)), take_version, &x));
+    return add_newer(&x, NULL);
+}
+
+/* ---- new storage ---- */
+
+/* The image is the tuple as text, and whether the row passes the filter. */
+static status show_row(void *collector, bool is_next, struct arena *a, slice key, slice value,
+                       struct diff_row *out)
+{
+    struct collector *x = collector;
+    struct source_row r = {0};
+
+    buf_reset(&x->after);
+    if (x->old != NULL) {
+        TRY_RETURN(decode(is_next ? x->table : x->old, a, key, value, &r));
+        TRY_RETURN(put_tuple(x->table, &r, AS_TEXT, &x->after));
+        TRY_RETURN(apply_filter(&r, PUBLISH_UPDATE, a));
+    }
+    buf_put_u8(&x->after, r.table != NULL);
+    TRY_RETURN(arena_try_copy(a, buf_slice(&x->after), &out->image));
+    buf_reset(&x->after);
+    buf_put_sized(&x->after, key);
+    buf_append_slice(&x->after, value);
+    return arena_try_copy(a, buf_slice(&x->after), &out->payload);
+}
+
+static void identify(void *collector, UNUSED bool is_next, slice image, struct buf *out)
+{
+    const struct stream_relation *r = &((struct collector *)collector)->table->relation;
+    struct tuple_value            v;
+
+    for (size_t i = 0; r->identity != 'f' && i < r->column_count && tuple_take(&image, &v); i++)
+        if (r->columns[i].is_key)
+            buf_put_sized(out, v.data);
+}
+
+static status decode_payload(struct source_table *t, struct arena *a, slice payload,
+                             struct source_row *out)
+{
+    slice key;
+
+    return take_sized(&payload, &key) ? decode(t, a, key, payload, out) : STATUS_OK;
+}
+
+static status add_difference(void *collector, struct arena *a, struct diff_row old,
+                             struct diff_row next)
+{
+    struct collector *x = collector;
+    struct source_row before = {0}, after = {0};
+
+    TRY_RETURN(decode_payload(x->old, a, old.payload, &before));
+    TRY_RETURN(decode_payload(x->table, a, next.payload, &after));
+    return add_change(x, a, x->table->epoch->ts, &before, &after);
+}
+
+static status stop_unless_insert(UNUSED void *collector, UNUSED struct arena *a,
+                                 struct diff_row old, UNUSED struct diff_row next)
+{
+    return old.image.size > 0 ? STATUS_NO_DATA : STATUS_OK;
+}
+
+/* Without `old`, all rows are inserts. A dry run adds nothing, and returns NO_DATA if it finds an
+ * update or a delete. */
+static status compare(struct reorder *r, struct source_table *t, struct source_table *old,
+                      struct txn *reader, bool is_dry)
+{
+    SCOPED(collector) struct collector x;
+    struct storage_diff                d = {.c = &t->epoch->c,
+                                            .next = {t->desc, t->epoch->c.txn, t->rows},
+                                            .show = show_row,
+                                            .identify = identify,
+                                            .emit = is_dry ? stop_unless_insert : add_difference,
+                                            .ctx = &x};
+
+    collector_init(&x, r, t);
+    x.old = old;
+    if (old != NULL)
+        d.old = (struct diff_side){old->desc, reader, old->rows};
+    return storage_diff_run(&d);
+}
+
+/* Whether a subscriber that has made the same schema change can find a row by its old identity. */
+static bool can_find_old_rows(const struct source_table *t, const struct table_desc *old)
+{
+    for (size_t i = 0; i < t->relation.column_count; i++) {
+        uint32_t from, to = type_base_oid(t->relation.columns[i].type);
+
+        if (!t->relation.columns[i].is_key)
+            continue;
+        if (!has_column(old, t->positions[i]))
+            return false;
+        from = type_base_oid(old->columns[t->positions[i]].type);
+        if (from != to && to != OID_TEXT &&
+            !(is_integer_type(from) && (to == OID_INT8 || to == OID_NUMERIC)))
+            return false;
+    }
+    return t->relation.key_count > 0 || t->epoch->options->has_old_rows;
+}
+
+static status send_again(struct reorder *r, struct source_table *t)
+{
+    status st;
+
+    if (t->published.actions[PUBLISH_TRUNCATE] && t->published.as == t->desc) {
+        TRY_RETURN(reorder_add_truncate(r, t->epoch->ts, &t->relation, 0));
+        return compare(r, t, NULL, NULL, false);
+    }
+    st = status_new(ST_FEATURE_NOT_SUPPORTED,
+                    "cannot stream the rewrite or restore of table \"%s\"", t->desc->name);
+    st = status_detail(st, "The table has no replica identity that finds its old rows, and the "
+                           "publication does not send its TRUNCATE.");
+    return status_hint(st,
+                       "Skip this transaction with pg_replication_slot_advance(slot, '" LSN_FMT
+                       "'), and make the same change at the subscriber.",
+                       LSN_ARGS(lsn_of_end(t->epoch->ts)));
+}
+
+static status collect_rewrite(struct reorder *r, struct source_table *t, struct source_table *old,
+                              struct txn *reader)
+{
+    status st = can_find_old_rows(t, old->desc) ? STATUS_OK : compare(r, t, old, reader, true);
+
+    if (st == STATUS_NO_DATA)
+        return send_again(r, t);
+    return st_ok(st) ? compare(r, t, old, reader, false) : st;
+}
+
+static bool was_truncated(const struct epoch *e, const struct table_desc *t)
+{
+    const struct table_desc *before = catalog_peek_table(e->previous->c.catalog, t->oid);
+
+    return before != NULL && before->truncate_count != t->truncate_count;
+}
+
+status collect_schema_change(struct reorder *r, struct source_table *t, struct txn *reader,
+                             bool *has_versions)
+{
+    const struct epoch      *e = t->epoch;
+    const struct table_desc *before = catalog_peek_table(e->previous->c.catalog, t->desc->oid);
+    const struct table_desc *as = t->published.as;
+    struct source_table     *old = umap_get(&e->previous->by_oid, t->desc->oid);
+    bool                     existed = before != NULL;
+    uint64_t storage_id = existed ? before->storage_id : t->desc->undropped_storage_id;
+
+    *has_versions = storage_id == t->desc->storage_id;
+    if (*has_versions)
+        return STATUS_OK;
+    TRY_RETURN(source_table_prepare(t));
+    /* As in PostgreSQL, a partition that is published as its root has no TRUNCATE of its own. */
+    if (was_truncated(e, as) && t->published.actions[PUBLISH_TRUNCATE])
+        TRY_RETURN(reorder_add_truncate(r, e->ts, &t->relation, as->truncate_options));
+    if (storage_id == 0 || was_truncated(e, t->desc))
+        return compare(r, t, NULL, NULL, false);
+    if (!existed)
+        return send_again(r, t);
+    return old != NULL ? collect_rewrite(r, t, old, reader) : STATUS_OK;
+}

@@ -1,0 +1,374 @@
+#include "sql/replication/decoder.h"
+
+#include "base/assert.h"
+#include "base/planted.h"
+#include "base/sort.h"
+#include "env/store_thread.h"
+#include "kv/feed.h"
+#include "range/keys.h"
+#include "sql/catalog/internal.h"
+#include "sql/catalog/replication/lsn.h"
+#include "sql/knobs.h"
+#include "sql/replication/collect.h"
+#include "txn/versions.h"
+
+enum {
+    LAG_US = 400 * 1000,
+    SORT_MEMORY = 16 << 20,
+    /* A historical view keeps a copy of each descriptor that changes in any database. */
+    EPOCH_US = 60 * 1000 * 1000,
+    /* A new feed scans all tables once. Until then, only the tables that it lacks are scanned. */
+    FEED_US = 10 * 1000 * 1000,
+    SPAN_MIN_US = 1000 * 1000,
+    PLANTED_LOSS_ONE_IN = 16,
+};
+
+struct decoder {
+    const struct background      *node;
+    const struct decoder_options *options;
+    struct sql_context            c;
+    struct arena                 *arena;
+    uint32_t                     *publication_oids;
+    struct kv_span                descriptors;
+    hlc_ts                        position;
+    uint64_t                      span_us; /* the longest next interval; 0: no limit */
+    struct epoch                 *epoch;   /* at the position; NULL: not open */
+    uint64_t                      epoch_until_us;
+    struct kv_feed               *feed;
+    struct umap                   followed; /* the storage ids in the feed */
+    bool                          is_feed_outdated;
+    uint64_t                      feed_until_us;
+    struct reorder               *changes; /* of the last interval; NULL: none */
+};
+
+STORE_THREAD_CALL(struct kv_feed *, kv_feed_open, (struct kv *, kv),
+                  (const struct kv_span *, spans), (size_t, count), (hlc_ts, from));
+STORE_THREAD_CALL_VOID(kv_feed_close, (struct kv_feed *, f));
+STORE_THREAD_CALL(status, kv_feed_choose_ts, (struct kv *, kv), (uint64_t, lag_us),
+                  (hlc_ts *, out));
+
+static void poll_feed(struct kv_feed *f, hlc_ts from, hlc_ts to)
+{
+    kv_feed_advance(f, from);
+    kv_feed_poll(f, to);
+}
+
+STORE_THREAD_CALL_VOID(poll_feed, (struct kv_feed *, f), (hlc_ts, from), (hlc_ts, to));
+
+static void drop_notice(UNUSED struct sql_context *c, UNUSED const char *severity, status st)
+{
+    st_clear(st);
+}
+
+struct decoder *decoder_new(const struct background *node, const struct sql_context *c,
+                            const struct decoder_options *options, hlc_ts from)
+{
+    struct arena          *a = arena_new(env_heap(c->env), c->account);
+    struct decoder        *d = ARENA_NEW(a, struct decoder);
+    SCOPED(buf) struct buf prefix = {.heap = arena_heap(a)};
+
+    ASSERT(from == microsecond_end(from));
+    *d = (struct decoder){node, options, *c, a, .position = from};
+    /* The right to replicate covers all tables. No user-defined function may run with it. */
+    d->c.user_oid = OID_ROLE_BOOTSTRAP;
+    d->c.routines = NULL;
+    d->c.notice = drop_notice;
+    d->c.txn = NULL;
+    d->c.catalog = NULL;
+    d->c.settings.work_mem = MAX(c->settings.work_mem, (size_t)SORT_MEMORY);
+    d->publication_oids = ARENA_ARRAY(a, uint32_t, options->publication_count);
+    catalog_key_all_descriptors(&prefix);
+    d->descriptors.start = arena_copy(a, buf_slice(&prefix));
+    d->descriptors.end = key_prefix_end(a, d->descriptors.start);
+    umap_init(&d->followed, arena_heap(a));
+    return d;
+}
+
+static void forget_changes(struct decoder *d, bool keeps_epoch)
+{
+    struct epoch **unused = keeps_epoch && d->epoch != NULL ? &d->epoch->previous : &d->epoch;
+
+    reorder_free(d->changes);
+    d->changes = NULL;
+    epoch_free(*unused);
+    *unused = NULL;
+}
+
+void decoder_free(struct decoder *d)
+{
+    if (d == NULL)
+        return;
+    forget_changes(d, false);
+    VIA_STORE_THREAD(kv_feed_close)(d->feed);
+    umap_deinit(&d->followed);
+    arena_free(d->arena);
+}
+
+hlc_ts decoder_position(const struct decoder *d)
+{
+    return d->position;
+}
+
+status decoder_choose_end(const struct decoder *d, hlc_ts *out)
+{
+    TRY_RETURN(VIA_STORE_THREAD(kv_feed_choose_ts)(txn_system_kv(d->node->txns), LAG_US, out));
+    *out = hlc_make(hlc_wall_us(*out), 0) - 1;
+    return STATUS_OK;
+}
+
+/* ---- epochs ---- */
+
+static status find_publications(struct sql_context *c, UNUSED struct arena *a, void *decoder)
+{
+    struct decoder *d = decoder;
+
+    for (size_t i = 0; i < d->options->publication_count; i++) {
+        const char              *name = d->options->publications[i];
+        const struct named_desc *n;
+
+        TRY_RETURN(catalog_find_named(c->catalog, OBJECT_PUBLICATION, NULL, name, &n));
+        if (n == NULL)
+            return status_new(ST_UNDEFINED_OBJECT, "publication \"%s\" does not exist", name);
+        d->publication_oids[i] = n->oid;
+    }
+    return STATUS_OK;
+}
+
+status decoder_check_publications(struct decoder *d)
+{
+    struct background_options o = {.database_oid = d->c.database_oid, .read_only = true};
+
+    return background_run(d->node, &o, find_publications, d);
+}
+
+/* A publication that is younger than the epoch publishes nothing in it. */
+static status begin_epoch(struct decoder *d, hlc_ts ts)
+{
+    struct epoch *previous = d->epoch;
+    status        st = epoch_open(d->node, &d->c, d->options, d->publication_oids, ts, &d->epoch);
+
+    d->epoch->previous = previous;
+    TRY_RETURN(st);
+    d->epoch_until_us = env_deadline(d->c.env, EPOCH_US);
+    d->is_feed_outdated = umap_count(&d->followed) != d->epoch->table_count;
+    for (size_t i = 0; i < d->epoch->table_count; i++)
+        d->is_feed_outdated |= !umap_has(&d->followed, d->epoch->tables[i].desc->storage_id);
+    return d->epoch->lacks_publication ? decoder_check_publications(d) : STATUS_OK;
+}
+
+static void open_feed(struct decoder *d, struct arena *a)
+{
+    size_t          count = d->epoch->table_count;
+    struct kv_span *spans = ARENA_ARRAY(a, struct kv_span, count + 1);
+
+    umap_reset(&d->followed);
+    for (size_t i = 0; i < count; i++) {
+        spans[i] = d->epoch->tables[i].rows;
+        umap_put(&d->followed, d->epoch->tables[i].desc->storage_id, d);
+    }
+    spans[count++] = d->descriptors;
+    sort_stable(arena_heap(a), spans, count, sizeof *spans, kv_span_compare, NULL);
+    VIA_STORE_THREAD(kv_feed_close)(d->feed);
+    d->feed =
+        VIA_STORE_THREAD(kv_feed_open)(txn_system_kv(d->node->txns), spans, count, d->position);
+    d->is_feed_outdated = false;
+    d->feed_until_us = env_deadline(d->c.env, FEED_US);
+}
+
+/* ---- the schema changes of an interval ---- */
+
+struct commits {
+    struct decoder *d;
+    struct arena   *a;
+    hlc_ts         *items;
+    size_t          count, capacity;
+    hlc_ts          removed; /* of the tombstone just before; 0: none */
+};
+
+static bool affects_stream(const struct decoder *d, const struct object *o)
+{
+    if (o->kind == OBJECT_TABLE)
+        return o->table->database_oid == d->c.database_oid && !o->table->is_temporary;
+    if (o->kind == OBJECT_SCHEMA)
+        return o->schema->database_oid == d->c.database_oid && !o->schema->is_temporary;
+    return !object_kind_is_named(o->kind) || o->named->database_oid == d->c.database_oid;
+}
+
+static void add_commit(struct commits *x, hlc_ts ts)
+{
+    ARENA_GROW(x->a, x->items, x->count, x->capacity);
+    if (ts > x->d->position)
+        x->items[x->count++] = ts;
+}
+
+/* A tombstone counts if the version before it does. */
+static status take_descriptor(void *commits, const struct kv_version *v)
+{
+    struct commits  *x = commits;
+    enum object_kind kind;
+    uint32_t         oid;
+    struct object   *o;
+
+    if (!catalog_key_is_descriptor(v->key, &kind, &oid) || kind == OBJECT_STATISTICS)
+        return STATUS_OK;
+    if (!v->is_tombstone) {
+        TRY_RETURN(object_decode(arena_heap(x->a), v->value, &o));
+        if (affects_stream(x->d, o)) {
+            add_commit(x, x->removed);
+            add_commit(x, v->ts);
+        }
+        object_unref(o);
+    }
+    x->removed = v->is_tombstone ? v->ts : 0;
+    return sql_maybe_yield(&x->d->c);
+}
+
+/* Sorted and distinct. */
+static status list_commits(struct commits *x, hlc_ts to)
+{
+    struct decoder *d = x->d;
+    struct kv_span  changed;
+    struct txn     *reader;
+    size_t          distinct = 0;
+    status          st;
+
+    if (!kv_feed_find_changed(d->feed, d->descriptors, &changed))
+        return STATUS_OK;
+    TRY_RETURN(epoch_read_at(d->node->txns, d->c.account, d->position, &reader));
+    st = txn_scan_versions(reader, &d->descriptors, 1, to, take_descriptor, x);
+    txn_free(reader);
+    TRY_RETURN(st);
+    TRY_RETURN(sort_yielding(x->a, x->items, x->count, sizeof *x->items, sort_compare_u64, NULL));
+    for (size_t i = 0; i < x->count; i++)
+        if (i == 0 || x->items[i] != x->items[i - 1])
+            x->items[distinct++] = x->items[i];
+    x->count = distinct;
+    return STATUS_OK;
+}
+
+/* ---- the rows of an interval ---- */
+
+static status collect_table(struct decoder *d, struct source_table *t, struct txn *reader,
+                            hlc_ts to)
+{
+    struct kv_span rest = t->rows, span;
+
+    if (!umap_has(&d->followed, t->desc->storage_id))
+        return collect_versions(d->changes, t, reader, rest, to);
+    for (; slice_cmp(rest.start, rest.end) < 0 && kv_feed_find_changed(d->feed, rest, &span);
+         rest.start = span.end)
+        TRY_RETURN(collect_versions(d->changes, t, reader, span, to));
+    return sql_maybe_yield(&d->c);
+}
+
+static status collect_tables(struct decoder *d, struct txn *reader, hlc_ts to)
+{
+    struct kv_span changed;
+
+    if (!d->is_feed_outdated && !kv_feed_find_changed(d->feed, (struct kv_span){0}, &changed))
+        return STATUS_OK;
+    for (size_t i = 0; i < d->epoch->table_count; i++)
+        TRY_RETURN(collect_table(d, &d->epoch->tables[i], reader, to));
+    return STATUS_OK;
+}
+
+/* The commit at `ts` has changed the schema. Its rows are sent with the new definitions, or with
+ * the old ones if it has ended the table's publication. */
+static status collect_commit(struct decoder *d, struct txn *reader, hlc_ts ts)
+{
+    struct epoch *old = d->epoch;
+
+    TRY_RETURN(begin_epoch(d, ts));
+    for (size_t i = 0; i < d->epoch->table_count; i++) {
+        bool has_versions;
+
+        TRY_RETURN(collect_schema_change(d->changes, &d->epoch->tables[i], reader, &has_versions));
+        if (has_versions)
+            TRY_RETURN(collect_table(d, &d->epoch->tables[i], reader, ts));
+    }
+    for (size_t i = 0; i < old->table_count; i++)
+        if (!umap_has(&d->epoch->by_oid, old->tables[i].desc->oid))
+            TRY_RETURN(collect_table(d, &old->tables[i], reader, ts));
+    return STATUS_OK;
+}
+
+static status collect_between(struct decoder *d, hlc_ts from, hlc_ts to,
+                              status (*collect)(struct decoder *d, struct txn *reader, hlc_ts to))
+{
+    struct txn *reader;
+    status      st;
+
+    if (from >= MIN(to, reorder_end(d->changes)))
+        return STATUS_OK;
+    TRY_RETURN(epoch_read_at(d->node->txns, d->c.account, from, &reader));
+    st = collect(d, reader, to);
+    txn_free(reader);
+    return st;
+}
+
+static status fetch(struct decoder *d, hlc_ts to)
+{
+    SCOPED(arena) struct arena *a = arena_new(arena_heap(d->arena), d->c.account);
+    struct commits              commits = {.d = d, .a = a};
+    hlc_ts                      from = d->position;
+
+    if (d->epoch == NULL)
+        TRY_RETURN(begin_epoch(d, from));
+    if (d->feed == NULL || (d->is_feed_outdated && env_mono_us(d->c.env) >= d->feed_until_us))
+        open_feed(d, a);
+    VIA_STORE_THREAD(poll_feed)(d->feed, from, to);
+    TRY_RETURN(list_commits(&commits, to));
+    if (KNOB_EXCEEDED(commits.count, DECODE_EPOCHS_MAX))
+        to = microsecond_end(commits.items[KNOB(DECODE_EPOCHS_MAX) - 1]);
+    d->changes = reorder_new(&d->c, to);
+    for (size_t i = 0; i < commits.count; from = commits.items[i++]) {
+        hlc_ts before = hlc_make(hlc_wall_us(commits.items[i]), 0) - 1;
+        status st;
+
+        TRY_RETURN(collect_between(d, from, commits.items[i] - 1, collect_tables));
+        st = collect_between(d, commits.items[i] - 1, commits.items[i], collect_commit);
+        if (st_ok(st))
+            continue;
+        if (before <= d->position)
+            return st;
+        /* The consumer gets all earlier transactions first, so that it can skip just this one. */
+        st_clear(st);
+        forget_changes(d, false);
+        return fetch(d, before);
+    }
+    return collect_between(d, from, to, collect_tables);
+}
+
+/* After a shortened interval, the next ones grow gradually. Otherwise each would scan the whole
+ * backlog. */
+status decoder_fetch(struct decoder *d, hlc_ts to)
+{
+    hlc_ts limit = d->span_us != 0 ? MIN(to, d->position + hlc_make(d->span_us, 0)) : to, end;
+    status st;
+
+    ASSERT(to == microsecond_end(to));
+    forget_changes(d, env_mono_us(d->c.env) < d->epoch_until_us);
+    if (to <= d->position)
+        return STATUS_OK;
+    st = fetch(d, limit);
+    if (!st_ok(st)) {
+        forget_changes(d, false);
+        return st;
+    }
+    end = reorder_end(d->changes);
+    ASSERT(end > d->position && end >= d->epoch->ts);
+    d->span_us = end < to ? MAX(2 * hlc_wall_us(end - d->position), (uint64_t)SPAN_MIN_US) : 0;
+    d->position = end;
+    return STATUS_OK;
+}
+
+status decoder_next(struct decoder *d, struct stream_change *out)
+{
+    if (d->changes == NULL)
+        return STATUS_NO_DATA;
+    do
+        TRY_RETURN(reorder_next(d->changes, out));
+    while (
+        PLANTED(d->options->loses_transactions && hash_u64(out->xid) % PLANTED_LOSS_ONE_IN == 0));
+    return STATUS_OK;
+}

@@ -1,0 +1,236 @@
+#include "sql/replication/epoch.h"
+
+#include "env/env.h"
+#include "sql/bind/bind.h"
+#include "sql/bind/walk.h"
+#include "sql/catalog/named/types.h"
+#include "sql/statement/storage_diff.h"
+#include "sql/write/write.h"
+#include "txn/historical.h"
+
+/* ---- the tables ---- */
+
+status epoch_read_at(struct txn_system *s, struct mem_account *account, hlc_ts ts, struct txn **out)
+{
+    TRY_RETURN(txn_begin(s, &(struct txn_options){.as_of = ts, .account = account}, out));
+    txn_ignore_for_gc(*out);
+    return STATUS_OK;
+}
+
+static status find_publications(struct epoch *e, const uint32_t *oids,
+                                const struct named_desc **out, size_t *count)
+{
+    for (size_t i = 0; i < e->options->publication_count; i++) {
+        TRY_RETURN(catalog_find_named(e->c.catalog, OBJECT_PUBLICATION, NULL,
+                                      e->options->publications[i], &out[*count]));
+        e->lacks_publication |= out[*count] == NULL;
+        if (out[*count] == NULL)
+            out[*count] = catalog_pin_named(e->c.catalog, oids[i]);
+        *count += out[*count] != NULL;
+    }
+    return STATUS_OK;
+}
+
+static status list_tables(struct epoch *e, const uint32_t *oids)
+{
+    const struct named_desc **publications =
+        ARENA_ARRAY(e->arena, const struct named_desc *, e->options->publication_count);
+    const struct table_desc **all;
+    size_t                    count, publication_count = 0, capacity = 0;
+
+    TRY_RETURN(find_publications(e, oids, publications, &publication_count));
+    TRY_RETURN(catalog_list_tables(e->c.catalog, e->arena, &all, &count));
+    for (size_t i = 0; i < count; i++) {
+        struct published p = {{true, true, true, true}, .as = all[i]};
+
+        TRY_RETURN(sql_maybe_yield(&e->c));
+        if (!table_is_publishable(all[i]) || table_is_partitioned(all[i]))
+            continue;
+        if (e->options->publication_count > 0)
+            TRY_RETURN(publications_resolve(e->c.catalog, e->arena, publications, publication_count,
+                                            all[i], &p));
+        if (memchr(p.actions, true, sizeof p.actions) == NULL)
+            continue;
+        ARENA_GROW(e->arena, e->tables, e->table_count, capacity);
+        e->tables[e->table_count++] =
+            (struct source_table){e, all[i], p, .rows = rows_span(e->arena, all[i])};
+    }
+    for (size_t i = 0; i < e->table_count; i++)
+        umap_put(&e->by_oid, e->tables[i].desc->oid, &e->tables[i]);
+    return STATUS_OK;
+}
+
+status epoch_open(const struct background *node, const struct sql_context *c,
+                  const struct decoder_options *options, const uint32_t *oids, hlc_ts ts,
+                  struct epoch **out)
+{
+    struct arena *a = arena_new(env_heap(c->env), c->account);
+    struct epoch *e = *out = ARENA_NEW(a, struct epoch);
+
+    *e = (struct epoch){.options = options, .ts = ts, .arena = a, .c = *c};
+    e->eval = (struct eval_context){.c = &e->c, .arena = a, .batch_rows = 1};
+    umap_init(&e->by_oid, arena_heap(a));
+    TRY_RETURN(epoch_read_at(node->txns, c->account, ts, &e->c.txn));
+    TRY_RETURN(catalog_view_open(node->catalog, e->c.txn, c->database_oid, &e->c.catalog));
+    return list_tables(e, oids);
+}
+
+void epoch_free(struct epoch *e)
+{
+    while (e != NULL) {
+        struct epoch        *previous = e->previous;
+        struct catalog_view *view = e->c.catalog;
+        struct txn          *txn = e->c.txn;
+
+        umap_deinit(&e->by_oid);
+        arena_free(e->arena);
+        catalog_view_close(view);
+        txn_free(txn);
+        e = previous;
+    }
+}
+
+/* ---- one table ---- */
+
+static bool has_identity(const struct table_desc *t)
+{
+    return t->replica_identity == 'f' || table_identity_index(t) != NULL;
+}
+
+static bool is_in_identity(const struct table_desc *t, const char *column)
+{
+    const struct index_desc *x = table_identity_index(t);
+
+    for (size_t i = 0; x != NULL && i < x->part_count; i++)
+        if (strcmp(t->columns[x->parts[i].column - 1].name, column) == 0)
+            return true;
+    return t->replica_identity == 'f';
+}
+
+static const char *schema_name(const struct epoch *e, uint32_t oid)
+{
+    return arena_strdup(e->arena, catalog_peek_schema(e->c.catalog, oid)->name);
+}
+
+static void describe_type(const struct epoch *e, struct stream_column *column)
+{
+    uint32_t          base = type_base_oid(column->type);
+    struct type_place place;
+
+    column->type_text = catalog_type_format(e->c.catalog, e->arena, column->type, -1);
+    if (column->type < OID_FIRST_USER)
+        return;
+    if (!catalog_type_place(e->c.catalog, base, &place))
+        place.schema_oid = OID_SCHEMA_PG_CATALOG;
+    column->type_schema =
+        place.schema_oid == OID_SCHEMA_PG_CATALOG ? "" : schema_name(e, place.schema_oid);
+    column->type_name = catalog_type_name(e->c.catalog, e->arena, base);
+}
+
+/* A partition has the column names of its ancestors, but may have another order. */
+static void describe_relation(struct source_table *t)
+{
+    const struct epoch      *e = t->epoch;
+    const struct table_desc *as = t->published.as, *keyed = has_identity(as) ? as : t->desc;
+    struct stream_relation  *r = &t->relation;
+
+    *r = (struct stream_relation){
+        .oid = as->oid,
+        .schema = schema_name(e, as->schema_oid),
+        .name = as->name,
+        .identity = keyed->replica_identity != 0 ? keyed->replica_identity : 'd',
+        .columns = ARENA_ARRAY(e->arena, struct stream_column, as->column_count),
+        .serial = hash_u64(e->ts) ^ keyed->oid};
+    t->positions = ARENA_ARRAY(e->arena, size_t, as->column_count);
+    for (size_t i = 0; i < as->column_count; i++) {
+        const struct column_desc *c = &as->columns[i];
+        struct stream_column     *column = &r->columns[r->column_count];
+
+        if (c->dropped || (t->published.columns != NULL && !t->published.columns[i]))
+            continue;
+        *column = (struct stream_column){c->name, c->type, c->typmod,
+                                         .is_key = is_in_identity(keyed, c->name)};
+        describe_type(e, column);
+        r->key_count += column->is_key;
+        t->positions[r->column_count++] =
+            (size_t)table_column_by_name(t->desc, c->name)->number - 1;
+    }
+}
+
+struct read_columns {
+    bool  *reads;
+    size_t count;
+};
+
+static bool note_column(struct expr **column, void *ctx)
+{
+    const struct read_columns *r = ctx;
+
+    if ((*column)->column.column > 0)
+        r->reads[(*column)->column.column - 1] = true;
+    else
+        memset(r->reads, true, r->count);
+    return true;
+}
+
+/* The expression is only bound. It may call the table owner's functions, which must not run. */
+static status note_columns(const struct source_table *t, const char *text, struct unique_key *k)
+{
+    struct expr *e;
+
+    if (text == NULL)
+        return STATUS_OK;
+    TRY_RETURN(bind_expression_text(&t->epoch->c, t->epoch->arena, text, t->desc, 0, -1, &e));
+    (void)expr_walk_columns(&e, note_column,
+                            &(struct read_columns){k->reads, t->desc->column_count});
+    return STATUS_OK;
+}
+
+static bool is_compared_by_hash(const struct source_table *t, const struct index_part *p)
+{
+    const struct column_desc *c = &t->desc->columns[p->column - 1];
+    const struct type        *type = type_base(type_by_oid(c->type));
+
+    return p->exclusion_operator == 0 && type->hash != NULL && type->kind != TYPE_COMPOSITE &&
+           type->element_oid == 0 && MAX(p->collation, c->collation) < OID_FIRST_USER;
+}
+
+static status describe_key(struct source_table *t, const struct index_desc *x)
+{
+    struct unique_key *k = &t->keys[t->key_count++];
+
+    *k = (struct unique_key){x, ARENA_ARRAY(t->epoch->arena, bool, t->desc->column_count),
+                             ARENA_ARRAY(t->epoch->arena, bool, t->desc->column_count)};
+    for (const struct index_part *p = x->parts; p < x->parts + x->part_count; p++) {
+        if (p->column == 0) {
+            TRY_RETURN(note_columns(t, p->expression_text, k));
+            continue;
+        }
+        k->reads[p->column - 1] = true;
+        k->hashed[p->column - 1] = is_compared_by_hash(t, p);
+    }
+    return note_columns(t, x->predicate_text, k);
+}
+
+status source_table_prepare(struct source_table *t)
+{
+    struct epoch *e = t->epoch;
+
+    if (t->layout != NULL)
+        return STATUS_OK;
+    describe_relation(t);
+    for (size_t i = 0; i < PUBLISH_COUNT; i++) {
+        struct expr *filter;
+
+        if (t->published.filters[i] == NULL)
+            continue;
+        TRY_RETURN(write_bind_over_row(&e->c, e->arena, t->published.filters[i], t->desc, OID_BOOL,
+                                       -1, &filter));
+        TRY_RETURN(eval_compile(&e->eval, filter, &t->filters[i]));
+    }
+    t->keys = ARENA_ARRAY(e->arena, struct unique_key, t->desc->index_count);
+    for (size_t i = 1; i < t->desc->index_count; i++)
+        if (t->desc->indexes[i].unique || t->desc->indexes[i].enforces != 0)
+            TRY_RETURN(describe_key(t, &t->desc->indexes[i]));
+    return rows_layout_new(&e->c, e->arena, t->desc, &t->layout);
+}
