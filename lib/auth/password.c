@@ -98,7 +98,7 @@ static void hash_main(void *arg)
 }
 
 static status derive_keys(struct env *env, slice password, const struct digest *expected,
-                          struct verifier *v)
+                          struct verifier *v, struct digest *client_key)
 {
     struct hash_job *j;
     bool             is_done;
@@ -112,6 +112,8 @@ static status derive_keys(struct env *env, slice password, const struct digest *
     j->expected = expected;
     env_offload(env, ENV_POOL_CPU, hash_main, j);
     is_done = j->is_done;
+    if (client_key != NULL)
+        *client_key = j->client_key;
     sodium_memzero(j, sizeof *j);
     heap_free(j);
     return is_done ? STATUS_OK : status_new(ST_INTERNAL, "could not hash the password");
@@ -124,7 +126,7 @@ status password_to_scram(struct env *env, struct arena *a, slice password, const
 
     env_random(env, salt, sizeof salt);
     v.salt = slice_make(salt, sizeof salt);
-    TRY_RETURN(derive_keys(env, password, NULL, &v));
+    TRY_RETURN(derive_keys(env, password, NULL, &v, NULL));
     *out = arena_printf(a, "SCRAM-SHA-256$%u:%s$%s:%s", v.iterations, base64_text(a, v.salt),
                         base64_text(a, digest_slice(&v.stored_key)),
                         base64_text(a, digest_slice(&v.server_key)));
@@ -135,9 +137,14 @@ status password_fits(struct env *env, const struct verifier *v, slice password, 
 {
     struct verifier derived = {.iterations = v->iterations, .salt = v->salt};
 
-    TRY_RETURN(derive_keys(env, password, &v->stored_key, &derived));
+    TRY_RETURN(derive_keys(env, password, &v->stored_key, &derived, NULL));
     *out = secret_eq(digest_slice(&derived.stored_key), digest_slice(&v->stored_key));
     return STATUS_OK;
+}
+
+status password_client_key(struct env *env, slice password, struct verifier *v, struct digest *out)
+{
+    return derive_keys(env, password, NULL, v, out);
 }
 
 /* ---- MD5 ---- */

@@ -41,6 +41,9 @@ status MAY_YIELD password_to_scram(struct env *env, struct arena *a, slice passw
                                    const char **out) MUST_CHECK;
 status MAY_YIELD password_fits(struct env *env, const struct verifier *v, slice password, bool *out)
     MUST_CHECK;
+/* For a SCRAM client: compute its key, and the keys of `v` from that one's salt and iterations. */
+status MAY_YIELD password_client_key(struct env *env, slice password, struct verifier *v,
+                                     struct digest *out) MUST_CHECK;
 
 bool   password_is_md5(const char *stored);
 /* "md5" and the hash of both texts, in `a`. */

@@ -51,15 +51,15 @@ static bool has_held_cursor(const struct sql_session *s, bool is_committed)
 }
 
 /* These take effect with the statement or commit that creates them. */
-static bool has_lock_or_channel(const struct sql_session *s)
+static bool has_lock_channel_or_slot(const struct sql_session *s)
 {
-    return advisory_has_session_locks(s) || session_is_listening(s);
+    return advisory_has_session_locks(s) || session_is_listening(s) || s->temporary_slots != NULL;
 }
 
 bool forward_is_pinned(const struct sql_session *s)
 {
     return (s->temp.schema_oid != 0 && s->forward->temp_state != TEMP_EMPTY) ||
-           has_lock_or_channel(s) || has_held_cursor(s, false);
+           has_lock_channel_or_slot(s) || has_held_cursor(s, false);
 }
 
 bool forward_stays_pinned(const struct sql_session *s)
@@ -67,7 +67,7 @@ bool forward_stays_pinned(const struct sql_session *s)
     if (s->block == BLOCK_NONE)
         return forward_is_pinned(s);
     return (s->temp.schema_oid != 0 && s->forward->temp_state == TEMP_USED) ||
-           has_lock_or_channel(s) || has_held_cursor(s, true);
+           has_lock_channel_or_slot(s) || has_held_cursor(s, true);
 }
 
 void forward_note_pinning(struct sql_session *s)

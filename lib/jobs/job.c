@@ -7,6 +7,7 @@
 #include "kv/kv.h"
 #include "range/pb.h"
 #include "rpc/message.h"
+#include "txn/batch.h"
 
 enum { ATTEMPTS_MAX = 20 };
 
@@ -77,6 +78,16 @@ status job_lock(struct txn *t, uint64_t id, enum lock_wait wait, struct arena *a
                           (unsigned long long)id);
     (*out)->checkpoint = pb_bytes(stored.value);
     return STATUS_OK;
+}
+
+status job_lock_written(struct txn *t, uint64_t id, struct arena *a, job_record **out)
+{
+    slice  value;
+    status st = txn_get_written(t, key_of(a, SYSTEM_JOB, id), a, &value);
+
+    if (st == STATUS_NO_DATA)
+        return job_lock(t, id, LOCK_WAIT, a, out);
+    return st_ok(st) ? decode(a, value, out) : st;
 }
 
 status job_move_checkpoint(struct txn *t, job_record *j, slice key)

@@ -36,6 +36,9 @@ status MAY_YIELD job_new(struct env *env, struct txn_system *s, struct arena *a,
  * was skipped. */
 status MAY_YIELD job_lock(struct txn *t, uint64_t id, enum lock_wait wait, struct arena *a,
                           job_record **out) MUST_CHECK;
+/* The same in a transaction that may have written the record itself. */
+status MAY_YIELD job_lock_written(struct txn *t, uint64_t id, struct arena *a, job_record **out)
+    MUST_CHECK;
 status MAY_YIELD job_write(struct env *env, struct txn *t, struct arena *a, job_record *j)
     MUST_CHECK;
 /* From the next job_write() of `t` on, store the checkpoint under `key`, which is borrowed; an

@@ -202,6 +202,7 @@ void node_stop(struct node *n, uint64_t grace_us)
     login_free(n->login);
     faults_stop(n->faults);
     refusals_guard(n->refusals, NULL);
+    subscriber_stop(n->subscriber);
     backups_close(n->backups);
     sql_server_free(n->sql);
     n->sql = NULL; /* the upkeep fiber is still running */

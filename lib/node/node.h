@@ -8,6 +8,7 @@
 #include "base/status.h"
 #include "objstore/objstore.h"
 #include "storage/engine.h"
+#include "subscriber/subscriber.h"
 
 struct arrival;
 struct backups;
@@ -58,8 +59,9 @@ struct node_options {
     /* only its sizes are used; cache_size 0: an eighth of the machine's memory */
     struct engine_options engine;
     uint64_t sql_memory; /* bytes for statements of all sessions; 0: a quarter of the machine's */
-    struct objstore_access backup; /* the allowed backup locations; the node sets `metrics` */
-    bool                   traces; /* time and trace statements */
+    struct objstore_access backup;  /* the allowed backup locations; the node sets `metrics` */
+    struct allowed_sources sources; /* of subscriptions */
+    bool                   traces;  /* time and trace statements */
     const char            *otlp_endpoint; /* of the collector for traces; NULL: none */
     uint64_t               max_clock_offset_us;
     size_t                 connections_max;

@@ -72,13 +72,14 @@ struct node {
     struct copier       *copier;      /* NULL in memory, and without a control plane */
     struct sql_server   *sql;
     struct backups      *backups;
-    struct forwarder    *forwarder;   /* NULL: the node is standalone */
-    struct task_server  *task_server; /* likewise */
-    struct pgwire_server *pgwire;
-    struct http_server   *http;
-    struct node_worker   *workers; /* workers.h; NULL: there are none */
-    unsigned              worker_count;
-    struct fiber         *worker_news; /* workers.c */
+    struct subscriber_node *subscriber;
+    struct forwarder       *forwarder;   /* NULL: the node is standalone */
+    struct task_server     *task_server; /* likewise */
+    struct pgwire_server   *pgwire;
+    struct http_server     *http;
+    struct node_worker     *workers; /* workers.h; NULL: there are none */
+    unsigned                worker_count;
+    struct fiber           *worker_news; /* workers.c */
 };
 
 static inline bool is_in_memory(const struct node *n)

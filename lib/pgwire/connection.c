@@ -286,7 +286,8 @@ static status on_query(struct connection *c, slice body)
     if (st_ok(st))
         st = wire_take_end(body);
     if (st_ok(st))
-        st = session_simple_query(c->session, slice_cstr(text));
+        st = UNLIKELY(c->is_walsender) ? connection_run_replication(c, slice_cstr(text))
+                                       : session_simple_query(c->session, slice_cstr(text));
     else
         session_note_error(c->session);
     TRY_RETURN(connection_report(c, st));

@@ -35,6 +35,7 @@ struct connection {
     bool                  idle;    /* at rest outside of a transaction */
     enum stopping         stopping;
     bool                  skip_to_sync; /* an extended message failed */
+    bool                  is_walsender; /* it accepts replication commands */
     struct router        *router;       /* NULL: every message runs here */
     struct forward_conn  *forwarding;   /* the router's state; NULL: it has none */
 };
@@ -62,6 +63,8 @@ status connection_serve(struct connection *c) MUST_CHECK;
 /* Run a message on this node. `read` is the result of wire_read_message(), and is consumed. */
 status MAY_YIELD connection_run(struct connection *c, char type, slice body, status read)
     MUST_CHECK;
+/* replication.c: a simple query of a walsender, which is a replication command or SQL. */
+status MAY_YIELD connection_run_replication(struct connection *c, slice text) MUST_CHECK;
 /* Consume `st`: write it as an ERROR, or return it if it must end the connection. */
 status           connection_report(struct connection *c, status st) MUST_CHECK;
 /* Send ReadyForQuery, and the messages that must precede it. */

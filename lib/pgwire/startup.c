@@ -90,9 +90,12 @@ static status add_setting(struct startup *s, const char *name, const char *value
             return status_new(ST_PROTOCOL_VIOLATION, "too many protocol options");
         s->unknown_options[s->unknown_count++] = name;
     } else if (strcmp(name, "replication") == 0) {
-        if (strcmp(value, "false") != 0 && strcmp(value, "off") != 0 && strcmp(value, "0") != 0)
-            return status_new(ST_FEATURE_NOT_SUPPORTED,
-                              "replication connections are not supported");
+        s->start.is_walsender = strcmp(value, "database") == 0;
+        if (!s->start.is_walsender && strcmp(value, "false") != 0 && strcmp(value, "off") != 0 &&
+            strcmp(value, "0") != 0)
+            return status_hint(status_new(ST_FEATURE_NOT_SUPPORTED,
+                                          "physical replication connections are not supported"),
+                               "For logical replication, connect with replication=database.");
     } else {
         if (s->start.setting_count == SETTINGS_MAX)
             return status_new(ST_PROTOCOL_VIOLATION, "too many startup parameters");
@@ -185,6 +188,9 @@ static status open_session(struct connection *c, slice body, int32_t version, ui
     t.database = s.start.database;
     TRY_RETURN(login_end(c->login, &t, let_in(c, &s, &t)));
     wire_charge_to(&c->wire, session_account(c->session));
+    c->is_walsender = s.start.is_walsender;
+    if (c->is_walsender) /* its snapshots and slots belong to this node's session */
+        c->router = NULL;
     c->wire.recoder = session_recoder(c->session);
     wire_begin(&c->wire, 'K');
     wire_put_i32(&c->wire, session_process_id(c->session));

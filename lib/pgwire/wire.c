@@ -224,7 +224,7 @@ status wire_read_message(struct wire *w, uint64_t deadline_us, char *type, slice
         return st;
     *type = w->in.data[w->in_at];
     size = get_u32be(w->in.data + w->in_at + 1);
-    size_max = size_max_of(*type);
+    size_max = w->is_client ? WIRE_MESSAGE_SIZE_MAX : size_max_of(*type);
     if (size_max == 0)
         return status_new(ST_PROTOCOL_VIOLATION, "invalid frontend message type %d",
                           (unsigned char)*type);

@@ -39,6 +39,7 @@ struct wire {
     struct mem_account   *account;      /* charged for large messages; NULL: none */
     size_t                in_paid;      /* bytes charged for the current incoming message */
     const struct recoder *recoder;      /* the session's; NULL before it is open */
+    bool                  is_client;    /* it reads a server's messages, of any type */
 };
 
 /* Without `conn` and a port, output is discarded: only its digest is available. */

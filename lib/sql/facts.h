@@ -36,6 +36,7 @@ struct session_info {
     int64_t     backend_start_us, transaction_start_us, query_start_us, state_change_us;
 
     struct session_tls tls;
+    bool               is_walsender;
     /* The current user may not see its details: only the ids, user, database and application are
      * set. */
     bool               is_hidden;
@@ -153,6 +154,8 @@ struct sql_facts {
     void (*note_relation)(struct sql_context *c, uint32_t oid, bool is_write);
     /* Announce that the statement is about to sleep for `us`. May be NULL. MAY_YIELD. */
     void (*expect_wait)(struct sql_context *c, uint64_t us);
+    /* pg_current_wal_lsn(). */
+    status (*MAY_YIELD log_position)(struct sql_context *c, uint64_t *out);
 };
 
 static inline void facts_note_relation(struct sql_context *c, uint32_t oid, bool is_write)

@@ -113,6 +113,9 @@ static const struct cli_option *list_options(struct arena *arena, struct argumen
         {"backup-credentials", 0, CLI_TEXT, "FILE",
          "S3 credentials and endpoint (default: the AWS_* variables)", NULL,
          &a->backup_credentials},
+        {"subscribe-from", 0, CLI_LIST, "HOST[:PORT]",
+         "allow subscriptions to connect to this server; can be repeated", NULL,
+         &a->subscribe_from},
         {"otlp-endpoint", 0, CLI_TEXT, "URL",
          "send traces to this OpenTelemetry collector, using OTLP over HTTP", NULL,
          &a->otlp_endpoint},
@@ -208,13 +211,15 @@ static bool accept_or_refuse(status st, int *exit)
 static bool read_config(const struct cli_option *options, int argc, char **argv,
                         struct arguments *a, int *exit)
 {
-    bool has_locations = a->backup_to.count > 0;
+    bool has_locations = a->backup_to.count > 0, has_sources = a->subscribe_from.count > 0;
 
-    a->backup_to.count = 0;
+    a->backup_to.count = a->subscribe_from.count = 0;
     if (!accept_or_refuse(config_file_read(a->arena, a->config, options), exit))
         return false;
     if (has_locations)
         a->backup_to.count = 0;
+    if (has_sources)
+        a->subscribe_from.count = 0;
     return parse(options, argc, argv, exit);
 }
 

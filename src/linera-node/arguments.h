@@ -26,7 +26,7 @@ struct arguments {
     const char          *distances_text;
     struct rpc_distances distances;
 
-    struct cli_list backup_to;
+    struct cli_list backup_to, subscribe_from;
     const char     *backup_credentials;
     const char     *otlp_endpoint;
 

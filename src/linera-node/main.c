@@ -408,6 +408,8 @@ static status start(struct server *s)
     o.backup = (struct objstore_access){.prefixes = a->backup_to.items,
                                         .prefix_count = a->backup_to.count,
                                         .credentials_file = a->backup_credentials};
+    o.sources = (struct allowed_sources){a->subscribe_from.items, a->subscribe_from.count};
+    TRY_RETURN(allowed_sources_check(&o.sources));
     TRY_RETURN(backup_locations_check(&o.backup, a->store));
     TRY_RETURN(check_cluster_flags(a));
     TRY_RETURN(check_pid_file(a));

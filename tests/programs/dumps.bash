@@ -19,12 +19,13 @@ restore_plain() { # DATABASE FILE
     psql -X -q -v ON_ERROR_STOP=1 -d "$1" -f "$2" >/dev/null
 }
 
-start_postgres() {
+# shellcheck disable=SC2120 # most tests need no options
+start_postgres() { # [OPTIONS]
     needs_postgres
     PG_DIR=$(mktemp -d)
     if [ "$(id -u)" -eq 0 ]; then chown postgres "$PG_DIR"; fi
     as_postgres "$PG_BIN/initdb --no-sync -D $PG_DIR/data -A trust -U postgres --locale=C.UTF-8 -E UTF8" >/dev/null
-    as_postgres "$PG_BIN/pg_ctl -D $PG_DIR/data -w -o '-p 5432 -k $PG_DIR -c listen_addresses= -c fsync=off -c jit=off' -l $PG_DIR/log start" \
+    as_postgres "$PG_BIN/pg_ctl -D $PG_DIR/data -w -o '-p 5432 -k $PG_DIR -c listen_addresses= -c fsync=off -c jit=off ${1:-}' -l $PG_DIR/log start" \
         >/dev/null 3>&-
 }
 

@@ -47,6 +47,7 @@ const PAGE_OF_RULE = {
     'cut-off': 'map',
     'region-down': 'map',
     'job-failed': 'jobs',
+    'subscription-stopped': 'jobs',
     'job-paused': 'jobs',
     'schedule-failing': 'backups',
     'connection-leak': 'sessions',

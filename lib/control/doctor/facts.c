@@ -282,6 +282,8 @@ void facts_read_ranges(struct facts *s)
         s->jobs = job_watch_list(s->plane->env, s->plane->txns, s->a, &s->job_count);
     if (s->jobs != NULL) /* the ranges are available */
         facts_read_catalog(s);
+    if (s->jobs != NULL)
+        facts_read_slots(s);
     if (s->jobs != NULL && backup_watch_survey(s->plane, s->a, &s->backups))
         s->lack_of_backups = backup_watch_lack(s->plane, s->a, &s->backups);
     refusals_list(s->plane->refusals, s->a, &s->refusals, &s->refusal_count);

@@ -14,6 +14,7 @@
 #include "control/state.h"
 #include "control/monitor/wait_tree.h"
 #include "rpc/vitals.h"
+#include "sql/catalog/replication/slot.h"
 
 /* The input of the rules. */
 struct facts {
@@ -32,6 +33,8 @@ struct facts {
     size_t                      refusal_count;
     job_record                **jobs;
     size_t                      job_count;
+    struct slot_info           *slots;
+    size_t                      slot_count;
     struct backup_survey        backups;
     const char                 *lack_of_backups;      /* NULL: none, or not known */
     const char                 *old_superusers;       /* their names; NULL: none, or not known */
@@ -66,6 +69,8 @@ void MAY_YIELD   facts_read_ranges(struct facts *s);
 /* The parts of those that are in catalog.c, sequences.c and statements.c. */
 void MAY_YIELD   facts_read_catalog(struct facts *s);
 void MAY_YIELD   facts_read_sequences(struct facts *s);
+/* replication.c */
+void MAY_YIELD   facts_read_slots(struct facts *s);
 void MAY_YIELD   facts_ask_histories(struct facts *s);
 void MAY_YIELD   facts_name_statements(struct facts *s);
 /* Leaves *out empty if the node runs no SQL. */

@@ -3,6 +3,7 @@
 
 #include "control/doctor/rules.h"
 #include "retention/erasure.h"
+#include "sql/catalog/replication/subscription.h"
 
 bool doctor_is_paused(const struct facts *s, const job_record *j, struct finding *out)
 {
@@ -11,7 +12,7 @@ bool doctor_is_paused(const struct facts *s, const job_record *j, struct finding
                                "statements may be waiting for it: linera-admin job resume %" PRIu64
                                ", or job cancel %" PRIu64,
                                j->id, j->id);
-    return j->state == JOB_PAUSED;
+    return j->state == JOB_PAUSED && strcmp(j->kind, SUBSCRIPTION_JOB_KIND) != 0;
 }
 
 /* Without its statement and message, which may quote rows. */
@@ -39,7 +40,8 @@ bool doctor_is_backup_stalled(const struct facts *s, const job_record *j, struct
     out->what = arena_printf(s->a, "job %" PRIu64 " (%s) is %s", j->id, j->kind, j->phase);
     out->advice = arena_printf(
         s->a, "fix the cause, and it continues; or: linera-admin job cancel %" PRIu64, j->id);
-    return j->state == JOB_RUNNING && strcmp(j->kind, ERASURE_JOB_KIND) != 0;
+    return j->state == JOB_RUNNING && strcmp(j->kind, ERASURE_JOB_KIND) != 0 &&
+           strcmp(j->kind, SUBSCRIPTION_JOB_KIND) != 0;
 }
 
 bool doctor_is_erasure_cancelled(const struct facts *s, const job_record *j, struct finding *out)

@@ -25,6 +25,7 @@ typedef bool store_rule(const struct facts *s, const struct cluster_node *n,
                         const struct store_state *x, struct finding *out);
 typedef bool statement_rule(const struct facts *s, const struct refusal *x, struct finding *out);
 typedef bool job_rule(const struct facts *s, const job_record *j, struct finding *out);
+typedef bool slot_rule(const struct facts *s, const struct slot_info *x, struct finding *out);
 typedef bool location_rule(const struct facts *s, const struct location_state *x,
                            struct finding *out);
 typedef bool schedule_rule(const struct facts *s, const schedule_record *x, struct finding *out);
@@ -68,6 +69,10 @@ node_rule    doctor_certificate_expires, doctor_has_broken_certificate, doctor_a
 /* jobs.c */
 job_rule doctor_is_paused, doctor_has_failed, doctor_is_erasure_waiting, doctor_is_backup_stalled,
     doctor_is_erasure_cancelled;
+
+/* replication.c */
+slot_rule doctor_is_slot_behind, doctor_is_slot_lost;
+job_rule  doctor_is_subscription_stopped;
 
 /* backups.c */
 location_rule doctor_has_unchecked_backup, doctor_has_stalled, doctor_lags,

@@ -28,6 +28,7 @@ static const struct rule {
     range_rule     *of_range;
     statement_rule *of_statement;
     job_rule       *of_job;
+    slot_rule      *of_slot;
     index_rule     *of_index;
     location_rule  *of_location;
     schedule_rule  *of_schedule;
@@ -86,6 +87,9 @@ static const struct rule {
     {"archive-lag", "warning", .of_location = doctor_lags},
     {"archive-paused", "warning", .of_location = doctor_is_archive_paused},
     {"archive-gap", "warning", .of_location = doctor_has_archive_gap},
+    {"slot-lost", "warning", .of_slot = doctor_is_slot_lost},
+    {"slot-behind", "warning", .of_slot = doctor_is_slot_behind},
+    {"subscription-stopped", "warning", .of_job = doctor_is_subscription_stopped},
     {"job-paused", "warning", .of_job = doctor_is_paused},
     {"job-failed", "warning", .of_job = doctor_has_failed},
     {"erasure-waiting", "warning", .of_job = doctor_is_erasure_waiting},
@@ -239,6 +243,16 @@ static void examine_jobs(struct findings *f, size_t rule)
     }
 }
 
+static void examine_slots(struct findings *f, size_t rule)
+{
+    for (size_t i = 0; rules[rule].of_slot != NULL && i < f->facts.slot_count; i++) {
+        struct finding found = {.rule = rule};
+
+        if (rules[rule].of_slot(&f->facts, &f->facts.slots[i], &found))
+            keep(f, &found);
+    }
+}
+
 static void examine_indexes(struct findings *f, size_t rule)
 {
     size_t                count = 0;
@@ -367,6 +381,7 @@ static status examine(struct findings *f)
             examine_node(f, i, &facts->nodes[k]);
         examine_statements(f, i);
         examine_jobs(f, i);
+        examine_slots(f, i);
         examine_indexes(f, i);
         examine_backups(f, i);
         examine_activity(f, i);

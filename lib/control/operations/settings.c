@@ -4,6 +4,7 @@
 #include "control/operations/zones.h"
 #include "retention/service.h"
 #include "login/lockout.h"
+#include "sql/catalog/replication/slot.h"
 
 /* Monitors do not see who may log in and how, as in PostgreSQL. */
 static cJSON *describe(const struct call *c, const struct cluster_setting_info *s)
@@ -55,6 +56,8 @@ static status change(struct call *c, const char *value)
     TRY_RETURN(cluster_change_setting(c->plane->cluster, c->plane->txns, name, value));
     if (strcmp(name, WINDOW_SETTING) == 0)
         TRY_RETURN(history_settle(c->plane->txns));
+    if (strcmp(name, SLOT_AGE_SETTING) == 0)
+        TRY_RETURN(slots_apply_max_age(c->plane->env, c->plane->txns));
     return serve_setting(c);
 }
 

@@ -48,6 +48,8 @@ enum tls_flags {
     TLS_FOR_CLIENTS = 0,     /* TLS 1.2 and 1.3 */
     TLS_FOR_NODES = BIT(0),  /* TLS 1.3 only */
     TLS_UNVERIFIED = BIT(1), /* accept any certificate; the peer is TLS_ANONYMOUS */
+    TLS_VERIFIES_NAME =
+        BIT(2), /* for tls_connect_to(): the certificate must be valid for the host */
 };
 
 /* The first byte that a TLS client sends. */
@@ -60,6 +62,9 @@ status MAY_YIELD tls_accept(struct tls *t, struct conn *c, unsigned flags, slice
 /* The server's certificate must be valid; the caller checks its kind. Names are not compared. */
 status MAY_YIELD tls_connect(struct tls *t, struct conn *c, unsigned flags, uint64_t deadline_us)
     MUST_CHECK;
+/* The same for a server outside the cluster, which is told the name of the host (SNI). */
+status MAY_YIELD tls_connect_to(struct tls *t, struct conn *c, const char *host, unsigned flags,
+                                uint64_t deadline_us) MUST_CHECK;
 
 /* ---- what a handshake has established ---- */
 

@@ -366,11 +366,13 @@ static status describe(struct tls_session *s)
     return STATUS_OK;
 }
 
-static status handshake(struct tls_session *s, int (*step)(SSL *), unsigned flags,
-                        uint64_t deadline_us)
+static status handshake(struct tls_session *s, int (*step)(SSL *), char *server_name,
+                        unsigned flags, uint64_t deadline_us)
 {
     status st = set_up(s, flags);
 
+    if (st_ok(st) && server_name != NULL && SSL_set_tlsext_host_name(s->ssl, server_name) != 1)
+        st = openssl_status(ST_CONNECTION_FAILURE, "could not start TLS");
     if (st_ok(st))
         st = negotiate(s, step, deadline_us);
     if (st_ok(st))
@@ -383,12 +385,27 @@ static status handshake(struct tls_session *s, int (*step)(SSL *), unsigned flag
 
 status tls_accept(struct tls *t, struct conn *c, unsigned flags, slice first, uint64_t deadline_us)
 {
-    return handshake(session_new(t, c, first), SSL_accept, flags, deadline_us);
+    return handshake(session_new(t, c, first), SSL_accept, NULL, flags, deadline_us);
 }
 
 status tls_connect(struct tls *t, struct conn *c, unsigned flags, uint64_t deadline_us)
 {
-    return handshake(session_new(t, c, SLICE_EMPTY), SSL_connect, flags, deadline_us);
+    return handshake(session_new(t, c, SLICE_EMPTY), SSL_connect, NULL, flags, deadline_us);
+}
+
+status tls_connect_to(struct tls *t, struct conn *c, const char *host, unsigned flags,
+                      uint64_t deadline_us)
+{
+    struct tls_session *s = session_new(t, c, SLICE_EMPTY);
+    bool is_address = strchr(host, ':') != NULL || host[strspn(host, "0123456789.")] == '\0';
+    char name[TLS_NAME_SIZE];
+
+    (void)snprintf(name, sizeof name, "%s", host);
+    TRY_RETURN(handshake(s, SSL_connect, is_address ? NULL : name, flags, deadline_us));
+    if ((flags & TLS_VERIFIES_NAME) != 0 && !x509_has_name(sk_X509_value(s->peer_chain, 0), host))
+        return status_new(ST_INSUFFICIENT_PRIVILEGE,
+                          "the server's certificate is not valid for \"%s\"", host);
+    return STATUS_OK;
 }
 
 const struct tls_info *conn_tls(const struct conn *c)

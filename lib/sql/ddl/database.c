@@ -1,4 +1,5 @@
 /* Databases and schemas. */
+#include "sql/catalog/replication/slot.h"
 #include "sql/ddl/privileges/privileges.h"
 
 #include "cluster/version.h"
@@ -485,7 +486,8 @@ status ddl_drop_database(const struct ddl *d, const PgQuery__DropdbStmt *s)
     TRY_RETURN(lock_own(d, ACL_ON_DATABASE, database->oid, true));
     TRY_RETURN(lock_with_schemas(d, database->oid));
     TRY_RETURN(refuse_subscriptions(d, database)); /* one may have committed during the wait */
-    return remove_database(d, database->oid);
+    TRY_RETURN(remove_database(d, database->oid));
+    return slots_drop_database(d->c->env, catalog_view_txns(d->v), database->oid);
 }
 
 status ddl_alter_database(const struct ddl *d, const PgQuery__AlterDatabaseStmt *s)

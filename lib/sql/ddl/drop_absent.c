@@ -165,11 +165,6 @@ status ddl_drop_tablespace(const struct ddl *d, const PgQuery__DropTableSpaceStm
     return conclude(d, "tablespace", s->missing_ok, st);
 }
 
-status ddl_drop_subscription(const struct ddl *d, const PgQuery__DropSubscriptionStmt *s)
-{
-    return conclude(d, "subscription", s->missing_ok, absent("subscription", s->subname));
-}
-
 status ddl_drop_user_mapping(const struct ddl *d, const PgQuery__DropUserMappingStmt *s)
 {
     return conclude(d, "user mapping", s->missing_ok, absent("server", s->servername));

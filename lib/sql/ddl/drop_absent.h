@@ -15,8 +15,6 @@ status MAY_YIELD drop_skips_schema(const struct ddl *d, const char *schema, bool
                                    bool *out) MUST_CHECK;
 
 status ddl_drop_tablespace(const struct ddl *d, const PgQuery__DropTableSpaceStmt *s) MUST_CHECK;
-status ddl_drop_subscription(const struct ddl *d, const PgQuery__DropSubscriptionStmt *s)
-    MUST_CHECK;
 status ddl_drop_user_mapping(const struct ddl *d, const PgQuery__DropUserMappingStmt *s) MUST_CHECK;
 
 #endif

@@ -92,3 +92,9 @@ void fingerprint(slice text, size_t size_max, struct buf *out)
         pass(&place, &t);
     }
 }
+
+bool text_may_have_password(const char *text)
+{
+    return strcasestr(text, "password") != NULL || strstr(text, "postgres://") != NULL ||
+           strstr(text, "postgresql://") != NULL;
+}

@@ -14,4 +14,7 @@
  * truncated and ends in "...". Literals are numbered after the text's own parameters. */
 void fingerprint(slice text, size_t size_max, struct buf *out);
 
+/* Whether it mentions a password, or has a connection URI. */
+bool text_may_have_password(const char *text);
+
 #endif

@@ -3,6 +3,7 @@
 #include "env/env.h"
 #include "sql/parse/own_syntax.h"
 #include "sql/parse/respell.h"
+#include "sql/session/commands/slots.h"
 #include "sql/session/portal_run.h"
 #include "sql/session/retry_locks.h"
 #include "sql/session/session_internal.h"
@@ -877,5 +878,36 @@ status session_simple_query(struct sql_session *s, slice text)
     (void)env_set_task(s->server->env, SLICE_EMPTY);
     arena_reset(s->scratch);
     trim_buffers(s);
+    return st;
+}
+
+/* ---- replication commands ---- */
+
+static status admit_command(struct sql_session *s)
+{
+    TRY_RETURN(transaction_begin_statement(s));
+    TRY_RETURN(session_check_replication(s));
+    TRY_RETURN(pay(s, NULL));
+    replay_off(s);
+    s->audit.of_plans |= BIT(AUDIT_CLASS_READ);
+    return transaction_end_statement(s, false);
+}
+
+/* The logs get the command at its start, because a stream may last for months. */
+status session_run_command(struct sql_session *s, slice text, session_command_fn *fn, void *arg)
+{
+    status st;
+
+    statement_started(s, text);
+    st = admit_command(s);
+    audit_statement(s, NULL, text, st);
+    st = statement_ended(s, st);
+    if (st_ok(st)) {
+        interruptible_begin(s);
+        s->deadline_us = 0;
+        st = interruptible_end(s, fn(s, arg));
+    }
+    if (!st_ok(st))
+        session_note_error(s);
     return st;
 }

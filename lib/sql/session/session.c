@@ -1,4 +1,5 @@
 /* Sessions: opening, closing, and the callbacks of their context. */
+#include "sql/session/commands/slots.h"
 #include "sql/session/session.h"
 
 #include <stdio.h>
@@ -255,6 +256,7 @@ static struct sql_session *session_new(struct sql_server *server, const struct s
     s->heap = server->heap;
     s->sink = sink;
     s->tls = start->tls;
+    s->is_walsender = start->is_walsender;
     s->hides_literals = start->hides_literals;
     s->fiber = fiber_self(server->env);
     s->process_id = s->local_id = next_process_id(server);
@@ -365,6 +367,7 @@ status session_open(struct sql_server *server, const struct session_start *start
     TRY(st, transaction_begin_statement(s), fail);
     TRY(st, identity_log_in(s), fail);
     TRY(st, check_reserve(s, start), fail);
+    TRY(st, s->is_walsender ? session_check_replication(s) : STATUS_OK, fail);
     limits_join(s);
     TRY(st, enter_database(s), fail);
     TRY(st, start_settings(s, start), fail);
@@ -386,6 +389,7 @@ void session_close(struct sql_session *s)
 {
     if (s == NULL)
         return;
+    session_drop_temporary_slots(s);
     if (s->open && s->txn != NULL && !s->place.is_remote)
         session_count(s, COUNT_ROLLBACKS);
     s->open = false;
@@ -395,6 +399,7 @@ void session_close(struct sql_session *s)
     if (s->block != BLOCK_NONE)
         transaction_rollback(s);
     portals_close_others(s);
+    snapshots_end(s);
     recoder_deinit(&s->recoder);
     advisory_deinit(s);
     notifier_free(s->notifier);

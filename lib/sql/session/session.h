@@ -107,7 +107,8 @@ struct session_start {
     struct session_socket         socket;
     /* pg_stat_activity shows statements without literals, unless the login role is a superuser. */
     bool                          hides_literals;
-    bool is_reserved; /* the node is full, so only a superuser may log in */
+    bool is_reserved;  /* the node is full, so only a superuser may log in */
+    bool is_walsender; /* the client has asked for replication commands */
 };
 
 /* Open a session. Errors: unknown role (28000), unknown database (3D000), too many connections

@@ -122,34 +122,37 @@ struct sql_server {
     struct shared_plans *plans;
     size_t               session_count, remote_count; /* session_count includes remote sessions */
     uint64_t             forwarded, forwarded_lost, hosted;
-    const struct session_hooks *hooks; /* NULL: transactions run only here */
-    void                       *hooks_ctx;
-    uint32_t                    process_id_next; /* counts from process_ids.first */
-    struct process_ids          process_ids;
-    struct umap                 by_process_id; /* -> struct sql_session * */
-    bool                        draining;
-    struct fiber               *watch; /* interrupt.c */
-    struct env_cond             watch_changed;
-    uint64_t                    watch_until_us; /* its next check; 0: when signalled */
-    bool                        watch_stopping;
-    uint64_t                    statements_total, errors_total, rows_total;
-    uint64_t                    replays_attempted, replays_succeeded, replays_diverged;
-    struct time_zones          *zones; /* types/datetime/timezone.h */
-    struct statement_stats     *stats;
-    struct lock_log            *lock_log; /* NULL before its first use */
-    struct metric_histogram     statement_us;
-    struct server_timing       *timing;                  /* timing.h; NULL: there is no tracer */
-    uint64_t                    log_position;            /* monitoring.c */
-    bool                        log_position_is_current; /* no write has committed here since */
-    struct statement_guard      guard;
-    struct umap                 role_usages; /* by OID */
-    struct role_usage           no_usage;    /* of sessions that have not logged in yet */
+    const struct session_hooks     *hooks; /* NULL: transactions run only here */
+    void                           *hooks_ctx;
+    uint32_t                        process_id_next; /* counts from process_ids.first */
+    struct process_ids              process_ids;
+    struct umap                     by_process_id; /* -> struct sql_session * */
+    bool                            draining;
+    struct fiber                   *watch; /* interrupt.c */
+    struct env_cond                 watch_changed;
+    uint64_t                        watch_until_us; /* its next check; 0: when signalled */
+    bool                            watch_stopping;
+    uint64_t                        statements_total, errors_total, rows_total;
+    uint64_t                        replays_attempted, replays_succeeded, replays_diverged;
+    struct time_zones              *zones; /* types/datetime/timezone.h */
+    struct statement_stats         *stats;
+    struct lock_log                *lock_log; /* NULL before its first use */
+    struct metric_histogram         statement_us;
+    struct server_timing           *timing;       /* timing.h; NULL: there is no tracer */
+    uint64_t                        log_position; /* monitoring.c */
+    bool                            log_position_is_current; /* no write has committed here since */
+    struct statement_guard          guard;
+    struct umap                     role_usages; /* by OID */
+    struct role_usage               no_usage;    /* of sessions that have not logged in yet */
     /* workers.h */
-    struct sql_server          *root;    /* NULL: this is the root server */
-    struct server_workers      *workers; /* root server only; NULL: no workers */
-    bool                        shares_limits;
-    struct node_memory          memory;
-    struct write_pause          write_pause; /* workers use the root server's */
+    struct sql_server              *root;    /* NULL: this is the root server */
+    struct server_workers          *workers; /* root server only; NULL: no workers */
+    bool                            shares_limits;
+    struct node_memory              memory;
+    struct write_pause              write_pause; /* workers use the root server's */
+    /* Root server only. */
+    const struct subscription_host *subscriptions;      /* commands/utility.h; may be NULL */
+    bool                            loses_transactions; /* a planted bug */
 };
 
 enum interrupt {
@@ -325,6 +328,9 @@ struct sql_session {
     bool is_forwarded;      /* in a remote session: no statement has begun since the last request */
 
     struct transaction_timer timer;
+
+    bool                   is_walsender;    /* as in struct session_start */
+    struct temporary_slot *temporary_slots; /* commands/slots.c */
 };
 
 /* session.c: create a session that has not logged in. Fails like session_open(). */
@@ -371,7 +377,7 @@ status session_of_call(const struct fn_call *call, struct sql_session **out) MUS
 
 /* monitoring.c: this node's value of pg_current_wal_lsn(), raised to at least `heard`. */
 uint64_t         server_log_position(struct sql_server *server, uint64_t heard);
-/* peers.c: the highest such value among the nodes that respond. */
+/* peers.c: the highest such value of all nodes. It is above every acknowledged commit. */
 status MAY_YIELD peers_log_position(struct sql_session *s, uint64_t *out) MUST_CHECK;
 
 /* monitoring.c: add one to a counter of the session's database. */
@@ -557,6 +563,12 @@ bool snapshot_is_exported(const struct sql_session *s, uint32_t database_oid, hl
 status MAY_YIELD snapshot_import(struct sql_session *s, const char *id) MUST_CHECK;
 /* The transaction has ended. */
 void             snapshots_end(struct sql_session *s);
+/* Export `ts` until snapshots_end(). *name is in `a`. */
+status snapshot_export(struct sql_session *s, hlc_ts ts, struct arena *a, const char **name)
+    MUST_CHECK;
+/* If the first returns true, the second makes the transaction read at `ts`. */
+bool   snapshot_may_be_set(const struct sql_session *s);
+status snapshot_use(struct sql_session *s, hlc_ts ts) MUST_CHECK;
 
 /* ---- admit.c ---- */
 

@@ -58,10 +58,29 @@ static status keep(struct sql_session *s, hlc_ts ts)
     return STATUS_OK;
 }
 
+status snapshot_export(struct sql_session *s, hlc_ts ts, struct arena *a, const char **name)
+{
+    *name = arena_printf(a, "%08" PRIX32 "-%016" PRIX64, s->local_id, ts);
+    return snapshot_is_exported(s, s->context.database_oid, ts) ? STATUS_OK : keep(s, ts);
+}
+
+bool snapshot_may_be_set(const struct sql_session *s)
+{
+    return !s->context.queried && s->savepoints == NULL && !txn_reads_before(s->txn, HLC_TS_MAX);
+}
+
+status snapshot_use(struct sql_session *s, hlc_ts ts)
+{
+    TRY_RETURN(keep(s, ts));
+    txn_read_as(s->txn, s->exported->pin);
+    s->shares_snapshot = s->context.queried = s->context.touched_outside = true;
+    return STATUS_OK;
+}
+
 FN(pg_export_snapshot)
 {
     struct sql_session *s;
-    hlc_ts              ts;
+    const char         *name;
 
     TRY_RETURN(session_of_call(call, &s));
     if (s->savepoints != NULL)
@@ -73,11 +92,9 @@ FN(pg_export_snapshot)
     }
     txn_set_certainty(s->txn, TXN_ASK_OR_WAIT); /* importers cannot advance the timestamp */
     TRY_RETURN(txn_begin_queries(s->txn));
-    ts = txn_read_ts(s->txn);
-    if (!snapshot_is_exported(s, s->context.database_oid, ts))
-        TRY_RETURN(keep(s, ts));
+    TRY_RETURN(snapshot_export(s, txn_read_ts(s->txn), call->arena, &name));
     s->shares_snapshot = s->context.touched_outside = true;
-    out->s = slice_cstr(arena_printf(call->arena, "%08" PRIX32 "-%016" PRIX64, s->local_id, ts));
+    out->s = slice_cstr(name);
     return STATUS_OK;
 }
 
@@ -100,7 +117,7 @@ status snapshot_import(struct sql_session *s, const char *id)
     hlc_ts   ts = 0;
     bool     found = false;
 
-    if (s->context.queried || s->savepoints != NULL || txn_reads_before(s->txn, HLC_TS_MAX))
+    if (!snapshot_may_be_set(s))
         return status_new(ST_ACTIVE_TRANSACTION,
                           "SET TRANSACTION SNAPSHOT must be called before any query");
     if (txn_isolation(s->txn) == TXN_READ_COMMITTED)
@@ -117,8 +134,5 @@ status snapshot_import(struct sql_session *s, const char *id)
         TRY_RETURN(peers_find_snapshot(s, process_id, ts, &found));
     if (!found)
         return status_new(ST_INVALID_PARAMETER_VALUE, "invalid snapshot identifier: \"%s\"", id);
-    TRY_RETURN(keep(s, ts));
-    txn_read_as(s->txn, s->exported->pin);
-    s->shares_snapshot = s->context.queried = s->context.touched_outside = true;
-    return STATUS_OK;
+    return snapshot_use(s, ts);
 }

@@ -192,7 +192,7 @@ status background_run(const struct background *b, const struct background_option
     struct work  w = {.node = b, .options = options, .fn = fn, .arg = arg};
     struct retry retry = {0};
 
-    return retry_run(&retry, b->env, attempt, &w);
+    return options->runs_once ? attempt(&w) : retry_run(&retry, b->env, attempt, &w);
 }
 
 /* ---- statements ---- */

@@ -30,6 +30,7 @@ struct background_options {
     size_t             work_mem;        /* bytes that an operator keeps before it spills (4 MiB) */
     const char        *role;            /* whose privileges apply; NULL: the bootstrap role's */
     bool refuses_warnings; /* a warning that a privilege was not granted or revoked is an error */
+    bool runs_once;        /* a conflict is returned instead of retried */
 };
 
 /* One attempt. The context has a transaction, a catalog view with the search path "public", the

@@ -152,7 +152,8 @@ static status activity_row(struct rows *r, const struct session_info *s,
         return row_end(r);
     if (s->client_address != NULL && inet_of_host(r->a, s->client_address, &(datum){0}))
         TRY_RETURN(row_input(r, COLUMN_AT(pg_stat_activity, client_addr), s->client_address));
-    row_text(r, COLUMN_AT(pg_stat_activity, backend_type), "client backend");
+    row_text(r, COLUMN_AT(pg_stat_activity, backend_type),
+             s->is_walsender ? "walsender" : "client backend");
     if (awaited != NULL) {
         row_text(r, COLUMN_AT(pg_stat_activity, wait_event_type), "Lock");
         row_text(r, COLUMN_AT(pg_stat_activity, wait_event), wait_event_of(awaited));

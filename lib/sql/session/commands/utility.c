@@ -2,6 +2,7 @@
  * their own. */
 #include "base/assert.h"
 #include "sql/copy/copy.h"
+#include "sql/session/server/workers.h"
 #include "sql/sequence/sequence.h"
 #include "sql/ddl/temporary.h"
 #include "sql/session/commands/utility.h"
@@ -51,6 +52,13 @@ status utility_copy(struct sql_session *s, struct utility_call *u)
     TRY_RETURN(copy_run(&client, u->node->copy_stmt, u->text, &u->rows));
     s->statement_rows = u->rows;
     return STATUS_OK;
+}
+
+status utility_subscription(struct sql_session *s, struct utility_call *u)
+{
+    const struct subscription_host *h = sql_server_of_node(s->server)->subscriptions;
+
+    return h != NULL ? h->run(h, s, u->node) : statement_kind_missing(statement_kind(u->node));
 }
 
 status utility_notify(struct sql_session *s, struct utility_call *u)

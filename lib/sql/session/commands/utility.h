@@ -51,4 +51,10 @@ status MAY_YIELD schema_change_measure(struct sql_session *s, const PgQuery__Nod
                                                           bool has_run),
                                        void *arg) MUST_CHECK;
 
+/* Runs CREATE, ALTER and DROP SUBSCRIPTION, which connect to other servers: lib/subscriber. */
+struct subscription_host {
+    status (*MAY_YIELD run)(const struct subscription_host *h, struct sql_session *s,
+                            const PgQuery__Node *node);
+};
+
 #endif

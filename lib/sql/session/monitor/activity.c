@@ -33,6 +33,7 @@ static Sessions__Session *encode_session(struct arena *a, const struct session_i
     m->user_oid = s->user_oid;
     m->user = arena_strdup(a, s->user);
     m->database = arena_strdup(a, s->database);
+    m->is_walsender = s->is_walsender;
     m->application_name = arena_strdup(a, s->application_name);
     m->client_address = arena_strdup(a, s->client_address);
     m->state = arena_strdup(a, s->state);
@@ -205,6 +206,7 @@ static struct session_info decode_session(const Sessions__Session *m)
                                  .user = m->user,
                                  .database = m->database,
                                  .application_name = m->application_name,
+                                 .is_walsender = m->is_walsender,
                                  .client_address = m->client_address,
                                  .state = m->state,
                                  .query = m->query,

@@ -190,7 +190,7 @@ static bool hides_literals(const struct explanation *x, const char *query)
 
     return x->hides_literals || placement_pins(catalog_own_database(x->c->catalog), NULL) ||
            (s->hides_literals && !access_is_superuser(x->c->catalog, s->identity.login_oid)) ||
-           strcasestr(query, "password") != NULL;
+           text_may_have_password(query);
 }
 
 /* The rules are those of pg_stat_activity. */

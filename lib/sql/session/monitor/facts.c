@@ -170,7 +170,13 @@ static bool facts_reads(struct sql_context *c, uint32_t table_oid)
     return false;
 }
 
+static status facts_log_position(struct sql_context *c, uint64_t *out)
+{
+    return peers_log_position(c->session, out);
+}
+
 const struct sql_facts session_facts = {.admit = plan_admit,
+                                        .log_position = facts_log_position,
                                         .note_relation = audited_note_relation,
                                         .check_stored_setting = stored_setting_check,
                                         .may_store_setting = stored_setting_is_allowed,

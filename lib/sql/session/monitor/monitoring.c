@@ -3,6 +3,8 @@
  * on: it never decreases, and it advances only after a commit (docs/design/15-sessions.md). */
 #include "sql/catalog/descriptor.h"
 #include "sql/func/implement.h"
+#include "sql/catalog/replication/lsn.h"
+#include "txn/historical.h"
 #include "sql/session/session_internal.h"
 #include "sql/types/number/counter.h"
 
@@ -69,7 +71,8 @@ uint64_t server_log_position(struct sql_server *server, uint64_t heard)
     server->log_position = MAX(server->log_position, heard);
     /* The time is above every position from before a restart. */
     if (!server->log_position_is_current)
-        server->log_position = MAX(server->log_position + 1, (uint64_t)sql_now_us(server->env));
+        server->log_position =
+            MAX(server->log_position + 4, lsn_of_end(hlc_peek(txn_system_clock(server->txns))));
     server->log_position_is_current = true;
     return server->log_position;
 }

@@ -39,7 +39,7 @@ static bool is_slow(const struct sql_session *s)
 
 static bool mentions_password(slice text)
 {
-    static const char *const words[] = {"password", "crypt"};
+    static const char *const words[] = {"password", "crypt", "postgres://", "postgresql://"};
 
     for (size_t i = 0; i < text.size; i++) {
         for (size_t w = 0; w < ARRAY_LEN(words); w++) {

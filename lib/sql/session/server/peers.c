@@ -10,6 +10,7 @@
 #include "sql/access/access.h"
 #include "sql/catalog/counters.h"
 #include "sql/parse/fingerprint.h"
+#include "sql/catalog/replication/slot.h"
 #include "sql/session/server/workers_internal.h"
 #include "sql/table/index_versions.h"
 #include "sql/session/monitor/activity.h"
@@ -626,6 +627,12 @@ status peers_log_position(struct sql_session *s, uint64_t *out)
     uint64_t                    told = server_log_position(s->server, 0);
 
     TRY_RETURN(exchange_positions(s, a));
+    if (umap_count(&s->silent_nodes) > 0) { /* they may have committed since they last answered */
+        hlc_ts now;
+
+        TRY_RETURN(slot_now(s->server->txns, &now));
+        (void)server_log_position(s->server, lsn_of_end(now));
+    }
     *out = s->server->log_position;
     return *out != told ? exchange_positions(s, a) : STATUS_OK;
 }

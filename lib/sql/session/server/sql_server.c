@@ -228,7 +228,7 @@ static const char *copy_query(struct arena *a, const char *text)
 {
     SCOPED(buf) struct buf shape = {.heap = arena_heap(a)};
 
-    if (strcasestr(text, "password") == NULL)
+    if (!text_may_have_password(text))
         return copy_text(a, text);
     fingerprint(slice_cstr(text), strlen(text) * 2, &shape);
     return arena_cstr(a, buf_slice(&shape));
@@ -287,6 +287,7 @@ struct session_info *sql_server_sessions(struct sql_server *s, struct arena *a, 
             .user_oid = x->is_counted ? x->identity.login_oid : 0,
             .user = copy_text(a, x->user),
             .database = copy_text(a, x->database),
+            .is_walsender = x->is_walsender,
             .application_name = copy_text(a, application_name_of(x)),
             .client_address = copy_text(a, x->client_address),
             .state = x->running     ? "active"

@@ -1,0 +1,192 @@
+/* Applies the stream. Consecutive transactions of the source share one local transaction, a *batch*,
+ * which ends when no more have arrived. */
+#include "subscriber/pgoutput_reader.h"
+#include "subscriber/subscriber_internal.h"
+
+enum {
+    SILENCE_US = 20 * 1000 * 1000, /* the heartbeat asks for replies much earlier */
+    LINGER_US = 1000,              /* a batch waits this long for another transaction */
+    BATCH_US = 100 * 1000,
+    BATCH_SIZE_MAX = 4 << 20,
+    DATA_HEADER_SIZE = 25,
+    KEEPALIVE_SIZE = 18,
+};
+
+struct follower {
+    struct apply_worker   *w;
+    struct pgoutput_reader reader;
+    struct stream_change   event;
+    bool                   has_begin; /* `event` is a BEGIN that no batch has taken */
+    uint64_t               lsn;       /* all earlier transactions have been read */
+    progress_record        committing;
+    uint64_t               rows;
+};
+
+static uint64_t wall_us_of(int64_t timestamptz)
+{
+    return hlc_wall_us(hlc_from_timestamptz(timestamptz));
+}
+
+/* NO_DATA: the message was no event. */
+static status read_message(struct follower *x, uint64_t timeout_us)
+{
+    struct apply_worker *w = x->w;
+    char                 type;
+    slice                body;
+    bool                 is_data;
+
+    TRY_RETURN(source_read(w->stream, env_deadline(w->env, timeout_us), &type, &body));
+    if (type == 'c' || type == 'C')
+        return status_new(ST_CONNECTION_FAILURE, "the publisher has ended the stream");
+    is_data = body.size > DATA_HEADER_SIZE && body.data[0] == 'w';
+    if (type != 'd' || (!is_data && (body.size != KEEPALIVE_SIZE || body.data[0] != 'k')))
+        return source_unexpected(type);
+    w->progress->sent_us = wall_us_of((int64_t)get_u64be(body.data + (is_data ? 17 : 9)));
+    w->has_heard = true;
+    if (is_data)
+        return pgoutput_read(&x->reader, slice_from(body, DATA_HEADER_SIZE), &x->event);
+    if (!x->reader.is_in_transaction)
+        x->lsn = MAX(x->lsn, get_u64be(body.data + 1));
+    return STATUS_NO_DATA;
+}
+
+static bool is_past_stop(const struct follower *x)
+{
+    uint64_t stop_lsn = x->w->progress->stop_lsn;
+
+    return stop_lsn != 0 && (x->has_begin ? x->event.commit_lsn : x->lsn) >= stop_lsn;
+}
+
+/* *size grows by that of the rows. */
+static status apply_transaction(struct follower *x, struct applier *applier, size_t *size)
+{
+    struct apply_worker *w = x->w;
+    bool                 is_skipped = x->event.commit_lsn == w->progress->skip_lsn ||
+                      x->event.commit_lsn < w->progress->applied_lsn;
+
+    x->has_begin = false;
+    w->batch_lsn = x->event.commit_lsn;
+    w->batch_count++;
+    for (;;) {
+        status st = read_message(x, SILENCE_US);
+
+        if (st == STATUS_NO_DATA)
+            continue;
+        TRY_RETURN(st);
+        if (x->event.kind == CHANGE_COMMIT)
+            break;
+        *size += x->event.before.size + x->event.after.size;
+        if (!is_skipped)
+            TRY_RETURN(applier_add(applier, &x->event));
+    }
+    x->lsn = MAX(x->lsn, x->event.lsn);
+    return STATUS_OK;
+}
+
+/* Sets has_begin if another transaction follows soon. */
+static status linger(struct follower *x, uint64_t until_us)
+{
+    status st = STATUS_NO_DATA;
+
+    while (st == STATUS_NO_DATA && env_mono_us(x->w->env) < until_us)
+        st = read_message(x, LINGER_US);
+    x->has_begin = st_ok(st);
+    if (st != STATUS_NO_DATA && status_code(st) != ST_TIMED_OUT)
+        return st;
+    st_clear(st);
+    return STATUS_OK;
+}
+
+static status apply_batch(struct sql_context *c, struct arena *a, void *follower)
+{
+    struct follower               *x = follower;
+    struct apply_worker           *w = x->w;
+    progress_record               *p = &x->committing;
+    SCOPED(applier) struct applier applier;
+    uint64_t until_us = env_deadline(w->env, BATCH_US), commit_us = wall_us_of(x->event.commit_us);
+    size_t   size = 0;
+
+    applier_init(&applier, c, a, &w->tables);
+    do {
+        TRY_RETURN(apply_transaction(x, &applier, &size));
+        if (size < BATCH_SIZE_MAX && w->batch_lsn > w->single_until_lsn)
+            TRY_RETURN(linger(x, until_us));
+    } while (x->has_begin && !is_past_stop(x));
+    TRY_RETURN(applier_flush(&applier));
+    TRY_RETURN(applier_check_deferred(c));
+    x->rows = applier.rows;
+    *p = *w->progress;
+    p->applied_lsn = x->lsn;
+    p->missing_rows += applier.missing_rows;
+    p->lag_us = MAX(env_wall_us(w->env), commit_us) - commit_us;
+    p->error.len = 0;
+    if (p->skip_lsn < p->applied_lsn)
+        p->skip_lsn = 0;
+    return worker_checkpoint(w, c, a, p);
+}
+
+static status follow(struct follower *x)
+{
+    struct apply_worker *w = x->w;
+
+    while (!is_past_stop(x)) {
+        status st;
+
+        if (x->has_begin) {
+            TRY_RETURN(worker_transact(w, apply_batch, x));
+            *w->progress = x->committing;
+            w->rows += x->rows;
+            w->batch_count = 0;
+            w->busy_until_us = env_deadline(w->env, 10 * BATCH_US);
+            TRY_RETURN(stream_acknowledge(w, false));
+            continue;
+        }
+        st = read_message(x, SILENCE_US);
+        x->has_begin = st_ok(st);
+        if (st != STATUS_NO_DATA)
+            TRY_RETURN(st);
+        if (!x->has_begin && x->lsn > w->progress->applied_lsn) {
+            w->progress->applied_lsn = x->lsn;
+            TRY_RETURN(stream_acknowledge(w, false));
+        }
+    }
+    w->progress->applied_lsn = MAX(w->progress->applied_lsn, w->progress->stop_lsn);
+    return STATUS_OK;
+}
+
+status stream_acknowledge(struct apply_worker *w, bool wants_reply)
+{
+    char message[34] = {'r', [33] = wants_reply};
+
+    for (size_t i = 0; i < 3; i++) /* written, flushed, applied */
+        put_u64be(message + 1 + 8 * i, w->progress->applied_lsn);
+    put_u64be(message + 25, (uint64_t)sql_now_us(w->env));
+    return source_send(w->stream, 'd', slice_make(message, sizeof message));
+}
+
+status stream_follow(struct apply_worker *w)
+{
+    enum { BINARY_VERSION_MIN = 14 };
+    const subscription_record *r = w->record;
+    struct follower            x = {w, .lsn = w->progress->applied_lsn};
+    struct arena              *a = w->arena;
+    const char *names = source_quote_list(a, '"', r->publications, r->n_publications);
+    status      st;
+
+    TRY_RETURN(source_open(w->env, &w->source_options, true, &w->stream));
+    TRY_RETURN(source_begin(
+        w->stream,
+        arena_printf(a,
+                     "START_REPLICATION SLOT %s LOGICAL " LSN_FMT
+                     " (proto_version '1', publication_names %s%s)",
+                     source_quote(a, '"', r->slot), LSN_ARGS(x.lsn), source_quote(a, '\'', names),
+                     r->is_binary && w->stream->version >= BINARY_VERSION_MIN ? ", binary 'true'"
+                                                                              : ""),
+        'W'));
+    w->progress->is_streaming = true;
+    w->progress->sent_us = w->progress->received_us = env_wall_us(w->env);
+    pgoutput_reader_init(&x.reader, env_heap(w->env));
+    st = follow(&x);
+    pgoutput_reader_deinit(&x.reader);
+    return status_code(st) == ST_TIMED_OUT ? status_wrap(st, "the publisher does not respond") : st;
+}

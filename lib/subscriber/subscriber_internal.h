@@ -1,0 +1,70 @@
+/* lib/subscriber/subscriber_internal.h: the state of a node's subscriber and of one running
+ * subscription. */
+#ifndef LINERA_SUBSCRIBER_SUBSCRIBER_INTERNAL_H
+#define LINERA_SUBSCRIBER_SUBSCRIBER_INTERNAL_H
+
+#include "sql/catalog/replication/subscription.h"
+#include "sql/session/commands/utility.h"
+#include "subscriber/apply.h"
+#include "subscriber/source.h"
+
+struct subscriber_node {
+    struct subscription_host host; /* first */
+    struct sql_server       *root;
+    struct allowed_sources   allowed;
+};
+
+/* statements.c */
+status MAY_YIELD subscription_statement_run(const struct subscription_host *h,
+                                            struct sql_session *s, const PgQuery__Node *node)
+    MUST_CHECK;
+struct source_options source_options_of(const struct subscriber_node *s,
+                                        const struct sql_context *c, struct arena *a,
+                                        const struct named_desc *n, const subscription_record *r);
+
+/* One attempt to run a subscription, from loading its state until an error. */
+struct apply_worker {
+    const struct subscriber_node *subscriber;
+    struct sql_server            *server;
+    struct env                   *env;
+    struct arena                 *arena;
+    struct job_step              *step;
+    subscription_record          *record;
+    progress_record      *progress; /* newer than the stored one, but has only committed work */
+    struct umap           tables;   /* OID -> subscribed_table * */
+    struct source_options source_options;
+    struct source        *stream;           /* NULL: not streaming */
+    uint64_t              rows;             /* written, as in job_record.done */
+    uint64_t              rows_copying;     /* not yet committed */
+    uint64_t              single_until_lsn; /* transactions up to here are applied one by one */
+    uint64_t              batch_lsn;   /* the commit LSN of the open batch's last transaction */
+    size_t                batch_count; /* its transactions */
+    bool                  is_copying;
+    bool                  has_heard;     /* from the source, since the last feedback */
+    bool                  is_healthy;    /* it has worked for a few seconds */
+    uint64_t              busy_until_us; /* after this, the last batch's lag is outdated */
+    status                result;
+    bool                  has_ended;
+    struct env_cond       ended;
+};
+
+/* ---- worker.c ---- */
+
+/* The step function of the job kind. */
+status MAY_YIELD worker_step(void *subscriber, struct job_step *step) MUST_CHECK;
+/* Run `fn` in a transaction with the settings of a replica, and commit. It is not retried, because
+ * it consumes its input. */
+status MAY_YIELD worker_transact(struct apply_worker *w, background_fn *fn, void *arg) MUST_CHECK;
+/* The last step of such a transaction: store `p` as the checkpoint. NO_DATA: the subscription
+ * has been changed or paused, or has another worker. */
+status MAY_YIELD worker_checkpoint(struct apply_worker *w, struct sql_context *c, struct arena *a,
+                                   const progress_record *p) MUST_CHECK;
+
+/* table_copy.c: copy the tables that are not ready. */
+status MAY_YIELD tables_copy(struct apply_worker *w) MUST_CHECK;
+/* follow.c: open w->stream, and apply it. It succeeds only when it has reached the stop LSN. */
+status MAY_YIELD stream_follow(struct apply_worker *w) MUST_CHECK;
+/* follow.c: tell the source the applied position. */
+status MAY_YIELD stream_acknowledge(struct apply_worker *w, bool wants_reply) MUST_CHECK;
+
+#endif

@@ -1,0 +1,51 @@
+/* lib/subscriber/target.h: writes the rows of one source relation to a local table. Columns are
+ * matched by name. As in PostgreSQL, rules, statement triggers and row security do not apply. */
+#ifndef LINERA_SUBSCRIBER_TARGET_H
+#define LINERA_SUBSCRIBER_TARGET_H
+
+#include "sql/replication/change.h"
+#include "sql/write/write.h"
+
+struct apply_target;
+
+/* Make `role` the user of the context, so that a table's defaults, checks and triggers run with no
+ * more than its owner's privileges. */
+void target_become(struct sql_context *c, struct arena *a, uint32_t role);
+
+/* UNDEFINED_COLUMN: the table cannot store this column of the source. */
+status target_find_column(const struct table_desc *t, const char *name, size_t *position)
+    MUST_CHECK;
+
+/* For the rest of the transaction, in `a`. `t` is locked, and `r` is not kept. */
+status MAY_YIELD target_new(struct sql_context *c, struct arena *a, const struct table_desc *t,
+                            const struct stream_relation *r, struct apply_target **out) MUST_CHECK;
+
+/* A group of changes that are written like one statement. */
+struct change_group {
+    struct arena         *arena;
+    struct arena         *scratch; /* for one change */
+    struct write_session *writes;
+    uint64_t              number; /* differs from that of earlier groups; not 0 */
+};
+
+/* An insert, update or delete, in the columns of the local table. */
+struct target_change {
+    struct apply_target *target;
+    enum change_kind     kind;
+    struct table_row     identity, row;
+    bool                *is_given; /* by position in `row` */
+    struct leaf_table   *leaf;     /* that has the row, or will get it */
+};
+
+/* Parse the change into the group's arena. */
+status MAY_YIELD target_prepare(struct apply_target *t, const struct change_group *g,
+                                const struct stream_change *c, struct target_change *out)
+    MUST_CHECK;
+/* Announce the lock that target_write() will take (txn/batch.h). */
+void             target_expect(const struct target_change *c);
+/* NO_DATA: the row to update or delete does not exist. */
+status MAY_YIELD target_write(const struct change_group *g, struct target_change *c) MUST_CHECK;
+/* Whether the change may fire triggers. It must then be the last of its group. */
+bool             target_has_triggers(const struct target_change *c);
+
+#endif

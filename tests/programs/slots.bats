@@ -1,0 +1,189 @@
+#!/usr/bin/env bats
+# Replication slots: their functions, plugins, limits and protocol. subscriptions.bats has whole pairs of servers.
+bats_require_minimum_version 1.5.0
+load common
+load cluster
+load replication
+
+slot() { q "select slot_name from pg_create_logical_replication_slot('$1', '${2:-test_decoding}')"; }
+changes() { q "select data from pg_logical_slot_get_changes('s', null, null, 'include-xids', 'off')" | grep -vE '^(BEGIN|COMMIT)$' || true; }
+# yields SQL LINE...: the changes of one transaction.
+yields() {
+    q "$1"
+    diff <(changes | sed -E 's/^table public\.//; s/\[[a-z ]*\]//g') <([ $# = 1 ] || printf '%s\n' "${@:2}")
+}
+command_at() { at "$LINERA dbname=postgres replication=database" "$@"; }
+doctor_says() { [[ $(linera-admin doctor 2>&1) == *"$1"* ]]; }
+
+@test "test_decoding and pgoutput send the rows that PostgreSQL sends" {
+    replicating_node
+    replicating_postgres
+    for server in LINERA POSTGRES; do
+        at "${!server}" >"$BATS_TEST_TMPDIR/$server" <<'SQL'
+create table t (k int primary key, "a b" text, n numeric, b bool, bits varbit, list int[]);
+create table f (k int, v text); alter table f replica identity full;
+create table u (k int primary key, code text not null unique, v int); alter table u replica identity using index u_code_key;
+create table r (k int, v int, hidden int, primary key (k)) partition by range (k);
+create table r1 (hidden int, v int, k int not null); alter table r attach partition r1 default;
+create publication p for table t, f where (k > 1), u, r (k, v) where (k < 10) with (publish_via_partition_root);
+select slot_name from pg_create_logical_replication_slot('text', 'test_decoding');
+select slot_name from pg_create_logical_replication_slot('binary', 'pgoutput');
+insert into t values (1, 'it''s', 1.50, true, '101', '{1,null}'), (2, null, 'NaN', false, '', '{}');
+update t set n = 2 where k = 1; delete from t where k = 2;
+insert into f values (1, null); update f set k = 2; update f set v = 'x'; update f set k = 0; delete from f;
+insert into u values (1, 'a', 1); update u set v = 2; update u set code = 'b'; delete from u;
+insert into r values (1, 2, 3), (11, 2, 3); update r set v = 5 where k = 1; delete from r where k = 1;
+truncate t, u restart identity cascade;
+select data from pg_logical_slot_get_changes('text', null, null, 'include-xids', '0', 'skip-empty-xacts', '1');
+select chr(get_byte(data, 0)), substr(data, 6) from unnest('{on,off}'::text[]) mode,
+    pg_logical_slot_peek_binary_changes('binary', null, null, 'proto_version', '1', 'publication_names', 'p', 'binary', mode)
+    where chr(get_byte(data, 0)) in ('I', 'U', 'D');
+SQL
+    done
+    diff "$BATS_TEST_TMPDIR"/{POSTGRES,LINERA}
+}
+
+@test "a stream is repeatable, in parts and after a restart" {
+    replicating_node
+    q 'create table t (k int primary key, v int unique)'
+    slot s
+    for i in 1 2 3 4 5; do
+        q "insert into t select $i * 100 + i, $i * 100 + i from generate_series(1, 20) i; update t set v = -v where k % 7 = $i"
+        q "alter table t add c$i int"
+    done
+    whole=$(q "select * from pg_logical_slot_peek_changes('s', null, null)")
+    [ "$(q "select bool_and(lsn <= pg_current_wal_lsn() and lsn >= restart_lsn) from pg_logical_slot_peek_changes('s', null, null), pg_replication_slots")" = t ]
+    parts=$(q "select * from pg_logical_slot_get_changes('s', null, 1)")
+    stop_node KILL
+    replicating_node
+    for _ in 1 2 3 4; do parts+=$'\n'$(q "select * from pg_logical_slot_get_changes('s', null, 1)"); done
+    [ "$parts" = "$whole" ]
+    [ -z "$(changes)" ]
+    [ "$(q 'select pg_current_wal_lsn() - confirmed_flush_lsn from pg_replication_slots')" = 0 ]
+}
+
+@test "an update is split only if another row takes its unique key" {
+    replicating_node
+    q "create table t (k int primary key, v int unique); insert into t values (1, 1), (2, 2)"
+    slot s
+    yields 'update t set v = v + 10' 't: UPDATE: k:1 v:11' 't: UPDATE: k:2 v:12'
+    yields 'update t set v = 13 where k = 2; update t set v = 12 where k = 1' 't: DELETE: k:2' 't: UPDATE: k:1 v:12' 't: INSERT: k:2 v:13'
+    yields 'insert into t values (3, 3); delete from t where k = 3'
+}
+
+@test "loads, TRUNCATE, rewrites, RESTORE TABLE and UNDROP are streamed" {
+    replicating_node
+    slot s
+    yields 'create table t (k int primary key, v int); insert into t values (1, 1), (2, 2)' 't: INSERT: k:1 v:1' 't: INSERT: k:2 v:2'
+    yields 'alter table t alter k type bigint'
+    before=$(q 'select now()')
+    yields 'alter table t alter v type bigint; update t set v = 5 where k = 2' 't: UPDATE: k:2 v:5'
+    yields 'insert into t values (7, 7); truncate t; insert into t values (3, 3)' 't: TRUNCATE: (no-flags)' 't: INSERT: k:3 v:3'
+    yields "restore table t to system time '$before'" 't: DELETE: k:3' 't: INSERT: k:1 v:1' 't: INSERT: k:2 v:2'
+    yields 'delete from t where k = 1; drop table t' 't: DELETE: k:1'
+    yields 'undrop table t'
+    yields 'update t set v = 9' 't: UPDATE: k:2 v:9'
+    yields 'truncate t; insert into t values (4, 4); drop table t'
+    q 'create table keyless as select 1 as v'
+    changes
+    yields 'alter table keyless alter v type numeric using v + 0.5' 'keyless: TRUNCATE: (no-flags)' 'keyless: INSERT: v:1.5'
+    q "create type e as enum ('a'); alter table keyless add w e; insert into keyless values (2, 'a'); drop table keyless"
+    q "select count(*) from pg_logical_slot_get_changes('s', null, null)"
+}
+
+@test "a rewrite that the publication cannot express stops the slot, and can be skipped" {
+    replicating_node
+    q "create table t (v int); create publication p for table t with (publish = 'insert')"
+    slot s linera_json
+    slot b pgoutput
+    at "$LINERA" 'insert into t values (1)' 'alter table t alter v type numeric using v + 0.5' 'insert into t values (2)'
+    get="select count(*) from pg_logical_slot_get_binary_changes('b', null, 1, 'proto_version', '1', 'publication_names', 'p')"
+    has_answer "$get" 4
+    refuses 'cannot stream the rewrite or restore of table "t"' q "$get"
+    [[ $output =~ \(slot,\ (\'.*\')\) ]]
+    q "select pg_replication_slot_advance('b', ${BASH_REMATCH[1]})"
+    has_answer "$get" 4
+}
+
+@test "a slot keeps its history without a retention window, and PURGE names it" {
+    replicating_node
+    linera-admin settings set history.gc_window_ms 0
+    q 'create table t (k int primary key)'
+    slot s
+    at "$LINERA" 'insert into t values (1)' 'drop table t purge'
+    await_answer "select count(*) from linera_catalog.jobs where phase like '%replication slot \"s\"%'" 1
+    [ "$(changes)" = 'table public.t: INSERT: k[integer]:1' ]
+    await_answer "select count(*) from pg_logical_slot_get_changes('s', null, null); select state from linera_catalog.jobs where kind = 'erasure'" $'0\nsucceeded'
+}
+
+@test "an abandoned slot is reported and then invalidated" {
+    replicating_node
+    slot s
+    linera-admin settings set replication.slot_max_age_ms 10000
+    until_true 60 doctor_says 'replication slot s '
+    await_answer 'select wal_status from pg_replication_slots' lost
+    doctor_says slot-lost
+    linera-admin settings set replication.slot_max_age_ms 100000000
+    refuses 'has been invalidated' q "select * from pg_logical_slot_peek_changes('s', null, null)"
+    q "select pg_drop_replication_slot('s')"
+    refute doctor_says slot-
+}
+
+@test "privileges, names and databases are checked" {
+    replicating_node
+    at "$LINERA" 'create role ann login' 'create role rep login replication' 'create database other'
+    PGUSER=ann refuses 'must be superuser or replication role to use replication slots' slot s
+    refuses 'to start walsender' at "$LINERA user=ann replication=database" IDENTIFY_SYSTEM
+    refuses 'physical replication' at "$LINERA replication=true" IDENTIFY_SYSTEM
+    PGUSER=rep PGDATABASE=other slot s
+    PGUSER=ann refuses 'must be superuser' q "select pg_drop_replication_slot('s')"
+    refuses 'already exists' slot s
+    refuses 'invalid character' slot S
+    refuses 'plugin "wal2json" is not supported' slot w wal2json
+    refuses 'not created in this database' command_at 'START_REPLICATION SLOT s LOGICAL 0/0'
+    q 'drop database other'
+    refuses 'does not exist' command_at 'DROP_REPLICATION_SLOT s WAIT'
+    slot s pgoutput
+    refuses 'publication "p" does not exist' command_at "START_REPLICATION SLOT s LOGICAL 0/0 (proto_version '1', publication_names 'p')"
+    refuses 'ahead of this cluster' command_at 'START_REPLICATION SLOT s LOGICAL FFFFFFFF/0'
+}
+
+@test "a temporary slot exports the snapshot of its position, and ends with its session" {
+    replicating_node
+    q 'create table t (k int); insert into t values (1)'
+    run -0 command_at <<'SQL'
+CREATE_REPLICATION_SLOT s TEMPORARY LOGICAL test_decoding \gset
+\setenv SNAPSHOT :snapshot_name
+\! psql -XqAt -c 'insert into t values (2)' -c "begin isolation level repeatable read; set transaction snapshot '$SNAPSHOT'" -c 'table t'
+select data from pg_logical_slot_get_changes('s', null, null) where data like 'table%';
+select temporary, active from pg_replication_slots;
+SQL
+    [ "$output" = $'1\ntable public.t: INSERT: k[integer]:2\nt|t' ]
+    await_answer 'select count(*) from pg_replication_slots' 0
+}
+
+@test "any node serves a slot, but only one at a time, even if a node freezes" {
+    three_nodes
+    PGPORT=$(port_of 1)
+    export PGHOST=127.0.0.1 PGPORT PGUSER=postgres PGDATABASE=postgres
+    out=$BATS_TEST_TMPDIR/out
+    receive() { client_of "$1" pg_recvlogical -d postgres -S s --start -n -F 1 -s 1 "${@:2}" 3>&-; }
+    on 1 'truncate t'
+    client_of 1 pg_recvlogical -d postgres -S s --create-slot
+    receive 3 -f "$out" 2>"$out.err" 3>&- &
+    receiver=$!
+    on 2 'insert into t values (1)'
+    until_true 60 grep -q ':1$' "$out"
+    await_answer 'select confirmed_flush_lsn = pg_current_wal_lsn() from pg_replication_slots' t
+    has_answer 'select backend_type from pg_stat_replication join pg_stat_activity using (pid)' walsender
+    refuses 'is active for PID' receive 2 -f -
+    frozen=$(field_of 3 pid)
+    kill -STOP "$frozen"
+    on 1 'insert into t values (2)'
+    run -0 receive 2 -f - -E "$(on 1 'select pg_current_wal_lsn()')"
+    kill -CONT "$frozen"
+    [[ $output == *']:2'* && $output != *']:1'* ]]
+    refute wait "$receiver"
+    grep 'taken by another session' "$out.err"
+    refute grep ':2$' "$out"
+}
