@@ -172,7 +172,7 @@ static status row_to_tuple(slice row, size_t count, struct buf *out)
     TRY_RETURN(wire_take_i16(&row, &(int16_t){0}));
     for (size_t i = 0; i < count; i++) {
         TRY_RETURN(source_take_field(&row, &field));
-        buf_put_u8(out, field.data != NULL ? VALUE_TEXT : VALUE_NULL);
+        buf_put_u8(out, field.data != NULL ? TUPLE_TEXT : TUPLE_NULL);
         if (field.data != NULL)
             buf_put_u32be(out, (uint32_t)field.size);
         buf_append_slice(out, field);

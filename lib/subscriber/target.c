@@ -204,12 +204,12 @@ static status parse_value(const struct apply_target *t, struct arena *a, size_t 
     SCOPED(buf) struct buf wide = {.heap = arena_heap(a)};
 
     if (recoder_is_on(&t->recoder)) {
-        TRY_RETURN(v.form == VALUE_TEXT
+        TRY_RETURN(v.form == TUPLE_TEXT
                        ? recode(&t->recoder, RECODE_IN, v.data, &wide)
                        : recode_binary(&t->recoder, RECODE_IN, type->oid, v.data, &wide));
         TRY_RETURN(arena_try_copy(a, buf_slice(&wide), &v.data));
     }
-    if (v.form == VALUE_TEXT) {
+    if (v.form == TUPLE_TEXT) {
         TRY_RETURN(string_check(v.data));
         return type->input(t->c, a, type, v.data, typmod, out);
     }
@@ -227,8 +227,8 @@ static status parse_tuple(const struct apply_target *t, struct arena *a, slice t
     TRY_RETURN(arena_try_copy(a, tuple, &tuple));
     table_row_init(t->plan->layout, a, row);
     for (const size_t *at = t->positions; tuple_take(&tuple, &v); at++) {
-        is_given[*at] = v.form != VALUE_UNCHANGED;
-        row->nulls[*at] = v.form == VALUE_NULL || v.form == VALUE_UNCHANGED;
+        is_given[*at] = v.form != TUPLE_UNCHANGED;
+        row->nulls[*at] = v.form == TUPLE_NULL || v.form == TUPLE_UNCHANGED;
         if (!row->nulls[*at])
             TRY_RETURN(parse_value(t, a, *at, v, &row->values[*at]));
     }

@@ -124,7 +124,7 @@ status worker_transact(struct apply_worker *w, background_fn *fn, void *arg)
     struct replica_work x = {fn, arg};
     status              st = background_run(&w->server->background, &o, run_as_replica, &x);
 
-    w->server->log_position_is_current = false;
+    server_note_commit(w->server, 0);
     auto_analyze_wake(w->server);
     return st;
 }

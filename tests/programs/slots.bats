@@ -113,7 +113,7 @@ SQL
     at "$LINERA" 'insert into t values (1)' 'drop table t purge'
     await_answer "select count(*) from linera_catalog.jobs where phase like '%replication slot \"s\"%'" 1
     [ "$(changes)" = 'table public.t: INSERT: k[integer]:1' ]
-    await_answer "select count(*) from pg_logical_slot_get_changes('s', null, null); select state from linera_catalog.jobs where kind = 'erasure'" $'0\nsucceeded'
+    await_answer "select count(*) from pg_logical_slot_get_changes('s', null, null); select state from linera_catalog.jobs order by id desc limit 1" $'0\nsucceeded'
 }
 
 @test "an abandoned slot is reported and then invalidated" {
@@ -167,9 +167,9 @@ SQL
     PGPORT=$(port_of 1)
     export PGHOST=127.0.0.1 PGPORT PGUSER=postgres PGDATABASE=postgres
     out=$BATS_TEST_TMPDIR/out
-    receive() { client_of "$1" pg_recvlogical -d postgres -S s --start -n -F 1 -s 1 "${@:2}" 3>&-; }
+    receive() { client_of "$1" pg_recvlogical -d defaultdb -S s --start -n -F 1 -s 1 "${@:2}" 3>&-; }
     on 1 'truncate t'
-    client_of 1 pg_recvlogical -d postgres -S s --create-slot
+    client_of 1 pg_recvlogical -d defaultdb -S s --create-slot
     receive 3 -f "$out" 2>"$out.err" 3>&- &
     receiver=$!
     on 2 'insert into t values (1)'

@@ -63,7 +63,7 @@ struct stream_change {
 
 /* A tuple has pgoutput's format, without the column count. Each value is one of these letters. The
  * last two are followed by a big-endian size of four bytes, and the data. */
-enum value_form { VALUE_NULL = 'n', VALUE_UNCHANGED = 'u', VALUE_TEXT = 't', VALUE_BINARY = 'b' };
+enum value_form { TUPLE_NULL = 'n', TUPLE_UNCHANGED = 'u', TUPLE_TEXT = 't', TUPLE_BINARY = 'b' };
 
 struct tuple_value {
     enum value_form form;
@@ -78,9 +78,9 @@ static inline bool tuple_take(slice *tuple, struct tuple_value *out)
     if (!take_bytes(tuple, 1, &head))
         return false;
     *out = (struct tuple_value){.form = (enum value_form)(uint8_t)head.data[0]};
-    if (out->form == VALUE_NULL || out->form == VALUE_UNCHANGED)
+    if (out->form == TUPLE_NULL || out->form == TUPLE_UNCHANGED)
         return true;
-    return (out->form == VALUE_TEXT || out->form == VALUE_BINARY) && take_bytes(tuple, 4, &head) &&
+    return (out->form == TUPLE_TEXT || out->form == TUPLE_BINARY) && take_bytes(tuple, 4, &head) &&
            take_bytes(tuple, get_u32be(head.data), &out->data);
 }
 

@@ -86,11 +86,13 @@ static status put_tuple(const struct source_table *t, const struct source_row *r
         size_t             start;
 
         if (type == NULL || ((flags & ONLY_KEY) && !t->relation.columns[i].is_key)) {
-            buf_put_u8(out, VALUE_NULL);
+            buf_put_u8(out, TUPLE_NULL);
             continue;
         }
-        is_binary = may_be_binary && type->send != NULL;
-        buf_put_u8(out, is_binary ? VALUE_BINARY : VALUE_TEXT);
+        /* PostgreSQL has no binary form of aclitem. */
+        is_binary = may_be_binary && type->send != NULL && type->oid != OID_ACLITEM &&
+                    type->element_oid != OID_ACLITEM;
+        buf_put_u8(out, is_binary ? TUPLE_BINARY : TUPLE_TEXT);
         buf_put_u32be(out, 0);
         start = out->size;
         TRY_RETURN((is_binary ? type->send : type->output)(&r->table->epoch->c, type,

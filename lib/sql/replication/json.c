@@ -25,7 +25,7 @@ static void put_value(struct buf *b, uint32_t type, struct tuple_value v)
 {
     bool is_number = is_integer_type(type) || type == OID_FLOAT4 || type == OID_FLOAT8;
 
-    if (v.form == VALUE_NULL)
+    if (v.form == TUPLE_NULL)
         buf_append_cstr(b, "null");
     else if (type == OID_BOOL)
         buf_append_cstr(b, slice_eq_cstr(v.data, "t") ? "true" : "false");

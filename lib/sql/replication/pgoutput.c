@@ -116,10 +116,10 @@ static status put_tuple(struct output *o, const struct stream_relation *r, char 
         size_t at = b->size + 1;
 
         buf_put_u8(b, (uint8_t)v.form);
-        if (v.form == VALUE_NULL)
+        if (v.form == TUPLE_NULL)
             continue;
         buf_put_u32be(b, 0);
-        TRY_RETURN(v.form == VALUE_TEXT
+        TRY_RETURN(v.form == TUPLE_TEXT
                        ? recode(o->recoder, RECODE_OUT, v.data, b)
                        : recode_binary(o->recoder, RECODE_OUT, r->columns[i].type, v.data, b));
         put_u32be(b->data + at, (uint32_t)(b->size - at - 4));

@@ -45,12 +45,12 @@ static void put_tuple(struct buf *b, const struct stream_relation *r, slice tupl
     struct tuple_value v;
 
     for (const struct stream_column *column = r->columns; tuple_take(&tuple, &v); column++) {
-        if (v.form == VALUE_NULL && !has_nulls)
+        if (v.form == TUPLE_NULL && !has_nulls)
             continue;
         buf_put_u8(b, ' ');
         reg_quote_identifier(slice_cstr(column->name), b);
         buf_printf(b, "[%s]:", column->type_text);
-        if (v.form == VALUE_NULL)
+        if (v.form == TUPLE_NULL)
             buf_append_cstr(b, "null");
         else
             put_literal(b, column->type, v.data);

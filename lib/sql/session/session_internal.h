@@ -140,7 +140,7 @@ struct sql_server {
     struct metric_histogram         statement_us;
     struct server_timing           *timing;       /* timing.h; NULL: there is no tracer */
     uint64_t                        log_position; /* monitoring.c */
-    bool                            log_position_is_current; /* no write has committed here since */
+    hlc_ts                          unlogged_ts;  /* of the latest commit here since; 0: none */
     struct statement_guard          guard;
     struct umap                     role_usages; /* by OID */
     struct role_usage               no_usage;    /* of sessions that have not logged in yet */
@@ -377,6 +377,8 @@ status session_of_call(const struct fn_call *call, struct sql_session **out) MUS
 
 /* monitoring.c: this node's value of pg_current_wal_lsn(), raised to at least `heard`. */
 uint64_t         server_log_position(struct sql_server *server, uint64_t heard);
+/* monitoring.c: rows may have been committed. `ts` is 0 if it is not known. */
+void             server_note_commit(struct sql_server *server, hlc_ts ts);
 /* peers.c: the highest such value of all nodes. It is above every acknowledged commit. */
 status MAY_YIELD peers_log_position(struct sql_session *s, uint64_t *out) MUST_CHECK;
 

@@ -302,7 +302,7 @@ static status commit_now(struct sql_session *s)
     status st = txn_commit(s->txn);
 
     if (has_writes && (st_ok(st) || status_code(st) == ST_OUTCOME_UNKNOWN))
-        s->server->log_position_is_current = false;
+        server_note_commit(s->server, txn_commit_ts(s->txn));
     TRY_RETURN(st);
     s->historical.last_commit_ts = MAX(s->historical.last_commit_ts, txn_commit_ts(s->txn));
     portals_mark_held(s);

@@ -45,7 +45,7 @@ status schema_change_step(void *ctx, struct job_step *step)
                                    .isolation = TXN_READ_COMMITTED};
     status                    st = background_run(&x.server->background, &o, step_in, &x);
 
-    x.server->log_position_is_current = false;
+    server_note_commit(x.server, 0);
     if (status_code(st) != ST_UNDEFINED_DATABASE)
         return st;
     st_clear(st); /* it was dropped while a reverted job had garbage left */
@@ -90,7 +90,7 @@ static status await_job(struct sql_session *s, uint64_t job)
         st = cancel_job(s, job, &outcome);
     }
     historical_note_commit_elsewhere(s);
-    s->server->log_position_is_current = false;
+    server_note_commit(s->server, 0);
     return st_ok(st) ? outcome : lost_sight(st, job);
 }
 

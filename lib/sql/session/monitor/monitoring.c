@@ -66,15 +66,22 @@ FN(no_statistics)
     return STATUS_OK;
 }
 
+void server_note_commit(struct sql_server *server, hlc_ts ts)
+{
+    if (ts == 0)
+        ts = hlc_peek(txn_system_clock(server->txns));
+    server->unlogged_ts = MAX(server->unlogged_ts, ts);
+}
+
 uint64_t server_log_position(struct sql_server *server, uint64_t heard)
 {
-    server->log_position = MAX(server->log_position, heard);
-    /* The time is above every position from before a restart. */
-    if (!server->log_position_is_current)
-        server->log_position =
-            MAX(server->log_position + 4, lsn_of_end(hlc_peek(txn_system_clock(server->txns))));
-    server->log_position_is_current = true;
-    return server->log_position;
+    /* The start is later than every position from before a restart. */
+    server->log_position =
+        MAX(server->log_position, lsn_of_end(hlc_from_timestamptz(server->start_us)));
+    if (server->unlogged_ts != 0)
+        server->log_position = MAX(server->log_position + 4, lsn_of_end(server->unlogged_ts));
+    server->unlogged_ts = 0;
+    return server->log_position = MAX(server->log_position, heard);
 }
 
 FN(pg_current_wal_lsn)

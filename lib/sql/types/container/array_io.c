@@ -331,7 +331,9 @@ static status receive_shape(struct array_parser *p, size_t *count)
         return status_new(ST_INVALID_BINARY, "invalid number of dimensions: %d", dimensions);
     if (flags != 0 && flags != 1)
         return status_new(ST_INVALID_BINARY, "invalid array flags");
-    if ((uint32_t)element != p->element->oid)
+    /* A user-defined type has another OID on each server. */
+    if ((uint32_t)element != p->element->oid &&
+        MAX((uint32_t)element, p->element->oid) < OID_FIRST_USER_TYPE)
         return status_new(ST_DATATYPE_MISMATCH,
                           "binary data has array element type %u (%s) instead of expected %u (%s)",
                           (uint32_t)element, "other", p->element->oid, p->element->sql_name);
