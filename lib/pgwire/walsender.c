@@ -225,6 +225,8 @@ static status run(struct walsender *x)
 done:
     fiber_stop(keeper);
     fiber_stop(receiver);
+    if (!st_ok(st)) /* the error must not carry rows past a lost lease */
+        wire_forget(x->wire);
     return st;
 }
 

@@ -58,6 +58,9 @@ status history_protect_present(struct txn *t) MUST_CHECK;
 /* The holder name of a reader's pin, in `a`. */
 const char *history_reader_name(struct arena *a, uint32_t process_id, uint64_t txn_id);
 
+/* The holders of replication slots begin with this. */
+#define HISTORY_SLOT_PIN "replication slot "
+
 struct history_pin {
     const char     *holder; /* identifies the pin, and is displayed: "job 17" */
     hlc_ts          ts;

@@ -90,4 +90,10 @@ status MAY_YIELD pressure_plan(struct history_node *h, const struct survey *s,
                                const struct need *need, struct arena *a, struct plan *out)
     MUST_CHECK;
 
+/* The oldest pin of a replication slot that is less than a minute behind, or HLC_TS_MAX. Such a pin
+ * will soon move by itself, while breaking it costs its consumer a new copy of the database. */
+hlc_ts pressure_spared_pin(const struct history_node *h);
+
+enum { NEGLIGIBLE_SIZE = 1 << 20 }; /* this much history may always stay */
+
 #endif

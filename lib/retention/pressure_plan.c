@@ -19,7 +19,7 @@ enum {
     BLOCKED_US = 3 * RETENTION_GRACE_US, /* a limit this old is held back by a long transaction */
     PRECISION_US = 100 * 1000,           /* of a bound */
     PRECISION_SHARE = 32,                /* or 1/N of the remaining window, if that is more */
-    NEGLIGIBLE_SIZE = 1 << 20,           /* this much history may always stay */
+    SPARED_US = 60 * 1000 * 1000,
 };
 
 struct planner {
@@ -48,6 +48,17 @@ static status expired_at(const struct planner *p, const struct holder *x, hlc_ts
     if (env_yield_due(p->h->env))
         env_yield(p->h->env);
     return STATUS_OK;
+}
+
+hlc_ts pressure_spared_pin(const struct history_node *h)
+{
+    hlc_ts oldest = HLC_TS_MAX, limit = ts_before(history_now(h), SPARED_US);
+
+    for (const struct pin *p = h->rules->pins; p < h->rules->pins + h->rules->pin_count; p++)
+        if (!p->has_ended && !p->pin.is_broken && p->pin.ts > limit &&
+            slice_starts_with(slice_cstr(p->pin.holder), SLICE_LIT(HISTORY_SLOT_PIN)))
+            oldest = MIN(oldest, p->pin.ts);
+    return oldest;
 }
 
 /* ---- one storage ---- */
@@ -202,6 +213,7 @@ static void clear_dropped(struct planner *p, uint64_t goal)
 {
     const struct survey *s = p->s;
     struct plan         *plan = p->plan;
+    hlc_ts               spared = pressure_spared_pin(p->h);
     uint64_t             left = 0;
 
     for (size_t i = 0; i < s->dropped_count; i++)
@@ -209,10 +221,12 @@ static void clear_dropped(struct planner *p, uint64_t goal)
     plan->clears = ARENA_ARRAY(p->a, struct history_retired, s->dropped_count);
     for (const struct dropped *d = s->dropped;
          left > NEGLIGIBLE_SIZE && p->freed < goal && plan->clear_count < CLEARS_MAX; d++) {
-        plan->clears[plan->clear_count++] = d->retired;
-        plan->cleared_size += d->size;
         p->freed += d->size;
         left -= d->size;
+        if (d->retired.ts > spared) /* a later round clears it */
+            continue;
+        plan->clears[plan->clear_count++] = d->retired;
+        plan->cleared_size += d->size;
     }
 }
 
@@ -228,7 +242,7 @@ status pressure_plan(struct history_node *h, const struct survey *s, const struc
                         .s = s,
                         .a = a,
                         .plan = out,
-                        .ceiling = s->limit + hlc_make(AHEAD_US, 0),
+                        .ceiling = MIN(s->limit + hlc_make(AHEAD_US, 0), pressure_spared_pin(h)),
                         .is_blocked = s->limit < ts_before(history_now(h), BLOCKED_US),
                         .freed = s->going};
 

@@ -66,6 +66,8 @@ static status size_if_no_space(struct history_node *h, uint64_t storage_id, stru
 {
     if (pressure_is_out_of_space(h))
         TRY_RETURN(engine_span_size(h->o.engine, span.start, span.end, size));
+    if (*size <= NEGLIGIBLE_SIZE && pressure_spared_pin(h) != HLC_TS_MAX)
+        *size = 0;
     if (*size > 0)
         pressure_note_not_kept(h, storage_id, *size);
     return STATUS_OK;

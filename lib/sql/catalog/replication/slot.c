@@ -111,7 +111,7 @@ static status list_records(struct txn *t, void *listing)
 
 static const char *pin_name(struct arena *a, const slot_record *r)
 {
-    return arena_printf(a, "replication slot \"%s\"", r->name);
+    return arena_printf(a, HISTORY_SLOT_PIN "\"%s\"", r->name);
 }
 
 /* From the node's copy of the pins. */
