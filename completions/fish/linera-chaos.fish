@@ -31,7 +31,7 @@ complete -c linera-chaos -n '__fish_seen_subcommand_from inject' -l by -x -d 'si
 complete -c linera-chaos -n '__fish_seen_subcommand_from inject' -l jitter -x -d 'maximum additional delay'
 complete -c linera-chaos -n '__fish_seen_subcommand_from inject' -l percent -x -d 'percentage of messages to drop'
 complete -c linera-chaos -n '__fish_seen_subcommand_from history' -l to -x -a 'edn ndjson' -d format
-complete -c linera-chaos -n '__fish_seen_subcommand_from sim' -s w -l workload -x -a backup -d 'workload to run'
+complete -c linera-chaos -n '__fish_seen_subcommand_from sim' -s w -l workload -x -a 'backup replication' -d 'workload to run'
 complete -c linera-chaos -n '__fish_seen_subcommand_from sim' -l seeds -x -d 'range of seeds, such as 1..100'
 complete -c linera-chaos -n '__fish_seen_subcommand_from sim' -s n -l nodes -x -d 'number of nodes'
 complete -c linera-chaos -n '__fish_seen_subcommand_from sim' -l minutes -x -d 'simulated minutes'

@@ -9,6 +9,7 @@
 #include "simulation/eager_placement.h"
 #include "simulation/simulation_internal.h"
 #include "txn/txn.h"
+#include "sql/session/commands/slots.h"
 #include "sql/session/session.h"
 #include "sql/statement/background.h"
 
@@ -156,6 +157,7 @@ static status start(struct member *m, struct env *env)
         .connections_max = 50,
         .workers = m->s->o.workers,
         .insecure = true,
+        .sources = replication_sources(),
         .traces = m->s->o.traces,
         .tiny_jobs = m->s->changes_schemas,
         .eager_read_leases = m->s->o.seed % 2 == 0 && !m->s->is_manual,
@@ -219,6 +221,8 @@ static void node_main(struct env *env, void *arg)
         if ((m->s->o.own_bugs & SIMULATION_BUG_CLOSED_EARLY) != 0)
             closed_ts_plant(store_replicator(node_store(m->node))->closed_ts,
                             CLOSED_TS_BUG_NO_LIMIT);
+        if ((m->s->o.own_bugs & SIMULATION_BUG_LOSES_TRANSACTIONS) != 0)
+            sql_server_plant_lost_transactions(node_sql(m->node));
         kv_plant_fast_bugs(node_kv(m->node), m->s->o.fast_bugs);
         simulation_spawn(env, "historical reader", read_past, m);
         window_begin(m, env);

@@ -236,6 +236,11 @@ static void set_defaults(struct simulation *s, const struct simulation_options *
     s->o = *o;
     if (o->workload != NULL && strcmp(o->workload, workload_backup.name) == 0)
         drill_set_defaults(&s->o);
+    s->replicates = o->workload != NULL && strcmp(o->workload, SIMULATION_REPLICATION) == 0;
+    if (s->replicates) {
+        s->o.workload = "bank";
+        s->o.clients = 1;
+    }
     o = &s->o;
     if (o->topology != NULL)
         s->o.nodes = topology_nodes(o->topology);
@@ -276,6 +281,9 @@ static void sum_up(struct simulation *s)
                    (double)r->us / SECOND_US);
         return;
     }
+    if (s->replicates)
+        buf_printf(s->report, "%llu checks of the subscriber, %s, ",
+                   (unsigned long long)r->copy_checks, r->is_copy_equal ? "equal" : "not compared");
     if (s->o.topology != NULL)
         buf_printf(s->report, "%zu regions, %llu elections, %llu placements, ",
                    s->o.topology->region_count, (unsigned long long)r->elections,

@@ -107,14 +107,21 @@ enum simulation_exercise {
 const char *simulation_exercise_name(enum simulation_exercise x);
 
 /* Planted bugs in addition to those of node_options.bugs. */
-enum { SIMULATION_BUG_CLOSED_EARLY = 1 << 0, SIMULATION_BUG_IGNORES_PINS = 1 << 1 };
+enum {
+    SIMULATION_BUG_CLOSED_EARLY = 1 << 0,
+    SIMULATION_BUG_IGNORES_PINS = 1 << 1,
+    SIMULATION_BUG_LOSES_TRANSACTIONS = 1 << 2,
+};
+
+/* The workload of replication.c, which runs together with one client of "bank". */
+#define SIMULATION_REPLICATION "replication"
 
 /* Zero selects the default. */
 struct simulation_options {
     uint64_t    seed;
     size_t      nodes; /* default: 3 or 5, chosen by the seed */
-    /* A workload of check/workload.h, "catalog", "online", "partitions", or "backup", which has
-     * its own defaults. */
+    /* A workload of check/workload.h, "catalog", "online", "partitions", "replication", or "backup",
+     * which has its own defaults. */
     const char *workload;        /* NULL: chosen by the seed */
     uint64_t    clients;         /* default 5 */
     uint64_t    load_us;         /* duration of the load and the faults; default 20 s */
@@ -157,9 +164,11 @@ struct simulation_result {
     uint64_t    starts;                    /* of nodes */
     uint64_t    jobs;                      /* that have run */
     uint64_t    forwarded, forwarded_lost; /* transactions, as in struct sql_counters */
-    uint64_t    elections;  /* after the tables were created, excluding lease transfers */
-    uint64_t    placements; /* changes of zone rules and localities, and of their tables */
-    uint64_t    old_copies; /* that were refused ten times */
+    uint64_t    elections;     /* after the tables were created, excluding lease transfers */
+    uint64_t    placements;    /* changes of zone rules and localities, and of their tables */
+    uint64_t    old_copies;    /* that were refused ten times */
+    uint64_t    copy_checks;   /* of a subscriber's sums */
+    bool        is_copy_equal; /* at the end; false also if a full disk has invalidated the slot */
     uint64_t    exercised[EXERCISE_COUNT];
 
     struct simulation_feeds feeds;

@@ -78,6 +78,8 @@ struct simulation {
     size_t client_count;
     bool   tables_made, load_over;
     size_t clients_left;
+    bool   replicates;
+    size_t replication_writers;
 
     /* The machine that holds a copy of a disk. */
     struct sim_node *shelf;
@@ -264,6 +266,12 @@ void window_begin(struct member *m, struct env *env);
 void feeds_begin(struct member *m, struct env *env);
 /* Write the counters to the trace. */
 void feeds_report(struct simulation *s);
+
+/* ---- replication.c */
+
+struct allowed_sources replication_sources(void);
+/* Create the subscription, and start fibers that count as one client. */
+void MAY_YIELD         replication_begin(struct simulation *s, struct env *env);
 
 /* ---- verify.c */
 

@@ -240,7 +240,7 @@ int sim_main(int argc, char **argv)
          "simulated minutes of fault injection (default: 1; for backup, 6 s)", NULL, &minutes},
         {"seconds", 0, CLI_NUMBER, "S", "like --minutes, but in seconds", NULL, &seconds},
         {"workload", 'w', CLI_CHOICE, "MODEL", "workload to run; default: chosen by the seed",
-         CHECK_MODELS "|backup", &b.options.workload},
+         CHECK_MODELS "|backup|replication", &b.options.workload},
         {"faults", 'f', CLI_LIST, "FAULT", "inject only this fault; can be repeated (default: all)",
          NULL, &b.faults},
         {"jobs", 'j', CLI_NUMBER, "N", "number of seeds to run in parallel (default: 1)", NULL,

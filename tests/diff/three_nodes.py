@@ -56,7 +56,8 @@ def three_nodes(backups):
     folder, nodes = tempfile.mkdtemp(prefix="linera-cluster-"), []
     try:
         for number in 1, 2, 3:
-            nodes.append(Member(f"{folder}/n{number}", "--backup-to", backups, *(["--join", nodes[0].rpc] if nodes else [])))
+            nodes.append(Member(f"{folder}/n{number}", "--backup-to", backups, "--subscribe-from", "127.0.0.1",
+                                *(["--join", nodes[0].rpc] if nodes else [])))
             nodes[-1].start()
         nodes[0].await_replicas()
         yield nodes

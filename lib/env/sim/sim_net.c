@@ -468,6 +468,7 @@ int sim_connect(struct env *env, const char *host, uint16_t port, struct conn **
     local_port = from->sim->port_last = (uint16_t)(from->sim->port_last % 20000 + 40001);
     end_name(&st->end[0], to, local_port, port);
     end_name(&st->end[1], from, port, local_port);
+    st->end[0].base.env = env; /* it may be a worker's */
     st->end[0].connect_start_us = from->sim->now_us;
     end_at(&st->end[0], from->sim->now_us + link_latency_us(from, to), connect_arrives);
     *out = &st->end[0].base;

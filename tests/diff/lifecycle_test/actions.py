@@ -9,6 +9,7 @@ from wire import escape
 
 from . import Finding
 from .cluster import ATTEMPTS
+from .replication import Replication
 
 # What repeated DDL answers if its first attempt has committed: the object exists, or no longer does.
 ALREADY_DONE = {"42P07", "42701", "42710", "42P04", "42P01", "42703", "42704"}
@@ -57,11 +58,12 @@ def compare(sql, got, expected):
             compare_rows(sql, [ours.tag, *ours.rows], [theirs.tag, *theirs.rows])
 
 
-class Actions:
+class Actions(Replication):
     """Each public method is an action."""
 
     def __init__(self, cluster, oracle, backups):
-        self.cluster, self.oracle, self.backups = cluster, oracle, backups
+        super().__init__(cluster)
+        self.oracle, self.backups = oracle, backups
         self.restore_points = {}                 # by name
         self.dropped, self.purged = {}, {}       # table -> position in the oracle's log
         self.kill_after = None
@@ -321,6 +323,8 @@ class Actions:
         """Once the jobs have ended, compare all rows, the catalogs at each node, and all indexes."""
         self.cluster.start_node()
         self.cluster.await_jobs()
+        if self.slot_database:
+            self.read_slot()
         for table in self.oracle.tables():
             self.check_table(table)
         for self.cluster.session in range(3):

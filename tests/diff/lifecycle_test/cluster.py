@@ -9,7 +9,7 @@ from . import Finding
 
 SESSIONS = 12                                    # session N is at node N % 3, which spreads its sessions over its workers
 ATTEMPTS = 10
-OPEN_JOBS = "select id from linera_catalog.jobs where state in ('running', 'reverting') and kind not in ('statistics', 'erasure')"
+OPEN_JOBS = "select id from linera_catalog.jobs where state in ('running', 'reverting') and kind not in ('statistics', 'erasure', 'subscription')"
 COUNTERS = "storage_column_rows_total", "storage_compactions_total"
 
 

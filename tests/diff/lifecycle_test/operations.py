@@ -373,3 +373,23 @@ def restore_database(g):
 @operation(0.3)
 def verify(_):
     yield ("verify",)
+
+
+# ---- logical replication ----
+
+@operation(3)
+def read_slot(_):
+    yield ("read_slot",)
+
+
+@operation(2)
+def subscription(g):
+    t = g.table()
+    if t.may_repeat_ids:
+        return
+    yield "subscribe", t.name, ", ".join(["id", "k", *t.writable])
+    for _ in range(g.randint(2, 8)):
+        yield "write", random_write(g, g.table(t.name))
+        if g.chance(0.1):
+            yield "stop_node", g.chance(0.5)
+    yield ("unsubscribe",)

@@ -1,0 +1,222 @@
+/* Tests logical replication: the database "copy" subscribes to "postgres", through all nodes.
+ *
+ * Writers transfer money, record each transfer in a ledger without a key, and swap unique ranks. So
+ * a transaction that is lost, repeated, split or out of order breaks the copy's sums or keys. They
+ * also truncate, rewrite and restore tables, and disable the subscription. */
+#include "simulation/pg_client.h"
+#include "simulation/simulation_internal.h"
+
+enum { WRITERS = 2, ACCOUNTS = 8, PAUSE_MAX_US = 150 * MS, TIMEOUT_US = 8 * SECOND_US };
+
+#define STATE "select concat_ws(' ', state, sqlstate, error) from linera_catalog.subscriptions"
+#define WRONG_SUMS                                                                                 \
+    "select count(*) filter (where balance <> (select coalesce(sum(amount), 0) from r_ledger "     \
+    "where account = id)) + abs(sum(balance)) from r_accounts"
+#define CONTENTS                                                                                   \
+    "select concat((select string_agg(a::text, '' order by id) from r_accounts a), "               \
+    "(select (count(*), sum(hashtext(l::text))) from r_ledger l), "                                \
+    "(select (count(*), sum(hashtext(n::text))) from r_notes n))"
+
+struct actor {
+    struct simulation *s;
+    struct env        *env;
+    const char        *database;
+    struct pg_client  *pg;
+};
+
+static unsigned below(const struct actor *x, uint64_t bound)
+{
+    return (unsigned)env_rand_below(x->env, bound);
+}
+
+/* Returns the first value, or "" without one. NULL: the statement may have failed. `expected` has the
+ * SQLSTATEs that it may get without a fault. */
+static const char *try_sql(struct actor *x, const char *sql, const char *expected)
+{
+    const char *host = member_name(&x->s->members[below(x, x->s->member_count)]), *sqlstate;
+    status      st = env_sleep_us(x->env, below(x, PAUSE_MAX_US));
+
+    if (st_ok(st) && x->pg == NULL)
+        st = pg_connect_to(x->env, host, SIMULATION_SQL_PORT, x->database, TIMEOUT_US, &x->pg);
+    if (st_ok(st))
+        st = pg_query(x->pg, sql);
+    if (!st_ok(st)) {
+        st_clear(st);
+        pg_close(x->pg);
+        x->pg = NULL;
+        return NULL;
+    }
+    sqlstate = pg_sqlstate(x->pg);
+    simulation_say(x->s, "replication, %s: %s -> %s", x->database, sql,
+                   sqlstate != NULL ? pg_message(x->pg) : pg_tag(x->pg));
+    if (sqlstate == NULL || strstr(expected, sqlstate) != NULL)
+        return pg_value(x->pg, 0, 0) != NULL ? pg_value(x->pg, 0, 0) : "";
+    if (!simulation_excuses(x->s, sqlstate, pg_message(x->pg)))
+        simulation_fail(x->s, "unexpected error %s (%s): %s", sqlstate, pg_message(x->pg), sql);
+    return NULL;
+}
+
+/* An earlier attempt may have created the object. */
+static const char *must(struct actor *x, const char *sql)
+{
+    const char *answer;
+
+    while ((answer = try_sql(x, sql, "42P04 42P07 42710")) == NULL)
+        continue;
+    return answer;
+}
+
+/* ---- writers ---- */
+
+static void put_write(const struct actor *x, struct buf *sql)
+{
+    unsigned from = below(x, ACCOUNTS), to = (from + 1 + below(x, ACCOUNTS - 1)) % ACCOUNTS;
+    unsigned amount = 1 + below(x, 1000), choice = below(x, 40);
+
+    if (choice == 0)
+        buf_printf(sql,
+                   "truncate r_ledger; insert into r_ledger select id, balance from r_accounts");
+    else if (choice == 1)
+        buf_printf(sql, "alter table r_notes alter n type bigint using n + id %% 2");
+    else if (choice == 2)
+        buf_printf(sql, "restore table r_notes to system time '-1s'");
+    else if (choice == 3)
+        buf_printf(sql, "delete from r_notes where id %% 3 = %u", amount % 3);
+    else if (choice < 7)
+        buf_printf(sql,
+                   "insert into r_notes select generate_series(1, %u), %u "
+                   "on conflict (id) do update set n = excluded.n",
+                   amount % 60, amount);
+    else if (choice < 10)
+        buf_printf(sql,
+                   "update r_accounts set rank = -1 - rank; "
+                   "update r_accounts set rank = -rank %% %d",
+                   ACCOUNTS);
+    else
+        buf_printf(
+            sql,
+            "insert into r_ledger values (%u, -%u), (%u, %u); update r_accounts set balance = "
+            "balance + case id when %u then %u else -%u end where id in (%u, %u)",
+            from, amount, to, amount, to, amount, amount, from, to);
+}
+
+static void writer_main(struct env *env, void *simulation)
+{
+    struct actor           x = {simulation, env, "postgres", NULL};
+    SCOPED(buf) struct buf sql = {.heap = env_heap(env)};
+
+    while (!x.s->load_over) {
+        buf_reset(&sql);
+        put_write(&x, &sql);
+        /* RESTORE TABLE may lack the history, or meet a job. */
+        (void)try_sql(&x, buf_cstr(&sql), sql.data[0] == 'r' ? "22023 42P01 55P03" : "55P03");
+    }
+    pg_close(x.pg);
+    x.s->replication_writers--;
+}
+
+/* ---- the subscriber ---- */
+
+/* False: the subscription cannot continue. */
+static bool check_copy(struct actor *x, bool *is_copied)
+{
+    const char *answer = try_sql(x, STATE, "");
+
+    if (answer != NULL && strstr(answer, "cannot read from logical replication slot") != NULL) {
+        if (!x->s->had_full_disk)
+            simulation_fail(x->s, "a slot was lost without a full disk");
+        return false;
+    }
+    if (answer != NULL && strncmp(answer, "paused", strlen("paused")) == 0) {
+        simulation_fail(x->s, "the subscription has %s", answer);
+        return false;
+    }
+    if (!*is_copied) {
+        answer = try_sql(x, "select bool_and(srsubstate = 'r') from pg_subscription_rel", "");
+        *is_copied = answer != NULL && strcmp(answer, "t") == 0;
+    } else if ((answer = try_sql(x, WRONG_SUMS, "")) != NULL) {
+        x->s->result->copy_checks++;
+        if (strcmp(answer, "0") != 0)
+            simulation_fail(x->s, "the subscriber's sums are wrong");
+    }
+    return x->s->wrong == 0;
+}
+
+static void await_equal(struct actor *copy, bool *is_copied)
+{
+    struct actor source = {copy->s, copy->env, "postgres", NULL};
+    uint64_t     deadline_us = env_deadline(copy->env, 90 * (uint64_t)SECOND_US);
+
+    while (check_copy(copy, is_copied)) {
+        const char *expected = must(&source, CONTENTS);
+
+        if (strcmp(expected, must(copy, CONTENTS)) == 0) {
+            copy->s->result->is_copy_equal = true;
+            break;
+        }
+        if (env_mono_us(copy->env) > deadline_us)
+            simulation_fail(copy->s, "the subscriber's tables differ; it is %s", must(copy, STATE));
+    }
+    pg_close(source.pg);
+}
+
+static void subscriber_main(struct env *env, void *simulation)
+{
+    struct actor x = {simulation, env, "copy", NULL};
+    bool         is_copied = false;
+
+    st_clear(
+        env_sleep_us(env, below(&x, x.s->o.load_us / 4))); /* the first copy meets faults too */
+    (void)must(&x, "alter subscription s enable");
+    while (x.s->replication_writers > 0 && check_copy(&x, &is_copied))
+        if (below(&x, 40) == 0)
+            (void)must(&x, "alter subscription s disable; alter subscription s enable");
+    while (x.s->replication_writers > 0)
+        st_clear(env_sleep_us(env, PAUSE_MAX_US));
+    await_equal(&x, &is_copied);
+    (void)must(&x, "drop subscription if exists s");
+    while (strcmp(must(&x, "select count(*) from pg_replication_slots"), "0") != 0)
+        continue;
+    pg_close(x.pg);
+    x.s->clients_left--;
+}
+
+/* ---- setup ---- */
+
+struct allowed_sources replication_sources(void)
+{
+    static const char *const hosts[] = {"n1", "n2", "n3", "n4", "n5"};
+
+    return (struct allowed_sources){hosts, ARRAY_LEN(hosts)};
+}
+
+void replication_begin(struct simulation *s, struct env *env)
+{
+    static const char tables[] =
+        "create table r_accounts (id int primary key, balance int, "
+        "rank int unique); create table r_ledger (account int, amount int); "
+        "create table r_notes (id int primary key, n bigint)";
+    struct actor           source = {s, env, "postgres", NULL}, copy = {s, env, "copy", NULL};
+    struct allowed_sources hosts = replication_sources();
+    SCOPED(buf) struct buf sql = {.heap = env_heap(env)};
+
+    buf_printf(&sql,
+               "%s; insert into r_accounts select i, 0, i from generate_series(0, %d) i; "
+               "create publication p for table r_accounts, r_ledger, r_notes",
+               tables, ACCOUNTS - 1);
+    (void)must(&source, buf_cstr(&sql));
+    (void)must(&source, "select pg_create_logical_replication_slot('s', 'pgoutput')");
+    (void)must(&source, "create database copy");
+    buf_reset(&sql);
+    buf_printf(&sql, "%s; create subscription s connection 'connect_timeout=2 host=", tables);
+    for (size_t i = 0, first = below(&copy, hosts.count); i < hosts.count; i++)
+        buf_printf(&sql, "%s%s", i > 0 ? "," : "", hosts.items[(first + i) % hosts.count]);
+    buf_printf(&sql, "' publication p with (create_slot = off, enabled = off, binary = %u)",
+               below(&copy, 2));
+    (void)must(&copy, buf_cstr(&sql));
+    pg_close(source.pg);
+    pg_close(copy.pg);
+    for (; s->replication_writers < WRITERS; s->replication_writers++)
+        simulation_spawn(env, "replication writer", writer_main, s);
+    simulation_spawn(env, "replication subscriber", subscriber_main, s);
+}
