@@ -41,6 +41,8 @@ enum {
       "Dropped tables and indexes that this node has cleared early for lack of space.")            \
     X(COUNTER, broken_pins, "linera_history_broken_pins_total",                                    \
       "Pins that were broken because this node ran low on space.")                                 \
+    X(GAUGE, slot_lag_us, "linera_replication_slot_lag_us",                                        \
+      "Age of the oldest history that a replication slot retains; 0: no slot.")                    \
     X(GAUGE, rate, "linera_history_write_limit_bytes",                                             \
       "Bytes per second to which this node throttles writers for lack of space; 0 if it does "     \
       "not.")                                                                                      \
@@ -211,6 +213,13 @@ void pressure_note_not_kept(struct history_node *h, uint64_t storage_id, uint64_
 {
     h->pressure->blamed_until_us = env_deadline(h->env, BLAME_US);
     report_clears(h, storage_id, 1, size);
+}
+
+static int64_t slot_lag_us(const struct history_node *h)
+{
+    hlc_ts oldest = pressure_slot_pin(h, 0);
+
+    return oldest != HLC_TS_MAX ? (int64_t)hlc_wall_us(MAX(history_now(h), oldest) - oldest) : 0;
 }
 
 /* Finds broken pins in the rules. The plan would miss some: a pin may commit concurrently with the
@@ -413,6 +422,7 @@ static status watch(struct history_node *h, uint64_t *pause_us)
     if (history_of(h->o.txns) == NULL)
         return STATUS_OK;
     metric_set(&p->metrics.window_us, (int64_t)history_shrunk_window_us(h->o.txns));
+    metric_set(&p->metrics.slot_lag_us, slot_lag_us(h));
     report_pins(h);
     st = estimate_need(h, &need);
     if (need.shortfall != p->last_shortfall)

@@ -90,7 +90,9 @@ status MAY_YIELD pressure_plan(struct history_node *h, const struct survey *s,
                                const struct need *need, struct arena *a, struct plan *out)
     MUST_CHECK;
 
-/* The oldest pin of a replication slot that is less than a minute behind, or HLC_TS_MAX. Such a pin
+/* The oldest intact pin of a replication slot above `limit`, or HLC_TS_MAX. */
+hlc_ts pressure_slot_pin(const struct history_node *h, hlc_ts limit);
+/* The same among the slots that are less than a minute behind. Such a pin
  * will soon move by itself, while breaking it costs its consumer a new copy of the database. */
 hlc_ts pressure_spared_pin(const struct history_node *h);
 

@@ -50,15 +50,20 @@ static status expired_at(const struct planner *p, const struct holder *x, hlc_ts
     return STATUS_OK;
 }
 
-hlc_ts pressure_spared_pin(const struct history_node *h)
+hlc_ts pressure_slot_pin(const struct history_node *h, hlc_ts limit)
 {
-    hlc_ts oldest = HLC_TS_MAX, limit = ts_before(history_now(h), SPARED_US);
+    hlc_ts oldest = HLC_TS_MAX;
 
     for (const struct pin *p = h->rules->pins; p < h->rules->pins + h->rules->pin_count; p++)
         if (!p->has_ended && !p->pin.is_broken && p->pin.ts > limit &&
             slice_starts_with(slice_cstr(p->pin.holder), SLICE_LIT(HISTORY_SLOT_PIN)))
             oldest = MIN(oldest, p->pin.ts);
     return oldest;
+}
+
+hlc_ts pressure_spared_pin(const struct history_node *h)
+{
+    return pressure_slot_pin(h, ts_before(history_now(h), SPARED_US));
 }
 
 /* ---- one storage ---- */

@@ -108,8 +108,8 @@ static void writer_main(struct env *env, void *simulation)
     while (!x.s->load_over) {
         buf_reset(&sql);
         put_write(&x, &sql);
-        /* RESTORE TABLE may lack the history, or meet a job. */
-        (void)try_sql(&x, buf_cstr(&sql), sql.data[0] == 'r' ? "22023 42P01 55P03" : "55P03");
+        /* RESTORE TABLE may lack the history, or be superseded by the other writer's. */
+        (void)try_sql(&x, buf_cstr(&sql), sql.data[0] == 'r' ? "22023 42P01 55000 55P03" : "55P03");
     }
     pg_close(x.pg);
     x.s->replication_writers--;

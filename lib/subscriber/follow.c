@@ -4,8 +4,7 @@
 #include "subscriber/subscriber_internal.h"
 
 enum {
-    SILENCE_US = 20 * 1000 * 1000, /* the heartbeat asks for replies much earlier */
-    LINGER_US = 1000,              /* a batch waits this long for another transaction */
+    LINGER_US = 1000, /* a batch waits this long for another transaction */
     BATCH_US = 100 * 1000,
     BATCH_SIZE_MAX = 4 << 20,
     DATA_HEADER_SIZE = 25,
@@ -188,5 +187,5 @@ status stream_follow(struct apply_worker *w)
     pgoutput_reader_init(&x.reader, env_heap(w->env));
     st = follow(&x);
     pgoutput_reader_deinit(&x.reader);
-    return status_code(st) == ST_TIMED_OUT ? status_wrap(st, "the publisher does not respond") : st;
+    return st;
 }

@@ -71,7 +71,7 @@ status source_open(struct env *env, const struct source_options *o, bool is_repl
         struct source *s = heap_must_alloc(env_heap(env), 1, sizeof *s);
         status         st;
 
-        s->env = env;
+        *s = (struct source){env, .opened_us = env_mono_us(env), .silence_us = o->silence_us};
         env_mutex_init(&s->writing);
         wire_init(&s->wire, NULL, env_heap(env));
         s->wire.is_client = true;
@@ -162,6 +162,8 @@ static status connection_lost(status cause)
 
 status source_read(struct source *s, uint64_t deadline_us, char *type, slice *body)
 {
+    if (deadline_us == 0 && s->silence_us != 0)
+        deadline_us = env_deadline(s->env, MAX(s->silence_us, env_mono_us(s->env) - s->opened_us));
     do {
         status st = wire_read_message(&s->wire, deadline_us, type, body);
 

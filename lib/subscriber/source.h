@@ -13,6 +13,9 @@ struct source_options {
     const char                   *conninfo;
     const char                   *application, *user; /* unless the conninfo has them */
     bool                          is_sql_ascii;       /* the local database: texts are raw bytes */
+    /* A query fails after this much silence, or after as much as the connection had lasted before it.
+     * So a long copy survives a long stall. 0: no limit. */
+    uint64_t                      silence_us;
 };
 
 struct source {
@@ -22,6 +25,7 @@ struct source {
     struct wire      wire;
     struct env_mutex writing;
     int              version; /* the major one */
+    uint64_t         opened_us, silence_us;
 };
 
 /* Try each host in turn. Only a replication connection takes replication commands. */
@@ -33,7 +37,8 @@ void             source_close(struct source *s);
 /* Two fibers may send concurrently. The type 0 is for startup packets. */
 status MAY_YIELD source_send(struct source *s, char type, slice body) MUST_CHECK;
 /* The next message, borrowed until the next call. Notices are dropped, and an ErrorResponse is
- * returned as CONNECTION_FAILURE with its SQLSTATE. TIMED_OUT: the call may be repeated. */
+ * returned as CONNECTION_FAILURE with its SQLSTATE. The deadline 0 is that of `silence_us`.
+ * TIMED_OUT: the call may be repeated. */
 status MAY_YIELD source_read(struct source *s, uint64_t deadline_us, char *type, slice *body)
     MUST_CHECK;
 /* CONNECTION_FAILURE for a message of that type. */

@@ -205,7 +205,7 @@ struct source_options source_options_of(const struct subscriber_node *s,
 
     return (struct source_options){&s->allowed, r->conninfo, arena_strdup(a, n->name),
                                    owner != NULL ? arena_strdup(a, owner->name) : "",
-                                   c->settings.is_sql_ascii};
+                                   .is_sql_ascii = c->settings.is_sql_ascii};
 }
 
 static status connect_to_source(struct statement *x)

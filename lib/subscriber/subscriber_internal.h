@@ -22,6 +22,9 @@ struct source_options source_options_of(const struct subscriber_node *s,
                                         const struct sql_context *c, struct arena *a,
                                         const struct named_desc *n, const subscription_record *r);
 
+/* A stream that is silent for so long has failed: its source is asked for replies much earlier. */
+enum { SILENCE_US = 20 * 1000 * 1000 };
+
 /* One attempt to run a subscription, from loading its state until an error. */
 struct apply_worker {
     const struct subscriber_node *subscriber;

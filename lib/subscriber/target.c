@@ -4,6 +4,7 @@
 #include "sql/catalog/counters.h"
 #include "sql/catalog/named/publication.h"
 #include "sql/catalog/statistics.h"
+#include "sql/routine_calls.h"
 #include "sql/table/table_prefetch.h"
 #include "sql/table/table_regions.h"
 #include "sql/types/text/encoding.h"
@@ -39,18 +40,24 @@ struct apply_target {
     struct leaf_table        own;
 };
 
+/* Routines refuse to run in background work that has not named their role. */
+static void become(struct sql_context *c, uint32_t role, const char *name)
+{
+    c->user_oid = c->session_user_oid = role;
+    c->user = c->session_user = name;
+    c->maintenance = (struct maintenance){MAINTENANCE_ROLE_ONLY, role};
+}
+
 void target_become(struct sql_context *c, struct arena *a, uint32_t role)
 {
     const struct role_desc *r = catalog_peek_role(c->catalog, role);
 
-    c->user_oid = c->session_user_oid = role;
-    c->user = c->session_user = r != NULL ? arena_strdup(a, r->name) : "";
+    become(c, role, r != NULL ? arena_strdup(a, r->name) : "");
 }
 
 static void become_owner(const struct apply_target *t)
 {
-    t->c->user_oid = t->c->session_user_oid = t->desc->owner_oid;
-    t->c->user = t->c->session_user = t->owner;
+    become(t->c, t->desc->owner_oid, t->owner);
 }
 
 status target_find_column(const struct table_desc *t, const char *name, size_t *position)

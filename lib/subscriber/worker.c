@@ -22,6 +22,7 @@ struct job_run {
     const struct subscriber_node *subscriber;
     struct job_step              *step;
     uint64_t                      single_until_lsn;
+    uint64_t silence_us; /* grows, because a busy source may need long to create a slot */
 };
 
 /* ---- the job's record ---- */
@@ -294,7 +295,12 @@ static status attempt(struct apply_worker *w, struct job_run *run)
     TRY_RETURN(transact(w, load, w));
     if (w->progress == NULL)
         return STATUS_NO_DATA;
+    w->source_options.silence_us = run->silence_us;
     supervise(w);
+    if (status_code(w->result) == ST_TIMED_OUT)
+        w->result = status_wrap(w->result, "the publisher does not respond");
+    run->silence_us =
+        w->is_copying && status_code(w->result) == ST_TIMED_OUT ? 2 * run->silence_us : SILENCE_US;
     if (w->result == STATUS_NO_DATA || env_cancelled(w->env))
         return STATUS_OK;
     /* Apply the transactions before the failed one, and find its LSN. */
@@ -334,7 +340,7 @@ static status run_attempts(struct sql_server *server, void *job_run)
 
 status worker_step(void *subscriber, struct job_step *step)
 {
-    struct job_run     run = {subscriber, step, 0};
+    struct job_run     run = {subscriber, step, 0, SILENCE_US};
     struct sql_server *root = run.subscriber->root;
     struct env        *thread = workers_choose(root, step->id);
 

@@ -62,6 +62,15 @@ SQL
     [ "$(q 'select pg_current_wal_lsn() - confirmed_flush_lsn from pg_replication_slots')" = 0 ]
 }
 
+@test "an older transaction that commits after a slot was created or advanced is streamed" {
+    replicating_node
+    q 'create table t (k int); create table other ()'
+    for call in "create_logical_replication_slot('s', 'test_decoding')" "replication_slot_advance('s', pg_current_wal_lsn())"; do
+        at "$LINERA" begin 'table t' "\\! psql -X -c 'insert into other default values' -c \"select pg_$call\"" 'insert into t values (1)' commit
+        [ "$(changes)" = 'table public.t: INSERT: k[integer]:1' ]
+    done
+}
+
 @test "an update is split only if another row takes its unique key" {
     replicating_node
     q "create table t (k int primary key, v int unique); insert into t values (1, 1), (2, 2)"
@@ -119,6 +128,8 @@ SQL
 @test "an abandoned slot is reported and then invalidated" {
     replicating_node
     slot s
+    has_lag() { curl -s "$LINERA_HTTP/metrics" | grep -q '^linera_replication_slot_lag_seconds .*[1-9]'; }
+    until_true 60 has_lag
     linera-admin settings set replication.slot_max_age_ms 10000
     until_true 60 doctor_says 'replication slot s '
     await_answer 'select wal_status from pg_replication_slots' lost
@@ -140,6 +151,7 @@ SQL
     refuses 'already exists' slot s
     refuses 'invalid character' slot S
     refuses 'plugin "wal2json" is not supported' slot w wal2json
+    refuses 'is not supported' q "select pg_logical_emit_message(true, 'a', 'b')"
     refuses 'not created in this database' command_at 'START_REPLICATION SLOT s LOGICAL 0/0'
     q 'drop database other'
     refuses 'does not exist' command_at 'DROP_REPLICATION_SLOT s WAIT'

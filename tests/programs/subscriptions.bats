@@ -44,7 +44,8 @@ round_trip() {
 hard_changes() {
     local server
     for server in "$1" "$2"; do
-        at "$server" "create table t (k int primary key, u int unique, name text, is_main bool, twice int generated always as (2 * k) stored);
+        at "$server" "create function twice(n int) returns int immutable language plpgsql as 'begin return 2 * n; end';
+            create table t (k int primary key, u int unique, name text, is_main bool, twice int generated always as (twice(k)) stored);
             create unique index on t (lower(name)); create unique index on t ((1)) where is_main;
             create table child (id int generated always as identity primary key, k int references t on delete cascade on update cascade);
             create table late (k int primary key, place int unique deferrable);

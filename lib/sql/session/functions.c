@@ -10,7 +10,8 @@ status session_of_call(const struct fn_call *call, struct sql_session **out)
     *out = call->context->session;
     if (*out != NULL)
         return STATUS_OK;
-    return status_new(ST_FEATURE_NOT_SUPPORTED, "this function cannot run without a session");
+    return status_new(ST_FEATURE_NOT_SUPPORTED, "%s() cannot run without a session",
+                      call->fn->name);
 }
 
 FN(pg_postmaster_start_time)

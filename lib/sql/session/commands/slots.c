@@ -9,6 +9,7 @@
 #include "sql/types/container/array.h"
 #include "sql/types/container/record.h"
 #include "sql/types/number/counter.h"
+#include "txn/historical.h"
 
 struct temporary_slot {
     struct temporary_slot *next;
@@ -115,6 +116,22 @@ static status give_back(struct slot_lease *l, status st)
     return st;
 }
 
+/* Make all later commits of the database come after `lsn`. A transaction with an older snapshot could
+ * otherwise commit below it. Decoding the next microsecond counts as a read of all tables. */
+static status seal_position(struct sql_session *s, uint64_t lsn)
+{
+    struct decoder_options all = {0};
+    hlc_ts                 ts = lsn_covers(lsn), next = ts + hlc_make(1, 0);
+    struct decoder        *d;
+    status                 st;
+
+    TRY_RETURN(hlc_update(txn_system_clock(s->server->txns), next));
+    d = decoder_new(&s->server->background, &s->context, &all, ts);
+    st = decoder_fetch(d, next);
+    decoder_free(d);
+    return st;
+}
+
 /* ---- creating ---- */
 
 static status check_snapshot(struct sql_session *s, enum slot_snapshot how)
@@ -146,12 +163,19 @@ status session_create_slot(struct sql_session *s, const struct slot_definition *
                                   .is_two_phase = d->is_two_phase};
     const struct plugin *plugin;
     struct slot_lease   *l;
+    status               st;
 
     TRY_RETURN(plugin_find(d->plugin, &plugin));
     TRY_RETURN(check_snapshot(s, d->snapshot));
     TRY_RETURN(slot_create(&request, &model, &l));
     *lsn = slot_of(l)->confirmed_lsn;
     *exported = NULL;
+    /* A subscriber creates such a slot for each table, and reads that table at the position. */
+    st = d->snapshot == SNAPSHOT_USE ? STATUS_OK : seal_position(s, *lsn);
+    if (!st_ok(st)) {
+        st_clear(slot_release(l, true));
+        return st;
+    }
     (void)server_log_position(s->server, *lsn);
     if (d->is_temporary) {
         struct temporary_slot *t = heap_must_alloc(s->heap, 1, sizeof *t);
@@ -288,6 +312,8 @@ static status advance(struct sql_session *s, struct slot_lease *l, uint64_t *lsn
                           "cannot advance replication slot to " LSN_FMT ", minimum is " LSN_FMT,
                           LSN_ARGS(*lsn), LSN_ARGS(shown));
     *lsn = MIN(*lsn, current);
+    if (*lsn > slot_of(l)->resume_lsn)
+        TRY_RETURN(seal_position(s, *lsn));
     slot_confirm(l, *lsn);
     return STATUS_OK;
 }
@@ -305,6 +331,12 @@ FN(pg_replication_slot_advance)
     st = borrow(s, arena_cstr(call->arena, args[0].s), &l);
     TRY_RETURN(give_back(l, st_ok(st) ? advance(s, l, &lsn) : st));
     return name_and_lsn(call, args[0], lsn, out);
+}
+
+FN(unsupported_replication)
+{
+    (void)out;
+    return status_new(ST_FEATURE_NOT_SUPPORTED, "%s() is not supported", call->fn->name);
 }
 
 /* As in PostgreSQL, all rows are computed and confirmed before the first is returned. */
