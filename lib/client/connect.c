@@ -98,6 +98,7 @@ void connect_words(const struct connect_target *t, struct connect_words *out)
         {"sslrootcert", unless_named(url, "sslrootcert", files->authority)},
         {"sslcert", unless_named(url, "sslcert", files->certificate)},
         {"sslkey", is_named(url, "sslcert") ? NULL : unless_named(url, "sslkey", files->key)},
+        {"replication", t->replication ? "database" : NULL},
         {"fallback_application_name", t->program},
         {"connect_timeout", unless_named(url, "connect_timeout", "10")},
         {NULL, NULL},

@@ -12,14 +12,15 @@
 #include "base/status.h"
 #include "client/credentials.h"
 
-enum { CONNECT_WORDS = 13, CONNECT_TIMEOUT_S = 10 };
+enum { CONNECT_WORDS = 14, CONNECT_TIMEOUT_S = 10 };
 
 /* Where to connect, and as which role. All strings are borrowed; NULL means not specified. */
 struct connect_target {
     const char *program;
     const char *url; /* NULL: LINERA_URL, unless `host` or `port` names another server */
     const char *host, *port, *user, *database, *password; /* each overrides its part of the URL */
-    bool  nearest; /* connect_attempt() tries the nearest of several hosts first (nearest.h) */
+    bool  nearest;     /* connect_attempt() tries the nearest of several hosts first (nearest.h) */
+    bool  replication; /* a connection for logical replication */
     /* May be NULL. Set if connect_attempt() chooses defaultdb although psql's default database has
      * tables. */
     bool *differs_from_psql;

@@ -56,7 +56,8 @@ static const struct verb {
 enum { FOR_STORE = BIT(0), FOR_IMPORT = BIT(1), FOR_CSV = BIT(2), FOR_NDJSON = BIT(3) };
 enum { FOR_SQL = BIT(4), FOR_SCHEMA = BIT(5), FOR_RESTORE = BIT(6), FOR_BACKUP = BIT(7) };
 enum { FOR_ROWS = FOR_CSV | FOR_NDJSON | FOR_SQL, FOR_EXPORT = FOR_ROWS | FOR_SCHEMA };
-enum { FOR_SERVER = FOR_IMPORT | FOR_EXPORT | FOR_RESTORE };
+enum { FOR_CHANGES = BIT(8) };
+enum { FOR_SERVER = FOR_IMPORT | FOR_EXPORT | FOR_RESTORE | FOR_CHANGES };
 
 struct verb_option {
     unsigned          verbs;
@@ -233,6 +234,7 @@ static unsigned kind_of_verb(const char *name)
            : strcmp(name, "schema") == 0  ? FOR_SCHEMA
            : strcmp(name, "restore") == 0 ? FOR_RESTORE
            : strcmp(name, "backup") == 0  ? FOR_BACKUP
+           : strcmp(name, "changes") == 0 ? FOR_CHANGES
            : find_verb(name) != NULL      ? FOR_STORE
                                           : 0;
 }
@@ -282,6 +284,8 @@ static int run_transfer(unsigned verb, struct transfer_options *x, const char **
         x->database = argument;
     if (x->backup.url != NULL && x->database != NULL && connect_is_url(x->database))
         return cli_usage_error(PROGRAM, "with --backup the database is a name, not a URL");
+    if (verb == FOR_CHANGES)
+        return transfer_changes(x);
     if (verb == FOR_SQL || verb == FOR_SCHEMA)
         return transfer_sql(x, verb == FOR_SQL);
     return transfer_export(x, verb == FOR_CSV ? FILE_CSV : FILE_NDJSON);
@@ -371,6 +375,26 @@ static const struct verb_option verb_options[] = {
      {"diff", 0, CLI_FLAG, NULL,
       "schema: compare two databases or files; exit with 5 if they differ", NULL,
       &given.transfer.diff}},
+    {FOR_CHANGES,
+     {"slot", 0, CLI_TEXT, "NAME", "changes: replication slot to read", NULL,
+      &given.transfer.slot}},
+    {FOR_CHANGES,
+     {"create-slot", 0, CLI_FLAG, NULL, "changes: create the slot if it does not exist", NULL,
+      &given.transfer.create_slot}},
+    {FOR_CHANGES,
+     {"publication", 0, CLI_LIST, "NAME", "changes: print only the changes of this publication",
+      NULL, &given.transfer.publications}},
+    {FOR_CHANGES,
+     {"follow", 0, CLI_FLAG, NULL, "changes: wait for more changes, and reconnect after failures",
+      NULL, &given.transfer.follow}},
+    {FOR_CHANGES,
+     {"end-lsn", 0, CLI_TEXT, "LSN", "changes: end at this position instead of the present", NULL,
+      &given.transfer.end_lsn}},
+    {FOR_CHANGES,
+     {"peek", 0, CLI_FLAG, NULL, "changes: do not advance the slot", NULL, &given.transfer.peek}},
+    {FOR_CHANGES,
+     {"transactions", 0, CLI_FLAG, NULL, "changes: also print begin and commit lines", NULL,
+      &given.transfer.transactions}},
     {FOR_CSV | FOR_IMPORT,
      {"escape-formulas", 0, CLI_FLAG, NULL,
       "csv: prefix spreadsheet formulas with '; import: remove that prefix", NULL,
@@ -476,6 +500,7 @@ static bool parse(int argc, char **argv, struct run *run, int *code)
           "       " PROGRAM " backup URL [options]\n"
           "       " PROGRAM " schema --diff A B [options]\n"
           "       " PROGRAM " restore [FILE|-] [options]\n"
+          "       " PROGRAM " changes [DATABASE] --slot NAME [options]\n"
           "       " PROGRAM " log|sst|manifest|range|store PATH [options]",
          "Import, export and restore data, or inspect and verify the files of a store.", options, 3};
     const char **words;

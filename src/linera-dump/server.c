@@ -17,6 +17,7 @@ status server_connect(const struct transfer_options *o, PGconn **out)
                                     .host = o->host,
                                     .port = o->port,
                                     .user = o->user,
+                                    .replication = o->slot != NULL,
                                     .differs_from_psql = &differs_from_psql};
 
     *out = connect_attempt(&target);

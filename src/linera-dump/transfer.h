@@ -1,5 +1,5 @@
 /* linera-dump: the verbs that move data between files and a server over SQL: import, csv, ndjson,
- * sql, schema and restore. */
+ * sql, schema, restore and changes. */
 #ifndef LINERA_DUMP_TRANSFER_H
 #define LINERA_DUMP_TRANSFER_H
 
@@ -29,6 +29,10 @@ struct transfer_options {
     const char *where, *as_of, *output, *jobs, *target;
     bool        roles, diff, with_children;
 
+    const char     *slot, *end_lsn;
+    struct cli_list publications;
+    bool            create_slot, follow, peek, transactions;
+
     struct backup_options backup;
     const char *prelude; /* set by stage_begin(): statements for the first connection, or NULL */
     const char *backup_time; /* likewise: the restore point's time, or NULL */
@@ -39,6 +43,7 @@ int transfer_import(const struct transfer_options *o, const char *path);
 int transfer_export(const struct transfer_options *o, enum file_format format);
 int transfer_sql(const struct transfer_options *o, bool with_rows);
 int transfer_diff(const struct transfer_options *o, const char *from, const char *to);
+int transfer_changes(const struct transfer_options *o);
 int transfer_restore(const struct transfer_options *o, const char *path);
 
 /* ---- server.c ---- */

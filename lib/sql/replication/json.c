@@ -1,5 +1,5 @@
 /* linera_json: one line of JSON for each event, with whole old and new rows.
- * docs/guides/replication.md describes the format. */
+ * docs/guides/changes.md describes the format. */
 #include "base/ascii.h"
 #include "base/format.h"
 #include "sql/catalog/replication/lsn.h"
