@@ -27,6 +27,7 @@ enum names {
     FILES = 1 << 14,
     AS_WRITTEN = 1 << 15, /* keywords do not adopt the case of the typed prefix */
     PUBLICATIONS = 1 << 16,
+    SUBSCRIPTIONS = 1 << 17,
     RELATIONS = TABLES | VIEWS,
 };
 
@@ -342,6 +343,9 @@ static void add_catalogue(struct shell *s, struct matches *m, unsigned names, co
     } lists[] = {
         {POLICIES, "SELECT pg_catalog.quote_ident(polname) FROM pg_catalog.pg_policy"},
         {PUBLICATIONS, "SELECT pg_catalog.quote_ident(pubname) FROM pg_catalog.pg_publication"},
+        {SUBSCRIPTIONS,
+         "SELECT pg_catalog.quote_ident(subname) FROM pg_catalog.pg_subscription JOIN "
+         "pg_catalog.pg_database d ON d.oid = subdbid AND datname = pg_catalog.current_database()"},
         {SCHEMAS, "SELECT pg_catalog.quote_ident(nspname) FROM pg_catalog.pg_namespace"},
         {DATABASES, "SELECT pg_catalog.quote_ident(datname) FROM pg_catalog.pg_database"},
         {ROLES, "SELECT pg_catalog.quote_ident(rolname) FROM pg_catalog.pg_roles"},

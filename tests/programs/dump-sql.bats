@@ -49,8 +49,26 @@ NOTES
 @test "each kind of object that the language can create is one that dumps know" {
     # A new kind needs its statements in lib/dump/schema/catalog.sql, and an example in sql/hard-to-dump.sql.
     [ "$(sed -n 's/^### CREATE //p' "$ROOT/docs/reference/sql.md" | paste -sd,)" = \
-        'AGGREGATE,CAST,COLLATION,DATABASE,DOMAIN,EXTENSION,FUNCTION,INDEX,MATERIALIZED VIEW,OPERATOR,POLICY,PROCEDURE,ROLE,RULE,SCHEMA,SEQUENCE,'\
-'STATISTICS,TABLE,TABLE AS,TEXT SEARCH,TRIGGER,TYPE,VIEW' ]
+        'AGGREGATE,CAST,COLLATION,DATABASE,DOMAIN,EXTENSION,FUNCTION,INDEX,MATERIALIZED VIEW,OPERATOR,POLICY,PROCEDURE,PUBLICATION,ROLE,RULE,SCHEMA,SEQUENCE,'\
+'STATISTICS,SUBSCRIPTION,TABLE,TABLE AS,TEXT SEARCH,TRIGGER,TYPE,VIEW' ]
+}
+
+@test "a subscription is omitted with a warning, and pg_dump restores it" {
+    run_sql -c 'create database feed' -c 'create database copy' -c 'create role plain login'
+    run_sql -d feed -c "create subscription s connection 'host=127.0.0.1 port=$PGPORT password=secret' publication p, \"Q\"
+        with (connect = false, binary, streaming, disable_on_error, synchronous_commit = local)" -c "comment on subscription s is 'kept'"
+    for role in postgres plain; do
+        PGUSER=$role fails 0 'subscription s is omitted' sql feed
+        [[ $output$stderr != *secret* ]]
+    done
+    [ -z "$(linera-dump sql copy 2>&1 >/dev/null)" ]
+    dump feed >feed.sql
+    grep 'CREATE SUBSCRIPTION.*secret' feed.sql
+    run_sql -d copy -f feed.sql
+    dump copy | diff feed.sql -
+    psql -X -At -d copy -c '\dRs+' | grep secret | diff - <(linera-sql -X -At -d copy -c '\dRs+')
+    PGUSER=plain run -0 linera-sql -X -d copy -c '\dRs+'
+    [[ $output == *'<insufficient privilege>'* && $output != *secret* ]]
 }
 
 @test "--table, --where and --as-of choose what is dumped" {

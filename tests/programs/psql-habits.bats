@@ -228,6 +228,8 @@ offered() {
         'grant select on people to a|ann'
         'grant usage on schema sh|shop'
         'create policy p on pets using (k|kind'
+        'alter subscription s set (sto|stop_lsn'
+        'create subscription s conn|connection'
         'set role a|ann'
         'set statement_t|statement_timeout'
         'select 1::bigi|bigint'

@@ -125,12 +125,11 @@ UNION ALL SELECT format('%s is of a kind that this program does not support', wh
             UNION SELECT classid, objid FROM pg_shdepend WHERE dbid IN (SELECT oid FROM this_database)
             UNION SELECT classoid, objoid FROM pg_description
             UNION SELECT 'pg_largeobject'::regclass, oid FROM pg_largeobject_metadata
-            UNION SELECT 'pg_subscription'::regclass, oid FROM pg_subscription
             UNION SELECT 'pg_foreign_data_wrapper'::regclass, oid FROM pg_foreign_data_wrapper
             EXCEPT SELECT classid, objid FROM pg_depend WHERE deptype IN ('e', 'i')) o
         WHERE everything AND objid >= 16384 AND classid::regclass::text NOT IN ('pg_attrdef', 'pg_class', 'pg_collation', 'pg_constraint',
             'pg_default_acl', 'pg_extension', 'pg_namespace', 'pg_policy', 'pg_proc', 'pg_rewrite', 'pg_statistic_ext', 'pg_ts_config', 'pg_ts_dict',
-            'pg_trigger', 'pg_type', 'pg_operator', 'pg_cast', 'pg_publication', 'pg_publication_rel', 'pg_publication_namespace')
+            'pg_trigger', 'pg_type', 'pg_operator', 'pg_cast', 'pg_publication', 'pg_publication_rel', 'pg_publication_namespace', 'pg_subscription')
     UNION ALL SELECT 'function ' || name FROM routines WHERE prokind <> 'a' AND prolang NOT IN (SELECT oid FROM pg_language WHERE lanpltrusted)
     UNION ALL SELECT 'aggregate ' || name FROM routines r JOIN pg_aggregate ON aggfnoid = r.oid WHERE aggkind <> 'n'
     UNION ALL SELECT 'a security label' FROM pg_seclabel) unknown
@@ -142,6 +141,8 @@ SELECT format('index %s is omitted: its build has not finished', indexrelid::reg
 UNION SELECT format('partition %s is pending detach, and is dumped as attached: run ALTER TABLE %s DETACH PARTITION %1$s FINALIZE first',
         inhrelid::regclass, inhparent::regclass)
     FROM pg_inherits JOIN children ON oid = inhrelid WHERE (to_jsonb(pg_inherits) ->> 'inhdetachpending')::boolean
+UNION SELECT format('subscription %I is omitted: it may contain a password; pg_dump can dump it', subname) FROM pg_subscription
+    WHERE subdbid IN (SELECT oid FROM this_database)
 UNION SELECT 'the database has an unfinished restore; its schema linera_restore is omitted' FROM pg_namespace WHERE nspname = 'linera_restore'
 UNION SELECT 'privileges on linera_catalog are omitted: the server does not expose them' FROM pg_shdepend
     WHERE dbid IN (SELECT oid FROM this_database) AND classid = 'pg_class'::regclass AND objid < 16384 AND objid NOT IN (SELECT oid FROM pg_class)
