@@ -50,6 +50,8 @@ static status refresh_reads(struct txn *t, hlc_ts ts)
 
     if (t->view != NULL && t->view->is_fixed)
         return txn_concurrent_update(false);
+    if (t->snapshot_shared && (t->isolation == TXN_SNAPSHOT || t->read_only))
+        return txn_concurrent_update(false);
     if (!t->snapshot_used)
         return STATUS_OK;
     if (change.is_changed && txn_tracks_reads(t))

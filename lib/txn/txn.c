@@ -282,6 +282,12 @@ void txn_read_as(struct txn *t, struct txn *other)
     t->kv.snapshot++;
 }
 
+void txn_share_snapshot(struct txn *t)
+{
+    if (t->isolation != TXN_READ_COMMITTED)
+        t->snapshot_used = t->snapshot_shared = true;
+}
+
 static status too_late(const char *what)
 {
     return status_new(ST_ACTIVE_TRANSACTION, "%s must be called before any query", what);

@@ -156,6 +156,9 @@ status txn_begin(struct txn_system *s, const struct txn_options *options, struct
 
 /* Use the snapshot of `other`, which is still open. `t` must not have read or written yet. */
 void txn_read_as(struct txn *t, struct txn *other);
+/* Others read at the same snapshot. Where it would advance, the transaction fails with
+ * SERIALIZATION instead. READ COMMITTED and SERIALIZABLE READ WRITE are exempt. */
+void txn_share_snapshot(struct txn *t);
 
 /* Settings that PostgreSQL allows to change inside a transaction. Changing the isolation level
  * after a read or write fails with ACTIVE_TRANSACTION (25001). */

@@ -123,6 +123,7 @@ struct txn {
     bool               is_ignored_by_gc; /* historical.h */
     bool               has_read;         /* anything was read, at any timestamp */
     bool               snapshot_used;    /* something was read at read_ts */
+    bool               snapshot_shared;
     bool               wrote_in_step;
     bool               must_confirm; /* the running statement has not confirmed the locks yet */
     uint64_t           id;

@@ -174,6 +174,21 @@ SQL
     await_answer 'select count(*) from pg_replication_slots' 0
 }
 
+@test "an imported snapshot does not advance to a table's new storage" {
+    replicating_node
+    q 'create table t (k int)'
+    for level in 'repeatable read' 'serializable read only'; do
+        LEVEL=$level run command_at <<'SQL'
+begin isolation level repeatable read;
+select pg_export_snapshot() \gset
+\setenv SNAPSHOT :pg_export_snapshot
+\! psql -XqAt -c 'truncate t; insert into t values (1)' -c "begin isolation level $LEVEL; set transaction snapshot '$SNAPSHOT'" -c 'table t'
+table t;
+SQL
+        [ "$(grep -c 'could not serialize' <<<"$output")" = 2 ]
+    done
+}
+
 @test "any node serves a slot, but only one at a time, even if a node freezes" {
     three_nodes
     PGPORT=$(port_of 1)
