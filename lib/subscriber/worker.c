@@ -257,7 +257,8 @@ done:
 static bool is_retried(status st)
 {
     return job_error_is_transient(st) || status_code(st) == ST_DISK_FULL ||
-           status_code(st) == ST_OUT_OF_MEMORY || status_code(st) == ST_INSUFFICIENT_RESOURCES;
+           status_code(st) == ST_IO_ERROR || status_code(st) == ST_OUT_OF_MEMORY ||
+           status_code(st) == ST_INSUFFICIENT_RESOURCES;
 }
 
 static status record_end(struct sql_context *c, struct arena *a, void *worker)
