@@ -173,6 +173,15 @@ static void advance(struct changes *c, uint64_t lsn)
         c->received = (struct mark){MIN(lsn, c->end_lsn), c->written + c->queue.size};
 }
 
+/* The first has the slot's position. A run up to the present goes beyond that and confirms a whole
+ * keepalive, so that the slot of an idle database does not expire. */
+static void take_keepalive(struct changes *c, uint64_t lsn)
+{
+    if (c->options->end_lsn == NULL)
+        c->end_lsn = MAX(c->end_lsn, lsn + (c->received.lsn == 0));
+    advance(c, lsn);
+}
+
 /* libpq ends each message with a zero byte. */
 static status take_message(struct changes *c, slice message)
 {
@@ -180,7 +189,7 @@ static status take_message(struct changes *c, slice message)
     uint64_t lsn, seq;
 
     if (message.data[0] == 'k' && message.size >= KEEPALIVE_SIZE) {
-        advance(c, get_u64be(message.data + 1));
+        take_keepalive(c, get_u64be(message.data + 1));
         return STATUS_OK;
     }
     if (message.data[0] != 'w' || message.size < DATA_HEADER_SIZE ||
@@ -315,6 +324,24 @@ static status prepare(struct changes *c, struct arena *a)
         NULL);
 }
 
+/* As connect_query(), but a silent server fails it. */
+static status run_command(PGconn *conn, const char *sql)
+{
+    PQsendQuery(conn, sql);
+    for (int silence_ms = 0;;) {
+        while (PQisBusy(conn))
+            TRY_RETURN(await_input(conn, &silence_ms));
+
+        PGresult *result = PQgetResult(conn);
+        bool      is_last = result == NULL || PQresultStatus(result) == PGRES_COPY_BOTH;
+        status    st = is_last ? STATUS_OK : connect_result(conn, result);
+
+        PQclear(result);
+        if (is_last || !st_ok(st))
+            return st;
+    }
+}
+
 static status start(struct changes *c)
 {
     const struct transfer_options *o = c->options;
@@ -322,9 +349,9 @@ static status start(struct changes *c)
     SCOPED(buf) struct buf         command = {0}, names = {0};
 
     TRY_RETURN(server_connect(o, &c->conn));
-    TRY_RETURN(connect_query(
-        c->conn, "SET TimeZone = 'UTC'; SET search_path = ''; SET standard_conforming_strings = on",
-        NULL));
+    TRY_RETURN(run_command(
+        c->conn,
+        "SET TimeZone = 'UTC'; SET search_path = ''; SET standard_conforming_strings = on"));
     if (!c->has_started)
         TRY_RETURN(prepare(c, a));
     buf_printf(&command, "START_REPLICATION SLOT %s LOGICAL %X/%X", quote_name(a, o->slot),
@@ -333,7 +360,7 @@ static status start(struct changes *c)
         buf_printf(&names, "%s%s", i > 0 ? "," : "", quote_name(a, o->publications.items[i]));
     if (names.size > 0)
         buf_printf(&command, " (publication_names %s)", quote_text(a, buf_cstr(&names)));
-    TRY_RETURN(connect_query(c->conn, buf_cstr(&command), NULL));
+    TRY_RETURN(run_command(c->conn, buf_cstr(&command)));
     c->has_started = true;
     return STATUS_OK;
 }

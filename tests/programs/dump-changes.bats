@@ -51,6 +51,13 @@ END
     [ -z "$output" ]
 }
 
+@test "a run on an idle database advances the slot" {
+    with_slot
+    began=$(q 'select now()')
+    has_advanced() { changes && [ "$(q "select confirmed > '$began' from linera_catalog.replication_slots")" = t ]; }
+    until_true 10 has_advanced
+}
+
 @test "the settings of the session do not change the values" {
     with_slot
     q "create table u as select timestamptz '2020-01-02 03:04+00' t, 0.1::float8 + 0.2 f, chr(233) s, 1.50 n"
