@@ -64,7 +64,7 @@ private_network() {
 # shop [OPTION...]: a cluster with the tables and roles that the pages speak of. THEN is a time at which all of them are there.
 shop() {
     mkdir places
-    local_cluster "$@" -- --user postgres --chaos --backup-to "$PWD/places"
+    local_cluster "$@" -- --user postgres --chaos --backup-to "$PWD/places" --subscribe-from 127.0.0.1
     export FOUNDER=$LINERA_CLUSTER/n1 PGUSER=postgres PGHOST=127.0.0.1 PGPORT
     PGPORT=$(jq -r '.sql | split(":") | last' "$FOUNDER/addresses.json")
     linera-sql -c 'create database shop'
@@ -187,6 +187,7 @@ shop() {
 
 @test "the runbook's blocks that change a cluster" {
     shop
+    block tuning '/system/30'
     block tuning 'CREATE TABLE event'
     block runbook 'range check 7 12' 's/7 12/1/'
     block runbook 'split_table_kib'
@@ -306,4 +307,17 @@ shop() {
     grep -q 'href="docs/guides/tutorial.html"' manual/index.html
     # A slide that is too full would take a second page.
     [ "$(pdfinfo manual/slides.pdf | sed -n 's/^Pages: *//p')" -eq "$(grep -cE '^##? ' "$ROOT/docs/talk/slides.md")" ]
+}
+
+@test "logical replication" {
+    has_two_copies() { [ "$(linera-sql -c "select count(*) from linera_catalog.subscriptions where state = 'streaming'")" = 2 ]; }
+    shop --nodes 1
+    linera-sql -c 'create table customers (id int primary key, name text); truncate orders'
+    linera-sql -c 'create database a template shop' -c 'create database b template shop'
+    block replication 'CREATE PUBLICATION'
+    LINERA_URL=${LINERA_URL%/*}/a block replication 'host=n1' "s/n1,n2,n3/127.0.0.1 port=$PGPORT/"
+    LINERA_URL=${LINERA_URL%/*}/b block replication 'host=pg' "s/=pg/=127.0.0.1 port=$PGPORT/; s/ sslmode=require//; s/SUBSCRIPTION shop/&2/"
+    until_true 30 has_two_copies
+    block changes '--create-slot  ' "s#postgresql://[^ ]+#$LINERA_URL#; s/--follow --publication orders/--publication shop/"
+    all_ran
 }
