@@ -12,6 +12,13 @@
 
 extern const char schema_catalog_sql[];
 
+/* Makes the catalog of PostgreSQL 17 and later look like that of 15, which has no rows for NOT NULL
+ * constraints. One that is NOT VALID stays, and so is refused. */
+enum { NEWER_CATALOG_VERSION = 170000 };
+static const char newer_catalog[] =
+    "pg_collation AS (SELECT *, colllocale AS colliculocale FROM pg_collation), "
+    "pg_constraint AS (SELECT * FROM pg_constraint WHERE contype <> 'n' OR NOT convalidated), ";
+
 struct need {
     struct node *node;
     bool         by_query; /* a view's stub does not have this dependency */
@@ -320,7 +327,9 @@ static status run_section(struct reading *r, PGconn *conn, slice prelude, slice 
     if (slice_starts_with(slice_from(section, strlen(kind->name)), slice_cstr(" placed")) &&
         !r->has_placement)
         return STATUS_OK;
-    buf_printf(&query, "%.*s\n-- %.*s", SLICE_FMT(prelude), SLICE_FMT(section));
+    buf_printf(&query, "WITH %s%.*s\n-- %.*s",
+               PQserverVersion(conn) >= NEWER_CATALOG_VERSION ? newer_catalog : "",
+               SLICE_FMT(prelude), SLICE_FMT(section));
     PGresult *result = PQexecParams(conn, buf_cstr(&query), 2, NULL, values, NULL, NULL, 0);
     status    st = status_wrap(connect_result(conn, result), "could not read the %s",
                             strcmp(kind->name, "roles") == 0 ? "roles" : "catalog");
@@ -351,7 +360,8 @@ status schema_read(PGconn *conn, struct arena *a, const struct schema_request *r
 {
     struct reading r = {.request = request, .arena = a, .schema = out};
     const char    *at = strstr(schema_catalog_sql, SECTION);
-    slice          prelude = slice_make(schema_catalog_sql, (size_t)(at - schema_catalog_sql));
+    const char    *first = strstr(schema_catalog_sql, "\nWITH ") + strlen("\nWITH ");
+    slice          prelude = slice_make(first, (size_t)(at - first));
 
     *out = (struct schema){0};
     TRY_RETURN(look_for_placement(&r, conn));
