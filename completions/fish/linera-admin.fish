@@ -7,7 +7,7 @@ function __linera_admin_words
     for word in (commandline -opc)[2..]
         if test -n "$option"
             set option ''
-        else if contains -- $word --after --as-of --at --backup --backup-credentials --by --certs --class --connection-limit --database --dbname --duration --every --format --from --full-every --host --http --interval --into --keep-daily --keep-hourly --keep-last --keep-monthly --keep-weekly --keep-within --keep-yearly --key --limit --lines --margin --node --note --of --out --outcome --password-file --peer --port --public-key --schema --slower-than --sort --state --statement --table --timeout --to --tolerance --url --user --uses --valid --valid-until --window -F -U -n -t
+        else if contains -- $word --advertise-source --advertise-target --after --as-of --at --backup --backup-credentials --by --certs --class --connection-limit --database --dbname --duration --every --format --from --full-every --host --http --interval --into --keep-daily --keep-hourly --keep-last --keep-monthly --keep-weekly --keep-within --keep-yearly --key --limit --lines --margin --max-pause --node --note --of --only --out --outcome --password-file --peer --port --public-key --schema --slower-than --sort --source --state --statement --switch --table --target --timeout --to --tolerance --url --user --uses --valid --valid-until --window -F -U -n -t
             set option $word
         else if not string match -q -- '-*' $word
             set place $place(string replace -a -- / . $word)/
@@ -15,7 +15,7 @@ function __linera_admin_words
     end
     test -z "$option"; and string match -q -- '-*' "$current"; and set option -
     switch "$place$option"
-        case ''; set found 'init status doctor recover top events version operations settings node clock statement range catalog zone job backup restore user role cert join-token token key audit upgrade session locks check debug console trace'
+        case ''; set found 'init status doctor recover top events version operations settings node clock statement range catalog zone job backup restore user role cert join-token token key audit upgrade migrate session locks check debug console trace'
         case 'settings/'; set found 'get set reset'
         case 'node/'; set found 'list show latency drain undrain decommission recommission'
         case 'statement/'; set found 'list allow top show history'
@@ -33,6 +33,7 @@ function __linera_admin_words
         case 'key/'; set found 'list rotate'
         case 'audit/'; set found 'tail verify'
         case 'upgrade/'; set found 'status canary finalize'
+        case 'migrate/'; set found 'check start status verify cutover rollback promote finish'
         case 'session/'; set found 'list cancel kill'
         case 'check/'; set found 'disk'
         case 'debug/'; set found 'zip'
@@ -155,6 +156,16 @@ function __linera_admin_words
         case 'upgrade/canary/*--peer'; set found ':node list'
         case 'upgrade/canary/*-'; set found '--duration --peer --tolerance --margin --drain'
         case 'upgrade/canary/'; set found ':node list'
+        case 'migrate/check/*-'; set found '--source --target --advertise-source --advertise-target'
+        case 'migrate/start/*-'; set found '--source --target --advertise-source --advertise-target'
+        case 'migrate/status/*-'; set found '--source --target'
+        case 'migrate/verify/*-'; set found '--source --target'
+        case 'migrate/cutover/*-'; set found '--source --target --advertise-source --advertise-target --max-pause --switch'
+        case 'migrate/rollback/*-'; set found '--source --target --advertise-source --advertise-target --max-pause --switch'
+        case 'migrate/promote/*-'; set found '--source --target --yes'
+        case 'migrate/promote/'; set found 'source target'
+        case 'migrate/finish/*--only'; set found 'source target'
+        case 'migrate/finish/*-'; set found '--source --target --only --yes'
         case 'session/list/*--state'; set found 'active idle open waiting'
         case 'session/list/*-'; set found '--state --of --watch --interval'
         case 'session/cancel/'; set found ':session list'

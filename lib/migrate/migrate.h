@@ -1,0 +1,60 @@
+/* lib/migrate/migrate.h: moves a live database by logical replication. The *source* and the *target*
+ * keep their names throughout. The one that accepts writes is the *primary*, the other the *replica*.
+ * Each verb connects by itself, adds its results to `report`, and may be repeated after any failure. */
+#ifndef LINERA_MIGRATE_MIGRATE_H
+#define LINERA_MIGRATE_MIGRATE_H
+
+#include <cjson/cJSON.h>
+#include <libpq-fe.h>
+
+#include "base/arena.h"
+
+struct migration_side {
+    struct migration *migration;
+    const char       *name; /* "source" or "target" */
+    const char       *url;  /* NULL, for finish and promote: leave this side alone */
+    const char *overrides;  /* keyword=value pairs for the other server's connection; may be NULL */
+
+    /* Private. */
+    PGconn     *conn;
+    PGresult   *result; /* of the last query */
+    const char *id;     /* of the migration; NULL: the database is in none */
+    const char *slot;
+    long        epoch;
+    bool        is_linera, is_finishing, is_fenced;
+};
+
+/* Zero the private members. Everything else is borrowed. */
+struct migration {
+    struct migration_side source, target;
+    struct arena         *arena;
+    cJSON                *report;
+    uint64_t              deadline_us; /* by now_us(); UINT64_MAX: none */
+    uint64_t              pause_max_us;
+    const char           *switch_command; /* runs when the primary has changed; may be NULL */
+    uint64_t (*now_us)(void);
+    bool (*is_interrupted)(void);
+    bool has_errors; /* output: a finding is an error */
+
+    /* Private. */
+    struct migration_side *primary, *replica;
+    struct migration_side  extra;      /* a temporary third connection */
+    bool                   is_undoing; /* interrupts are ignored */
+};
+
+/* Both report "findings". `start` fails if one is an error; otherwise it waits for the copy. */
+status migration_check(struct migration *m) MUST_CHECK;
+status migration_start(struct migration *m) MUST_CHECK;
+/* Reports "migration", as do start, cutover and rollback. */
+status migration_status(struct migration *m) MUST_CHECK;
+/* Reports "differences". */
+status migration_verify(struct migration *m) MUST_CHECK;
+/* Make the target, or the source, the primary. */
+status migration_cutover(struct migration *m) MUST_CHECK;
+status migration_rollback(struct migration *m) MUST_CHECK;
+/* Open the only side with a URL for writes, and finish there. */
+status migration_promote(struct migration *m) MUST_CHECK;
+status migration_finish(struct migration *m) MUST_CHECK;
+void   migration_close(struct migration *m);
+
+#endif

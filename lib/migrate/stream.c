@@ -1,0 +1,177 @@
+/* The stream from the primary to the replica, in either direction. */
+#include "migrate/migrate_internal.h"
+
+enum { AWAIT_MS = 20, COPY_POLL_MS = 200, PROGRESS_US = 2 * 1000 * 1000, LSN_PER_US = 4 };
+
+status migration_open(struct migration *m, bool locks)
+{
+    struct migration_side *source = &m->source, *target = &m->target;
+
+    TRY_RETURN(side_load(source, locks));
+    TRY_RETURN(side_load(target, locks));
+    if (source->is_finishing || target->is_finishing)
+        return status_hint(status_new(ST_WRONG_STATE, "the migration is partly removed"),
+                           "run \"migrate finish\"");
+    if (source->id == NULL || target->id == NULL || strcmp(source->id, target->id) != 0)
+        return status_new(ST_WRONG_STATE, "no migration exists between these databases");
+    m->primary = source->epoch > target->epoch ? source : target;
+    m->replica = source->epoch > target->epoch ? target : source;
+    return STATUS_OK;
+}
+
+status migration_resume(struct migration_side *replica)
+{
+    return replica->is_linera ? RUN(replica, "enable_until", "none") : RUN(replica, "enable");
+}
+
+status migration_settle(struct migration *m)
+{
+    if (m->primary->is_fenced)
+        TRY_RETURN(RUN(m->primary, "lift_fence"));
+    m->primary->is_fenced = false;
+    TRY_RETURN(GENERATE(m->primary, "unsubscribe"));
+    TRY_RETURN(migration_resume(m->replica));
+    return RUN(m->replica, "drop_slot", m->replica->slot);
+}
+
+/* ---- waiting ---- */
+
+static status read_stream(struct migration_side *replica)
+{
+    return RUN(replica, replica->is_linera ? "stream" : "postgresql_stream");
+}
+
+/* Leaves the result of read_stream(). */
+static status check_stream(struct migration_side *replica)
+{
+    TRY_RETURN(read_stream(replica));
+    if (strcmp(side_cell(replica, 0), "paused") != 0)
+        return STATUS_OK;
+    return status_hint(status_new(ST_WRONG_STATE, "the stream to the %s has paused: %s",
+                                  replica->name, side_cell(replica, 1)),
+                       "remove the cause, and run \"migrate start\" again");
+}
+
+status migration_await(struct migration *m, const char *const *step)
+{
+    for (;;) {
+        TRY_RETURN(side_run(m->replica, step));
+        if (side_is_true(m->replica, 0))
+            return STATUS_OK;
+        TRY_RETURN(check_stream(m->replica));
+        TRY_RETURN(migration_sleep(m, AWAIT_MS));
+    }
+}
+
+status migration_drain(struct migration *m)
+{
+    TRY_RETURN(RUN(m->primary, "mark"));
+    return status_wrap(migration_await(m, STEP("has_mark", side_cell(m->primary, 0))),
+                       "the %s did not catch up", m->replica->name);
+}
+
+status migration_await_copy(struct migration *m)
+{
+    struct migration_side *s = m->replica;
+
+    for (uint64_t shown_us = m->now_us();;) {
+        TRY_RETURN(RUN(s, "tables_left"));
+        long left = strtol(side_cell(s, 0), NULL, 10), all = strtol(side_cell(s, 1), NULL, 10);
+
+        if (left == 0)
+            return migration_drain(m);
+        TRY_RETURN(check_stream(s));
+        if (m->now_us() > shown_us + PROGRESS_US) {
+            fprintf(stderr, "%s: %ld of %ld tables, %.0f rows%s%s\n", side_cell(s, 0), all - left,
+                    all, strtod(side_cell(s, 2), NULL), side_cell(s, 1)[0] != '\0' ? ": " : "",
+                    side_cell(s, 1));
+            shown_us = m->now_us();
+        }
+        TRY_RETURN(migration_sleep(m, COPY_POLL_MS));
+    }
+}
+
+/* ---- tables ---- */
+
+status migration_publish(struct migration_side *s)
+{
+    TRY_RETURN(RUN(s, "unpublishable"));
+    if (PQntuples(s->result) > 0)
+        return status_new(ST_WRONG_STATE, "cannot publish %s at the %s: %s", side_cell(s, 0),
+                          s->name, side_cell(s, 1));
+    return GENERATE(s, "publish");
+}
+
+status migration_compare_schemas(struct migration *m)
+{
+    TRY_RETURN(RUN(&m->source, "shape"));
+    TRY_RETURN(RUN(&m->target, "shape"));
+    const PGresult *a = m->source.result, *b = m->target.result;
+
+    for (int i = 0; i < MAX(PQntuples(a), PQntuples(b)); i++) {
+        int                          order = i == PQntuples(a)   ? 1
+                                             : i == PQntuples(b) ? -1
+                                                                 : strcmp(PQgetvalue(a, i, 0), PQgetvalue(b, i, 0));
+        const struct migration_side *s = order < 0 ? &m->source : &m->target;
+
+        if (order != 0)
+            return status_hint(status_new(ST_WRONG_STATE, "only the %s has %s", s->name,
+                                          PQgetvalue(s->result, i, 0)),
+                               "make the schemas equal, and run \"migrate start\" again");
+    }
+    return STATUS_OK;
+}
+
+static status need_no_table(struct migration_side *s, const char *step)
+{
+    TRY_RETURN(RUN(s, step));
+    if (PQntuples(s->result) == 0)
+        return STATUS_OK;
+    return status_hint(status_new(ST_WRONG_STATE, "table %s has not been copied", side_cell(s, 0)),
+                       "run \"migrate start\" again");
+}
+
+status migration_check_complete(struct migration *m)
+{
+    TRY_RETURN(migration_compare_schemas(m));
+    TRY_RETURN(need_no_table(m->primary, "unpublished"));
+    return need_no_table(m->replica, "uncopied");
+}
+
+/* ---- status ---- */
+
+static void add_number(cJSON *o, const char *name, const char *text, long long divisor)
+{
+    long long n = strtoll(text, NULL, 10) / divisor;
+
+    cJSON_AddItemToObject(o, name,
+                          *text != '\0' ? cJSON_CreateNumber((double)n) : cJSON_CreateNull());
+}
+
+status migration_describe(struct migration *m)
+{
+    struct migration_side *p = m->primary, *r = m->replica;
+    cJSON                 *o = cJSON_AddObjectToObject(m->report, "migration");
+
+    cJSON_AddStringToObject(o, "primary", p->name);
+    cJSON_AddBoolToObject(o, "accepts_writes", !p->is_fenced);
+    TRY_RETURN(read_stream(r));
+    cJSON_AddStringToObject(o, "stream", PQntuples(r->result) > 0 ? side_cell(r, 0) : "missing");
+    cJSON_AddItemToObject(o, "error",
+                          *side_cell(r, 1) != '\0' ? cJSON_CreateString(side_cell(r, 1))
+                                                   : cJSON_CreateNull());
+    add_number(o, "rows", side_cell(r, 2), 1);
+    TRY_RETURN(RUN(r, "tables_left"));
+    add_number(o, "tables_left", side_cell(r, 0), 1);
+    add_number(o, "tables", side_cell(r, 1), 1);
+    TRY_RETURN(RUN(p, "lag", p->slot));
+    add_number(o, "lag_bytes", p->is_linera ? "" : side_cell(p, 0), 1);
+    add_number(o, "lag_us", p->is_linera ? side_cell(p, 0) : "", LSN_PER_US);
+    return STATUS_OK;
+}
+
+status migration_status(struct migration *m)
+{
+    TRY_RETURN(migration_open(m, false));
+    return migration_describe(m);
+}

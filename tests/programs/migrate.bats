@@ -1,0 +1,173 @@
+#!/usr/bin/env bats
+# linera-admin migrate. PGBIN selects another version of PostgreSQL.
+bats_require_minimum_version 1.5.0
+load common
+load replication
+
+setup() {
+    replicating_node
+    TARGET="$LINERA dbname=shop"
+}
+
+migrate() { linera-admin migrate "$@" --source "$SOURCE" --target "$TARGET"; }
+reports() { [ "$(migrate status -F json | jq -r ".migration.$1")" = "$2" ]; }
+is_fenced() { refuses 'fenced by a migration' at "$1" 'begin read write; insert into t default values; commit'; }
+
+# shop SERVER [DATABASE_OPTIONS]
+shop() {
+    at "$1" "create database old ${2:-}" "create role app login password 'secret'"
+    SOURCE="$1 dbname=old password=secret"
+    at "$SOURCE" "create table t (k serial primary key, v text); insert into t (v) values ('a'), ('b'); grant all on t to app;
+        create table \"o'dd\" (a int, twice int generated always as (2 * a) stored, k int generated always as identity primary key);
+        create table log (a int) partition by list (a); create table log1 partition of log default; alter table log1 replica identity full;
+        alter table log owner to app; insert into log values (1), (1);
+        create materialized view z as select count(*) from t; create materialized view a as table z"
+}
+postgres_shop() { replicating_postgres && shop "$POSTGRES" "$@"; }
+
+# open_transaction CONNECTION SQL: it stays open until end_transaction SQL.
+open_transaction() {
+    mkfifo "$BATS_TEST_TMPDIR/in"
+    psql -X -At -v ON_ERROR_STOP=1 -d "$1" <"$BATS_TEST_TMPDIR/in" >"$BATS_TEST_TMPDIR/out" 2>&1 3>&- &
+    SESSION=$!
+    exec 8>"$BATS_TEST_TMPDIR/in"
+    echo "begin isolation level repeatable read; $2; select 'open';" >&8
+    until_true 30 grep -q open "$BATS_TEST_TMPDIR/out"
+}
+end_transaction() {
+    printf '%s;\n\\q\n' "$1" >&8
+    wait "$SESSION"
+}
+
+there_and_back() {
+    migrate check
+    migrate start
+    is_fenced "$TARGET"
+    answers "$TARGET" "select has_table_privilege('app', 't', 'insert'), relowner::regrole from pg_class where relname = 'log'" 't|app'
+    at "$SOURCE" 'insert into t default values'
+    migrate verify
+    migrate cutover --switch "touch $BATS_TEST_TMPDIR/switched"
+    [ -e "$BATS_TEST_TMPDIR/switched" ]
+    reports primary target
+    is_fenced "$SOURCE"
+    refuses fenced at "$SOURCE" 'truncate log1'
+    answers "$TARGET" 'table a' 3
+    answers "$TARGET" 'insert into t default values returning k' 4
+    migrate cutover
+    migrate verify
+    migrate rollback
+    is_fenced "$TARGET"
+    answers "$SOURCE" 'insert into t default values returning k' 5
+    converges "$SOURCE" "$TARGET"
+    run -2 migrate finish </dev/null
+    migrate finish --yes
+    migrate finish --yes
+    for side in "$SOURCE" "$TARGET"; do
+        answers "$side" "select slot_name from pg_replication_slots union select pubname from pg_publication union select tgname from pg_trigger
+            union select subname from pg_subscription union select nspname from pg_namespace where nspname ~ 'migrate'" ''
+    done
+}
+
+@test "a database moves from PostgreSQL and back, with its collation and isolation level" {
+    postgres_shop "template template0 locale_provider icu icu_locale 'sv-SE'"
+    there_and_back
+    answers "$TARGET" "select current_setting('transaction_isolation'), 'a' < 'B', 'z' < 'ä'" 'read committed|t|t'
+}
+
+@test "a database moves from LineraDB and back" {
+    shop "$LINERA"
+    there_and_back
+}
+
+@test "check reports obstacles, shows no password, and leaves nothing behind" {
+    postgres_shop
+    at "$SOURCE" 'create table keyless (a int); create extension pageinspect'
+    run -5 migrate check --advertise-source host=127.0.0.2
+    echo "$output"
+    [[ $output == *'keyless'*'no replica identity'*subscribe-from*pageinspect* && $output != *secret* ]]
+    refuses 'no replica identity' migrate start
+    answers "$SOURCE" "select to_regnamespace('linera_migrate')" ''
+    answers "$LINERA" "select datname from pg_database where datname ~ 'shop|migrate' union select rolname from pg_roles where rolname = 'app'" ''
+    SOURCE="$SOURCE user=app" run -4 migrate check
+    SOURCE="$SOURCE secret" run -2 migrate check
+    [[ $output != *secret* ]]
+}
+
+@test "verify names the rows that differ, in both directions" {
+    postgres_shop
+    migrate start
+    at "$TARGET" "set session_replication_role = replica; update t set v = null where k = 1; delete from t where k = 2; insert into log values (1)"
+    for verb in status cutover; do
+        migrate "$verb"
+        run -5 --separate-stderr migrate verify
+        [ "$output" = $'public.log1\t(1)\tonly-target\npublic.t\t(1)\tvalues\npublic.t\t(2)\tonly-source' ]
+    done
+}
+
+@test "cutover refuses new tables and columns until start has added them" {
+    postgres_shop
+    migrate start
+    change='create table u (k int primary key); alter table t add w int'
+    at "$SOURCE" "$change" 'insert into u values (1); update t set w = 1'
+    refuses 'only the source has column public.t.w' migrate cutover
+    at "$TARGET" "$change"
+    refuses 'public.u has not been copied' migrate cutover
+    migrate start
+    migrate cutover
+    converges "$SOURCE" "$TARGET"
+}
+
+open_writer() {
+    migrate start
+    run -6 migrate cutover --max-pause 1us # installs the triggers
+    open_transaction "$SOURCE" "insert into t (v) values ('late')"
+    run -6 migrate cutover --max-pause 500ms
+    at "$SOURCE" 'insert into t default values'
+    linera-admin migrate cutover --max-pause 5min --source "$SOURCE" --target "$TARGET" 3>&- &
+    until_true 30 reports accepts_writes false
+    kill -KILL $!
+    end_transaction commit
+    migrate cutover
+    answers "$TARGET" "select count(*) from t where v = 'late'" 1
+}
+
+@test "a cutover that waits for a writer of PostgreSQL times out, or resumes after a kill" {
+    postgres_shop
+    open_writer
+}
+
+@test "a cutover that waits for a writer of LineraDB times out, or resumes after a kill" {
+    shop "$LINERA"
+    open_writer
+}
+
+old_snapshot() {
+    migrate start
+    run -6 migrate cutover --max-pause 1us
+    open_transaction "$SOURCE" 'insert into t default values; commit and chain; table t'
+    migrate cutover
+    end_transaction 'insert into t default values; commit' || true
+    grep fenced "$BATS_TEST_TMPDIR/out"
+}
+
+@test "the fence stops an older transaction of PostgreSQL" {
+    postgres_shop
+    old_snapshot
+}
+
+@test "the fence stops an older transaction of LineraDB" {
+    shop "$LINERA"
+    old_snapshot
+}
+
+@test "promote opens the standby without its source, and advances the sequences" {
+    postgres_shop
+    migrate start
+    at "$SOURCE" 'insert into t default values' "insert into \"o'dd\" values (1)"
+    converges "$SOURCE" "$TARGET"
+    stop_postgres
+    run -3 migrate cutover
+    migrate promote target --yes
+    answers "$TARGET" 'insert into t default values returning k' 4
+    answers "$TARGET" "insert into \"o'dd\" values (1) returning k" 2
+}
