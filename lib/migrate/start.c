@@ -68,17 +68,6 @@ static status dump_schema(struct migration *m, struct buf *out)
     return side_query(&m->source, "ROLLBACK");
 }
 
-static bool is_about_subscription(const char *sql)
-{
-    static const char *const starts[] = {"CREATE SUBSCRIPTION ", "ALTER SUBSCRIPTION ",
-                                         "COMMENT ON SUBSCRIPTION "};
-
-    for (size_t i = 0; i < ARRAY_LEN(starts); i++)
-        if (strncmp(sql, starts[i], strlen(starts[i])) == 0)
-            return true;
-    return false;
-}
-
 /* GRANT ALL includes MAINTAIN in PostgreSQL 17 and later. LineraDB lacks that privilege. */
 static const char *without_maintain(struct arena *a, const char *sql)
 {
@@ -100,8 +89,6 @@ static status attempt(struct migration_side *s, const struct statement *statemen
         TRY_RETURN(side_query(s, sql));
         sql = side_copy_cell(s, 0);
     }
-    if (is_about_subscription(sql))
-        return STATUS_OK;
     /* The title ends before the first literal, which may be a password. */
     slice title = ascii_trim(slice_make(sql, strcspn(sql, "'(\n")));
 

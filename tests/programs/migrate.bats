@@ -171,3 +171,16 @@ old_snapshot() {
     answers "$TARGET" 'insert into t default values returning k' 4
     answers "$TARGET" "insert into \"o'dd\" values (1) returning k" 2
 }
+
+@test "URLs come from the environment and passwords from a file" {
+    postgres_shop
+    at "$SOURCE" "alter role postgres password 'it''s secret'"
+    echo 'host all all 127.0.0.1/32 scram-sha-256' >"$PG_DIR/data/pg_hba.conf"
+    at "$SOURCE" 'select pg_reload_conf()'
+    export PGPASSFILE=$BATS_TEST_TMPDIR/pgpass LINERA_MIGRATE_SOURCE="$POSTGRES dbname=old" LINERA_MIGRATE_TARGET=$TARGET
+    (umask 077 && echo "*:$PG_PORT:*:postgres:it's secret" >"$PGPASSFILE")
+    for verb in check start verify cutover status; do
+        run -0 linera-admin migrate "$verb" -F json
+        [[ $output != *secret* ]]
+    done
+}
