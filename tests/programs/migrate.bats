@@ -20,8 +20,8 @@ shop() {
     at "$SOURCE" "create table t (k serial primary key, v text); insert into t (v) values ('a'), ('b'); grant all on t to app;
         create table \"o'dd\" (a int, twice int generated always as (2 * a) stored, k int generated always as identity primary key);
         create table log (a int) partition by list (a); create table log1 partition of log default; alter table log1 replica identity full;
-        alter table log owner to app; insert into log values (1), (1);
-        create materialized view z as select count(*) from t; create materialized view a as table z"
+        alter table log owner to app; insert into log values (1), (1); create type span as range (subtype = float8);
+        create materialized view z as select count(*) from t; create materialized view a as table z; create extension pg_trgm"
 }
 postgres_shop() { replicating_postgres && shop "$POSTGRES" "$@"; }
 

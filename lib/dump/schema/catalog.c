@@ -12,6 +12,14 @@
 
 extern const char schema_catalog_sql[];
 
+/* PostgreSQL lists the constructors of a range type as functions, which CREATE TYPE creates. It also
+ * lists the parts of an extension's operator families, without marking them as its members. */
+static const char postgresql_catalog[] =
+    "pg_proc AS (SELECT * FROM pg_proc WHERE oid NOT IN "
+    "(SELECT objid FROM pg_depend WHERE classid = 'pg_proc'::regclass AND deptype = 'i')), "
+    "pg_depend AS NOT MATERIALIZED (SELECT * FROM pg_depend "
+    "WHERE classid NOT IN ('pg_amop'::regclass, 'pg_amproc'::regclass)), ";
+
 /* Makes the catalog of PostgreSQL 17 and later look like that of 15, which has no rows for NOT NULL
  * constraints. One that is NOT VALID stays, and so is refused. */
 enum { NEWER_CATALOG_VERSION = 170000 };
@@ -327,7 +335,7 @@ static status run_section(struct reading *r, PGconn *conn, slice prelude, slice 
     if (slice_starts_with(slice_from(section, strlen(kind->name)), slice_cstr(" placed")) &&
         !r->has_placement)
         return STATUS_OK;
-    buf_printf(&query, "WITH %s%.*s\n-- %.*s",
+    buf_printf(&query, "WITH %s%s%.*s\n-- %.*s", r->has_placement ? "" : postgresql_catalog,
                PQserverVersion(conn) >= NEWER_CATALOG_VERSION ? newer_catalog : "",
                SLICE_FMT(prelude), SLICE_FMT(section));
     PGresult *result = PQexecParams(conn, buf_cstr(&query), 2, NULL, values, NULL, NULL, 0);
