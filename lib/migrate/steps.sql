@@ -14,6 +14,7 @@ SET search_path = ''; SET client_encoding = 'UTF8'; SET client_min_messages = er
 SET DateStyle = 'ISO, YMD'; SET IntervalStyle = postgres; SET TimeZone = 'UTC'; SET extra_float_digits = 3; SET bytea_output = hex;
 SET lc_monetary = 'C'; SET quote_all_identifiers = off; SET statement_timeout = 0; SET lock_timeout = 0; SET synchronous_commit = on;
 SET idle_in_transaction_session_timeout = 0; SET default_transaction_isolation = 'read committed'; SET default_transaction_read_only = off;
+SET tcp_keepalives_idle = 15; SET tcp_keepalives_interval = 5; SET tcp_keepalives_count = 5;
 SELECT to_regclass('linera_catalog.placement') IS NOT NULL, current_setting('is_superuser')::boolean
 
 --@ postgresql_session: autovacuum releases a table only after deadlock_timeout

@@ -13,11 +13,12 @@ enum {
 };
 
 /* The first three make text values exact. With row_security off, a policy causes an error instead
- * of an incomplete copy. */
+ * of an incomplete copy. If this machine fails, the keepalives release its snapshots and slots. */
 #define SETTINGS                                                                                   \
     " -c datestyle=ISO -c intervalstyle=postgres -c extra_float_digits=3 -c search_path="          \
     " -c standard_conforming_strings=on -c row_security=off -c statement_timeout=0"                \
-    " -c lock_timeout=0 -c idle_in_transaction_session_timeout=0"
+    " -c lock_timeout=0 -c idle_in_transaction_session_timeout=0"                                  \
+    " -c tcp_keepalives_idle=15 -c tcp_keepalives_interval=5 -c tcp_keepalives_count=5"
 
 /* ---- connecting ---- */
 

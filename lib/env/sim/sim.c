@@ -351,6 +351,7 @@ static const struct env_ops sim_ops = {
     .accept = sim_accept,
     .listener_close = sim_listener_close,
     .connect = sim_connect,
+    .keep_alive = sim_keep_alive,
     .connect_result = sim_connect_result,
     .read = sim_read,
     .write = sim_write,

@@ -124,6 +124,7 @@ int       sim_accept(struct listener *l, struct conn **out);
 void      sim_listener_close(struct listener *l);
 int       sim_connect(struct env *env, const char *host, uint16_t port, struct conn **out);
 int       sim_connect_result(struct conn *c);
+void      sim_keep_alive(struct conn *c, const struct conn_keep_alive *k);
 ptrdiff_t sim_read(struct conn *c, void *buf, size_t size);
 ptrdiff_t sim_write(struct conn *c, const slice *parts, size_t count);
 bool      sim_ready(struct conn *c, bool writing);

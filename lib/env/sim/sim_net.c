@@ -55,7 +55,8 @@ struct sim_conn {
     uint64_t         in_flight;    /* bytes sent that the other program has not read */
     uint64_t         read_unacked; /* bytes read here but not yet acknowledged */
     uint64_t         last_delivery_us, retry_us, connect_start_us;
-    struct list      backlog_link; /* in a listener, until accepted */
+    uint64_t         keep_alive_us; /* until the probes find that the peer is gone; 0: never */
+    struct list      backlog_link;  /* in a listener, until accepted */
 };
 
 struct stream {
@@ -667,6 +668,20 @@ static void cut_off(struct sim_conn *c)
     }
 }
 
+static void probe_peer(struct sim_conn *c)
+{
+    if (c->keep_alive_us != 0 && other_end(c)->state == END_GONE)
+        end_at(c, c->stream->sim->now_us + c->keep_alive_us, reset_arrives);
+}
+
+/* The default idle time outlasts every simulation. */
+void sim_keep_alive(struct conn *c, const struct conn_keep_alive *k)
+{
+    if (k->idle_s != 0 && k->idle_s < CONN_KEEP_IDLE_S)
+        sim_conn(c)->keep_alive_us = (k->idle_s + (uint64_t)k->interval_s * k->count) * 1000000;
+    probe_peer(sim_conn(c));
+}
+
 static void end_down(struct sim_conn *c, enum sim_crash how)
 {
     if (how == SIM_POWER_LOSS)
@@ -680,6 +695,7 @@ static void end_down(struct sim_conn *c, enum sim_crash how)
         end_finish(c);
     c->state = END_GONE;
     c->base.env = NULL;
+    probe_peer(other_end(c));
     stream_unref(c->stream);
 }
 
