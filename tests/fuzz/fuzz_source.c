@@ -36,7 +36,7 @@ static void client_main(struct env *env, void *dialogue)
 {
     SCOPED(arena) struct arena *a = arena_new(env_heap(env), NULL);
     struct allowed_sources      allowed = {(const char *[]){"n"}, 1};
-    struct source_options o = {&allowed, "host=n password=p sslmode=disable", "s", "u", false};
+    struct source_options o = {&allowed, "host=n password=p sslmode=disable", "s", "u", false, 0};
     struct dialogue      *x = dialogue;
     struct source        *s = NULL;
     struct fiber         *server;
