@@ -13,6 +13,14 @@ status migration_copy_sequences(struct migration *m)
     return STATUS_OK;
 }
 
+static status print_warnings(struct migration_side *s, const char *const *step)
+{
+    TRY_RETURN(side_run(s, step));
+    for (int i = 0; i < PQntuples(s->result); i++)
+        fprintf(stderr, "warning: %s\n", PQgetvalue(s->result, i, 0));
+    return STATUS_OK;
+}
+
 /* Everything that is possible while the application writes. Creating the reverse subscription, still
  * disabled, shows that it can connect. */
 static status prepare(struct migration *m)
@@ -21,6 +29,8 @@ static status prepare(struct migration *m)
 
     TRY_RETURN(migration_settle(m));
     TRY_RETURN(migration_check_complete(m));
+    TRY_RETURN(RUN(p, "role_states"));
+    TRY_RETURN(print_warnings(r, STEP("role_warnings", side_cell(p, 0))));
     TRY_RETURN(migration_publish(r));
     TRY_RETURN(RUN(p, "subscribe", side_conninfo(r, r->overrides), r->slot, "false"));
     TRY_RETURN(GENERATE(p, "add_triggers"));
@@ -85,6 +95,7 @@ static status change_primary(struct migration *m, uint64_t *pause_us)
 
 static status reverse_stream(struct migration *m)
 {
+    fprintf(stderr, "reversing the stream\n");
     TRY_RETURN(migration_open(m, true));
     TRY_RETURN(migration_settle(m));
     TRY_RETURN(GENERATE(m->primary, "drop_triggers"));
@@ -167,6 +178,8 @@ status migration_promote(struct migration *m)
         if (!side_is_true(s, 0))
             return status_new(ST_WRONG_STATE, "cannot promote the %s: its copy is incomplete",
                               s->name);
+        TRY_RETURN(migration_read_stream(s));
+        TRY_RETURN(print_warnings(s, STEP("promote_warnings", side_cell(s, 0))));
         TRY_RETURN(RUN(s, "disable"));
         TRY_RETURN(GENERATE(s, "advance_sequences"));
         TRY_RETURN(GENERATE(s, "refresh_views"));

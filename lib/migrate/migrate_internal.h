@@ -54,6 +54,8 @@ status migration_open(struct migration *m, bool locks) MUST_CHECK;
  * only the stream to the replica exists and runs. */
 status migration_settle(struct migration *m) MUST_CHECK;
 status migration_resume(struct migration_side *replica) MUST_CHECK;
+/* The result has the state, the error and the number of rows. */
+status migration_read_stream(struct migration_side *replica) MUST_CHECK;
 /* Repeat a step at the replica until it returns true. Fails if the stream has paused. */
 status migration_await(struct migration *m, const char *const *step) MUST_CHECK;
 /* Wait until the replica has all that the primary has committed so far. */

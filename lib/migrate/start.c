@@ -217,6 +217,23 @@ static status install_source(struct migration *m)
     return RUN(&m->source, "install", m->target.id, m->source.name, "1");
 }
 
+static status need_empty_tables(struct migration_side *replica)
+{
+    TRY_RETURN(RUN(replica, "find_rows"));
+    const PGresult *queries = side_keep_result(replica);
+
+    for (int i = 0; i < PQntuples(queries); i++) {
+        TRY_RETURN(side_query(replica, PQgetvalue(queries, i, 0)));
+        if (PQntuples(replica->result) > 0)
+            return status_hint(status_new(ST_WRONG_STATE,
+                                          "table %s must be copied, but has rows at the %s",
+                                          side_cell(replica, 0), replica->name),
+                               "delete them there after SET session_replication_role = replica, "
+                               "and run this command again");
+    }
+    return STATUS_OK;
+}
+
 static status subscribe(struct migration *m)
 {
     struct migration_side *p = m->primary, *r = m->replica;
@@ -230,8 +247,10 @@ static status subscribe(struct migration *m)
     }
     TRY_RETURN(RUN(r, "set_connection", side_conninfo(p, p->overrides)));
     TRY_RETURN(migration_settle(m));
+    TRY_RETURN(need_empty_tables(r));
     /* The first refresh forgets tables that the primary has recreated, so they are copied again. */
     TRY_RETURN(RUN(r, "refresh"));
+    TRY_RETURN(need_empty_tables(r));
     TRY_RETURN(migration_publish(p));
     return RUN(r, "refresh");
 }

@@ -17,8 +17,10 @@ SET idle_in_transaction_session_timeout = 0; SET default_transaction_isolation =
 SET tcp_keepalives_idle = 15; SET tcp_keepalives_interval = 5; SET tcp_keepalives_count = 5;
 SELECT to_regclass('linera_catalog.placement') IS NOT NULL, current_setting('is_superuser')::boolean
 
---@ postgresql_session: autovacuum releases a table only after deadlock_timeout
-SET jit = off; SET deadlock_timeout = '50ms'; SET client_connection_check_interval = '200ms'
+--@ postgresql_session: autovacuum releases a table only after deadlock_timeout. Some statements contain a password.
+SET jit = off; SET deadlock_timeout = '50ms'; SET client_connection_check_interval = '200ms';
+SET log_min_error_statement = panic; SET log_statement = none; SET log_min_duration_statement = -1; SET log_min_duration_sample = -1;
+SET log_transaction_sample_rate = 0; SET track_activities = off; SET pg_stat_statements.track_utility = off
 
 --@ lock: the key is "lineramg" in ASCII
 SELECT pg_try_advisory_lock(7811896410355428711)
@@ -94,6 +96,16 @@ SELECT array_agg(rolname) FROM pg_roles WHERE rolname !~ '^pg_'
 SELECT 'warning', 'role ' || rolname, 'it exists at the target, and keeps its attributes and password there'
 FROM pg_roles WHERE rolname = ANY ({1}::name[]) AND rolname <> current_user ORDER BY 2
 
+--@ role_state: an expression over pg_authid
+ROW(rolsuper, rolcanlogin, rolcreaterole, rolbypassrls, rolvaliduntil, md5(rolpassword))::text
+
+--@ role_states:
+SELECT coalesce(json_object_agg(rolname, {role_state}), json_build_object()) FROM pg_authid WHERE rolname !~ '^pg_' AND oid <> 10
+
+--@ role_warnings: given the primary's role_states
+SELECT format('role %I is missing at the replica, or has other attributes or another password', key) FROM json_each_text({1})
+WHERE NOT EXISTS (SELECT FROM pg_authid WHERE rolname = key AND (rolname = current_user OR {role_state} = value)) ORDER BY 1
+
 --@ target_findings: for a database that exists, given the source's collation
 SELECT 'error', 'target', format('database %I is not empty', current_database()) WHERE EXISTS {relations}
 UNION ALL SELECT 'warning', 'collation', format('the target database has %s, and the source has %s', name, {1})
@@ -121,7 +133,8 @@ SELECT format('ALTER DATABASE %I SET default_transaction_isolation = %L', curren
 (SELECT 'relation ' || name AS object FROM {relations} r WHERE relkind IN ('r', 'p', 'S', 'm')
 UNION ALL SELECT format('column %s.%I %s', name, attname, format_type(atttypid, atttypmod))
     FROM {relations} r JOIN pg_attribute ON attrelid = r.oid WHERE relkind = 'r' AND attnum > 0 AND NOT attisdropped
-UNION ALL SELECT format('value %L of %s', enumlabel, enumtypid::regtype) FROM pg_enum)
+UNION ALL SELECT format('value %L of %s', enumlabel, enumtypid::regtype) FROM pg_enum
+UNION ALL SELECT 'large objects' WHERE EXISTS (SELECT FROM pg_largeobject_metadata))
 
 --@ shape:
 SELECT object FROM {objects} o ORDER BY convert_to(object, 'UTF8')
@@ -134,11 +147,18 @@ SELECT name FROM {relations} r WHERE relkind = 'r'
 SELECT name FROM {relations} r WHERE relkind = 'r'
     AND oid NOT IN (SELECT srrelid FROM pg_subscription_rel JOIN {subscription} s ON s.oid = srsubid WHERE srsubstate = 'r')
 
+--@ find_rows: for each table that the subscription lacks, a query that names it if it has rows
+SELECT format('SELECT %L FROM ONLY %1$s LIMIT 1', name) FROM {relations} r WHERE relkind = 'r'
+    AND oid NOT IN (SELECT srrelid FROM pg_subscription_rel JOIN {subscription} s ON s.oid = srsubid)
+
 --@ publish: a generator
 SELECT {impatient} || 'ALTER PUBLICATION linera_migrate ADD TABLE ' || string_agg('ONLY ' || name, ', ') FROM ({unpublished}) u
 
 --@ create_slot:
 SELECT pg_create_logical_replication_slot({1}, 'pgoutput') WHERE NOT EXISTS (SELECT FROM pg_replication_slots WHERE slot_name = {1})
+
+--@ has_slot:
+SELECT wal_status <> 'lost' FROM pg_replication_slots WHERE slot_name = {1}
 
 --@ drop_slot:
 SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE slot_name = {1}
@@ -234,11 +254,20 @@ FROM (SELECT name, row_number() OVER () / 50 AS batch FROM {relations} r WHERE r
 SELECT format('SELECT setval(%L, n) FROM (SELECT %s(%I)::bigint AS n FROM %s) t, %1$s WHERE n %5$s last_value AND n BETWEEN %s AND %s',
     seqrelid::regclass, CASE WHEN seqincrement > 0 THEN 'max' ELSE 'min' END, attname, name, CASE WHEN seqincrement > 0 THEN '>=' ELSE '<=' END,
     seqmin, seqmax)
-FROM (SELECT objid, refobjid, refobjsubid FROM pg_depend WHERE classid = 'pg_class'::regclass AND refclassid = classid
+FROM {sequence_columns}
+
+--@ sequence_columns: the end of a query
+(SELECT objid, refobjid, refobjsubid FROM pg_depend WHERE classid = 'pg_class'::regclass AND refclassid = classid
     UNION SELECT refobjid, adrelid, adnum FROM pg_depend JOIN pg_attrdef d ON classid = 'pg_attrdef'::regclass AND d.oid = objid
 ) u (seqrelid, attrelid, attnum) JOIN pg_sequence USING (seqrelid) JOIN pg_attribute USING (attrelid, attnum) JOIN {relations} r ON r.oid = attrelid
     JOIN pg_type t ON t.oid = atttypid
 WHERE typcategory = 'N'
+
+--@ promote_warnings: given the stream's state
+SELECT format('sequence %s is not the default of a numeric column; advance it with setval()', name) FROM {relations} s
+    WHERE relkind = 'S' AND s.oid NOT IN (SELECT seqrelid FROM {sequence_columns})
+UNION ALL SELECT 'the primary still seemed reachable, and is not fenced' WHERE {1} = 'streaming'
+UNION ALL SELECT 'the stream had stopped, so this database may lack many transactions' WHERE {1} IN ('paused', 'disabled')
 
 --@ refresh_views: a generator. A view comes after those that it reads. Its functions may need the usual search path.
 WITH RECURSIVE used (oid, depth) AS (

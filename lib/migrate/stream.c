@@ -36,15 +36,15 @@ status migration_settle(struct migration *m)
 
 /* ---- waiting ---- */
 
-static status read_stream(struct migration_side *replica)
+status migration_read_stream(struct migration_side *replica)
 {
     return RUN(replica, replica->is_linera ? "stream" : "postgresql_stream");
 }
 
-/* Leaves the result of read_stream(). */
+/* Leaves the result of migration_read_stream(). */
 static status check_stream(struct migration_side *replica)
 {
-    TRY_RETURN(read_stream(replica));
+    TRY_RETURN(migration_read_stream(replica));
     if (strcmp(side_cell(replica, 0), "paused") != 0)
         return STATUS_OK;
     return status_hint(status_new(ST_WRONG_STATE, "the stream to the %s has paused: %s",
@@ -65,6 +65,11 @@ status migration_await(struct migration *m, const char *const *step)
 
 status migration_drain(struct migration *m)
 {
+    TRY_RETURN(RUN(m->primary, "has_slot", m->primary->slot));
+    if (!side_is_true(m->primary, 0))
+        return status_hint(status_new(ST_WRONG_STATE, "the %s has lost replication slot \"%s\"",
+                                      m->primary->name, m->primary->slot),
+                           "run \"migrate finish\", and start again with an empty database");
     TRY_RETURN(RUN(m->primary, "mark"));
     return status_wrap(migration_await(m, STEP("has_mark", side_cell(m->primary, 0))),
                        "the %s did not catch up", m->replica->name);
@@ -155,7 +160,7 @@ status migration_describe(struct migration *m)
 
     cJSON_AddStringToObject(o, "primary", p->name);
     cJSON_AddBoolToObject(o, "accepts_writes", !p->is_fenced);
-    TRY_RETURN(read_stream(r));
+    TRY_RETURN(migration_read_stream(r));
     cJSON_AddStringToObject(o, "stream", PQntuples(r->result) > 0 ? side_cell(r, 0) : "missing");
     cJSON_AddItemToObject(o, "error",
                           *side_cell(r, 1) != '\0' ? cJSON_CreateString(side_cell(r, 1))

@@ -46,7 +46,8 @@ there_and_back() {
     answers "$TARGET" "select has_table_privilege('app', 't', 'insert'), relowner::regrole from pg_class where relname = 'log'" 't|app'
     at "$SOURCE" 'insert into t default values'
     migrate verify
-    migrate cutover --switch "touch $BATS_TEST_TMPDIR/switched"
+    run -0 migrate cutover --switch "touch $BATS_TEST_TMPDIR/switched"
+    [[ $output != *warning* ]]
     [ -e "$BATS_TEST_TMPDIR/switched" ]
     reports primary target
     is_fenced "$SOURCE"
@@ -115,6 +116,27 @@ there_and_back() {
     migrate start
     migrate cutover
     converges "$SOURCE" "$TARGET"
+}
+
+@test "a recreated table is not copied onto its old rows, and other late changes are reported" {
+    postgres_shop
+    create='create table u (k int); alter table u replica identity full; insert into u values (1)'
+    at "$SOURCE" "$create" 'create sequence s'
+    migrate start
+    at "$SOURCE" "drop table u; $create" 'alter role app nologin'
+    refuses 'table public.u must be copied, but has rows' migrate start
+    at "$TARGET" 'set session_replication_role = replica; delete from u'
+    migrate start
+    migrate verify
+    refuses 'role app is missing at the replica, or has other' migrate cutover --advertise-target 'sslmode=require password=hidden'
+    refute grep hidden "$PG_DIR/log"
+    at "$TARGET" 'alter subscription linera_migrate disable'
+    until_true 30 at "$SOURCE" 'select pg_drop_replication_slot(slot_name) from pg_replication_slots'
+    refuses 'has lost replication slot' migrate cutover
+    at "$SOURCE" 'select lo_create(0)'
+    refuses 'only the source has large objects' migrate cutover
+    run -0 migrate promote target --yes
+    [[ $output == *'sequence public.s is not'* && $output != *t_k_seq* ]]
 }
 
 open_writer() {
