@@ -202,11 +202,10 @@ static status load_by_inserts(struct copier *x, struct sql_context *c, struct ar
 
 /* ---- tables ---- */
 
-static bool owner_may_copy(const struct catalog_view *v, const struct table_desc *t)
+static bool may_copy(const struct catalog_view *v, uint32_t role, const struct table_desc *t)
 {
-    return !policies_apply(v, t->owner_oid, t) &&
-           access_has_relation(v, t->owner_oid, t, ACL_INSERT) &&
-           access_has(v, t->owner_oid, ACL_ON_SCHEMA, t->schema_oid, ACL_USAGE);
+    return !policies_apply(v, role, t) && access_has_relation(v, role, t, ACL_INSERT) &&
+           access_has(v, role, ACL_ON_SCHEMA, t->schema_oid, ACL_USAGE);
 }
 
 static status load(struct copier *x, struct sql_context *c, struct arena *a,
@@ -225,8 +224,8 @@ static status load(struct copier *x, struct sql_context *c, struct arena *a,
     TRY_RETURN(describe(x, a, &p));
     for (size_t i = 0; i < p.relation.column_count; i++)
         TRY_RETURN(target_find_column(t, p.relation.columns[i].name, &(size_t){0}));
-    target_become(c, a, t->owner_oid);
-    TRY_RETURN(p.relation.column_count > 0 && owner_may_copy(c->catalog, t)
+    TRY_RETURN(target_become_owner(c, a, t));
+    TRY_RETURN(p.relation.column_count > 0 && may_copy(c->catalog, c->user_oid, t)
                    ? load_by_copy(x, c, a, &p)
                    : load_by_inserts(x, c, a, &p));
     TRY_RETURN(applier_check_deferred(c));

@@ -1,5 +1,6 @@
 #include "subscriber/target.h"
 
+#include "sql/access/access.h"
 #include "sql/bind/default.h"
 #include "sql/catalog/counters.h"
 #include "sql/catalog/named/publication.h"
@@ -28,6 +29,7 @@ struct apply_target {
     struct arena            *arena;
     const struct table_desc *desc;
     const char              *owner;
+    uint32_t                 owner_oid;
     const struct write_plan *plan;
     struct eval_context      eval;
     struct recoder           recoder;
@@ -55,9 +57,42 @@ void target_become(struct sql_context *c, struct arena *a, uint32_t role)
     become(c, role, r != NULL ? arena_strdup(a, r->name) : "");
 }
 
+static bool has_privileges_of(const struct catalog_view *v, uint32_t role, uint32_t other)
+{
+    return access_is_superuser(v, other) ? access_is_superuser(v, role)
+                                         : access_has_role(v, role, other);
+}
+
+static status lower_role(const struct catalog_view *v, const struct table_desc *t, uint32_t *role)
+{
+    if (t == NULL)
+        return STATUS_OK;
+    if (t->owner_oid != *role && !has_privileges_of(v, t->owner_oid, *role)) {
+        if (!has_privileges_of(v, *role, t->owner_oid))
+            return status_hint(
+                status_new(ST_INSUFFICIENT_PRIVILEGE,
+                           "partition \"%s\" has another owner than the rest of its table",
+                           t->name),
+                "Give them one owner, and run ALTER SUBSCRIPTION ... ENABLE.");
+        *role = t->owner_oid;
+    }
+    for (size_t i = 0; table_is_partitioned(t) && i < t->hierarchy.child_count; i++)
+        TRY_RETURN(lower_role(v, catalog_peek_table(v, t->hierarchy.children[i]), role));
+    return STATUS_OK;
+}
+
+status target_become_owner(struct sql_context *c, struct arena *a, const struct table_desc *t)
+{
+    uint32_t role = t->owner_oid;
+
+    TRY_RETURN(lower_role(c->catalog, t, &role));
+    target_become(c, a, role);
+    return STATUS_OK;
+}
+
 static void become_owner(const struct apply_target *t)
 {
-    become(t->c, t->desc->owner_oid, t->owner);
+    become(t->c, t->owner_oid, t->owner);
 }
 
 status target_find_column(const struct table_desc *t, const char *name, size_t *position)
@@ -96,11 +131,12 @@ status target_new(struct sql_context *c, struct arena *a, const struct table_des
     bool                      *is_sent = ARENA_ARRAY(a, bool, t->column_count);
     const struct table_layout *layout;
 
-    target_become(c, a, t->owner_oid);
+    TRY_RETURN(target_become_owner(c, a, t));
     *x = (struct apply_target){c,
                                a,
                                t,
                                .owner = c->user,
+                               .owner_oid = c->user_oid,
                                .eval = {.c = c, .arena = a, .batch_rows = 1},
                                .positions = ARENA_ARRAY(a, size_t, r->column_count),
                                .is_identity = ARENA_ARRAY(a, bool, t->column_count),
@@ -331,20 +367,28 @@ void target_expect(const struct target_change *c)
     table_expect_lock(c->leaf->table, c->leaf->index, c->identity.key, &how);
 }
 
-static bool has_identity(const struct target_change *c, const struct table_row *row)
+/* Such as 1.5 and 1.50. */
+static bool are_equal(const struct type *t, datum a, datum b)
+{
+    return table_same_image(t, a, b) || (t->compare != NULL && t->compare(a, b) == 0);
+}
+
+static bool has_identity(const struct target_change *c, const struct table_row *row,
+                         bool (*match)(const struct type *t, datum a, datum b))
 {
     for (size_t i = 0; i < c->leaf->layout->column_count; i++) {
         size_t at = named_position(c->leaf, i);
 
         if (at != SIZE_MAX && c->target->is_identity[at] &&
             (row->nulls[i] != c->identity.nulls[at] ||
-             (!row->nulls[i] && !table_same_image(c->leaf->layout->types[i], row->values[i],
-                                                  c->identity.values[at]))))
+             (!row->nulls[i] &&
+              !match(c->leaf->layout->types[i], row->values[i], c->identity.values[at]))))
             return false;
     }
     return true;
 }
 
+/* An identical row is preferred to an equal one. */
 static status scan_rows(struct target_change *c, struct arena *a, struct txn_cursor *cursor)
 {
     SCOPED(arena) struct arena *scratch = arena_new(arena_heap(a), arena_account(a));
@@ -358,7 +402,9 @@ static status scan_rows(struct target_change *c, struct arena *a, struct txn_cur
         arena_reset(scratch);
         table_row_init(l, scratch, &row);
         TRY_RETURN(table_decode_entry(l, &l->indexes[0], scratch, key, value, NULL, &row));
-    } while (!has_identity(c, &row));
+        if (c->identity.key.size == 0 && has_identity(c, &row, are_equal))
+            c->identity.key = arena_copy(a, row.key);
+    } while (!has_identity(c, &row, table_same_image));
     c->identity.key = arena_copy(a, row.key);
     return STATUS_OK;
 }
@@ -384,7 +430,7 @@ static status find_key(struct target_change *c, struct arena *a)
         table_scan_open(l->table, &(struct table_scan){.index = l->layout->indexes}, &cursor));
     st = scan_rows(c, a, cursor);
     txn_cursor_close(cursor);
-    return st;
+    return st == STATUS_NO_DATA && c->identity.key.size > 0 ? STATUS_OK : st;
 }
 
 static status lock_old(struct target_change *c, struct arena *a, struct table_row *old)

@@ -12,6 +12,11 @@ struct apply_target;
  * more than its owner's privileges. */
 void target_become(struct sql_context *c, struct arena *a, uint32_t role);
 
+/* The same for the least privileged owner of the table and its partitions. INSUFFICIENT_PRIVILEGE:
+ * there is no such role. */
+status target_become_owner(struct sql_context *c, struct arena *a, const struct table_desc *t)
+    MUST_CHECK;
+
 /* UNDEFINED_COLUMN: the table cannot store this column of the source. */
 status target_find_column(const struct table_desc *t, const char *name, size_t *position)
     MUST_CHECK;

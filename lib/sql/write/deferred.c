@@ -24,6 +24,7 @@ struct source {
     size_t                   number; /* its position in `sources`; each entry begins with it */
     struct constraint_desc   constraint;
     const struct table_desc *changed, *child;
+    uint32_t                 role; /* that queued its first event */
     bool                     is_trigger;
     size_t                   waits_from; /* its earlier entries have run */
     size_t                   end;        /* it has no entry from here on */
@@ -152,6 +153,13 @@ static status add_entry(struct deferred_checks *d, slice entry)
     return st;
 }
 
+/* A subscription acts as several table owners in one transaction. Each event then runs as the role
+ * that caused it. */
+static bool acts_for_owners(const struct sql_context *c)
+{
+    return c->host == NULL && c->maintenance.table == MAINTENANCE_ROLE_ONLY;
+}
+
 static struct source *source_of(struct deferred_checks *d, const struct fk_event *e)
 {
     const struct table_desc *changed = e->target->plan->layout->desc;
@@ -161,7 +169,11 @@ static struct source *source_of(struct deferred_checks *d, const struct fk_event
     if (x != NULL && x->changed == changed && x->child == e->child)
         return x;
     x = ARENA_NEW(d->a, struct source);
-    *x = (struct source){d->source_count, *e->constraint, changed, e->child,
+    *x = (struct source){d->source_count,
+                         *e->constraint,
+                         changed,
+                         e->child,
+                         e->target->session->c->user_oid,
                          .is_trigger = e->kind == FK_TRIGGER};
     ARENA_GROW(d->a, d->sources, d->source_count, d->source_capacity);
     d->sources[d->source_count++] = x;
@@ -199,6 +211,8 @@ static status revive(struct write_session *s, const struct source *x, struct fk_
     TRY_RETURN(catalog_table_by_oid(s->c->catalog, x->changed->oid, &changed));
     if (changed == NULL)
         return STATUS_OK;
+    if (acts_for_owners(s->c))
+        s->c->user_oid = s->c->maintenance.owner = x->role;
     e->is_due = true;
     if (e->kind == FK_TRIGGER) {
         e->trigger->trigger = trigger_by_oid(changed, x->constraint.oid);
@@ -245,9 +259,9 @@ static status load_event(struct write_session *s, const struct deferred_checks *
 static status run_some(struct write_session *s, struct deferred_checks *d, bool all, size_t *at)
 {
     SCOPED(arena) struct arena *a = arena_new(d->heap, s->c->account);
-    size_t                      end = MIN(d->count, *at + EXPECTED_ROWS_MAX);
-    struct fk_event            *events = NULL, **tail = &events;
-    size_t                      count = 0;
+    size_t           end = MIN(d->count, *at + (acts_for_owners(s->c) ? 1 : EXPECTED_ROWS_MAX));
+    struct fk_event *events = NULL, **tail = &events;
+    size_t           count = 0;
 
     for (; *at < end && !KNOB_REACHED(arena_size(a), DEFERRED_BATCH_SIZE); ++*at) {
         TRY_RETURN(load_event(s, d, all, *at, a, tail));
