@@ -77,7 +77,10 @@ static void put_write(const struct actor *x, struct buf *sql)
         buf_printf(sql,
                    "truncate r_ledger; insert into r_ledger select id, balance from r_accounts");
     else if (choice == 1)
-        buf_printf(sql, "alter table r_notes alter n type bigint using n + id %% 2");
+        buf_printf(
+            sql,
+            "update r_notes set n = n + 1; alter table r_notes alter n type bigint using n + %s",
+            amount % 2 ? "0" : "id % 2; delete from r_notes where id = 1");
     else if (choice == 2)
         buf_printf(sql, "restore table r_notes to system time '-1s'");
     else if (choice == 3)

@@ -95,7 +95,7 @@ SQL
     yields 'truncate t; insert into t values (4, 4); drop table t'
     q 'create table keyless as select 1 as v'
     changes
-    yields 'alter table keyless alter v type numeric using v + 0.5' 'keyless: TRUNCATE: (no-flags)' 'keyless: INSERT: v:1.5'
+    yields 'alter table keyless alter v type numeric using v + 0.5; delete from keyless where v = 9' 'keyless: TRUNCATE: (no-flags)' 'keyless: INSERT: v:1.5'
     q "create type e as enum ('a'); alter table keyless add w e; insert into keyless values (2, 'a'); drop table keyless"
     q "select count(*) from pg_logical_slot_get_changes('s', null, null)"
 }
@@ -105,7 +105,7 @@ SQL
     q "create table t (v int); create publication p for table t with (publish = 'insert')"
     slot s linera_json
     slot b pgoutput
-    at "$LINERA" 'insert into t values (1)' 'alter table t alter v type numeric using v + 0.5' 'insert into t values (2)'
+    at "$LINERA" 'insert into t values (1)' 'alter table t alter v type numeric using v + 0.5; insert into t values (3)' 'insert into t values (2)'
     get="select count(*) from pg_logical_slot_get_binary_changes('b', null, 1, 'proto_version', '1', 'publication_names', 'p')"
     has_answer "$get" 4
     refuses 'cannot stream the rewrite or restore of table "t"' q "$get"

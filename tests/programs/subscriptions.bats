@@ -81,6 +81,60 @@ hard_changes() {
     hard_changes "$LINERA" "$LINERA dbname=copy"
 }
 
+@test "a subscriber that has made a schema change first stays equal" {
+    both "create type pair as (a int); create table t (k int primary key, v pair); create table n (k numeric primary key, v text);
+        create table child (k int references n); create table keyless (k int, v char(3)); alter table keyless replica identity full"
+    q "insert into t select i, row(i)::pair from generate_series(1, 3) i; insert into keyless values (1, 'a'), (1, 'a');
+        insert into n values (1), (2); create publication p for all tables"
+    subscribe "$POSTGRES" "$LINERA dbname=postgres"
+    for sql in 'alter table t alter k type bigint using k + 100' 'alter table keyless alter v type text' \
+        'alter type pair add attribute b int; alter type pair add attribute c int' 'alter table keyless alter k type int using k * 7' \
+        'alter table keyless alter k type int using k * 7; delete from keyless where k = 0' \
+        "alter table n alter k type bigint; update n set v = 'x' where k = 1" \
+        'create table u (like t including all); insert into u table t; drop table t; alter table u rename to t'; do
+        [[ $sql == create* ]] || at "$POSTGRES" "$sql"
+        at "$LINERA" "$sql" 'insert into child values (1)'
+        converges "$LINERA" "$POSTGRES"
+    done
+    at "$LINERA" 'delete from t where k = 101; alter table t alter k type int' 'delete from t where k = 102; alter table t replica identity nothing'
+    converges "$LINERA" "$POSTGRES"
+}
+
+@test "partitions with their own keys are truncated and replaced under a published root" {
+    both "create table t (k int not null, v text) partition by list (v); create table t1 partition of t (primary key (k)) for values in ('a');
+        create table t2 partition of t (primary key (k)) default"
+    q "insert into t values (1, 'a'), (2, 'a'), (1, 'x'); create publication p for table t with (publish_via_partition_root)"
+    subscribe "$POSTGRES" "$LINERA dbname=postgres"
+    at "$LINERA" 'delete from t1 where k = 1' "delete from t1; truncate t1; insert into t values (2, 'a')" \
+        "create table u (like t1 including all); insert into u table t1; drop table t1; alter table t attach partition u for values in ('a')" \
+        'insert into t values (9)'
+    converges "$LINERA" "$POSTGRES"
+}
+
+@test "a row without a key is found by equal values, and preferably by identical ones" {
+    both 'create table t (v numeric, j json[]); alter table t replica identity full'
+    at "$POSTGRES" "insert into t values (1.5, '{1}'), (2.0, '{1}'), (2.00, '{2}'), (2.00, '{1}')" 'create publication p for table t'
+    subscribe "$LINERA" "$POSTGRES"
+    q 'update t set v = 1.50 where v < 2'
+    at "$POSTGRES" "delete from t where v::text <> '2.0'"
+    converges "$POSTGRES" "$LINERA"
+}
+
+@test "deferred triggers and those of partitions gain no privileges" {
+    both 'create table t (k int); create table r (k int) partition by list (k); create table r1 partition of r default; create table last ()'
+    at "$POSTGRES" 'insert into r values (1)' 'create publication p for all tables with (publish_via_partition_root)'
+    q "create role u; create table seen (role text); grant all on seen to u; alter table t owner to u; alter table r1 owner to u;
+        create function f() returns trigger language plpgsql as 'begin insert into public.seen values (current_user); return new; end';
+        create constraint trigger g after insert on t initially deferred for each row execute function f(); alter table t enable always trigger g;
+        create trigger g before insert on r1 for each row execute function f(); alter table r1 enable always trigger g"
+    subscribe "$LINERA" "$POSTGRES"
+    at "$POSTGRES" 'insert into t values (1); insert into r values (2); insert into last default values'
+    await_answer 'select array_agg(role) from seen' '{u,u,u}'
+    q 'create role v; alter table r owner to v'
+    at "$POSTGRES" 'insert into r values (3)'
+    await_state 'paused 42501'
+}
+
 @test "filters and column lists apply to the copy, and other columns get their defaults" {
     at "$POSTGRES" 'create table t (k int primary key, v int, secret int); insert into t values (1, 1, 1), (2, 2, 2)' \
         'create publication p for table t (k, v) where (k > 1)'

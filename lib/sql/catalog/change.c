@@ -23,6 +23,46 @@
 /* ADOPT_AGAIN allocates versions above all versions that were counted up from 1. */
 enum { DRAWN_VERSION_SHIFT = 32 };
 
+static status put(struct catalog_view *v, enum object_kind kind, uint32_t oid, const void *desc);
+
+/* ---- writes after a conversion ---- */
+
+struct written_table {
+    struct written_table *next;
+    uint32_t              oid;
+};
+
+void catalog_note_write(struct catalog_view *v, const struct table_desc *t)
+{
+    const struct object  *committed = view_committed(v, OBJECT_TABLE, t->oid);
+    struct written_table *w = v->written;
+
+    if (v->change_count == 0 || committed == NULL || !table_is_converted(t, committed->table))
+        return;
+    while (w != NULL && w->oid != t->oid)
+        w = w->next;
+    if (w != NULL)
+        return;
+    w = ARENA_NEW(v->arena, struct written_table);
+    *w = (struct written_table){v->written, t->oid};
+    v->written = w;
+}
+
+static status unmark_written(struct catalog_view *v)
+{
+    for (const struct written_table *w = v->written; w != NULL; w = w->next) {
+        const struct change *c = umap_get(&v->overlay, object_key(OBJECT_TABLE, w->oid));
+        struct table_desc    t;
+
+        if (c == NULL || c->object == NULL)
+            continue;
+        t = *c->object->table;
+        t.converted_from = t.converted_to = 0;
+        TRY_RETURN(put(v, OBJECT_TABLE, t.oid, &t));
+    }
+    return STATUS_OK;
+}
+
 /* ---- transaction hooks ---- */
 
 /* The timestamp from which that index of `before` is complete. False if `before` lacks the
@@ -129,6 +169,7 @@ static void forget_changes(struct catalog_view *v)
     mentions_deinit(&v->mentions);
     v->change_count = 0;
     v->notes = NULL;
+    v->written = NULL;
     v->copy = NULL;
     v->version = 0;
 }
@@ -158,6 +199,7 @@ static status before_commit(void *arg)
     TRY_RETURN(partitions_before_commit(v));
     if (umap_count(&v->overlay) == 0)
         return STATUS_OK;
+    TRY_RETURN(unmark_written(v));
     /* The head only lists descriptors. Their own writes determine whether other sessions are
      * affected. */
     TRY_RETURN(txn_mark_unshared(v->txn, catalog_key_head()));

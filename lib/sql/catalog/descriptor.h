@@ -362,49 +362,50 @@ struct trigger_desc;  /* catalog/trigger.h */
 struct virtual_table; /* catalog/builtin/virtual.h: rows generated on demand */
 
 struct table_desc {
-    uint32_t                oid;
-    uint64_t                version;
-    enum relation_kind      kind;
-    const char             *name;
-    uint32_t                schema_oid;
-    uint32_t                database_oid;
-    uint32_t                owner_oid;
-    const char             *comment;
-    bool                    is_temporary; /* in a temporary schema: catalog/temporary.h */
-    enum on_commit          on_commit;
-    bool                    is_unpopulated; /* a materialized view WITH NO DATA */
+    uint32_t            oid;
+    uint64_t            version;
+    enum relation_kind  kind;
+    const char         *name;
+    uint32_t            schema_oid;
+    uint32_t            database_oid;
+    uint32_t            owner_oid;
+    const char         *comment;
+    bool                is_temporary; /* in a temporary schema: catalog/temporary.h */
+    enum on_commit      on_commit;
+    bool                is_unpopulated; /* a materialized view WITH NO DATA */
     /* pg_class.relreplident (0: the default), and the indexes that ALTER TABLE named. */
-    char                    replica_identity;
-    uint32_t                replica_index_oid, cluster_index_oid;
+    char                replica_identity;
+    uint32_t            replica_index_oid, cluster_index_oid;
     /* The key prefix of the table's data. TRUNCATE and table rewrites allocate a new one. */
-    uint64_t                storage_id;
+    uint64_t            storage_id;
     /* With these, logical replication tells why the storage changed. Only TRUNCATE sets the first
      * two. UNDROP sets the third to the last committed storage_id before the drop. */
-    uint32_t                truncate_count;
-    uint8_t                 truncate_options; /* of the last TRUNCATE: TRUNCATED_... */
-    uint64_t                undropped_storage_id;
-    size_t                  column_count; /* dropped ones included; columns[i].number == i + 1 */
-    struct column_desc     *columns;
+    uint32_t            truncate_count;
+    uint8_t             truncate_options; /* of the last TRUNCATE: TRUNCATED_... */
+    uint64_t            undropped_storage_id;
+    uint64_t            converted_from, converted_to; /* storage ids; see table_is_converted() */
+    size_t              column_count; /* dropped ones included; columns[i].number == i + 1 */
+    struct column_desc *columns;
     /* For tables, indexes[0] is the primary index. It stores the rows and has key_id 1. Without a
      * primary key, its key is a hidden int8, the row id, and `has_row_id` is set. That index has no
      * OID, name or parts, is not `primary`, and does not appear in pg_index. */
-    bool                    has_row_id;
-    uint32_t                next_key_id;     /* for the next index; never reused */
-    uint64_t                job;             /* the running online schema change; 0: none */
-    uint32_t                log_key_id;      /* key_id of that job's change log; 0: none */
-    bool                    is_being_copied; /* by that job: writers log every row */
-    size_t                  index_count;
-    struct index_desc      *indexes;
-    size_t                  constraint_count;
-    struct constraint_desc *constraints;
-    size_t                  inbound_count;
-    struct inbound_fk      *inbound;
-    const char             *view_text; /* views: the SELECT, names qualified */
+    bool                has_row_id;
+    uint32_t            next_key_id;     /* for the next index; never reused */
+    uint64_t            job;             /* the running online schema change; 0: none */
+    uint32_t            log_key_id;      /* key_id of that job's change log; 0: none */
+    bool                is_being_copied; /* by that job: writers log every row */
+    size_t              index_count;
+    struct index_desc  *indexes;
+    size_t              constraint_count;
+    struct constraint_desc     *constraints;
+    size_t                      inbound_count;
+    struct inbound_fk          *inbound;
+    const char                 *view_text; /* views: the SELECT, names qualified */
     /* Views of older releases have no sources. Their text is stored again before anything that it
      * names is renamed. */
-    size_t                  source_count;
-    struct view_source     *sources;
-    size_t                  depends_count;
+    size_t                      source_count;
+    struct view_source         *sources;
+    size_t                      depends_count;
     struct relation_dependency *depends; /* views: what they read, for DROP ... CASCADE */
     const struct acl           *acl;
     const struct acl           *type_acl; /* of its row type */
@@ -434,6 +435,13 @@ struct table_desc {
     const struct virtual_table  *virtual_table;
     const struct unknown_fields *unknown;
 };
+
+/* Whether a schema change alone has derived its storage from that of `before`, with no later write
+ * in the same transaction. */
+static inline bool table_is_converted(const struct table_desc *t, const struct table_desc *before)
+{
+    return t->converted_from == before->storage_id && t->converted_to == t->storage_id;
+}
 
 /* A materialized view is a table that has a view_text. Only REFRESH writes its rows. */
 static inline bool relation_is_materialized(const struct table_desc *t)

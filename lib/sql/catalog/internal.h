@@ -148,9 +148,10 @@ struct catalog_view {
     uint64_t        version_validated; /* the catalog's, at the statement's first lookup */
     uint64_t        version_seen; /* the catalog's, when catalog_version() last checked the locks */
     uint64_t        version_confirmed; /* the same for view_confirm_locks() */
-    struct own_changes  *own_changes;  /* statistics.c */
-    struct journal_note *notes; /* journal.h: to be written at the commit, the newest first */
-    struct guarded_copy *copy;  /* history/purge.h: to be checked at the commit; may be NULL */
+    struct own_changes   *own_changes; /* statistics.c */
+    struct journal_note  *notes;   /* journal.h: to be written at the commit, the newest first */
+    struct written_table *written; /* catalog_note_write() */
+    struct guarded_copy  *copy;    /* history/purge.h: to be checked at the commit; may be NULL */
 
     void (*on_invalidation)(void *ctx); /* invalidation.h; NULL: nobody listens */
     void *invalidation_ctx;

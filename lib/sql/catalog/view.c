@@ -120,6 +120,7 @@ void catalog_view_close(struct catalog_view *v)
     v->change_count = v->change_capacity = 0;
     v->undone = NULL;
     v->notes = NULL;
+    v->written = NULL;
     v->watches = NULL;
     v->watch_count = v->watch_capacity = 0;
     v->replaced_size = v->freed_size = 0;

@@ -108,6 +108,7 @@ struct table_desc *copier_finished_table(struct arena *a, const struct table_des
         copy->columns[i].refuses_null = false;
     copy->job = copy->log_key_id = 0;
     copy->is_being_copied = false;
+    copy->converted_from = copy->converted_to = 0;
     copy->undropped_storage_id = copy->truncate_count = copy->truncate_options = 0;
     return copy;
 }

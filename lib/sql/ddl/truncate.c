@@ -147,6 +147,7 @@ static status truncate_one(const struct ddl *d, const struct table_desc *before,
             t->truncate_options |= TRUNCATED_CASCADE;
     }
     TRY_RETURN(catalog_new_storage(d->v, t));
+    t->converted_from = t->converted_to = 0;
     TRY_RETURN(storage_is_new(d, t));
     TRY_RETURN(catalog_put_table(d->v, t));
     TRY_RETURN(table_wipe(d->c, before, SIZE_MAX));

@@ -20,6 +20,7 @@ struct collector {
     struct buf           newer_key, newer_value;
     hlc_ts               newer_ts;
     bool                 is_newer_deleted;
+    hlc_ts               commit_ts; /* of the differences between two storages */
 };
 
 static void collector_init(struct collector *x, struct reorder *r, struct source_table *t)
@@ -27,7 +28,8 @@ static void collector_init(struct collector *x, struct reorder *r, struct source
     struct arena *a = arena_new(arena_heap(t->epoch->arena), t->epoch->c.account);
     struct buf    empty = {.heap = arena_heap(a)};
 
-    *x = (struct collector){r, t, NULL, a, empty, empty, empty, empty, .newer_value = empty};
+    *x = (struct collector){
+        r, t, NULL, a, empty, empty, empty, empty, .newer_value = empty, .commit_ts = t->epoch->ts};
 }
 
 static void collector_scoped_end(struct collector *x)
@@ -284,17 +286,26 @@ static status add_difference(void *collector, struct arena *a, struct diff_row o
 
     TRY_RETURN(decode_payload(x->old, a, old.payload, &before));
     TRY_RETURN(decode_payload(x->table, a, next.payload, &after));
-    return add_change(x, a, x->table->epoch->ts, &before, &after);
+    return add_change(x, a, x->commit_ts, &before, &after);
 }
 
-static status stop_unless_insert(UNUSED void *collector, UNUSED struct arena *a,
-                                 struct diff_row old, UNUSED struct diff_row next)
+static status stop_if_lost(void *collector, UNUSED struct arena *a, struct diff_row old,
+                           struct diff_row next)
 {
-    return old.image.size > 0 ? STATUS_NO_DATA : STATUS_OK;
+    struct collector *x = collector;
+
+    buf_reset(&x->before);
+    buf_reset(&x->after);
+    identify(x, false, old.image, &x->before);
+    identify(x, true, next.image, &x->after);
+    return old.image.size == 0 ||
+                   (x->before.size > 0 && slice_eq(buf_slice(&x->before), buf_slice(&x->after)))
+               ? STATUS_OK
+               : STATUS_NO_DATA;
 }
 
-/* Without `old`, all rows are inserts. A dry run adds nothing, and returns NO_DATA if it finds an
- * update or a delete. */
+/* Without `old`, all rows are inserts. A dry run adds nothing, and returns NO_DATA if the identity
+ * of an old row has changed or is gone. */
 static status compare(struct reorder *r, struct source_table *t, struct source_table *old,
                       struct txn *reader, bool is_dry)
 {
@@ -303,7 +314,7 @@ static status compare(struct reorder *r, struct source_table *t, struct source_t
                                             .next = {t->desc, t->epoch->c.txn, t->rows},
                                             .show = show_row,
                                             .identify = identify,
-                                            .emit = is_dry ? stop_unless_insert : add_difference,
+                                            .emit = is_dry ? stop_if_lost : add_difference,
                                             .ctx = &x};
 
     collector_init(&x, r, t);
@@ -313,7 +324,9 @@ static status compare(struct reorder *r, struct source_table *t, struct source_t
     return storage_diff_run(&d);
 }
 
-/* Whether a subscriber that has made the same schema change can find a row by its old identity. */
+/* Whether a subscriber that has made the same schema change can find a row by its old identity. If
+ * a USING clause has changed a key after all, the subscriber reports a duplicate. Without a key it
+ * would not notice. */
 static bool can_find_old_rows(const struct source_table *t, const struct table_desc *old)
 {
     for (size_t i = 0; i < t->relation.column_count; i++) {
@@ -324,11 +337,16 @@ static bool can_find_old_rows(const struct source_table *t, const struct table_d
         if (!has_column(old, t->positions[i]))
             return false;
         from = type_base_oid(old->columns[t->positions[i]].type);
-        if (from != to && to != OID_TEXT &&
-            !(is_integer_type(from) && (to == OID_INT8 || to == OID_NUMERIC)))
+        if (from != to && !(is_integer_type(from) && (to == OID_INT8 || to == OID_NUMERIC)))
             return false;
     }
-    return t->relation.key_count > 0 || t->epoch->options->has_old_rows;
+    if (t->epoch->options->has_old_rows)
+        return true;
+    if (t->relation.identity == 'f')
+        return !old->has_row_id && have_same_key_columns(old, t->desc);
+    return t->relation.key_count > 0 && table_identity_index(old) != NULL &&
+           table_identity_index(t->desc) != NULL &&
+           table_identity_index(old)->oid == table_identity_index(t->desc)->oid;
 }
 
 static status send_again(struct reorder *r, struct source_table *t)
@@ -367,7 +385,7 @@ static bool was_truncated(const struct epoch *e, const struct table_desc *t)
 }
 
 status collect_schema_change(struct reorder *r, struct source_table *t, struct txn *reader,
-                             bool *has_versions)
+                             struct source_table **versions)
 {
     const struct epoch      *e = t->epoch;
     const struct table_desc *before = catalog_peek_table(e->previous->c.catalog, t->desc->oid);
@@ -375,17 +393,74 @@ status collect_schema_change(struct reorder *r, struct source_table *t, struct t
     struct source_table     *old = umap_get(&e->previous->by_oid, t->desc->oid);
     bool                     existed = before != NULL;
     uint64_t storage_id = existed ? before->storage_id : t->desc->undropped_storage_id;
+    /* A subscriber runs the same ALTER itself. A reader of whole rows needs their new values. */
+    bool is_converted = existed && table_is_converted(t->desc, before) && !e->options->has_old_rows;
 
-    *has_versions = storage_id == t->desc->storage_id;
-    if (*has_versions)
-        return STATUS_OK;
+    *versions = t;
+    if (storage_id == t->desc->storage_id)
+        return old != NULL && old->desc->version != t->desc->version
+                   ? source_table_keep_identity(versions, old)
+                   : STATUS_OK;
+    *versions = old;
     TRY_RETURN(source_table_prepare(t));
     /* As in PostgreSQL, a partition that is published as its root has no TRUNCATE of its own. */
-    if (was_truncated(e, as) && t->published.actions[PUBLISH_TRUNCATE])
+    if (was_truncated(e, as) && t->published.actions[PUBLISH_TRUNCATE]) {
+        *versions = NULL;
         TRY_RETURN(reorder_add_truncate(r, e->ts, &t->relation, as->truncate_options));
+    }
     if (storage_id == 0 || was_truncated(e, t->desc))
         return compare(r, t, NULL, NULL, false);
+    if (is_converted)
+        return STATUS_OK;
+    *versions = NULL;
     if (!existed)
         return send_again(r, t);
     return old != NULL ? collect_rewrite(r, t, old, reader) : STATUS_OK;
+}
+
+/* ---- replaced tables ---- */
+
+/* Whether `t` is new, and a subscriber cannot tell its rows from those of `old`. */
+static bool replaces(const struct source_table *t, const struct source_table *old)
+{
+    const struct table_desc *as = t->published.as, *was = old->published.as;
+    const struct hierarchy  *h = &t->desc->hierarchy, *g = &old->desc->hierarchy;
+
+    if (as->schema_oid != was->schema_oid || strcmp(as->name, was->name) != 0 ||
+        t->desc->undropped_storage_id != 0 ||
+        catalog_peek_table(old->epoch->c.catalog, t->desc->oid) != NULL)
+        return false;
+    return as->oid != was->oid || (h->parents[0] == g->parents[0] && slice_eq(h->bound, g->bound));
+}
+
+static status delete_all(struct reorder *r, struct source_table *old, struct txn *reader, hlc_ts ts)
+{
+    SCOPED(collector) struct collector x;
+
+    collector_init(&x, r, old);
+    x.old = old;
+    x.commit_ts = ts;
+    return storage_diff_run(&(struct storage_diff){.c = &old->epoch->c,
+                                                   .old = {old->desc, reader, old->rows},
+                                                   .show = show_row,
+                                                   .emit = add_difference,
+                                                   .ctx = &x});
+}
+
+status collect_removal(struct reorder *r, struct source_table *old, const struct epoch *e,
+                       struct txn *reader, struct source_table **versions)
+{
+    struct source_table *t = e->tables, *end = t + e->table_count;
+
+    *versions = old;
+    while (t < end && !replaces(t, old))
+        t++;
+    if (t == end || !t->published.actions[PUBLISH_TRUNCATE])
+        return STATUS_OK;
+    TRY_RETURN(source_table_prepare(old));
+    TRY_RETURN(source_table_prepare(t));
+    *versions = NULL;
+    if (t->relation.oid != old->relation.oid)
+        return reorder_add_truncate(r, e->ts, &t->relation, 0);
+    return old->relation.key_count > 0 ? delete_all(r, old, reader, e->ts) : send_again(r, t);
 }

@@ -11,9 +11,13 @@ status MAY_YIELD collect_versions(struct reorder *r, struct source_table *t, str
                                   struct kv_span span, hlc_ts to) MUST_CHECK;
 
 /* What the commit that begins the table's epoch has done other than by writing versions: TRUNCATE,
- * a rewrite, a load of a new table. `reader` reads just before that commit. *has_versions: the table
- * has kept its storage, whose versions the caller must collect. */
+ * a rewrite, a load of a new table. `reader` reads just before that commit. The caller must collect
+ * the commit's versions in the storage of *versions, unless that is NULL. */
 status MAY_YIELD collect_schema_change(struct reorder *r, struct source_table *t,
-                                       struct txn *reader, bool *has_versions) MUST_CHECK;
+                                       struct txn *reader, struct source_table **versions)
+    MUST_CHECK;
+/* The same for a table of the epoch before `e`, which `e` does not publish. */
+status MAY_YIELD collect_removal(struct reorder *r, struct source_table *old, const struct epoch *e,
+                                 struct txn *reader, struct source_table **versions) MUST_CHECK;
 
 #endif

@@ -273,22 +273,25 @@ static status collect_tables(struct decoder *d, struct txn *reader, hlc_ts to)
 }
 
 /* The commit at `ts` has changed the schema. Its rows are sent with the new definitions, or with
- * the old ones if it has ended the table's publication. */
+ * the old ones if it has ended the table's publication or replaced its storage. */
 static status collect_commit(struct decoder *d, struct txn *reader, hlc_ts ts)
 {
-    struct epoch *old = d->epoch;
+    struct epoch        *old = d->epoch;
+    struct source_table *versions;
 
     TRY_RETURN(begin_epoch(d, ts));
-    for (size_t i = 0; i < d->epoch->table_count; i++) {
-        bool has_versions;
-
-        TRY_RETURN(collect_schema_change(d->changes, &d->epoch->tables[i], reader, &has_versions));
-        if (has_versions)
-            TRY_RETURN(collect_table(d, &d->epoch->tables[i], reader, ts));
+    for (size_t i = 0; i < old->table_count; i++) {
+        if (umap_has(&d->epoch->by_oid, old->tables[i].desc->oid))
+            continue;
+        TRY_RETURN(collect_removal(d->changes, &old->tables[i], d->epoch, reader, &versions));
+        if (versions != NULL)
+            TRY_RETURN(collect_table(d, versions, reader, ts));
     }
-    for (size_t i = 0; i < old->table_count; i++)
-        if (!umap_has(&d->epoch->by_oid, old->tables[i].desc->oid))
-            TRY_RETURN(collect_table(d, &old->tables[i], reader, ts));
+    for (size_t i = 0; i < d->epoch->table_count; i++) {
+        TRY_RETURN(collect_schema_change(d->changes, &d->epoch->tables[i], reader, &versions));
+        if (versions != NULL)
+            TRY_RETURN(collect_table(d, versions, reader, ts));
+    }
     return STATUS_OK;
 }
 

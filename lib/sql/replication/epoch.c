@@ -133,12 +133,16 @@ static void describe_relation(struct source_table *t)
     const struct epoch      *e = t->epoch;
     const struct table_desc *as = t->published.as, *keyed = has_identity(as) ? as : t->desc;
     struct stream_relation  *r = &t->relation;
+    /* A partition's own key does not identify a row of its root. */
+    bool                     is_full = keyed != as && has_identity(keyed);
 
     *r = (struct stream_relation){
         .oid = as->oid,
         .schema = schema_name(e, as->schema_oid),
         .name = as->name,
-        .identity = keyed->replica_identity != 0 ? keyed->replica_identity : 'd',
+        .identity = is_full                        ? 'f'
+                    : keyed->replica_identity != 0 ? keyed->replica_identity
+                                                   : 'd',
         .columns = ARENA_ARRAY(e->arena, struct stream_column, as->column_count),
         .serial = hash_u64(e->ts) ^ keyed->oid};
     t->positions = ARENA_ARRAY(e->arena, size_t, as->column_count);
@@ -149,7 +153,7 @@ static void describe_relation(struct source_table *t)
         if (c->dropped || (t->published.columns != NULL && !t->published.columns[i]))
             continue;
         *column = (struct stream_column){c->name, c->type, c->typmod,
-                                         .is_key = is_in_identity(keyed, c->name)};
+                                         .is_key = is_full || is_in_identity(keyed, c->name)};
         describe_type(e, column);
         r->key_count += column->is_key;
         t->positions[r->column_count++] =
@@ -233,4 +237,40 @@ status source_table_prepare(struct source_table *t)
         if (t->desc->indexes[i].unique || t->desc->indexes[i].enforces != 0)
             TRY_RETURN(describe_key(t, &t->desc->indexes[i]));
     return rows_layout_new(&e->c, e->arena, t->desc, &t->layout);
+}
+
+static bool is_key_position(const struct source_table *t, size_t position)
+{
+    for (size_t i = 0; i < t->relation.column_count; i++)
+        if (t->positions[i] == position)
+            return t->relation.columns[i].is_key;
+    return false;
+}
+
+status source_table_keep_identity(struct source_table **t, struct source_table *old)
+{
+    struct arena           *a = (*t)->epoch->arena;
+    struct source_table    *copy = ARENA_NEW(a, struct source_table);
+    struct stream_relation *r = &copy->relation;
+    bool                    differs = false;
+
+    TRY_RETURN(source_table_prepare(old));
+    TRY_RETURN(source_table_prepare(*t));
+    *copy = **t;
+    r->identity = old->relation.identity;
+    r->serial = hash_u64(r->serial);
+    r->columns = ARENA_ARRAY(a, struct stream_column, r->column_count);
+    r->key_count = 0;
+    for (size_t i = 0; i < r->column_count; i++) {
+        bool was_key = is_key_position(old, copy->positions[i]);
+
+        r->columns[i] = (*t)->relation.columns[i];
+        differs |= r->columns[i].is_key != was_key;
+        r->columns[i].is_key = was_key || r->identity == 'f';
+        r->key_count += r->columns[i].is_key;
+    }
+    if (differs && (*t)->relation.identity != 'f' &&
+        r->key_count >= MAX(old->relation.key_count, (size_t)1))
+        *t = copy;
+    return STATUS_OK;
 }

@@ -59,5 +59,9 @@ status epoch_read_at(struct txn_system *s, struct mem_account *account, hlc_ts t
 
 /* Call it before the table's first row. A repeated call does nothing. */
 status MAY_YIELD source_table_prepare(struct source_table *t) MUST_CHECK;
+/* A new replica identity need not have been unique before its commit. Replace *t by a copy with that
+ * of `old`, its previous version, if those columns still exist. */
+status MAY_YIELD source_table_keep_identity(struct source_table **t, struct source_table *old)
+    MUST_CHECK;
 
 #endif

@@ -4,6 +4,7 @@
 
 #include "sql/bind/bind.h"
 #include "sql/bind/expressions/collate.h"
+#include "sql/catalog/change.h"
 #include "sql/catalog/named/publication.h"
 #include "sql/table/table_load.h"
 #include "sql/write/write_internal.h"
@@ -142,6 +143,8 @@ status write_target_open_below(struct write_session *s, const struct write_plan 
     t->next = s->targets;
     t->scratch = arena_new(arena_heap(s->a), NULL);
     s->targets = t;
+    if (UNLIKELY(p->layout->desc->converted_to != 0))
+        catalog_note_write(s->c->catalog, p->layout->desc);
     if (p->layout->desc->kind != RELATION_VIEW)
         TRY_RETURN(table_open(s->c, s->a, p->layout, &t->table));
     if (table_is_in_hierarchy(p->layout->desc))

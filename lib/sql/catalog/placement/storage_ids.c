@@ -71,8 +71,17 @@ status storage_id_settle(struct catalog_view *v, struct table_desc *t)
 
 status catalog_new_storage(struct catalog_view *v, struct table_desc *t)
 {
+    const struct object *committed = view_committed(v, OBJECT_TABLE, t->oid);
+    bool                 is_repeated = committed != NULL && table_is_converted(t, committed->table);
+    uint64_t             from = is_repeated ? t->converted_from : t->storage_id;
+
     TRY_RETURN(storage_id_draw(v, t));
-    return storage_id_settle(v, t);
+    TRY_RETURN(storage_id_settle(v, t));
+    if (!t->is_temporary && gate_is_open(v->catalog->txns, GATE_LOGICAL_REPLICATION)) {
+        t->converted_from = from;
+        t->converted_to = t->storage_id;
+    }
+    return STATUS_OK;
 }
 
 status storage_ids_for_copies(struct catalog_view *v, size_t count, uint32_t *first)

@@ -127,6 +127,8 @@ struct unknown_fields {
     N(is_unpopulated)                                                                              \
     N(truncate_count)                                                                              \
     N(truncate_options)                                                                            \
+    N(converted_from)                                                                              \
+    N(converted_to)                                                                                \
     N(undropped_storage_id)                                                                        \
     N(replica_identity)                                                                            \
     N(replica_index_oid)                                                                           \
