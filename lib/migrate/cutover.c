@@ -31,6 +31,8 @@ static status prepare(struct migration *m)
     TRY_RETURN(migration_check_complete(m));
     TRY_RETURN(RUN(p, "role_states"));
     TRY_RETURN(print_warnings(r, STEP("role_warnings", side_cell(p, 0))));
+    if (!p->is_linera)
+        TRY_RETURN(print_warnings(p, STEP("reverse_warnings")));
     TRY_RETURN(migration_publish(r));
     TRY_RETURN(RUN(p, "subscribe", side_conninfo(r, r->overrides), r->slot, "false"));
     TRY_RETURN(GENERATE(p, "add_triggers"));

@@ -53,6 +53,9 @@ SELECT name, CASE WHEN relpersistence = 'u' THEN 'an unlogged table is not strea
     ELSE 'no replica identity, so UPDATE and DELETE would fail once it is published; add a primary key, or set REPLICA IDENTITY FULL' END AS problem
 FROM {relations} r WHERE relkind = 'r' AND (relpersistence = 'u' OR (relreplident <> 'f' AND (oid, relreplident::text) NOT IN (
     SELECT indrelid, 'd' FROM pg_index WHERE indisprimary AND indimmediate UNION ALL SELECT indrelid, 'i' FROM pg_index WHERE indisreplident)))
+UNION ALL SELECT name, format('generated column %I is not streamed, but is in the replica identity; choose another unique index', attname)
+FROM {relations} r JOIN pg_index ON indrelid = r.oid JOIN pg_attribute ON attrelid = r.oid AND attnum = ANY (indkey)
+WHERE relkind = 'r' AND attgenerated <> '' AND CASE relreplident WHEN 'i' THEN indisreplident ELSE indisprimary END
 
 --@ locale: a subquery. The column with the ICU locale has another name in PostgreSQL 17.
 (SELECT *, locale ~* '^(C|POSIX|PG_UNICODE_FAST)(\.|$)' AS is_plain FROM (
@@ -74,6 +77,8 @@ UNION ALL SELECT 'warning', 'encoding', format('%s becomes UTF8', getdatabaseenc
 UNION ALL SELECT 'warning', name, 'a materialized view is not streamed; cutover refreshes it' FROM {relations} r WHERE relkind = 'm'
 UNION ALL SELECT 'warning', tgrelid::regclass::text, format('trigger %I also fires for replicated rows', tgname)
     FROM pg_trigger WHERE tgenabled IN ('A', 'R')
+UNION ALL SELECT 'warning', name, format('constraint %I is NOT VALID, and old rows that violate it will pause the copy', conname)
+    FROM {relations} r JOIN pg_constraint ON conrelid = r.oid WHERE contype = 'c' AND NOT convalidated
 UNION ALL SELECT 'warning', 'publication ' || pubname, 'it will include the tables of the schema linera_migrate, which its subscribers may lack'
     FROM pg_publication WHERE puballtables
 UNION ALL SELECT 'warning', 'subscription ' || subname, 'it is neither moved nor fenced; disable it before the cutover'
@@ -88,6 +93,26 @@ SELECT 'error', object, message FROM (VALUES
     (current_setting('max_wal_senders')::int < (SELECT count(*) + 3 FROM pg_stat_replication), 'max_wal_senders', '3 must be free'),
     (current_setting('max_logical_replication_workers') = '0', 'max_logical_replication_workers', 'the reverse stream needs a worker')
 ) f (applies, object, message) WHERE applies
+UNION ALL SELECT 'warning', * FROM {reverse_obstacles} o
+
+--@ reverse_obstacles: a subquery, PostgreSQL only; tables whose changes it may fail to apply
+(SELECT name, 'a rollback can fail: ' || problem AS message FROM {relations} r JOIN (
+    SELECT attrelid, format('PostgreSQL cannot find a row by column %I; add a primary key', attname)
+        FROM pg_attribute JOIN pg_type t ON t.oid = atttypid
+        WHERE ARRAY[t.oid, typelem, typbasetype] && ARRAY(SELECT oid FROM pg_type WHERE typcategory = 'G' OR typname ~ '^(json|jsonpath|xml)$')
+            AND attrelid NOT IN (SELECT indrelid FROM pg_index WHERE indisprimary OR indisreplident)
+    UNION SELECT c.oid, 'PostgreSQL does not apply changes under FORCE ROW LEVEL SECURITY' FROM pg_class c JOIN pg_roles o ON o.oid = relowner
+        WHERE relrowsecurity AND relforcerowsecurity AND NOT (rolsuper OR rolbypassrls) AND current_setting('server_version_num')::int >= 160000
+    UNION SELECT relid, format('PostgreSQL calls %s with an empty search_path; set one for it if it needs one', p.oid::regprocedure)
+        FROM (SELECT indexrelid, indrelid FROM pg_index UNION ALL SELECT oid, conrelid FROM pg_constraint
+            UNION ALL SELECT k.oid, attrelid FROM pg_constraint k JOIN pg_attribute ON atttypid = contypid AND contypid <> 0
+            UNION ALL SELECT oid, adrelid FROM pg_attrdef JOIN pg_attribute ON (attrelid, attnum) = (adrelid, adnum) WHERE attgenerated <> ''
+        ) u (objid, relid) JOIN pg_depend USING (objid) JOIN pg_proc p ON refclassid = 'pg_proc'::regclass AND p.oid = refobjid
+        WHERE probin IS NULL AND prosqlbody IS NULL AND concat(proconfig) !~ 'search_path='
+) p (oid, problem) USING (oid) WHERE relkind = 'r' ORDER BY 1, 2)
+
+--@ reverse_warnings: PostgreSQL only
+SELECT name || ': ' || message FROM {reverse_obstacles} o
 
 --@ roles:
 SELECT array_agg(rolname) FROM pg_roles WHERE rolname !~ '^pg_'
@@ -192,11 +217,12 @@ ALTER SUBSCRIPTION linera_migrate SET (stop_lsn = {1}); {enable}
 --@ stream: LineraDB only; the state, the error and the rows so far
 SELECT state, error, rows_written FROM linera_catalog.subscriptions WHERE name = 'linera_migrate' AND database_name = current_database()
 
---@ postgresql_stream:
-SELECT CASE WHEN NOT subenabled THEN 'disabled' WHEN is_running THEN 'streaming' ELSE 'starting' END,
-    CASE WHEN NOT is_running AND apply_error_count > 0 THEN 'the worker has failed; see the log of PostgreSQL' END, NULL
-FROM (SELECT *, oid IN (SELECT subid FROM pg_stat_subscription WHERE pid IS NOT NULL) AS is_running FROM {subscription} s) s
-    JOIN pg_stat_subscription_stats ON subid = oid
+--@ postgresql_stream: a worker that fails repeatedly is always young
+SELECT CASE WHEN NOT subenabled THEN 'disabled' WHEN is_failing THEN 'retrying' WHEN began IS NOT NULL THEN 'streaming' ELSE 'starting' END,
+    CASE WHEN is_failing THEN 'the worker has failed; see the log of PostgreSQL' END, NULL
+FROM {subscription} s JOIN pg_stat_subscription_stats ON subid = oid,
+    LATERAL (SELECT min(backend_start) AS began FROM pg_stat_subscription w JOIN pg_stat_activity USING (pid) WHERE w.subid = s.oid) w,
+    LATERAL (SELECT apply_error_count > 0 AND (began < now() - interval '5 s') IS NOT TRUE AS is_failing) f
 
 --@ has_stopped: LineraDB only
 SELECT state = 'disabled' FROM ({stream}) s

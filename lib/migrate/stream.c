@@ -54,11 +54,15 @@ static status check_stream(struct migration_side *replica)
 
 status migration_await(struct migration *m, const char *const *step)
 {
-    for (;;) {
+    for (uint64_t shown_us = m->now_us();;) {
         TRY_RETURN(side_run(m->replica, step));
         if (side_is_true(m->replica, 0))
             return STATUS_OK;
         TRY_RETURN(check_stream(m->replica));
+        if (m->now_us() > shown_us + PROGRESS_US && *side_cell(m->replica, 1) != '\0') {
+            fprintf(stderr, "waiting for the %s: %s\n", m->replica->name, side_cell(m->replica, 1));
+            shown_us = m->now_us();
+        }
         TRY_RETURN(migration_sleep(m, AWAIT_MS));
     }
 }

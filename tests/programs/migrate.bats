@@ -94,6 +94,24 @@ there_and_back() {
     [[ $output != *secret* ]]
 }
 
+@test "check names tables that cannot be streamed back, and rollback says why it waits" {
+    postgres_shop
+    at "$SOURCE" "create table j (v json); alter table j replica identity full; insert into j values ('1');
+        create function f(int) returns int immutable language sql as 'select 1'; create index on t (f(k)); alter table t add check (k > 0) not valid;
+        create table g (a int, k int generated always as (a) stored primary key)"
+    run -5 migrate check
+    [[ $output == *'find a row by column v'*'calls public.f(integer)'*'generated column k'*'NOT VALID'* ]]
+    at "$SOURCE" 'drop table g'
+    migrate start
+    run -0 migrate cutover
+    [[ $output == *'public.j: a rollback can fail'* ]]
+    at "$TARGET" 'delete from j'
+    until_true 30 reports stream retrying
+    linera-admin migrate rollback --source "$SOURCE" --target "$TARGET" 2>"$BATS_TEST_TMPDIR/errors" 3>&- &
+    until_true 30 grep -q 'waiting for the source: the worker has failed' "$BATS_TEST_TMPDIR/errors"
+    kill $!
+}
+
 @test "verify names the rows that differ, in both directions" {
     postgres_shop
     migrate start
