@@ -96,6 +96,8 @@ hard_changes() {
         at "$LINERA" "$sql" 'insert into child values (1)'
         converges "$LINERA" "$POSTGRES"
     done
+    at "$POSTGRES" 'alter table t add z int; alter table t rename v to w'
+    q 'alter table t add z int; alter table t rename v to w; update t set z = k; alter table t alter z type bigint'
     at "$LINERA" 'delete from t where k = 101; alter table t alter k type int' 'delete from t where k = 102; alter table t replica identity nothing'
     converges "$LINERA" "$POSTGRES"
 }
@@ -124,12 +126,12 @@ hard_changes() {
     both 'create table t (k int); create table r (k int) partition by list (k); create table r1 partition of r default; create table last ()'
     at "$POSTGRES" 'insert into r values (1)' 'create publication p for all tables with (publish_via_partition_root)'
     q "create role u; create table seen (role text); grant all on seen to u; alter table t owner to u; alter table r1 owner to u;
-        create function f() returns trigger language plpgsql as 'begin insert into public.seen values (current_user); return new; end';
+        create function f() returns trigger language plpgsql as 'begin insert into public.seen values (current_user || session_user); return new; end';
         create constraint trigger g after insert on t initially deferred for each row execute function f(); alter table t enable always trigger g;
         create trigger g before insert on r1 for each row execute function f(); alter table r1 enable always trigger g"
     subscribe "$LINERA" "$POSTGRES"
     at "$POSTGRES" 'insert into t values (1); insert into r values (2); insert into last default values'
-    await_answer 'select array_agg(role) from seen' '{u,u,u}'
+    await_answer 'select array_agg(role) from seen' '{uu,uu,uu}'
     q 'create role v; alter table r owner to v'
     at "$POSTGRES" 'insert into r values (3)'
     await_state 'paused 42501'

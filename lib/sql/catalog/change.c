@@ -25,7 +25,7 @@ enum { DRAWN_VERSION_SHIFT = 32 };
 
 static status put(struct catalog_view *v, enum object_kind kind, uint32_t oid, const void *desc);
 
-/* ---- writes after a conversion ---- */
+/* ---- writes after a schema change ---- */
 
 struct written_table {
     struct written_table *next;
@@ -34,10 +34,9 @@ struct written_table {
 
 void catalog_note_write(struct catalog_view *v, const struct table_desc *t)
 {
-    const struct object  *committed = view_committed(v, OBJECT_TABLE, t->oid);
     struct written_table *w = v->written;
 
-    if (v->change_count == 0 || committed == NULL || !table_is_converted(t, committed->table))
+    if (LIKELY(v->change_count == 0) || view_committed(v, OBJECT_TABLE, t->oid) == NULL)
         return;
     while (w != NULL && w->oid != t->oid)
         w = w->next;
@@ -54,7 +53,7 @@ static status unmark_written(struct catalog_view *v)
         const struct change *c = umap_get(&v->overlay, object_key(OBJECT_TABLE, w->oid));
         struct table_desc    t;
 
-        if (c == NULL || c->object == NULL)
+        if (c == NULL || c->object == NULL || c->object->table->converted_to == 0)
             continue;
         t = *c->object->table;
         t.converted_from = t.converted_to = 0;

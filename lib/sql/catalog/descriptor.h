@@ -436,8 +436,8 @@ struct table_desc {
     const struct unknown_fields *unknown;
 };
 
-/* Whether a schema change alone has derived its storage from that of `before`, with no later write
- * in the same transaction. */
+/* Whether a schema change alone has derived its storage from that of `before`. That transaction has
+ * not written to the table since its first schema change. */
 static inline bool table_is_converted(const struct table_desc *t, const struct table_desc *before)
 {
     return t->converted_from == before->storage_id && t->converted_to == t->storage_id;

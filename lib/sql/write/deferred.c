@@ -25,6 +25,8 @@ struct source {
     struct constraint_desc   constraint;
     const struct table_desc *changed, *child;
     uint32_t                 role; /* that queued its first event */
+    uint32_t                 session_role;
+    const char              *session_user; /* valid only if acts_for_owners() */
     bool                     is_trigger;
     size_t                   waits_from; /* its earlier entries have run */
     size_t                   end;        /* it has no entry from here on */
@@ -162,19 +164,17 @@ static bool acts_for_owners(const struct sql_context *c)
 
 static struct source *source_of(struct deferred_checks *d, const struct fk_event *e)
 {
-    const struct table_desc *changed = e->target->plan->layout->desc;
-    uint64_t                 key = (uint64_t)e->constraint->oid << 32 | changed->oid;
-    struct source           *x = umap_get(&d->newest, key);
+    const struct sql_context *c = e->target->session->c;
+    const struct table_desc  *changed = e->target->plan->layout->desc;
+    uint64_t                  key = (uint64_t)e->constraint->oid << 32 | changed->oid;
+    struct source            *x = umap_get(&d->newest, key);
 
     if (x != NULL && x->changed == changed && x->child == e->child)
         return x;
     x = ARENA_NEW(d->a, struct source);
-    *x = (struct source){d->source_count,
-                         *e->constraint,
-                         changed,
-                         e->child,
-                         e->target->session->c->user_oid,
-                         .is_trigger = e->kind == FK_TRIGGER};
+    *x = (struct source){
+        d->source_count, *e->constraint,      changed,         e->child,
+        c->user_oid,     c->session_user_oid, c->session_user, .is_trigger = e->kind == FK_TRIGGER};
     ARENA_GROW(d->a, d->sources, d->source_count, d->source_capacity);
     d->sources[d->source_count++] = x;
     umap_put(&d->newest, key, x);
@@ -211,8 +211,11 @@ static status revive(struct write_session *s, const struct source *x, struct fk_
     TRY_RETURN(catalog_table_by_oid(s->c->catalog, x->changed->oid, &changed));
     if (changed == NULL)
         return STATUS_OK;
-    if (acts_for_owners(s->c))
+    if (acts_for_owners(s->c)) {
         s->c->user_oid = s->c->maintenance.owner = x->role;
+        s->c->session_user_oid = x->session_role;
+        s->c->session_user = x->session_user;
+    }
     e->is_due = true;
     if (e->kind == FK_TRIGGER) {
         e->trigger->trigger = trigger_by_oid(changed, x->constraint.oid);

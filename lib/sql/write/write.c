@@ -143,7 +143,7 @@ status write_target_open_below(struct write_session *s, const struct write_plan 
     t->next = s->targets;
     t->scratch = arena_new(arena_heap(s->a), NULL);
     s->targets = t;
-    if (UNLIKELY(p->layout->desc->converted_to != 0))
+    if (s->c->catalog != NULL)
         catalog_note_write(s->c->catalog, p->layout->desc);
     if (p->layout->desc->kind != RELATION_VIEW)
         TRY_RETURN(table_open(s->c, s->a, p->layout, &t->table));
