@@ -86,7 +86,8 @@ SQL
     yields 'create table t (k int primary key, v int); insert into t values (1, 1), (2, 2)' 't: INSERT: k:1 v:1' 't: INSERT: k:2 v:2'
     yields 'alter table t alter k type bigint'
     before=$(q 'select now()')
-    yields 'alter table t alter v type bigint; update t set v = 5 where k = 2' 't: UPDATE: k:2 v:5'
+    yields 'alter table t alter v type bigint; update t set v = 5 where k = 2' 't: UPDATE: k:1 v:1' 't: UPDATE: k:2 v:5'
+    yields 'begin; alter table t alter v type int; savepoint s; delete from t; rollback to s; commit'
     yields 'insert into t values (7, 7); truncate t; insert into t values (3, 3)' 't: TRUNCATE: (no-flags)' 't: INSERT: k:3 v:3'
     yields "restore table t to system time '$before'" 't: DELETE: k:3' 't: INSERT: k:1 v:1' 't: INSERT: k:2 v:2'
     yields 'delete from t where k = 1; drop table t' 't: DELETE: k:1'
@@ -98,6 +99,18 @@ SQL
     yields 'alter table keyless alter v type numeric using v + 0.5; delete from keyless where v = 9' 'keyless: TRUNCATE: (no-flags)' 'keyless: INSERT: v:1.5'
     q "create type e as enum ('a'); alter table keyless add w e; insert into keyless values (2, 'a'); drop table keyless"
     q "select count(*) from pg_logical_slot_get_changes('s', null, null)"
+}
+
+@test "a commit fails if its publication could not send the writes between two schema changes" {
+    replicating_node
+    q "create table t (k int); create publication p for table t with (publish = 'insert')"
+    for first in 'alter table t add z int' 'alter table t alter k type bigint' 'truncate t'; do
+        for last in 'truncate t' 'alter publication p drop table t'; do
+            refuses 'publication "p" cannot send' q "$first; insert into t values (1); $last"
+        done
+    done
+    at "$LINERA" 'insert into t values (1); truncate t; insert into t values (2)' "alter publication p set (publish = 'insert, truncate')" \
+        'truncate t; insert into t values (3); truncate t'
 }
 
 @test "a rewrite that the publication cannot express stops the slot, and can be skipped" {

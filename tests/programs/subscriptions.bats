@@ -91,13 +91,15 @@ hard_changes() {
         'alter type pair add attribute b int; alter type pair add attribute c int' 'alter table keyless alter k type int using k * 7' \
         'alter table keyless alter k type int using k * 7; delete from keyless where k = 0' \
         "alter table n alter k type bigint; update n set v = 'x' where k = 1" \
+        'alter table t alter k type bigint using k + 2; delete from t where false' 'alter table t alter k type bigint using k - 2' \
         'create table u (like t including all); insert into u table t; drop table t; alter table u rename to t'; do
         [[ $sql == create* ]] || at "$POSTGRES" "$sql"
         at "$LINERA" "$sql" 'insert into child values (1)'
         converges "$LINERA" "$POSTGRES"
     done
-    at "$POSTGRES" 'alter table t add z int; alter table t rename v to w'
-    q 'alter table t add z int; alter table t rename v to w; update t set z = k; alter table t alter z type bigint'
+    at "$POSTGRES" 'alter table t add z int default 5; alter table t rename v to w'
+    q 'alter table t add z int default 5; alter table t rename v to w; update t set z = nullif(k, 103); alter table t alter z type bigint'
+    converges "$LINERA" "$POSTGRES"
     at "$LINERA" 'delete from t where k = 101; alter table t alter k type int' 'delete from t where k = 102; alter table t replica identity nothing'
     converges "$LINERA" "$POSTGRES"
 }
@@ -109,7 +111,8 @@ hard_changes() {
     subscribe "$POSTGRES" "$LINERA dbname=postgres"
     at "$LINERA" 'delete from t1 where k = 1' "delete from t1; truncate t1; insert into t values (2, 'a')" \
         "create table u (like t1 including all); insert into u table t1; drop table t1; alter table t attach partition u for values in ('a')" \
-        'insert into t values (9)'
+        'create table w (k smallint primary key, v text)' \
+        "alter table w alter k type int; alter table t attach partition w for values in ('w'); insert into t values (9, 'w')"
     converges "$LINERA" "$POSTGRES"
 }
 

@@ -9,6 +9,7 @@
 #include "sql/catalog/history/journal.h"
 #include "sql/catalog/history/purge.h"
 #include "sql/catalog/partition_change.h"
+#include "sql/catalog/replication/late_writes.h"
 #include "sql/catalog/statistics.h"
 #include "sql/catalog/placement/placement.h"
 #include "sql/catalog/placement/row_regions.h"
@@ -24,43 +25,6 @@
 enum { DRAWN_VERSION_SHIFT = 32 };
 
 static status put(struct catalog_view *v, enum object_kind kind, uint32_t oid, const void *desc);
-
-/* ---- writes after a schema change ---- */
-
-struct written_table {
-    struct written_table *next;
-    uint32_t              oid;
-};
-
-void catalog_note_write(struct catalog_view *v, const struct table_desc *t)
-{
-    struct written_table *w = v->written;
-
-    if (LIKELY(v->change_count == 0) || view_committed(v, OBJECT_TABLE, t->oid) == NULL)
-        return;
-    while (w != NULL && w->oid != t->oid)
-        w = w->next;
-    if (w != NULL)
-        return;
-    w = ARENA_NEW(v->arena, struct written_table);
-    *w = (struct written_table){v->written, t->oid};
-    v->written = w;
-}
-
-static status unmark_written(struct catalog_view *v)
-{
-    for (const struct written_table *w = v->written; w != NULL; w = w->next) {
-        const struct change *c = umap_get(&v->overlay, object_key(OBJECT_TABLE, w->oid));
-        struct table_desc    t;
-
-        if (c == NULL || c->object == NULL || c->object->table->converted_to == 0)
-            continue;
-        t = *c->object->table;
-        t.converted_from = t.converted_to = 0;
-        TRY_RETURN(put(v, OBJECT_TABLE, t.oid, &t));
-    }
-    return STATUS_OK;
-}
 
 /* ---- transaction hooks ---- */
 
@@ -156,6 +120,7 @@ static void undo_since(struct catalog_view *v, txn_savepoint_id savepoint)
     }
     view_undo_locks(v, savepoint);
     journal_undo(v, savepoint);
+    late_writes_undo(v, savepoint);
     /* Plans for the view's own version may depend on changes and locks that were rolled back. */
     v->version = v->version_seen = 0;
     if (v->change_count > 0)
@@ -198,7 +163,7 @@ static status before_commit(void *arg)
     TRY_RETURN(partitions_before_commit(v));
     if (umap_count(&v->overlay) == 0)
         return STATUS_OK;
-    TRY_RETURN(unmark_written(v));
+    TRY_RETURN(late_writes_finish(v, put));
     /* The head only lists descriptors. Their own writes determine whether other sessions are
      * affected. */
     TRY_RETURN(txn_mark_unshared(v->txn, catalog_key_head()));

@@ -48,9 +48,6 @@ status catalog_put_role(struct catalog_view *v, const struct role_desc *r) MUST_
 /* Remove a descriptor. MAY_YIELD. */
 status catalog_remove(struct catalog_view *v, enum object_kind kind, uint32_t oid) MUST_CHECK;
 
-/* The transaction may write rows of `t`. This maintains table_is_converted(). */
-void catalog_note_write(struct catalog_view *v, const struct table_desc *t);
-
 /* ---- changes by a job ---- */
 
 /* Whether all nodes support jobs. False during an upgrade from a version without them. */

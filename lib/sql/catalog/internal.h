@@ -150,7 +150,7 @@ struct catalog_view {
     uint64_t        version_confirmed; /* the same for view_confirm_locks() */
     struct own_changes   *own_changes; /* statistics.c */
     struct journal_note  *notes;   /* journal.h: to be written at the commit, the newest first */
-    struct written_table *written; /* catalog_note_write() */
+    struct written_table *written; /* replication/late_writes.h */
     struct guarded_copy  *copy;    /* history/purge.h: to be checked at the commit; may be NULL */
 
     void (*on_invalidation)(void *ctx); /* invalidation.h; NULL: nobody listens */

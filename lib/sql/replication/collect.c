@@ -10,6 +10,12 @@ struct source_row {
     struct table_row     row;
 };
 
+enum comparison {
+    COMPARE_SEND,
+    COMPARE_DRY,     /* add nothing; NO_DATA: the identity of an old row has changed or is gone */
+    COMPARE_REPLACE, /* delete each new key before its insert */
+};
+
 struct collector {
     struct reorder      *out;
     struct source_table *table;
@@ -21,6 +27,7 @@ struct collector {
     hlc_ts               newer_ts;
     bool                 is_newer_deleted;
     hlc_ts               commit_ts; /* of the differences between two storages */
+    enum comparison      how;
 };
 
 static void collector_init(struct collector *x, struct reorder *r, struct source_table *t)
@@ -239,6 +246,14 @@ status collect_versions(struct reorder *r, struct source_table *t, struct txn *r
 
 /* ---- new storage ---- */
 
+/* Whether an ALTER has computed the new storage. A subscriber then has the results of its own ALTER,
+ * so a row that looks unchanged may still need an update. */
+static bool sends_all_rows(const struct source_table *t)
+{
+    return t->desc->converted_to == t->desc->storage_id && !t->epoch->options->has_old_rows &&
+           t->published.actions[PUBLISH_UPDATE] && t->relation.key_count > 0;
+}
+
 /* The image is the tuple as text, and whether the row passes the filter. */
 static status show_row(void *collector, bool is_next, struct arena *a, slice key, slice value,
                        struct diff_row *out)
@@ -253,6 +268,7 @@ static status show_row(void *collector, bool is_next, struct arena *a, slice key
         TRY_RETURN(apply_filter(&r, PUBLISH_UPDATE, a));
     }
     buf_put_u8(&x->after, r.table != NULL);
+    buf_put_u8(&x->after, is_next && sends_all_rows(x->table));
     TRY_RETURN(arena_try_copy(a, buf_slice(&x->after), &out->image));
     buf_reset(&x->after);
     buf_put_sized(&x->after, key);
@@ -260,13 +276,22 @@ static status show_row(void *collector, bool is_next, struct arena *a, slice key
     return arena_try_copy(a, buf_slice(&x->after), &out->payload);
 }
 
+static bool is_in_primary_key(const struct table_desc *t, size_t position)
+{
+    for (size_t i = 0; i < t->indexes[0].part_count; i++)
+        if ((size_t)t->indexes[0].parts[i].column == position + 1)
+            return true;
+    return false;
+}
+
 static void identify(void *collector, UNUSED bool is_next, slice image, struct buf *out)
 {
-    const struct stream_relation *r = &((struct collector *)collector)->table->relation;
+    const struct source_table    *t = ((struct collector *)collector)->table;
+    const struct stream_relation *r = &t->relation;
     struct tuple_value            v;
 
-    for (size_t i = 0; r->identity != 'f' && i < r->column_count && tuple_take(&image, &v); i++)
-        if (r->columns[i].is_key)
+    for (size_t i = 0; i < r->column_count && tuple_take(&image, &v); i++)
+        if (r->identity == 'f' ? is_in_primary_key(t->desc, t->positions[i]) : r->columns[i].is_key)
             buf_put_sized(out, v.data);
 }
 
@@ -286,47 +311,13 @@ static status add_difference(void *collector, struct arena *a, struct diff_row o
 
     TRY_RETURN(decode_payload(x->old, a, old.payload, &before));
     TRY_RETURN(decode_payload(x->table, a, next.payload, &after));
+    if (x->how == COMPARE_REPLACE && before.table == NULL)
+        TRY_RETURN(
+            add_change(x, a, x->commit_ts, &(struct source_row){after.table, after.row}, &before));
     return add_change(x, a, x->commit_ts, &before, &after);
 }
 
-static status stop_if_lost(void *collector, UNUSED struct arena *a, struct diff_row old,
-                           struct diff_row next)
-{
-    struct collector *x = collector;
-
-    buf_reset(&x->before);
-    buf_reset(&x->after);
-    identify(x, false, old.image, &x->before);
-    identify(x, true, next.image, &x->after);
-    return old.image.size == 0 ||
-                   (x->before.size > 0 && slice_eq(buf_slice(&x->before), buf_slice(&x->after)))
-               ? STATUS_OK
-               : STATUS_NO_DATA;
-}
-
-/* Without `old`, all rows are inserts. A dry run adds nothing, and returns NO_DATA if the identity
- * of an old row has changed or is gone. */
-static status compare(struct reorder *r, struct source_table *t, struct source_table *old,
-                      struct txn *reader, bool is_dry)
-{
-    SCOPED(collector) struct collector x;
-    struct storage_diff                d = {.c = &t->epoch->c,
-                                            .next = {t->desc, t->epoch->c.txn, t->rows},
-                                            .show = show_row,
-                                            .identify = identify,
-                                            .emit = is_dry ? stop_if_lost : add_difference,
-                                            .ctx = &x};
-
-    collector_init(&x, r, t);
-    x.old = old;
-    if (old != NULL)
-        d.old = (struct diff_side){old->desc, reader, old->rows};
-    return storage_diff_run(&d);
-}
-
-/* Whether a subscriber that has made the same schema change can find a row by its old identity. If
- * a USING clause has changed a key after all, the subscriber reports a duplicate. Without a key it
- * would not notice. */
+/* Whether a subscriber that has made the same schema change can look up the old identities. */
 static bool can_find_old_rows(const struct source_table *t, const struct table_desc *old)
 {
     for (size_t i = 0; i < t->relation.column_count; i++) {
@@ -349,13 +340,51 @@ static bool can_find_old_rows(const struct source_table *t, const struct table_d
            table_identity_index(old)->oid == table_identity_index(t->desc)->oid;
 }
 
+static status stop_if_lost(void *collector, UNUSED struct arena *a, struct diff_row old,
+                           struct diff_row next)
+{
+    struct collector *x = collector;
+
+    if (old.image.size > 0 && x->table->relation.identity == 'f' &&
+        !can_find_old_rows(x->table, x->old->desc))
+        return STATUS_NO_DATA;
+    buf_reset(&x->before);
+    buf_reset(&x->after);
+    identify(x, false, old.image, &x->before);
+    identify(x, true, next.image, &x->after);
+    return old.image.size == 0 ||
+                   (x->before.size > 0 && slice_eq(buf_slice(&x->before), buf_slice(&x->after)))
+               ? STATUS_OK
+               : STATUS_NO_DATA;
+}
+
+/* Without `old`, all rows are inserts. */
+static status compare(struct reorder *r, struct source_table *t, struct source_table *old,
+                      struct txn *reader, enum comparison how)
+{
+    SCOPED(collector) struct collector x;
+    struct storage_diff                d = {.c = &t->epoch->c,
+                                            .next = {t->desc, t->epoch->c.txn, t->rows},
+                                            .show = show_row,
+                                            .identify = identify,
+                                            .emit = how == COMPARE_DRY ? stop_if_lost : add_difference,
+                                            .ctx = &x};
+
+    collector_init(&x, r, t);
+    x.old = old;
+    x.how = how;
+    if (old != NULL)
+        d.old = (struct diff_side){old->desc, reader, old->rows};
+    return storage_diff_run(&d);
+}
+
 static status send_again(struct reorder *r, struct source_table *t)
 {
     status st;
 
     if (t->published.actions[PUBLISH_TRUNCATE] && t->published.as == t->desc) {
         TRY_RETURN(reorder_add_truncate(r, t->epoch->ts, &t->relation, 0));
-        return compare(r, t, NULL, NULL, false);
+        return compare(r, t, NULL, NULL, COMPARE_SEND);
     }
     st = status_new(ST_FEATURE_NOT_SUPPORTED,
                     "cannot stream the rewrite or restore of table \"%s\"", t->desc->name);
@@ -370,11 +399,14 @@ static status send_again(struct reorder *r, struct source_table *t)
 static status collect_rewrite(struct reorder *r, struct source_table *t, struct source_table *old,
                               struct txn *reader)
 {
-    status st = can_find_old_rows(t, old->desc) ? STATUS_OK : compare(r, t, old, reader, true);
+    bool   can_find = can_find_old_rows(t, old->desc);
+    status st =
+        can_find && !sends_all_rows(t) ? STATUS_OK : compare(r, t, old, reader, COMPARE_DRY);
 
-    if (st == STATUS_NO_DATA)
-        return send_again(r, t);
-    return st_ok(st) ? compare(r, t, old, reader, false) : st;
+    if (st != STATUS_NO_DATA)
+        return st_ok(st) ? compare(r, t, old, reader, COMPARE_SEND) : st;
+    /* A USING clause may have given the subscriber the new keys already. */
+    return can_find ? compare(r, t, old, reader, COMPARE_REPLACE) : send_again(r, t);
 }
 
 static bool was_truncated(const struct epoch *e, const struct table_desc *t)
@@ -409,13 +441,16 @@ status collect_schema_change(struct reorder *r, struct source_table *t, struct t
         TRY_RETURN(reorder_add_truncate(r, e->ts, &t->relation, as->truncate_options));
     }
     if (storage_id == 0 || was_truncated(e, t->desc))
-        return compare(r, t, NULL, NULL, false);
+        return compare(r, t, NULL, NULL, COMPARE_SEND);
     if (is_converted)
         return STATUS_OK;
     *versions = NULL;
     if (!existed)
         return send_again(r, t);
-    return old != NULL ? collect_rewrite(r, t, old, reader) : STATUS_OK;
+    struct source_table unpublished = {
+        e->previous, before, {.as = before}, .rows = rows_span(e->arena, before)};
+
+    return collect_rewrite(r, t, old != NULL ? old : &unpublished, reader);
 }
 
 /* ---- replaced tables ---- */

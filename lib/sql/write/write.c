@@ -4,7 +4,7 @@
 
 #include "sql/bind/bind.h"
 #include "sql/bind/expressions/collate.h"
-#include "sql/catalog/change.h"
+#include "sql/catalog/replication/late_writes.h"
 #include "sql/catalog/named/publication.h"
 #include "sql/table/table_load.h"
 #include "sql/write/write_internal.h"
@@ -143,8 +143,7 @@ status write_target_open_below(struct write_session *s, const struct write_plan 
     t->next = s->targets;
     t->scratch = arena_new(arena_heap(s->a), NULL);
     s->targets = t;
-    if (s->c->catalog != NULL)
-        catalog_note_write(s->c->catalog, p->layout->desc);
+    late_writes_note(s->c->catalog, p->layout->desc);
     if (p->layout->desc->kind != RELATION_VIEW)
         TRY_RETURN(table_open(s->c, s->a, p->layout, &t->table));
     if (table_is_in_hierarchy(p->layout->desc))
