@@ -17,8 +17,9 @@ position() { on "$1" "select pg_current_wal_lsn() - '0/0'"; }
     on 3 'insert into t values (-1)'
     second=$(position 1)
     [ "$second" -gt "$first" ]
+    on 3 'insert into t values (-2)' # only this node knows the commit's position
     linera-cluster kill 3
-    [ "$(position 2 2>/dev/null | tail -1)" -eq "$second" ]
+    [ "$(position 2 2>/dev/null | tail -1)" -gt "$second" ]
     linera-cluster restart 3 3>&-
     until_true 60 on 3 'select count(*) from t'
     [ "$(position 3 | tail -1)" -ge "$second" ]
