@@ -67,7 +67,7 @@ static status abandon(struct migration *m, status cause)
         st = RUN(m->primary, "lift_fence");
     if (!st_ok(st)) {
         st_clear(st);
-        return status_hint(cause, "the %s may still be fenced: run this command again",
+        return status_hint(cause, "the %s may still be read-only: run this command again",
                            m->primary->name);
     }
     st = migration_open(m, true);
@@ -88,7 +88,7 @@ static status change_primary(struct migration *m, uint64_t *pause_us)
     migration_begin_undo(m);
     st = RUN(m->replica, "become_primary", arena_printf(m->arena, "%ld", m->primary->epoch + 1));
     if (!st_ok(st))
-        return status_hint(st, "both databases may be fenced: run this command again");
+        return status_hint(st, "both databases may be read-only: run this command again");
     *pause_us = m->now_us() - begin_us;
     m->deadline_us = MAX(m->deadline_us, deadline_us);
     m->is_undoing = false;

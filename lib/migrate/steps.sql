@@ -81,7 +81,7 @@ UNION ALL SELECT 'warning', name, format('constraint %I is NOT VALID, and old ro
     FROM {relations} r JOIN pg_constraint ON conrelid = r.oid WHERE contype = 'c' AND NOT convalidated
 UNION ALL SELECT 'warning', 'publication ' || pubname, 'it will include the tables of the schema linera_migrate, which its subscribers may lack'
     FROM pg_publication WHERE puballtables
-UNION ALL SELECT 'warning', 'subscription ' || subname, 'it is neither moved nor fenced; disable it before the cutover'
+UNION ALL SELECT 'warning', 'subscription ' || subname, 'it is neither moved nor stopped; disable it before the cutover'
     FROM pg_subscription JOIN pg_database d ON d.oid = subdbid WHERE datname = current_database()
 ORDER BY 1, 2, 3
 
@@ -255,7 +255,7 @@ SELECT {impatient} || format('DROP TRIGGER linera_migrate ON %s', tgrelid::regcl
 
 --@ fence:
 CREATE OR REPLACE FUNCTION linera_migrate.fence() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
-    RAISE read_only_sql_transaction USING MESSAGE = 'this database is fenced by a migration',
+    RAISE read_only_sql_transaction USING MESSAGE = 'this database is read-only during a migration',
         HINT = 'Connect to the primary, which "linera-admin migrate status" shows.';
 END $$;
 UPDATE linera_migrate.state SET is_fenced = true
@@ -292,7 +292,7 @@ WHERE typcategory = 'N'
 --@ promote_warnings: given the stream's state
 SELECT format('sequence %s is not the default of a numeric column; advance it with setval()', name) FROM {relations} s
     WHERE relkind = 'S' AND s.oid NOT IN (SELECT seqrelid FROM {sequence_columns})
-UNION ALL SELECT 'the primary still seemed reachable, and is not fenced' WHERE {1} = 'streaming'
+UNION ALL SELECT 'the primary still seemed reachable, and stays writable' WHERE {1} = 'streaming'
 UNION ALL SELECT 'the stream had stopped, so this database may lack many transactions' WHERE {1} IN ('paused', 'disabled')
 
 --@ refresh_views: a generator. A view comes after those that it reads. Its functions may need the usual search path.

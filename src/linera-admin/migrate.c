@@ -111,7 +111,7 @@ status verb_migrate_promote(struct admin *a, int *exit)
 
 status verb_migrate_finish(struct admin *a, int *exit)
 {
-    if (!is_confirmed(a, "this ends replication and removes the fence", exit))
+    if (!is_confirmed(a, "this ends replication and makes both databases writable", exit))
         return STATUS_OK;
     return run(a, migration_finish, exit);
 }

@@ -11,7 +11,7 @@ setup() {
 
 migrate() { linera-admin migrate "$@" --source "$SOURCE" --target "$TARGET"; }
 reports() { [ "$(migrate status -F json | jq -r ".migration.$1")" = "$2" ]; }
-is_fenced() { refuses 'fenced by a migration' at "$1" 'begin read write; insert into t default values; commit'; }
+is_fenced() { refuses 'read-only during a migration' at "$1" 'begin read write; insert into t default values; commit'; }
 
 # shop SERVER [DATABASE_OPTIONS]
 shop() {
@@ -51,7 +51,7 @@ there_and_back() {
     [ -e "$BATS_TEST_TMPDIR/switched" ]
     reports primary target
     is_fenced "$SOURCE"
-    refuses fenced at "$SOURCE" 'truncate log1'
+    refuses read-only at "$SOURCE" 'truncate log1'
     answers "$TARGET" 'table a' 3
     answers "$TARGET" 'insert into t default values returning k' 4
     migrate cutover
@@ -187,7 +187,7 @@ old_snapshot() {
     open_transaction "$SOURCE" 'insert into t default values; commit and chain; table t'
     migrate cutover
     end_transaction 'insert into t default values; commit' || true
-    grep fenced "$BATS_TEST_TMPDIR/out"
+    grep read-only "$BATS_TEST_TMPDIR/out"
 }
 
 @test "the fence stops an older transaction of PostgreSQL" {
