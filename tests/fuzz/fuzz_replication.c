@@ -43,7 +43,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct heap               *heap = heap_new();
     struct arena              *a = arena_new(heap, NULL);
     const char                *text = arena_cstr(a, slice_make(data, size));
-    struct replication_command command;
+    struct replication_command command = {0};
     struct conninfo            info;
     status                     st = replication_command_parse(a, slice_cstr(text), &command);
 

@@ -182,7 +182,7 @@ hard_changes() {
         replicating_node
     done
     linera-admin job cancel "$(q 'select job from linera_catalog.subscriptions')"
-    await_answer 'select state from linera_catalog.jobs where kind = $$subscription$$' paused
+    await_answer "select state from linera_catalog.jobs where kind = 'subscription'" paused
     q 'alter subscription s enable'
     at "$POSTGRES" 'insert into t values (0)'
     converges "$POSTGRES" "$LINERA"

@@ -49,7 +49,7 @@ static status list_tables(struct epoch *e, const uint32_t *oids)
         if (e->options->publication_count > 0)
             TRY_RETURN(publications_resolve(e->c.catalog, e->arena, publications, publication_count,
                                             all[i], &p));
-        if (memchr(p.actions, true, sizeof p.actions) == NULL)
+        if (memchr(p.actions, 1, sizeof p.actions) == NULL)
             continue;
         ARENA_GROW(e->arena, e->tables, e->table_count, capacity);
         e->tables[e->table_count++] =
