@@ -276,12 +276,22 @@ static status show_row(void *collector, bool is_next, struct arena *a, slice key
     return arena_try_copy(a, buf_slice(&x->after), &out->payload);
 }
 
-static bool is_in_primary_key(const struct table_desc *t, size_t position)
+static bool is_in_key(const struct index_desc *x, size_t position)
 {
-    for (size_t i = 0; i < t->indexes[0].part_count; i++)
-        if ((size_t)t->indexes[0].parts[i].column == position + 1)
+    for (size_t i = 0; i < x->part_count; i++)
+        if ((size_t)x->parts[i].column == position + 1)
             return true;
     return false;
+}
+
+/* False if one is NULL. */
+static bool is_same_identity(const struct index_desc *x, const struct index_desc *old)
+{
+    bool all = x != NULL && old != NULL && x->part_count == old->part_count;
+
+    for (size_t i = 0; all && i < old->part_count; i++)
+        all = is_in_key(x, (size_t)old->parts[i].column - 1);
+    return all;
 }
 
 static void identify(void *collector, UNUSED bool is_next, slice image, struct buf *out)
@@ -291,7 +301,8 @@ static void identify(void *collector, UNUSED bool is_next, slice image, struct b
     struct tuple_value            v;
 
     for (size_t i = 0; i < r->column_count && tuple_take(&image, &v); i++)
-        if (r->identity == 'f' ? is_in_primary_key(t->desc, t->positions[i]) : r->columns[i].is_key)
+        if (r->identity == 'f' ? is_in_key(&t->desc->indexes[0], t->positions[i])
+                               : r->columns[i].is_key)
             buf_put_sized(out, v.data);
 }
 
@@ -335,9 +346,8 @@ static bool can_find_old_rows(const struct source_table *t, const struct table_d
         return true;
     if (t->relation.identity == 'f')
         return !old->has_row_id && have_same_key_columns(old, t->desc);
-    return t->relation.key_count > 0 && table_identity_index(old) != NULL &&
-           table_identity_index(t->desc) != NULL &&
-           table_identity_index(old)->oid == table_identity_index(t->desc)->oid;
+    return t->relation.key_count > 0 &&
+           is_same_identity(table_identity_index(t->desc), table_identity_index(old));
 }
 
 static status stop_if_lost(void *collector, UNUSED struct arena *a, struct diff_row old,
