@@ -126,10 +126,18 @@
     X(DECODE_INTERVAL_SIZE, 128 << 20, 256, 16 << 10)                                              \
     /* Schema changes in one such interval. */                                                     \
     X(DECODE_EPOCHS_MAX, 8, 1, 2)                                                                  \
+    /* The lifetime of its historical view, which copies each descriptor that changes. */          \
+    X(DECODE_EPOCH_US, 60000000, 1000, 1000000)                                                    \
+    /* The least lifetime of its feed. A new one scans all tables once. */                         \
+    X(DECODE_FEED_US, 10000000, 1000, 1000000)                                                     \
     /* If a transaction's updates change more unique keys, all become a delete and an insert. */   \
     X(DECODE_KEYS_MAX, 256 << 10, 8, 64)                                                           \
     /* Changes whose locks a subscription requests together. */                                    \
     X(APPLY_BATCH_ROWS, 512, 1, 8)                                                                 \
+    /* The bytes of these changes. */                                                              \
+    X(APPLY_GROUP_SIZE, 2 << 20, 8 << 10, 64 << 10)                                                \
+    /* Bytes of the source's transactions that a subscription commits together. */                 \
+    X(APPLY_COMMIT_SIZE, 4 << 20, 64, 4096)                                                        \
     /* Unused historical catalogs that stay cached. */                                             \
     X(CATALOG_SNAPSHOTS_MAX, 8, 1, 2)
 

@@ -11,8 +11,6 @@
 #include "subscriber/source.h"
 #include "txn/batch.h"
 
-enum { GROUP_SIZE_MAX = 2 << 20 };
-
 struct mapping {
     const struct table_desc *desc;
     const subscribed_table  *state;  /* NULL: not subscribed */
@@ -141,7 +139,7 @@ static status add_row(struct applier *x, const struct stream_change *c)
     TRY_RETURN(about_table(target_prepare(m->target, &x->group, c, change), m->desc->name));
     x->pending_count++;
     if (KNOB_REACHED(x->pending_count, APPLY_BATCH_ROWS) || target_has_triggers(change) ||
-        arena_size(x->group.arena) >= GROUP_SIZE_MAX)
+        KNOB_REACHED(arena_size(x->group.arena), APPLY_GROUP_SIZE))
         return applier_flush(x);
     return STATUS_OK;
 }

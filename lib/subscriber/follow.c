@@ -1,12 +1,12 @@
 /* Applies the stream. Consecutive transactions of the source share one local transaction, a *batch*,
  * which ends when no more have arrived. */
+#include "sql/knobs.h"
 #include "subscriber/pgoutput_reader.h"
 #include "subscriber/subscriber_internal.h"
 
 enum {
     LINGER_US = 1000, /* a batch waits this long for another transaction */
     BATCH_US = 100 * 1000,
-    BATCH_SIZE_MAX = 4 << 20,
     DATA_HEADER_SIZE = 25,
     KEEPALIVE_SIZE = 18,
 };
@@ -108,7 +108,7 @@ static status apply_batch(struct sql_context *c, struct arena *a, void *follower
     applier_init(&applier, c, a, &w->tables);
     do {
         TRY_RETURN(apply_transaction(x, &applier, &size));
-        if (size < BATCH_SIZE_MAX && w->batch_lsn > w->single_until_lsn)
+        if (!KNOB_REACHED(size, APPLY_COMMIT_SIZE) && w->batch_lsn > w->single_until_lsn)
             TRY_RETURN(linger(x, until_us));
     } while (x->has_begin && !is_past_stop(x));
     TRY_RETURN(applier_flush(&applier));

@@ -145,6 +145,8 @@ status txn_try_catch_up(struct txn *t)
     hlc_ts before = t->read_ts;
     bool   has_changed;
 
+    if (t->snapshot_shared)
+        return STATUS_OK;
     TRY_RETURN(txn_advance_if_unchanged(t, &has_changed));
     /* The caller must see commits that followed the start of its transaction, and their timestamps
      * may be ahead of this node's clock. The old uncertainty window does not cover them. */

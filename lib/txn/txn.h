@@ -226,7 +226,7 @@ status MAY_YIELD txn_get(struct txn *t, slice key, struct arena *a, slice *value
  * SERIALIZATION: that was necessary, and earlier reads have changed. */
 status MAY_YIELD txn_catch_up(struct txn *t, slice start, slice end) MUST_CHECK;
 
-/* Between statements: advance the snapshot to now if all reads are unchanged; otherwise keep it.
+/* Between statements: advance the snapshot to now, unless it is shared or a read has changed.
  * After an advance, reads see every commit that was acknowledged before the call. */
 status MAY_YIELD txn_try_catch_up(struct txn *t) MUST_CHECK;
 

@@ -325,6 +325,7 @@ void catalog_close(struct catalog *c)
         umap_deinit(&v->locked);
         umap_deinit(&v->pinned);
         umap_deinit(&v->overlay);
+        umap_deinit(&v->written_keys);
         heap_free(v->pins);
         heap_free(v);
     }

@@ -24,8 +24,6 @@
 /* ADOPT_AGAIN allocates versions above all versions that were counted up from 1. */
 enum { DRAWN_VERSION_SHIFT = 32 };
 
-static status put(struct catalog_view *v, enum object_kind kind, uint32_t oid, const void *desc);
-
 /* ---- transaction hooks ---- */
 
 /* The timestamp from which that index of `before` is complete. False if `before` lacks the
@@ -134,6 +132,7 @@ static void forget_changes(struct catalog_view *v)
     v->change_count = 0;
     v->notes = NULL;
     v->written = NULL;
+    umap_reset(&v->written_keys);
     v->copy = NULL;
     v->version = 0;
 }
@@ -163,7 +162,7 @@ static status before_commit(void *arg)
     TRY_RETURN(partitions_before_commit(v));
     if (umap_count(&v->overlay) == 0)
         return STATUS_OK;
-    TRY_RETURN(late_writes_finish(v, put));
+    TRY_RETURN(late_writes_finish(v));
     /* The head only lists descriptors. Their own writes determine whether other sessions are
      * affected. */
     TRY_RETURN(txn_mark_unshared(v->txn, catalog_key_head()));
@@ -255,7 +254,7 @@ static status put_version(struct catalog_view *v, enum object_kind kind, uint32_
     return note_change(v, kind, oid, o);
 }
 
-static status put(struct catalog_view *v, enum object_kind kind, uint32_t oid, const void *desc)
+status view_put(struct catalog_view *v, enum object_kind kind, uint32_t oid, const void *desc)
 {
     const struct object *before = view_peek(v, kind, oid);
 
@@ -309,35 +308,35 @@ status catalog_put_table(struct catalog_view *v, const struct table_desc *t)
     if (t->region_column != 0)
         TRY_RETURN(placement_add_regions(v, a, &t));
     TRY_RETURN(catalog_place(v, &t, 1));
-    return put(v, OBJECT_TABLE, t->oid, t);
+    return view_put(v, OBJECT_TABLE, t->oid, t);
 }
 
 status catalog_put_named(struct catalog_view *v, const struct named_desc *n)
 {
     TRY_RETURN(view_lock_used_by_named(v, n));
-    return put(v, n->kind, n->oid, n);
+    return view_put(v, n->kind, n->oid, n);
 }
 
 status catalog_put_schema(struct catalog_view *v, const struct schema_desc *s)
 {
-    return put(v, OBJECT_SCHEMA, s->oid, s);
+    return view_put(v, OBJECT_SCHEMA, s->oid, s);
 }
 
 status catalog_put_database(struct catalog_view *v, const struct database_desc *d)
 {
-    return put(v, OBJECT_DATABASE, d->oid, d);
+    return view_put(v, OBJECT_DATABASE, d->oid, d);
 }
 
 status catalog_put_role(struct catalog_view *v, const struct role_desc *r)
 {
-    return put(v, OBJECT_ROLE, r->oid, r);
+    return view_put(v, OBJECT_ROLE, r->oid, r);
 }
 
 status catalog_put_statistics(struct catalog_view *v, uint32_t table_oid,
                               const struct table_statistics *s)
 {
     changes_note_analyzed(v, table_oid);
-    return put(v, OBJECT_STATISTICS, table_oid, s);
+    return view_put(v, OBJECT_STATISTICS, table_oid, s);
 }
 
 status catalog_remove(struct catalog_view *v, enum object_kind kind, uint32_t oid)

@@ -151,7 +151,8 @@ struct catalog_view {
     struct own_changes   *own_changes; /* statistics.c */
     struct journal_note  *notes;   /* journal.h: to be written at the commit, the newest first */
     struct written_table *written; /* replication/late_writes.h */
-    struct guarded_copy  *copy;    /* history/purge.h: to be checked at the commit; may be NULL */
+    struct umap           written_keys; /* the same, by table and publication */
+    struct guarded_copy  *copy; /* history/purge.h: to be checked at the commit; may be NULL */
 
     void (*on_invalidation)(void *ctx); /* invalidation.h; NULL: nobody listens */
     void *invalidation_ctx;
@@ -189,28 +190,31 @@ static inline const struct object *view_last_version(const struct catalog_view *
 }
 
 /* The OID of `o`, or of one of its indexes, if that has the name; otherwise 0. */
-uint32_t        object_find_name(const struct object *o, uint32_t parent, const char *name);
+uint32_t       object_find_name(const struct object *o, uint32_t parent, const char *name);
 /* Resolve a name in the view; 0 if it is not found. For relations, the result may be an index. */
-uint32_t        view_find_name(const struct catalog_view *v, enum object_kind kind, uint32_t parent,
-                               const char *name);
+uint32_t       view_find_name(const struct catalog_view *v, enum object_kind kind, uint32_t parent,
+                              const char *name);
 /* The newest version that the view sees, without a lock; NULL if it does not exist. A committed
  * version is pinned, because any allocation may yield and let another commit replace it. */
-struct object  *view_peek(const struct catalog_view *v, enum object_kind kind, uint32_t oid);
+struct object *view_peek(const struct catalog_view *v, enum object_kind kind, uint32_t oid);
+/* Store the next version of a descriptor, without any check. */
+status MAY_YIELD view_put(struct catalog_view *v, enum object_kind kind, uint32_t oid,
+                          const void *desc) MUST_CHECK;
 /* The table that an index belongs to, 0 when there is no such index. */
-uint32_t        view_table_of_index(const struct catalog_view *v, uint32_t index_oid);
+uint32_t         view_table_of_index(const struct catalog_view *v, uint32_t index_oid);
 /* Keep a reference until the view closes. */
-void            view_pin(struct catalog_view *v, struct object *o);
+void             view_pin(struct catalog_view *v, struct object *o);
 /* The same, unless this is the version that the view has pinned last. */
-void            view_pin_newest(struct catalog_view *v, struct object *o);
+void             view_pin_newest(struct catalog_view *v, struct object *o);
 /* Sort descriptors by OID, and pin them. */
-void            view_sort_and_pin(struct catalog_view *v, struct object **list, size_t count);
+void             view_sort_and_pin(struct catalog_view *v, struct object **list, size_t count);
 /* Whether listings include the descriptor. Tools treat every schema that PostgreSQL lacks as a user
  * schema, so linera_catalog and its views are listed only while it is on the search path. */
-bool            view_lists(const struct catalog_view *v, const struct object *o);
+bool             view_lists(const struct catalog_view *v, const struct object *o);
 /* All listed descriptors of one kind, pinned and in OID order. `database_oid` 0 means all
  * databases. */
-struct object **view_list(struct catalog_view *v, struct arena *a, enum object_kind kind,
-                          uint32_t database_oid, size_t *count);
+struct object  **view_list(struct catalog_view *v, struct arena *a, enum object_kind kind,
+                           uint32_t database_oid, size_t *count);
 
 /* named.c: like view_peek(), for a named object of any kind in the view's database. */
 struct object   *view_peek_named(const struct catalog_view *v, uint32_t oid);

@@ -32,6 +32,7 @@ static struct catalog_view *view_make(struct catalog *c)
     umap_init(&v->locked, c->heap);
     umap_init(&v->pinned, c->heap);
     umap_init(&v->overlay, c->heap);
+    umap_init(&v->written_keys, c->heap);
     mentions_init(&v->mentions, c->heap);
     return v;
 }
@@ -41,6 +42,7 @@ static void view_destroy(struct catalog_view *v)
     umap_deinit(&v->locked);
     umap_deinit(&v->pinned);
     umap_deinit(&v->overlay);
+    umap_deinit(&v->written_keys);
     heap_free(v->pins);
     arena_free(v->arena);
     heap_free(v);
@@ -120,6 +122,8 @@ void catalog_view_close(struct catalog_view *v)
     v->change_count = v->change_capacity = 0;
     v->undone = NULL;
     v->notes = NULL;
+    if (UNLIKELY(v->written != NULL))
+        umap_reset(&v->written_keys);
     v->written = NULL;
     v->watches = NULL;
     v->watch_count = v->watch_capacity = 0;

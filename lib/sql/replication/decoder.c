@@ -15,10 +15,6 @@
 enum {
     LAG_US = 400 * 1000,
     SORT_MEMORY = 16 << 20,
-    /* A historical view keeps a copy of each descriptor that changes in any database. */
-    EPOCH_US = 60 * 1000 * 1000,
-    /* A new feed scans all tables once. Until then, only the tables that it lacks are scanned. */
-    FEED_US = 10 * 1000 * 1000,
     SPAN_MIN_US = 1000 * 1000,
     PLANTED_LOSS_ONE_IN = 16,
 };
@@ -149,7 +145,7 @@ static status begin_epoch(struct decoder *d, hlc_ts ts)
 
     d->epoch->previous = previous;
     TRY_RETURN(st);
-    d->epoch_until_us = env_deadline(d->c.env, EPOCH_US);
+    d->epoch_until_us = env_deadline(d->c.env, KNOB(DECODE_EPOCH_US));
     d->is_feed_outdated = umap_count(&d->followed) != d->epoch->table_count;
     for (size_t i = 0; i < d->epoch->table_count; i++)
         d->is_feed_outdated |= !umap_has(&d->followed, d->epoch->tables[i].desc->storage_id);
@@ -172,7 +168,7 @@ static void open_feed(struct decoder *d, struct arena *a)
     d->feed =
         VIA_STORE_THREAD(kv_feed_open)(txn_system_kv(d->node->txns), spans, count, d->position);
     d->is_feed_outdated = false;
-    d->feed_until_us = env_deadline(d->c.env, FEED_US);
+    d->feed_until_us = env_deadline(d->c.env, KNOB(DECODE_FEED_US));
 }
 
 /* ---- the schema changes of an interval ---- */
@@ -317,7 +313,8 @@ static status fetch(struct decoder *d, hlc_ts to)
 
     if (d->epoch == NULL)
         TRY_RETURN(begin_epoch(d, from));
-    if (d->feed == NULL || (d->is_feed_outdated && env_mono_us(d->c.env) >= d->feed_until_us))
+    if (d->feed == NULL || (d->is_feed_outdated &&
+                            KNOB_HIT(DECODE_FEED_US, env_mono_us(d->c.env) >= d->feed_until_us)))
         open_feed(d, a);
     VIA_STORE_THREAD(poll_feed)(d->feed, from, to);
     TRY_RETURN(list_commits(&commits, to));
@@ -350,7 +347,7 @@ status decoder_fetch(struct decoder *d, hlc_ts to)
     status st;
 
     ASSERT(to == microsecond_end(to));
-    forget_changes(d, env_mono_us(d->c.env) < d->epoch_until_us);
+    forget_changes(d, !KNOB_HIT(DECODE_EPOCH_US, env_mono_us(d->c.env) >= d->epoch_until_us));
     if (to <= d->position)
         return STATUS_OK;
     st = fetch(d, limit);

@@ -325,9 +325,8 @@ status advisory_catch_up(struct sql_session *s)
     if (LIKELY(!s->advisory.has_acquired))
         return STATUS_OK;
     s->advisory.has_acquired = false;
-    return txn_isolation(s->txn) == TXN_SERIALIZABLE && s->resume == NULL && !s->shares_snapshot
-               ? txn_try_catch_up(s->txn)
-               : STATUS_OK;
+    return txn_isolation(s->txn) == TXN_SERIALIZABLE && s->resume == NULL ? txn_try_catch_up(s->txn)
+                                                                          : STATUS_OK;
 }
 
 /* ---- the SQL functions ---- */

@@ -302,9 +302,8 @@ struct sql_session {
     bool                      is_final;            /* the running statement must not be retried */
     bool                      is_alone;            /* it is a whole transaction, and can restart */
     bool                      has_lost_savepoints; /* through a failed replay */
-    uint64_t request_count;   /* statements and commits that the client has requested */
-    bool     shares_snapshot; /* the transaction has exported or imported it */
-    uint64_t ready_count;     /* responses that the client has waited for */
+    uint64_t request_count; /* statements and commits that the client has requested */
+    uint64_t ready_count;   /* responses that the client has waited for */
     uint64_t statements_version, unnamed_version; /* incremented when prepared statements change */
     bool is_untouched; /* no statement has begun since BEGIN, or since lib/forward has set this */
     struct routine_state routines;

@@ -74,7 +74,7 @@ status snapshot_use(struct sql_session *s, hlc_ts ts)
     TRY_RETURN(keep(s, ts));
     txn_read_as(s->txn, s->exported->pin);
     txn_share_snapshot(s->txn);
-    s->shares_snapshot = s->context.queried = s->context.touched_outside = true;
+    s->context.queried = s->context.touched_outside = true;
     return STATUS_OK;
 }
 
@@ -95,7 +95,7 @@ FN(pg_export_snapshot)
     TRY_RETURN(txn_begin_queries(s->txn));
     TRY_RETURN(snapshot_export(s, txn_read_ts(s->txn), call->arena, &name));
     txn_share_snapshot(s->txn);
-    s->shares_snapshot = s->context.touched_outside = true;
+    s->context.touched_outside = true;
     out->s = slice_cstr(name);
     return STATUS_OK;
 }

@@ -169,7 +169,7 @@ static void forget(struct sql_session *s)
     s->context.catalog = NULL;
     s->block = BLOCK_NONE;
     s->pipelined = s->commit_now = s->context.queried = false;
-    s->shares_snapshot = s->advisory.has_acquired = s->has_lost_savepoints = false;
+    s->advisory.has_acquired = s->has_lost_savepoints = false;
     s->place.is_lost = s->is_untouched = false;
 }
 

@@ -11,17 +11,22 @@ struct written_table {
     txn_savepoint_id since;
 };
 
+static uint64_t key_of(uint32_t oid, uint32_t publication)
+{
+    return (uint64_t)publication << 32 | oid;
+}
+
 static void add(struct catalog_view *v, const struct table_desc *t, uint32_t publication)
 {
     struct written_table *w;
 
-    for (w = v->written; w != NULL; w = w->next)
-        if (w->oid == t->oid && w->publication == publication)
-            return;
+    if (umap_has(&v->written_keys, key_of(t->oid, publication)))
+        return;
     w = ARENA_NEW(v->arena, struct written_table);
     *w = (struct written_table){v->written, t->oid, publication, t->truncate_count,
                                 txn_innermost_savepoint(v->txn)};
     v->written = w;
+    umap_put(&v->written_keys, key_of(t->oid, publication), w);
 }
 
 void late_writes_note(struct catalog_view *v, const struct table_desc *t)
@@ -45,8 +50,8 @@ void late_writes_note(struct catalog_view *v, const struct table_desc *t)
 
 void late_writes_undo(struct catalog_view *v, txn_savepoint_id savepoint)
 {
-    while (v->written != NULL && v->written->since >= savepoint)
-        v->written = v->written->next;
+    for (; v->written != NULL && v->written->since >= savepoint; v->written = v->written->next)
+        umap_remove(&v->written_keys, key_of(v->written->oid, v->written->publication));
 }
 
 /* The decoder would read the table's old storage with its old columns. */
@@ -75,9 +80,7 @@ static status refuse(const struct table_desc *t, const struct named_desc *p)
     return status_hint(st, "Commit the writes before the last step.");
 }
 
-status late_writes_finish(struct catalog_view *v,
-                          status (*put)(struct catalog_view *v, enum object_kind kind, uint32_t oid,
-                                        const void *desc))
+status late_writes_finish(struct catalog_view *v)
 {
     for (const struct written_table *w = v->written; w != NULL; w = w->next) {
         const struct change     *c = umap_get(&v->overlay, object_key(OBJECT_TABLE, w->oid));
@@ -93,7 +96,7 @@ status late_writes_finish(struct catalog_view *v,
         if (t.converted_from == 0)
             continue;
         t.converted_from = 0;
-        TRY_RETURN(put(v, OBJECT_TABLE, t.oid, &t));
+        TRY_RETURN(view_put(v, OBJECT_TABLE, t.oid, &t));
     }
     return STATUS_OK;
 }

@@ -11,10 +11,8 @@
 /* The transaction may write rows of `t`. `v` may be NULL. */
 void             late_writes_note(struct catalog_view *v, const struct table_desc *t);
 void             late_writes_undo(struct catalog_view *v, txn_savepoint_id savepoint);
-/* Before the commit: clear `converted_from` of those tables with `put`. FEATURE_NOT_SUPPORTED: a
+/* Before the commit: clear `converted_from` of those tables. FEATURE_NOT_SUPPORTED: a
  * publication would lose a write. */
-status MAY_YIELD late_writes_finish(struct catalog_view *v,
-                                    status (*put)(struct catalog_view *v, enum object_kind kind,
-                                                  uint32_t oid, const void *desc)) MUST_CHECK;
+status MAY_YIELD late_writes_finish(struct catalog_view *v) MUST_CHECK;
 
 #endif
