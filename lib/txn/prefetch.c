@@ -425,8 +425,8 @@ status prefetch_lock(struct txn *t, const struct txn_lock_request *q, struct kv_
     l->granted = true;
     l->newest = copy_version(&item->version, q->arena);
     l->noted_ts = MAX(item->noted_ts, t->read_ts);
-    if (l->is_released && !txn_lock_found(l))
-        w->item.outcome = KV_ITEM_OPEN; /* the row may exist when the next request comes */
+    if (item->strength == LOCK_KEY_SHARE && !txn_lock_found(l))
+        w->item.outcome = KV_ITEM_OPEN; /* this lock does not exclude an insert */
     return STATUS_OK;
 }
 
