@@ -8,6 +8,7 @@
 #include <stdatomic.h>
 
 #include "base/assert.h"
+#include "base/hmap.h"
 #include "base/log.h"
 #include "base/prng.h"
 #include "base/slice.h"
@@ -67,8 +68,10 @@ struct fiber {
     size_t              stack_paid;
 
     struct request_context request;
-    uint64_t               cross_region_waits; /* cross_region.h */
-    struct fiber_spans     spans;
+    struct group          *group; /* whose ready queue it is in; NULL: the thread's, or none */
+    uint64_t slot_left_us;        /* run time until it loses its slot (groups.h); 0: not admitted */
+    uint64_t cross_region_waits;  /* cross_region.h */
+    struct fiber_spans spans;
 #ifdef LINERA_ASAN
     void *fake_stack;
 #endif
@@ -77,9 +80,6 @@ struct fiber {
 #endif
 };
 
-/* env_spawn() with a given context. */
-status            fiber_spawn(struct env *env, const char *name, env_fn *fn, void *arg,
-                              struct request_context request, struct fiber **out) MUST_CHECK;
 /* Like env_record(), for any fiber. */
 void              fiber_record(struct fiber *f, struct recording *r);
 /* Make the new fiber write to the running fiber's recording, under its open span. */
@@ -146,6 +146,18 @@ struct mailbox {
     _Atomic uint32_t                 notify_pending; /* relaxed */
 };
 
+/* groups.h */
+struct groups {
+    struct umap      by_id;
+    struct list      ready;                        /* the groups that have ready fibers */
+    uint32_t         heaviest, heaviest_in_period; /* recent weights; 0: fair scheduling is off */
+    uint64_t         period_end_us;
+    uint64_t         virtual_time; /* the highest at which a group began a slice */
+    struct group    *running;      /* pays for this slice; may be NULL */
+    uint64_t         began_us;
+    _Atomic uint64_t queued_us; /* workers add to the store thread's */
+};
+
 struct env {
     const struct env_ops *ops;
     struct env           *store_thread; /* NULL on the store thread itself */
@@ -179,6 +191,7 @@ struct env {
     _Atomic unsigned    task_count; /* fibers with a task (env_set_task()), for crash.c */
     struct disk_latency pace;
     struct mailbox      mailbox;
+    struct groups       groups;
 
     bool    yields_always; /* forced_yields.h */
     env_fn *disturb[DISTURBERS];
@@ -231,6 +244,22 @@ static inline size_t sched_ready_count(const struct env *env)
 {
     return env->ready_count[ENV_PRIORITY_IO] + env->ready_count[ENV_PRIORITY_SQL];
 }
+
+/* ---- groups.c ---- */
+
+void          groups_init(struct env *env);
+/* Queue a ready fiber in its group. */
+void          groups_push(struct fiber *f);
+/* The fiber to run next. Some group must have a ready fiber. */
+struct fiber *groups_first(const struct env *env);
+/* The caller has unlinked a fiber from its group's ready queue. */
+void          groups_note_taken(struct fiber *f);
+/* Call these around the time slice of such a fiber. */
+void          groups_begin_slice(struct fiber *f);
+void          groups_end_slice(struct fiber *f);
+
+/* With fair scheduling, a request of another group waits this long for a busy thread. */
+enum { FAIR_SLICE_US = 100 };
 
 /* ---- worker.c ---- */
 

@@ -165,6 +165,8 @@ bool fiber_resume(struct fiber *f)
     env->stack_low = stack_low;
     env->running = NULL;
     f->context = t.from;
+    if (UNLIKELY(env->groups.running != NULL))
+        groups_end_slice(f);
     if (f->state != FIBER_DONE)
         return true;
     if (f->detached)
@@ -194,8 +196,8 @@ static struct fiber *fiber_place(struct stack stack)
     return memset(at, 0, sizeof(struct fiber));
 }
 
-status fiber_spawn(struct env *env, const char *name, env_fn *fn, void *arg,
-                   struct request_context request, struct fiber **out)
+status env_spawn_request(struct env *env, const char *name, env_fn *fn, void *arg,
+                         struct request_context request, struct fiber **out)
 {
     struct stack  stack;
     struct fiber *f;
@@ -231,7 +233,7 @@ status fiber_spawn(struct env *env, const char *name, env_fn *fn, void *arg,
 
 status env_spawn(struct env *env, const char *name, env_fn *fn, void *arg, struct fiber **out)
 {
-    return fiber_spawn(env, name, fn, arg, env_request(env), out);
+    return env_spawn_request(env, name, fn, arg, env_request(env), out);
 }
 
 void fiber_join(struct fiber *f)
@@ -255,6 +257,7 @@ void fibers_drop_all(struct env *env)
         list_init(&env->ready[p]);
         env->ready_count[p] = 0;
     }
+    groups_init(env); /* their memory goes with the heap */
     env->timer_count = 0;
     env->no_yield = 0;
 }

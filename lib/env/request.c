@@ -37,7 +37,7 @@ void env_begin_request(struct env *env, uint32_t role, enum request_priority pri
 status env_spawn_service(struct env *env, const char *name, env_fn *fn, void *arg,
                          struct fiber **out)
 {
-    return fiber_spawn(env, name, fn, arg, (struct request_context){0}, out);
+    return env_spawn_request(env, name, fn, arg, (struct request_context){0}, out);
 }
 
 void request_describe(const struct request_context *context, struct buf *out)

@@ -13,7 +13,7 @@
 #include "base/buf.h"
 #include "env/env.h"
 
-/* These values are sent between nodes. The scheduler uses `enum env_priority` instead. */
+/* These values are sent between nodes. Only fair scheduling (groups.h) obeys them. */
 enum request_priority {
     REQUEST_NORMAL = 0, /* a client waits for it */
     REQUEST_LOW = 1,    /* jobs and other background work */
@@ -24,9 +24,10 @@ enum request_spans { REQUEST_NO_SPANS = 0, REQUEST_LONG_SPANS = 1, REQUEST_ALL_S
 
 /* All zero for the node's own background work. */
 struct request_context {
-    uint64_t              client; /* the node that the client is connected to; 0: this one */
-    uint64_t              trace;  /* cluster-wide id of the request; 0: no request */
-    uint32_t              role;   /* OID, or 0. Only for reports: it grants nothing. */
+    uint64_t              client;        /* the node that the client is connected to; 0: this one */
+    uint64_t              trace;         /* cluster-wide id of the request; 0: no request */
+    uint32_t              role;          /* OID, or 0. Only for reports: it grants nothing. */
+    uint32_t              group, weight; /* groups.h */
     enum request_priority priority;
     enum request_spans    spans; /* used only in RPCs; set again for each call */
 };
@@ -38,13 +39,17 @@ void                   env_set_request(struct env *env, struct request_context c
 /* Replace only the context's client. Call only from a fiber. */
 void                   env_set_request_client(struct env *env, uint64_t node_id);
 /* Start a new request on this node: assign a new trace id to the running fiber, and keep its
- * client. The context applies until the fiber begins its next request. Does nothing outside
+ * client and group. The context applies until the fiber begins its next request. Does nothing outside
  * fibers. */
 void env_begin_request(struct env *env, uint32_t role, enum request_priority priority);
 
 /* Like env_spawn(), but the new fiber does not inherit the context. */
 status env_spawn_service(struct env *env, const char *name, env_fn *fn, void *arg,
                          struct fiber **out) MUST_CHECK;
+
+/* Like env_spawn(), for a request that has arrived from elsewhere. */
+status env_spawn_request(struct env *env, const char *name, env_fn *fn, void *arg,
+                         struct request_context request, struct fiber **out) MUST_CHECK;
 
 /* Append a readable description of the context. Appends nothing if it has no trace id. */
 void request_describe(const struct request_context *context, struct buf *out);

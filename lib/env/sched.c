@@ -19,6 +19,7 @@ void env_init(struct env *env, const struct env_ops *ops, struct heap *heap, con
     prng_init(&env->rng, seed);
     env->trace_last = hash_u64(seed);
     list_init(&env->fibers);
+    groups_init(env);
     for (int p = 0; p < ENV_PRIORITY_COUNT; p++)
         list_init(&env->ready[p]);
 }
@@ -104,7 +105,11 @@ void sched_ready(struct fiber *f)
 {
     env_check_thread(f->env);
     f->state = FIBER_READY;
-    list_push_back(&f->env->ready[f->priority], &f->link);
+    if (UNLIKELY((f->request.weight | f->env->groups.heaviest) != 0) &&
+        f->priority == ENV_PRIORITY_SQL)
+        groups_push(f);
+    else
+        list_push_back(&f->env->ready[f->priority], &f->link);
     f->env->ready_count[f->priority]++;
     if (UNLIKELY(f->env->idle_until_us != NULL))
         *f->env->idle_until_us = 0;
@@ -117,6 +122,19 @@ static struct fiber *take(struct env *env, enum env_priority priority, struct li
     return CONTAINER_OF(link, struct fiber, link);
 }
 
+/* The thread's own queue has the fibers from before fair scheduling began. */
+static struct fiber *take_sql(struct env *env)
+{
+    struct fiber *f;
+
+    if (LIKELY(!list_empty(&env->ready[ENV_PRIORITY_SQL])))
+        return take(env, ENV_PRIORITY_SQL, env->ready[ENV_PRIORITY_SQL].next);
+    f = take(env, ENV_PRIORITY_SQL, &groups_first(env)->link);
+    groups_note_taken(f);
+    groups_begin_slice(f);
+    return f;
+}
+
 struct fiber *sched_take(struct env *env)
 {
     bool io = env->ready_count[ENV_PRIORITY_IO] > 0, sql = env->ready_count[ENV_PRIORITY_SQL] > 0;
@@ -126,7 +144,7 @@ struct fiber *sched_take(struct env *env)
         return take(env, ENV_PRIORITY_IO, env->ready[ENV_PRIORITY_IO].next);
     }
     env->io_streak = 0;
-    return sql ? take(env, ENV_PRIORITY_SQL, env->ready[ENV_PRIORITY_SQL].next) : NULL;
+    return sql ? take_sql(env) : NULL;
 }
 
 struct fiber *sched_take_at(struct env *env, enum env_priority priority, size_t position)
@@ -134,6 +152,8 @@ struct fiber *sched_take_at(struct env *env, enum env_priority priority, size_t 
     struct list *link = env->ready[priority].next;
 
     ASSERT(position < env->ready_count[priority]);
+    if (priority == ENV_PRIORITY_SQL && env->groups.heaviest != 0)
+        return take_sql(env);
     while (position-- > 0)
         link = link->next;
     return take(env, priority, link);
@@ -143,6 +163,9 @@ void fiber_set_priority(struct fiber *f, enum env_priority priority)
 {
     if (f->state == FIBER_READY) {
         take(f->env, f->priority, &f->link);
+        if (f->group != NULL)
+            groups_note_taken(f);
+        f->group = NULL;
         f->priority = priority;
         sched_ready(f);
     }
@@ -176,6 +199,9 @@ bool env_yield_due(struct env *env)
                 env->disturb[i](env, env->disturb_arg[i]);
         return true;
     }
+    if (UNLIKELY(env->groups.running != NULL) &&
+        env_mono_us(env) - env->groups.began_us >= FAIR_SLICE_US)
+        return true;
     now_us = env->ops->coarse_us(env);
     if (env->slice_start_us == 0)
         env->slice_start_us = now_us;

@@ -159,7 +159,7 @@ static void call_main(struct env *env, void *arg)
 static void handle_request(struct env *env, struct thread_message *l)
 {
     struct call *c = CONTAINER_OF(l, struct call, request);
-    status       st = fiber_spawn(env, "call of a worker", call_main, c, c->context, &c->fiber);
+    status st = env_spawn_request(env, "call of a worker", call_main, c, c->context, &c->fiber);
 
     if (!st_ok(st)) { /* no stack is available: retry in the next iteration */
         st_clear(st);

@@ -668,7 +668,6 @@ static void served_main(struct env *env, void *arg)
     struct recording *r = s->context.spans != REQUEST_NO_SPANS ? recording_new(env) : NULL;
 
     s->fiber = fiber_self(env);
-    env_set_request(env, s->context);
     env_record(env, r);
     if (r != NULL)
         r->is_sampled = s->context.spans == REQUEST_ALL_SPANS;
@@ -761,7 +760,7 @@ static status served_start(struct channel *ch, const struct frame *f, struct han
                          .arena = arena_new(env_heap(ch->rpc->env), NULL)};
     TRY(st, take_context(ch, &payload, &s->context), fail);
     TRY(st, message_unpack(&ch->rpc->types, h->type, payload, s->arena, &s->request), fail);
-    TRY(st, env_spawn(ch->rpc->env, "rpc call", served_main, s, NULL), fail);
+    TRY(st, env_spawn_request(ch->rpc->env, "rpc call", served_main, s, s->context, NULL), fail);
     umap_put(&ch->served, s->id, s);
     handler_enter(h);
     return STATUS_OK;

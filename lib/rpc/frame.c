@@ -2,6 +2,7 @@
 
 #include "base/assert.h"
 #include "base/crc32c.h"
+#include "env/groups.h"
 
 enum {
     READER_SIZE = 64 << 10,    /* one read of this size empties most sockets */
@@ -36,8 +37,12 @@ static size_t context_put(char *p, const struct request_context *c)
     size += put_varint(p + size, c->client);
     size += put_varint(p + size, c->role);
     size += put_varint(p + size, c->priority);
-    if (c->spans != REQUEST_NO_SPANS)
+    if (c->spans != REQUEST_NO_SPANS || c->weight != 0)
         size += put_varint(p + size, c->spans);
+    if (c->weight != 0) {
+        size += put_varint(p + size, c->group);
+        size += put_varint(p + size, c->weight);
+    }
     p[CONTEXT_HEAD_SIZE - 1] = (char)(size - CONTEXT_HEAD_SIZE);
     ASSERT(size <= FRAME_CONTEXT_SIZE_MAX);
     return size;
@@ -69,7 +74,7 @@ void frame_put(struct buf *out, const struct frame *f, const ProtobufCMessage *m
 status frame_take_context(slice *payload, struct request_context *out)
 {
     slice    tag, fields, trace;
-    uint64_t role, priority, spans;
+    uint64_t role, priority, spans, group, weight;
 
     *out = (struct request_context){0};
     if (payload->size < sizeof(uint16_t) || get_u16le(payload->data) != CONTEXT_TAG)
@@ -83,6 +88,10 @@ status frame_take_context(slice *payload, struct request_context *out)
     out->priority = priority == REQUEST_NORMAL ? REQUEST_NORMAL : REQUEST_LOW;
     if (take_varint(&fields, &spans))
         out->spans = (enum request_spans)MIN(spans, (uint64_t)REQUEST_ALL_SPANS);
+    if (take_varint(&fields, &group) && take_varint(&fields, &weight)) {
+        out->group = (uint32_t)group;
+        out->weight = (uint32_t)MIN(weight, (uint64_t)GROUP_WEIGHT_MAX);
+    }
     return STATUS_OK;
 }
 

@@ -23,7 +23,7 @@
 #include "env/request.h"
 #include "hlc/hlc.h"
 
-enum { FRAME_HEADER_SIZE = 32, FRAME_CONTEXT_SIZE_MAX = 32 };
+enum { FRAME_HEADER_SIZE = 32, FRAME_CONTEXT_SIZE_MAX = 40 };
 
 /* The call id of a hello: "LINRPC\r\n". A peer that sends anything else first is not a node. */
 #define FRAME_MAGIC UINT64_C(0x0a0d4350524e494c)
@@ -67,12 +67,14 @@ void frame_put_header(char *p, const struct frame *f);
  * skip it.
  *
  *     fa 7f     the field's tag
- *     size      u8, below 128, of the rest; a reader skips what follows `spans`
+ *     size      u8, below 128, of the rest; a reader skips what follows `weight`
  *     trace     u64
  *     client    varint; 0: the sender
  *     role      varint
  *     priority  varint; an unknown value counts as low
- *     spans     varint, omitted if 0; an unknown value counts as all */
+ *     spans     varint, omitted if 0 and last; an unknown value counts as all
+ *     group     varint; this and the next are omitted if the weight is 0
+ *     weight    varint */
 void   frame_put_request(struct buf *out, const struct frame *f,
                          const struct request_context *context, const ProtobufCMessage *message);
 /* Take the context off the payload of a request; zeroes if it has none. PROTOCOL_VIOLATION. */

@@ -396,7 +396,7 @@ static bool note_slice(struct env *env, const char *fiber, const struct fiber *f
         slices_note(env, fiber, f, now_us);
     else
         slices_begin(env, now_us);
-    return now_us - start_us > POLL_INTERVAL_US;
+    return now_us - start_us > (env->groups.heaviest != 0 ? FAIR_SLICE_US : POLL_INTERVAL_US);
 }
 
 /* Run the ready fibers. Polling is a system call that costs as much as several time slices, so

@@ -1,4 +1,5 @@
 /* The sender of a range snapshot. snapshot.c describes the protocol, and has the receiver. */
+#include "env/groups.h"
 #include "range/replica/store_internal.h"
 
 #include "range/replica/erase_internal.h"
@@ -380,6 +381,7 @@ static void send_fiber(struct env *env, void *arg)
     status           st;
 
     take_slot(g);
+    env_yield_to_groups(env);
     engine_batch_init(&g->ops, s->heap);
     engine_batch_init(&g->chunk, s->heap);
     g->arena = arena_new(s->heap, NULL);
