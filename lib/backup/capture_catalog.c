@@ -6,6 +6,7 @@
 #include "range/keys.h"
 #include "sql/catalog/internal.h"
 #include "sql/catalog/named/named.h"
+#include "sql/catalog/tenant.h"
 #include "txn/historical.h"
 #include "txn/versions.h"
 
@@ -20,6 +21,7 @@ struct writing {
     struct layer_section        section;
     bool                        is_open, has_added;
     struct umap                 tables; /* set of the tables whose statistics are in scope */
+    const char                 *tenant; /* of the one whole database in scope; or NULL */
 };
 
 static status open_section(struct writing *x)
@@ -78,7 +80,7 @@ static bool is_in_scope(struct writing *x, const struct object *o)
 }
 
 /* A partial restore only matches roles by name. A role's settings in a database belong to that
- * database. */
+ * database. A tenant's database also brings the tenant's roles. */
 static status add_role(struct writing *x, slice key, const struct object *o)
 {
     SCOPED(buf) struct buf value = {.heap = env_heap(x->b->env)};
@@ -86,9 +88,14 @@ static status add_role(struct writing *x, slice key, const struct object *o)
     const struct stored_settings *all = &o->role->settings;
     SCOPED(arena) struct arena   *a = arena_new(env_heap(x->b->env), NULL);
     struct stored_setting        *kept = ARENA_ARRAY(a, struct stored_setting, all->count + 1);
+    bool                          is_member = role_is_in_tenant(o->role, x->tenant);
 
+    if (is_member)
+        role = *o->role;
+    role.settings.count = 0;
     for (size_t i = 0; x->h->table_oid == 0 && i < all->count; i++)
-        if (all->items[i].database_oid == x->h->database_oid)
+        if (all->items[i].database_oid == x->h->database_oid ||
+            (is_member && all->items[i].database_oid == 0))
             kept[role.settings.count++] = all->items[i];
     role.settings.items = kept;
     object_encode(OBJECT_ROLE, o->oid, o->version, &role, &value);
@@ -117,10 +124,39 @@ static status take_change(void *writing, const struct kv_version *v)
     return v->is_base ? STATUS_OK : add(writing, v->key, v->ts, v->is_tombstone, v->value);
 }
 
+/* *out stays NULL if there is no such descriptor. */
+static status read_descriptor(const struct writing *x, struct txn *t, enum object_kind kind,
+                              uint32_t oid, struct object **out)
+{
+    SCOPED(buf) struct buf key = {.heap = env_heap(x->b->env)};
+    slice                  value;
+    bool                   found;
+
+    catalog_key_descriptor(&key, kind, oid);
+    TRY_RETURN(txn_get(t, buf_slice(&key), x->a, &value, &found));
+    return found ? object_decode(env_heap(x->b->env), value, out) : STATUS_OK;
+}
+
+static status find_tenant(struct writing *x, struct txn *t)
+{
+    struct object *database = NULL, *owner = NULL;
+    status         st = read_descriptor(x, t, OBJECT_DATABASE, x->h->database_oid, &database);
+
+    if (st_ok(st) && database != NULL)
+        st = read_descriptor(x, t, OBJECT_ROLE, database->database->owner_oid, &owner);
+    if (owner != NULL && role_tenant(owner->role) != NULL)
+        x->tenant = arena_strdup(x->a, role_tenant(owner->role));
+    object_unref(database);
+    object_unref(owner);
+    return st;
+}
+
 static status add_descriptors(struct writing *x, struct txn *t)
 {
     struct kv_span span;
 
+    if (x->h->database_oid != 0 && x->h->table_oid == 0)
+        TRY_RETURN(find_tenant(x, t));
     TRY_RETURN(next_section(x, SYSTEM_DESCRIPTORS, &span));
     return x->section.is_image ? capture_scan(t, span, take_descriptor, x)
                                : txn_scan_versions(t, &span, 1, x->h->to, take_change, x);

@@ -148,13 +148,19 @@ struct mailbox {
 
 /* groups.h */
 struct groups {
-    struct umap      by_id;
-    struct list      ready;                        /* the groups that have ready fibers */
-    uint32_t         heaviest, heaviest_in_period; /* recent weights; 0: fair scheduling is off */
-    uint64_t         period_end_us;
-    uint64_t         virtual_time; /* the highest at which a group began a slice */
-    struct group    *running;      /* pays for this slice; may be NULL */
-    uint64_t         began_us;
+    struct umap   by_id;
+    struct list   ready;                        /* the groups that have ready fibers */
+    uint32_t      heaviest, heaviest_in_period; /* recent weights; 0: fair scheduling is off */
+    uint64_t      period_end_us;
+    uint64_t      virtual_time; /* the highest at which a group began a slice */
+    struct group *running;      /* pays for this slice; may be NULL */
+    uint64_t      began_us;
+    struct list   waiting;                /* the groups that have queued fibers */
+    unsigned      slots_held, slot_limit; /* of all groups, including calls to the store thread */
+    uint32_t      last_caller;            /* the group that last made such a call */
+    uint64_t      shared_until_us;        /* two groups have made such calls */
+    uint64_t      window_us, slept_us;    /* the start of a window, and the idle time in it */
+    _Atomic uint64_t saturated_until_us;
     _Atomic uint64_t queued_us; /* workers add to the store thread's */
 };
 
@@ -257,6 +263,9 @@ void          groups_note_taken(struct fiber *f);
 /* Call these around the time slice of such a fiber. */
 void          groups_begin_slice(struct fiber *f);
 void          groups_end_slice(struct fiber *f);
+/* An admitted fiber keeps its slot while it waits for the store thread, until the returned time. */
+uint64_t      groups_begin_call(const struct fiber *f);
+void          groups_end_call(const struct fiber *f);
 
 /* With fair scheduling, a request of another group waits this long for a busy thread. */
 enum { FAIR_SLICE_US = 100 };

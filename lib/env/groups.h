@@ -5,11 +5,13 @@
  * its ENV_PRIORITY_SQL fibers among the groups that are ready, like Linux's CFS. It does so only
  * while it sees requests with a weight; otherwise these fibers run in order of arrival.
  *
- * A transaction *holds a slot* while it is admitted and ready to run. So one that waits for a
- * client, a lock or a disk holds none. It also loses its slot once it has run for 100 ms.
+ * A transaction *holds a slot* while it is admitted and ready to run. So one that waits for a client
+ * or a lock holds none. It also loses its slot once it has run for 100 ms. Each group has a few
+ * slots. While groups compete for a saturated store thread, a worker also limits their sum, and the
+ * first 50 ms of a call to that thread count towards it.
  *
- * Invariant: if a group has queued fibers, one of its fibers is ready or running. The end of that
- * fiber's time slice admits the next. tests/unit/env/test_groups.c checks that the queue drains. */
+ * Invariant: if a group has queued fibers, one of its fibers will soon run. The end of that time
+ * slice admits the next. tests/unit/env/test_groups.c checks that the queue drains. */
 #ifndef LINERA_ENV_GROUPS_H
 #define LINERA_ENV_GROUPS_H
 

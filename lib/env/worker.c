@@ -212,6 +212,10 @@ void env_call(struct env *to, env_fn *fn, void *arg)
     metric_add(&env->metrics.thread_calls, 1);
     env_cond_init(&c.returned);
     env_send(to, &c.request);
+    if (UNLIKELY(f->slot_left_us > 0)) {
+        (void)fiber_wait(env, &c.returned.waiters, groups_begin_call(f), may_cancel);
+        groups_end_call(f);
+    }
     while (c.messages_pending > 0) {
         if (fiber_wait(env, &c.returned.waiters, 0, may_cancel) != WAKE_CANCELLED ||
             c.messages_pending == 0)

@@ -114,8 +114,13 @@ UNION ALL SELECT 'warning', * FROM {reverse_obstacles} o
 --@ reverse_warnings: PostgreSQL only
 SELECT name || ': ' || message FROM {reverse_obstacles} o
 
+--@ neighbours: the roles of other tenants, which stay behind
+SELECT setrole FROM pg_db_role_setting, unnest(setconfig) o WHERE o LIKE 'linera.tenant=%' AND o <> (
+    SELECT own FROM pg_db_role_setting JOIN pg_database ON datdba = setrole, unnest(setconfig) own
+    WHERE datname = current_database() AND own LIKE 'linera.tenant=%' LIMIT 1)
+
 --@ roles:
-SELECT array_agg(rolname) FROM pg_roles WHERE rolname !~ '^pg_'
+SELECT array_agg(rolname) FROM pg_roles WHERE rolname !~ '^pg_' AND oid NOT IN ({neighbours})
 
 --@ role_findings: given the source's roles
 SELECT 'warning', 'role ' || rolname, 'it exists at the target, and keeps its attributes and password there'
@@ -126,6 +131,7 @@ ROW(rolsuper, rolcanlogin, rolcreaterole, rolbypassrls, rolvaliduntil, md5(rolpa
 
 --@ role_states:
 SELECT coalesce(json_object_agg(rolname, {role_state}), json_build_object()) FROM pg_authid WHERE rolname !~ '^pg_' AND oid <> 10
+    AND oid NOT IN ({neighbours})
 
 --@ role_warnings: given the primary's role_states
 SELECT format('role %I is missing at the replica, or has other attributes or another password', key) FROM json_each_text({1})

@@ -58,13 +58,14 @@ static const struct metric_desc descs[] = {PRESSURE_METRICS(X)};
 #undef X
 
 struct pressure {
-    struct fiber   *watcher, *reclaimer;
-    struct env_cond has_work;
-    struct arena   *work; /* not NULL: the reclaimer has `wastes` to rewrite */
-    struct kv_span *wastes;
-    size_t          waste_count;
-    bool            is_stuck;        /* its last rewrite ran out of space */
-    bool            is_out_of_space; /* even if all windows were 0 */
+    struct fiber    *watcher, *reclaimer;
+    struct env_cond  has_work;
+    struct env_mutex collecting; /* readers_collect() */
+    struct arena    *work;       /* not NULL: the reclaimer has `wastes` to rewrite */
+    struct kv_span  *wastes;
+    size_t           waste_count;
+    bool             is_stuck;        /* its last rewrite ran out of space */
+    bool             is_out_of_space; /* even if all windows were 0 */
     uint64_t survey_us; /* no survey before this, unless the shortfall passes `survey_shortfall` */
     uint64_t survey_shortfall;
     uint64_t last_shortfall;
@@ -334,7 +335,7 @@ static status put_bounds(struct history_node *h, struct txn *t, const void *arg)
     (void)h;
     for (const struct cut *c = plan->cuts; c < plan->cuts + plan->cut_count; c++)
         TRY_RETURN(records_put_bound(
-            t, (struct new_bound){c->storage_id, BOUND_PRESSURE, c->bound, BOUND_FIXED}));
+            t, (struct new_bound){c->storage_id, plan->kind, c->bound, BOUND_FIXED}));
     /* A full log accepts only batches that delete something. No other transaction uses this key. */
     return records_remove_bound(t, &(struct history_bound){.txn_id = txn_id(t), .kind = BOUND_END});
 }
@@ -360,6 +361,28 @@ out:
     return st;
 }
 
+static status collect_readers(struct history_node *h)
+{
+    TRY_RETURN(env_mutex_lock(h->env, &h->pressure->collecting, 0));
+    readers_collect(h);
+    env_mutex_unlock(h->env, &h->pressure->collecting);
+    return STATUS_OK;
+}
+
+/* A quota at work is no event: the node is not short of space. */
+status pressure_cut_excess(struct history_node *h, const struct survey *s, uint64_t excess,
+                           uint64_t margin)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(h->env), NULL);
+    struct plan                 plan;
+
+    TRY_RETURN(collect_readers(h));
+    TRY_RETURN(pressure_plan_excess(h, s, excess, margin, a, &plan));
+    if (plan.clear_count > 0)
+        TRY_RETURN(retired_clear(h, plan.clears, plan.clear_count));
+    return plan.cut_count > 0 ? history_transact(h, put_bounds, &plan, NULL) : STATUS_OK;
+}
+
 static status relieve(struct history_node *h, bool *is_calm)
 {
     SCOPED(arena) struct arena *a = arena_new(env_heap(h->env), NULL);
@@ -378,7 +401,7 @@ static status relieve(struct history_node *h, bool *is_calm)
     if (need.shortfall > 0 && s.history >= PACED_HISTORY)
         h->pressure->paced_until_us = env_deadline(h->env, RETENTION_GRACE_US);
     wake_reclaimer(h, &s, &need);
-    readers_collect(h);
+    TRY_RETURN(collect_readers(h));
     TRY_RETURN(pressure_plan(h, &s, &need, a, &plan));
     *is_calm = plan.cut_count == 0 && plan.clear_count == 0 && need.critical == 0 &&
                h->pressure->work == NULL;
@@ -455,6 +478,7 @@ status pressure_start(struct history_node *h)
 
     h->pressure = p;
     env_cond_init(&p->has_work);
+    env_mutex_init(&p->collecting);
     umap_init(&p->broken, env_heap(h->env));
     if (h->o.metrics != NULL)
         metrics_add(h->o.metrics, descs, ARRAY_LEN(descs), &p->metrics, NULL);
@@ -475,6 +499,7 @@ void pressure_stop(struct history_node *h)
         metrics_remove(h->o.metrics, &p->metrics);
     arena_free(p->work);
     env_cond_deinit(&p->has_work);
+    env_mutex_deinit(&p->collecting);
     umap_deinit(&p->broken);
     heap_free(p);
     h->pressure = NULL;

@@ -79,6 +79,7 @@ struct cut {
 
 /* Both lists are sorted largest first. */
 struct plan {
+    enum bound_kind         kind; /* of the cuts */
     struct cut             *cuts;
     struct history_retired *clears;
     size_t                  cut_count, clear_count;
@@ -89,6 +90,14 @@ struct plan {
 status MAY_YIELD pressure_plan(struct history_node *h, const struct survey *s,
                                const struct need *need, struct arena *a, struct plan *out)
     MUST_CHECK;
+
+/* The same for the part of a survey that exceeds its quota (quota.h). Breaks no pin. */
+status MAY_YIELD pressure_plan_excess(struct history_node *h, const struct survey *s,
+                                      uint64_t excess, uint64_t margin, struct arena *a,
+                                      struct plan *out) MUST_CHECK;
+/* pressure.c: make such a plan, and carry it out. */
+status MAY_YIELD pressure_cut_excess(struct history_node *h, const struct survey *s,
+                                     uint64_t excess, uint64_t margin) MUST_CHECK;
 
 /* The oldest intact pin of a replication slot above `limit`, or HLC_TS_MAX. */
 hlc_ts pressure_slot_pin(const struct history_node *h, hlc_ts limit);

@@ -152,7 +152,7 @@ static status cut(struct planner *p, const struct candidate *c, uint64_t wanted)
     ASSERT(wanted <= c->size);
     if (c->from < c->to && p->plan->cut_count < CUTS_MAX)
         TRY_RETURN(find_bound(p, c, wanted, &bound, &gain));
-    if (gain > 0 && bound > rules_bound(p->h->rules, id, BOUND_PRESSURE))
+    if (gain > 0 && bound > rules_bound(p->h->rules, id, p->plan->kind))
         add_cut(p->plan, (struct cut){id, bound});
     p->freed += MAX(gain, wanted);
     return STATUS_OK;
@@ -214,7 +214,7 @@ static status cut_catalog(struct planner *p, bool above_pins, uint64_t allowance
     return c.size > allowance ? cut(p, &c, c.size - allowance / 2) : STATUS_OK;
 }
 
-static void clear_dropped(struct planner *p, uint64_t goal)
+static void clear_dropped(struct planner *p, bool breaks_pins, uint64_t goal)
 {
     const struct survey *s = p->s;
     struct plan         *plan = p->plan;
@@ -228,8 +228,8 @@ static void clear_dropped(struct planner *p, uint64_t goal)
          left > NEGLIGIBLE_SIZE && p->freed < goal && plan->clear_count < CLEARS_MAX; d++) {
         p->freed += d->size;
         left -= d->size;
-        if (d->retired.ts > spared) /* a later round clears it */
-            continue;
+        if (d->retired.ts > (breaks_pins ? spared : pinned(p->h, d->retired.storage_id)))
+            continue; /* a later round clears it */
         plan->clears[plan->clear_count++] = d->retired;
         plan->cleared_size += d->size;
     }
@@ -240,18 +240,36 @@ static bool is_critical(const struct planner *p, const struct need *need)
     return need->critical > 0 && p->freed + NEGLIGIBLE_SIZE < need->critical;
 }
 
+static struct planner planner_of(struct history_node *h, const struct survey *s, struct arena *a,
+                                 struct plan *out)
+{
+    *out = (struct plan){BOUND_PRESSURE, .cuts = ARENA_ARRAY(a, struct cut, CUTS_MAX)};
+    return (struct planner){.h = h,
+                            .s = s,
+                            .a = a,
+                            .plan = out,
+                            .ceiling =
+                                MIN(s->limit + hlc_make(AHEAD_US, 0), pressure_spared_pin(h)),
+                            .is_blocked = s->limit < ts_before(history_now(h), BLOCKED_US),
+                            .freed = s->going};
+}
+
+status pressure_plan_excess(struct history_node *h, const struct survey *s, uint64_t excess,
+                            uint64_t margin, struct arena *a, struct plan *out)
+{
+    struct planner p = planner_of(h, s, a, out);
+
+    out->kind = BOUND_WINDOW; /* which yields to pins, and raises no alert */
+    TRY_RETURN(cut_tables(&p, false, excess + margin));
+    clear_dropped(&p, false, excess - MIN(excess, (uint64_t)NEGLIGIBLE_SIZE));
+    return STATUS_OK;
+}
+
 status pressure_plan(struct history_node *h, const struct survey *s, const struct need *need,
                      struct arena *a, struct plan *out)
 {
-    struct planner p = {.h = h,
-                        .s = s,
-                        .a = a,
-                        .plan = out,
-                        .ceiling = MIN(s->limit + hlc_make(AHEAD_US, 0), pressure_spared_pin(h)),
-                        .is_blocked = s->limit < ts_before(history_now(h), BLOCKED_US),
-                        .freed = s->going};
+    struct planner p = planner_of(h, s, a, out);
 
-    *out = (struct plan){.cuts = ARENA_ARRAY(a, struct cut, CUTS_MAX)};
     if (p.freed < need->shortfall) {
         TRY_RETURN(cut_catalog(&p, false, need->catalog_max));
         TRY_RETURN(cut_tables(&p, false, need->shortfall + need->margin));
@@ -263,6 +281,6 @@ status pressure_plan(struct history_node *h, const struct survey *s, const struc
     if (need->is_stuck)
         p.freed = 0;
     if (is_critical(&p, need))
-        clear_dropped(&p, need->critical + need->margin);
+        clear_dropped(&p, true, need->critical + need->margin);
     return STATUS_OK;
 }

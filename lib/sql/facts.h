@@ -14,6 +14,7 @@
 
 struct PgQuery__VariableSetStmt;
 struct history_query;
+struct table_desc;
 
 struct setting_info {
     const char *name, *value, *reset, *boot; /* numbers in `unit` */
@@ -37,6 +38,7 @@ struct session_info {
 
     struct session_tls tls;
     bool               is_walsender;
+    bool               is_queued; /* for admission */
     /* The current user may not see its details: only the ids, user, database and application are
      * set. */
     bool               is_hidden;
@@ -65,6 +67,42 @@ struct snapshot_fact {
     bool     is_reader;  /* a historical read, which pins only the tables that it reads */
 };
 
+/* What a resource group (catalog/tenant.h) has used on one thread, or the sum of several. */
+struct group_fact {
+    uint32_t oid;
+    uint64_t connections, memory_bytes, cpu_us, queued, queued_us, rejected;
+    uint64_t stored_bytes, history_bytes; /* in a store; a sum has the largest history */
+};
+
+/* A limit of 0 is none. */
+struct tenant_info {
+    const char       *name, *kind, *state;
+    uint64_t          cpu_weight, max_connections, max_memory, max_disk, max_history;
+    uint64_t          disk_bytes;
+    struct group_fact used;
+};
+
+/* X(name in SQL and JSON, field, whether it is a limit) */
+#define TENANT_FIGURES(X)                                                                          \
+    X(cpu_weight, cpu_weight, true)                                                                \
+    X(cpu_us, used.cpu_us, false)                                                                  \
+    X(connections, used.connections, false)                                                        \
+    X(max_connections, max_connections, true)                                                      \
+    X(memory_bytes, used.memory_bytes, false)                                                      \
+    X(max_memory_bytes, max_memory, true)                                                          \
+    X(disk_bytes, disk_bytes, false)                                                               \
+    X(max_disk_bytes, max_disk, true)                                                              \
+    X(history_bytes, used.history_bytes, false)                                                    \
+    X(max_history_bytes, max_history, true)                                                        \
+    X(queued, used.queued, false)                                                                  \
+    X(queued_us, used.queued_us, false)                                                            \
+    X(rejected, used.rejected, false)
+
+struct tenant_query {
+    const char *name;          /* NULL: all that the user may see */
+    bool        measures_disk; /* this takes a request for each table */
+};
+
 struct activity_query {
     bool     sessions;
     uint32_t database_oid;    /* filters the sessions; 0: any */
@@ -76,6 +114,7 @@ struct activity_query {
     bool     snapshots;  /* older nodes ignore it */
     bool     counters;   /* likewise: catalog/counters.h */
     bool     statements; /* likewise: statement/statement_stats.h */
+    bool     groups;     /* likewise */
 
     const uint64_t             *statement_ids;   /* only these, with the texts of their plans */
     size_t                      statement_count; /* 0: all, without those texts */
@@ -94,6 +133,8 @@ struct activity {
     uint64_t              *missing;    /* the nodes that did not respond */
     size_t                 counter_count, statement_count, missing_count;
     uint64_t               statements_evicted;
+    struct group_fact     *groups; /* not summed */
+    size_t                 group_count;
 };
 
 struct prepared_info {
@@ -154,6 +195,13 @@ struct sql_facts {
     void (*note_relation)(struct sql_context *c, uint32_t oid, bool is_write);
     /* Announce that the statement is about to sleep for `us`. May be NULL. MAY_YIELD. */
     void (*expect_wait)(struct sql_context *c, uint64_t us);
+    status (*MAY_YIELD tenants)(struct sql_context *c, struct arena *a,
+                                const struct tenant_query *q, struct tenant_info **out,
+                                size_t *count);
+    /* If catalog_has_limits(): the statement will write to the table; and it has finished writing.
+     * DISK_FULL: a quota is exceeded. */
+    void (*note_write)(struct sql_context *c, const struct table_desc *t);
+    status (*MAY_YIELD check_quota)(struct sql_context *c);
     /* pg_current_wal_lsn(). */
     status (*MAY_YIELD log_position)(struct sql_context *c, uint64_t *out);
 };

@@ -230,6 +230,7 @@ static status add_revision(struct txn *t, struct keymap_node *n, bool tombstone,
         keep_seq = UINT32_MAX;
     buffer_write(&t->buffer, n, t->seq, keep_seq, tombstone, value);
     t->usage.written_bytes += keymap_key(n).size + value.size;
+    t->usage.added_bytes += tombstone ? 0 : keymap_key(n).size + value.size;
     authors_note_write(t, keymap_key(n));
     t->usage.writes++;
     t->wrote_in_step = true;

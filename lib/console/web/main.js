@@ -13,6 +13,7 @@ import {sessions} from './sessions.js';
 import {closeEditor, forgetDraft, sql} from './sql.js';
 import {statements} from './statements.js';
 import {tables} from './tables.js';
+import {tenants} from './tenants.js';
 import {traces} from './traces.js';
 import {empty, explain, heading, isMember, note, repeat, toast} from './ui.js';
 
@@ -25,6 +26,7 @@ const PAGES = [
     ['statements', 'Statements', statements],
     ['sessions', 'Sessions', sessions],
     ['traces', 'Traces', traces],
+    ['tenants', 'Tenants', tenants],
     ['jobs', 'Jobs', jobs],
     ['backups', 'Backups', backups],
     ['events', 'Events', events],

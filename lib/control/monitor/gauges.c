@@ -13,6 +13,7 @@
 #include "env/spans.h"
 #include "kv/kv.h"
 #include "rpc/distance.h"
+#include "sql/session/monitor/cluster_activity.h"
 #include "sql/session/session.h"
 #include "sql/session/monitor/timing.h"
 
@@ -77,6 +78,23 @@ enum { RANGES_A_TURN = 1000 };
     X(GAUGE, remaining_us, "linera_certificate_remaining_us",                                      \
       "Time until the node's certificate, or the first of the authorities, expires.")
 
+#define TENANT_METRICS(X)                                                                          \
+    X(COUNTER, cpu_us, "linera_tenant_cpu_us_total",                                               \
+      "Time that this node's threads have run for the tenant.")                                    \
+    X(GAUGE, connections, "linera_tenant_connections", "The tenant's connections to this node.")   \
+    X(GAUGE, memory_bytes, "linera_tenant_memory_bytes", "Memory of the tenant's sessions here.")  \
+    X(GAUGE, queued, "linera_tenant_queued", "The tenant's transactions in the admission queue.")  \
+    X(COUNTER, queued_us, "linera_tenant_queued_us_total", "Time that they have waited there.")    \
+    X(COUNTER, rejected, "linera_tenant_rejected_total",                                           \
+      "Transactions that found the queue full, or waited too long.")                               \
+    X(GAUGE, stored_bytes, "linera_tenant_stored_bytes",                                           \
+      "The tenant's current rows and index entries in this store.")                                \
+    X(GAUGE, history_bytes, "linera_tenant_history_bytes",                                         \
+      "The tenant's old row versions and dropped tables in this store.")
+
+struct tenant_gauges {
+    TENANT_METRICS(METRIC_FIELD)
+};
 struct process_gauges {
     PROCESS_METRICS(METRIC_FIELD)
 };
@@ -119,6 +137,9 @@ static const struct metric_desc session_descs[] = {SESSION_METRICS(X)};
 #undef X
 #define X(...) METRIC_DESC(struct certificate_gauges, __VA_ARGS__)
 static const struct metric_desc certificate_descs[] = {CERTIFICATE_METRICS(X)};
+#undef X
+#define X(...) METRIC_DESC(struct tenant_gauges, __VA_ARGS__)
+static const struct metric_desc tenant_descs[] = {TENANT_METRICS(X)};
 #undef X
 
 struct gauges {
@@ -333,9 +354,34 @@ static void show_certificates(struct gauges *g, const char *pem, const char *lab
     show(g, certificate_descs, ARRAY_LEN(certificate_descs), m, labels);
 }
 
+/* Names must stay distinct, so they are escaped. */
+static const char *tenant_label(struct arena *a, const char *name)
+{
+    SCOPED(buf) struct buf text = {.heap = arena_heap(a)};
+
+    for (; *name != '\0'; name++)
+        buf_printf(&text, "%s%c", strchr("\"\\\n", *name) != NULL ? "\\" : "",
+                   *name == '\n' ? 'n' : *name);
+    return arena_printf(a, "tenant=\"%s\"", buf_cstr(&text));
+}
+
+static void show_tenant(struct gauges *g, const struct tenant_info *t)
+{
+    struct tenant_gauges *m = ARENA_NEW(g->arena, struct tenant_gauges);
+
+#define X(kind, field, ...) m->field.value = t->used.field;
+    TENANT_METRICS(X)
+#undef X
+    show(g, tenant_descs, ARRAY_LEN(tenant_descs), m, tenant_label(g->arena, t->name));
+}
+
 struct gauges *gauges_show(const struct control_plane *p, struct arena *a)
 {
-    struct gauges *g = ARENA_NEW(a, struct gauges);
+    struct gauges      *g = ARENA_NEW(a, struct gauges);
+    struct tenant_info *tenants = NULL;
+    size_t              tenant_count = 0;
+    status              st =
+        p->sql != NULL ? sql_server_node_tenants(p->sql, a, &tenants, &tenant_count) : STATUS_OK;
 
     g->plane = p;
     g->arena = a;
@@ -347,6 +393,9 @@ struct gauges *gauges_show(const struct control_plane *p, struct arena *a)
         look_at_ranges(g);
     show_process(g);
     show_nodes(g);
+    for (size_t i = 0; st_ok(st) && i < tenant_count; i++)
+        show_tenant(g, &tenants[i]);
+    st_clear(st);                            /* partial counters would look like a restart */
     if (p->sql != NULL && p->tracer != NULL) /* these read the clock, which affects a simulation */
         show_sessions(g);
     if (p->certs != NULL) {

@@ -5,6 +5,7 @@
 
 #include "control/call.h"
 #include "sql/catalog/catalog.h"
+#include "sql/catalog/tenant.h"
 #include "sql/ddl/ddl.h"
 #include "sql/func/text/text.h"
 #include "sql/session/session.h"
@@ -38,7 +39,7 @@ static cJSON *describe(const struct catalog_view *v, const struct role_desc *r)
     for (size_t i = 0; i < r->membership_count; i++) {
         const struct role_desc *group = catalog_peek_role(v, r->memberships[i].role);
 
-        if (group != NULL)
+        if (group != NULL && !catalog_hides_role(v, group))
             cJSON_AddItemToArray(list, cJSON_CreateString(group->name));
     }
     http_add_number(o, "connection_limit",
@@ -70,8 +71,9 @@ static status read_roles(struct sql_context *s, struct arena *a, void *arg)
 
 static status list_roles(const struct call *c, bool only_users)
 {
-    return background_run(sql_server_background(c->plane->sql), &(struct background_options){0},
-                          read_roles, &(struct listing){c->answer, only_users});
+    return background_run(sql_server_background(c->plane->sql),
+                          &(struct background_options){.role = c->role}, read_roles,
+                          &(struct listing){c->answer, only_users});
 }
 
 status serve_users(struct call *c)
@@ -132,7 +134,7 @@ static status execute(struct sql_context *s, struct arena *a, void *arg)
 static status run(struct change *x)
 {
     const struct background  *sql = sql_server_background(x->call->plane->sql);
-    struct background_options o = {.lock_timeout_us = LOCK_TIMEOUT_US};
+    struct background_options o = {.lock_timeout_us = LOCK_TIMEOUT_US, .role = x->call->role};
 
     TRY_RETURN(string_check(buf_slice(&x->text)));
     if (x->long_name != NULL)
@@ -142,7 +144,6 @@ static status run(struct change *x)
     if (x->database != NULL)
         TRY_RETURN(background_run(sql, &o, find_database, x));
     o.database_oid = x->database_oid;
-    o.role = x->call->role;
     o.refuses_warnings = true; /* an unauthorized GRANT only warns */
     return background_run(sql, &o, execute, x);
 }

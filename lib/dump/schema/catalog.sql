@@ -10,6 +10,11 @@ members AS (SELECT classid, objid FROM pg_depend WHERE deptype = 'e'),
 user_schemas AS (SELECT * FROM pg_namespace WHERE nspname !~ '^(pg_|(information_schema|linera_catalog|linera_restore)$)'),
 schemas AS (SELECT s.* FROM user_schemas s, wanted WHERE everything),
 this_database AS (SELECT d.* FROM pg_database d, wanted WHERE everything AND datname = current_database()),
+-- A tenant's database is dumped without the roles of other tenants.
+neighbours AS (
+    SELECT setrole FROM pg_db_role_setting, unnest(setconfig) o WHERE o LIKE 'linera.tenant=%' AND o <> (
+        SELECT own FROM pg_db_role_setting JOIN pg_database ON datdba = setrole, unnest(setconfig) own
+        WHERE datname = current_database() AND own LIKE 'linera.tenant=%' LIMIT 1)),
 owned AS (
     SELECT objid AS sequence, refobjid AS relation, refobjsubid AS attnum, deptype = 'i' AS is_identity
     FROM pg_depend JOIN pg_sequence ON seqrelid = objid
@@ -155,13 +160,13 @@ SELECT format(E'SELECT %L\nWHERE NOT EXISTS (SELECT FROM pg_catalog.pg_roles WHE
         CASE WHEN rolreplication THEN 'REPLICATION' END, CASE WHEN rolbypassrls THEN 'BYPASSRLS' END,
         'CONNECTION LIMIT ' || nullif(rolconnlimit, -1), 'PASSWORD ' || quote_literal(rolpassword),
         'VALID UNTIL ' || quote_literal(rolvaliduntil::text)), rolname) AS sql
-FROM pg_authid WHERE rolname !~ '^pg_' ORDER BY rolname
+FROM pg_authid WHERE rolname !~ '^pg_' AND oid NOT IN (TABLE neighbours) ORDER BY rolname
 
 --@ roles: memberships
 SELECT concat(format('GRANT %I TO %I', r.rolname, m.rolname), CASE WHEN admin_option THEN ' WITH ADMIN OPTION' END,
     ' GRANTED BY ' || quote_ident(g.rolname)) AS sql
 FROM pg_auth_members JOIN pg_roles r ON r.oid = roleid JOIN pg_roles m ON m.oid = member LEFT JOIN pg_roles g ON g.oid = grantor
-WHERE m.rolname !~ '^pg_' ORDER BY 1
+WHERE m.rolname !~ '^pg_' AND m.oid NOT IN (TABLE neighbours) AND r.oid NOT IN (TABLE neighbours) ORDER BY 1
 
 --@ before placed: the regions and the zone rule of the database, which its tables need
 SELECT concat(what, ' of the database') AS name, true AS own, format(on_database, 'ALTER DATABASE ', ' ' || clause) AS sql
@@ -441,7 +446,8 @@ SELECT format('COMMENT ON %s IS %L', what, description) AS sql FROM (
 UNION ALL SELECT format(on_database, 'COMMENT ON DATABASE ', format(' IS %L', description))
     FROM this_database d JOIN pg_shdescription ON classoid = 'pg_database'::regclass AND objoid = d.oid, wanted WHERE d.oid >= 16384
 UNION ALL SELECT format('COMMENT ON ROLE %I IS %L', rolname, description)
-    FROM pg_roles r JOIN pg_shdescription ON classoid = 'pg_authid'::regclass AND objoid = r.oid, wanted WHERE roles
+    FROM pg_roles r JOIN pg_shdescription ON classoid = 'pg_authid'::regclass AND objoid = r.oid, wanted
+    WHERE roles AND r.oid NOT IN (TABLE neighbours)
 ORDER BY 1
 
 --@ after: owners. A sequence follows the table that owns it.
@@ -527,7 +533,7 @@ ORDER BY 2
         ELSE quote_literal(option_value) END) AS clause
     FROM (SELECT setdatabase, setrole, n, split_part(o, '=', 1) AS option_name, substr(o, strpos(o, '=') + 1) AS option_value
         FROM pg_db_role_setting, unnest(setconfig) WITH ORDINALITY u (o, n)) s, wanted
-    WHERE setdatabase IN (SELECT oid FROM this_database) OR (setdatabase = 0 AND roles))
+    WHERE setdatabase IN (SELECT oid FROM this_database) OR (setdatabase = 0 AND roles AND setrole NOT IN (TABLE neighbours)))
 SELECT name, own, sql FROM (
     SELECT n, option_name = 'gc_window' OR option_name LIKE 'linera.%' AS own,
         concat(option_name, ' of ', CASE WHEN setrole <> 0 THEN 'role ' || setrole::regrole WHEN setdatabase = 0 THEN 'all roles'

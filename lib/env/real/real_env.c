@@ -359,8 +359,12 @@ static void poll_events(struct real_env *r)
     if (env->mailbox.to_wake != 0)
         mailbox_wake_peers(env);
     if (env_idle(env) && !env->stopping && may_sleep(env)) {
+        uint64_t began_us = UNLIKELY(env->groups.heaviest != 0) ? real_mono_us(env) : 0;
+
         arm_timer(r);
         uv_run(&r->loop, UV_RUN_ONCE);
+        if (UNLIKELY(began_us != 0))
+            env->groups.slept_us += real_mono_us(env) - began_us;
     } else {
         uv_run(&r->loop, UV_RUN_NOWAIT);
     }

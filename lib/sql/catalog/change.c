@@ -160,6 +160,7 @@ static status before_commit(void *arg)
     struct catalog_view *v = arg;
 
     TRY_RETURN(partitions_before_commit(v));
+    v->sees_all = true;
     if (umap_count(&v->overlay) == 0)
         return STATUS_OK;
     TRY_RETURN(late_writes_finish(v));

@@ -137,6 +137,7 @@ struct catalog_view {
     struct object **pins;          /* references to release when the view closes */
     size_t          pin_count, pin_capacity;
     bool            hooked;
+    bool            sees_all;  /* tenant.h */
     bool            validated; /* the cache was current at some point in this statement */
     bool            is_first;  /* it creates the descriptors of a new store */
     uint64_t        job;       /* catalog_view_act_for() */
@@ -197,6 +198,12 @@ uint32_t       view_find_name(const struct catalog_view *v, enum object_kind kin
 /* The newest version that the view sees, without a lock; NULL if it does not exist. A committed
  * version is pinned, because any allocation may yield and let another commit replace it. */
 struct object *view_peek(const struct catalog_view *v, enum object_kind kind, uint32_t oid);
+/* The same, including the objects of other tenants; and whether `o` is one (tenant.h). */
+struct object *view_peek_unconfined(const struct catalog_view *v, enum object_kind kind,
+                                    uint32_t oid);
+bool           view_hides(const struct catalog_view *v, const struct object *o);
+/* 0 for an object that is shared by all databases. */
+uint32_t       object_database(const struct object *o);
 /* Store the next version of a descriptor, without any check. */
 status MAY_YIELD view_put(struct catalog_view *v, enum object_kind kind, uint32_t oid,
                           const void *desc) MUST_CHECK;

@@ -6,6 +6,7 @@
 #include "sql/catalog/named/operator.h"
 #include "sql/catalog/named/publication.h"
 #include "sql/catalog/named/routine.h"
+#include "sql/catalog/tenant.h"
 #include "sql/catalog/trigger.h"
 #include "sql/catalog/search.h"
 #include "sql/types/user.h"
@@ -15,6 +16,7 @@ struct mention_list {
     struct object  *object;
     struct mention *items;
     size_t          count, capacity;
+    bool            is_limited;
 };
 
 /* ---- stored texts ---- */
@@ -237,7 +239,9 @@ static struct mention_list *list_new(struct heap *heap, struct object *o)
 {
     struct mention_list *l = heap_must_alloc(heap, 1, sizeof *l);
 
-    *l = (struct mention_list){.heap = heap, .object = o};
+    *l = (struct mention_list){.heap = heap,
+                               .object = o,
+                               .is_limited = o->kind == OBJECT_ROLE && role_is_limited(o->role)};
     add(l, mention_term(MENTION_KIND, o->kind));
     add(l, mention_term(MENTION_PARENT, object_parent(o)));
     add(l, mention_of_name(MENTION_NAME, object_parent(o), object_name(o)));
@@ -261,6 +265,7 @@ void mentions_init(struct mentions *m, struct heap *heap)
 {
     umap_init(&m->first, heap);
     umap_init(&m->lists, heap);
+    m->limited_count = 0;
 }
 
 void mentions_deinit(struct mentions *m)
@@ -305,6 +310,8 @@ void mentions_set(struct mentions *m, uint64_t key, struct object *o)
         link_mention(m, &now->items[i]);
     for (size_t i = 0; before != NULL && i < before->count; i++)
         unlink_mention(m, &before->items[i]);
+    m->limited_count += now != NULL && now->is_limited;
+    m->limited_count -= before != NULL && before->is_limited;
     list_free(before);
 }
 
@@ -318,7 +325,7 @@ struct mention_cursor mentions_open(const struct catalog_view *v, uint64_t term)
                                    umap_get(&v->catalog->mentions.first, term)};
 }
 
-struct object *mentions_next(struct mention_cursor *c)
+struct object *mentions_next_unconfined(struct mention_cursor *c)
 {
     const struct umap *hidden = c->v->past != NULL ? &c->v->past->objects : &c->v->overlay;
     struct object     *o;
@@ -335,4 +342,14 @@ struct object *mentions_next(struct mention_cursor *c)
             return o;
     }
     return NULL;
+}
+
+struct object *mentions_next(struct mention_cursor *c)
+{
+    struct object *o;
+
+    do
+        o = mentions_next_unconfined(c);
+    while (o != NULL && catalog_has_limits(c->v) && view_hides(c->v, o));
+    return o;
 }

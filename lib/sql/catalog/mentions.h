@@ -31,8 +31,9 @@ struct mention {
 };
 
 struct mentions {
-    struct umap first; /* term -> struct mention * */
-    struct umap lists; /* object_key() -> all mentions of that descriptor */
+    struct umap first;         /* term -> struct mention * */
+    struct umap lists;         /* object_key() -> all mentions of that descriptor */
+    size_t      limited_count; /* of the roles: role_is_limited() */
 };
 
 static inline uint64_t mention_term(enum mention_kind kind, uint64_t number)
@@ -67,5 +68,7 @@ struct mention_cursor {
 struct mention_cursor mentions_open(const struct catalog_view *v, uint64_t term);
 /* NULL after the last. */
 struct object        *mentions_next(struct mention_cursor *c);
+/* The same, including the objects of other tenants (tenant.h). */
+struct object        *mentions_next_unconfined(struct mention_cursor *c);
 
 #endif

@@ -8,6 +8,7 @@
 #include "sql/catalog/cache/invalidation.h"
 #include "sql/catalog/history/catalog_snapshot.h"
 #include "sql/catalog/temporary.h"
+#include "sql/catalog/tenant.h"
 #include "txn/historical.h"
 
 enum { VIEWS_FREE_MAX = 64, PINS_KEPT_MAX = 1024, LOGIN_WAIT_MAX_US = 1000 * 1000 };
@@ -128,7 +129,8 @@ void catalog_view_close(struct catalog_view *v)
     v->watches = NULL;
     v->watch_count = v->watch_capacity = 0;
     v->replaced_size = v->freed_size = 0;
-    v->hooked = v->validated = v->is_first = v->lets_writers_in = v->has_fresh_zones = false;
+    v->hooked = v->sees_all = v->validated = v->is_first = v->lets_writers_in = v->has_fresh_zones =
+        false;
     v->on_invalidation = NULL;
     v->job = 0;
     v->version = v->version_seen = 0;
@@ -228,7 +230,8 @@ uint32_t catalog_view_database(const struct catalog_view *v)
 
 /* ---- lookups without locks ---- */
 
-struct object *view_peek(const struct catalog_view *v, enum object_kind kind, uint32_t oid)
+struct object *view_peek_unconfined(const struct catalog_view *v, enum object_kind kind,
+                                    uint32_t oid)
 {
     const struct change *change = umap_get(&v->overlay, object_key(kind, oid));
     struct object       *o;
@@ -241,6 +244,13 @@ struct object *view_peek(const struct catalog_view *v, enum object_kind kind, ui
     if (o != NULL) /* a pin does not change what the view sees */
         view_pin_newest((struct catalog_view *)(uintptr_t)v, o);
     return o;
+}
+
+struct object *view_peek(const struct catalog_view *v, enum object_kind kind, uint32_t oid)
+{
+    struct object *o = view_peek_unconfined(v, kind, oid);
+
+    return catalog_has_limits(v) && o != NULL && view_hides(v, o) ? NULL : o;
 }
 
 const struct table_desc *catalog_peek_table(const struct catalog_view *v, uint32_t oid)
@@ -266,7 +276,7 @@ const struct database_desc *catalog_peek_database(const struct catalog_view *v, 
 
 const struct role_desc *catalog_peek_role(const struct catalog_view *v, uint32_t oid)
 {
-    const struct object *o = view_peek(v, OBJECT_ROLE, oid);
+    const struct object *o = view_peek_unconfined(v, OBJECT_ROLE, oid);
 
     return o != NULL ? o->role : NULL;
 }
@@ -323,8 +333,7 @@ void view_sort_and_pin(struct catalog_view *v, struct object **list, size_t coun
         sort_stable(v->catalog->heap, list, count, sizeof(struct object *), compare_objects, NULL);
 }
 
-/* Returns 0 for an object that is shared by all databases. */
-static uint32_t database_of(const struct object *o)
+uint32_t object_database(const struct object *o)
 {
     if (object_kind_is_named(o->kind))
         return o->named->database_oid;
@@ -343,7 +352,7 @@ struct object **view_list(struct catalog_view *v, struct arena *a, enum object_k
     *count = 0;
     for (struct object *o; (o = mentions_next(&c)) != NULL;) {
         ARENA_GROW(a, list, *count, capacity);
-        if ((database_oid == 0 || database_of(o) == 0 || database_of(o) == database_oid) &&
+        if ((database_oid == 0 || object_database(o) == 0 || object_database(o) == database_oid) &&
             view_lists(v, o))
             list[(*count)++] = o;
     }

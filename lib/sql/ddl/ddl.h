@@ -63,4 +63,8 @@ struct table_desc;
  * kilobyte. MAY_YIELD. */
 status ddl_analyze(struct sql_context *c, struct arena *a, const struct table_desc *t) MUST_CHECK;
 
+/* ALTER ROLE ... SET, for a caller that has checked the setting and the privilege. */
+status MAY_YIELD ddl_store_role_setting(struct sql_context *c, struct arena *a, uint32_t role,
+                                        const char *name, const char *value) MUST_CHECK;
+
 #endif

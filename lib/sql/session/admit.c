@@ -51,6 +51,8 @@ status plan_admit(struct sql_context *c, const struct prepared *p, const struct 
                                       .role = c->user_oid};
 
     crash_note_shape(c->env, &shape);
+    if (UNLIKELY(c->session->weight != 0) && c->frame == NULL)
+        c->session->is_deleting = planned != NULL && planned->query->kind == QUERY_DELETE;
     if (UNLIKELY(c->session->refuses_views) && planned != NULL)
         TRY_RETURN(refuse_views(planned->query->access));
     return guard->refuses_shape != NULL ? guard->refuses_shape(guard->ctx, &shape) : STATUS_OK;

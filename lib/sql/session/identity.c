@@ -123,7 +123,11 @@ status identity_find(struct sql_session *s, enum setting_id id, const char *name
     *oid = 0;
     if (id == SETTING_ROLE && strcmp(name, "none") == 0)
         return STATUS_OK;
-    TRY_RETURN(catalog_role_by_name(s->view, name, &role));
+    access_look_up_as(s->view, &s->identity.login_oid); /* it may switch between tenants */
+    status st = catalog_role_by_name(s->view, name, &role);
+
+    access_look_up_as(s->view, &s->context.user_oid);
+    TRY_RETURN(st);
     if (role == NULL)
         return status_new(ST_INVALID_PARAMETER_VALUE, "role \"%s\" does not exist", name);
     *oid = role->oid;

@@ -5,11 +5,13 @@
  * One watchdog fiber per server enforces the timeouts, and sleeps until the earliest deadline. A
  * statement that waits for a lock or for COPY data cannot check the clock itself. */
 #include "env/env.h"
+#include "env/groups.h"
 #include "env/request.h"
 #include "env/stack_meter.h"
 #include "sql/session/session_internal.h"
 #include "sql/session/monitor/timing.h"
 #include "sql/session/server/workers_internal.h"
+#include "sql/session/tenants/tenants.h"
 #include "sql/statement/retry.h"
 
 enum { CHECK_US = 1000 * 1000 }; /* how often to check for disconnected clients */
@@ -122,6 +124,8 @@ void interruptible_begin(struct sql_session *s)
     s->interrupt = INTERRUPT_NONE;
     s->fiber = fiber_self(server->env);
     env_begin_request(server->env, s->context.user_oid, REQUEST_NORMAL);
+    if (UNLIKELY(s->weight != 0))
+        env_set_group(server->env, s->group, s->weight);
     timing_enter(s);
     s->deadline_us = limit_us > 0 ? env_deadline(server->env, limit_us) : 0;
     session_watch_by(server, s->deadline_us);
@@ -169,7 +173,9 @@ status interruptible_end(struct sql_session *s, status st)
 {
     enum interrupt why = s->interrupt;
 
-    s->running = s->is_long = s->has_notices = false;
+    s->running = s->is_long = s->has_notices = s->is_deleting = false;
+    if (UNLIKELY(s->quota != NULL))
+        (st_ok(st) ? quota_end_statement : quota_undo_statement)(s);
     env_meter_stack(s->server->env, NULL);
     mem_member_end(&s->account);
     if (s->server->shares_limits)
@@ -221,6 +227,8 @@ status session_check_interrupts(struct sql_context *c)
         limits_share(s);
     if (UNLIKELY(s->requested_reclaim) && s->running && !env_cancelled(s->server->env))
         TRY_RETURN(node_memory_settle(s));
+    if (UNLIKELY(s->quota != NULL))
+        TRY_RETURN(quota_check(c));
     if (UNLIKELY(s->is_long))
         send_notices(s);
     if (s->running && s->interrupt == INTERRUPT_NONE && s->deadline_us != 0 &&

@@ -1,13 +1,15 @@
-/* Resource limits per role (docs/design/16-security.md). The login role's limits apply, regardless
- * of SET ROLE. Superusers are exempt. */
+/* Resource limits per role or tenant (docs/design/16-security.md). Those of the login role's group
+ * apply, regardless of SET ROLE. Superusers are exempt. */
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "base/assert.h"
 #include "base/crc32c.h"
+#include "env/groups.h"
 #include "env/store_thread.h"
 #include "sql/access/access.h"
 #include "sql/session/server/workers_internal.h"
+#include "sql/session/tenants/tenants.h"
 
 enum { SECOND_US = 1000 * 1000 };
 
@@ -60,19 +62,17 @@ static void move_account(struct mem_account *a, struct mem_account *parent)
     mem_account_charge(parent, a->used);
 }
 
-static struct role_usage *usage_acquire(struct sql_server *server, uint32_t oid);
-static void               usage_release(struct sql_server *server, uint32_t oid);
-
 STORE_THREAD_CALL_SYNC(struct role_usage *, usage_acquire, (struct sql_server *, server),
                        (uint32_t, oid));
 STORE_THREAD_CALL_SYNC_VOID(usage_release, (struct sql_server *, server), (uint32_t, oid));
 
-static struct role_usage *usage_acquire(struct sql_server *server, uint32_t oid)
+struct role_usage *usage_acquire(struct sql_server *server, uint32_t oid)
 {
     struct role_usage *u = umap_get(&server->role_usages, oid);
 
     if (u == NULL) {
         u = heap_must_alloc(server->heap, 1, sizeof *u);
+        u->oid = oid;
         mem_account_init(&u->account, &server->account, u->account_name, 0);
         umap_put(&server->role_usages, oid, u);
         if (server->root != NULL)
@@ -82,28 +82,47 @@ static struct role_usage *usage_acquire(struct sql_server *server, uint32_t oid)
     return u;
 }
 
-static void usage_release(struct sql_server *server, uint32_t oid)
+void usage_release(struct sql_server *server, uint32_t oid)
 {
     struct role_usage *u = umap_get(&server->role_usages, oid);
 
     if (server->shares_limits)
         share_role(u);
-    /* A role must not reset its rate limit by reconnecting. */
-    if (--u->session_count > 0 || u->statements_per_second != 0)
+    /* A role must not reset its rate limit by reconnecting, and a measured size is worth keeping. */
+    if (--u->session_count > 0 || u->statements_per_second != 0 || u->has_quota)
         return;
     if (u->root != NULL)
         usage_release_on_store_thread(server->root, oid);
     heap_free(umap_remove(&server->role_usages, oid));
 }
 
-void limits_join(struct sql_session *s)
+/* NULL: the role was dropped. */
+static const struct role_desc *group_of(const struct sql_session *s)
 {
-    struct role_usage *u = usage_acquire(s->server, s->identity.login_oid);
+    const struct role_desc *role = catalog_peek_role(s->view, s->identity.login_oid);
 
-    snprintf(u->account_name, sizeof u->account_name, "role \"%s\" (%s)", s->user,
+    return !catalog_has_limits(s->view) || role == NULL || role_is_superuser(role)
+               ? role
+               : catalog_group_of_role(s->view, role->oid);
+}
+
+static void join(struct sql_session *s, uint32_t oid, const char *name)
+{
+    struct role_usage *u = usage_acquire(s->server, oid);
+
+    snprintf(u->name, sizeof u->name, "%s", name);
+    snprintf(u->account_name, sizeof u->account_name, "role \"%s\" (%s)", name,
              setting_def_at(SETTING_MAX_MEMORY)->name);
     s->usage = u;
     move_account(&s->account, &u->account);
+}
+
+void limits_join(struct sql_session *s)
+{
+    const struct role_desc *group = group_of(s);
+
+    join(s, group != NULL ? group->oid : s->identity.login_oid,
+         group != NULL ? group->name : s->user);
     limits_follow(s);
 }
 
@@ -112,8 +131,9 @@ void limits_leave(struct sql_session *s)
     if (s->usage == &s->server->no_usage)
         return;
     move_account(&s->account, &s->server->account);
+    usage_release(s->server, s->usage->oid);
     s->usage = &s->server->no_usage;
-    usage_release(s->server, s->identity.login_oid);
+    env_set_group(s->server->env, 0, 0);
 }
 
 void limits_free(struct sql_server *server)
@@ -127,10 +147,27 @@ void limits_free(struct sql_server *server)
     umap_deinit(&server->role_usages);
 }
 
+uint64_t group_limit(const struct role_desc *group, enum setting_id id)
+{
+    uint64_t number = (uint64_t)setting_number(id, role_setting(group, id));
+
+    if (id == SETTING_MAX_HISTORY && number == 0)
+        return group_limit(group, SETTING_MAX_DISK);
+    return number << (id == SETTING_MAX_MEMORY                              ? 10
+                      : id == SETTING_MAX_DISK || id == SETTING_MAX_HISTORY ? 20
+                                                                            : 0);
+}
+
+bool group_is_suspended(const struct role_desc *group)
+{
+    return setting_number(SETTING_SUSPENDED, role_setting(group, SETTING_SUSPENDED)) != 0;
+}
+
 static uint64_t follow_limit(struct sql_session *s, const struct role_desc *role,
                              enum setting_id id)
 {
-    int64_t limit = role_is_superuser(role) ? 0 : setting_number(id, role_setting(role, id));
+    int64_t limit = setting_number(id, role_is_superuser(role) ? setting_def_at(id)->fallback
+                                                               : role_setting(role, id));
     char    text[24];
 
     snprintf(text, sizeof text, "%lld", (long long)limit);
@@ -152,22 +189,48 @@ static uint32_t checksum_of(const struct role_desc *role)
     return digest;
 }
 
+static void follow_group(struct sql_session *s, const struct role_desc *role,
+                         const struct role_desc *group)
+{
+    uint32_t weight = (uint32_t)follow_limit(s, group, SETTING_CPU_WEIGHT);
+
+    (void)follow_limit(s, group, SETTING_GROUP_CONNECTIONS);
+    (void)follow_limit(s, group, SETTING_MAX_DISK);
+    (void)follow_limit(s, group, SETTING_MAX_HISTORY);
+    settings_force(s->settings, SETTING_TENANT, role_setting(role, SETTING_TENANT));
+    s->weight = catalog_has_limits(s->view) ? weight : 0;
+    s->group = s->weight == 0 || role_is_superuser(role) ? 0 : group->oid;
+    s->is_suspended = s->group != 0 && group_is_suspended(group);
+    env_set_group(s->server->env, s->group, s->weight);
+}
+
 void limits_follow(struct sql_session *s)
 {
-    const struct role_desc *role = catalog_peek_role(s->view, s->identity.login_oid);
-    struct role_usage      *u = s->usage;
+    const struct role_desc *group = group_of(s), *role = group;
+    bool                    has_limits = catalog_has_limits(s->view);
     uint64_t                digest;
 
-    if (role == NULL || u == &s->server->no_usage) /* a dropped role keeps its limits */
+    if (group == NULL || s->usage == &s->server->no_usage) /* a dropped role keeps its limits */
         return;
-    digest = UINT64_C(1) << 32 | checksum_of(role);
-    if (digest == s->limits_digest)
+    if (UNLIKELY(group->oid != s->identity.login_oid))
+        role = catalog_peek_role(s->view, s->identity.login_oid);
+    digest = (uint64_t)(1 + has_limits) << 32 |
+             (checksum_of(group) ^ (role != group ? checksum_of(role) : 0));
+    if (digest == s->limits_digest && group->oid == s->usage->oid)
         return;
+    if (group->oid != s->usage->oid) {
+        limits_leave(s);
+        join(s, group->oid, group->name);
+    }
+    struct role_usage *u = s->usage;
+
     s->limits_digest = digest;
     settings_force(s->settings, SETTING_AUDIT, role_setting(role, SETTING_AUDIT));
-    u->statements_per_second = follow_limit(s, role, SETTING_MAX_STATEMENTS_PER_SECOND);
-    u->statement_time_ms = follow_limit(s, role, SETTING_MAX_STATEMENT_TIME);
-    u->account.limit = (size_t)follow_limit(s, role, SETTING_MAX_MEMORY) * 1024;
+    u->statements_per_second = follow_limit(s, group, SETTING_MAX_STATEMENTS_PER_SECOND);
+    u->statement_time_ms = follow_limit(s, group, SETTING_MAX_STATEMENT_TIME);
+    u->account.limit = (size_t)follow_limit(s, group, SETTING_MAX_MEMORY) * 1024;
+    if (has_limits || s->weight != 0)
+        follow_group(s, role, group);
     if (s->server->shares_limits)
         limits_share(s);
     session_renew_deadline(s);
@@ -177,8 +240,8 @@ void limits_follow(struct sql_session *s)
 
 static status who_can_raise(status st, const struct sql_session *s, enum setting_id id)
 {
-    return status_hint(st, "An administrator can raise the limit: ALTER ROLE %s SET %s.", s->user,
-                       setting_def_at(id)->name);
+    return status_hint(st, "An administrator can raise the limit: ALTER ROLE %s SET %s.",
+                       s->usage->name, setting_def_at(id)->name);
 }
 
 /* A token bucket that holds one second's worth. */
@@ -230,9 +293,11 @@ status limits_time_is_up(const struct sql_session *s)
 /* Other sessions that count against one limit. */
 struct seats {
     int64_t     limit; /* -1: none */
-    const char *noun, *name;
+    const char *noun, *name, *setting;
     int64_t     open, opening;
 };
+
+enum { OF_ROLE, OF_DATABASE, OF_GROUP, SEAT_KINDS };
 
 static void count_seat(struct seats *x, const struct session_info *other)
 {
@@ -240,25 +305,31 @@ static void count_seat(struct seats *x, const struct session_info *other)
     x->opening += other->backend_start_us == 0;
 }
 
-static status count_seats(struct sql_session *s, struct seats *role, struct seats *database)
+static status count_seats(struct sql_session *s, struct seats seats[SEAT_KINDS])
 {
     SCOPED(arena) struct arena *a = arena_new(s->heap, NULL);
     struct activity_query       q = {.sessions = true, .without_text = true};
     struct activity             all;
 
-    q.user_oid = database->limit < 0 ? s->identity.login_oid : 0;
-    q.database_oid = role->limit < 0 ? s->context.database_oid : 0;
+    if (seats[OF_GROUP].limit < 0) {
+        q.user_oid = seats[OF_DATABASE].limit < 0 ? s->identity.login_oid : 0;
+        q.database_oid = seats[OF_ROLE].limit < 0 ? s->context.database_oid : 0;
+    }
     TRY_RETURN(peers_survey(s, a, &q, &all));
-    role->open = role->opening = database->open = database->opening = 0;
+    for (size_t i = 0; i < SEAT_KINDS; i++)
+        seats[i].open = seats[i].opening = 0;
     for (size_t i = 0; i < all.session_count; i++) {
         const struct session_info *other = &all.sessions[i];
+        const struct role_desc    *group = catalog_group_of_role(s->view, other->user_oid);
 
         if (other->process_id == s->process_id || other->user_oid == 0)
             continue;
         if (other->user_oid == s->identity.login_oid)
-            count_seat(role, other);
+            count_seat(&seats[OF_ROLE], other);
         if (other->database_oid == s->context.database_oid)
-            count_seat(database, other);
+            count_seat(&seats[OF_DATABASE], other);
+        if (group != NULL && group->oid == s->usage->oid)
+            count_seat(&seats[OF_GROUP], other);
     }
     return STATUS_OK;
 }
@@ -272,26 +343,27 @@ static status too_many(const struct seats *x)
 {
     return status_detail(
         status_new(ST_TOO_MANY_CONNECTIONS, "too many connections for %s \"%s\"", x->noun, x->name),
-        "Its CONNECTION LIMIT is %lld, counted over all nodes.", (long long)x->limit);
+        "Its %s is %lld, counted over all nodes.", x->setting, (long long)x->limit);
 }
 
 /* A session publishes itself before it counts the others. So if two race for the last connection,
  * at least one sees the other. If both do, each withdraws for a random time and counts again. */
-static status take_seat(struct sql_session *s, struct seats *role, struct seats *database)
+static status take_seat(struct sql_session *s, struct seats seats[SEAT_KINDS])
 {
     enum { ROUNDS_MAX = 10, PAUSE_US = 10 * 1000 };
     struct env *env = s->server->env;
 
     for (uint64_t round = 1;; round++) {
-        bool is_last = round == ROUNDS_MAX;
+        bool is_last = round == ROUNDS_MAX, is_contested = false;
 
         s->is_counted = true;
-        TRY_RETURN(count_seats(s, role, database));
-        if (is_full(role, is_last))
-            return too_many(role);
-        if (is_full(database, is_last))
-            return too_many(database);
-        if (!is_full(role, true) && !is_full(database, true))
+        TRY_RETURN(count_seats(s, seats));
+        for (size_t i = 0; i < SEAT_KINDS; i++) {
+            if (is_full(&seats[i], is_last))
+                return too_many(&seats[i]);
+            is_contested |= is_full(&seats[i], true);
+        }
+        if (!is_contested)
             return STATUS_OK;
         s->is_counted = false;
         TRY_RETURN(env_sleep_us(env, 1 + env_rand_below(env, round * PAUSE_US)));
@@ -301,16 +373,22 @@ static status take_seat(struct sql_session *s, struct seats *role, struct seats 
 status limits_admit_connection(struct sql_session *s, const struct database_desc *database)
 {
     const struct role_desc *role = catalog_peek_role(s->view, s->identity.login_oid);
-    struct seats            of_role = {.noun = "role", .name = s->user};
-    struct seats            of_database = {.noun = "database", .name = s->database};
+    int64_t                 of_group = settings_get_int(s->settings, SETTING_GROUP_CONNECTIONS);
+    struct seats            seats[] = {
+                   [OF_ROLE] = {role != NULL ? role->connection_limit : -1, "role", s->user,
+                                .setting = "CONNECTION LIMIT"},
+                   [OF_DATABASE] = {database->has_connection_limit ? database->connection_limit : -1,
+                                    "database", s->database, .setting = "CONNECTION LIMIT"},
+                   [OF_GROUP] = {of_group > 0 ? of_group : -1, "tenant", s->usage->name,
+                                 .setting = setting_def_at(SETTING_GROUP_CONNECTIONS)->name},
+    };
 
-    of_role.limit = role != NULL ? role->connection_limit : -1;
-    of_database.limit = database->has_connection_limit ? database->connection_limit : -1;
+    TRY_RETURN(admission_check(s));
     s->is_counted = true;
     if (access_is_superuser(s->view, s->identity.login_oid) ||
-        (of_role.limit < 0 && of_database.limit < 0))
+        (seats[OF_ROLE].limit < 0 && seats[OF_DATABASE].limit < 0 && of_group == 0))
         return STATUS_OK;
-    TRY_RETURN(take_seat(s, &of_role, &of_database));
+    TRY_RETURN(take_seat(s, seats));
     umap_reset(&s->silent_nodes); /* the first statement queries them again, and warns */
     return STATUS_OK;
 }

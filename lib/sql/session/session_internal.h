@@ -66,8 +66,26 @@ struct shared_memory {
     _Atomic size_t used;      /* by all servers; used only in the root, with relaxed ordering */
 };
 
-/* A role's limits, and the usage of its sessions on this node. A limit of 0 means none. */
+/* A node's estimate of a group's size, in bytes (tenants/disk_quota.c). */
+struct disk_usage {
+    _Atomic uint64_t measured, measured_us, cost_us;
+    _Atomic uint64_t pending;             /* written by open transactions */
+    _Atomic uint64_t ended, ended_before; /* by all others; and as of the measurement */
+    _Atomic unsigned measuring;
+};
+
+/* A group's bytes in this node's store, at the last survey (tenants/history_quota.c). */
+struct stored_size {
+    uint32_t group;
+    uint64_t live, history;
+};
+
+/* A resource group's limits, and the usage of its sessions on this node. A limit of 0 means none. */
 struct role_usage {
+    uint32_t           oid;
+    char               name[ROLE_NAME_SIZE];
+    bool               has_quota;
+    struct disk_usage  disk; /* only the root server's is used */
     size_t             session_count;
     uint64_t           statements_per_second, statement_time_ms;
     uint64_t           spent, spent_at_us; /* token bucket deficit, in millionths of a statement */
@@ -151,6 +169,8 @@ struct sql_server {
     struct node_memory              memory;
     struct write_pause              write_pause; /* workers use the root server's */
     /* Root server only. */
+    struct fiber                   *history_watcher;
+    struct buf                      stored_sizes;       /* struct stored_size */
     const struct subscription_host *subscriptions;      /* commands/utility.h; may be NULL */
     bool                            loses_transactions; /* a planted bug */
 };
@@ -286,11 +306,14 @@ struct sql_session {
     struct audited         audit;
     struct statement_log   log;
     struct role_usage     *usage;
-    uint64_t               limits_digest; /* of the role's settings when they were last read */
-    bool                   is_counted;    /* against connection limits */
-    bool                   has_paid; /* the running statement was counted against the rate limit */
-    enum interrupt         deadline_kind; /* what deadline_us stands for */
-    uint64_t               checks;        /* interrupt checks of the running statement */
+    uint32_t             group, weight; /* env/groups.h; the weight is 0 while no role is limited */
+    struct quota_charge *quota; /* NULL: the transaction has not written under a disk quota */
+    bool                 is_suspended, is_queued, is_deleting;
+    uint64_t             limits_digest; /* of the role's settings when they were last read */
+    bool                 is_counted;    /* against connection limits */
+    bool                 has_paid; /* the running statement was counted against the rate limit */
+    enum interrupt       deadline_kind; /* what deadline_us stands for */
+    uint64_t             checks;        /* interrupt checks of the running statement */
 
     struct recoder            recoder;  /* client_encoding */
     struct exported_snapshot *exported; /* snapshots.c */

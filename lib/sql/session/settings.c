@@ -437,7 +437,10 @@ int64_t setting_number(enum setting_id id, const char *value)
 {
     const struct setting_def *d = &defs[id];
     int64_t                   v;
+    bool                      b;
 
+    if (d->kind == SETTING_BOOL)
+        return parse_bool(value, &b) && b;
     ASSERT(d->kind == SETTING_INT);
     return parse_int(d, value, &v) ? MIN(MAX(v, (int64_t)d->min), (int64_t)d->max)
                                    : (int64_t)d->min;

@@ -56,7 +56,7 @@ const struct setting_def *setting_def_at(size_t position); /* NULL after the las
 int                       setting_find(slice name);
 /* 22023: the value is not of the setting's kind, or out of its range. */
 status  setting_check(struct heap *heap, enum setting_id id, const char *value) MUST_CHECK;
-/* A checked value of a SETTING_INT in the setting's unit: 5000 for "5s". */
+/* A checked value of a SETTING_INT in the setting's unit: 5000 for "5s". A Boolean is 0 or 1. */
 int64_t setting_number(enum setting_id id, const char *value);
 /* For a name that setting_find() does not know: fails unless it consists of identifiers separated
  * by dots. */

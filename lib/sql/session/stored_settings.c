@@ -6,6 +6,7 @@
 #include "base/ascii.h"
 #include "sql/access/securable.h"
 #include "sql/catalog/history/gc_window.h"
+#include "sql/catalog/tenant.h"
 #include "sql/session/session_internal.h"
 
 /* ---- privileges ---- */
@@ -71,7 +72,7 @@ static bool may_restrict(const struct sql_session *s, const char *name, uint32_t
     if (access_is_superuser(s->view, s->context.user_oid))
         return true;
     return has_set_privilege(s, name) && role != s->identity.login_oid &&
-           role != s->context.user_oid;
+           role != s->context.user_oid && catalog_view_tenant(s->view) == NULL;
 }
 
 bool stored_setting_is_allowed(struct sql_context *c, uint32_t role, const char *name)
@@ -88,6 +89,29 @@ bool stored_setting_is_allowed(struct sql_context *c, uint32_t role, const char 
     return !(flags & SETTING_SUPERUSER) || has_set_privilege(s, name);
 }
 
+/* A dump may set a member's tenant before that of its owner, so the owner only has to exist. */
+static status check_tenant(struct sql_session *s, enum setting_id id,
+                           const struct setting_change *x)
+{
+    const struct role_desc *group = catalog_group_of_role(s->view, x->role_oid);
+
+    if (setting_limits_group(x->name))
+        TRY_RETURN(gate_require(s->server->txns, GATE_TENANTS));
+    if (id == SETTING_TENANT && access_is_superuser(s->view, x->role_oid))
+        return status_new(ST_INVALID_PARAMETER_VALUE, "a superuser cannot belong to a tenant");
+    if (id == SETTING_TENANT)
+        return identity_find(s, id, x->value, &(uint32_t){0});
+    if ((id == SETTING_MAX_DISK || id == SETTING_MAX_HISTORY) &&
+        strpbrk(x->value, "123456789") != NULL && setting_number(id, x->value) == 0)
+        return status_new(ST_INVALID_PARAMETER_VALUE,
+                          "%s must be 0 or a size of at least 1MB, such as 10GB", x->name);
+    if (id == SETTING_AUDIT || group == NULL || group->oid == x->role_oid)
+        return STATUS_OK;
+    return status_hint(
+        status_new(ST_FEATURE_NOT_SUPPORTED, "a role of a tenant cannot have limits of its own"),
+        "Set %s for role \"%s\", which owns the tenant.", x->name, group->name);
+}
+
 static status check_restriction(struct sql_session *s, enum setting_id id,
                                 const struct setting_change *x)
 {
@@ -98,6 +122,7 @@ static status check_restriction(struct sql_session *s, enum setting_id id,
                                       x->name),
                            "Use ALTER ROLE name SET %s.", x->name);
     TRY_RETURN(gate_require(s->server->txns, id == SETTING_AUDIT ? GATE_AUDIT : GATE_ROLE_LIMITS));
+    TRY_RETURN(check_tenant(s, id, x));
     return id == SETTING_AUDIT ? audit_classes_parse(x->value, &(unsigned){0})
                                : setting_check(s->heap, id, x->value);
 }

@@ -1,9 +1,11 @@
 /* A session's transaction: PostgreSQL's transaction blocks and savepoints (PostgreSQL 15, chapter
  * 55.2.3 and the notes on BEGIN), on top of lib/txn. */
+#include "env/groups.h"
 #include "sql/access/access.h"
 #include "sql/catalog/change.h"
 #include "sql/ddl/temporary.h"
 #include "sql/session/retry_locks.h"
+#include "sql/session/tenants/tenants.h"
 #include "sql/write/trigger.h"
 #include "sql/session/monitor/conflicts.h"
 #include "sql/session/statement_retry.h"
@@ -157,6 +159,10 @@ static void forget(struct sql_session *s)
 {
     if (UNLIKELY(s->retry_locks != NULL))
         retry_locks_note_reads(s);
+    if (UNLIKELY(s->weight != 0))
+        env_dismiss(s->server->env);
+    if (UNLIKELY(s->quota != NULL))
+        quota_end_transaction(s);
     historical_end_transaction(s);
     while (s->savepoints != NULL)
         savepoint_pop(s);
@@ -225,6 +231,8 @@ status transaction_begin_statement(struct sql_session *s)
             transaction_timer_start(s);
         }
         TRY_RETURN(begin(s));
+        if (UNLIKELY(s->weight != 0))
+            TRY_RETURN(admission_enter(s));
         TRY_RETURN(advisory_confirm(s));
         if (UNLIKELY(s->context.busy_table != 0))
             TRY_RETURN(await_busy_table(s));
@@ -317,6 +325,8 @@ static status commit(struct sql_session *s)
     TRY_RETURN(ddl_on_commit(&s->context));
     if (!txn_has_writes(s->txn))
         return commit_now(s);
+    if (UNLIKELY(s->quota != NULL))
+        TRY_RETURN(quota_check_commit(s));
     TRY_RETURN(write_pause_enter_commit(s->server));
     status st = commit_now(s);
 

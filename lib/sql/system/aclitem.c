@@ -5,6 +5,7 @@
 #include <strings.h>
 
 #include "cluster/version.h"
+#include "sql/catalog/tenant.h"
 #include "sql/func/implement.h"
 #include "sql/types/container/array.h"
 #include "sql/types/ops.h"
@@ -39,7 +40,7 @@ static void put_role(const struct catalog_view *v, uint32_t oid, struct buf *out
     const struct role_desc *role = v != NULL ? catalog_peek_role(v, oid) : NULL;
     bool                    is_quoted = false;
 
-    if (role == NULL) {
+    if (role == NULL || catalog_hides_role(v, role)) {
         buf_printf(out, "%u", oid);
         return;
     }

@@ -1,6 +1,7 @@
 /* SQL functions that look things up in the catalog: visibility, descriptions, privileges, sizes,
  * sequences, names of types and functions. */
 #include "sql/catalog/named/publication.h"
+#include "sql/catalog/named/types.h"
 #include "sql/catalog/temporary.h"
 #include "sql/catalog/trigger.h"
 #include "sql/facts.h"
@@ -455,7 +456,9 @@ FN(to_regtypemod)
 
 FN(pg_basetype)
 {
-    *null = type_by_oid((uint32_t)args[0].i) == NULL;
+    *null =
+        type_by_oid((uint32_t)args[0].i) == NULL ||
+        !catalog_type_place(call->context->catalog, (uint32_t)args[0].i, &(struct type_place){0});
     out->i = *null ? 0 : type_base_oid((uint32_t)args[0].i);
     return STATUS_OK;
 }

@@ -157,6 +157,9 @@ static status activity_row(struct rows *r, const struct session_info *s,
     if (awaited != NULL) {
         row_text(r, COLUMN_AT(pg_stat_activity, wait_event_type), "Lock");
         row_text(r, COLUMN_AT(pg_stat_activity, wait_event), wait_event_of(awaited));
+    } else if (s->is_queued) {
+        row_text(r, COLUMN_AT(pg_stat_activity, wait_event_type), "IPC");
+        row_text(r, COLUMN_AT(pg_stat_activity, wait_event), "AdmissionQueue");
     }
     return row_end(r);
 }

@@ -63,15 +63,25 @@ enum key_use system_key_use(const struct table_desc *table, int key_column)
         int          column;
         enum key_use use;
     } keys[] = {
-        KEY(pg_attrdef, adrelid, KEY_LOOKS_UP),     KEY(pg_attribute, attrelid, KEY_LOOKS_UP),
-        KEY(pg_class, oid, KEY_LOOKS_UP),           KEY(pg_class, reltype, KEY_LOOKS_UP),
-        KEY(pg_constraint, conrelid, KEY_LOOKS_UP), KEY(pg_index, indexrelid, KEY_LOOKS_UP),
-        KEY(pg_index, indrelid, KEY_LOOKS_UP),      KEY(pg_rewrite, ev_class, KEY_LOOKS_UP),
-        KEY(pg_sequence, seqrelid, KEY_LOOKS_UP),   KEY(pg_type, oid, KEY_LOOKS_UP),
-        KEY(pg_collation, oid, KEY_FILTERS),        KEY(pg_constraint, oid, KEY_FILTERS),
-        KEY(pg_policy, polrelid, KEY_FILTERS),      KEY(pg_proc, oid, KEY_FILTERS),
-        KEY(pg_statistic, starelid, KEY_FILTERS),   KEY(pg_trigger, tgrelid, KEY_FILTERS),
-        KEY(columns, table_name, KEY_FILTERS),      KEY(pg_proc, proname, KEY_FILTERS),
+        KEY(pg_attrdef, adrelid, KEY_LOOKS_UP),
+        KEY(pg_attribute, attrelid, KEY_LOOKS_UP),
+        KEY(pg_class, oid, KEY_LOOKS_UP),
+        KEY(pg_class, reltype, KEY_LOOKS_UP),
+        KEY(pg_constraint, conrelid, KEY_LOOKS_UP),
+        KEY(pg_index, indexrelid, KEY_LOOKS_UP),
+        KEY(pg_index, indrelid, KEY_LOOKS_UP),
+        KEY(pg_rewrite, ev_class, KEY_LOOKS_UP),
+        KEY(pg_sequence, seqrelid, KEY_LOOKS_UP),
+        KEY(pg_type, oid, KEY_LOOKS_UP),
+        KEY(pg_collation, oid, KEY_FILTERS),
+        KEY(pg_constraint, oid, KEY_FILTERS),
+        KEY(pg_policy, polrelid, KEY_FILTERS),
+        KEY(pg_proc, oid, KEY_FILTERS),
+        KEY(pg_statistic, starelid, KEY_FILTERS),
+        KEY(pg_trigger, tgrelid, KEY_FILTERS),
+        KEY(columns, table_name, KEY_FILTERS),
+        KEY(pg_proc, proname, KEY_FILTERS),
+        KEY(tenants, name, KEY_FILTERS),
     };
 #undef KEY
 

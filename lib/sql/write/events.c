@@ -5,6 +5,8 @@
  * that they can share requests and scans. As in PostgreSQL, each must still see the work of the
  * earlier ones. So a row that was found is read again under its lock, and a check fails only on a
  * renewed view. */
+#include "sql/catalog/tenant.h"
+#include "sql/facts.h"
 #include "sql/table/table_prefetch.h"
 #include "sql/write/foreign_key_internal.h"
 #include "sql/write/speculation.h"
@@ -327,7 +329,9 @@ status write_session_finish(struct write_session *s)
     for (;;) {
         TRY_RETURN(check_gathered(s));
         if (s->events == NULL)
-            return STATUS_OK;
+            return s->c->facts != NULL && catalog_has_limits(s->c->catalog)
+                       ? s->c->facts->check_quota(s->c)
+                       : STATUS_OK;
         TRY_RETURN(run_round(s));
     }
 }

@@ -6,6 +6,8 @@
 #include "sql/bind/expressions/collate.h"
 #include "sql/catalog/replication/late_writes.h"
 #include "sql/catalog/named/publication.h"
+#include "sql/catalog/tenant.h"
+#include "sql/facts.h"
 #include "sql/table/table_load.h"
 #include "sql/write/write_internal.h"
 
@@ -144,6 +146,8 @@ status write_target_open_below(struct write_session *s, const struct write_plan 
     t->scratch = arena_new(arena_heap(s->a), NULL);
     s->targets = t;
     late_writes_note(s->c->catalog, p->layout->desc);
+    if (s->c->facts != NULL && catalog_has_limits(s->c->catalog))
+        s->c->facts->note_write(s->c, p->layout->desc);
     if (p->layout->desc->kind != RELATION_VIEW)
         TRY_RETURN(table_open(s->c, s->a, p->layout, &t->table));
     if (table_is_in_hierarchy(p->layout->desc))

@@ -218,6 +218,7 @@ status txn_load_add(struct txn_load *l, slice key, slice value)
         memcpy(at + ENTRY_HEADER_SIZE + key.size, value.data, value.size);
     b->size += size;
     t->usage.written_bytes += key.size + value.size;
+    t->usage.added_bytes += key.size + value.size;
     t->usage.writes++;
     authors_note_write(t, key);
     return STATUS_OK;

@@ -105,12 +105,18 @@ static void aging_body(struct env *env, UNUSED void *arg)
     assert_int_equal(l.running_max, 9);
 }
 
+static bool has_ended(void *node)
+{
+    return env_fiber_count(sim_node_env(node)) == 0;
+}
+
 static void simulate(env_fn *body)
 {
     struct sim *sim = sim_new(1, &(struct sim_options){.ordered = true});
 
-    sim_add_node(sim, "node", body, NULL);
-    assert_int_equal(sim_run_us(sim, 60 * 1000 * 1000), SIM_DONE);
+    assert_int_equal(
+        sim_run_until(sim, has_ended, sim_add_node(sim, "node", body, NULL), 60 * 1000 * 1000),
+        SIM_DONE);
     sim_free(sim);
 }
 

@@ -8,6 +8,7 @@
 #include "sql/catalog/history/gc_window.h"
 #include "sql/catalog/internal.h"
 #include "sql/catalog/search.h"
+#include "sql/catalog/tenant.h"
 
 enum {
     SYSTEM_JOURNAL = 0x15,
@@ -250,6 +251,13 @@ static bool is_removed_here(const struct catalog_view *v, uint64_t key)
     return c != NULL && c->object == NULL;
 }
 
+static bool is_of_other_tenant(const struct catalog_view *v, const journal_dropped *d)
+{
+    const char *tenant = d->kind == OBJECT_DATABASE ? catalog_view_tenant(v) : NULL;
+
+    return tenant != NULL && !role_is_in_tenant(catalog_peek_role(v, d->owner_oid), tenant);
+}
+
 static status note_drop(void *arg, struct journal_entry e)
 {
     struct drops_reading *r = arg;
@@ -267,7 +275,7 @@ static status note_drop(void *arg, struct journal_entry e)
         const journal_dropped *d = kept->record->dropped[i];
 
         if (drops_find(out, d->kind, d->oid) != NULL || view_peek(r->v, d->kind, d->oid) != NULL ||
-            is_removed_here(r->v, object_key(d->kind, d->oid)))
+            is_removed_here(r->v, object_key(d->kind, d->oid)) || is_of_other_tenant(r->v, d))
             continue;
         ARENA_GROW(r->a, out->items, out->count, out->capacity);
         out->items[out->count++] = (struct dropped){kept, d, deadline_of(r, kept->record, d)};

@@ -1,5 +1,6 @@
 /* DROP ROLE and DROP OWNED. */
 #include "sql/access/dependency.h"
+#include "sql/catalog/tenant.h"
 #include "sql/ddl/named/named.h"
 #include "sql/ddl/privileges/policy.h"
 #include "sql/ddl/privileges/privileges.h"
@@ -78,15 +79,35 @@ static status tell_other_databases(const struct ddl *d, const struct role_depend
     return STATUS_OK;
 }
 
+static status tell_members(const struct ddl *d, const struct role_desc *owner, struct buf *out)
+{
+    const struct role_desc **roles;
+    size_t                   count;
+
+    TRY_RETURN(catalog_list_roles(d->v, d->a, &roles, &count));
+    for (size_t i = 0; i < count; i++)
+        if (roles[i]->oid != owner->oid && role_is_in_tenant(roles[i], owner->name))
+            buf_printf(out, "tenant of role %s\n", roles[i]->name);
+    return STATUS_OK;
+}
+
 static status refuse_dependents(const struct ddl *d, const struct role_desc *role)
 {
     SCOPED(buf) struct buf   lines = {0};
     struct role_dependencies list = {0};
+    status                   st;
 
     buf_init(&lines, NULL);
-    TRY_RETURN(role_dependencies(d->v, d->a, role->oid, &list));
+    catalog_view_see_all(d->v, true);
+    st = role_dependencies(d->v, d->a, role->oid, &list);
+    catalog_view_see_all(d->v, false);
+    TRY_RETURN(st);
     tell_own_database(d, &list, &lines);
     TRY_RETURN(tell_other_databases(d, &list, &lines));
+    if (role_owns_tenant(role))
+        TRY_RETURN(tell_members(d, role, &lines));
+    if (lines.size == 0 && list.count > 0 && catalog_view_tenant(d->v) != NULL)
+        buf_printf(&lines, "objects outside the tenant\n");
     if (lines.size == 0)
         return STATUS_OK;
     return status_detail(
@@ -109,7 +130,7 @@ static status check_drop(const struct ddl *d, const struct role_desc *role)
         return status_new(ST_DEPENDENT_OBJECTS,
                           "cannot drop role %s because it is required by the database system",
                           role->name);
-    return STATUS_OK;
+    return role_check_tenant(d, role->oid);
 }
 
 /* *out is NULL when there is no such role, or it was dropped during the wait. */

@@ -128,6 +128,7 @@ static status change_one(const struct ddl *d, const struct membership_change *m,
 
     TRY_RETURN(sql_maybe_yield(d->c));
     TRY_RETURN(privileges_require(d));
+    TRY_RETURN(role_check_tenant(d, m->role));
     TRY_RETURN(role_lock(d, m->role));
     TRY_RETURN(check_admin(d, m));
     if (role_is_predefined(member) && member != OID_ROLE_DATABASE_OWNER)

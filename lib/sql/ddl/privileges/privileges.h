@@ -153,4 +153,7 @@ status default_privileges_forget(const struct ddl *d, uint32_t creator, uint32_t
 status ddl_alter_default_privileges(const struct ddl                          *d,
                                     const PgQuery__AlterDefaultPrivilegesStmt *s) MUST_CHECK;
 
+/* role.c. INSUFFICIENT_PRIVILEGE: the user belongs to a tenant, and the role does not. */
+status role_check_tenant(const struct ddl *d, uint32_t oid) MUST_CHECK;
+
 #endif

@@ -1,5 +1,6 @@
 /* CREATE ROLE and ALTER ROLE, and the helpers with which other statements find and lock roles. */
 #include "cluster/version.h"
+#include "sql/catalog/tenant.h"
 #include "sql/ddl/privileges/password.h"
 #include "sql/ddl/privileges/privileges.h"
 #include "sql/types/text/sql_ascii.h"
@@ -55,10 +56,22 @@ status roles_lock(const struct ddl *d, PgQuery__Node *const *specs, size_t count
     return STATUS_OK;
 }
 
+status role_check_tenant(const struct ddl *d, uint32_t oid)
+{
+    const char *tenant =
+        access_is_superuser(d->v, d->c->user_oid) ? NULL : catalog_view_tenant(d->v);
+
+    if (tenant == NULL || role_is_in_tenant(catalog_peek_role(d->v, oid), tenant))
+        return STATUS_OK;
+    return status_new(ST_INSUFFICIENT_PRIVILEGE,
+                      "permission denied for a role outside tenant \"%s\"", tenant);
+}
+
 status role_for_update(const struct ddl *d, uint32_t oid, struct role_desc *copy)
 {
     const struct role_desc *role;
 
+    TRY_RETURN(role_check_tenant(d, oid));
     TRY_RETURN(catalog_lock_for_update(d->v, OBJECT_ROLE, oid));
     TRY_RETURN(find_locked(d, oid, &role));
     *copy = *role;
@@ -247,9 +260,11 @@ static status join_roles(const struct ddl *d, const PgQuery__DefElem *e, uint32_
 
 status ddl_create_role(const struct ddl *d, const PgQuery__CreateRoleStmt *s)
 {
-    struct role_desc role = {.name = s->role, .inherit = true, .connection_limit = -1};
-    struct options   o = {s->options, s->n_options};
+    struct role_desc      role = {.name = s->role, .inherit = true, .connection_limit = -1};
+    struct options        o = {s->options, s->n_options};
+    struct stored_setting tenant = {0, TENANT_SETTING, catalog_view_tenant(d->v)};
 
+    role.settings = (struct stored_settings){tenant.value != NULL, &tenant};
     role.can_login = s->stmt_type == PG_QUERY__ROLE_STMT_TYPE__ROLESTMT_USER;
     role.is_unchecked = !privileges_are_stored(d);
     TRY_RETURN(apply_attributes(d, o, &role));
@@ -316,6 +331,8 @@ static status check_rename(const struct ddl *d, const struct role_desc *role)
         return ddl_unsupported("session user cannot be renamed");
     if (role->oid == d->c->user_oid)
         return ddl_unsupported("current user cannot be renamed");
+    if (role_owns_tenant(role))
+        return ddl_unsupported("the owner of a tenant cannot be renamed");
     TRY_RETURN(refuse_reserved(role->name));
     return role_is_superuser(role) ? role_need_superuser(d, "rename superusers")
                                    : role_need_create_role(d, "permission denied to rename role");

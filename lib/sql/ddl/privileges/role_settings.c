@@ -68,6 +68,17 @@ static status change_role(const struct ddl *d, const PgQuery__VariableSetStmt *s
     return catalog_put_role(d->v, &copy);
 }
 
+status ddl_store_role_setting(struct sql_context *c, struct arena *a, uint32_t role,
+                              const char *name, const char *value)
+{
+    struct ddl       d = {.c = c, .a = a, .v = c->catalog};
+    struct role_desc copy;
+
+    TRY_RETURN(role_for_update(&d, role, &copy));
+    store(&d, &copy.settings, (struct stored_setting){0, name, value});
+    return catalog_put_role(d.v, &copy);
+}
+
 static status change_database(const struct ddl *d, const PgQuery__VariableSetStmt *s,
                               const char *name)
 {

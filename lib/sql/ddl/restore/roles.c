@@ -1,10 +1,17 @@
 /* Roles are matched by name. An existing role keeps its password and attributes, so that the
  * operator is not locked out. It only gains the memberships and settings that it lacks. */
+#include "sql/catalog/tenant.h"
 #include "sql/ddl/restore/internal.h"
 
 static bool is_role(const struct catalog_restore *r, const struct item *it)
 {
     return it < r->items + r->item_count && it->old.kind == OBJECT_ROLE;
+}
+
+/* Whether its memberships, and its settings for all databases, are restored. */
+static bool is_whole(const struct catalog_restore *r, const struct item *it)
+{
+    return r->scope == SCOPE_CLUSTER || it->use == ITEM_BROUGHT;
 }
 
 static bool is_stronger(const struct role_desc *x, const struct role_desc *than)
@@ -54,6 +61,12 @@ static status compare(const struct catalog_restore *r, const struct ddl *d, stru
         return status_new(ST_SERIALIZATION,
                           "could not serialize access due to a concurrent drop of role \"%s\"",
                           old->name);
+    if (role_tenant(old) != NULL && role_tenant(now) != NULL &&
+        !role_is_in_tenant(now, role_tenant(old)) && it->is_mentioned)
+        return status_hint(status_new(ST_DUPLICATE_OBJECT,
+                                      "role \"%s\" belongs to tenant \"%s\" here", now->name,
+                                      role_tenant(now)),
+                           "Rename that role before the restore.");
     it->is_stronger = is_stronger(now, old);
     if (r->scope == SCOPE_CLUSTER &&
         (it->is_stronger || is_stronger(old, now) || !logs_in_alike(old, now)))
@@ -103,8 +116,8 @@ status roles_publish(struct catalog_restore *r, const struct ddl *d)
                                       it->old.role->name));
         TRY_RETURN(sql_maybe_yield(d->c));
     }
-    for (const struct item *it = r->items; r->scope == SCOPE_CLUSTER && is_role(r, it); it++)
-        for (size_t i = 0; i < it->new.role->membership_count; i++)
+    for (const struct item *it = r->items; is_role(r, it); it++)
+        for (size_t i = 0; is_whole(r, it) && i < it->new.role->membership_count; i++)
             TRY_RETURN(join(r, d, it, i));
     return STATUS_OK;
 }
@@ -171,16 +184,17 @@ static status add_entry(const struct ddl *d, struct acl_entry e)
 }
 
 static status publish_settings(struct catalog_restore *r, const struct ddl *d,
-                               const struct role_desc *role)
+                               const struct item *it)
 {
-    struct acl_entries entries = roles_fix_entries(r, d, role->entries);
+    const struct role_desc *role = it->new.role;
+    struct acl_entries      entries = roles_fix_entries(r, d, role->entries);
 
     for (size_t i = 0; i < role->settings.count; i++) {
         struct stored_setting s = role->settings.items[i];
         bool                  is_for_all = s.database_oid == STORED_FOR_EVERYBODY;
 
         if (s.database_oid == 0 || is_for_all
-                ? r->scope == SCOPE_CLUSTER
+                ? is_whole(r, it)
                 : umap_has(&r->by_new, reference_key(REFERENCE_DATABASE, s.database_oid)))
             TRY_RETURN(add_setting(d, is_for_all ? OID_ROLE_BOOTSTRAP : role->oid, s));
     }
@@ -193,6 +207,6 @@ status roles_publish_settings(struct catalog_restore *r, const struct ddl *d)
 {
     for (const struct item *it = r->items; is_role(r, it); it++)
         if (it->use != ITEM_UNUSED)
-            TRY_RETURN(publish_settings(r, d, it->new.role));
+            TRY_RETURN(publish_settings(r, d, it));
     return STATUS_OK;
 }

@@ -4,6 +4,7 @@
 #include "sql/catalog/statistics.h"
 #include "sql/catalog/versions.h"
 #include "sql/ddl/ddl.h"
+#include "sql/session/tenants/tenants.h"
 #include "sql/write/write.h"
 #include "sql/parse/fingerprint.h"
 #include "sql/session/server/auto_analyze.h"
@@ -246,11 +247,15 @@ static status execute_with(struct sql_session *s, const PgQuery__Node *node, sli
     size_t mark = s->sink->mark(s->sink);
     status st;
 
+    if (UNLIKELY(s->weight != 0))
+        TRY_RETURN(quota_begin_schema_change(s, node));
     forget_old_versions(s);
     s->is_changing_schema = !statement_is(node, STATEMENT_CREATE_TABLE_AS) &&
                             !statement_is(node, STATEMENT_SELECT_INTO);
     st = ddl_execute(&s->context, s->scratch, node, text.data, hooks, r);
     s->is_changing_schema = false;
+    if (st_ok(st) && UNLIKELY(s->quota != NULL))
+        st = quota_check(&s->context);
     if (!txn_is_read_only(s->txn) || r->tag == NULL ||
         (statement_kind(node)->flags & KIND_READ_ONLY_OK))
         return txn_confirm_error(s->txn, st);

@@ -75,6 +75,21 @@ void session_drop_temporary_slots(struct sql_session *s)
         st_clear(drop_temporary(&s->temporary_slots)); /* otherwise it ends with its lease */
 }
 
+/* Decided before the slot is acquired, which would reveal or disturb its holder. */
+static status refuse_other_tenant(struct sql_session *s, const char *name)
+{
+    struct slot_info *all;
+    size_t            count = 0;
+
+    if (settings_get(s->settings, SETTING_TENANT)[0] != '\0')
+        TRY_RETURN(slots_list(s->server->env, s->server->txns, s->scratch, &all, &count));
+    for (size_t i = 0; i < count; i++)
+        if (strcmp(all[i].record->name, name) == 0 &&
+            all[i].record->database_oid != s->context.database_oid)
+            return status_new(ST_UNDEFINED_OBJECT, "replication slot \"%s\" does not exist", name);
+    return STATUS_OK;
+}
+
 status session_drop_slot(struct sql_session *s, const char *name, bool waits)
 {
     struct temporary_slot **link = find_temporary(s, name);
@@ -83,6 +98,7 @@ status session_drop_slot(struct sql_session *s, const char *name, bool waits)
 
     if (*link != NULL)
         return drop_temporary(link);
+    TRY_RETURN(refuse_other_tenant(s, name));
     TRY_RETURN(slot_acquire(&request, &l));
     return slot_release(l, true);
 }
@@ -93,6 +109,7 @@ static status borrow(struct sql_session *s, const char *name, struct slot_lease 
     const struct temporary_slot *t = *find_temporary(s, name);
     struct slot_request          request = request_of(s, name, false);
 
+    TRY_RETURN(refuse_other_tenant(s, name));
     if (t != NULL)
         *out = t->lease;
     else

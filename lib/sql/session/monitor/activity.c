@@ -3,6 +3,7 @@
 #include "kv/kv.h"
 #include "sql/session/session_internal.h"
 #include "sql/session/monitor/activity_stats.h"
+#include "sql/session/tenants/tenants.h"
 #include "txn/snapshots.h"
 
 enum { KEY_PREFIX_MAX = 32 }; /* enough for a descriptor key, or a row key's table and index */
@@ -34,6 +35,7 @@ static Sessions__Session *encode_session(struct arena *a, const struct session_i
     m->user = arena_strdup(a, s->user);
     m->database = arena_strdup(a, s->database);
     m->is_walsender = s->is_walsender;
+    m->is_queued = s->is_queued;
     m->application_name = arena_strdup(a, s->application_name);
     m->client_address = arena_strdup(a, s->client_address);
     m->state = arena_strdup(a, s->state);
@@ -150,6 +152,8 @@ Sessions__Answer *activity_describe(struct arena *a, struct sql_server *server,
         describe_waits(a, kv, m);
     if (q->snapshots)
         describe_snapshots(a, server->txns, m);
+    if (q->groups)
+        usage_describe(a, server, m);
     activity_stats_describe(a, server, q, m);
     return m;
 }
@@ -207,6 +211,7 @@ static struct session_info decode_session(const Sessions__Session *m)
                                  .database = m->database,
                                  .application_name = m->application_name,
                                  .is_walsender = m->is_walsender,
+                                 .is_queued = m->is_queued,
                                  .client_address = m->client_address,
                                  .state = m->state,
                                  .query = m->query,
@@ -259,5 +264,6 @@ void activity_merge(struct arena *a, Sessions__Answer *const *answers, size_t co
                                        m->snapshots[i]->process_id, m->snapshots[i]->is_reader};
     }
     session_infos_sort(arena_heap(a), out->sessions, out->session_count);
+    usage_merge(a, answers, count, out);
     activity_stats_merge(a, answers, count, out);
 }

@@ -33,4 +33,12 @@ struct lock_waiting *activity_waits(struct arena *a, const struct activity *all,
 /* NULL: the survey has no such session. */
 const struct session_info *activity_session(const struct activity *all, uint32_t process_id);
 
+/* The limited groups that the user of `c` may see, with their usage on all nodes that respond. */
+status MAY_YIELD sql_server_tenants(struct sql_server *server, struct sql_context *c,
+                                    struct arena *a, const struct tenant_query *q,
+                                    struct tenant_info **out, size_t *count) MUST_CHECK;
+/* All of the cached catalog, with their usage on this node. Needs no quorum. */
+status MAY_YIELD sql_server_node_tenants(struct sql_server *root, struct arena *a,
+                                         struct tenant_info **out, size_t *count) MUST_CHECK;
+
 #endif

@@ -7,6 +7,7 @@
 #include "sql/exec/running.h"
 #include "sql/session/session_internal.h"
 #include "sql/session/settings.h"
+#include "sql/session/tenants/tenants.h"
 
 static const char *number(struct arena *a, const struct setting_def *d, double v)
 {
@@ -177,6 +178,9 @@ static status facts_log_position(struct sql_context *c, uint64_t *out)
 
 const struct sql_facts session_facts = {.admit = plan_admit,
                                         .log_position = facts_log_position,
+                                        .tenants = usage_list,
+                                        .note_write = quota_note_table,
+                                        .check_quota = quota_check,
                                         .note_relation = audited_note_relation,
                                         .check_stored_setting = stored_setting_check,
                                         .may_store_setting = stored_setting_is_allowed,

@@ -3,6 +3,7 @@
 #include "sql/access/access.h"
 #include "sql/func/implement.h"
 #include "sql/session/session_internal.h"
+#include "sql/session/tenants/tenants.h"
 #include "sql/types/type.h"
 
 /* The columns of pg_stat_statements(). Those after ROWS count pages, WAL records and JIT
@@ -42,6 +43,7 @@ static status list_all(struct fn_call *call, struct arena *a, struct activity *o
 
     TRY_RETURN(open_session(call, &s));
     TRY_RETURN(peers_survey(s, a, &(struct activity_query){.statements = true}, out));
+    activity_confine(call->context->catalog, out);
     statement_infos_sort(s->heap, out->statements, out->statement_count, STATEMENTS_BY_TOTAL_TIME);
     return STATUS_OK;
 }

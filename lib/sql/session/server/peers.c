@@ -12,6 +12,7 @@
 #include "sql/parse/fingerprint.h"
 #include "sql/catalog/replication/slot.h"
 #include "sql/session/server/workers_internal.h"
+#include "sql/session/tenants/tenants.h"
 #include "sql/table/index_versions.h"
 #include "sql/session/monitor/activity.h"
 #include "sql/session/monitor/cluster_activity.h"
@@ -449,6 +450,7 @@ static Sessions__Query encode_query(struct arena *a, const struct activity_query
     m.snapshots = q->snapshots;
     m.all_locks = q->all_locks;
     m.waits = q->waits;
+    m.groups = q->groups;
     m.counters = q->counters;
     m.statements = q->statements;
     m.statement_id = q->statement_count == 1 ? q->statement_ids[0] : 0;
@@ -664,8 +666,12 @@ status peers_activity(struct sql_context *c, struct arena *a, const struct activ
                       struct activity *out)
 {
     const struct sql_session *own = c->session;
+    struct activity_query     asked = *q;
 
-    TRY_RETURN(peers_survey(c->session, a, q, out));
+    asked.sessions |=
+        catalog_view_tenant(c->catalog) != NULL && (q->all_locks || q->contended_locks);
+    TRY_RETURN(peers_survey(c->session, a, &asked, out));
+    activity_confine(c->catalog, out);
     /* Check the login role, so that a SECURITY DEFINER function cannot expose literals in the
      * console. */
     if (own->hides_literals && !access_is_superuser(c->catalog, own->identity.login_oid))
@@ -733,7 +739,7 @@ status peers_signal(struct sql_context *c, enum session_signal signal, uint32_t 
 
         if (!st_ok(st))
             give_up(c->session, process_id_node(process_id), st);
-        if (role == 0)
+        if (role == 0 || catalog_hides_role(c->catalog, catalog_peek_role(c->catalog, role)))
             return STATUS_OK;
         TRY_RETURN(check_signal(c, signal, role));
     }

@@ -1,4 +1,5 @@
 /* The server of one thread: creating and freeing it, and listing its sessions and counters. */
+#include "env/fiber_stop.h"
 #include "sql/session/session.h"
 
 #include "base/assert.h"
@@ -18,6 +19,7 @@
 #include "sql/notify/feed.h"
 #include "sql/session/session_internal.h"
 #include "sql/session/settings_apply.h"
+#include "sql/session/tenants/tenants.h"
 #include "sql/types/datetime/timezone.h"
 
 /* Entries of statement statistics. Each takes about 2 KiB plus its text. */
@@ -145,6 +147,8 @@ status sql_server_new(struct env *env, struct catalog *c, struct txn_system *txn
         st = auto_analyze_start(s);
     if (st_ok(st))
         st = temp_sweeper_start(&s->background, &s->temp_sweeper);
+    if (st_ok(st))
+        st = env_spawn(env, "history quotas", history_quota_main, s, &s->history_watcher);
     if (!st_ok(st)) {
         sql_server_free(s);
         return st;
@@ -193,6 +197,8 @@ void sql_server_free(struct sql_server *s)
     umap_deinit(&s->by_process_id);
     session_watch_stop(s); /* it expires the plans */
     shared_plans_free(s->plans);
+    fiber_stop(s->history_watcher);
+    buf_deinit(&s->stored_sizes);
     limits_free(s);
     auto_analyze_stop(s);
     temp_sweeper_stop(s->temp_sweeper);
@@ -288,6 +294,7 @@ struct session_info *sql_server_sessions(struct sql_server *s, struct arena *a, 
             .user = copy_text(a, x->user),
             .database = copy_text(a, x->database),
             .is_walsender = x->is_walsender,
+            .is_queued = x->is_queued,
             .application_name = copy_text(a, application_name_of(x)),
             .client_address = copy_text(a, x->client_address),
             .state = x->running     ? "active"

@@ -151,6 +151,7 @@ static void join_answer(struct arena *a, Sessions__Answer *sum, const Sessions__
     APPEND(counters);
     APPEND(statements);
     APPEND(suspects);
+    APPEND(groups);
 #undef APPEND
     sum->statements_evicted += m->statements_evicted;
     sum->log_position = MAX(sum->log_position, m->log_position);
@@ -167,7 +168,8 @@ static bool concerns(const struct worker_slot *p, const Sessions__Request *q)
     if (p->server == NULL)
         return false;
     if (m != NULL)
-        return m->sessions || m->snapshots || m->counters || m->statements || m->log_position != 0;
+        return m->sessions || m->snapshots || m->counters || m->statements || m->groups ||
+               m->log_position != 0;
     return q->reset != NULL || q->reset_counters != NULL || q->evidence.len > 0 ||
            id - p->server->process_ids.first < p->server->process_ids.count;
 }

@@ -1,5 +1,6 @@
 /* The views of replication slots and their consumers, on all nodes. */
 #include "sql/catalog/replication/slot.h"
+#include "sql/catalog/tenant.h"
 #include "sql/facts.h"
 #include "sql/system/replication/lsn_column.h"
 #include "sql/types/network.h"
@@ -17,7 +18,8 @@ static status each_slot(struct rows *r,
     if (count > 0 && r->c->facts != NULL)
         TRY_RETURN(r->c->facts->log_position(r->c, &current));
     for (size_t i = 0; i < count; i++)
-        TRY_RETURN(row(r, &slots[i], current));
+        if (!catalog_hides_database(r->v, slots[i].record->database_oid))
+            TRY_RETURN(row(r, &slots[i], current));
     return STATUS_OK;
 }
 

@@ -1,0 +1,169 @@
+#!/usr/bin/env bats
+# Tenants, their limits and the admission queue. tests/bench/tenants measures the CPU shares.
+bats_require_minimum_version 1.5.0
+load common
+load cluster
+load replication
+load restore
+
+tenant() { admin tenant "$@" >/dev/null; }
+figure() { admin tenant show "$1" -F json | jq -r ".tenant.$2"; }
+is_below() { [ "$(figure "$1" "$2")" -lt "$3" ]; }
+# as ROLE SQL [DATABASE]
+as() { PGUSER=$1 PGDATABASE=${3:-$1} q "$2"; }
+rows() { echo "select i, string_agg(md5(random()::text), '') from generate_series(1, $1) i, generate_series(1, 30) group by 1"; }
+fill() { yes "insert into ${3:-t} $(rows 20);" | head -n 5000 | psql -Xq -v ON_ERROR_STOP=1 -U "$1" -d "${2:-$1}"; }
+MIB=$((1 << 20))
+
+two_tenants() {
+    start_node "$BATS_TEST_TMPDIR/store" --backup-to "$BATS_TEST_TMPDIR/backups" --subscribe-from 127.0.0.1
+    tenant create acme "$@"
+    tenant create other
+    as acme 'create table t (k int, v text)'
+}
+
+@test "no relation, function or route shows a neighbour" { LINERA_BIN=${LINERA_BIN:-bin} "$ROOT/tests/diff/tenant-leaks" 3>&-; }
+
+@test "a tenant stays in its databases, and cannot raise its limits" {
+    two_tenants --max-disk 8MiB --cpu-weight 3
+    q 'alter role acme createrole createdb; create user outsider'
+    refuses 'does not exist' as acme 'select' other
+    refuses 'does not exist' as acme 'select' postgres
+    refuses 'permission denied' as outsider 'select' acme
+    for sql in 'set linera.cpu_weight = 9' 'alter role acme reset linera.tenant' "alter database acme set linera.max_disk = '1TB'" \
+        'grant pg_monitor to acme' 'grant outsider to acme' "alter role outsider password 'x'" 'drop role outsider'; do
+        refuses 'permission denied' as acme "$sql"
+    done
+    refuses 'already exists' as acme 'create role other'
+    refuses 'already exists' as acme 'create database other'
+    as acme 'alter role acme reset all; create user app in role acme'
+    as acme 'create database second'
+    [ "$(as app "select name, cpu_weight, current_setting('linera.max_disk') from linera_catalog.tenants" second)" = 'acme|3|8MB' ]
+    refuses 'limits of its own' q 'alter role app set linera.cpu_weight = 2'
+    pg_dump -U acme --create acme | grep -q 'CREATE TABLE public.t'
+    q 'set role acme; set role other'
+    tenant drop acme --yes
+    [ "$(q "select count(*) from pg_roles, pg_database where rolname in ('acme', 'app') or datname in ('acme', 'second')")" = 0 ]
+}
+
+@test "a failed creation leaves nothing behind" {
+    start_node
+    refuses 'already exists' tenant create defaultdb
+    refuses 'at least 1MiB' tenant create small --max-disk 10
+    [ "$(q "select count(*) from pg_roles where rolname in ('defaultdb', 'small')")" = 0 ]
+}
+
+@test "connections and memory count for all roles of a tenant, and suspension ends its sessions" {
+    two_tenants --max-connections 1 --max-memory 8MiB
+    q "create user app in role acme; alter role app set linera.tenant = 'acme'"
+    refuses 'role "acme"' as app 'select length(string_agg(md5(i::text), null)) from generate_series(1, 1000000) i' acme
+    until_true 30 is_below acme connections 1
+    as acme 'select pg_sleep(600)' 3>&- &
+    await_answer "select connections from linera_catalog.tenants where name = 'acme'" 1
+    curl -s "http://127.0.0.1:$HTTP_PORT/metrics" | grep -x 'linera_tenant_connections{tenant="acme"} 1'
+    refuses 'too many connections for tenant' as app 'select' acme
+    tenant suspend acme
+    refute wait $!
+    refuses 'is suspended' as app 'select' acme
+    as other 'select'
+    tenant resume acme
+    until_true 30 as app 'select' acme
+}
+
+@test "a full tenant can read, delete, truncate and drop, and then write again" {
+    two_tenants --max-disk 8MiB
+    as other 'create table t (k int, v text)'
+    for remedy in 'delete from t where k > 10' 'truncate t' 'drop table t'; do
+        refuses 'disk quota of "acme" exceeded' fill acme
+        is_below acme disk_bytes $((9 * MIB))
+        refute is_below acme disk_bytes $((7 * MIB))
+        for sql in "create table u as $(rows 500)" 'update t set k = k + 1' "create materialized view m as $(rows 500)"; do
+            refuses 'disk quota' as acme "$sql"
+        done
+        as acme 'select count(*) from t'
+        as other "insert into t $(rows 500)"
+        as acme "$remedy"
+        as acme "create table if not exists t (k int, v text); insert into t $(rows 500)"
+    done
+}
+
+@test "one endless statement stops at the quota, and DELETE frees rows that are on disk" {
+    two_tenants --max-disk 64MiB
+    refuses 'disk quota' as acme "insert into t select generate_series(1, 2000000000), repeat('x', 999)"
+    refuses 'disk quota' as acme "create temp table u as select generate_series(1, 2000000000), repeat('x', 999)"
+    refuses 'disk quota' as acme 'copy t from stdin' < <(yes $'1\t'"$(printf %0999d 0)" | head -n 100000)
+    as acme "insert into t $(rows 20000)"
+    tenant set acme --max-disk 4MiB
+    refuses 'disk quota' as acme 'create index on t (k)'
+    as acme 'delete from t where k % 10 > 0'
+    as acme "insert into t $(rows 100)"
+}
+
+@test "a role's quota covers its schemas on every node, whoever writes" {
+    three_nodes
+    HTTP_PORT=$(port_of 2 http)
+    on 1 'create role a; create role b; create user app in role a, b; create schema authorization a create table t (k int, v text);
+        create schema authorization b create table t (k int, v text)'
+    tenant set a --max-disk 8MiB
+    local n writers=()
+    for n in 1 2 3; do
+        client_of "$n" refuses 'disk quota of "a"' fill app defaultdb a.t 3>&- &
+        writers+=($!)
+    done
+    for n in "${writers[@]}"; do wait "$n"; done
+    is_below a disk_bytes $((10 * MIB))
+    client_of 2 as app "insert into b.t $(rows 500)" defaultdb
+    client_of 2 as app 'delete from a.t' defaultdb
+    client_of 3 as app "insert into a.t $(rows 500)" defaultdb
+}
+
+@test "too much history shortens only that tenant's window" {
+    two_tenants --max-history 2MiB
+    as other 'create table t (k int, v text)'
+    local name before
+    for name in acme other; do as "$name" "insert into t $(rows 3000); create table gone with (gc_window = '9 days') as $(rows 8000)"; done
+    before=$(q 'select now()')
+    for name in acme other acme other acme other; do as "$name" 'update t set k = k + 1; drop table if exists gone'; done
+    until_true 90 refute as acme "select count(*) from t as of system time '$before'"
+    PGUSER=acme PGDATABASE=acme await_answer 'select count(*) from linera_catalog.dropped' 0
+    [ "$(as other "select max(k) from t as of system time '$before'")" = 3000 ]
+    as other 'undrop table gone'
+    admin doctor | refute grep -i shrunk
+}
+
+@test "under overload transactions queue visibly, but not those of others" {
+    LINERA_WORKERS=1 two_tenants
+    echo 'select count(*) from (select generate_series(1, 300000)) s' >"$BATS_TEST_TMPDIR/busy.sql"
+    pgbench -n -c 40 -T 600 -f "$BATS_TEST_TMPDIR/busy.sql" -U acme acme &>/dev/null 3>&- &
+    await_answer "select count(*) > 9 from pg_stat_activity where wait_event = 'AdmissionQueue'" t
+    export PGOPTIONS='-c linera.queue_timeout=1'
+    until_true 60 refuses 'too busy' as acme 'select'
+    as other 'select'
+    as postgres 'select' acme
+    [ "$(q 'select name from linera_catalog.tenants where rejected > 0 and queued_us > 0 and cpu_us > 0')" = acme ]
+    tenant suspend acme
+    refute wait $!
+}
+
+has_only_acme() {
+    [ "$(admin tenant list -F json | jq -c '[.tenants[] | .name, .cpu_weight]')" = '["acme",3]' ]
+    [ "$(q "select string_agg(rolname, ' ') from pg_authid where rolname = 'other' or rolpassword is not null")" = app ]
+    [ "$(as app "select k, current_setting('linera.tenant') from t" acme)" = '1|acme' ]
+}
+
+@test "one tenant is backed up, restored and moved alone" {
+    two_tenants --cpu-weight 3
+    q "create user app password 'secret' in role acme; alter role app set linera.tenant = 'acme'"
+    as acme 'alter table t add primary key (k); insert into t values (1)'
+    admin backup create "$BATS_TEST_TMPDIR/backups" --database acme
+    local move=(--source "postgresql://postgres@127.0.0.1:$SQL_PORT/acme")
+    start_node "$BATS_TEST_TMPDIR/second" --backup-to "$BATS_TEST_TMPDIR/backups"
+    admin restore "$BATS_TEST_TMPDIR/backups"
+    has_only_acme
+    start_node "$BATS_TEST_TMPDIR/third" --subscribe-from 127.0.0.1
+    move+=(--target "postgresql://postgres@127.0.0.1:$SQL_PORT/acme")
+    linera-admin migrate start "${move[@]}"
+    linera-admin migrate cutover "${move[@]}"
+    has_only_acme
+    as acme 'insert into t values (2)'
+}
