@@ -8,7 +8,9 @@
 #include "base/assert.h"
 #include "base/codec.h"
 #include "cluster/audit_classes.h"
+#include "cluster/autoscale_settings.h"
 #include "cluster/cluster_internal.h"
+#include "cluster/node_state.h"
 #include "cluster/setting_read.h"
 #include "cluster/version.h"
 #include "range/keys.h"
@@ -57,10 +59,27 @@ static status check_audit_classes(struct arena *a, const char *value)
     return audit_classes_parse(value, &(unsigned){0});
 }
 
+static status check_size_bounds(struct arena *a, const char *value)
+{
+    (void)a;
+    return size_bounds_parse(value, "", &(struct size_bounds){0});
+}
+
 const struct cluster_setting_info cluster_settings[] = {
     {AUDIT_CLASSES_SETTING, "none", 0, 0,
      "what the audit log records: login, ddl, refused, all ...", check_audit_classes},
     {AUDIT_SIZE_SETTING, "1024", 1, 1 << 20, "MiB of audit log that each node keeps", NULL},
+    {AUTOSCALE_CPU, "60", 1, 100, "CPU usage above which a region grows", NULL},
+    {AUTOSCALE_DISK, "70", 1, 100, "disk usage above which a region grows", NULL},
+    {AUTOSCALE_GROW, "60000", 1000, 1000000000, "how long a region lacks nodes before it grows",
+     NULL},
+    {AUTOSCALE_NODES, "", 0, 0,
+     "bounds on each region's size, such as 3..9,eu=5..20; empty: no autoscaling",
+     check_size_bounds},
+    {AUTOSCALE_QUEUE, "4", 0, 1000000,
+     "queued transactions per node at which a region grows; 0: never", NULL},
+    {AUTOSCALE_SHRINK, "1800000", 1000, 1000000000,
+     "how long a region has spare nodes before it shrinks", NULL},
 #define X(name, default_value, check, text) {name, default_value, 0, 0, text, check},
     CLUSTER_TEXT_SETTINGS(X)
 #undef X
@@ -264,6 +283,8 @@ status cluster_check_setting(const struct txn_system *txns, const char *name, co
         return status_new(ST_UNDEFINED_OBJECT, "there is no setting \"%s\"", name);
     if (strncmp(name, "audit.", strlen("audit.")) == 0)
         TRY_RETURN(gate_require(txns, GATE_AUDIT));
+    if (strncmp(name, "autoscale.", strlen("autoscale.")) == 0)
+        TRY_RETURN(gate_require(txns, GATE_AUTOSCALING));
     if (strcmp(name, WINDOW_SETTING) == 0)
         TRY_RETURN(gate_require(txns, GATE_HISTORY));
     if (strcmp(name, BACKUP_RATE_SETTING) == 0)
@@ -282,16 +303,49 @@ status cluster_change_setting(struct cluster *c, struct txn_system *txns, const 
     return change(c, txns, name, value);
 }
 
+/* ---- the states of nodes ---- */
+
+enum { STATE_SETTING_SIZE = 48 };
+
+static const char *state_setting(uint64_t node_id, char name[STATE_SETTING_SIZE])
+{
+    snprintf(name, STATE_SETTING_SIZE, "node.%llu.state", (unsigned long long)node_id);
+    return name;
+}
+
 status cluster_change_node_state(struct cluster *c, struct txn_system *txns, uint64_t node_id,
                                  enum node_state state)
 {
     struct cluster_node n;
-    char                name[48];
+    char                name[STATE_SETTING_SIZE];
 
     /* A caller that decommissions a node knows that it existed. */
     if (state != NODE_DECOMMISSIONED && !cluster_node(c, node_id, &n))
         return status_new(ST_UNDEFINED_OBJECT, "there is no node %llu",
                           (unsigned long long)node_id);
-    snprintf(name, sizeof name, "node.%llu.state", (unsigned long long)node_id);
-    return change(c, txns, name, node_state_name(state));
+    return change(c, txns, state_setting(node_id, name), node_state_name(state));
+}
+
+status node_state_lock(struct cluster *c, struct txn *t, uint64_t node_id)
+{
+    SCOPED(arena) struct arena *a = arena_new(NULL, NULL);
+    SCOPED(buf) struct buf      key = {0};
+    struct txn_row              row;
+    char                        name[STATE_SETTING_SIZE];
+
+    setting_key(&key, state_setting(node_id, name));
+    TRY_RETURN(txn_get_for(t, buf_slice(&key), LOCK_UPDATE, LOCK_WAIT, a, &row));
+    if (row.found && row.value.size >= sizeof(uint64_t))
+        cluster_put_setting(c, name, arena_cstr(a, slice_from(row.value, sizeof(uint64_t))),
+                            get_u64le(row.value.data));
+    return STATUS_OK;
+}
+
+status node_state_put(struct txn *t, uint64_t node_id, enum node_state state)
+{
+    SCOPED(buf) struct buf key = {0};
+    char                   name[STATE_SETTING_SIZE];
+
+    setting_key(&key, state_setting(node_id, name));
+    return put_next(t, buf_slice(&key), node_state_name(state), &(uint64_t){0}, &(uint64_t){0});
 }

@@ -63,6 +63,7 @@ enum { CLUSTER_VERSION_OLDEST = 1, CLUSTER_VERSION_NEWEST = 4 };
     X(TRANSACTION_TIMEOUT, 4, "transaction_timeout")                                               \
     X(SQL_ASCII_DATABASES, 4, "a database with the encoding SQL_ASCII")                            \
     X(FEEDS, 4, "range feeds")                                                                     \
+    X(AUTOSCALING, 4, "autoscaling")                                                               \
     X(SYSTEM_SPLITS, 4, "splits of the system keys")                                               \
     X(LOGICAL_REPLICATION, 4, "logical replication")
 
