@@ -10,6 +10,7 @@
 #include "cluster/placement/repair.h"
 #include "cluster/zones/zones.h"
 #include "cluster/store_keys.h"
+#include "control/autoscale/autoscaler.h"
 #include "control/faults.h"
 #include "control/plane.h"
 #include "control/refusals.h"
@@ -194,6 +195,7 @@ void node_stop(struct node *n, uint64_t grace_us)
     workers_close(n);
     task_server_stop(n->task_server);
     http_server_stop(n->http);
+    autoscaler_stop(n->autoscaler);
     copier_stop(n->copier);
     remote_stop(&n->control);
     survey_stop(&n->control);

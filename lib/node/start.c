@@ -12,6 +12,7 @@
 #include "cluster/zones/zones.h"
 #include "cluster/settings.h"
 #include "cluster/store_keys.h"
+#include "control/autoscale/autoscaler.h"
 #include "control/faults.h"
 #include "control/plane.h"
 #include "control/refusals.h"
@@ -503,6 +504,8 @@ static status start_control(struct node *n)
     TRY_RETURN(start_http(n));
     if (n->http != NULL && !is_in_memory(n))
         TRY_RETURN(copier_start(&n->control, &n->copier));
+    if (!is_in_memory(n))
+        n->autoscaler = autoscaler_start(&n->control);
     login_set_audit(n->login, n->audit);
     return STATUS_OK;
 }

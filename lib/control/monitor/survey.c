@@ -4,6 +4,9 @@
 #include "cluster/placement/hot_ranges.h"
 #include "control/monitor/backup_watch.h"
 #include "control/state.h"
+#include "env/cpu.h"
+#include "env/groups.h"
+#include "env/process.h"
 #include "env/time_slices.h"
 #include "kv/util/fan_out.h"
 #include "kv/kv.h"
@@ -17,7 +20,10 @@
 
 enum {
     TIMEOUT_US = 750 * 1000,
+    USAGE_TIMEOUT_US = 5 * 1000 * 1000, /* an overloaded node must be heard */
     DISK_TIMEOUT_US = 20 * 1000 * 1000,
+    HOT_ROW_PERCENT = 10,  /* of its node's work */
+    HOT_ROW_REQUESTS = 50, /* per second */
 };
 
 /* ---- serving ---- */
@@ -83,6 +89,32 @@ static void describe_ranges(const struct control_plane *p, struct arena *a, size
     }
 }
 
+static Survey__Usage *describe_usage(const struct control_plane *p, struct arena *a)
+{
+    SCOPED(arena) struct arena *scratch = arena_new(env_heap(p->env), NULL);
+    size_t                      count;
+    const struct hot_range     *hot = placement_hot_ranges(p->placement, scratch, &count);
+    Survey__Usage              *m = ARENA_NEW(a, Survey__Usage);
+    struct cluster_node         self;
+
+    survey__usage__init(m);
+    if (cluster_node(p->cluster, cluster_self(p->cluster), &self))
+        m->incarnation = self.incarnation;
+    m->clock_us = env_mono_us(p->env);
+    m->cpu_us = env_process_load(p->env).cpu_us;
+    m->queued_us = env_queued_us(p->env);
+    m->cores = env_core_count(p->env);
+    for (size_t i = 0; i < count; i++)
+        m->work_us += hot[i].sum.cpu_us;
+    for (size_t i = 0; i < count; i++) {
+        for (const struct hot_key *k = hot[i].keys; k < hot[i].keys + hot[i].key_count; k++)
+            if (k->sum.cpu_us * 100 >= m->work_us * HOT_ROW_PERCENT &&
+                k->sum.reads + k->sum.writes >= HOT_ROW_REQUESTS)
+                m->hot_work_us += k->sum.cpu_us;
+    }
+    return m;
+}
+
 static uint64_t count_damage(const struct control_plane *p)
 {
     struct engine_stats stats;
@@ -121,6 +153,8 @@ static Survey__Answer *describe(const struct control_plane *p, struct arena *a,
     m->damage = count_damage(p);
     if (q->hot_ranges > 0 && p->placement != NULL)
         describe_ranges(p, a, q->hot_ranges, m);
+    if (q->usage && p->placement != NULL)
+        m->usage = describe_usage(p, a);
     if (q->test_disk && p->store != NULL)
         m->disk = disk_test(p->env, a, p->path);
     if (q->backup != NULL) {
@@ -163,6 +197,11 @@ struct question {
     struct node_survey         *result;
 };
 
+static uint64_t timeout_us(const Survey__Request *q)
+{
+    return q->test_disk ? DISK_TIMEOUT_US : q->usage ? USAGE_TIMEOUT_US : TIMEOUT_US;
+}
+
 static void ask(struct env *env, void *arg)
 {
     const struct question      *q = arg;
@@ -177,8 +216,8 @@ static void ask(struct env *env, void *arg)
     if (!rpc_has_version(p->rpc, VERSION_SURVEY) || !state_is_live(p->cluster, q->result->node_id))
         return;
     st = rpc_call(p->rpc, q->result->node_id, RPC_SURVEY, &q->request->base,
-                  env_deadline(env, q->request->test_disk ? DISK_TIMEOUT_US : TIMEOUT_US), q->arena,
-                  &survey__answer__descriptor, &answer);
+                  env_deadline(env, timeout_us(q->request)), q->arena, &survey__answer__descriptor,
+                  &answer);
     if (st_ok(st))
         q->result->answer = (const Survey__Answer *)answer;
     st_clear(st);
