@@ -1,4 +1,4 @@
-complete -c linera-cluster -n '__fish_is_nth_token 1' -f -a 'start stop status kill restart pause resume add logs env sql console'
+complete -c linera-cluster -n '__fish_is_nth_token 1' -f -a 'start stop status kill restart pause resume add grow remove logs env sql console'
 complete -c linera-cluster -l dir -r -d 'directory of the cluster'
 complete -c linera-cluster -l nodes -x -d 'number of nodes'
 complete -c linera-cluster -l shards -x -d 'ranges per new table'
