@@ -9,6 +9,8 @@ authority: linera-authority
 
 # At least 3, unless `join` is set. Decommission the last pods before you scale down.
 nodes: 3
+# Set this before you use examples/scale-statefulset. `helm upgrade` then keeps the current number of pods, and ignores `nodes`.
+autoscaled: false
 # Nodes of an existing cluster in another region. If empty, the first three pods bootstrap a new cluster.
 join: []
 clusterDomain: cluster.local

@@ -7,6 +7,10 @@
 {{- if and $backup.secret (not $backup.s3) }}{{ fail "backup.secret needs backup.s3" }}{{ end }}
 {{- if $backup.s3 }}{{ $flags = concat $flags (list "--backup-to" $backup.s3 "--backup-credentials" "/backup-keys/credentials") }}{{ end }}
 {{- if $backup.claim }}{{ $flags = concat $flags (list "--backup-to" "/var/lib/linera-backups") }}{{ end }}
+{{- $nodes := .Values.nodes }}
+{{- if .Values.autoscaled }}
+  {{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}{{ $nodes = .spec.replicas }}{{ end }}
+{{- end }}
 {{- $join := .Values.join }}
 {{- if not $join }}
   {{- if lt (int .Values.nodes) 3 }}{{ fail "a new cluster needs at least 3 nodes" }}{{ end }}
@@ -18,7 +22,7 @@ metadata:
   name: {{ $name }}
   labels: {{ include "linera.labels" . }}
 spec:
-  replicas: {{ .Values.nodes }}
+  replicas: {{ $nodes }}
   serviceName: {{ $name }}-nodes
   podManagementPolicy: Parallel # a node cannot become ready without its peers
   minReadySeconds: 30 # lets a node catch up before a rolling update stops the next one
