@@ -325,6 +325,118 @@ paths:
                 required: [version, stores]
                 properties: {version: {type: integer}, stores: {type: array, items: {$ref: "#/components/schemas/Store"}}}
         default: {$ref: "#/components/responses/Problem"}
+  /api/v1/autoscale:
+    get:
+      summary: "Show each region's target size, and the reason for it."
+      description: "Autoscaling is off until the setting autoscale.nodes has bounds, such as 3..9. Requires a superuser or a member of pg_monitor.
+        Command: linera-admin autoscale status."
+      responses:
+        "200":
+          description: "Success."
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [version, regions]
+                additionalProperties: true
+                properties:
+                  version: {type: integer}
+                  regions:
+                    type: array
+                    items:
+                      type: object
+                      additionalProperties: true
+                      properties:
+                        region: {type: [string, "null"]}
+                        nodes: {type: [number, "null"]}
+                        target: {type: [number, "null"]}
+                        min: {type: [number, "null"]}
+                        max: {type: [number, "null"]}
+                        cpu_percent: {type: [number, "null"]}
+                        hot_percent: {type: [number, "null"]}
+                        disk_percent: {type: [number, "null"]}
+                        queue_length: {type: [number, "null"]}
+                        step: {type: [string, "null"]}
+                        reason: {type: [string, "null"]}
+        default: {$ref: "#/components/responses/Problem"}
+  /api/v1/autoscale/advance:
+    post:
+      summary: "Take the next step towards the target sizes."
+      description: "This may decommission a node. Repeat the request every poll_us microseconds. If the response has the member command, run that
+        command. It has action (add or remove), region, nodes, node, host and attempt. Report on the attempt within lease_us, or stop the command.
+        Requires a superuser."
+      parameters: [{$ref: "#/components/parameters/IdempotencyKey"}]
+      requestBody:
+        required: false
+        content: {application/json: {schema: {type: object, properties: {dry_run: {type: boolean, description: "Only show the steps."}}}}}
+      responses:
+        "200":
+          description: "Success."
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [version, regions]
+                additionalProperties: true
+                properties:
+                  version: {type: integer}
+                  regions:
+                    type: array
+                    items:
+                      type: object
+                      additionalProperties: true
+                      properties:
+                        region: {type: [string, "null"]}
+                        nodes: {type: [number, "null"]}
+                        target: {type: [number, "null"]}
+                        min: {type: [number, "null"]}
+                        max: {type: [number, "null"]}
+                        cpu_percent: {type: [number, "null"]}
+                        hot_percent: {type: [number, "null"]}
+                        disk_percent: {type: [number, "null"]}
+                        queue_length: {type: [number, "null"]}
+                        step: {type: [string, "null"]}
+                        reason: {type: [string, "null"]}
+        default: {$ref: "#/components/responses/Problem"}
+  "/api/v1/autoscale/attempts/{attempt}":
+    post:
+      summary: "Renew the lease of an autoscaling command, or report its success."
+      description: "The response has the new lease_us. The status is 409 if the attempt has lost its lease. Requires a superuser."
+      parameters:
+        - {name: attempt, in: path, required: true, description: "The attempt of the command.", schema: {type: integer, minimum: 1}, example: 1}
+        - {$ref: "#/components/parameters/IdempotencyKey"}
+      requestBody:
+        required: false
+        content: {application/json: {schema: {type: object, properties: {succeeded: {type: boolean, description: "The command has succeeded."}}}}}
+      responses:
+        "200":
+          description: "Success."
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [version, regions]
+                additionalProperties: true
+                properties:
+                  version: {type: integer}
+                  regions:
+                    type: array
+                    items:
+                      type: object
+                      additionalProperties: true
+                      properties:
+                        region: {type: [string, "null"]}
+                        nodes: {type: [number, "null"]}
+                        target: {type: [number, "null"]}
+                        min: {type: [number, "null"]}
+                        max: {type: [number, "null"]}
+                        cpu_percent: {type: [number, "null"]}
+                        hot_percent: {type: [number, "null"]}
+                        disk_percent: {type: [number, "null"]}
+                        queue_length: {type: [number, "null"]}
+                        step: {type: [string, "null"]}
+                        reason: {type: [string, "null"]}
+        default: {$ref: "#/components/responses/Problem"}
   /api/v1/clocks:
     get:
       summary: "Show the clock offsets of the other nodes from this one."

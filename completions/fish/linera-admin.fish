@@ -7,7 +7,7 @@ function __linera_admin_words
     for word in (commandline -opc)[2..]
         if test -n "$option"
             set option ''
-        else if contains -- $word --advertise-source --advertise-target --after --as-of --at --backup --backup-credentials --by --certs --class --connection-limit --database --dbname --duration --every --format --from --full-every --host --http --interval --into --keep-daily --keep-hourly --keep-last --keep-monthly --keep-weekly --keep-within --keep-yearly --key --limit --lines --margin --max-pause --node --note --of --only --out --outcome --password-file --peer --port --public-key --schema --slower-than --sort --source --state --statement --switch --table --target --timeout --to --tolerance --url --user --uses --valid --valid-until --window -F -U -n -t
+        else if contains -- $word --add --advertise-source --advertise-target --after --as-of --at --backup --backup-credentials --by --certs --class --connection-limit --database --dbname --duration --every --format --from --full-every --host --http --interval --into --keep-daily --keep-hourly --keep-last --keep-monthly --keep-weekly --keep-within --keep-yearly --key --limit --lines --margin --max-pause --node --note --of --only --out --outcome --password-file --peer --port --public-key --remove --schema --slower-than --sort --source --state --statement --switch --table --target --timeout --to --tolerance --url --user --uses --valid --valid-until --window -F -U -n -t
             set option $word
         else if not string match -q -- '-*' $word
             set place $place(string replace -a -- / . $word)/
@@ -15,9 +15,10 @@ function __linera_admin_words
     end
     test -z "$option"; and string match -q -- '-*' "$current"; and set option -
     switch "$place$option"
-        case ''; set found 'init status doctor recover top events version operations settings node clock statement range catalog zone job backup restore user role cert join-token token key audit upgrade migrate session locks check debug console trace'
+        case ''; set found 'init status doctor recover top events version operations settings node autoscale clock statement range catalog zone job backup restore user role cert join-token token key audit upgrade migrate session locks check debug console trace'
         case 'settings/'; set found 'get set reset'
         case 'node/'; set found 'list show latency drain undrain decommission recommission'
+        case 'autoscale/'; set found 'status run'
         case 'statement/'; set found 'list allow top show history'
         case 'range/'; set found 'list show why split merge move lease scatter check'
         case 'catalog/'; set found 'repair'
@@ -53,6 +54,8 @@ function __linera_admin_words
         case 'node/decommission/*-'; set found '--allow-underreplicated --yes'
         case 'node/decommission/'; set found ':node list'
         case 'node/recommission/'; set found ':node list'
+        case 'autoscale/status/*-'; set found '--watch --interval'
+        case 'autoscale/run/*-'; set found '--add --remove --dry-run --once'
         case 'statement/list/*-'; set found '--watch --interval'
         case 'statement/allow/'; set found ':statement list'
         case 'range/list/*-'; set found '--table --hot --values --watch --interval'
