@@ -111,6 +111,7 @@ struct refresh {
     const struct kv_span *spans;
     size_t                count;
     hlc_ts                from, to;
+    hlc_ts                limit;  /* of kv_revalidate(); 0: an ordinary refresh */
     struct arena         *arena;  /* for `resume`; created on demand */
     size_t                at;     /* spans before it are done */
     slice                 resume; /* where to continue in that span; empty: at its start */

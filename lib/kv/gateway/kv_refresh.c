@@ -2,6 +2,10 @@
 #include "base/assert.h"
 #include "env/store_thread.h"
 #include "kv/gateway/gateway.h"
+#include "kv/revalidate.h"
+#include "rpc/version.h"
+
+enum { VERSION_REVALIDATION = 4 };
 
 /* ---- sequentially ---- */
 
@@ -29,6 +33,7 @@ static status refresh_elsewhere(struct kv *kv, struct refresh *r)
         m.spans[0]->start = pb_bytes(r->resume);
     m.from = r->from;
     m.to = r->to;
+    m.limit = r->limit;
     q.request.txn_id = r->txn_id;
     q.request.of_case = KV__REQUEST__OF_REFRESH;
     q.request.refresh = &m;
@@ -89,10 +94,11 @@ static status group_spans(struct kv *kv, struct refresh *r, struct group **group
             g = g->next;
         if (g == NULL) {
             g = ARENA_NEW(a, struct group);
-            *g = (struct group){.next = *groups,
-                                .kv = kv,
-                                .node = node,
-                                .refresh = {.txn_id = r->txn_id, .from = r->from, .to = r->to}};
+            *g = (struct group){
+                .next = *groups,
+                .kv = kv,
+                .node = node,
+                .refresh = {.txn_id = r->txn_id, .from = r->from, .to = r->to, .limit = r->limit}};
             *groups = g;
         }
         ARENA_GROW(a, g->spans, g->refresh.count, g->capacity);
@@ -138,25 +144,28 @@ static status refresh_groups(struct kv *kv, struct refresh *r)
     return st;
 }
 
-STORE_THREAD_CALL(status, kv_find_change, (struct kv *, kv), (uint64_t, txn_id),
-                  (const struct kv_span *, spans), (size_t, count), (hlc_ts, from), (hlc_ts, to),
-                  (struct key_change *, change));
+static status refresh_all(struct kv *kv, struct refresh *r)
+{
+    bool   moved;
+    status st;
+
+    DASSERT(r->from <= r->to);
+    st = local_refresh(kv->store, r, &moved);
+    if (st_ok(st) && !refresh_is_done(r))
+        st = r->count - r->at > 1 ? refresh_groups(kv, r) : refresh_in_order(kv, r);
+    arena_free(r->arena);
+    return st;
+}
+
+STORE_THREAD_CALL(status, refresh_all, (struct kv *, kv), (struct refresh *, r));
 
 status kv_find_change(struct kv *kv, uint64_t txn_id, const struct kv_span *spans, size_t count,
                       hlc_ts from, hlc_ts to, struct key_change *change)
 {
     struct refresh r = {.txn_id = txn_id, .spans = spans, .count = count, .from = from, .to = to};
-    bool           moved;
-    status         st;
+    status         st = on_worker() ? refresh_all_on_store_thread(kv, &r) : refresh_all(kv, &r);
 
-    if (on_worker())
-        return kv_find_change_on_store_thread(kv, txn_id, spans, count, from, to, change);
-    DASSERT(from <= to);
-    st = local_refresh(kv->store, &r, &moved);
-    if (st_ok(st) && !refresh_is_done(&r))
-        st = r.count - r.at > 1 ? refresh_groups(kv, &r) : refresh_in_order(kv, &r);
     *change = r.change;
-    arena_free(r.arena);
     return st;
 }
 
@@ -167,5 +176,25 @@ status kv_refresh(struct kv *kv, uint64_t txn_id, const struct kv_span *spans, s
     status            st = kv_find_change(kv, txn_id, spans, count, from, to, &change);
 
     *changed = change.is_changed;
+    return st;
+}
+
+bool kv_can_revalidate(const struct kv *kv)
+{
+    return rpc_has_version(kv_rpc(kv), VERSION_REVALIDATION);
+}
+
+status kv_revalidate(struct kv *kv, const struct kv_read *read, const struct kv_span *spans,
+                     size_t count, hlc_ts from, bool *changed)
+{
+    struct refresh r = {.txn_id = read->txn_id,
+                        .spans = spans,
+                        .count = count,
+                        .from = from,
+                        .to = read->ts,
+                        .limit = read->limit};
+    status         st = on_worker() ? refresh_all_on_store_thread(kv, &r) : refresh_all(kv, &r);
+
+    *changed = r.change.is_changed;
     return st;
 }

@@ -158,6 +158,16 @@ status local_scan(struct kv_store *store, const struct kv_read *read, struct kv_
 
 /* ---- refresh ---- */
 
+static status refresh_spans(struct evaluator *e, struct refresh *r, const struct kv_span *spans,
+                            size_t count)
+{
+    if (LIKELY(r->limit == 0))
+        return eval_refresh(e, r->txn_id, spans, count, r->from, r->to, &r->change);
+    return eval_revalidate(e,
+                           &(struct kv_read){.ts = r->to, .limit = r->limit, .txn_id = r->txn_id},
+                           spans, count, r->from, &r->change);
+}
+
 static status refresh_in_range(struct kv_store *store, struct refresh *r,
                                const struct range_lease *lease, bool *moved)
 {
@@ -174,9 +184,7 @@ static status refresh_in_range(struct kv_store *store, struct refresh *r,
     } else if (span_ends_before(lease->end, part.end)) {
         part.end = resume = arena_copy(refresh_arena(store->env, r), lease->end);
     }
-    st = finish(store, lease,
-                eval_refresh(store->evaluator, r->txn_id, count > 1 ? all : &part, count, r->from,
-                             r->to, &r->change),
+    st = finish(store, lease, refresh_spans(store->evaluator, r, count > 1 ? all : &part, count),
                 moved);
     if (st_ok(st) && !*moved && !r->change.is_changed) {
         r->resume = resume;

@@ -156,6 +156,7 @@ static status serve_refresh(struct served *s, const Kv__Refresh *m)
                         .count = m->n_spans,
                         .from = m->from,
                         .to = m->to,
+                        .limit = m->limit,
                         .arena = s->arena};
     Kv__Refreshed *out = ARENA_NEW(s->arena, Kv__Refreshed);
     bool           moved;

@@ -427,27 +427,45 @@ static status span_changed(struct evaluator *e, uint64_t txn_id, const struct kv
     return st;
 }
 
+/* Records the read first. Writes that fix their timestamp later go above read->ts, and earlier ones
+ * hold a latch or are applied. */
+static ALWAYS_INLINE status refresh_span(struct evaluator *e, const struct kv_read *read,
+                                         const struct kv_span *s, hlc_ts from,
+                                         struct key_change *change)
+{
+    TRY_RETURN(eval_await_span(e, s->start, s->end));
+    if (kv_span_is_point(s)) {
+        uint64_t hash = key_hash(s->start);
+
+        tscache_add_point(e->tscache, hash, read->ts, read->txn_id);
+        return point_changed(e, read->txn_id, s->start, hash, from, read->limit, change);
+    }
+    tscache_add_span(e->tscache, s->start, s->end, read->ts, read->txn_id);
+    return span_changed(e, read->txn_id, s, from, read->limit, change);
+}
+
 status eval_refresh(struct evaluator *e, uint64_t txn_id, const struct kv_span *spans, size_t count,
                     hlc_ts from, hlc_ts to, struct key_change *change)
 {
     change->is_changed = false;
     if (count > 0 && eval_is_too_old(e, from)) /* a deleted key may have left no trace */
         key_change_set(change, SLICE_EMPTY, 0);
+    for (size_t i = 0; i < count && !change->is_changed; i++)
+        TRY_RETURN(refresh_span(e, &(struct kv_read){.ts = to, .limit = to, .txn_id = txn_id},
+                                &spans[i], from, change));
+    return STATUS_OK;
+}
+
+status eval_revalidate(struct evaluator *e, const struct kv_read *read, const struct kv_span *spans,
+                       size_t count, hlc_ts from, struct key_change *change)
+{
+    change->is_changed = false;
     for (size_t i = 0; i < count && !change->is_changed; i++) {
-        const struct kv_span *s = &spans[i];
-
-        TRY_RETURN(eval_await_span(e, s->start, s->end));
-        /* Record the reads first. Writes that fix their timestamp later go above `to`, and earlier
-         * ones hold a latch or are applied. */
-        if (kv_span_is_point(s)) {
-            uint64_t hash = key_hash(s->start);
-
-            tscache_add_point(e->tscache, hash, to, txn_id);
-            TRY_RETURN(point_changed(e, txn_id, s->start, hash, from, to, change));
-        } else {
-            tscache_add_span(e->tscache, s->start, s->end, to, txn_id);
-            TRY_RETURN(span_changed(e, txn_id, s, from, to, change));
-        }
+        TRY_RETURN(refresh_span(e, read, &spans[i], from, change));
+        /* No transaction holds the threshold at `from`, so it may have risen during a wait. */
+        if (eval_is_too_old(e, from) &&
+            (eval_history_is_in_doubt(e, spans[i]) || from < eval_oldest_readable(e, spans[i])))
+            key_change_set(change, SLICE_EMPTY, 0);
     }
     return STATUS_OK;
 }

@@ -96,6 +96,10 @@ status MAY_YIELD eval_prepare_scan(struct evaluator *e, const struct kv_read *re
 status MAY_YIELD eval_refresh(struct evaluator *e, uint64_t txn_id, const struct kv_span *spans,
                               size_t count, hlc_ts from, hlc_ts to, struct key_change *change)
     MUST_CHECK;
+/* The same for kv_revalidate(). A `from` below the spans' history counts as a change. */
+status MAY_YIELD eval_revalidate(struct evaluator *e, const struct kv_read *read,
+                                 const struct kv_span *spans, size_t count, hlc_ts from,
+                                 struct key_change *change) MUST_CHECK;
 
 /* Estimate the size of the span's live keys, in bytes. */
 status MAY_YIELD eval_span_size(struct evaluator *e, slice start, slice end, uint64_t *size)
