@@ -231,14 +231,14 @@ static void note_batch(struct txn_cursor *c)
     struct txn           *t = c->txn;
     const struct kv_scan *s = &c->scan;
     bool                  limited = s->ended == KV_SCAN_LIMIT;
+    slice                 start = limited && c->reverse ? s->resume : s->start;
+    slice                 end = limited && !c->reverse ? s->resume : s->end;
 
     t->has_read = t->snapshot_used = true;
-    if (c->lock != LOCK_NONE || !txn_tracks_reads(t))
-        return;
-    if (c->reverse)
-        readset_add_span(txn_plain_reads(t), limited ? s->resume : s->start, s->end);
-    else
-        readset_add_span(txn_plain_reads(t), s->start, limited ? s->resume : s->end);
+    if (c->lock == LOCK_NONE && txn_tracks_reads(t))
+        readset_add_span(txn_plain_reads(t), start, end);
+    if (UNLIKELY(t->recorded != NULL))
+        readset_add_span(t->recorded, start, end);
 }
 
 static status scan_at_read_ts(struct txn_cursor *c)

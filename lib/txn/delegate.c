@@ -161,12 +161,10 @@ void leaf_record_reads(struct txn *t, const struct kv_span *spans, size_t count,
 {
     t->has_read = t->snapshot_used = true;
     t->usage.read_bytes += size;
-    for (size_t i = 0; i < count && txn_tracks_reads(t); i++) {
-        if (kv_span_is_point(&spans[i]))
-            readset_add_point(txn_plain_reads(t), spans[i].start);
-        else
-            readset_add_span(txn_plain_reads(t), spans[i].start, spans[i].end);
-    }
+    if (txn_tracks_reads(t))
+        readset_add_all(txn_plain_reads(t), spans, count);
+    if (UNLIKELY(t->recorded != NULL))
+        readset_add_all(t->recorded, spans, count);
 }
 
 status txn_accept_delegated(struct txn_cursor *view, const struct delegated_reads *r, bool *counts)

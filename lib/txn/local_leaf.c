@@ -38,7 +38,7 @@ struct local_leaf_time txn_local_leaf_time(const struct txn *t)
     return (struct local_leaf_time){.ts = t->read_ts,
                                     .limit = t->limit_ts,
                                     .is_past = t->as_of,
-                                    .tracks_reads = txn_tracks_reads(t),
+                                    .tracks_reads = txn_tracks_reads(t) || t->recorded != NULL,
                                     .records_limit = t->kv.records_limit};
 }
 
@@ -90,24 +90,13 @@ void local_leaf_free(struct txn *leaf)
     txn_free(leaf);
 }
 
-static struct kv_span copy_span(struct arena *a, const struct kv_span *span)
-{
-    slice start = arena_copy(a, span->start);
-
-    if (kv_span_is_point(span))
-        return (struct kv_span){start, slice_make(start.data, start.size + 1)};
-    return (struct kv_span){start, span->end.size > 0 ? arena_copy(a, span->end) : SLICE_EMPTY};
-}
-
 struct local_leaf_reads local_leaf_take_reads(struct txn *leaf, hlc_ts ts, struct arena *a)
 {
     struct local_leaf_reads reads = {.ts = leaf->read_ts == ts ? ts : 0,
-                                     .spans = ARENA_ARRAY(a, struct kv_span, leaf->reads.count),
+                                     .spans = readset_copy(&leaf->reads, a),
                                      .count = leaf->reads.count,
                                      .size = leaf->usage.read_bytes};
 
-    for (size_t i = 0; i < reads.count; i++)
-        reads.spans[i] = copy_span(a, &leaf->reads.spans[i]);
     readset_reset(&leaf->reads);
     leaf->usage.read_bytes = 0;
     return reads;

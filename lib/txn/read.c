@@ -1,5 +1,8 @@
 #include "base/assert.h"
+#include "kv/revalidate.h"
 #include "kv/util/hash.h"
+#include "txn/leaf_internal.h"
+#include "txn/reuse.h"
 #include "txn/speculate_internal.h"
 
 bool txn_tracks_reads(const struct txn *t)
@@ -16,6 +19,8 @@ void txn_note_point(struct txn *t, struct readset *reads, slice key)
     t->has_read = t->snapshot_used = true;
     if (txn_tracks_reads(t))
         readset_add_point(reads, key);
+    if (UNLIKELY(t->recorded != NULL))
+        readset_add_point(t->recorded, key);
 }
 
 /* Older nodes match this text: see cause_from_text() in rpc/message.c. */
@@ -446,4 +451,50 @@ status txn_lock_key(struct txn *t, slice key, struct arena *a, struct txn_row *o
 
     q.keeps_floor = q.asks_deletions = t->isolation == TXN_SERIALIZABLE && t->read_ts != 0;
     return txn_lock_and_fetch(t, &q, &l, out);
+}
+
+/* ---- reuse.h ---- */
+
+void txn_record_reads(struct txn *t, struct readset *into)
+{
+    t->recorded = into;
+}
+
+/* The timestamp cache does not push a transaction above its own reads. So it may still commit at
+ * the returned timestamp, but not below, even if READ COMMITTED returns to a cursor's snapshot. */
+static hlc_ts publish_snapshot(struct txn *t)
+{
+    t->floor_ts = MAX(t->floor_ts, t->read_ts);
+    return t->read_ts;
+}
+
+struct recorded_reads txn_recorded_reads(struct txn *t, struct arena *a)
+{
+    return (struct recorded_reads){publish_snapshot(t), readset_copy(t->recorded, a),
+                                   t->recorded->count};
+}
+
+status txn_reuse_reads(struct txn *t, struct recorded_reads *r, bool *is_valid)
+{
+    struct kv_read read;
+    bool           has_changed;
+
+    ASSERT(r->ts != 0 && !t->as_of && !txn_has_writes(t));
+    *is_valid = false;
+    TRY_RETURN(txn_enter(t));
+    TRY_RETURN(txn_ensure_read_ts(t, 0));
+    if (r->ts > t->read_ts)
+        return STATUS_OK;
+    read = (struct kv_read){.ts = t->read_ts, .limit = t->limit_ts, .txn_id = t->id};
+    /* A version at r->ts is a change too: see publish_snapshot(). */
+    TRY_RETURN(txn_fail(
+        t, kv_revalidate(t->system->kv, &read, r->spans, r->count, r->ts - 1, &has_changed)));
+    if (has_changed)
+        return STATUS_OK;
+    TRY_RETURN(txn_confirm_absence(t));
+    leaf_record_reads(t, r->spans, r->count, 0);
+    if (r->ts < t->read_ts)
+        r->ts = publish_snapshot(t);
+    *is_valid = true;
+    return STATUS_OK;
 }

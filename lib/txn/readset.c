@@ -57,20 +57,30 @@ static size_t merge(struct kv_span *spans, size_t count, bool pairs)
     return count == 0 ? 0 : out + 1;
 }
 
+static struct kv_span copy_span(struct arena *a, const struct kv_span *span)
+{
+    slice start = arena_copy(a, span->start);
+
+    if (kv_span_is_point(span))
+        return (struct kv_span){start, slice_make(start.data, start.size + 1)};
+    return (struct kv_span){start, span->end.size > 0 ? arena_copy(a, span->end) : SLICE_EMPTY};
+}
+
+struct kv_span *readset_copy(const struct readset *s, struct arena *a)
+{
+    struct kv_span *spans = ARENA_ARRAY(a, struct kv_span, s->count);
+
+    for (size_t i = 0; i < s->count; i++)
+        spans[i] = copy_span(a, &s->spans[i]);
+    return spans;
+}
+
 static void copy_spans(struct readset *s)
 {
     struct arena *fresh = arena_new(s->heap, NULL);
 
-    for (size_t i = 0; i < s->count; i++) {
-        struct kv_span *span = &s->spans[i];
-        bool            point = kv_span_is_point(span);
-
-        span->start = arena_copy(fresh, span->start);
-        if (point)
-            span->end = slice_make(span->start.data, span->start.size + 1);
-        else if (span->end.size > 0)
-            span->end = arena_copy(fresh, span->end);
-    }
+    for (size_t i = 0; i < s->count; i++)
+        s->spans[i] = copy_span(fresh, &s->spans[i]);
     arena_free(s->arena);
     s->arena = fresh;
     s->bytes_max = MAX((size_t)READSET_BYTES_MAX, 2 * arena_size(fresh));
@@ -140,4 +150,14 @@ void readset_add_span(struct readset *s, slice start, slice end)
     last = append(s);
     last->start = arena_copy(s->arena, start);
     last->end = end.size > 0 ? arena_copy(s->arena, end) : SLICE_EMPTY;
+}
+
+void readset_add_all(struct readset *s, const struct kv_span *spans, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        if (kv_span_is_point(&spans[i]))
+            readset_add_point(s, spans[i].start);
+        else
+            readset_add_span(s, spans[i].start, spans[i].end);
+    }
 }

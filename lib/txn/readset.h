@@ -30,5 +30,9 @@ void readset_reset(struct readset *s);
 void readset_add_point(struct readset *s, slice key);
 /* An empty `end` is unbounded. Extends the last added span if the two are adjacent. */
 void readset_add_span(struct readset *s, slice start, slice end);
+void readset_add_all(struct readset *s, const struct kv_span *spans, size_t count);
+
+/* A copy of its `count` spans and their keys, in `a`. */
+struct kv_span *readset_copy(const struct readset *s, struct arena *a);
 
 #endif

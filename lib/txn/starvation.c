@@ -5,12 +5,7 @@
 
 void txn_copy_reads(const struct txn *t, struct readset *out)
 {
-    for (const struct kv_span *s = t->reads.spans; s < t->reads.spans + t->reads.count; s++) {
-        if (kv_span_is_point(s))
-            readset_add_point(out, s->start);
-        else
-            readset_add_span(out, s->start, s->end);
-    }
+    readset_add_all(out, t->reads.spans, t->reads.count);
 }
 
 static status spent(void)

@@ -146,6 +146,7 @@ struct txn {
     struct spilled      *spilled;      /* the writes that were spilled to disk; or NULL */
     bool                 cannot_spill; /* the store does not support spilling */
     struct readset       reads;
+    struct readset      *recorded; /* txn_record_reads(); or NULL */
     struct private_span *privates;
     struct list          cursors; /* open ones */
     struct txn_cursor   *view;    /* of txn_use_view(); or NULL */
