@@ -48,6 +48,7 @@
 #include "sql/session/monitor/timing.h"
 #include "sql/session/server/workers.h"
 #include "sql/statement/background.h"
+#include "sql/statement/result_cache.h"
 #include "storage/engine.h"
 #include "storage/rekey.h"
 #include "trace/tracer.h"
@@ -644,6 +645,7 @@ static status start_sql(struct node *n)
         o.sql_memory = env_memory_size() / 4;
     TRY_RETURN(temp_dir_ready(n, a, &o.temp_dir));
     TRY_RETURN(sql_server_new(n->env, n->catalog, n->txns, &o, &n->sql));
+    result_cache_register_metrics(sql_server_result_cache(n->sql), n->metrics);
     if (p.has_workers)
         sql_server_expect_workers(n->sql, n->options.workers);
     if (n->tracer != NULL)

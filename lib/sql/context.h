@@ -13,6 +13,7 @@
 #include "sql/datum.h"
 
 struct bind_variables; /* bind/routines/variables.h */
+struct cache_user;     /* statement/result_cache.h */
 struct catalog;
 struct catalog_view;
 struct pool_member;     /* exec/parallel/worker_pool.h */
@@ -125,6 +126,8 @@ struct sql_context {
     bool              queried;        /* the transaction has begun to read or write */
     bool              has_read_clock; /* set by the input of a value like 'now' or 'today' */
     uint32_t          planner_bugs;   /* planted by tests: plan/rewrite/check.h */
+
+    struct cache_user *result_cache; /* NULL: linera.result_cache is off */
 
     const struct routine_calls *routines;      /* NULL: user-defined functions are unavailable */
     const struct routine_host  *host;          /* NULL: routines can run only queries and DML */

@@ -114,6 +114,10 @@
     X(REPLAN_GROWTH_ROWS, 100, 1, 8)                                                               \
     /* Expressions over parameters that a custom plan is specialized for. */                       \
     X(PLAN_ASSUMPTIONS_MAX, 64, 1, 3)                                                              \
+    /* The result of a cheaper plan is cached only if that is forced. */                           \
+    X(RESULT_CACHE_COST_MIN, 2000, 1, 64)                                                          \
+    /* Bytes of the cached results of one worker. */                                               \
+    X(RESULT_CACHE_SIZE, 32 << 20, 256 << 10, 1 << 20)                                             \
     /* Compiled routines that a session keeps. */                                                  \
     X(ROUTINE_CACHE_MAX, 2048, 1, 8)                                                               \
     /* Rows that a set-returning SQL function collects before it pauses. */                        \

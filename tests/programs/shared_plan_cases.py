@@ -5,7 +5,7 @@ The node has one worker, so all sessions can share plans. Each case runs in a ne
 import json
 import sys
 import urllib.request
-from typing import Any
+from typing import Any, Callable
 
 import psycopg
 
@@ -169,7 +169,13 @@ def block_commands() -> None:
     equal(Session().value("select sum(k) from t"), "12")
 
 
-keeper = Session(database="postgres")  # a worker without sessions drops its plans
-for mode in MODES:
-    keeper.run(f"create database {mode}")
-    globals()[sys.argv[1]]()
+def play(case: Callable[[], None]) -> None:
+    global mode
+    keeper = Session(database="postgres")  # a worker without sessions drops its plans
+    for mode in MODES:
+        keeper.run(f"create database {mode}")
+        case()
+
+
+if __name__ == "__main__":
+    play(globals()[sys.argv[1]])

@@ -351,6 +351,11 @@ bool catalog_version_is_common(const struct catalog_view *v)
     return v->past == NULL && v->version == 0;
 }
 
+bool catalog_view_is_newest(const struct catalog_view *v)
+{
+    return catalog_version_is_common(v) && !holds_old_version(v);
+}
+
 /* ---- locking ---- */
 
 static status note_lock(struct catalog_view *v, uint64_t key, struct object *o,

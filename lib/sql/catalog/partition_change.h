@@ -42,6 +42,11 @@ status MAY_YIELD partition_lock_parent(struct catalog_view *v, const struct tabl
 status partitions_confirm_default(const struct catalog_view *v, const struct table_desc *parent)
     MUST_CHECK;
 
+/* Whether the view has the newest committed descriptors and no others. Unlike
+ * catalog_version_is_common(), this also notices a detached partition that an old snapshot still
+ * sees. Call catalog_version() first. */
+bool catalog_view_is_newest(const struct catalog_view *v);
+
 /* Note that `execution` reads rows of `parent` that a further partition could have. */
 status           partitions_watch(struct catalog_view *v, const void *execution,
                                   const struct table_desc *parent) MUST_CHECK;

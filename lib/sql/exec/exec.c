@@ -10,6 +10,7 @@
 #include "sql/catalog/history/historical_view.h"
 #include "sql/catalog/partition_change.h"
 #include "sql/exec/cte_rows.h"
+#include "sql/exec/cursor_rows.h"
 #include "sql/exec/scan/inherit_scan.h"
 #include "sql/exec/running.h"
 #include "sql/plan/rescan.h"
@@ -132,10 +133,12 @@ static status open_ops(struct execution *x)
     return x->plan->query->rule_actions_before > 0 ? STATUS_OK : op_rewind(x->root);
 }
 
-static status open_execution(struct sql_context *c, const struct plan *p, const datum *params,
-                             const bool *param_nulls, size_t param_count,
-                             struct mem_account *account, bool instrument, struct row_feed *feed,
-                             struct execution **out)
+static ALWAYS_INLINE status open_execution(struct sql_context *c, const struct plan *p,
+                                           const datum *params, const bool *param_nulls,
+                                           size_t param_count, struct mem_account *account,
+                                           bool instrument, struct row_feed *feed,
+                                           status (*begin)(struct execution *x),
+                                           struct execution **out)
 {
     TRY_RETURN(query_refusal(p->query));
 
@@ -166,7 +169,7 @@ static status open_execution(struct sql_context *c, const struct plan *p, const 
     if (instrument)
         x->stats = ARENA_ARRAY(a, struct op_stats *, p->node_count);
     x->subplans = ARENA_ARRAY(a, struct subplan_state *, p->subplan_count);
-    st = as_running(x, open_ops);
+    st = as_running(x, begin);
     if (!st_ok(st)) {
         execution_close(x);
         return st;
@@ -179,7 +182,19 @@ status execution_open(struct sql_context *c, const struct plan *p, const datum *
                       const bool *param_nulls, size_t param_count, struct mem_account *account,
                       bool instrument, struct execution **out)
 {
-    return open_execution(c, p, params, param_nulls, param_count, account, instrument, NULL, out);
+    return open_execution(c, p, params, param_nulls, param_count, account, instrument, NULL,
+                          open_ops, out);
+}
+
+status execution_open_skipped(struct sql_context *c, const struct plan *p,
+                              const struct plan_values *params, struct mem_account *account,
+                              uint64_t row_count, struct execution **out)
+{
+    TRY_RETURN(open_execution(c, p, params->values, params->nulls, params->count, account, false,
+                              NULL, execution_lock_members, out));
+    (*out)->done = true;
+    (*out)->row_count = row_count;
+    return STATUS_OK;
 }
 
 status execution_open_fed(struct sql_context *c, const struct plan *p, const datum *params,
@@ -187,7 +202,8 @@ status execution_open_fed(struct sql_context *c, const struct plan *p, const dat
                           struct row_feed *feed, struct execution **out)
 {
     ASSERT(feed != NULL && p->root->kind == PLAN_MODIFY && p->root->left->kind == PLAN_RESULT);
-    return open_execution(c, p, params, param_nulls, param_count, account, false, feed, out);
+    return open_execution(c, p, params, param_nulls, param_count, account, false, feed, open_ops,
+                          out);
 }
 
 /* The rows of `pending` from pending_at on, `rows_max` at most. */

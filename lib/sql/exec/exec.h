@@ -17,6 +17,14 @@ status execution_open(struct sql_context *c, const struct plan *p, const datum *
                       const bool *param_nulls, size_t param_count, struct mem_account *account,
                       bool instrument, struct execution **out) MUST_CHECK;
 
+/* For a query whose `row_count` rows are already known. The execution has no operators, and returns
+ * no rows. It locks and watches the partitions that a real run may read, so the caller must call
+ * partitions_confirm(). */
+status MAY_YIELD execution_open_skipped(struct sql_context *c, const struct plan *p,
+                                        const struct plan_values *params,
+                                        struct mem_account *account, uint64_t row_count,
+                                        struct execution **out) MUST_CHECK;
+
 /* A source of rows for INSERT ... VALUES ($1, ...), used by COPY and pipelined inserts. `next`
  * stores one row's values in the execution's parameters, where they must stay valid until its next
  * call. STATUS_NO_DATA ends the statement, and only then are foreign keys checked. */

@@ -760,6 +760,8 @@ status plan_explain(struct sql_context *c, const struct plan *p, const struct ex
     } else {
         put_statements(&x);
         put_settings(&x);
+        if (options->result_cache != NULL)
+            buf_printf(out, "Result Cache: %s\n", options->result_cache);
         if (options->summary)
             buf_printf(out, "Planning Time: %.3f ms\n", (double)options->planning_us / 1000);
         if (options->summary && options->analyze && options->has_regions)

@@ -26,9 +26,10 @@ struct explain_options {
     size_t                        changed_count;
     uint64_t                      planning_us, execution_us; /* for `summary` */
     bool                          has_regions; /* the summary of ANALYZE shows the next field */
-    uint64_t cross_region_waits; /* cross-region round trips in planning and execution */
+    uint64_t    cross_region_waits; /* cross-region round trips in planning and execution */
+    const char *result_cache;       /* the outcome of its lookup; NULL: it is off */
     /* Of the whole statement, its earlier attempts included. */
-    uint64_t messages, lock_waits, lock_wait_us, replays;
+    uint64_t    messages, lock_waits, lock_wait_us, replays;
 };
 struct execution;
 status plan_explain(struct sql_context *c, const struct plan *p, const struct execution *x,

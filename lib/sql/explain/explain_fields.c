@@ -429,6 +429,8 @@ void explain_fields(struct explain *x)
         put_buffers(&f, NULL);
         document_close(&f.d, g);
     }
+    if (x->o->result_cache != NULL)
+        document_string(&f.d, "Result Cache", x->o->result_cache);
     if (x->o->summary)
         document_number(&f.d, "Planning Time", (double)x->o->planning_us / 1000, 3);
     if (x->o->analyze)

@@ -361,7 +361,7 @@ static status lock_chosen(struct members *m, const uint32_t *oids, size_t count)
 
         TRY_RETURN(relative_of(m, oids[i], &r));
         if (r->pruner != NULL)
-            TRY_RETURN(pruner_choose(r->pruner, m->a, &below, &below_count));
+            TRY_RETURN(choose_partitions(m, r->pruner, r->member.desc, &below, &below_count));
         TRY_RETURN(lock_chosen(m, below, below_count));
         TRY_RETURN(sql_maybe_yield(m->planner->p.c));
     }

@@ -1,7 +1,7 @@
 #include "sql/session/buffered_rows.h"
 
 #include "base/arena.h"
-#include "sql/types/type.h"
+#include "sql/exec/batch_copy.h"
 
 struct buffered_rows {
     struct heap        *heap;
@@ -30,33 +30,10 @@ void buffered_rows_free(struct buffered_rows *h)
     heap_free(h);
 }
 
-static void copy_column(struct arena *a, const struct batch *b, const struct column *from,
-                        struct column *to)
-{
-    const struct type *t = type_by_oid(from->type);
-    size_t             rows = batch_live_count(b);
-
-    column_init(to, a, from->type, rows);
-    to->may_be_null = from->may_be_null;
-    for (size_t i = 0; i < rows; i++) {
-        size_t row = batch_live_row(b, i);
-
-        to->nulls[i] = from->may_be_null && from->nulls[row];
-        if (!to->nulls[i])
-            to->values[i] = datum_copy(a, t, from->values[row]);
-    }
-}
-
 status buffered_rows_add(struct buffered_rows *h, const struct batch *b)
 {
-    struct batch *copy;
-
     ARENA_GROW(h->arena, h->batches, h->count, h->capacity);
-    copy = &h->batches[h->count++];
-    *copy = (struct batch){.rows = batch_live_count(b), .column_count = b->column_count};
-    copy->columns = ARENA_ARRAY(h->arena, struct column, b->column_count);
-    for (size_t i = 0; i < b->column_count; i++)
-        copy_column(h->arena, b, &b->columns[i], &copy->columns[i]);
+    h->batches[h->count++] = batch_copy(h->arena, b);
     return mem_account_check(h->account);
 }
 

@@ -81,6 +81,7 @@ status portal_run_planned(struct sql_session *s, struct portal *x, uint32_t rows
     /* Drivers limit the unnamed portal just to get the first row, and should not pay a round trip
      * for that. */
     x->run.is_lasting = rows_max > 0 && x->name[0] != '\0';
+    x->run.may_cache = rows_max == 0;
     st = portal_open(x);
     audit_plan(s, x->run.statement);
     TRY_RETURN(st);

@@ -385,8 +385,10 @@ static status run_described(struct sql_session *s, struct portal *x, uint32_t ro
                             bool *suspended)
 {
     const struct prepared *p = x->run.statement;
-    status st = runner_open(&x->run); /* an error must precede the row description */
+    status                 st;
 
+    x->run.may_cache = true;
+    st = runner_open(&x->run); /* an error must precede the row description */
     if (!st_ok(st))
         audit_plan(s, p);
     if (st_ok(st) && p->has_rows) {

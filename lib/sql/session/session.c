@@ -7,6 +7,7 @@
 
 #include "base/assert.h"
 #include "env/env.h"
+#include "env/system_file.h"
 #include "kv/kv.h"
 #include "sql/access/access.h"
 #include "sql/catalog/catalog.h"
@@ -22,6 +23,7 @@
 #include "sql/write/write.h"
 #include "sql/parse/fingerprint.h"
 #include "sql/session/session_internal.h"
+#include "sql/statement/result_cache.h"
 
 /* ---- callbacks of the context ---- */
 
@@ -58,6 +60,15 @@ static void context_notice(struct sql_context *c, const char *severity, status s
     st_clear(
         s->sink->notice(s->sink, severity, st)); /* a broken connection shows at the next read */
     s->has_notices = true;
+}
+
+/* For test suites that start their own nodes. */
+static void force_result_cache(struct sql_session *s)
+{
+    const char *forced = system_variable("LINERA_FORCE_RESULT_CACHE");
+
+    if (forced != NULL && strcmp(forced, "1") == 0)
+        st_clear(settings_set(s->settings, SETTING_RESULT_CACHE, "forced", SETTING_AT_START));
 }
 
 static status context_setting_get(struct sql_context *c, slice name, struct arena *a,
@@ -320,6 +331,7 @@ static struct sql_session *session_new(struct sql_server *server, const struct s
     s->context.settings.standard_conforming_strings = true;
     s->context.settings.row_security = true;
     parallel_settings_init(s);
+    force_result_cache(s);
     for (size_t i = 0; i < ARRAY_LEN(s->context.random_state); i++)
         s->context.random_state[i] = env_rand64(server->env);
     list_push_back(&server->sessions, &s->link);
@@ -408,6 +420,7 @@ void session_close(struct sql_session *s)
     session_close_all_statements(s);
     plan_eviction_untrack(s);
     session_routine_calls.forget(&s->context);
+    cache_user_free(s->cache_user);
     plan_cache_free(s->plans);
     server_take_temp(s->server, &s->temp);
     normalised_deinit(&s->normalised);

@@ -83,6 +83,8 @@ void sql_server_counters(const struct sql_server *s, struct sql_counters *out);
 const struct background *sql_server_background(const struct sql_server *s);
 /* Higher layers register their job kinds with it. */
 struct job_runner       *sql_server_jobs(const struct sql_server *s);
+/* statement/result_cache.h. Its counters include those of the workers. */
+struct result_cache     *sql_server_result_cache(const struct sql_server *s);
 
 /* The sessions of this node (sql/facts.h) by process id. Strings live in `a`. */
 struct session_info *sql_server_sessions(struct sql_server *s, struct arena *a, size_t *count);

@@ -120,6 +120,7 @@ struct sql_server {
     struct list               sessions;
     struct list          evictable; /* plan_eviction.c: sessions that may have plans to evict */
     struct shared_plans *plans;
+    struct result_cache *results;
     size_t               session_count, remote_count; /* session_count includes remote sessions */
     uint64_t             forwarded, forwarded_lost, hosted;
     const struct session_hooks     *hooks; /* NULL: transactions run only here */
@@ -330,6 +331,7 @@ struct sql_session {
 
     bool                   is_walsender;    /* as in struct session_start */
     struct temporary_slot *temporary_slots; /* commands/slots.c */
+    struct cache_user     *cache_user;      /* NULL: the result cache has never been on */
 };
 
 /* session.c: create a session that has not logged in. Fails like session_open(). */

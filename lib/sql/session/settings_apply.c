@@ -11,6 +11,7 @@
 #include "sql/session/server/parallel.h"
 #include "sql/session/monitor/timing.h"
 #include "sql/session/session_internal.h"
+#include "sql/statement/result_cache.h"
 #include "sql/types/datetime/timezone.h"
 
 /* ---- changing settings ---- */
@@ -291,6 +292,20 @@ static void apply_keep_alive(struct sql_session *s, enum setting_id id, const ch
                             keep_alive_value(s, id, value, SETTING_TCP_USER_TIMEOUT));
 }
 
+static void apply_result_cache(struct sql_session *s, const char *value)
+{
+    if (strcmp(value, "off") == 0) {
+        s->context.result_cache = NULL;
+        return;
+    }
+    if (s->context.result_cache == NULL) /* its plans have no cacheability */
+        s->context.settings.generation++;
+    if (s->cache_user == NULL)
+        s->cache_user = cache_user_new(s->server->results, &s->account);
+    cache_user_force(s->cache_user, strcmp(value, "forced") == 0);
+    s->context.result_cache = s->cache_user;
+}
+
 status session_apply_setting(void *ctx, enum setting_id id, const char *value,
                              const char **canonical)
 {
@@ -317,6 +332,9 @@ status session_apply_setting(void *ctx, enum setting_id id, const char *value,
         return apply_server_encoding(s, value);
     case SETTING_CLIENT_ENCODING:
         return apply_client_encoding(s, value, canonical);
+    case SETTING_RESULT_CACHE:
+        apply_result_cache(s, value);
+        break;
     case SETTING_VECTORS:
         s->context.settings.vectors = strcmp(value, "auto") == 0  ? USE_AUTO
                                       : strcmp(value, "off") == 0 ? USE_OFF

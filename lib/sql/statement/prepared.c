@@ -16,6 +16,7 @@
 #include "sql/exec/pipelined_insert.h"
 #include "sql/knobs.h"
 #include "sql/plan/cost/relation_rows.h"
+#include "sql/statement/cacheability.h"
 #include "sql/statement/shared_plans.h"
 #include "sql/statement/statement_stats.h"
 #include "txn/txn.h"
@@ -247,6 +248,8 @@ status prepared_plan(struct sql_context *c, struct prepared *p, const struct pla
     p->bound = NULL;
     span_begin(c->env, &timer, SPAN_PLAN);
     outer = begin_clock_watch(c);
+    if (UNLIKELY(c->result_cache != NULL) && c->frame == NULL)
+        planned->cacheability = cacheability_of(planned);
     customize_query(c, planned->arena, planned->query, values, &planned->assumptions);
     st = plan_query_for(c, planned->arena, planned->query, values, &planned->plan);
     end_clock_watch(c, planned, outer);

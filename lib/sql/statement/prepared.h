@@ -11,6 +11,7 @@
 #include "sql/statement/kind.h"
 #include "sql/statement/plan_shape.h"
 
+struct cacheability;     /* cacheability.h */
 struct cursor_key;       /* bind/current_of.h */
 struct shared_statement; /* shared_plans.h */
 struct statement_entry;
@@ -41,6 +42,8 @@ struct planned {
                       *variables;   /* the routine variables behind its parameters, or NULL */
     struct assumptions assumptions; /* about the parameters; the plan is wrong unless they hold */
     double            *growth_max;  /* by table: the catalog_growth() that makes the plan stale */
+
+    const struct cacheability *cacheability; /* NULL: the result cache was off */
 };
 
 enum { OTHER_PLANS_MAX = 7 };

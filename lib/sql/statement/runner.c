@@ -2,6 +2,7 @@
 
 #include "base/assert.h"
 #include "sql/statement/purge.h"
+#include "sql/statement/result_cache.h"
 #include "txn/exempt.h"
 
 void runner_init(struct runner *r, struct sql_context *c, struct prepared *p,
@@ -94,6 +95,9 @@ status runner_open_planned(struct runner *r)
         TRY_RETURN(purge_deletion(r->context, r->statement->node, r->planned));
     if (UNLIKELY(r->is_lasting))
         TRY_RETURN(txn_take_lasting_snapshot(r->context->txn));
+    if (UNLIKELY(r->context->result_cache != NULL) && r->may_cache &&
+        r->planned->cacheability != NULL && r->context->frame == NULL)
+        return cache_run_open(r);
     if (r->feed != NULL)
         return execution_open_fed(r->context, r->planned->plan, r->params, r->param_nulls,
                                   r->param_count, &r->account, r->feed, &r->execution);
@@ -104,12 +108,16 @@ status runner_open_planned(struct runner *r)
 status runner_drain(struct runner *r, uint64_t rows_max, row_sink_fn *sink, void *arg)
 {
     ASSERT(r->execution != NULL);
+    DASSERT(r->cached == NULL || rows_max == 0);
     r->drained = 0;
     if (rows_max > 0)
         TRY_RETURN(execution_keep_view(r->execution));
     while (rows_max == 0 || r->drained < rows_max) {
         const struct batch *b;
-        status st = execution_next(r->execution, rows_max > 0 ? rows_max - r->drained : 0, &b);
+        status              st =
+            UNLIKELY(r->cached != NULL)
+                             ? cache_run_next(r, &b)
+                             : execution_next(r->execution, rows_max > 0 ? rows_max - r->drained : 0, &b);
 
         if (!st_ok(st))
             return status_code(st) == ST_NO_DATA ? STATUS_OK : st;
@@ -132,6 +140,8 @@ void runner_stop(struct runner *r)
 {
     if (r->execution == NULL)
         return;
+    if (UNLIKELY(r->cached != NULL))
+        cache_run_close(r);
     execution_close(r->execution);
     r->execution = NULL;
 }

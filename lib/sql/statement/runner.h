@@ -9,6 +9,8 @@
 #include "sql/exec/exec.h"
 #include "sql/statement/prepared.h"
 
+struct cache_run;
+
 /* Receives rows; the batch is borrowed for the call. An error ends the statement. */
 typedef status MAY_YIELD row_sink_fn(void *arg, const struct batch *b);
 
@@ -22,14 +24,16 @@ struct runner {
     struct mem_account  account;   /* of the execution */
     uint64_t            drained;   /* rows of the latest runner_drain() */
     bool                is_suited; /* `planned` is known to suit the parameters */
+    struct cache_run   *cached;    /* result_cache.h; NULL: the open execution ignores the cache */
 
     /* The caller may set the rest before runner_open(). */
-    datum           *params; /* of the statement's parameter types */
-    bool            *param_nulls;
-    size_t           param_count;
-    bool             instrument; /* count rows and time for EXPLAIN ANALYZE */
-    bool             is_lasting; /* its read timestamp must stay fixed: a cursor, an export */
-    struct row_feed *feed;       /* changes the parameters for each row: see execution_open_fed() */
+    datum *params; /* of the statement's parameter types */
+    bool  *param_nulls;
+    size_t param_count;
+    bool   instrument; /* count rows and time for EXPLAIN ANALYZE */
+    bool   is_lasting; /* its read timestamp must stay fixed: a cursor, an export */
+    bool   may_cache;  /* one runner_drain() without a limit follows, before any other statement */
+    struct row_feed *feed; /* changes the parameters for each row: see execution_open_fed() */
 };
 
 /* Takes a reference to `p`. The run's memory is charged to `account`, which may be NULL. */

@@ -10,6 +10,7 @@
 #include "sql/explain/explain.h"
 #include "sql/plan/plan.h"
 #include "sql/session/commands/utility.h"
+#include "sql/statement/result_cache.h"
 #include "sql/types/type.h"
 #include "sql/xml/xml.h"
 
@@ -189,6 +190,7 @@ static status print_run(struct explaining *e, const struct runner *r)
     e->options.messages = phases.count[PHASE_REMOTE];
     e->options.lock_waits = phases.count[PHASE_LOCK];
     e->options.lock_wait_us = phases.us[PHASE_LOCK];
+    e->options.result_cache = cache_run_text(r->cached);
     e->options.replays = e->session->log.replays;
     e->options.cross_region_waits =
         env_cross_region_waits(e->session->context.env) - e->cross_region_waits;
@@ -219,7 +221,7 @@ static status explain_plan(struct explaining *e, struct runner *r, const struct 
         options.values = &(struct plan_values){r->params, r->param_nulls, r->param_count};
         return plan_explain(r->context, planned->plan, NULL, &options, &e->out);
     }
-    r->instrument = r->is_lasting = true;
+    r->instrument = r->is_lasting = r->may_cache = true;
     TRY_RETURN(runner_run(r, NULL, NULL, &rows));
     return print_run(e, r);
 }

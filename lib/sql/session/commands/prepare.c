@@ -122,6 +122,7 @@ static status run_executed(struct sql_session *s, struct portal *x, uint32_t row
                            bool *suspended)
 {
     (void)s;
+    x->run.may_cache = true;
     TRY_RETURN(runner_open(&x->run));
     return portal_send_rows(x, rows_max, suspended);
 }

@@ -1,6 +1,7 @@
-/* Evicts cached statements, and the plans of prepared statements, under memory pressure. This
+/* Evicts cached results and statements, and the plans of prepared statements, under memory pressure. This
  * happens before any statement fails for lack of memory (docs/design/02-environment.md). */
 #include "sql/session/session_internal.h"
+#include "sql/statement/result_cache.h"
 
 void plan_eviction_track(struct sql_session *s)
 {
@@ -47,6 +48,7 @@ void plan_eviction_run(struct mem_account *pool, const struct mem_account *full,
     struct sql_server *server = CONTAINER_OF(pool, struct sql_server, account);
     struct list       *it = server->evictable.next;
 
+    result_cache_reclaim(server->results, full, used_max);
     if (full == pool && full->used > used_max)
         shared_plans_evict(server->plans);
     while (it != &server->evictable && full->used > used_max) {

@@ -18,6 +18,7 @@
 #include "sql/notify/feed.h"
 #include "sql/session/session_internal.h"
 #include "sql/session/settings_apply.h"
+#include "sql/statement/result_cache.h"
 #include "sql/types/datetime/timezone.h"
 
 /* Entries of statement statistics. Each takes about 2 KiB plus its text. */
@@ -75,7 +76,8 @@ static size_t shared_plans_size(size_t sql_memory)
 }
 
 static struct sql_server *server_make(struct env *env, struct catalog *c, struct txn_system *txns,
-                                      const struct sql_server_options *options)
+                                      const struct sql_server_options *options,
+                                      struct result_cache             *root_results)
 {
     struct sql_server *s = heap_must_alloc(env_heap(env), 1, sizeof *s);
 
@@ -96,6 +98,7 @@ static struct sql_server *server_make(struct env *env, struct catalog *c, struct
     s->account.reclaim = plan_eviction_run;
     s->plans = shared_plans_new(s->heap, &s->account, shared_plans_size(options->sql_memory),
                                 session_plan_environment);
+    s->results = result_cache_new(env, &s->account, session_plan_environment, root_results);
     if (yields_always())
         yields_set_disturber(env, DISTURB_PLANS, give_back_all, s);
     s->account.yield = pause_if_due;
@@ -128,7 +131,7 @@ static status analyze_on_worker(void *root, struct job_step *step)
 status sql_server_new(struct env *env, struct catalog *c, struct txn_system *txns,
                       const struct sql_server_options *options, struct sql_server **out)
 {
-    struct sql_server *s = server_make(env, c, txns, options);
+    struct sql_server *s = server_make(env, c, txns, options, NULL);
     status             st;
 
     s->options.temp_dir = s->temp_dir;
@@ -156,7 +159,7 @@ status sql_server_new(struct env *env, struct catalog *c, struct txn_system *txn
 status sql_server_for_worker(struct env *env, struct catalog *c, struct txn_system *txns,
                              struct sql_server *root, struct sql_server **out)
 {
-    struct sql_server *s = server_make(env, c, txns, &root->options);
+    struct sql_server *s = server_make(env, c, txns, &root->options, root->results);
     status             st;
 
     s->root = root;
@@ -200,6 +203,7 @@ void sql_server_free(struct sql_server *s)
         job_runner_stop(s->jobs);
     worker_pool_leave(s->background.worker_pool);
     sql_server_stop_timing(s);
+    result_cache_free(s->results);
     statement_stats_free(s->stats);
     heap_free(s->workers);
     heap_free(s->temp_dir);
@@ -210,6 +214,11 @@ void sql_server_free(struct sql_server *s)
 struct job_runner *sql_server_jobs(const struct sql_server *s)
 {
     return s->jobs;
+}
+
+struct result_cache *sql_server_result_cache(const struct sql_server *s)
+{
+    return s->results;
 }
 
 void sql_server_drain(struct sql_server *s)

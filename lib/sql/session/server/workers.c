@@ -4,6 +4,7 @@
 #include "sql/session/server/parallel.h"
 #include "sql/session/monitor/timing.h"
 #include "sql/session/server/workers_internal.h"
+#include "sql/statement/result_cache.h"
 
 static struct process_ids ids_of(const struct server_workers *w, unsigned number)
 {
@@ -136,6 +137,7 @@ void sql_server_report(struct sql_server *s)
     r.heaviest_bytes = sql_server_heaviest(s, &text);
     if (text.size > 0)
         memcpy(r.heaviest, text.data, text.size);
+    result_cache_expire(s->results);
     node_memory_review(s);
     st_clear(mem_account_check(&s->account)); /* evicts plans if others need the memory */
     env_notify(s->root->env, on_report, s, slice_make(&r, sizeof r));
