@@ -147,7 +147,8 @@ static bool connect_to(struct fiber_client *c, size_t member)
 
     c->client.target = (int)member;
     if (st_ok(st)) {
-        if (client_start(&c->client) && choose_forwarding(c))
+        if (client_start(&c->client) && choose_forwarding(c) &&
+            (!c->s->o.result_cache || client_run(&c->client, "set linera.result_cache = forced")))
             return true;
         disconnect(c);
     }
@@ -220,7 +221,10 @@ static void client_main(struct env *env, void *arg)
     while (!s->load_over) {
         if (c->pg == NULL && !connect_to(c, client_below(&c->client, s->member_count)))
             continue;
-        s->work.workload->operate(&c->client);
+        if (s->o.result_cache && s->work.workload->read != NULL && client_below(&c->client, 2) == 0)
+            s->work.workload->read(&c->client);
+        else
+            s->work.workload->operate(&c->client);
         complete(c);
         if (client_below(&c->client, 50) == 0) /* to another node */
             disconnect(c);

@@ -12,6 +12,7 @@
 #include "sql/session/commands/slots.h"
 #include "sql/session/session.h"
 #include "sql/statement/background.h"
+#include "sql/statement/result_cache.h"
 
 enum { WATCH_US = 10 * MS, RESTART_MAX_US = 500 * MS, PROBE_MAX_US = 400 * MS };
 
@@ -203,7 +204,7 @@ static void node_main(struct env *env, void *arg)
 
     m->s->result->starts++;
     m->incarnations++;
-    m->forwarded = m->forwarded_lost = m->elections = 0;
+    m->forwarded = m->forwarded_lost = m->elections = m->cache_hits = 0;
     m->node = NULL;
     open_log(m, env);
     st = start(m, env);
@@ -223,6 +224,8 @@ static void node_main(struct env *env, void *arg)
                             CLOSED_TS_BUG_NO_LIMIT);
         if ((m->s->o.own_bugs & SIMULATION_BUG_LOSES_TRANSACTIONS) != 0)
             sql_server_plant_lost_transactions(node_sql(m->node));
+        if ((m->s->o.own_bugs & SIMULATION_BUG_STALE_RESULTS) != 0)
+            result_cache_plant_bug(sql_server_result_cache(node_sql(m->node)));
         kv_plant_fast_bugs(node_kv(m->node), m->s->o.fast_bugs);
         simulation_spawn(env, "historical reader", read_past, m);
         window_begin(m, env);
@@ -258,10 +261,13 @@ static void count_work(struct member *m)
 {
     struct sql_counters now;
     uint64_t            elections = store_elections(node_store(m->node));
+    uint64_t            cache_hits = result_cache_hits(sql_server_result_cache(node_sql(m->node)));
 
     if (m->s->tables_made)
         m->s->result->elections += elections - m->elections;
     m->elections = elections;
+    m->s->result->cache_hits += cache_hits - m->cache_hits;
+    m->cache_hits = cache_hits;
     sql_server_counters(node_sql(m->node), &now);
     m->s->result->forwarded += now.forwarded - m->forwarded;
     m->s->result->forwarded_lost += now.forwarded_lost - m->forwarded_lost;

@@ -284,6 +284,8 @@ static void sum_up(struct simulation *s)
     if (s->replicates)
         buf_printf(s->report, "%llu checks of the subscriber, %s, ",
                    (unsigned long long)r->copy_checks, r->is_copy_equal ? "equal" : "not compared");
+    if (s->o.result_cache)
+        buf_printf(s->report, "%llu cache hits, ", (unsigned long long)r->cache_hits);
     if (s->o.topology != NULL)
         buf_printf(s->report, "%zu regions, %llu elections, %llu placements, ",
                    s->o.topology->region_count, (unsigned long long)r->elections,

@@ -111,6 +111,7 @@ enum {
     SIMULATION_BUG_CLOSED_EARLY = 1 << 0,
     SIMULATION_BUG_IGNORES_PINS = 1 << 1,
     SIMULATION_BUG_LOSES_TRANSACTIONS = 1 << 2,
+    SIMULATION_BUG_STALE_RESULTS = 1 << 3,
 };
 
 /* The workload of replication.c, which runs together with one client of "bank". */
@@ -144,6 +145,7 @@ struct simulation_options {
     unsigned               workers; /* per node. simulation_run() chooses 1 to 4 by the seed */
     bool                   default_knobs; /* otherwise most seeds randomize them (base/knob.h) */
     bool                   traces;        /* see node_options; changes the run of a given seed */
+    bool                   result_cache;  /* clients force it on, and read more often */
 };
 
 /* What range feeds have delivered, and the oracle has checked. */
@@ -167,6 +169,7 @@ struct simulation_result {
     uint64_t    elections;     /* after the tables were created, excluding lease transfers */
     uint64_t    placements;    /* changes of zone rules and localities, and of their tables */
     uint64_t    old_copies;    /* that were refused ten times */
+    uint64_t    cache_hits;    /* of the result cache */
     uint64_t    copy_checks;   /* of a subscriber's sums */
     bool        is_copy_equal; /* at the end; false also if a full disk has invalidated the slot */
     uint64_t    exercised[EXERCISE_COUNT];

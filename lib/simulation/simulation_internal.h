@@ -35,6 +35,7 @@ struct member {
     unsigned               old_starts;   /* starts refused since then */
     bool                   is_restarting;
     uint64_t               forwarded, forwarded_lost; /* counted so far, for this incarnation */
+    uint64_t               cache_hits;                /* likewise */
     struct sim_disk_faults disk;                      /* the persistent ones */
     uint64_t               led[32];                   /* some of its keys in simulation.leaders */
     char                   join[SIMULATION_NODES_MAX * 16];

@@ -109,6 +109,8 @@ static void print_replay(const struct batch *b, uint64_t seed)
         buf_printf(&line, " --minutes %llu", (unsigned long long)(o->load_us / MINUTE_US));
     if (o->workload != NULL)
         buf_printf(&line, " --workload %s", o->workload);
+    if (o->result_cache)
+        buf_append_cstr(&line, " --result-cache");
     for (size_t i = 0; i < b->faults.count; i++)
         buf_printf(&line, " --faults %s", b->faults.items[i]);
     fprintf(stderr, "replay: %s\n", buf_cstr(&line));
@@ -243,6 +245,8 @@ int sim_main(int argc, char **argv)
          CHECK_MODELS "|backup|replication", &b.options.workload},
         {"faults", 'f', CLI_LIST, "FAULT", "inject only this fault; can be repeated (default: all)",
          NULL, &b.faults},
+        {"result-cache", 0, CLI_FLAG, NULL, "force the result cache on in all clients", NULL,
+         &b.options.result_cache},
         {"jobs", 'j', CLI_NUMBER, "N", "number of seeds to run in parallel (default: 1)", NULL,
          &b.jobs},
         {"trace", 0, CLI_TEXT, "FILE", "write all nodes' logs and the injected faults to this file",

@@ -9,6 +9,8 @@ setup() {
 
 @test "ten minutes of the lifecycle test find no difference" { "$ROOT/tests/diff/lifecycle" --seed 1001 --seconds 600 3>&-; }
 
+@test "the lifecycle test finds no stale cached result" { "$ROOT/tests/diff/lifecycle" --result-cache --seed 2001 --seconds 120 3>&-; }
+
 @test "TPC-H equals PostgreSQL's copy in column blocks, without a node, and after a restore" {
     "$ROOT/tests/trials/sample-databases" --scale 0.01 3>&-
 }

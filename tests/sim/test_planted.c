@@ -129,12 +129,42 @@ static void planted_with_workers(UNUSED void **state)
                  "a worker that reads on after its lease has moved", PLANTED_SEEDS);
 }
 
+/* ---- the result cache ---- */
+
+static bool fails_with_cache(uint64_t seed, uint32_t bug)
+{
+    SCOPED(buf) struct buf   report = {0};
+    struct simulation_result result;
+
+    simulation_run(&(struct simulation_options){.seed = seed,
+                                                .nodes = 3,
+                                                .load_us = 3 * 1000 * 1000,
+                                                .workload = "register",
+                                                .result_cache = true,
+                                                .own_bugs = bug},
+                   &report, NULL, &result);
+    return result.failed || result.cache_hits == 0;
+}
+
+static bool notices_with_cache(uint64_t seed, uint32_t bug)
+{
+    return test_fails_apart(fails_with_cache, seed, bug) &&
+           !test_fails_apart(fails_with_cache, seed, 0);
+}
+
+static void planted_in_cache(UNUSED void **state)
+{
+    test_notices(notices_with_cache, SIMULATION_BUG_STALE_RESULTS,
+                 "a cached result that is not validated", PLANTED_SEEDS);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         T("planted bugs are noticed", planted),
         T("a planted bug of GLOBAL tables is noticed in regions", planted_in_regions),
         T("a planted bug of workers is noticed", planted_with_workers),
+        T("a planted bug of the result cache is noticed", planted_in_cache),
     };
 
     setvbuf(stdout, NULL, _IOLBF, 0);

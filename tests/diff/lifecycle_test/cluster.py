@@ -14,8 +14,8 @@ COUNTERS = "storage_column_rows_total", "storage_compactions_total"
 
 
 class Cluster:
-    def __init__(self, nodes, counts):
-        self.nodes, self.counts = nodes, counts
+    def __init__(self, nodes, counts, caches_results):
+        self.nodes, self.counts, self.caches_results = nodes, counts, caches_results
         self.database, self.session = "postgres", 0
         self.clients, self.prepared = {}, {}     # by session
         self.down = None                         # at most one node
@@ -31,7 +31,8 @@ class Cluster:
     def client(self):
         node = self.node()
         if self.session not in self.clients:
-            self.clients[self.session], self.prepared[self.session] = node.connect(self.database, TIMEOUT_SECONDS), {}
+            settings = {"linera.result_cache": "forced"} if self.caches_results else None
+            self.clients[self.session], self.prepared[self.session] = node.connect(self.database, TIMEOUT_SECONDS, settings), {}
         return self.clients[self.session]
 
     def disconnect(self, sessions=range(SESSIONS)):
@@ -127,6 +128,8 @@ class Cluster:
 
     def collect_counters(self, node):
         self.counts.update({name: node.metric(name) for name in COUNTERS})
+        for outcome in ("hit", "miss", "changed") if self.caches_results else ():
+            self.counts[f"result cache {outcome}"] += node.metric(f'linera_sql_result_cache_lookups_total{{outcome="{outcome}"}}')
 
     def check_alive(self):
         for node in self.nodes:
