@@ -15,6 +15,7 @@ play() {
 hits() { curl -s "http://$1/metrics" | awk '/^linera_sql_result_cache.*"hit"/ { print $2 }'; } # ADDRESS
 
 @test "a write is seen wherever the query has read, also where it found nothing" { play writes; }
+@test "a bulk load is seen, and so is a temporary table with the same name" { play loads; }
 @test "a hit respects snapshots, own writes and serializability" { play transactions; }
 @test "no entry survives TRUNCATE, RESTORE, PURGE, UNDROP or other DDL" { play schema_changes; }
 @test "a hit locks its partitions, and misses no new one" { play partitions; }

@@ -64,9 +64,18 @@ def writes() -> None:
     cached(a, SUM + " where k < $1", "1", "2")
     b.run("update t set v = 9 where k = 3")
     expect(a, SUM + " where k < $1", "3", "hit", "3")
+
+
+def loads() -> None:
+    """Automatic ANALYZE and the removal of the temporary table empty the cache at any time."""
+    a, b = start()
     with b.connection.cursor().copy("copy t from stdin") as copy:
         copy.write("".join(f"{k}\t1\n" for k in range(10, 20010)))
-    cached(a, SUM, "20012")
+    cached(a, SUM, "20006")
+    a.run("analyze t; set linera.result_cache = on")
+    cached(a, SUM, "20006")
+    a.run("reset linera.result_cache; create temp table t as select 1 v")
+    expect(a, SUM, "1", "temporary")
 
 
 def transactions() -> None:
@@ -181,10 +190,6 @@ def reasons() -> None:
     for setting, outcome in ("forced", "miss"), ("forced", "hit"), ("on", "not cached (query is cheap)"), ("off", None):
         a.run(f"set linera.result_cache = {setting}")
         equal(explained(a, SUM), outcome)
-    a.run("set linera.result_cache = on; insert into t select generate_series(4, 5000); analyze t")
-    cached(a, SUM, "6")
-    a.run("reset linera.result_cache; create temp table t as select 1 v")
-    expect(a, SUM, "1", "temporary")
 
 
 def memory() -> None:

@@ -4,6 +4,7 @@
 #include "kv/util/hash.h"
 #include "kv/store/eval/eval_internal.h"
 #include "range/keys.h"
+#include "txn/reuse.h"
 #include "txn/txn_internal.h"
 
 static struct latch_point point(const char *key)
@@ -240,6 +241,37 @@ TXN_TEST(age_of_part)
     engine_batch_deinit(&batch);
 }
 
+/* Whether `t` may reuse a read at `ts` of [x, end). */
+static bool reuses(struct txn *t, hlc_ts ts, slice end)
+{
+    struct recorded_reads reads = {ts, &(struct kv_span){SLICE_LIT("x"), end}, 1};
+    bool                  is_valid;
+
+    assert_st_ok(txn_reuse_reads(t, &reads, &is_valid));
+    return is_valid;
+}
+
+TXN_TEST(reuse)
+{
+    struct txn *t;
+    hlc_ts      ts;
+
+    f->txns->uncertainty = true;
+    txn_fixture_put(f, "x", "1");
+    assert_st_ok(txn_begin(f->txns, NULL, &t));
+    ts = txn_read_ts(t);
+    assert_true(reuses(t, ts, SLICE_LIT("y")));
+    t->limit_ts = HLC_TS_MAX;
+    DIALOGUE(f, "a begin", "a delete x", "a commit");
+    assert_false(reuses(t, ts, SLICE_LIT("y")));
+    assert_false(reuses(t, ts, SLICE_LIT("x\0")));
+    txn_free(t);
+    DIALOGUE(f, "- gc");
+    assert_st_ok(txn_begin(f->txns, NULL, &t));
+    assert_false(reuses(t, ts, SLICE_LIT("y")));
+    txn_free(t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -251,6 +283,7 @@ int main(void)
         T("limits do not hide the end of a scan", scan_ends),
         T("uncertain versions are seen or are an error", uncertain),
         T("versions of the own lease are never uncertain", certain),
+        T("reads are not reused past an uncertain deletion, or a collected one", reuse),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
