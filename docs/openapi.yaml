@@ -1914,6 +1914,269 @@ paths:
                       connection_limit: {type: [number, "null"]}
                       valid_until: {type: [string, "null"]}
         default: {$ref: "#/components/responses/Problem"}
+  /api/v1/tenants:
+    get:
+      summary: "List the tenants and the roles with such limits, and their usage."
+      description: "Superusers and members of pg_monitor see all, and other roles only their own. CPU and queue times are sums since the nodes
+        started. Runs with the SQL privileges of the caller's role. Command: linera-admin tenant list."
+      responses:
+        "200":
+          description: "Success."
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [version, tenants]
+                additionalProperties: true
+                properties:
+                  version: {type: integer}
+                  tenants:
+                    type: array
+                    items:
+                      type: object
+                      additionalProperties: true
+                      properties:
+                        name: {type: [string, "null"]}
+                        kind: {type: [string, "null"]}
+                        state: {type: [string, "null"]}
+                        cpu_weight: {type: [number, "null"]}
+                        cpu_us: {type: [integer, "null"]}
+                        connections: {type: [number, "null"]}
+                        max_connections: {type: [number, "null"]}
+                        memory_bytes: {type: [integer, "null"]}
+                        max_memory_bytes: {type: [integer, "null"]}
+                        disk_bytes: {type: [integer, "null"]}
+                        max_disk_bytes: {type: [integer, "null"]}
+                        history_bytes: {type: [integer, "null"]}
+                        max_history_bytes: {type: [integer, "null"]}
+                        queued: {type: [number, "null"]}
+                        queued_us: {type: [integer, "null"]}
+                        rejected: {type: [number, "null"]}
+        default: {$ref: "#/components/responses/Problem"}
+    post:
+      summary: "Create a database and its owner, closed to other tenants."
+      description: "Requires a superuser. Command: linera-admin tenant create."
+      parameters: [{$ref: "#/components/parameters/IdempotencyKey"}]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [name]
+              properties:
+                name: {type: string, description: "The name of both."}
+                password: {type: string, format: password, description: "The owner's password."}
+                cpu_weight: {type: integer, minimum: 1, maximum: 1000, description: "Its share of a busy node, relative to others; default 1."}
+                max_connections: {type: integer, minimum: 0, maximum: 2147483647, description: "Connections to all nodes; 0: no limit."}
+                max_memory: {type: string, description: "Memory of its sessions on each node; 0: no limit."}
+                max_disk: {type: string, description: "Its tables and indexes, for one replica; 0: no limit."}
+                max_history: {type: string, description: "Old row versions and dropped tables on each node; 0: as --max-disk."}
+      responses:
+        "201":
+          description: "Success."
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [version, tenant]
+                additionalProperties: true
+                properties:
+                  version: {type: integer}
+                  tenant:
+                    type: object
+                    additionalProperties: true
+                    properties:
+                      name: {type: [string, "null"]}
+                      kind: {type: [string, "null"]}
+                      state: {type: [string, "null"]}
+                      cpu_weight: {type: [number, "null"]}
+                      cpu_us: {type: [integer, "null"]}
+                      connections: {type: [number, "null"]}
+                      max_connections: {type: [number, "null"]}
+                      memory_bytes: {type: [integer, "null"]}
+                      max_memory_bytes: {type: [integer, "null"]}
+                      disk_bytes: {type: [integer, "null"]}
+                      max_disk_bytes: {type: [integer, "null"]}
+                      history_bytes: {type: [integer, "null"]}
+                      max_history_bytes: {type: [integer, "null"]}
+                      queued: {type: [number, "null"]}
+                      queued_us: {type: [integer, "null"]}
+                      rejected: {type: [number, "null"]}
+        default: {$ref: "#/components/responses/Problem"}
+  "/api/v1/tenants/{name}":
+    get:
+      summary: "Show the limits and the usage of a tenant."
+      description: "Runs with the SQL privileges of the caller's role. Command: linera-admin tenant show."
+      parameters: [{name: name, in: path, required: true, description: "The name of a tenant.", schema: {type: string}}]
+      responses:
+        "200":
+          description: "Success."
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [version, tenant]
+                additionalProperties: true
+                properties:
+                  version: {type: integer}
+                  tenant:
+                    type: object
+                    additionalProperties: true
+                    properties:
+                      name: {type: [string, "null"]}
+                      kind: {type: [string, "null"]}
+                      state: {type: [string, "null"]}
+                      cpu_weight: {type: [number, "null"]}
+                      cpu_us: {type: [integer, "null"]}
+                      connections: {type: [number, "null"]}
+                      max_connections: {type: [number, "null"]}
+                      memory_bytes: {type: [integer, "null"]}
+                      max_memory_bytes: {type: [integer, "null"]}
+                      disk_bytes: {type: [integer, "null"]}
+                      max_disk_bytes: {type: [integer, "null"]}
+                      history_bytes: {type: [integer, "null"]}
+                      max_history_bytes: {type: [integer, "null"]}
+                      queued: {type: [number, "null"]}
+                      queued_us: {type: [integer, "null"]}
+                      rejected: {type: [number, "null"]}
+        default: {$ref: "#/components/responses/Problem"}
+    put:
+      summary: "Change the limits of a tenant, or of a role and its schemas."
+      description: "Open sessions obey the new limits from their next transaction on. Requires a superuser. Command: linera-admin tenant set."
+      parameters:
+        - {name: name, in: path, required: true, description: "The name of a tenant.", schema: {type: string}}
+        - {$ref: "#/components/parameters/IdempotencyKey"}
+      requestBody:
+        required: false
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                cpu_weight: {type: integer, minimum: 1, maximum: 1000, description: "Its share of a busy node, relative to others; default 1."}
+                max_connections: {type: integer, minimum: 0, maximum: 2147483647, description: "Connections to all nodes; 0: no limit."}
+                max_memory: {type: string, description: "Memory of its sessions on each node; 0: no limit."}
+                max_disk: {type: string, description: "Its tables and indexes, for one replica; 0: no limit."}
+                max_history: {type: string, description: "Old row versions and dropped tables on each node; 0: as --max-disk."}
+      responses:
+        "200":
+          description: "Success."
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [version, tenant]
+                additionalProperties: true
+                properties:
+                  version: {type: integer}
+                  tenant:
+                    type: object
+                    additionalProperties: true
+                    properties:
+                      name: {type: [string, "null"]}
+                      kind: {type: [string, "null"]}
+                      state: {type: [string, "null"]}
+                      cpu_weight: {type: [number, "null"]}
+                      cpu_us: {type: [integer, "null"]}
+                      connections: {type: [number, "null"]}
+                      max_connections: {type: [number, "null"]}
+                      memory_bytes: {type: [integer, "null"]}
+                      max_memory_bytes: {type: [integer, "null"]}
+                      disk_bytes: {type: [integer, "null"]}
+                      max_disk_bytes: {type: [integer, "null"]}
+                      history_bytes: {type: [integer, "null"]}
+                      max_history_bytes: {type: [integer, "null"]}
+                      queued: {type: [number, "null"]}
+                      queued_us: {type: [integer, "null"]}
+                      rejected: {type: [number, "null"]}
+        default: {$ref: "#/components/responses/Problem"}
+    delete:
+      summary: "Drop a tenant's databases and roles."
+      description: "The tenant is suspended first, and stays so if the drop fails. A superuser can UNDROP its databases within their retention window.
+        Requires a superuser. Command: linera-admin tenant drop."
+      parameters:
+        - {name: name, in: path, required: true, description: "The name of a tenant.", schema: {type: string}}
+        - {$ref: "#/components/parameters/IdempotencyKey"}
+      responses: {"204": {description: "Success."}, default: {$ref: "#/components/responses/Problem"}}
+  "/api/v1/tenants/{name}/suspend":
+    post:
+      summary: "End a tenant's sessions, and refuse new ones."
+      description: "Requires a superuser. Command: linera-admin tenant suspend."
+      parameters:
+        - {name: name, in: path, required: true, description: "The name of a tenant.", schema: {type: string}}
+        - {$ref: "#/components/parameters/IdempotencyKey"}
+      responses:
+        "200":
+          description: "Success."
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [version, tenant]
+                additionalProperties: true
+                properties:
+                  version: {type: integer}
+                  tenant:
+                    type: object
+                    additionalProperties: true
+                    properties:
+                      name: {type: [string, "null"]}
+                      kind: {type: [string, "null"]}
+                      state: {type: [string, "null"]}
+                      cpu_weight: {type: [number, "null"]}
+                      cpu_us: {type: [integer, "null"]}
+                      connections: {type: [number, "null"]}
+                      max_connections: {type: [number, "null"]}
+                      memory_bytes: {type: [integer, "null"]}
+                      max_memory_bytes: {type: [integer, "null"]}
+                      disk_bytes: {type: [integer, "null"]}
+                      max_disk_bytes: {type: [integer, "null"]}
+                      history_bytes: {type: [integer, "null"]}
+                      max_history_bytes: {type: [integer, "null"]}
+                      queued: {type: [number, "null"]}
+                      queued_us: {type: [integer, "null"]}
+                      rejected: {type: [number, "null"]}
+        default: {$ref: "#/components/responses/Problem"}
+  "/api/v1/tenants/{name}/resume":
+    post:
+      summary: "Let a suspended tenant log in again."
+      description: "Requires a superuser. Command: linera-admin tenant resume."
+      parameters:
+        - {name: name, in: path, required: true, description: "The name of a tenant.", schema: {type: string}}
+        - {$ref: "#/components/parameters/IdempotencyKey"}
+      responses:
+        "200":
+          description: "Success."
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [version, tenant]
+                additionalProperties: true
+                properties:
+                  version: {type: integer}
+                  tenant:
+                    type: object
+                    additionalProperties: true
+                    properties:
+                      name: {type: [string, "null"]}
+                      kind: {type: [string, "null"]}
+                      state: {type: [string, "null"]}
+                      cpu_weight: {type: [number, "null"]}
+                      cpu_us: {type: [integer, "null"]}
+                      connections: {type: [number, "null"]}
+                      max_connections: {type: [number, "null"]}
+                      memory_bytes: {type: [integer, "null"]}
+                      max_memory_bytes: {type: [integer, "null"]}
+                      disk_bytes: {type: [integer, "null"]}
+                      max_disk_bytes: {type: [integer, "null"]}
+                      history_bytes: {type: [integer, "null"]}
+                      max_history_bytes: {type: [integer, "null"]}
+                      queued: {type: [number, "null"]}
+                      queued_us: {type: [integer, "null"]}
+                      rejected: {type: [number, "null"]}
+        default: {$ref: "#/components/responses/Problem"}
   /api/v1/certificates:
     get:
       summary: "List authorities, node certificates and revoked certificates."

@@ -7,7 +7,7 @@ function __linera_admin_words
     for word in (commandline -opc)[2..]
         if test -n "$option"
             set option ''
-        else if contains -- $word --add --advertise-source --advertise-target --after --as-of --at --backup --backup-credentials --by --certs --class --connection-limit --database --dbname --duration --every --format --from --full-every --host --http --interval --into --keep-daily --keep-hourly --keep-last --keep-monthly --keep-weekly --keep-within --keep-yearly --key --limit --lines --margin --max-pause --node --note --of --only --out --outcome --password-file --peer --port --public-key --remove --schema --slower-than --sort --source --state --statement --switch --table --target --timeout --to --tolerance --url --user --uses --valid --valid-until --window -F -U -n -t
+        else if contains -- $word --add --advertise-source --advertise-target --after --as-of --at --backup --backup-credentials --by --certs --class --connection-limit --cpu-weight --database --dbname --duration --every --format --from --full-every --host --http --interval --into --keep-daily --keep-hourly --keep-last --keep-monthly --keep-weekly --keep-within --keep-yearly --key --limit --lines --margin --max-connections --max-disk --max-history --max-memory --max-pause --node --note --of --only --out --outcome --password-file --peer --port --public-key --remove --schema --slower-than --sort --source --state --statement --switch --table --target --timeout --to --tolerance --url --user --uses --valid --valid-until --window -F -U -n -t
             set option $word
         else if not string match -q -- '-*' $word
             set place $place(string replace -a -- / . $word)/
@@ -15,7 +15,7 @@ function __linera_admin_words
     end
     test -z "$option"; and string match -q -- '-*' "$current"; and set option -
     switch "$place$option"
-        case ''; set found 'init status doctor recover top events version operations settings node autoscale clock statement range catalog zone job backup restore user role cert join-token token key audit upgrade migrate session locks check debug console trace'
+        case ''; set found 'init status doctor recover top events version operations settings node autoscale clock statement range catalog zone job backup restore user role tenant cert join-token token key audit upgrade migrate session locks check debug console trace'
         case 'settings/'; set found 'get set reset'
         case 'node/'; set found 'list show latency drain undrain decommission recommission'
         case 'autoscale/'; set found 'status run'
@@ -28,6 +28,7 @@ function __linera_admin_words
         case 'backup/schedule/'; set found 'create list pause resume remove'
         case 'user/'; set found 'list create alter drop grant revoke'
         case 'role/'; set found 'list create alter drop grant revoke'
+        case 'tenant/'; set found 'list show create set suspend resume drop'
         case 'cert/'; set found 'init create-ca create-node create-client list rotate revoke'
         case 'join-token/'; set found 'create list revoke'
         case 'token/'; set found 'create list revoke'
@@ -130,6 +131,17 @@ function __linera_admin_words
         case 'role/revoke/*-'; set found '--table --all-tables --schema --database --grant-option'
         case 'role/revoke/*/'; set found ''
         case 'role/revoke/'; set found ':role list'
+        case 'tenant/list/*-'; set found '--watch --interval'
+        case 'tenant/show/*-'; set found '--watch --interval'
+        case 'tenant/show/'; set found ':tenant list'
+        case 'tenant/create/*--password-file'; set found ':files'
+        case 'tenant/create/*-'; set found '--password --password-file --cpu-weight --max-connections --max-memory --max-disk --max-history'
+        case 'tenant/set/*-'; set found '--cpu-weight --max-connections --max-memory --max-disk --max-history'
+        case 'tenant/set/'; set found ':tenant list'
+        case 'tenant/suspend/'; set found ':tenant list'
+        case 'tenant/resume/'; set found ':tenant list'
+        case 'tenant/drop/*-'; set found '--yes'
+        case 'tenant/drop/'; set found ':tenant list'
         case 'cert/init/*-'; set found '--uses --valid'
         case 'cert/create-ca/*-'; set found '--valid'
         case 'cert/create-node/*--out'; set found ':files'
