@@ -17,6 +17,7 @@ struct fiber_client {
     struct env        *env;
     struct pg_client  *pg;       /* NULL: not connected */
     const char        *expected; /* client_expect(); may be NULL */
+    const char        *role;     /* NULL: the superuser */
 };
 
 /* ---- the driver ---- */
@@ -142,8 +143,9 @@ static bool choose_forwarding(struct fiber_client *c)
 
 static bool connect_to(struct fiber_client *c, size_t member)
 {
-    status st = pg_connect(c->env, member_name(&c->s->members[member]), SIMULATION_SQL_PORT,
-                           TIMEOUT_US, &c->pg);
+    status st = pg_connect_as(c->env, member_name(&c->s->members[member]), SIMULATION_SQL_PORT,
+                              c->role != NULL ? c->role : "postgres",
+                              c->role != NULL ? "postgres" : NULL, TIMEOUT_US, &c->pg);
 
     c->client.target = (int)member;
     if (st_ok(st)) {
@@ -276,6 +278,24 @@ static void make_tables(struct fiber_client *c)
     disconnect(c);
 }
 
+/* Both roles inherit the ownership of the tables. */
+static void make_tenants(struct fiber_client *c)
+{
+    static const char sql[] =
+        "do $$ begin if to_regrole('tenant') is null then create user tenant in role postgres; "
+        "create user guest in role postgres; alter role tenant set linera.tenant = 'tenant'; "
+        "alter role tenant set linera.max_disk = '1GB'; alter role guest set linera.cpu_weight = "
+        "3; "
+        "alter database postgres owner to tenant; grant all on schema public to guest; end if; end "
+        "$$";
+
+    while ((c->pg == NULL && !connect_to(c, 0)) || !client_run(&c->client, "%s", sql))
+        st_clear(env_sleep_us(c->env, RECONNECT_US));
+    disconnect(c);
+    for (size_t i = 0; i < c->s->o.clients; i++)
+        c->s->clients[i].role = i % 3 == 0 ? "guest" : "tenant";
+}
+
 static void clients_main(struct env *env, void *arg)
 {
     struct simulation *s = arg;
@@ -285,6 +305,8 @@ static void clients_main(struct env *env, void *arg)
     while (s->changes_schemas && !stores_are_healthy(s, NULL)) /* these runs are short */
         st_clear(env_sleep_us(env, RECONNECT_US));
     make_tables(&s->clients[0]);
+    if (s->o.tenants)
+        make_tenants(&s->clients[0]);
     placement_begin(s, env);
     if (s->replicates)
         replication_begin(s, env);

@@ -242,14 +242,14 @@ const char *pg_value(const struct pg_client *c, size_t row, size_t column)
 
 /* ---- connections ---- */
 
-static status start_up(struct pg_client *c, const char *database)
+static status start_up(struct pg_client *c, const char *user, const char *database)
 {
     size_t at = begin(c, 0);
     status st;
 
     buf_put_u32be(&c->out, PROTOCOL);
     put_text(c, "user");
-    put_text(c, "postgres");
+    put_text(c, user);
     if (database != NULL) {
         put_text(c, "database");
         put_text(c, database);
@@ -275,6 +275,12 @@ status pg_connect(struct env *env, const char *host, uint16_t port, uint64_t tim
 status pg_connect_to(struct env *env, const char *host, uint16_t port, const char *database,
                      uint64_t timeout_us, struct pg_client **out)
 {
+    return pg_connect_as(env, host, port, "postgres", database, timeout_us, out);
+}
+
+status pg_connect_as(struct env *env, const char *host, uint16_t port, const char *user,
+                     const char *database, uint64_t timeout_us, struct pg_client **out)
+{
     struct heap      *heap = env_heap(env);
     struct pg_client *c;
     struct conn      *conn;
@@ -291,7 +297,7 @@ status pg_connect_to(struct env *env, const char *host, uint16_t port, const cha
     buf_init(&c->cells, heap);
     buf_init(&c->rows, heap);
     buf_init(&c->notifications, heap);
-    st = start_up(c, database);
+    st = start_up(c, user, database);
     if (!st_ok(st)) {
         pg_close(c);
         return st;

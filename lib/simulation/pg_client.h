@@ -17,6 +17,10 @@ status MAY_YIELD pg_connect(struct env *env, const char *host, uint16_t port, ui
 status MAY_YIELD pg_connect_to(struct env *env, const char *host, uint16_t port,
                                const char *database, uint64_t timeout_us, struct pg_client **out)
     MUST_CHECK;
+/* The same as another role. */
+status MAY_YIELD pg_connect_as(struct env *env, const char *host, uint16_t port, const char *user,
+                               const char *database, uint64_t timeout_us, struct pg_client **out)
+    MUST_CHECK;
 /* Close without a Terminate message, like a process that dies. Accepts NULL. */
 void pg_close(struct pg_client *c);
 

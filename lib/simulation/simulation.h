@@ -146,6 +146,7 @@ struct simulation_options {
     bool                   default_knobs; /* otherwise most seeds randomize them (base/knob.h) */
     bool                   traces;        /* see node_options; changes the run of a given seed */
     bool                   result_cache;  /* clients force it on, and read more often */
+    bool tenants; /* clients log in as a tenant, or as a role with another weight */
 };
 
 /* What range feeds have delivered, and the oracle has checked. */

@@ -111,6 +111,8 @@ static void print_replay(const struct batch *b, uint64_t seed)
         buf_printf(&line, " --workload %s", o->workload);
     if (o->result_cache)
         buf_append_cstr(&line, " --result-cache");
+    if (o->tenants)
+        buf_append_cstr(&line, " --tenants");
     for (size_t i = 0; i < b->faults.count; i++)
         buf_printf(&line, " --faults %s", b->faults.items[i]);
     fprintf(stderr, "replay: %s\n", buf_cstr(&line));
@@ -247,6 +249,8 @@ int sim_main(int argc, char **argv)
          NULL, &b.faults},
         {"result-cache", 0, CLI_FLAG, NULL, "force the result cache on in all clients", NULL,
          &b.options.result_cache},
+        {"tenants", 0, CLI_FLAG, NULL, "run the clients with CPU weights and a disk quota", NULL,
+         &b.options.tenants},
         {"jobs", 'j', CLI_NUMBER, "N", "number of seeds to run in parallel (default: 1)", NULL,
          &b.jobs},
         {"trace", 0, CLI_TEXT, "FILE", "write all nodes' logs and the injected faults to this file",
