@@ -53,7 +53,8 @@ static struct size ample_size(const struct size_policy *p, const Autoscale__Regi
         raise_to(&s, r->nodes, queueing);
     if (p->queue > 0 && r->queue_cpu > 0 &&
         now_us < r->queued_us + QUEUE_MEMORY * p->shrink_after_us)
-        raise_to(&s, r->cpu / (AMPLE * r->queue_cpu), "transactions queued on fewer nodes");
+        raise_to(&s, r->cpu / (AMPLE * r->queue_cpu),
+                 "with fewer nodes, transactions had to queue");
     if (s.nodes < r->nodes)
         s = (struct size){MAX(s.nodes, r->nodes - tenth(r->nodes)), "usage is low"};
     if (r->nodes > p->bounds.max)
@@ -88,11 +89,13 @@ static uint32_t between(uint32_t x, uint32_t from, uint32_t to)
     return x < low ? low : MIN(x, high);
 }
 
+/* A dip only sets the timer back, because queues come and go within seconds. */
 static void time_growth(const struct size_policy *p, Autoscale__Region *r, uint32_t wanted,
                         uint64_t passed_us)
 {
     if (wanted <= r->nodes) {
-        r->grow_to = 0;
+        r->grow_to = r->grow_us > passed_us ? r->grow_to : 0;
+        r->grow_us -= MIN(r->grow_us, passed_us);
         return;
     }
     r->grow_us = r->grow_to != 0 ? r->grow_us + passed_us : 0;

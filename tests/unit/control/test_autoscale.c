@@ -135,7 +135,7 @@ static void run_day(unsigned long long seed, double saturation)
         next = is_growing ? region.target : nodes - 1;
         due = t + 2 * MINUTE;
     }
-    if (reversals != 1 || overloaded > (saturation < policy.cpu ? 30 * MINUTE : 0) ||
+    if (reversals != 1 || overloaded > (saturation < policy.cpu ? 15 * MINUTE : 0) ||
         nodes > most * 0.75)
         fail_seed(seed, "%u reversals, %u overloaded periods, %u of %u nodes left", reversals,
                   overloaded, nodes, most);
