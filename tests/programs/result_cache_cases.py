@@ -199,7 +199,7 @@ def memory() -> None:
     s, sql = Session(role), "select 1, repeat('x', $1::int) from t where k = 1"
     for size in range(100000, 100100):
         equal(s.value(sql, str(size)), "1")
-    assert 1 << 20 < metrics()["bytes"] < 4 << 20, metrics()
+    assert 1 << 19 < metrics()["bytes"] <= 1 << 20, metrics()
     s.connection.close()
     expect(Session(role), sql, "1", "hit", str(size))
     expect(Session(role), sql, "1", "large", "500000")

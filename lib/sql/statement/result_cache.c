@@ -17,6 +17,7 @@
 enum {
     EXPIRY_US = 600 * 1000 * 1000,
     POOL_DIVISOR = 32,  /* the cache may take this part of the node's limit */
+    ROLE_DIVISOR = 4,   /* a role keeps entries while it uses less than this part of its limit */
     ENTRY_DIVISOR = 16, /* an entry may take this part of the cache, and of its role's limit */
 };
 
@@ -454,10 +455,20 @@ status cache_run_next(struct runner *r, const struct batch **out)
     return st;
 }
 
+/* At a role's limit, a statement cannot evict the entries of other workers. */
+static void leave_room(const struct cache_user *u)
+{
+    const struct mem_account *role = u->account->parent;
+
+    if (role != u->cache->pool && role->limit != 0)
+        result_cache_reclaim(u->cache, role, role->limit / ROLE_DIVISOR);
+}
+
 void cache_run_close(struct runner *r)
 {
     metric_add(&r->cached->user->cache->root->outcomes[r->cached->outcome], 1);
     release_entry(r->cached);
+    leave_room(r->cached->user);
     r->cached = NULL;
 }
 
