@@ -1917,8 +1917,8 @@ paths:
   /api/v1/tenants:
     get:
       summary: "List the tenants and the roles with such limits, and their usage."
-      description: "Superusers and members of pg_monitor see all, and other roles only their own. CPU and queue times are sums since the nodes
-        started. Runs with the SQL privileges of the caller's role. Command: linera-admin tenant list."
+      description: "Superusers and members of pg_monitor see all, and other roles only their own. CPU and queue times are sums over the nodes that
+        respond, since they started. Runs with the SQL privileges of the caller's role. Command: linera-admin tenant list."
       responses:
         "200":
           description: "Success."

@@ -44,7 +44,7 @@ load common
 
 @test "pages for users have none of the words that only the design and the code need" {
     cd "$ROOT"
-    local words='loans?|lent|twins?|series|ship(s|ped|ping)?|tenants?|stamps?|eras?|fence[sd]?|tickets?|claims?|visitors?|lanes?|keepers?|life'
+    local words='loans?|lent|twins?|series|ship(s|ped|ping)?|stamps?|eras?|fence[sd]?|tickets?|claims?|visitors?|lanes?|keepers?|life'
     # What the programs themselves call so, and the same words in their everyday meaning.
     local allowed='time stamps|records, series|claim one address'
     local page found=

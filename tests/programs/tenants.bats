@@ -99,6 +99,33 @@ two_tenants() {
     as acme "insert into t $(rows 100)"
 }
 
+@test "UNDROP, roles and temporary tables count, and referential actions do not" {
+    two_tenants --max-disk 2MiB --max-history 1GiB
+    local n
+    for n in 1 2 3; do as acme "create table u$n as $(rows 1000); commit; drop table u$n"; done
+    refuses 'disk quota' as acme 'undrop table u1; undrop table u2; undrop table u3'
+    as acme 'undrop table u1; alter table t add primary key (k); insert into t values (1);
+        create table c (k int references t on delete set null); insert into c values (1)'
+    q 'alter role acme createrole; create user plain'
+    for n in {1..30}; do as acme "create role r$n; comment on role r$n is '$(printf %099999d 0)'" || break; done
+    [ "$n" -lt 15 ]
+    tenant set acme --max-disk 1MiB
+    refuses 'disk quota' as acme 'with i as (insert into c values (null)) delete from t'
+    as acme 'delete from t'
+    tenant set plain --max-disk 2MiB
+    refuses 'disk quota' as plain "create temp table x (k int, v text); $(yes "commit; insert into x $(rows 500);" | head -n 9)" postgres
+}
+
+@test "cached results give way to the statements of every worker" {
+    LINERA_WORKERS=2 two_tenants --max-memory 32MiB
+    as acme 'insert into t select i, md5(i::text) from generate_series(1, 10000) i'
+    { seq -f 'select * from t where k > %g;' 5000 5120 && echo 'select pg_sleep(600)'; } |
+        PGOPTIONS='-c linera.result_cache=forced' psql -X -U acme acme &>/dev/null 3>&- &
+    await_answer "select count(*) from pg_stat_activity where query = 'select pg_sleep(600)'" 1
+    for _ in 1 2 3; do as acme "select length(string_agg(repeat(v, 10), ',')) from t"; done
+    tenant suspend acme
+}
+
 @test "a role's quota covers its schemas on every node, whoever writes" {
     three_nodes
     HTTP_PORT=$(port_of 2 http)
@@ -158,6 +185,9 @@ has_only_acme() {
     admin backup create "$BATS_TEST_TMPDIR/backups" --database acme
     local move=(--source "postgresql://postgres@127.0.0.1:$SQL_PORT/acme")
     start_node "$BATS_TEST_TMPDIR/second" --backup-to "$BATS_TEST_TMPDIR/backups"
+    q 'create user app'
+    refuses 'does not belong to tenant' admin restore "$BATS_TEST_TMPDIR/backups"
+    q 'drop user app'
     admin restore "$BATS_TEST_TMPDIR/backups"
     has_only_acme
     start_node "$BATS_TEST_TMPDIR/third" --subscribe-from 127.0.0.1
@@ -167,3 +197,5 @@ has_only_acme() {
     has_only_acme
     as acme 'insert into t values (2)'
 }
+
+@test "tenants stay consistent under simulated faults" { linera-chaos sim --tenants --result-cache --seconds 20 --seeds "1..$(short_or_full 2 10)"; }

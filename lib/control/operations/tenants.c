@@ -277,5 +277,5 @@ status serve_tenant_drop(struct call *c)
 {
     TRY_RETURN(transact(c, suspend_owner));
     TRY_RETURN(transact(c, end_sessions));
-    return transact(c, drop);
+    return status_wrap(transact(c, drop), "it stays suspended");
 }

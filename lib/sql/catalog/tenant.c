@@ -103,35 +103,67 @@ const struct role_desc *catalog_payer_of_table(const struct catalog_view *v,
 {
     const struct schema_desc *schema = catalog_peek_schema(v, t->schema_oid);
 
-    return schema != NULL ? catalog_payer(v, t->database_oid, schema->owner_oid) : NULL;
+    return schema != NULL ? catalog_payer(v, t->database_oid,
+                                          schema->is_temporary ? t->owner_oid : schema->owner_oid)
+                          : NULL;
+}
+
+struct tally {
+    const struct catalog_view *v;
+    struct arena              *a;
+    uint32_t                   group;
+    uint64_t                  *ids, descriptor_size;
+    size_t                     count, capacity;
+};
+
+static bool pays(const struct tally *t, const struct role_desc *payer)
+{
+    return payer != NULL && payer->oid == t->group;
+}
+
+/* Count a schema or database with its direct contents; or else only the group's temporary tables in it. */
+static void tally_contents(struct tally *t, const struct object *parent, bool is_own)
+{
+    struct mention_cursor c = mentions_open(t->v, mention_term(MENTION_PARENT, parent->oid));
+
+    t->descriptor_size += is_own ? arena_size(parent->arena) : 0;
+    for (const struct object *o; (o = mentions_next(&c)) != NULL;) {
+        if (o->kind == OBJECT_SCHEMA ||
+            !(is_own ||
+              (o->kind == OBJECT_TABLE && pays(t, catalog_payer_of_table(t->v, o->table)))))
+            continue;
+        t->descriptor_size += arena_size(o->arena);
+        if (o->kind != OBJECT_TABLE || o->table->kind != RELATION_TABLE)
+            continue;
+        ARENA_GROW(t->a, t->ids, t->count, t->capacity);
+        t->ids[t->count++] = o->table->storage_id;
+    }
 }
 
 uint64_t *catalog_storages_of_group(struct catalog_view *v, struct arena *a, uint32_t group,
                                     size_t *count, uint64_t *descriptor_size)
 {
-    struct mention_cursor schemas = mentions_open(v, mention_term(MENTION_KIND, OBJECT_SCHEMA));
-    uint64_t             *ids = NULL;
-    size_t                capacity = 0;
+    struct mention_cursor schemas = mentions_open(v, mention_term(MENTION_KIND, OBJECT_SCHEMA)),
+                          databases = mentions_open(v, mention_term(MENTION_KIND, OBJECT_DATABASE)),
+                          roles = mentions_open(v, mention_term(MENTION_KIND, OBJECT_ROLE));
+    struct tally         t = {.v = v, .a = a, .group = group};
+    const struct object *o;
 
-    *count = *descriptor_size = 0;
-    for (const struct object *s, *o; (s = mentions_next(&schemas)) != NULL;) {
-        const struct role_desc *payer =
-            catalog_payer(v, s->schema->database_oid, s->schema->owner_oid);
+    while ((o = mentions_next(&schemas)) != NULL) {
+        bool is_own = pays(&t, catalog_payer(v, o->schema->database_oid, o->schema->owner_oid));
 
-        if (payer == NULL || payer->oid != group || s->schema->database_oid == 0)
-            continue;
-        struct mention_cursor contents = mentions_open(v, mention_term(MENTION_PARENT, s->oid));
-
-        *descriptor_size += arena_size(s->arena);
-        while ((o = mentions_next(&contents)) != NULL) {
-            *descriptor_size += arena_size(o->arena);
-            if (o->kind != OBJECT_TABLE || o->table->kind != RELATION_TABLE)
-                continue;
-            ARENA_GROW(a, ids, *count, capacity);
-            ids[(*count)++] = o->table->storage_id;
-        }
+        if (is_own || o->schema->is_temporary)
+            tally_contents(&t, o, is_own);
     }
-    return ids;
+    while ((o = mentions_next(&databases)) != NULL)
+        if (pays(&t, catalog_group_of_role(v, o->database->owner_oid)))
+            tally_contents(&t, o, true);
+    while ((o = mentions_next(&roles)) != NULL)
+        if (pays(&t, catalog_group_of_role(v, o->oid)))
+            t.descriptor_size += arena_size(o->arena);
+    *count = t.count;
+    *descriptor_size = t.descriptor_size;
+    return t.ids;
 }
 
 /* ---- confinement ---- */

@@ -37,8 +37,7 @@ const struct role_desc *catalog_payer(const struct catalog_view *v, uint32_t dat
                                       uint32_t owner);
 const struct role_desc *catalog_payer_of_table(const struct catalog_view *v,
                                                const struct table_desc   *t);
-/* The storage ids that a group pays for, in `a`. *descriptor_size: the memory of the definitions in
- * its schemas. */
+/* The storage ids that a group pays for, in `a`. *descriptor_size: the memory of its definitions and roles. */
 uint64_t *catalog_storages_of_group(struct catalog_view *v, struct arena *a, uint32_t group,
                                     size_t *count, uint64_t *descriptor_size);
 

@@ -43,6 +43,14 @@ static status refuse_views(const struct query_access *access)
     return STATUS_OK;
 }
 
+static bool has_writing_with(const struct query *q)
+{
+    for (size_t i = 0; i < q->cte_count; i++)
+        if (q->ctes[i].query->kind != QUERY_SELECT && q->ctes[i].query->kind != QUERY_DELETE)
+            return true;
+    return false;
+}
+
 status plan_admit(struct sql_context *c, const struct prepared *p, const struct planned *planned)
 {
     const struct statement_guard *guard = &c->session->server->guard;
@@ -52,7 +60,9 @@ status plan_admit(struct sql_context *c, const struct prepared *p, const struct 
 
     crash_note_shape(c->env, &shape);
     if (UNLIKELY(c->session->weight != 0) && c->frame == NULL)
-        c->session->is_deleting = planned != NULL && planned->query->kind == QUERY_DELETE;
+        c->session->is_deleting = planned != NULL && planned->query->kind == QUERY_DELETE &&
+                                  planned->query->rule_action_count == 0 &&
+                                  !has_writing_with(planned->query);
     if (UNLIKELY(c->session->refuses_views) && planned != NULL)
         TRY_RETURN(refuse_views(planned->query->access));
     return guard->refuses_shape != NULL ? guard->refuses_shape(guard->ctx, &shape) : STATUS_OK;

@@ -140,8 +140,8 @@ void runner_stop(struct runner *r)
 {
     if (r->execution == NULL)
         return;
+    execution_close(r->execution);
     if (UNLIKELY(r->cached != NULL))
         cache_run_close(r);
-    execution_close(r->execution);
     r->execution = NULL;
 }

@@ -118,8 +118,10 @@ status check_types(struct descriptor x) MUST_CHECK;
 status MAY_YIELD plan_follow(struct catalog_restore *r, const struct ddl *d,
                              const struct catalog_restore_plan *plan) MUST_CHECK;
 uint32_t         plan_new_id(struct catalog_restore *r, enum reference_kind kind, uint32_t old);
+/* roles.c: whether one database is restored, and this role of the backup belongs to its tenant. */
+bool role_is_of_restored_tenant(const struct catalog_restore *r, const struct role_desc *role);
 /* Whether the id means the same in every cluster. */
-bool             reference_is_built_in(enum reference_kind kind, uint32_t id);
+bool reference_is_built_in(enum reference_kind kind, uint32_t id);
 
 /* ---- needs.c: for SCOPE_TABLE ---- */
 

@@ -6,7 +6,6 @@
  * is missing here looks like a dropped role. */
 #include "sql/catalog/named/operator.h"
 #include "sql/catalog/named/routine.h"
-#include "sql/catalog/tenant.h"
 #include "sql/ddl/restore/internal.h"
 
 enum { FIRST_SCHEMAS = 16 }; /* "public" of a new store's databases, from OID_SCHEMA_PUBLIC on */
@@ -163,16 +162,6 @@ static void match(struct catalog_restore *r, const struct ddl *d, struct item *i
 
 /* ---- descriptors ---- */
 
-static bool is_of_restored_tenant(const struct catalog_restore *r, const struct role_desc *role)
-{
-    const struct item *owner =
-        r->scope == SCOPE_DATABASE
-            ? item_by_old(r, REFERENCE_ROLE, r->database->old.database->owner_oid)
-            : NULL;
-
-    return owner != NULL && role_is_in_tenant(role, role_tenant(owner->old.role));
-}
-
 static void choose_use(const struct catalog_restore *r, struct item *it)
 {
     if (it->old.kind != OBJECT_ROLE)
@@ -180,8 +169,9 @@ static void choose_use(const struct catalog_restore *r, struct item *it)
     else if (it->match != 0)
         it->use = ITEM_EXISTING;
     else
-        it->use = r->scope == SCOPE_CLUSTER || is_of_restored_tenant(r, it->old.role) ? ITEM_BROUGHT
-                                                                                      : ITEM_UNUSED;
+        it->use = r->scope == SCOPE_CLUSTER || role_is_of_restored_tenant(r, it->old.role)
+                      ? ITEM_BROUGHT
+                      : ITEM_UNUSED;
 }
 
 /* publish.c locks the objects that it overwrites, and the roles that descriptors name. */

@@ -8,6 +8,16 @@ static bool is_role(const struct catalog_restore *r, const struct item *it)
     return it < r->items + r->item_count && it->old.kind == OBJECT_ROLE;
 }
 
+bool role_is_of_restored_tenant(const struct catalog_restore *r, const struct role_desc *role)
+{
+    const struct item *owner =
+        r->scope == SCOPE_DATABASE
+            ? item_by_old(r, REFERENCE_ROLE, r->database->old.database->owner_oid)
+            : NULL;
+
+    return owner != NULL && role_is_in_tenant(role, role_tenant(owner->old.role));
+}
+
 /* Whether its memberships, and its settings for all databases, are restored. */
 static bool is_whole(const struct catalog_restore *r, const struct item *it)
 {
@@ -61,12 +71,12 @@ static status compare(const struct catalog_restore *r, const struct ddl *d, stru
         return status_new(ST_SERIALIZATION,
                           "could not serialize access due to a concurrent drop of role \"%s\"",
                           old->name);
-    if (role_tenant(old) != NULL && role_tenant(now) != NULL &&
-        !role_is_in_tenant(now, role_tenant(old)) && it->is_mentioned)
+    if (role_tenant(old) != NULL && !role_is_in_tenant(now, role_tenant(old)) &&
+        (role_is_of_restored_tenant(r, old) || (role_tenant(now) != NULL && it->is_mentioned)))
         return status_hint(status_new(ST_DUPLICATE_OBJECT,
-                                      "role \"%s\" belongs to tenant \"%s\" here", now->name,
-                                      role_tenant(now)),
-                           "Rename that role before the restore.");
+                                      "role \"%s\" exists, but does not belong to tenant \"%s\"",
+                                      now->name, role_tenant(old)),
+                           "Rename or drop that role, or set its linera.tenant.");
     it->is_stronger = is_stronger(now, old);
     if (r->scope == SCOPE_CLUSTER &&
         (it->is_stronger || is_stronger(old, now) || !logs_in_alike(old, now)))

@@ -248,14 +248,14 @@ static status execute_with(struct sql_session *s, const PgQuery__Node *node, sli
     status st;
 
     if (UNLIKELY(s->weight != 0))
-        TRY_RETURN(quota_begin_schema_change(s, node));
+        TRY_RETURN(quota_begin_schema_change(s, node, text));
     forget_old_versions(s);
     s->is_changing_schema = !statement_is(node, STATEMENT_CREATE_TABLE_AS) &&
                             !statement_is(node, STATEMENT_SELECT_INTO);
     st = ddl_execute(&s->context, s->scratch, node, text.data, hooks, r);
     s->is_changing_schema = false;
     if (st_ok(st) && UNLIKELY(s->quota != NULL))
-        st = quota_check(&s->context);
+        st = quota_end_schema_change(s, node);
     if (!txn_is_read_only(s->txn) || r->tag == NULL ||
         (statement_kind(node)->flags & KIND_READ_ONLY_OK))
         return txn_confirm_error(s->txn, st);

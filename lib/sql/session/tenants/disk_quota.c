@@ -15,6 +15,7 @@ enum {
     CURRENT_US = 1000 * 1000,
     PAUSE_PER_WORK = 20, /* between measurements that only look for other nodes' writes */
     DDL_PAUSE_PER_WORK = 4,
+    LONG_ALTER_SIZE = 1024, /* a longer statement may store its text */
 };
 
 /* A transaction's writes to one group. The first in the session's list is the current one. */
@@ -31,17 +32,14 @@ struct quota_charge {
 
 /* ---- measuring ---- */
 
-status quota_measure(struct sql_server *server, uint32_t group, uint64_t *size)
+static status measure_in(struct sql_server *server, struct catalog_view *v, uint32_t group,
+                         uint64_t *size)
 {
     SCOPED(arena) struct arena *a = arena_new(server->heap, NULL);
     SCOPED(buf) struct buf      prefix = {.heap = server->heap};
-    struct catalog_view        *v;
-    const uint64_t             *ids;
     size_t                      count;
+    const uint64_t             *ids = catalog_storages_of_group(v, a, group, &count, size);
 
-    TRY_RETURN(catalog_view_open_cached(server->catalog, &v));
-    ids = catalog_storages_of_group(v, a, group, &count, size);
-    catalog_view_close(v);
     for (size_t i = 0; i < count; i++) {
         uint64_t part;
 
@@ -54,6 +52,17 @@ status quota_measure(struct sql_server *server, uint32_t group, uint64_t *size)
             env_yield(server->env);
     }
     return STATUS_OK;
+}
+
+status quota_measure(struct sql_server *server, uint32_t group, uint64_t *size)
+{
+    struct catalog_view *v;
+
+    TRY_RETURN(catalog_view_open_cached(server->catalog, &v));
+    status st = measure_in(server, v, group, size);
+
+    catalog_view_close(v);
+    return st;
 }
 
 static status measure(struct sql_server *server, const struct quota_charge *q)
@@ -121,6 +130,13 @@ static status require_fit(struct sql_session *s, const struct quota_charge *q, b
 
 /* ---- statements ---- */
 
+static void add_pending(struct quota_charge *q, uint64_t size)
+{
+    q->size += size;
+    q->statement_size += size;
+    q->usage->pending += size;
+}
+
 /* Returns whether there was anything to charge. */
 static bool charge(const struct sql_session *s)
 {
@@ -130,9 +146,7 @@ static bool charge(const struct sql_session *s)
     if (size == 0)
         return false;
     q->added += size;
-    q->size += size;
-    q->statement_size += size;
-    q->usage->pending += size;
+    add_pending(q, size);
     return true;
 }
 
@@ -176,9 +190,11 @@ static bool begin_charging(struct sql_session *s, const struct role_desc *group)
     return true;
 }
 
+/* Without routines, a DELETE and its referential actions add no rows. */
 void quota_note_table(struct sql_context *c, const struct table_desc *t)
 {
-    if (c->txn == c->session->txn)
+    if (c->txn == c->session->txn &&
+        (!c->session->is_deleting || c->frame != NULL || t->trigger_count > 0))
         (void)begin_charging(c->session, catalog_payer_of_table(c->catalog, t));
 }
 
@@ -196,22 +212,36 @@ static bool adds_no_data(const PgQuery__AlterTableStmt *s)
     return true;
 }
 
-static bool may_grow(const PgQuery__Node *node)
+static bool may_grow(const PgQuery__Node *node, slice text)
 {
     const struct statement_kind *k = statement_kind(node);
 
-    if (k->id == STATEMENT_UNDROP || k->id == STATEMENT_RESTORE || k->id == STATEMENT_REFRESH ||
-        k->id == STATEMENT_COMMENT)
+    switch (k->id) {
+    case STATEMENT_UNDROP:
+    case STATEMENT_RESTORE:
+    case STATEMENT_ALTER_ENUM:
         return true;
-    if (node->node_case == PG_QUERY__NODE__NODE_ALTER_TABLE_STMT)
-        return !adds_no_data(node->alter_table_stmt);
-    return k->tag != NULL && strncmp(k->tag, "CREATE", strlen("CREATE")) == 0;
+    case STATEMENT_DROP:
+    case STATEMENT_TRUNCATE:
+        return false;
+    case STATEMENT_REFRESH:
+        return !node->refresh_mat_view_stmt->skip_data;
+    case STATEMENT_ALTER_ROLE_SET:
+        return node->alter_role_set_stmt->setstmt->kind ==
+                   PG_QUERY__VARIABLE_SET_KIND__VAR_SET_CURRENT ||
+               text.size > LONG_ALTER_SIZE;
+    default:
+        return text.size > LONG_ALTER_SIZE ||
+               (node->node_case == PG_QUERY__NODE__NODE_ALTER_TABLE_STMT
+                    ? !adds_no_data(node->alter_table_stmt)
+                    : k->tag != NULL && strncmp(k->tag, "CREATE", strlen("CREATE")) == 0);
+    }
 }
 
-/* An earlier schema change may have added data without writing it here, as a job or by UNDROP. */
-status quota_begin_schema_change(struct sql_session *s, const PgQuery__Node *node)
+/* An earlier schema change may have added data without writing it here, as a job. */
+status quota_begin_schema_change(struct sql_session *s, const PgQuery__Node *node, slice text)
 {
-    if (!may_grow(node)) {
+    if (!may_grow(node, text)) {
         if (s->quota != NULL)
             quota_end_statement(s);
         return STATUS_OK;
@@ -222,6 +252,20 @@ status quota_begin_schema_change(struct sql_session *s, const PgQuery__Node *nod
 
     return require_fit(s, s->quota, is_older(s->server->env, u, DDL_PAUSE_PER_WORK * u->cost_us),
                        false);
+}
+
+/* UNDROP adds rows without writing them. */
+status quota_end_schema_change(struct sql_session *s, const PgQuery__Node *node)
+{
+    struct quota_charge *q = s->quota;
+    uint64_t             size;
+
+    if (q->is_active && statement_is(node, STATEMENT_UNDROP)) {
+        TRY_RETURN(measure(s->server, q));
+        TRY_RETURN(measure_in(s->server, s->view, q->group, &size));
+        add_pending(q, size - MIN(size, q->usage->measured + q->size));
+    }
+    return quota_check(&s->context);
 }
 
 static status check(struct sql_session *s, struct quota_charge *q)

@@ -31,7 +31,10 @@ status MAY_YIELD quota_measure(struct sql_server *server, uint32_t group, uint64
 /* Charge the statement's further writes to the table's group. */
 void             quota_note_table(struct sql_context *c, const struct table_desc *t);
 /* The same for a schema change, unless it only removes something. Refuses it if the group is full. */
-status MAY_YIELD quota_begin_schema_change(struct sql_session *s, const PgQuery__Node *node)
+status MAY_YIELD quota_begin_schema_change(struct sql_session *s, const PgQuery__Node *node,
+                                           slice text) MUST_CHECK;
+/* Call after it has succeeded, if s->quota is not NULL. */
+status MAY_YIELD quota_end_schema_change(struct sql_session *s, const PgQuery__Node *node)
     MUST_CHECK;
 /* Charge the writes since the last call, and refuse them if they do not fit. */
 status MAY_YIELD quota_check(struct sql_context *c) MUST_CHECK;
