@@ -18,12 +18,13 @@ enum {
 #define BACKGROUND_GROUP UINT32_MAX
 
 struct group {
-    struct list        link; /* in groups.ready, by virtual time; else it points to itself */
-    struct list        ready, queue; /* struct fiber.link */
-    uint64_t           virtual_time; /* run time in us, times GROUP_WEIGHT_MAX / weight */
-    struct list        waiting_link; /* in groups.waiting; else it points to itself */
-    uint32_t           weight;
-    unsigned           slots_held, calls;
+    struct list link;         /* in groups.ready, by virtual time; else it points to itself */
+    struct list ready, queue; /* struct fiber.link */
+    uint64_t    virtual_time; /* run time in us, times GROUP_WEIGHT_MAX / weight */
+    struct list waiting_link; /* in groups.waiting; else it points to itself */
+    int64_t     service; /* grows like virtual_time, but is compared only among waiting groups */
+    uint32_t    weight;
+    unsigned    slots_held, calls;
     struct group_usage usage;
 };
 
@@ -117,7 +118,7 @@ static void admit_next(struct groups *all, struct group *own)
             struct group *g = CONTAINER_OF(it, struct group, waiting_link);
 
             if (!list_empty(&g->queue) && has_free_slot(all, g) &&
-                (best == NULL || g->virtual_time < best->virtual_time))
+                (best == NULL || g->service < best->service))
                 best = g;
         }
     if (best == NULL)
@@ -221,6 +222,7 @@ void groups_end_slice(struct fiber *f)
     all->running = NULL;
     g->usage.run_us += us;
     g->virtual_time += cost_of(all, g, us);
+    g->service += (int64_t)cost_of(all, g, us);
     place(all, g);
     if (f->group != NULL && holds_slot(f) && f->slot_left_us <= us)
         count_slots(all, f->group, -1);
@@ -237,6 +239,19 @@ void groups_end_slice(struct fiber *f)
 
 /* ---- admission ---- */
 
+/* The group brings little credit or debt from the time when it did not wait. */
+static void begin_waiting(struct groups *all, struct group *g)
+{
+    int64_t least = INT64_MAX,
+            margin = (int64_t)CREDIT_US * GROUP_WEIGHT_MAX / MAX(all->heaviest, 1u);
+
+    LIST_FOR_EACH (it, &all->waiting)
+        least = MIN(least, CONTAINER_OF(it, struct group, waiting_link)->service);
+    if (least != INT64_MAX)
+        g->service = MIN(MAX(g->service, least - margin), least + margin);
+    list_push_back(&all->waiting, &g->waiting_link);
+}
+
 static status wait_in_queue(struct env *env, struct group *g, uint64_t timeout_us)
 {
     uint64_t  began_us = env_mono_us(env), waited_us;
@@ -245,7 +260,7 @@ static status wait_in_queue(struct env *env, struct group *g, uint64_t timeout_u
     if (g->usage.queued == GROUP_QUEUE_MAX)
         return status_new(ST_INSUFFICIENT_RESOURCES, "the admission queue is full");
     if (g->usage.queued++ == 0)
-        list_push_back(&env->groups.waiting, &g->waiting_link);
+        begin_waiting(&env->groups, g);
     why = fiber_wait(env, &g->queue, timeout_us != 0 ? began_us + timeout_us : 0, true);
     if (--g->usage.queued == 0)
         list_remove(&g->waiting_link);

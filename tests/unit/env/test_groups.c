@@ -1,3 +1,4 @@
+#include "env/env_internal.h"
 #include "env/groups.h"
 #include "env/request.h"
 #include "env/sim/sim.h"
@@ -57,7 +58,7 @@ static void finish(struct env *env)
 
 static void shares_body(struct env *env, UNUSED void *arg)
 {
-    int         budget = 19000;
+    int         budget = 1900000; /* far more than the initial credits */
     struct load many = {1, 1, .budget = &budget}, few = {2, 3, .budget = &budget};
     struct load job = {.priority = REQUEST_LOW, .budget = &budget};
 
@@ -65,9 +66,9 @@ static void shares_body(struct env *env, UNUSED void *arg)
     start(env, &few, spin, 2);
     start(env, &job, spin, 5);
     finish(env);
-    assert_in_range(many.slices, 3900, 4100);
-    assert_in_range(few.slices, 11900, 12100);
-    assert_in_range(job.slices, 2900, 3100);
+    assert_in_range(many.slices, 390000, 410000);
+    assert_in_range(few.slices, 1180000, 1220000);
+    assert_in_range(job.slices, 285000, 315000);
 }
 
 static void queue_body(struct env *env, UNUSED void *arg)
@@ -105,6 +106,42 @@ static void aging_body(struct env *env, UNUSED void *arg)
     assert_int_equal(l.running_max, 9);
 }
 
+/* Stands for the store thread, and uses the worker's spare time. */
+static void answer_calls(struct env *env, void *arg)
+{
+    for (struct load *l = arg; env_fiber_count(env) > 2; env_yield(env))
+        if (--*l->budget % 20 == 0)
+            env_signal(env, l->lock);
+}
+
+static void write_rows(struct env *env, void *arg)
+{
+    for (struct load *l = arg; *l->budget > 0; l->done++) {
+        assert_st_ok(env_admit(env, 0));
+        (void)groups_begin_call(fiber_self(env));
+        assert_st_ok(env_wait(env, l->lock, 0));
+        groups_end_call(fiber_self(env));
+        env_dismiss(env);
+    }
+}
+
+static void writers_body(struct env *env, UNUSED void *arg)
+{
+    struct env_cond store;
+    int             budget = 200 * 1000;
+    struct load     many = {1, 1, .budget = &budget, .lock = &store};
+    struct load     few = {2, 3, .budget = &budget, .lock = &store};
+    struct load     job = {.priority = REQUEST_LOW, .budget = &budget, .lock = &store};
+
+    env_cond_init(&store);
+    env->groups.slot_limit = 8;
+    start(env, &many, write_rows, 100);
+    start(env, &few, write_rows, 10);
+    start(env, &job, answer_calls, 1);
+    finish(env);
+    assert_in_range(100 * few.done / many.done, 270, 330);
+}
+
 static bool has_ended(void *node)
 {
     return env_fiber_count(sim_node_env(node)) == 0;
@@ -129,6 +166,7 @@ SIMULATED(shares)
 SIMULATED(queue)
 SIMULATED(waiters)
 SIMULATED(aging)
+SIMULATED(writers)
 
 int main(void)
 {
@@ -137,6 +175,7 @@ int main(void)
         T("a group's queue is bounded, drains, and delays no other group", queue),
         T("a transaction that waits holds no slot", waiters),
         T("a long transaction gives up its slot", aging),
+        T("writers share the slots by weight, also next to a busy third group", writers),
     };
 
     return cmocka_run_group_tests_name("env groups", tests, NULL, NULL);
