@@ -12,6 +12,6 @@ play() { /usr/bin/python3 "$BATS_TEST_DIRNAME/shared_plan_cases.py" "$1" "$HTTP_
 @test "a shared plan gives no session the privileges or the rows of another" { play roles; }
 @test "a shared plan respects database, search path and temporary tables" { play names; }
 @test "sessions with different settings read literals and print values differently" { play settings; }
-@test "a new session does not get another session's value of 'now'" { play clock; }
+@test "a statement does not get an earlier statement's value of 'now'" { play clock; }
 @test "a shared plan shows no uncommitted schema change, and misses no committed one" { play schema_changes; }
 @test "cached BEGIN, COMMIT and ROLLBACK keep their options and their errors" { play block_commands; }

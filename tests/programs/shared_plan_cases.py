@@ -116,8 +116,10 @@ def settings() -> None:
 
 def clock() -> None:
     Session().run("create function inlined() returns timestamptz stable language sql as $$select timestamptz 'now'$$")
-    for sql in "select timestamptz 'now' = now()", "select inlined() = now()", "select ('{now}'::timestamptz[])[1] = now()":
-        for s in Session(), Session():
+    Session().run("create function called() returns timestamptz security definer language sql as $$select timestamptz 'now'$$")
+    for now in "timestamptz 'now'", "'now'", "inlined()", "called()", "('{now}'::timestamptz[])[1]", "lower(tstzrange '[now,)')":
+        sql = f"select {now} = now()"
+        for s in [Session(), Session()] * (1 if mode == "named" else 3):
             s.run("begin")
             equal(s.value(sql), "t")
             s.run("commit")

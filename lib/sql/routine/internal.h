@@ -200,13 +200,15 @@ status speculator_admit(const struct speculator *s, uint32_t role) MUST_CHECK;
 /* ---- nested.c ---- */
 
 struct nested {
-    int                            references; /* the struct is in the arena of `prepared` */
-    enum nested_form               form;
-    slice                          shown; /* the text as the user wrote it */
-    int                            shift; /* characters before it in the parsed text */
-    bool                           is_dynamic;
-    bool                           has_no_context; /* its language reports the CONTEXT line */
-    struct prepared               *prepared;
+    int              references; /* the struct is in the arena of `prepared` */
+    enum nested_form form;
+    slice            shown; /* the text as the user wrote it */
+    int              shift; /* characters before it in the parsed text */
+    bool             is_dynamic;
+    bool             has_no_context; /* its language reports the CONTEXT line */
+    bool             follows_clock;  /* a literal like 'now' is parsed again in each transaction */
+    int64_t          bound_in_us;    /* the start of the transaction that last bound it */
+    struct prepared *prepared;
     struct bind_variables          variables; /* what each binding starts from */
     const struct nested_variables *reader;
     const struct value            *params; /* of a dynamic one */

@@ -68,6 +68,7 @@ struct nested *nested_of_node(struct sql_context *c, struct routine *r, const Pg
     n->prepared->text = n->shown = text;
     n->variables.stored = stored;
     n->has_no_context = true;
+    n->follows_clock = stored == NULL;
     arena_on_end(r->arena, free_with_routine, n);
     return n;
 }
@@ -364,6 +365,7 @@ status nested_bind(struct sql_context *c, struct frame *f, struct nested *n)
     if (f != NULL)
         frame_follow_settings(f);
     prepared_drop_plans(n->prepared);
+    n->bound_in_us = c->txn_start_us;
     planned_unref(n->prepared->bound);
     n->prepared->bound = NULL;
     n->variables.frame = self_for(f, n);
@@ -412,7 +414,8 @@ status nested_plan(struct frame *f, struct nested *n, bool copies_values, struct
 
     runner_init(r, c, p, c->account);
     TRY_RETURN(frame_step(f));
-    if (p->planned != NULL)
+    if (p->planned != NULL &&
+        !(p->planned->reads_clock && n->follows_clock && n->bound_in_us != c->txn_start_us))
         TRY_RETURN(prepared_lock_tables(c, p, &is_current));
     if (is_current)
         TRY_RETURN(give_values(f, n, p->planned, false, r, &is_current));
@@ -481,7 +484,8 @@ static status bind_simple(struct frame *f, struct nested *n)
     TRY_RETURN(nested_bind(f->c, f, n));
     bound = n->prepared->bound;
     n->prepared->bound = NULL;
-    n->is_complex = !query_is_one_expression(bound->query) || bound->query->rule_action_count > 0;
+    n->is_complex = !query_is_one_expression(bound->query) || bound->query->rule_action_count > 0 ||
+                    (bound->reads_clock && n->follows_clock);
     st = n->is_complex ? STATUS_OK : query_refusal(bound->query);
     if (st_ok(st) && !n->is_complex)
         st = collate_query(f->c, bound->arena, bound->query);

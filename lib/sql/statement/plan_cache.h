@@ -15,7 +15,8 @@ struct prepared;
 struct plan_cache *plan_cache_new(struct heap *heap, size_t count_max);
 void               plan_cache_free(struct plan_cache *c); /* Accepts NULL. */
 
-/* The statement cached under `key`, or NULL. Borrowed until the cache changes. */
+/* The statement cached under `key`, or NULL. Borrowed until the cache changes. A statement with a
+ * literal like 'now' is never found, because each parse gives it another value. */
 struct prepared *plan_cache_get(struct plan_cache *c, slice key);
 /* Cache a statement. The cache takes over the caller's reference. */
 void             plan_cache_add(struct plan_cache *c, slice key, struct prepared *p);

@@ -114,6 +114,10 @@ static inline bool prepared_lacks_plan(const struct prepared *p)
 {
     return p->planned == NULL && p->node != NULL && statement_is_plannable(p->node);
 }
+static inline bool prepared_reads_clock(const struct prepared *p)
+{
+    return p->planned != NULL && p->planned->reads_clock;
+}
 /* A digest of the result columns that the client may rely on. 0: the statement has never had a
  * plan. */
 uint64_t prepared_columns_digest(const struct prepared *p);
