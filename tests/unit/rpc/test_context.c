@@ -1,4 +1,5 @@
 /* The context of a request (env/request.h) in fibers, in calls and in frames. */
+#include "env/groups.h"
 #include "env/request.h"
 #include "rpc/frame.h"
 #include "rpc/message.h"
@@ -13,6 +14,8 @@ static void assert_same(struct request_context a, struct request_context b)
     assert_int_equal(a.client, b.client);
     assert_int_equal(a.trace, b.trace);
     assert_int_equal(a.role, b.role);
+    assert_int_equal(a.group, b.group);
+    assert_int_equal(a.weight, b.weight);
     assert_int_equal(a.priority, b.priority);
     assert_int_equal(a.spans, b.spans);
 }
@@ -44,7 +47,8 @@ static void spawn_both_ways(struct env *env, void *arg)
     env_begin_request(env, ROLE, REQUEST_LOW);
     own = env_request(env);
     assert_int_not_equal(own.trace, 0);
-    assert_same(own, (struct request_context){7, own.trace, ROLE, REQUEST_LOW, REQUEST_NO_SPANS});
+    assert_same(own,
+                (struct request_context){7, own.trace, ROLE, 0, 0, REQUEST_LOW, REQUEST_NO_SPANS});
     assert_st_ok(env_spawn(env, "heir", note_in_child, &seen, &f));
     fiber_join(f);
     assert_same(seen, own);
@@ -147,7 +151,8 @@ static void calls_inherit(void **state)
 
 static void frames_carry_it(void **state)
 {
-    const struct request_context largest = {UINT64_MAX, UINT64_MAX, UINT32_MAX, REQUEST_LOW,
+    const struct request_context largest = {UINT64_MAX,        UINT64_MAX,       UINT32_MAX,
+                                            UINT32_MAX,        GROUP_WEIGHT_MAX, REQUEST_LOW,
                                             REQUEST_LONG_SPANS};
     struct request_context       got;
     struct buf out               SCOPED(buf) = {0};
@@ -175,9 +180,9 @@ static void frames_carry_it(void **state)
     assert_same(got, largest);
     assert_int_equal(payload.size, rpc__error__get_packed_size(&m));
 
-    payload = SLICE_LIT("\xfa\x7f\x0d\1\0\0\0\0\0\0\0\2\3\11\7\7"); /* a later version's */
+    payload = SLICE_LIT("\xfa\x7f\x0f\1\0\0\0\0\0\0\0\2\3\11\7\4\5\7"); /* a later version's */
     assert_st_ok(frame_take_context(&payload, &got));
-    assert_same(got, (struct request_context){2, 1, 3, REQUEST_LOW, REQUEST_ALL_SPANS});
+    assert_same(got, (struct request_context){2, 1, 3, 4, 5, REQUEST_LOW, REQUEST_ALL_SPANS});
     assert_int_equal(payload.size, 0);
 }
 
