@@ -119,22 +119,29 @@ SELECT setrole FROM pg_db_role_setting, unnest(setconfig) o WHERE o LIKE 'linera
     SELECT own FROM pg_db_role_setting JOIN pg_database ON datdba = setrole, unnest(setconfig) own
     WHERE datname = current_database() AND own LIKE 'linera.tenant=%' LIMIT 1)
 
+--@ role_tenant: an expression over pg_roles
+(SELECT o FROM unnest(rolconfig) o WHERE o LIKE 'linera.tenant=%')
+
 --@ roles:
-SELECT array_agg(rolname) FROM pg_roles WHERE rolname !~ '^pg_' AND oid NOT IN ({neighbours})
+SELECT json_object_agg(rolname, {role_tenant}) FROM pg_roles WHERE rolname !~ '^pg_' AND oid NOT IN ({neighbours})
 
 --@ role_findings: given the source's roles
-SELECT 'warning', 'role ' || rolname, 'it exists at the target, and keeps its attributes and password there'
-FROM pg_roles WHERE rolname = ANY ({1}::name[]) AND rolname <> current_user ORDER BY 2
+SELECT CASE WHEN is_other THEN 'error' ELSE 'warning' END, 'role ' || rolname, 'it exists at the target, '
+    || CASE WHEN is_other THEN 'but not in the same tenant; rename one of the two' ELSE 'and keeps its attributes and password there' END
+FROM pg_roles JOIN json_each_text({1}) ON key = rolname, LATERAL (SELECT value <> coalesce({role_tenant}, '')) t (is_other)
+WHERE rolname <> current_user ORDER BY 2
 
 --@ role_state: an expression over pg_authid
-ROW(rolsuper, rolcanlogin, rolcreaterole, rolbypassrls, rolvaliduntil, md5(rolpassword))::text
+ROW(rolsuper, rolcanlogin, rolcreaterole, rolbypassrls, rolvaliduntil, md5(rolpassword), ARRAY(
+    SELECT o FROM pg_db_role_setting, unnest(setconfig) o WHERE setrole = pg_authid.oid AND setdatabase = 0 AND o LIKE 'linera.%'
+    ORDER BY o COLLATE "C"))::text
 
 --@ role_states:
 SELECT coalesce(json_object_agg(rolname, {role_state}), json_build_object()) FROM pg_authid WHERE rolname !~ '^pg_' AND oid <> 10
     AND oid NOT IN ({neighbours})
 
 --@ role_warnings: given the primary's role_states
-SELECT format('role %I is missing at the replica, or has other attributes or another password', key) FROM json_each_text({1})
+SELECT format('role %I is missing at the replica, or has other attributes, other limits or another password', key) FROM json_each_text({1})
 WHERE NOT EXISTS (SELECT FROM pg_authid WHERE rolname = key AND (rolname = current_user OR {role_state} = value)) ORDER BY 1
 
 --@ target_findings: for a database that exists, given the source's collation

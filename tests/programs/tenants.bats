@@ -181,7 +181,7 @@ has_only_acme() {
 @test "one tenant is backed up, restored and moved alone" {
     two_tenants --cpu-weight 3
     q "create user app password 'secret' in role acme; alter role app set linera.tenant = 'acme'"
-    as acme 'alter table t add primary key (k); insert into t values (1)'
+    as acme 'alter table t add primary key (k); insert into t values (1); create materialized view seen as select datname from pg_database'
     admin backup create "$BATS_TEST_TMPDIR/backups" --database acme
     local move=(--source "postgresql://postgres@127.0.0.1:$SQL_PORT/acme")
     start_node "$BATS_TEST_TMPDIR/second" --backup-to "$BATS_TEST_TMPDIR/backups"
@@ -192,8 +192,14 @@ has_only_acme() {
     has_only_acme
     start_node "$BATS_TEST_TMPDIR/third" --subscribe-from 127.0.0.1
     move+=(--target "postgresql://postgres@127.0.0.1:$SQL_PORT/acme")
+    q 'create user app'
+    refuses 'not in the same tenant' linera-admin migrate start "${move[@]}"
+    q 'drop user app'
     linera-admin migrate start "${move[@]}"
-    linera-admin migrate cutover "${move[@]}"
+    [ "$(as acme 'table seen')" = acme ]
+    psql -Xq -d "${move[1]}" -c "alter role acme set linera.max_disk = '1GB'"
+    run -0 linera-admin migrate cutover "${move[@]}"
+    [[ $output == *'role acme '*'other limits'* && $output != *'role app'* ]]
     has_only_acme
     as acme 'insert into t values (2)'
 }

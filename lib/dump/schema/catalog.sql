@@ -168,6 +168,11 @@ SELECT concat(format('GRANT %I TO %I', r.rolname, m.rolname), CASE WHEN admin_op
 FROM pg_auth_members JOIN pg_roles r ON r.oid = roleid JOIN pg_roles m ON m.oid = member LEFT JOIN pg_roles g ON g.oid = grantor
 WHERE m.rolname !~ '^pg_' AND m.oid NOT IN (TABLE neighbours) AND r.oid NOT IN (TABLE neighbours) ORDER BY 1
 
+--@ roles: a tenant's roles are confined before any query runs as them
+SELECT 'linera.tenant of role ' || setrole::regrole AS name, true AS own,
+    format('ALTER ROLE %s SET linera.tenant TO %L', setrole::regrole, substr(o, strpos(o, '=') + 1)) AS sql
+FROM pg_db_role_setting, unnest(setconfig) o WHERE o LIKE 'linera.tenant=%' AND setrole NOT IN (TABLE neighbours) ORDER BY 1
+
 --@ before placed: the regions and the zone rule of the database, which its tables need
 SELECT concat(what, ' of the database') AS name, true AS own, format(on_database, 'ALTER DATABASE ', ' ' || clause) AS sql
 FROM linera_catalog.placement p, wanted, LATERAL (
@@ -532,7 +537,7 @@ ORDER BY 2
             FROM regexp_matches(option_value, '"((?:[^"]|"")*)"|([^,\s"]+)', 'g') WITH ORDINALITY e (m, k))
         ELSE quote_literal(option_value) END) AS clause
     FROM (SELECT setdatabase, setrole, n, split_part(o, '=', 1) AS option_name, substr(o, strpos(o, '=') + 1) AS option_value
-        FROM pg_db_role_setting, unnest(setconfig) WITH ORDINALITY u (o, n)) s, wanted
+        FROM pg_db_role_setting, unnest(setconfig) WITH ORDINALITY u (o, n) WHERE o NOT LIKE 'linera.tenant=%') s, wanted
     WHERE setdatabase IN (SELECT oid FROM this_database) OR (setdatabase = 0 AND roles AND setrole NOT IN (TABLE neighbours)))
 SELECT name, own, sql FROM (
     SELECT n, option_name = 'gc_window' OR option_name LIKE 'linera.%' AS own,

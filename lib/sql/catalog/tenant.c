@@ -46,7 +46,7 @@ bool role_is_limited(const struct role_desc *r)
 
 bool catalog_has_limits(const struct catalog_view *v)
 {
-    return UNLIKELY(v->catalog->mentions.limited_count > 0);
+    return UNLIKELY((v->catalog->mentions.limited_count | v->mentions.limited_count) != 0);
 }
 
 const struct role_desc *catalog_group_of_role(const struct catalog_view *v, uint32_t role)

@@ -23,7 +23,7 @@ bool        role_owns_tenant(const struct role_desc *r);
 bool        setting_limits_group(const char *name);
 bool        role_is_limited(const struct role_desc *r);
 
-/* Whether some committed role is limited. */
+/* Whether some role is limited, as committed or by the view's own changes. */
 bool                     catalog_has_limits(const struct catalog_view *v);
 /* The limited groups that the view sees, in order of OID. */
 const struct role_desc **catalog_list_groups(struct catalog_view *v, struct arena *a,
