@@ -22,7 +22,7 @@
     X(HISTORICAL, "historical", "not cached (historical query)")                                   \
     X(TEMPORARY, "temporary", "not cached (session has a temporary schema)")                       \
     X(SCHEMA, "schema", "not cached (concurrent schema change)")                                   \
-    X(HIDDEN, "hidden", "not cached (EXPLAIN would reveal changes of hidden rows)")                \
+    X(RESTRICTED, "restricted", "not cached (EXPLAIN would reveal changes of hidden rows)")        \
     X(UPGRADE, "upgrade", "not cached (upgrade is not finalized)")
 
 enum cache_outcome {

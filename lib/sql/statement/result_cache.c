@@ -341,7 +341,7 @@ static enum cache_outcome find_key(struct runner *r, const struct plan_values *p
     if (txn_has_writes(c->txn))
         return CACHE_WRITTEN;
     if (r->instrument && k->hides_rows)
-        return CACHE_HIDDEN;
+        return CACHE_RESTRICTED;
     if (!kv_can_revalidate(txn_system_kv(txn_system_of(c->txn))))
         return CACHE_UPGRADE;
     if (!c->result_cache->cache->environment(c, key))
