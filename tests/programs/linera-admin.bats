@@ -292,7 +292,8 @@ teardown() {
     crash_report 'select 2'
     linera-admin settings set audit.classes control
     linera-admin token create postgres
-    "$BATS_TEST_DIRNAME/check-openapi" "$ROOT/docs/openapi.yaml" "$LINERA_HTTP" jobs notes places schedules violations
+    linera-admin tenant create acme
+    "$BATS_TEST_DIRNAME/check-openapi" "$ROOT/docs/openapi.yaml" "$LINERA_HTTP" name=acme jobs notes places schedules violations
     kill -INT "$psql"
 }
 

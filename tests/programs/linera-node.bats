@@ -202,7 +202,8 @@ refused() {
         "http://127.0.0.1:$HTTP_PORT/api/v1/refusals"
     linera-admin --http "127.0.0.1:$HTTP_PORT" settings set audit.classes control
     linera-admin --http "127.0.0.1:$HTTP_PORT" token create postgres
-    "$BATS_TEST_DIRNAME/check-openapi" "$ROOT/docs/openapi.yaml" "http://127.0.0.1:$HTTP_PORT" findings notes places schedules violations warnings
+    "$BATS_TEST_DIRNAME/check-openapi" "$ROOT/docs/openapi.yaml" "http://127.0.0.1:$HTTP_PORT" \
+        findings notes places schedules tenants violations warnings
     kill "$psql"
 }
 
