@@ -825,9 +825,14 @@ static void counts_below_a_top(void **state)
     assert_int_equal(total_of(strstr(plan, "Seq Scan"), "\"Actual Rows\":"), ROWS);
 }
 
-/* Every node that leads a range, the gateway too. */
+/* Every node that leads a range, the gateway too. Cuts fall between blocks, so each range needs
+ * enough data for several. */
 static void several_workers(void **state)
 {
+    must(*state, 1, "alter table t add padding text");
+    must(*state, 1,
+         "update t set padding = (select string_agg(md5(k || ' ' || i), '') from "
+         "generate_series(1, 30) i)");
     for (size_t machine = 1; machine <= MACHINES; machine++) {
         const char *plan = explain(*state, machine, SUM);
 
@@ -835,6 +840,7 @@ static void several_workers(void **state)
         assert_true(total_of(plan, "\"Pieces\":") > 2 * RANGES);
         assert_null(strstr(plan, "\"Workers Used\": 1"));
     }
+    must(*state, 1, "alter table t drop padding");
 }
 
 /* Tiny tables are not worth pushing down, so the pipeline at the gateway gets all the work. */
