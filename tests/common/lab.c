@@ -18,7 +18,7 @@ struct lab_session {
     struct lab       *lab;
     struct member    *member;
     struct pg_client *pg; /* NULL: not connected */
-    const char       *sql;
+    const char       *user, *sql;
     struct lab_answer answer;
 };
 
@@ -176,9 +176,15 @@ bool lab_gather_leases(struct lab *l, size_t number)
 
 struct lab_session *lab_session(struct lab *l, size_t number)
 {
+    return lab_session_as(l, number, NULL);
+}
+
+struct lab_session *lab_session_as(struct lab *l, size_t number, const char *user)
+{
     struct lab_session *s = ARENA_NEW(l->s.arena, struct lab_session);
 
-    *s = (struct lab_session){.lab = l, .member = &l->s.members[member_at(l, number)->number - 1]};
+    *s = (struct lab_session){
+        .lab = l, .user = user, .member = &l->s.members[member_at(l, number)->number - 1]};
     return s;
 }
 
@@ -194,7 +200,9 @@ static void query_main(struct env *env, void *arg)
     status              st = STATUS_OK;
 
     if (s->pg == NULL)
-        st = pg_connect(env, member_name(s->member), SIMULATION_SQL_PORT, PATIENCE_US, &s->pg);
+        st = pg_connect_as(env, member_name(s->member), SIMULATION_SQL_PORT,
+                           or_else(s->user, "postgres"), s->user != NULL ? "postgres" : NULL,
+                           PATIENCE_US, &s->pg);
     from_us = env_mono_us(env);
     if (st_ok(st))
         st = pg_query(s->pg, s->sql);

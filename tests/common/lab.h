@@ -56,6 +56,7 @@ struct lab_answer {
 
 /* The session connects at its first statement, and again after losing its connection. */
 struct lab_session      *lab_session(struct lab *l, size_t number);
+struct lab_session      *lab_session_as(struct lab *l, size_t number, const char *user);
 struct lab_answer        lab_sql(struct lab_session *s, const char *sql);
 /* The same in two steps, for concurrent statements. `sql` is borrowed until the result arrives.
  * lab_receive() returns NULL while the statement is running; let time pass and retry. */

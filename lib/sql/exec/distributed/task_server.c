@@ -1,5 +1,7 @@
 #include "sql/exec/distributed/task_server.h"
 
+#include "base/list.h"
+#include "env/request.h"
 #include "kv/cuts.h"
 #include "range/pb.h"
 #include "rpc/rpc.h"
@@ -13,6 +15,7 @@
 enum {
     RUNNING_MAX = 32,
     RUNNING_PER_WORKER = 4, /* the limit on a node with many workers */
+    FULL_GROUPS_MAX = 4,    /* the node's limit, as a multiple of a resource group's */
     PARTS_PER_WORKER = 2,   /* so that the others can take over from a busy worker */
 };
 
@@ -21,7 +24,7 @@ struct task_server {
     struct pool_member     *worker_pool; /* the store thread's member */
     struct kv              *kv;
     struct buckets         *buckets;
-    size_t                  running;
+    struct list             running;     /* struct serving.link */
     _Atomic bool            is_stopping; /* implies no memory ordering */
 };
 
@@ -29,6 +32,8 @@ struct task_server {
 struct serving {
     struct sql_context          host; /* for task_run() */
     struct task_server         *server;
+    struct list                 link;
+    uint32_t                    group;
     struct pool_member         *worker; /* NULL: it runs on the store thread */
     const Distributed__Request *request;
     Distributed__Answer        *answer;
@@ -141,12 +146,12 @@ static void serve_task(struct serving *v, struct arena *a)
 {
     struct task_server *s = v->server;
 
-    s->running++;
+    list_push_back(&s->running, &v->link);
     v->st = cut_task(v, a);
     if (st_ok(v->st) && v->answer->n_cuts == 0 &&
         !worker_pool_call(s->worker_pool, run_on_worker, v))
         run_at(v, &s->store_thread);
-    s->running--;
+    list_remove(&v->link);
     v->answer->worker_count = worker_pool_other_count(s->worker_pool);
     v->answer->idle_workers = worker_pool_idle_count(s->worker_pool);
 }
@@ -202,19 +207,33 @@ static void serve_join(struct serving *v, const struct rpc_peer *from)
 
 /* ---- the server ---- */
 
+static status check_capacity(struct task_server *s, uint32_t group)
+{
+    size_t limit = MAX((size_t)RUNNING_MAX,
+                       (size_t)RUNNING_PER_WORKER * worker_pool_other_count(s->worker_pool));
+    size_t all = 0, own = 0;
+
+    LIST_FOR_EACH (it, &s->running) {
+        all++;
+        own += CONTAINER_OF(it, struct serving, link)->group == group;
+    }
+    if (own >= limit || all >= FULL_GROUPS_MAX * limit)
+        return status_new(ST_INSUFFICIENT_RESOURCES, "node already runs %zu query tasks", own);
+    return STATUS_OK;
+}
+
 static status serve(void *ctx, const struct rpc_peer *from, const ProtobufCMessage *request,
                     struct arena *a, ProtobufCMessage **answer)
 {
     struct task_server *s = ctx;
     struct serving      v = {.server = s,
+                             .group = env_request(s->store_thread.env).group,
                              .request = (const Distributed__Request *)request,
                              .answer = ARENA_NEW(a, Distributed__Answer)};
     bool                is_task = v.request->probes == NULL && v.request->filling == NULL;
 
-    if (is_task && s->running >= RUNNING_MAX &&
-        s->running >= (size_t)RUNNING_PER_WORKER * worker_pool_other_count(s->worker_pool))
-        return status_new(ST_INSUFFICIENT_RESOURCES, "node already runs %zu query tasks",
-                          s->running);
+    if (is_task)
+        TRY_RETURN(check_capacity(s, v.group));
     fiber_set_priority(fiber_self(s->store_thread.env), ENV_PRIORITY_SQL);
     if (is_task)
         serve_task(&v, a);
@@ -238,6 +257,7 @@ struct task_server *task_server_start(const struct thread_resources *store_threa
         .worker_pool = worker_pool,
         .kv = kv,
         .buckets = buckets_new(store_thread->env, kv_rpc(kv), store_thread->account)};
+    list_init(&s->running);
     rpc_on_call(kv_rpc(kv), RPC_PIECE, &distributed__request__descriptor, serve, s);
     return s;
 }

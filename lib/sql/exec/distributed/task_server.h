@@ -1,8 +1,8 @@
 /* lib/sql/exec/distributed/task_server.h: the server side of distributed execution (distribute.h).
  * It runs tasks on this node's ranges, each on one worker and under a remote leaf transaction
  * (txn/delegate.h). The gateway may be this node. It answers a large task with the keys at which to
- * cut it, so that several workers get a part. It runs at most 32 tasks concurrently, or four per
- * worker if that is more, and refuses further ones, which their statements then run. It also
+ * cut it, so that several workers get a part. It runs at most 32 tasks of a resource group, or four
+ * per worker if that is more, and refuses further ones, which their statements then run. It also
  * answers probes (probe.h) and holds the buckets of joins (buckets.h). */
 #ifndef LINERA_SQL_EXEC_DISTRIBUTED_TASK_SERVER_H
 #define LINERA_SQL_EXEC_DISTRIBUTED_TASK_SERVER_H
