@@ -148,7 +148,11 @@ END
     admin zone set --database defaultdb survive=region
     [ "$(admin zone set --table t_pkey leases=region=ap -F json | jq -r .zone.rule)" = 'survive=region leases=region=ap' ]
     until_true 30 admin zone check
-    [ "$(admin range list --table t -F json | jq '.ranges[0].leaseholder')" = "$(q "select id from linera_catalog.nodes where locality = 'region=ap'")" ]
+    # Its new holder may have older rules for a second, and return the lease once.
+    leads_in_ap() {
+        [ "$(admin range list --table t -F json | jq '.ranges[0].leaseholder')" = "$(q "select id from linera_catalog.nodes where locality = 'region=ap'")" ]
+    }
+    until_true 30 leads_in_ap
     [ "$(admin zone list -F json | jq -r '.zones[].scope' | xargs)" = 'cluster system database index' ]
 
     admin zone reset --table t_pkey
