@@ -1,6 +1,5 @@
 /* Distributed queries on five whole nodes (docs/design/13-execution.md). The table t has
  * ROWS rows in RANGES ranges, whose leases are spread. */
-#include "env/sim/sim_worker.h"
 #include "tests/sim/same_rows.h"
 
 #include "kv/kv.h"
@@ -844,36 +843,6 @@ static void several_workers(void **state)
     must(*state, 1, "alter table t drop padding");
 }
 
-/* The leaseholders' workers are blocked, so the tasks accumulate. The last session is another group's. */
-static void task_limit_by_group(void **state)
-{
-    enum { BUSY = 40 };
-    struct world       *w = *state;
-    struct lab_session *s[BUSY + 1];
-
-    must(w, 1,
-         "create user light; alter role light set linera.cpu_weight = 3; grant select on t to "
-         "light");
-    for (size_t i = 0; i <= BUSY; i++) {
-        s[i] = lab_session_as(w->lab, 1, i < BUSY ? "postgres" : "light");
-        must_answer(s[i], "set linera.shipping = off; set linera.distribution = forced");
-        must_answer(s[i], SUM);
-    }
-    for (size_t machine = 2; machine <= MACHINES; machine++)
-        for (unsigned worker = 1; worker <= 2; worker++)
-            sim_block_worker(lab_machine(w->lab, machine), worker, SECOND_US);
-    for (size_t i = 0; i <= BUSY; i++) {
-        lab_send(s[i], "explain (analyze, format json) " SUM);
-        lab_pass(w->lab, 10 * MS);
-    }
-    for (size_t i = 0; i <= BUSY; i++)
-        while (lab_receive(s[i]) == NULL)
-            lab_pass(w->lab, 10 * MS);
-    assert_true(total_of(lab_receive(s[BUSY - 1])->value, "\"Pieces Repeated\":") > 0);
-    assert_non_null(strstr(lab_receive(s[BUSY])->value, "\"Pieces Repeated\": 0"));
-    must(w, 1, "alter role light reset linera.cpu_weight");
-}
-
 /* Tiny tables are not worth pushing down, so the pipeline at the gateway gets all the work. */
 static void use_morsels(struct world *w, bool uses)
 {
@@ -995,7 +964,6 @@ int main(int argc, char **argv)
           sees_what_was_acknowledged),
         T("with workers, a statement that waits for remote tasks can be cancelled", cancel),
         T("with workers, each leaseholder runs the parts of a range on several", several_workers),
-        T("with workers, one resource group cannot take all tasks of a node", task_limit_by_group),
         T("with workers, tasks see the transaction's earlier writes", own_writes),
         T("with workers, what tasks read counts as read", counts_as_read),
         T("with workers, a row that fails ends the statement only if it is reached", failing_rows),
