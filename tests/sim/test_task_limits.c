@@ -7,8 +7,9 @@ enum { MS = 1000, WORKERS = 2, BUSY = 40 };
 
 #define NOT_REFUSED "\"Pieces Repeated\": 0"
 
-/* The workers of the other nodes are blocked, so tasks accumulate at the leaseholder. */
-static void limit_by_group(UNUSED void **state)
+/* The workers of the other nodes are blocked, so tasks accumulate at the leaseholder. They
+ * wait for longer than its queue keeps them. */
+static void exceed_limit(const char *busy_role, bool is_refused)
 {
     SCOPED(buf) struct buf report = {0};
     struct lab            *lab =
@@ -17,15 +18,15 @@ static void limit_by_group(UNUSED void **state)
 
     create_tables(admin);
     must_answer(admin, "create user light; alter role light set linera.cpu_weight = 3; grant "
-                       "select on t to light");
+                       "select on t to public; create user heavy");
     for (size_t i = 0; i <= BUSY; i++) {
-        s[i] = lab_session_as(lab, 3, i < BUSY ? "postgres" : "light");
+        s[i] = lab_session_as(lab, 3, i < BUSY ? busy_role : "light");
         must_answer(s[i], "set linera.shipping = off; set linera.distribution = forced");
         must_answer(s[i], SUM);
     }
     for (size_t machine = 1; machine <= 2; machine++)
         for (unsigned worker = 1; worker <= WORKERS; worker++)
-            sim_block_worker(lab_machine(lab, machine), worker, 1000 * MS);
+            sim_block_worker(lab_machine(lab, machine), worker, 3000 * MS);
     for (size_t i = 0; i <= BUSY; i++) {
         lab_send(s[i], "explain (analyze, format json) " SUM);
         lab_pass(lab, 10 * MS);
@@ -35,16 +36,27 @@ static void limit_by_group(UNUSED void **state)
             lab_pass(lab, 10 * MS);
         assert_string_equal(lab_receive(s[i])->sqlstate, "00000");
     }
-    assert_null(strstr(lab_receive(s[BUSY - 1])->value, NOT_REFUSED));
+    assert_int_equal(strstr(lab_receive(s[BUSY - 1])->value, NOT_REFUSED) == NULL, is_refused);
     assert_non_null(strstr(lab_receive(s[BUSY])->value, NOT_REFUSED));
     if (!lab_close(lab))
         fail_msg("%s", buf_cstr(&report));
+}
+
+static void limit_by_group(UNUSED void **state)
+{
+    exceed_limit("postgres", true);
+}
+
+static void tenants_wait(UNUSED void **state)
+{
+    exceed_limit("heavy", false);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         T("one resource group cannot take all tasks of a node", limit_by_group),
+        T("a tenant's excess tasks wait at the leaseholder", tenants_wait),
     };
 
     return cmocka_run_group_tests_name("task limits", tests, NULL, NULL);

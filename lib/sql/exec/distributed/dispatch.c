@@ -405,6 +405,10 @@ static status finish_call(struct dispatch *d, struct task *p)
     p->call = NULL;
     p->state = ANSWERED;
     report_of(d, p->node)->running--;
+    if (st_ok(st) && p->answer->is_busy) {
+        p->state = PLACED;
+        return STATUS_OK;
+    }
     if (st_ok(st) && !is_well_formed(d, p))
         st = status_new(ST_PROTOCOL_VIOLATION, "malformed answer to a distributed task");
     if (st_ok(st))

@@ -14,9 +14,10 @@
 
 enum {
     RUNNING_MAX = 32,
-    RUNNING_PER_WORKER = 4, /* the limit on a node with many workers */
-    FULL_GROUPS_MAX = 4,    /* the node's limit, as a multiple of a resource group's */
-    PARTS_PER_WORKER = 2,   /* so that the others can take over from a busy worker */
+    RUNNING_PER_WORKER = 4,          /* the limit on a node with many workers */
+    FULL_GROUPS_MAX = 4,             /* the node's limit, as a multiple of a resource group's */
+    PARTS_PER_WORKER = 2,            /* so that the others can take over from a busy worker */
+    QUEUE_US = TASK_TIME_MAX_US / 2, /* leaves a task enough of its call's time */
 };
 
 struct task_server {
@@ -24,8 +25,8 @@ struct task_server {
     struct pool_member     *worker_pool; /* the store thread's member */
     struct kv              *kv;
     struct buckets         *buckets;
-    struct list             running;     /* struct serving.link */
-    _Atomic bool            is_stopping; /* implies no memory ordering */
+    struct list             running, queue; /* struct serving.link */
+    _Atomic bool            is_stopping;    /* implies no memory ordering */
 };
 
 /* The state of one request. A task runs on a worker if the node has any. */
@@ -34,6 +35,8 @@ struct serving {
     struct task_server         *server;
     struct list                 link;
     uint32_t                    group;
+    struct env_cond             admitted;
+    bool                        is_admitted;
     struct pool_member         *worker; /* NULL: it runs on the store thread */
     const Distributed__Request *request;
     Distributed__Answer        *answer;
@@ -131,7 +134,6 @@ static status cut_task(const struct serving *v, struct arena *a)
     size_t         parts = MIN(q->parts_max, MAX(q->parts_min, PARTS_PER_WORKER * workers));
     struct kv_cuts found;
 
-    distributed__answer__init(out);
     if (workers < 2 || parts < 2 || slice_cmp(span.start, span.end) >= 0)
         return STATUS_OK;
     TRY_RETURN(kv_cut_span(v->server->kv, span, MIN(parts, (size_t)TASK_PARTS_MAX), a, &found));
@@ -146,12 +148,10 @@ static void serve_task(struct serving *v, struct arena *a)
 {
     struct task_server *s = v->server;
 
-    list_push_back(&s->running, &v->link);
     v->st = cut_task(v, a);
     if (st_ok(v->st) && v->answer->n_cuts == 0 &&
         !worker_pool_call(s->worker_pool, run_on_worker, v))
         run_at(v, &s->store_thread);
-    list_remove(&v->link);
     v->answer->worker_count = worker_pool_other_count(s->worker_pool);
     v->answer->idle_workers = worker_pool_idle_count(s->worker_pool);
 }
@@ -199,28 +199,70 @@ static void serve_join(struct serving *v, const struct rpc_peer *from)
     struct mem_account          account;
 
     set_resources(v, &v->server->store_thread);
-    distributed__answer__init(v->answer);
     mem_account_init(&account, v->host.account, "query", 0);
     v->st = q->filling != NULL ? buckets_fill(v->server->buckets, from, q->filling)
                                : answer_probes(v, q->probes, &account);
 }
 
-/* ---- the server ---- */
+/* ---- admission ---- */
 
-static status check_capacity(struct task_server *s, uint32_t group)
+static void admit(struct serving *v)
 {
-    size_t limit = MAX((size_t)RUNNING_MAX,
-                       (size_t)RUNNING_PER_WORKER * worker_pool_other_count(s->worker_pool));
-    size_t all = 0, own = 0;
+    list_push_back(&v->server->running, &v->link);
+    v->is_admitted = true;
+}
+
+static void wait_in_queue(struct serving *v)
+{
+    struct env *env = v->server->store_thread.env;
+
+    env_cond_init(&v->admitted);
+    list_push_back(&v->server->queue, &v->link);
+    st_clear(env_wait(env, &v->admitted, env_deadline(env, QUEUE_US)));
+    env_cond_deinit(&v->admitted);
+    if (!v->is_admitted)
+        list_remove(&v->link);
+}
+
+/* A refused task runs at its gateway, where it would escape this node's weights. So a tenant's
+ * task waits instead. */
+static status try_admit(struct serving *v)
+{
+    struct task_server *s = v->server;
+    size_t              limit = MAX((size_t)RUNNING_MAX,
+                                    (size_t)RUNNING_PER_WORKER * worker_pool_other_count(s->worker_pool));
+    size_t              all = 0, own = 0;
 
     LIST_FOR_EACH (it, &s->running) {
         all++;
-        own += CONTAINER_OF(it, struct serving, link)->group == group;
+        own += CONTAINER_OF(it, struct serving, link)->group == v->group;
     }
-    if (own >= limit || all >= FULL_GROUPS_MAX * limit)
-        return status_new(ST_INSUFFICIENT_RESOURCES, "node already runs %zu query tasks", own);
+    if (own < limit && all < FULL_GROUPS_MAX * limit)
+        admit(v);
+    else if (v->group != 0 && own > 0)
+        wait_in_queue(v);
+    else
+        return status_new(ST_INSUFFICIENT_RESOURCES, "node already runs %zu query tasks", all);
     return STATUS_OK;
 }
+
+/* The group's oldest waiting task takes the place of this one. */
+static void dismiss(struct serving *v)
+{
+    list_remove(&v->link);
+    LIST_FOR_EACH (it, &v->server->queue) {
+        struct serving *next = CONTAINER_OF(it, struct serving, link);
+
+        if (next->group != v->group)
+            continue;
+        list_remove(it);
+        admit(next);
+        env_signal(v->server->store_thread.env, &next->admitted);
+        return;
+    }
+}
+
+/* ---- the server ---- */
 
 static status serve(void *ctx, const struct rpc_peer *from, const ProtobufCMessage *request,
                     struct arena *a, ProtobufCMessage **answer)
@@ -233,12 +275,17 @@ static status serve(void *ctx, const struct rpc_peer *from, const ProtobufCMessa
     bool                is_task = v.request->probes == NULL && v.request->filling == NULL;
 
     if (is_task)
-        TRY_RETURN(check_capacity(s, v.group));
+        TRY_RETURN(try_admit(&v));
     fiber_set_priority(fiber_self(s->store_thread.env), ENV_PRIORITY_SQL);
-    if (is_task)
-        serve_task(&v, a);
-    else
+    distributed__answer__init(v.answer);
+    if (!is_task) {
         serve_join(&v, from);
+    } else if (v.is_admitted) {
+        serve_task(&v, a);
+        dismiss(&v);
+    } else {
+        v.answer->is_busy = true;
+    }
     fiber_set_priority(fiber_self(s->store_thread.env), ENV_PRIORITY_IO);
     if (v.results != NULL)
         arena_adopt(a, v.results);
@@ -258,6 +305,7 @@ struct task_server *task_server_start(const struct thread_resources *store_threa
         .kv = kv,
         .buckets = buckets_new(store_thread->env, kv_rpc(kv), store_thread->account)};
     list_init(&s->running);
+    list_init(&s->queue);
     rpc_on_call(kv_rpc(kv), RPC_PIECE, &distributed__request__descriptor, serve, s);
     return s;
 }
