@@ -113,6 +113,45 @@ SQL
         'truncate t; insert into t values (3); truncate t'
 }
 
+published_root() {
+    replicating_node
+    q 'create table t (k int primary key) partition by list (k); create table a partition of t for values in (1, 2);
+       create table b partition of t for values in (3); insert into t values (1), (3);
+       create publication p for table t with (publish_via_partition_root)'
+    slot s pgoutput
+}
+sends() { # SQL MESSAGE_TYPES
+    q "$1"
+    has_answer "select translate(string_agg(chr(get_byte(data, 0)), ''), 'BRC', '')
+                from pg_logical_slot_get_binary_changes('s', null, null, 'proto_version', '1', 'publication_names', 'p')" "$2"
+}
+
+@test "a commit fails if the stream would depend on when its table left the publication" {
+    published_root
+    for steps in 'truncate t; alter publication p drop table t' 'alter table t detach partition a; delete from a'{,'; drop table a'} \
+        'alter publication p drop table t; delete from t' \
+        'create table c partition of t default; insert into t values (9); alter table t detach partition c'; do
+        refuses 'publication "p" cannot send' q "$steps"
+    done
+    sends 'begin; delete from b; alter table t detach partition b; savepoint x; insert into b values (3); rollback to x; commit' D
+    sends 'alter table t detach partition a; delete from a; alter table t attach partition a default' D
+}
+
+@test "the TRUNCATE of a root is sent whatever becomes of its partitions" {
+    published_root
+    sends 'insert into t values (2); truncate t; alter table t detach partition a' T
+    sends 'truncate t; drop table b' T
+    sends 'truncate t' T
+}
+
+@test "a restore deletes the rows that a subscriber may have kept, and keeps REPLICA IDENTITY FULL" {
+    published_root
+    before=$(q 'select clock_timestamp()')
+    q 'truncate a; alter table b replica identity full'
+    sends "restore table t to system time '$before'" DI
+    has_answer "select relreplident from pg_class where relname = 'b'" f
+}
+
 @test "a rewrite that the publication cannot express stops the slot, and can be skipped" {
     replicating_node
     q "create table t (v int); create publication p for table t with (publish = 'insert')"

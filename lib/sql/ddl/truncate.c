@@ -1,4 +1,5 @@
 /* TRUNCATE and COMMENT ON. */
+#include "sql/catalog/replication/late_writes.h"
 #include "sql/ddl/privileges/privileges.h"
 
 #include "cluster/version.h"
@@ -141,6 +142,7 @@ static status truncate_one(const struct ddl *d, const struct table_desc *before,
     struct table_desc *t = table_desc_copy(d->a, before, 0);
 
     if (!t->is_temporary && gate_is_open(catalog_view_txns(d->v), GATE_LOGICAL_REPLICATION)) {
+        late_writes_note_truncate(d->v, t);
         t->truncate_count++;
         t->truncate_options = s->restart_seqs ? TRUNCATED_RESTART_IDENTITY : 0;
         if (s->behavior == PG_QUERY__DROP_BEHAVIOR__DROP_CASCADE)

@@ -388,18 +388,24 @@ static status compare(struct reorder *r, struct source_table *t, struct source_t
     return storage_diff_run(&d);
 }
 
+static bool publishes_own_truncate(const struct source_table *t)
+{
+    return t->published.actions[PUBLISH_TRUNCATE] && t->published.as == t->desc;
+}
+
 static status send_again(struct reorder *r, struct source_table *t)
 {
     status st;
 
-    if (t->published.actions[PUBLISH_TRUNCATE] && t->published.as == t->desc) {
+    if (publishes_own_truncate(t)) {
         TRY_RETURN(reorder_add_truncate(r, t->epoch->ts, &t->relation, 0));
         return compare(r, t, NULL, NULL, COMPARE_SEND);
     }
     st = status_new(ST_FEATURE_NOT_SUPPORTED,
                     "cannot stream the rewrite or restore of table \"%s\"", t->desc->name);
-    st = status_detail(st, "The table has no replica identity that finds its old rows, and the "
-                           "publication does not send its TRUNCATE.");
+    st = status_detail(st,
+                       "The table was dropped or has no replica identity that finds its old rows, "
+                       "and the publication does not send its TRUNCATE.");
     return status_hint(st,
                        "Skip this transaction with pg_replication_slot_advance(slot, '" LSN_FMT
                        "'), and make the same change at the subscriber.",
@@ -413,6 +419,9 @@ static status collect_rewrite(struct reorder *r, struct source_table *t, struct 
     status st =
         can_find && !sends_all_rows(t) ? STATUS_OK : compare(r, t, old, reader, COMPARE_DRY);
 
+    /* A restore may bring back rows whose removal was never sent. */
+    if (st_ok(st) && can_find && !publishes_own_truncate(t) && !t->epoch->options->has_old_rows)
+        return compare(r, t, old, reader, COMPARE_REPLACE);
     if (st != STATUS_NO_DATA)
         return st_ok(st) ? compare(r, t, old, reader, COMPARE_SEND) : st;
     /* A USING clause may have given the subscriber the new keys already. */
@@ -463,6 +472,24 @@ status collect_schema_change(struct reorder *r, struct source_table *t, struct t
     return collect_rewrite(r, t, old != NULL ? old : &unpublished, reader);
 }
 
+static bool sends_truncate(const struct source_table *root)
+{
+    return root->published.actions[PUBLISH_TRUNCATE] && was_truncated(root->epoch, root->desc);
+}
+
+status collect_truncated_roots(struct reorder *r, const struct epoch *e)
+{
+    for (size_t i = 0; i < e->root_count; i++) {
+        struct source_table *root = &e->roots[i];
+
+        if (!sends_truncate(root))
+            continue;
+        TRY_RETURN(source_table_prepare(root));
+        TRY_RETURN(reorder_add_truncate(r, e->ts, &root->relation, root->desc->truncate_options));
+    }
+    return STATUS_OK;
+}
+
 /* ---- replaced tables ---- */
 
 /* Whether `t` is new, and a subscriber cannot tell its rows from those of `old`. */
@@ -497,6 +524,10 @@ status collect_removal(struct reorder *r, struct source_table *old, const struct
 {
     struct source_table *t = e->tables, *end = t + e->table_count;
 
+    *versions = NULL;
+    for (size_t i = 0; i < e->root_count; i++)
+        if (e->roots[i].desc->oid == old->published.as->oid && sends_truncate(&e->roots[i]))
+            return STATUS_OK;
     *versions = old;
     while (t < end && !replaces(t, old))
         t++;

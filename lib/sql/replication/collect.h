@@ -19,5 +19,7 @@ status MAY_YIELD collect_schema_change(struct reorder *r, struct source_table *t
 /* The same for a table of the epoch before `e`, which `e` does not publish. */
 status MAY_YIELD collect_removal(struct reorder *r, struct source_table *old, const struct epoch *e,
                                  struct txn *reader, struct source_table **versions) MUST_CHECK;
+/* The TRUNCATEs of that commit for partitioned tables, which may have no partition left. */
+status MAY_YIELD collect_truncated_roots(struct reorder *r, const struct epoch *e) MUST_CHECK;
 
 #endif

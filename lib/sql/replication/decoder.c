@@ -288,7 +288,7 @@ static status collect_commit(struct decoder *d, struct txn *reader, hlc_ts ts)
         if (versions != NULL)
             TRY_RETURN(collect_table(d, versions, reader, ts));
     }
-    return STATUS_OK;
+    return collect_truncated_roots(d->changes, d->epoch);
 }
 
 static status collect_between(struct decoder *d, hlc_ts from, hlc_ts to,

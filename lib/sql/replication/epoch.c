@@ -36,7 +36,7 @@ static status list_tables(struct epoch *e, const uint32_t *oids)
     const struct named_desc **publications =
         ARENA_ARRAY(e->arena, const struct named_desc *, e->options->publication_count);
     const struct table_desc **all;
-    size_t                    count, publication_count = 0, capacity = 0;
+    size_t                    count, publication_count = 0, capacity = 0, root_capacity = 0;
 
     TRY_RETURN(find_publications(e, oids, publications, &publication_count));
     TRY_RETURN(catalog_list_tables(e->c.catalog, e->arena, &all, &count));
@@ -44,16 +44,22 @@ static status list_tables(struct epoch *e, const uint32_t *oids)
         struct published p = {{true, true, true, true}, .as = all[i]};
 
         TRY_RETURN(sql_maybe_yield(&e->c));
-        if (!table_is_publishable(all[i]) || table_is_partitioned(all[i]))
+        if (!table_is_publishable(all[i]) ||
+            (table_is_partitioned(all[i]) && publication_count == 0))
             continue;
         if (e->options->publication_count > 0)
             TRY_RETURN(publications_resolve(e->c.catalog, e->arena, publications, publication_count,
                                             all[i], &p));
         if (memchr(p.actions, 1, sizeof p.actions) == NULL)
             continue;
-        ARENA_GROW(e->arena, e->tables, e->table_count, capacity);
-        e->tables[e->table_count++] =
-            (struct source_table){e, all[i], p, .rows = rows_span(e->arena, all[i])};
+        if (!table_is_partitioned(all[i])) {
+            ARENA_GROW(e->arena, e->tables, e->table_count, capacity);
+            e->tables[e->table_count++] =
+                (struct source_table){e, all[i], p, .rows = rows_span(e->arena, all[i])};
+        } else if (p.as == all[i]) {
+            ARENA_GROW(e->arena, e->roots, e->root_count, root_capacity);
+            e->roots[e->root_count++] = (struct source_table){e, all[i], .published = p};
+        }
     }
     for (size_t i = 0; i < e->table_count; i++)
         umap_put(&e->by_oid, e->tables[i].desc->oid, &e->tables[i]);

@@ -17,7 +17,7 @@ struct unique_key {
     bool                    *hashed; /* ... and conflicting rows have equal hashes in it */
 };
 
-/* A published table that stores rows. */
+/* A published table. */
 struct source_table {
     struct epoch              *epoch;
     const struct table_desc   *desc;
@@ -39,9 +39,11 @@ struct epoch {
     struct arena                 *arena;
     struct sql_context            c; /* reads at `ts` */
     struct eval_context           eval;
-    struct source_table          *tables; /* by OID */
+    struct source_table          *tables; /* those that store rows, by OID */
     size_t                        table_count;
     struct umap                   by_oid;
+    struct source_table          *roots; /* partitioned tables that are published as themselves */
+    size_t                        root_count;
     bool                          lacks_publication;
 };
 

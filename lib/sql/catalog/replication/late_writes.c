@@ -3,12 +3,18 @@
 #include "sql/catalog/internal.h"
 #include "sql/catalog/named/publication.h"
 
+enum write_kind {
+    WRITE_ANY,         /* has no publication */
+    WRITE_ALTERED,     /* to new columns or new storage */
+    WRITE_NEEDS_FINAL, /* the decoder finds it only if the table is published at the commit */
+    WRITE_UNPUBLISHED, /* after the table has left the publication */
+};
+
 struct written_table {
-    struct written_table *next;
-    uint32_t              oid;
-    uint32_t publication; /* that must send a write to new columns or new storage; 0: any write */
-    uint32_t truncate_count;
-    txn_savepoint_id since;
+    struct written_table *next, *same_key;
+    enum write_kind       kind;
+    uint32_t              oid, publication, truncate_count;
+    txn_savepoint_id      since;
 };
 
 static uint64_t key_of(uint32_t oid, uint32_t publication)
@@ -16,51 +22,114 @@ static uint64_t key_of(uint32_t oid, uint32_t publication)
     return (uint64_t)publication << 32 | oid;
 }
 
-static void add(struct catalog_view *v, const struct table_desc *t, uint32_t publication)
+static void add(struct catalog_view *v, const struct table_desc *t, enum write_kind kind,
+                uint32_t publication)
 {
-    struct written_table *w;
+    struct written_table *same_key = umap_get(&v->written_keys, key_of(t->oid, publication)), *w;
 
-    if (umap_has(&v->written_keys, key_of(t->oid, publication)))
-        return;
+    for (w = same_key; w != NULL; w = w->same_key)
+        if (w->kind == kind)
+            return;
     w = ARENA_NEW(v->arena, struct written_table);
-    *w = (struct written_table){v->written, t->oid, publication, t->truncate_count,
+    *w = (struct written_table){v->written,
+                                same_key,
+                                kind,
+                                t->oid,
+                                publication,
+                                t->truncate_count,
                                 txn_innermost_savepoint(v->txn)};
     v->written = w;
     umap_put(&v->written_keys, key_of(t->oid, publication), w);
+}
+
+static bool had_member(const struct catalog_view *v, const struct named_desc *p, uint32_t target)
+{
+    char key[MEMBER_KEY_SIZE];
+
+    publication_member_key(p->oid, target, key);
+    for (const struct mention *m =
+             mentions_open(v, mention_of_name(MENTION_NAME, p->database_oid, key)).committed;
+         m != NULL; m = m->next)
+        if (object_find_name(m->object, p->database_oid, key) != 0)
+            return true;
+    return false;
+}
+
+/* Before this transaction. */
+static bool was_published(const struct catalog_view *v, const struct named_desc *p, uint32_t table)
+{
+    const struct object *o = view_committed(v, OBJECT_TABLE, table);
+
+    return o != NULL && ((p->number & PUBLICATION_ALL_TABLES) != 0 || had_member(v, p, table) ||
+                         had_member(v, p, o->table->schema_oid) ||
+                         (o->table->hierarchy.is_partition &&
+                          was_published(v, p, o->table->hierarchy.parents[0])));
+}
+
+static const struct named_desc *next_publication(struct mention_cursor   *all,
+                                                 const struct table_desc *t)
+{
+    for (const struct object *o; table_is_publishable(t) && (o = mentions_next(all)) != NULL;)
+        if (o->named->database_oid == t->database_oid)
+            return o->named;
+    return NULL;
 }
 
 void late_writes_note(struct catalog_view *v, const struct table_desc *t)
 {
     if (v == NULL || LIKELY(v->change_count == 0) || table_is_partitioned(t))
         return;
-    const struct object  *committed = view_committed(v, OBJECT_TABLE, t->oid), *p;
+    const struct object  *committed = view_committed(v, OBJECT_TABLE, t->oid);
+    struct mention_cursor all = mentions_open(v, mention_term(MENTION_KIND, OBJECT_PUBLICATION));
+    bool has_old_storage = committed != NULL && committed->table->storage_id == t->storage_id;
+
+    if (committed != NULL)
+        add(v, t, WRITE_ANY, 0);
+    for (const struct named_desc *p; (p = next_publication(&all, t)) != NULL;) {
+        bool is = publication_route(v, p, t).as != NULL, was = was_published(v, p, t->oid);
+
+        if (is && committed != NULL &&
+            (!has_old_storage || committed->table->column_count != t->column_count))
+            add(v, t, WRITE_ALTERED, p->oid);
+        else if (is && !was)
+            add(v, t, WRITE_NEEDS_FINAL, p->oid);
+        else if (!is && was && has_old_storage)
+            add(v, t, WRITE_UNPUBLISHED, p->oid);
+    }
+}
+
+void late_writes_note_truncate(struct catalog_view *v, const struct table_desc *t)
+{
     struct mention_cursor all = mentions_open(v, mention_term(MENTION_KIND, OBJECT_PUBLICATION));
 
-    if (committed == NULL)
-        return;
-    add(v, t, 0);
-    if (committed->table->storage_id == t->storage_id &&
-        committed->table->column_count == t->column_count)
-        return;
-    while ((p = mentions_next(&all)) != NULL)
-        if (p->named->database_oid == t->database_oid &&
-            publication_route(v, p->named, t).as != NULL)
-            add(v, t, p->oid);
+    for (const struct named_desc *p; (p = next_publication(&all, t)) != NULL;)
+        if (publication_has(p, PUBLISH_TRUNCATE) && publication_route(v, p, t).as == t)
+            add(v, t, WRITE_NEEDS_FINAL, p->oid);
 }
 
 void late_writes_undo(struct catalog_view *v, txn_savepoint_id savepoint)
 {
-    for (; v->written != NULL && v->written->since >= savepoint; v->written = v->written->next)
-        umap_remove(&v->written_keys, key_of(v->written->oid, v->written->publication));
+    for (struct written_table *w; (w = v->written) != NULL && w->since >= savepoint;
+         v->written = w->next) {
+        if (w->same_key != NULL)
+            umap_put(&v->written_keys, key_of(w->oid, w->publication), w->same_key);
+        else
+            umap_remove(&v->written_keys, key_of(w->oid, w->publication));
+    }
 }
 
-/* The decoder would read the table's old storage with its old columns. */
-static bool is_lost(struct catalog_view *v, const struct written_table *w,
-                    const struct named_desc *p, const struct table_desc *t)
+/* The decoder reads a table that has left the publication, or whose TRUNCATE is not sent, from its
+ * old storage with its old columns. */
+static bool is_decoded_wrongly(struct catalog_view *v, const struct written_table *w,
+                               const struct named_desc *p)
 {
+    const struct table_desc *t = catalog_peek_table(v, w->oid);
+
+    if (t == NULL)
+        return w->kind == WRITE_UNPUBLISHED;
     const struct table_desc *as = publication_route(v, p, t).as;
 
-    if (as == NULL || t->truncate_count == w->truncate_count)
+    if (as == NULL || w->kind != WRITE_ALTERED || t->truncate_count == w->truncate_count)
         return as == NULL;
     const struct object *root = view_committed(v, OBJECT_TABLE, as->oid);
 
@@ -75,9 +144,9 @@ static status refuse(const struct table_desc *t, const struct named_desc *p)
                    "publication \"%s\" cannot send this transaction's writes to table \"%s\"",
                    p->name, t->name);
 
-    st = status_detail(st, "The transaction altered or truncated the table, wrote to it, and then "
-                           "truncated it or removed it from the publication.");
-    return status_hint(st, "Commit the writes before the last step.");
+    st = status_detail(st, "The transaction also truncated the table or removed it from the "
+                           "publication, and the order of its statements is not recorded.");
+    return status_hint(st, "Use separate transactions.");
 }
 
 status late_writes_finish(struct catalog_view *v)
@@ -87,12 +156,12 @@ status late_writes_finish(struct catalog_view *v)
         const struct named_desc *p =
             w->publication != 0 ? catalog_peek_named(v, w->publication) : NULL;
 
-        if (c == NULL || c->object == NULL)
+        if (p != NULL && is_decoded_wrongly(v, w, p))
+            return refuse(view_last_version(v, OBJECT_TABLE, w->oid)->table, p);
+        if (w->kind != WRITE_ANY || c == NULL || c->object == NULL)
             continue;
         struct table_desc t = *c->object->table;
 
-        if (p != NULL && is_lost(v, w, p, &t))
-            return refuse(&t, p);
         if (t.converted_from == 0)
             continue;
         t.converted_from = 0;

@@ -5,6 +5,7 @@
 #include "retention/erasure.h"
 #include "sql/access/historical_access.h"
 #include "sql/catalog/history/historical_view.h"
+#include "sql/catalog/named/publication.h"
 #include "sql/catalog/statistics.h"
 #include "sql/ddl/alter/alter.h"
 #include "sql/ddl/drop_readers.h"
@@ -83,8 +84,10 @@ static struct table_desc *draft_table(const struct table_restore *r, const struc
     t->index_count = old->index_count;
     t->constraints = old->constraints;
     t->constraint_count = old->constraint_count;
-    t->replica_identity = old->replica_identity;
-    t->replica_index_oid = old->replica_index_oid;
+    if (t->replica_identity != 'f' && table_identity_index(t) == NULL) {
+        t->replica_identity = old->replica_identity;
+        t->replica_index_oid = old->replica_index_oid;
+    }
     t->cluster_index_oid = old->cluster_index_oid;
     for (size_t i = t->constraint_count; i-- > 0;)
         if (t->constraints[i].kind == CONSTRAINT_FOREIGN)
