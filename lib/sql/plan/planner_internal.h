@@ -192,6 +192,8 @@ bool         expr_is_stable(struct expr *e); /* nothing volatile in it */
 bool         expr_is_fixed(const struct level *lv, struct expr *e);
 /* Strip relabelling. */
 struct expr *expr_strip(struct expr *e);
+/* False if the relabelling changes which values are equal, as from text to citext or character. */
+bool         strip_keeps_equality(struct expr *e);
 
 /* Yield if planning has run for some milliseconds, and check for cancellation. Call it in every
  * loop whose length depends on the query. MAY_YIELD. */

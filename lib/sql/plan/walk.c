@@ -96,6 +96,11 @@ struct expr *expr_strip(struct expr *e)
     return e;
 }
 
+bool strip_keeps_equality(struct expr *e)
+{
+    return type_by_oid(expr_strip(e)->type)->compare == type_by_oid(e->type)->compare;
+}
+
 /* ---- walks ---- */
 
 bool from_has_table(const struct from_node *f, int table)

@@ -624,7 +624,7 @@ status add_unique_semi(struct level *lv, const struct join_args *j, struct path_
     for (size_t i = 0; i < j->clauses.count; i++) {
         struct expr *x, *y;
 
-        if (!hash_clause(lv, j, j->clauses.items[i], &x, &y) ||
+        if (!hash_clause(lv, j, j->clauses.items[i], &x, &y) || !strip_keeps_equality(y) ||
             (x->type != y->type && integer_equality(x->type, y->type) == NULL))
             return STATUS_OK;
         y = expr_strip(y);

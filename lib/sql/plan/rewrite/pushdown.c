@@ -166,10 +166,56 @@ static bool passes_barrier(const struct table_ref *ref, const struct query *q, s
     return !ref->is_barrier || (expr_is_leakproof(e) && reads_leakproof_columns(&e, &q));
 }
 
-bool subquery_takes(struct level *lv, const struct rel *r, const struct query *q, struct expr *e)
+static bool takes_written(struct level *lv, const struct rel *r, const struct query *q,
+                          struct expr *e)
 {
     return expr_is_stable(e) && query_takes(q, e) && passes_barrier(r->ref, q, e) &&
            afford_copies(lv, r->table, e);
+}
+
+/* Unlike 1.0 and 1.00. */
+static bool equal_values_are_identical(uint32_t type)
+{
+    switch (type = type_base_oid(type)) {
+    case OID_BOOL:
+    case OID_BYTEA:
+    case OID_CHAR:
+    case OID_DATE:
+    case OID_NAME:
+    case OID_OID:
+    case OID_TEXT:
+    case OID_TIMESTAMP:
+    case OID_TIMESTAMPTZ:
+    case OID_UUID:
+    case OID_VARCHAR:
+        return true;
+    default:
+        return is_integer_type(type) || type_by_oid(type)->kind == TYPE_ENUM;
+    }
+}
+
+/* Whether the expression has one result for all members of a group. A user's collation may be
+ * nondeterministic. */
+static bool treats_equal_values_alike(struct expr **place, void *is_compared)
+{
+    struct expr               *e = expr_strip(*place);
+    const struct operator_def *op = e->kind == EXPR_CALL       ? e->call.op
+                                    : e->kind == EXPR_ARRAY_OP ? e->binary.op
+                                                               : NULL;
+    bool compares = e->kind == EXPR_NULL_TEST || (op != NULL && op->user == NULL && op->order != 0);
+
+    if (e->kind != EXPR_COLUMN)
+        return expr_walk_children(e, treats_equal_values_alike, &compares);
+    return e->collation < OID_FIRST_USER &&
+           (equal_values_are_identical(e->type) ||
+            (*(const bool *)is_compared && strip_keeps_equality(*place)));
+}
+
+/* PostgreSQL lets a WHERE clause split a group. The conditions that only this planner moves must
+ * not. */
+bool subquery_takes(struct level *lv, const struct rel *r, const struct query *q, struct expr *e)
+{
+    return treats_equal_values_alike(&e, &(bool){false}) && takes_written(lv, r, q, e);
 }
 
 void push_into_subquery(struct level *lv, struct rel *r)
@@ -179,7 +225,7 @@ void push_into_subquery(struct level *lv, struct rel *r)
     for (size_t i = 0; i < r->quals.count; i++) {
         struct expr *e = r->quals.items[i];
 
-        if (subquery_takes(lv, r, r->ref->query, e))
+        if (takes_written(lv, r, r->ref->query, e))
             exprs_add(lv->p->a, &given, e);
         else
             exprs_add(lv->p->a, &kept, e);

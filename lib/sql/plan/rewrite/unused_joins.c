@@ -20,8 +20,7 @@ static bool fixes(struct expr *operand, struct expr *value, struct from_node *si
     const struct type *own = type_by_oid(column->type);
 
     return column->kind == EXPR_COLUMN && column->column.levels_up == 0 &&
-           column->column.column > 0 && own->compare != NULL &&
-           own->compare == type_by_oid(operand->type)->compare &&
+           column->column.column > 0 && own->compare != NULL && strip_keeps_equality(operand) &&
            own->compare == type_by_oid(value->type)->compare && !expr_calls_volatile(value) &&
            expr_walk_columns(&value, is_outside, side);
 }
