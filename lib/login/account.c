@@ -8,6 +8,8 @@
 #include "sql/access/role_set.h"
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/change.h"
+#include "sql/catalog/tenant.h"
+#include "sql/session/monitor/cluster_activity.h"
 #include "sql/types/type.h"
 
 /* A time that cannot be parsed counts as passed: older versions stored any text. */
@@ -64,6 +66,8 @@ status account_read(struct sql_context *c, struct login_attempt *t, struct rule_
         .has_expired = role->valid_until != NULL && has_passed(c, t->arena, role->valid_until),
         .password = arena_strdup(t->arena, role->verifier),
     };
+    t->account.is_suspended = !t->account.is_superuser &&
+                              group_is_suspended(catalog_group_of_role(c->catalog, role->oid));
     read_groups(c->catalog, t, q);
     read_audit_classes(role, t);
     return STATUS_OK;

@@ -259,6 +259,9 @@ static status as_role(struct identification *v)
     if (!t->account.can_login)
         return status_new(ST_INVALID_AUTHORIZATION,
                           "role \"%s\" does not exist or is not permitted to log in", t->user);
+    if (t->account.is_suspended)
+        return status_new(ST_INVALID_AUTHORIZATION, "the tenant of role \"%s\" is suspended",
+                          t->user);
     return STATUS_OK;
 }
 

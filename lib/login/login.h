@@ -55,7 +55,7 @@ struct login_client login_client_of(const char *peer, const struct tls_info *tls
 /* A role as a login sees it. A nonexistent role gets a mock account, which no password matches. */
 struct login_account {
     uint32_t        oid; /* 0: there is no such role */
-    bool            can_login, is_superuser, is_monitor, has_expired;
+    bool            can_login, is_superuser, is_monitor, has_expired, is_suspended;
     const char     *password; /* as it is stored; NULL: none */
     struct verifier verifier; /* the role's or a mock one, if a password is required */
 };

@@ -31,6 +31,7 @@ two_tenants() {
     refuses 'does not exist' as acme 'select' postgres
     refuses 'permission denied' as outsider 'select' acme
     for sql in 'set linera.cpu_weight = 9' 'alter role acme reset linera.tenant' "alter database acme set linera.max_disk = '1TB'" \
+        'alter database acme owner to pg_database_owner' 'create database d owner pg_database_owner' \
         'grant pg_monitor to acme' 'grant outsider to acme' "alter role outsider password 'x'" 'drop role outsider'; do
         refuses 'permission denied' as acme "$sql"
     done
@@ -68,6 +69,28 @@ two_tenants() {
     as other 'select'
     tenant resume acme
     until_true 30 as app 'select' acme
+}
+
+@test "suspension also stops a dropped member and the control plane" {
+    two_tenants
+    q "alter role acme createrole; create user app in role acme; alter role app set linera.tenant = 'acme'"
+    token=$(admin token create acme | grep -o 'linera_[[:alnum:]_]*')
+    as app 'select pg_sleep(600)' acme 3>&- &
+    await_answer "select count(*) from pg_stat_activity where usename = 'app' and state = 'active'" 1
+    q 'drop role app'
+    tenant suspend acme
+    refute wait $!
+    curl -s -H "Authorization: Bearer $token" --json '{"name": "app"}' "http://127.0.0.1:$HTTP_PORT/api/v1/users" | grep 'is suspended'
+}
+
+@test "pg_database_owner does not own the tables of another database" {
+    two_tenants
+    as acme 'alter table t owner to pg_database_owner; insert into t values (1), (1)'
+    refuses 'duplicated' as acme 'create unique index concurrently on t (k)'
+    q 'create user outsider'
+    q 'create database outsider owner outsider'
+    [ "$(as acme 'select count(*) from linera_catalog.jobs')" = 1 ]
+    [ "$(as outsider 'select count(*) from linera_catalog.jobs')" = 0 ]
 }
 
 @test "a full tenant can read, delete, truncate and drop, and then write again" {
@@ -139,6 +162,9 @@ two_tenants() {
     done
     for n in "${writers[@]}"; do wait "$n"; done
     is_below a disk_bytes $((10 * MIB))
+    for sql in "create table a.u as $(rows 5000)" "set search_path = a; select * into u from ($(rows 5000)) r"; do
+        client_of 1 refuses 'disk quota of "a"' as app "$sql" defaultdb
+    done
     client_of 2 as app "insert into b.t $(rows 500)" defaultdb
     client_of 2 as app 'delete from a.t' defaultdb
     client_of 3 as app "insert into a.t $(rows 500)" defaultdb

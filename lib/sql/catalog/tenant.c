@@ -178,10 +178,10 @@ const char *catalog_view_tenant(const struct catalog_view *v)
         return role_tenant(owner_of_database(v, v->database_oid));
     const struct role_desc *r = catalog_peek_role(v, *v->role);
 
-    /* A session whose role was dropped stays in its database. */
-    return r == NULL              ? role_tenant(owner_of_database(v, v->database_oid))
-           : role_is_superuser(r) ? NULL
-                                  : role_tenant(r);
+    if (r != NULL && role_is_superuser(r))
+        return NULL;
+    /* A tenant's session may have a shared role such as pg_database_owner, or a dropped one. */
+    return role_tenant(role_tenant(r) != NULL ? r : owner_of_database(v, v->database_oid));
 }
 
 void catalog_view_see_all(struct catalog_view *v, bool sees_all)

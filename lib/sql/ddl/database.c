@@ -588,6 +588,7 @@ status ddl_create_database(const struct ddl *d, const PgQuery__Node *n)
             TRY_RETURN(apply_option(d, s->options[i]->def_elem, &database));
     TRY_RETURN(database_need_create(d, "create"));
     TRY_RETURN(role_check_member(d, database.owner_oid));
+    TRY_RETURN(role_check_tenant(d, database.owner_oid));
     TRY_RETURN(regions_of_new_database(d, own_placement_of(n), &database));
     TRY_RETURN(find_template(d, s, time != NULL, &template));
     TRY_RETURN(database_choose_locale(d, s, template, &database));

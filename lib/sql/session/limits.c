@@ -8,6 +8,7 @@
 #include "env/groups.h"
 #include "env/store_thread.h"
 #include "sql/access/access.h"
+#include "sql/session/monitor/cluster_activity.h"
 #include "sql/session/server/workers_internal.h"
 #include "sql/session/tenants/tenants.h"
 
@@ -210,6 +211,8 @@ void limits_follow(struct sql_session *s)
     bool                    has_limits = catalog_has_limits(s->view);
     uint64_t                digest;
 
+    if (UNLIKELY(group == NULL) && (role = catalog_peek_role(s->view, s->group)) != NULL)
+        s->is_suspended = group_is_suspended(role);
     if (group == NULL || s->usage == &s->server->no_usage) /* a dropped role keeps its limits */
         return;
     if (UNLIKELY(group->oid != s->identity.login_oid))

@@ -53,6 +53,15 @@ bool rows_user_owns(const struct rows *r, uint32_t owner)
     return access_has_role(r->v, r->c->user_oid, owner);
 }
 
+bool rows_user_owns_in(const struct rows *r, uint32_t database, uint32_t owner)
+{
+    if (owner != OID_ROLE_DATABASE_OWNER || database == catalog_view_database(r->v))
+        return rows_user_owns(r, owner);
+    const struct database_desc *d = catalog_peek_database(r->v, database);
+
+    return rows_user_owns(r, d != NULL ? d->owner_oid : OID_ROLE_BOOTSTRAP);
+}
+
 bool rows_user_monitors(const struct rows *r)
 {
     return access_has_role(r->v, r->c->user_oid, OID_ROLE_READ_ALL_STATS);

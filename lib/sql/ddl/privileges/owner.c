@@ -86,6 +86,7 @@ static status database_set_owner(const struct ddl *d, const char *name, uint32_t
     if (database.owner_oid == owner)
         return STATUS_OK;
     TRY_RETURN(role_check_member(d, owner));
+    TRY_RETURN(role_check_tenant(d, owner));
     TRY_RETURN(database_need_create(d, "change owner of"));
     TRY_RETURN(role_lock(d, owner));
     database.acl = handed_over(d, database.acl, database.owner_oid, owner);

@@ -41,4 +41,7 @@ status MAY_YIELD sql_server_tenants(struct sql_server *server, struct sql_contex
 status MAY_YIELD sql_server_node_tenants(struct sql_server *root, struct arena *a,
                                          struct tenant_info **out, size_t *count) MUST_CHECK;
 
+struct role_desc;
+bool group_is_suspended(const struct role_desc *group);
+
 #endif

@@ -217,6 +217,7 @@ static bool may_grow(const PgQuery__Node *node, slice text)
     const struct statement_kind *k = statement_kind(node);
 
     switch (k->id) {
+    case STATEMENT_SELECT_INTO:
     case STATEMENT_UNDROP:
     case STATEMENT_RESTORE:
     case STATEMENT_ALTER_ENUM:
@@ -238,6 +239,48 @@ static bool may_grow(const PgQuery__Node *node, slice text)
     }
 }
 
+/* NULL if the statement stores no rows. */
+static const PgQuery__RangeVar *target_of(const PgQuery__Node *node)
+{
+    switch (node->node_case) {
+    case PG_QUERY__NODE__NODE_CREATE_TABLE_AS_STMT:
+        return node->create_table_as_stmt->into->rel;
+    case PG_QUERY__NODE__NODE_SELECT_STMT:
+        for (const PgQuery__SelectStmt *s = node->select_stmt; s != NULL; s = s->larg)
+            if (s->into_clause != NULL)
+                return s->into_clause->rel;
+        return NULL;
+    case PG_QUERY__NODE__NODE_INDEX_STMT:
+        return node->index_stmt->relation;
+    case PG_QUERY__NODE__NODE_ALTER_TABLE_STMT:
+        return node->alter_table_stmt->relation;
+    case PG_QUERY__NODE__NODE_REFRESH_MAT_VIEW_STMT:
+        return node->refresh_mat_view_stmt->relation;
+    default:
+        return NULL;
+    }
+}
+
+/* The owner of the target's schema, or else the current role. Errors are left to the statement. */
+static uint32_t find_owner(struct sql_session *s, const PgQuery__Node *node)
+{
+    const PgQuery__RangeVar  *name = target_of(node);
+    const struct schema_desc *schema = NULL;
+    const struct table_desc  *t;
+
+    if (name == NULL || name->relpersistence[0] == 't')
+        return s->context.user_oid;
+    if (name->schemaname[0] != '\0')
+        st_clear(catalog_schema_by_name(s->view, name->schemaname, &schema));
+    else if (node->node_case == PG_QUERY__NODE__NODE_CREATE_TABLE_AS_STMT ||
+             node->node_case == PG_QUERY__NODE__NODE_SELECT_STMT)
+        st_clear(catalog_creation_schema(s->view, &schema));
+    else if ((t = catalog_peek_table(s->view,
+                                     catalog_relation_oid(s->view, NULL, name->relname))) != NULL)
+        schema = catalog_peek_schema(s->view, t->schema_oid);
+    return schema != NULL && !schema->is_temporary ? schema->owner_oid : s->context.user_oid;
+}
+
 /* An earlier schema change may have added data without writing it here, as a job. */
 status quota_begin_schema_change(struct sql_session *s, const PgQuery__Node *node, slice text)
 {
@@ -246,7 +289,7 @@ status quota_begin_schema_change(struct sql_session *s, const PgQuery__Node *nod
             quota_end_statement(s);
         return STATUS_OK;
     }
-    if (!begin_charging(s, catalog_payer(s->view, s->context.database_oid, s->context.user_oid)))
+    if (!begin_charging(s, catalog_payer(s->view, s->context.database_oid, find_owner(s, node))))
         return STATUS_OK;
     const struct disk_usage *u = s->quota->usage;
 

@@ -10,7 +10,6 @@
 
 /* A setting of the role that identifies a group. Sizes are in bytes; 0: no limit. */
 uint64_t           group_limit(const struct role_desc *group, enum setting_id id);
-bool               group_is_suspended(const struct role_desc *group);
 /* The group's state on this server. It stays valid until the same number of releases. */
 struct role_usage *usage_acquire(struct sql_server *server, uint32_t oid);
 void               usage_release(struct sql_server *server, uint32_t oid);

@@ -142,7 +142,7 @@ static const char *bound_text(const struct rows *r, const struct table_spans *p,
     if (!key_take_index(&rest, &storage_id, &key_id) || rest.size == 0 ||
         access_is_superuser(r->v, r->c->user_oid) ||
         (in->table != NULL && in->table->storage_id == storage_id &&
-         rows_user_owns(r, in->table->owner_oid) &&
+         rows_user_owns_in(r, in->table->database_oid, in->table->owner_oid) &&
          !policies_apply(r->v, r->c->user_oid, in->table)))
         return key_print(r->a, key);
     return arena_printf(r->a, "%s...", key_print(r->a, slice_make(key.data, key.size - rest.size)));
@@ -172,7 +172,8 @@ static status range_row(struct rows *r, const struct table_spans *p, const struc
 {
     int64_t nodes[REPLICAS_MAX];
 
-    if (!rows_user_monitors(r) && (t == NULL || !rows_user_owns(r, t->owner_oid)))
+    if (!rows_user_monitors(r) &&
+        (t == NULL || !rows_user_owns_in(r, t->database_oid, t->owner_oid)))
         return STATUS_OK;
     row_begin(r);
     row_int(r, RANGE(id), (int64_t)s->desc.id);

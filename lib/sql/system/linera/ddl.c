@@ -50,7 +50,7 @@ static status ddl_row(void *arg, struct journal_entry e)
     struct rows          *r = arg;
     const journal_record *record = e.record;
 
-    if (!rows_user_owns(r, record->role_oid) && !rows_user_monitors(r))
+    if (!rows_user_owns_in(r, record->database_oid, record->role_oid) && !rows_user_monitors(r))
         return STATUS_OK;
     row_begin(r);
     row_int(r, AT(position), (int64_t)e.position);

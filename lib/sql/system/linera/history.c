@@ -57,7 +57,8 @@ status scan_gc_windows(struct rows *r)
     TRY_RETURN(catalog_list_all_tables(r->v, r->a, &tables, &count));
     for (size_t i = 0; i < count; i++)
         if (relation_keeps_history(tables[i]) &&
-            (rows_user_monitors(r) || rows_user_owns(r, tables[i]->owner_oid)))
+            (rows_user_monitors(r) ||
+             rows_user_owns_in(r, tables[i]->database_oid, tables[i]->owner_oid)))
             TRY_RETURN(window_row(r, tables[i]));
     return STATUS_OK;
 }
@@ -139,7 +140,8 @@ static status pin_rows(struct rows *r, struct holds *h)
     TRY_RETURN(catalog_list_all_tables(r->v, r->a, &tables, &count));
     umap_init(&owned, arena_heap(r->a));
     for (size_t i = 0; i < count; i++)
-        if (relation_keeps_history(tables[i]) && rows_user_owns(r, tables[i]->owner_oid))
+        if (relation_keeps_history(tables[i]) &&
+            rows_user_owns_in(r, tables[i]->database_oid, tables[i]->owner_oid))
             umap_put(&owned, tables[i]->storage_id, r);
     h->pins = history_list_pins(r->v->catalog->txns, r->a, &h->pin_count);
     for (size_t i = 0; i < h->pin_count && st_ok(st); i++)

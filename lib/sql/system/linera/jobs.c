@@ -44,7 +44,8 @@ static status job_row(struct rows *r, const job_record *j)
 {
     const struct table_desc *t = catalog_peek_table(r->v, j->table_oid);
     uint32_t                 user = r->c->user_oid;
-    bool owns = t != NULL ? rows_user_owns(r, t->owner_oid) : access_is_superuser(r->v, user);
+    bool                     owns = t != NULL ? rows_user_owns_in(r, t->database_oid, t->owner_oid)
+                                              : access_is_superuser(r->v, user);
 
     if (!owns && !rows_user_monitors(r))
         return STATUS_OK;
