@@ -1,5 +1,6 @@
 #include "cluster.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <signal.h>
 #include <stdio.h>
@@ -297,9 +298,31 @@ static status ask_health(const struct node *n)
     return st;
 }
 
+/* Of the stores on this machine. */
+static uint64_t size_of_tables(const struct cluster *c)
+{
+    uint64_t size = 0;
+
+    for (int i = 0; i < c->count; i++) {
+        DIR        *d = c->nodes[i].dir != NULL ? opendir(c->nodes[i].dir) : NULL;
+        struct stat s;
+
+        for (const struct dirent *e; d != NULL && (e = readdir(d)) != NULL;)
+            if (strstr(e->d_name, ".sst") != NULL && fstatat(dirfd(d), e->d_name, &s, 0) == 0)
+                size += (uint64_t)s.st_size;
+        if (d != NULL)
+            closedir(d);
+    }
+    return size;
+}
+
 status cluster_await_health(const struct cluster *c, uint64_t timeout_us)
 {
-    return await_all(c, timeout_us, ask_health, "the cluster did not recover");
+    enum { COPY_BYTES_PER_US = 16 }; /* the default of snapshot.rate_mib */
+    uint64_t store_size = size_of_tables(c) / (uint64_t)MAX(c->count - 1, 1);
+
+    return await_all(c, timeout_us + store_size / COPY_BYTES_PER_US, ask_health,
+                     "the cluster did not recover");
 }
 
 static int count_leases(const struct cluster *c, const cJSON *document)
