@@ -20,6 +20,7 @@ struct rules {
     uint64_t            version;
     struct eval_context context;
     bool                not_null;
+    bool                has_user_cast; /* it may run the checks of another domain */
     size_t              count, capacity;
     struct rule        *items;
     /* A check may call a function that checks the same domain, but a compiled expression is not
@@ -35,6 +36,12 @@ static bool value_to_slot(struct expr **e, void *ctx)
     (*e)->kind = EXPR_SLOT;
     (*e)->slot.position = (*e)->slot.side = 0;
     return true;
+}
+
+static bool has_no_user_cast(struct expr **e, void *ctx)
+{
+    return !((*e)->kind == EXPR_CAST && type_oid_is_user((*e)->type)) &&
+           expr_walk_children(*e, has_no_user_cast, ctx);
 }
 
 static status add_rules(struct rules *r, uint32_t type)
@@ -57,6 +64,7 @@ static status add_rules(struct rules *r, uint32_t type)
                                         domain_as_table(a, domain), OID_BOOL, -1, &e));
         TRY_RETURN(collate_expression(c, a, e));
         (void)value_to_slot(&e, NULL);
+        r->has_user_cast |= !has_no_user_cast(&e, NULL);
         TRY_RETURN(eval_compile(&r->context, e, &rule.condition));
         ARENA_GROW(a, r->items, r->count, r->capacity);
         r->items[r->count++] = rule;
@@ -148,7 +156,7 @@ status domain_checks_have_effects(struct sql_context *c, uint32_t type, bool *ou
         return domain_checks_have_effects(c, t->element_oid != 0 ? t->element_oid : t->subtype_oid,
                                           out);
     TRY_RETURN(find_rules(c, type, &r));
-    *out = r->context.effects > 0;
+    *out = r->context.effects > 0 || r->has_user_cast;
     return *out ? STATUS_OK : domain_checks_have_effects(c, t->base_oid, out);
 }
 

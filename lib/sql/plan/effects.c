@@ -36,6 +36,32 @@ static status find_hidden_effects(const struct survey *s, const struct expr *e, 
     return STATUS_OK;
 }
 
+static void mark_hidden_effects(struct survey *s, struct expr *e)
+{
+    e->hides_effects = true;
+    s->plan->may_have_effects = s->plan->effects.calls_volatile_routine = true;
+    s->timed_calls++;
+}
+
+/* json_to_record() checks the domains of its column definition list. */
+static enum walk_step survey_column_lists(struct query *q, UNUSED int depth, void *ctx)
+{
+    struct survey *s = ctx;
+
+    for (size_t i = 0; i < q->table_count; i++) {
+        const struct table_ref *ref = q->tables[i];
+        bool                    found = false;
+
+        if (ref->kind != TABLE_REF_FUNCTION || ref->function->type != OID_RECORD)
+            continue;
+        for (size_t k = 0; k < ref->column_count && !found && st_ok(s->st); k++)
+            s->st = domain_checks_have_effects(s->c, ref->column_types[k], &found);
+        if (found)
+            mark_hidden_effects(s, ref->function);
+    }
+    return st_ok(s->st) ? WALK_INTO : WALK_STOP;
+}
+
 static enum walk_step survey_call(struct expr **e, UNUSED int depth, void *ctx)
 {
     struct survey         *s = ctx;
@@ -45,11 +71,8 @@ static enum walk_step survey_call(struct expr **e, UNUSED int depth, void *ctx)
     s->st = find_hidden_effects(s, *e, &hides_effects);
     if (!st_ok(s->st))
         return WALK_STOP;
-    if (hides_effects) {
-        (*e)->hides_effects = true;
-        s->plan->may_have_effects = s->plan->effects.calls_volatile_routine = true;
-        s->timed_calls++;
-    }
+    if (hides_effects)
+        mark_hidden_effects(s, *e);
     if (fn == NULL || !function_has_effects(fn, (struct statement_effects){.orders_clock = true}))
         return WALK_INTO;
     s->plan->may_have_effects = true;
@@ -74,7 +97,7 @@ status plan_survey_effects(struct sql_context *c, struct plan *p)
 {
     struct survey s = {.c = c, .plan = p, .timed_calls = fires_before_rows(p->query)};
 
-    (void)walk_query(p->query, 0, &(struct walker){.expr = survey_call, .ctx = &s});
+    (void)walk_query(p->query, 0, &(struct walker){survey_call, survey_column_lists, &s});
     p->effects.orders_clock = s.timed_calls > 1;
     return s.st;
 }
