@@ -251,6 +251,9 @@ class Maker:
             return Part("bool", "(", a(), " between ", a(), " and ", a(), ")")
         if choice < 0.06:
             return Part("bool", "((", a(), ", ", b(), r.choice([") < (", ") = (", ") >= ("]), a(), ", ", b(), "))")
+        if choice < 0.1:
+            return Part("bool", r.choice(["(", "(not "]), self.value("int", scope, depth), r.choice([" = any", " <> all"]),
+                        r.choice(["('{}'))", "('{1,null}'))", "('{0,2}'))"]))
         if choice < 0.3:
             return Part("bool", "(", a(), r.choice([" = ", " <> ", " < ", " >= ", " is distinct from "]), a(), ")")
         if choice < 0.5:

@@ -209,12 +209,25 @@ static status simplifying_merges_keys(struct level *lv, bool *out)
     return STATUS_OK;
 }
 
+/* A NOT, AND or OR above such a key would absorb it. */
+static bool has_condition_as_key(const struct query *q)
+{
+    for (size_t i = 0; i < q->group_count; i++) {
+        const struct expr *key = q->targets[q->group[i]].expr;
+
+        if (key->type == OID_BOOL && key->kind != EXPR_COLUMN)
+            return true;
+    }
+    return false;
+}
+
 static status prepare_targets(struct level *lv)
 {
     struct query *q = lv->q;
 
     if (q->grouping_set_count > 0)
         TRY_RETURN(simplifying_merges_keys(lv, &lv->keeps_expressions));
+    lv->keeps_expressions |= has_condition_as_key(q);
     if (q->group_count > 0)
         share_subqueries(lv);
     for (size_t i = 0; i < q->target_count; i++)

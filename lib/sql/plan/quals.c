@@ -63,8 +63,6 @@ static bool strict_visit(struct expr **place, void *ctx)
     }
     if ((e->kind == EXPR_CALL && e->call.fn->strict) || e->kind == EXPR_CAST)
         return expr_walk_children(e, strict_visit, ctx);
-    if (e->kind == EXPR_ARRAY_OP && e->binary.op->fn->strict && !e->binary.all)
-        return strict_visit(&e->binary.left, ctx);
     return true;
 }
 
@@ -90,6 +88,10 @@ static uint64_t nonnullable(const struct level *lv, struct expr *e)
     case EXPR_BOOL_TEST:
         if (e->unary.test == TEST_TRUE || e->unary.test == TEST_FALSE)
             strict_visit(&e->unary.arg, &w);
+        return w.rels;
+    case EXPR_ARRAY_OP: /* not in strict_visit(): NULL = ANY ('{}') is false, not null */
+        if (e->binary.op->fn->strict && !e->binary.all)
+            strict_visit(&e->binary.left, &w);
         return w.rels;
     case EXPR_NOT:
         strict_visit(&e->unary.arg, &w);

@@ -29,3 +29,11 @@ select * from answers('select sum(k) from few f join (select %3$s, count(*) over
 select * from answers('with w as (select *, count(*) over (partition by %3$s) k from few)
                        select sum(m.k + f.k) from w m, w f where m.%1$s = ''k1'' and f.%2$s = ''k1''');
 select * from answers('select count(*) from (select from many group by %s, %s) g');
+
+-- A parameter matches the constant of an index only if it is spelled the same.
+create index on many ((date '2021-01-01' + id + interval '1 month')); create index on many (((id * 1.0)::text));
+prepare due (interval) as select id from many where date '2021-01-01' + id + $1 = '2021-03-01';
+execute due ('1 month');
+execute due ('30 days');
+select id from many where (id * 1.0)::text = '1.0';
+select id from many where (id * 1.00)::text = '1.00';

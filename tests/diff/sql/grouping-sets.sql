@@ -49,3 +49,7 @@ select rank(1) within group (order by a) over () from s;
 select (select rank(o.a) within group (order by i.c) from s i) from s o where id < 4;
 select (select rank(i.a) within group (order by o.c) from s i group by a) from s o;
 select (with c as (select 1) select count((select o.a from c))) from s o;
+
+-- A key that is a condition, inside another condition.
+select not (x = 1), count(*) from generate_series(1, 5) x group by x = 1;
+select f from (select x > 3 or x < 0 as f from generate_series(1, 5) x) s group by f having f or count(*) > 4;

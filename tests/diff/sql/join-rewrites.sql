@@ -217,3 +217,7 @@ select count(*) from pairs a, pairs b, pairs c, pairs e where a.id = b.id and c.
 -- NOT IN on several columns, with nulls on either side.
 select x, y, (x, y) not in (values (1, 1), (null, 2), (3, 3), (4, null), (5, 5))
   from (values (1), (3), (4), (9), (null)) a (x), (values (1), (2), (9), (null::int)) b (y);
+
+-- ANY of an empty array is false for a null too.
+select count(*) from (values (1), (2)) l (id) left join pairs r using (id) where not (r.d = any ('{}'));
+select count(*) from (values (1), (2)) l (id) full join pairs r using (id) where (r.d = any (array(select 1 where false))) = false;

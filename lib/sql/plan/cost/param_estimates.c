@@ -172,6 +172,7 @@ static bool leaves_visit(struct expr **place, void *ctx)
     return true;
 }
 
+/* Equality is not enough: '30 days' equals '1 month'. */
 static bool has_value(const struct level *lv, const struct expr *param, const struct expr *constant)
 {
     const struct plan_values *v = lv->p->values;
@@ -180,8 +181,7 @@ static bool has_value(const struct level *lv, const struct expr *param, const st
 
     if (v == NULL || at >= v->count || v->nulls[at] || constant->constant.is_null)
         return false;
-    return t != NULL && t->compare != NULL &&
-           t->compare(v->values[at], constant->constant.value) == 0;
+    return t != NULL && table_same_image(t, v->values[at], constant->constant.value);
 }
 
 /* If `e` and `pattern` differ only in that some constants are parameters, put the constants into
@@ -246,7 +246,7 @@ void note_param_estimate(struct level *lv, const struct param_estimate *g)
         if (x->table_oid == g->table_oid && x->column == g->column && x->order == g->order &&
             x->index == g->index && x->operator_name == g->operator_name &&
             expr_equal(x->value, g->value) &&
-            (g->order != '!' || type_by_oid(g->type)->compare(x->exact, g->exact) == 0))
+            (g->order != '!' || table_same_image(type_by_oid(g->type), x->exact, g->exact)))
             return;
     }
     /* Only the first estimates are kept. The use of a partial index is not an estimate, and is
@@ -287,7 +287,7 @@ bool plan_suits(struct sql_context *c, const struct plan *p, const struct plan_v
         if (!compute(c, a, v, g->value, &value, &null))
             continue;
         if (g->order == '!') {
-            bool same = !null && type_by_oid(g->type)->compare(value, g->exact) == 0;
+            bool same = !null && table_same_image(type_by_oid(g->type), value, g->exact);
 
             if (same != g->is_exact)
                 return false;
