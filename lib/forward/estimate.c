@@ -353,7 +353,7 @@ status forward_estimate(struct sql_session *s, const struct first_message *m, ui
         statement_log_refusal(s, NULL, m->text, st);
         return st;
     }
-    if (e.node_id == 0)
+    if (e.node_id == 0 || peers_facts(s->forward->peers, e.node_id).may_be_older)
         return STATUS_OK;
     timing_leave(s); /* the remote session traces the statement */
     if (forward_start_over(s)) {

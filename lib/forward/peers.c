@@ -3,13 +3,15 @@
 #include "env/store_thread.h"
 #include "kv/forwarding.h"
 #include "rpc/distance.h"
+#include "rpc/version.h"
 
 enum { KEPT_US = 20 * 1000 };
 
 static struct peer_facts look_up(const struct kv *kv, uint64_t node_id)
 {
     return (struct peer_facts){node_id, rpc_distance_us(kv_rpc(kv), node_id),
-                               kv_health(kv, node_id) == PEER_SILENT};
+                               kv_health(kv, node_id) == PEER_SILENT,
+                               rpc_may_be_older(kv_rpc(kv), node_id)};
 }
 
 STORE_THREAD_CALL_SYNC(struct peer_facts, look_up, (const struct kv *, kv), (uint64_t, node_id));

@@ -13,6 +13,7 @@ struct kv;
 struct peer_facts {
     uint64_t node_id, distance_us; /* as rpc_distance_us() */
     bool     is_silent;
+    bool     may_be_older; /* its release might answer a statement differently */
 };
 
 /* One per server. `known` starts zeroed. */

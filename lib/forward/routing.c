@@ -352,7 +352,7 @@ uint64_t forward_choose_node(struct sql_session *s, slice text)
         node_id = h->node_id;
     else if (mode_is(s, "always"))
         node_id = peers_any(s->forward->peers);
-    if (node_id == 0 || !is_free(s) ||
+    if (node_id == 0 || !is_free(s) || peers_facts(s->forward->peers, node_id).may_be_older ||
         own_syntax_mentions_time(text)) /* any replica can serve it */
         return 0;
     s->forward->may_estimate = false;

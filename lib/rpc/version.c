@@ -41,3 +41,13 @@ status channel_check_version(const struct channel *ch)
 
     return LIKELY(ch->version >= oldest) ? STATUS_OK : too_old(ch->version, oldest);
 }
+
+bool rpc_may_be_older(const struct rpc *r, uint64_t node_id)
+{
+    const struct node *n = umap_get(&r->nodes, node_id);
+
+    for (size_t i = 0; n != NULL && i < ARRAY_LEN(n->links); i++)
+        if (link_channel(&n->links[i]) != NULL)
+            return link_channel(&n->links[i])->version < r->versions.newest;
+    return r->versions.active < r->versions.newest;
+}

@@ -30,6 +30,9 @@ void     rpc_set_versions(struct rpc *r, struct rpc_versions versions);
 /* Accepts NULL: a node in memory has the newest. */
 uint32_t rpc_active_version(const struct rpc *r);
 
+/* False if the node is known to support this node's newest version. */
+bool rpc_may_be_older(const struct rpc *r, uint64_t node_id);
+
 /* Whether messages of that version may be sent. */
 static inline bool rpc_has_version(const struct rpc *r, uint32_t version)
 {

@@ -9,6 +9,7 @@
 #include "forward/forward.pb-c.h"
 #include "forward/remote_session.h"
 #include "rpc/rpc.h"
+#include "rpc/version.h"
 #include "simulation/pg_client.h"
 #include "forward/forward_session.h"
 #include "tests/common/control_world.h"
@@ -818,6 +819,19 @@ static void drain(void **state)
     control_world_free(s.w);
 }
 
+static void older_peers(UNUSED void **state)
+{
+    struct scenario s;
+
+    scenario_open(&s, 1, 0);
+    find_remote(&s);
+    rpc_set_versions(kv_rpc(node_kv(s.w->nodes[GATEWAY].node)),
+                     (struct rpc_versions){RPC_VERSION_MIN, RPC_VERSION_MAX + 1, RPC_VERSION_MAX});
+    assert_int_equal(run(&s, NODE), GATEWAY);
+    hang_up(&s);
+    control_world_free(s.w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -837,6 +851,7 @@ int main(void)
         T("a transaction that a late request has run again does not commit", late_first_request),
         T("a commit after COPY sends the rest of its query to the gateway session",
           rest_behind_copy),
+        T("nothing is forwarded to a node of an older release", older_peers),
         T("planted bugs are noticed", planted),
     };
 

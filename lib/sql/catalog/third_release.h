@@ -12,5 +12,8 @@ bool   third_release_may_run(const struct catalog_view *v);
  * lacks the function. */
 status third_release_admit_function(const struct catalog_view *v, const struct function *f)
     MUST_CHECK;
+/* Likewise for a relation, and for the type of a column. */
+status third_release_admit_relation(const struct catalog_view *v, uint32_t oid) MUST_CHECK;
+status third_release_admit_type(const struct catalog_view *v, uint32_t oid) MUST_CHECK;
 
 #endif

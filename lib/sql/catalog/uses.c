@@ -12,6 +12,7 @@
 #include "sql/catalog/named/routine.h"
 #include "sql/catalog/search.h"
 #include "sql/catalog/named/types.h"
+#include "sql/catalog/third_release.h"
 #include "sql/catalog/trigger.h"
 
 struct search {
@@ -204,7 +205,7 @@ static status confirm_type(const struct catalog_view *v, uint32_t type)
     struct type_place place;
 
     if (type < OID_FIRST_USER || catalog_type_place(v, type, &place))
-        return STATUS_OK;
+        return third_release_admit_type(v, type);
     return status_new(ST_SERIALIZATION,
                       "could not serialize access due to a concurrent drop of type %u", type);
 }

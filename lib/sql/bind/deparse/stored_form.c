@@ -462,25 +462,37 @@ static enum walk_step stop_at_own_view(struct query *q, UNUSED int depth, void *
 
 /* ---- release 1.0-alpha ---- */
 
-static bool is_third_function(uint32_t oid, void *recent)
-{
-    const struct function *f = function_by_oid(oid);
+struct third_check {
+    const struct catalog_view *v;
+    status                     st;
+};
 
-    if (f == NULL || !f->is_recent)
-        return true;
-    *(const struct function **)recent = f;
-    return false;
+static bool is_third_function(uint32_t oid, void *check)
+{
+    struct third_check *k = check;
+
+    return st_ok(k->st = third_release_admit_function(k->v, function_by_oid(oid)));
 }
 
-static enum walk_step stop_at_recent(struct expr **at, UNUSED int depth, void *recent)
+static enum walk_step stop_at_recent(struct expr **at, UNUSED int depth, void *check)
 {
     const struct function *f = expr_function(*at);
 
     if (f != NULL)
-        return is_third_function(f->oid, recent) ? WALK_INTO : WALK_STOP;
-    return (*at)->kind != EXPR_CONST || names_known_functions(*at, is_third_function, recent)
+        return is_third_function(f->oid, check) ? WALK_INTO : WALK_STOP;
+    return (*at)->kind != EXPR_CONST || names_known_functions(*at, is_third_function, check)
                ? WALK_INTO
                : WALK_STOP;
+}
+
+static enum walk_step stop_at_recent_view(struct query *q, UNUSED int depth, void *check)
+{
+    struct third_check *k = check;
+
+    for (size_t i = 0; i < q->table_count && st_ok(k->st); i++)
+        if (q->tables[i]->table != NULL)
+            k->st = third_release_admit_relation(k->v, q->tables[i]->table->oid);
+    return st_ok(k->st) ? WALK_INTO : WALK_STOP;
 }
 
 /* ---- entry points. The walkers take mutable trees, but these only read ---- */
@@ -489,15 +501,15 @@ status stored_form_admit_expr(const struct sql_context *c, const struct expr *e)
 {
     struct expr           *top = (struct expr *)(uintptr_t)e;
     struct missing_feature n = {0};
-    const struct function *recent = NULL;
+    struct third_check     third = {.v = c->catalog};
 
     if (!walk_expr(&top, 0, &find_pattern_order))
         TRY_RETURN(admit_pattern_order(c->catalog));
     if (first_release_may_run(c->catalog) && !is_old_expr(&top, &n))
         return first_release_refuse(c->catalog, GATE_STORED_SQL, n.kind, n.name);
     if (third_release_may_run(c->catalog) &&
-        !walk_expr(&top, 0, &(struct walker){.expr = stop_at_recent, .ctx = &recent}))
-        return third_release_admit_function(c->catalog, recent);
+        !walk_expr(&top, 0, &(struct walker){stop_at_recent, stop_at_recent_view, &third}))
+        return third.st;
     if (!second_release_may_run(c->catalog))
         return STATUS_OK;
     if (!walk_expr(&top, 0, &(struct walker){stop_at_third, stop_at_own_view, &n}))
@@ -511,15 +523,15 @@ status stored_form_admit_query(const struct sql_context *c, const struct query *
 {
     struct query          *top = (struct query *)(uintptr_t)q;
     struct missing_feature n = {0};
-    const struct function *recent = NULL;
+    struct third_check     third = {.v = c->catalog};
 
     if (!walk_query(top, 0, &find_pattern_order))
         TRY_RETURN(admit_pattern_order(c->catalog));
     if (first_release_may_run(c->catalog) && !is_old_query(top, NULL, &n))
         return first_release_refuse(c->catalog, GATE_STORED_SQL, n.kind, n.name);
     if (third_release_may_run(c->catalog) &&
-        !walk_query(top, 0, &(struct walker){.expr = stop_at_recent, .ctx = &recent}))
-        return third_release_admit_function(c->catalog, recent);
+        !walk_query(top, 0, &(struct walker){stop_at_recent, stop_at_recent_view, &third}))
+        return third.st;
     if (!second_release_may_run(c->catalog))
         return STATUS_OK;
     if (!walk_query(top, 0, &(struct walker){stop_at_third, stop_at_own_view, &n}))
