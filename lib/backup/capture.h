@@ -17,6 +17,7 @@
 #include "backup/capture.pb-c.h"
 #include "base/hmap.h"
 #include "base/log.h"
+#include "cluster/membership.h"
 #include "kv/feed.h"
 #include "range/pb.h"
 #include "range/span.h"
@@ -124,6 +125,12 @@ status MAY_YIELD capture_scan(struct txn *t, struct kv_span span, capture_pair_f
 static inline bool is_lost_history(status st)
 {
     return status_code(st) == ST_INVALID_PARAMETER_VALUE;
+}
+
+/* A backup of that time may have commits that `linera-admin recover` has discarded since. */
+static inline bool precedes_recovery(const struct backups *b, hlc_ts ts)
+{
+    return hlc_wall_us(ts) < cluster_last_loss_us(b->cluster);
 }
 
 /* ---- capture_data.c ---- */

@@ -403,6 +403,8 @@ status layer_advance(struct step *k)
 {
     struct round r = {.k = k, .l = k->c->layer, .plan = &k->run->plan};
 
+    if (precedes_recovery(k->b, r.l->header->from))
+        return status_new(ST_INVALID_PARAMETER_VALUE, "nodes were declared lost since then");
     TRY_RETURN(plan_make(k->b, r.l->header, &k->run->plan));
     TRY_RETURN(plan_check_layer(k->b, k->c));
     TRY_RETURN(file_receipts(k));

@@ -129,7 +129,8 @@ status location_has_backup(struct backups *b, const location_record *p, struct o
     status                      st;
 
     *out = false;
-    if (p->last == NULL || !slice_eq(pb_slice(p->last_key), pb_slice(key)))
+    if (p->last == NULL || !slice_eq(pb_slice(p->last_key), pb_slice(key)) ||
+        precedes_recovery(b, p->last->to))
         return STATUS_OK;
     st = repository_find(b->env, store, p->last->id, a, &found);
     if (st_ok(st))

@@ -325,6 +325,11 @@ static void setting_changed(struct cluster *c, const struct setting *s, const st
     notify_listeners(c, 0, s->name);
 }
 
+bool cluster_setting_declares_loss(const char *name)
+{
+    return strncmp(name, "node.", 5) == 0 && strcmp(strrchr(name, '.'), ".lost") == 0;
+}
+
 void cluster_put_setting(struct cluster *c, const char *name, const char *value, uint64_t version)
 {
     struct setting    *s = setting_get_or_add(c, name);
@@ -337,6 +342,8 @@ void cluster_put_setting(struct cluster *c, const char *name, const char *value,
     s->value = heap_strdup(env_heap(c->env), value);
     s->version = version;
     c->settings_serial++;
+    if (cluster_setting_declares_loss(name) && version > c->last_loss_us)
+        c->last_loss_us = version;
     if (sscanf(name, "node.%llu.", &id) == 1 && (m = member_get(c, id)) != NULL)
         m->declared = declared_state(c, m);
     if (c->recalling)
@@ -383,8 +390,14 @@ status cluster_give_up_node(struct cluster *c, uint64_t node_id)
             "Repair the connection between the nodes; what it has acknowledged would be "
             "lost.");
     snprintf(name, sizeof name, "node.%llu.lost", (unsigned long long)node_id);
-    cluster_put_setting(c, name, "yes", 1);
+    if (setting_of_node(c, node_id, "lost") == NULL)
+        cluster_put_setting(c, name, "yes", env_wall_us(c->env));
     return STATUS_OK;
+}
+
+uint64_t cluster_last_loss_us(const struct cluster *c)
+{
+    return c->last_loss_us;
 }
 
 void gossip_merge(struct cluster *c, const Cluster__Gossip *g)

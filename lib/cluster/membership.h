@@ -140,6 +140,9 @@ enum rpc_presence MAY_YIELD cluster_look_for(struct cluster *c, uint64_t node_id
  * UNDEFINED_OBJECT: there is no such node. WRONG_STATE: it was heard from in the last 10 seconds,
  * or this node has been up for less than that, or a process listens at its address. */
 status MAY_YIELD            cluster_give_up_node(struct cluster *c, uint64_t node_id) MUST_CHECK;
+/* When a node was last declared lost, by the wall clock; 0: never; 1: by an old release. Commits from
+ * before then may have vanished without a newer version. Any thread may call it. */
+uint64_t                    cluster_last_loss_us(const struct cluster *c);
 /* Announce that this node is draining, or no longer is. */
 void                        cluster_set_draining(struct cluster *c, bool draining);
 
@@ -149,8 +152,9 @@ void                        cluster_set_draining(struct cluster *c, bool drainin
  *
  * The setting "node.N.state" makes node N draining, decommissioning or decommissioned. The presence
  * of "node.N.lost" means that the node was declared lost. That setting is not stored in a range,
- * because the range itself may be lost. */
+ * because the range itself may be lost. Its version is the time of the declaration. */
 
+bool cluster_setting_declares_loss(const char *name);
 /* Gossip a setting. `version` increases with each change of the setting; an older version is
  * ignored. */
 void cluster_put_setting(struct cluster *c, const char *name, const char *value, uint64_t version);

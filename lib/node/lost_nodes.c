@@ -5,28 +5,19 @@
 
 enum { CHECK_US = 2 * 1000 * 1000 }; /* a shutdown waits for the check */
 
-static bool declares_loss(const char *setting)
-{
-    return strncmp(setting, "node.", 5) == 0 && strcmp(strrchr(setting, '.'), ".lost") == 0;
-}
-
 void lost_nodes_on_setting(struct node *n, const char *setting)
 {
-    if (n->catalog != NULL && declares_loss(setting))
+    if (n->catalog != NULL && cluster_setting_declares_loss(setting))
         catalog_note_recovery(n->catalog);
 }
 
 status lost_nodes_check_storage(void *node, uint64_t storage_id, bool *is_used)
 {
     struct node *n = node;
-    const char  *setting = "";
     status       st;
 
     *is_used = false;
-    do
-        setting = cluster_next_setting(n->cluster, setting);
-    while (setting != NULL && !declares_loss(setting));
-    if (setting == NULL)
+    if (cluster_last_loss_us(n->cluster) == 0)
         return STATUS_OK;
     TRY_RETURN(env_mutex_lock(n->env, &n->catalog_use, 0));
     st = n->is_started && n->catalog != NULL

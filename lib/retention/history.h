@@ -67,7 +67,7 @@ struct history_pin {
     const uint64_t *storage_ids; /* the catalog is always pinned too */
     size_t          storage_count;
     uint64_t        until_us;  /* expiry by the wall clock; renew the pin before it */
-    bool            is_broken; /* only in results: disk pressure has broken the pin */
+    bool            is_broken; /* only in results: by disk pressure, or a slot's by a recovery */
 };
 
 /* Create or renew the holder's pin, in its own transaction. Cheap enough for every step of a job:

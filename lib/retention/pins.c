@@ -148,6 +148,13 @@ static uint64_t *copy_ids(struct arena *a, const uint64_t *ids, size_t count)
     return copy;
 }
 
+/* Its consumer may have received commits that a recovery has discarded. */
+static bool is_of_diverged_slot(const struct history_node *h, const struct history_pin *pin)
+{
+    return hlc_wall_us(pin->ts) < cluster_last_loss_us(h->o.cluster) &&
+           strncmp(pin->holder, HISTORY_SLOT_PIN, strlen(HISTORY_SLOT_PIN)) == 0;
+}
+
 struct history_pin *history_list_pins(struct txn_system *s, struct arena *a, size_t *count)
 {
     const struct history_node *h = history_of(s);
@@ -160,6 +167,7 @@ struct history_pin *history_list_pins(struct txn_system *s, struct arena *a, siz
     for (size_t i = 0; h != NULL && i < h->rules->pin_count; i++) {
         struct history_pin pin = h->rules->pins[i].pin;
 
+        pin.is_broken |= is_of_diverged_slot(h, &pin);
         pin.holder = arena_strdup(own, pin.holder);
         pin.storage_ids = copy_ids(own, pin.storage_ids, pin.storage_count);
         if (pin.until_us > hlc_wall_us(history_now(h)))

@@ -1,13 +1,15 @@
 #!/usr/bin/env bats
-# System ranges are recovered from a lagging replica, while the descriptors and the tables have lost nothing.
+# Some ranges are recovered from a lagging replica, while the others have lost nothing.
 bats_require_minimum_version 1.5.0
 load common
 load cluster
 
-# The range at /system/14 has the catalog head, the jobs and the retention rules. It is on nodes 1, 4 and 5, and all else on nodes 1, 2 and 3.
+# The range at /system/14 has the catalog head, the jobs and the retention rules. It, or the one at $LAGGING, is on nodes 1, 4 and 5. All else is
+# on nodes 1, 2 and 3.
 place_ranges() {
     local moves id from to
-    moves=$(linera-admin range list --format ndjson | jq -r '(if .start_key == "/system/14" then [1, 4, 5] else [1, 2, 3] end) as $wanted
+    moves=$(linera-admin range list --format ndjson | jq -r --arg at "${LAGGING:-/system/14}" '
+        (if .start_key == $at then [1, 4, 5] else [1, 2, 3] end) as $wanted
         | select(.nodes | sort != $wanted) | "\(.id) \((.nodes - $wanted)[0]) \(($wanted - .nodes)[0])"') || return
     [ -n "$moves" ] || return 0
     while read -r id from to; do linera-admin range move "$id" --from "$from" --to "$to"; done <<<"$moves"
@@ -24,12 +26,16 @@ recovers() { linera-admin recover 4 5 --yes && [ "$(linera-admin node list | cut
 is_last_cleared() { [[ $(linera-admin range check "$range_of_last" 2>&1) == *' '?' key'* ]]; }
 open_jobs() { answers 2 "select count(*) from linera_catalog.jobs where state in ('running', 'reverting') and kind <> 'statistics'" "$1"; }
 
-@test "outdated jobs, retired storage and catalog heads destroy no rows" {
+five_nodes() {
     export LINERA_CLUSTER=$BATS_TEST_TMPDIR/cluster LINERA_HTTP
     linera-cluster start --nodes 5 -- --chaos --user postgres --log-level warn >/dev/null 3>&-
     LINERA_HTTP=http://$(field_of 2 http)
     linera-admin settings set range.balance 0
     linera-admin settings set range.follow_clients 0
+}
+
+@test "outdated jobs, retired storage and catalog heads destroy no rows" {
+    five_nodes
     for table in undone rewound indexed; do on 2 "create table $table as select generate_series(1, 100) k"; done
     on 2 'create table parent (k int primary key); insert into parent table undone'
     on 2 'create table restored (k int references parent); insert into restored table undone'
@@ -74,4 +80,32 @@ open_jobs() { answers 2 "select count(*) from linera_catalog.jobs where state in
     linera-admin settings set history.gc_window_ms 0
     until_true 90 is_last_cleared
     for table in undone rewound restored; do answers 1 "select sum(k) from $table" 100; done
+}
+
+is_archived() { [[ ! $(linera-admin backup status -F json | jq -r '[.places[].archived_commit_time] | max // 0') < $1 ]]; }
+
+@test "backups, archives and slots do not continue across a recovery" {
+    five_nodes
+    cd "$LINERA_CLUSTER"
+    on 2 "create table t as select 'old' v"
+    on 2 "select from pg_create_logical_replication_slot('s', 'test_decoding')"
+    until_true 30 linera-admin range split t
+    LAGGING=$(linera-admin range list -F json | jq -r '.ranges[-1].start_key') until_true 120 place_ranges
+    linera-admin backup archive "$PWD/backups/archive"
+    linera-chaos inject isolate 1
+    until_true 60 on 2 "update t set v = 'lost'"
+    linera-admin backup create "$PWD/backups/chain"
+    until_true 60 is_archived "$(on 2 'select linera_hlc()')"
+    linera-cluster kill 4
+    linera-cluster kill 5
+    for node in 1 2 3; do curl -fsS -X DELETE "http://$(field_of "$node" http)/api/v1/faults"; done
+    until_true 90 recovers
+    until_true 60 answers 2 'table t' old
+    answers 2 'select wal_status from pg_replication_slots' lost
+    linera-admin backup create "$PWD/backups/chain" --incremental
+    until_true 120 is_archived "$(on 2 'select linera_hlc()')"
+    for place in chain archive; do
+        linera-admin restore "$PWD/backups/$place" --database defaultdb --table t --into "$place"
+        answers 2 "table $place" old
+    done
 }

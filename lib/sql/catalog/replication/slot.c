@@ -351,7 +351,7 @@ status slot_check(struct slot_lease *l)
                     l->record.name);
     st = status_detail(st, "This slot has been invalidated: it fell further behind than "
                            "the cluster setting " SLOT_AGE_SETTING
-                           " allows, or a node ran low on disk space.");
+                           " allows, or a node ran low on disk space or was declared lost.");
     return status_hint(st, "Drop the slot, create a new one, and copy the tables again.");
 }
 
