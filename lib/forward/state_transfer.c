@@ -371,7 +371,7 @@ static status take_run(struct sql_session *s, struct peer_state *p, slice body)
     e = &p->entries[n[0]];
     if (take_sized(&body, &text)) {
         statement_entry_unref(*e);
-        *e = statement_stats_get(server->stats, s->database, s->user, text);
+        *e = statement_stats_get(server->stats, s->database, s->user, s->group, text);
     }
     if (*e == NULL)
         return malformed();

@@ -78,6 +78,8 @@ two_tenants() {
     as app 'select pg_sleep(600)' acme 3>&- &
     await_answer "select count(*) from pg_stat_activity where usename = 'app' and state = 'active'" 1
     q 'drop role app'
+    tenant set acme --max-connections 1
+    refuses 'too many connections' as acme 'select'
     tenant suspend acme
     refute wait $!
     curl -s -H "Authorization: Bearer $token" --json '{"name": "app"}' "http://127.0.0.1:$HTTP_PORT/api/v1/users" | grep 'is suspended'
@@ -137,6 +139,18 @@ two_tenants() {
     as acme 'delete from t'
     tenant set plain --max-disk 2MiB
     refuses 'disk quota' as plain "create temp table x (k int, v text); $(yes "commit; insert into x $(rows 500);" | head -n 9)" postgres
+}
+
+@test "a routine's DROP, SET DEFAULT and SET SCHEMA do not escape a quota" {
+    two_tenants --max-disk 1MiB
+    as acme "create function f() returns bool language plpgsql as 'begin drop table if exists none_such; return true; end';
+        create table k (v text primary key); insert into k values ('a'), (repeat('x', 1000));
+        create table u (v text default repeat('x', 1000) references k on delete set default); insert into u select 'a' from generate_series(1, 3000)"
+    refuses 'disk quota' as acme "insert into t select * from ($(rows 3000)) r where (select f())"
+    refuses 'disk quota' as acme "delete from k where v = 'a'"
+    q "create user plain; create schema authorization plain; create table public.t as $(rows 3000); alter table t owner to plain"
+    tenant set plain --max-disk 1MiB
+    refuses 'disk quota' as plain 'alter table t set schema plain' postgres
 }
 
 @test "cached results give way to the statements of every worker" {

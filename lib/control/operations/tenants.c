@@ -217,10 +217,9 @@ static status end_sessions(struct sql_context *s, struct arena *a, void *call)
     TRY_RETURN(find(c, s, &owner));
     TRY_RETURN(sql_server_survey(c->plane->sql, a, &q, &all));
     for (const struct session_info *x = all.sessions; x < all.sessions + all.session_count; x++) {
-        const struct role_desc *group = catalog_group_of_role(s->catalog, x->user_oid);
+        const struct role_desc *group =
+            catalog_group_of_session(s->catalog, x->database_oid, x->user_oid);
 
-        if (group == NULL && x->user_oid != 0) /* the role was dropped */
-            group = catalog_payer(s->catalog, x->database_oid, x->user_oid);
         if (group != NULL && group->oid == owner->oid)
             TRY_RETURN(
                 sql_server_signal(c->plane->sql, SIGNAL_TERMINATE, x->process_id, &(bool){false}));

@@ -98,6 +98,14 @@ const struct role_desc *catalog_payer(const struct catalog_view *v, uint32_t dat
     return role_is_limited(r) ? r : NULL;
 }
 
+const struct role_desc *catalog_group_of_session(const struct catalog_view *v, uint32_t database,
+                                                 uint32_t role)
+{
+    const struct role_desc *group = catalog_group_of_role(v, role);
+
+    return group != NULL || role == 0 ? group : catalog_payer(v, database, role);
+}
+
 const struct role_desc *catalog_payer_of_table(const struct catalog_view *v,
                                                const struct table_desc   *t)
 {

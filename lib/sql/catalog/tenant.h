@@ -37,6 +37,9 @@ const struct role_desc *catalog_payer(const struct catalog_view *v, uint32_t dat
                                       uint32_t owner);
 const struct role_desc *catalog_payer_of_table(const struct catalog_view *v,
                                                const struct table_desc   *t);
+/* If its login role was dropped, a session belongs to its database's tenant. NULL: there is none. */
+const struct role_desc *catalog_group_of_session(const struct catalog_view *v, uint32_t database,
+                                                 uint32_t role);
 /* The storage ids that a group pays for, in `a`. *descriptor_size: the memory of its definitions and roles. */
 uint64_t *catalog_storages_of_group(struct catalog_view *v, struct arena *a, uint32_t group,
                                     size_t *count, uint64_t *descriptor_size);

@@ -323,7 +323,8 @@ static status count_seats(struct sql_session *s, struct seats seats[SEAT_KINDS])
         seats[i].open = seats[i].opening = 0;
     for (size_t i = 0; i < all.session_count; i++) {
         const struct session_info *other = &all.sessions[i];
-        const struct role_desc    *group = catalog_group_of_role(s->view, other->user_oid);
+        const struct role_desc    *group =
+            catalog_group_of_session(s->view, other->database_oid, other->user_oid);
 
         if (other->process_id == s->process_id || other->user_oid == 0)
             continue;

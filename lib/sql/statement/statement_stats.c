@@ -33,7 +33,7 @@ struct statement_entry {
     int                      references;
     bool                     listed;
     uint64_t                 id;
-    char                    *key; /* database, user and fingerprint, each with its zero byte */
+    char                    *key; /* database, user and fingerprint, zero-terminated; any group */
     size_t                   key_size;
     const char              *user, *text; /* within the key */
     uint64_t                 errors, rows, plans_reused, min_us, max_us;
@@ -152,11 +152,13 @@ static void begin_key(struct statement_stats *s, const char *database, const cha
 }
 
 struct statement_entry *statement_stats_get(struct statement_stats *s, const char *database,
-                                            const char *user, slice text)
+                                            const char *user, uint32_t group, slice text)
 {
     begin_key(s, database, user);
     fingerprint(text, FINGERPRINT_SIZE_MAX, &s->key);
     buf_put_u8(&s->key, 0);
+    if (group != 0)
+        buf_put_u32be(&s->key, group);
     return find_or_add(s, buf_slice(&s->key));
 }
 
@@ -390,8 +392,10 @@ void statement_info_derive(struct statement_info *x)
 /* Borrows the entry's texts. */
 static struct statement_info describe(const struct statement_entry *e)
 {
+    const char           *rest = e->text + strlen(e->text) + 1;
     struct statement_info x = {
         .id = e->id,
+        .group = rest + 4 == e->key + e->key_size ? get_u32be((const uint8_t *)rest) : 0,
         .database = e->key,
         .user = e->user,
         .text = e->text,

@@ -22,9 +22,10 @@ struct statement_stats *statement_stats_new(struct heap *heap, size_t count_max)
 void                    statement_stats_free(struct statement_stats *s);
 
 /* Find or create the entry of `text`, and return a reference. Frequent statements keep the
- * reference, because the lookup scans the text. */
+ * reference, because the lookup scans the text. `group` is the resource group or 0; it separates
+ * tenants that have used the same names. */
 struct statement_entry *statement_stats_get(struct statement_stats *s, const char *database,
-                                            const char *user, slice text);
+                                            const char *user, uint32_t group, slice text);
 void                    statement_entry_unref(struct statement_entry *e); /* Accepts NULL. */
 
 /* One run of a statement. */
@@ -98,6 +99,7 @@ enum statement_order {
 struct statement_info {
     uint64_t    id;                     /* a hash of fingerprint, database and user */
     const char *database, *user, *text; /* in the arena */
+    uint32_t    group;
     uint64_t    calls, errors, rows, plans_reused;
     uint64_t    total_us, min_us, max_us, p50_us, p99_us;
     double      deviation_us;

@@ -73,7 +73,7 @@ static inline bool rows_want_column(const struct rows *r, size_t at)
 
 /* Whether the user has the privileges of `owner`, as a superuser always has. */
 bool rows_user_owns(const struct rows *r, uint32_t owner);
-/* For an object of any database: each has its own pg_database_owner. */
+/* For an object of any database: each has its own pg_database_owner, and tenants may share a role. */
 bool rows_user_owns_in(const struct rows *r, uint32_t database, uint32_t owner);
 /* Whether the user has the privileges of pg_read_all_stats, as members of pg_monitor do. Such a
  * user sees every row, but no literals, keys or values. */

@@ -254,8 +254,8 @@ static status execute_with(struct sql_session *s, const PgQuery__Node *node, sli
                             !statement_is(node, STATEMENT_SELECT_INTO);
     st = ddl_execute(&s->context, s->scratch, node, text.data, hooks, r);
     s->is_changing_schema = false;
-    if (st_ok(st) && UNLIKELY(s->quota != NULL))
-        st = quota_end_schema_change(s, node);
+    if (UNLIKELY(s->quota != NULL))
+        st = quota_end_schema_change(s, node, st);
     if (!txn_is_read_only(s->txn) || r->tag == NULL ||
         (statement_kind(node)->flags & KIND_READ_ONLY_OK))
         return txn_confirm_error(s->txn, st);

@@ -55,6 +55,7 @@ static Sessions__Statement *encode_statement(struct arena *a, const Sessions__Qu
     m->calls = x->calls;
     m->errors = x->errors;
     m->rows = x->rows;
+    m->group = x->group;
     m->plans_reused = x->plans_reused;
     m->total_us = x->total_us;
     m->min_us = x->min_us;
@@ -184,6 +185,7 @@ static void add_part(struct statement_info *x, struct metric_histogram *times,
     x->calls += m->calls;
     x->errors += m->errors;
     x->rows += m->rows;
+    x->group = m->group;
     x->plans_reused += m->plans_reused;
     x->total_us += m->total_us;
     x->squares_us += m->squares_us;

@@ -165,7 +165,7 @@ static void record_plan(struct sql_session *s, const struct runner *r, bool is_l
     if (UNLIKELY(*e == NULL)) {
         if (s->log.text.size > EXPLAINED_TEXT_MAX)
             return;
-        *e = statement_stats_get(s->server->stats, s->database, s->user, s->log.text);
+        *e = statement_stats_get(s->server->stats, s->database, s->user, s->group, s->log.text);
     }
     note_plan(s, r, e, !is_own || planned_depends_on_values(r->planned), is_large_run);
     if (!is_own)
@@ -253,7 +253,7 @@ static void note_failure(struct sql_session *s, slice text, status st)
     struct statement_stats *stats = s->server->stats;
     const char             *sqlstate = sqlstate_of(s, st);
     int64_t                 now_us = sql_now_us(s->server->env);
-    struct statement_entry *e = statement_stats_get(stats, s->database, s->user, text);
+    struct statement_entry *e = statement_stats_get(stats, s->database, s->user, s->group, text);
     uint64_t                held_back;
 
     if (statement_stats_note_error(stats, e, sqlstate, now_us, &held_back) && logs_errors(s) &&
@@ -281,7 +281,7 @@ void statement_log_refusal(struct sql_session *s, const PgQuery__Node *node, sli
     note_failure(s, node != NULL ? prefix_of(text) : SLICE_LIT("(unparsed statement)"), st);
     if (node == NULL)
         return;
-    e = statement_stats_get(s->server->stats, s->database, s->user, prefix_of(text));
+    e = statement_stats_get(s->server->stats, s->database, s->user, s->group, prefix_of(text));
     statement_stats_note(s->server->stats, &e, &run);
     statement_entry_unref(e);
 }

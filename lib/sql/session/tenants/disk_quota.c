@@ -28,6 +28,7 @@ struct quota_charge {
     uint64_t             size, statement_size;
     uint64_t             added; /* the transaction's added_bytes when it was last charged */
     bool                 is_active;
+    bool                 is_paused; /* during a routine's DROP or TRUNCATE */
 };
 
 /* ---- measuring ---- */
@@ -146,8 +147,18 @@ static bool charge(const struct sql_session *s)
     if (size == 0)
         return false;
     q->added += size;
+    if (q->is_paused)
+        return false;
     add_pending(q, size);
     return true;
+}
+
+static void pause_charging(const struct sql_session *s, bool is_paused)
+{
+    if (s->quota == NULL || s->quota->is_paused == is_paused)
+        return;
+    (void)charge(s);
+    s->quota->is_paused = is_paused;
 }
 
 static struct quota_charge *take_charge(struct sql_session *s, const struct role_desc *group)
@@ -177,6 +188,7 @@ static bool begin_charging(struct sql_session *s, const struct role_desc *group)
 
     if (limit == 0)
         return false;
+    pause_charging(s, false);
     if (s->quota != NULL && s->quota->is_active && s->quota->group == group->oid)
         return true;
     (void)charge(s);
@@ -190,11 +202,19 @@ static bool begin_charging(struct sql_session *s, const struct role_desc *group)
     return true;
 }
 
-/* Without routines, a DELETE and its referential actions add no rows. */
+static bool sets_defaults(const struct table_desc *t)
+{
+    for (size_t i = 0; i < t->constraint_count; i++)
+        if (t->constraints[i].on_delete == FK_SET_DEFAULT)
+            return true;
+    return false;
+}
+
+/* Without routines and SET DEFAULT, a DELETE and its referential actions add no data. */
 void quota_note_table(struct sql_context *c, const struct table_desc *t)
 {
     if (c->txn == c->session->txn &&
-        (!c->session->is_deleting || c->frame != NULL || t->trigger_count > 0))
+        (!c->session->is_deleting || c->frame != NULL || t->trigger_count > 0 || sets_defaults(t)))
         (void)begin_charging(c->session, catalog_payer_of_table(c->catalog, t));
 }
 
@@ -210,6 +230,12 @@ static bool adds_no_data(const PgQuery__AlterTableStmt *s)
             break;
         }
     return true;
+}
+
+static bool moves_table(const PgQuery__Node *node)
+{
+    return node->node_case == PG_QUERY__NODE__NODE_ALTER_OBJECT_SCHEMA_STMT &&
+           node->alter_object_schema_stmt->relation != NULL;
 }
 
 static bool may_grow(const PgQuery__Node *node, slice text)
@@ -232,7 +258,7 @@ static bool may_grow(const PgQuery__Node *node, slice text)
                    PG_QUERY__VARIABLE_SET_KIND__VAR_SET_CURRENT ||
                text.size > LONG_ALTER_SIZE;
     default:
-        return text.size > LONG_ALTER_SIZE ||
+        return text.size > LONG_ALTER_SIZE || moves_table(node) ||
                (node->node_case == PG_QUERY__NODE__NODE_ALTER_TABLE_STMT
                     ? !adds_no_data(node->alter_table_stmt)
                     : k->tag != NULL && strncmp(k->tag, "CREATE", strlen("CREATE")) == 0);
@@ -268,9 +294,12 @@ static uint32_t find_owner(struct sql_session *s, const PgQuery__Node *node)
     const struct schema_desc *schema = NULL;
     const struct table_desc  *t;
 
-    if (name == NULL || name->relpersistence[0] == 't')
+    if (moves_table(node))
+        st_clear(
+            catalog_schema_by_name(s->view, node->alter_object_schema_stmt->newschema, &schema));
+    else if (name == NULL || name->relpersistence[0] == 't')
         return s->context.user_oid;
-    if (name->schemaname[0] != '\0')
+    else if (name->schemaname[0] != '\0')
         st_clear(catalog_schema_by_name(s->view, name->schemaname, &schema));
     else if (node->node_case == PG_QUERY__NODE__NODE_CREATE_TABLE_AS_STMT ||
              node->node_case == PG_QUERY__NODE__NODE_SELECT_STMT)
@@ -285,7 +314,9 @@ static uint32_t find_owner(struct sql_session *s, const PgQuery__Node *node)
 status quota_begin_schema_change(struct sql_session *s, const PgQuery__Node *node, slice text)
 {
     if (!may_grow(node, text)) {
-        if (s->quota != NULL)
+        if (s->context.frame != NULL)
+            pause_charging(s, true);
+        else if (s->quota != NULL)
             quota_end_statement(s);
         return STATUS_OK;
     }
@@ -297,13 +328,15 @@ status quota_begin_schema_change(struct sql_session *s, const PgQuery__Node *nod
                        false);
 }
 
-/* UNDROP adds rows without writing them. */
-status quota_end_schema_change(struct sql_session *s, const PgQuery__Node *node)
+/* UNDROP and SET SCHEMA add rows without writing them. */
+status quota_end_schema_change(struct sql_session *s, const PgQuery__Node *node, status result)
 {
     struct quota_charge *q = s->quota;
     uint64_t             size;
 
-    if (q->is_active && statement_is(node, STATEMENT_UNDROP)) {
+    pause_charging(s, false);
+    TRY_RETURN(result);
+    if (q->is_active && (statement_is(node, STATEMENT_UNDROP) || moves_table(node))) {
         TRY_RETURN(measure(s->server, q));
         TRY_RETURN(measure_in(s->server, s->view, q->group, &size));
         add_pending(q, size - MIN(size, q->usage->measured + q->size));

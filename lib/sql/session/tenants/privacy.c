@@ -1,4 +1,3 @@
-#include "sql/catalog/history/foreign.h"
 #include "sql/session/monitor/cluster_activity.h"
 #include "sql/session/tenants/tenants.h"
 #include "sql/statement/statement_stats.h"
@@ -41,6 +40,6 @@ void activity_confine(struct catalog_view *v, struct activity *all)
     KEEP(all->snapshots, all->snapshot_count, activity_session(all, x->process_id) != NULL);
     KEEP(all->counters, all->counter_count, !catalog_hides_database(v, x->of.database_oid));
     KEEP(all->statements, all->statement_count,
-         catalog_find_name(v, OBJECT_DATABASE, 0, x->database) != 0);
+         role_is_in_tenant(catalog_peek_role(v, x->group), catalog_view_tenant(v)));
     keep_own_locks(all);
 }

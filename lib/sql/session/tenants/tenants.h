@@ -33,8 +33,9 @@ void             quota_note_table(struct sql_context *c, const struct table_desc
 status MAY_YIELD quota_begin_schema_change(struct sql_session *s, const PgQuery__Node *node,
                                            slice text) MUST_CHECK;
 /* Call after it has succeeded, if s->quota is not NULL. */
-status MAY_YIELD quota_end_schema_change(struct sql_session *s, const PgQuery__Node *node)
-    MUST_CHECK;
+/* Returns `result`, that of the statement, if it is an error. */
+status MAY_YIELD quota_end_schema_change(struct sql_session *s, const PgQuery__Node *node,
+                                         status result) MUST_CHECK;
 /* Charge the writes since the last call, and refuse them if they do not fit. */
 status MAY_YIELD quota_check(struct sql_context *c) MUST_CHECK;
 /* Call these four if s->quota is not NULL. */

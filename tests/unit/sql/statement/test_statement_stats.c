@@ -31,7 +31,7 @@ static int teardown(void **state)
 
 static struct statement_entry *run(struct fixture *f, const char *sql, uint64_t us)
 {
-    struct statement_entry *e = statement_stats_get(f->stats, "db", "me", slice_cstr(sql));
+    struct statement_entry *e = statement_stats_get(f->stats, "db", "me", 0, slice_cstr(sql));
 
     statement_stats_note(f->stats, &e,
                          &(struct statement_run){.elapsed_us = us, .rows = 1, .started_us = 9});
@@ -143,7 +143,7 @@ static void pages_cover_the_list(void **state)
 
 static struct statement_entry *entry(struct fixture *f)
 {
-    return statement_stats_get(f->stats, "db", "me", SLICE_LIT("select a"));
+    return statement_stats_get(f->stats, "db", "me", 0, SLICE_LIT("select a"));
 }
 
 static struct statement_past past_at(struct fixture *f, uint64_t step_us, int64_t now_us)
