@@ -129,12 +129,13 @@ sends() { # SQL MESSAGE_TYPES
 @test "a commit fails if the stream would depend on when its table left the publication" {
     published_root
     for steps in 'truncate t; alter publication p drop table t' 'alter table t detach partition a; delete from a'{,'; drop table a'} \
-        'alter publication p drop table t; delete from t' \
+        'alter publication p drop table t; delete from t'{,'; alter publication p add table t'} \
+        "delete from t; alter publication p set (publish = 'insert')" \
         'create table c partition of t default; insert into t values (9); alter table t detach partition c'; do
         refuses 'publication "p" cannot send' q "$steps"
     done
     sends 'begin; delete from b; alter table t detach partition b; savepoint x; insert into b values (3); rollback to x; commit' D
-    sends 'alter table t detach partition a; delete from a; alter table t attach partition a default' D
+    sends 'alter table t detach partition a; alter table t add v serial' ''
 }
 
 @test "the TRUNCATE of a root is sent whatever becomes of its partitions" {

@@ -104,6 +104,33 @@ hard_changes() {
     converges "$LINERA" "$POSTGRES"
 }
 
+@test "writes before a schema change reach a subscriber that has not made it" {
+    both 'create table t (k int primary key, u int unique); create table keyless (k int, v int); alter table keyless replica identity full'
+    q 'insert into t values (1, 1), (2, 2); insert into keyless table t; create publication p for all tables'
+    subscribe "$POSTGRES" "$LINERA dbname=postgres"
+    refuses 'cannot send' q 'delete from keyless where k = 1; alter table keyless drop v; delete from keyless'
+    at "$LINERA" 'update t set u = -u; update t set u = 3 + u; alter table t drop constraint t_u_key' \
+        'insert into t values (3); alter table t rename to other' 'alter table other rename to t' 'alter table keyless replica identity default' \
+        'alter table keyless replica identity full; update keyless set v = null; alter table keyless replica identity default' \
+        'alter table keyless replica identity full' 'insert into keyless values (3, 3)' \
+        'delete from keyless where k = 3; alter table keyless drop v' 'alter table keyless add v int'
+    converges "$LINERA" "$POSTGRES"
+}
+
+@test "a restore that brings back columns or partitions leaves the subscriber equal" {
+    both 'create table t (k int primary key, v int) partition by list (k);
+        create table a partition of t for values in (1); create table b partition of t for values in (2)'
+    at "$POSTGRES" 'create table rest partition of t default'
+    q 'insert into t values (1, null), (2, 2); create publication p for table t with (publish_via_partition_root)'
+    subscribe "$POSTGRES" "$LINERA dbname=postgres"
+    for sql in 'update t set v = 9; commit; alter table t drop v' 'create table c partition of t default; update t set k = k + 20' \
+        'alter table t detach partition a; commit; '{'truncate t','delete from a'}; do
+        before=$(q 'select linera_hlc()')
+        at "$LINERA" "$sql" "restore table t to system time '$before'" 'update t set v = v + 1 where k = 2' 'drop table if exists c'
+        converges "$LINERA" "$POSTGRES"
+    done
+}
+
 @test "partitions with their own keys are truncated and replaced under a published root" {
     both "create table t (k int not null, v text) partition by list (v); create table t1 partition of t (primary key (k)) for values in ('a');
         create table t2 partition of t (primary key (k)) default"

@@ -235,6 +235,7 @@ END
 create table u (x int default nextval('t_b_seq')) ;; restore table t to system time $before ;; alter table t alter b drop identity => 2BP01 2BP01
 drop table u ;; restore table t to system time $before ;; $sequences ;; insert into t (b) values (2) returning a between 2 and 99 => t_a_seq t
 restore table t to system time $after ;; $sequences ;; insert into t default values returning a >= 100 => t_a_seq,t_b_seq t
+alter table t alter a type int2 ;; restore table t to system time $after ;; select setval('t_a_seq', 40000) => 40000
 END
 }
 

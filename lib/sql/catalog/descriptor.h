@@ -383,6 +383,7 @@ struct table_desc {
     uint32_t            truncate_count;
     uint8_t             truncate_options; /* of the last TRUNCATE: TRUNCATED_... */
     uint64_t            undropped_storage_id;
+    uint32_t            late_write_count;             /* commits; see replication/late_writes.h */
     uint64_t            converted_from, converted_to; /* storage ids; see table_is_converted() */
     size_t              column_count; /* dropped ones included; columns[i].number == i + 1 */
     struct column_desc *columns;

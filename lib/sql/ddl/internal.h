@@ -337,6 +337,8 @@ status sequence_create_like(const struct ddl *d, const struct table_desc *t,
  * storage, unless only OWNED BY changes. */
 status sequence_apply_options(const struct ddl *d, struct table_desc *sequence,
                               PgQuery__Node *const *options, size_t count, bool create) MUST_CHECK;
+/* Give the sequence of an identity column the column's type. Other columns are ignored. */
+status retype_identity(const struct ddl *d, const struct column_desc *c) MUST_CHECK;
 status sequence_restart(const struct ddl *d, uint32_t oid) MUST_CHECK;
 
 /* ---- rewrite.c: rows ---- */

@@ -14,6 +14,7 @@ enum comparison {
     COMPARE_SEND,
     COMPARE_DRY,     /* add nothing; NO_DATA: the identity of an old row has changed or is gone */
     COMPARE_REPLACE, /* delete each new key before its insert */
+    COMPARE_RESEND,  /* the same for all rows, and delete all old ones */
 };
 
 struct collector {
@@ -28,6 +29,7 @@ struct collector {
     bool                 is_newer_deleted;
     hlc_ts               commit_ts; /* of the differences between two storages */
     enum comparison      how;
+    bool                 has_all_rows;
 };
 
 static void collector_init(struct collector *x, struct reorder *r, struct source_table *t)
@@ -246,12 +248,23 @@ status collect_versions(struct reorder *r, struct source_table *t, struct txn *r
 
 /* ---- new storage ---- */
 
-/* Whether an ALTER has computed the new storage. A subscriber then has the results of its own ALTER,
- * so a row that looks unchanged may still need an update. */
-static bool sends_all_rows(const struct source_table *t)
+static bool has_other_columns(const struct source_table *t, const struct table_desc *old)
 {
-    return t->desc->converted_to == t->desc->storage_id && !t->epoch->options->has_old_rows &&
-           t->published.actions[PUBLISH_UPDATE] && t->relation.key_count > 0;
+    for (size_t i = 0; i < t->relation.column_count; i++)
+        if (!has_column(old, t->positions[i]) ||
+            strcmp(old->columns[t->positions[i]].name, t->relation.columns[i].name) != 0)
+            return true;
+    return false;
+}
+
+/* Whether an ALTER has computed the new storage, or a restore has brought columns back. A subscriber
+ * then has values of its own, so a row that looks unchanged may still need an update. */
+static bool sends_all_rows(const struct source_table *t, const struct source_table *old)
+{
+    return (t->desc->converted_to == t->desc->storage_id ||
+            (old != NULL && has_other_columns(t, old->desc))) &&
+           !t->epoch->options->has_old_rows && t->published.actions[PUBLISH_UPDATE] &&
+           t->relation.key_count > 0;
 }
 
 /* The image is the tuple as text, and whether the row passes the filter. */
@@ -268,7 +281,7 @@ static status show_row(void *collector, bool is_next, struct arena *a, slice key
         TRY_RETURN(apply_filter(&r, PUBLISH_UPDATE, a));
     }
     buf_put_u8(&x->after, r.table != NULL);
-    buf_put_u8(&x->after, is_next && sends_all_rows(x->table));
+    buf_put_u8(&x->after, is_next && x->has_all_rows);
     TRY_RETURN(arena_try_copy(a, buf_slice(&x->after), &out->image));
     buf_reset(&x->after);
     buf_put_sized(&x->after, key);
@@ -322,7 +335,11 @@ static status add_difference(void *collector, struct arena *a, struct diff_row o
 
     TRY_RETURN(decode_payload(x->old, a, old.payload, &before));
     TRY_RETURN(decode_payload(x->table, a, next.payload, &after));
-    if (x->how == COMPARE_REPLACE && before.table == NULL)
+    if (x->how == COMPARE_RESEND) {
+        TRY_RETURN(add_change(x, a, x->commit_ts, &before, &(struct source_row){0}));
+        before.table = NULL;
+    }
+    if (x->how >= COMPARE_REPLACE && before.table == NULL)
         TRY_RETURN(
             add_change(x, a, x->commit_ts, &(struct source_row){after.table, after.row}, &before));
     return add_change(x, a, x->commit_ts, &before, &after);
@@ -383,6 +400,7 @@ static status compare(struct reorder *r, struct source_table *t, struct source_t
     collector_init(&x, r, t);
     x.old = old;
     x.how = how;
+    x.has_all_rows = how == COMPARE_RESEND || sends_all_rows(t, old);
     if (old != NULL)
         d.old = (struct diff_side){old->desc, reader, old->rows};
     return storage_diff_run(&d);
@@ -417,7 +435,7 @@ static status collect_rewrite(struct reorder *r, struct source_table *t, struct 
 {
     bool   can_find = can_find_old_rows(t, old->desc);
     status st =
-        can_find && !sends_all_rows(t) ? STATUS_OK : compare(r, t, old, reader, COMPARE_DRY);
+        can_find && !sends_all_rows(t, old) ? STATUS_OK : compare(r, t, old, reader, COMPARE_DRY);
 
     /* A restore may bring back rows whose removal was never sent. */
     if (st_ok(st) && can_find && !publishes_own_truncate(t) && !t->epoch->options->has_old_rows)
@@ -435,6 +453,18 @@ static bool was_truncated(const struct epoch *e, const struct table_desc *t)
     return before != NULL && before->truncate_count != t->truncate_count;
 }
 
+/* Writes that precede all schema changes of their transaction have the old definition. */
+static status choose_definition(struct source_table **t, struct source_table *old)
+{
+    if (old == NULL || old->desc->version == (*t)->desc->version)
+        return STATUS_OK;
+    if (old->desc->late_write_count != (*t)->desc->late_write_count ||
+        old->epoch->options->has_old_rows)
+        return source_table_keep_identity(t, old);
+    *t = old;
+    return STATUS_OK;
+}
+
 status collect_schema_change(struct reorder *r, struct source_table *t, struct txn *reader,
                              struct source_table **versions)
 {
@@ -449,9 +479,7 @@ status collect_schema_change(struct reorder *r, struct source_table *t, struct t
 
     *versions = t;
     if (storage_id == t->desc->storage_id)
-        return old != NULL && old->desc->version != t->desc->version
-                   ? source_table_keep_identity(versions, old)
-                   : STATUS_OK;
+        return choose_definition(versions, old);
     *versions = old;
     TRY_RETURN(source_table_prepare(t));
     /* As in PostgreSQL, a partition that is published as its root has no TRUNCATE of its own. */
@@ -469,6 +497,9 @@ status collect_schema_change(struct reorder *r, struct source_table *t, struct t
     struct source_table unpublished = {
         e->previous, before, {.as = before}, .rows = rows_span(e->arena, before)};
 
+    /* A restore has attached it again. The subscriber may have any of its rows. */
+    if (old == NULL && t->relation.key_count > 0 && !e->options->has_old_rows)
+        return compare(r, t, &unpublished, reader, COMPARE_RESEND);
     return collect_rewrite(r, t, old != NULL ? old : &unpublished, reader);
 }
 
@@ -519,15 +550,27 @@ static status delete_all(struct reorder *r, struct source_table *old, struct txn
                                                    .ctx = &x});
 }
 
+static bool was_restored(const struct table_desc *root, const struct table_desc *before)
+{
+    return root->storage_id != before->storage_id && root->storage_id != root->converted_to &&
+           root->truncate_count == before->truncate_count;
+}
+
 status collect_removal(struct reorder *r, struct source_table *old, const struct epoch *e,
                        struct txn *reader, struct source_table **versions)
 {
     struct source_table *t = e->tables, *end = t + e->table_count;
 
     *versions = NULL;
-    for (size_t i = 0; i < e->root_count; i++)
-        if (e->roots[i].desc->oid == old->published.as->oid && sends_truncate(&e->roots[i]))
+    for (size_t i = 0; i < e->root_count; i++) {
+        if (e->roots[i].desc->oid != old->published.as->oid)
+            continue;
+        if (sends_truncate(&e->roots[i]))
             return STATUS_OK;
+        TRY_RETURN(source_table_prepare(old));
+        if (was_restored(e->roots[i].desc, old->published.as) && old->relation.key_count > 0)
+            return delete_all(r, old, reader, e->ts);
+    }
     *versions = old;
     while (t < end && !replaces(t, old))
         t++;

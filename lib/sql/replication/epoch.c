@@ -263,7 +263,11 @@ status source_table_keep_identity(struct source_table **t, struct source_table *
     TRY_RETURN(source_table_prepare(old));
     TRY_RETURN(source_table_prepare(*t));
     *copy = **t;
-    r->identity = old->relation.identity;
+    /* Only an identity that the transaction has removed again can have allowed its updates. */
+    r->identity =
+        old->relation.key_count + r->key_count == 0 && old->epoch->options->publication_count > 0
+            ? 'f'
+            : old->relation.identity;
     r->serial = hash_u64(r->serial);
     r->columns = ARENA_ARRAY(a, struct stream_column, r->column_count);
     r->key_count = 0;
@@ -271,8 +275,8 @@ status source_table_keep_identity(struct source_table **t, struct source_table *
         bool was_key = is_key_position(old, copy->positions[i]);
 
         r->columns[i] = (*t)->relation.columns[i];
-        differs |= r->columns[i].is_key != was_key;
         r->columns[i].is_key = was_key || r->identity == 'f';
+        differs |= r->columns[i].is_key != (*t)->relation.columns[i].is_key;
         r->key_count += r->columns[i].is_key;
     }
     if (differs && (*t)->relation.identity != 'f' &&

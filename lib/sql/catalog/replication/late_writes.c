@@ -1,10 +1,13 @@
 #include "sql/catalog/replication/late_writes.h"
 
+#include "cluster/version.h"
 #include "sql/catalog/internal.h"
 #include "sql/catalog/named/publication.h"
 
 enum write_kind {
-    WRITE_ANY,         /* has no publication */
+    WRITE_ANY,   /* has no publication */
+    WRITE_EARLY, /* before all schema changes; the publication need not have the table */
+    WRITE_PUBLISHED,
     WRITE_ALTERED,     /* to new columns or new storage */
     WRITE_NEEDS_FINAL, /* the decoder finds it only if the table is published at the commit */
     WRITE_UNPUBLISHED, /* after the table has left the publication */
@@ -14,6 +17,8 @@ struct written_table {
     struct written_table *next, *same_key;
     enum write_kind       kind;
     uint32_t              oid, publication, truncate_count;
+    uint64_t              options; /* of the publication */
+    size_t                column_changes;
     txn_savepoint_id      since;
 };
 
@@ -22,13 +27,25 @@ static uint64_t key_of(uint32_t oid, uint32_t publication)
     return (uint64_t)publication << 32 | oid;
 }
 
-static void add(struct catalog_view *v, const struct table_desc *t, enum write_kind kind,
-                uint32_t publication)
+static size_t count_column_changes(const struct table_desc *t)
 {
+    size_t count = t->column_count;
+
+    for (size_t i = 0; i < t->column_count; i++)
+        count += t->columns[i].dropped;
+    return count;
+}
+
+/* `p` is NULL for WRITE_ANY. */
+static void add(struct catalog_view *v, const struct table_desc *t, enum write_kind kind,
+                const struct named_desc *p)
+{
+    uint32_t              publication = p != NULL ? p->oid : 0;
+    uint64_t              options = p != NULL ? p->number : 0;
     struct written_table *same_key = umap_get(&v->written_keys, key_of(t->oid, publication)), *w;
 
     for (w = same_key; w != NULL; w = w->same_key)
-        if (w->kind == kind)
+        if (w->kind == kind && w->options == options)
             return;
     w = ARENA_NEW(v->arena, struct written_table);
     *w = (struct written_table){v->written,
@@ -37,6 +54,8 @@ static void add(struct catalog_view *v, const struct table_desc *t, enum write_k
                                 t->oid,
                                 publication,
                                 t->truncate_count,
+                                options,
+                                count_column_changes(t),
                                 txn_innermost_savepoint(v->txn)};
     v->written = w;
     umap_put(&v->written_keys, key_of(t->oid, publication), w);
@@ -69,33 +88,47 @@ static bool was_published(const struct catalog_view *v, const struct named_desc 
 static const struct named_desc *next_publication(struct mention_cursor   *all,
                                                  const struct table_desc *t)
 {
-    for (const struct object *o; table_is_publishable(t) && (o = mentions_next(all)) != NULL;)
-        if (o->named->database_oid == t->database_oid)
+    for (const struct object *o; (o = mentions_next(all)) != NULL;)
+        if (o->named->database_oid == t->database_oid && table_is_publishable(t))
             return o->named;
     return NULL;
 }
 
-void late_writes_note(struct catalog_view *v, const struct table_desc *t)
+static void note_late(struct catalog_view *v, const struct table_desc *t)
 {
-    if (v == NULL || LIKELY(v->change_count == 0) || table_is_partitioned(t))
-        return;
     const struct object  *committed = view_committed(v, OBJECT_TABLE, t->oid);
     struct mention_cursor all = mentions_open(v, mention_term(MENTION_KIND, OBJECT_PUBLICATION));
     bool has_old_storage = committed != NULL && committed->table->storage_id == t->storage_id;
 
     if (committed != NULL)
-        add(v, t, WRITE_ANY, 0);
+        add(v, t, WRITE_ANY, NULL);
     for (const struct named_desc *p; (p = next_publication(&all, t)) != NULL;) {
         bool is = publication_route(v, p, t).as != NULL, was = was_published(v, p, t->oid);
 
+        if (is)
+            add(v, t, WRITE_PUBLISHED, p);
         if (is && committed != NULL &&
             (!has_old_storage || committed->table->column_count != t->column_count))
-            add(v, t, WRITE_ALTERED, p->oid);
+            add(v, t, WRITE_ALTERED, p);
         else if (is && !was)
-            add(v, t, WRITE_NEEDS_FINAL, p->oid);
+            add(v, t, WRITE_NEEDS_FINAL, p);
         else if (!is && was && has_old_storage)
-            add(v, t, WRITE_UNPUBLISHED, p->oid);
+            add(v, t, WRITE_UNPUBLISHED, p);
     }
+}
+
+void late_writes_note(struct catalog_view *v, const struct table_desc *t)
+{
+    if (v == NULL || table_is_partitioned(t))
+        return;
+    if (UNLIKELY(v->change_count > 0)) {
+        note_late(v, t);
+        return;
+    }
+    struct mention_cursor all = mentions_open(v, mention_term(MENTION_KIND, OBJECT_PUBLICATION));
+
+    for (const struct named_desc *p; (p = next_publication(&all, t)) != NULL;)
+        add(v, t, WRITE_EARLY, p);
 }
 
 void late_writes_note_truncate(struct catalog_view *v, const struct table_desc *t)
@@ -104,7 +137,7 @@ void late_writes_note_truncate(struct catalog_view *v, const struct table_desc *
 
     for (const struct named_desc *p; (p = next_publication(&all, t)) != NULL;)
         if (publication_has(p, PUBLISH_TRUNCATE) && publication_route(v, p, t).as == t)
-            add(v, t, WRITE_NEEDS_FINAL, p->oid);
+            add(v, t, WRITE_NEEDS_FINAL, p);
 }
 
 void late_writes_undo(struct catalog_view *v, txn_savepoint_id savepoint)
@@ -118,6 +151,16 @@ void late_writes_undo(struct catalog_view *v, txn_savepoint_id savepoint)
     }
 }
 
+/* After a late write, old rows are sent with the final columns. A subscriber without a key compares
+ * all of its own. */
+static bool loses_full_identity(const struct catalog_view *v, const struct written_table *w,
+                                const struct table_desc *t)
+{
+    return t->replica_identity == 'f' && t->has_row_id &&
+           w->column_changes != count_column_changes(t) &&
+           umap_has(&v->written_keys, key_of(t->oid, 0));
+}
+
 /* The decoder reads a table that has left the publication, or whose TRUNCATE is not sent, from its
  * old storage with its old columns. */
 static bool is_decoded_wrongly(struct catalog_view *v, const struct written_table *w,
@@ -125,10 +168,15 @@ static bool is_decoded_wrongly(struct catalog_view *v, const struct written_tabl
 {
     const struct table_desc *t = catalog_peek_table(v, w->oid);
 
-    if (t == NULL)
+    if (t == NULL || w->kind == WRITE_UNPUBLISHED)
         return w->kind == WRITE_UNPUBLISHED;
     const struct table_desc *as = publication_route(v, p, t).as;
 
+    if (w->kind == WRITE_EARLY || w->kind == WRITE_PUBLISHED)
+        return as != NULL && was_published(v, p, t->oid) &&
+               ((w->options != p->number &&
+                 umap_has(&v->overlay, object_key(OBJECT_PUBLICATION, p->oid))) ||
+                loses_full_identity(v, w, t));
     if (as == NULL || w->kind != WRITE_ALTERED || t->truncate_count == w->truncate_count)
         return as == NULL;
     const struct object *root = view_committed(v, OBJECT_TABLE, as->oid);
@@ -144,14 +192,15 @@ static status refuse(const struct table_desc *t, const struct named_desc *p)
                    "publication \"%s\" cannot send this transaction's writes to table \"%s\"",
                    p->name, t->name);
 
-    st = status_detail(st, "The transaction also truncated the table or removed it from the "
+    st = status_detail(st, "The transaction also altered or truncated the table, or changed its "
                            "publication, and the order of its statements is not recorded.");
     return status_hint(st, "Use separate transactions.");
 }
 
 status late_writes_finish(struct catalog_view *v)
 {
-    for (const struct written_table *w = v->written; w != NULL; w = w->next) {
+    for (const struct written_table *w = v->written; w != NULL && v->change_count > 0;
+         w = w->next) {
         const struct change     *c = umap_get(&v->overlay, object_key(OBJECT_TABLE, w->oid));
         const struct named_desc *p =
             w->publication != 0 ? catalog_peek_named(v, w->publication) : NULL;
@@ -162,8 +211,9 @@ status late_writes_finish(struct catalog_view *v)
             continue;
         struct table_desc t = *c->object->table;
 
-        if (t.converted_from == 0)
+        if (!gate_is_open(catalog_view_txns(v), GATE_LOGICAL_REPLICATION))
             continue;
+        t.late_write_count++;
         t.converted_from = 0;
         TRY_RETURN(view_put(v, OBJECT_TABLE, t.oid, &t));
     }

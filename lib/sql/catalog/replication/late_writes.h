@@ -12,7 +12,8 @@
 void             late_writes_note(struct catalog_view *v, const struct table_desc *t);
 void             late_writes_note_truncate(struct catalog_view *v, const struct table_desc *t);
 void             late_writes_undo(struct catalog_view *v, txn_savepoint_id savepoint);
-/* Before the commit: clear `converted_from` of those tables. FEATURE_NOT_SUPPORTED: a
+/* Before the commit: clear `converted_from` of those tables, and raise `late_write_count`.
+ * FEATURE_NOT_SUPPORTED: a
  * publication would lose a write, or send one that it does not publish. */
 status MAY_YIELD late_writes_finish(struct catalog_view *v) MUST_CHECK;
 

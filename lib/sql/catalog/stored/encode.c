@@ -125,6 +125,7 @@ struct unknown_fields {
     N(is_temporary)                                                                                \
     N(on_commit)                                                                                   \
     N(is_unpopulated)                                                                              \
+    N(late_write_count)                                                                            \
     N(truncate_count)                                                                              \
     N(truncate_options)                                                                            \
     N(converted_from)                                                                              \

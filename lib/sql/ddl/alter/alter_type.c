@@ -228,8 +228,7 @@ static status convert_default(const struct ddl *d, const struct table_desc *t,
     return STATUS_OK;
 }
 
-/* The sequence of an identity column must have the column's type. */
-static status retype_identity(const struct ddl *d, const struct column_desc *c)
+status retype_identity(const struct ddl *d, const struct column_desc *c)
 {
     PgQuery__String          text = PG_QUERY__STRING__INIT;
     PgQuery__Node            word = PG_QUERY__NODE__INIT, *words[] = {&word};

@@ -259,6 +259,13 @@ static status settle_sequences(struct table_restore *r, const struct table_desc 
     size_t    count;
     uint32_t *oids = old_sequences(r, then, &count);
 
+    for (const struct column_desc *c = t->columns; c < t->columns + t->column_count; c++) {
+        const struct table_desc *s = catalog_peek_table(r->d->v, c->sequence_oid);
+
+        if (s != NULL && s->sequence.type != c->type &&
+            (c->type == OID_INT8 || s->sequence.type == OID_INT2))
+            TRY_RETURN(retype_identity(r->d, c)); /* only to a wider type */
+    }
     for (size_t i = 0; i < count; i++) {
         const struct table_desc *now = catalog_peek_table(r->d->v, oids[i]);
 
