@@ -46,7 +46,6 @@ struct cluster {
     struct cluster_options options;
     ProtobufCAllocator     allocator; /* of the node's heap */
     uint8_t                store_id[CLUSTER_ID_SIZE];
-    _Atomic uint64_t       last_loss_us;
 
     /* The stored identity (identity.c). */
     uint8_t                cluster_id[CLUSTER_ID_SIZE];

@@ -7,6 +7,7 @@
 #include "cluster/cluster_internal.h"
 #include "env/store_thread.h"
 #include "rpc/distance.h"
+#include "rpc/loss.h"
 #include "rpc/reachability.h"
 #include "cluster/settings.h"
 
@@ -342,8 +343,8 @@ void cluster_put_setting(struct cluster *c, const char *name, const char *value,
     s->value = heap_strdup(env_heap(c->env), value);
     s->version = version;
     c->settings_serial++;
-    if (cluster_setting_declares_loss(name) && version > c->last_loss_us)
-        c->last_loss_us = version;
+    if (cluster_setting_declares_loss(name) && c->options.rpc != NULL)
+        rpc_note_loss(c->options.rpc, version);
     if (sscanf(name, "node.%llu.", &id) == 1 && (m = member_get(c, id)) != NULL)
         m->declared = declared_state(c, m);
     if (c->recalling)
@@ -393,11 +394,6 @@ status cluster_give_up_node(struct cluster *c, uint64_t node_id)
     if (setting_of_node(c, node_id, "lost") == NULL)
         cluster_put_setting(c, name, "yes", env_wall_us(c->env));
     return STATUS_OK;
-}
-
-uint64_t cluster_last_loss_us(const struct cluster *c)
-{
-    return c->last_loss_us;
 }
 
 void gossip_merge(struct cluster *c, const Cluster__Gossip *g)

@@ -140,9 +140,6 @@ enum rpc_presence MAY_YIELD cluster_look_for(struct cluster *c, uint64_t node_id
  * UNDEFINED_OBJECT: there is no such node. WRONG_STATE: it was heard from in the last 10 seconds,
  * or this node has been up for less than that, or a process listens at its address. */
 status MAY_YIELD            cluster_give_up_node(struct cluster *c, uint64_t node_id) MUST_CHECK;
-/* When a node was last declared lost, by the wall clock; 0: never; 1: by an old release. Commits from
- * before then may have vanished without a newer version. Any thread may call it. */
-uint64_t                    cluster_last_loss_us(const struct cluster *c);
 /* Announce that this node is draining, or no longer is. */
 void                        cluster_set_draining(struct cluster *c, bool draining);
 

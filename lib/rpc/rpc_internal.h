@@ -102,6 +102,7 @@ struct rpc {
     uint8_t             cluster_id[16];
     struct rpc_peer     self;
     hlc_ts              recovered;
+    _Atomic uint64_t    last_loss_us;
     struct rpc_versions versions;
     _Atomic uint32_t active_version; /* from `versions`; workers read it too, and `farthest_us` */
     struct rpc_incarnation incarnations[RPC_INCARNATIONS_MAX]; /* recorded in the store, in order */

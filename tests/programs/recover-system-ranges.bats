@@ -9,7 +9,7 @@ load cluster
 place_ranges() {
     local moves id from to
     moves=$(linera-admin range list --format ndjson | jq -r --arg at "${LAGGING:-/system/14}" '
-        (if .start_key == $at then [1, 4, 5] else [1, 2, 3] end) as $wanted
+        (if (.start_key // "first") == $at then [1, 4, 5] else [1, 2, 3] end) as $wanted
         | select(.nodes | sort != $wanted) | "\(.id) \((.nodes - $wanted)[0]) \(($wanted - .nodes)[0])"') || return
     [ -n "$moves" ] || return 0
     while read -r id from to; do linera-admin range move "$id" --from "$from" --to "$to"; done <<<"$moves"
@@ -25,6 +25,13 @@ recovers() { linera-admin recover 4 5 --yes && [ "$(linera-admin node list | cut
 # The same transaction would clear the other dropped tables.
 is_last_cleared() { [[ $(linera-admin range check "$range_of_last" 2>&1) == *' '?' key'* ]]; }
 open_jobs() { answers 2 "select count(*) from linera_catalog.jobs where state in ('running', 'reverting') and kind <> 'statistics'" "$1"; }
+
+lose_quorum() {
+    linera-cluster kill 4
+    linera-cluster kill 5
+    for node in 1 2 3; do curl -fsS -X DELETE "http://$(field_of "$node" http)/api/v1/faults"; done
+    until_true 90 recovers
+}
 
 five_nodes() {
     export LINERA_CLUSTER=$BATS_TEST_TMPDIR/cluster LINERA_HTTP
@@ -70,10 +77,7 @@ five_nodes() {
     for table in undone rewound restored; do on 2 "update $table set k = 1"; done
 
     place_ranges # nothing has moved
-    linera-cluster kill 4
-    linera-cluster kill 5
-    for node in 1 2 3; do curl -fsS -X DELETE "http://$(field_of "$node" http)/api/v1/faults"; done
-    until_true 90 recovers
+    lose_quorum
     until_true 60 open_jobs 0
     until_true 60 answers 1 "select count(*) from pg_index where indisvalid and indrelid = 'indexed'::regclass" 1
     refute is_last_cleared
@@ -96,10 +100,7 @@ is_archived() { [[ ! $(linera-admin backup status -F json | jq -r '[.places[].ar
     until_true 60 on 2 "update t set v = 'lost'"
     linera-admin backup create "$PWD/backups/chain"
     until_true 60 is_archived "$(on 2 'select linera_hlc()')"
-    linera-cluster kill 4
-    linera-cluster kill 5
-    for node in 1 2 3; do curl -fsS -X DELETE "http://$(field_of "$node" http)/api/v1/faults"; done
-    until_true 90 recovers
+    lose_quorum
     until_true 60 answers 2 'table t' old
     answers 2 'select wal_status from pg_replication_slots' lost
     linera-admin backup create "$PWD/backups/chain" --incremental
@@ -108,4 +109,23 @@ is_archived() { [[ ! $(linera-admin backup status -F json | jq -r '[.places[].ar
         linera-admin restore "$PWD/backups/$place" --database defaultdb --table t --into "$place"
         answers 2 "table $place" old
     done
+}
+
+@test "what lost schema changes have stored does not reappear" {
+    five_nodes
+    on 2 'create table t (k int primary key); insert into t values (1)'
+    until_true 30 linera-admin range split t
+    LAGGING=first until_true 120 place_ranges
+    linera-chaos inject isolate 1
+    until_true 60 on 3 "create table secret as select 1 k; alter table t add s text; update t set s = 'lost'; create index on t ((-k))"
+    until_true 60 linera-admin range split secret
+    lose_quorum
+    until_true 60 answers 1 'table t' 1
+    on 1 'create table mine (k int); create index on t ((k + 1))'
+    for node in 1 2 3; do answers "$node" 'select count(*) from mine' 0; done
+    until_true 60 linera-admin range split mine
+    [ "$(linera-admin range list -F json | jq '[.ranges[].id] | unique | length')" = 4 ]
+    until_true 60 linera-admin range check
+    on 1 'alter table t add n int'
+    answers 3 'table t' '1|'
 }

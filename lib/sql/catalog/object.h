@@ -54,6 +54,7 @@ struct object {
     enum object_kind kind;
     uint32_t         oid;
     uint64_t         version;
+    uint64_t         hash;  /* of its stored form, because a recovery can reissue a version */
     uint64_t         since; /* at or after this version's commit; 0: a table's first version */
     /* For tables: the timestamp from which each index is complete, and the latest of these. NULL
      * and 0 if all indexes are as old as the table. Set once, when the version is published. */

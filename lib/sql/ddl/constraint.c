@@ -1,4 +1,5 @@
 /* PRIMARY KEY, UNIQUE, EXCLUDE, CHECK and FOREIGN KEY: from the parse tree into descriptors. */
+#include "sql/catalog/cache/recovery.h"
 #include "sql/ddl/alter/alter.h"
 
 #include "sql/catalog/named/collation.h"
@@ -215,7 +216,7 @@ static status fill_again(const struct ddl *d, struct table_desc *t, struct index
     }
     if (d->alteration->before->storage_id == t->storage_id)
         TRY_RETURN(table_wipe(d->c, t, (size_t)(x - t->indexes)));
-    x->key_id = t->next_key_id++;
+    TRY_RETURN(catalog_new_key_id(d->v, t, &x->key_id));
     out->index_oid = x->oid;
     return STATUS_OK;
 }
@@ -281,7 +282,7 @@ static status add_index(const struct ddl *d, struct table_desc *t, struct index_
         return replace_row_id(d, t, x);
     if (t->index_count == 0)
         index_add_row_id(d, t);
-    x->key_id = t->next_key_id++;
+    TRY_RETURN(catalog_new_key_id(d->v, t, &x->key_id));
     TRY_RETURN(index_versions_record(d->c, d->a, t, x));
     *draft_add_index(d, t) = *x;
     return STATUS_OK;

@@ -2,6 +2,7 @@
 #include "sql/ddl/index.h"
 
 #include "sql/bind/routines/bind_routine.h"
+#include "sql/catalog/cache/recovery.h"
 #include "sql/catalog/first_release.h"
 #include "sql/ddl/online/online.h"
 #include "sql/ddl/shards.h"
@@ -324,7 +325,7 @@ status ddl_create_index(const struct ddl *d, const PgQuery__IndexStmt *s)
     }
     t = table_desc_copy(d->a, before, 1);
     TRY_RETURN(catalog_new_oid(d->v, &x->oid));
-    x->key_id = t->next_key_id++;
+    TRY_RETURN(catalog_new_key_id(d->v, t, &x->key_id));
     TRY_RETURN(index_versions_record(d->c, d->a, t, x));
     *draft_add_index(d, t) = *x;
     d->result->table_with_new_terms = index_is_inverted(x) ? t->oid : 0;
@@ -348,7 +349,7 @@ status index_renew(const struct ddl *d, const struct table_desc *t, struct index
 status index_rebuild(const struct ddl *d, struct table_desc *t, size_t position)
 {
     TRY_RETURN(table_wipe(d->c, t, position));
-    t->indexes[position].key_id = t->next_key_id++;
+    TRY_RETURN(catalog_new_key_id(d->v, t, &t->indexes[position].key_id));
     TRY_RETURN(index_renew(d, t, &t->indexes[position]));
     return fill(d, t, position);
 }

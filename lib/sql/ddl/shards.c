@@ -5,6 +5,7 @@
 #include "cluster/setting_read.h"
 #include "cluster/settings.h"
 #include "cluster/version.h"
+#include "sql/catalog/cache/recovery.h"
 #include "sql/ddl/alter/alter.h"
 
 #define NAME "shards"
@@ -124,6 +125,6 @@ status shards_alter_index(const struct ddl *d, struct table_desc *t, size_t posi
         return catalog_put_table(d->v, t);
     }
     TRY_RETURN(table_wipe(d->c, t, position));
-    x->key_id = t->next_key_id++;
+    TRY_RETURN(catalog_new_key_id(d->v, t, &x->key_id));
     return alter_put_constraint(d, t, &(struct constraint_added){.index_oid = x->oid});
 }

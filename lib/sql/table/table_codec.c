@@ -446,9 +446,12 @@ static status decode_value(const struct table_layout *l, slice value, const bool
     while (value.size > 0 && number < last) {
         datum v;
 
-        if (!take_varint(&value, &delta) || delta == 0 || delta > l->column_count - number)
+        if (!take_varint(&value, &delta) || delta == 0 ||
+            delta > MAX(known, l->column_count) - number)
             return corrupt(l, "row");
         number += delta;
+        if (number > l->column_count) /* a recovery has lost the ADD COLUMN */
+            break;
         if (l->types[number - 1] == NULL)
             return corrupt(l, "row");
         if (number > last)

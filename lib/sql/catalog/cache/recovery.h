@@ -15,4 +15,12 @@ void catalog_note_recovery(struct catalog *c);
 status MAY_YIELD catalog_uses_storage(struct catalog *c, uint64_t first, uint64_t count,
                                       uint64_t deadline_us, bool *out) MUST_CHECK;
 
+/* Whether the table's storage is older than the last recovery. It may then have columns and indexes
+ * that its descriptor has lost. */
+status MAY_YIELD catalog_storage_predates_loss(struct catalog_view *v, const struct table_desc *t,
+                                               bool *out) MUST_CHECK;
+/* Take a key id of the draft `t` under which nothing is stored. */
+status MAY_YIELD catalog_new_key_id(struct catalog_view *v, struct table_desc *t, uint32_t *out)
+    MUST_CHECK;
+
 #endif

@@ -154,7 +154,7 @@ static void install(struct catalog *c, struct reading *r, hlc_ts ts)
         /* A descriptor that the head lists has changed, even if it was removed and has the same
          * version again. */
         if ((o == before && !announces_purge) ||
-            (r->is_scan && o != NULL && before != NULL && before->version == o->version))
+            (r->is_scan && o != NULL && before != NULL && before->hash == o->hash))
             continue;
         if (o != NULL)
             catalog_date(c, object_ref(o), before, ts);

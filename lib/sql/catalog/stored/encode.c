@@ -767,11 +767,13 @@ status object_decode(struct heap *heap, slice bytes, struct object **out)
     struct arena *a = arena_new(heap, NULL);
     status        st = decode_into(a, bytes, out);
 
-    if (st_ok(st))
-        object_announce_type(*out);
-    else
+    if (!st_ok(st)) {
         arena_free(a);
-    return st;
+        return st;
+    }
+    (*out)->hash = hash_bytes(bytes.data, bytes.size, 0);
+    object_announce_type(*out);
+    return STATUS_OK;
 }
 
 status foreign_decode(struct arena *a, slice stored, struct descriptor *out)

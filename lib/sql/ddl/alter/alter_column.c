@@ -1,5 +1,6 @@
 /* ALTER TABLE: adding, dropping and changing columns. */
 #include "sql/bind/expressions/collate.h"
+#include "sql/catalog/cache/recovery.h"
 #include "sql/catalog/primary_key.h"
 #include "sql/ddl/alter/alter.h"
 #include "sql/ddl/regional_by_row.h"
@@ -62,6 +63,11 @@ static status default_for_rows(const struct ddl *d, struct table_desc *t, struct
 
 status alter_fill_column(const struct ddl *d, struct table_desc *t, struct column_desc *c)
 {
+    bool may_have_lost_columns;
+
+    TRY_RETURN(catalog_storage_predates_loss(d->v, t, &may_have_lost_columns));
+    if (may_have_lost_columns)
+        TRY_RETURN(alter_new_storage(d, t));
     TRY_RETURN(default_for_rows(d, t, c));
     d->alteration->null_check |= c->not_null && c->missing_text == NULL;
     return STATUS_OK;

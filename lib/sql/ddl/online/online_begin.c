@@ -6,6 +6,7 @@
 #include "range/keys.h"
 #include "range/pb.h"
 #include "rpc/message.h"
+#include "sql/catalog/cache/recovery.h"
 #include "sql/catalog/statistics.h"
 #include "sql/ddl/index.h"
 #include "sql/ddl/online/online.h"
@@ -182,7 +183,7 @@ static status begin(const struct ddl *d, struct table_desc *t, online_change *ch
 
     t->job = j->id;
     if (change->stage == STAGE_FILL)
-        t->log_key_id = t->next_key_id++;
+        TRY_RETURN(catalog_new_key_id(d->v, t, &t->log_key_id));
     TRY_RETURN(catalog_put_table(d->v, t));
     change->must_list_writers = true;
     change->has_small_chunks = d->c->settings.no_large_chunks;
@@ -248,7 +249,7 @@ status online_begin_rebuild(const struct ddl *d, struct table_desc *t, size_t po
         TRY_RETURN(catalog_claim_name(d->v, OBJECT_TABLE, t->schema_oid, x.name, &taken));
     }
     TRY_RETURN(catalog_new_oid(d->v, &x.oid));
-    x.key_id = t->next_key_id++;
+    TRY_RETURN(catalog_new_key_id(d->v, t, &x.key_id));
     x.state = INDEX_LOGGED;
     x.parent_oid = 0;
     x.comment = NULL;
