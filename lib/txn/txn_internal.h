@@ -192,6 +192,8 @@ struct txn {
     struct pinned_storage *pinned; /* pinned.c; in `arena` */
 
     struct txn_usage usage;
+    txn_put_fn      *on_put;
+    void            *on_put_ctx;
 };
 
 /* Whether some of the keys are pinned to a region, and others are not pinned to that one. */

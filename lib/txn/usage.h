@@ -2,7 +2,7 @@
 #ifndef LINERA_TXN_USAGE_H
 #define LINERA_TXN_USAGE_H
 
-#include <stdint.h>
+#include "base/slice.h"
 
 struct txn;
 
@@ -10,9 +10,12 @@ struct txn;
 struct txn_usage {
     uint64_t read_bytes; /* by txn_get(), locking reads and cursors */
     uint64_t written_bytes, writes;
-    uint64_t added_bytes; /* written_bytes without deletions */
 };
 
 struct txn_usage txn_usage(const struct txn *t);
+
+/* Call `fn` for each later write other than a deletion. It must not yield. */
+typedef void txn_put_fn(void *ctx, slice key, size_t size);
+void         txn_on_put(struct txn *t, txn_put_fn *fn, void *ctx);
 
 #endif

@@ -230,7 +230,8 @@ static status add_revision(struct txn *t, struct keymap_node *n, bool tombstone,
         keep_seq = UINT32_MAX;
     buffer_write(&t->buffer, n, t->seq, keep_seq, tombstone, value);
     t->usage.written_bytes += keymap_key(n).size + value.size;
-    t->usage.added_bytes += tombstone ? 0 : keymap_key(n).size + value.size;
+    if (UNLIKELY(t->on_put != NULL) && !tombstone)
+        t->on_put(t->on_put_ctx, keymap_key(n), keymap_key(n).size + value.size);
     authors_note_write(t, keymap_key(n));
     t->usage.writes++;
     t->wrote_in_step = true;
@@ -449,4 +450,10 @@ status txn_delete_range(struct txn *t, slice start, slice end)
                         spill_run(t));
     t->wrote_in_step = true;
     return txn_charge(t);
+}
+
+void txn_on_put(struct txn *t, txn_put_fn *fn, void *ctx)
+{
+    t->on_put = fn;
+    t->on_put_ctx = ctx;
 }

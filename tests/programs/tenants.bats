@@ -59,8 +59,11 @@ two_tenants() {
     q "create user app in role acme; alter role app set linera.tenant = 'acme'"
     refuses 'role "acme"' as app 'select length(string_agg(md5(i::text), null)) from generate_series(1, 1000000) i' acme
     until_true 30 is_below acme connections 1
-    as acme 'select pg_sleep(600)' 3>&- &
-    await_answer "select connections from linera_catalog.tenants where name = 'acme'" 1
+    q 'alter role acme createrole'
+    as acme 'alter role acme set work_mem = 100; create role member in role acme; select pg_advisory_lock(1), pg_sleep(600)' 3>&- &
+    await_answer "select count(*) from pg_locks where locktype = 'advisory'" 1
+    q "set lock_timeout = '60s'; create role watcher in role pg_monitor"
+    has_answer "select connections from linera_catalog.tenants where name = 'acme'" 1
     curl -s "http://127.0.0.1:$HTTP_PORT/metrics" | grep -x 'linera_tenant_connections{tenant="acme"} 1'
     refuses 'too many connections for tenant' as app 'select' acme
     tenant suspend acme
@@ -151,6 +154,17 @@ two_tenants() {
     q "create user plain; create schema authorization plain; create table public.t as $(rows 3000); alter table t owner to plain"
     tenant set plain --max-disk 1MiB
     refuses 'disk quota' as plain 'alter table t set schema plain' postgres
+}
+
+@test "each partition is charged to the owner of its schema" {
+    two_tenants
+    q 'create user small; create role large; create schema authorization small; create schema authorization large;
+        create table t (k int, v text) partition by list (k); grant all on t to small;
+        create table small.p partition of t for values in (1); create table large.p partition of t default'
+    tenant set small --max-disk 1MiB
+    tenant set large --max-disk 1GiB
+    as small "insert into t select case i when 2 then 1 else 2 end, v from ($(rows 3000) order by 1) r (i, v)" postgres
+    refuses 'quota of "small"' as small "insert into t select case i when 2 then 2 else 1 end, v from ($(rows 3000) order by 1) r (i, v)" postgres
 }
 
 @test "cached results give way to the statements of every worker" {

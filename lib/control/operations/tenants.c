@@ -227,10 +227,17 @@ static status end_sessions(struct sql_context *s, struct arena *a, void *call)
     return STATUS_OK;
 }
 
+/* One of the sessions may have locked the role. */
+static status lock_out(struct call *c)
+{
+    TRY_RETURN(transact(c, end_sessions));
+    TRY_RETURN(transact(c, suspend));
+    return transact(c, end_sessions);
+}
+
 status serve_tenant_suspend(struct call *c)
 {
-    TRY_RETURN(transact(c, suspend));
-    TRY_RETURN(transact(c, end_sessions));
+    TRY_RETURN(lock_out(c));
     return serve_tenant(c);
 }
 
@@ -240,7 +247,7 @@ status serve_tenant_resume(struct call *c)
     return serve_tenant(c);
 }
 
-static status suspend_owner(struct sql_context *s, struct arena *a, void *c)
+static status require_owner(struct sql_context *s, UNUSED struct arena *a, void *c)
 {
     const struct role_desc *owner;
 
@@ -248,7 +255,7 @@ static status suspend_owner(struct sql_context *s, struct arena *a, void *c)
     if (!role_owns_tenant(owner))
         return status_hint(status_new(ST_INVALID_PARAMETER_VALUE, "this role owns no tenant"),
                            "Remove it and its schemas with DROP OWNED and DROP ROLE.");
-    return suspend(s, a, c);
+    return STATUS_OK;
 }
 
 static status drop(struct sql_context *s, struct arena *a, void *c)
@@ -276,7 +283,7 @@ static status drop(struct sql_context *s, struct arena *a, void *c)
 
 status serve_tenant_drop(struct call *c)
 {
-    TRY_RETURN(transact(c, suspend_owner));
-    TRY_RETURN(transact(c, end_sessions));
+    TRY_RETURN(transact(c, require_owner));
+    TRY_RETURN(lock_out(c));
     return status_wrap(transact(c, drop), "it stays suspended");
 }

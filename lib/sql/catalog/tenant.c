@@ -197,18 +197,27 @@ void catalog_view_see_all(struct catalog_view *v, bool sees_all)
     v->sees_all = sees_all;
 }
 
-/* A role may have joined its tenant after the time of a historical view. */
+/* The role whose tenant counts; NULL: that tenant was dropped. Since the time of a historical view,
+ * a role may have joined a tenant, and a tenant's name may have been reused. */
+static const struct role_desc *role_today(const struct catalog_view *v, const struct role_desc *r)
+{
+    const struct role_desc *today =
+        r != NULL && v->present != NULL ? catalog_peek_role(v->present, r->oid) : r;
+
+    if (today != NULL || role_tenant(r) == NULL)
+        return today != NULL ? today : r;
+    r = catalog_group_of_role(v, r->oid);
+    return r != NULL ? catalog_peek_role(v->present, r->oid) : NULL;
+}
+
 bool catalog_hides_role(const struct catalog_view *v, const struct role_desc *r)
 {
     const char *tenant = r != NULL ? catalog_view_tenant(v) : NULL;
 
     if (tenant == NULL)
         return false;
-    const struct role_desc *today =
-        v->present != NULL ? catalog_peek_role(v->present, r->oid) : NULL;
-
-    r = today != NULL ? today : r;
-    return role_tenant(r) != NULL && !role_is_in_tenant(r, tenant);
+    r = role_today(v, r);
+    return r == NULL || (role_tenant(r) != NULL && !role_is_in_tenant(r, tenant));
 }
 
 bool catalog_hides_database(const struct catalog_view *v, uint32_t oid)
@@ -216,7 +225,7 @@ bool catalog_hides_database(const struct catalog_view *v, uint32_t oid)
     const char *tenant = catalog_view_tenant(v);
 
     return tenant != NULL && (oid == 0 || oid != v->database_oid) &&
-           !role_is_in_tenant(owner_of_database(v, oid), tenant);
+           !role_is_in_tenant(role_today(v, owner_of_database(v, oid)), tenant);
 }
 
 bool view_hides(const struct catalog_view *v, const struct object *o)

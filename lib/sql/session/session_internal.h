@@ -307,14 +307,14 @@ struct sql_session {
     struct audited         audit;
     struct statement_log   log;
     struct role_usage     *usage;
-    uint32_t             group, weight; /* env/groups.h; the weight is 0 while no role is limited */
-    struct quota_charge *quota; /* NULL: the transaction has not written under a disk quota */
-    bool                 is_suspended, is_queued, is_deleting;
-    uint64_t             limits_digest; /* of the role's settings when they were last read */
-    bool                 is_counted;    /* against connection limits */
-    bool                 has_paid; /* the running statement was counted against the rate limit */
-    enum interrupt       deadline_kind; /* what deadline_us stands for */
-    uint64_t             checks;        /* interrupt checks of the running statement */
+    uint32_t          group, weight; /* env/groups.h; the weight is 0 while no role is limited */
+    struct txn_quota *quota;         /* NULL: the transaction has not written under a disk quota */
+    bool              is_suspended, is_queued, is_deleting;
+    uint64_t          limits_digest; /* of the role's settings when they were last read */
+    bool              is_counted;    /* against connection limits */
+    bool              has_paid;      /* the running statement was counted against the rate limit */
+    enum interrupt    deadline_kind; /* what deadline_us stands for */
+    uint64_t          checks;        /* interrupt checks of the running statement */
 
     struct recoder            recoder;  /* client_encoding */
     struct exported_snapshot *exported; /* snapshots.c */

@@ -218,7 +218,8 @@ status txn_load_add(struct txn_load *l, slice key, slice value)
         memcpy(at + ENTRY_HEADER_SIZE + key.size, value.data, value.size);
     b->size += size;
     t->usage.written_bytes += key.size + value.size;
-    t->usage.added_bytes += key.size + value.size;
+    if (UNLIKELY(t->on_put != NULL))
+        t->on_put(t->on_put_ctx, key, key.size + value.size);
     t->usage.writes++;
     authors_note_write(t, key);
     return STATUS_OK;

@@ -3,6 +3,7 @@
 #include "base/search.h"
 #include "sql/catalog/policy.h"
 #include "sql/catalog/named/routine.h"
+#include "sql/catalog/tenant.h"
 #include "sql/ddl/history/undo.h"
 
 static bool is_gone(const struct ddl *d, uint32_t role)
@@ -67,8 +68,10 @@ static bool is_powerless(const struct role_desc *r)
 
 static status create_placeholder(const struct ddl *d, const char *name, uint32_t *out)
 {
-    struct role_desc role = {.name = name, .inherit = true, .connection_limit = -1};
+    struct role_desc      role = {.name = name, .inherit = true, .connection_limit = -1};
+    struct stored_setting tenant = {0, TENANT_SETTING, catalog_view_tenant(d->v)};
 
+    role.settings = (struct stored_settings){tenant.value != NULL, &tenant};
     TRY_RETURN(catalog_new_oid(d->v, &role.oid));
     *out = role.oid;
     return catalog_put_role(d->v, &role);

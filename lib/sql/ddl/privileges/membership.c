@@ -1,5 +1,6 @@
 /* GRANT and REVOKE of roles. A membership is stored in the member. */
 #include "base/hmap.h"
+#include "sql/catalog/tenant.h"
 #include "sql/ddl/privileges/privileges.h"
 #include "sql/parse/dialect.h"
 
@@ -121,6 +122,24 @@ static status leave(const struct ddl *d, const struct membership_change *m, stru
     return STATUS_OK;
 }
 
+static uint32_t tenant_of(const struct ddl *d, uint32_t role)
+{
+    const struct role_desc *group = catalog_group_of_role(d->v, role);
+
+    return role_owns_tenant(group) ? group->oid : 0;
+}
+
+/* Only one transaction at a time adds members, because two could create a cycle that neither sees.
+ * Each tenant has its own lock: that of a schema with its owner's OID, which cannot exist. */
+static status lock_against_cycles(const struct ddl *d, uint32_t role, uint32_t member)
+{
+    uint32_t tenant = tenant_of(d, member);
+
+    if (tenant == 0 || tenant != tenant_of(d, role))
+        TRY_RETURN(catalog_lock_for_update(d->v, OBJECT_ROLE, OID_ROLE_PUBLIC));
+    return tenant != 0 ? catalog_lock_for_update(d->v, OBJECT_SCHEMA, tenant) : STATUS_OK;
+}
+
 static status change_one(const struct ddl *d, const struct membership_change *m, uint32_t member,
                          struct umap *members)
 {
@@ -135,10 +154,8 @@ static status change_one(const struct ddl *d, const struct membership_change *m,
         return ddl_unsupported(
             "changing the memberships of predefined role \"%s\" is not supported",
             name_of(d, member));
-    /* Only one transaction at a time adds members, because two could create a cycle that neither
-     * sees. */
     if (m->is_grant)
-        TRY_RETURN(catalog_lock_for_update(d->v, OBJECT_ROLE, OID_ROLE_PUBLIC));
+        TRY_RETURN(lock_against_cycles(d, m->role, member));
     if (changed == NULL) {
         changed = ARENA_NEW(d->a, struct member);
         TRY_RETURN(role_for_update(d, member, &changed->role));

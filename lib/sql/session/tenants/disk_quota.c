@@ -18,7 +18,7 @@ enum {
     LONG_ALTER_SIZE = 1024, /* a longer statement may store its text */
 };
 
-/* A transaction's writes to one group. The first in the session's list is the current one. */
+/* A transaction's writes to one group. */
 struct quota_charge {
     struct quota_charge *next;
     struct disk_usage   *usage;
@@ -26,9 +26,14 @@ struct quota_charge {
     char                 name[ROLE_NAME_SIZE];
     uint64_t             limit;
     uint64_t             size, statement_size;
-    uint64_t             added; /* the transaction's added_bytes when it was last charged */
-    bool                 is_active;
-    bool                 is_paused; /* during a routine's DROP or TRUNCATE */
+    bool                 has_grown; /* since its last check */
+};
+
+struct txn_quota {
+    struct quota_charge *charges;
+    struct umap          by_storage;       /* the charges of the statement's tables */
+    struct quota_charge *of_schema_change; /* pays for all other keys; may be NULL */
+    bool                 has_grown;
 };
 
 /* ---- measuring ---- */
@@ -131,75 +136,59 @@ static status require_fit(struct sql_session *s, const struct quota_charge *q, b
 
 /* ---- statements ---- */
 
-static void add_pending(struct quota_charge *q, uint64_t size)
+static void add_pending(struct txn_quota *all, struct quota_charge *q, uint64_t size)
 {
     q->size += size;
     q->statement_size += size;
     q->usage->pending += size;
+    q->has_grown = all->has_grown = true;
 }
 
-/* Returns whether there was anything to charge. */
-static bool charge(const struct sql_session *s)
+static void charge_put(void *session, slice key, size_t size)
 {
-    struct quota_charge *q = s->quota;
-    uint64_t size = q != NULL && q->is_active ? txn_usage(s->txn).added_bytes - q->added : 0;
+    struct txn_quota    *all = ((struct sql_session *)session)->quota;
+    struct quota_charge *q = NULL;
+    uint64_t             storage_id, key_id;
 
-    if (size == 0)
-        return false;
-    q->added += size;
-    if (q->is_paused)
-        return false;
-    add_pending(q, size);
-    return true;
-}
-
-static void pause_charging(const struct sql_session *s, bool is_paused)
-{
-    if (s->quota == NULL || s->quota->is_paused == is_paused)
+    if (all == NULL)
         return;
-    (void)charge(s);
-    s->quota->is_paused = is_paused;
+    if (key_take_index(&key, &storage_id, &key_id))
+        q = umap_get(&all->by_storage, storage_id);
+    if (q != NULL || (q = all->of_schema_change) != NULL)
+        add_pending(all, q, size);
 }
 
-static struct quota_charge *take_charge(struct sql_session *s, const struct role_desc *group)
+static struct quota_charge *add_charge(struct sql_session *s, const struct role_desc *group)
 {
-    struct quota_charge **at = &s->quota, *q;
+    struct role_usage   *u = usage_acquire(s->server, group->oid);
+    struct quota_charge *q = heap_must_alloc(s->heap, 1, sizeof *q);
 
-    while (*at != NULL && (*at)->group != group->oid)
-        at = &(*at)->next;
-    if ((q = *at) != NULL) {
-        *at = q->next;
-        return q;
+    if (s->quota == NULL) {
+        s->quota = heap_must_alloc(s->heap, 1, sizeof *s->quota);
+        umap_init(&s->quota->by_storage, s->heap);
     }
-    struct role_usage *u = usage_acquire(s->server, group->oid);
-
     u->has_quota = true;
-    q = heap_must_alloc(s->heap, 1, sizeof *q);
     q->usage = &(u->root != NULL ? u->root : u)->disk;
     q->group = group->oid;
     snprintf(q->name, sizeof q->name, "%s", group->name);
-    return q;
+    q->next = s->quota->charges;
+    return s->quota->charges = q;
 }
 
-/* Returns whether the group has a quota. If not, the statement's earlier group keeps paying. */
-static bool begin_charging(struct sql_session *s, const struct role_desc *group)
+/* NULL: the group has no quota. */
+static struct quota_charge *find_charge(struct sql_session *s, const struct role_desc *group)
 {
     uint64_t limit = group != NULL && s->group != 0 ? group_limit(group, SETTING_MAX_DISK) : 0;
+    struct quota_charge *q = s->quota != NULL ? s->quota->charges : NULL;
 
     if (limit == 0)
-        return false;
-    pause_charging(s, false);
-    if (s->quota != NULL && s->quota->is_active && s->quota->group == group->oid)
-        return true;
-    (void)charge(s);
-    struct quota_charge *q = take_charge(s, group);
-
-    q->next = s->quota;
+        return NULL;
+    while (q != NULL && q->group != group->oid)
+        q = q->next;
+    q = q != NULL ? q : add_charge(s, group);
     q->limit = limit;
-    q->added = txn_usage(s->txn).added_bytes;
-    q->is_active = true;
-    s->quota = q;
-    return true;
+    txn_on_put(s->txn, charge_put, s);
+    return q;
 }
 
 static bool sets_defaults(const struct table_desc *t)
@@ -213,9 +202,13 @@ static bool sets_defaults(const struct table_desc *t)
 /* Without routines and SET DEFAULT, a DELETE and its referential actions add no data. */
 void quota_note_table(struct sql_context *c, const struct table_desc *t)
 {
-    if (c->txn == c->session->txn &&
-        (!c->session->is_deleting || c->frame != NULL || t->trigger_count > 0 || sets_defaults(t)))
-        (void)begin_charging(c->session, catalog_payer_of_table(c->catalog, t));
+    struct sql_session  *s = c->session;
+    struct quota_charge *q;
+
+    if (c->txn == s->txn &&
+        (!s->is_deleting || c->frame != NULL || t->trigger_count > 0 || sets_defaults(t)) &&
+        (q = find_charge(s, catalog_payer_of_table(c->catalog, t))) != NULL)
+        umap_put(&s->quota->by_storage, t->storage_id, q);
 }
 
 static bool adds_no_data(const PgQuery__AlterTableStmt *s)
@@ -311,35 +304,37 @@ static uint32_t find_owner(struct sql_session *s, const PgQuery__Node *node)
 }
 
 /* An earlier schema change may have added data without writing it here, as a job. */
-status quota_begin_schema_change(struct sql_session *s, const PgQuery__Node *node, slice text)
+status quota_begin_schema_change(struct sql_session *s, const PgQuery__Node *node, slice text,
+                                 struct quota_charge **outer)
 {
-    if (!may_grow(node, text)) {
-        if (s->context.frame != NULL)
-            pause_charging(s, true);
-        else if (s->quota != NULL)
-            quota_end_statement(s);
-        return STATUS_OK;
-    }
-    if (!begin_charging(s, catalog_payer(s->view, s->context.database_oid, find_owner(s, node))))
-        return STATUS_OK;
-    const struct disk_usage *u = s->quota->usage;
+    struct quota_charge *q = NULL;
 
-    return require_fit(s, s->quota, is_older(s->server->env, u, DDL_PAUSE_PER_WORK * u->cost_us),
-                       false);
+    if (may_grow(node, text))
+        q = find_charge(s, catalog_payer(s->view, s->context.database_oid, find_owner(s, node)));
+    if (q != NULL)
+        TRY_RETURN(require_fit(
+            s, q, is_older(s->server->env, q->usage, DDL_PAUSE_PER_WORK * q->usage->cost_us),
+            false));
+    if (s->quota != NULL) {
+        *outer = s->quota->of_schema_change;
+        s->quota->of_schema_change = q;
+    }
+    return STATUS_OK;
 }
 
 /* UNDROP and SET SCHEMA add rows without writing them. */
-status quota_end_schema_change(struct sql_session *s, const PgQuery__Node *node, status result)
+status quota_end_schema_change(struct sql_session *s, const PgQuery__Node *node,
+                               struct quota_charge *outer, status result)
 {
-    struct quota_charge *q = s->quota;
+    struct quota_charge *q = s->quota->of_schema_change;
     uint64_t             size;
 
-    pause_charging(s, false);
+    s->quota->of_schema_change = outer;
     TRY_RETURN(result);
-    if (q->is_active && (statement_is(node, STATEMENT_UNDROP) || moves_table(node))) {
+    if (q != NULL && (statement_is(node, STATEMENT_UNDROP) || moves_table(node))) {
         TRY_RETURN(measure(s->server, q));
         TRY_RETURN(measure_in(s->server, s->view, q->group, &size));
-        add_pending(q, size - MIN(size, q->usage->measured + q->size));
+        add_pending(s->quota, q, size - MIN(size, q->usage->measured + q->size));
     }
     return quota_check(&s->context);
 }
@@ -355,35 +350,38 @@ static status check(struct sql_session *s, struct quota_charge *q)
     return require_fit(s, q, is_due, s->is_deleting);
 }
 
-/* A statement with several groups may have written to any of them. */
 status quota_check(struct sql_context *c)
 {
     struct sql_session *s = c->session;
 
-    if (fiber_self(s->server->env) != s->fiber || !charge(s))
+    if (fiber_self(s->server->env) != s->fiber || s->quota == NULL || !s->quota->has_grown)
         return STATUS_OK;
-    for (struct quota_charge *q = s->quota; q != NULL && q->is_active; q = q->next)
+    for (struct quota_charge *q = s->quota->charges; q != NULL; q = q->next) {
+        if (!q->has_grown)
+            continue;
+        q->has_grown = false;
         TRY_RETURN(check(s, q));
+    }
+    s->quota->has_grown = false;
     return STATUS_OK;
 }
 
 void quota_end_statement(struct sql_session *s)
 {
-    (void)charge(s);
-    for (struct quota_charge *q = s->quota; q != NULL && q->is_active; q = q->next) {
-        q->is_active = false;
+    for (struct quota_charge *q = s->quota->charges; q != NULL; q = q->next) {
+        q->has_grown = false;
         q->statement_size = 0;
     }
+    umap_reset(&s->quota->by_storage);
 }
 
 void quota_undo_statement(struct sql_session *s)
 {
-    for (struct quota_charge *q = s->quota; q != NULL && q->is_active; q = q->next) {
+    for (struct quota_charge *q = s->quota->charges; q != NULL; q = q->next) {
         q->usage->pending -= q->statement_size;
         q->size -= q->statement_size;
-        q->is_active = false;
-        q->statement_size = 0;
     }
+    quota_end_statement(s);
 }
 
 /* ---- transactions ---- */
@@ -391,7 +389,7 @@ void quota_undo_statement(struct sql_session *s)
 /* Other nodes may have used the same free space meanwhile. */
 status quota_check_commit(struct sql_session *s)
 {
-    for (const struct quota_charge *q = s->quota; q != NULL; q = q->next)
+    for (const struct quota_charge *q = s->quota->charges; q != NULL; q = q->next)
         if (q->size >= q->limit / STEP_SHARE)
             TRY_RETURN(require_fit(s, q, true, true));
     return STATUS_OK;
@@ -400,10 +398,13 @@ status quota_check_commit(struct sql_session *s)
 /* Writes that were rolled back count too, but only until the next measurement. */
 void quota_end_transaction(struct sql_session *s)
 {
-    for (struct quota_charge *q; (q = s->quota) != NULL; heap_free(q)) {
+    for (struct quota_charge *q; (q = s->quota->charges) != NULL; heap_free(q)) {
         q->usage->ended += q->size;
         q->usage->pending -= q->size;
-        s->quota = q->next;
+        s->quota->charges = q->next;
         usage_release(s->server, q->group);
     }
+    umap_deinit(&s->quota->by_storage);
+    heap_free(s->quota);
+    s->quota = NULL;
 }

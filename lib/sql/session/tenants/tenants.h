@@ -6,6 +6,8 @@
 #include "sql/session/monitor/activity.h"
 #include "sql/session/session_internal.h"
 
+struct quota_charge;
+
 /* ---- ../limits.c ---- */
 
 /* A setting of the role that identifies a group. Sizes are in bytes; 0: no limit. */
@@ -31,11 +33,11 @@ status MAY_YIELD quota_measure(struct sql_server *server, uint32_t group, uint64
 void             quota_note_table(struct sql_context *c, const struct table_desc *t);
 /* The same for a schema change, unless it only removes something. Refuses it if the group is full. */
 status MAY_YIELD quota_begin_schema_change(struct sql_session *s, const PgQuery__Node *node,
-                                           slice text) MUST_CHECK;
+                                           slice text, struct quota_charge **outer) MUST_CHECK;
 /* Call after it has succeeded, if s->quota is not NULL. */
-/* Returns `result`, that of the statement, if it is an error. */
+/* `outer` is from that call, or NULL. Returns `result`, that of the statement, if it is an error. */
 status MAY_YIELD quota_end_schema_change(struct sql_session *s, const PgQuery__Node *node,
-                                         status result) MUST_CHECK;
+                                         struct quota_charge *outer, status result) MUST_CHECK;
 /* Charge the writes since the last call, and refuse them if they do not fit. */
 status MAY_YIELD quota_check(struct sql_context *c) MUST_CHECK;
 /* Call these four if s->quota is not NULL. */
