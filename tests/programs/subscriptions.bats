@@ -119,16 +119,20 @@ hard_changes() {
 
 @test "a restore that brings back columns or partitions leaves the subscriber equal" {
     both 'create table t (k int primary key, v int) partition by list (k);
-        create table a partition of t for values in (1); create table b partition of t for values in (2)'
-    at "$POSTGRES" 'create table rest partition of t default'
+        create table a partition of t for values in (1); create table b partition of t for values in (2);
+        create table middle partition of t default partition by list (k)'
+    at "$POSTGRES" 'create table rest partition of middle default'
     q 'insert into t values (1, null), (2, 2); create publication p for table t with (publish_via_partition_root)'
     subscribe "$POSTGRES" "$LINERA dbname=postgres"
-    for sql in 'update t set v = 9; commit; alter table t drop v' 'create table c partition of t default; update t set k = k + 20' \
-        'alter table t detach partition a; commit; '{'truncate t','delete from a'}; do
+    for sql in 'update t set v = 9; commit; alter table t drop v' 'create table c partition of middle default; update t set k = k + 20' \
+        'alter table t detach partition a; commit; '{'truncate t','delete from a'} 'drop table a'; do
         before=$(q 'select linera_hlc()')
         at "$LINERA" "$sql" "restore table t to system time '$before'" 'update t set v = v + 1 where k = 2' 'drop table if exists c'
         converges "$LINERA" "$POSTGRES"
     done
+    at "$LINERA" 'create table c partition of middle default; insert into t values (9)' "restore table middle to system time '$before'" \
+        'update t set v = 0' 'drop table c'
+    converges "$LINERA" "$POSTGRES"
 }
 
 @test "partitions with their own keys are truncated and replaced under a published root" {

@@ -239,6 +239,19 @@ alter table t alter a type int2 ;; restore table t to system time $after ;; sele
 END
 }
 
+@test "a restore keeps no replica identity or foreign key that the old columns forbid" {
+    local before
+    start_node
+    q 'create table n (a int unique); create table t (a int, g int generated always as (a) stored)'
+    before=$(now)
+    q 'alter table n alter a set not null; alter table n replica identity using index n_a_key;
+        alter table t alter g drop expression; alter table t add foreign key (g) references n (a) on delete set null'
+    answers <<END
+restore table n to system time $before ;; select relreplident from pg_class where relname = 'n' => d
+restore table t to system time $before => 42601
+END
+}
+
 @test "a restore fails if a type of its columns goes while it runs" {
     local t restore
     start_node

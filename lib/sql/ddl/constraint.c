@@ -613,14 +613,8 @@ static bool column_in(const int16_t *columns, size_t count, int16_t column)
     return false;
 }
 
-static status fk_actions(const struct table_desc *t, const PgQuery__Constraint *k,
-                         struct constraint_desc *c)
+status foreign_key_check_actions(const struct table_desc *t, const struct constraint_desc *c)
 {
-    c->on_update = given(k->fk_upd_action) ? (enum fk_action)k->fk_upd_action[0] : FK_NO_ACTION;
-    c->on_delete = given(k->fk_del_action) ? (enum fk_action)k->fk_del_action[0] : FK_NO_ACTION;
-    c->match_full = given(k->fk_matchtype) && k->fk_matchtype[0] == 'f';
-    if (given(k->fk_matchtype) && k->fk_matchtype[0] == 'p')
-        return ddl_unsupported("MATCH PARTIAL not yet implemented");
     for (size_t i = 0; i < c->column_count; i++) {
         if (!t->columns[c->columns[i] - 1].generated_stored)
             continue;
@@ -632,6 +626,18 @@ static status fk_actions(const struct table_desc *t, const PgQuery__Constraint *
             return status_new(ST_SYNTAX_ERROR, "invalid ON DELETE action for foreign key "
                                                "constraint containing generated column");
     }
+    return STATUS_OK;
+}
+
+static status fk_actions(const struct table_desc *t, const PgQuery__Constraint *k,
+                         struct constraint_desc *c)
+{
+    c->on_update = given(k->fk_upd_action) ? (enum fk_action)k->fk_upd_action[0] : FK_NO_ACTION;
+    c->on_delete = given(k->fk_del_action) ? (enum fk_action)k->fk_del_action[0] : FK_NO_ACTION;
+    c->match_full = given(k->fk_matchtype) && k->fk_matchtype[0] == 'f';
+    if (given(k->fk_matchtype) && k->fk_matchtype[0] == 'p')
+        return ddl_unsupported("MATCH PARTIAL not yet implemented");
+    TRY_RETURN(foreign_key_check_actions(t, c));
     TRY_RETURN(fk_columns(t, k->fk_del_set_cols, k->n_fk_del_set_cols, c->on_delete_set));
     for (size_t i = 0; i < k->n_fk_del_set_cols; i++)
         if (!column_in(c->columns, c->column_count, c->on_delete_set[i]))

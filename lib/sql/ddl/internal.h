@@ -273,6 +273,9 @@ status constraint_add_all(const struct ddl *d, struct table_desc *t, const struc
 status foreign_key_check_types(const struct ddl *d, const struct table_desc *t,
                                const struct table_desc *ref, const struct constraint_desc *c)
     MUST_CHECK;
+/* An action cannot write to a generated column. */
+status foreign_key_check_actions(const struct table_desc *t, const struct constraint_desc *c)
+    MUST_CHECK;
 /* Add or remove the referenced table's inbound entry for a foreign key. Handles self-references. */
 status foreign_key_link(const struct ddl *d, struct table_desc *t, uint32_t ref_table_oid,
                         uint32_t constraint_oid) MUST_CHECK;

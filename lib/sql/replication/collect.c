@@ -493,7 +493,9 @@ status collect_schema_change(struct reorder *r, struct source_table *t, struct t
         return STATUS_OK;
     *versions = NULL;
     if (!existed)
-        return send_again(r, t);
+        return as != t->desc && t->relation.key_count > 0
+                   ? compare(r, t, NULL, NULL, COMPARE_RESEND)
+                   : send_again(r, t);
     struct source_table unpublished = {
         e->previous, before, {.as = before}, .rows = rows_span(e->arena, before)};
 
@@ -550,10 +552,18 @@ static status delete_all(struct reorder *r, struct source_table *old, struct txn
                                                    .ctx = &x});
 }
 
-static bool was_restored(const struct table_desc *root, const struct table_desc *before)
+/* Whether the commit has restored an ancestor that the partition had. */
+static bool was_restored(const struct epoch *e, const struct table_desc *t)
 {
-    return root->storage_id != before->storage_id && root->storage_id != root->converted_to &&
-           root->truncate_count == before->truncate_count;
+    while (t != NULL && t->hierarchy.is_partition) {
+        const struct table_desc *now = catalog_peek_table(e->c.catalog, t->hierarchy.parents[0]);
+
+        t = catalog_peek_table(e->previous->c.catalog, t->hierarchy.parents[0]);
+        if (t != NULL && now != NULL && now->storage_id != t->storage_id &&
+            now->storage_id != now->converted_to && now->truncate_count == t->truncate_count)
+            return true;
+    }
+    return false;
 }
 
 status collect_removal(struct reorder *r, struct source_table *old, const struct epoch *e,
@@ -568,7 +578,7 @@ status collect_removal(struct reorder *r, struct source_table *old, const struct
         if (sends_truncate(&e->roots[i]))
             return STATUS_OK;
         TRY_RETURN(source_table_prepare(old));
-        if (was_restored(e->roots[i].desc, old->published.as) && old->relation.key_count > 0)
+        if (was_restored(e, old->desc) && old->relation.key_count > 0)
             return delete_all(r, old, reader, e->ts);
     }
     *versions = old;

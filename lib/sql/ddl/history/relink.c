@@ -169,6 +169,7 @@ status foreign_key_refit(const struct ddl *d, const struct table_desc *child,
             "table \"%s\" lacks the unique index for foreign key \"%s\" on table \"%s\"",
             parent->name, key->name, child->name);
     key->index_oid = parent->indexes[at].oid;
+    TRY_RETURN(foreign_key_check_actions(child, key));
     return foreign_key_check_types(d, child, parent, key);
 }
 

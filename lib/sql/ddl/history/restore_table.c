@@ -64,6 +64,16 @@ static void take_old_columns(const struct table_restore *r, const struct table_d
     }
 }
 
+static bool has_usable_identity(const struct table_desc *t)
+{
+    const struct index_desc *x = table_identity_index(t);
+
+    for (size_t i = 0; x != NULL && i < x->part_count; i++)
+        if (!t->columns[x->parts[i].column - 1].not_null)
+            return false;
+    return x != NULL || t->replica_identity == 'f';
+}
+
 /* The current table with the old contents, and without its own foreign keys. */
 static struct table_desc *draft_table(const struct table_restore *r, const struct restore_member *m,
                                       const struct table_desc *now)
@@ -84,7 +94,7 @@ static struct table_desc *draft_table(const struct table_restore *r, const struc
     t->index_count = old->index_count;
     t->constraints = old->constraints;
     t->constraint_count = old->constraint_count;
-    if (t->replica_identity != 'f' && table_identity_index(t) == NULL) {
+    if (!has_usable_identity(t)) {
         t->replica_identity = old->replica_identity;
         t->replica_index_oid = old->replica_index_oid;
     }
