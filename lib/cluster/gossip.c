@@ -396,13 +396,24 @@ status cluster_give_up_node(struct cluster *c, uint64_t node_id)
     return STATUS_OK;
 }
 
+/* 1.0-alpha declares a loss without its time. The first newer node that hears of it adds one. */
+static uint64_t version_of(const struct cluster *c, const Cluster__Setting *s)
+{
+    uint64_t known = 0;
+
+    if (s->version != 1 || c->recalling || !cluster_setting_declares_loss(s->name))
+        return s->version;
+    (void)cluster_setting(c, s->name, &known);
+    return known > 1 ? known : env_wall_us(c->env);
+}
+
 void gossip_merge(struct cluster *c, const Cluster__Gossip *g)
 {
     for (size_t i = 0; i < g->n_settings; i++) {
         const Cluster__Setting *s = g->settings[i];
 
         if (s->name[0] != '\0' && is_within_limits(c, s))
-            cluster_put_setting(c, s->name, s->value, s->version);
+            cluster_put_setting(c, s->name, s->value, version_of(c, s));
     }
     for (size_t i = 0; i < g->n_nodes; i++)
         merge_node(c, g->nodes[i]);

@@ -406,8 +406,10 @@ static status allocate_node_id(void *ctx, uint64_t *node_id)
     buf_init(&key, env_heap(n->env));
     key_append_system(&key);
     buf_append_cstr(&key, "nodes");
-    TRY_RETURN(txn_system_increment(n->txns, buf_slice(&key), 1, &count));
-    *node_id = (uint64_t)count + 1;
+    do { /* a recovery may have taken the counter back */
+        TRY_RETURN(txn_system_increment(n->txns, buf_slice(&key), 1, &count));
+        *node_id = (uint64_t)count + 1;
+    } while (cluster_node(n->cluster, *node_id, &(struct cluster_node){0}));
     return STATUS_OK;
 }
 

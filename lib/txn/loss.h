@@ -5,7 +5,7 @@
 
 #include "txn/txn.h"
 
-/* When a node was last declared lost, by the wall clock. 0: never. 1: by 1.0-alpha or earlier. */
+/* When a node was last declared lost, by the wall clock. 0: never. 1: the time is not known yet. */
 uint64_t txn_system_last_loss_us(struct txn_system *s);
 
 /* Like txn_system_increment(), for a counter of ids that must stay unique across a recovery. */

@@ -88,20 +88,23 @@ five_nodes() {
 
 is_archived() { [[ ! $(linera-admin backup status -F json | jq -r '[.places[].archived_commit_time] | max // 0') < $1 ]]; }
 
-@test "backups, archives and slots do not continue across a recovery" {
+@test "backups, archives, slots and cached results do not continue across a recovery" {
     five_nodes
     cd "$LINERA_CLUSTER"
     on 2 "create table t as select 'old' v"
+    cached='set linera.result_cache = on; select min(v) from t, generate_series(1, 9000)'
     on 2 "select from pg_create_logical_replication_slot('s', 'test_decoding')"
     until_true 30 linera-admin range split t
     LAGGING=$(linera-admin range list -F json | jq -r '.ranges[-1].start_key') until_true 120 place_ranges
     linera-admin backup archive "$PWD/backups/archive"
     linera-chaos inject isolate 1
     until_true 60 on 2 "update t set v = 'lost'"
+    for _ in {1..8}; do answers 2 "$cached" lost; done
     linera-admin backup create "$PWD/backups/chain"
     until_true 60 is_archived "$(on 2 'select linera_hlc()')"
     lose_quorum
     until_true 60 answers 2 'table t' old
+    for _ in {1..8}; do answers 2 "$cached" old; done
     answers 2 'select wal_status from pg_replication_slots' lost
     linera-admin backup create "$PWD/backups/chain" --incremental
     until_true 120 is_archived "$(on 2 'select linera_hlc()')"
@@ -119,6 +122,7 @@ is_archived() { [[ ! $(linera-admin backup status -F json | jq -r '[.places[].ar
     linera-chaos inject isolate 1
     until_true 60 on 3 "create table secret as select 1 k; alter table t add s text; update t set s = 'lost'; create index on t ((-k))"
     until_true 60 linera-admin range split secret
+    start_node "$(mktemp -d -p "$BATS_TEST_TMPDIR")" --join "$(field_of 2 rpc)"
     lose_quorum
     until_true 60 answers 1 'table t' 1
     on 1 'create table mine (k int); create index on t ((k + 1))'
@@ -126,6 +130,10 @@ is_archived() { [[ ! $(linera-admin backup status -F json | jq -r '[.places[].ar
     until_true 60 linera-admin range split mine
     [ "$(linera-admin range list -F json | jq '[.ranges[].id] | unique | length')" = 4 ]
     until_true 60 linera-admin range check
-    on 1 'alter table t add n int'
-    answers 3 'table t' '1|'
+    on 1 "restore table t to system time '$(on 1 'select linera_hlc()')' as copy"
+    for table in t copy; do
+        on 1 "alter table $table add n int"
+        answers 3 "table $table" '1|'
+    done
+    start_node "$(mktemp -d -p "$BATS_TEST_TMPDIR")" --join "$(field_of 2 rpc)"
 }

@@ -28,15 +28,16 @@ static slice index_prefix(struct arena *a, uint64_t storage_id, uint32_t key_id)
 /* ---- unchanged ---- */
 
 struct plain_copy {
-    struct sql_context  *c;
-    struct arena        *a;
-    struct copier_chunk *chunk;
-    size_t               old_prefix_size, new_prefix_size, size;
-    uint64_t             pairs;
-    bool                 holds_rows, is_full;
-    struct buf           key;
-    struct txn_load     *load; /* of the current index; or NULL */
-    bool                 has_tried_load;
+    struct sql_context      *c;
+    struct arena            *a;
+    struct copier_chunk     *chunk;
+    size_t                   old_prefix_size, new_prefix_size, size;
+    uint64_t                 pairs;
+    bool                     holds_rows, is_full;
+    const struct table_desc *table;
+    struct buf               key, row;
+    struct txn_load         *load; /* of the current index; or NULL */
+    bool                     has_tried_load;
 };
 
 /* A damaged source may return keys out of order. `key` is without its prefix. */
@@ -74,7 +75,8 @@ static status copy_pair(void *arg, slice key, slice value)
     }
     x->size += key.size + value.size;
     x->chunk->rows += x->holds_rows;
-    TRY_RETURN(write_pair(x, key, value));
+    TRY_RETURN(
+        write_pair(x, key, x->holds_rows ? table_trim_row(x->table, value, &x->row) : value));
     return ++x->pairs % PAIRS_PER_TURN == 0 ? sql_maybe_yield(x->c) : STATUS_OK;
 }
 
@@ -113,7 +115,12 @@ static uint32_t next_key_id(const struct table_desc *t, uint32_t key_id)
 status copier_copy_chunk(struct sql_context *c, struct arena *a, const struct copier_source *source,
                          const struct table_desc *from, uint64_t storage_id, struct copier_chunk *p)
 {
-    struct plain_copy x = {.c = c, .a = a, .chunk = p, .key.heap = arena_heap(a)};
+    struct plain_copy x = {.c = c,
+                           .a = a,
+                           .chunk = p,
+                           .table = from,
+                           .key.heap = arena_heap(a),
+                           .row.heap = arena_heap(a)};
     status            st = STATUS_OK;
 
     p->rows = 0;
@@ -127,6 +134,7 @@ status copier_copy_chunk(struct sql_context *c, struct arena *a, const struct co
     }
     p->is_last = p->key_id == 0;
     p->size = x.size;
+    buf_deinit(&x.row);
     buf_deinit(&x.key);
     return st;
 }
@@ -442,8 +450,12 @@ status copier_copy_rows(struct sql_context *c, struct arena *a, struct reference
                         const struct copier_source *source, const struct table_desc *from,
                         const struct table_desc *to, struct copier_chunk *p)
 {
-    if (!table_holds_ids(to))
-        return copier_copy_chunk(c, a, source, from, to->storage_id, p);
+    if (!table_holds_ids(to)) {
+        struct table_desc with_new_types = *from;
+
+        with_new_types.columns = to->columns;
+        return copier_copy_chunk(c, a, source, &with_new_types, to->storage_id, p);
+    }
     SCOPED(arena) struct arena *scratch = arena_new(arena_heap(a), c->account);
     struct translation          x = {c, r, source, p, a, scratch, .key.heap = arena_heap(a)};
     uint32_t                    database = catalog_view_enter(c->catalog, to->database_oid);

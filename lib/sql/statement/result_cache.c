@@ -12,6 +12,7 @@
 #include "sql/plan/node.h"
 #include "sql/statement/cacheability.h"
 #include "txn/historical.h"
+#include "txn/loss.h"
 #include "txn/reuse.h"
 
 enum {
@@ -356,10 +357,11 @@ static status validate(struct runner *r)
     struct sql_context *c = r->context;
     struct cache_run   *run = r->cached;
     struct entry       *e = run->entry;
-    bool                is_valid = true;
+    bool is_valid = hlc_wall_us(e->reads.ts) >= txn_system_last_loss_us(txn_system_of(c->txn));
 
     /* A partition may have been truncated during the wait for its lock. */
-    if (sees_version(c, e->version) && !PLANTED(run->user->cache->root->skips_validation))
+    if (is_valid && sees_version(c, e->version) &&
+        !PLANTED(run->user->cache->root->skips_validation))
         TRY_RETURN(txn_reuse_reads(c->txn, &e->reads, &is_valid));
     if (!is_valid) {
         run->outcome = txn_reads_before(c->txn, e->reads.ts) ? CACHE_NEWER : CACHE_CHANGED;

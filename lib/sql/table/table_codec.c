@@ -4,6 +4,7 @@
 #include "base/assert.h"
 #include "range/shard.h"
 #include "sql/func/text/collated.h"
+#include "sql/table/table_feed.h"
 #include "sql/table/table_internal.h"
 #include "sql/table/table_key_head.h"
 #include "sql/types/tid.h"
@@ -424,6 +425,27 @@ static bool skip_value(const struct type *t, slice *in)
         st_clear(st);
         return false;
     }
+}
+
+slice table_trim_row(const struct table_desc *t, slice row, struct buf *scratch)
+{
+    slice    columns = row, rest, next;
+    uint64_t known, delta, number = 0;
+
+    if (!take_varint(&columns, &known) || LIKELY(known <= t->column_count))
+        return row;
+    for (rest = next = columns; take_varint(&next, &delta) && delta <= t->column_count - number;
+         rest = next) {
+        const struct type *type =
+            delta > 0 ? type_by_oid(t->columns[(number += delta) - 1].type) : NULL;
+
+        if (type == NULL || !skip_value(type, &next))
+            return row; /* its reader reports the damage */
+    }
+    buf_reset(scratch);
+    buf_put_varint(scratch, t->column_count);
+    buf_append(scratch, columns.data, columns.size - rest.size);
+    return buf_slice(scratch);
 }
 
 /* The last requested column, counting from 1; 0 if there is none. */

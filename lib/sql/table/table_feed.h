@@ -12,4 +12,7 @@ typedef status MAY_YIELD table_feed_fn(void *arg, table_row_fn *put, void *put_a
 status MAY_YIELD table_fill_from(struct table *t, size_t size_max, table_feed_fn *feed, void *arg)
     MUST_CHECK;
 
+/* A stored row without the columns whose definitions a recovery has lost. */
+slice table_trim_row(const struct table_desc *t, slice row, struct buf *scratch);
+
 #endif

@@ -11,6 +11,7 @@
 #include "sql/catalog/second_release.h"
 #include "sql/catalog/third_release.h"
 #include "sql/types/container/array.h"
+#include "sql/types/user.h"
 
 /* The first feature found that an older release lacks. */
 struct missing_feature {
@@ -477,7 +478,13 @@ static bool is_third_function(uint32_t oid, void *check)
 static enum walk_step stop_at_recent(struct expr **at, UNUSED int depth, void *check)
 {
     const struct function *f = expr_function(*at);
+    struct third_check    *k = check;
 
+    k->st = (*at)->kind == EXPR_CONST && (*at)->type == OID_REGCLASS && !(*at)->constant.is_null
+                ? third_release_admit_relation(k->v, (uint32_t)(*at)->constant.value.i)
+                : third_release_admit_relation(k->v, row_type_relation((*at)->type));
+    if (!st_ok(k->st))
+        return WALK_STOP;
     if (f != NULL)
         return is_third_function(f->oid, check) ? WALK_INTO : WALK_STOP;
     return (*at)->kind != EXPR_CONST || names_known_functions(*at, is_third_function, check)
