@@ -23,6 +23,7 @@ static struct expr *key_part(struct arena *a, const struct query *q, int table, 
                               column != NULL ? column->typmod : -1, -1);
 
     e->collation = column != NULL ? q->tables[table]->column_collations[column->number - 1] : 0;
+    e->is_implied = true;
     e->column.table = table;
     e->column.column = column != NULL ? column->number : ROW_KEY_COLUMN;
     return e;

@@ -233,9 +233,11 @@ static status bind_set_item(struct scope *s, const PgQuery__ResTarget *r, struct
                           column->name);
     l->sets[at].column = column->number;
     l->is_part[at] = r->n_indirection > 0;
-    if (l->is_part[at] && at == l->count)
+    if (l->is_part[at] && at == l->count) {
         l->sets[at].value = scope_item_column(s, &(struct scope_item){.table = s->named_table},
                                               named->number, 0, r->location);
+        l->sets[at].value->is_implied = true;
+    }
     TRY_RETURN(l->is_part[at] ? bind_set_part(s, column, r, &l->sets[at].value)
                               : bind_set_value(s, column, r->val, &l->sets[at].value));
     /* A generated column set to DEFAULT is computed with the others. */

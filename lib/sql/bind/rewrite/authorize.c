@@ -61,7 +61,7 @@ static bool note_column(const struct frame *f, const struct expr *e)
     for (int up = e->column.levels_up; up > 0; up--)
         f = f->outer;
     t = f->q->tables[e->column.table];
-    if (t->table != NULL && e->column.column >= 0) /* else the row key of WHERE CURRENT OF */
+    if (t->table != NULL && e->column.column >= 0 && !e->is_implied)
         table_ref_read(f->z->a, t, e->column.column);
     if (f->then != NULL && e->column.column >= 0)
         f->z->st = access_check_policy_column(f->z->past, f->z->present, f->then, t->table,

@@ -159,7 +159,7 @@ static bool note_read(struct expr **column, void *query)
     struct query     *q = query;
     struct table_ref *t = q->tables[(*column)->column.table];
 
-    if (t->used_for_write && (*column)->column.column >= 0)
+    if (t->used_for_write && (*column)->column.column >= 0 && !(*column)->is_implied)
         table_ref_read(q->arena, t, (*column)->column.column);
     return true;
 }

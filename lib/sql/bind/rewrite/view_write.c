@@ -358,7 +358,8 @@ static bool descend_column(struct expr **place, void *ctx)
 
     if (e->column.table != w->from)
         return true;
-    table_ref_read(w->s->b->a, w->s->q->tables[w->from], e->column.column);
+    if (!e->is_implied)
+        table_ref_read(w->s->b->a, w->s->q->tables[w->from], e->column.column);
     w->st = e->column.column == 0 ? row_below(w, e->type, &below)
                                   : column_below(w, e->column.column, &below);
     if (st_ok(w->st))

@@ -1,0 +1,27 @@
+-- Assigning to a part of a column, and WHERE CURRENT OF, need neither the SELECT privilege nor its policies.
+create role part_writer;
+create table k (i int primary key, a int[]);
+insert into k values (1, '{1,1}'), (2, '{2,2}');
+create view over_k as table k;
+grant update on k, over_k to part_writer;
+set role part_writer;
+update k set a[1] = 0;
+update over_k set a[1] = 3;
+update k set a[1] = a[2];
+update k set a[1] = 0 returning a;
+reset role;
+grant select on k to part_writer;
+alter table k enable row level security;
+create policy reads on k for select using (i = 1);
+create policy writes on k for update using (true);
+set role part_writer;
+update k set a[1] = 4;
+begin;
+declare c cursor for select from k;
+move c;
+update k set i = 9 where current of c;
+commit;
+reset role;
+table k;
+drop table k cascade;
+drop role part_writer;
