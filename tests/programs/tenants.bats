@@ -258,4 +258,19 @@ has_only_acme() {
     as acme 'insert into t values (2)'
 }
 
+@test "a restore gives nothing to a tenant that has taken a name, or to a dropped member" {
+    two_tenants
+    local url=$BATS_TEST_TMPDIR/backups
+    q "alter role other createrole createdb; create role web; create user fired in role acme; alter role fired set linera.tenant = 'acme'"
+    q 'create database store owner web'
+    admin backup create "$url"
+    q 'drop database store'
+    q 'drop role web, fired'
+    as other 'create role web'
+    refuses 'belongs to tenant "other"' admin restore "$url" --database store
+    refuses 'belongs to tenant "other"' admin restore "$url" --database acme --into other
+    admin restore "$url" --database acme --into copy
+    refuses 'not permitted to log in' as fired 'select' acme
+}
+
 @test "tenants stay consistent under simulated faults" { linera-chaos sim --tenants --result-cache --seconds 20 --seeds "1..$(short_or_full 2 10)"; }

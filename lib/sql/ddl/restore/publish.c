@@ -4,6 +4,7 @@
 #include "sql/catalog/placement/placement.h"
 #include "sql/catalog/statistics.h"
 #include "sql/catalog/placement/storage_ids.h"
+#include "sql/catalog/tenant.h"
 #include "sql/ddl/restore/internal.h"
 
 enum { WARNINGS_MAX = 30, ORPHAN_WARNINGS_MAX = 20, ORPHAN_WARNING_SIZE_MAX = 32 << 10 };
@@ -160,6 +161,21 @@ static status refuse_taken(const struct ddl *d, const struct item *it, const cha
                             name);
 }
 
+/* Its sessions would stay connected. */
+static status refuse_other_tenant(const struct ddl *d, const struct item *it)
+{
+    const struct database_desc *now = catalog_peek_database(d->v, it->match);
+    const char *tenant = now != NULL ? role_tenant(catalog_peek_role(d->v, now->owner_oid)) : NULL;
+
+    if (tenant == NULL ||
+        role_is_in_tenant(catalog_peek_role(d->v, it->new.database->owner_oid), tenant))
+        return STATUS_OK;
+    return status_hint(status_new(ST_DUPLICATE_DATABASE,
+                                  "database \"%s\" already exists, and belongs to tenant \"%s\"",
+                                  now->name, tenant),
+                       "Drop the database, or restore it under another name.");
+}
+
 /* The lock on "public" waits for all objects that are being created in it. */
 static status remove_conflicting(const struct catalog_restore *r, const struct ddl *d,
                                  const struct item *it, const char *name)
@@ -171,6 +187,7 @@ static status remove_conflicting(const struct catalog_restore *r, const struct d
     if (schema != 0)
         TRY_RETURN(catalog_lock(d->v, OBJECT_SCHEMA, schema, true));
     TRY_RETURN(refuse_contents(d, it->match, name, &again));
+    TRY_RETURN(refuse_other_tenant(d, it));
     if (again != schema)
         return status_new(ST_SERIALIZATION,
                           "could not serialize access due to a concurrent change of \"%s\"", name);

@@ -48,7 +48,15 @@ uint32_t catalog_restore_role(const struct catalog_restore *r, uint32_t old_role
 
 /* ---- the roles themselves ---- */
 
-static status create(const struct ddl *d, const struct item *it)
+static bool has_existing_tenant(const struct catalog_restore *r, const struct role_desc *role)
+{
+    for (const struct item *it = r->items; is_role(r, it); it++)
+        if (role_is_in_tenant(role, it->old.role->name))
+            return it->use == ITEM_EXISTING;
+    return false;
+}
+
+static status create(const struct catalog_restore *r, const struct ddl *d, const struct item *it)
 {
     struct role_desc role = *it->new.role;
     uint32_t         taken;
@@ -58,6 +66,14 @@ static status create(const struct ddl *d, const struct item *it)
         return status_new(ST_SERIALIZATION,
                           "could not serialize access due to a concurrent creation of role \"%s\"",
                           role.name);
+    if (r->scope != SCOPE_CLUSTER && role.can_login && has_existing_tenant(r, it->old.role)) {
+        role.can_login = false;
+        ddl_warning(
+            d, status_new(
+                   ST_SUCCESS,
+                   "role \"%s\" is restored without LOGIN, because its tenant may have dropped it",
+                   role.name));
+    }
     role.membership_count = role.settings.count = role.entries.count = 0;
     return catalog_put_role(d->v, &role);
 }
@@ -77,7 +93,16 @@ static status compare(const struct catalog_restore *r, const struct ddl *d, stru
                                       "role \"%s\" exists, but does not belong to tenant \"%s\"",
                                       now->name, role_tenant(old)),
                            "Rename or drop that role, or set its linera.tenant.");
-    it->is_stronger = is_stronger(now, old);
+    /* A tenant can create a role of any free name. */
+    bool is_of_other_tenant = role_tenant(now) != NULL && now->oid != it->old.oid &&
+                              !role_is_in_tenant(old, role_tenant(now));
+
+    if (is_of_other_tenant && it->is_mentioned)
+        return status_hint(
+            status_new(ST_DUPLICATE_OBJECT, "role \"%s\" exists, but belongs to tenant \"%s\"",
+                       now->name, role_tenant(now)),
+            "Rename or drop that role, or reset its linera.tenant until the restore has ended.");
+    it->is_stronger = is_of_other_tenant || is_stronger(now, old);
     if (r->scope == SCOPE_CLUSTER &&
         (it->is_stronger || is_stronger(old, now) || !logs_in_alike(old, now)))
         ddl_warning(d, status_new(ST_SUCCESS,
@@ -119,7 +144,7 @@ status roles_publish(struct catalog_restore *r, const struct ddl *d)
 {
     for (struct item *it = r->items; is_role(r, it); it++) {
         if (it->use != ITEM_UNUSED)
-            TRY_RETURN(it->use == ITEM_BROUGHT ? create(d, it) : compare(r, d, it));
+            TRY_RETURN(it->use == ITEM_BROUGHT ? create(r, d, it) : compare(r, d, it));
         else if (it->is_mentioned)
             ddl_warning(d, status_new(ST_SUCCESS,
                                       "role \"%s\" does not exist: its rights are left out",

@@ -191,22 +191,25 @@ static struct quota_charge *find_charge(struct sql_session *s, const struct role
     return q;
 }
 
-static bool sets_defaults(const struct table_desc *t)
+static bool computes_values(const struct table_desc *t)
 {
+    for (size_t i = 0; i < t->column_count; i++)
+        if (t->columns[i].generated_stored)
+            return true;
     for (size_t i = 0; i < t->constraint_count; i++)
         if (t->constraints[i].on_delete == FK_SET_DEFAULT)
             return true;
     return false;
 }
 
-/* Without routines and SET DEFAULT, a DELETE and its referential actions add no data. */
+/* Without routines and computed values, a DELETE and its referential actions add no data. */
 void quota_note_table(struct sql_context *c, const struct table_desc *t)
 {
     struct sql_session  *s = c->session;
     struct quota_charge *q;
 
     if (c->txn == s->txn &&
-        (!s->is_deleting || c->frame != NULL || t->trigger_count > 0 || sets_defaults(t)) &&
+        (!s->is_deleting || c->frame != NULL || t->trigger_count > 0 || computes_values(t)) &&
         (q = find_charge(s, catalog_payer_of_table(c->catalog, t))) != NULL)
         umap_put(&s->quota->by_storage, t->storage_id, q);
 }
