@@ -17,13 +17,13 @@
 #include "backup/capture.pb-c.h"
 #include "base/hmap.h"
 #include "base/log.h"
+#include "cluster/loss.h"
 #include "kv/feed.h"
 #include "range/pb.h"
 #include "range/span.h"
 #include "backup_format/writer.h"
 #include "rpc/message.h"
 #include "rpc/rpc.h"
-#include "txn/loss.h"
 
 typedef Linera__Capture__Chain       chain_record;
 typedef Linera__Capture__Checkpoint  checkpoint_record;
@@ -130,7 +130,7 @@ static inline bool is_lost_history(status st)
 /* A backup of that time may have commits that `linera-admin recover` has discarded since. */
 static inline bool precedes_recovery(const struct backups *b, hlc_ts ts)
 {
-    return hlc_wall_us(ts) < txn_system_last_loss_us(b->txns);
+    return hlc_wall_us(ts) < cluster_last_loss_us(b->txns);
 }
 
 /* ---- capture_data.c ---- */

@@ -1,6 +1,7 @@
 #include "jobs/job.h"
 
 #include "base/assert.h"
+#include "cluster/loss.h"
 #include "jobs/job_keys.h"
 #include "jobs/supersede.h"
 #include "range/keys.h"
@@ -8,7 +9,6 @@
 #include "range/pb.h"
 #include "rpc/message.h"
 #include "txn/batch.h"
-#include "txn/loss.h"
 
 enum { ATTEMPTS_MAX = 20 };
 
@@ -53,7 +53,7 @@ status job_new(struct env *env, struct txn_system *s, struct arena *a, const cha
     job_record *j = ARENA_NEW(a, job_record);
     int64_t     id;
 
-    TRY_RETURN(txn_system_new_ids(s, key_of(a, SYSTEM_JOB_IDS, 0), 1, &id));
+    TRY_RETURN(cluster_new_ids(s, key_of(a, SYSTEM_JOB_IDS, 0), 1, &id));
     linera__jobs__job__init(j);
     j->id = (uint64_t)id;
     j->kind = arena_strdup(a, kind);
@@ -140,7 +140,7 @@ status job_restore(struct txn_system *s, struct txn *t, struct arena *a, slice k
     if (!job_has_ended(j))
         return status_new(ST_CORRUPT, "job %llu is among the ended jobs, but has not ended",
                           (unsigned long long)j->id);
-    TRY_RETURN(txn_system_new_ids(s, key_of(a, SYSTEM_JOB_IDS, 0), 1, &id));
+    TRY_RETURN(cluster_new_ids(s, key_of(a, SYSTEM_JOB_IDS, 0), 1, &id));
     j->id = (uint64_t)id;
     j->database_oid = j->table_oid = j->index_oid = j->process_id = 0;
     return put_ended(t, a, j);

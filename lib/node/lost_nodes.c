@@ -1,8 +1,8 @@
 /* Once nodes are declared lost, the system ranges may disagree. The descriptors then decide. */
+#include "cluster/loss.h"
 #include "cluster/membership.h"
 #include "node/node_internal.h"
 #include "sql/catalog/cache/recovery.h"
-#include "txn/loss.h"
 
 enum { CHECK_US = 2 * 1000 * 1000 }; /* a shutdown waits for the check */
 
@@ -18,7 +18,7 @@ status lost_nodes_check_storage(void *node, uint64_t storage_id, bool *is_used)
     status       st;
 
     *is_used = false;
-    if (txn_system_last_loss_us(n->txns) == 0)
+    if (cluster_last_loss_us(n->txns) == 0)
         return STATUS_OK;
     TRY_RETURN(env_mutex_lock(n->env, &n->catalog_use, 0));
     st = n->is_started && n->catalog != NULL

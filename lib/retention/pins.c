@@ -4,12 +4,12 @@
  * worker creates a pin for it only when a GC threshold is about to pass it, or another node is
  * short of disk space. The grace period of the thresholds leaves time for that. This node's own
  * disk pressure consults readers_oldest(). */
+#include "cluster/loss.h"
 #include "retention/history_internal.h"
 
 #include "cluster/version.h"
 #include "env/store_thread.h"
 #include "retention/pressure.h"
-#include "txn/loss.h"
 
 enum {
     LOOK_AHEAD_US = 10 * 1000 * 1000,
@@ -152,7 +152,7 @@ static uint64_t *copy_ids(struct arena *a, const uint64_t *ids, size_t count)
 /* Its consumer may have received commits that a recovery has discarded. */
 static bool is_of_diverged_slot(const struct history_node *h, const struct history_pin *pin)
 {
-    return hlc_wall_us(pin->ts) < txn_system_last_loss_us(h->o.txns) &&
+    return hlc_wall_us(pin->ts) < cluster_last_loss_us(h->o.txns) &&
            strncmp(pin->holder, HISTORY_SLOT_PIN, strlen(HISTORY_SLOT_PIN)) == 0;
 }
 

@@ -1,5 +1,5 @@
-/* lib/rpc/loss.h: when a node was last declared lost. Gossip stores the time here, where the layers
- * between can read it from any thread (txn/loss.h). */
+/* lib/rpc/loss.h: when a node was last declared lost. Gossip stores the time here, where any
+ * thread can read it, like the cluster version (cluster/loss.h). */
 #ifndef LINERA_RPC_LOSS_H
 #define LINERA_RPC_LOSS_H
 

@@ -1,8 +1,8 @@
 #include "cluster/placement/range_ids.h"
 
+#include "cluster/loss.h"
 #include "range/descriptor.h"
 #include "range/keys.h"
-#include "txn/loss.h"
 
 static slice mark_key(struct buf *key, uint64_t id)
 {
@@ -21,7 +21,7 @@ status range_id_new(struct txn_system *txns, bool is_automatic, uint64_t *out)
 
     key_append_system(&counter);
     buf_append_cstr(&counter, "ranges");
-    TRY_RETURN(txn_system_new_ids(txns, buf_slice(&counter), 1, &count));
+    TRY_RETURN(cluster_new_ids(txns, buf_slice(&counter), 1, &count));
     if (is_automatic)
         TRY_RETURN(txn_system_counter_set(txns, mark_key(&mark, RANGE_FIRST + count), 1));
     *out = RANGE_FIRST + count;

@@ -1,3 +1,4 @@
+#include "cluster/loss.h"
 #include "sql/catalog/counters.h"
 #include "sql/catalog/internal.h"
 
@@ -10,7 +11,6 @@
 #include "sql/catalog/history/catalog_snapshot.h"
 #include "sql/catalog/cache/workers.h"
 #include "sql/types/user.h"
-#include "txn/loss.h"
 
 /* Subspaces of /system that belong to the catalog. Formats: docs/reference/formats.md. */
 enum {
@@ -354,7 +354,7 @@ static status reserve_oids(struct catalog *c, size_t count)
 
     buf_init(&key, c->heap);
     catalog_key_oids(&key);
-    TRY_RETURN(txn_system_new_ids(c->txns, buf_slice(&key), (int64_t)count, &last));
+    TRY_RETURN(cluster_new_ids(c->txns, buf_slice(&key), (int64_t)count, &last));
     if (last > (int64_t)OID_ARRAY_OFFSET - OID_FIRST_USER)
         return status_new(ST_LIMIT_EXCEEDED, "all object identifiers have been used");
     c->oid_end = OID_FIRST_USER + (uint32_t)last;

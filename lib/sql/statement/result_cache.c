@@ -4,6 +4,7 @@
 #include "base/hmap.h"
 #include "base/metrics.h"
 #include "base/planted.h"
+#include "cluster/loss.h"
 #include "env/env.h"
 #include "kv/revalidate.h"
 #include "sql/catalog/partition_change.h"
@@ -12,7 +13,6 @@
 #include "sql/plan/node.h"
 #include "sql/statement/cacheability.h"
 #include "txn/historical.h"
-#include "txn/loss.h"
 #include "txn/reuse.h"
 
 enum {
@@ -357,7 +357,7 @@ static status validate(struct runner *r)
     struct sql_context *c = r->context;
     struct cache_run   *run = r->cached;
     struct entry       *e = run->entry;
-    bool is_valid = hlc_wall_us(e->reads.ts) >= txn_system_last_loss_us(txn_system_of(c->txn));
+    bool is_valid = hlc_wall_us(e->reads.ts) >= cluster_last_loss_us(txn_system_of(c->txn));
 
     /* A partition may have been truncated during the wait for its lock. */
     if (is_valid && sees_version(c, e->version) &&

@@ -1,8 +1,8 @@
 #include "sql/catalog/cache/recovery.h"
 
+#include "cluster/loss.h"
 #include "sql/catalog/internal.h"
 #include "sql/catalog/search.h"
-#include "txn/loss.h"
 
 void catalog_note_recovery(struct catalog *c)
 {
@@ -32,14 +32,14 @@ status catalog_storage_predates_loss(struct catalog_view *v, const struct table_
     int64_t                count;
 
     catalog_key_oids(&key);
-    TRY_RETURN(txn_system_ids_before_loss(v->catalog->txns, buf_slice(&key), &count));
+    TRY_RETURN(cluster_ids_before_loss(v->catalog->txns, buf_slice(&key), &count));
     *out = count > 0 && t->version > 0 && t->storage_id < OID_FIRST_USER + (uint64_t)count;
     return STATUS_OK;
 }
 
 status catalog_new_key_id(struct catalog_view *v, struct table_desc *t, uint32_t *out)
 {
-    uint64_t loss_minute = txn_system_last_loss_us(v->catalog->txns) / (60 * 1000 * 1000);
+    uint64_t loss_minute = cluster_last_loss_us(v->catalog->txns) / (60 * 1000 * 1000);
     bool     is_old;
 
     TRY_RETURN(catalog_storage_predates_loss(v, t, &is_old));

@@ -1,4 +1,4 @@
-#include "txn/loss.h"
+#include "cluster/loss.h"
 
 #include "kv/forwarding.h"
 #include "range/keys.h"
@@ -6,16 +6,16 @@
 
 enum { LOST_IDS_MAX = 1000 * 1000 }; /* that a lagging replica is assumed to have missed */
 
-uint64_t txn_system_last_loss_us(struct txn_system *s)
+uint64_t cluster_last_loss_us(struct txn_system *s)
 {
     return rpc_last_loss_us(kv_rpc(txn_system_kv(s)));
 }
 
 /* Concurrent callers may each skip ids, which does no harm. */
-status txn_system_ids_before_loss(struct txn_system *s, slice key, int64_t *out)
+status cluster_ids_before_loss(struct txn_system *s, slice key, int64_t *out)
 {
     SCOPED(buf) struct buf mark = {0};
-    uint64_t               loss_us = txn_system_last_loss_us(s);
+    uint64_t               loss_us = cluster_last_loss_us(s);
     bool                   has_skipped;
 
     *out = 0;
@@ -32,8 +32,8 @@ status txn_system_ids_before_loss(struct txn_system *s, slice key, int64_t *out)
     return txn_system_counter_set(s, buf_slice(&mark), *out);
 }
 
-status txn_system_new_ids(struct txn_system *s, slice key, int64_t count, int64_t *last)
+status cluster_new_ids(struct txn_system *s, slice key, int64_t count, int64_t *last)
 {
-    TRY_RETURN(txn_system_ids_before_loss(s, key, last));
+    TRY_RETURN(cluster_ids_before_loss(s, key, last));
     return txn_system_increment(s, key, count, last);
 }
