@@ -2,6 +2,7 @@
 
 #include "base/log.h"
 #include "base/search.h"
+#include "cluster/version.h"
 #include "env/fiber_stop.h"
 
 enum {
@@ -11,15 +12,16 @@ enum {
 };
 
 struct recovery {
-    struct env     *env;
-    struct cluster *cluster;
-    struct store   *store;
-    struct ranges  *ranges;
-    struct fiber   *fiber;
-    struct env_cond wake;
-    bool            stopping;
-    uint64_t        lost[NODES_MAX];
-    size_t          lost_count;
+    struct env        *env;
+    struct cluster    *cluster;
+    struct store      *store;
+    struct ranges     *ranges;
+    struct txn_system *txns;
+    struct fiber      *fiber;
+    struct env_cond    wake;
+    bool               stopping;
+    uint64_t           lost[NODES_MAX];
+    size_t             lost_count;
 };
 
 /* Whether a log that ends there has the committed entry (leader completeness, Raft §5.4.3). */
@@ -88,6 +90,55 @@ static bool needs_help(const struct recovery *r, const struct range_info *info)
 
 /* ---- recovery ---- */
 
+static bool has_split_off(const struct range_desc *d, const struct range_desc *own)
+{
+    return d->generation > own->generation && slice_cmp(d->start, own->start) > 0;
+}
+
+/* The first run of adjacent ranges that have split off. False: there is none. */
+static bool find_ceded(const struct range_desc *own, const struct range_state *states, size_t count,
+                       struct ceded_keys *out)
+{
+    const struct range_desc *d = NULL;
+
+    for (const struct range_state *x = states; x < states + count; x++)
+        if (has_split_off(&x->desc, own) && (d == NULL || slice_cmp(x->desc.start, d->start) < 0))
+            d = &x->desc;
+    if (d == NULL)
+        return false;
+    *out = (struct ceded_keys){.start = d->start, .first_id = d->id};
+    while (d != NULL) {
+        out->end = d->end;
+        out->rest_id = d->right_id;
+        d = NULL;
+        for (const struct range_state *x = states; x < states + count && out->end.size > 0; x++)
+            if (has_split_off(&x->desc, own) && range_desc_has(&x->desc, out->end))
+                d = &x->desc;
+    }
+    return true;
+}
+
+/* Returns the number of states that remain, without the ranges that have split off. The counter of
+ * range ids may be unavailable, so a new range gets a random id far above it. */
+static size_t cede_keys(struct recovery *r, const struct range_state *own,
+                        struct range_state *states, size_t count)
+{
+    enum { RANDOM_IDS = 1 << 30 };
+    struct ceded_keys keys;
+    size_t            kept = 0;
+
+    if (!gate_is_open(r->txns, GATE_CEDED_KEYS) || !find_ceded(&own->desc, states, count, &keys))
+        return count;
+    if (keys.rest_id == 0)
+        keys.rest_id = RANDOM_IDS + env_rand_below(r->env, RANDOM_IDS);
+    for (size_t i = 0; i < count; i++)
+        if (!has_split_off(&states[i].desc, &own->desc))
+            states[kept++] = states[i];
+    if (recovery_allows(own, states, kept))
+        store_cede_keys(r->store, own->desc.id, &keys);
+    return kept;
+}
+
 static void help(struct recovery *r, uint64_t range_id)
 {
     SCOPED(arena) struct arena *a = arena_new(env_heap(r->env), NULL);
@@ -102,7 +153,7 @@ static void help(struct recovery *r, uint64_t range_id)
     }
     for (size_t i = 0; i < count; i++)
         term = MAX(term, states[i].term);
-    if (!recovery_allows(&own, states, count))
+    if (!recovery_allows(&own, states, cede_keys(r, &own, states, count)))
         return;
     log_warn(env_log(r->env), "a range continues without the nodes that were declared lost",
              kv_u64("range", range_id), kv_u64("last", own.last));
@@ -151,12 +202,13 @@ static void recovery_free(struct recovery *r)
 }
 
 status recovery_start(struct env *env, struct cluster *cluster, struct store *store,
-                      struct ranges *ranges, struct recovery **out)
+                      struct ranges *ranges, struct txn_system *txns, struct recovery **out)
 {
     struct recovery *r = heap_must_alloc(env_heap(env), 1, sizeof *r);
     status           st;
 
-    *r = (struct recovery){.env = env, .cluster = cluster, .store = store, .ranges = ranges};
+    *r = (struct recovery){
+        .env = env, .cluster = cluster, .store = store, .ranges = ranges, .txns = txns};
     env_cond_init(&r->wake);
     st = env_spawn(env, "recovery", recovery_main, r, &r->fiber);
     if (!st_ok(st)) {

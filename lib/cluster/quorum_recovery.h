@@ -7,11 +7,13 @@
 #include "cluster/ranges.h"
 
 struct recovery;
+struct txn_system;
 
 /* Start monitoring this store's replicas. Nothing happens until a node is declared lost. All
  * arguments are borrowed. On success the caller owns *out. */
-status         recovery_start(struct env *env, struct cluster *cluster, struct store *store,
-                              struct ranges *ranges, struct recovery **out) MUST_CHECK;
+status recovery_start(struct env *env, struct cluster *cluster, struct store *store,
+                      struct ranges *ranges, struct txn_system *txns, struct recovery **out)
+    MUST_CHECK;
 void MAY_YIELD recovery_stop(struct recovery *r); /* Accepts NULL. */
 
 /* Whether a range may continue from the replica whose state is `own`. `others` has the states of

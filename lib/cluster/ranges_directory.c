@@ -114,6 +114,7 @@ static bool state_unpack(const Cluster__RangeState *m, struct range_state *out)
 /* ---- local replicas ---- */
 
 struct state_list {
+    slice               from; /* the first key of interest */
     struct arena       *arena;
     struct range_state *states;
     size_t              count, capacity;
@@ -257,20 +258,23 @@ static bool ends_by(const struct range_desc *d, slice key)
     return d->end.size > 0 && slice_cmp(d->end, key) <= 0;
 }
 
-/* Keep one state per range. Of two that overlap, the older is a stale view of the same keys. It may
- * sort first: it can precede a range that was split off it, if no node reported its remaining
- * part. */
+/* Keep one state per range. Of two that overlap, the older is a stale view of the same keys. If it
+ * begins first, no node has reported a newer state of its first keys, so it stands for those. */
 static void keep_newest(struct state_list *l, size_t limit)
 {
     size_t kept = 0;
 
     for (size_t i = 0; i < l->count; i++) {
-        const struct range_desc *last = kept > 0 ? &l->states[kept - 1].desc : NULL;
+        struct range_desc       *last = kept > 0 ? &l->states[kept - 1].desc : NULL;
+        const struct range_desc *next = &l->states[i].desc;
 
-        if (last == NULL || ends_by(last, l->states[i].desc.start))
-            l->states[kept++] = l->states[i];
-        else if (l->states[i].desc.generation > last->generation)
-            l->states[kept - 1] = l->states[i];
+        if (last != NULL && !ends_by(last, next->start)) {
+            if (next->generation <= last->generation)
+                continue;
+            last->end = next->start;
+            kept -= ends_by(last, l->from);
+        }
+        l->states[kept++] = l->states[i];
     }
     l->count = MIN(kept, limit);
 }
@@ -379,7 +383,7 @@ STORE_THREAD_CALL(status, ranges_list, (struct ranges *, r), (struct arena *, a)
 status ranges_list(struct ranges *r, struct arena *a, slice start, slice end, size_t limit,
                    struct range_state **out, size_t *count)
 {
-    struct state_list  l = {.arena = a};
+    struct state_list  l = {.from = start, .arena = a};
     Cluster__RangeList rest = list_request(start, end, limit), leased = rest;
     struct range_calls calls;
 

@@ -64,6 +64,7 @@ enum { CLUSTER_VERSION_OLDEST = 1, CLUSTER_VERSION_NEWEST = 4 };
     X(SQL_ASCII_DATABASES, 4, "a database with the encoding SQL_ASCII")                            \
     X(FEEDS, 4, "range feeds")                                                                     \
     X(AUTOSCALING, 4, "autoscaling")                                                               \
+    X(CEDED_KEYS, 4, "recovery from a replica that has missed a split")                            \
     X(SYSTEM_SPLITS, 4, "splits of the system keys")                                               \
     X(TENANTS, 4, "tenants and their limits")                                                      \
     X(LOGICAL_REPLICATION, 4, "logical replication")

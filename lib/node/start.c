@@ -448,7 +448,7 @@ static status look_after_cluster(struct node *n)
     cluster_accept_joins(n->cluster, allocate_node_id, n);
     o.ranges = n->ranges;
     o.txns = n->txns;
-    TRY_RETURN(recovery_start(n->env, n->cluster, n->store, n->ranges, &n->recovery));
+    TRY_RETURN(recovery_start(n->env, n->cluster, n->store, n->ranges, n->txns, &n->recovery));
     return repair_start(n->env, &o, &n->repair);
 }
 

@@ -137,3 +137,25 @@ is_archived() { [[ ! $(linera-admin backup status -F json | jq -r '[.places[].ar
     done
     start_node "$(mktemp -d -p "$BATS_TEST_TMPDIR")" --join "$(field_of 2 rpc)"
 }
+
+range_with() { linera-admin range list -F json | jq ".ranges[$1].id"; }
+is_sound() { linera-admin range check && answers "$1" "select string_agg(v, ' ' order by k) from t" 'old new old new'; }
+
+@test "a replica that has missed splits gives up the keys that survive elsewhere, and recovers the others" {
+    five_nodes
+    on 2 "create table t (k int primary key, v text); insert into t select generate_series(1, 4), 'old'"
+    LAGGING=first until_true 120 place_ranges
+    linera-chaos inject isolate 1
+    for key in 2 3 4; do until_true 60 linera-admin range split t "$key"; done
+    for position in 1 3; do
+        until_true 60 linera-admin range move "$(range_with "$position")" --from 1 --to 2
+        until_true 60 linera-admin range move "$(range_with "$position")" --from 4 --to 3
+    done
+    on 2 "update t set v = 'new' where k in (2, 4)"
+    lose_quorum
+    for node in 1 2 3; do until_true 60 is_sound "$node"; done
+    linera-cluster kill 1
+    linera-cluster restart 1 3>&-
+    until_true 60 on 1 'update t set v = v'
+    until_true 60 is_sound 1
+}

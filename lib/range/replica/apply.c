@@ -157,6 +157,8 @@ static status apply_descs(struct replica *r, uint64_t index, const struct range_
     st = first != NULL ? range_desc_put(&b, first) : STATUS_OK;
     if (st_ok(st) && second != NULL)
         st = range_desc_put(&b, second);
+    if (st_ok(st) && first != NULL && second != NULL && !slice_eq(first->end, second->start))
+        st = engine_batch_clear_range(&b, first->end, second->start);
     return replica_apply_batch(r, index, &b, st);
 }
 
@@ -223,12 +225,17 @@ struct split {
     struct range_desc left, right;
 };
 
+/* After store_cede_keys(), there is a gap between the parts, or the right one has id 0. */
 static bool take_split(const struct replica *r, slice data, struct split *d)
 {
-    return take_next_desc(r, &data, &d->left) && range_desc_take(&data, &d->right) &&
-           data.size == 0 && d->left.end.size > 0 && slice_eq(d->left.end, d->right.start) &&
-           slice_eq(d->right.end, r->desc->end) &&
-           range_desc_on_node(&d->right, r->s->o.node_id) != NULL;
+    d->right = (struct range_desc){.end = r->desc->end};
+    if (!take_next_desc(r, &data, &d->left) || d->left.end.size == 0 ||
+        !range_desc_has(r->desc, d->left.end))
+        return false;
+    return data.size == 0 ||
+           (range_desc_take(&data, &d->right) && data.size == 0 &&
+            slice_cmp(d->left.end, d->right.start) <= 0 && slice_eq(d->right.end, r->desc->end) &&
+            range_desc_on_node(&d->right, r->s->o.node_id) != NULL);
 }
 
 static void note_split(struct replica *left, uint64_t index)
@@ -247,7 +254,7 @@ static status apply_without_right(struct replica *r, uint64_t index, const struc
     status              st;
 
     engine_batch_init(&b, r->s->heap);
-    st = engine_batch_clear_range(&b, d->right.start, d->right.end);
+    st = engine_batch_clear_range(&b, d->left.end, d->right.end);
     if (st_ok(st))
         st = range_desc_put(&b, &d->left);
     TRY_RETURN(replica_apply_batch(r, index, &b, st));
@@ -348,6 +355,8 @@ static status apply_valid_split(struct replica *r, uint64_t index, const struct 
     struct store              *s = r->s;
     const struct replica_desc *own = range_desc_on_node(&d->right, s->o.node_id);
 
+    if (own == NULL)
+        return apply_without_right(r, index, d);
     TRY_RETURN(end_early(s, d->right.id));
     return own->replica_id < store_spent_ids(s, d->right.id) ? apply_without_right(r, index, d)
                                                              : make_right(r, index, d);

@@ -179,7 +179,7 @@ void lease_update(struct replica *r, const struct raft_status *st)
 {
     struct store *s = r->s;
     uint64_t      until_us = raft_lease_until(r->raft);
-    bool          may_serve = until_us > env_mono_us(s->env);
+    bool          may_serve = until_us > env_mono_us(s->env) && r->ceded_from.size == 0;
 
     r->lease_until_us = until_us;
     r->lease_serial = s->lease_serial;

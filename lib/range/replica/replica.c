@@ -156,6 +156,8 @@ void replica_set_desc(struct replica *r, const struct range_desc *desc)
     watch_nodes(r, was, liveness_unwatch);
     if (was == NULL || !slice_eq(was->end, r->desc->end) || was->frozen_for != r->desc->frozen_for)
         lease_change_bounds(r);
+    if (r->ceded_from.size > 0 && !range_desc_has(r->desc, buf_slice(&r->ceded_from)))
+        buf_reset(&r->ceded_from);
     r->lease_until_us = 0;
     replica_note_space(r);
     update_is_alone(r);
@@ -177,6 +179,7 @@ void replica_free(struct replica *r)
     closed_ts_remove(r);
     umap_remove(&r->s->replicas, r->range_id);
     raft_free(r->raft);
+    buf_deinit(&r->ceded_from);
     heap_free(r->desc);
     heap_free(r);
 }

@@ -162,6 +162,17 @@ void MAY_YIELD         store_on_lease_move(struct store *s, store_lease_move_fn 
 void MAY_YIELD store_declare_lost(struct store *s, uint64_t range_id, const uint64_t *nodes,
                                   size_t count, uint64_t term);
 
+/* Keys of a lagging replica that belong to newer ranges, because it has missed their splits. */
+struct ceded_keys {
+    slice    start, end; /* start is above that of the replica; an empty end has no limit */
+    uint64_t first_id;   /* of the range at `start` */
+    uint64_t rest_id;    /* for a new range with the replica's keys from `end` on */
+};
+
+/* Call it before store_declare_lost(), and again until the replica has shrunk. The replica takes no
+ * lease meanwhile. Once it leads, it deletes those keys. */
+void MAY_YIELD store_cede_keys(struct store *s, uint64_t range_id, const struct ceded_keys *keys);
+
 /* ---- store liveness ---- */
 
 /* Whether the store has stopped serving, because it could not write or apply entries. */

@@ -656,6 +656,30 @@ status store_split(struct store *s, uint64_t range_id, slice key, uint64_t new_i
     return st;
 }
 
+/* A split with a gap. The rest keeps its generation, because newer ranges may overlap it too. */
+void store_cede_keys(struct store *s, uint64_t range_id, const struct ceded_keys *keys)
+{
+    SCOPED(buf) struct buf data = {.heap = s->heap};
+    struct replica        *r = store_replica(s, range_id);
+    struct range_desc      left, right;
+
+    if (r == NULL || r->desc == NULL || replica_is_halted(r) ||
+        !range_desc_has(r->desc, keys->start))
+        return;
+    r->ceded_from.heap = s->heap;
+    buf_set(&r->ceded_from, keys->start);
+    if (r->lost_count == 0 || raft_lease_until(r->raft) <= env_mono_us(s->env))
+        return;
+    divide(r->desc, keys->start, keys->first_id, &left, &right);
+    range_desc_encode(&left, &data);
+    right.id = keys->rest_id;
+    right.start = keys->end;
+    right.generation = r->desc->generation;
+    if (keys->end.size > 0 && range_desc_has(r->desc, keys->end))
+        range_desc_encode(&right, &data);
+    st_clear(replica_propose(r, r->term, ENTRY_SPLIT, buf_slice(&data)));
+}
+
 /* ---- transfers ---- */
 
 /* If *has_begun is false, the state of the target's log is not known yet, and was requested. */

@@ -102,7 +102,8 @@ struct replica {
     size_t              removed_count;
     uint64_t            lost[REPLICAS_MAX]; /* nodes of the descriptor that were declared lost */
     size_t              lost_count;
-    uint64_t            nonmember_id, nonmember_node; /* the last sender that is not a member */
+    struct buf ceded_from; /* store_cede_keys(); the replica takes no lease unless it is empty */
+    uint64_t   nonmember_id, nonmember_node; /* the last sender that is not a member */
 
     /* The lease. */
     enum lease_state lease;

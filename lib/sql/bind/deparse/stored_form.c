@@ -479,10 +479,12 @@ static enum walk_step stop_at_recent(struct expr **at, UNUSED int depth, void *c
 {
     const struct function *f = expr_function(*at);
     struct third_check    *k = check;
+    uint32_t               type = (*at)->type, relation = row_type_relation(type);
 
-    k->st = (*at)->kind == EXPR_CONST && (*at)->type == OID_REGCLASS && !(*at)->constant.is_null
-                ? third_release_admit_relation(k->v, (uint32_t)(*at)->constant.value.i)
-                : third_release_admit_relation(k->v, row_type_relation((*at)->type));
+    if ((*at)->kind == EXPR_CONST && !(*at)->constant.is_null &&
+        (type == OID_REGCLASS || type == OID_REGTYPE))
+        relation = (uint32_t)(*at)->constant.value.i % OID_ARRAY_OFFSET;
+    k->st = third_release_admit_relation(k->v, relation);
     if (!st_ok(k->st))
         return WALK_STOP;
     if (f != NULL)
