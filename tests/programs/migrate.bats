@@ -115,6 +115,7 @@ there_and_back() {
 @test "verify names the rows that differ, in both directions" {
     postgres_shop
     migrate start
+    refuses 'table of subscription' at "$TARGET" "restore table t to system time '$(at "$TARGET" 'select linera_hlc()')'"
     at "$TARGET" "set session_replication_role = replica; update t set v = null where k = 1; delete from t where k = 2; insert into log values (1)"
     for verb in status cutover; do
         migrate "$verb"

@@ -143,6 +143,8 @@ sends() { # SQL MESSAGE_TYPES
     sends 'insert into t values (2); truncate t; alter table t detach partition a' T
     sends 'truncate t; drop table b' T
     sends 'truncate t' T
+    q 'drop table t'
+    refuses 'cannot send' q 'undrop table t; truncate t'
 }
 
 @test "a restore deletes the rows that a subscriber may have kept, and keeps REPLICA IDENTITY FULL" {

@@ -135,6 +135,25 @@ hard_changes() {
     converges "$LINERA" "$POSTGRES"
 }
 
+@test "random writes and restores leave the subscriber equal, with each replica identity" {
+    local round table
+    both 'create table by_key (k int primary key, u int not null unique, v int); create table by_index (like by_key including all);
+        create table by_row (like by_key including all); alter table by_row replica identity full;
+        alter table by_index replica identity using index by_index_u_key'
+    q "create publication p for all tables with (publish = 'insert, update, delete')"
+    subscribe "$POSTGRES" "$LINERA dbname=postgres"
+    for round in {1..6}; do
+        before=$(q 'select linera_hlc()')
+        for table in by_key by_index by_row; do
+            q "select setseed(0.$round); delete from $table;
+                insert into $table select random() * 20, random() * 20, random() from generate_series(1, 30) on conflict do nothing"
+            [ "$round $table" != "4 by_index" ] || q "alter table $table alter k type bigint"
+            ((round % 2)) || q "restore table $table to system time '$before'"
+        done
+        converges "$LINERA" "$POSTGRES"
+    done
+}
+
 @test "partitions with their own keys are truncated and replaced under a published root" {
     both "create table t (k int not null, v text) partition by list (v); create table t1 partition of t (primary key (k)) for values in ('a');
         create table t2 partition of t (primary key (k)) default"

@@ -252,6 +252,18 @@ restore table t to system time $before => 42601
 END
 }
 
+@test "a partition that is restored alone follows its parent's identity, and refuses its renamed columns" {
+    local before
+    start_node
+    q 'create table t (k int generated always as identity, v int not null default 0) partition by range (k); create table a partition of t default;
+        insert into t default values'
+    before=$(now)
+    answers <<END
+truncate t restart identity ;; restore table a to system time $before ;; insert into t default values returning k > 1 => t
+alter table t rename k to x ;; alter table t rename v to k ;; alter table t rename x to v ;; restore table a to system time $before => 55000
+END
+}
+
 @test "a restore fails if a type of its columns goes while it runs" {
     local t restore
     start_node

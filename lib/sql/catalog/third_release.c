@@ -32,8 +32,8 @@ status third_release_admit_type(const struct catalog_view *v, uint32_t oid)
 {
     uint32_t relation = row_type_relation(oid);
 
-    if (relation >= OID_FIRST_USER || oid < OID_ROW_TYPE_OFFSET + OID_ARRAY_OFFSET ||
-        !third_release_may_run(v))
+    if (relation == 0 || relation >= OID_FIRST_USER ||
+        oid < OID_ROW_TYPE_OFFSET + OID_ARRAY_OFFSET || !third_release_may_run(v))
         return third_release_admit_relation(v, relation);
     return status_detail(gate_require(catalog_view_txns(v), GATE_FOURTH_QUERIES),
                          "Release 1.0-alpha lacks arrays of the rows of system tables.");

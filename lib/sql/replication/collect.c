@@ -327,6 +327,14 @@ static status decode_payload(struct source_table *t, struct arena *a, slice payl
     return take_sized(&payload, &key) ? decode(t, a, key, payload, out) : STATUS_OK;
 }
 
+/* The comparison pairs rows by their primary key or by their identity. If the two differ, one
+ * update could take the key that finds another. */
+static bool splits_updates(const struct source_table *t)
+{
+    return t->relation.identity == 'i' && !t->epoch->options->has_old_rows &&
+           t->published.actions[PUBLISH_DELETE] && t->published.actions[PUBLISH_INSERT];
+}
+
 static status add_difference(void *collector, struct arena *a, struct diff_row old,
                              struct diff_row next)
 {
@@ -335,7 +343,7 @@ static status add_difference(void *collector, struct arena *a, struct diff_row o
 
     TRY_RETURN(decode_payload(x->old, a, old.payload, &before));
     TRY_RETURN(decode_payload(x->table, a, next.payload, &after));
-    if (x->how == COMPARE_RESEND) {
+    if (x->how == COMPARE_RESEND || splits_updates(x->table)) {
         TRY_RETURN(add_change(x, a, x->commit_ts, &before, &(struct source_row){0}));
         before.table = NULL;
     }

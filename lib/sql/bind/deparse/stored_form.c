@@ -480,10 +480,12 @@ static enum walk_step stop_at_recent(struct expr **at, UNUSED int depth, void *c
     const struct function *f = expr_function(*at);
     struct third_check    *k = check;
     uint32_t               type = (*at)->type, relation = row_type_relation(type);
+    bool                   has_value = (*at)->kind == EXPR_CONST && !(*at)->constant.is_null;
 
-    if ((*at)->kind == EXPR_CONST && !(*at)->constant.is_null &&
-        (type == OID_REGCLASS || type == OID_REGTYPE))
-        relation = (uint32_t)(*at)->constant.value.i % OID_ARRAY_OFFSET;
+    if (has_value && type == OID_REGCLASS)
+        relation = (uint32_t)(*at)->constant.value.i;
+    if (has_value && type == OID_REGTYPE)
+        relation = row_type_relation((uint32_t)(*at)->constant.value.i);
     k->st = third_release_admit_relation(k->v, relation);
     if (!st_ok(k->st))
         return WALK_STOP;

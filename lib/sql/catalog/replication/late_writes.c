@@ -161,6 +161,13 @@ static bool loses_full_identity(const struct catalog_view *v, const struct writt
            umap_has(&v->written_keys, key_of(t->oid, 0));
 }
 
+/* The decoder has no old descriptor to compare, and cannot truncate a partition instead. */
+static bool was_undropped_and_rewritten(const struct catalog_view *v, const struct table_desc *t)
+{
+    return t->undropped_storage_id != 0 && t->undropped_storage_id != t->storage_id &&
+           view_committed(v, OBJECT_TABLE, t->oid) == NULL;
+}
+
 /* The decoder reads a table that has left the publication, or whose TRUNCATE is not sent, from its
  * old storage with its old columns. */
 static bool is_decoded_wrongly(struct catalog_view *v, const struct written_table *w,
@@ -172,6 +179,9 @@ static bool is_decoded_wrongly(struct catalog_view *v, const struct written_tabl
         return w->kind == WRITE_UNPUBLISHED;
     const struct table_desc *as = publication_route(v, p, t).as;
 
+    if (w->kind == WRITE_NEEDS_FINAL && (as != t || table_is_partitioned(t)) &&
+        was_undropped_and_rewritten(v, t))
+        return true;
     if (w->kind == WRITE_EARLY || w->kind == WRITE_PUBLISHED)
         return as != NULL && was_published(v, p, t->oid) &&
                ((w->options != p->number &&

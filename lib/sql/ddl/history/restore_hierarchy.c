@@ -87,6 +87,21 @@ static status fit_partition(const struct table_desc *t, const struct table_desc 
     return STATUS_OK;
 }
 
+/* Columns match their parent's by name, so an inherited name must still mean the same column. */
+static status fit_inherited_columns(const struct table_desc *t, const struct table_desc *now)
+{
+    for (size_t i = 0; i < t->column_count; i++) {
+        const struct column_desc *c = &t->columns[i], *today = &now->columns[i];
+
+        if (c->dropped || today->dropped || today->inherit_count == 0)
+            continue;
+        if (!ddl_equal(c->name, today->name) || c->generated_stored != today->generated_stored)
+            return status_new(ST_DATATYPE_MISMATCH,
+                              "column \"%s\" has been renamed or has lost its expression", c->name);
+    }
+    return STATUS_OK;
+}
+
 /* Consumes `reason`. */
 static status refuse_parent(struct table_restore *r, const struct table_desc *t,
                             const struct table_desc *p, status reason)
@@ -117,6 +132,8 @@ static status fit_parent(struct table_restore *r, const struct restore_member *m
     reason = inherit_match(t, p);
     if (st_ok(reason) && table_is_partitioned(p))
         reason = fit_partition(t, p);
+    if (st_ok(reason))
+        reason = fit_inherited_columns(t, m->now);
     return st_ok(reason) ? STATUS_OK : refuse_parent(r, t, p, reason);
 }
 

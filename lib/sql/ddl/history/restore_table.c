@@ -6,6 +6,7 @@
 #include "sql/access/historical_access.h"
 #include "sql/catalog/history/historical_view.h"
 #include "sql/catalog/named/publication.h"
+#include "sql/catalog/replication/subscription.h"
 #include "sql/catalog/statistics.h"
 #include "sql/ddl/alter/alter.h"
 #include "sql/ddl/drop_readers.h"
@@ -262,6 +263,18 @@ static status follow_ownership(const struct ddl *d, struct table_desc *t)
     return STATUS_OK;
 }
 
+/* A partition has no identity of its own. Its values come from the sequences of its ancestors. */
+static status advance_identities_above(struct table_restore *r, const struct table_desc *t)
+{
+    while (t->hierarchy.is_partition && restore_find(r, t->hierarchy.parents[0]) == NULL) {
+        TRY_RETURN(hierarchy_lock(r->d->v, t->hierarchy.parents[0], TABLE_LOCK_READ, &t));
+        for (const struct column_desc *c = t->columns; c < t->columns + t->column_count; c++)
+            if (c->identity != IDENTITY_NONE && !c->dropped)
+                TRY_RETURN(advance_sequence(r, catalog_peek_table(r->d->v, c->sequence_oid)));
+    }
+    return STATUS_OK;
+}
+
 /* Children share the sequences of their parents. `settled` has those that need no second check. */
 static status settle_sequences(struct table_restore *r, const struct table_desc *then,
                                struct table_desc *t, struct umap *settled)
@@ -285,6 +298,7 @@ static status settle_sequences(struct table_restore *r, const struct table_desc 
         if (catalog_peek_table(r->d->v, oids[i]) != NULL)
             umap_put(settled, oids[i], settled);
     }
+    TRY_RETURN(advance_identities_above(r, t));
     return follow_ownership(r->d, t);
 }
 
@@ -437,11 +451,34 @@ static status replace(struct table_restore *r, struct restore_member *m, struct 
     return sql_maybe_yield(d->c);
 }
 
+/* The publisher would not send the undone changes again. */
+static status refuse_subscribed(const struct table_restore *r)
+{
+    const struct ddl         *d = r->d;
+    const struct named_desc **all;
+    size_t                    count;
+
+    TRY_RETURN(catalog_list_named(d->v, d->a, OBJECT_SUBSCRIPTION, &all, &count));
+    for (size_t i = 0; i < count; i++) {
+        struct subscription_info s;
+
+        TRY_RETURN(subscription_describe(catalog_view_txns(d->v), all[i], d->a, &s));
+        for (size_t k = 0; k < s.table_count && s.job->state == JOB_RUNNING; k++)
+            if (restore_find(r, s.tables[k]->oid) != NULL)
+                return status_hint(
+                    status_new(ST_WRONG_STATE, "cannot restore a table of subscription \"%s\"",
+                               all[i]->name),
+                    "Restore it at the publisher, or disable the subscription first.");
+    }
+    return STATUS_OK;
+}
+
 static status replace_all(struct table_restore *r)
 {
     struct umap settled;
     status      st = STATUS_OK;
 
+    TRY_RETURN(refuse_subscribed(r));
     TRY_RETURN(restore_release_children(r));
     for (size_t i = 0; i < r->count; i++)
         TRY_RETURN(prepare(r, r->members[i].then));
