@@ -112,8 +112,10 @@ static uint32_t next_key_id(const struct table_desc *t, uint32_t key_id)
     return next;
 }
 
-status copier_copy_chunk(struct sql_context *c, struct arena *a, const struct copier_source *source,
-                         const struct table_desc *from, uint64_t storage_id, struct copier_chunk *p)
+/* has_rows: the first index of `from` is the primary one. */
+static status copy_indexes(struct sql_context *c, struct arena *a,
+                           const struct copier_source *source, const struct table_desc *from,
+                           bool has_rows, uint64_t storage_id, struct copier_chunk *p)
 {
     struct plain_copy x = {.c = c,
                            .a = a,
@@ -125,7 +127,7 @@ status copier_copy_chunk(struct sql_context *c, struct arena *a, const struct co
 
     p->rows = 0;
     while ((p->key_id = next_key_id(from, p->key_id)) != 0) {
-        x.holds_rows = p->key_id == from->indexes[0].key_id;
+        x.holds_rows = has_rows && p->key_id == from->indexes[0].key_id;
         st = copy_index(&x, source, from->storage_id, storage_id);
         if (!st_ok(st) || x.is_full)
             break;
@@ -137,6 +139,12 @@ status copier_copy_chunk(struct sql_context *c, struct arena *a, const struct co
     buf_deinit(&x.row);
     buf_deinit(&x.key);
     return st;
+}
+
+status copier_copy_chunk(struct sql_context *c, struct arena *a, const struct copier_source *source,
+                         const struct table_desc *from, uint64_t storage_id, struct copier_chunk *p)
+{
+    return copy_indexes(c, a, source, from, true, storage_id, p);
 }
 
 /* ---- with new ids in their values ---- */
@@ -439,7 +447,7 @@ static status copy_with_ids(struct translation *x, const struct table_desc *from
         rest.key = SLICE_EMPTY;
         rest.size_max = p->size_max == 0 ? 0 : p->size < p->size_max ? p->size_max - p->size : 1;
     }
-    TRY_RETURN(copier_copy_chunk(x->c, x->a, x->source, &plain, to->storage_id, &rest));
+    TRY_RETURN(copy_indexes(x->c, x->a, x->source, &plain, false, to->storage_id, &rest));
     *p = (struct copier_chunk){p->size_max, rest.key_id,         rest.key,
                                p->rows,     p->size + rest.size, rest.is_last};
     return STATUS_OK;
