@@ -305,6 +305,10 @@ WHERE typcategory = 'N'
 --@ promote_warnings: given the stream's state
 SELECT format('sequence %s is not the default of a numeric column; advance it with setval()', name) FROM {relations} s
     WHERE relkind = 'S' AND s.oid NOT IN (SELECT seqrelid FROM {sequence_columns})
+UNION ALL SELECT format('sequence %s is used by an expression or a domain; check it, and advance it with setval()', name) FROM {relations} s
+    WHERE s.oid IN (SELECT seqrelid FROM {sequence_columns}) AND s.oid IN (
+        SELECT refobjid FROM pg_depend LEFT JOIN pg_attrdef d ON classid = 'pg_attrdef'::regclass AND d.oid = objid
+        WHERE classid = 'pg_type'::regclass AND deptype = 'n' OR pg_get_expr(adbin, adrelid) !~ '^nextval[(].*::regclass[)]$')
 UNION ALL SELECT 'the primary still seemed reachable, and stays writable' WHERE {1} = 'streaming'
 UNION ALL SELECT 'the stream had stopped, so this database may lack many transactions' WHERE {1} IN ('paused', 'disabled')
 

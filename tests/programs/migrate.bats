@@ -203,12 +203,14 @@ old_snapshot() {
 
 @test "promote opens the standby without its source, and advances the sequences" {
     postgres_shop
+    at "$SOURCE" "create sequence shifted; create table s (k int primary key default nextval('shifted') - 1000)"
     migrate start
     at "$SOURCE" 'insert into t default values' "insert into \"o'dd\" values (1)"
     converges "$SOURCE" "$TARGET"
     stop_postgres
     run -3 migrate cutover
-    migrate promote target --yes
+    run -0 migrate promote target --yes
+    [[ $(grep 'used by an expression' <<<"$output") == *shifted* && $output != *t_k_seq* ]]
     answers "$TARGET" 'insert into t default values returning k' 4
     answers "$TARGET" "insert into \"o'dd\" values (1) returning k" 2
 }
