@@ -18,6 +18,7 @@ seeds() { LINERA_SEEDS=$1 "$ROOT/build/test/tests/$2"; }
     export LINERA_BIN=${LINERA_BIN:-bin}
     "$ROOT/tests/diff/schema" --seed 1001 --rounds 200 3>&-
     "$ROOT/tests/diff/messages" --seed 1001 --rounds 4000 3>&-
+    "$ROOT/tests/diff/streams" --seed 1001 --rounds 100 3>&-
     "$ROOT/tests/diff/foreign-keys" --seed 1001 --rounds 200 3>&-
     "$ROOT/tests/diff/queries" --routines --seed 1001 --rounds 60 3>&-
 }

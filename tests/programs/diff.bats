@@ -45,6 +45,8 @@ agrees() { # PROGRAM ARGUMENT...
     agrees messages --seed 1 --rounds "$(short_or_full 100 400)"
 }
 
+@test "a PostgreSQL subscriber follows random writes, schema changes and restores" { agrees streams --seed 6013 --rounds "$(short_or_full 2 8)"; }
+
 @test "sessions wait for each other where they do in PostgreSQL 15" { agrees sessions; }
 
 @test "sessions wait for each other alike, and foreign keys act alike, through a node that holds no lease" {

@@ -356,6 +356,8 @@ static status add_difference(void *collector, struct arena *a, struct diff_row o
 /* Whether a subscriber that has made the same schema change can look up the old identities. */
 static bool can_find_old_rows(const struct source_table *t, const struct table_desc *old)
 {
+    bool is_restore = t->desc->converted_to != t->desc->storage_id;
+
     for (size_t i = 0; i < t->relation.column_count; i++) {
         uint32_t from, to = type_base_oid(t->relation.columns[i].type);
 
@@ -364,7 +366,8 @@ static bool can_find_old_rows(const struct source_table *t, const struct table_d
         if (!has_column(old, t->positions[i]))
             return false;
         from = type_base_oid(old->columns[t->positions[i]].type);
-        if (from != to && !(is_integer_type(from) && (to == OID_INT8 || to == OID_NUMERIC)))
+        if (from != to && !(is_integer_type(from) && (to == OID_INT8 || to == OID_NUMERIC ||
+                                                      (is_restore && is_integer_type(to)))))
             return false;
     }
     if (t->epoch->options->has_old_rows)
@@ -458,7 +461,10 @@ static bool was_truncated(const struct epoch *e, const struct table_desc *t)
 {
     const struct table_desc *before = catalog_peek_table(e->previous->c.catalog, t->oid);
 
-    return before != NULL && before->truncate_count != t->truncate_count;
+    if (before == NULL) /* the transaction that dropped it may have replaced all its rows */
+        return table_is_partitioned(t) && t->undropped_storage_id != 0 &&
+               t->undropped_storage_id != t->storage_id;
+    return before->truncate_count != t->truncate_count;
 }
 
 /* Writes that precede all schema changes of their transaction have the old definition. */

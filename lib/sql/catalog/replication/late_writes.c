@@ -161,11 +161,11 @@ static bool loses_full_identity(const struct catalog_view *v, const struct writt
            umap_has(&v->written_keys, key_of(t->oid, 0));
 }
 
-/* The decoder has no old descriptor to compare, and cannot truncate a partition instead. */
-static bool was_undropped_and_rewritten(const struct catalog_view *v, const struct table_desc *t)
+/* By this transaction. The decoder then has no old descriptor. `o` may be NULL. */
+static bool was_undropped(const struct catalog_view *v, const struct object *o)
 {
-    return t->undropped_storage_id != 0 && t->undropped_storage_id != t->storage_id &&
-           view_committed(v, OBJECT_TABLE, t->oid) == NULL;
+    return o != NULL && o->table->undropped_storage_id != 0 &&
+           view_committed(v, OBJECT_TABLE, o->oid) == NULL;
 }
 
 /* The decoder reads a table that has left the publication, or whose TRUNCATE is not sent, from its
@@ -176,11 +176,13 @@ static bool is_decoded_wrongly(struct catalog_view *v, const struct written_tabl
     const struct table_desc *t = catalog_peek_table(v, w->oid);
 
     if (t == NULL || w->kind == WRITE_UNPUBLISHED)
-        return w->kind == WRITE_UNPUBLISHED;
+        return w->kind == WRITE_UNPUBLISHED ||
+               was_undropped(v, view_last_version(v, OBJECT_TABLE, w->oid));
     const struct table_desc *as = publication_route(v, p, t).as;
 
     if (w->kind == WRITE_NEEDS_FINAL && (as != t || table_is_partitioned(t)) &&
-        was_undropped_and_rewritten(v, t))
+        t->undropped_storage_id != t->storage_id &&
+        was_undropped(v, view_peek(v, OBJECT_TABLE, t->oid)))
         return true;
     if (w->kind == WRITE_EARLY || w->kind == WRITE_PUBLISHED)
         return as != NULL && was_published(v, p, t->oid) &&

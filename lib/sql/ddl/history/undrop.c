@@ -484,7 +484,12 @@ static status mark_undropped(const struct ddl *d, const struct revival *r, struc
         !gate_is_open(catalog_view_txns(d->v), GATE_LOGICAL_REPLICATION))
         return STATUS_OK;
     TRY_RETURN(catalog_read(d->v, r->deletion->as_of.reader, OBJECT_TABLE, t->oid, &committed));
-    t->undropped_storage_id = committed.any != NULL ? committed.table->storage_id : 0;
+    /* The dropping transaction may have created or undropped the table. Or it may have added columns,
+     * whose values were not streamed; an id that no storage has makes the decoder send all rows. */
+    if (committed.any != NULL)
+        t->undropped_storage_id = committed.table->column_count == t->column_count
+                                      ? committed.table->storage_id
+                                      : UINT64_MAX;
     return STATUS_OK;
 }
 
