@@ -109,6 +109,7 @@ versions() { linera-admin upgrade status | cut -f 4- | xargs; }
         'create aggregate later(interval) (sfunc = date_add, stype = timestamptz, initcond = epoch)'
         'create view payers as table linera_catalog.tenants' 'create table of_view (t linera_catalog.tenants)' 'create table of_rows (a pg_am[])'
         'create view cast_to as select null::linera_catalog.tenants is null' "create view id as select 'linera_catalog.tenants'::regclass"
+        "create view ids as select '{pg_class,linera_catalog.tenants}'::regclass[]"
         'create operator @ (rightarg = bytea, function = crc32)'
         "set transaction_timeout = '1h'" "alter role all set transaction_timeout = '1h'")
     q 'create view unnamed as select * from (select 1); select to_bin(1), random(1, 2); set transaction_timeout = 0'

@@ -323,9 +323,10 @@ static bool is_second_function(uint32_t oid, void *n)
     return !second_release_lacks_function(oid) || found(n, "function", function_by_oid(oid)->name);
 }
 
-/* A value of regproc or regprocedure must name a function that the release has. */
-static bool names_known_functions(const struct expr *e, bool (*is_known)(uint32_t oid, void *ctx),
-                                  void              *ctx)
+typedef bool is_known_fn(uint32_t oid, void *ctx);
+
+/* A constant of the OID alias `type`, or an array of it, must name objects that the release has. */
+static bool names_known(const struct expr *e, uint32_t type, is_known_fn *is_known, void *ctx)
 {
     const struct type *t = type_by_oid(type_base_oid(e->type));
     uint32_t           element = t->element_oid != 0 ? t->element_oid : t->oid;
@@ -334,7 +335,7 @@ static bool names_known_functions(const struct expr *e, bool (*is_known)(uint32_
     bool               null;
     status             st;
 
-    if (e->constant.is_null || (element != OID_REGPROC && element != OID_REGPROCEDURE))
+    if (e->constant.is_null || element != type)
         return true;
     if (t->element_oid == 0)
         return is_known((uint32_t)v.i, ctx);
@@ -344,6 +345,12 @@ static bool names_known_functions(const struct expr *e, bool (*is_known)(uint32_
             return false;
     st_clear(st);
     return true;
+}
+
+static bool names_known_functions(const struct expr *e, is_known_fn *is_known, void *ctx)
+{
+    return names_known(e, OID_REGPROC, is_known, ctx) &&
+           names_known(e, OID_REGPROCEDURE, is_known, ctx);
 }
 
 /* That release merges a simple subquery into its parent. It adjusts references to outer WITH
@@ -475,25 +482,30 @@ static bool is_third_function(uint32_t oid, void *check)
     return st_ok(k->st = third_release_admit_function(k->v, function_by_oid(oid)));
 }
 
+static bool is_third_relation(uint32_t oid, void *check)
+{
+    struct third_check *k = check;
+
+    return st_ok(k->st = third_release_admit_relation(k->v, oid));
+}
+
+static bool is_third_type(uint32_t oid, void *check)
+{
+    return is_third_relation(row_type_relation(oid), check);
+}
+
 static enum walk_step stop_at_recent(struct expr **at, UNUSED int depth, void *check)
 {
-    const struct function *f = expr_function(*at);
-    struct third_check    *k = check;
-    uint32_t               type = (*at)->type, relation = row_type_relation(type);
-    bool                   has_value = (*at)->kind == EXPR_CONST && !(*at)->constant.is_null;
+    const struct expr     *e = *at;
+    const struct function *f = expr_function(e);
+    bool                   is_known =
+        is_third_type(e->type, check) && (f == NULL || is_third_function(f->oid, check));
 
-    if (has_value && type == OID_REGCLASS)
-        relation = (uint32_t)(*at)->constant.value.i;
-    if (has_value && type == OID_REGTYPE)
-        relation = row_type_relation((uint32_t)(*at)->constant.value.i);
-    k->st = third_release_admit_relation(k->v, relation);
-    if (!st_ok(k->st))
-        return WALK_STOP;
-    if (f != NULL)
-        return is_third_function(f->oid, check) ? WALK_INTO : WALK_STOP;
-    return (*at)->kind != EXPR_CONST || names_known_functions(*at, is_third_function, check)
-               ? WALK_INTO
-               : WALK_STOP;
+    if (is_known && e->kind == EXPR_CONST)
+        is_known = names_known_functions(e, is_third_function, check) &&
+                   names_known(e, OID_REGCLASS, is_third_relation, check) &&
+                   names_known(e, OID_REGTYPE, is_third_type, check);
+    return is_known ? WALK_INTO : WALK_STOP;
 }
 
 static enum walk_step stop_at_recent_view(struct query *q, UNUSED int depth, void *check)
