@@ -17,6 +17,7 @@
  * A follower queues nothing: the engine drops old versions when it writes SSTables, and a new
  * leaseholder sweeps once. */
 #include "base/assert.h"
+#include "env/disk_stall.h"
 #include "env/request.h"
 #include "kv/util/hash.h"
 #include "range/replica/gc_threshold.h"
@@ -320,7 +321,11 @@ static void gc_main(struct env *env, void *arg)
 
     env_begin_request(env, 0, REQUEST_LOW);
     while (!e->gc.stopping) {
-        st_clear(env_wait(env, &e->gc.wake, env_deadline(env, e->options.gc_interval_us)));
+        /* Each round syncs its threshold. On a slow disk, every Raft write would wait for one. */
+        uint64_t pause_us =
+            MAX(e->options.gc_interval_us, 4 * SYNCS_PER_WRITE * env_disk_delay_us(env));
+
+        st_clear(env_wait(env, &e->gc.wake, env_deadline(env, pause_us)));
         /* A failed or full store reports that to its users. Here the next round retries. */
         if (!e->gc.stopping)
             st_clear(eval_gc_run(e, eval_threshold_limit(e)));
