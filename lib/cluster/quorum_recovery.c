@@ -64,28 +64,26 @@ static bool is_lost(const struct recovery *r, uint64_t node_id)
 }
 
 /* Whether the voters of one half of the configuration can never be a majority again. */
-static bool has_lost_quorum(const struct recovery *r, const struct range_desc *d,
-                            enum replica_type half)
+static bool has_lost_quorum(const struct range_survivors *s, enum replica_type half)
 {
-    size_t all = 0, left = 0;
+    const struct range_desc *d = &s->own.desc;
+    size_t                   all = 0, left = 0;
 
     for (size_t i = 0; i < d->replica_count; i++) {
         if (d->replicas[i].type != REPLICA_VOTER && d->replicas[i].type != half)
             continue;
         all++;
-        left += !is_lost(r, d->replicas[i].node_id);
+        left += !u64s_contain(s->gone, s->gone_count, d->replicas[i].node_id);
     }
     return left <= all / 2;
 }
 
-static bool needs_help(const struct recovery *r, const struct range_info *info)
+static bool may_need_help(const struct recovery *r, const struct range_info *info)
 {
     bool is_led = info->leader_node != 0 && info->leader_node != cluster_self(r->cluster) &&
                   !is_lost(r, info->leader_node);
 
-    return !info->leaseholder && !is_led &&
-           (has_lost_quorum(r, info->desc, REPLICA_INCOMING) ||
-            has_lost_quorum(r, info->desc, REPLICA_OUTGOING));
+    return !info->leaseholder && !is_led;
 }
 
 /* ---- recovery ---- */
@@ -120,15 +118,22 @@ static bool find_ceded(const struct range_desc *own, const struct range_state *s
 
 /* Returns the number of states that remain, without the ranges that have split off. The counter of
  * range ids may be unavailable, so a new range gets a random id far above it. */
-static size_t cede_keys(struct recovery *r, const struct range_state *own,
-                        struct range_state *states, size_t count)
+static size_t cede_keys(struct recovery *r, struct range_survivors *s)
 {
     enum { RANDOM_IDS = 1 << 30 };
-    struct ceded_keys keys;
-    size_t            kept = 0;
+    const struct range_state *own = &s->own;
+    struct range_state       *states = s->others;
+    size_t                    count = s->count;
+    struct ceded_keys         keys;
+    size_t                    kept = 0;
 
     if (!gate_is_open(r->txns, GATE_CEDED_KEYS) || !find_ceded(&own->desc, states, count, &keys))
         return count;
+    /* Live nodes would vote in the new range, which would then serve keys that it must cede too. */
+    for (size_t i = 0; s->has_missed_removal && keys.end.size > 0 && i < count; i++)
+        if (has_split_off(&states[i].desc, &own->desc) &&
+            slice_cmp(states[i].desc.start, keys.end) > 0)
+            return count;
     if (keys.rest_id == 0)
         keys.rest_id = RANDOM_IDS + env_rand_below(r->env, RANDOM_IDS);
     for (size_t i = 0; i < count; i++)
@@ -139,25 +144,35 @@ static size_t cede_keys(struct recovery *r, const struct range_state *own,
     return kept;
 }
 
+static bool is_current(const struct recovery *r, const struct range_desc *d)
+{
+    struct range_info now;
+
+    return store_range(r->store, d->id, &now) && now.desc->generation == d->generation;
+}
+
 static void help(struct recovery *r, uint64_t range_id)
 {
     SCOPED(arena) struct arena *a = arena_new(env_heap(r->env), NULL);
-    struct range_state          own, *states;
+    struct range_survivors      s;
     uint64_t                    term = 0;
-    size_t                      count;
-    status                      st = ranges_ask_all(r->ranges, a, range_id, &own, &states, &count);
+    status                      st = ranges_ask_all(r->ranges, a, range_id, &s);
 
     if (!st_ok(st)) { /* a node that is not lost did not respond, or the range is gone */
         st_clear(st);
         return;
     }
-    for (size_t i = 0; i < count; i++)
-        term = MAX(term, states[i].term);
-    if (!recovery_allows(&own, states, cede_keys(r, &own, states, count)))
+    if (!has_lost_quorum(&s, REPLICA_INCOMING) && !has_lost_quorum(&s, REPLICA_OUTGOING))
+        return;
+    for (size_t i = 0; i < s.count; i++)
+        term = MAX(term, s.others[i].term);
+    if (!recovery_allows(&s.own, s.others, cede_keys(r, &s)) || !is_current(r, &s.own.desc))
         return;
     log_warn(env_log(r->env), "a range continues without the nodes that were declared lost",
-             kv_u64("range", range_id), kv_u64("last", own.last));
-    store_declare_lost(r->store, range_id, r->lost, r->lost_count, term);
+             kv_u64("range", range_id), kv_u64("last", s.own.last));
+    store_declare_lost(r->store, range_id, s.gone, s.gone_count, term);
+    if (s.has_missed_removal)
+        store_drop_lost(r->store, range_id);
 }
 
 static void look(struct recovery *r)
@@ -167,7 +182,7 @@ static void look(struct recovery *r)
 
     buf_init(&position, env_heap(r->env));
     while (!r->stopping && store_next_range(r->store, &position, &info)) {
-        if (needs_help(r, &info))
+        if (may_need_help(r, &info))
             help(r, info.desc->id);
     }
 }

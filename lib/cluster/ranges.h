@@ -42,12 +42,20 @@ status MAY_YIELD ranges_list(struct ranges *r, struct arena *a, slice start, sli
 status MAY_YIELD ranges_get(struct ranges *r, struct arena *a, uint64_t range_id,
                             struct range_state *out) MUST_CHECK;
 
-/* Get the state of the local replica, and of all other nodes' replicas that overlap its keys.
- * UNDEFINED_OBJECT: this node has no replica. Errors of rpc_call(): a node that is neither lost nor
+struct range_survivors {
+    struct range_state own, *others; /* those of other nodes that overlap its keys */
+    size_t             count;
+    /* Nodes of own.desc whose replicas can never return: lost nodes, and those that have
+     * removed the replica or left the cluster. */
+    uint64_t           gone[REPLICAS_MAX];
+    size_t             gone_count;
+    bool               has_missed_removal; /* some of them are not lost nodes */
+};
+
+/* UNDEFINED_OBJECT: this node has no replica. Errors of rpc_call(): a node that is neither lost nor
  * decommissioned does not respond. */
 status MAY_YIELD ranges_ask_all(struct ranges *r, struct arena *a, uint64_t range_id,
-                                struct range_state *own, struct range_state **others, size_t *count)
-    MUST_CHECK;
+                                struct range_survivors *out) MUST_CHECK;
 
 /* The ranges whose leaseholders report them as healthy: they have all their voters, on nodes that
  * are live and not leaving, obey their zone rule, are not changing, and have no advice. Set the

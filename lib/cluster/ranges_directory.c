@@ -482,28 +482,38 @@ status ranges_get(struct ranges *r, struct arena *a, uint64_t range_id, struct r
                        "Try again.");
 }
 
-status ranges_ask_all(struct ranges *r, struct arena *a, uint64_t range_id, struct range_state *own,
-                      struct range_state **others, size_t *count)
+status ranges_ask_all(struct ranges *r, struct arena *a, uint64_t range_id,
+                      struct range_survivors *out)
 {
+    struct range_state   *own = &out->own;
     struct state_list     l = {.arena = a};
     Cluster__RangeRequest q = CLUSTER__RANGE_REQUEST__INIT;
     Cluster__RangeList    what;
     struct cluster_node   n;
 
+    *out = (struct range_survivors){0};
     if (!get_here(r, a, range_id, own))
         return no_such_range(range_id);
     what = list_request(own->desc.start, own->desc.end, OVERLAPS_MAX);
+    q.range_id = range_id;
     q.what_case = CLUSTER__RANGE_REQUEST__WHAT_LIST;
     q.list = &what;
     for (uint64_t id = 0; cluster_next_node(r->cluster, id, &n); id = n.id) {
-        Cluster__RangeAnswer *answer = NULL;
+        const struct replica_desc *replica = range_desc_on_node(&own->desc, n.id);
+        Cluster__RangeAnswer      *answer = NULL;
 
-        if (n.id != cluster_self(r->cluster) && n.state < NODE_LOST)
+        if (n.id == cluster_self(r->cluster))
+            continue;
+        if (n.state < NODE_LOST)
             TRY_RETURN(ranges_ask(r, a, n.id, &q, LIST_US, &answer));
         add_answer(&l, answer);
+        if (replica != NULL && (answer == NULL || replica->replica_id < answer->spent_ids)) {
+            out->gone[out->gone_count++] = n.id;
+            out->has_missed_removal |= n.state != NODE_LOST;
+        }
     }
-    *others = l.states;
-    *count = l.count;
+    out->others = l.states;
+    out->count = l.count;
     return STATUS_OK;
 }
 
@@ -518,6 +528,8 @@ void ranges_serve_states(struct ranges *r, struct arena *a, const Cluster__Range
         list_here(r, q->list, &l);
     else if (!get_here(r, a, q->range_id, list_add(&l)))
         l.count = 0;
+    if (q->what_case == CLUSTER__RANGE_REQUEST__WHAT_LIST && q->range_id != 0 && r->store != NULL)
+        out->spent_ids = store_spent_ids(r->store, q->range_id);
     out->n_ranges = l.count;
     out->ranges = ARENA_ARRAY(a, Cluster__RangeState *, l.count + 1);
     for (size_t i = 0; i < l.count; i++)

@@ -61,7 +61,8 @@ struct read_oracle {
     struct keymap_node    **tables; /* the table keys among them */
     size_t                  table_count, table_capacity;
     struct umap             early; /* the provisional timestamps of large transactions */
-    struct umap             bulk;  /* their commit timestamps, and those of ingested SSTables */
+    hlc_ts                  recovered;
+    struct umap             bulk; /* their commit timestamps, and those of ingested SSTables */
     struct oracle_interval *intervals;
     struct ingested        *ingested;
     slice                   bulk_prefix;
@@ -165,6 +166,11 @@ static bool is_known(const struct key_history *c, hlc_ts ts)
     return false;
 }
 
+void oracle_note_recovery(struct read_oracle *p, hlc_ts ts)
+{
+    p->recovered = ts;
+}
+
 /* Only the first replica to apply a version shows whether it arrived too late. */
 static void note_version(struct read_oracle *p, const struct batch_op *op)
 {
@@ -176,7 +182,7 @@ static void note_version(struct read_oracle *p, const struct batch_op *op)
         return;
     add_version(p, &c->written, op->ts, op->kind == BATCH_PUT ? &op->value : NULL);
     raise_mark(n, stores, p->stores(p->ctx, stores));
-    if (umap_has(&p->early, op->ts))
+    if (umap_has(&p->early, op->ts) || (p->recovered != 0 && op->ts <= p->recovered))
         c->is_unreliable = true;
     else if (op->ts <= c->closed)
         complain(p, "a version is at or below a closed timestamp", op->key, op->ts, c->closed);

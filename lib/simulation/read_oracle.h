@@ -29,6 +29,8 @@ void oracle_on_apply(void *oracle, const struct arrival *a);
 /* Raise the marks of all keys. A store forgets its closed timestamps when it crashes, so call this
  * regularly. */
 void oracle_update_marks(struct read_oracle *p);
+/* A recovery from a lagging replica may commit the rest of its log, with versions up to `ts`. */
+void oracle_note_recovery(struct read_oracle *p, hlc_ts ts);
 
 /* Choose a timestamp for a historical read on that node: near the key's closed timestamp, or up to
  * 3 s ago. */

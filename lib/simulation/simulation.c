@@ -134,7 +134,7 @@ static bool read_and_verify(struct simulation *s)
            verify_replicas(s);
 }
 
-/* All replicas are up to date at this point, so nothing may be missing afterwards. */
+/* All replicas have all rows at this point, so nothing may be missing afterwards. */
 static bool survive_disaster(struct simulation *s)
 {
     stores_lose_two(s);

@@ -283,13 +283,69 @@ static void give_up(struct sim *sim, void *arg)
     sim_after_us(sim, SECOND_US, give_up, o);
 }
 
+/* The disaster takes members `first` and the next. The third may lag. */
+static struct member *nth_from(struct simulation *s, size_t first, size_t n)
+{
+    return &s->members[(first + n) % s->member_count];
+}
+
+static bool has_current_survivor(struct simulation *s, size_t first, slice key)
+{
+    struct range_info r;
+
+    for (size_t n = 3; n < s->member_count; n++)
+        if (store_range_of(node_store(nth_from(s, first, n)->node), key, &r))
+            return true;
+    return false;
+}
+
+/* A lagging replica is updated or removed if its first keys survive elsewhere. A range that has split off
+ * may then have no replica left. */
+static bool would_lose_keys(struct simulation *s, size_t first)
+{
+    struct range_info r, old;
+
+    for (slice key = SLICE_EMPTY; find_range(s, key, &r); key = r.desc->end) {
+        if (!has_current_survivor(s, first, key) &&
+            (!store_range_of(node_store(nth_from(s, first, 2)->node), key, &old) ||
+             has_current_survivor(s, first, old.desc->start)))
+            return true;
+        if (r.desc->end.size == 0)
+            return false;
+    }
+    return true;
+}
+
+/* No client writes meanwhile, so the member misses no row. */
+static void miss_range_changes(struct simulation *s, size_t first)
+{
+    enum { CHANGES_MAX = 16, CATCH_UP_US = 30 * SECOND_US };
+    struct member *m = nth_from(s, first, 2);
+
+    simulation_say(s, "%s misses changes of ranges", member_name(m));
+    for (struct member *other = s->members; other < s->members + s->member_count; other++) {
+        sim_link_cut(m->machine, other->machine, other != m);
+        sim_link_cut(other->machine, m->machine, other != m);
+    }
+    for (uint64_t left = sim_rand_below(s->sim, CHANGES_MAX); left > 0; left--) {
+        (sim_rand_below(s->sim, 2) == 0 ? change_bounds : change_replicas)(s);
+        simulation_pass(s, ROUND_US);
+    }
+    sim_heal(s->sim);
+    if (would_lose_keys(s, first))
+        simulation_pass(s, CATCH_UP_US);
+    oracle_note_recovery(s->oracle, hlc_make(node_clock_bound_us(m->node), 0));
+}
+
 void stores_lose_two(struct simulation *s)
 {
     size_t first = sim_rand_below(s->sim, s->member_count);
 
+    if (s->o.seed % 4 != 1)
+        miss_range_changes(s, first);
     umap_reset(&s->leaders); /* terms that only the lost nodes knew may be reused */
     for (size_t i = 0; i < 2; i++) {
-        struct member *m = &s->members[(first + i) % s->member_count];
+        struct member *m = nth_from(s, first, i);
         struct order  *o = ARENA_NEW(s->arena, struct order);
 
         *o = (struct order){.m = m, .id = m->id};

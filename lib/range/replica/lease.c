@@ -181,6 +181,10 @@ void lease_update(struct replica *r, const struct raft_status *st)
     uint64_t      until_us = raft_lease_until(r->raft);
     bool          may_serve = until_us > env_mono_us(s->env) && r->ceded_from.size == 0;
 
+    if (UNLIKELY(r->drops_lost) && may_serve) {
+        replica_leave_joint(r);
+        may_serve = false;
+    }
     r->lease_until_us = until_us;
     r->lease_serial = s->lease_serial;
     if (r->lease != LEASE_NONE && !continues(r, st))

@@ -140,6 +140,15 @@ static void update_is_alone(struct replica *r)
         r->remembers_us = env_mono_us(r->s->env);
 }
 
+/* A node may get a new replica, which is not lost. */
+static void forget_replaced(struct replica *r, const struct range_desc *next)
+{
+    for (size_t i = r->lost_count; i-- > 0;)
+        if (range_desc_replica(next, range_desc_on_node(r->desc, r->lost[i])->replica_id) == NULL)
+            memmove(r->lost + i, r->lost + i + 1, (--r->lost_count - i) * sizeof *r->lost);
+    r->drops_lost &= r->lost_count > 0;
+}
+
 void replica_set_desc(struct replica *r, const struct range_desc *desc)
 {
     struct range_desc *was = r->desc;
@@ -148,6 +157,7 @@ void replica_set_desc(struct replica *r, const struct range_desc *desc)
         ASSERT(slice_eq(was->start, desc->start)); /* so it keeps its position in by_start */
         ASSERT(store_replica_in(r->s, desc->start, desc->end, r) == NULL);
         closed_ts_leave_desc(r, desc);
+        forget_replaced(r, desc);
     }
     r->desc = range_desc_copy(r->s->heap, desc);
     if (was == NULL)

@@ -162,6 +162,12 @@ void MAY_YIELD         store_on_lease_move(struct store *s, store_lease_move_fn 
 void MAY_YIELD store_declare_lost(struct store *s, uint64_t range_id, const uint64_t *nodes,
                                   size_t count, uint64_t term);
 
+/* After store_declare_lost() with nodes that are alive, whose replicas the allocator would keep: a
+ * leader removes all declared replicas before it takes a lease. */
+void     store_drop_lost(struct store *s, uint64_t range_id);
+/* Replicas of the range with lower ids than this were removed from this store. */
+uint64_t store_spent_ids(const struct store *s, uint64_t range_id);
+
 /* Keys of a lagging replica that belong to newer ranges, because it has missed their splits. */
 struct ceded_keys {
     slice    start, end; /* start is above that of the replica; an empty end has no limit */

@@ -255,6 +255,24 @@ static void leave_joint(struct range_desc *d, bool forward)
     }
 }
 
+/* The changes that this replica has missed have used replica ids, which their nodes now refuse. */
+static void enter_joint_without_lost(const struct replica *r, struct range_desc *d)
+{
+    enum { MISSED_IDS_MAX = 10000 };
+
+    d->next_replica_id += MISSED_IDS_MAX;
+    enter_joint(d, &(struct replica_change){.add = &r->s->o.node_id,
+                                            .add_count = 1,
+                                            .remove = r->lost,
+                                            .remove_count = r->lost_count});
+}
+
+static bool must_change_conf(const struct replica *r)
+{
+    return r->role == RAFT_LEADER &&
+           (range_desc_is_joint(r->desc) || (r->drops_lost && r->ceded_from.size == 0));
+}
+
 struct leaving {
     struct store *s;
     uint64_t      range_id, replica_id;
@@ -267,11 +285,13 @@ static void leave_fiber(struct env *env, void *arg)
     struct replica *r;
 
     while ((r = store_replica(s, l->range_id)) != NULL && r->id == l->replica_id &&
-           r->role == RAFT_LEADER && range_desc_is_joint(r->desc) && !s->is_closing &&
-           !s->is_stopped) {
+           must_change_conf(r) && !s->is_closing && !s->is_stopped) {
         struct range_desc *next = range_desc_copy(s->heap, r->desc);
 
-        leave_joint(next, has_future(r));
+        if (range_desc_is_joint(next))
+            leave_joint(next, has_future(r));
+        else
+            enter_joint_without_lost(r, next);
         st_clear(propose_conf(s, l->range_id, next));
         heap_free(next);
         st_clear(env_sleep_us(env, PAUSE_US));
@@ -288,7 +308,7 @@ void replica_leave_joint(struct replica *r)
     struct leaving *l;
     status          st;
 
-    if (r->is_leaving || r->role != RAFT_LEADER || !range_desc_is_joint(r->desc))
+    if (r->is_leaving || !must_change_conf(r))
         return;
     l = heap_must_alloc(r->s->heap, 1, sizeof *l);
     *l = (struct leaving){.s = r->s, .range_id = r->range_id, .replica_id = r->id};
@@ -333,6 +353,14 @@ void store_declare_lost(struct store *s, uint64_t range_id, const uint64_t *node
     r->lost_count = lost_count;
     replica_mark(r);
     store_schedule_ready(s);
+}
+
+void store_drop_lost(struct store *s, uint64_t range_id)
+{
+    struct replica *r = store_replica(s, range_id);
+
+    if (r != NULL)
+        r->drops_lost = r->lost_count > 0;
 }
 
 /* ---- changes of replicas ---- */

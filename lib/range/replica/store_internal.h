@@ -102,6 +102,7 @@ struct replica {
     size_t              removed_count;
     uint64_t            lost[REPLICAS_MAX]; /* nodes of the descriptor that were declared lost */
     size_t              lost_count;
+    bool                drops_lost; /* store_drop_lost() */
     struct buf ceded_from; /* store_cede_keys(); the replica takes no lease unless it is empty */
     uint64_t   nonmember_id, nonmember_node; /* the last sender that is not a member */
 
@@ -593,8 +594,6 @@ void merge_take_fate(struct store *s, const Kv__ReplicaNotice *n);
 
 /* Append the key of a record that belongs to this store, not to a range: a name and a range id. */
 void             store_own_key(struct buf *b, const char *name, uint64_t range_id);
-/* Replicas of the range with lower ids than this were removed from this store. */
-uint64_t         store_spent_ids(const struct store *s, uint64_t range_id);
 status MAY_YIELD store_load_spent_ids(struct store *s) MUST_CHECK;
 /* For a range that was merged away. */
 #define SPENT_ALL ((uint64_t)UINTPTR_MAX)
