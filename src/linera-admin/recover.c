@@ -7,6 +7,8 @@
 
 #include "admin.h"
 
+enum { PAUSE_US = 250 * 1000 };
+
 static const struct answer_column loss_columns[] = {
     COLUMN("Range", "id", NUMBER),   COLUMN("From", "start_key", TEXT),
     COLUMN("To", "end_key", TEXT),   COLUMN("Table", "table", TEXT),
@@ -16,10 +18,11 @@ static const struct answer_column loss_columns[] = {
 /* ---- what is lost ---- */
 
 struct losses {
-    cJSON *nodes;  /* the unresponsive nodes */
-    cJSON *ranges; /* a document with the unavailable ranges */
-    int    count;  /* unavailable ranges with a surviving replica */
-    int    gaps;   /* spans with no surviving replica */
+    cJSON *nodes;             /* the unresponsive nodes */
+    cJSON *ranges;            /* a document with the unavailable ranges */
+    int    count;             /* unavailable ranges with a surviving replica */
+    int    gaps;              /* spans with no surviving replica */
+    bool   counts_leaderless; /* even if most nodes of their descriptors are live */
 };
 
 static void losses_free(struct losses *l)
@@ -91,7 +94,7 @@ static status find_losses(struct admin *a, struct losses *l)
     const char  *end = NULL;
     bool         is_first = true;
 
-    *l = (struct losses){0};
+    *l = (struct losses){.counts_leaderless = l->counts_leaderless};
     TRY_RETURN(find_nodes(a, &l->nodes));
     TRY_RETURN(api_get_all(a, "/api/v1/ranges", "", "ranges", &document));
     l->ranges = cJSON_CreateObject();
@@ -103,7 +106,8 @@ static status find_losses(struct admin *a, struct losses *l)
         if (!is_same(end, start))
             add_loss(l, NULL, end, start);
         end = text_of(range, "end_key");
-        if (!cJSON_IsTrue(cJSON_GetObjectItem(range, "quorum")))
+        if (!cJSON_IsTrue(cJSON_GetObjectItem(range, "quorum")) ||
+            (l->counts_leaderless && !cJSON_IsNumber(cJSON_GetObjectItem(range, "leaseholder"))))
             add_loss(l, range, start, end);
         is_first = false;
     }
@@ -111,6 +115,25 @@ static status find_losses(struct admin *a, struct losses *l)
         add_loss(l, NULL, end, NULL);
     cJSON_Delete(document);
     return STATUS_OK;
+}
+
+static status refresh_losses(struct admin *a, struct losses *l)
+{
+    losses_free(l);
+    return find_losses(a, l);
+}
+
+/* A survivor that has missed replica moves lists live nodes, but they never elect a leader. */
+static status find_leaderless(struct admin *a, struct losses *l)
+{
+    enum { ELECTIONS_US = 5 * 1000 * 1000 };
+
+    l->counts_leaderless = true;
+    for (uint64_t deadline = now_us() + ELECTIONS_US;; usleep(PAUSE_US)) {
+        TRY_RETURN(refresh_losses(a, l));
+        if (l->count == 0 || now_us() > deadline)
+            return STATUS_OK;
+    }
 }
 
 /* The range list does not show which tables lie in the gaps. */
@@ -373,7 +396,6 @@ static status declare_lost(struct admin *a, const cJSON *nodes)
 /* *l is replaced by the latest state. */
 static status await_ranges(struct admin *a, struct losses *l)
 {
-    enum { PAUSE_US = 250 * 1000 };
     uint64_t deadline = now_us() + a->options.timeout_us;
     int      shown = 0;
 
@@ -385,8 +407,7 @@ static status await_ranges(struct admin *a, struct losses *l)
                                "linera-admin recover --dry-run lists them; nodes started since "
                                "then must be running, or be declared lost too");
         usleep(PAUSE_US);
-        losses_free(l);
-        TRY_RETURN(find_losses(a, l));
+        TRY_RETURN(refresh_losses(a, l));
     }
     return STATUS_OK;
 }
@@ -421,10 +442,13 @@ static status recover(struct admin *a, struct losses *l, int *exit)
 
 status verb_recover(struct admin *a, int *exit)
 {
-    struct losses l;
+    struct losses l = {0};
     status        st = find_losses(a, &l);
-    bool          names_nodes = cJSON_GetArraySize(cJSON_GetObjectItem(a->values, "node")) > 0;
-    bool          gives_up_gaps =
+
+    if (st_ok(st) && l.count == 0 && cJSON_GetArraySize(l.nodes) > 0)
+        st = find_leaderless(a, &l);
+    bool names_nodes = cJSON_GetArraySize(cJSON_GetObjectItem(a->values, "node")) > 0;
+    bool gives_up_gaps =
         st_ok(st) && l.count == 0 && l.gaps > 0 && names_nodes && cJSON_GetArraySize(l.nodes) > 0;
 
     if (st_ok(st) && (l.count > 0 || gives_up_gaps))

@@ -159,3 +159,21 @@ is_sound() { linera-admin range check && answers "$1" "select string_agg(v, ' ' 
     until_true 60 on 1 'update t set v = v'
     until_true 60 is_sound 1
 }
+
+has_removed() { curl -fsS "http://$(field_of "$1" http)/metrics" | grep -E '^linera_raft_ranges(\{.*\})? 0$'; }
+has_voters() { [ "$(linera-admin range list -F json | jq -c '[.ranges[].nodes | sort] | unique')" = "$1" ]; }
+
+@test "a replica that has missed moves does not wait for the nodes that have deleted theirs" {
+    five_nodes
+    on 2 'create table t as select 1 k'
+    until_true 120 place_ranges
+    linera-chaos inject isolate 1
+    until_true 60 linera-admin range move 1 --from 2 --to 4
+    until_true 60 linera-admin range move 1 --from 3 --to 5
+    for node in 2 3; do until_true 60 has_removed "$node"; done
+    lose_quorum
+    until_true 60 answers 3 'table t' 1
+    until_true 60 has_voters '[[1,2,3]]'
+    linera-cluster kill 1
+    until_true 60 answers 2 'update t set k = 2 returning k' 2
+}
