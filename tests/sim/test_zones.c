@@ -208,6 +208,17 @@ static void new_tables_survive(UNUSED void **state)
     close_world(&w);
 }
 
+static size_t count_silent(const struct world *w)
+{
+    const struct cluster *c = node_cluster(lab_node(w->lab, w->asked));
+    struct cluster_node   n;
+    size_t                count = 0;
+
+    for (uint64_t id = 0; cluster_next_node(c, id, &n); id = n.id)
+        count += !n.live;
+    return count;
+}
+
 /* The range of z stays in region a, whatever its rule says. */
 static void new_tables_follow_a_failover(UNUSED void **state)
 {
@@ -218,7 +229,10 @@ static void new_tables_follow_a_failover(UNUSED void **state)
     await_place(&w, "z", "a:AAAbc");
     lab_pass(w.lab, 10 * SECOND_US);
     lab_kill_region(w.lab, 0);
-    lab_pass(w.lab, 5 * SECOND_US);
+    for (int seconds = 0; count_silent(&w) < 2; seconds++) {
+        assert_true(seconds < 7);
+        lab_pass(w.lab, SECOND_US);
+    }
     must(&w, "BEGIN; ALTER DATABASE postgres SET PRIMARY REGION b; COMMIT");
     must(&w, "CREATE TABLE n (k int); INSERT INTO n VALUES (1)");
     close_world(&w);
