@@ -4,6 +4,7 @@
  * counts them, so that a cluster can be bootstrapped. Afterwards a transaction does. */
 #include "certs/certs_internal.h"
 #include "range/keys.h"
+#include "rpc/reachability.h"
 #include "txn/txn.h"
 #include "cluster/shutdown.h"
 
@@ -93,12 +94,21 @@ static status check_address(const struct certs *c, const Certs__Sign *s)
 {
     struct cluster_node n;
 
-    for (uint64_t id = 0; c->cluster != NULL && cluster_next_node(c->cluster, id, &n); id = n.id)
-        if (n.port == s->port && strcmp(n.host, s->host) == 0 &&
-            (n.id == cluster_self(c->cluster) || cluster_is_running(c->cluster, &n)))
+    for (uint64_t id = 0; c->cluster != NULL && cluster_next_node(c->cluster, id, &n); id = n.id) {
+        bool is_self = n.id == cluster_self(c->cluster);
+
+        if (n.port != s->port || strcmp(n.host, s->host) != 0 ||
+            !(is_self || cluster_is_running(c->cluster, &n)))
+            continue;
+        if (is_self || rpc_is_connected(c->options.rpc, n.id))
             return status_hint(status_new(ST_INSUFFICIENT_PRIVILEGE, "node %llu runs at %s:%u",
                                           (unsigned long long)n.id, n.host, (unsigned)n.port),
                                "Check --rpc and --advertise.");
+        /* Its liveness may be outdated. The applicant retries. */
+        rpc_ping_soon(c->options.rpc, n.id);
+        return status_new(ST_CANNOT_CONNECT_NOW, "node %llu may still be running",
+                          (unsigned long long)n.id);
+    }
     return STATUS_OK;
 }
 
