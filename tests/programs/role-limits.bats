@@ -159,3 +159,12 @@ node_with_app() {
     is_refused() { [[ $(client_of 1 app 'select 1' 2>&1) == *'FATAL:  too many connections for role "app"'* ]]; }
     until_true 30 is_refused
 }
+
+@test "a time limit that is set at another node applies to the next statement" {
+    export LINERA_CLUSTER
+    three_nodes
+    on 1 'create role app login; grant select on t to app'
+    client_of 2 run -1 app 'select 1' \
+        -c "\\! psql -X postgresql://$(field_of 1 sql) -c 'alter role app set linera.max_statement_time = 100'" -c 'select pg_sleep(30) from t limit 1'
+    [[ $output == *'time limit of role'* ]]
+}

@@ -239,6 +239,22 @@ void limits_follow(struct sql_session *s)
     session_renew_deadline(s);
 }
 
+void limits_follow_time(struct sql_session *s)
+{
+    const struct role_desc *group = group_of(s);
+    uint64_t                limit_ms;
+
+    if (group == NULL || group->oid != s->usage->oid || role_is_superuser(group))
+        return;
+    limit_ms = group_limit(group, SETTING_MAX_STATEMENT_TIME);
+    if (limit_ms != s->usage->statement_time_ms) {
+        s->usage->statement_time_ms = limit_ms;
+        s->limits_digest = 0;
+    }
+    if (limit_ms != 0)
+        session_renew_deadline(s);
+}
+
 /* ---- statements ---- */
 
 static status who_can_raise(status st, const struct sql_session *s, enum setting_id id)

@@ -467,6 +467,8 @@ void             limits_leave(struct sql_session *s);
 void             limits_free(struct sql_server *server);
 /* A transaction has begun: refresh the role's limits. */
 void             limits_follow(struct sql_session *s);
+/* The cached catalog was outdated: apply a new time limit to the running statement. */
+void             limits_follow_time(struct sql_session *s);
 /* With `shares_limits`: exchange the node's and the role's memory usage with the other servers. */
 void             limits_share(struct sql_session *s);
 /* TOO_MANY_CONNECTIONS, for the role or the database. */

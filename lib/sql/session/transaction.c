@@ -82,9 +82,10 @@ static enum txn_certainty certainty_of(const struct sql_session *s)
     return TXN_ASK_CLOCKS;
 }
 
-static void follow_names(void *session)
+static void follow_catalog(void *session)
 {
     identity_follow_names(session);
+    limits_follow_time(session);
 }
 
 /* `SELECT 1` needs no timestamp, but a load balancer that sends it must learn that the node cannot
@@ -133,7 +134,7 @@ static status begin(struct sql_session *s)
     s->context.catalog = s->view;
     access_look_up_as(s->view, &s->context.user_oid);
     catalog_view_set_temp(s->view, &s->temp);
-    catalog_view_on_invalidation(s->view, follow_names, s);
+    catalog_view_on_invalidation(s->view, follow_catalog, s);
     identity_follow(s);
     limits_follow(s);
     session_apply_search_path(s);
