@@ -123,9 +123,9 @@ struct sql_context {
     struct value_log *values;     /* NULL: the transaction cannot be replayed */
     /* The statement had an effect that others can see and that no rollback undoes. */
     bool              touched_outside;
-    bool              queried;        /* the transaction has begun to read or write */
-    bool              has_read_clock; /* set by the input of a value like 'now' or 'today' */
-    uint32_t          planner_bugs;   /* planted by tests: plan/rewrite/check.h */
+    bool              queried;            /* the transaction has begun to read or write */
+    bool              has_unstable_input; /* set by 'now', or a mutable domain check */
+    uint32_t          planner_bugs;       /* planted by tests: plan/rewrite/check.h */
 
     struct cache_user *result_cache; /* NULL: linera.result_cache is off */
 

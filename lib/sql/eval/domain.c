@@ -21,6 +21,7 @@ struct rules {
     struct eval_context context;
     bool                not_null;
     bool                has_user_cast; /* it may run the checks of another domain */
+    bool                is_mutable;
     size_t              count, capacity;
     struct rule        *items;
     /* A check may call a function that checks the same domain, but a compiled expression is not
@@ -65,6 +66,7 @@ static status add_rules(struct rules *r, uint32_t type)
         TRY_RETURN(collate_expression(c, a, e));
         (void)value_to_slot(&e, NULL);
         r->has_user_cast |= !has_no_user_cast(&e, NULL);
+        r->is_mutable |= expr_volatility(e) != VOLATILITY_IMMUTABLE;
         TRY_RETURN(eval_compile(&r->context, e, &rule.condition));
         ARENA_GROW(a, r->items, r->count, r->capacity);
         r->items[r->count++] = rule;
@@ -107,6 +109,7 @@ static status check_domain(struct sql_context *c, const struct type *t, datum v,
     TRY_RETURN(sql_check_stack(c)); /* a check may cast to its own domain */
     TRY_RETURN(sql_maybe_yield(c)); /* or twice to its base domain, which doubles the work */
     TRY_RETURN(find_rules(c, t->oid, &r));
+    c->has_unstable_input |= r->is_mutable;
     if (r->count > 0 || (null && r->not_null))
         a = arena_new(env_heap(c->env), c->account);
     if (null && r->not_null)

@@ -206,9 +206,9 @@ struct nested {
     int              shift; /* characters before it in the parsed text */
     bool             is_dynamic;
     bool             has_no_context; /* its language reports the CONTEXT line */
-    bool             follows_clock;  /* a literal like 'now' is parsed again in each transaction */
-    int64_t          bound_in_us;    /* the start of the transaction that last bound it */
-    struct prepared *prepared;
+    bool    reparses_literals;       /* a literal like 'now' is parsed again in each transaction */
+    int64_t bound_in_us;             /* the start of the transaction that last bound it */
+    struct prepared               *prepared;
     struct bind_variables          variables; /* what each binding starts from */
     const struct nested_variables *reader;
     const struct value            *params; /* of a dynamic one */

@@ -68,7 +68,7 @@ struct nested *nested_of_node(struct sql_context *c, struct routine *r, const Pg
     n->prepared->text = n->shown = text;
     n->variables.stored = stored;
     n->has_no_context = true;
-    n->follows_clock = stored == NULL;
+    n->reparses_literals = stored == NULL;
     arena_on_end(r->arena, free_with_routine, n);
     return n;
 }
@@ -414,8 +414,8 @@ status nested_plan(struct frame *f, struct nested *n, bool copies_values, struct
 
     runner_init(r, c, p, c->account);
     TRY_RETURN(frame_step(f));
-    if (p->planned != NULL &&
-        !(p->planned->reads_clock && n->follows_clock && n->bound_in_us != c->txn_start_us))
+    if (p->planned != NULL && !(p->planned->has_unstable_literal && n->reparses_literals &&
+                                n->bound_in_us != c->txn_start_us))
         TRY_RETURN(prepared_lock_tables(c, p, &is_current));
     if (is_current)
         TRY_RETURN(give_values(f, n, p->planned, false, r, &is_current));
@@ -485,7 +485,7 @@ static status bind_simple(struct frame *f, struct nested *n)
     bound = n->prepared->bound;
     n->prepared->bound = NULL;
     n->is_complex = !query_is_one_expression(bound->query) || bound->query->rule_action_count > 0 ||
-                    (bound->reads_clock && n->follows_clock);
+                    (bound->has_unstable_literal && n->reparses_literals);
     st = n->is_complex ? STATUS_OK : query_refusal(bound->query);
     if (st_ok(st) && !n->is_complex)
         st = collate_query(f->c, bound->arena, bound->query);

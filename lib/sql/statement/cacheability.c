@@ -208,9 +208,9 @@ const struct cacheability *cacheability_of(const struct planned *p)
     struct cacheability *k = ARENA_NEW(p->arena, struct cacheability);
     struct survey        s = {k, p->arena, {.heap = arena_heap(p->arena)}};
 
-    k->outcome = p->table_count == 0 ? CACHE_NO_TABLE
-                 : p->reads_clock    ? CACHE_FUNCTION
-                                     : CACHE_MISS;
+    k->outcome = p->table_count == 0       ? CACHE_NO_TABLE
+                 : p->has_unstable_literal ? CACHE_FUNCTION
+                                           : CACHE_MISS;
     if (walk_query(p->query, 0, &(struct walker){survey_expr, survey_query, &s}))
         k->constants = arena_copy(p->arena, buf_slice(&s.constants));
     buf_deinit(&s.constants);

@@ -72,7 +72,7 @@ struct prepared *plan_cache_get(struct plan_cache *c, slice key)
 {
     struct cached *entry = hmap_get(&c->by_key, key);
 
-    if (entry == NULL || prepared_reads_clock(entry->statement))
+    if (entry == NULL || prepared_has_unstable_literal(entry->statement))
         return NULL;
     list_remove(&entry->link);
     list_push_back(&c->by_use, &entry->link);

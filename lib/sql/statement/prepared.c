@@ -159,19 +159,19 @@ static status bind_into(struct sql_context *c, struct prepared *p, struct planne
 }
 
 /* Binding and planning may run a function, which binds its own statements. Returns the argument for
- * end_clock_watch(). */
-static bool begin_clock_watch(struct sql_context *c)
+ * end_input_watch(). */
+static bool begin_input_watch(struct sql_context *c)
 {
-    bool outer = c->has_read_clock;
+    bool outer = c->has_unstable_input;
 
-    c->has_read_clock = false;
+    c->has_unstable_input = false;
     return outer;
 }
 
-static void end_clock_watch(struct sql_context *c, struct planned *planned, bool outer)
+static void end_input_watch(struct sql_context *c, struct planned *planned, bool outer)
 {
-    planned->reads_clock |= c->has_read_clock;
-    c->has_read_clock |= outer;
+    planned->has_unstable_literal |= c->has_unstable_input;
+    c->has_unstable_input |= outer;
 }
 
 status prepared_admit(struct sql_context *c, const struct prepared *p,
@@ -201,9 +201,9 @@ status prepared_bind(struct sql_context *c, struct prepared *p)
     p->planned = NULL;
     p->plan_used = false;
     span_begin(c->env, &timer, SPAN_BIND);
-    outer = begin_clock_watch(c);
+    outer = begin_input_watch(c);
     st = span_end_with(c->env, &timer, bind_into(c, p, planned));
-    end_clock_watch(c, planned, outer);
+    end_input_watch(c, planned, outer);
     if (st_ok(st))
         p->bound = planned;
     else
@@ -247,12 +247,12 @@ status prepared_plan(struct sql_context *c, struct prepared *p, const struct pla
     planned = p->bound;
     p->bound = NULL;
     span_begin(c->env, &timer, SPAN_PLAN);
-    outer = begin_clock_watch(c);
+    outer = begin_input_watch(c);
     if (UNLIKELY(c->result_cache != NULL) && c->frame == NULL)
         planned->cacheability = cacheability_of(planned);
     customize_query(c, planned->arena, planned->query, values, &planned->assumptions);
     st = plan_query_for(c, planned->arena, planned->query, values, &planned->plan);
-    end_clock_watch(c, planned, outer);
+    end_input_watch(c, planned, outer);
     span_end(c->env, &timer, !st_ok(st));
     if (!st_ok(st)) {
         planned_unref(planned);

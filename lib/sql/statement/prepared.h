@@ -23,14 +23,14 @@ struct planned {
     struct arena *arena;
     struct query *query;
     struct plan  *plan;
-    uint64_t      shape;        /* plan_shape_of() */
-    uint64_t      identity;     /* plan_identity_of(); 0: not computed yet */
-    uint64_t      version;      /* the catalog_version() that it is valid for */
-    uint64_t      settings;     /* the same for the settings generation */
-    uint32_t      role;         /* query->access and the policies are for this role */
-    bool          row_security; /* the setting when it was planned */
-    bool          uses_catalog; /* binding looked something up in the catalog */
-    bool          reads_clock;  /* it may contain the value of a literal like 'now' */
+    uint64_t      shape;                /* plan_shape_of() */
+    uint64_t      identity;             /* plan_identity_of(); 0: not computed yet */
+    uint64_t      version;              /* the catalog_version() that it is valid for */
+    uint64_t      settings;             /* the same for the settings generation */
+    uint32_t      role;                 /* query->access and the policies are for this role */
+    bool          row_security;         /* the setting when it was planned */
+    bool          uses_catalog;         /* binding looked something up in the catalog */
+    bool          has_unstable_literal; /* it may contain the value of a literal like 'now' */
     bool   is_shared; /* `settings` is another session's: see shared_settings in struct prepared */
     size_t table_count;
     uint32_t                *table_oids; /* relations that it uses; each transaction locks them */
@@ -114,9 +114,9 @@ static inline bool prepared_lacks_plan(const struct prepared *p)
 {
     return p->planned == NULL && p->node != NULL && statement_is_plannable(p->node);
 }
-static inline bool prepared_reads_clock(const struct prepared *p)
+static inline bool prepared_has_unstable_literal(const struct prepared *p)
 {
-    return p->planned != NULL && p->planned->reads_clock;
+    return p->planned != NULL && p->planned->has_unstable_literal;
 }
 /* A digest of the result columns that the client may rely on. 0: the statement has never had a
  * plan. */

@@ -174,7 +174,7 @@ static bool has_environment(const struct shared_statement *s, const struct sql_c
 /* Invariant 1. */
 static bool may_share(const struct sql_context *c, const struct planned *p)
 {
-    return !p->reads_clock && !p->wants_keys && p->settings == c->settings.generation &&
+    return !p->has_unstable_literal && !p->wants_keys && p->settings == c->settings.generation &&
            p->version == catalog_version(c->catalog) && catalog_version_is_common(c->catalog);
 }
 

@@ -57,7 +57,7 @@ static void interval_columns(struct rows *r, int32_t typmod)
             typmod < 0 || (typmod & 0xffff) == 0xffff ? 6 : typmod & 0xffff);
     if (interval_fields(typmod) == INTERVAL_ALL_FIELDS)
         return;
-    name = type_format(r->a, OID_INTERVAL, typmod | 0xffff);
+    name = type_format(r->a, OID_INTERVAL, typmod);
     fields = arena_strdup(r->a, name + before);
     for (char *p = fields; *p != '\0'; p++)
         *p = (char)(*p >= 'a' && *p <= 'z' ? *p - 32 : *p);

@@ -145,3 +145,18 @@ create domain initial as text;
 create table initials as select 'a'::initial i;
 alter domain initial add check (value collate "en-x-icu" > 'B');
 alter domain initial add check (value collate "en-x-icu" < 'B');
+
+-- A cached plan does not keep the result of a literal's mutable check.
+create domain capped as int check (value < current_setting('app.cap')::int);
+create type capped_row as (x capped);
+set app.cap = 10;
+select '{5}'::capped[]::text;
+select '{5}'::capped[]::text;
+select '(5)'::capped_row::text;
+select '(5)'::capped_row::text;
+set app.cap = 1;
+select '{5}'::capped[]::text;
+select '(5)'::capped_row::text;
+
+create domain lap_time as interval minute to second(3);
+select interval_type::text from information_schema.domains where domain_name = 'lap_time';

@@ -15,7 +15,7 @@ static int64_t now_us(struct sql_context *c)
 {
     if (c == NULL)
         return 0;
-    c->has_read_clock = true;
+    c->has_unstable_input = true;
     return c->txn_start_us;
 }
 

@@ -416,7 +416,7 @@ static int64_t now_local_us(const struct parser *p)
     int64_t                 now = p->c != NULL ? p->c->txn_start_us : 0;
 
     if (p->c != NULL)
-        p->c->has_read_clock = true;
+        p->c->has_unstable_input = true;
     return now + time_zone_offset_at(tz, now, NULL) * US_PER_SECOND;
 }
 
