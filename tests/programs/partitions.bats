@@ -302,3 +302,12 @@ placed() { in_db "$1" "select string_agg(concat_ws(' ', name, locality, zone), '
     say a commit
     expect b 23503
 }
+
+@test "RESTORE TABLE attaches a child to its parents in their old order" {
+    start_node
+    q 'create table top (k int); create table l () inherits (top); create table r () inherits (top); create table child () inherits (l, r)'
+    before=$(q 'select linera_hlc()')
+    q 'alter table child no inherit l'
+    q "restore table top to system time '$before'"
+    [ "$(q "select inhparent::regclass from pg_inherits where inhrelid = 'child'::regclass order by inhseqno" | xargs)" = 'l r' ]
+}

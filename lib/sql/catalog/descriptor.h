@@ -361,6 +361,8 @@ struct rule_desc;     /* catalog/rule.h */
 struct trigger_desc;  /* catalog/trigger.h */
 struct virtual_table; /* catalog/builtin/virtual.h: rows generated on demand */
 
+#define STORAGE_ID_UNMATCHED UINT64_MAX /* differs from the id of every storage */
+
 struct table_desc {
     uint32_t            oid;
     uint64_t            version;
@@ -379,7 +381,8 @@ struct table_desc {
     /* The key prefix of the table's data. TRUNCATE and table rewrites allocate a new one. */
     uint64_t            storage_id;
     /* With these, logical replication tells why the storage changed. Only TRUNCATE sets the first
-     * two. UNDROP sets the third to the last committed storage_id before the drop. */
+     * two. UNDROP sets the third to the last committed storage_id before the drop, or to
+     * STORAGE_ID_UNMATCHED. */
     uint32_t            truncate_count;
     uint8_t             truncate_options; /* of the last TRUNCATE: TRUNCATED_... */
     uint64_t            undropped_storage_id;

@@ -171,7 +171,10 @@ status restore_link(struct table_restore *r, struct restore_member *m, struct ta
             continue;
         ddl_notice(d, status_new(ST_SUCCESS, "restore attaches table \"%s\" to \"%s\"", t->name,
                                  p->now->name));
-        parents[count++] = old->parents[i];
+        size_t at = MIN(i, count); /* its old position */
+
+        memmove(parents + at + 1, parents + at, (count++ - at) * sizeof *parents);
+        parents[at] = old->parents[i];
         m->rejoins = true;
     }
     t->hierarchy.parents = parents;

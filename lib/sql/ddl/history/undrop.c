@@ -489,7 +489,7 @@ static status mark_undropped(const struct ddl *d, const struct revival *r, struc
     if (committed.any != NULL)
         t->undropped_storage_id = committed.table->column_count == t->column_count
                                       ? committed.table->storage_id
-                                      : UINT64_MAX;
+                                      : STORAGE_ID_UNMATCHED;
     return STATUS_OK;
 }
 
