@@ -7,6 +7,8 @@
 
 enum {
     LOOK_US = 200 * 1000, /* while some node is lost */
+    LOOK_MAX_US = 5 * 1000 * 1000,
+    BACKOFF_RATIO = 100, /* of the time since the last loss to the pause */
     IDLE_US = 1000 * 1000 * 1000,
     NODES_MAX = 64, /* lost at the same time */
 };
@@ -22,6 +24,7 @@ struct recovery {
     bool               stopping;
     uint64_t           lost[NODES_MAX];
     size_t             lost_count;
+    uint64_t           changed_us; /* when that count last changed */
 };
 
 /* Whether a log that ends there has the committed entry (leader completeness, Raft §5.4.3). */
@@ -50,12 +53,15 @@ bool recovery_allows(const struct range_state *own, const struct range_state *ot
 static void read_lost(struct recovery *r)
 {
     struct cluster_node n;
+    size_t              before = r->lost_count;
 
     r->lost_count = 0;
     for (uint64_t id = 0; r->lost_count < NODES_MAX && cluster_next_node(r->cluster, id, &n);
          id = n.id)
         if (n.state == NODE_LOST)
             r->lost[r->lost_count++] = n.id;
+    if (r->lost_count != before)
+        r->changed_us = env_mono_us(r->env);
 }
 
 static bool is_lost(const struct recovery *r, uint64_t node_id)
@@ -187,6 +193,16 @@ static void look(struct recovery *r)
     }
 }
 
+/* Each round asks all nodes about each leaderless range, so back off if a range does not recover. */
+static uint64_t pause_us(const struct recovery *r)
+{
+    if (r->lost_count == 0)
+        return IDLE_US;
+    uint64_t us = (env_mono_us(r->env) - r->changed_us) / BACKOFF_RATIO;
+
+    return MIN(MAX(us, (uint64_t)LOOK_US), (uint64_t)LOOK_MAX_US);
+}
+
 static void recovery_main(struct env *env, void *arg)
 {
     struct recovery *r = arg;
@@ -195,7 +211,7 @@ static void recovery_main(struct env *env, void *arg)
         read_lost(r);
         if (r->lost_count > 0)
             look(r);
-        st_clear(env_wait(env, &r->wake, env_deadline(env, r->lost_count > 0 ? LOOK_US : IDLE_US)));
+        st_clear(env_wait(env, &r->wake, env_deadline(env, pause_us(r))));
     }
 }
 

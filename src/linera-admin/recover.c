@@ -18,11 +18,11 @@ static const struct answer_column loss_columns[] = {
 /* ---- what is lost ---- */
 
 struct losses {
-    cJSON *nodes;             /* the unresponsive nodes */
-    cJSON *ranges;            /* a document with the unavailable ranges */
-    int    count;             /* unavailable ranges with a surviving replica */
-    int    gaps;              /* spans with no surviving replica */
-    bool   counts_leaderless; /* even if most nodes of their descriptors are live */
+    cJSON *nodes;      /* the unresponsive nodes */
+    cJSON *ranges;     /* a document with the unavailable ranges */
+    int    count;      /* unavailable ranges with a surviving replica */
+    int    leaderless; /* those among them whose descriptors have a quorum */
+    int    gaps;       /* spans with no surviving replica */
 };
 
 static void losses_free(struct losses *l)
@@ -94,7 +94,7 @@ static status find_losses(struct admin *a, struct losses *l)
     const char  *end = NULL;
     bool         is_first = true;
 
-    *l = (struct losses){.counts_leaderless = l->counts_leaderless};
+    *l = (struct losses){0};
     TRY_RETURN(find_nodes(a, &l->nodes));
     TRY_RETURN(api_get_all(a, "/api/v1/ranges", "", "ranges", &document));
     l->ranges = cJSON_CreateObject();
@@ -102,13 +102,15 @@ static status find_losses(struct admin *a, struct losses *l)
     cJSON_ArrayForEach(range, cJSON_GetObjectItem(document, "ranges"))
     {
         const char *start = text_of(range, "start_key");
+        bool        has_quorum = cJSON_IsTrue(cJSON_GetObjectItem(range, "quorum"));
 
         if (!is_same(end, start))
             add_loss(l, NULL, end, start);
         end = text_of(range, "end_key");
-        if (!cJSON_IsTrue(cJSON_GetObjectItem(range, "quorum")) ||
-            (l->counts_leaderless && !cJSON_IsNumber(cJSON_GetObjectItem(range, "leaseholder"))))
+        if (!has_quorum || !cJSON_IsNumber(cJSON_GetObjectItem(range, "leaseholder"))) {
             add_loss(l, range, start, end);
+            l->leaderless += has_quorum;
+        }
         is_first = false;
     }
     if (end != NULL || is_first)
@@ -124,14 +126,13 @@ static status refresh_losses(struct admin *a, struct losses *l)
 }
 
 /* A survivor that has missed replica moves lists live nodes, but they never elect a leader. */
-static status find_leaderless(struct admin *a, struct losses *l)
+static status await_elections(struct admin *a, struct losses *l)
 {
     enum { ELECTIONS_US = 5 * 1000 * 1000 };
 
-    l->counts_leaderless = true;
     for (uint64_t deadline = now_us() + ELECTIONS_US;; usleep(PAUSE_US)) {
         TRY_RETURN(refresh_losses(a, l));
-        if (l->count == 0 || now_us() > deadline)
+        if (l->leaderless == 0 || now_us() > deadline)
             return STATUS_OK;
     }
 }
@@ -387,6 +388,8 @@ static status declare_lost(struct admin *a, const cJSON *nodes)
             api_send(a, "POST", NULL, &answer, "/api/v1/nodes/%.0f/give-up", node->valuedouble);
 
         cJSON_Delete(answer);
+        for (const cJSON *done = nodes->child; !st_ok(st) && done != node; done = done->next)
+            fprintf(stderr, "%s: node %.0f has been declared lost\n", PROGRAM, done->valuedouble);
         if (!st_ok(st))
             return status_wrap(st, "cannot declare node %.0f lost", node->valuedouble);
     }
@@ -443,12 +446,9 @@ static status recover(struct admin *a, struct losses *l, int *exit)
 status verb_recover(struct admin *a, int *exit)
 {
     struct losses l = {0};
-    status        st = find_losses(a, &l);
-
-    if (st_ok(st) && l.count == 0 && cJSON_GetArraySize(l.nodes) > 0)
-        st = find_leaderless(a, &l);
-    bool names_nodes = cJSON_GetArraySize(cJSON_GetObjectItem(a->values, "node")) > 0;
-    bool gives_up_gaps =
+    status        st = await_elections(a, &l);
+    bool          names_nodes = cJSON_GetArraySize(cJSON_GetObjectItem(a->values, "node")) > 0;
+    bool          gives_up_gaps =
         st_ok(st) && l.count == 0 && l.gaps > 0 && names_nodes && cJSON_GetArraySize(l.nodes) > 0;
 
     if (st_ok(st) && (l.count > 0 || gives_up_gaps))

@@ -213,7 +213,7 @@ static status apply_conf(struct replica *r, const struct raft_entry *e)
     range_desc_conf(&desc, &conf);
     raft_set_conf(r->raft, &conf);
     env_broadcast(r->s->env, &r->s->changed);
-    replica_leave_joint(r);
+    replica_advance_conf(r);
     if (r->state == REPLICA_MEMBER && range_desc_replica(&desc, r->id) == NULL)
         replica_await_end(r);
     return STATUS_OK;

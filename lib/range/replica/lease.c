@@ -113,7 +113,7 @@ static void begin(struct replica *r)
     metric_gauge_add(&s->metrics.leases_held, 1);
     replica_report_change(r);
     tell_begun(r);
-    replica_leave_joint(r);
+    replica_advance_conf(r);
 }
 
 static void drop(struct replica *r)
@@ -182,7 +182,7 @@ void lease_update(struct replica *r, const struct raft_status *st)
     bool          may_serve = until_us > env_mono_us(s->env) && r->ceded_from.size == 0;
 
     if (UNLIKELY(r->drops_lost) && may_serve) {
-        replica_leave_joint(r);
+        replica_advance_conf(r);
         may_serve = false;
     }
     r->lease_until_us = until_us;

@@ -303,7 +303,7 @@ static void leave_fiber(struct env *env, void *arg)
 }
 
 /* Any leader of a joint configuration leaves it, not only the one that entered it. */
-void replica_leave_joint(struct replica *r)
+void replica_advance_conf(struct replica *r)
 {
     struct leaving *l;
     status          st;

@@ -543,7 +543,8 @@ status MAY_YIELD store_begin_right_log(const struct replica *left, uint64_t inde
                                        uint64_t range_id) MUST_CHECK;
 /* Create range 1, with a single replica on this node. */
 status MAY_YIELD store_make_first(struct store *s) MUST_CHECK;
-void             replica_leave_joint(struct replica *r);
+/* As the leader, leave a joint configuration, or remove the lost nodes (store_drop_lost()). */
+void             replica_advance_conf(struct replica *r);
 /* Serve only keys below `key`, until replica_end_split() or the end of the lease. */
 void             replica_stop_serving(struct replica *r, slice key);
 void             replica_end_split(struct replica *r);
