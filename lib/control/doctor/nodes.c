@@ -228,7 +228,8 @@ bool doctor_has_stopped_clock(const struct facts *s, const struct cluster_node *
         s->a, "node %" PRIu64 " refuses statements: its clock has stopped after a forward jump",
         n->id);
     out->advice = "check its time service (chronyc tracking); the node resumes a few seconds after "
-                  "most nodes agree with its time; restart it if it is the only node";
+                  "most nodes agree with its time; restart it if it is the only node, "
+                  "but only once its time is right";
     return vitals_of(s, n)->clock_stopped;
 }
 

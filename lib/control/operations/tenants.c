@@ -190,7 +190,12 @@ status serve_tenant_create(struct call *c)
 
 status serve_tenant_set(struct call *c)
 {
-    TRY_RETURN(transact(c, set_limits));
+    status st = transact(c, set_limits);
+
+    if (status_code(st) == ST_LOCK_NOT_AVAILABLE)
+        return status_hint(st, "An open transaction has altered the role. If it is the tenant's, "
+                               "\"linera-admin tenant suspend\" ends it.");
+    TRY_RETURN(st);
     return serve_tenant(c);
 }
 
