@@ -280,8 +280,17 @@ static bool is_trouble(const cJSON *finding)
             cJSON_IsNumber(cJSON_GetObjectItem(finding, "range")));
 }
 
+/* Whether copying replicas, which a corrupt file requires, cannot explain the finding. */
+static bool is_outage(const cJSON *finding)
+{
+    const char *rule = cJSON_GetStringValue(cJSON_GetObjectItem(finding, "rule"));
+
+    return rule == NULL || (is_trouble(finding) && strcmp(rule, "under-replicated") != 0 &&
+                            strcmp(rule, "table-damaged") != 0);
+}
+
 /* WRONG_STATE: `n` reports a problem, which the message describes. */
-static status ask_health(const struct node *n)
+static status ask_findings(const struct node *n, bool (*is_problem)(const cJSON *finding))
 {
     cJSON       *document = NULL;
     const cJSON *finding;
@@ -291,11 +300,21 @@ static status ask_health(const struct node *n)
     {
         const char *what = cJSON_GetStringValue(cJSON_GetObjectItem(finding, "what"));
 
-        if (st_ok(st) && is_trouble(finding))
+        if (st_ok(st) && is_problem(finding))
             st = status_new(ST_WRONG_STATE, "%s", what != NULL ? what : "something is wrong");
     }
     cJSON_Delete(document);
     return st;
+}
+
+static status ask_outages(const struct node *n)
+{
+    return ask_findings(n, is_outage);
+}
+
+static status ask_health(const struct node *n)
+{
+    return ask_findings(n, is_trouble);
 }
 
 /* Of the stores on this machine. */
@@ -320,8 +339,12 @@ status cluster_await_health(const struct cluster *c, uint64_t timeout_us)
 {
     enum { COPY_BYTES_PER_US = 16 }; /* the default of snapshot.rate_mib */
     uint64_t store_size = size_of_tables(c) / (uint64_t)MAX(c->count - 1, 1);
+    uint64_t total_us = timeout_us + store_size / COPY_BYTES_PER_US, begun_ns = clock_now_ns();
 
-    return await_all(c, timeout_us + store_size / COPY_BYTES_PER_US, ask_health,
+    TRY_RETURN(await_all(c, timeout_us, ask_outages, "the cluster did not recover"));
+    uint64_t spent_us = (clock_now_ns() - begun_ns) / 1000;
+
+    return await_all(c, total_us - MIN(total_us, spent_us), ask_health,
                      "the cluster did not recover");
 }
 

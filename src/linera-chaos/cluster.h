@@ -52,7 +52,8 @@ status          cluster_start_down(struct cluster *c) MUST_CHECK;
 /* Wait until every node is ready for clients. TIMED_OUT names one that is not. */
 status          cluster_await_ready(const struct cluster *c, uint64_t timeout_us) MUST_CHECK;
 /* Wait until no node reports a problem: all nodes are up, and every range is fully replicated.
- * The time to copy one store is added to the timeout. TIMED_OUT describes the remaining problem. */
+ * Only missing or damaged replicas may outlast the timeout, by the time to copy one store.
+ * TIMED_OUT describes the remaining problem. */
 status          cluster_await_health(const struct cluster *c, uint64_t timeout_us) MUST_CHECK;
 /* The position of the node that holds the most leases, or -1 if no node responds. */
 int             cluster_leader(const struct cluster *c);
