@@ -33,6 +33,8 @@ erased() { has t q "select bool_and(state = 'succeeded') from linera_catalog.job
     until_true 60 slowly has_event "the pin of job $JOB was broken"
     lost() { ! q "select count(*) from big as of system time '$updated'" 2>/dev/null; }
     until_true 60 slowly lost
+    # SQL refuses at once, but the store's GC thresholds stay 4 s behind its last reading of the rules.
+    soon has t q "select now() - interval '10s' > '$(q 'select now()')'"
     rm left
 
     linera-admin settings set backup.rate_mib 1

@@ -76,10 +76,6 @@ shop() {
     THEN=$(linera-sql -c "select to_json(now() at time zone 'UTC') #>> '{}' || 'Z'")
 }
 
-@test "every block of the manual is run, or is marked" {
-    "$ROOT/scripts/manual/blocks" count "$ROOT"/tests/{long,programs}/manual.bats
-}
-
 @test "the tutorial gives the answers that it shows" {
     play docs/guides/tutorial.md
 }
@@ -319,5 +315,21 @@ shop() {
     LINERA_URL=${LINERA_URL%/*}/b block replication 'host=pg' "s/=pg/=127.0.0.1 port=$PGPORT/; s/ sslmode=require//; s/SUBSCRIPTION shop/&2/"
     until_true 30 has_two_copies
     block changes '--create-slot  ' "s#postgresql://[^ ]+#$LINERA_URL#; s/--follow --publication orders/--publication shop/"
+    all_ran
+}
+
+@test "tenants" {
+    shop --nodes 1
+    block tenants 'tenant create' 's/ --password//'
+    block tenants 'CREATE USER'
+    block tenants 'backup create' "s#/var/backups#$PWD/places#; s/^linera-admin restore/linera-admin tenant drop acme --yes; &/"
+    psql -X -U acme_reports acme -c select
+    all_ran
+}
+
+@test "autoscaling" {
+    shop
+    block autoscaling 'autoscale status' '/^eval/d' \
+        's/^linera-admin autoscale run.*/until [ -d "$LINERA_CLUSTER\/n4" ]; do [ $SECONDS -lt 600 ]; & --once; sleep 2; done/'
     all_ran
 }

@@ -40,6 +40,7 @@ load monitoring
     soon holds 'sum(linera_node_serving) == 3'
     soon lacks_alert QuorumLost
     end example
+    rm -r scratch/linera-cluster-ports.* # shared by all clusters of the user
     rmdir scratch
 }
 

@@ -10,5 +10,6 @@ load ../programs/common
     [ "$status" -eq 0 ]
     [ "$(grep -cE '^(us-west-2|us-east-1|eu-west-1)( +[0-9]+\.[0-9]){3}$' <<<"$output")" -eq 3 ]
     [ "${lines[-1]}" = 'eu-west-1 reads 28 of 28 writes' ]
+    rm -r "$scratch"/linera-cluster-ports.* # shared by all clusters of the user
     rmdir "$scratch"
 }

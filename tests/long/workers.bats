@@ -8,7 +8,7 @@ terms() { linera-admin range list -F json --http "http://$(cluster_file | jq -r 
 is_blocked() { [[ $(on 1 'select count(*) from pg_stat_activity' 2>&1) == *'does not answer'* ]]; }
 
 @test "a blocked worker delays no other session and no new connection, and no lease moves" {
-    export LINERA_CLUSTER LINERA_WORKERS=3
+    export LINERA_CLUSTER LINERA_WORKERS=3 PATH=${LINERA_BIN:-$ROOT/build/test/bin}:$PATH
     three_nodes
     lead_from 1
     [ "$(on 1 "select count(*) from pg_proc where proname = 'linera_crash'")" = 1 ] || skip "this build has no linera_crash()"

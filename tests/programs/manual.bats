@@ -10,6 +10,10 @@ man_page() { "$ROOT/scripts/manual/man-page" "$1"; }
     "$ROOT/scripts/manual/links"
 }
 
+@test "every block of the manual is run, or is marked" {
+    "$ROOT/scripts/manual/blocks" count "$ROOT"/tests/{long,programs}/manual.bats
+}
+
 @test "a link to a missing file or heading is found, also over two lines, and none inside code" {
     cd "$BATS_TEST_TMPDIR"
     # shellcheck disable=SC2016 # Markdown

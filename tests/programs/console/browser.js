@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import {execFileSync} from 'node:child_process';
 import {chromium} from 'playwright-core';
 
-export const PAGES = ['Overview', 'Nodes', 'Map', 'Tables', 'Statements', 'Sessions', 'Traces', 'Jobs', 'Backups', 'Events', 'SQL'];
+export const PAGES = ['Overview', 'Nodes', 'Map', 'Tables', 'Statements', 'Sessions', 'Traces', 'Tenants', 'Jobs', 'Backups', 'Events', 'SQL'];
 
 export function launch() {
     return chromium.launch({
