@@ -255,12 +255,20 @@ static void leave_joint(struct range_desc *d, bool forward)
     }
 }
 
-/* The changes that this replica has missed have used replica ids, which their nodes now refuse. */
-static void enter_joint_without_lost(const struct replica *r, struct range_desc *d)
+/* A copy of the descriptor, to be changed and freed by the caller. A survivor may have missed changes.
+ * Those have used replica ids, which their nodes now refuse. */
+static struct range_desc *draft_conf(const struct replica *r)
 {
     enum { MISSED_IDS_MAX = 10000 };
+    struct range_desc *d = range_desc_copy(r->s->heap, r->desc);
 
-    d->next_replica_id += MISSED_IDS_MAX;
+    if (r->lost_count > 0)
+        d->next_replica_id += MISSED_IDS_MAX;
+    return d;
+}
+
+static void enter_joint_without_lost(const struct replica *r, struct range_desc *d)
+{
     enter_joint(d, &(struct replica_change){.add = &r->s->o.node_id,
                                             .add_count = 1,
                                             .remove = r->lost,
@@ -286,7 +294,7 @@ static void leave_fiber(struct env *env, void *arg)
 
     while ((r = store_replica(s, l->range_id)) != NULL && r->id == l->replica_id &&
            must_change_conf(r) && !s->is_closing && !s->is_stopped) {
-        struct range_desc *next = range_desc_copy(s->heap, r->desc);
+        struct range_desc *next = draft_conf(r);
 
         if (range_desc_is_joint(next))
             leave_joint(next, has_future(r));
@@ -507,7 +515,7 @@ static status change_desc(struct store *s, uint64_t range_id, change_fn *fn,
 
     if (r == NULL || r->desc == NULL)
         return store_not_here(s, range_id);
-    next = range_desc_copy(s->heap, r->desc);
+    next = draft_conf(r);
     fn(next, change);
     st = propose_conf(s, range_id, next);
     heap_free(next);

@@ -223,6 +223,14 @@ static void give_up_main(struct env *env, void *arg)
     store_declare_lost(n->store, RIGHT, lost, 2, 100);
 }
 
+static void give_up(struct cluster_node *n)
+{
+    for (int i = 0; i < 50; i++) {
+        sim_do(n->c->sim, n->machine, give_up_main, n);
+        sim_run_us(n->c->sim, 200 * MS);
+    }
+}
+
 /* Only node 1 has the merge in its log. The others abandon it, and node 1 hears that of the right
  * range alone. Then they are lost. */
 static void recovery_with_abandoned_merge(void **state)
@@ -251,12 +259,38 @@ static void recovery_with_abandoned_merge(void **state)
     assert_true(has_proposed_merge(&c) && info_of(n, RIGHT).desc->frozen_for == 0);
     stores_crash(&c.nodes[2], SIM_KILL);
     stores_crash(&c.nodes[3], SIM_KILL);
-    for (int i = 0; i < 50; i++) {
-        sim_do(c.sim, n->machine, give_up_main, n);
-        sim_run_us(c.sim, 200 * MS);
-    }
+    give_up(n);
     assert_int_equal(put(n, SLICE_LIT("\005"), "left"), ST_SUCCESS);
     assert_string_equal(get(n, KEY), "after the merge");
+    stores_close(&c);
+}
+
+/* While node 1 is down, node 4 gets a replica and loses it. It refuses that replica's id. */
+static void recovery_with_missed_replica(UNUSED void **state)
+{
+    static const uint64_t others[] = {2, 3}, fourth = 4;
+    struct cluster        c = {0};
+    struct cluster_node  *n = &c.nodes[1];
+    struct change         removal = {.range_id = RANGE_FIRST,
+                                     .change = {.remove = &fourth, .remove_count = 1}};
+
+    stores_open(&c, 4, test_seed(1), NULL);
+    stores_await_up(&c);
+    stores_await_lease(&c, KEY, SECOND_US);
+    assert_int_equal(add_replicas(n, RANGE_FIRST, others, 2), ST_SUCCESS);
+    sim_run_us(c.sim, SECOND_US);
+    stores_crash(n, SIM_KILL);
+    removal.n = stores_await_lease(&c, KEY, 10 * SECOND_US);
+    assert_int_equal(add_replicas(removal.n, RANGE_FIRST, &fourth, 1), ST_SUCCESS);
+    sim_do(c.sim, removal.n->machine, change_main, &removal);
+    sim_run_us(c.sim, 10 * SECOND_US);
+    assert_false(store_range(c.nodes[4].store, RANGE_FIRST, &(struct range_info){0}));
+    stores_crash(&c.nodes[2], SIM_KILL);
+    stores_crash(&c.nodes[3], SIM_KILL);
+    stores_restart(n);
+    stores_await_up(&c);
+    give_up(n);
+    assert_int_equal(add_replicas(n, RANGE_FIRST, &fourth, 1), ST_SUCCESS);
     stores_close(&c);
 }
 
@@ -460,6 +494,7 @@ int main(void)
           missed_merges),
         T("a recovery passes over a merge that the lost nodes have abandoned",
           recovery_with_abandoned_merge),
+        T("a survivor reuses no replica id that it has missed", recovery_with_missed_replica),
         T("a store that crashes after a split gets both halves back", crashes_after_a_split),
         T("a snapshot restores the quorum of a range that has applied nothing",
           snapshot_of_a_new_range),
