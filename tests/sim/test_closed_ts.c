@@ -463,6 +463,8 @@ static uint64_t run_seed(uint64_t seed, uint32_t bugs, bool has_workers, struct 
         if (i == 300)
             w.wrong = "the closed timestamp of a replica stands still";
     }
+    /* A committed part is readable before a Finish request writes its versions. */
+    (void)sim_run_us(w.c.sim, SECOND_US);
     if (w.wrong == NULL)
         w.wrong = oracle_check(w.oracle);
     if (w.wrong != NULL)
