@@ -60,14 +60,13 @@ static status clear(struct history_node *h, struct txn *t, const struct history_
     return STATUS_OK;
 }
 
-/* The size of the span if the store lacks the space to keep it, which is then reported; else 0. */
+/* The size of the span if the store lacks the space to keep it, which is then reported; else 0.
+ * A clear would invalidate every slot, so the span stays until current slots have passed it. */
 static status size_if_no_space(struct history_node *h, uint64_t storage_id, struct kv_span span,
                                uint64_t *size)
 {
-    if (pressure_is_out_of_space(h))
+    if (pressure_is_out_of_space(h) && pressure_spared_pin(h) == HLC_TS_MAX)
         TRY_RETURN(engine_span_size(h->o.engine, span.start, span.end, size));
-    if (*size <= NEGLIGIBLE_SIZE && pressure_spared_pin(h) != HLC_TS_MAX)
-        *size = 0;
     if (*size > 0)
         pressure_note_not_kept(h, storage_id, *size);
     return STATUS_OK;

@@ -108,6 +108,19 @@ state_of() { psql -X -q -At -v VERBOSITY=sqlstate -c "$1" 2>&1; }
     [ "$(q 'select min(a) from t where a > 0')" = 1700 ]
 }
 
+@test "DROP TABLE on a full disk spares a current slot, and frees the space once the slot has passed it" {
+    metric_is() { curl -s "http://127.0.0.1:$HTTP_PORT/metrics" | grep -qx "linera_$1"; }
+    is_cleared() { q "select from pg_replication_slot_advance('s', 'FFFFFFF/0')" && metric_is 'history_early_clears_total 1'; }
+    BAD_DISK_LEFT=$BATS_TEST_TMPDIR/left start_on_bad_disk
+    q "create table t as select sha512(int4send(i)) from generate_series(1, 50000) i"
+    q "select from pg_create_logical_replication_slot('s', 'pgoutput')"
+    echo 0 >"$BATS_TEST_TMPDIR/left"
+    until_true 20 metric_is 'store_writable 0'
+    q 'drop table t'
+    until_true 30 is_cleared
+    [ "$(q 'select wal_status from pg_replication_slots')" = reserved ]
+}
+
 @test "TRUNCATE on a full disk frees space" {
     start_on_bad_disk
     q 'create table t (a int primary key, b text)'
