@@ -330,7 +330,7 @@ const scenes = {
 
                 assert.equal(
                     /Permission denied/.test(text),
-                    role === 'alice' ? title !== 'SQL' : title === 'Backups',
+                    role === 'alice' ? !['SQL', 'Tenants'].includes(title) : title === 'Backups',
                     `${role} on ${title}: ${text}`,
                 );
                 assert.doesNotMatch(text, /marked literal|End session|Kill|Cut off/);
