@@ -69,6 +69,7 @@ static void seeds(void **state)
 
     (void)state;
     assert_false(fails(1059, 0)); /* the last reservations race */
+    assert_false(fails(1084, 0)); /* one node gives much sooner than the others */
     for (test_seed_range(&from, &to, SEEDS); test_at_seed(from, to); from++) {
         if (fails(from, 0))
             fail_seed(from, "%s", "the new node did not get just its share");

@@ -41,9 +41,10 @@ void allocator_survey(struct allocator_policy *p, const struct allocator_node *n
     p->mean_cpu_us = cpu_us / active;
     p->mean_lasting_cpu_us = lasting_cpu_us / active;
     p->mean_writes = writes / active;
-    /* A new node is filled by its neighbors, which must give more than their surplus. */
-    p->giving_ranges =
-        ranges / active * (active > COPYSETS_SMALL_CLUSTER ? GIVING_PERCENT : 100) / 100;
+    /* A node below the mean that gave a range could need one back. But in a large cluster, a new
+     * node is filled by its neighbors, which must give more than their surplus. */
+    p->giving_ranges = active > COPYSETS_SMALL_CLUSTER ? ranges / active * GIVING_PERCENT / 100
+                                                       : (ranges + active - 1) / active;
 }
 
 bool allocator_is_above(const struct allocator_policy *p, const struct allocator_node *n)
