@@ -23,6 +23,7 @@ struct losses {
     int    count;      /* unavailable ranges with a surviving replica */
     int    leaderless; /* those among them whose descriptors have a quorum */
     int    gaps;       /* spans with no surviving replica */
+    bool   was_down;   /* a node has been unresponsive since the command started */
 };
 
 static void losses_free(struct losses *l)
@@ -94,8 +95,9 @@ static status find_losses(struct admin *a, struct losses *l)
     const char  *end = NULL;
     bool         is_first = true;
 
-    *l = (struct losses){0};
+    *l = (struct losses){.was_down = l->was_down};
     TRY_RETURN(find_nodes(a, &l->nodes));
+    l->was_down |= cJSON_GetArraySize(l->nodes) > 0;
     TRY_RETURN(api_get_all(a, "/api/v1/ranges", "", "ranges", &document));
     l->ranges = cJSON_CreateObject();
     cJSON_AddArrayToObject(l->ranges, "ranges");
@@ -107,7 +109,8 @@ static status find_losses(struct admin *a, struct losses *l)
         if (!is_same(end, start))
             add_loss(l, NULL, end, start);
         end = text_of(range, "end_key");
-        if (!has_quorum || !cJSON_IsNumber(cJSON_GetObjectItem(range, "leaseholder"))) {
+        if (!has_quorum ||
+            (l->was_down && !cJSON_IsNumber(cJSON_GetObjectItem(range, "leaseholder")))) {
             add_loss(l, range, start, end);
             l->leaderless += has_quorum;
         }
@@ -388,10 +391,11 @@ static status declare_lost(struct admin *a, const cJSON *nodes)
             api_send(a, "POST", NULL, &answer, "/api/v1/nodes/%.0f/give-up", node->valuedouble);
 
         cJSON_Delete(answer);
-        for (const cJSON *done = nodes->child; !st_ok(st) && done != node; done = done->next)
+        if (st_ok(st))
+            continue;
+        for (const cJSON *done = nodes->child; done != node; done = done->next)
             fprintf(stderr, "%s: node %.0f has been declared lost\n", PROGRAM, done->valuedouble);
-        if (!st_ok(st))
-            return status_wrap(st, "cannot declare node %.0f lost", node->valuedouble);
+        return status_wrap(st, "cannot declare node %.0f lost", node->valuedouble);
     }
     return STATUS_OK;
 }
