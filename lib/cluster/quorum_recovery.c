@@ -8,7 +8,7 @@
 enum {
     LOOK_US = 200 * 1000, /* while some node is lost */
     LOOK_MAX_US = 5 * 1000 * 1000,
-    BACKOFF_RATIO = 100, /* of the time since the last loss to the pause */
+    BACKOFF_RATIO = 100, /* pause for 1/N of the time since the last loss */
     IDLE_US = 1000 * 1000 * 1000,
     NODES_MAX = 64, /* lost at the same time */
 };

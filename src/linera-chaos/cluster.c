@@ -280,7 +280,7 @@ static bool is_trouble(const cJSON *finding)
             cJSON_IsNumber(cJSON_GetObjectItem(finding, "range")));
 }
 
-/* Whether copying replicas, which a corrupt file requires, cannot explain the finding. */
+/* Excludes the findings that last while replicas are being copied, as after a corrupt file. */
 static bool is_outage(const cJSON *finding)
 {
     const char *rule = cJSON_GetStringValue(cJSON_GetObjectItem(finding, "rule"));
@@ -335,6 +335,7 @@ static uint64_t size_of_tables(const struct cluster *c)
     return size;
 }
 
+/* Outages must end within the timeout. Copies get extra time, by the size of a store. */
 status cluster_await_health(const struct cluster *c, uint64_t timeout_us)
 {
     enum { COPY_BYTES_PER_US = 16 }; /* the default of snapshot.rate_mib */
