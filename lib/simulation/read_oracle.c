@@ -29,6 +29,7 @@ struct key_history {
     bool            is_unreliable; /* it was cleared, or written before its transaction committed */
     bool            is_cleared;    /* without being retired */
     hlc_ts retired; /* if not 0: earlier reads must stay correct, or be refused after the clear */
+    bool   is_index_retired; /* and not only the whole table */
 };
 
 /* An SSTable that a node ingested without its log. It may have a version of any key within its
@@ -188,14 +189,27 @@ static void note_version(struct read_oracle *p, const struct batch_op *op)
         complain(p, "a version is at or below a closed timestamp", op->key, op->ts, c->closed);
 }
 
+static bool clears_one_index(struct read_oracle *p, const struct batch_op *op)
+{
+    slice    rest = op->key;
+    uint64_t storage_id, key_id;
+
+    return key_take_index(&rest, &storage_id, &key_id) && rest.size == 0 &&
+           slice_eq(op->end, key_prefix_end(p->arena, op->key));
+}
+
+/* A cancelled schema change clears its private indexes, also after their table was dropped. */
 static void note_clear(struct read_oracle *p, const struct batch_op *op)
 {
+    bool is_index = clears_one_index(p, op);
+
     for (struct keymap_node *n = keymap_seek(&p->keys, op->key);
          n != NULL && key_is_below(keymap_key(n), op->end); n = keymap_next(n)) {
         struct key_history *c = n->value.ptr;
+        bool                was_retired = is_index ? c->is_index_retired : c->retired != 0;
 
-        c->is_unreliable |= c->retired == 0;
-        c->is_cleared |= c->retired == 0;
+        c->is_unreliable |= !was_retired;
+        c->is_cleared |= !was_retired;
     }
 }
 
@@ -217,6 +231,7 @@ static void note_retirement(struct read_oracle *p, const struct batch_op *op)
         struct key_history *c = n->value.ptr;
 
         c->retired = c->retired != 0 ? MIN(c->retired, op->ts) : op->ts;
+        c->is_index_retired |= key_id != 0;
     }
 }
 
