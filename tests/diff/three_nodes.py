@@ -1,5 +1,6 @@
 """A throwaway cluster of three nodes on disk, with default options."""
 import contextlib
+import itertools
 import json
 import os
 import shutil
@@ -27,6 +28,12 @@ class Member(Node):
     def start(self):
         super().start()
         self.http, self.rpc = self.addresses["http"], self.addresses["rpc"]
+
+    def replace(self, peer):
+        """Start with an empty store, as a new node that joins `peer`."""
+        shutil.rmtree(self.folder)
+        self.flags = (*itertools.takewhile(lambda flag: flag != "--join", self.flags), "--join", peer.rpc)
+        self.start()
 
     def admin(self, *arguments, fallbacks=()):
         """Run linera-admin against this node. Returns the completed process, whose output is JSON."""

@@ -11,6 +11,8 @@ setup() {
 
 @test "the lifecycle test finds no stale cached result" { "$ROOT/tests/diff/lifecycle" --result-cache --seed 2001 --seconds 120 3>&-; }
 
+@test "tables, history and backups survive loss-of-quorum recovery" { "$ROOT/tests/diff/lifecycle" --recoveries 2 --seed 3001 --rounds 4 3>&-; }
+
 @test "TPC-H equals PostgreSQL's copy in column blocks, without a node, and after a restore" {
     "$ROOT/tests/trials/sample-databases" --scale 0.01 3>&-
 }

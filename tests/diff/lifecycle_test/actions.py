@@ -177,6 +177,13 @@ class Actions(Replication):
     def start_node(self):
         self.cluster.start_node()
 
+    def recover(self):
+        """Loss-of-quorum recovery. verify() has waited for all replicas, so no commit may be missing afterwards."""
+        session = self.cluster.session
+        self.verify()
+        self.cluster.session, self.slot_database = session, None     # recovery invalidates the slot
+        self.cluster.recover()
+
     def idle(self, seconds):
         time.sleep(seconds)
 

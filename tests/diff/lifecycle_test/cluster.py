@@ -1,6 +1,7 @@
 """LineraDB's side: sessions on all nodes, and a client that repeats a request after a conflict or the loss of its node."""
 import concurrent.futures
 import contextlib
+import json
 import time
 
 from three_nodes import TIMEOUT_SECONDS, wait_until
@@ -125,6 +126,25 @@ class Cluster:
                 if isinstance(error.code, int):  # a signal
                     raise
                 raise Finding("restart", error.code) from error
+
+    def recover(self):
+        """All nodes but the current session's are lost, and then replaced."""
+        def is_recovered():
+            survivor.admin("recover", *(node.addresses["node"] for node in lost), "--yes")
+            states = {node["id"]: node["state"] for node in json.loads(survivor.get("api/v1/nodes"))["nodes"]}
+            return all(states[node.addresses["node"]] == "lost" for node in lost)
+
+        survivor = self.node()
+        lost = [node for node in self.nodes if node is not survivor]
+        for node in lost:
+            self.collect_counters(node)
+            node.kill()
+        self.disconnect([session for session in range(SESSIONS) if self.nodes[session % 3] in lost])
+        wait_until("the nodes are declared lost", is_recovered)
+        for node in lost:
+            node.replace(survivor)
+        survivor.await_replicas()
+        self.counts["recoveries"] += 1
 
     def collect_counters(self, node):
         self.counts.update({name: node.metric(name) for name in COUNTERS})

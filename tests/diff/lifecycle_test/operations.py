@@ -17,11 +17,14 @@ def operation(weight, interrupt=0):
     return register
 
 
-def workload(g, length):
+def workload(g, length, recoveries):
     """The steps of a round. Each round scales the weights differently, so that rare operations are frequent in some rounds."""
     weights = [weight * g.pick(0.3, 1, 1, 3) for weight in WEIGHTS.values()]
     aging = [report, report, idle, report] * g.randrange(3)     # most rounds start with settled data
-    for chosen in [mark, *aging, *g.choices(list(WEIGHTS), weights, k=length)]:
+    operations = g.choices(list(WEIGHTS), weights, k=length)
+    for _ in range(recoveries):
+        operations.insert(g.randrange(length), recover)
+    for chosen in [mark, *aging, *operations]:
         while len(g.table_names()) < TABLES:
             yield from create_table(g)
         if g.chance(0.3):
@@ -272,7 +275,8 @@ def idle(_):
 def change_ranges(g):
     t = g.table()
     split = "split", g.choice(t.partitions or [t.name]), g.randint(0, t.last_id)
-    yield g.pick(split, split, ("change_range", "merge", g.randrange(99)), ("change_range", "lease", g.randrange(99), "--to", g.randint(1, 3)))
+    node_ids = [node.addresses["node"] for node in g.actions.cluster.nodes]
+    yield g.pick(split, split, ("change_range", "merge", g.randrange(99)), ("change_range", "lease", g.randrange(99), "--to", g.choice(node_ids)))
 
 
 @operation(0.6)
@@ -290,6 +294,11 @@ def stop_node(g):
 def start_node(g):
     if g.actions.cluster.down:
         yield ("start_node",)
+
+
+def recover(_):
+    """Runs only on request, because it waits for timeouts."""
+    yield ("recover",)
 
 
 @operation(1)
