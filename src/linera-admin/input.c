@@ -40,7 +40,7 @@ static status prompt_twice(struct arena *a, const char *name, char **out)
 
     if (!isatty(STDIN_FILENO))
         return status_new(ST_SYNTAX_ERROR,
-                          "cannot prompt for the %s without a terminal; specify a file", name);
+                          "cannot prompt for the %s without a terminal; use --%s-file", name, name);
     *out = arena_strdup(a, getpass(arena_printf(a, "Enter the %s: ", name)));
     again = getpass("Enter it again: ");
     if (*out == NULL || again == NULL || strcmp(*out, again) != 0)

@@ -154,6 +154,12 @@ static const char *signature(struct binder *b, const struct call *c)
     return arena_printf(b->a, "%s)", text);
 }
 
+static bool is_large_object_function(const char *name)
+{
+    return strncmp(name, "lo_", 3) == 0 || strcmp(name, "loread") == 0 ||
+           strcmp(name, "lowrite") == 0;
+}
+
 status call_no_such_function(struct binder *b, const struct call *c, bool ambiguous)
 {
     const char *noun = c->is_statement ? "procedure" : "function";
@@ -169,6 +175,10 @@ status call_no_such_function(struct binder *b, const struct call *c, bool ambigu
             status_new(ST_UNDEFINED_FUNCTION, "procedure %s does not exist", signature(b, c)),
             "No procedure matches the given name and argument types. You might need to add "
             "explicit type casts.");
+    else if (is_large_object_function(c->name))
+        st = status_hint(
+            status_new(ST_UNDEFINED_FUNCTION, "function %s does not exist", signature(b, c)),
+            "Large objects are not supported. Use the type bytea.");
     else
         st = status_hint(
             status_new(ST_UNDEFINED_FUNCTION, "function %s does not exist", signature(b, c)),

@@ -176,7 +176,7 @@ static status recompute_columns(struct rederiving *r, const struct table_desc *t
             d,
             status_new(
                 ST_SUCCESS,
-                "recomputing column \"%s\" of table \"%s\": a definition that it uses has changed",
+                "recomputing column \"%s\" of table \"%s\": a definition that it uses may differ",
                 c->name, t->name));
         TRY_RETURN(
             bind_expression_text(d->c, d->a, c->default_text, t, c->type, c->typmod, &computed[i]));
@@ -222,7 +222,7 @@ static status rebuild_indexes(struct rederiving *r, const struct table_desc *t)
         if (drift == DRIFT_FOUND)
             ddl_notice(d,
                        status_new(ST_SUCCESS,
-                                  "rebuilding index \"%s\": a definition that it uses has changed",
+                                  "rebuilding index \"%s\": a definition that it uses may differ",
                                   x->name));
         if (drift < r->rebuilds_from || r->is_dry_run)
             continue;
