@@ -118,6 +118,12 @@ static bool is_sort_key(const struct expr *e)
            e->call.args[1]->kind == EXPR_CONST && e->call.args[2]->kind == EXPR_CONST;
 }
 
+bool sort_key_keeps_equality(const struct expr *e)
+{
+    return is_sort_key(e) && (type_base_oid(e->call.args[0]->type) != TYPE_CITEXT ||
+                              (e->call.args[2]->constant.value.i & COLLATED_FOLDED) != 0);
+}
+
 bool is_plain_key(struct expr *e)
 {
     e = is_sort_key(e) ? expr_strip(e->call.args[0]) : e;
@@ -144,7 +150,7 @@ enum { GROUPING_KEYS_MAX = 128 }; /* matching keys takes quadratic time */
 /* Texts are equal exactly if their deterministic sort keys are. */
 static struct expr *compared_value(struct expr *e)
 {
-    if (!is_sort_key(e) || e->call.args[2]->constant.value.i != COLLATED_DETERMINISTIC)
+    if (!sort_key_keeps_equality(e) || e->call.args[2]->constant.value.i != COLLATED_DETERMINISTIC)
         return e;
     e = e->call.args[0];
     return expr_strip(e)->type == OID_VARCHAR ? expr_strip(e) : e;

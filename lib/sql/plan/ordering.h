@@ -20,6 +20,9 @@ static inline bool sorts_all(const struct plan_node *n)
 /* Add a path without comparing it with the others. */
 void path_offer(struct level *lv, struct path_set *s, struct plan_node *n);
 
+/* Whether it is an ICU sort key, and equal arguments have equal keys. The argument has lost its
+ * relabelling, so it can be a citext that the key treats as text. */
+bool sort_key_keeps_equality(const struct expr *e);
 /* A column or its ICU sort key. Computing it cannot fail. */
 bool is_plain_key(struct expr *e);
 /* Whether it has the same value in all rows of the level's result. */

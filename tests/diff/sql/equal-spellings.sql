@@ -29,6 +29,9 @@ select * from answers('select sum(k) from few f join (select %3$s, count(*) over
 select * from answers('with w as (select *, count(*) over (partition by %3$s) k from few)
                        select sum(m.k + f.k) from w m, w f where m.%1$s = ''k1'' and f.%2$s = ''k1''');
 select * from answers('select count(*) from (select from many group by %s, %s) g');
+select * from answers('select array(select id from many where %s = ''k1'' order by %s collate "en-x-icu" desc, id)');
+select * from answers('select count(*) from (select distinct on (%2$s collate "en-x-icu") id from many where %1$s = ''k1'' order by %2$s collate "en-x-icu") g');
+select * from answers('select array(select count(*) from many group by %s, %s collate "en-x-icu" order by %2$s collate "en-x-icu", 1 limit 9)');
 
 -- A parameter matches the constant of an index only if it is spelled the same.
 create index on many ((date '2021-01-01' + id + interval '1 month')); create index on many (((id * 1.0)::text));

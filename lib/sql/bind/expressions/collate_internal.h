@@ -7,7 +7,7 @@
 #include "sql/func/text/collated.h"
 #include "sql/types/user.h"
 
-enum { FN_COLLATION_FOR = 3162, TYPE_JSONPATH = 4072, TYPE_CITEXT = OID_FIRST_EXTENSION + 4000 };
+enum { FN_COLLATION_FOR = 3162, TYPE_JSONPATH = 4072 };
 
 /* A query and its enclosing queries. */
 struct nesting {

@@ -47,6 +47,8 @@ enum {
     FN_COLLATED_CASES, /* FN_COLLATED_CASE for each element */
 };
 
+enum { TYPE_CITEXT = OID_FIRST_EXTENSION + 4000 };
+
 /* Flags. */
 enum {
     COLLATED_DETERMINISTIC = 1,

@@ -4,9 +4,9 @@
 #include <math.h>
 #include <string.h>
 
-#include "sql/func/text/collated.h"
 #include "sql/plan/join/adaptive.h"
 #include "sql/plan/cost/bulk.h"
+#include "sql/plan/ordering.h"
 #include "sql/plan/system_paths.h"
 
 struct plan_node *node_new(struct planner *p, enum plan_kind kind)
@@ -41,11 +41,10 @@ double cost_sort(double rows)
 
 /* ---- path sets ---- */
 
-/* Equal texts have equal sort keys. */
 static bool is_bound(const struct level *lv, const struct expr *e)
 {
-    return exprs_have(&lv->bound, e) || (e->kind == EXPR_CALL && e->call.fn->oid == FN_COLLATED &&
-                                         exprs_have(&lv->bound, e->call.args[0]));
+    return exprs_have(&lv->bound, e) ||
+           (sort_key_keeps_equality(e) && exprs_have(&lv->bound, e->call.args[0]));
 }
 
 size_t order_prefix(const struct level *lv, const struct path_keys *wanted,
