@@ -47,6 +47,8 @@ agrees() { # PROGRAM ARGUMENT...
 
 @test "a PostgreSQL subscriber follows random writes, schema changes and restores" { agrees streams --seed 6013 --rounds "$(short_or_full 2 8)"; }
 
+@test "a subscriber follows a primary key under an ICU collation" { agrees streams --icu-locale en --seed 5 --rounds "$(short_or_full 1 5)"; }
+
 @test "sessions wait for each other where they do in PostgreSQL 15" { agrees sessions; }
 
 @test "sessions wait for each other alike, and foreign keys act alike, through a node that holds no lease" {

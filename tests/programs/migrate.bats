@@ -21,7 +21,8 @@ shop() {
         create table \"o'dd\" (a int, twice int generated always as (2 * a) stored, k int generated always as identity primary key);
         create table log (a int) partition by list (a); create table log1 partition of log default; alter table log1 replica identity full;
         alter table log owner to app; insert into log values (1), (1); create type span as range (subtype = float8);
-        create materialized view z as select count(*) from t; create materialized view a as table z; create extension pg_trgm"
+        create materialized view z as select count(*) from t; create materialized view a as table z; create extension pg_trgm;
+        create table word (k text primary key, n int); insert into word values ('a', 1), ('B', 1), ('c', 1)"
 }
 postgres_shop() { replicating_postgres && shop "$POSTGRES" "$@"; }
 
@@ -44,7 +45,7 @@ there_and_back() {
     migrate start
     is_fenced "$TARGET"
     answers "$TARGET" "select has_table_privilege('app', 't', 'insert'), relowner::regrole from pg_class where relname = 'log'" 't|app'
-    at "$SOURCE" 'insert into t default values'
+    at "$SOURCE" 'insert into t default values' "update word set n = 2; update word set k = 'd' where k = 'c'"
     migrate verify
     run -0 migrate cutover --switch "touch $BATS_TEST_TMPDIR/switched"
     [[ $output != *warning* ]]
@@ -54,6 +55,7 @@ there_and_back() {
     refuses read-only at "$SOURCE" 'truncate log1'
     answers "$TARGET" 'table a' 3
     answers "$TARGET" 'insert into t default values returning k' 4
+    at "$TARGET" 'update word set n = 3' "update word set k = 'b' where k = 'B'" "delete from word where k = 'a'"
     migrate cutover
     migrate verify
     migrate rollback

@@ -269,3 +269,18 @@ SQL
     grep 'taken by another session' "$out.err"
     refute grep ':2$' "$out"
 }
+
+@test "a primary key that needs ICU sort keys identifies its rows" {
+    replicating_node
+    q "create collation blind (provider = icu, locale = 'und-u-ks-level2', deterministic = false);
+       create table t (k text collate blind primary key, v int); insert into t values ('a', 1), ('b', 1); create publication p for table t"
+    [ "$(q "select pg_get_replica_identity_index('t')")" = t_pkey ]
+    slot s
+    yields "delete from t where k = 'a'" "t: DELETE: k:'a'"
+    yields "update t set k = 'c'" "t: DELETE: k:'b'" "t: INSERT: k:'c' v:1"
+    before=$(q 'select linera_hlc()')
+    yields 'update t set v = 2' "t: UPDATE: k:'c' v:2"
+    yields "restore table t to system time '$before'" "t: UPDATE: k:'c' v:1"
+    q 'alter table t alter v type text'
+    [ "$(q "select operation, count(*) from linera_changes('t', '$before') group by 1")" = 'update|3' ]
+}

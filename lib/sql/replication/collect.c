@@ -1,5 +1,6 @@
 #include "sql/replication/collect.h"
 
+#include "sql/catalog/primary_key.h"
 #include "sql/catalog/replication/lsn.h"
 #include "sql/statement/storage_diff.h"
 #include "txn/versions.h"
@@ -207,6 +208,20 @@ static status add_change(struct collector *x, struct arena *a, hlc_ts ts, struct
 
 /* ---- versions ---- */
 
+/* A primary key in a secondary index can change while the row keeps its id. */
+static bool changes_primary_key(const struct table_desc *t, const struct source_row *before,
+                                const struct source_row *after)
+{
+    const struct index_desc *key = identifying_index(t);
+
+    if (key == t->indexes || before->table == NULL || after->table == NULL)
+        return false;
+    for (size_t i = 0; i < key->part_count; i++)
+        if (!is_unchanged(before, after, (size_t)key->parts[i].column - 1))
+            return true;
+    return false;
+}
+
 /* `older` is NULL if the key had no value before. */
 static status add_newer(struct collector *x, const slice *older)
 {
@@ -220,6 +235,10 @@ static status add_newer(struct collector *x, const slice *older)
         TRY_RETURN(decode(x->table, x->scratch, key, *older, &before));
     if (!x->is_newer_deleted)
         TRY_RETURN(decode(x->table, x->scratch, key, buf_slice(&x->newer_value), &after));
+    if (changes_primary_key(x->table->desc, &before, &after)) {
+        TRY_RETURN(add_change(x, x->scratch, x->newer_ts, &before, &(struct source_row){0}));
+        before.table = NULL;
+    }
     return add_change(x, x->scratch, x->newer_ts, &before, &after);
 }
 
@@ -314,7 +333,7 @@ static void identify(void *collector, UNUSED bool is_next, slice image, struct b
     struct tuple_value            v;
 
     for (size_t i = 0; i < r->column_count && tuple_take(&image, &v); i++)
-        if (r->identity == 'f' ? is_in_key(&t->desc->indexes[0], t->positions[i])
+        if (r->identity == 'f' ? is_in_key(identifying_index(t->desc), t->positions[i])
                                : r->columns[i].is_key)
             buf_put_sized(out, v.data);
 }
@@ -373,7 +392,7 @@ static bool can_find_old_rows(const struct source_table *t, const struct table_d
     if (t->epoch->options->has_old_rows)
         return true;
     if (t->relation.identity == 'f')
-        return !old->has_row_id && have_same_key_columns(old, t->desc);
+        return identifying_index(old)->part_count > 0 && have_same_key_columns(old, t->desc);
     return t->relation.key_count > 0 &&
            is_same_identity(table_identity_index(t->desc), table_identity_index(old));
 }

@@ -10,6 +10,7 @@
 #include "sql/access/historical_access.h"
 #include "sql/catalog/internal.h"
 #include "sql/catalog/history/historical_view.h"
+#include "sql/catalog/primary_key.h"
 #include "sql/exec/sorted_set.h"
 #include "sql/facts.h"
 #include "sql/func/implement.h"
@@ -270,7 +271,7 @@ static void identify(void *ctx, bool is_next, slice row, struct buf *out)
 {
     const struct changes    *x = ctx;
     const struct table_desc *t = (is_next ? x->next : x->old)->table;
-    const struct index_desc *key = &t->indexes[0];
+    const struct index_desc *key = identifying_index(t);
     slice                    value;
 
     if (!have_same_key_columns(x->old->table, x->next->table))

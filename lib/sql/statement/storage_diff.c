@@ -5,6 +5,7 @@
 
 #include "env/env.h"
 #include "range/keys.h"
+#include "sql/catalog/primary_key.h"
 #include "sql/exec/sorted_set.h"
 
 enum { IDENTITY, IS_NEXT, IMAGE, PAYLOAD, COLUMN_COUNT };
@@ -146,7 +147,7 @@ static status side_take(struct run *r, struct side *s, struct diff_row *row)
 
 bool have_same_key_columns(const struct table_desc *a, const struct table_desc *b)
 {
-    const struct index_desc *p = &a->indexes[0], *q = &b->indexes[0];
+    const struct index_desc *p = identifying_index(a), *q = identifying_index(b);
     bool                     same = p->part_count == q->part_count;
 
     for (size_t i = 0; same && i < p->part_count; i++)
@@ -157,9 +158,9 @@ bool have_same_key_columns(const struct table_desc *a, const struct table_desc *
 /* Whether equal key bytes identify the same row. */
 static bool have_same_key(const struct table_desc *a, const struct table_desc *b)
 {
-    const struct index_desc *p = &a->indexes[0], *q = &b->indexes[0];
-    bool same = have_same_key_columns(a, b) && p->shard_count == q->shard_count &&
-                a->region_column == b->region_column;
+    const struct index_desc *p = identifying_index(a), *q = identifying_index(b);
+    bool same = p == a->indexes && q == b->indexes && have_same_key_columns(a, b) &&
+                p->shard_count == q->shard_count && a->region_column == b->region_column;
 
     for (size_t i = 0; same && i < p->part_count; i++)
         same = p->parts[i].type == q->parts[i].type;

@@ -36,7 +36,7 @@ struct storage_diff {
 /* Emit the rows that differ, in a repeatable order. */
 status MAY_YIELD storage_diff_run(const struct storage_diff *d) MUST_CHECK;
 
-/* Whether the primary indexes of two versions of a table have the same columns. */
+/* Whether the primary keys of two versions of a table have the same columns. */
 bool             have_same_key_columns(const struct table_desc *a, const struct table_desc *b);
 /* A layout that can only decode the primary index, and the keys of that index; in `a`. */
 status MAY_YIELD rows_layout_new(struct sql_context *c, struct arena *a, const struct table_desc *t,

@@ -4,6 +4,7 @@
 
 #include "sql/catalog/internal.h"
 #include "sql/catalog/partition.h"
+#include "sql/catalog/primary_key.h"
 #include "sql/catalog/search.h"
 
 bool table_is_publishable(const struct table_desc *t)
@@ -18,7 +19,8 @@ const struct index_desc *table_identity_index(const struct table_desc *t)
         return NULL;
     for (const struct index_desc *x = t->indexes; x < t->indexes + t->index_count; x++)
         if (x->oid != 0 && x->unique &&
-            (t->replica_identity == 'i' ? x->oid == t->replica_index_oid : x->primary))
+            (t->replica_identity == 'i' ? x->oid == t->replica_index_oid
+                                        : x == identifying_index(t)))
             return x;
     return NULL;
 }

@@ -3,6 +3,7 @@
 #include "cluster/version.h"
 #include "sql/catalog/internal.h"
 #include "sql/catalog/named/publication.h"
+#include "sql/catalog/primary_key.h"
 
 enum write_kind {
     WRITE_ANY,   /* has no publication */
@@ -156,7 +157,7 @@ void late_writes_undo(struct catalog_view *v, txn_savepoint_id savepoint)
 static bool loses_full_identity(const struct catalog_view *v, const struct written_table *w,
                                 const struct table_desc *t)
 {
-    return t->replica_identity == 'f' && t->has_row_id &&
+    return t->replica_identity == 'f' && identifying_index(t)->part_count == 0 &&
            w->column_changes != count_column_changes(t) &&
            umap_has(&v->written_keys, key_of(t->oid, 0));
 }
