@@ -179,8 +179,10 @@ def reasons() -> None:
     a, _ = start()
     a.run("""create sequence q; create function f() returns int immutable language plpgsql as 'begin return 1; end';
         create domain d int check (random() < 2); create view clock as select now() from t;
+        create extension hstore; create type moment as (at timestamptz);
         create type e as enum ('x'); create function j(e) returns json return to_json(random()); create cast (e as json) with function j""")
-    for call in "random()", "nextval('q')", "current_date", "f()", "v::d", "(select max(now) from clock)", "to_json('x'::e)":
+    for call in ("random()", "nextval('q')", "current_date", "f()", "v::d", "(select max(now) from clock)", "to_json('x'::e)",
+                 "populate_record(null::moment, 'at=>now')", "null::moment #= 'at=>now'"):
         expect(a, f"select count({call}) from t", "3", "function")
     expect(a, "select last_value from q", "3", "system")
     expect(a, "select count(*) > 0 from pg_stat_activity", "t", "system")

@@ -132,7 +132,8 @@ static bool is_repeatable(const struct expr *e)
 {
     const struct function *fn = expr_function(e);
 
-    if (fn != NULL && fn->user != NULL)
+    /* hstore declares its function immutable, although it parses dates and checks domains. */
+    if (fn != NULL && (fn->user != NULL || strcmp(fn->name, "populate_record") == 0))
         return false;
     if (e->kind == EXPR_CAST)
         return is_repeatable_cast(e);
