@@ -284,3 +284,14 @@ SQL
     q 'alter table t alter v type text'
     [ "$(q "select operation, count(*) from linera_changes('t', '$before') group by 1")" = 'update|3' ]
 }
+
+@test "textual plugins send the bytes of an SQL_ASCII database" {
+    replicating_node
+    q "create database bytes encoding 'SQL_ASCII'"
+    bytes="$LINERA dbname=bytes"
+    at "$bytes" 'create table t (k text primary key)' "select from pg_create_logical_replication_slot('s', 'linera_json')"
+    at "$bytes" "insert into t values ('é')"
+    [[ $(at "$bytes" "select data from pg_logical_slot_peek_changes('s', null, null)") == *'"k":"é"'* ]]
+    [[ $(at "$bytes" "select data from pg_logical_slot_peek_binary_changes('s', null, null)") == *22c3a922* ]]
+    [[ $(linera-dump changes --url "${LINERA_URL%/*}/bytes" --slot s --peek) == *'"k":"é"'* ]]
+}

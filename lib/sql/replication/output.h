@@ -29,7 +29,8 @@ status plugin_find(const char *name, const struct plugin **out) MUST_CHECK;
 struct output {
     /* The caller sets these, and zeroes the rest. */
     struct sql_context   *c;
-    const struct recoder *recoder; /* to the client's encoding */
+    const struct recoder *recoder;    /* to the client's encoding */
+    bool                  makes_text; /* the messages become SQL text, not bytes */
     /* Receives each message, which is borrowed. The LSN of a message with metadata is 0. */
     status (*MAY_YIELD send)(void *ctx, const struct stream_change *c, uint64_t lsn, slice message);
     void *ctx;

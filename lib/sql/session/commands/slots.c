@@ -418,7 +418,7 @@ static status read_changes(struct changes_call *x, uint64_t *lsn)
 static status fill(struct fn_call *call, const datum *args, const bool *nulls,
                    struct changes_call *x)
 {
-    const struct output  *output = &x->reader.output;
+    struct output        *output = &x->reader.output;
     struct plugin_option *options = NULL;
     struct sql_session   *s;
     size_t                count = 0;
@@ -431,7 +431,8 @@ static status fill(struct fn_call *call, const datum *args, const bool *nulls,
     TRY_RETURN(read_options(call->arena, args[ARG_OPTIONS].s, &options, &count));
     TRY_RETURN(slot_reader_open(&x->reader, s, arena_cstr(call->arena, args[ARG_NAME].s), 0,
                                 options, count));
-    if (output->plugin->is_binary && call->fn->column_types[ROW_DATA - 1] != OID_BYTEA)
+    output->makes_text = call->fn->column_types[ROW_DATA - 1] != OID_BYTEA;
+    if (output->plugin->is_binary && output->makes_text)
         return status_new(ST_FEATURE_NOT_SUPPORTED,
                           "logical decoding output plugin \"%s\" produces binary output, but "
                           "function \"%s\" expects textual data",
