@@ -124,7 +124,7 @@ static status create_schema(struct migration *m, struct migration_side *s)
 /* ---- the verbs ---- */
 
 struct survey {
-    const char *database, *collation;
+    const char *database, *collation, *encoding;
     bool        exists; /* the target database */
 };
 
@@ -150,6 +150,8 @@ static status survey(struct migration *m, bool locks, struct survey *out)
                            "end that with \"migrate finish\"");
     TRY_RETURN(RUN(source, "collation"));
     out->collation = side_copy_cell(source, 0);
+    TRY_RETURN(RUN(source, "encoding"));
+    out->encoding = side_copy_cell(source, 0);
     if (!source->is_linera)
         TRY_RETURN(add_findings(source, STEP("postgresql_findings")));
     TRY_RETURN(add_findings(source, STEP("source_findings")));
@@ -170,7 +172,7 @@ status migration_check(struct migration *m)
     const char *scratch = side_copy_cell(&m->extra, 0);
 
     TRY_RETURN(GENERATE(&m->extra, "drop_database", scratch));
-    TRY_RETURN(GENERATE(&m->extra, "create_database", scratch, x.collation));
+    TRY_RETURN(GENERATE(&m->extra, "create_database", scratch, x.collation, x.encoding));
     status st = side_open(&m->target, scratch);
 
     if (st_ok(st))
@@ -193,7 +195,7 @@ static status install_target(struct migration *m, const struct survey *x)
 
     TRY_RETURN(need_no_errors(m));
     if (!x->exists)
-        TRY_RETURN(GENERATE(&m->extra, "create_database", x->database, x->collation));
+        TRY_RETURN(GENERATE(&m->extra, "create_database", x->database, x->collation, x->encoding));
     TRY_RETURN(side_load(s, true));
     TRY_RETURN(side_open_extra(&m->source, NULL));
     TRY_RETURN(RUN(&m->extra, "isolation"));

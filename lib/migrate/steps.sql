@@ -65,6 +65,9 @@ WHERE relkind = 'r' AND attgenerated <> '' AND CASE relreplident WHEN 'i' THEN i
 --@ collation:
 SELECT CASE WHEN is_plain THEN 'C' ELSE replace(split_part(locale, '.', 1), '_', '-') END FROM {locale} l
 
+--@ encoding: of a new target. SQL_ASCII excludes ICU.
+SELECT CASE WHEN is_plain AND getdatabaseencoding() = 'SQL_ASCII' THEN 'SQL_ASCII' ELSE 'UTF8' END FROM {locale} l
+
 --@ source_findings: severity, object, message
 SELECT 'error', name::text, problem FROM ({unpublishable}) u
 UNION ALL SELECT 'error', 'large objects', 'they are not supported; store them as bytea' WHERE EXISTS (SELECT FROM pg_largeobject_metadata)
@@ -73,7 +76,7 @@ UNION ALL SELECT 'warning', 'collation', format('%s of libc becomes an ICU colla
 UNION ALL SELECT 'warning', name, format('column %I has the libc collation %I, so its order may change', attname, collname)
     FROM {relations} r JOIN pg_attribute ON attrelid = r.oid JOIN pg_collation c ON c.oid = attcollation
     WHERE relkind = 'r' AND collprovider = 'c' AND collcollate !~ '^(C|POSIX)(\.|$)'
-UNION ALL SELECT 'warning', 'encoding', format('%s becomes UTF8', getdatabaseencoding()) WHERE getdatabaseencoding() <> 'UTF8'
+UNION ALL SELECT 'warning', 'encoding', format('%s becomes UTF8', getdatabaseencoding()) WHERE getdatabaseencoding() <> ({encoding})
 UNION ALL SELECT 'warning', name, 'a materialized view is not streamed; cutover refreshes it' FROM {relations} r WHERE relkind = 'm'
 UNION ALL SELECT 'warning', tgrelid::regclass::text, format('trigger %I also fires for replicated rows', tgname)
     FROM pg_trigger WHERE tgenabled IN ('A', 'R')
@@ -155,8 +158,8 @@ SELECT 'linera_migrate_check_' || md5({1})
 --@ has_database:
 SELECT EXISTS (SELECT FROM pg_database WHERE datname = {1})
 
---@ create_database: a generator, given the name and the collation
-SELECT concat(format('CREATE DATABASE %I', {1}), ' LOCALE_PROVIDER icu ICU_LOCALE ' || quote_literal(nullif({2}, 'C')))
+--@ create_database: a generator, given the name, the collation and the encoding
+SELECT concat(format('CREATE DATABASE %I ENCODING %L', {1}, {3}), ' LOCALE_PROVIDER icu ICU_LOCALE ' || quote_literal(nullif({2}, 'C')))
 
 --@ drop_database: a generator
 SELECT format('DROP DATABASE IF EXISTS %I WITH (FORCE)', {1})
@@ -345,8 +348,8 @@ SELECT timestamptz '2000-01-01 UTC' + (div(remote_lsn - '0/1'::pg_lsn, 4) || ' m
 FROM pg_replication_origin_status JOIN {subscription} s ON external_id = 'pg_' || s.oid
 
 --@ row_queries: for each table, a query for the key and the hash of its rows. Without a key, the start of the row identifies it.
-SELECT name, format('SELECT left(ROW(%s)::text, 500) AS key, md5(convert_to(ROW(%s)::text, ''UTF8'')) AS hash FROM ONLY %s',
-    coalesce(key, columns), columns, name)
+SELECT name, format('SELECT left(ROW(%s)::text, 500) AS key, md5(convert_to(ROW(%s)::text, %L)) AS hash FROM ONLY %s',
+    coalesce(key, columns), columns, ({encoding}), name)
 FROM (SELECT name, string_agg(quote_ident(attname), ', ' ORDER BY attnum) AS columns,
         string_agg(quote_ident(attname), ', ' ORDER BY attnum) FILTER (WHERE attnum = ANY (indkey)) AS key
     FROM {relations} r LEFT JOIN pg_attribute ON attrelid = r.oid AND attnum > 0 AND NOT attisdropped

@@ -185,6 +185,7 @@ status stream_follow(struct apply_worker *w)
     w->progress->is_streaming = true;
     w->progress->sent_us = w->progress->received_us = env_wall_us(w->env);
     pgoutput_reader_init(&x.reader, env_heap(w->env));
+    x.reader.is_sql_ascii = w->source_options.is_sql_ascii;
     st = follow(&x);
     pgoutput_reader_deinit(&x.reader);
     return st;

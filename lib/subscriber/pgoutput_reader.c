@@ -2,6 +2,7 @@
 
 #include "pgwire/wire.h"
 #include "sql/types/text/string.h"
+#include "subscriber/source.h"
 
 enum { COLUMNS_MAX = 1600 };
 
@@ -56,11 +57,14 @@ static status take_u64(slice *m, uint64_t *out)
     return STATUS_OK;
 }
 
-static status take_name(slice *m, struct arena *a, const char **out)
+static status take_name(slice *m, struct arena *a, bool is_sql_ascii, const char **out)
 {
+    char *name;
+
     TRY_RETURN(wire_take_cstr(m, out));
-    TRY_RETURN(string_check(slice_cstr(*out)));
-    *out = arena_cstr(a, name_cut(slice_cstr(*out)));
+    TRY_RETURN(source_text(a, is_sql_ascii, slice_cstr(*out), &name));
+    name[name_cut(slice_cstr(name)).size] = '\0';
+    *out = name;
     return STATUS_OK;
 }
 
@@ -84,14 +88,14 @@ static status take_tuple(slice *m, const struct stream_relation *r, const char *
 
 /* ---- messages ---- */
 
-static status take_relation(slice m, struct arena *a, struct stream_relation *r)
+static status take_relation(slice m, struct arena *a, bool is_sql_ascii, struct stream_relation *r)
 {
     uint8_t byte;
     int16_t count;
 
     TRY_RETURN(take_u32(&m, &r->oid));
-    TRY_RETURN(take_name(&m, a, &r->schema));
-    TRY_RETURN(take_name(&m, a, &r->name));
+    TRY_RETURN(take_name(&m, a, is_sql_ascii, &r->schema));
+    TRY_RETURN(take_name(&m, a, is_sql_ascii, &r->name));
     TRY_RETURN(wire_take_u8(&m, &byte));
     r->identity = (char)byte;
     TRY_RETURN(wire_take_i16(&m, &count));
@@ -101,7 +105,7 @@ static status take_relation(slice m, struct arena *a, struct stream_relation *r)
     for (size_t i = 0; i < r->column_count; i++) {
         TRY_RETURN(wire_take_u8(&m, &byte));
         r->key_count += r->columns[i].is_key = (byte & 1) != 0;
-        TRY_RETURN(take_name(&m, a, &r->columns[i].name));
+        TRY_RETURN(take_name(&m, a, is_sql_ascii, &r->columns[i].name));
         TRY_RETURN(take_u32(&m, &r->columns[i].type));
         TRY_RETURN(wire_take_i32(&m, &r->columns[i].typmod));
     }
@@ -112,7 +116,7 @@ static status read_relation(struct pgoutput_reader *r, slice m)
 {
     struct arena          *a = arena_new(r->heap, NULL);
     struct known_relation *k = ARENA_NEW(a, struct known_relation);
-    status                 st = take_relation(m, a, &k->relation);
+    status                 st = take_relation(m, a, r->is_sql_ascii, &k->relation);
 
     k->arena = a;
     k->relation.serial = ++r->serial;

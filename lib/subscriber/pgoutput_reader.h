@@ -13,6 +13,7 @@ struct pgoutput_reader {
     struct arena        *scratch;
     struct stream_change begin; /* of the current transaction */
     bool                 is_in_transaction;
+    bool                 is_sql_ascii; /* the local database; the caller may set it */
 };
 
 void pgoutput_reader_init(struct pgoutput_reader *r, struct heap *heap);

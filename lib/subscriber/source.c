@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "env/tls/tls.h"
+#include "sql/types/text/sql_ascii.h"
 #include "sql/types/text/string.h"
 
 enum {
@@ -19,6 +20,29 @@ enum {
     " -c standard_conforming_strings=on -c row_security=off -c statement_timeout=0"                \
     " -c lock_timeout=0 -c idle_in_transaction_session_timeout=0"                                  \
     " -c tcp_keepalives_idle=15 -c tcp_keepalives_interval=5 -c tcp_keepalives_count=5"
+
+/* ---- texts ---- */
+
+status source_text(struct arena *a, bool is_sql_ascii, slice bytes, char **out)
+{
+    SCOPED(buf) struct buf wide = {.heap = arena_heap(a)};
+
+    if (is_sql_ascii) {
+        sql_ascii_widen(bytes, &wide);
+        bytes = buf_slice(&wide);
+    }
+    *out = arena_cstr(a, bytes);
+    return string_check(bytes);
+}
+
+/* The inverse. The result may be in `b`. */
+static const char *bytes_of(bool is_sql_ascii, const char *text, struct buf *b)
+{
+    if (!is_sql_ascii)
+        return text;
+    sql_ascii_narrow(slice_cstr(text), b);
+    return buf_cstr(b);
+}
 
 /* ---- connecting ---- */
 
@@ -53,9 +77,10 @@ status source_open(struct env *env, const struct source_options *o, bool is_repl
 {
     SCOPED(arena) struct arena *a = arena_new(env_heap(env), NULL);
     SCOPED(buf) struct buf      causes = {.heap = env_heap(env)};
+    SCOPED(buf) struct buf      bytes = {.heap = env_heap(env)};
     struct conninfo             c;
 
-    TRY_RETURN(conninfo_parse(a, o->conninfo, &c));
+    TRY_RETURN(conninfo_parse(a, bytes_of(o->is_sql_ascii, o->conninfo, &bytes), &c));
     TRY_RETURN(conninfo_check_allowed(&c, o->allowed));
     c.user = c.user != NULL ? c.user : o->user;
     /* clang-format off */
@@ -72,7 +97,8 @@ status source_open(struct env *env, const struct source_options *o, bool is_repl
         struct source *s = heap_must_alloc(env_heap(env), 1, sizeof *s);
         status         st;
 
-        *s = (struct source){env, .opened_us = env_mono_us(env), .silence_us = o->silence_us};
+        *s = (struct source){env, .opened_us = env_mono_us(env), .silence_us = o->silence_us,
+                             .is_sql_ascii = o->is_sql_ascii};
         env_mutex_init(&s->writing);
         wire_init(&s->wire, NULL, env_heap(env));
         s->wire.is_client = true;
@@ -192,6 +218,9 @@ status source_unexpected(char type)
 
 static status send_query(struct source *s, const char *sql)
 {
+    SCOPED(buf) struct buf bytes = {.heap = env_heap(s->env)};
+
+    sql = bytes_of(s->is_sql_ascii, sql, &bytes);
     return source_send(s, 'Q', slice_make(sql, strlen(sql) + 1));
 }
 
@@ -214,16 +243,16 @@ status source_take_field(slice *row, slice *out)
     return size >= 0 ? wire_take_bytes(row, (size_t)size, out) : STATUS_OK;
 }
 
-static status keep_row(struct arena *a, slice row, struct source_rows *out, size_t *capacity)
+static status keep_row(const struct source *s, struct arena *a, slice row, struct source_rows *out,
+                       size_t *capacity)
 {
     slice field;
 
     TRY_RETURN(wire_take_i16(&row, &(int16_t){0}));
     for (size_t at = out->count * out->width; at < (out->count + 1) * out->width; at++) {
         TRY_RETURN(source_take_field(&row, &field));
-        TRY_RETURN(string_check(field));
         ARENA_GROW(a, out->cells, at, *capacity);
-        out->cells[at] = arena_cstr(a, field);
+        TRY_RETURN(source_text(a, s->is_sql_ascii, field, &out->cells[at]));
     }
     out->count++;
     return arena_size(a) <= RESULT_SIZE_MAX
@@ -240,7 +269,7 @@ static status read_result(struct source *s, struct arena *a, struct source_rows 
     while (type != 'Z') {
         TRY_RETURN(source_read(s, 0, &type, &body));
         if (type == 'D' && out != NULL)
-            TRY_RETURN(keep_row(a, body, out, &capacity));
+            TRY_RETURN(keep_row(s, a, body, out, &capacity));
     }
     return STATUS_OK;
 }

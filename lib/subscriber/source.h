@@ -26,6 +26,7 @@ struct source {
     struct env_mutex writing;
     int              version; /* the major one */
     uint64_t         opened_us, silence_us;
+    bool             is_sql_ascii;
 };
 
 /* Try each host in turn. Only a replication connection takes replication commands. */
@@ -60,6 +61,9 @@ status MAY_YIELD source_query(struct source *s, struct arena *a, const char *sql
                               struct source_rows *out) MUST_CHECK;
 /* Take the next field of a DataRow, after its count. *out has no data for a null. */
 status           source_take_field(slice *row, slice *out) MUST_CHECK;
+
+/* A text of the source as the local database holds it, in `a`. CHARACTER_NOT_IN_REPERTOIRE. */
+status source_text(struct arena *a, bool is_sql_ascii, slice bytes, char **out) MUST_CHECK;
 
 /* `text` between two `quote`, which are doubled inside; in `a`. Connections use
  * standard_conforming_strings. */

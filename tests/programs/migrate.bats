@@ -77,6 +77,14 @@ there_and_back() {
     answers "$TARGET" "select current_setting('transaction_isolation'), 'a' < 'B', 'z' < 'ä'" 'read committed|t|t'
 }
 
+@test "an SQL_ASCII database moves and returns with its bytes and its non-ASCII names" {
+    export PGCLIENTENCODING=SQL_ASCII
+    postgres_shop "template template0 encoding 'SQL_ASCII' locale 'C'"
+    at "$SOURCE" "alter table t add größe text default 'é'; update t set v = E'\\xff'; create table tä (k int primary key); insert into tä values (1)"
+    there_and_back
+    answers "$TARGET" 'select v::bytea, größe::bytea from t where k = 1' '\xff|\xc3a9'
+}
+
 @test "a database moves from LineraDB and back" {
     shop "$LINERA"
     there_and_back
