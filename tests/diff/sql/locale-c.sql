@@ -27,3 +27,6 @@ set enable_seqscan = off;
 select * from folded where lower(c) = 'Ä';
 delete from folded where lower(c) = 'ä' returning *;
 select * from folded;
+select name, s, s ~ format('[[:%s:]]', name), s ~ format('[^[:%s:]]', name), s collate "C" ~ format('[^[:%s:]\d]', name)
+from unnest('{alnum,alpha,ascii,blank,cntrl,digit,graph,lower,print,punct,space,upper,word,xdigit}'::text[]) name,
+    unnest('{a,Z,1," ",.,é,Ж}'::text[]) s;

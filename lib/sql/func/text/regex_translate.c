@@ -404,8 +404,8 @@ static status escape(struct translation *t, bool *is_constraint)
 static status character_class(struct translation *t)
 {
     static const char *const classes[] = {
-        "[:alnum:]", "[:alpha:]", "[:blank:]", "[:cntrl:]", "[:digit:]",  "[:graph:]", "[:lower:]",
-        "[:print:]", "[:punct:]", "[:space:]", "[:upper:]", "[:xdigit:]", "[:word:]"};
+        "[:alnum:]", "[:alpha:]", "[:ascii:]", "[:blank:]", "[:cntrl:]", "[:digit:]",  "[:graph:]",
+        "[:lower:]", "[:print:]", "[:punct:]", "[:space:]", "[:upper:]", "[:xdigit:]", "[:word:]"};
 
     for (size_t i = 0; i < ARRAY_LEN(classes); i++) {
         if (!take(t, classes[i]))
