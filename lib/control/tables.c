@@ -458,8 +458,10 @@ status tables_find_row(const struct tables *t, struct env *env, struct arena *a,
         return status_new(ST_SYNTAX_ERROR,
                           "\"%.100s\" is an inverted index, which has no key of columns", name);
     if (count > x->part_count)
-        return status_new(ST_SYNTAX_ERROR, "the key of \"%.100s\" has %zu columns, not %zu", name,
-                          x->part_count, count);
+        return status_new(
+            ST_SYNTAX_ERROR, "the key of \"%.100s\" has %zu columns, not %zu%s", name,
+            x->part_count, count,
+            x->part_count == 0 ? ": its rows are stored by row ID; name one of its indexes" : "");
     for (size_t i = 0; i < count; i++)
         TRY_RETURN(append_part(at.table, x, i, &c, a, values[i], &parts));
     TRY_RETURN(find_regions(at.table, x, values, count, &regions));
