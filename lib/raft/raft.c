@@ -230,6 +230,15 @@ static void await_successor(struct raft *r)
     r->timeout += 4 * raft_rtt_ticks(r);
 }
 
+void raft_forget_leader(struct raft *r)
+{
+    bool was_removed = !may_bind(r, r->leader);
+
+    raft_become_follower(r, r->hard.term, RAFT_NONE);
+    if (was_removed)
+        await_successor(r);
+}
+
 void raft_accept_leader(struct raft *r, uint64_t leader)
 {
     ASSERT(r->role == RAFT_FOLLOWER);

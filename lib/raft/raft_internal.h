@@ -133,6 +133,8 @@ uint32_t raft_round_ticks(const struct raft *r);
 uint32_t raft_retry_ticks(const struct raft *r, uint64_t id);
 /* Whether `ticks` have reached a timeout that slow disks extend. */
 bool     raft_writes_are_overdue(const struct raft *r, uint32_t ticks, uint32_t timeout);
+/* The leader that this replica follows has resigned. */
+void     raft_forget_leader(struct raft *r);
 /* Give another replica's campaign this much time. */
 void     raft_wait_for_campaign(struct raft *r, uint32_t ticks);
 /* Follow `leader`, of this term, and be bound to it while this store supports its store. */

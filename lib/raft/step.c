@@ -290,7 +290,7 @@ static void step_pre_vote_ack(struct raft *r, const struct raft_message *m)
 static void step_resign(struct raft *r, const struct raft_message *m)
 {
     if (r->role == RAFT_FOLLOWER && r->leader == m->from && m->term >= r->hard.term)
-        raft_become_follower(r, r->hard.term, RAFT_NONE);
+        raft_forget_leader(r);
 }
 
 void raft_step(struct raft *r, const struct raft_message *m)

@@ -259,6 +259,50 @@ static void entry_of_an_older_term(void **state)
     raft_free(r);
 }
 
+enum { DISTANCE_TICKS = 1000 };
+
+static uint32_t distant(void *ctx, uint64_t id)
+{
+    (void)ctx, (void)id;
+    return DISTANCE_TICKS;
+}
+
+static unsigned ticks_from_resignation_to_campaign(uint64_t leader)
+{
+    const struct raft_conf conf = {.voters = {1, 2, 3}, .voter_count = 3};
+    struct nonsense        n = {.last = 1, .terms = {0, 1}};
+    struct raft_driver     driver = {&n,        first_index, last_index, term_at, some_epoch,
+                                     some_time, always,      never,      distant, NULL};
+    struct raft_options    o = {.id = 1, .seed = 1, .conf = &conf, .driver = &driver, .applied = 1};
+    struct raft_message    m = {.type = RAFT_CONFIRM, .from = leader, .to = 1, .term = 1};
+    struct raft_status     now = {.role = RAFT_FOLLOWER};
+    struct raft           *r;
+    unsigned               ticks = 0;
+
+    o.hard_state = (struct raft_hard_state){.term = 1, .commit = 1};
+    assert_st_ok(raft_new(NULL, &o, &r));
+    raft_step(r, &m);
+    m.type = RAFT_RESIGN;
+    raft_step(r, &m);
+    for (; now.role == RAFT_FOLLOWER && ticks < 10 * DISTANCE_TICKS; ticks++) {
+        raft_tick(r);
+        do_ready(r, &n);
+        raft_status(r, &now);
+    }
+    raft_free(r);
+    return ticks;
+}
+
+static void successor_goes_first(void **state)
+{
+    enum { VOTER = 3, REMOVED = 5 };
+
+    (void)state;
+    assert_in_range(ticks_from_resignation_to_campaign(VOTER), 1, DISTANCE_TICKS / 2);
+    assert_in_range(ticks_from_resignation_to_campaign(REMOVED), DISTANCE_TICKS,
+                    5 * DISTANCE_TICKS);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -268,6 +312,7 @@ int main(void)
         T("no message stops a replica", any_message),
         T("a leader that gets its successor's snapshot steps down", snapshot_for_a_leader),
         T("entries and terms that no leader has change nothing", entry_of_an_older_term),
+        T("a follower waits for a removed leader's distant successor", successor_goes_first),
     };
 
     return cmocka_run_group_tests_name("raft_costs", tests, NULL, NULL);
