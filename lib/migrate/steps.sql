@@ -348,8 +348,10 @@ SELECT timestamptz '2000-01-01 UTC' + (div(remote_lsn - '0/1'::pg_lsn, 4) || ' m
 FROM pg_replication_origin_status JOIN {subscription} s ON external_id = 'pg_' || s.oid
 
 --@ row_queries: for each table, a query for the key and the hash of its rows. Without a key, the start of the row identifies it.
-SELECT name, format('SELECT left(ROW(%s)::text, 500) AS key, md5(convert_to(ROW(%s)::text, %L)) AS hash FROM ONLY %s',
-    coalesce(key, columns), columns, ({encoding}), name)
+SELECT name, format('SELECT left(%s, 500) AS key, md5(convert_to(ROW(%s)::text, %L)) AS hash FROM ONLY %s',
+    format(CASE ({encoding}) WHEN 'UTF8' THEN 'ROW(%s)::text' ELSE $$encode(convert_to(ROW(%s)::text, 'SQL_ASCII'), 'escape')$$ END,
+        coalesce(key, columns)),
+    columns, ({encoding}), name)
 FROM (SELECT name, string_agg(quote_ident(attname), ', ' ORDER BY attnum) AS columns,
         string_agg(quote_ident(attname), ', ' ORDER BY attnum) FILTER (WHERE attnum = ANY (indkey)) AS key
     FROM {relations} r LEFT JOIN pg_attribute ON attrelid = r.oid AND attnum > 0 AND NOT attisdropped

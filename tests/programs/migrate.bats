@@ -134,6 +134,15 @@ there_and_back() {
     done
 }
 
+@test "verify escapes the keys of an SQL_ASCII database" {
+    postgres_shop "template template0 encoding 'SQL_ASCII' locale 'C'"
+    at "$SOURCE" "create table b (k text primary key); insert into b values (E'\\xff'), ('a')"
+    migrate start
+    at "$TARGET" "set session_replication_role = replica; delete from b where k > 'a'"
+    run -5 --separate-stderr migrate verify --format json
+    [ "$(jq -r '.differences[].key' <<<"$output")" = '(\377)' ]
+}
+
 @test "cutover refuses new tables and columns until start has added them" {
     postgres_shop
     migrate start
