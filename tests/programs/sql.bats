@@ -190,4 +190,6 @@ SQL
     start_node
     run q 'select lo_create(0)'
     [[ $output == *'lo_create(integer) does not exist'*'Large objects are not supported'* ]]
+    run q 'select lo_price(0)'
+    [[ $output == *'lo_price(integer) does not exist'* && $output != *'Large objects'* ]]
 }

@@ -1,4 +1,5 @@
 /* Function calls: PostgreSQL 15, section 10.3. */
+#include "base/search.h"
 #include "sql/bind/expressions/collate.h"
 #include "sql/bind/expressions/func_internal.h"
 #include "sql/bind/inheritance.h"
@@ -156,8 +157,12 @@ static const char *signature(struct binder *b, const struct call *c)
 
 static bool is_large_object_function(const char *name)
 {
-    return strncmp(name, "lo_", 3) == 0 || strcmp(name, "loread") == 0 ||
-           strcmp(name, "lowrite") == 0;
+    static const char *const names[] = {
+        "lo_close",  "lo_creat",    "lo_create",     "lo_export", "lo_from_bytea", "lo_get",
+        "lo_import", "lo_lseek",    "lo_lseek64",    "lo_open",   "lo_put",        "lo_tell",
+        "lo_tell64", "lo_truncate", "lo_truncate64", "lo_unlink", "loread",        "lowrite"};
+
+    return cstrs_contain(names, ARRAY_LEN(names), name);
 }
 
 status call_no_such_function(struct binder *b, const struct call *c, bool ambiguous)
