@@ -2,6 +2,7 @@
 
 #include "env/env.h"
 #include "sql/parse/identifiers.h"
+#include "sql/types/text/encoding.h"
 #include "sql/types/text/sql_ascii.h"
 #include "sql/types/type.h"
 
@@ -79,23 +80,23 @@ status output_set_publications(struct output *o, const struct plugin_option *opt
 }
 
 /* As in PostgreSQL, a textual plugin uses the database's encoding, whatever the client's is. */
-static void narrow_message(struct output *o)
+static status narrow_message(struct output *o)
 {
-    SCOPED(buf) struct buf wide = {.heap = o->message.heap};
+    struct recoder r = {0};
 
-    buf_set(&wide, buf_slice(&o->message));
-    buf_reset(&o->message);
-    sql_ascii_narrow(buf_slice(&wide), &o->message);
+    recoder_keep_bytes(&r, encoding_by_number(ENCODING_SQL_ASCII));
+    return recode_tail(&r, 0, &o->message, 0);
 }
 
 status output_send(struct output *o, const struct stream_change *c, uint64_t lsn)
 {
     enum { KEPT_MAX = 1 << 20 };
-    status st;
+    status st = STATUS_OK;
 
     if (sql_ascii_is_on(o->c) && !o->plugin->is_binary && !o->makes_text)
-        narrow_message(o);
-    st = o->send(o->ctx, c, lsn, buf_slice(&o->message));
+        st = narrow_message(o);
+    if (st_ok(st))
+        st = o->send(o->ctx, c, lsn, buf_slice(&o->message));
     buf_reset(&o->message);
     if (o->message.capacity > KEPT_MAX)
         buf_deinit(&o->message);

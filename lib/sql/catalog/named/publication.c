@@ -17,10 +17,11 @@ const struct index_desc *table_identity_index(const struct table_desc *t)
 {
     if (t->replica_identity == 'f' || t->replica_identity == 'n')
         return NULL;
+    const struct index_desc *primary = identifying_index(t);
+
     for (const struct index_desc *x = t->indexes; x < t->indexes + t->index_count; x++)
         if (x->oid != 0 && x->unique &&
-            (t->replica_identity == 'i' ? x->oid == t->replica_index_oid
-                                        : x == identifying_index(t)))
+            (t->replica_identity == 'i' ? x->oid == t->replica_index_oid : x == primary))
             return x;
     return NULL;
 }
