@@ -400,6 +400,25 @@ END
     [ "$(PATH=$PWD/fake:$PATH "$ROOT/examples/chaos-night" cluster one two)" = '3 runs, 0 with violations' ]
 }
 
+# Serves the current directory as a control plane, and sets `port`.
+serve_files() {
+    mkfifo ready
+    python3 -c 'import http.server as h; s = h.HTTPServer(("127.0.0.1", 0), h.SimpleHTTPRequestHandler); print(s.server_port, flush=True); s.serve_forever()' \
+        >ready 2>/dev/null 3>&- &
+    STARTED_NODES+=("$!")
+    read -r port <ready
+}
+
+@test "recover does not take an election for a loss while all nodes respond" {
+    cd "$BATS_TEST_TMPDIR"
+    mkdir -p api/v1
+    echo '{"nodes": [{"id": 1, "live": true}]}' >api/v1/nodes
+    echo '{"ranges": [{"id": 1, "quorum": true, "leaseholder": null}]}' >api/v1/ranges
+    serve_files
+    run -0 linera-admin recover --http "127.0.0.1:$port"
+    [[ $output == *'every range has a quorum'* ]]
+}
+
 @test "releases have their numbers although the node that is asked, of 0.2.0, calls itself 0.1.0" {
     local port
     mkdir -p "$BATS_TEST_TMPDIR/api/v1" && cd "$BATS_TEST_TMPDIR"
@@ -409,11 +428,7 @@ END
     echo '{"node": 1}' >api/v1/cluster
     echo '{"findings": [{"severity": "warning", "rule": "version-mismatch", "node": 2, "what": "node 2 runs 1.0-alpha, node 1 runs 0.1.0", "advice": ""}]}' \
         >api/v1/findings
-    mkfifo ready
-    python3 -c 'import http.server as h; s = h.HTTPServer(("127.0.0.1", 0), h.SimpleHTTPRequestHandler); print(s.server_port, flush=True); s.serve_forever()' \
-        >ready 2>/dev/null 3>&- &
-    STARTED_NODES+=("$!")
-    read -r port <ready
+    serve_files
     [ "$(linera-admin upgrade status --http "127.0.0.1:$port" -F ndjson | jq -r .release | xargs)" = '0.2.0 1.0-alpha 0.1.0' ]
     [ "$(linera-admin version --http "127.0.0.1:$port" -F ndjson | jq -r 'select(.node) | .version' | xargs)" = '0.2.0 1.0-alpha 0.1.0' ]
     run -5 linera-admin doctor --http "127.0.0.1:$port"
