@@ -43,6 +43,20 @@ blocks_read() { q "${2:-}; explain (analyze, buffers, format json) $1" | jq '.[0
     reads_at_most 100 'select user_id, sum(total) from narrow group by 1 order by 1 limit 5'
 }
 
+@test "first groups that hold most of the table are not fetched row by row" {
+    local query
+    start_node
+    q 'create table e (id int primary key, g int, at int);
+       insert into e select i, case when i % 10 < 8 then i % 7 else 10 + i / 10 end, i % 97 from generate_series(1, 50000) i;
+       create index on e (g); analyze e'
+    for query in 'distinct on (g) * from e @ order by g, at' 'g, sum(at) from e @ group by g order by g' \
+        '* from (select g, rank() over (partition by g order by at) from e @) s where rank = 1 order by g'; do
+        [[ $(q "explain select ${query/@/} limit 10") == *'Seq Scan'* ]]
+        reads_at_most 500 "select ${query/@/where g > 9} limit 10"
+    done
+    reads_at_most 100 'select g, sum(at) from e group by g order by g desc limit 10'
+}
+
 @test "GROUP BY, DISTINCT and DISTINCT ON over an index stop at the LIMIT" {
     shop
     reads_at_most 100 'select user_id, sum(total) from orders group by 1 order by 1 limit 10'

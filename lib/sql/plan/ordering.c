@@ -47,6 +47,30 @@ double cost_of_first(const struct plan_node *n, double rows)
     return n->startup + (n->total - n->startup) * (rows / n->rows);
 }
 
+static bool lacks_key(struct expr **e, void *key)
+{
+    return !expr_equal(*e, key) && plan_walk_children(*e, lacks_key, key);
+}
+
+bool mentions_key(struct expr *e, const struct path_key *key)
+{
+    return !lacks_key(&e, key->expr);
+}
+
+bool skew_defeats_limit(struct level *lv, const struct plan_node *streamed,
+                        const struct plan_node *whole, const struct path_key *key, double groups)
+{
+    if (lv->rel_count != 1)
+        return false;
+    for (size_t i = 0; i < lv->rels->quals.count; i++)
+        if (mentions_key(lv->rels->quals.items[i], key))
+            return false;
+    double fraction = leading_common_fraction(lv, key, groups);
+
+    /* Fetching a quarter of a cached table's rows takes about as long as scanning it. */
+    return fraction > 0.25 && fraction * streamed->total > whole->total;
+}
+
 /* Set the costs of a sort whose input is ordered by the first `presorted` keys. It sorts the rows
  * with equal values of these keys separately. */
 static void cost_sort_of(struct level *lv, const struct plan_node *input,

@@ -7,6 +7,11 @@
 
 /* The cost of the node's first `rows` rows; 0: of all. */
 double            cost_of_first(const struct plan_node *n, double rows);
+bool              mentions_key(struct expr *e, const struct path_key *key);
+/* Whether the key's first groups are so large that streaming them costs more than `whole`. False if
+ * a join or a condition on the key may exclude them. */
+bool              skew_defeats_limit(struct level *lv, const struct plan_node *streamed,
+                                     const struct plan_node *whole, const struct path_key *key, double groups);
 /* The cheapest way to meet the demand: one of the paths, or a sort of one. The sort may be
  * incremental if the demand is not for all rows. */
 struct plan_node *best_ordered(struct level *lv, const struct path_set *paths, struct demand d);

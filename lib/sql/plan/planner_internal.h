@@ -357,6 +357,8 @@ double                          distinct_values(struct level *lv, struct expr *e
  * rows. */
 double group_estimate(struct level *lv, struct expr *const *groups, size_t count, double rows,
                       double fallback);
+/* The fraction of the rows that have a very common value among the key's first `values` values. */
+double leading_common_fraction(struct level *lv, const struct path_key *key, double values);
 
 /* param_estimates.c: for estimates, the value of an expression that depends on no row: constants,
  * parameters with known values, and functions that are not volatile. *varies: it may differ in

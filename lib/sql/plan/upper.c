@@ -385,18 +385,13 @@ static status grouping_node(struct level *lv, struct plan_node *input,
     return plan_grouping_sets(lv, n);
 }
 
-static bool lacks_key(struct expr **e, void *key)
-{
-    return !expr_equal(*e, key) && plan_walk_children(*e, lacks_key, key);
-}
-
 /* Whether the estimates cannot tell where in this order the first rows are: HAVING has no
  * statistics, and a filter on the leading key may drop all early rows. */
 static bool may_start_late(const struct plan_node *n, struct plan_node *input,
                            struct path_keys order)
 {
     for (; input != NULL; input = input->left)
-        if (input->filter != NULL && !lacks_key(&input->filter, order.keys[0].expr))
+        if (input->filter != NULL && mentions_key(input->filter, order.keys))
             return true;
     return n->filter != NULL;
 }
@@ -428,7 +423,8 @@ static status plan_grouping(struct level *lv, const struct path_set *paths, stru
     TRY_RETURN(grouping_node(lv, input, strategy, &n));
     path_offer(lv, out, n);
     input = streamed_input(lv, paths, n, lv->wanted, lv->wanted_rows);
-    if (input != NULL) {
+    if (input != NULL && (lv->wanted.count > 1 ||
+                          !skew_defeats_limit(lv, input, n, lv->wanted.keys, lv->wanted_rows))) {
         TRY_RETURN(grouping_node(lv, input, AGG_SORTED, &n));
         path_offer(lv, out, n);
     }
@@ -503,7 +499,8 @@ static struct path_set plan_distinct_on(struct level *lv, const struct path_set 
     rows = group_estimate(lv, on, keys.count, input->rows, 0.2);
     path_offer(lv, &out, unique_node(lv, input, &keys, rows));
     input = streamed_input(lv, paths, out.paths[0], order, lv->result.rows);
-    if (input != NULL)
+    if (input != NULL && (keys.count > 1 || !skew_defeats_limit(lv, input, out.paths[0], order.keys,
+                                                                lv->result.rows)))
         path_offer(lv, &out, unique_node(lv, input, &keys, rows));
     return out;
 }

@@ -367,7 +367,13 @@ struct path_set plan_windows(struct level *lv, const struct path_set *paths)
         return out;
     d.rows = lv->result.rows * whole->rows / out.paths[0]->rows;
     streamed = best_ordered(lv, paths, d);
-    if (streamed != whole && !sorts_all(streamed))
+    if (streamed == whole || sorts_all(streamed))
+        return out;
+    double partitions = f.condition != NULL ? lv->result.rows / MAX(1, f.ranks) : 1;
+
+    if (d.order.count == 0 || w.all[0].calls.list.items[0]->window.partition_count != 1 ||
+        (f.condition == NULL && streamed->kind != PLAN_SORT) ||
+        !skew_defeats_limit(lv, streamed, whole, d.order.keys, partitions))
         path_offer(lv, &out, window_chain(lv, streamed, &w, &f));
     return out;
 }

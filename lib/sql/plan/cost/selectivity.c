@@ -26,6 +26,7 @@
 #define BETWEEN_DEFAULT   0.005 /* both ends of a range are given, and not known yet */
 #define UNMATCHED_DEFAULT 0.5
 #define NARROW_RANGE      0.25   /* of the values of a key */
+#define LARGE_GROUP       0.01   /* of the rows */
 #define SERIAL_DISTINCT   (-0.9) /* column_statistics.distinct of a key, as a sample shows it */
 
 enum { LIST_SAMPLE = 1000, ROWS_MATTER = 200, ELEMENTS_UNKNOWN = 10 };
@@ -357,6 +358,28 @@ static double comparison_fraction(const struct comparison *c)
     if (c->is_null)
         return 0;
     return c->order == '=' ? equal_fraction(c) : range_fraction(c);
+}
+
+double leading_common_fraction(struct level *lv, const struct path_key *key, double values)
+{
+    struct comparison               c = comparison_of(lv, key->expr, '<');
+    const struct column_statistics *s = c.stats;
+
+    if (s == NULL || c.rows < ROWS_MATTER || key->expr->kind != EXPR_COLUMN)
+        return 0;
+    double others = MAX(0, distinct_of(s, c.rows) - (double)s->common_count);
+    double fraction = key->nulls_first ? s->null_fraction : 0;
+
+    for (size_t i = 0; i < s->common_count && s->common_fractions[i] >= LARGE_GROUP; i++) {
+        c.value = &s->common[i];
+        double below = histogram_below(&c), before = others * (key->descending ? 1 - below : below);
+
+        for (size_t j = 0; j < s->common_count && before < values; j++)
+            before += j != i && (compare_with_value(&c, s->common[j]) > 0) == key->descending;
+        if (before < values)
+            fraction += s->common_fractions[i];
+    }
+    return fraction;
 }
 
 double param_estimate_rows(struct sql_context *c, const struct param_estimate *g,
