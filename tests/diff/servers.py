@@ -143,6 +143,8 @@ class ForwardingNode(Node):
                 time.sleep(0.02)
 
     def connect(self, database="postgres", seconds=30.0, settings=None):
+        if "LINERA_YIELD_ALWAYS" in os.environ:  # a flush at every yield makes some statements take half a minute
+            seconds *= 10
         return super().connect(database, seconds, {**self.session_settings, **(settings or {})})
 
     def log(self):
