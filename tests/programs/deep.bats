@@ -59,3 +59,14 @@ run_sql() {
     [[ "$output" == *54001* || "$output" == 9001 ]] # it fits in the larger stacks of sanitizer builds
     [ "$(q 'SELECT 1')" = 1 ]
 }
+
+@test "a plan of any depth runs or is refused" {
+    local level query='SELECT 1 AS a' windows
+    windows=$(seq -f 'rank() OVER (ORDER BY a + %.0f)' -s, 60)
+    for level in {1..50}; do
+        query="SELECT greatest($windows) AS a FROM ($query) s"
+        ((level >= 25 && level % 5 == 0)) || continue
+        run_sql "$query"
+        [[ "$output" == 1 || ($level -gt 25 && "$output" == *54001*) ]]
+    done
+}

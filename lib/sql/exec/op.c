@@ -512,8 +512,8 @@ static bool computes_vectors(struct op *op, struct either_batch raw)
 
 /* ---- the next rows ---- */
 
-/* Turn raw rows into the operator's output rows. */
-static status compute_either(struct op *op, struct either_batch *b, bool *any)
+/* Turn raw rows into the operator's output rows. Its locals stay out of the recursion. */
+static NOINLINE status compute_either(struct op *op, struct either_batch *b, bool *any)
 {
     struct either_batch raw = *b;
     status              st;
@@ -608,6 +608,7 @@ static status next_instrumented(struct op *op, struct either_batch *out)
 
 static status next_either(struct op *op, struct either_batch *out)
 {
+    TRY_RETURN(sql_check_stack(op->x->c)); /* running a level takes more than creating it */
     status st = op->x->instrument ? next_instrumented(op, out) : next_rows(op, out);
 
     if (st_ok(st) || st == STATUS_NO_DATA || !is_row_error(st))

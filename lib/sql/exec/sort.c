@@ -180,8 +180,9 @@ static bool precedes_bound(struct sort_op *o, const struct batch *b, size_t row)
     return order < 0;
 }
 
-/* Add those rows of the next batch that belong to the top so far. */
-static status read_within_bound(struct sort_op *o)
+/* Add those rows of the next batch that belong to the top so far. Its locals would otherwise
+ * take stack space in every sort of a deep plan. */
+static NOINLINE status read_within_bound(struct sort_op *o)
 {
     struct vector_batch *vectors;
     struct batch         b;
