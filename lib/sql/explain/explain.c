@@ -70,22 +70,35 @@ static void hide_values(struct explain *x, size_t from)
     }
 }
 
+/* Grouping sets repeat their keys, so a short statement can have a very long plan. */
+static bool wants_more(struct explain *x)
+{
+    if (x->o->size_max > 0)
+        return x->out->size <= x->o->size_max;
+    if (st_ok(*x->failure))
+        *x->failure = sql_maybe_yield(x->c);
+    return st_ok(*x->failure);
+}
+
 void explain_expr(struct explain *x, const struct plan_node *n, const struct expr *e)
 {
-    struct deparse_level level = {.q = n->query};
-    struct deparse       d = {.c = x->c,
-                              .a = x->a,
-                              .out = x->out,
-                              .level = &level,
-                              .planned = true,
-                              .outer_exprs = x->plan->outer_exprs,
-                              .outer_queries = x->plan->outer_queries,
-                              .subplan_names = subplan_names(x)};
-    struct name_outer    w = {.e = x, .query = n->query};
-    struct expr         *copy = expr_copy(x->a, e);
-    size_t               from = x->out->size;
+    if (!wants_more(x))
+        return;
+    SCOPED(arena) struct arena *a = arena_new(arena_heap(x->a), NULL);
+    struct deparse_level        level = {.q = n->query};
+    struct deparse              d = {.c = x->c,
+                                     .a = a,
+                                     .out = x->out,
+                                     .level = &level,
+                                     .planned = true,
+                                     .outer_exprs = x->plan->outer_exprs,
+                                     .outer_queries = x->plan->outer_queries,
+                                     .subplan_names = subplan_names(x)};
+    struct name_outer           w = {.e = x, .query = n->query};
+    struct expr                *copy = expr_copy(a, e);
+    size_t                      from = x->out->size;
 
-    collate_hide_default(x->c, x->a, &copy);
+    collate_hide_default(x->c, a, &copy);
     name_outer_visit(&copy, &w);
     /* Columns of the only table are printed unqualified, unless a subquery has other tables. */
     if (n->query->table_count == 1 && n->query->tables[0]->kind == TABLE_REF_RELATION &&

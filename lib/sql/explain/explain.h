@@ -19,6 +19,9 @@ struct explain_options {
     bool                          analyze, verbose, costs, buffers, wal, settings, timing, summary;
     bool                          hides_values; /* "?" stands for each literal */
     enum explain_format           format;
+    /* For a caller that keeps only this many bytes of text: later lines are incomplete, and the
+     * call does not yield. 0: the whole plan. */
+    size_t                        size_max;
     /* Without an execution: the parameter values for which partitions and children are chosen,
      * which locks them. NULL: they are not shown. */
     const struct plan_values     *values;

@@ -88,7 +88,8 @@ void statement_log_begin(struct sql_session *s, slice text)
 /* Nothing if the plan cannot be printed. */
 static void print_plan(const struct runner *r, bool with_values, struct buf *out)
 {
-    struct explain_options o = {.costs = true, .hides_values = !with_values};
+    struct explain_options o = {
+        .costs = true, .hides_values = !with_values, .size_max = EXPLAINED_TEXT_MAX};
 
     if (r->statement->text.size <= EXPLAINED_TEXT_MAX &&
         r->planned->plan->node_count <= EXPLAINED_NODES_MAX)
