@@ -140,6 +140,7 @@ ROWS = [
     Row("query: grouping sets", 400, "select count(*) from t group by grouping sets (<<,~(a, b)>>)"),
     # n keys make n + 1 grouping sets of n columns, so this row is measured against the values of its result.
     Row("query: ROLLUP keys", 30, "select count(*), <<,~a + %i>> from t group by rollup (<<,~a + %i>>)"),
+    Row("query: EXPLAIN of grouping sets", 15, "explain select count(*) from t group by <<,~a + %i>>, cube (a, a, a, a, a, a, b, b, b, b)"),
     Row("query: ORDER BY keys", 160, "select a from t order by <<,~a + %i>>"),
     Row("query: too many ORDER BY keys", 2000, "select a from t order by <<,~a + %i>>", refusal="54011"),
     Row("query: DISTINCT ON keys", 160, "select distinct on (<<,~a + %i>>) a from t order by <<,~a + %i>>"),
@@ -329,7 +330,8 @@ ROWS = [
     text("regular expressions", "v ~ 'a.[xy]'", "regexp_replace(v, 'x', 'y', 'g')", "substring(v from '(.*)$')"),
     text("regular expressions that fail late", "v ~ 'a.*[xy]'", r"v || '!' ~ '^(\w+\s?)*$'", n=20_000),
     text("matches", "regexp_replace(v, 'a', 'y', 'g')", "regexp_count(v, 'a')", "regexp_split_to_array(v, ' ')", n=30_000),
-    text("quoting", "quote_literal(v)", "quote_ident(v)", "format('%L', v)", "array[v]::text", "row(v)::text"),
+    # At the default size, only the larger run gets new pages for every copy, and page faults take two thirds of its time.
+    text("quoting", "quote_literal(v)", "quote_ident(v)", "format('%L', v)", "array[v]::text", "row(v)::text", n=300_000),
     text("JSON", "to_json(v)::jsonb::text"),
     text("digests", "md5(v)", "hashtext(v)"),
     text("encodings", "convert_from(convert_to(v, 'LATIN1'), 'LATIN1')", "normalize(v, nfd)"),

@@ -42,12 +42,17 @@ status quote_part(struct sql_context *c, const struct quoting *q, slice text, st
     }
     buf_expect(out, text.size + 3); /* the quotes and the following delimiter */
     buf_put_u8(out, '"');
+    size_t done = 0;
+
     for (size_t i = 0; i < text.size && !out->is_lossy; i++) {
         TRY_RETURN(maybe_yield(c, i));
-        if (text.data[i] == '"' || text.data[i] == '\\')
+        if (text.data[i] == '"' || text.data[i] == '\\') {
+            buf_append(out, text.data + done, i - done);
             buf_put_u8(out, q->doubles ? (uint8_t)text.data[i] : '\\');
-        buf_put_u8(out, (uint8_t)text.data[i]);
+            done = i;
+        }
     }
+    buf_append_slice(out, slice_from(text, done));
     buf_put_u8(out, '"');
     return STATUS_OK;
 }
