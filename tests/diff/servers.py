@@ -34,6 +34,11 @@ PG_BIN = os.environ.get("PGBIN", "/usr/lib/postgresql/15/bin")
 START_SECONDS = 60
 
 
+def slowdown():
+    """The factor for time limits. A flush at every yield makes some statements take half a minute."""
+    return 10 if "LINERA_YIELD_ALWAYS" in os.environ else 1
+
+
 class Server:
     """A server process. `host` (an address or a folder with a socket) and `port` are where it listens."""
 
@@ -44,7 +49,7 @@ class Server:
 
     def connect(self, database="postgres", seconds=30.0, settings=None):
         """Open a connection. `seconds` limits each wait for an answer. Raises OSError when nobody listens."""
-        return Client(self.host, self.port, database, seconds, settings)
+        return Client(self.host, self.port, database, seconds * slowdown(), settings)
 
     def log(self):
         """What the server has written to its log."""
@@ -143,8 +148,6 @@ class ForwardingNode(Node):
                 time.sleep(0.02)
 
     def connect(self, database="postgres", seconds=30.0, settings=None):
-        if "LINERA_YIELD_ALWAYS" in os.environ:  # a flush at every yield makes some statements take half a minute
-            seconds *= 10
         return super().connect(database, seconds, {**self.session_settings, **(settings or {})})
 
     def log(self):
