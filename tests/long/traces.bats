@@ -50,8 +50,9 @@ jaeger_has() { curl -sf "http://$JAEGER/api/traces/$TRACE" >jaeger.json && [ "$(
     as_monitor c trace $TRACE --format json >trace.json
     jq -e '(.statements | length) == 1 and ([.spans[] | select(.name == "replication").node] | unique) == [2, 3]
         and ([.spans[].parent] - [.spans[].id]) == ["00f067aa0ba902b7"] and .spans[0].node == 1' trace.json
-    eventually has_counted a trace_exported_total 1
-    node "$TOOLS/to-zipkin.js" otlp/*.otlp >spans.json
+    eventually has_counted a trace_exported_total "$(metric a trace_kept_total)"
+    # A statement of the setup may have been sampled too.
+    node "$TOOLS/to-zipkin.js" otlp/*.otlp | jq --arg id $TRACE 'map(select(.traceId == $id))' >spans.json
     diff <(jq -c '.spans | map([.id, .parent, .name, "node-\(.node)", .duration_us]) | sort[]' trace.json) \
         <(jq -c 'map([.id, .parentId, .name, .tags["service.instance.id"], .duration]) | sort[]' spans.json)
     jq -e '.[0].tags["db.query.text"] == "update t set v = $1 where k in ($2, $3)" and (now - .[0].timestamp / 1e6 | fabs) < 600' spans.json
