@@ -71,13 +71,12 @@ static status next_batch(struct window_rows *w)
     return STATUS_OK;
 }
 
-/* Store the rows of the input's batch that belong to the partition. */
-static status read_more(struct window_rows *w)
+/* Store the rows of the input's batch that belong to the partition. Inlining would enlarge the
+ * stack frame of every window in a chain. */
+static NOINLINE status store_rows(struct window_rows *w)
 {
     const struct plan_node *n = w->op->node;
 
-    if (w->input == NULL || w->input_at == batch_live_count(w->input))
-        return next_batch(w);
     for (; w->input_at < batch_live_count(w->input); w->input_at++) {
         size_t row = batch_live_row(w->input, w->input_at), shared = 0;
         bool   is_first = w->count == w->partition_start;
@@ -95,6 +94,13 @@ static status read_more(struct window_rows *w)
         w->count++;
     }
     return STATUS_OK;
+}
+
+static status read_more(struct window_rows *w)
+{
+    if (w->input == NULL || w->input_at == batch_live_count(w->input))
+        return next_batch(w);
+    return store_rows(w);
 }
 
 status window_rows_reach(struct window_rows *w, int64_t end, int64_t *out)
