@@ -223,7 +223,9 @@ static status apply_change(struct work *w, slice key, slice value)
         return apply_to_index(w, &change);
     TRY_RETURN(table_apply_to_copy(w->table, &w->copy, &change, a));
     /* The log of a copy is read repeatedly. The record's writer has ended, and the job's lock
-     * serializes its steps. */
+     * serializes its steps. But no lock orders this commit after the record's, whose timestamp may
+     * equal the snapshot's. */
+    txn_commit_after(w->o->d.c->txn, txn_read_ts(w->o->d.c->txn));
     return txn_write_covered(w->o->d.c->txn, key, SLICE_EMPTY);
 }
 
