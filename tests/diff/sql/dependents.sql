@@ -170,3 +170,7 @@ drop sequence ticket cascade;
 drop table target cascade;
 reset client_min_messages;
 select count(*) from pg_proc where proname in ('of_table', 'of_index', 'in_body', 'of_sequence');
+
+-- A generated column fixes the types of the columns that it reads.
+create table doubled (n float8, twice float8 generated always as (n * 2) stored);
+alter table doubled alter n type int;

@@ -94,7 +94,7 @@ static status refuse_generated(const struct ddl *d, const struct table_desc *t, 
         TRY_RETURN(text_columns(d, t, t->columns[i].default_text, used));
         if (used[number - 1])
             return status_detail(
-                status_new(ST_SYNTAX_ERROR,
+                status_new(ST_FEATURE_NOT_SUPPORTED,
                            "cannot alter type of a column used by a generated column"),
                 "Column \"%s\" is used by generated column \"%s\".", t->columns[number - 1].name,
                 t->columns[i].name);
