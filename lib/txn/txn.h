@@ -350,7 +350,9 @@ status MAY_YIELD txn_put(struct txn *t, slice key, slice value) MUST_CHECK;
 status MAY_YIELD txn_overwrite(struct txn *t, slice key, slice value) MUST_CHECK;
 
 /* Set `key`, or delete it if `value` is empty, without a lock. Every writer of the key must also
- * write one other key, whose lock then covers both. For example, a row covers its index entries. */
+ * write one other key, whose lock then covers both. For example, a row covers its index entries.
+ * That lock also orders the commit above the key's newest version. A caller that excludes other
+ * writers of an existing key by any other means must call txn_commit_after(). */
 status MAY_YIELD txn_write_covered(struct txn *t, slice key, slice value) MUST_CHECK;
 
 /* The errors of txn_put() that depend on neither locks nor memory. */
