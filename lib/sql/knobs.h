@@ -32,6 +32,8 @@
     X(SCAN_COMBINATIONS_MAX, 1024, 1, 8)                                                           \
     /* From this OFFSET on, a query finds the keys of its page before it fetches the rows. */      \
     X(LATE_FETCH_OFFSET_MIN, 2048, 1, 4)                                                           \
+    /* Fetching this share of a cached table's rows takes about as long as scanning the table. */  \
+    X(SKEWED_ROWS_PERCENT, 25, 1, 10)                                                              \
     /* Ordered inputs that a Merge Append merges. It keeps a batch of each. */                     \
     X(MERGED_INPUTS_MAX, 256, 2, 4)                                                                \
     /* Arms of an OR from which one index range is derived. */                                     \

@@ -512,7 +512,8 @@ static bool computes_vectors(struct op *op, struct either_batch raw)
 
 /* ---- the next rows ---- */
 
-/* Turn raw rows into the operator's output rows. Its locals stay out of the recursion. */
+/* Turn raw rows into the operator's output rows. Not inlined, because the caller has a stack
+ * frame for each level of the plan. */
 static NOINLINE status compute_either(struct op *op, struct either_batch *b, bool *any)
 {
     struct either_batch raw = *b;

@@ -180,8 +180,8 @@ static bool precedes_bound(struct sort_op *o, const struct batch *b, size_t row)
     return order < 0;
 }
 
-/* Add those rows of the next batch that belong to the top so far. Its locals would otherwise
- * take stack space in every sort of a deep plan. */
+/* Add those rows of the next batch that belong to the top so far. Not inlined, so that a sort
+ * without a limit has a small stack frame. */
 static NOINLINE status read_within_bound(struct sort_op *o)
 {
     struct vector_batch *vectors;

@@ -1,6 +1,7 @@
 #include "sql/plan/ordering.h"
 
 #include "sql/func/text/collated.h"
+#include "sql/knobs.h"
 
 /* ---- sorts ---- */
 
@@ -67,8 +68,8 @@ bool skew_defeats_limit(struct level *lv, const struct plan_node *streamed,
             return false;
     double fraction = leading_common_fraction(lv, key, groups);
 
-    /* Fetching a quarter of a cached table's rows takes about as long as scanning it. */
-    return fraction > 0.25 && fraction * streamed->total > whole->total;
+    return KNOB_HIT(SKEWED_ROWS_PERCENT, fraction > (double)KNOB(SKEWED_ROWS_PERCENT) / 100) &&
+           fraction * streamed->total > whole->total;
 }
 
 /* Set the costs of a sort whose input is ordered by the first `presorted` keys. It sorts the rows

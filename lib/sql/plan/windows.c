@@ -370,9 +370,11 @@ struct path_set plan_windows(struct level *lv, const struct path_set *paths)
     if (streamed == whole || sorts_all(streamed))
         return out;
     double partitions = f.condition != NULL ? lv->result.rows / MAX(1, f.ranks) : 1;
+    bool   has_one_key =
+        d.order.count > 0 && w.all[0].calls.list.items[0]->window.partition_count == 1;
+    bool reads_whole_partitions = f.condition != NULL || streamed->kind == PLAN_SORT;
 
-    if (d.order.count == 0 || w.all[0].calls.list.items[0]->window.partition_count != 1 ||
-        (f.condition == NULL && streamed->kind != PLAN_SORT) ||
+    if (!has_one_key || !reads_whole_partitions ||
         !skew_defeats_limit(lv, streamed, whole, d.order.keys, partitions))
         path_offer(lv, &out, window_chain(lv, streamed, &w, &f));
     return out;

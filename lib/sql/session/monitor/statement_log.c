@@ -17,7 +17,7 @@
 enum {
     LARGE_RUN_BATCHES = 32,
     LOGGED_SIZE_MAX = 8192, /* of a statement, and of a plan */
-    /* Printing a larger plan would block the worker. */
+    /* Limits both a statement's text and its plan's. Printing more would block the worker. */
     EXPLAINED_TEXT_MAX = 16 << 10,
     EXPLAINED_NODES_MAX = 200,
     FAILED_TEXT_MAX = 1 << 20, /* enough to tell statements apart */
