@@ -138,6 +138,16 @@ sends() { # SQL MESSAGE_TYPES
     sends 'alter table t detach partition a; alter table t add v serial' ''
 }
 
+@test "a commit fails if it would lose the writes to a partition that it alters and drops" {
+    published_root
+    q 'alter table t add v int'
+    for first in 'alter table t alter v type bigint' 'alter table t add w int' 'truncate a'; do
+        refuses 'publication "p" cannot send' q "$first; delete from a; drop table a"
+    done
+    sends 'delete from a; alter table t alter v type bigint; drop table a' D
+    sends 'alter table t alter v type int; delete from b; drop table t' ''
+}
+
 @test "the TRUNCATE of a root is sent whatever becomes of its partitions" {
     published_root
     sends 'insert into t values (2); truncate t; alter table t detach partition a' T

@@ -18,7 +18,8 @@ struct written_table {
     struct written_table *next, *same_key;
     enum write_kind       kind;
     uint32_t              oid, publication, truncate_count;
-    uint64_t              options; /* of the publication */
+    uint32_t              published_as; /* for WRITE_ALTERED: the table or an ancestor */
+    uint64_t              options;      /* of the publication */
     size_t                column_changes;
     txn_savepoint_id      since;
 };
@@ -55,6 +56,7 @@ static void add(struct catalog_view *v, const struct table_desc *t, enum write_k
                                 t->oid,
                                 publication,
                                 t->truncate_count,
+                                kind == WRITE_ALTERED ? publication_route(v, p, t).as->oid : 0,
                                 options,
                                 count_column_changes(t),
                                 txn_innermost_savepoint(v->txn)};
@@ -176,8 +178,10 @@ static bool is_decoded_wrongly(struct catalog_view *v, const struct written_tabl
 {
     const struct table_desc *t = catalog_peek_table(v, w->oid);
 
-    if (t == NULL || w->kind == WRITE_UNPUBLISHED)
-        return w->kind == WRITE_UNPUBLISHED ||
+    if (w->kind == WRITE_UNPUBLISHED)
+        return true;
+    if (t == NULL) /* the rows of a dropped partition stay in the subscriber's root */
+        return (w->kind == WRITE_ALTERED && catalog_peek_table(v, w->published_as) != NULL) ||
                was_undropped(v, view_last_version(v, OBJECT_TABLE, w->oid));
     const struct table_desc *as = publication_route(v, p, t).as;
 
