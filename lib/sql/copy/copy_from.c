@@ -273,6 +273,11 @@ static status next_line(struct row_feed *feed)
             TRY_RETURN(receive_chunk(f));
             continue;
         }
+        if (UNLIKELY(f->text.ended)) { /* as in PostgreSQL, CopyFail precedes this line's errors */
+            TRY_RETURN(arena_try_copy(f->row, line, &line));
+            while (!f->at_end)
+                TRY_RETURN(receive_chunk(f));
+        }
         if (f->header) {
             f->header = false;
             st = string_check(line);
