@@ -35,8 +35,8 @@ START_SECONDS = 60
 
 
 def slowdown():
-    """The factor for time limits. A flush at every yield makes some statements take half a minute."""
-    return 10 if "LINERA_YIELD_ALWAYS" in os.environ else 1
+    """The factor for time limits. Some statements take half a minute with a flush at every yield, or with tiny buffers."""
+    return 10 if {"LINERA_YIELD_ALWAYS", "LINERA_KNOB_SEED"} & set(os.environ) else 1
 
 
 class Server:
