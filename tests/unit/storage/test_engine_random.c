@@ -1,7 +1,7 @@
 /* Random work on every kind of engine, against a sorted array: batches, snapshots, open iterators,
  * clears, garbage collection, checkpoints, reopening. LINERA_SEED repeats one run;
  * LINERA_SEEDS=FROM..TO makes as many (`make conformance SEEDS=1..100`), LINERA_ENGINE=NAME narrows
- * down. */
+ * down. The seeds of a range share one store, so a replay may need the earlier seeds too. */
 #include "storage/engine.h"
 
 #include "tests/common/engine_world.h"
@@ -171,11 +171,25 @@ static void check_middle(struct play *p, slice start, slice end)
     buf_deinit(&middle);
 }
 
-/* A span is at least as large as what it contains, unless a compaction ends in between. */
-static void measure_spans(struct play *p)
+/* Estimates three spans that start at keys[0]. Returns false if background work changed the store
+ * meanwhile. A flush does that twice: it adds a table, and later drops the memtable. */
+static bool estimate_spans(struct engine *e, const struct buf keys[3], uint64_t size[3])
 {
     struct engine_level before[ENGINE_LEVELS], after[ENGINE_LEVELS];
+    uint64_t            flushes = metric_get(&engine_metrics(e)->checkpoints);
 
+    engine_levels(e, before);
+    assert_st_ok(engine_span_size(e, buf_slice(&keys[0]), buf_slice(&keys[1]), &size[0]));
+    assert_st_ok(engine_span_size(e, buf_slice(&keys[0]), buf_slice(&keys[2]), &size[1]));
+    assert_st_ok(engine_span_size(e, buf_slice(&keys[0]), SLICE_EMPTY, &size[2]));
+    engine_levels(e, after);
+    return memcmp(before, after, sizeof before) == 0 &&
+           flushes == metric_get(&engine_metrics(e)->checkpoints);
+}
+
+/* A span is at least as large as what it contains. */
+static void measure_spans(struct play *p)
+{
     struct buf keys[3];
     uint64_t   size[3];
 
@@ -186,13 +200,9 @@ static void measure_spans(struct play *p)
     order(&keys[0], &keys[1]);
     order(&keys[1], &keys[2]);
     order(&keys[0], &keys[1]);
-    engine_levels(p->w->e, before);
-    assert_st_ok(engine_span_size(p->w->e, buf_slice(&keys[0]), buf_slice(&keys[1]), &size[0]));
-    assert_st_ok(engine_span_size(p->w->e, buf_slice(&keys[0]), buf_slice(&keys[2]), &size[1]));
-    assert_st_ok(engine_span_size(p->w->e, buf_slice(&keys[0]), SLICE_EMPTY, &size[2]));
-    engine_levels(p->w->e, after);
-    if (memcmp(before, after, sizeof before) == 0)
-        assert_true(size[0] <= size[1] && size[1] <= size[2]);
+    while (!estimate_spans(p->w->e, keys, size))
+        continue;
+    assert_true(size[0] <= size[1] && size[1] <= size[2]);
     check_middle(p, buf_slice(&keys[0]), buf_slice(&keys[2]));
     for (int i = 0; i < 3; i++)
         buf_deinit(&keys[i]);
