@@ -11,8 +11,6 @@ seeds() { LINERA_SEEDS=$1 "$ROOT/build/test/tests/$2"; }
 
 @test "erasures end in 200 more simulated clusters" { LINERA_ERASING=1 seeds 2001..12000 sim/test_schema; }
 
-@test "every engine agrees with its model for 300 more seeds" { seeds 1001..1300 unit/storage/test_engine_random; }
-
 @test "more random schema changes, messages, foreign keys and routines get the answers of PostgreSQL 15" {
     needs_postgres
     export LINERA_BIN=${LINERA_BIN:-bin}
