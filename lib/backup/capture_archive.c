@@ -259,7 +259,7 @@ status archive_restore(struct backups *b, struct txn *t, struct arena *a, slice 
 static status check_base(struct step *k)
 {
     location_record *p;
-    status           st;
+    status           st, away;
 
     TRY_RETURN(location_read(k->b, k->c->url, NULL, k->a, &p));
     if (!has_base(k->c, p))
@@ -267,6 +267,12 @@ static status check_base(struct step *k)
     st = repository_find(k->b->env, k->run->store, p->last->id, k->a, &(struct layer_header){0});
     if (!is_lost_backup(st))
         return st;
+    /* The directory may have been unmounted since this step checked it. */
+    away = capture_check_marker(k->run->store, k->c->marker);
+    if (!st_ok(away)) {
+        st_clear(st);
+        return away;
+    }
     events_add(cluster_events(k->b->cluster), EVENT_PROBLEM, cluster_self(k->b->cluster), 0,
                "the archive at %s has lost its last backup, and makes a full one: %s", k->c->url,
                status_message(st));

@@ -79,6 +79,23 @@ load backup-verbs
     fails 0 'has lost its last backup' events
 }
 
+@test "a backup is not taken for lost when its directory is unmounted just before the archive reads it" {
+    ${CC:-cc} -shared -fPIC -o bad-disk.so "$ROOT/tests/programs/bad-disk.c" -ldl
+    export BAD_DISK_UNMOUNT=$URL ASAN_OPTIONS=${ASAN_OPTIONS:+$ASAN_OPTIONS:}verify_asan_link_order=0
+    LD_PRELOAD=$PWD/bad-disk.so new_node
+    make_shop
+    linera-admin backup archive "$URL" --interval 100ms
+    soon has current json '.places[0].archive' backup status
+    mkdir "$URL.away"
+    soon test ! -e "$URL" # `backup status` reads the backup too, and must not come first
+    soon has stalled json '.places[0].archive' backup status
+    [[ $(linera-admin events) != *'has lost its last backup'* ]]
+
+    mv -T "$URL.away" "$URL"
+    soon is_archived "$(q 'select linera_hlc()')"
+    [ "$(kinds)" = full ]
+}
+
 @test "an increment does not build on a chain that lacks a file or a manifest" {
     new_node
     make_shop

@@ -5,6 +5,8 @@
  * - BAD_DISK_READ_ONLY=DIR: nothing below DIR is made or opened for writing.
  * - BAD_DISK_SYNC=FILE: once FILE exists, the next sync, or write that syncs, of a log removes it and
  *   fails: no space left.
+ * - BAD_DISK_UNMOUNT=DIR: once DIR.away is an empty directory, the next lookup of DIR/backups moves
+ *   DIR there and finds nothing.
  */
 #ifndef _GNU_SOURCE
 #define _GNU_SOURCE
@@ -48,6 +50,20 @@ static int is_read_only(const char *path)
     const char *dir = getenv("BAD_DISK_READ_ONLY");
 
     return dir != NULL && strncmp(path, dir, strlen(dir)) == 0;
+}
+
+/* Whether this is the lookup that fails. The node opens a path one component at a time. */
+static int unmounts(int parent, const char *name)
+{
+    const char *dir = getenv("BAD_DISK_UNMOUNT");
+    char        away[4096];
+    struct stat opened, mounted;
+
+    if (dir == NULL || strcmp(name, "backups") != 0 || fstat(parent, &opened) != 0 ||
+        stat(dir, &mounted) != 0 || opened.st_ino != mounted.st_ino)
+        return 0;
+    snprintf(away, sizeof away, "%s.away", dir);
+    return rmdir(away) == 0 && rename(dir, away) == 0;
 }
 
 /* Whether this is the sync that fails. A write that syncs does its work before it does. */
@@ -130,6 +146,10 @@ int openat(int dir, const char *path, int flags, ...)
     if (flags & O_CREAT)
         mode = va_arg(args, mode_t);
     va_end(args);
+    if (unmounts(dir, path)) {
+        errno = ENOENT;
+        return -1;
+    }
     if ((flags & (O_CREAT | O_WRONLY | O_RDWR)) != 0 && is_read_only(path)) {
         errno = EROFS;
         return -1;
