@@ -12,9 +12,8 @@ has_finding() { [[ " $(rules) " == *" $1 "* ]]; }
 erased() { has t q "select bool_and(state = 'succeeded') from linera_catalog.jobs where kind = 'erasure'"; }
 
 @test "a stalled archive is reported, loses its pin to a full disk, and continues after a gap" {
-    ${CC:-cc} -shared -fPIC -o bad-disk.so "$ROOT/tests/programs/bad-disk.c" -ldl
-    export BAD_DISK_FULL=$PWD/full BAD_DISK_LEFT=$PWD/left ASAN_OPTIONS=${ASAN_OPTIONS:+$ASAN_OPTIONS:}verify_asan_link_order=0
-    LD_PRELOAD=$PWD/bad-disk.so new_node "$PWD/store"
+    export BAD_DISK_FULL=$PWD/full BAD_DISK_LEFT=$PWD/left
+    on_bad_disk new_node "$PWD/store"
     make_shop
     make_big 10000
     archive

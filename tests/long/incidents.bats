@@ -93,8 +93,7 @@ keep_writing() {
     eventually is_well
 
     stop b
-    ${CC:-cc} -shared -fPIC -o bad-disk.so "$ROOT/tests/programs/bad-disk.c" -ldl
-    BAD_DISK_FULL=$PWD/space BAD_DISK_LEFT=$PWD/space LD_PRELOAD=$PWD/bad-disk.so start b --chaos
+    BAD_DISK_FULL=$PWD/space BAD_DISK_LEFT=$PWD/space on_bad_disk start b --chaos
     eventually is_well
     echo 0 >space
     names store-read-only 'store 2 of node 2 rejects writes: its disk is full'

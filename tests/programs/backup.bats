@@ -79,10 +79,9 @@ load backup-verbs
     fails 0 'has lost its last backup' events
 }
 
-@test "a backup is not taken for lost when its directory is unmounted just before the archive reads it" {
-    ${CC:-cc} -shared -fPIC -o bad-disk.so "$ROOT/tests/programs/bad-disk.c" -ldl
-    export BAD_DISK_UNMOUNT=$URL ASAN_OPTIONS=${ASAN_OPTIONS:+$ASAN_OPTIONS:}verify_asan_link_order=0
-    LD_PRELOAD=$PWD/bad-disk.so new_node
+@test "a backup is not treated as lost when its directory is unmounted just before the archive reads it" {
+    export BAD_DISK_UNMOUNT=$URL
+    on_bad_disk new_node
     make_shop
     linera-admin backup archive "$URL" --interval 100ms
     soon has current json '.places[0].archive' backup status

@@ -22,6 +22,14 @@ fi
 # Four ports that were free a moment ago, for programs that cannot choose their own.
 free_ports() { python3 -c 'import socket; print(*[s.getsockname()[1] for s in [socket.create_server(("127.0.0.1", 0)) for _ in range(4)]])'; }
 
+# on_bad_disk COMMAND...: run the command with bad-disk.c preloaded. The BAD_DISK_* variables select the faults.
+on_bad_disk() {
+    local library=$BATS_TEST_TMPDIR/bad-disk.so
+    [ -e "$library" ] || ${CC:-cc} -shared -fPIC -o "$library" "$ROOT/tests/programs/bad-disk.c" -ldl
+    # By default, ASan refuses to start if a library is loaded before its runtime.
+    LD_PRELOAD=$library ASAN_OPTIONS=${ASAN_OPTIONS:+$ASAN_OPTIONS:}verify_asan_link_order=0 "$@"
+}
+
 # start_node [STORE] [FLAG...]: waits for the ready line; sets NODE_PID, SQL_PORT, HTTP_PORT, READY.
 # With LINERA_WORKERS=N the node has N workers.
 start_node() {

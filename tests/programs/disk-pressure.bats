@@ -6,16 +6,11 @@ load cluster
 load dialogue
 load as-of
 
-setup_file() {
-    ${CC:-cc} -shared -fPIC -o "$BATS_FILE_TMPDIR/bad-disk.so" "$BATS_TEST_DIRNAME/bad-disk.c" -ldl
-}
-
 setup() {
     export BAD_DISK_FULL=$BATS_TEST_TMPDIR/full BAD_DISK_LEFT=$BATS_TEST_TMPDIR/left
-    export ASAN_OPTIONS=${ASAN_OPTIONS:+$ASAN_OPTIONS:}verify_asan_link_order=0 # the preloaded library comes before ASan's runtime
 }
 
-start_on_bad_disk() { LD_PRELOAD=$BATS_FILE_TMPDIR/bad-disk.so start_node "$BATS_TEST_TMPDIR/store"; }
+start_on_bad_disk() { on_bad_disk start_node "$BATS_TEST_TMPDIR/store"; }
 
 # 1 kB that does not compress, for the row with this id.
 NOISE="(select string_agg(sha512((id + i * random())::text::bytea), '') from generate_series(1, 16) i)"
@@ -95,7 +90,7 @@ END
 }
 
 @test "a reader is pinned while another node is short of disk space" {
-    LD_PRELOAD=$BATS_FILE_TMPDIR/bad-disk.so three_nodes
+    on_bad_disk three_nodes
     connect reader 2
     say reader "begin as of system time '$(on 2 'select linera_hlc()')'; select count(*) from t" 100
     echo 10000000 >"$BAD_DISK_LEFT"

@@ -4,19 +4,14 @@ bats_require_minimum_version 1.5.0
 load common
 load cluster
 
-setup_file() {
-    ${CC:-cc} -shared -fPIC -o "$BATS_FILE_TMPDIR/bad-disk.so" "$BATS_TEST_DIRNAME/bad-disk.c" -ldl
-}
-
 setup() {
     STORE=$BATS_TEST_TMPDIR/store
     export BAD_DISK_FULL=$BATS_TEST_TMPDIR/full
-    export ASAN_OPTIONS=${ASAN_OPTIONS:+$ASAN_OPTIONS:}verify_asan_link_order=0 # the preloaded library comes before ASan's runtime
 }
 
 # The disk is full while the file $BAD_DISK_FULL is there.
 start_on_bad_disk() {
-    LD_PRELOAD=$BATS_FILE_TMPDIR/bad-disk.so start_node "$STORE"
+    on_bad_disk start_node "$STORE"
 }
 
 @test "a disk without free space counts as full in the doctor and the metrics, although the log still has some" {
@@ -46,11 +41,7 @@ refused() {
     [ -z "$output" ]
 }
 
-read_only_refused() {
-    export LD_PRELOAD=$BATS_FILE_TMPDIR/bad-disk.so BAD_DISK_READ_ONLY=$STORE
-    refused "$STORE"
-    unset LD_PRELOAD BAD_DISK_READ_ONLY
-}
+read_only_refused() { BAD_DISK_READ_ONLY=$STORE on_bad_disk refused "$STORE"; }
 
 # Rows of 3 kB until one message of 1000 is refused; ACKNOWLEDGED counts those that were not.
 fill() {

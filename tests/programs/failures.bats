@@ -119,11 +119,9 @@ says() { linera-admin doctor --format ndjson | jq -r --arg rule "$1" 'select(.ru
 @test "doctor names a disk that is nearly full, and a node of another version" {
     three_nodes
     ask_node 1
-    ${CC:-cc} -shared -fPIC -o "$BATS_TEST_TMPDIR/bad-disk.so" "$BATS_TEST_DIRNAME/bad-disk.c" -ldl
     local place
     place=$(directory_of 2)
-    export ASAN_OPTIONS=${ASAN_OPTIONS:+$ASAN_OPTIONS:}verify_asan_link_order=0 # the preloaded library comes before ASan's runtime
-    BAD_DISK_LEFT=200000000 LD_PRELOAD=$BATS_TEST_TMPDIR/bad-disk.so linera-cluster restart "${place#n}" --dir "$LINERA_CLUSTER" 3>&-
+    BAD_DISK_LEFT=200000000 on_bad_disk linera-cluster restart "${place#n}" --dir "$LINERA_CLUSTER" 3>&-
     until_true 15 finds disk-nearly-full
     [[ "$(says disk-nearly-full)" == 'store 2 of node 2 has 190 MiB left on its disk and uses '*': free up disk space, or add a node' ]]
     # The same program but for its version: as long as the one it has.
@@ -198,7 +196,7 @@ EOF
     [ "$(on 1 'select max(k) from t')" = 101 ]
 }
 
-@test "a node that only this machine reaches is not taken for lost" {
+@test "a node that only this machine reaches is not treated as lost" {
     three_nodes
     ask_node 1
     http=$(field_of 3 http)

@@ -155,11 +155,10 @@ load restore
 }
 
 @test "a restore that the nodes have no disk space for does not start" {
-    ${CC:-cc} -shared -fPIC -o "$BATS_TEST_TMPDIR/bad-disk.so" "$BATS_TEST_DIRNAME/bad-disk.c" -ldl
     new_node
     q 'create table small as select 1; create table big as select gen_random_uuid() a, gen_random_uuid() b from generate_series(1, 100000)'
     admin backup create "$BACKUPS/all"
-    ASAN_OPTIONS=${ASAN_OPTIONS:+$ASAN_OPTIONS:}verify_asan_link_order=0 BAD_DISK_LEFT=1048576 LD_PRELOAD=$BATS_TEST_TMPDIR/bad-disk.so new_node
+    BAD_DISK_LEFT=1048576 on_bad_disk new_node
     refused 'it needs at least' "$BACKUPS/all"
     admin restore "$BACKUPS/all" --table small
 }

@@ -4,13 +4,8 @@ bats_require_minimum_version 1.5.0
 load common
 load cluster
 
-setup_file() {
-    ${CC:-cc} -shared -fPIC -o "$BATS_FILE_TMPDIR/bad-disk.so" "$BATS_TEST_DIRNAME/bad-disk.c" -ldl
-}
-
 setup() {
     STORE=$BATS_TEST_TMPDIR/store
-    export ASAN_OPTIONS=${ASAN_OPTIONS:+$ASAN_OPTIONS:}verify_asan_link_order=0
 }
 
 # start_limited LIMIT... -- [FLAG...]: a node under `ulimit LIMIT...`, which the test itself is not.
@@ -117,7 +112,7 @@ readable_copy() {
 }
 
 @test "a sync of the log that fails ends the node, also when the reason is a full disk" {
-    LD_PRELOAD=$BATS_FILE_TMPDIR/bad-disk.so BAD_DISK_SYNC=$BATS_TEST_TMPDIR/sync start_node "$STORE"
+    BAD_DISK_SYNC=$BATS_TEST_TMPDIR/sync on_bad_disk start_node "$STORE"
     q 'create table t (a int primary key); insert into t values (1)'
     touch "$BATS_TEST_TMPDIR/sync"
     run q 'insert into t select generate_series(2, 2000)'
