@@ -2,7 +2,7 @@
 # The tests that look for whole classes of bugs, at their full size.
 load ../programs/common
 
-@test "80,000 random statements answer alike with and without indexes and rewrites, and as in PostgreSQL 15" {
+@test "140,000 random statements answer alike with and without indexes and rewrites, and as in PostgreSQL 15" {
     needs_postgres
     "$ROOT/tests/diff/queries" --seed 1001 --rounds 1400 3>&-
 }
