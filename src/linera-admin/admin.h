@@ -73,7 +73,7 @@ int                report_error(status st);
  * list. */
 struct cli_option *list_options(struct admin *a, const struct operation *o);
 /* "dry-run" */
-const char        *option_name(struct arena *a, const struct parameter *p);
+const char        *parameter_option(struct arena *a, const struct parameter *p);
 
 /* ---- help.c ---- */
 

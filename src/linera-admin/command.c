@@ -19,7 +19,7 @@ int report_error(status st)
 
 /* ---- options ---- */
 
-const char *option_name(struct arena *a, const struct parameter *p)
+const char *parameter_option(struct arena *a, const struct parameter *p)
 {
     char *name = arena_strdup(a, p->option != NULL ? p->option : p->name);
 
@@ -31,7 +31,7 @@ const char *option_name(struct arena *a, const struct parameter *p)
 /* Values stay strings here; add_value() parses them for both options and arguments. */
 static size_t add_options(struct arena *a, const struct parameter *p, struct cli_option *out)
 {
-    out[0] = (struct cli_option){.name = option_name(a, p),
+    out[0] = (struct cli_option){.name = parameter_option(a, p),
                                  .letter = p->letter,
                                  .kind = CLI_LIST,
                                  .argument = p->label,
@@ -220,8 +220,8 @@ static status refuse_word(struct admin *a, const struct parameter *p, const char
                           const char *word)
 {
     if (p->form == FORM_OPTION)
-        return status_new(ST_SYNTAX_ERROR, "--%s must be %s, not \"%s\"", option_name(a->arena, p),
-                          wanted, word);
+        return status_new(ST_SYNTAX_ERROR, "--%s must be %s, not \"%s\"",
+                          parameter_option(a->arena, p), wanted, word);
     if (takes_secret(a->operation)) /* "--password WORD" makes WORD an argument */
         return status_new(ST_SYNTAX_ERROR, "%s must be %s; secrets cannot be passed as arguments",
                           p->label, wanted);

@@ -21,7 +21,7 @@ const char *describe_usage(struct arena *a, const struct operation *o)
             text = arena_printf(a, p->required ? "%s %s%s" : "%s [%s%s]", text, p->label,
                                 parameter_is_list(p) ? "..." : "");
         else if (p->form == FORM_OPTION && p->required && p->kind != PARAMETER_SECRET)
-            text = arena_printf(a, "%s --%s %s", text, option_name(a, p), p->label);
+            text = arena_printf(a, "%s --%s %s", text, parameter_option(a, p), p->label);
     }
     return text;
 }

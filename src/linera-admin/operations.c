@@ -43,7 +43,7 @@ static void describe_parameter(struct arena *a, const struct operation *of,
     http_add_text(o, "name", p->name);
     http_add_text(o, "place", places[parameter_place(of, p)]);
     http_add_text(o, "argument", p->form == FORM_ARGUMENT ? p->label : NULL);
-    http_add_text(o, "option", p->form == FORM_OPTION ? option_name(a, p) : NULL);
+    http_add_text(o, "option", p->form == FORM_OPTION ? parameter_option(a, p) : NULL);
     http_add_text(o, "text", p->text);
     http_add_text(o, "type",
                   p->kind == PARAMETER_FLAG ? "boolean"

@@ -42,7 +42,7 @@ void client_choose(struct runner *r, struct client *c)
     r->bench->workload->choose(r->bench, &c->prng, &c->op);
 }
 
-void client_begin(struct runner *r, struct client *c, uint64_t began_ns)
+void client_begin_transaction(struct runner *r, struct client *c, uint64_t began_ns)
 {
     ASSERT(!c->active && c->session.state == SESSION_IDLE);
     c->active = true;
@@ -72,7 +72,7 @@ static void give_up(struct runner *r, struct client *c, const struct session_err
     fprintf(stderr,
             "%s: %s: %s (SQLSTATE %s); use --on-error continue to count errors and keep running\n",
             PROGRAM, r->bench->workload->kinds[c->op.kind], e->message, e->sqlstate);
-    runner_stop(r, RUN_ERROR);
+    runner_end(r, RUN_ERROR);
 }
 
 static void resolve(struct runner *r, struct client *c, const struct session_error *e)
@@ -98,7 +98,7 @@ static void roll_back(struct runner *r, struct client *c)
     c->failure = c->session.error;
     c->rolling_back = true;
     c->session.batch.count = 0;
-    batch_call(&c->session.batch, &statement_rollback);
+    batch_add_call(&c->session.batch, &statement_rollback);
     if (session_send(&c->session) == SESSION_LOST)
         client_on_event(r, c, SESSION_LOST);
 }

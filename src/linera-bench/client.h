@@ -9,7 +9,7 @@
  * elapsed. */
 void client_choose(struct runner *r, struct client *c);
 /* Begin the chosen operation; its latency counts from `began_ns`. */
-void client_begin(struct runner *r, struct client *c, uint64_t began_ns);
+void client_begin_transaction(struct runner *r, struct client *c, uint64_t began_ns);
 /* Handle an event on the client's connection. */
 void client_on_event(struct runner *r, struct client *c, enum session_event event);
 
@@ -20,6 +20,6 @@ void runner_client_idle(struct runner *r, struct client *c);
 /* The client could not connect, or lost its connection. */
 void runner_client_lost(struct runner *r, struct client *c);
 /* End the run early: operations in flight may finish, but no new ones begin. */
-void runner_stop(struct runner *r, enum run_end why);
+void runner_end(struct runner *r, enum run_end why);
 
 #endif

@@ -140,7 +140,7 @@ status load_drop_existing(struct bench *b, PGconn *conn)
     return STATUS_OK;
 }
 
-int load_init(struct bench *b)
+int load_database(struct bench *b)
 {
     PGconn *conn;
     status  st;

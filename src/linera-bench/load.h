@@ -22,6 +22,6 @@ status load_analyze(struct bench *b, PGconn *conn) MUST_CHECK;
 status load_drop_existing(struct bench *b, PGconn *conn) MUST_CHECK;
 
 /* The init command; returns the exit code. */
-int load_init(struct bench *b);
+int load_database(struct bench *b);
 
 #endif

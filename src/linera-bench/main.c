@@ -163,7 +163,7 @@ static int bench_run(struct run *run)
     if (!parse_assertions(run))
         return CLI_USAGE;
     TRY(st, prepare(run), fail);
-    TRY(st, runner_run(&run->runner, &run->bench, run->hdr), fail);
+    TRY(st, runner_measure(&run->runner, &run->bench, run->hdr), fail);
     st = close_hdr(run);
     if (st_ok(st))
         st = check(run);
@@ -185,7 +185,7 @@ static void run_deinit(struct run *run)
     status st = close_hdr(run);
 
     st_clear(st); /* it is still open only after an earlier failure */
-    runner_deinit(&run->runner);
+    runner_close(&run->runner);
     run->bench.workload->close(&run->bench);
     gateways_deinit(&run->bench.gateways);
     cJSON_Delete(run->earlier);
@@ -210,7 +210,7 @@ int main(int argc, char **argv)
     run.runner.epoll = run.runner.timer = run.runner.signals = -1;
     code = parsed.run    ? bench_run(&run)
            : parsed.demo ? demo_run(&run.bench)
-                         : load_init(&run.bench);
+                         : load_database(&run.bench);
     run_deinit(&run);
     return cli_finish(PROGRAM, code);
 }

@@ -86,28 +86,28 @@ static bool own_numbers(struct parsed *p)
 static bool own_words(struct parsed *p)
 {
     struct options *o = &p->options;
-    bool            kv = p->workload == &workload_kv, bank = p->workload == &workload_bank;
+    bool            kv = p->workload == &kv_workload, bank = p->workload == &bank_workload;
 
     if (o->distribution != NULL && !kv)
         return refused(cli_usage_error(PROGRAM, "--distribution applies only to the kv workload"));
     if (o->locking != NULL && !bank)
         return refused(cli_usage_error(PROGRAM, "--locking applies only to the bank workload"));
-    if (o->step_by_step && p->workload != &workload_tpcb)
+    if (o->step_by_step && p->workload != &tpcb_workload)
         return refused(
             cli_usage_error(PROGRAM, "--step-by-step applies only to the tpcb workload"));
-    if (o->think && p->workload != &workload_tpcc)
+    if (o->think && p->workload != &tpcc_workload)
         return refused(cli_usage_error(PROGRAM, "--think applies only to the tpcc workload"));
-    if (o->procedures && (p->workload != &workload_tpcc || !p->run))
+    if (o->procedures && (p->workload != &tpcc_workload || !p->run))
         return refused(cli_usage_error(PROGRAM, "--procedures applies only to \"run tpcc\""));
-    if (o->action != NULL && p->workload != &workload_jsonb)
+    if (o->action != NULL && p->workload != &jsonb_workload)
         return refused(cli_usage_error(PROGRAM, "--action applies only to the jsonb workload"));
-    if (p->workload == &workload_jsonb && o->action == NULL)
+    if (p->workload == &jsonb_workload && o->action == NULL)
         o->action = "update";
     if (kv && o->distribution == NULL)
         o->distribution = "uniform";
     if (bank && o->locking == NULL)
         o->locking = "for-update";
-    if (o->reference != NULL && p->workload != &workload_tpch)
+    if (o->reference != NULL && p->workload != &tpch_workload)
         return refused(cli_usage_error(PROGRAM, "--reference applies only to the tpch workload"));
     /* Without locks, only SERIALIZABLE isolates two transfers. */
     if (bank && strcmp(o->locking, "none") == 0 && o->isolation == NULL)
@@ -138,7 +138,7 @@ static void take_words(struct options *o, const struct words *w)
 static bool take_scale(struct parsed *p, const char *text)
 {
     struct options *o = &p->options;
-    bool            fractional = p->workload == &workload_tpch || p->workload == &workload_tpcc;
+    bool            fractional = p->workload == &tpch_workload || p->workload == &tpcc_workload;
     char           *end;
     double          scale;
 
@@ -162,7 +162,7 @@ static void tpch_defaults(struct parsed *p)
 {
     struct options *o = &p->options;
 
-    if (p->workload != &workload_tpch)
+    if (p->workload != &tpch_workload)
         return;
     if (o->clients == NOT_GIVEN)
         o->clients = 1;
@@ -200,7 +200,7 @@ static bool take_positional(struct parsed *p, const char **positional, size_t co
 {
     p->demo = count > 0 && strcmp(positional[0], "demo") == 0;
     if (p->demo) {
-        p->workload = &workload_scan;
+        p->workload = &scan_workload;
         return count == 1 || refused(cli_usage_error(PROGRAM, "demo does not take a workload"));
     }
     if (count < 2)
@@ -210,7 +210,7 @@ static bool take_positional(struct parsed *p, const char **positional, size_t co
     if (!p->run && strcmp(positional[0], "init") != 0)
         return refused(cli_usage_error(
             PROGRAM, "the command must be init, run, demo or engine, not \"%s\"", positional[0]));
-    p->workload = workload_find(positional[1]);
+    p->workload = workload_by_name(positional[1]);
     return p->workload != NULL;
 }
 
@@ -251,7 +251,7 @@ static bool complete_options(struct parsed *p, const struct words *w)
     if (!take_scale(p, w->scale) || !own_numbers(p) || !own_words(p) || !accept(p))
         return false;
     if (o->procedures)
-        p->workload = &workload_tpcc_procedures;
+        p->workload = &tpcc_procedures_workload;
     return true;
 }
 
@@ -413,11 +413,11 @@ cJSON *parameters_json(const struct options *o, const struct workload *w)
     add_number(out, "scan_length", o->scan_length);
     if (o->spread)
         cJSON_AddTrueToObject(out, "spread");
-    if (w == &workload_tpcc || w == &workload_tpcc_procedures)
+    if (w == &tpcc_workload || w == &tpcc_procedures_workload)
         cJSON_AddBoolToObject(out, "think", o->think);
     if (o->procedures)
         cJSON_AddTrueToObject(out, "procedures");
-    if (w == &workload_tpcb)
+    if (w == &tpcb_workload)
         cJSON_AddBoolToObject(out, "step_by_step", o->step_by_step);
     return out;
 }

@@ -124,7 +124,7 @@ static void end_run(struct runner *r, uint64_t now)
     r->cpu_us = cpu_now_us() - r->cpu_us;
 }
 
-void runner_stop(struct runner *r, enum run_end why)
+void runner_end(struct runner *r, enum run_end why)
 {
     if (r->end == RUN_COMPLETE)
         r->end = why;
@@ -150,7 +150,7 @@ static void begin_or_pause(struct runner *r, struct client *c, uint64_t now)
 {
     client_choose(r, c);
     if (c->op.pause_us == 0) {
-        client_begin(r, c, now);
+        client_begin_transaction(r, c, now);
         return;
     }
     c->wake_ns = now + c->op.pause_us * 1000;
@@ -167,7 +167,7 @@ static void wake_clients(struct runner *r, uint64_t now)
             wake_by(r, MAX(c->wake_ns, now + WAKE_AGAIN_MS * 1000000));
         } else if (c->wake_ns != 0) {
             c->wake_ns = 0;
-            client_begin(r, c, now);
+            client_begin_transaction(r, c, now);
         }
     }
 }
@@ -215,11 +215,11 @@ void runner_client_lost(struct runner *r, struct client *c)
     if (r->phase == PHASE_CONNECT) {
         fprintf(stderr, "%s: could not connect client %td of %zu: %s\n", PROGRAM,
                 c - r->clients + 1, r->client_count, e->message);
-        runner_stop(r, RUN_NO_CONNECTION);
+        runner_end(r, RUN_NO_CONNECTION);
     } else if (r->bench->options->stop_on_error) {
         fprintf(stderr, "%s: lost a connection: %s; use --on-error continue to reconnect\n",
                 PROGRAM, e->message);
-        runner_stop(r, RUN_ERROR);
+        runner_end(r, RUN_ERROR);
     }
 }
 
@@ -236,7 +236,7 @@ static void connect_clients(struct runner *r, uint64_t now)
                    r->connecting < CONNECTING_MAX) {
             c->since_ns = now;
             r->connecting++;
-            client_on_event(r, c, session_open(&c->session));
+            client_on_event(r, c, session_connect(&c->session));
         }
     }
 }
@@ -253,7 +253,7 @@ static void begin_due(struct runner *r, uint64_t now)
 
         r->due_ns = due_at(r, ++r->due_count);
         client_choose(r, c);
-        client_begin(r, c, due);
+        client_begin_transaction(r, c, due);
     }
 }
 
@@ -424,7 +424,7 @@ static void unblock_signals(void)
     sigprocmask(SIG_UNBLOCK, &set, NULL);
 }
 
-status runner_run(struct runner *r, struct bench *b, FILE *hdr)
+status runner_measure(struct runner *r, struct bench *b, FILE *hdr)
 {
     uint64_t seed = b->options->seed;
 
@@ -448,7 +448,7 @@ status runner_run(struct runner *r, struct bench *b, FILE *hdr)
     return STATUS_OK;
 }
 
-void runner_deinit(struct runner *r)
+void runner_close(struct runner *r)
 {
     for (size_t i = 0; i < r->client_count && r->clients != NULL; i++) {
         session_deinit(&r->clients[i].session);

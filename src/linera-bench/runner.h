@@ -63,7 +63,7 @@ struct runner {
 
 /* Connect and run; returns when the run is over or on SIGINT. `hdr` receives the interval log, and
  * may be NULL. */
-status runner_run(struct runner *r, struct bench *b, FILE *hdr) MUST_CHECK;
-void   runner_deinit(struct runner *r);
+status runner_measure(struct runner *r, struct bench *b, FILE *hdr) MUST_CHECK;
+void   runner_close(struct runner *r);
 
 #endif

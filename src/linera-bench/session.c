@@ -256,7 +256,7 @@ static PGconn *start_connection(const struct session *s)
     return conn;
 }
 
-enum session_event session_open(struct session *s)
+enum session_event session_connect(struct session *s)
 {
     ASSERT(s->state == SESSION_DOWN);
     s->error.sqlstate[0] = '\0';

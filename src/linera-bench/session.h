@@ -46,7 +46,7 @@ void session_init(struct session *s, const struct bench *bench, unsigned client,
 void session_deinit(struct session *s);
 
 /* Begin to connect. Returns SESSION_NOTHING or SESSION_LOST. */
-enum session_event session_open(struct session *s);
+enum session_event session_connect(struct session *s);
 /* Send s->batch; SESSION_DONE follows when all its results have arrived. Returns SESSION_NOTHING or
  * SESSION_LOST. */
 enum session_event session_send(struct session *s);

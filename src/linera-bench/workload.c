@@ -9,10 +9,10 @@
 #include "client/connect.h"
 
 static const struct workload *const workloads[] = {
-    &workload_kv,   &workload_bank,  &workload_tpcb,   &workload_tpcc,
-    &workload_tpch, &workload_jsonb, &workload_insert, &workload_scan};
+    &kv_workload,   &bank_workload,  &tpcb_workload,   &tpcc_workload,
+    &tpch_workload, &jsonb_workload, &insert_workload, &scan_workload};
 
-const struct workload *workload_find(const char *name)
+const struct workload *workload_by_name(const char *name)
 {
     for (size_t i = 0; i < ARRAY_LEN(workloads); i++) {
         if (strcmp(workloads[i]->name, name) == 0)
@@ -44,7 +44,7 @@ const struct statement statement_begin = {NULL, "begin"};
 const struct statement statement_commit = {NULL, "commit"};
 const struct statement statement_rollback = {NULL, "rollback"};
 
-struct call *batch_call(struct batch *b, const struct statement *statement)
+struct call *batch_add_call(struct batch *b, const struct statement *statement)
 {
     struct call *c = &b->calls[b->count];
 
@@ -65,7 +65,7 @@ static void end_number(struct call *c, int size)
     p->is_binary = false;
 }
 
-void call_number(struct call *c, int64_t value)
+void call_add_number(struct call *c, int64_t value)
 {
     struct parameter *p = &c->parameters[c->count];
 
@@ -73,7 +73,7 @@ void call_number(struct call *c, int64_t value)
     end_number(c, snprintf(p->digits, sizeof p->digits, "%" PRId64, value));
 }
 
-void call_cents(struct call *c, int64_t cents)
+void call_add_cents(struct call *c, int64_t cents)
 {
     struct parameter *p = &c->parameters[c->count];
 
@@ -82,13 +82,13 @@ void call_cents(struct call *c, int64_t cents)
                            cents % 100));
 }
 
-void call_text(struct call *c, slice text)
+void call_add_text(struct call *c, slice text)
 {
     ASSERT(c->count < PARAMS_MAX);
     c->parameters[c->count++] = (struct parameter){.text = text, .is_binary = true};
 }
 
-void call_literal(struct call *c, const char *text)
+void call_add_literal(struct call *c, const char *text)
 {
     ASSERT(c->count < PARAMS_MAX);
     c->parameters[c->count++] = (struct parameter){.text = slice_cstr(text)};

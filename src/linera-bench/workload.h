@@ -36,14 +36,14 @@ struct batch {
     size_t      count;
 };
 
-struct call *batch_call(struct batch *b, const struct statement *statement);
-void         call_number(struct call *c, int64_t value);
+struct call *batch_add_call(struct batch *b, const struct statement *statement);
+void         call_add_number(struct call *c, int64_t value);
 /* A non-negative amount of money. */
-void         call_cents(struct call *c, int64_t cents);
+void         call_add_cents(struct call *c, int64_t cents);
 /* `text` is borrowed until the batch is sent. */
-void         call_text(struct call *c, slice text);
+void         call_add_text(struct call *c, slice text);
 /* The same for a value of any type, in its text form. */
-void         call_literal(struct call *c, const char *text);
+void         call_add_literal(struct call *c, const char *text);
 
 /* One operation of one client, with its random choices, which a retry repeats. */
 struct operation {
@@ -85,14 +85,14 @@ struct workload {
 
 enum { YCSB_WORKLOADS = 6 };
 
-extern const struct workload workload_kv, workload_bank, workload_tpcb, workload_tpch,
-    workload_jsonb, workload_tpcc, workload_tpcc_procedures, workload_insert, workload_scan,
+extern const struct workload kv_workload, bank_workload, tpcb_workload, tpch_workload,
+    jsonb_workload, tpcc_workload, tpcc_procedures_workload, insert_workload, scan_workload,
     workloads_ycsb[YCSB_WORKLOADS];
 
 #define WORKLOAD_NAMES "kv, bank, tpcb, tpcc, tpch, jsonb, ycsb-a to ycsb-f, insert and scan"
 
 /* Returns NULL after printing an error if there is no such workload. */
-const struct workload *workload_find(const char *name);
+const struct workload *workload_by_name(const char *name);
 
 /* ---- for workloads ---- */
 

@@ -111,7 +111,7 @@ static bool next_audit(struct bench *b, struct operation *op, const PGresult *ro
                        struct batch *out)
 {
     if (op->step == 0) {
-        batch_call(out, &statements[BANK_AUDIT]);
+        batch_add_call(out, &statements[BANK_AUDIT]);
         return true;
     }
     if (rows != NULL && PQntuples(rows) == 1)
@@ -122,10 +122,10 @@ static bool next_audit(struct bench *b, struct operation *op, const PGresult *ro
 
 static void write_balance(struct batch *out, int64_t id, int64_t balance)
 {
-    struct call *c = batch_call(out, &statements[BANK_WRITE]);
+    struct call *c = batch_add_call(out, &statements[BANK_WRITE]);
 
-    call_number(c, id);
-    call_number(c, balance);
+    call_add_number(c, id);
+    call_add_number(c, balance);
 }
 
 /* Rows arrive in ID order. A payer with insufficient funds transfers nothing. */
@@ -158,14 +158,14 @@ static bool bank_next(struct bench *b, struct operation *op, const PGresult *row
         return next_audit(b, op, rows, out);
     switch (op->step) {
     case 0:
-        batch_call(out, &statement_begin);
-        c = batch_call(out, &statements[bank->for_update ? BANK_LOCK : BANK_READ]);
-        call_number(c, op->arguments[0]);
-        call_number(c, op->arguments[1]);
+        batch_add_call(out, &statement_begin);
+        c = batch_add_call(out, &statements[bank->for_update ? BANK_LOCK : BANK_READ]);
+        call_add_number(c, op->arguments[0]);
+        call_add_number(c, op->arguments[1]);
         return true;
     case 1:
         pay(b, op, rows, out);
-        batch_call(out, &statement_commit);
+        batch_add_call(out, &statement_commit);
         return true;
     default:
         return false;
@@ -181,7 +181,7 @@ static status bank_check(struct bench *b, PGconn *conn)
     return STATUS_OK;
 }
 
-const struct workload workload_bank = {
+const struct workload bank_workload = {
     .name = "bank",
     .kinds = {"transfer", "audit"},
     .tables = {"bench_bank"},

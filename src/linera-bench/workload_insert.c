@@ -60,9 +60,9 @@ static bool insert_next(struct bench *b, struct operation *op, const PGresult *r
         in->acknowledged++;
         return false;
     }
-    c = batch_call(out, &statements[0]);
-    call_number(c, op->arguments[0]);
-    call_text(c, values_next(&in->values));
+    c = batch_add_call(out, &statements[0]);
+    call_add_number(c, op->arguments[0]);
+    call_add_text(c, values_next(&in->values));
     return true;
 }
 
@@ -79,7 +79,7 @@ static status insert_check(struct bench *b, PGconn *conn)
     return STATUS_OK;
 }
 
-const struct workload workload_insert = {
+const struct workload insert_workload = {
     .name = "insert",
     .kinds = {"insert"},
     .tables = {"bench_insert"},

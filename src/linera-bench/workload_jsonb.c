@@ -148,15 +148,15 @@ static bool documents_next(struct bench *b, struct operation *op, const PGresult
         d->wrong_answers += !is_right(d, op, rows);
         return false;
     }
-    c = batch_call(out, &statements[op->kind]);
+    c = batch_add_call(out, &statements[op->kind]);
     if (op->kind == CONTAINS) {
         snprintf(d->filter, sizeof d->filter, "{\"customer\": %" PRId64 "}",
                  op->arguments[0] / PER_CUSTOMER);
-        call_literal(c, d->filter);
+        call_add_literal(c, d->filter);
     }
     if (op->kind == UPDATE) {
-        call_number(c, op->arguments[0]);
-        call_number(c, op->arguments[1]);
+        call_add_number(c, op->arguments[0]);
+        call_add_number(c, op->arguments[1]);
     }
     return true;
 }
@@ -172,7 +172,7 @@ static status documents_check(struct bench *b, PGconn *conn)
     return STATUS_OK;
 }
 
-const struct workload workload_jsonb = {
+const struct workload jsonb_workload = {
     .name = "jsonb",
     .kinds = {"update", "contains", "extract"},
     .tables = {"bench_jsonb"},

@@ -132,10 +132,12 @@ static bool kv_next(struct bench *b, struct operation *op, const PGresult *rows,
             kv->keys = MAX(kv->keys, (uint64_t)op->arguments[0]);
         return false;
     }
-    c = batch_call(out, &statements[op->kind == READ ? KV_READ : insert ? KV_INSERT : KV_UPDATE]);
-    call_number(c, op->arguments[0]);
+    c = batch_add_call(out, &statements[op->kind == READ ? KV_READ
+                                        : insert         ? KV_INSERT
+                                                         : KV_UPDATE]);
+    call_add_number(c, op->arguments[0]);
     if (op->kind == WRITE)
-        call_text(c, values_next(&kv->values));
+        call_add_text(c, values_next(&kv->values));
     return true;
 }
 
@@ -152,7 +154,7 @@ static status kv_check(struct bench *b, PGconn *conn)
     return STATUS_OK;
 }
 
-const struct workload workload_kv = {
+const struct workload kv_workload = {
     .name = "kv",
     .kinds = {"read", "write"},
     .tables = {"bench_kv"},

@@ -97,13 +97,13 @@ static bool scan_next(struct bench *b, struct operation *op, const PGresult *row
                             first, last);
         return false;
     }
-    c = batch_call(out, &statements[0]);
-    call_number(c, first);
-    call_number(c, last);
+    c = batch_add_call(out, &statements[0]);
+    call_add_number(c, first);
+    call_add_number(c, last);
     return true;
 }
 
-const struct workload workload_scan = {
+const struct workload scan_workload = {
     .name = "scan",
     .kinds = {"scan"},
     .tables = {"bench_scan"},

@@ -115,10 +115,10 @@ static void tpcb_choose(struct bench *b, struct prng *prng, struct operation *op
 
 static void add_delta(struct batch *out, unsigned statement, int64_t id, int64_t delta)
 {
-    struct call *c = batch_call(out, &statements[statement]);
+    struct call *c = batch_add_call(out, &statements[statement]);
 
-    call_number(c, id);
-    call_number(c, delta);
+    call_add_number(c, id);
+    call_add_number(c, delta);
 }
 
 enum { STEPS = 7 };
@@ -131,13 +131,13 @@ static void put_step(const struct operation *op, unsigned step, struct batch *ou
 
     switch (step) {
     case 0:
-        batch_call(out, &statement_begin);
+        batch_add_call(out, &statement_begin);
         break;
     case 1:
         add_delta(out, TPCB_ACCOUNT, account, delta);
         break;
     case 2:
-        call_number(batch_call(out, &statements[TPCB_BALANCE]), account);
+        call_add_number(batch_add_call(out, &statements[TPCB_BALANCE]), account);
         break;
     case 3:
         add_delta(out, TPCB_TELLER, teller, delta);
@@ -146,14 +146,14 @@ static void put_step(const struct operation *op, unsigned step, struct batch *ou
         add_delta(out, TPCB_BRANCH, branch, delta);
         break;
     case 5:
-        c = batch_call(out, &statements[TPCB_HISTORY]);
-        call_number(c, teller);
-        call_number(c, branch);
-        call_number(c, account);
-        call_number(c, delta);
+        c = batch_add_call(out, &statements[TPCB_HISTORY]);
+        call_add_number(c, teller);
+        call_add_number(c, branch);
+        call_add_number(c, account);
+        call_add_number(c, delta);
         break;
     default:
-        batch_call(out, &statement_commit);
+        batch_add_call(out, &statement_commit);
         break;
     }
 }
@@ -191,7 +191,7 @@ static status tpcb_check(struct bench *b, PGconn *conn)
     return STATUS_OK;
 }
 
-const struct workload workload_tpcb = {
+const struct workload tpcb_workload = {
     .name = "tpcb",
     .kinds = {"transaction"},
     .tables = {"pgbench_branches", "pgbench_tellers", "pgbench_accounts", "pgbench_history"},

@@ -310,11 +310,11 @@ static void tpcc_choose(struct bench *b, struct prng *prng, struct operation *op
 static struct call *send_numbers(struct txn_step *u, enum step step, const int64_t *numbers,
                                  size_t count)
 {
-    struct call *c = batch_call(u->out, &statements[step]);
+    struct call *c = batch_add_call(u->out, &statements[step]);
 
     u->t->sent = step;
     for (size_t i = 0; i < count; i++)
-        call_number(c, numbers[i]);
+        call_add_number(c, numbers[i]);
     return c;
 }
 
@@ -325,9 +325,9 @@ static struct call *send_numbers(struct txn_step *u, enum step step, const int64
 static void send_control(struct txn_step *u, enum step step)
 {
     u->t->sent = step;
-    batch_call(u->out, step == BEGIN    ? &statement_begin
-                       : step == COMMIT ? &statement_commit
-                                        : &statement_rollback);
+    batch_add_call(u->out, step == BEGIN    ? &statement_begin
+                           : step == COMMIT ? &statement_commit
+                                            : &statement_rollback);
 }
 
 static struct call *send_for_customer(struct txn_step *u, enum step step)
@@ -350,7 +350,7 @@ static void send_to_find_customer(struct txn_step *u, enum step then)
     if (c->name[0] == '\0')
         send_for_customer(u, then);
     else
-        call_literal(SEND(u, FIND_CUSTOMER, c->warehouse, c->district), c->name);
+        call_add_literal(SEND(u, FIND_CUSTOMER, c->warehouse, c->district), c->name);
 }
 
 static const char *text_at(const struct txn_step *u, int column)
@@ -410,8 +410,8 @@ static void order_line(struct txn_step *u)
     case TAKE_STOCK:
         c = SEND(u, ADD_LINE, t->warehouse, t->district, t->order, t->line + 1, l->item,
                  l->warehouse, l->quantity);
-        call_cents(c, l->quantity * t->price_cents);
-        call_literal(c, t->info);
+        call_add_cents(c, l->quantity * t->price_cents);
+        call_add_literal(c, t->info);
         break;
     default:
         if (++t->line < t->line_count)
@@ -465,8 +465,8 @@ static void pay_with_note(struct txn_step *u)
                     (int)t->customer.district, (int)t->customer.warehouse, (int)t->district,
                     (int)t->warehouse, (double)t->amount_cents / 100);
     snprintf(t->notes + size, sizeof t->notes - (size_t)size, "%s", text_at(u, 0));
-    call_cents(c, t->amount_cents);
-    call_literal(c, t->notes);
+    call_add_cents(c, t->amount_cents);
+    call_add_literal(c, t->notes);
 }
 
 static void payment(struct txn_step *u)
@@ -477,14 +477,14 @@ static void payment(struct txn_step *u)
 
     switch (t->sent) {
     case BEGIN:
-        call_cents(SEND(u, PAY_WAREHOUSE, t->warehouse), t->amount_cents);
+        call_add_cents(SEND(u, PAY_WAREHOUSE, t->warehouse), t->amount_cents);
         break;
     case PAY_WAREHOUSE:
         SEND(u, READ_WAREHOUSE, t->warehouse);
         break;
     case READ_WAREHOUSE:
         snprintf(t->info, sizeof t->info, "%.10s    ", text_at(u, 0));
-        call_cents(SEND(u, PAY_DISTRICT, t->warehouse, t->district), t->amount_cents);
+        call_add_cents(SEND(u, PAY_DISTRICT, t->warehouse, t->district), t->amount_cents);
         break;
     case PAY_DISTRICT:
         SEND(u, READ_DISTRICT, t->warehouse, t->district);
@@ -502,7 +502,7 @@ static void payment(struct txn_step *u)
         if (strcmp(text_at(u, 0), "BC") == 0)
             send_for_customer(u, READ_NOTES);
         else
-            call_cents(send_for_customer(u, PAY_CUSTOMER), t->amount_cents);
+            call_add_cents(send_for_customer(u, PAY_CUSTOMER), t->amount_cents);
         break;
     case READ_NOTES:
         pay_with_note(u);
@@ -510,10 +510,10 @@ static void payment(struct txn_step *u)
     case PAY_CUSTOMER:
     case PAY_WITH_NOTE:
         c = send_for_customer(u, ADD_HISTORY);
-        call_number(c, t->warehouse);
-        call_number(c, t->district);
-        call_cents(c, t->amount_cents);
-        call_literal(c, t->info);
+        call_add_number(c, t->warehouse);
+        call_add_number(c, t->district);
+        call_add_cents(c, t->amount_cents);
+        call_add_literal(c, t->info);
         break;
     default:
         send_control(u, COMMIT);
@@ -575,7 +575,7 @@ static void delivery(struct txn_step *u)
         break;
     case READ_ORDER:
         t->customer = (struct customer){t->warehouse, t->district, first_number(u), ""};
-        call_number(send_for_order(u, SET_CARRIER), t->carrier);
+        call_add_number(send_for_order(u, SET_CARRIER), t->carrier);
         break;
     case SET_CARRIER:
         send_for_order(u, DELIVER_LINES);
@@ -584,7 +584,7 @@ static void delivery(struct txn_step *u)
         send_for_order(u, SUM_LINES);
         break;
     case SUM_LINES:
-        call_cents(send_for_customer(u, CHARGE_CUSTOMER), first_cents(u));
+        call_add_cents(send_for_customer(u, CHARGE_CUSTOMER), first_cents(u));
         break;
     default:
         deliver_in_next_district(u);
@@ -665,35 +665,35 @@ static void put_lines(struct call *c, struct terminal *t)
                                    : k == 1 ? l->warehouse
                                             : l->quantity));
         memcpy(list + size, "}", 2);
-        call_literal(c, list);
+        call_add_literal(c, list);
     }
 }
 
 static void put_customer(struct call *c, const struct customer *customer)
 {
-    call_number(c, customer->warehouse);
-    call_number(c, customer->district);
-    call_number(c, customer->id);
-    call_literal(c, customer->name);
+    call_add_number(c, customer->warehouse);
+    call_add_number(c, customer->district);
+    call_add_number(c, customer->id);
+    call_add_literal(c, customer->name);
 }
 
 static void put_arguments(struct call *c, enum kind kind, struct terminal *t)
 {
     if (kind != ORDER_STATUS) {
-        call_number(c, t->warehouse);
-        call_number(c, kind == DELIVERY ? t->carrier : t->district);
+        call_add_number(c, t->warehouse);
+        call_add_number(c, kind == DELIVERY ? t->carrier : t->district);
     }
     if (kind == NEW_ORDER) {
-        call_number(c, t->customer.id);
-        call_number(c, is_all_local(t));
+        call_add_number(c, t->customer.id);
+        call_add_number(c, is_all_local(t));
         put_lines(c, t);
     }
     if (kind == PAYMENT || kind == ORDER_STATUS)
         put_customer(c, &t->customer);
     if (kind == PAYMENT)
-        call_cents(c, t->amount_cents);
+        call_add_cents(c, t->amount_cents);
     if (kind == STOCK_LEVEL)
-        call_number(c, t->threshold);
+        call_add_number(c, t->threshold);
 }
 
 static bool tpcc_call(struct bench *b, struct operation *op, const PGresult *rows,
@@ -703,7 +703,7 @@ static bool tpcc_call(struct bench *b, struct operation *op, const PGresult *row
     struct terminal *t = op->memory;
 
     if (op->step == 0) {
-        put_arguments(batch_call(out, &calls[op->kind]), op->kind, t);
+        put_arguments(batch_add_call(out, &calls[op->kind]), op->kind, t);
         return true;
     }
     if (rows != NULL && PQntuples(rows) == 1 && strcmp(PQgetvalue(rows, 0, 0), "t") == 0)
@@ -740,5 +740,5 @@ static status tpcc_check(struct bench *b, PGconn *conn)
         .choose = tpcc_choose, .next = (next_step), .check = tpcc_check,                           \
     }
 
-const struct workload workload_tpcc = TPCC_WORKLOAD(statements, tpcc_next);
-const struct workload workload_tpcc_procedures = TPCC_WORKLOAD(calls, tpcc_call);
+const struct workload tpcc_workload = TPCC_WORKLOAD(statements, tpcc_next);
+const struct workload tpcc_procedures_workload = TPCC_WORKLOAD(calls, tpcc_call);

@@ -270,11 +270,11 @@ static bool tpch_next(struct bench *b, struct operation *op, const PGresult *row
         compare(b, op->kind, rows);
         return false;
     }
-    batch_call(out, &t->queries[op->kind]);
+    batch_add_call(out, &t->queries[op->kind]);
     return true;
 }
 
-const struct workload workload_tpch = {
+const struct workload tpch_workload = {
     .name = "tpch",
     .kinds = {"Q1",  "Q2",  "Q3",  "Q4",  "Q5",  "Q6",  "Q7",  "Q8",  "Q9",  "Q10", "Q11",
               "Q12", "Q13", "Q14", "Q15", "Q16", "Q17", "Q18", "Q19", "Q20", "Q21", "Q22"},

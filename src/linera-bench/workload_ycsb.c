@@ -160,13 +160,13 @@ static void put_action(struct ycsb *y, const struct operation *op, enum action a
                              : action == SCAN   ? YCSB_SCAN
                                                 : YCSB_READ;
     int          values = action == INSERT ? FIELDS : action == UPDATE;
-    struct call *c = batch_call(out, &statements[statement]);
+    struct call *c = batch_add_call(out, &statements[statement]);
 
-    call_literal(c, key_of(y, (uint64_t)op->arguments[0]));
+    call_add_literal(c, key_of(y, (uint64_t)op->arguments[0]));
     if (action == SCAN)
-        call_number(c, op->arguments[1]);
+        call_add_number(c, op->arguments[1]);
     for (int i = 0; i < values; i++)
-        call_text(c, values_next(&y->values));
+        call_add_text(c, values_next(&y->values));
 }
 
 /* A read-modify-write is two transactions, as in YCSB. */

@@ -255,7 +255,7 @@ static bool read_one(struct pq_client *c, uint64_t i, bool *more)
     return false;
 }
 
-status load_finish(struct load *l)
+status load_complete(struct load *l)
 {
     struct pq_client *c = &l->clients[l->options.clients];
     bool              more = l->work.workload->read_last != NULL;

@@ -54,7 +54,7 @@ bool   load_is_done(const struct load *l);
 /* Wait for the operations in flight to end. */
 void   load_stop(struct load *l);
 /* Run the final reads. CONNECTION_FAILURE or another error means that some of them failed. */
-status load_finish(struct load *l) MUST_CHECK;
+status load_complete(struct load *l) MUST_CHECK;
 void   load_close(struct load *l);
 /* End all waits immediately. May be called from a signal handler or another thread. */
 void   load_abort(struct load *l);

@@ -237,7 +237,7 @@ static status recover(struct run *r)
     TRY_RETURN(cluster_await_ready(&r->cluster, RUN_READY_US));
     TRY_RETURN(await_recovery(r));
     for (size_t i = 0; i < r->part_count && st_ok(st) && !atomic_load(&interrupted); i++)
-        st = load_finish(&r->parts[i].load);
+        st = load_complete(&r->parts[i].load);
     if (status_code(st) == ST_CONNECTION_FAILURE) {
         status late =
             status_new(ST_TIMED_OUT, "the cluster is healed but is not serving requests: %s",

@@ -71,7 +71,7 @@ static int record(const struct workload *w, const struct load_options *o, uint64
     signal(SIGINT, on_interrupt);
     signal(SIGTERM, on_interrupt);
     run(&l, duration_us, progress);
-    st = load_finish(&l);
+    st = load_complete(&l);
     if (progress)
         print_progress(&l);
 

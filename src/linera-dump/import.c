@@ -259,7 +259,7 @@ static status open_rejects(struct import *im)
                                          : open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0666);
     if (im->rejects < 0)
         return rejects_failure(im);
-    if (source_is_file(im->source, im->rejects))
+    if (byte_source_is_file(im->source, im->rejects))
         return status_new(ST_INVALID_PARAMETER_VALUE,
                           "--rejects must not be the file being imported");
     int fd = open_temporary();
@@ -316,7 +316,7 @@ static status commit(struct import *im)
 
 static status run(struct import *im)
 {
-    TRY_RETURN(source_open(im->path, &im->source));
+    TRY_RETURN(byte_source_open(im->path, &im->source));
     TRY_RETURN(server_connect(im->given, &im->load.conn));
     TRY_RETURN(find_table(im));
     if (im->given->rejects != NULL)
@@ -369,7 +369,7 @@ int transfer_import(const struct transfer_options *o, const char *path)
                                     strcmp(path, "-") == 0 ? "standard input"
                                                            : arena_printf(arena, "\"%s\"", path)));
     PQfinish(im.load.conn); /* rolls back any uncommitted work */
-    source_close(im.source);
+    byte_source_close(im.source);
     if (im.load.rejects != NULL)
         fclose(im.load.rejects);
     if (im.rejects >= 0)

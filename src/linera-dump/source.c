@@ -170,7 +170,7 @@ static status rewind_pipe(struct byte_source *bytes)
 
 /* ---- both ---- */
 
-status source_open(const char *path, struct byte_source **out)
+status byte_source_open(const char *path, struct byte_source **out)
 {
     struct source *s = heap_must_alloc(NULL, 1, sizeof *s);
 
@@ -180,7 +180,7 @@ status source_open(const char *path, struct byte_source **out)
         status st = status_new(errno == EACCES ? ST_INSUFFICIENT_PRIVILEGE : ST_IO_ERROR, "%s",
                                strerror(errno));
 
-        source_close(&s->bytes);
+        byte_source_close(&s->bytes);
         return st;
     }
     s->start = S_ISREG(s->stat.st_mode) ? lseek(s->fd, 0, SEEK_CUR) : -1;
@@ -190,7 +190,7 @@ status source_open(const char *path, struct byte_source **out)
     return STATUS_OK;
 }
 
-void source_close(struct byte_source *source)
+void byte_source_close(struct byte_source *source)
 {
     if (source == NULL)
         return;
@@ -203,7 +203,7 @@ void source_close(struct byte_source *source)
     heap_free(s);
 }
 
-bool source_is_file(struct byte_source *source, int fd)
+bool byte_source_is_file(struct byte_source *source, int fd)
 {
     const struct source *s = CONTAINER_OF(source, struct source, bytes);
     struct stat          other;

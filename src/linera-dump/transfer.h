@@ -149,11 +149,11 @@ void   stage_end(struct stage *s);
 /* ---- source.c ---- */
 
 /* Open a file, or standard input for "-". A pipe is spooled to a temporary file as it is read. */
-status source_open(const char *path, struct byte_source **out) MUST_CHECK;
+status byte_source_open(const char *path, struct byte_source **out) MUST_CHECK;
 /* Accepts NULL. */
-void   source_close(struct byte_source *source);
+void   byte_source_close(struct byte_source *source);
 /* Whether `fd` is the regular file that the source reads. */
-bool   source_is_file(struct byte_source *source, int fd);
+bool   byte_source_is_file(struct byte_source *source, int fd);
 
 /* `extension` includes the dot. */
 bool has_extension(const char *path, const char *extension);

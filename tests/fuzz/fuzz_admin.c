@@ -1,7 +1,6 @@
 /* Any bytes as a command line of linera-admin, with a word on each line. It is either refused with
  * a message, or gives a verb with all its required values, each of its kind and within its
  * bounds. */
-#define option_name admin_option_name /* the server has a function of that name */
 #include "src/linera-admin/command.c"
 #include "src/linera-admin/help.c"
 
