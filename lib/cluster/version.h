@@ -16,7 +16,7 @@
 
 struct txn_system;
 
-enum { CLUSTER_VERSION_OLDEST = 1, CLUSTER_VERSION_NEWEST = 4 };
+enum { CLUSTER_VERSION_OLDEST = 1, CLUSTER_VERSION_NEWEST = 5 };
 
 /*  name  version  what waits for it, as in "cannot use ..." */
 #define CLUSTER_GATES(X)                                                                           \
@@ -67,7 +67,11 @@ enum { CLUSTER_VERSION_OLDEST = 1, CLUSTER_VERSION_NEWEST = 4 };
     X(CEDED_KEYS, 4, "recovery from a replica that has missed a split")                            \
     X(SYSTEM_SPLITS, 4, "splits of the system keys")                                               \
     X(TENANTS, 4, "tenants and their limits")                                                      \
-    X(LOGICAL_REPLICATION, 4, "logical replication")
+    X(LOGICAL_REPLICATION, 4, "logical replication")                                               \
+    X(STATEMENT_LOGS, 5, "the log of a transaction that changes a schema")                         \
+    X(TENANT_IDS, 5, "ids of tenants")                                                             \
+    X(RECOVERY_JOBS, 5, "recovery as a job")                                                       \
+    X(SORT_KEY_HASHES, 5, "indexes that record a hash of ICU's sort keys")
 
 enum gate {
 #define X(name, version, what) GATE_##name,

@@ -21,7 +21,7 @@ enum {
     CHECKPOINT_BLOCK_HEADER_SIZE = 24,
     CHECKPOINT_BLOCK_SIZE_MAX = 1 << 30,
     IDENTITY_VERSION_OLDEST = 2,
-    IDENTITY_VERSION = 5, /* also versions the store's format as a whole */
+    IDENTITY_VERSION = 6, /* also versions the store's format as a whole */
     IDENTITY_SIZE = 64,
     LOG_END_VERSION = 1,
     LOG_END_SIZE = 64,
