@@ -3,7 +3,8 @@
 # One tree of objects per configuration, build/<config>/: "release" (-O2, LTO) makes the programs in bin/,
 # "test" (no LTO, DASSERT on, warnings are errors) makes what `make check` runs, "san-..." are the sanitizer
 # builds (SAN=...), of which "san-quick" compiles soonest,
-# "quick" (no optimisation) is for `make quickstart`, "trained" is "release" guided by a profile of "training".
+# "quick" (no optimisation, combined sources) is for `make quickstart`, "draft" is "quick" with DASSERT and backtraces,
+# "trained" is "release" guided by a profile of "training".
 
 .DELETE_ON_ERROR:
 MAKEFLAGS += --no-builtin-rules
@@ -53,9 +54,10 @@ LDOPT   := -O2 -flto=auto -fno-plt '-ffile-prefix-map=$(CURDIR)=.' $(PROFILE_$(B
 OPT     := $(LDOPT) -D_FORTIFY_SOURCE=2
 PKG_LIBS += -lmimalloc
 AR      := gcc-ar
-else ifeq ($(BUILD),quick)
-OPT     := -O0 -g0
-WARN    := -w
+else ifneq ($(filter quick draft,$(BUILD)),)
+UNITY   := 1
+OPT     := -O0 $(if $(filter draft,$(BUILD)),-g1 -DLINERA_DEBUG,-g0)
+WARN    := $(if $(filter draft,$(BUILD)),$(filter-out -Wshadow,$(WARN)) -Werror=implicit-function-declaration,-w)
 HARDEN  :=
 LDOPT   :=
 PKG_LIBS += -lmimalloc
@@ -78,7 +80,7 @@ endif
 
 CFLAGS_ALL  := $(BASE) $(OPT) $(WARN) $(HARDEN) $(INC) $(CFLAGS)
 # Test builds link some 200 programs, which mold does in a fraction of the time.
-ifneq ($(and $(filter test san-quick coverage,$(BUILD)),$(shell command -v mold)),)
+ifneq ($(and $(filter test draft san-quick coverage,$(BUILD)),$(shell command -v mold)),)
 LDOPT       += -fuse-ld=mold
 endif
 LDFLAGS_ALL := -pie -Wl,-z,relro,-z,now $(LDOPT) $(LDFLAGS)
@@ -99,7 +101,15 @@ GEN_HDR += $(PROTO_SRC:lib/%.proto=$(OUT)/gen/lib/%.pb-c.h)
 GEN_SRC += $(PROTO_SRC:lib/%.proto=$(OUT)/gen/lib/%.pb-c.c)
 -include $(wildcard lib/*/*.mk lib/*/*/*.mk)
 
-LIB_OBJ  := $(LIB_SRC:%.c=$(OUT)/%.o) $(GEN_SRC:$(OUT)/%.c=$(OUT)/%.o)
+# UNITS are the translation units that scripts/unity makes of LIB_SRC. A folder changes when a file enters or leaves it.
+ifdef UNITY
+include $(OUT)/units.mk
+$(OUT)/units.mk: scripts/unity $(sort $(dir $(LIB_SRC)))
+	@mkdir -p $(OUT)/units
+	@units=$$(scripts/unity $(OUT)/units $(LIB_SRC)) && echo UNITS := $$units >$@
+endif
+
+LIB_OBJ  := $(if $(UNITY),$(UNITS:.c=.o),$(LIB_SRC:%.c=$(OUT)/%.o)) $(GEN_SRC:$(OUT)/%.c=$(OUT)/%.o)
 LIB      := $(OUT)/liblinera.a
 PROG_BIN := $(PROGRAMS:%=$(OUT)/bin/%) $(OUT)/bin/linera-cluster
 TEST_BIN := $(TEST_SRC:%.c=$(OUT)/%)
@@ -147,6 +157,14 @@ $(OUT)/%.o: %.c | $(GEN_HDR)
 	@mkdir -p $(@D)
 	@echo "  CC  $<"
 	@$(CC) $(CFLAGS_ALL) -MMD -MP -c -o $@ $<
+
+# If two files of a unit disagree on a name, each is compiled alone. That also reports any other error in terms of its own file.
+$(OUT)/units/%.o: $(OUT)/units/%.c | $(GEN_HDR)
+	@echo "  CC  $<"
+	@if $(CC) $(CFLAGS_ALL) -MMD -MP -c -o $@ $< 2>$@.log; then cat $@.log >&2; else \
+	    files=$$(sed -n 's/^#include "\(.*\)"/\1/p' $<) && rm -f $@.*.o && \
+	    for f in $$files; do $(CC) $(CFLAGS_ALL) -c -o $@.$${f//\//-}.o $$f || exit 1; done && \
+	    $(CC) $(CFLAGS_ALL) -w -MM -MP -MT $@ -MF $(@:.o=.d) $< && $(CC) -r -o $@ $@.*.o; fi
 
 # Generated code keeps to its generator's style, not to ours.
 $(OUT)/gen/%.o: $(OUT)/gen/%.c | $(GEN_HDR)
