@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# linera-admin backup and restore: schedules in real time, a node that dies, and the runbook.
+# linera-admin backup and restore: schedules in real time, a node that dies, and the manual's examples.
 bats_require_minimum_version 1.5.0
 load ../programs/common
 load ../programs/cluster
@@ -9,10 +9,10 @@ load ../programs/s3
 
 teardown() { stop_s3; stop_postgres; end_all; }
 
-# runbook SECTION [TIME]: its commands, with this test's files. ONLY is a pattern that selects lines.
-runbook() {
-    sed -n "/^## $1/,/^## /s/^    //p" "$ROOT/docs/guides/runbook.md" | grep -Ee "${ONLY:-}" |
-        sed "s|/etc/linera/s3|${S3_WRITER_ONLY:-}|; s|/etc/linera/||g; s|2030-01-31T09:41:00Z|${2:-}|" >commands
+# example PAGE TEXT [TIME]: run the block of PAGE.md that contains TEXT, with this test's files.
+example() {
+    "$ROOT/scripts/manual/blocks" script "$1" "$2" |
+        sed "s|/etc/linera/s3|${S3_WRITER_ONLY:-}|; s|/etc/linera/||g; s|2030-01-31T09:41:00Z|${3:-}|" >commands
     [ -s commands ] && bash -eo pipefail commands
 }
 
@@ -125,27 +125,28 @@ runbook() {
     in_postgres q 'create database old'
     in_postgres q 'create database new'
     in_postgres run_sql -d old -f "$ROOT/examples/northwind.sql"
-    POSTGRES="postgresql:///old?host=$PG_DIR&port=5432" ONLY='CREATE|shop.sql' runbook 'Move from and to'
-    POSTGRES="postgresql:///new?host=$PG_DIR&port=5432" ONLY='--for' runbook 'Move from and to'
+    POSTGRES="postgresql:///old?host=$PG_DIR&port=5432" example runbook 'shop.sql'
+    POSTGRES="postgresql:///new?host=$PG_DIR&port=5432" example runbook '--for postgresql'
     diff <(in_postgres dump old | sort) <(in_postgres dump new | sort)
 }
 
-@test "the runbook's commands for backups do what they say" {
+@test "the manual's commands for backups do what they say" {
     start_s3
     needs_s3
     new_node mem: --backup-to s3://backups --backup-credentials "$S3_CREDENTIALS"
     make_shop
-    runbook 'Choose a schedule'
+    example backups 'schedule create'
     soon has current json '.places[] | select(.url | endswith("/main")).archive' backup status
-    runbook 'Prove a backup'
+    example backups 'backup verify s3:'
     then=$(q 'select linera_hlc()')
     shop 'delete from orders where id > 10'
     deleted=$(q 'select linera_hlc()')
     soon is_archived "$deleted"
-    runbook 'Bring back one table' "$then"
+    example backups 'orders_before' "$then"
     [ "$(shop 'select count(*) from orders_before')" = 5000 ]
     new_node mem: --backup-to s3://backups --backup-credentials "$S3_CREDENTIALS"
-    runbook 'Restore a lost cluster'
+    example runbook 'backup list s3:'
+    example runbook 'schedule resume'
     [ "$(shop 'select count(*) from orders')" = 10 ]
     [[ $(json '.schedules[0].state' backup schedule list) != paused ]]
     soon has current json '.places[0].archive' backup status

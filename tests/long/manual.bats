@@ -108,8 +108,8 @@ shop() {
     block history 'GRANT CONNECT'
     linera-sql -c 'create table order_lines (id int)'
     block history 'orders, order_lines' "s/-10m/$(linera-sql -c 'select linera_hlc()')/"
-    block runbook 'RESTORE TABLE orders'
-    block runbook 'UNDROP TABLE'
+    block history 'RESTORE TABLE orders TO'
+    block history 'UNDROP TABLE'
     until linera-sql -c 'table orders as of system time follower_read_timestamp()'; do [ $SECONDS -lt 120 ] && sleep 0.2; done
     block history 'with_max_staleness'
     block history 'DROP TABLE imports PURGE' 's/^PURGE TABLE/CREATE TABLE imports (); DROP TABLE imports; &/'
@@ -129,12 +129,11 @@ shop() {
     block backups 'restore URL' 's/\[--database shop \[--table orders\]\]/--database shop --into shop3/'
     block backups 'backup archive URL'
     block runbook 'job pause 7' "s/ 7\b/ $(linera-admin backup status -F json | jq '.places[0].archive_job')/"
-    block backups 'openssl rand' 's#URL#/data/keyed#'
+    block backups '>backup.key' 's#URL#/data/keyed#'
     THEN=$(linera-admin backup list "$PWD/places/keyed" | cut -f 3) block dumps 'linera-dump backup' 's#/main#/keyed#'
     block backups 'backup forget' "s/1f03a9c2/$(linera-admin backup list "$PWD/places/main" | awk '{ print $1; exit }')/"
-    block backups 'schedule create'
     printf '[default]\naws_access_key_id = a\naws_secret_access_key = b\nendpoint_url = %s\n' "$LINERA_HTTP" >s3
-    block backups '--backup-credentials' 's#\.\.\.#--store other#; s#/mnt#/data#; s#/etc/linera/##'
+    block backups '--backup-to /mnt' 's#\.\.\.#--store other#; s#/mnt#/data#; s#/etc/linera/##'
 
     block dumps 'shop_copy'
     linera-sql -c 'create database other'
@@ -170,12 +169,12 @@ shop() {
     block console 'linera-admin console' 's/--chaos/& --user postgres/'
     block console 'init kv' 's/10min/1s/; s/init kv/& --keys 1000/'
     block console 'api/v1/sql' "s#http://127.0.0.1:8432#--fail $LINERA_HTTP#"
-    block runbook 'pg_roles'
-    block runbook 'upgrade finalize'
+    block upgrades 'pg_roles'
+    block upgrades 'upgrade finalize'
     block runbook 'linera-admin locks'
-    block runbook 'range list --hot'
-    block runbook 'statement top' "s/5f1c9a03be77d210/$(linera-admin statement top | awk '{ print $1; exit }')/"
-    block runbook 'ALTER ROLE ALL'
+    block tuning 'range list --hot'
+    block tuning 'statement top' "s/5f1c9a03be77d210/$(linera-admin statement top | awk '{ print $1; exit }')/"
+    block monitoring 'ALTER ROLE ALL'
     block runbook 'debug zip'
     block security 'auth.rules' 's/--password$/--password-file - <<<secret/'
     all_ran

@@ -6,15 +6,15 @@ load ../programs/cluster
 load ../programs/named-nodes
 load monitoring
 
-@test "the rules pass their tests, each has a fault here and a section in the runbook, and each severity has its receiver" {
+@test "the rules pass their tests, each has a fault here and a section in the guide, and each severity has its receiver" {
     needs promtool
     promtool test rules "$EXAMPLE/alerts-test.yml"
     local alert
     while read -r alert; do
         grep -q "\"Linera$alert\"" "$EXAMPLE/alerts-test.yml"
         grep -qE "^ +fires( \w+)* $alert\b" "$BATS_TEST_FILENAME"
-        grep -qx " *runbook: runbook.md#linera${alert,,}" "$EXAMPLE/alerts.yml"
-        grep -qx "### Linera$alert" "$ROOT/docs/guides/runbook.md"
+        grep -qx " *runbook: monitoring.md#linera${alert,,}" "$EXAMPLE/alerts.yml"
+        grep -qx "### Linera$alert" "$ROOT/docs/guides/monitoring.md"
     done < <(sed -n 's/.*- alert: Linera//p' "$EXAMPLE/alerts.yml")
     # amtool only reads the file: it contacts no receiver.
     amtool check-config "$EXAMPLE/alertmanager.yml"

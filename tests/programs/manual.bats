@@ -64,7 +64,7 @@ man_page() { "$ROOT/scripts/manual/man-page" "$1"; }
     done
     sed -n 's/.*- alert: \(.*\)/.SS "\1"/p' "$ROOT/examples/monitoring/alerts.yml" >alerts
     [ -s alerts ]
-    refute grep -vxFf linera-runbook.7 alerts
+    refute grep -vxFf linera-monitoring.7 alerts
     [ "$(grep -c '^## ' "$ROOT/docs/guides/runbook.md")" -eq "$(($(grep -c '^\.SH ' linera-runbook.7) - 3))" ]
     grep -q LINERABK linera-backup-format.5
 }

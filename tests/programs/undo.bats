@@ -136,7 +136,7 @@ works() {
         diff -u "$ROOT/tests/programs/sql/undo.out" -
 }
 
-@test "the runbook undoes a DELETE without WHERE and a DROP TABLE" {
+@test "the guide to history undoes a DELETE without WHERE and a DROP TABLE" {
     needs_psql_15
     "$ROOT/tests/trials/undo-later" 0
 }
