@@ -70,7 +70,6 @@ enum { CLUSTER_VERSION_OLDEST = 1, CLUSTER_VERSION_NEWEST = 5 };
     X(LOGICAL_REPLICATION, 4, "logical replication")                                               \
     X(STATEMENT_LOGS, 5, "the log of a transaction that changes a schema")                         \
     X(TENANT_IDS, 5, "ids of tenants")                                                             \
-    X(RECOVERY_JOBS, 5, "recovery as a job")                                                       \
     X(SORT_KEY_HASHES, 5, "indexes that record a hash of ICU's sort keys")
 
 enum gate {
