@@ -230,12 +230,40 @@ void choose_result(struct level *lv)
         d->order = sort_keys_of(lv, q->sort, q->sort_count);
 }
 
+static bool has_descendants(const struct table_ref *t)
+{
+    return t->kind == TABLE_REF_RELATION && t->has_members && !table_is_partitioned(t->table);
+}
+
+/* The equality of rows fails only when it reaches a field that has none. */
+static bool may_lack_equality(uint32_t type)
+{
+    const struct type *t = type_by_oid(type_base_oid(type));
+
+    if (t->element_oid != 0)
+        return may_lack_equality(t->element_oid);
+    return type_is_record(t->oid) || operator_for_order(t->oid, '=') == NULL;
+}
+
+bool key_is_carried(const struct query *q, size_t key)
+{
+    const struct expr *e = q->targets[q->group[key]].expr;
+
+    if (key < q->group_written_count)
+        return false;
+    for (size_t i = 0; i < q->table_count; i++)
+        if (has_descendants(q->tables[i]) && (e->kind != EXPR_COLUMN || e->column.table == (int)i))
+            return true;
+    return may_lack_equality(e->type);
+}
+
 struct exprs group_keys(const struct level *lv)
 {
     struct exprs keys = {0};
 
     for (size_t i = 0; i < lv->q->group_count; i++)
-        exprs_add(lv->p->a, &keys, lv->q->targets[lv->q->group[i]].expr);
+        if (!key_is_carried(lv->q, i))
+            exprs_add(lv->p->a, &keys, lv->q->targets[lv->q->group[i]].expr);
     return keys;
 }
 

@@ -31,6 +31,11 @@ bool             limits_own_rows(const struct query *q);
 void             choose_result(struct level *lv);
 /* Then set what the joins and scans should provide: lv->wanted, wanted_rows and sorts_top. */
 void             choose_wanted(struct level *lv);
+/* Whether that key of GROUP BY is copied from a row of the group, and not compared. The binder adds
+ * the columns that depend on a primary key to the keys. Their types may have no equality, and the
+ * children of a table may repeat its key with other values. */
+bool             key_is_carried(const struct query *q, size_t key);
+/* The keys of GROUP BY that are compared. */
 struct exprs     group_keys(const struct level *lv);
 /* The order for DISTINCT as by grouping_order(); empty: there is none. */
 struct path_keys distinct_order(struct level *lv);

@@ -279,17 +279,6 @@ static status plan_grouping_sets(struct level *lv, struct plan_node *n)
     return STATUS_OK;
 }
 
-static bool groups_hash(const struct level *lv)
-{
-    for (size_t i = 0; i < lv->q->group_count; i++) {
-        const struct type *t = type_by_oid(lv->q->targets[lv->q->group[i]].expr->type);
-
-        if (t == NULL || t->hash == NULL)
-            return false;
-    }
-    return true;
-}
-
 static struct plan_node *choose_group_input(struct level *lv, const struct path_set *paths,
                                             enum aggregate_strategy *strategy)
 {
@@ -315,28 +304,17 @@ static struct plan_node *choose_group_input(struct level *lv, const struct path_
     return best;
 }
 
-static bool has_descendants(const struct table_ref *t)
-{
-    return t->kind == TABLE_REF_RELATION && t->has_members && !table_is_partitioned(t->table);
-}
-
-/* The binder adds the columns that depend on a primary key to the keys. But the children of a table
- * may repeat its key with other values, and PostgreSQL then takes those of any row. */
+/* NULL: no key is carried. */
 static const bool *carried_keys(const struct level *lv)
 {
     const struct query *q = lv->q;
     bool               *carried = NULL;
 
     for (size_t i = q->group_written_count; i < q->group_count; i++) {
-        const struct expr *e = q->targets[q->group[i]].expr;
-
-        for (size_t k = 0; k < q->table_count; k++) {
-            if (!has_descendants(q->tables[k]) ||
-                (e->kind == EXPR_COLUMN && e->column.table != (int)k))
-                continue;
-            carried = carried != NULL ? carried : ARENA_ARRAY(lv->p->a, bool, q->group_count);
-            carried[i] = true;
-        }
+        if (!key_is_carried(q, i))
+            continue;
+        carried = carried != NULL ? carried : ARENA_ARRAY(lv->p->a, bool, q->group_count);
+        carried[i] = true;
     }
     return carried;
 }
@@ -347,19 +325,15 @@ static status grouping_node(struct level *lv, struct plan_node *input,
     struct query     *q = lv->q;
     struct collect    w = {.lv = lv};
     struct plan_node *n;
-    const bool       *carried = carried_keys(lv);
 
     collect_aggregates(&w);
-    strategy = carried != NULL ? AGG_HASHED : strategy;
-    if (strategy == AGG_HASHED && !groups_hash(lv))
-        return status_new(ST_FEATURE_NOT_SUPPORTED, "could not implement GROUP BY");
     if (!q->has_aggregates && !q->has_group) { /* HAVING alone: one row, whatever the input is */
         input = node_new(lv->p, PLAN_RESULT);
         input->rows = 1;
     }
     n = node_over(lv->p, PLAN_AGGREGATE, plan_grouped_sets(lv, input));
     n->aggregate.strategy = strategy;
-    n->aggregate.carried = carried;
+    n->aggregate.carried = carried_keys(lv);
     n->aggregate.group_count = q->group_count;
     n->aggregate.groups = ARENA_ARRAY(lv->p->a, struct expr *, q->group_count);
     n->aggregate.group_types = ARENA_ARRAY(lv->p->a, const struct type *, q->group_count);

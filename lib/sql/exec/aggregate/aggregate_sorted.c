@@ -79,6 +79,8 @@ static void find_starts(struct agg_op *o, size_t n)
     for (size_t i = 0; i < o->group_count; i++) {
         bool null = vector_is_null(&o->keys[i], first);
 
+        if (o->carried[i])
+            continue;
         if (!o->starts[0])
             o->starts[0] = !is_open_key(
                 o, n, i, null ? (datum){0} : vector_value(&o->keys[i], first, o->scratch), null);
