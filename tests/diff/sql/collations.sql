@@ -131,3 +131,19 @@ select upper(c collate blind_key), count(c) from grouped_blindly group by c coll
 select count(*) from grouped_blindly group by c collate blind_key having c collate blind_key = 'A';
 select lower(v::text collate blind_key), count(*) from grouped_blindly group by v::text collate blind_key order by 1;
 select c, upper(c collate blind_key) from grouped_blindly group by c collate blind_key, c order by c;
+
+-- A set operation below IN returns text, whatever conditions and orders reach it.
+create table member (id int primary key, mail text collate ci);
+create table author (mail text collate ci);
+create table reader (mail text);
+insert into member values (1, 'bo@x'), (2, 'CY@x'), (3, 'di@x');
+insert into author values ('BO@x'), ('di@x');
+insert into reader values ('cy@x'), ('Cy@x'), ('bo@x');
+select id from member where mail = 'bo@X' and mail in (select mail from author union all select mail from author);
+select id from member where mail = 'cy@X' and mail in (select mail from reader union select mail from reader);
+select id from member where mail in (select mail from reader union select 'DI@x');
+select id from member where mail = 'DI@x' and mail in (select mail from author except select 'bo@x');
+select id from member m where mail in (with w as (table author) select mail from w where m.id = 1 intersect table w order by 1 limit 1);
+select id from member where mail > any (select mail from reader union all select 'zz' order by 1 desc limit 2);
+select lower(mail) from (with w as (table author) table w union select mail from member order by 1 limit 2) s where mail = 'CY@X';
+update member set id = 4 where mail = 'BO@X' and mail in (select mail from author union all select mail from author) returning id;

@@ -573,13 +573,48 @@ static enum walk_step move_own_ctes_out(struct query *q, int depth, UNUSED void 
     return WALK_INTO;
 }
 
+static struct expr *column_of_target(const struct collating *g, const struct query *q, size_t i)
+{
+    const struct expr *from = q->targets[i].expr;
+    struct expr       *e = expr_new(g->a, EXPR_COLUMN, from->type, from->typmod, from->location);
+
+    e->collation = from->collation;
+    e->column.column = (int16_t)(i + 1);
+    return e;
+}
+
+static void read_from(struct collating *g, struct query *q, struct query *inner)
+{
+    q->tables = ARENA_NEW(g->a, struct table_ref *);
+    q->tables[0] = table_ref_of_query(&(struct binder){.c = g->c, .a = g->a}, inner, "subquery");
+    q->table_count = 1;
+    q->from = ARENA_NEW(g->a, struct from_node);
+}
+
+/* Turn `q` into SELECT * FROM (q). A set operation returns the columns of its operands, so only a
+ * query around it can compute something from them. */
+static void enclose(struct collating *g, struct query *q)
+{
+    struct query *inner = ARENA_NEW(g->a, struct query);
+
+    *inner = *q;
+    *q = (struct query){.kind = QUERY_SELECT, .arena = inner->arena, .role = inner->role};
+    query_shift_outer(inner, 1);
+    read_from(g, q, inner);
+    q->target_count = q->target_capacity = q->tables[0]->column_count;
+    q->targets = ARENA_ARRAY(g->a, struct target, q->target_count);
+    for (size_t i = 0; i < q->target_count; i++) {
+        q->targets[i] = inner->targets[i];
+        q->targets[i].expr = column_of_target(g, inner, i);
+    }
+}
+
 /* Compute the targets in a subquery; `q` keeps its WITH, DISTINCT, ORDER BY and LIMIT. A volatile
  * target must not be copied into a key, and above DISTINCT the copy of a subquery would not be
  * recognised. */
 static void compute_in_subquery(struct collating *g, struct query *q)
 {
-    struct query     *inner = ARENA_NEW(g->a, struct query), outer = *q;
-    struct table_ref *t;
+    struct query *inner = ARENA_NEW(g->a, struct query), outer = *q;
 
     *inner = *q;
     inner->cte_count = inner->sort_count = inner->distinct_on_count = inner->rule_action_count = 0;
@@ -590,20 +625,12 @@ static void compute_in_subquery(struct collating *g, struct query *q)
     outer.targets = ARENA_ARRAY(g->a, struct target, q->target_count);
     outer.target_capacity = q->target_count;
     for (size_t i = 0; i < q->target_count; i++) {
-        const struct expr *from = q->targets[i].expr;
-        struct expr *e = expr_new(g->a, EXPR_COLUMN, from->type, from->typmod, from->location);
-
-        e->collation = from->collation;
-        e->column.column = (int16_t)(i + 1);
         outer.targets[i] = q->targets[i];
-        outer.targets[i].expr = e;
+        outer.targets[i].expr = column_of_target(g, q, i);
         inner->targets[i].hidden = false;
     }
-    t = table_ref_of_query(&(struct binder){.c = g->c, .a = g->a}, inner, "subquery");
-    outer.tables = ARENA_NEW(g->a, struct table_ref *);
-    outer.tables[0] = t;
-    outer.table_count = 1;
-    outer.from = ARENA_NEW(g->a, struct from_node);
+    read_from(g, &outer, inner);
+    outer.set_op = NULL;
     outer.where = outer.having = NULL;
     outer.has_aggregates = outer.has_set_calls = outer.has_windows = outer.has_group = false;
     outer.group_count = outer.group_written_count = outer.grouping_set_count = outer.lock_count = 0;
@@ -616,6 +643,8 @@ static void return_wrapped(struct collating *g, struct query *q, size_t column, 
 {
     int kept;
 
+    if (q->set_op != NULL)
+        enclose(g, q);
     if ((q->distinct || q->group_count + q->distinct_on_count + q->sort_count > 0) &&
         expr_calls_volatile(q->targets[column].expr))
         compute_in_subquery(g, q);
@@ -837,19 +866,36 @@ static void wrap_operands(struct collating *g, struct set_op *op, size_t column,
     wrap_operands(g, op->right_op, column, r, type);
 }
 
-/* Set operations work on wrapped values, and the query's target unwraps the text again. */
-static void combine_by_rule(struct collating *g, struct query *q, size_t column, struct rule r)
+/* `e` reads that column of `t`. */
+static void retype_column(struct table_ref *t, size_t column, struct expr *e, uint32_t type)
 {
-    struct expr *target = q->targets[column].expr, *combined = expr_copy_deep(g->a, target);
+    e->type = t->column_types[column] = type;
+    e->typmod = t->column_typmods[column] = -1;
+    e->collation = t->column_collations[column] = 0;
+}
 
-    wrap_operands(g, q->set_op, column, r, wrapped_type(target->type));
-    combined->type = q->tables[0]->column_types[column] = q->set_op->types[column];
-    combined->typmod = q->tables[0]->column_typmods[column] = -1;
-    combined->collation = q->tables[0]->column_collations[column] = 0;
-    replace(target, unwrap(g, combined));
-    /* OFFSET 0 keeps conditions on the text from being pushed into the operands. */
-    if (q->offset == NULL)
-        q->offset = expr_const(g->a, OID_INT8, (datum){.i = 0}, -1);
+/* The set operation of `q` moves into a subquery and works on wrapped values, which `q` unwraps. */
+static void combine_by_rules(struct collating *g, struct query *q, const struct rule *rules)
+{
+    struct query *inner = NULL;
+
+    for (size_t i = 0; i < q->target_count; i++) {
+        if (rules[i].is_deterministic)
+            continue;
+        if (inner == NULL) {
+            compute_in_subquery(g, q);
+            inner = q->tables[0]->query;
+            /* OFFSET 0 keeps out conditions on the text, which may tell equal values apart. */
+            inner->offset = expr_const(g->a, OID_INT8, (datum){.i = 0}, -1);
+        }
+        wrap_operands(g, inner->set_op, i, rules[i], wrapped_type(q->targets[i].expr->type));
+        retype_column(inner->tables[0], i, inner->targets[i].expr, inner->set_op->types[i]);
+
+        struct expr *combined = expr_copy(g->a, q->targets[i].expr);
+
+        retype_column(q->tables[0], i, combined, inner->set_op->types[i]);
+        replace(q->targets[i].expr, unwrap(g, combined));
+    }
 }
 
 static bool apply_to_clause(struct expr **e, UNUSED int levels, void *ctx)
@@ -898,12 +944,11 @@ static void apply_to_level(struct collating *g, struct query *q)
     for (size_t i = 0; i < q->group_written_count; i++)
         if ((size_t)q->group[i] < count && !rules[q->group[i]].is_deterministic)
             group_by_rule(g, q, i, rules[q->group[i]]);
-    for (size_t i = 0; i < count; i++) {
-        if (!rules[i].is_deterministic && removes_duplicates(q->set_op))
-            combine_by_rule(g, q, i, rules[i]);
+    if (removes_duplicates(q->set_op))
+        combine_by_rules(g, q, rules);
+    for (size_t i = 0; i < count; i++)
         if (!rules[i].is_deterministic && q->distinct && !q->targets[i].hidden)
             distinct_on_all(g, q);
-    }
     for (size_t i = 0; i < count; i++)
         if (rules[i].locale != NULL && is_ordered_by(q, (int)i) &&
             (expr_calls_volatile(q->targets[i].expr) ||

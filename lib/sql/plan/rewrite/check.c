@@ -108,6 +108,15 @@ static const char *set_op_fault(const struct set_op *op)
                                 : outputs_fault(op->right_query, op->types, NULL, op->column_count);
 }
 
+static bool returns_its_columns(const struct query *q)
+{
+    for (size_t i = 0; i < q->target_count && !q->targets[i].hidden; i++)
+        if (q->targets[i].expr->kind != EXPR_COLUMN ||
+            (size_t)q->targets[i].expr->column.column != i + 1)
+            return false;
+    return true;
+}
+
 static const char *keys_fault(const struct query *q)
 {
     bool exist = true;
@@ -144,7 +153,8 @@ static enum walk_step check_query(struct query *q, int depth, void *ctx)
     for (size_t i = 0; i < q->table_count && k->fault == NULL; i++)
         k->fault = entry_fault(k, q->tables[i], depth);
     if (k->fault == NULL && q->set_op != NULL)
-        k->fault = set_op_fault(q->set_op);
+        k->fault =
+            returns_its_columns(q) ? set_op_fault(q->set_op) : "a set operation computes a column";
     return next_step(k);
 }
 

@@ -7,7 +7,9 @@
  * 3. A column has the type and collation of its entry. An entry and a set operation have those of
  *    their query.
  * 4. No column and no query has two parents, because rewrites change both in place.
- * 5. A rewrite adds no call of a volatile function. */
+ * 5. A rewrite adds no call of a volatile function.
+ * 6. A set operation returns the columns of its operands unchanged, so a condition or an order on
+ *    its result means the same in each operand. */
 #ifndef LINERA_SQL_PLAN_REWRITE_CHECK_H
 #define LINERA_SQL_PLAN_REWRITE_CHECK_H
 
