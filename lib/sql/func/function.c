@@ -103,8 +103,6 @@ static uint32_t order_type(uint32_t type)
         return OID_INET;
     case OID_FIRST_EXTENSION + 12000: /* earth is a cube */
         return OID_FIRST_EXTENSION + 11000;
-    case OID_OIDVECTOR:
-        return type;
     default:
         t = type_by_oid(type);
         if (t == NULL)

@@ -363,8 +363,9 @@ status operator_equality(struct binder *b, uint32_t type, int location,
     *out = operator_for_order(type, '=');
     all = *out == NULL ? operators_by_name(slice_cstr("="), &count) : NULL;
     for (size_t i = 0; all != NULL && i < count; i++) /* xid has no order, but can be hashed */
-        if (all[i]->can_hash && all[i]->left_type == type && all[i]->right_type == type &&
-            type_by_oid(type)->compare != NULL && type_by_oid(type)->hash != NULL)
+        if (all[i]->can_hash && all[i]->left_type == type_base_oid(type) &&
+            all[i]->right_type == all[i]->left_type && type_by_oid(type)->compare != NULL &&
+            type_by_oid(type)->hash != NULL)
             *out = all[i];
     if (*out != NULL)
         return STATUS_OK;

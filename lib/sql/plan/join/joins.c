@@ -122,6 +122,7 @@ void path_add(struct level *lv, struct path_set *s, struct plan_node *n)
 {
     size_t kept = 0;
 
+    DASSERT(n->total >= 0); /* false for NaN, which no other path would dominate */
     if (!path_is_wanted(lv, s, n))
         return;
     for (size_t i = 0; i < s->count; i++) {
@@ -135,6 +136,7 @@ void path_add(struct level *lv, struct path_set *s, struct plan_node *n)
 
 struct plan_node *path_cheapest(const struct path_set *s)
 {
+    ASSERT(s->count > 0);
     struct plan_node *best = s->paths[0];
 
     for (size_t i = 1; i < s->count; i++) {
@@ -401,12 +403,24 @@ double avoided(bool off)
     return off ? COST_AVOIDED : 0;
 }
 
+/* The equality of a type that has no order, such as xid. It serves only hash joins. */
+static bool is_unordered_equality(const struct expr *e, struct expr **left, struct expr **right)
+{
+    if (e->kind != EXPR_CALL || e->call.op == NULL || e->call.op->user != NULL ||
+        !e->call.op->can_hash)
+        return false;
+    *left = e->call.args[0];
+    *right = e->call.args[1];
+    return true;
+}
+
 bool join_key_sides(struct level *lv, const struct join_args *j, struct expr *e, struct expr **left,
                     struct expr **right)
 {
     const struct type *l, *r;
 
-    if (!is_equality(e, left, right) || !expr_is_stable(e))
+    if (!(is_equality(e, left, right) || is_unordered_equality(e, left, right)) ||
+        !expr_is_stable(e))
         return false;
     if ((expr_rels(lv, *left) & ~j->left->rels) != 0) {
         struct expr *t = *left;

@@ -526,17 +526,15 @@ void record_key_encode(datum v, struct buf *out, bool *exact)
     *exact = false;
 }
 
-/* Skips the key. It is never exact, so the value comes from the row. */
+/* Skips the key. It is never exact, so the value comes from the row. A field may have several
+ * items, but never an end marker: nested_key_encode() wraps those that would. */
 status record_key_decode(struct arena *a, slice *key, datum *out)
 {
     (void)a;
     out->s = SLICE_EMPTY;
-    while (!keyenc_take_end(key)) {
-        int64_t oid;
-
-        if (!keyenc_take_int64(key, &oid) || !keyenc_skip(key))
+    while (!keyenc_take_end(key))
+        if (!keyenc_skip(key))
             return key_corrupt("record");
-    }
     return STATUS_OK;
 }
 
