@@ -17,6 +17,8 @@ agrees() { # PROGRAM ARGUMENT...
 
 @test "every operator and function on strings, and every nested type, obeys its collation" { agrees collations; }
 
+@test "every type works in every position" { agrees positions --seed 1 --rounds "$(short_or_full 30 1000)"; }
+
 @test "every reference in the catalogs resolves" { agrees catalog-keys; }
 
 @test "syntax that an internal function implements needs no privilege" { agrees scripts -o grouping-sets from-items cursors; }
