@@ -131,6 +131,7 @@ struct plan_node *best_ordered(struct level *lv, const struct path_set *paths, s
 
 void path_offer(struct level *lv, struct path_set *s, struct plan_node *n)
 {
+    DASSERT(n->total >= 0);
     ARENA_GROW(lv->p->a, s->paths, s->count, s->capacity);
     s->paths[s->count++] = n;
 }

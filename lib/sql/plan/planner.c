@@ -12,6 +12,7 @@
 #include "sql/plan/effects.h"
 #include "sql/plan/expr_set.h"
 #include "sql/plan/historical_policy.h"
+#include "sql/plan/plan_check.h"
 #include "sql/plan/planner_internal.h"
 
 struct level *level_new(struct planner *p, struct level *parent, struct query *q)
@@ -435,7 +436,7 @@ static status plan_one(struct sql_context *c, struct arena *a, struct query *q,
         choose_batch_rows(p->plan, bound_bytes + p->copied_nodes * sizeof(struct expr));
     p->plan->batch_rows = KNOB_CAP(p->plan->batch_rows, PLAN_BATCH_ROWS);
     *out = p->plan;
-    return STATUS_OK;
+    return plan_check(c, p->plan);
 }
 
 /* Rule actions are planned without parameter values, since nothing would replan them for other

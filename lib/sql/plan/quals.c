@@ -440,18 +440,33 @@ static void spread_fixed(struct spread *w, struct eq_classes *s, struct join_nod
     spread_fixed(w, NULL, n->right);
 }
 
+/* No expression is in two classes, and each equality adds at most one member beyond the first. */
+static bool classes_follow_from(struct eq_classes *s, size_t equalities)
+{
+    size_t joined = 0;
+
+    for (struct eq_class *c = s->classes; c < s->classes + s->count; c++) {
+        for (size_t i = 0; i < c->members.count; i++)
+            if (class_of(s, c->members.items[i]) != c)
+                return false;
+        joined += c->members.count - 1;
+    }
+    return joined <= equalities;
+}
+
 static void complete_equalities(struct level *lv, struct join_node *top)
 {
     struct eq_classes *s = ARENA_NEW(lv->p->a, struct eq_classes);
     struct expr       *x, *y;
-    size_t             written = top->quals.count;
+    size_t             written = top->quals.count, taken = 0;
 
-    for (size_t i = 0, taken = 0; i < top->quals.count && taken < EQUALITIES_MAX; i++) {
+    for (size_t i = 0; i < top->quals.count && taken < EQUALITIES_MAX; i++) {
         if (!joins_class(top->quals.items[i], &x, &y))
             continue;
         class_join(lv, s, x, y);
         taken++;
     }
+    DASSERT(classes_follow_from(s, taken));
     for (size_t i = 0; i < s->count; i++) {
         complete_class(lv, &s->classes[i], &top->quals, written);
         s->classes[i].apart = members_apart(lv, &s->classes[i]);
