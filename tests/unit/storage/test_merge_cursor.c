@@ -1,5 +1,5 @@
-/* The merging cursor over memtables against a sorted array: the rules of chapter 3, "Sources, not
- * sequence numbers". */
+/* The merging cursor over memtables against a sorted array: the rules of chapter 3, "Ordering
+ * without sequence numbers". */
 #include "storage/lsm/merge_cursor.h"
 
 #include "base/prng.h"
