@@ -1,6 +1,5 @@
 #include "client/control.h"
 
-#include <curl/curl.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -8,6 +7,7 @@
 #include <sys/random.h>
 
 #include "client/credentials.h"
+#include "env/libcurl.h"
 #include "env/net.h"
 
 #define ADDRESS_DEFAULT "127.0.0.1:8432"
@@ -45,12 +45,15 @@ static status find_credentials(struct control *c)
 
 status control_open(const char *flag, struct control **out)
 {
+    if (!libcurl_load())
+        return libcurl_missing();
+
     const char     *given = flag != NULL ? flag : getenv("LINERA_HTTP");
     struct control *c = heap_must_alloc(NULL, 1, sizeof *c);
     char           *rest, *address;
     status          st;
 
-    *c = (struct control){.curl = curl_easy_init(),
+    *c = (struct control){.curl = libcurl.easy_init(),
                           .text = heap_strdup(NULL, given != NULL ? given : ADDRESS_DEFAULT)};
     for (address = strtok_r(c->text, ", ", &rest);
          address != NULL && c->address_count < ADDRESSES_MAX; address = strtok_r(NULL, ", ", &rest))
@@ -69,7 +72,7 @@ void control_close(struct control *c)
 {
     if (c == NULL)
         return;
-    curl_easy_cleanup(c->curl);
+    libcurl.easy_cleanup(c->curl);
     buf_deinit(&c->password);
     buf_deinit(&c->token);
     heap_free(c->text);
@@ -95,7 +98,7 @@ static size_t keep(char *data, size_t size, size_t count, void *ctx)
 {
     struct exchange *x = ctx;
 
-    curl_easy_getinfo(x->curl, CURLINFO_RESPONSE_CODE, &x->code);
+    libcurl.easy_getinfo(x->curl, CURLINFO_RESPONSE_CODE, &x->code);
     if (x->on_part != NULL && x->code == 200)
         return x->on_part(x->ctx, slice_make(data, size * count)) ? size * count : 0;
     buf_append(&x->answer, data, size * count);
@@ -131,15 +134,15 @@ static const char *without_password(const char *address)
 /* Whether others on the network could read a request. */
 static bool is_exposed(const char *url)
 {
-    CURLU *parts = curl_url();
+    CURLU *parts = libcurl.url();
     char  *host = NULL;
     bool   is_safe = is_https(url);
 
-    if (!is_safe && curl_url_set(parts, CURLUPART_URL, url, 0) == CURLUE_OK &&
-        curl_url_get(parts, CURLUPART_HOST, &host, 0) == CURLUE_OK)
+    if (!is_safe && libcurl.url_set(parts, CURLUPART_URL, url, 0) == CURLUE_OK &&
+        libcurl.url_get(parts, CURLUPART_HOST, &host, 0) == CURLUE_OK)
         is_safe = host_is_loopback(host) || strcmp(host, "[::1]") == 0;
-    curl_free(host);
-    curl_url_cleanup(parts);
+    libcurl.free(host);
+    libcurl.url_cleanup(parts);
     return !is_safe;
 }
 
@@ -153,20 +156,21 @@ static void present_credentials(struct control *c, const char *url)
         is_https(url) && c->files.certificate[0] != '\0' && c->password.size == 0;
 
     if (c->files.authority[0] != '\0') {
-        curl_easy_setopt(c->curl, CURLOPT_CAINFO, c->files.authority);
-        curl_easy_setopt(c->curl, CURLOPT_CAPATH, NULL);
+        libcurl.easy_setopt(c->curl, CURLOPT_CAINFO, c->files.authority);
+        libcurl.easy_setopt(c->curl, CURLOPT_CAPATH, NULL);
     }
     if (c->files.certificate[0] != '\0') {
-        curl_easy_setopt(c->curl, CURLOPT_SSLCERT, c->files.certificate);
-        curl_easy_setopt(c->curl, CURLOPT_SSLKEY, c->files.key);
+        libcurl.easy_setopt(c->curl, CURLOPT_SSLCERT, c->files.certificate);
+        libcurl.easy_setopt(c->curl, CURLOPT_SSLKEY, c->files.key);
     }
     if (c->token.size > 0) {
-        curl_easy_setopt(c->curl, CURLOPT_HTTPAUTH, CURLAUTH_BEARER);
-        curl_easy_setopt(c->curl, CURLOPT_XOAUTH2_BEARER,
-                         is_exposed(url) ? "-" : buf_cstr(&c->token));
+        libcurl.easy_setopt(c->curl, CURLOPT_HTTPAUTH, CURLAUTH_BEARER);
+        libcurl.easy_setopt(c->curl, CURLOPT_XOAUTH2_BEARER,
+                            is_exposed(url) ? "-" : buf_cstr(&c->token));
     } else if (c->user != NULL && !certificate_suffices) {
-        curl_easy_setopt(c->curl, CURLOPT_USERNAME, c->user);
-        curl_easy_setopt(c->curl, CURLOPT_PASSWORD, is_exposed(url) ? "" : buf_cstr(&c->password));
+        libcurl.easy_setopt(c->curl, CURLOPT_USERNAME, c->user);
+        libcurl.easy_setopt(c->curl, CURLOPT_PASSWORD,
+                            is_exposed(url) ? "" : buf_cstr(&c->password));
     }
 }
 
@@ -177,21 +181,22 @@ static void prepare(struct control *c, struct exchange *x)
     buf_printf(&url, "%s%s%s", scheme_for(c, x->address), x->address, x->path);
     buf_reset(&x->answer);
     x->curl = c->curl;
-    curl_easy_reset(c->curl);
-    curl_easy_setopt(c->curl, CURLOPT_URL, buf_cstr(&url));
-    curl_easy_setopt(c->curl, CURLOPT_PORT, x->port);
-    curl_easy_setopt(c->curl, CURLOPT_CUSTOMREQUEST, x->method);
-    curl_easy_setopt(c->curl, CURLOPT_HTTPHEADER, x->headers);
+    libcurl.easy_reset(c->curl);
+    libcurl.easy_setopt(c->curl, CURLOPT_URL, buf_cstr(&url));
+    libcurl.easy_setopt(c->curl, CURLOPT_PORT, x->port);
+    libcurl.easy_setopt(c->curl, CURLOPT_CUSTOMREQUEST, x->method);
+    libcurl.easy_setopt(c->curl, CURLOPT_HTTPHEADER, x->headers);
     if (x->body != NULL)
-        curl_easy_setopt(c->curl, CURLOPT_POSTFIELDS, x->body);
-    curl_easy_setopt(c->curl, CURLOPT_WRITEFUNCTION, keep);
-    curl_easy_setopt(c->curl, CURLOPT_WRITEDATA, x);
-    curl_easy_setopt(c->curl, CURLOPT_CONNECTTIMEOUT_MS, (long)CONNECT_TIMEOUT_MS);
-    curl_easy_setopt(c->curl, CURLOPT_TIMEOUT_MS, (long)(x->timeout_us / 1000));
-    curl_easy_setopt(c->curl, CURLOPT_TCP_KEEPALIVE, 1L); /* some responses take hours */
-    curl_easy_setopt(c->curl, CURLOPT_NOSIGNAL, 1L);
-    curl_easy_setopt(c->curl, CURLOPT_PROXY, ""); /* nodes are local; a proxy cannot reach them */
-    curl_easy_setopt(c->curl, CURLOPT_ERRORBUFFER, c->error);
+        libcurl.easy_setopt(c->curl, CURLOPT_POSTFIELDS, x->body);
+    libcurl.easy_setopt(c->curl, CURLOPT_WRITEFUNCTION, keep);
+    libcurl.easy_setopt(c->curl, CURLOPT_WRITEDATA, x);
+    libcurl.easy_setopt(c->curl, CURLOPT_CONNECTTIMEOUT_MS, (long)CONNECT_TIMEOUT_MS);
+    libcurl.easy_setopt(c->curl, CURLOPT_TIMEOUT_MS, (long)(x->timeout_us / 1000));
+    libcurl.easy_setopt(c->curl, CURLOPT_TCP_KEEPALIVE, 1L); /* some responses take hours */
+    libcurl.easy_setopt(c->curl, CURLOPT_NOSIGNAL, 1L);
+    libcurl.easy_setopt(c->curl, CURLOPT_PROXY,
+                        ""); /* nodes are local; a proxy cannot reach them */
+    libcurl.easy_setopt(c->curl, CURLOPT_ERRORBUFFER, c->error);
     present_credentials(c, buf_cstr(&url));
 }
 
@@ -200,8 +205,8 @@ static CURLcode perform(struct control *c, struct exchange *x)
     CURLcode code;
 
     prepare(c, x);
-    code = curl_easy_perform(c->curl);
-    curl_easy_getinfo(c->curl, CURLINFO_RESPONSE_CODE, &x->code);
+    code = libcurl.easy_perform(c->curl);
+    libcurl.easy_getinfo(c->curl, CURLINFO_RESPONSE_CODE, &x->code);
     return code;
 }
 
@@ -213,7 +218,7 @@ static bool was_not_sent(struct control *c, CURLcode code)
     if (code != CURLE_OPERATION_TIMEDOUT)
         return code == CURLE_COULDNT_CONNECT || code == CURLE_COULDNT_RESOLVE_HOST ||
                code == CURLE_URL_MALFORMAT || code == CURLE_UNSUPPORTED_PROTOCOL;
-    curl_easy_getinfo(c->curl, CURLINFO_REQUEST_SIZE, &sent);
+    libcurl.easy_getinfo(c->curl, CURLINFO_REQUEST_SIZE, &sent);
     return sent == 0;
 }
 
@@ -222,7 +227,7 @@ static bool has_stopped_responding(struct control *c, const struct exchange *x, 
 {
     long new_connections = 1;
 
-    curl_easy_getinfo(c->curl, CURLINFO_NUM_CONNECTS, &new_connections);
+    libcurl.easy_getinfo(c->curl, CURLINFO_NUM_CONNECTS, &new_connections);
     return code == CURLE_OPERATION_TIMEDOUT && new_connections == 0 && !was_not_sent(c, code) &&
            x->on_part == NULL && strcmp(x->method, "GET") == 0;
 }
@@ -260,11 +265,11 @@ static status failure(struct control *c, const struct exchange *x, CURLcode code
     if (code == CURLE_SSL_CONNECT_ERROR)
         return status_new(ST_CONNECTION_REFUSED, "%s does not support TLS", address);
     if (was_not_sent(c, code))
-        return status_new(ST_CONNECTION_REFUSED, "%s: %s", address, curl_easy_strerror(code));
+        return status_new(ST_CONNECTION_REFUSED, "%s: %s", address, libcurl.easy_strerror(code));
     if (code == CURLE_OPERATION_TIMEDOUT)
         return no_answer(x);
     return status_new(ST_CONNECTION_FAILURE, "connection to %s was lost: %s", address,
-                      curl_easy_strerror(code));
+                      libcurl.easy_strerror(code));
 }
 
 /* ---- documents ---- */
@@ -412,7 +417,7 @@ static struct curl_slist *make_headers(const char *method)
         return NULL;
     (void)!getrandom(key, sizeof key, 0);
     snprintf(text, sizeof text, "Idempotency-Key: %016" PRIx64 "%016" PRIx64, key[0], key[1]);
-    return curl_slist_append(curl_slist_append(NULL, "Content-Type: application/json"), text);
+    return libcurl.slist_append(libcurl.slist_append(NULL, "Content-Type: application/json"), text);
 }
 
 status control_call(struct control *c, const char *method, const char *path, const cJSON *body,
@@ -428,7 +433,7 @@ status control_call(struct control *c, const char *method, const char *path, con
 
     if (st_ok(st))
         st = read_answer(&x, out);
-    curl_slist_free_all(x.headers);
+    libcurl.slist_free_all(x.headers);
     cJSON_free(text);
     buf_deinit(&x.answer);
     return st;
@@ -460,12 +465,12 @@ static void run_transfers(CURLM *multi)
     int            running = 1, left;
     const CURLMsg *m;
 
-    while (curl_multi_perform(multi, &running) == CURLM_OK && running > 0)
-        curl_multi_poll(multi, NULL, 0, CONNECT_TIMEOUT_MS, NULL);
-    while ((m = curl_multi_info_read(multi, &left)) != NULL) {
+    while (libcurl.multi_perform(multi, &running) == CURLM_OK && running > 0)
+        libcurl.multi_poll(multi, NULL, 0, CONNECT_TIMEOUT_MS, NULL);
+    while ((m = libcurl.multi_info_read(multi, &left)) != NULL) {
         char *t;
 
-        curl_easy_getinfo(m->easy_handle, CURLINFO_PRIVATE, &t);
+        libcurl.easy_getinfo(m->easy_handle, CURLINFO_PRIVATE, &t);
         ((struct transfer *)(void *)t)->code = m->data.result;
     }
 }
@@ -475,8 +480,8 @@ static void finish_transfer(struct transfer *t, struct control_reply *out)
     struct exchange *x = &t->exchange;
     long             connections = 0;
 
-    curl_easy_getinfo(t->control.curl, CURLINFO_RESPONSE_CODE, &x->code);
-    curl_easy_getinfo(t->control.curl, CURLINFO_NUM_CONNECTS, &connections);
+    libcurl.easy_getinfo(t->control.curl, CURLINFO_RESPONSE_CODE, &x->code);
+    libcurl.easy_getinfo(t->control.curl, CURLINFO_NUM_CONNECTS, &connections);
     if (t->code == CURLE_OPERATION_TIMEDOUT && connections > 0)
         out->st = no_answer(x);
     else if (t->code != CURLE_OK)
@@ -490,25 +495,25 @@ void control_get_each(const struct control *c, const char *path, uint64_t timeou
                       struct control_reply *replies, size_t count)
 {
     struct transfer *all = heap_must_alloc(NULL, count + 1, sizeof *all);
-    CURLM           *multi = curl_multi_init();
+    CURLM           *multi = libcurl.multi_init();
 
     for (size_t i = 0; i < count; i++) {
         struct transfer *t = &all[i];
 
         *t = (struct transfer){
             *c, {"GET", replies[i].address, path, .timeout_us = timeout_us}, CURLE_FAILED_INIT};
-        t->control.curl = curl_easy_init();
+        t->control.curl = libcurl.easy_init();
         prepare(&t->control, &t->exchange);
-        curl_easy_setopt(t->control.curl, CURLOPT_PRIVATE, t);
-        curl_multi_add_handle(multi, t->control.curl);
+        libcurl.easy_setopt(t->control.curl, CURLOPT_PRIVATE, t);
+        libcurl.multi_add_handle(multi, t->control.curl);
     }
     run_transfers(multi);
     for (size_t i = 0; i < count; i++) {
         finish_transfer(&all[i], &replies[i]);
-        curl_multi_remove_handle(multi, all[i].control.curl);
-        curl_easy_cleanup(all[i].control.curl);
+        libcurl.multi_remove_handle(multi, all[i].control.curl);
+        libcurl.easy_cleanup(all[i].control.curl);
     }
-    curl_multi_cleanup(multi);
+    libcurl.multi_cleanup(multi);
     heap_free(all);
 }
 

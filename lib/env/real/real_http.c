@@ -1,51 +1,14 @@
-/* libcurl is loaded on the first request. It pulls in about thirty libraries, which would cost
- * memory and start-up time on nodes that do not use S3. */
-#include <curl/curl.h>
-#include <dlfcn.h>
+/* The HTTP client of the real backend. libcurl performs each request on a thread. */
 #include <fcntl.h>
 #include <stdio.h>
 #include <strings.h>
 
 #include "base/ascii.h"
 #include "env/http_client.h"
+#include "env/libcurl.h"
 #include "env/real/real_internal.h"
 
 enum { POLL_MS = 200, STALL_BYTES_PER_S = 100, TRANSFER_BUFFER_SIZE = 256 << 10 };
-
-// clang-format off
-#define CURL_FUNCTIONS(X) \
-    X(global_init) X(easy_init) X(easy_setopt) X(easy_getinfo) X(easy_reset) X(easy_cleanup) X(easy_strerror) \
-    X(multi_init) X(multi_add_handle) X(multi_remove_handle) X(multi_perform) X(multi_poll) X(multi_info_read) \
-    X(multi_cleanup) X(slist_append) X(slist_free_all)
-// clang-format on
-
-/* Written once, under `load_once`. */
-static struct {
-#define X(name) __typeof__(curl_##name) *name;
-    CURL_FUNCTIONS(X)
-#undef X
-    bool is_loaded;
-} curl;
-static pthread_once_t load_once = PTHREAD_ONCE_INIT;
-
-static bool find(void *library, const char *name, void *function)
-{
-    void *address = dlsym(library, name);
-
-    memcpy(function, &address, sizeof address);
-    return address != NULL;
-}
-
-static void load(void)
-{
-    void *library = dlopen("libcurl.so.4", RTLD_NOW | RTLD_LOCAL);
-    bool  has_all = library != NULL;
-
-#define X(name) has_all = has_all && find(library, "curl_" #name, &curl.name);
-    CURL_FUNCTIONS(X)
-#undef X
-    curl.is_loaded = has_all && curl.global_init(CURL_GLOBAL_DEFAULT) == CURLE_OK;
-}
 
 /* One request that a thread is performing. */
 struct transfer {
@@ -91,7 +54,7 @@ static curl_off_t announced_size(const struct transfer *t)
 {
     curl_off_t size = -1;
 
-    (void)curl.easy_getinfo(t->handle->easy, CURLINFO_CONTENT_LENGTH_DOWNLOAD_T, &size);
+    (void)libcurl.easy_getinfo(t->handle->easy, CURLINFO_CONTENT_LENGTH_DOWNLOAD_T, &size);
     return size;
 }
 
@@ -139,7 +102,7 @@ static int on_socket(void *arg, curl_socket_t fd, curlsocktype purpose)
 #define SET(option, value)                                                                         \
     (t->result = t->result != CURLE_OK                                                             \
                      ? t->result                                                                   \
-                     : curl.easy_setopt(t->handle->easy, CURLOPT_##option, value))
+                     : libcurl.easy_setopt(t->handle->easy, CURLOPT_##option, value))
 
 static void set_guards(struct transfer *t)
 {
@@ -202,14 +165,14 @@ static CURLcode perform(struct transfer *t)
     CURLcode       result;
     int            running, left;
 
-    if (curl.multi_add_handle(multi, t->handle->easy) != CURLM_OK)
+    if (libcurl.multi_add_handle(multi, t->handle->easy) != CURLM_OK)
         return CURLE_OUT_OF_MEMORY;
-    while (is_wanted(t) && curl.multi_perform(multi, &running) == CURLM_OK && running > 0)
-        if (curl.multi_poll(multi, NULL, 0, POLL_MS, NULL) != CURLM_OK)
+    while (is_wanted(t) && libcurl.multi_perform(multi, &running) == CURLM_OK && running > 0)
+        if (libcurl.multi_poll(multi, NULL, 0, POLL_MS, NULL) != CURLM_OK)
             break;
-    message = curl.multi_info_read(multi, &left);
+    message = libcurl.multi_info_read(multi, &left);
     result = message != NULL ? message->data.result : CURLE_ABORTED_BY_CALLBACK;
-    (void)curl.multi_remove_handle(multi, t->handle->easy);
+    (void)libcurl.multi_remove_handle(multi, t->handle->easy);
     return result;
 }
 
@@ -221,17 +184,16 @@ static void transfer_job(void *arg)
     long                code = 0;
     curl_off_t          retry_after = 0;
 
-    pthread_once(&load_once, load);
-    if (!curl.is_loaded)
+    if (!libcurl_load())
         return;
-    h->multi = h->multi != NULL ? h->multi : curl.multi_init();
-    h->easy = h->easy != NULL ? h->easy : curl.easy_init();
+    h->multi = h->multi != NULL ? h->multi : libcurl.multi_init();
+    h->easy = h->easy != NULL ? h->easy : libcurl.easy_init();
     if (h->multi == NULL || h->easy == NULL) {
         t->result = CURLE_OUT_OF_MEMORY;
         return;
     }
     for (const char *const *line = t->request->headers; line != NULL && *line != NULL; line++) {
-        struct curl_slist *longer = curl.slist_append(headers, *line);
+        struct curl_slist *longer = libcurl.slist_append(headers, *line);
 
         if (longer == NULL)
             t->result = CURLE_OUT_OF_MEMORY;
@@ -242,13 +204,13 @@ static void transfer_job(void *arg)
     set_request(t, headers);
     if (t->result == CURLE_OK)
         t->result = perform(t);
-    (void)curl.easy_getinfo(h->easy, CURLINFO_RESPONSE_CODE, &code);
+    (void)libcurl.easy_getinfo(h->easy, CURLINFO_RESPONSE_CODE, &code);
     t->answer->code = (int)code;
     t->answer->has_length = announced_size(t) >= 0;
-    (void)curl.easy_getinfo(h->easy, CURLINFO_RETRY_AFTER, &retry_after);
+    (void)libcurl.easy_getinfo(h->easy, CURLINFO_RETRY_AFTER, &retry_after);
     t->answer->retry_after_s = (uint64_t)MAX(retry_after, (curl_off_t)0);
-    curl.easy_reset(h->easy);
-    curl.slist_free_all(headers);
+    libcurl.easy_reset(h->easy);
+    libcurl.slist_free_all(headers);
 }
 
 /* ---- the worker's side ---- */
@@ -257,16 +219,15 @@ static status outcome(const struct transfer *t)
 {
     const char *why = t->error;
 
-    if (!curl.is_loaded)
-        return status_hint(status_new(ST_CONFIG_ERROR, "could not load libcurl.so.4"),
-                           "Install the package libcurl4.");
+    if (!libcurl_load())
+        return libcurl_missing();
     if (t->is_too_long)
         return status_new(ST_LIMIT_EXCEEDED, "the answer has more than %zu bytes",
                           t->request->answer_size_max);
     if (t->lacks_memory)
         return STATUS_OOM;
     if (why[0] == '\0')
-        why = curl.easy_strerror(t->result);
+        why = libcurl.easy_strerror(t->result);
     switch (t->result) {
     case CURLE_OK:
         return STATUS_OK;
@@ -328,9 +289,9 @@ void real_http_deinit(struct real_env *r)
 {
     for (size_t i = 0; i < ARRAY_LEN(r->http_handles); i++) {
         if (r->http_handles[i].easy != NULL)
-            curl.easy_cleanup(r->http_handles[i].easy);
+            libcurl.easy_cleanup(r->http_handles[i].easy);
         if (r->http_handles[i].multi != NULL)
-            (void)curl.multi_cleanup(r->http_handles[i].multi);
+            (void)libcurl.multi_cleanup(r->http_handles[i].multi);
     }
 }
 
