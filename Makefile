@@ -19,6 +19,7 @@ ifeq ($(origin CC),default)
 CC      := gcc
 endif
 
+OBJCOPY ?= $(shell $(CC) -print-prog-name=objcopy)
 OUT     := build/$(BUILD)
 VERSION := $(shell sed -n 's/^.define LINERA_VERSION  *"\(.*\)"/\1/p' lib/base/version.h)
 
@@ -45,6 +46,8 @@ ifneq ($(SAN),)
 OPT     := $(if $(filter san-quick,$(BUILD)),-Og -g1,-O1) -fsanitize=$(SAN) -fno-sanitize-recover=all -DLINERA_DEBUG -DHEAP_ON_MALLOC
 LDOPT   := -fsanitize=$(SAN)
 else ifneq ($(filter release training trained,$(BUILD)),)
+UNITY    := 1
+COMBINED := linera-node linera-chaos linera-dump
 PROFILE_training := -fprofile-generate
 # gcc then copies code for likely values, and warns of sizes in copies that cannot be reached.
 PROFILE_trained  := -fprofile-use -fprofile-correction -fprofile-partial-training -Wno-coverage-mismatch \
@@ -57,7 +60,7 @@ AR      := gcc-ar
 else ifneq ($(filter quick draft,$(BUILD)),)
 UNITY   := 1
 OPT     := -O0 $(if $(filter draft,$(BUILD)),-g1 -DLINERA_DEBUG,-g0)
-WARN    := $(if $(filter draft,$(BUILD)),$(filter-out -Wshadow,$(WARN)) -Werror=implicit-function-declaration,-w)
+WARN    := $(if $(filter draft,$(BUILD)),$(WARN) -Werror=implicit-function-declaration,-w)
 HARDEN  :=
 LDOPT   :=
 PKG_LIBS += -lmimalloc
@@ -73,6 +76,10 @@ OPT     := -O1 -DLINERA_DEBUG
 LDOPT   :=
 PKG_LIBS += -lmimalloc
 WERROR  ?= 1
+endif
+# In a unit, one file's variable may have the name of another file's function.
+ifdef UNITY
+WARN    += -Wno-shadow
 endif
 ifneq ($(WERROR),)
 WARN    += -Werror
@@ -132,7 +139,7 @@ tests: $(TEST_BIN) $(REPLAY_BIN) $(PROG_BIN)
 
 # For their warnings: the C files under tests/ that `make tests` does not compile. Two need libraries that may be missing.
 OTHER_SRC := $(filter-out %/target_lmdb.c %/target_rocksdb.c,$(wildcard tests/bench/*.c tests/programs/*.c tests/programs/*/*.c)) \
-             tests/unit/sql/bind/record_cases.c
+             tests/unit/sql/bind/record_cases.c src/combined.c
 other-objects: $(OTHER_SRC:%.c=$(OUT)/%.o)
 .PHONY: other-objects
 
@@ -180,18 +187,31 @@ $(OUT)/bin/linera-cluster: bin/linera-cluster
 	@mkdir -p $(@D)
 	@cp -f $< $@
 
-define PROGRAM_RULE
-$(OUT)/bin/$(1): $(patsubst %.c,$(OUT)/%.o,$(sort $(wildcard src/$(1)/*.c))) $(LIB)
+program_objects = $(patsubst %.c,$(OUT)/%.o,$(sort $(wildcard $(1:%=src/%/*.c))))
+define PROGRAM_RULE # FILE OBJECTS
+$(OUT)/$(1): $(2) $(LIB)
 	@mkdir -p $$(@D)
 	@echo "  LD  $$@"
 	@$(CC) $(LDFLAGS_ALL) -o $$@ $$^ $(PKG_LIBS)
 endef
-$(foreach p,$(PROGRAMS),$(eval $(call PROGRAM_RULE,$(p))))
+$(foreach p,$(filter-out $(COMBINED),$(PROGRAMS)),$(eval $(call PROGRAM_RULE,bin/$(p),$(call program_objects,$(p)))))
+
+# The programs in COMBINED are copies of one executable: see src/combined.c.
+COMBINED_OBJ := $(OUT)/src/combined.o $(patsubst %/main.o,%/renamed_main.o,$(call program_objects,$(COMBINED)))
+$(eval $(call PROGRAM_RULE,combined,$(COMBINED_OBJ)))
+$(OUT)/src/linera-%/renamed_main.o: src/linera-%/main.c | $(GEN_HDR)
+	@mkdir -p $(@D)
+	@echo "  CC  $<"
+	@$(CC) $(CFLAGS_ALL) -Dmain=main_$* -Wno-missing-prototypes -MMD -MP -c -o $@ $<
+$(COMBINED:%=$(OUT)/bin/%): $(OUT)/bin/%: $(OUT)/combined
+	@mkdir -p $(@D)
+	@printf %s $* >$(OUT)/$*.name && truncate -s 16 $(OUT)/$*.name
+	@$(OBJCOPY) --update-section .linera_program=$(OUT)/$*.name $< $@
 
 # The profile is taken once, and stays until build/training is removed. gcc identifies a static function
 # by the name of its output too, so -dumpbase gives each object the name that it had in training.
 ifeq ($(BUILD),trained)
-TRAINED_OBJ := $(LIB_OBJ) $(patsubst %.c,$(OUT)/%.o,$(wildcard src/*/*.c))
+TRAINED_OBJ := $(sort $(LIB_OBJ) $(COMBINED_OBJ) $(call program_objects,$(PROGRAMS)))
 trainee      = $(@:$(OUT)/%.o=build/training/%)
 $(TRAINED_OBJ): CFLAGS_ALL += -dumpbase $(trainee) $(if $(realpath $(trainee).gcda),,-Wno-missing-profile)
 $(TRAINED_OBJ): build/training/profile.done
