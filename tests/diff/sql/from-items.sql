@@ -63,3 +63,7 @@ insert into sampled values (0);
 -- What nobody reads of a UNION ALL is not computed.
 select a from (select a, 1 / (b - b) as c from edge union all (select b, a from edge union all select 7, 1 / (a - a) from edge)) u;
 select a from ((select a, b from edge union select a, a from edge) union all select distinct a, b from edge) u;
+
+-- An unconnected item defeats the exhaustive search, and the cheapest pair skips a LATERAL item that must stand between the two.
+select count(*), sum(z) from generate_series(1, 2) a, lateral generate_series(a, 3) b, lateral (select a + b z limit 1) c, generate_series(1, 2) d;
+select pg_typeof(null::anyelement), null::anyelement <@ int4range(1, 2);

@@ -276,6 +276,12 @@ status bind_type_cast(struct scope *s, const PgQuery__TypeCast *n, struct expr *
     } else {
         TRY_RETURN(bind_expr(s, n->arg, &arg));
     }
+    if (arg->type == OID_UNKNOWN &&
+        (type == OID_ANYELEMENT || type == OID_ANYNONARRAY || type == OID_ANYCOMPATIBLE ||
+         type == OID_ANYCOMPATIBLENONARRAY)) {
+        *out = arg; /* these types say nothing about a literal */
+        return STATUS_OK;
+    }
     if (n->arg->node_case == NODE(ROW_EXPR) && type_base_oid(type) == type &&
         stored_object_oid(node_string(n->type_name->names[0])) != 0)
         TRY_RETURN(fit_stored_row(b, arg, type));

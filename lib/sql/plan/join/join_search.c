@@ -324,13 +324,43 @@ static status join_greedily(const struct search *s, struct path_set *items, size
             break;
         TRY_RETURN(join_both_ways(s, &items[l], &items[r], &joined));
         if (joined.count == 0)
-            break; /* LATERAL allows no such pair; the caller reports it */
+            break; /* LATERAL allows no such pair */
         items[l] = joined;
         memmove(&items[r], &items[r + 1], (count - r - 1) * sizeof *items);
         count--;
         TRY_RETURN(pairs_update(s, pairs, width, items, count, l, r));
     }
     *out = count == 1 ? items[0] : (struct path_set){0};
+    return STATUS_OK;
+}
+
+/* The last resort: a greedy choice may join two items that a third must stand between. Add one item
+ * after another, each as soon as the relations that it references are there. */
+static status join_in_lateral_order(const struct search *s, const struct path_set *items,
+                                    size_t count, struct path_set *out)
+{
+    struct path_set joined = {0};
+    uint64_t        missing = 0;
+
+    for (size_t i = 0; i < count; i++)
+        missing |= items[i].rels;
+    while (missing != 0) {
+        const struct path_set *next = items;
+        struct path_set        more = {0};
+
+        while (next < items + count &&
+               ((next->rels & missing) == 0 || (lateral_needs(s->lv, next->rels) & missing) != 0))
+            next++;
+        if (next == items + count)
+            return STATUS_OK;
+        if (joined.count > 0)
+            TRY_RETURN(join_both_ways(s, &joined, next, &more));
+        joined = joined.count > 0 ? more : *next;
+        if (joined.count == 0)
+            return STATUS_OK;
+        missing &= ~next->rels;
+    }
+    *out = joined;
     return STATUS_OK;
 }
 
@@ -464,5 +494,6 @@ status join_items(struct level *lv, const struct join_group *g, struct path_set 
     if (out->count > 0)
         return STATUS_OK;
     memcpy(left, items, count * sizeof *left);
-    return join_greedily(&s, left, count, out);
+    TRY_RETURN(join_greedily(&s, left, count, out));
+    return out->count > 0 ? STATUS_OK : join_in_lateral_order(&s, items, count, out);
 }
