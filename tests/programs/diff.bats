@@ -19,6 +19,11 @@ agrees() { # PROGRAM ARGUMENT...
 
 @test "every type works in every position" { agrees positions --seed 1 --rounds "$(short_or_full 30 1000)"; }
 
+@test "SQLsmith's statements cause no internal error and no undocumented refusal" {
+    command -v sqlsmith >/dev/null || skip "SQLsmith is not installed"
+    agrees sqlsmith --seed 1 --rounds "$(short_or_full 1 10)"
+}
+
 @test "every reference in the catalogs resolves" { agrees catalog-keys; }
 
 @test "syntax that an internal function implements needs no privilege" { agrees scripts -o grouping-sets from-items cursors; }
