@@ -3683,6 +3683,7 @@ components:
         errors: {type: integer, description: Calls that failed.}
         rows: {type: integer, description: Rows returned or changed.}
         plans_reused: {type: integer, description: Calls that reused a cached plan.}
+        remote_calls: {type: integer, description: Requests to other nodes by the calls that were not forwarded.}
         total_us: {type: integer}
         mean_us: {type: number}
         min_us: {type: integer}

@@ -330,8 +330,10 @@ status serve_statements(struct call *c)
     TRY_RETURN(sql_server_node_statements(c->plane->sql, c->arena, &page, &found));
     for (size_t i = 0; i < found.count; i++) {
         const struct statement_info *x = &found.infos[i];
+        cJSON                       *o = describe_statement(x);
 
-        cJSON_AddItemToArray(list, describe_statement(x));
+        http_add_number(o, "remote_calls", x->remote_calls);
+        cJSON_AddItemToArray(list, o);
         snprintf(next, sizeof next, "%" PRIu64 ".%016" PRIx64, x->rank, x->id);
     }
     cJSON_AddNumberToObject(c->answer, "evicted", (double)found.evicted);

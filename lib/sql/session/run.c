@@ -1,6 +1,7 @@
 /* Running statements: simple queries, portals, and retries that the client does not see. */
 #include "base/assert.h"
 #include "env/env.h"
+#include "env/spans.h"
 #include "sql/parse/own_syntax.h"
 #include "sql/parse/respell.h"
 #include "sql/session/commands/slots.h"
@@ -48,9 +49,12 @@ static void statement_started(struct sql_session *s, slice text)
  * suspended. */
 static struct statement_run measure(const struct sql_session *s, bool failed, uint64_t before_us)
 {
+    const struct recording *r = env_recording(s->server->env);
+
     return (struct statement_run){.elapsed_us = before_us + env_mono_us(s->server->env) -
                                                 s->statement_mono_us,
                                   .rows = s->statement_rows,
+                                  .remote_calls = r != NULL ? r->phases.count[PHASE_REMOTE] : 0,
                                   .started_us = s->query_start_us,
                                   .failed = failed};
 }

@@ -36,7 +36,7 @@ struct statement_entry {
     char                    *key; /* database, user and fingerprint, zero-terminated; any group */
     size_t                   key_size;
     const char              *user, *text; /* within the key */
-    uint64_t                 errors, rows, plans_reused, min_us, max_us;
+    uint64_t                 errors, rows, plans_reused, remote_calls, min_us, max_us;
     int64_t                  last_seen_us;
     double                   squares_us; /* the sum of the squares of the times */
     struct statement_history history;
@@ -197,6 +197,7 @@ void statement_stats_note(struct statement_stats *s, struct statement_entry **he
     e->errors += run->failed;
     e->rows += run->rows;
     e->plans_reused += run->plan_reused;
+    e->remote_calls += run->remote_calls;
     e->min_us = MIN(e->min_us, run->elapsed_us);
     e->max_us = MAX(e->max_us, run->elapsed_us);
     e->last_seen_us = run->started_us;
@@ -403,6 +404,7 @@ static struct statement_info describe(const struct statement_entry *e)
         .errors = e->errors,
         .rows = e->rows,
         .plans_reused = e->plans_reused,
+        .remote_calls = e->remote_calls,
         .total_us = atomic_load_explicit(&e->times_us.sum, memory_order_relaxed),
         .min_us = e->min_us,
         .max_us = e->max_us,

@@ -31,7 +31,8 @@ void                    statement_entry_unref(struct statement_entry *e); /* Acc
 /* One run of a statement. */
 struct statement_run {
     uint64_t elapsed_us, rows;
-    int64_t  started_us; /* since 2000 */
+    uint64_t remote_calls; /* requests to other nodes */
+    int64_t  started_us;   /* since 2000 */
     bool     failed;
     bool     plan_reused; /* an earlier run created its plan */
 };
@@ -100,7 +101,7 @@ struct statement_info {
     uint64_t    id;                     /* a hash of fingerprint, database and user */
     const char *database, *user, *text; /* in the arena */
     uint32_t    group;
-    uint64_t    calls, errors, rows, plans_reused;
+    uint64_t    calls, errors, rows, plans_reused, remote_calls;
     uint64_t    total_us, min_us, max_us, p50_us, p99_us;
     double      deviation_us;
     int64_t     last_seen_us;                 /* start of the latest run, since 2000 */

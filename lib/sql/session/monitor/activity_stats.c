@@ -57,6 +57,7 @@ static Sessions__Statement *encode_statement(struct arena *a, const Sessions__Qu
     m->rows = x->rows;
     m->group = x->group;
     m->plans_reused = x->plans_reused;
+    m->remote_calls = x->remote_calls;
     m->total_us = x->total_us;
     m->min_us = x->min_us;
     m->max_us = x->max_us;
@@ -187,6 +188,7 @@ static void add_part(struct statement_info *x, struct metric_histogram *times,
     x->rows += m->rows;
     x->group = m->group;
     x->plans_reused += m->plans_reused;
+    x->remote_calls += m->remote_calls;
     x->total_us += m->total_us;
     x->squares_us += m->squares_us;
     x->min_us = MIN(x->min_us, m->min_us);
