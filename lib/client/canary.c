@@ -15,7 +15,7 @@ struct canary_node {
 /* One statement at the peers that ran it in a period. */
 struct reference {
     struct canary_counts sum;
-    double               mean_us_max, error_rate_max;
+    double               mean_us_min, mean_us_max, error_rate_max;
     size_t               node_count;
 };
 
@@ -24,6 +24,7 @@ static void add_counts(struct canary_counts *to, struct canary_counts x)
     to->calls += x.calls;
     to->errors += x.errors;
     to->total_us += x.total_us;
+    to->remote_calls += x.remote_calls;
 }
 
 static struct canary_statement *find_or_add(struct canary *c, uint64_t id, const char *text)
@@ -45,7 +46,8 @@ void canary_note(struct canary *c, size_t node, uint64_t id, const char *text,
 {
     struct canary_node  *n = &find_or_add(c, id, text)->nodes[node];
     struct canary_counts added = {now.calls - n->last.calls, now.errors - n->last.errors,
-                                  now.total_us - n->last.total_us};
+                                  now.total_us - n->last.total_us,
+                                  now.remote_calls - n->last.remote_calls};
 
     n->last = now;
     if (!c->has_begun) {
@@ -67,6 +69,7 @@ static struct reference reference_of(const struct canary *c, const struct canary
         if (x.calls == 0)
             continue;
         add_counts(&r.sum, x);
+        r.mean_us_min = fmin(r.node_count > 0 ? r.mean_us_min : INFINITY, x.total_us / x.calls);
         r.mean_us_max = fmax(r.mean_us_max, x.total_us / x.calls);
         r.error_rate_max = fmax(r.error_rate_max, x.errors / x.calls);
         r.node_count++;
@@ -100,6 +103,9 @@ static void take_sample(const struct canary *c, struct canary_statement *s)
 
     if (own.calls < SAMPLE_CALLS_MIN || peers.sum.calls < SAMPLE_CALLS_MIN)
         return;
+    /* The canary forwards nothing to older nodes, so it makes round trips that they do not. */
+    peers.mean_us_max = fmax(peers.mean_us_max,
+                             peers.mean_us_min + c->round_trip_us * own.remote_calls / own.calls);
     s->samples++;
     s->slower_streak = is_slower(c, own, peers, slack) ? s->slower_streak + 1 : 0;
     s->slower_samples += s->slower_streak > 0;

@@ -15,6 +15,7 @@ enum { CANARY_SUMMARY = 0 };
 
 struct canary_counts {
     double calls, errors, total_us;
+    double remote_calls; /* requests to other nodes; only those of the canary are used */
 };
 
 enum canary_verdict { CANARY_PASSED, CANARY_INCONCLUSIVE, CANARY_REJECTED };
@@ -49,6 +50,9 @@ struct canary {
     struct arena *arena; /* holds everything */
     size_t        node_count;
     double        tolerance, margin_us; /* a mean may be reference * (1 + tolerance) + margin_us */
+    /* The time allowed for each of the canary's remote calls, if the peers avoid such calls by
+     * forwarding; else 0. It may change between readings. */
+    double        round_trip_us;
 
     struct canary_statement *statements;
     size_t                   count, capacity;

@@ -37,7 +37,9 @@ struct member {
 
 struct analysis {
     struct canary       canary;
-    struct member      *members; /* the canary first */
+    struct member      *members;       /* the canary first */
+    bool                peers_forward; /* a peer has forwarded a transaction */
+    double              round_trip_us; /* the longest between two peers, in the current reading */
     enum canary_verdict verdict;
     const char         *reason; /* NULL: no verdict yet */
 };
@@ -112,7 +114,7 @@ static void read_statements(struct analysis *x, size_t member, const char *text)
     cJSON_ArrayForEach(s, cJSON_GetObjectItem(document, "statements"))
     {
         struct canary_counts now = {number_of(s, "calls"), number_of(s, "errors"),
-                                    number_of(s, "total_us")};
+                                    number_of(s, "total_us"), number_of(s, "remote_calls")};
         const char          *id = text_of(s, "id");
 
         if (id != NULL)
@@ -128,15 +130,16 @@ static void read_rpc_time(struct analysis *x, size_t member, const char *text)
     enum { LONG_POLL_S = 1 };
     static const char    bucket[] = "\nlinera_rpc_call_seconds_bucket{class=\"kv\",le=\"";
     struct canary_counts now = {.calls = read_metric(text, "sql_statements_total")};
-    double               low_s = 0, high_s, counted = 0, count;
+    double               low_s = 0, high_s, count;
 
+    x->peers_forward |= member > 0 && read_metric(text, "sql_shipped_total") > 0;
     while ((text = strstr(text, bucket)) != NULL) {
         text += strlen(bucket);
         if (sscanf(text, "%lf\"} %lf", &high_s, &count) != 2 || high_s > LONG_POLL_S)
             break;
-        now.total_us += (count - counted) * (low_s + high_s) / 2 * 1e6;
+        now.total_us += (count - now.remote_calls) * (low_s + high_s) / 2 * 1e6;
         low_s = high_s;
-        counted = count;
+        now.remote_calls = count;
     }
     canary_note(&x->canary, member, CANARY_SUMMARY, "(waiting for other nodes)", now);
 }
@@ -153,6 +156,9 @@ static void read_state(struct analysis *x, size_t member, const char *text)
     else if (started == NULL || strcmp(started, m->started) != 0)
         note_failure(x, member, "restarted");
     m->holds_leases = number_of(node, "leases") > 0;
+    for (size_t i = 1; member > 0 && i < x->canary.node_count; i++)
+        x->round_trip_us = fmax(x->round_trip_us,
+                                number_of(find_node(document, x->members[i].id), "round_trip_us"));
     cJSON_Delete(document);
 }
 
@@ -181,6 +187,18 @@ static status read_each(struct admin *a, struct analysis *x, const char *path,
     return st;
 }
 
+/* Only the peers measure the round trip, so that a slow canary cannot raise its own allowance. Load
+ * only adds to a measurement, so the least one counts. */
+static void update_round_trip(struct analysis *x)
+{
+    double *allowed_us = &x->canary.round_trip_us;
+
+    if (x->peers_forward && x->round_trip_us > 0 &&
+        (*allowed_us == 0 || x->round_trip_us < *allowed_us))
+        *allowed_us = x->round_trip_us;
+    x->round_trip_us = 0;
+}
+
 static status observe(struct admin *a, struct analysis *x)
 {
     uint64_t pause_us = (uint64_t)(option_or(a, "duration_us", DURATION_US) / CANARY_INTERVALS);
@@ -194,6 +212,7 @@ static status observe(struct admin *a, struct analysis *x)
         TRY_RETURN(read_each(a, x, "/api/v1/statements?sort=calls&limit=1000", read_statements));
         TRY_RETURN(read_each(a, x, "/metrics", read_rpc_time));
         TRY_RETURN(read_each(a, x, "/api/v1/nodes", read_state));
+        update_round_trip(x);
         canary_end_reading(&x->canary, x->members[0].holds_leases);
     }
     const char         *reason;

@@ -29,6 +29,13 @@ node_has() { linera-admin node show "$1" -F json | jq -e ".node | $2"; }
     [[ $output == *failing*ffffffffffffffff*'canary rejected: '* ]]
 }
 
+@test "a canary may take the round trips that its peers save by forwarding, at the peers' speed" {
+    run -0 judge unforwarded forwarding
+    run -5 judge unforwarded healthy
+    run -5 judge delayed forwarding
+    run -5 judge slow forwarding
+}
+
 @test "options choose the thresholds and the peers" {
     run -0 judge slow healthy --margin 10ms
     run -0 judge slow healthy --tolerance 900
@@ -64,4 +71,15 @@ node_has() { linera-admin node show "$1" -F json | jq -e ".node | $2"; }
     until_true 30 node_has 2 '.state == "draining"'
     run -1 "$ROOT/examples/rolling-upgrade" 1 echo upgrade HOST
     [[ $output == *'no node may be drained'* ]]
+}
+
+@test "a node counts the remote calls of the statements that it does not forward" {
+    start_cluster
+    local k calls=()
+    for k in 1 2 3; do
+        psql -Xq "postgresql://postgres@$(field_of $k sql)/postgres" -c 'set linera.shipping = off' -c 'create table if not exists t (n int)' \
+            -c begin -c 'insert into t values (1)' -c commit
+        calls+=("$(curl -sf "http://$(field_of $k http)/api/v1/statements" | jq '.statements[] | select(.statement == "commit").remote_calls')")
+    done
+    [ $((calls[0] + calls[1] + calls[2])) -ge 2 ]
 }

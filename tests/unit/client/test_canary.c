@@ -4,15 +4,18 @@
 
 /* What a letter in a node's timeline adds to its counters; 'r' resets them first. */
 static const struct canary_counts steps[128] = {
-    ['-'] = {0, 0, 0},        /* idle */
-    ['l'] = {100, 0, 10e3},   /* a leaseholder */
-    ['g'] = {100, 0, 300e3},  /* a gateway */
-    ['r'] = {100, 0, 300e3},  /* a gateway, after a reset */
-    ['S'] = {100, 0, 2000e3}, /* slow */
-    ['e'] = {100, 1, 300e3},  /* one error */
-    ['E'] = {100, 20, 300e3}, /* many errors */
-    ['1'] = {1, 0, 3e3},      /* rare */
-    ['3'] = {3, 0, 60e3},     /* rare and slow */
+    ['-'] = {0, 0, 0, 0},          /* idle */
+    ['l'] = {100, 0, 10e3, 0},     /* a leaseholder, or a gateway that forwards */
+    ['g'] = {100, 0, 300e3, 0},    /* a gateway */
+    ['r'] = {100, 0, 300e3, 0},    /* a gateway, after a reset */
+    ['S'] = {100, 0, 2000e3, 0},   /* slow */
+    ['e'] = {100, 1, 300e3, 0},    /* one error */
+    ['E'] = {100, 20, 300e3, 0},   /* many errors */
+    ['1'] = {1, 0, 3e3, 0},        /* rare */
+    ['3'] = {3, 0, 60e3, 0},       /* rare and slow */
+    ['t'] = {100, 0, 500e3, 100},  /* one round trip for each call */
+    ['T'] = {100, 0, 2000e3, 400}, /* four round trips */
+    ['D'] = {100, 0, 2000e3, 100}, /* one round trip, and slow */
 };
 
 #define LEASEHOLDER "lllllllllll"
@@ -24,7 +27,8 @@ static void expect(const char *canary, const char *first, const char *second, bo
                    enum canary_verdict verdict, enum canary_finding worst)
 {
     SCOPED(arena) struct arena *a = arena_new(NULL, NULL);
-    struct canary        c = {.arena = a, .node_count = 3, .tolerance = 0.5, .margin_us = 1000};
+    struct canary               c = {
+                      .arena = a, .node_count = 3, .tolerance = 0.5, .margin_us = 1000, .round_trip_us = 4000};
     const char          *timelines[] = {canary, first, second}, *reason;
     struct canary_counts sums[3] = {0};
 
@@ -37,7 +41,8 @@ static void expect(const char *canary, const char *first, const char *second, bo
             sums[n].calls += step.calls;
             sums[n].errors += step.errors;
             sums[n].total_us += step.total_us;
-            canary_note(&c, n, 1, "health check", (struct canary_counts){10 * i, 0, 100 * i});
+            sums[n].remote_calls += step.remote_calls;
+            canary_note(&c, n, 1, "health check", (struct canary_counts){10 * i, 0, 100 * i, 0});
             canary_note(&c, n, 2, "work", sums[n]);
         }
         canary_end_reading(&c, holds_leases);
@@ -59,6 +64,14 @@ static void slowness(void **state)
     (void)state;
     expect("-SSSgSSSSgS", LEASEHOLDER, GATEWAY, false, CANARY_REJECTED, CANARY_SLOWER);
     expect("-3333333333", LEASEHOLDER, GATEWAY, false, CANARY_REJECTED, CANARY_SLOWER);
+}
+
+static void round_trips(void **state)
+{
+    (void)state;
+    expect("-tttttttttt", LEASEHOLDER, LEASEHOLDER, false, CANARY_PASSED, CANARY_OK);
+    expect("-TTTTTTTTTT", LEASEHOLDER, LEASEHOLDER, false, CANARY_PASSED, CANARY_OK);
+    expect("-DDDDDDDDDD", LEASEHOLDER, LEASEHOLDER, false, CANARY_REJECTED, CANARY_SLOWER);
 }
 
 static void noise(void **state)
@@ -109,6 +122,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         T("a healthy canary passes, whichever node holds the leases", roles),
         T("lasting slowness rejects the canary, even in a rare statement", slowness),
+        T("a canary may take the round trips that its peers save by forwarding, and no longer",
+          round_trips),
         T("cold caches and stalls do not reject the canary", noise),
         T("harm to all nodes rejects the canary only if it holds leases", harmed_peers),
         T("new errors reject the canary, and usual ones do not", errors),
