@@ -112,7 +112,6 @@ static status start_storage(struct node *n)
 {
     struct engine_options o = n->options.engine;
 
-    o.type = ENGINE_LSM;
     if (o.cache_size == 0)
         o.cache_size = env_memory_size() / 8;
     if (o.scrub_rate == 0)

@@ -8,14 +8,13 @@
 struct applied {
     uint64_t index;         /* visible to reads */
     uint64_t durable;       /* recoverable from the engine's own log records */
-    uint64_t written;       /* stored in a checkpoint */
     bool     is_replicated; /* engine_apply() set `index`, so it has no log record */
 };
 
 /* How durable a batch is when it is applied. */
 enum apply_how {
     APPLY_UNSYNCED,   /* logged, but not yet synced */
-    APPLY_SYNCED,     /* synced in the log, or recovered from the log or a checkpoint */
+    APPLY_SYNCED,     /* synced in the log, or recovered from it */
     APPLY_REPLICATED, /* stored in the Raft log of its range */
 };
 

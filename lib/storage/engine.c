@@ -10,7 +10,7 @@
 
 status engine_open(struct env *env, const struct engine_options *options, struct engine **out)
 {
-    if (options->type == ENGINE_LSM && options->path != NULL && strcmp(options->path, "mem:") != 0)
+    if (options->path != NULL && strcmp(options->path, "mem:") != 0)
         return lsm_engine_open(env, options, out);
     if (options->store_key != NULL)
         return status_new(ST_FEATURE_NOT_SUPPORTED, "a store in memory cannot be encrypted");
@@ -276,6 +276,8 @@ void engine_stats(struct engine *e, struct engine_stats *out)
 status engine_checkpoint(struct engine *e)
 {
     TRY_RETURN(engine_check_running(e));
+    if (e->ops->checkpoint == NULL)
+        return status_new(ST_WRONG_STATE, "a store in memory has no checkpoints");
     return e->ops->checkpoint(e);
 }
 
@@ -309,7 +311,7 @@ status engine_copy(struct engine *e, const char *dir)
     status st;
 
     TRY_RETURN(engine_check_running(e));
-    if (!e->has_files)
+    if (e->ops->copy == NULL)
         return status_new(ST_WRONG_STATE, "a store in memory cannot be copied");
     TRY_RETURN(env_mkdir(e->env, dir));
     st = e->ops->copy(e, dir);

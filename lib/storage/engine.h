@@ -1,7 +1,7 @@
 /* lib/storage/engine.h: the storage engine interface: an ordered, multi-version key-value store
  * with atomic batches, snapshots and iterators. It plays the role that Pebble has in CockroachDB.
- * There are two implementations: the LSM engine (lsm/), and the memory engine, optionally with a
- * write-ahead log and checkpoints. Both pass tests/unit/storage/test_engine.c.
+ * There are two implementations: the LSM engine (lsm/), and the memory engine, which has no
+ * files. Both pass tests/unit/storage/test_engine.c.
  *
  * There are two key spaces. Versioned keys (user key, timestamp) have values or tombstones. Meta
  * keys are unversioned (applied state, descriptors, hard state). Keys sort bytewise, and the
@@ -25,47 +25,36 @@ struct engine_snapshot;
 
 /* ---- open and close ---- */
 
-/* Selects the engine of a store that has a directory. A store without one always uses the memory
- * engine. */
-enum engine_type {
-    ENGINE_MEMORY, /* all in memory, with a log and checkpoints */
-    ENGINE_LSM,    /* in SSTables */
-};
-
 /* A zero field selects its default. */
 struct engine_options {
-    enum engine_type type;
-    /* The store's directory, which is created if it is missing. NULL or "mem:" keeps everything in
-     * memory only. */
-    const char      *path;
+    /* The store's directory, which is created if it is missing. NULL or "mem:" selects the memory
+     * engine, which ignores the sizes and rates below. */
+    const char    *path;
     /* The cluster, node and store that own the directory. engine_open() returns CONFIG_ERROR if a
      * non-zero ID differs from the directory's identity. */
-    uint8_t          cluster_id[16];
-    uint64_t         node_id;
-    uint64_t         store_id;
-    bool             must_exist;       /* return UNDEFINED_FILE instead of creating the store */
-    uint64_t         log_segment_size; /* default 8 MiB */
-    uint64_t         raft_cache_size;  /* cache of recently written Raft entries; default 64 MiB */
-    /* Log growth that triggers a checkpoint. The default is 256 MiB, and the effective value is at
-     * least the data size. */
-    uint64_t         checkpoint_bytes;
-    /* ENGINE_LSM, in bytes: memtable size (32 MiB), block cache size (128 MiB), SSTable size (32
+    uint8_t        cluster_id[16];
+    uint64_t       node_id;
+    uint64_t       store_id;
+    bool           must_exist;       /* return UNDEFINED_FILE instead of creating the store */
+    uint64_t       log_segment_size; /* default 8 MiB */
+    uint64_t       raft_cache_size;  /* cache of recently written Raft entries; default 64 MiB */
+    /* In bytes: memtable size (32 MiB), block cache size (128 MiB), SSTable size (32
      * MiB), minimum target size of a level (64 MiB), and the size above which the manifest is
      * rewritten (4 MiB). */
-    size_t           memtable_size, cache_size;
-    uint64_t         table_size, level_size, manifest_size;
-    /* ENGINE_LSM: maximum number of concurrent compactions (env_compaction_count()). */
-    uint32_t         compactions_max;
-    /* ENGINE_LSM: total write rate of compactions in bytes/s (64 MiB). The rate rises automatically
+    size_t         memtable_size, cache_size;
+    uint64_t       table_size, level_size, manifest_size;
+    /* Maximum number of concurrent compactions (env_compaction_count()). */
+    uint32_t       compactions_max;
+    /* Total write rate of compactions in bytes/s (64 MiB). The rate rises automatically
      * when compactions fall behind. It does not limit flushes. */
-    uint64_t         compaction_rate;
-    /* ENGINE_LSM: the rate in bytes/s at which the scrubber verifies all SSTables (0: no
+    uint64_t       compaction_rate;
+    /* The rate in bytes/s at which the scrubber verifies all SSTables (0: no
      * scrubbing), and the pause between its passes (0: a day). */
-    uint64_t         scrub_rate, scrub_interval_us;
-    /* ENGINE_LSM: 32 bytes each, borrowed until engine_open() returns. A store created with
+    uint64_t       scrub_rate, scrub_interval_us;
+    /* 32 bytes each, borrowed until engine_open() returns. A store created with
      * `store_key` is encrypted and opens only with that key. If the store has `old_store_key`, that
      * key is replaced by `store_key` without rewriting data (keyring.h). */
-    const uint8_t   *store_key, *old_store_key;
+    const uint8_t *store_key, *old_store_key;
     /* Called once, from a fiber, when the store stops permanently: after a failed sync or through
      * raft_log_stop(). */
     void (*on_stop)(void *ctx, status reason); /* `reason` is borrowed */
@@ -120,8 +109,8 @@ status MAY_YIELD engine_sync(struct engine *e) MUST_CHECK;
 status MAY_YIELD engine_apply(struct engine *e, const struct engine_batch *b) MUST_CHECK;
 
 /* These return the range's applied index, or 0 if it has none. The first is the index that reads
- * see. The second would survive a crash now. The third is durable in SSTables or a checkpoint, so
- * it needs no log. The engine counts an index from engine_apply() as surviving a crash only once it
+ * see. The second would survive a crash now. The third is durable in SSTables, so it needs no log.
+ * The engine counts an index from engine_apply() as surviving a crash only once it
  * is flushed. */
 uint64_t engine_applied(struct engine *e, uint64_t range_id);
 uint64_t engine_applied_durable(struct engine *e, uint64_t range_id);
@@ -313,7 +302,7 @@ struct engine_stats {
 
 void engine_stats(struct engine *e, struct engine_stats *out);
 
-/* Writes a checkpoint now and frees the log before it. WRONG_STATE: the engine has no files. */
+/* Flushes all memtables now and frees the log before them. WRONG_STATE: the engine has no files. */
 status MAY_YIELD engine_checkpoint(struct engine *e) MUST_CHECK;
 
 /* Creates a consistent copy of the store, including its Raft logs, in the new directory `dir` (like
@@ -343,8 +332,8 @@ status MAY_YIELD engine_copy(struct engine *e, const char *dir) MUST_CHECK;
     X(COUNTER, log_bytes, "storage_log_bytes_total", "Bytes written to the log.")                  \
     X(HISTOGRAM, group_size, "storage_log_group_batches", "Batches that shared one log write.")    \
     X(HISTOGRAM, sync_us, "storage_log_sync_us", "Time of a synced log write, microseconds.")      \
-    X(COUNTER, checkpoints, "storage_checkpoints_total", "Checkpoints written.")                   \
-    X(GAUGE, checkpoint_bytes, "storage_checkpoint_bytes", "Size of the last checkpoint.")         \
+    X(COUNTER, checkpoints, "storage_checkpoints_total", "Memtables flushed.")                     \
+    X(GAUGE, checkpoint_bytes, "storage_checkpoint_bytes", "Size of the last flush.")              \
     X(GAUGE, entries, "storage_entries", "Versions held, tombstones included.")                    \
     X(GAUGE, memory_bytes, "storage_memory_bytes", "Memory held for data.")                        \
     X(COUNTER, compactions, "storage_compactions_total", "Compactions done.")                      \

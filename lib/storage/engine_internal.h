@@ -61,7 +61,7 @@ struct engine_ops {
     status (*span_cuts)(struct engine *e, slice start, slice end, struct cutter *c);
     status (*drop_span)(struct engine *e, slice start, slice end);
     status (*tables)(struct engine *e, engine_table_fn *visit, void *ctx);
-    status (*copy)(struct engine *e, const char *dir); /* `dir` exists and is empty */
+    status (*copy)(struct engine *e, const char *dir); /* `dir` exists and is empty; or NULL */
     status (*builder_open)(struct engine *e, const struct engine_builder_options *options,
                            struct engine_builder **out);
     status (*runs_open)(struct engine *e, struct engine_runs **out); /* or NULL */
@@ -70,7 +70,7 @@ struct engine_ops {
     void (*stats)(struct engine *e, struct engine_stats *out);
     void (*register_metrics)(struct engine *e, struct metrics *m,
                              const char *labels); /* the implementation's own; or NULL */
-    status (*checkpoint)(struct engine *e);
+    status (*checkpoint)(struct engine *e);       /* or NULL */
     status (*erase)(struct engine *e, const struct erased_span *spans, size_t count,
                     const char **step);
     /* Creates the implementation's part of a reader; reader.c initializes the struct engine. */
@@ -101,7 +101,6 @@ struct engine {
     const struct engine_ops       *ops;
     struct env                    *env;
     enum engine_state              state;
-    bool                           has_files;
     struct engine_identity         identity;
     struct engine_metrics          metrics;
     struct engine_history          history;

@@ -25,20 +25,6 @@ status erase_check(const struct engine *e)
 
 /* ---- the log ---- */
 
-static bool is_orphan(const struct durable *d, const char *name, uint64_t first_segment)
-{
-    uint64_t number;
-
-    switch (store_file_kind(name, &number)) {
-    case STORE_FILE_LOG:
-        return number < first_segment;
-    case STORE_FILE_CHECKPOINT:
-        return !d->owner->has_checkpoints || number < d->checkpoint_sequence;
-    default:
-        return !d->owner->has_checkpoints && strcmp(name, CHECKPOINT_TEMPORARY) == 0;
-    }
-}
-
 /* Deletes leftover files: recovery keeps some freed segments, and a deletion may have failed. */
 static status delete_orphans(struct durable *d, uint64_t first_segment)
 {
@@ -48,7 +34,9 @@ static status delete_orphans(struct durable *d, uint64_t first_segment)
 
     TRY_RETURN(env_list_dir(d->env, d->path, a, &names, &count));
     for (size_t i = 0; i < count; i++) {
-        if (is_orphan(d, names[i], first_segment))
+        uint64_t number;
+
+        if (store_file_kind(names[i], &number) == STORE_FILE_LOG && number < first_segment)
             TRY_RETURN(env_unlink(d->env, arena_printf(a, "%s/%s", d->path, names[i])));
     }
     return durable_sync_dir(d);
@@ -91,9 +79,5 @@ status mem_erase(struct engine *e, const struct erased_span *spans, size_t count
     *step = "dropping versions";
     for (size_t i = 0; i < count; i++)
         TRY_RETURN(collect(e, &spans[i]));
-    if (!e->has_files)
-        return STATUS_OK;
-    *step = "rewriting the log";
-    TRY_RETURN(engine_checkpoint(e));
-    return durable_erase(durable_of(e));
+    return STATUS_OK;
 }

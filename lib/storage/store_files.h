@@ -11,7 +11,6 @@
 /*  kind        name of the kind   file: suffix behind a number, or the whole name   digits */
 #define STORE_FILES(X)                                                                             \
     X(LOG, "log", ".log", 12)                                                                      \
-    X(CHECKPOINT, "checkpoint", ".ckpt", 20)                                                       \
     X(TABLE, "table", ".sst", 12)                                                                  \
     X(MANIFEST, "manifest", ".manifest", 20)                                                       \
     X(CURRENT, "current", "current", 0)                                                            \

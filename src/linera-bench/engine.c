@@ -502,8 +502,7 @@ static void tick_main(struct env *env, void *arg)
 
 static status open_store(struct engine_bench *b)
 {
-    struct engine_options o = {.type = ENGINE_LSM,
-                               .path = b->options.path,
+    struct engine_options o = {.path = b->options.path,
                                .cache_size = b->options.cache_size,
                                .memtable_size = b->options.memtable_size,
                                .node_id = 1,

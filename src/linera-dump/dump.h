@@ -104,20 +104,12 @@ status      dump_find_manifest(struct dump *d, const char **path) MUST_CHECK;
 
 /* Verify a whole SSTable, and set *entries to its entry count. If `meta` is not NULL, also compare
  * it with the manifest's metadata. */
-status dump_check_table(struct dump *d, const char *path, const struct table_meta *meta,
-                        uint64_t *entries) MUST_CHECK;
-/* Where replay of a store's log starts. */
-struct log_base {
-    uint64_t start;      /* first record not in SSTables or a checkpoint; 1: all */
-    uint64_t checkpoint; /* the newest one, if it applies; 0: none */
-};
-
-/* For a store whose SSTables are those of `set`. */
-status dump_find_base(struct dump *d, const struct version_set *set, struct log_base *out)
-    MUST_CHECK;
+status   dump_check_table(struct dump *d, const char *path, const struct table_meta *meta,
+                          uint64_t *entries) MUST_CHECK;
+/* Returns the first log record that is not in the SSTables of `set`. */
+uint64_t dump_log_start(const struct version_set *set);
 /* Check the log of the store and print its row. */
-status dump_verify_log(struct dump *d, const struct identity *id, const struct log_base *base)
-    MUST_CHECK;
+status   dump_verify_log(struct dump *d, const struct identity *id, uint64_t start) MUST_CHECK;
 
 /* One row of --verify. */
 void   dump_verified_columns(struct dump *d);

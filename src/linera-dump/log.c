@@ -8,25 +8,13 @@
 #include "storage/wal/raft_format.h"
 #include "storage/store_files.h"
 
-status dump_find_base(struct dump *d, const struct version_set *set, struct log_base *out)
+uint64_t dump_log_start(const struct version_set *set)
 {
-    const char **names;
-    size_t       count;
-    uint64_t     number;
-
-    *out = (struct log_base){.start = MAX(set->log_sequence, (uint64_t)1)};
-    if (out->start > 1)
-        return STATUS_OK;
-    TRY_RETURN(env_list_dir(d->env, d->options.path, d->arena, &names, &count));
-    for (size_t i = 0; i < count; i++)
-        if (store_file_kind(names[i], &number) == STORE_FILE_CHECKPOINT)
-            out->checkpoint = MAX(out->checkpoint, number);
-    out->start = MAX(out->start, out->checkpoint);
-    return STATUS_OK;
+    return MAX(set->log_sequence, (uint64_t)1);
 }
 
 /* Lock the store, and read its identity and the start position of its log. */
-static status open_store(struct dump *d, struct identity *id, struct log_base *base)
+static status open_store(struct dump *d, struct identity *id, uint64_t *start)
 {
     struct version_set set;
     const char        *path;
@@ -38,8 +26,7 @@ static status open_store(struct dump *d, struct identity *id, struct log_base *b
     version_set_init(&set, env_heap(d->env), NULL, NULL);
     if (manifest_exists(d->env, d->options.path))
         st = dump_count_corruption(d, dump_read_manifest(d, &set, &path, &records));
-    if (st_ok(st))
-        st = dump_find_base(d, &set, base);
+    *start = dump_log_start(&set);
     version_set_deinit(&set, NULL);
     return st;
 }
@@ -49,17 +36,17 @@ static status open_store(struct dump *d, struct identity *id, struct log_base *b
 static status scan_path(struct dump *d, struct log_scan *s, const struct log_visitor *v)
 {
     struct identity id = {.node_id = 0};
-    struct log_base base;
+    uint64_t        start;
 
     if (!dump_is_dir(d)) {
         log_scan_init(s, d->env, d->options.path, id.incarnation, d->keyring);
         return dump_count_corruption(d, log_scan_file(s, d->options.path, v));
     }
     log_scan_init(s, d->env, d->options.path, id.incarnation, d->keyring);
-    TRY_RETURN(open_store(d, &id, &base));
+    TRY_RETURN(open_store(d, &id, &start));
     memcpy(s->incarnation, id.incarnation, sizeof s->incarnation);
     TRY_RETURN(log_scan_list(s));
-    TRY_RETURN(dump_count_corruption(d, log_scan_chain(s, base.start)));
+    TRY_RETURN(dump_count_corruption(d, log_scan_chain(s, start)));
     return d->faults > 0 ? STATUS_OK : dump_count_corruption(d, log_scan_read(s, v));
 }
 
@@ -376,7 +363,6 @@ status dump_log_segments(struct dump *d)
 struct checking {
     struct dump    *d;
     struct raft_log raft;
-    bool            has_checkpoint;
     bool            is_alone; /* a single segment: earlier Raft state is missing */
     uint64_t        records;
 };
@@ -427,7 +413,7 @@ static status check_chain(struct checking *c, struct log_scan *s, uint64_t start
     uint64_t before = c->d->faults;
 
     TRY_RETURN(log_scan_list(s));
-    if (s->count == 0 && !c->has_checkpoint)
+    if (s->count == 0)
         return dump_count_corruption(
             c->d, status_new(ST_CORRUPT, "store \"%s\" has lost its log", c->d->options.path));
     TRY_RETURN(dump_count_corruption(c->d, log_scan_chain(s, start)));
@@ -442,7 +428,7 @@ static void checking_init(struct checking *c, struct dump *d)
     raft_log_init(&c->raft, NULL, env_heap(d->env));
 }
 
-static status check_log(struct dump *d, const struct identity *id, const struct log_base *base,
+static status check_log(struct dump *d, const struct identity *id, uint64_t start,
                         uint64_t *records)
 {
     struct checking          c;
@@ -451,9 +437,8 @@ static status check_log(struct dump *d, const struct identity *id, const struct 
     status                   st;
 
     checking_init(&c, d);
-    c.has_checkpoint = base->checkpoint > 0;
     log_scan_init(&s, d->env, d->options.path, id->incarnation, d->keyring);
-    st = check_chain(&c, &s, base->start, &v);
+    st = check_chain(&c, &s, start, &v);
     *records = c.records;
     log_scan_deinit(&s);
     raft_log_deinit(&c.raft);
@@ -493,11 +478,11 @@ static status measure_log(struct dump *d, uint64_t *size)
     return STATUS_OK;
 }
 
-status dump_verify_log(struct dump *d, const struct identity *id, const struct log_base *base)
+status dump_verify_log(struct dump *d, const struct identity *id, uint64_t start)
 {
     uint64_t before = d->faults, records, size;
 
-    TRY_RETURN(check_log(d, id, base, &records));
+    TRY_RETURN(check_log(d, id, start, &records));
     TRY_RETURN(measure_log(d, &size));
     return dump_verified(d, d->options.path, "log", size, records, before);
 }
@@ -505,7 +490,7 @@ status dump_verify_log(struct dump *d, const struct identity *id, const struct l
 status dump_log_verify(struct dump *d)
 {
     struct identity id;
-    struct log_base base;
+    uint64_t        start;
     uint64_t        records;
 
     dump_verified_columns(d);
@@ -514,6 +499,6 @@ status dump_log_verify(struct dump *d)
         return dump_verified(d, d->options.path, "log", dump_file_size(d, d->options.path), records,
                              0);
     }
-    TRY_RETURN(open_store(d, &id, &base));
-    return dump_verify_log(d, &id, &base);
+    TRY_RETURN(open_store(d, &id, &start));
+    return dump_verify_log(d, &id, start);
 }

@@ -1,6 +1,6 @@
 /* linera-dump range: the replicas of a stopped store, as a node would find them at startup.
  *
- * Descriptors come from the SSTables or the checkpoint, and from the engine's batches in the log.
+ * Descriptors come from the SSTables, and from the engine's batches in the log.
  * The newest splits, merges and configuration changes are only in the Raft logs. So the committed
  * ones are replayed on top, by the rules of lib/range/replica/apply.c and
  * lib/range/replica/merge_apply.c. */
@@ -9,7 +9,6 @@
 #include "dump.h"
 #include "range/descriptor.h"
 #include "range/keys.h"
-#include "storage/wal/checkpoint_scan.h"
 #include "storage/wal/log_scan.h"
 #include "storage/lsm/manifest.h"
 #include "storage/wal/raft_format.h"
@@ -42,7 +41,6 @@ struct replica_scan {
     struct identity    id;
     uint64_t           node_id;
     struct version_set set;
-    struct log_base    base;
     struct raft_log    raft;
     struct hmap        meta;    /* descriptors, removed ids, identity: key -> slice */
     struct umap        applied; /* range id -> index, where a batch is newer than the manifest */
@@ -133,12 +131,10 @@ static status read_tables(struct replica_scan *s)
     return STATUS_OK;
 }
 
-static status read_batch(void *ctx, uint64_t offset, slice batch)
+static status read_batch(struct replica_scan *s, slice batch)
 {
-    struct replica_scan *s = ctx;
-    struct batch_op      op;
+    struct batch_op op;
 
-    (void)offset;
     while (batch.size > 0) {
         if (!batch_take_op(&batch, &op))
             return status_new(ST_CORRUPT, "a batch in the log is malformed");
@@ -154,16 +150,6 @@ static status read_batch(void *ctx, uint64_t offset, slice batch)
     return STATUS_OK;
 }
 
-static status read_checkpoint(struct replica_scan *s)
-{
-    uint64_t number = s->base.checkpoint, size;
-    char    *path = store_file_path(NULL, s->d->options.path, STORE_FILE_CHECKPOINT, number);
-    status   st = checkpoint_scan(s->d->env, path, number, s->id.incarnation, read_batch, s, &size);
-
-    heap_free(path);
-    return st;
-}
-
 static status read_logged(void *ctx, const struct log_record *last, struct log_location place,
                           slice bytes)
 {
@@ -171,7 +157,7 @@ static status read_logged(void *ctx, const struct log_record *last, struct log_l
     struct raft_op       op;
 
     if (last->content != LOG_RAFT)
-        return last->sequence < s->base.start ? STATUS_OK : read_batch(s, 0, bytes);
+        return last->sequence < dump_log_start(&s->set) ? STATUS_OK : read_batch(s, bytes);
     status st = raft_ops_are_valid(bytes) ? raft_log_apply(&s->raft, bytes, place) : STATUS_NO_DATA;
     if (!st_ok(st)) {
         st_clear(st);
@@ -200,9 +186,9 @@ static status read_log(struct replica_scan *s)
 
     log_scan_init(&scan, s->d->env, s->d->options.path, s->id.incarnation, s->d->keyring);
     TRY(st, log_scan_list(&scan), out);
-    if (scan.count == 0 && s->base.start == 1)
+    if (scan.count == 0 && dump_log_start(&s->set) == 1)
         TRY(st, status_new(ST_CORRUPT, "store \"%s\" has lost its log", s->d->options.path), out);
-    TRY(st, log_scan_chain(&scan, s->base.start), out);
+    TRY(st, log_scan_chain(&scan, dump_log_start(&s->set)), out);
     TRY(st, log_scan_read(&scan, &visitor), out);
     st = raft_log_check_whole(&s->raft);
 out:
@@ -450,8 +436,7 @@ static status read_store(struct replica_scan *s)
     TRY_RETURN(dump_read_identity(d, &s->id));
     if (manifest_exists(d->env, d->options.path))
         TRY_RETURN(dump_read_manifest(d, &s->set, &manifest, &records));
-    TRY_RETURN(dump_find_base(d, &s->set, &s->base));
-    TRY_RETURN(s->base.checkpoint > 0 ? read_checkpoint(s) : read_tables(s));
+    TRY_RETURN(read_tables(s));
     TRY_RETURN(read_log(s));
     TRY_RETURN(find_node_id(s));
     TRY_RETURN(load_replicas(s));

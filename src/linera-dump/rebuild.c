@@ -1,8 +1,7 @@
 /* linera-dump store DIR --rebuild: recreates the small metadata files of a store whose contents can
  * be derived from its other files.
  *
- * - identity: the store's incarnation, which is also in the header of every segment, manifest and
- *   checkpoint.
+ * - identity: the store's incarnation, which is also in the header of every segment and manifest.
  * - current: the name of the active manifest, which is the newest intact one.
  * - A manifest's header: the first record contains the header's checksum, so a wrong guess cannot
  *   pass.
@@ -49,19 +48,15 @@ static status read_front(struct rebuild *r, const char *name, slice *out)
 
 static bool incarnation_of(enum store_file_kind kind, slice front, uint8_t out[16])
 {
-    struct segment_header    segment;
-    struct checkpoint_header checkpoint;
-    struct manifest_header   manifest;
-    struct identity          identity;
-    uint64_t                 number;
-    status                   st;
+    struct segment_header  segment;
+    struct manifest_header manifest;
+    struct identity        identity;
+    uint64_t               number;
+    status                 st;
 
     switch (kind) {
     case STORE_FILE_LOG:
         return segment_header_take(front, &segment) && memcpy(out, segment.incarnation, 16) != NULL;
-    case STORE_FILE_CHECKPOINT:
-        return checkpoint_header_take(front, &checkpoint) &&
-               memcpy(out, checkpoint.incarnation, 16) != NULL;
     case STORE_FILE_IDENTITY:
         return identity_take(front, &identity) && memcpy(out, identity.incarnation, 16) != NULL;
     case STORE_FILE_MANIFEST:

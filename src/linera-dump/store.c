@@ -2,7 +2,6 @@
 #include "base/sort.h"
 #include "dump.h"
 #include "env/file.h"
-#include "storage/wal/checkpoint_scan.h"
 #include "storage/lsm/manifest.h"
 #include "storage/store_files.h"
 
@@ -12,7 +11,6 @@ struct store {
     struct version_set set;
     const char        *manifest; /* the active one; NULL: none */
     uint64_t           manifest_records, manifest_faults;
-    struct log_base    base;
     const char       **names;
     size_t             count;
 };
@@ -30,7 +28,7 @@ static status read_store(struct store *s)
         TRY_RETURN(dump_count_corruption(
             d, dump_read_manifest(d, &s->set, &s->manifest, &s->manifest_records)));
     s->manifest_faults = d->faults;
-    return dump_find_base(d, &s->set, &s->base);
+    return STATUS_OK;
 }
 
 static status with_store(struct dump *d, status (*fn)(struct store *s))
@@ -70,8 +68,6 @@ static const char *state_of(const struct store *s, const char *name, enum store_
     case STORE_FILE_MANIFEST:
         return s->manifest != NULL && strcmp(dump_base_name(s->manifest), name) == 0 ? "in use"
                                                                                      : "left over";
-    case STORE_FILE_CHECKPOINT:
-        return number == s->base.checkpoint ? "in use" : "left over";
     case STORE_FILE_TEMPORARY:
         return "left over";
     case STORE_FILE_LOG:
@@ -155,28 +151,6 @@ static status verify_tables(struct store *s)
     return STATUS_OK;
 }
 
-static status count_block(void *ctx, uint64_t offset, slice batch)
-{
-    (void)offset;
-    *(uint64_t *)ctx += batch.size > 0;
-    return STATUS_OK;
-}
-
-static status verify_checkpoint(struct store *s)
-{
-    struct dump *d = s->d;
-    uint64_t     before = d->faults, blocks = 0, size = 0;
-    char  *path = store_file_path(NULL, d->options.path, STORE_FILE_CHECKPOINT, s->base.checkpoint);
-    status st =
-        dump_count_corruption(d, checkpoint_scan(d->env, path, s->base.checkpoint,
-                                                 s->id.incarnation, count_block, &blocks, &size));
-
-    if (st_ok(st))
-        st = dump_verified(d, path, "checkpoint", size, blocks, before);
-    heap_free(path);
-    return st;
-}
-
 /* A store that has SSTables must have a manifest, and both must belong to this store. */
 static status verify_manifest(struct store *s)
 {
@@ -209,9 +183,7 @@ static status verify(struct store *s)
 {
     TRY_RETURN(verify_manifest(s));
     TRY_RETURN(verify_tables(s));
-    if (s->base.checkpoint > 0)
-        TRY_RETURN(verify_checkpoint(s));
-    return dump_verify_log(s->d, &s->id, &s->base);
+    return dump_verify_log(s->d, &s->id, dump_log_start(&s->set));
 }
 
 status dump_store_verify(struct dump *d)

@@ -243,7 +243,7 @@ static void durable(struct env *env, const struct bench *b)
     load(env, e, b->rows, true);
     start_us = env_mono_us(env);
     must(engine_checkpoint(e));
-    report("checkpoint, entries", b->rows, env_mono_us(env) - start_us);
+    report("flush, entries", b->rows, env_mono_us(env) - start_us);
     engine_close(e);
     start_us = env_mono_us(env);
     must(engine_open(env, &o, &e));

@@ -9,12 +9,6 @@
 
 /* ---- the kinds ---- */
 
-static void mem_options(struct engine_options *o)
-{
-    o->log_segment_size = 256 << 10;
-    o->checkpoint_bytes = 1 << 20;
-}
-
 static void mem_check(struct engine *e)
 {
     versions_check(&mem_of(e)->data);
@@ -23,7 +17,6 @@ static void mem_check(struct engine *e)
 
 static void lsm_options(struct engine_options *o)
 {
-    o->type = ENGINE_LSM;
     o->log_segment_size = 256 << 10;
     o->memtable_size = 64 << 10;
     o->cache_size = 64 << 10;
@@ -42,8 +35,6 @@ static void encrypted_options(struct engine_options *o)
 
 const struct engine_kind engine_kinds[] = {
     {"memory", PLACE_MEMORY, true, NULL, mem_check},
-    {"memory, simulated disk", PLACE_SIMULATED_DISK, true, mem_options, mem_check},
-    {"memory, files", PLACE_FILES, true, mem_options, mem_check},
     {"lsm, simulated disk", PLACE_SIMULATED_DISK, false, lsm_options, NULL},
     {"lsm, files", PLACE_FILES, false, lsm_options, NULL},
     {"lsm, encrypted", PLACE_SIMULATED_DISK, false, encrypted_options, NULL},

@@ -112,10 +112,9 @@ static size_t other_nodes(void *ctx, uint64_t *nodes, size_t max)
 static status open_node(struct cluster_node *n)
 {
     struct cluster       *c = n->c;
-    struct engine_options engine = {.type = c->in_memory ? ENGINE_MEMORY : ENGINE_LSM,
-                                    .path = "/store",
+    struct engine_options engine = {.path = "/store",
                                     .log_segment_size = 256 << 10,
-                                    .memtable_size = 64 << 10,
+                                    .memtable_size = c->rarely_flushes ? 0 : 64 << 10,
                                     .table_size = 64 << 10,
                                     .level_size = 256 << 10,
                                     .on_stop = on_stop,

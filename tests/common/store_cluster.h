@@ -32,7 +32,7 @@ struct cluster {
     size_t               count;
     struct cluster_node  nodes[CLUSTER_NODES_MAX + 1]; /* from 1, by id */
     struct store_options options;                      /* what all stores have in common */
-    bool                 in_memory;                    /* ENGINE_MEMORY instead of tables */
+    bool                 rarely_flushes;               /* memtables have their default size */
     /* Called when a node's store has opened, before it is asked for anything. May be NULL. It may
      * yield, and a crash frees its objects: use them from outside only while `is_ready` is set. */
     void (*on_open)(struct cluster_node *n);

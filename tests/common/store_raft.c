@@ -1,7 +1,6 @@
 #include "tests/common/store_raft.h"
 
 #include "base/hmap.h"
-#include "storage/lsm/lsm_internal.h"
 #include "storage/wal/raft_log.h"
 #include "tests/common/test.h"
 
@@ -59,14 +58,10 @@ static status read_entries(struct store_world *w, struct engine *e, uint64_t fir
     return st;
 }
 
-/* Entries go only when the engine has in tables what they did, or the memory engine had it in its
- * checkpoint. */
-static status check_first(const struct store_world *w, struct engine *e)
+/* Entries go only when the engine has in tables what they did. */
+static status check_first(struct engine *e)
 {
     uint64_t first = raft_log_first(log_of(e), RANGE);
-
-    if (w->options.type == ENGINE_LSM && durable_has_foreign_checkpoint(lsm_of(e)->log))
-        return STATUS_OK;
 
     if (first > engine_applied_flushed(e, RANGE) + 1)
         return status_new(MODEL_DIFFERS, "the Raft log begins at %llu, tables end at %llu",
@@ -85,7 +80,7 @@ static struct store_raft_mark mark_of(struct engine *e)
 
 static status check_all(struct store_world *w, struct engine *e)
 {
-    TRY_RETURN(check_first(w, e));
+    TRY_RETURN(check_first(e));
     return read_entries(w, e, raft_log_first(log_of(e), RANGE),
                         raft_log_last(log_of(e), RANGE) + 1);
 }
@@ -179,7 +174,7 @@ void store_raft_act(struct store_world *w)
         break;
     }
     if (!w->is_over)
-        store_world_answer(w, "a Raft log", check_first(w, w->e));
+        store_world_answer(w, "a Raft log", check_first(w->e));
 }
 
 /* ---- checks after reopening ---- */

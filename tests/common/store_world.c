@@ -392,8 +392,6 @@ static void act_verify(struct store_world *w)
 {
     struct lsm_state s;
 
-    if (w->options.type != ENGINE_LSM)
-        return;
     lsm_state_take(lsm_of(w->e), &s);
     for (unsigned level = 0; level < LSM_LEVELS; level++)
         for (size_t i = 0; i < s.version->levels[level].count; i++) {
@@ -422,7 +420,7 @@ static bool has_table(struct store_world *w, const char *path)
 static void look_first(struct store_world *w)
 {
     unsigned before = w->corrupt;
-    bool     is_in_use = w->options.type == ENGINE_LSM && has_table(w, w->damaged);
+    bool     is_in_use = has_table(w, w->damaged);
 
     act_verify(w);
     if (is_in_use && w->corrupt == before)

@@ -1,4 +1,4 @@
-/* Log segments, plain and encrypted, checkpoints, files of identity and keys, batches and changes
+/* Log segments, plain and encrypted, files of identity and keys, batches and changes
  * to Raft logs with any content: nothing is read past the end, what is taken moves forward, and a
  * taken batch can be taken apart. */
 #include "base/assert.h"
@@ -80,22 +80,17 @@ static void take_raft_ops(slice bytes)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    slice                    bytes = slice_make(data, size), payload;
-    struct segment_header    segment;
-    struct checkpoint_header checkpoint;
-    struct identity          id;
-    struct engine_batch      batch;
-    status                   st;
+    slice                 bytes = slice_make(data, size);
+    struct segment_header segment;
+    struct identity       id;
+    struct engine_batch   batch;
+    status                st;
 
     (void)segment_header_take(bytes, &segment);
-    (void)checkpoint_header_take(bytes, &checkpoint);
     (void)identity_take(bytes, &id);
     (void)keyring_bytes_are_whole(bytes);
     take_records(bytes);
     take_raft_ops(bytes);
-    if (bytes.size >= CHECKPOINT_BLOCK_HEADER_SIZE)
-        (void)checkpoint_block_take(&bytes, get_u64le(bytes.data + 16), get_u64le(bytes.data + 8),
-                                    &payload);
     engine_batch_init(&batch, NULL);
     st = engine_batch_append_encoded(&batch, slice_make(data, size));
     ASSERT(st_ok(st) == batch_is_valid(slice_make(data, size)));

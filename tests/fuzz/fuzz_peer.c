@@ -142,7 +142,7 @@ static status allocate(void *ctx, uint64_t *node_id)
 static void node_main(struct env *env, void *arg)
 {
     struct world          *w = arg;
-    struct engine_options  engine = {.type = ENGINE_MEMORY, .path = "/store"};
+    struct engine_options  engine = {.path = "/store"};
     struct rpc_options     rpc = {.host = "node", .port = PORT};
     struct cluster_options cluster = {.host = "node"};
     /* Slow, so that a second costs little. */

@@ -451,7 +451,7 @@ static uint64_t run_seed(uint64_t seed, uint32_t bugs, bool has_workers, struct 
                        .lag_us = lags_us[seed % 3],
                        .round_us = rounds_us[seed / 3 % 2],
                        .faults_left = FAULTS,
-                       .c.in_memory = seed % 4 == 1, /* such a store has no large transactions */
+                       .c.rarely_flushes = seed % 4 == 1,
                        .c.options.log_size_max = seed % 5 == 0 ? 4096 : 0};
     start(&w, seed);
     sim_after_us(w.c.sim, 10 * MS, fault, &w);

@@ -217,7 +217,7 @@ static void plant_main(struct env *env, void *arg)
 {
     SCOPED(arena) struct arena *a = arena_new(env_heap(env), NULL);
     char *const                *words = arg;
-    struct engine_options       o = {.type = ENGINE_LSM, .path = words[0], .must_exist = true};
+    struct engine_options       o = {.path = words[0], .must_exist = true};
     struct engine              *e;
     slice                       key;
 

@@ -145,7 +145,7 @@ static void run_seed(uint64_t seed)
 {
     size_t absent = 1 + seed % 3;
 
-    w = (struct world){.c = {.in_memory = seed % 5 == 0, .on_open = start_eraser}};
+    w = (struct world){.c = {.rarely_flushes = seed % 5 == 0, .on_open = start_eraser}};
     for (size_t i = 0; i < SECRETS; i++)
         w.secrets[i] = mark_of(i);
     stores_open(&w.c, NODES, seed, NULL);

@@ -347,7 +347,7 @@ static void start(struct world *w, uint64_t seed)
     struct sim_options o = {.clock_skew_max_us = 20 * MS, .clock_drift_max_ppm = 200};
 
     w->c.on_open = serve;
-    w->c.in_memory = true;
+    w->c.rarely_flushes = true;
     w->range_last = 100;
     w->faults_left = FAULTS;
     stores_open(&w->c, NODES, seed, &o);

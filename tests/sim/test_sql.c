@@ -99,7 +99,7 @@ static void on_store_stopped(void *ctx, status reason)
 
 static status forget_clock(struct env *env)
 {
-    struct engine_options o = {.type = ENGINE_LSM, .path = "store"};
+    struct engine_options o = {.path = "store"};
     struct engine        *engine;
     struct engine_batch   b;
     char                  zero[8] = {0};

@@ -30,9 +30,7 @@ static const uint8_t store_key[STORE_KEY_SIZE] = "the key of a store under test"
 /* Sizes so small that every part of the engine is met within a few hundred writes. */
 static void draw_options(struct store_world *w)
 {
-    w->options = (struct engine_options){.type = ENGINE_LSM,
-                                         .log_segment_size = ONE_OF(w, 4096, 16384),
-                                         .checkpoint_bytes = 20000,
+    w->options = (struct engine_options){.log_segment_size = ONE_OF(w, 4096, 16384),
                                          .memtable_size = ONE_OF(w, 8192, 16384, 40000),
                                          .cache_size = ONE_OF(w, 1, 16384, 1 << 20),
                                          .table_size = ONE_OF(w, 2048, 8192),
@@ -204,25 +202,12 @@ struct sums {
     uint64_t starts, commits, flushes, ingested, copies, raft_writes, full, corrupt, collected, ios;
 };
 
-/* Some stores are first written by the memory engine. */
-static void run_in_memory(struct store_world *w)
-{
-    w->options.type = ENGINE_MEMORY;
-    w->options.store_key = NULL;
-    for (uint64_t n = below(w, 3); n > 0 && !store_world_is_wrong(w); n--)
-        run_with_crash(w);
-    w->options.type = ENGINE_LSM;
-}
-
 static void run_seed(uint64_t seed, enum store_bug bug, struct store_world *w)
 {
     store_world_init(w, seed);
     w->bug = bug;
     draw_options(w);
-    if (bug == STORE_BUG_NONE && below(w, 5) == 0)
-        run_in_memory(w);
-    if (w->node == NULL)
-        run_plain(w);
+    run_plain(w);
     for (uint64_t n = 1 + below(w, STARTS_MAX); n > 0 && !store_world_is_wrong(w); n--)
         starts[below(w, ARRAY_LEN(starts))](w);
     for (int i = 0; i < 2 && !store_world_is_wrong(w); i++)
@@ -322,7 +307,6 @@ static void planted(void **state)
 struct crash_plan {
     uint64_t       seed, count, again; /* at the count-th I/O, then the again-th of the opening */
     unsigned       steps;
-    bool           migrates; /* the store was the memory engine's before */
     enum sim_crash how;
 };
 
@@ -334,12 +318,6 @@ static bool crash_at(const struct crash_plan *p)
 
     store_world_init(&w, p->seed);
     draw_options(&w);
-    if (p->migrates) {
-        w.options.type = ENGINE_MEMORY;
-        w.options.store_key = NULL;
-        store_world_run(&w, p->steps, 0, SIM_KILL);
-        w.options.type = ENGINE_LSM;
-    }
     store_world_run(&w, p->steps, p->count, p->how);
     crashed = !w.was_closed;
     if (crashed && p->again > 0)
@@ -381,16 +359,6 @@ static void kill_everywhere(void **state)
     crash_everywhere((struct crash_plan){.seed = test_seed(50), .steps = 25, .how = SIM_KILL});
 }
 
-static void migration(void **state)
-{
-    uint64_t seed = test_seed(70);
-
-    (void)state;
-    for (uint64_t i = 0; i < short_or_full(1, 2); i++)
-        crash_everywhere((struct crash_plan){
-            .seed = seed + i, .steps = 25, .migrates = true, .how = SIM_POWER_LOSS});
-}
-
 static void power_loss_in_recovery(void **state)
 {
     uint64_t seed = test_seed(100);
@@ -412,7 +380,6 @@ int main(void)
         T("planted bugs are noticed", planted),
         T("power loss at any I/O loses nothing acknowledged", power_loss),
         T("a killed process loses nothing acknowledged", kill_everywhere),
-        T("power loss while the tables take over from the memory engine loses nothing", migration),
         T("power loss in recovery, and again, loses nothing", power_loss_in_recovery),
     };
 

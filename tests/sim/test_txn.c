@@ -187,9 +187,8 @@ static status node_open(struct world *w, struct env *env)
 {
     struct txn_fixture   *f = &w->f;
     struct hlc_options    clock = {.wall_us = wall, .mono_us = mono, .source_ctx = env};
-    struct engine_options engine = {.type = w->tables ? ENGINE_LSM : ENGINE_MEMORY,
-                                    .path = w->durable ? "store" : NULL,
-                                    .memtable_size = 16 << 10,
+    struct engine_options engine = {.path = w->durable ? "store" : NULL,
+                                    .memtable_size = w->tables ? 16 << 10 : 0,
                                     .cache_size = 16 << 10,
                                     .table_size = 8 << 10,
                                     .level_size = 16 << 10,

@@ -82,10 +82,6 @@ status lsm_copy(struct engine *e, const char *dir)
     struct copy c = {.lsm = l, .dir = dir};
     status      st;
 
-    /* The copy gets a manifest, and a store with a manifest ignores a checkpoint of the memory
-     * engine. So write that checkpoint's data to tables first. */
-    if (durable_has_foreign_checkpoint(l->log))
-        TRY_RETURN(lsm_flush(l));
     /* The copy's manifest must get a data key that the copy's keyring has. */
     TRY_RETURN(env_mutex_lock(e->env, &l->keys_lock, 0));
     version_set_init(&c.set, l->heap, NULL, NULL);

@@ -307,6 +307,7 @@ static status write_table(struct lsm *l, struct memtable *m)
     if (!j->is_empty)
         meta = lsm_meta_of(&f, 0, &j->properties);
     metric_add(&l->metrics.flush_bytes, j->is_empty ? 0 : j->properties.file_size);
+    metric_set(&l->base.metrics.checkpoint_bytes, j->is_empty ? 0 : (int64_t)meta.size);
     st = install(l, m, j->is_empty ? NULL : &meta);
     if (!st_ok(st) && !j->is_empty && lsm_is_orphan(l, f.number, false))
         lsm_unlink_table(l, f.number, ENV_INLINE);
@@ -437,10 +438,7 @@ status lsm_flush(struct lsm *l)
 {
     uint64_t end, failures = l->flush_failures;
 
-    if (durable_has_foreign_checkpoint(l->log))
-        rotate(l); /* even if empty: the flush supersedes the checkpoint */
-    else
-        lsm_rotate(l);
+    lsm_rotate(l);
     end = l->rotations; /* not a log sequence: replicated batches have no record */
     while (l->rotations - l->waiting_count < end) {
         if (l->base.state == ENGINE_STOPPED)

@@ -690,8 +690,7 @@ static struct manifest_options manifest_options_of(struct lsm *l)
     return o;
 }
 
-/* A store without a manifest must have no tables. All its data is in the log, or in a checkpoint of
- * the memory engine. */
+/* A store without a manifest must have no tables. All its data is in the log. */
 static status check_no_tables(struct lsm *l)
 {
     struct arena *arena = arena_new(l->heap, NULL);
@@ -856,7 +855,6 @@ static struct lsm *lsm_new(struct env *env, const struct engine_options *o)
 
     l->base.ops = &lsm_ops;
     l->base.env = env;
-    l->base.has_files = true;
     l->heap = heap;
     l->path = heap_strdup(heap, o->path);
     l->manifest_size = o->manifest_size;

@@ -6,7 +6,7 @@
 
 #include "storage/engine_internal.h"
 
-/* Implements engine_open() for a directory with ENGINE_LSM. */
+/* Implements engine_open() for a directory. */
 status MAY_YIELD lsm_engine_open(struct env *env, const struct engine_options *options,
                                  struct engine **out) MUST_CHECK;
 

@@ -1,9 +1,8 @@
 /* The memory engine: versioned keys (storage/memory/versions.h) and meta keys in copy-on-write
- * B+trees. With a directory, storage/wal/durable.h keeps a log and checkpoints below it. */
+ * B+trees. It has no files. */
 #include "storage/memory/mem.h"
 
 #include "base/assert.h"
-#include "storage/wal/durable.h"
 #include "storage/ingest_internal.h"
 #include "storage/span.h"
 
@@ -38,7 +37,7 @@ static void apply_op(struct mem_engine *m, const struct batch_op *op, enum apply
     }
 }
 
-void mem_apply(struct mem_engine *m, slice encoded, enum apply_how how)
+static void mem_apply(struct mem_engine *m, slice encoded, enum apply_how how)
 {
     struct batch_op op;
 
@@ -50,26 +49,16 @@ void mem_apply(struct mem_engine *m, slice encoded, enum apply_how how)
     engine_survey(&m->base);
 }
 
-static status mem_commit(struct engine *e, const struct engine_batch *b, bool sync,
-                         bool may_use_reserve)
+static status mem_commit(struct engine *e, const struct engine_batch *b, UNUSED bool sync,
+                         UNUSED bool may_use_reserve)
 {
-    struct mem_engine *m = mem_of(e);
-
-    if (m->durable != NULL)
-        return durable_write(m->durable,
-                             &(struct log_batch){.bytes = engine_batch_encoded(b),
-                                                 .content = LOG_BATCH,
-                                                 .may_use_reserve = may_use_reserve},
-                             sync);
-    mem_apply(m, engine_batch_encoded(b), APPLY_SYNCED);
+    mem_apply(mem_of(e), engine_batch_encoded(b), APPLY_SYNCED);
     return STATUS_OK;
 }
 
-static status mem_sync(struct engine *e)
+static status mem_sync(UNUSED struct engine *e)
 {
-    struct mem_engine *m = mem_of(e);
-
-    return m->durable != NULL ? durable_commit(m->durable, SLICE_EMPTY, true) : STATUS_OK;
+    return STATUS_OK;
 }
 
 static status mem_apply_replicated(struct engine *e, const struct engine_batch *b)
@@ -86,7 +75,7 @@ static uint64_t mem_applied(struct engine *e, uint64_t range_id, enum engine_app
         return 0;
     if (as == ENGINE_APPLIED_NOW)
         return a->index;
-    return as == ENGINE_APPLIED_DURABLE && !a->is_replicated ? a->durable : a->written;
+    return as == ENGINE_APPLIED_DURABLE && !a->is_replicated ? a->durable : 0;
 }
 
 static status mem_get(struct engine *e, struct engine_snapshot *s, slice key, hlc_ts ts,
@@ -185,20 +174,6 @@ static status mem_tables(struct engine *e, engine_table_fn *visit, void *ctx)
     return STATUS_OK;
 }
 
-static status mem_copy(struct engine *e, const char *dir)
-{
-    struct durable *d = mem_of(e)->durable;
-    struct log_copy c;
-    status          st;
-
-    durable_pause(d);
-    st = durable_copy_begin(d, dir, &c);
-    durable_resume(d);
-    TRY_RETURN(st);
-    TRY_RETURN(durable_copy_end(d, dir, &c));
-    return durable_copy_finish(d, dir);
-}
-
 static void mem_stats(struct engine *e, struct engine_stats *out)
 {
     struct mem_engine *m = mem_of(e);
@@ -206,24 +181,12 @@ static void mem_stats(struct engine *e, struct engine_stats *out)
     out->entries = versions_count(&m->data);
     out->meta_entries = m->meta.entries;
     out->memory_size = m->pool.size;
-    if (m->durable != NULL)
-        durable_stats(m->durable, out);
-}
-
-static status mem_checkpoint(struct engine *e)
-{
-    struct mem_engine *m = mem_of(e);
-
-    if (m->durable == NULL)
-        return status_new(ST_WRONG_STATE, "a store in memory has no checkpoints");
-    return durable_checkpoint(m->durable);
 }
 
 static void mem_close(struct engine *e)
 {
     struct mem_engine *m = mem_of(e);
 
-    durable_close(m->durable);
     ASSERT(m->readers == 0);
     engine_history_deinit(e);
     gc_map_deinit(&m->gc);
@@ -232,26 +195,6 @@ static void mem_close(struct engine *e)
     tree_deinit(&m->meta);
     heap_free(m);
 }
-
-static void owner_apply(struct engine *e, slice encoded, enum apply_how how)
-{
-    mem_apply(mem_of(e), encoded, how);
-}
-
-static void owner_note_durable(struct engine *e)
-{
-    applied_note_durable(&mem_of(e)->applied);
-}
-
-static uint64_t owner_data_size(struct engine *e)
-{
-    return mem_of(e)->pool.size;
-}
-
-static const struct log_owner log_owner = {.apply = owner_apply,
-                                           .note_durable = owner_note_durable,
-                                           .data_size = owner_data_size,
-                                           .has_checkpoints = true};
 
 static struct engine *mem_reader_new(struct env *worker, UNUSED struct engine *e)
 {
@@ -292,25 +235,17 @@ static const struct engine_ops mem_ops = {
     .span_cuts = mem_span_cuts,
     .drop_span = engine_commit_clear,
     .tables = mem_tables,
-    .copy = mem_copy,
     .builder_open = mem_builder_open,
     .stats = mem_stats,
-    .checkpoint = mem_checkpoint,
     .erase = mem_erase,
     .reader_new = mem_reader_new,
     .reader_free = mem_reader_free,
 };
 
-static bool is_in_memory_only(const struct engine_options *o)
-{
-    return o->path == NULL || strcmp(o->path, "mem:") == 0;
-}
-
 status mem_engine_open(struct env *env, const struct engine_options *options, struct engine **out)
 {
     struct heap       *heap = env_heap(env);
     struct mem_engine *m = heap_zalloc(heap, sizeof *m);
-    status             st;
 
     if (m == NULL)
         return STATUS_OOM;
@@ -323,17 +258,8 @@ status mem_engine_open(struct env *env, const struct engine_options *options, st
     tree_init(&m->meta, &m->pool);
     umap_init(&m->applied, heap);
     engine_new_identity(&m->base, options);
-    m->base.has_files = !is_in_memory_only(options);
-    if (m->base.has_files) {
-        TRY(st, durable_open(&m->base, &log_owner, options, &m->durable), fail);
-        applied_note_durable(&m->applied);
-    }
     m->base.history.may_survey = true;
     engine_survey(&m->base);
     *out = &m->base;
     return STATUS_OK;
-
-fail:
-    mem_close(&m->base);
-    return status_wrap(st, "could not open store \"%s\"", options->path);
 }

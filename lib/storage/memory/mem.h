@@ -9,8 +9,6 @@
 #include "storage/gc_map.h"
 #include "storage/memory/versions.h"
 
-struct durable;
-
 struct mem_engine {
     struct engine    base;
     struct page_pool pool;
@@ -18,7 +16,6 @@ struct mem_engine {
     struct tree      meta;
     struct gc_map    gc;
     struct umap      applied; /* range id -> struct applied */
-    struct durable  *durable; /* NULL: in memory only */
     size_t           readers; /* open iterators and snapshots */
 };
 
@@ -31,9 +28,6 @@ static inline struct mem_engine *mem_of(struct engine *e)
 {
     return CONTAINER_OF(e, struct mem_engine, base);
 }
-
-/* Applies a validated, encoded batch. */
-void mem_apply(struct mem_engine *m, slice encoded, enum apply_how how);
 
 /* mem_history.c */
 void             mem_gc_threshold(struct engine *e, slice start, slice end, hlc_ts threshold);

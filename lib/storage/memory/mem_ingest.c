@@ -1,4 +1,4 @@
-/* Ingestion in the memory engine: the builder collects a batch and commits it through the log. */
+/* Ingestion in the memory engine: the builder collects a batch and commits it. */
 #include "storage/ingest_internal.h"
 #include "storage/memory/mem.h"
 

@@ -37,11 +37,8 @@ static void unlock(struct durable *d)
 /* A small store needs no more ballast than its own size. */
 static uint64_t wanted_size(const struct durable *d)
 {
-    uint64_t stored;
+    uint64_t stored = d->owner->data_size(d->e) + log_size(d);
 
-    if (d->owner->rewrite_size == NULL)
-        return 0;
-    stored = d->owner->data_size(d->e) + log_size(d);
     return MIN(stored / d->segment_size * d->segment_size,
                d->owner->rewrite_size(d->e) + LOG_SEGMENTS * d->segment_size);
 }

@@ -13,19 +13,15 @@
 
 enum {
     SEGMENT_SIZE_DEFAULT = 8 << 20,
-    CHECKPOINT_BYTES_DEFAULT = 256 << 20,
     RAFT_CACHE_DEFAULT = 64 << 20,
     GROUP_BYTES_MAX = 8 << 20,
     SEGMENTS_OPENED = 3,          /* more segments than this at startup trigger a flush */
     SPACE_CHECK_US = 1000 * 1000, /* between checks for space on a full disk */
 };
 
-char *durable_path(struct durable *d, const char *suffix, uint64_t number)
+char *durable_segment_path(struct durable *d, uint64_t number)
 {
-    bool is_checkpoint = strcmp(suffix, ".ckpt") == 0;
-
-    return store_file_path(env_heap(d->env), d->path,
-                           is_checkpoint ? STORE_FILE_CHECKPOINT : STORE_FILE_LOG, number);
+    return store_file_path(env_heap(d->env), d->path, STORE_FILE_LOG, number);
 }
 
 static char *named_path(struct durable *d, const char *name)
@@ -152,8 +148,7 @@ static void apply_group(struct durable *d, const struct commit_group *g)
     if (g->sync && d->has_unsynced)
         d->owner->note_durable(d->e);
     d->has_unsynced = !g->sync;
-    if (d->owner->group_applied != NULL)
-        d->owner->group_applied(d->e);
+    d->owner->group_applied(d->e);
 }
 
 static void finish_group(struct durable *d, struct commit_group *g, status st)
@@ -174,34 +169,6 @@ static void finish_group(struct durable *d, struct commit_group *g, status st)
     else
         durable_stop(d, st);
     DCHECK(durable_check(d));
-}
-
-static bool is_checkpoint_due(const struct durable *d)
-{
-    uint64_t limit = MAX(d->checkpoint_bytes, d->owner->data_size(d->e));
-
-    return d->owner->has_checkpoints && d->log_bytes >= MAX(limit, d->checkpoint_retry) &&
-           !d->is_checkpointing && !d->is_closing && d->e->state != ENGINE_STOPPED;
-}
-
-static status run_checkpoint(struct durable *d)
-{
-    status st = checkpoint_write(d);
-
-    /* After a failure, such as a full disk, retry once the log has grown by a quarter. */
-    d->checkpoint_retry = st_ok(st) ? 0 : d->log_bytes + d->log_bytes / 4;
-    d->is_checkpointing = false;
-    env_broadcast(d->env, &d->idle);
-    return st;
-}
-
-static void checkpoint_fiber(struct env *env, void *arg)
-{
-    status st = run_checkpoint(arg);
-
-    if (!st_ok(st))
-        log_error(env_log(env), "could not write a checkpoint", kv_status(st));
-    st_clear(st);
 }
 
 /* Only one fiber at a time creates segments. */
@@ -233,35 +200,17 @@ static bool find_space(struct durable *d)
     return found;
 }
 
-/* A checkpoint can free a full disk if the data has shrunk below the size of the segments that it
- * supersedes. After a failure, retry only when the data has shrunk further. */
-static bool checkpoint_would_help(const struct durable *d)
-{
-    uint64_t size = d->owner->data_size(d->e);
-
-    return d->owner->has_checkpoints && !d->is_checkpointing && d->old_count > 1 &&
-           size < (d->old_count - 1) * d->segment_size &&
-           (d->failed_checkpoint_size == 0 || size < d->failed_checkpoint_size / 4 * 3);
-}
-
 static void space_check_fiber(struct env *env, void *arg)
 {
     struct durable *d = arg;
     bool            found = find_space(d);
 
-    if (!found && checkpoint_would_help(d) && !d->is_closing) {
-        d->failed_checkpoint_size = d->owner->data_size(d->e);
-        d->is_checkpointing = true;
-        st_clear(run_checkpoint(d)); /* a full disk is expected here */
-        found = find_space(d);
-    }
-    if (!found && d->owner->on_disk_full != NULL && !d->is_closing) { /* for the next check */
+    if (!found && !d->is_closing) { /* for the next check */
         d->owner->on_disk_full(d->e);
         if (d->raft.is_used)
             raft_log_free_before(&d->raft, d->raft.engine_start);
     }
     if (found && d->e->state == ENGINE_READ_ONLY) {
-        d->failed_checkpoint_size = 0;
         log_keep_reserve(d);
         note_space(d, true);
     }
@@ -293,14 +242,6 @@ static void start_background(struct durable *d)
     if (d->current.number != d->noted_segment) {
         d->noted_segment = d->current.number;
         raft_log_note_segment(&d->raft);
-    }
-    if (!is_checkpoint_due(d))
-        return;
-    d->is_checkpointing = true;
-    status st = env_spawn_service(d->env, "checkpoint", checkpoint_fiber, d, NULL);
-    if (!st_ok(st)) {
-        d->is_checkpointing = false;
-        st_clear(st);
     }
 }
 
@@ -446,19 +387,10 @@ status durable_reserve(struct durable *d, uint64_t bytes, bool may_use_reserve)
     return st;
 }
 
-status durable_checkpoint(struct durable *d)
-{
-    while (d->is_checkpointing)
-        env_wait_uncancelled(d->env, &d->idle);
-    d->is_checkpointing = true;
-    return run_checkpoint(d);
-}
-
 void durable_stats(const struct durable *d, struct engine_stats *out)
 {
     out->log_size = d->log_bytes;
-    out->disk_size =
-        (d->old_count + d->ready_count + d->recycled_count) * d->segment_size + d->checkpoint_size;
+    out->disk_size = (d->old_count + d->ready_count + d->recycled_count) * d->segment_size;
 }
 
 /* ---- opening and closing ---- */
@@ -515,8 +447,7 @@ out:
 /* Returns whether this kind of file is created only after the identity is durable. */
 static bool is_of_whole_store(enum store_file_kind kind)
 {
-    return kind == STORE_FILE_CHECKPOINT || kind == STORE_FILE_TABLE ||
-           kind == STORE_FILE_MANIFEST || kind == STORE_FILE_CURRENT;
+    return kind == STORE_FILE_TABLE || kind == STORE_FILE_MANIFEST || kind == STORE_FILE_CURRENT;
 }
 
 /* A directory without an identity file holds no store files, or a store whose creation was
@@ -689,7 +620,6 @@ static struct durable *durable_new(struct engine *e, const struct log_owner *own
         d->path[length - 1] = '\0';
     d->segment_size = o->log_segment_size != 0 ? o->log_segment_size : SEGMENT_SIZE_DEFAULT;
     d->segment_size = MAX(d->segment_size, SEGMENT_SIZE_LEAST);
-    d->checkpoint_bytes = o->checkpoint_bytes != 0 ? o->checkpoint_bytes : CHECKPOINT_BYTES_DEFAULT;
     d->on_stop = o->on_stop;
     d->on_stop_ctx = o->on_stop_ctx;
     d->ready = heap_must_alloc(heap, READY_MAX, sizeof *d->ready);
@@ -749,8 +679,7 @@ void durable_close(struct durable *d)
     d->is_closing = true;
     while (d->busy || !list_empty(&d->queue))
         env_wait_uncancelled(d->env, &d->done);
-    while (d->is_preparing || d->is_writing_back || d->is_checkpointing || d->is_checking_space ||
-           d->raft.is_gc_running)
+    while (d->is_preparing || d->is_writing_back || d->is_checking_space || d->raft.is_gc_running)
         env_wait_uncancelled(d->env, &d->idle);
     if (d->e->state != ENGINE_STOPPED) {
         st = log_write_mark(d);
@@ -778,19 +707,11 @@ void durable_free_before(struct durable *d, uint64_t sequence)
 {
     raft_log_free_before(&d->raft, sequence);
     d->log_bytes = d->old_count * d->segment_size;
-    if (d->has_foreign_checkpoint)
-        checkpoint_delete(d, d->checkpoint_sequence);
-    d->has_foreign_checkpoint = false;
-}
-
-bool durable_has_foreign_checkpoint(const struct durable *d)
-{
-    return d->has_foreign_checkpoint;
 }
 
 /* Each restart starts a new segment, because recovered segments are never written again. */
 void durable_note_opened(struct durable *d)
 {
-    if (d->old_count > SEGMENTS_OPENED && d->owner->shorten_log != NULL)
+    if (d->old_count > SEGMENTS_OPENED)
         d->owner->shorten_log(d->e);
 }

@@ -1,6 +1,5 @@
-/* lib/storage/wal/durable.h: the store directory and its write-ahead log, which both engines use:
- * identity file, lock file, group commit and recovery. It also writes the checkpoints of the memory
- * engine. Internal to lib/storage. */
+/* lib/storage/wal/durable.h: the store directory and its write-ahead log: identity file, lock
+ * file, group commit and recovery. Internal to lib/storage. */
 #ifndef LINERA_STORAGE_WAL_DURABLE_H
 #define LINERA_STORAGE_WAL_DURABLE_H
 
@@ -18,28 +17,24 @@ struct log_owner {
     void (*apply)(struct engine *e, slice encoded, enum apply_how how);
     /* Reports that everything applied so far is durable. */
     void (*note_durable)(struct engine *e);
-    /* Returns the bytes that a checkpoint would contain. */
+    /* Returns the size of the engine's SSTables. */
     uint64_t (*data_size)(struct engine *e);
     /* Reports that a whole commit group was applied: all records below durable_applied(). Must not
-     * yield. May be NULL. */
+     * yield. */
     void (*group_applied)(struct engine *e);
     /* Called first in recovery, once the identity is known. Loads the state that is stored outside
      * the log, and sets *sequence (initially 1) to the first record to replay. Must not modify the
-     * disk, so that a store that contradicts its log is left untouched. NULL: recovery starts from
-     * a checkpoint. */
+     * disk, so that a store that contradicts its log is left untouched. */
     status MAY_YIELD (*recover_base)(struct engine *e, struct durable *d, uint64_t *sequence);
     /* Called after the log was found consistent and was replayed. Makes the changes on disk that
-     * recovery requires. May be NULL. */
+     * recovery requires. */
     status MAY_YIELD (*recover_end)(struct engine *e);
-    /* Asks the engine to flush soon, because its unflushed data keeps the log long. NULL:
-     * checkpoints bound the log. */
+    /* Asks the engine to flush soon, because its unflushed data keeps the log long. */
     void (*shorten_log)(struct engine *e);
-    bool has_checkpoints;
     /* Called on a full disk. Starts work that lets segments be freed, if that needs less space than
-     * it frees. May be NULL. */
+     * it frees. */
     void (*on_disk_full)(struct engine *e);
-    /* Returns the most bytes that one step of that work writes. NULL: the store keeps no
-     * ballast. */
+    /* Returns the most bytes that one step of that work writes. */
     uint64_t (*rewrite_size)(struct engine *e);
 };
 
@@ -74,8 +69,7 @@ status MAY_YIELD durable_write_raft(struct durable *d, void (*compose)(void *ctx
  * too. DISK_FULL: a commit of that size would fail. */
 status MAY_YIELD durable_reserve(struct durable *d, uint64_t bytes, bool may_use_reserve)
     MUST_CHECK;
-status MAY_YIELD durable_checkpoint(struct durable *d) MUST_CHECK;
-void             durable_stats(const struct durable *d, struct engine_stats *out);
+void durable_stats(const struct durable *d, struct engine_stats *out);
 
 /* Returns the keyring, which lives as long as the log. NULL: the store is not encrypted. */
 const struct keyring *durable_keyring(const struct durable *d);
@@ -85,16 +79,13 @@ uint64_t durable_applied(const struct durable *d);
 /* Reports that the effects of all records below `sequence` are durable outside the log, so their
  * segments may be freed. */
 void     durable_free_before(struct durable *d, uint64_t sequence);
-/* Returns whether recovered data still lives in a checkpoint that the memory engine left. The first
- * durable_free_before() deletes that checkpoint. Always false for the memory engine itself. */
-bool     durable_has_foreign_checkpoint(const struct durable *d);
 /* Called once the engine is open. Requests a flush if restarts have left many nearly empty
  * segments. */
 void     durable_note_opened(struct durable *d);
 /* ---- copies ----
  *
- * A copy gets the log that recovery would read now. Finished segments and the checkpoint are shared
- * through hard links. The current content of the active segment is copied. */
+ * A copy gets the log that recovery would read now. Finished segments are shared through hard
+ * links. The current content of the active segment is copied. */
 
 /* The part that remains to be copied. */
 struct log_copy {

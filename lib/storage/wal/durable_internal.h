@@ -1,13 +1,12 @@
-/* lib/storage/wal/durable_internal.h: the state of the write-ahead log, shared by log.c, recover.c,
- * checkpoint.c and durable.c.
+/* lib/storage/wal/durable_internal.h: the state of the write-ahead log, shared by log.c, recover.c
+ * and durable.c.
  *
- * Files of a store: "lock", "identity", segments "<number>.log", checkpoints "<sequence>.ckpt".
+ * Files of a store: "lock", "identity" and the segments "<number>.log".
  *
  * Invariants, checked by durable_check() after each commit group in tests and in simulation:
  * 1. Records are numbered consecutively and chained by checksum. Reads see the effects of the
  *    records below `applied`. Records below `synced` are durable.
- * 2. A checkpoint and its directory entry are durable before any segment that it supersedes is
- *    freed.
+ * 2. A segment is freed only when the effects of its records are durable outside the log.
  * 3. A segment that recovery has read is deleted when freed, never recycled. After recovery the log
  *    continues in a new segment with a number that was never used.
  * 4. Nothing is written after a failed sync.
@@ -67,7 +66,6 @@ struct durable {
     uint32_t                version;               /* of the identity file */
     struct env_file        *lock, *directory_lock; /* the second may be NULL */
     uint64_t                segment_size;
-    uint64_t                checkpoint_bytes;
     struct keyring         *keyring;      /* NULL: the store is not encrypted */
     uint64_t                new_key_from; /* segments below this may have an old data key */
     uint64_t                stale_below;  /* segments below this must be replaced */
@@ -112,17 +110,11 @@ struct durable {
     struct env_cond     done;
 
     /* background */
-    bool            is_preparing, is_checkpointing, is_closing, is_checking_space;
+    bool            is_preparing, is_closing, is_checking_space;
     struct env_cond idle;
-    uint64_t        log_bytes;       /* since the last checkpoint */
-    uint64_t        checkpoint_size; /* of the last checkpoint */
-    uint64_t        checkpoint_sequence;
-    bool            has_checkpoint;
-    bool            has_foreign_checkpoint; /* left by the store's previous engine */
-    uint64_t        checkpoint_retry;       /* log_bytes at which to retry a failed checkpoint */
+    uint64_t        log_bytes;         /* that a recovery would read */
     uint64_t        prepare_at_us;     /* earliest time to prepare a segment in the background */
     uint64_t        space_check_at_us; /* ENGINE_READ_ONLY: time of the next check for space */
-    uint64_t        failed_checkpoint_size; /* data size when a checkpoint hit a full disk, or 0 */
 };
 
 /* `e` must have a directory. */
@@ -137,7 +129,7 @@ status MAY_YIELD durable_write_identity(struct durable *d, const char *dir, uint
     MUST_CHECK;
 
 /* durable.c */
-char *durable_path(struct durable *d, const char *suffix, uint64_t number); /* heap_free() it */
+char            *durable_segment_path(struct durable *d, uint64_t number); /* heap_free() it */
 status MAY_YIELD durable_sync_dir(struct durable *d) MUST_CHECK;
 /* Syncs the parent of the directory `path`. Otherwise a crash could lose the directory and the
  * store in it. */
@@ -210,15 +202,7 @@ status MAY_YIELD log_make_small_ready(struct durable *d) MUST_CHECK;
 status MAY_YIELD log_reuse_tail(struct durable *d, uint64_t number, uint64_t used) MUST_CHECK;
 
 /* recover.c */
-/* Loads the checkpoint, replays the log into the engine, and sets d->sequence and related
- * fields. */
+/* Replays the log into the engine, and sets d->sequence and related fields. */
 status MAY_YIELD durable_recover(struct durable *d) MUST_CHECK;
-
-/* checkpoint.c */
-#define CHECKPOINT_TEMPORARY "checkpoint.tmp"
-status MAY_YIELD checkpoint_write(struct durable *d) MUST_CHECK;
-status MAY_YIELD checkpoint_read(struct durable *d, uint64_t sequence) MUST_CHECK;
-/* Deletes a checkpoint file. If that fails, the next open retries. */
-void             checkpoint_delete(struct durable *d, uint64_t sequence);
 
 #endif

@@ -98,7 +98,7 @@ fail:
 static status reuse_segment(struct durable *d, const char *path, enum env_pool pool,
                             struct open_segment *s)
 {
-    char  *old = durable_path(d, ".log", d->recycled[--d->recycled_count]);
+    char  *old = durable_segment_path(d, d->recycled[--d->recycled_count]);
     status st = env_rename_on(d->env, old, path, pool);
 
     heap_free(old);
@@ -109,7 +109,7 @@ static status reuse_segment(struct durable *d, const char *path, enum env_pool p
 static status add_segment(struct durable *d, const struct segment_options *how)
 {
     struct open_segment s = {.number = d->number_next++, .size = how->size};
-    char               *path = durable_path(d, ".log", s.number);
+    char               *path = durable_segment_path(d, s.number);
     status              st;
 
     ASSERT(d->ready_count < READY_MAX);
@@ -181,9 +181,9 @@ static status use_reserve(struct durable *d)
     struct open_segment s = {.number = d->number_next};
     uint64_t            size;
     char               *reserve = d->spare_segment != 0
-                                      ? durable_path(d, ".log", d->spare_segment)
+                                      ? durable_segment_path(d, d->spare_segment)
                                       : store_file_path(env_heap(d->env), d->path, STORE_FILE_RESERVE, 0);
-    char               *path = durable_path(d, ".log", s.number);
+    char               *path = durable_segment_path(d, s.number);
     status              st = STATUS_OK;
 
     if (!env_file_exists(d->env, reserve)) {
@@ -260,7 +260,7 @@ status log_make_small_ready(struct durable *d)
 
 status log_reuse_tail(struct durable *d, uint64_t number, uint64_t used)
 {
-    char            *path = durable_path(d, ".log", number);
+    char            *path = durable_segment_path(d, number);
     uint64_t         kept = ((used + RECORD_SIZE_LEAST) / BLOCK_SIZE + 1) * BLOCK_SIZE, size;
     struct env_file *file = NULL;
     status           st;
@@ -374,7 +374,7 @@ const struct old_segment *log_segment_of(const struct durable *d, uint64_t seque
 
 static void unlink_segment(struct durable *d, uint64_t number)
 {
-    char *path = durable_path(d, ".log", number);
+    char *path = durable_segment_path(d, number);
 
     st_clear(env_unlink(d->env, path)); /* the next start tries again */
     durable_note_deletion(d);

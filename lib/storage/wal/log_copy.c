@@ -23,7 +23,7 @@ static status link_file(struct durable *d, enum store_file_kind kind, uint64_t n
 /* The current segment continues to grow, but its present content does not change. */
 static status open_current(struct durable *d, struct old_segment *s, struct log_copy *c)
 {
-    char  *path = durable_path(d, ".log", s->number);
+    char  *path = durable_segment_path(d, s->number);
     status st = env_file_open(d->env, path, ENV_READ, &c->file);
 
     heap_free(path);
@@ -38,8 +38,6 @@ status durable_copy_begin(struct durable *d, const char *dir, struct log_copy *c
     ASSERT(d->busy);
     if (d->keyring != NULL)
         TRY_RETURN(link_file(d, STORE_FILE_KEYS, 0, dir));
-    if (d->owner->has_checkpoints && d->has_checkpoint)
-        TRY_RETURN(link_file(d, STORE_FILE_CHECKPOINT, d->checkpoint_sequence, dir));
     for (size_t i = 0; i < d->old_count; i++) {
         struct old_segment *s = &d->old[i];
 

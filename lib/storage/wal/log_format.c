@@ -6,7 +6,6 @@
 enum { CONTENT_SHIFT = 4 };
 
 static const char segment_magic[8] = {'L', 'I', 'N', 'L', 'O', 'G', '\r', '\n'};
-static const char checkpoint_magic[8] = {'L', 'I', 'N', 'C', 'K', 'P', '\r', '\n'};
 static const char end_magic[8] = {'L', 'I', 'N', 'E', 'N', 'D', '\r', '\n'};
 static const char identity_magic[8] = {'L', 'I', 'N', 'S', 'T', 'O', '\r', '\n'};
 
@@ -235,66 +234,6 @@ bool log_record_take(slice *bytes, const struct log_generation *g, uint64_t near
     out->size = log_record_size(size);
     out->payload = slice_make(h + RECORD_HEADER_SIZE, size);
     *bytes = slice_from(*bytes, out->size);
-    return true;
-}
-
-void checkpoint_header_put(struct buf *b, const struct checkpoint_header *h)
-{
-    char *p = begin_header(b, CHECKPOINT_HEADER_SIZE, checkpoint_magic, CHECKPOINT_VERSION);
-
-    put_u64le(p + 16, h->sequence);
-    put_u64le(p + 24, h->segment);
-    memcpy(p + 32, h->incarnation, 16);
-    end_header(b, p, CHECKPOINT_HEADER_SIZE);
-}
-
-bool checkpoint_header_take(slice bytes, struct checkpoint_header *out)
-{
-    const char *p = bytes.data;
-
-    if (!header_is(bytes, CHECKPOINT_HEADER_SIZE, checkpoint_magic) ||
-        get_u32le(p + 8) != CHECKPOINT_VERSION)
-        return false;
-    out->sequence = get_u64le(p + 16);
-    out->segment = get_u64le(p + 24);
-    memcpy(out->incarnation, p + 32, 16);
-    return true;
-}
-
-/* Block: checksum u32, size u32, number u64, sequence of the checkpoint u64, payload. */
-void checkpoint_block_put(struct buf *b, uint64_t sequence, uint64_t number, slice payload)
-{
-    char *h = buf_reserve(b, CHECKPOINT_BLOCK_HEADER_SIZE + payload.size);
-
-    put_u32le(h + 4, (uint32_t)payload.size);
-    put_u64le(h + 8, number);
-    put_u64le(h + 16, sequence);
-    if (payload.size > 0)
-        memcpy(h + CHECKPOINT_BLOCK_HEADER_SIZE, payload.data, payload.size);
-    put_u32le(h, crc32c(0, h + 4, CHECKPOINT_BLOCK_HEADER_SIZE - 4 + payload.size));
-    buf_advance(b, CHECKPOINT_BLOCK_HEADER_SIZE + payload.size);
-}
-
-bool checkpoint_block_size(slice header, uint64_t *size)
-{
-    if (header.size < CHECKPOINT_BLOCK_HEADER_SIZE)
-        return false;
-    *size = get_u32le(header.data + 4);
-    return *size <= CHECKPOINT_BLOCK_SIZE_MAX;
-}
-
-bool checkpoint_block_take(slice *bytes, uint64_t sequence, uint64_t number, slice *payload)
-{
-    const char *h = bytes->data;
-    uint64_t    size;
-
-    if (!checkpoint_block_size(*bytes, &size) ||
-        bytes->size - CHECKPOINT_BLOCK_HEADER_SIZE < size || get_u64le(h + 8) != number ||
-        get_u64le(h + 16) != sequence ||
-        get_u32le(h) != crc32c(0, h + 4, CHECKPOINT_BLOCK_HEADER_SIZE - 4 + size))
-        return false;
-    *payload = slice_make(h + CHECKPOINT_BLOCK_HEADER_SIZE, size);
-    *bytes = slice_from(*bytes, CHECKPOINT_BLOCK_HEADER_SIZE + size);
     return true;
 }
 

@@ -1,4 +1,4 @@
-/* lib/storage/wal/log_format.h: the on-disk format of log segments and checkpoints
+/* lib/storage/wal/log_format.h: the on-disk format of log segments
  * (docs/reference/formats.md). The functions are pure, so they can be fuzzed. Internal to
  * lib/storage.
  *
@@ -16,10 +16,6 @@ enum {
     SEGMENT_HEADER_SIZE_MAX = SEGMENT_HEADER_SIZE + FILE_SEAL_SIZE, /* when encrypted */
     RECORD_HEADER_SIZE = 20,
     RECORD_ALIGN = 4,
-    CHECKPOINT_VERSION = 1,
-    CHECKPOINT_HEADER_SIZE = 64,
-    CHECKPOINT_BLOCK_HEADER_SIZE = 24,
-    CHECKPOINT_BLOCK_SIZE_MAX = 1 << 30,
     IDENTITY_VERSION_OLDEST = 2,
     IDENTITY_VERSION = 6, /* also versions the store's format as a whole */
     IDENTITY_SIZE = 64,
@@ -114,23 +110,6 @@ slice    log_record_seek(slice bytes, const struct log_generation *g);
 /* Decrypts the payload of a record from an encrypted segment into *plain. Returns false if the
  * record was tampered with and its checksum recomputed. */
 bool log_record_open(const struct cipher *c, struct log_record *r, struct buf *plain) MUST_CHECK;
-
-/* A checkpoint consists of this header and of blocks, each holding a batch. The last block is
- * empty, and its number proves that no block is missing. */
-struct checkpoint_header {
-    uint64_t sequence; /* the first record that it does not contain */
-    uint64_t segment;  /* that holds or will hold that record */
-    uint8_t  incarnation[16];
-};
-
-void checkpoint_header_put(struct buf *b, const struct checkpoint_header *h);
-bool checkpoint_header_take(slice bytes, struct checkpoint_header *out);
-/* The checksum covers the sequence and the block number, so a misplaced block or one from another
- * checkpoint is rejected. */
-void checkpoint_block_put(struct buf *b, uint64_t sequence, uint64_t number, slice payload);
-/* Reads the payload size from a block header. Returns false if the header is invalid. */
-bool checkpoint_block_size(slice header, uint64_t *size);
-bool checkpoint_block_take(slice *bytes, uint64_t sequence, uint64_t number, slice *payload);
 
 struct identity {
     uint32_t version;

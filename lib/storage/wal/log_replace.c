@@ -58,8 +58,6 @@ status durable_replace_stale_segments(struct durable *d)
         return STATUS_OK;
     if (d->raft.engine_start >= end)
         raft_log_free_before(&d->raft, d->raft.engine_start);
-    else if (d->owner->has_checkpoints)
-        return durable_checkpoint(d);
     else
         d->owner->shorten_log(d->e);
     return STATUS_OK;

@@ -117,7 +117,7 @@ static struct log_segment *last_begun(struct log_scan *s)
     return NULL;
 }
 
-/* The log begins after the end of the checkpoint or tables: records are missing. */
+/* The log begins after the end of the tables: records are missing. */
 static status lost_beginning(const struct log_scan *s, const struct log_segment *segment)
 {
     char *what =

@@ -224,7 +224,7 @@ static status open_cipher(struct raft_log *l, struct reading *r)
 
 static status open_reading(struct raft_log *l, uint64_t number, struct reading *r)
 {
-    char  *path = durable_path(l->d, ".log", number);
+    char  *path = durable_segment_path(l->d, number);
     status st = env_file_open(l->d->env, path, ENV_READ, &r->file);
 
     heap_free(path);

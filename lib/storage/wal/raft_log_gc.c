@@ -386,6 +386,6 @@ void raft_log_note_segment(struct raft_log *l)
     if (l->is_used)
         start_gc(l);
     /* Overwriting a few keys never fills a memtable, and unflushed entries cannot be truncated. */
-    if (unflushed_segments(l) > SEGMENTS_LONG && d->owner->shorten_log != NULL)
+    if (unflushed_segments(l) > SEGMENTS_LONG)
         d->owner->shorten_log(d->e);
 }

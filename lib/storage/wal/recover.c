@@ -1,4 +1,4 @@
-/* Crash recovery: loads the newest checkpoint, then replays every later batch in the log
+/* Crash recovery: loads the engine's own files, then replays every later batch in the log
  * (log_scan.h).
  *
  * Records that are not proved durable may exist only in the page cache, after a failed sync. They
@@ -7,47 +7,15 @@
 
 #include "base/assert.h"
 #include "base/log.h"
-#include "base/sort.h"
 #include "storage/wal/durable_internal.h"
 #include "storage/wal/log_end.h"
 #include "storage/wal/log_scan.h"
-#include "storage/store_files.h"
 
 struct recovery {
     struct durable *d;
     struct log_scan scan;
-    uint64_t       *checkpoints; /* ascending */
-    size_t          checkpoint_count;
     uint64_t        batches;
 };
-
-/* The memory engine must not mistake an LSM store for a store without a checkpoint. */
-static status check_kind(struct durable *d, enum store_file_kind kind)
-{
-    if (kind != STORE_FILE_CURRENT || !d->owner->has_checkpoints)
-        return STATUS_OK;
-    return status_new(ST_CONFIG_ERROR, "store \"%s\" keeps its data in tables", d->path);
-}
-
-static status list_checkpoints(struct recovery *r)
-{
-    const char **names;
-    size_t       count;
-
-    TRY_RETURN(env_list_dir(r->d->env, r->d->path, r->scan.arena, &names, &count));
-    r->checkpoints = ARENA_ARRAY(r->scan.arena, uint64_t, count + 1);
-    for (size_t i = 0; i < count; i++) {
-        uint64_t             number;
-        enum store_file_kind kind = store_file_kind(names[i], &number);
-
-        TRY_RETURN(check_kind(r->d, kind));
-        if (kind == STORE_FILE_CHECKPOINT)
-            r->checkpoints[r->checkpoint_count++] = number;
-    }
-    sort_stable(env_heap(r->d->env), r->checkpoints, r->checkpoint_count, sizeof r->checkpoints[0],
-                sort_compare_u64, NULL);
-    return STATUS_OK;
-}
 
 /* ---- replay ---- */
 
@@ -122,7 +90,7 @@ static status make_durable(struct recovery *r, const struct log_segment *last)
      * doubt. */
     if (r->scan.end <= r->scan.proved || r->scan.end <= last->header.first_sequence)
         return STATUS_OK;
-    path = durable_path(r->d, ".log", last->number);
+    path = durable_segment_path(r->d, last->number);
     TRY(st, env_file_open(r->d->env, path, ENV_WRITE, &file), out);
     TRY(st,
         env_file_write_at(file, bytes.data + from, bytes.size - at.size - from, from, ENV_POOL_IO),
@@ -137,12 +105,12 @@ out:
 /* A store without any segment would appear to have lost its log. */
 static bool may_delete(const struct recovery *r)
 {
-    return r->d->ready_count > 0 || r->d->old_count > 0 || r->d->has_checkpoint;
+    return r->d->ready_count > 0 || r->d->old_count > 0 || r->scan.start > 1;
 }
 
 static status delete_segment(struct recovery *r, uint64_t number)
 {
-    char  *path = durable_path(r->d, ".log", number);
+    char  *path = durable_segment_path(r->d, number);
     status st = env_unlink(r->d->env, path);
 
     heap_free(path);
@@ -172,38 +140,6 @@ static void delete_rest(struct recovery *r)
         if (!s->counts && !(s->is_begun && s->number >= needed && s->number < begin))
             st_clear(delete_segment(r, s->number)); /* the next start tries again */
     }
-}
-
-/* Deletes all checkpoints but the newest, or all of them if their data is in SSTables. */
-static void delete_checkpoints(struct recovery *r)
-{
-    size_t kept = r->d->checkpoint_sequence > 0 ? 1 : 0;
-
-    for (size_t i = 0; i + kept < r->checkpoint_count; i++)
-        checkpoint_delete(r->d, r->checkpoints[i]);
-}
-
-/* Loads the base state for the replay, from the engine's own files or from a checkpoint. The LSM
- * engine starts from a checkpoint of the memory engine until it has written its first table. */
-static status read_base(struct recovery *r, uint64_t *start)
-{
-    struct durable *d = r->d;
-
-    *start = 1;
-    if (d->owner->recover_base != NULL)
-        TRY_RETURN(d->owner->recover_base(d->e, d, start));
-    if (*start > 1) {
-        d->has_checkpoint = true;
-        return STATUS_OK;
-    }
-    if (r->checkpoint_count == 0)
-        return STATUS_OK;
-    *start = r->checkpoints[r->checkpoint_count - 1];
-    TRY_RETURN(checkpoint_read(d, *start));
-    d->has_checkpoint = true;
-    d->has_foreign_checkpoint = !d->owner->has_checkpoints;
-    d->checkpoint_sequence = *start;
-    return STATUS_OK;
 }
 
 /* Returns the first segment that the next recovery may require. This recovery may have learned from
@@ -239,7 +175,7 @@ static void take_over(struct recovery *r)
         if (d->keyring != NULL && s->header.seal.key_id < keyring_newest(d->keyring).id)
             d->stale_below = d->new_key_from = s->number + 1;
     }
-    /* A checkpoint may contain records that the log has lost, but never the reverse. */
+    /* SSTables may contain records that the log has lost, but never the reverse. */
     d->sequence = MAX(r->scan.end, r->scan.start);
     d->applied = d->synced = d->sequence;
     d->raft.engine_start = r->scan.start;
@@ -277,12 +213,11 @@ static status make_ready(struct recovery *r)
 static status recover(struct recovery *r)
 {
     const struct log_visitor visitor = {.ctx = r, .batch = apply_batch};
-    uint64_t                 start;
+    uint64_t                 start = 1;
 
     TRY_RETURN(log_scan_list(&r->scan));
-    TRY_RETURN(list_checkpoints(r));
-    TRY_RETURN(read_base(r, &start));
-    if (r->scan.count == 0 && !r->d->has_checkpoint)
+    TRY_RETURN(r->d->owner->recover_base(r->d->e, r->d, &start));
+    if (r->scan.count == 0 && start == 1)
         return status_new(ST_CORRUPT, "the store has lost its log");
     TRY_RETURN(log_scan_chain(&r->scan, start));
     TRY_RETURN(log_scan_read(&r->scan, &visitor));
@@ -292,9 +227,7 @@ static status recover(struct recovery *r)
         warn_of_unproved_end(r);
     }
     /* Nothing has been modified up to here, so a damaged store can still be repaired. */
-    if (r->d->owner->recover_end != NULL)
-        TRY_RETURN(r->d->owner->recover_end(r->d->e));
-    delete_checkpoints(r);
+    TRY_RETURN(r->d->owner->recover_end(r->d->e));
     if (r->scan.chain_count > 0)
         TRY_RETURN(make_durable(r, r->scan.chain[r->scan.chain_count - 1]));
     take_over(r);

@@ -63,7 +63,8 @@ static void serve(struct cluster_node *n)
 
 static void world_open(struct world *w, uint32_t store_bugs)
 {
-    *w = (struct world){.c = {.on_open = serve, .in_memory = true, .options.bugs = store_bugs}};
+    *w =
+        (struct world){.c = {.on_open = serve, .rarely_flushes = true, .options.bugs = store_bugs}};
     gc_interval_us = 3600 * (uint64_t)SECOND_US;
     stores_open(&w->c, NODES, 1, NULL);
     stores_await_up(&w->c);

@@ -8,7 +8,7 @@
 /* In virtual time, the overlap of compactions is deterministic. */
 static bool is_for(const struct engine_world *w)
 {
-    return w->options.type == ENGINE_LSM && w->kind->place == PLACE_SIMULATED_DISK;
+    return w->kind->place == PLACE_SIMULATED_DISK;
 }
 
 static uint64_t running(const struct engine_world *w)

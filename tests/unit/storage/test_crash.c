@@ -23,7 +23,7 @@ struct scenario {
 };
 
 static const struct engine_options store_options = {
-    .path = "store", .log_segment_size = 4096, .checkpoint_bytes = 30000};
+    .path = "store", .log_segment_size = 4096, .memtable_size = 64 << 10};
 
 static void scenario_init(struct scenario *s, uint64_t seed, unsigned steps)
 {
@@ -34,6 +34,7 @@ static void scenario_init(struct scenario *s, uint64_t seed, unsigned steps)
         .keys = 40, .key_size_max = 20, .value_size_max = 6000, .ts_max = 4, .clears = true};
     prng_init(&s->prng, seed);
     model_init(&s->sure);
+    s->sure.counts_are_near = true;
     s->sim = sim_new(seed, &options);
     for (size_t i = 0; i < PENDING_MAX; i++)
         engine_batch_init(&s->pending[i], NULL);
@@ -132,7 +133,8 @@ static bool random_step(struct scenario *s, struct engine *e)
         s->pending_count--;
         return true;
     }
-    assert_true(code == ST_OUTCOME_UNKNOWN);
+    /* The second: a flush has stopped the store. */
+    assert_true(code == ST_OUTCOME_UNKNOWN || code == ST_IO_ERROR);
     assert_int_equal(s->stops, 1);
     assert_int_equal(engine_state(e), ENGINE_STOPPED);
     return false;
@@ -148,7 +150,8 @@ static bool open_store(struct scenario *s, struct env *env, const struct engine_
         return true;
     if (!s->has_faults)
         assert_st_ok(st);
-    assert_int_equal(status_code(st), ST_IO_ERROR);
+    /* The second: the new manifest could not be written. */
+    assert_true(status_code(st) == ST_IO_ERROR || status_code(st) == ST_OUTCOME_UNKNOWN);
     st_clear(st);
     env_stop(env);
     return false;

@@ -11,16 +11,13 @@
 
 enum { BATCHES = 12 };
 
-static const struct engine_options lsm_options = {.type = ENGINE_LSM,
-                                                  .path = "store",
+static const struct engine_options lsm_options = {.path = "store",
                                                   .log_segment_size = 16 << 10,
                                                   .memtable_size = 16 << 10,
                                                   .cache_size = 64 << 10,
                                                   .table_size = 8 << 10,
                                                   .level_size = 16 << 10,
                                                   .compactions_max = 3};
-static const struct engine_options mem_options = {
-    .path = "store", .log_segment_size = 16 << 10, .checkpoint_bytes = 60000};
 
 static const struct model_shape shape = {
     .keys = 300, .key_size_max = 20, .value_size_max = 400, .ts_max = 4, .clears = true};
@@ -199,14 +196,14 @@ static void apply_nothing(struct scenario *s, struct model *m)
 
 /* ---- incarnations ---- */
 
-static void scenario_init(struct scenario *s, const struct engine_options *o, uint64_t seed)
+static void scenario_init(struct scenario *s, uint64_t seed)
 {
     struct prng         p;
     struct engine_batch b;
 
-    s->options = *o;
+    s->options = lsm_options;
     model_init(&s->sure);
-    s->sure.counts_are_near = o->type == ENGINE_LSM;
+    s->sure.counts_are_near = true;
     model_init(&s->content);
     engine_batch_init(&s->pending, NULL);
     engine_batch_init(&b, NULL);
@@ -345,15 +342,14 @@ static void check_copy(struct env *env, void *arg)
 }
 
 /* One run with a crash in the `at`-th I/O of the act; false: it was over before. */
-static bool run(const struct engine_options *o, const struct scenario *kind, uint64_t at,
-                enum sim_crash how)
+static bool run(const struct scenario *kind, uint64_t at, enum sim_crash how)
 {
     struct sim      *sim = sim_new(at, NULL);
     struct sim_node *n = sim_add_node(sim, "store", sim_idle_main, NULL);
     struct scenario  s = *kind;
     bool             crashed;
 
-    scenario_init(&s, o, 5);
+    scenario_init(&s, 5);
     sim_do(sim, n, prepare, &s);
     sim_crash_at_io(n, at, how);
     crashed = !sim_try(sim, n, act, &s);
@@ -369,12 +365,12 @@ static bool run(const struct engine_options *o, const struct scenario *kind, uin
     return crashed;
 }
 
-static void crash_everywhere(const struct engine_options *o, const struct scenario *kind)
+static void crash_everywhere(const struct scenario *kind)
 {
     for (int how = 0; how < 2; how++) {
         uint64_t at = 1;
 
-        while (run(o, kind, at, how == 0 ? SIM_POWER_LOSS : SIM_KILL))
+        while (run(kind, at, how == 0 ? SIM_POWER_LOSS : SIM_KILL))
             at++;
         assert_true(at > 2);
     }
@@ -388,52 +384,45 @@ static const struct scenario copy_scenario = {.act = act_copy, .apply = apply_no
 static void ingestion_survives(void **state)
 {
     (void)state;
-    crash_everywhere(&lsm_options, &ingest_scenario);
-    crash_everywhere(&mem_options, &ingest_scenario);
+    crash_everywhere(&ingest_scenario);
 }
 
 static void runs_survive(void **state)
 {
     (void)state;
-    crash_everywhere(&lsm_options, &runs_scenario);
+    crash_everywhere(&runs_scenario);
 }
 
 static void drop_survives(void **state)
 {
     (void)state;
-    crash_everywhere(&lsm_options, &drop_scenario);
-    crash_everywhere(&mem_options, &drop_scenario);
+    crash_everywhere(&drop_scenario);
 }
 
 static void empty_drop_syncs(void **state)
 {
-    const struct engine_options *options[] = {&lsm_options, &mem_options};
+    struct sim      *sim = sim_new(1, NULL);
+    struct sim_node *n = sim_add_node(sim, "store", sim_idle_main, NULL);
+    struct scenario  s = {.act = act_drop_nothing, .apply = apply_nothing};
 
     (void)state;
-    for (size_t i = 0; i < ARRAY_LEN(options); i++) {
-        struct sim      *sim = sim_new(1, NULL);
-        struct sim_node *n = sim_add_node(sim, "store", sim_idle_main, NULL);
-        struct scenario  s = {.act = act_drop_nothing, .apply = apply_nothing};
-
-        scenario_init(&s, options[i], 5);
-        sim_do(sim, n, prepare, &s);
-        sim_do(sim, n, act, &s);
-        assert_int_equal(s.code, ST_SUCCESS);
-        model_apply(&s.sure, &s.pending);
-        engine_batch_reset(&s.pending);
-        sim_crash(n, SIM_POWER_LOSS);
-        sim_restart(n);
-        sim_do(sim, n, recover, &s);
-        scenario_deinit(&s);
-        sim_free(sim);
-    }
+    scenario_init(&s, 5);
+    sim_do(sim, n, prepare, &s);
+    sim_do(sim, n, act, &s);
+    assert_int_equal(s.code, ST_SUCCESS);
+    model_apply(&s.sure, &s.pending);
+    engine_batch_reset(&s.pending);
+    sim_crash(n, SIM_POWER_LOSS);
+    sim_restart(n);
+    sim_do(sim, n, recover, &s);
+    scenario_deinit(&s);
+    sim_free(sim);
 }
 
 static void copy_survives(void **state)
 {
     (void)state;
-    crash_everywhere(&lsm_options, &copy_scenario);
-    crash_everywhere(&mem_options, &copy_scenario);
+    crash_everywhere(&copy_scenario);
 }
 
 /* ---- faults ---- */
@@ -460,8 +449,7 @@ static void act_with_faults(struct env *env, void *arg)
 }
 
 /* True: the fault was met. */
-static bool run_faulty(const struct engine_options *o, const struct scenario *kind,
-                       const struct sim_disk_faults *faults)
+static bool run_faulty(const struct scenario *kind, const struct sim_disk_faults *faults)
 {
     struct sim      *sim = sim_new(1, NULL);
     struct sim_node *n = sim_add_node(sim, "store", sim_idle_main, NULL);
@@ -469,7 +457,7 @@ static bool run_faulty(const struct engine_options *o, const struct scenario *ki
     struct faulty    f = {.node = n, .s = &s, .faults = *faults};
     bool             failed;
 
-    scenario_init(&s, o, 5);
+    scenario_init(&s, 5);
     sim_do(sim, n, prepare, &s);
     if (f.faults.space_max != 0)
         f.faults.space_max += sim_disk_used(n);
@@ -486,44 +474,41 @@ static bool run_faulty(const struct engine_options *o, const struct scenario *ki
 }
 
 /* Fail each write and each sync in turn, and give the disk ever more space. */
-static void fail_everywhere(const struct engine_options *o, const struct scenario *kind)
+static void fail_everywhere(const struct scenario *kind)
 {
     unsigned failed = 0;
 
     for (uint64_t at = 1; at < 20; at++) {
-        failed += run_faulty(o, kind, &(struct sim_disk_faults){.write_eio_at = at});
-        failed += run_faulty(o, kind, &(struct sim_disk_faults){.sync_eio_at = at});
+        failed += run_faulty(kind, &(struct sim_disk_faults){.write_eio_at = at});
+        failed += run_faulty(kind, &(struct sim_disk_faults){.sync_eio_at = at});
     }
     for (uint64_t space = 1; space < 400 << 10; space += 9000)
-        failed += run_faulty(o, kind, &(struct sim_disk_faults){.space_max = space});
-    assert_true(failed >= 2); /* in memory, an ingestion is one write and one sync */
+        failed += run_faulty(kind, &(struct sim_disk_faults){.space_max = space});
+    assert_true(failed >= 2);
 }
 
 static void ingestion_meets_faults(void **state)
 {
     (void)state;
-    fail_everywhere(&lsm_options, &ingest_scenario);
-    fail_everywhere(&mem_options, &ingest_scenario);
+    fail_everywhere(&ingest_scenario);
 }
 
 static void runs_meet_faults(void **state)
 {
     (void)state;
-    fail_everywhere(&lsm_options, &runs_scenario);
+    fail_everywhere(&runs_scenario);
 }
 
 static void drop_meets_faults(void **state)
 {
     (void)state;
-    fail_everywhere(&lsm_options, &drop_scenario);
-    fail_everywhere(&mem_options, &drop_scenario);
+    fail_everywhere(&drop_scenario);
 }
 
 static void copy_meets_faults(void **state)
 {
     (void)state;
-    fail_everywhere(&lsm_options, &copy_scenario);
-    fail_everywhere(&mem_options, &copy_scenario);
+    fail_everywhere(&copy_scenario);
 }
 
 int main(void)

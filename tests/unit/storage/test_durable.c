@@ -36,7 +36,7 @@ static void run(void (*body)(struct fixture *f))
     assert_non_null(mkdtemp(f.dir));
     snprintf(f.path, sizeof f.path, "%s/store", f.dir);
     f.options = (struct engine_options){
-        .path = f.path, .log_segment_size = 64 << 10, .checkpoint_bytes = 1 << 20};
+        .path = f.path, .log_segment_size = 64 << 10, .memtable_size = 1 << 20};
     assert_st_ok(env_new(NULL, &f.env));
     assert_st_ok(env_spawn(f.env, "test", run_body, &f, NULL));
     env_run(f.env);
@@ -65,6 +65,7 @@ static void reopen_property(struct fixture *f)
 
     prng_init(&p, test_seed(1));
     model_init(&m);
+    m.counts_are_near = true;
     engine_batch_init(&b, NULL);
     for (int i = 0; i < 1500; i++) {
         model_random_batch(&p, &shape, 100, &b);
@@ -80,7 +81,7 @@ static void reopen_property(struct fixture *f)
             assert_st_ok(engine_checkpoint(e));
     }
     engine_stats(e, &stats);
-    /* Checkpoints keep the log short. */
+    /* Flushes keep the log short. */
     assert_in_range(stats.log_size, 0, 8 << 20);
     assert_true(metric_get(&engine_metrics(e)->log_writes) > 0);
     engine_close(e);
@@ -105,7 +106,7 @@ static void huge_batch(struct fixture *f)
     char                key[24], value[100];
 
     f->options.log_segment_size = 2 << 20;
-    f->options.checkpoint_bytes = UINT64_C(1) << 40;
+    f->options.memtable_size = 256 << 20;
     e = open_store(f);
     engine_batch_init(&b, NULL);
     for (int i = 0; i < 300000; i++) {
@@ -242,12 +243,18 @@ static void small_log(struct fixture *f)
     engine_close(e);
 }
 
-static size_t entries_of(struct engine *e)
+/* The first error in reading the keys of small_log(). No key may be missing. */
+static status read_small_log(struct engine *e)
 {
-    struct engine_stats stats;
+    for (int i = 0; i < 100; i++) {
+        struct engine_value v;
+        char                key[16];
 
-    engine_stats(e, &stats);
-    return stats.entries;
+        snprintf(key, sizeof key, "k%03d", i);
+        TRY_RETURN(engine_get(e, NULL, slice_cstr(key), 1, &v));
+        assert_true(v.found && slice_eq(v.value, SLICE_LIT("some value")));
+    }
+    return STATUS_OK;
 }
 
 static void flip(const char *path, long offset, int bit)
@@ -279,7 +286,7 @@ static void flip_every_file(struct fixture *f)
 {
     struct arena *arena = arena_new(NULL, NULL);
     const char  **names;
-    size_t        count, found = 0, opened = 0;
+    size_t        count, found = 0, opened = 0, rounds = short_or_full(180, 600);
     struct prng   p;
     char          command[300];
 
@@ -288,7 +295,7 @@ static void flip_every_file(struct fixture *f)
     snprintf(command, sizeof command, "%s.copy", f->path);
     assert_st_ok(env_rename(f->env, f->path, command));
     f->options.must_exist = true;
-    for (int round = 0; round < 600; round++) {
+    for (size_t round = 0; round < rounds; round++) {
         struct engine *e = NULL;
         char           path[400];
         status         st;
@@ -301,8 +308,10 @@ static void flip_every_file(struct fixture *f)
             flip(path, (long)prng_below(&p, (uint64_t)size_of(path)), (int)prng_below(&p, 8));
         st = engine_open(f->env, &f->options, &e);
         if (st_ok(st)) {
-            assert_int_equal(entries_of(e), 100);
+            st = read_small_log(e);
             engine_close(e);
+        }
+        if (st_ok(st)) {
             opened++;
         } else {
             assert_int_equal(status_code(st), ST_CORRUPT);
@@ -311,7 +320,7 @@ static void flip_every_file(struct fixture *f)
         }
         test_remove_directory(f->path);
     }
-    assert_true(found > 50 && opened > 50);
+    assert_true(found > rounds / 12 && opened > rounds / 12);
     test_remove_directory(command);
     arena_free(arena);
 }

@@ -15,8 +15,7 @@
 static const uint8_t key[32] = "the key of a store under test...";
 static const uint8_t new_key[32] = "the key that comes after it.....";
 
-static const struct engine_options store_options = {.type = ENGINE_LSM,
-                                                    .path = "store",
+static const struct engine_options store_options = {.path = "store",
                                                     .log_segment_size = 16 << 10,
                                                     .memtable_size = 16 << 10,
                                                     .cache_size = 64 << 10,
@@ -424,10 +423,9 @@ static void wrong_keys(struct env *env, void *arg)
     o.old_store_key = NULL;
     assert_st_ok(engine_open(env, &o, &e));
     engine_close(e);
-    o.type = ENGINE_MEMORY;
-    o.path = "other";
+    o.path = "mem:";
     assert_st_code(engine_open(env, &o, &e), ST_FEATURE_NOT_SUPPORTED);
-    o.type = ENGINE_LSM;
+    o.path = "other";
     o.store_key = NULL;
     assert_st_ok(engine_open(env, &o, &e));
     engine_close(e);

@@ -76,7 +76,7 @@ static struct engine_span_bytes bytes_of(struct engine_world *w, const char *bou
 
 static bool has_tables_in_virtual_time(const struct engine_world *w)
 {
-    return w->options.type == ENGINE_LSM && w->kind->place == PLACE_SIMULATED_DISK;
+    return w->kind->place == PLACE_SIMULATED_DISK;
 }
 
 static void write_three_tables(struct engine_world *w, unsigned rows)
@@ -197,7 +197,7 @@ static void steady_queue_stays_flat(struct engine_world *w)
 
 static void old_versions_are_skipped(struct engine_world *w)
 {
-    if (w->options.type == ENGINE_LSM && !has_tables_in_virtual_time(w))
+    if (engine_world_has_files(w) && !has_tables_in_virtual_time(w))
         return;
     for (hlc_ts ts = 1; ts <= 11; ts++)
         change_rows(w, 'a', 0, 1000, ts, false);

@@ -8,7 +8,7 @@ enum { KEYS = 3000 };
 
 static bool has_tables(const struct engine_world *w)
 {
-    return w->options.type == ENGINE_LSM;
+    return engine_world_has_files(w);
 }
 
 static void flush(struct engine_world *w)

@@ -9,7 +9,7 @@ enum { KEYS = 4000, VALUE_SIZE = 100 };
 
 static bool has_tables(const struct engine_world *w)
 {
-    return w->options.type == ENGINE_LSM;
+    return engine_world_has_files(w);
 }
 
 /* All that was committed is in tables, where there are some. */

@@ -181,14 +181,11 @@ static void recover(struct env *env, void *arg)
     engine_close(t->engine);
 }
 
-static void trial_init(struct trial *t, uint64_t seed, enum engine_type type, const uint8_t *key,
-                       uint64_t rows)
+static void trial_init(struct trial *t, uint64_t seed, const uint8_t *key, uint64_t rows)
 {
     *t = (struct trial){.sim = sim_new(seed, NULL),
-                        .options = {.type = type,
-                                    .path = "store",
+                        .options = {.path = "store",
                                     .log_segment_size = 16 << 10,
-                                    .checkpoint_bytes = 32 << 10,
                                     .memtable_size = 8 << 10,
                                     .table_size = 2 << 10,
                                     .level_size = 2 << 10,
@@ -215,21 +212,19 @@ static void test_crashes(void **state)
 
     (void)state;
     for (test_seed_range(&seed, &last, 1); test_at_seed(seed, last); seed++) {
-        for (enum engine_type type = ENGINE_MEMORY; type <= ENGINE_LSM; type++) {
-            uint64_t step = 0;
+        uint64_t step = 0;
 
-            for (bool is_done = false; !is_done;) {
-                struct trial t;
+        for (bool is_done = false; !is_done;) {
+            struct trial t;
 
-                trial_init(&t, seed, type, NULL, 90);
-                step++;
-                sim_crash_at_io(t.node, step, (step + seed) % 2 ? SIM_POWER_LOSS : SIM_KILL);
-                (void)sim_try(t.sim, t.node, erase, &t);
-                is_done = t.is_done;
-                finish_after_crash(&t);
-            }
-            assert_true(step > 20);
+            trial_init(&t, seed, NULL, 90);
+            step++;
+            sim_crash_at_io(t.node, step, (step + seed) % 2 ? SIM_POWER_LOSS : SIM_KILL);
+            (void)sim_try(t.sim, t.node, erase, &t);
+            is_done = t.is_done;
+            finish_after_crash(&t);
         }
+        assert_true(step > 20);
     }
 }
 
@@ -258,8 +253,7 @@ static void test_writes(void **state)
     for (test_seed_range(&seed, &last, 4); test_at_seed(seed, last); seed++) {
         struct trial t;
 
-        trial_init(&t, seed, seed % 4 == 0 ? ENGINE_MEMORY : ENGINE_LSM, seed % 4 == 1 ? key : NULL,
-                   1500);
+        trial_init(&t, seed, seed % 4 == 1 ? key : NULL, 1500);
         sim_do(t.sim, t.node, erase_beside_writes, &t);
         finish_after_crash(&t);
     }
@@ -285,7 +279,7 @@ static void test_reader(void **state)
     struct trial t;
 
     (void)state;
-    trial_init(&t, test_seed(1), ENGINE_LSM, NULL, 300);
+    trial_init(&t, test_seed(1), NULL, 300);
     sim_do(t.sim, t.node, erase_beside_reader, &t);
     finish_after_crash(&t);
 }
@@ -308,7 +302,7 @@ static void test_clean_tables(void **state)
     struct trial t;
 
     (void)state;
-    trial_init(&t, test_seed(1), ENGINE_LSM, NULL, 1500);
+    trial_init(&t, test_seed(1), NULL, 1500);
     sim_do(t.sim, t.node, erase_twice, &t);
     finish_after_crash(&t);
 }

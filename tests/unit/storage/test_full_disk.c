@@ -229,8 +229,7 @@ static void restart(struct trial *t, enum sim_crash how)
 static void trial_open(struct trial *t, uint64_t seed, uint64_t doomed_share)
 {
     *t = (struct trial){.sim = sim_new(seed, NULL),
-                        .options = {.type = ENGINE_LSM,
-                                    .path = "store",
+                        .options = {.path = "store",
                                     .log_segment_size = SEGMENT_SIZE,
                                     .memtable_size = TABLE_SIZE,
                                     .table_size = TABLE_SIZE,

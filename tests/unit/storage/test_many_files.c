@@ -36,8 +36,7 @@ static slice value_of(const struct row *r)
 
 static void open_store(struct env *env, struct world *w)
 {
-    struct engine_options o = {
-        .type = ENGINE_LSM, .path = w->dir, .table_size = 16, .cache_size = 1 << 20};
+    struct engine_options o = {.path = w->dir, .table_size = 16, .cache_size = 1 << 20};
 
     assert_st_ok(engine_open(env, &o, &w->e));
 }

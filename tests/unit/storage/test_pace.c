@@ -8,7 +8,7 @@ enum { KEYS = 2000, SECOND_US = 1000 * 1000 };
 
 static bool is_for(const struct engine_world *w)
 {
-    return w->options.type == ENGINE_LSM && w->kind->place == PLACE_SIMULATED_DISK;
+    return w->kind->place == PLACE_SIMULATED_DISK;
 }
 
 /* The same with other sizes, so that a memtable takes some hundred commits. */

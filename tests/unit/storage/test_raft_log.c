@@ -107,10 +107,8 @@ static void scenario_init(struct scenario *s, uint64_t seed, unsigned steps)
     struct sim_options options = {.ordered = true};
 
     *s = (struct scenario){.steps = steps, .steps_left = steps, .next_id = 1};
-    s->options = (struct engine_options){.type = seed % 3 == 0 ? ENGINE_MEMORY : ENGINE_LSM,
-                                         .path = "store",
+    s->options = (struct engine_options){.path = "store",
                                          .log_segment_size = 4096,
-                                         .checkpoint_bytes = 30000,
                                          .raft_cache_size = seed % 2 == 0 ? 2000 : 0,
                                          .memtable_size = 8192,
                                          .table_size = 4096,
@@ -765,7 +763,7 @@ static void failed_syncs(void **state)
     assert_true(failures > 100);
 }
 
-/* The disk fills up and then gets space again. Uses the memory engine, so that the log runs out of
+/* The disk fills up and then gets space again. The memtable is large, so that the log runs out of
  * space, not a table. */
 static void full_disk_run(uint64_t seed, uint64_t space, unsigned *refused)
 {
@@ -773,7 +771,7 @@ static void full_disk_run(uint64_t seed, uint64_t space, unsigned *refused)
     struct sim_disk_faults faults = {0};
 
     scenario_init(&s, seed, 60);
-    s.options.type = ENGINE_MEMORY;
+    s.options.memtable_size = 1 << 20;
     s.node = sim_add_node(s.sim, "n", node_main, &s);
     run_incarnation(&s);
     faults.space_max = sim_disk_used(s.node) + space;

@@ -139,10 +139,9 @@ static void quiet_ranges(void **state)
     (void)state;
     for (uint64_t i = 0; i < raft_log_runs(4); i++) {
         struct sim  *sim = sim_new(seed + i, NULL);
-        struct quiet q = {.options = {.type = i % 2 == 0 ? ENGINE_LSM : ENGINE_MEMORY,
-                                      .path = "store",
+        struct quiet q = {.options = {.path = "store",
                                       .log_segment_size = 4096,
-                                      .checkpoint_bytes = 30000,
+                                      .memtable_size = i % 2 == 0 ? 0 : 30000,
                                       .raft_cache_size = 10000}};
 
         q.node = sim_add_node(sim, "n", quiet_main, &q);
@@ -174,7 +173,7 @@ static void restart_main(struct env *env, void *arg)
 static void restarts(void **state)
 {
     struct sim  *sim = sim_new(test_seed(1), NULL);
-    struct quiet q = {.options = {.type = ENGINE_LSM, .path = "store"}};
+    struct quiet q = {.options = {.path = "store"}};
 
     (void)state;
     q.node = sim_add_node(sim, "n", restart_main, &q);
@@ -217,7 +216,7 @@ static void crowd_writer(struct env *env, void *arg)
 static void crowd_main(struct env *env, void *arg)
 {
     struct crowd          *c = arg;
-    struct engine_options  o = {.type = ENGINE_LSM, .path = "store", .log_segment_size = 4096};
+    struct engine_options  o = {.path = "store", .log_segment_size = 4096};
     struct fiber          *fibers[WRITERS];
     struct raft_hard_state hs;
 
@@ -279,8 +278,7 @@ static status count_entry(void *count, uint64_t range_id, const struct raft_entr
 static void many_ranges_main(struct env *env, void *node)
 {
     static const char     filler[256 << 10];
-    struct engine_options o = {
-        .type = ENGINE_LSM, .path = "store", .log_segment_size = 1 << 20, .raft_cache_size = 1};
+    struct engine_options o = {.path = "store", .log_segment_size = 1 << 20, .raft_cache_size = 1};
     struct raft_log_stats stats = {0};
     struct engine        *e;
     struct raft_batch     b;

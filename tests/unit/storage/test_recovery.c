@@ -1,4 +1,4 @@
-/* What recovery makes of a store that lacks a file, or that another kind of engine has written. */
+/* What recovery makes of a store that lacks a file. */
 #include "env/file.h"
 #include "storage/wal/raft_log.h"
 #include "tests/unit/env/sim_crashes.h"
@@ -7,23 +7,21 @@
 struct scenario {
     struct sim      *sim;
     struct sim_node *node;
-    enum engine_type type;
     const char      *path;
     char             message[400]; /* of the last error */
-    bool             has_checkpoint;
     char             manifest[100];
 };
 
 static void scenario_init(struct scenario *s)
 {
-    *s = (struct scenario){.sim = sim_new(test_seed(1), NULL), .type = ENGINE_LSM, .path = "store"};
+    *s = (struct scenario){.sim = sim_new(test_seed(1), NULL), .path = "store"};
     s->node = sim_add_node(s->sim, "n", sim_idle_main, s);
 }
 
 static struct engine_options options_of(const struct scenario *s)
 {
     return (struct engine_options){
-        .type = s->type, .path = s->path, .log_segment_size = 4096, .memtable_size = 1 << 20};
+        .path = s->path, .log_segment_size = 4096, .memtable_size = 1 << 20};
 }
 
 static void put(struct engine *e, unsigned n)
@@ -39,7 +37,7 @@ static void put(struct engine *e, unsigned n)
     engine_batch_deinit(&b);
 }
 
-/* Keys [0, 20) in a checkpoint or tables, keys [20, 30) in the log alone. */
+/* Keys [0, 20) in tables, keys [20, 30) in the log alone. */
 static void write_store(struct env *env, void *arg)
 {
     struct engine_options o = options_of(arg);
@@ -80,7 +78,6 @@ static void check_store(struct env *env, void *arg)
     engine_close(e);
 }
 
-/* What it opens is no store of the memory engine any more. */
 static void copy_store(struct env *env, void *arg)
 {
     struct engine_options o = options_of(arg);
@@ -88,16 +85,6 @@ static void copy_store(struct env *env, void *arg)
 
     assert_st_ok(engine_open(env, &o, &e));
     assert_st_ok(engine_copy(e, "copy"));
-    engine_close(e);
-}
-
-static void flush_store(struct env *env, void *arg)
-{
-    struct engine_options o = options_of(arg);
-    struct engine        *e;
-
-    assert_st_ok(engine_open(env, &o, &e));
-    assert_st_ok(engine_checkpoint(e));
     engine_close(e);
 }
 
@@ -115,11 +102,6 @@ static void fail_to_open(struct env *env, struct scenario *s, enum status_code c
 static void open_corrupt(struct env *env, void *arg)
 {
     fail_to_open(env, arg, ST_CORRUPT);
-}
-
-static void open_of_other_kind(struct env *env, void *arg)
-{
-    fail_to_open(env, arg, ST_CONFIG_ERROR);
 }
 
 /* The first file in the directory that ends so. */
@@ -255,14 +237,6 @@ static void check_manifest(struct env *env, void *arg)
     assert_string_equal(path, s->manifest);
 }
 
-static void look_for_checkpoint(struct env *env, void *arg)
-{
-    struct scenario *s = arg;
-    char             path[100];
-
-    s->has_checkpoint = find_file(env, ".ckpt", path, sizeof path);
-}
-
 static void assert_says(const struct scenario *s, const char *words)
 {
     if (strstr(s->message, words) == NULL)
@@ -357,30 +331,6 @@ static void no_identity(void **state)
     }
 }
 
-static void from_memory(void **state)
-{
-    struct scenario s;
-
-    (void)state;
-    scenario_init(&s);
-    s.type = ENGINE_MEMORY;
-    sim_do(s.sim, s.node, write_store, &s);
-    s.type = ENGINE_LSM;
-    for (int i = 0; i < 3; i++) {
-        sim_do(s.sim, s.node, check_store, &s);
-        sim_do(s.sim, s.node, look_for_checkpoint, &s);
-        assert_true(s.has_checkpoint); /* no table has it yet */
-    }
-    sim_do(s.sim, s.node, flush_store, &s);
-    sim_do(s.sim, s.node, look_for_checkpoint, &s);
-    assert_false(s.has_checkpoint);
-    sim_do(s.sim, s.node, check_store, &s);
-    s.type = ENGINE_MEMORY;
-    sim_do(s.sim, s.node, open_of_other_kind, &s);
-    assert_says(&s, "keeps its data in tables");
-    sim_free(s.sim);
-}
-
 /* The process that created the directories may have been killed before their names were durable. */
 static void killed_making(void **state)
 {
@@ -405,15 +355,13 @@ static void killed_making(void **state)
     }
 }
 
-static void copy_from_memory(void **state)
+static void copy_of_reopened(void **state)
 {
     struct scenario s;
 
     (void)state;
     scenario_init(&s);
-    s.type = ENGINE_MEMORY;
     sim_do(s.sim, s.node, write_store, &s);
-    s.type = ENGINE_LSM;
     sim_do(s.sim, s.node, copy_store, &s);
     sim_do(s.sim, s.node, check_store, &s);
     s.path = "copy";
@@ -469,8 +417,7 @@ int main(void)
         T("a store starts repeatedly while another writer takes all space that is freed",
           disk_stays_full),
         T("a kill during the creation of a store does not harm the next start", killed_making),
-        T("tables take over from the memory engine, whose checkpoint goes then", from_memory),
-        T("a copy of a store that the memory engine has written is whole", copy_from_memory),
+        T("a copy of a reopened store is whole", copy_of_reopened),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

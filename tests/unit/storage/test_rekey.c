@@ -24,8 +24,7 @@ struct trial {
 
 static status open_with(struct env *env, struct trial *t, const uint8_t *key)
 {
-    struct engine_options o = {.type = ENGINE_LSM,
-                               .path = "store",
+    struct engine_options o = {.path = "store",
                                .log_segment_size = 16 << 10,
                                .memtable_size = 16 << 10,
                                .raft_cache_size = 1,

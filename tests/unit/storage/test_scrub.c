@@ -7,8 +7,7 @@
 
 enum { RATE = 10000, INTERVAL_US = 60 * SECOND_US };
 
-static const struct engine_options options = {.type = ENGINE_LSM,
-                                              .path = "store",
+static const struct engine_options options = {.path = "store",
                                               .log_segment_size = 64 << 10,
                                               .memtable_size = 64 << 10,
                                               .table_size = 32 << 10,

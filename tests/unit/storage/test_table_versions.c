@@ -34,7 +34,7 @@ static struct row row_of(uint16_t number)
 
 static void open_store(struct env *env, struct trial *t)
 {
-    struct engine_options o = {.type = ENGINE_LSM, .path = "store", .store_key = t->key};
+    struct engine_options o = {.path = "store", .store_key = t->key};
 
     assert_st_ok(engine_open(env, &o, &t->engine));
 }

@@ -276,8 +276,7 @@ static void store_thread_main(struct env *primary, void *arg)
 /* Flushes, compactions and evictions go on all the time. */
 static struct engine_options small_lsm(const char *path, const uint8_t *key)
 {
-    return (struct engine_options){.type = ENGINE_LSM,
-                                   .path = path,
+    return (struct engine_options){.path = path,
                                    .store_key = key,
                                    .log_segment_size = 256 << 10,
                                    .memtable_size = 32 << 10,

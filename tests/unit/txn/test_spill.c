@@ -29,7 +29,7 @@ static void random_transactions(struct engine_world *w)
     open_fixture(&f, w);
     txn_model_run(&f, test_seed(8), 150, true);
     txn_fixture_close(&f);
-    if (w->options.type == ENGINE_LSM) /* else all of it stayed in memory */
+    if (engine_world_has_files(w)) /* else all of it stayed in memory */
         assert_true(metric_get(&engine_metrics(w->e)->ingests) > 50);
 }
 
@@ -104,7 +104,7 @@ static void spans_at_once(struct engine_world *w)
     struct txn        *t;
     struct txn_row     row;
 
-    if (w->options.type != ENGINE_LSM)
+    if (!engine_world_has_files(w))
         return;
     open_fixture(&f, w);
     for (char key[] = ROW("c"); key[sizeof key - 2] <= 't'; key[sizeof key - 2]++)
