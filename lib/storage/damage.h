@@ -9,7 +9,12 @@
  *    These also cover all older versions, so none reappears.
  * 2. Until then, a read that needs the block fails with CORRUPT.
  * 3. Nothing about damage is stored. After a restart it is found again, and the tombstones show
- *    which keys were already replaced. */
+ *    which keys were already replaced.
+ * 4. A failed compaction never undoes a replacement. It counts against the store only if it began
+ *    after all that is known about its inputs, and verifying them again finds nothing new.
+ *
+ * tests/unit/storage/test_damage.c checks 1 to 3 in `every_block`, and 4 in `racing_compactions`
+ * and `unexplained_failures`. */
 #ifndef LINERA_STORAGE_DAMAGE_H
 #define LINERA_STORAGE_DAMAGE_H
 

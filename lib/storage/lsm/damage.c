@@ -7,7 +7,7 @@
 #include "storage/lsm/sstable/table_walk.h"
 
 enum {
-    VERIFICATIONS_MAX = 3,          /* of tables whose compaction keeps failing */
+    FAILURES_MAX = 3, /* of a table's compactions or verifications, before the store is given up */
     REVERIFY_US = 10 * 1000 * 1000, /* a damaged table in which reads keep failing */
     LOCK_WAIT_US = 100 * 1000,
 };
@@ -128,6 +128,34 @@ static status on_block(void *ctx, const struct table_block *b)
     return STATUS_OK;
 }
 
+static bool is_same_damage(const struct damaged_table *a, const struct damaged_table *b)
+{
+    return a != NULL && a->is_unusable == b->is_unusable && a->count == b->count &&
+           (a->count == 0 || memcmp(a->offsets, b->offsets, a->count * sizeof *a->offsets) == 0);
+}
+
+/* New damage may be the cause of any compaction that has failed so far. */
+static void forget_failed_compactions(const struct version *v)
+{
+    for (unsigned level = 0; level < LSM_LEVELS; level++) {
+        for (size_t i = 0; i < v->levels[level].count; i++)
+            v->levels[level].tables[i]->file->failed_compactions = 0;
+    }
+}
+
+/* Takes ownership of `found`, which is NULL for a sound table. */
+static void note_verified(struct lsm *l, struct version_file *f, struct damaged_table *found)
+{
+    if (found != NULL && is_same_damage(f->damage, found))
+        found->is_replaced = f->damage->is_replaced;
+    else if (found != NULL)
+        forget_failed_compactions(l->set.current);
+    lsm_forget_damage(f);
+    f->damage = found;
+    f->damage_changed = ++l->damage_changes;
+    f->is_unverified = false;
+}
+
 static status verify(struct lsm *l, const struct version_table *vt)
 {
     SCOPED(buf) struct buf scratch = {.heap = l->heap};
@@ -152,12 +180,10 @@ static status verify(struct lsm *l, const struct version_table *vt)
         add_span(l->heap, &v.found->lost,
                  (struct lsm_clear){.start = v.bounds.start, .end = v.bounds.end});
     v.found->verified_us = env_mono_us(l->base.env);
-    vt->file->verifications += vt->file->damage == NULL;
+    vt->file->failed_verifications = st_ok(st) ? 0 : vt->file->failed_verifications + 1;
     if (st_ok(st))
-        lsm_forget_damage(vt->file);
-    if (st_ok(st) && v.is_damaged)
-        vt->file->damage = v.found;
-    else
+        note_verified(l, vt->file, v.is_damaged ? v.found : NULL);
+    if (!st_ok(st) || !v.is_damaged)
         damaged_table_free(v.found);
     atomic_store(&vt->file->is_suspect, !st_ok(st));
     buf_deinit(&v.start);
@@ -171,8 +197,10 @@ static bool needs_verifying(const struct lsm *l, const struct version_file *f)
 {
     const struct damaged_table *d = f->damage;
 
-    return d == NULL || (!d->is_replaced && atomic_load(&f->is_suspect) &&
-                         env_mono_us(l->base.env) - d->verified_us >= REVERIFY_US);
+    return f->is_unverified ||
+           (d == NULL ? atomic_load(&f->is_suspect)
+                      : !d->is_replaced && atomic_load(&f->is_suspect) &&
+                            env_mono_us(l->base.env) - d->verified_us >= REVERIFY_US);
 }
 
 /* ---- compactions ---- */
@@ -182,26 +210,30 @@ static struct version_file *input_of(const struct pick *p, size_t i)
     return (i < p->input_count ? p->inputs[i] : p->below[i - p->input_count])->file;
 }
 
-void lsm_suspect_inputs(struct lsm *l, const struct pick *p)
+/* Whether the table may have failed the compaction for a reason that a review knows or is about to
+ * find. A compaction that began before the last change may have read a block that is skipped now. */
+static bool may_explain_failure(const struct version_file *f, uint64_t began)
+{
+    const struct damaged_table *d = f->damage;
+
+    return f->is_unverified || f->damage_changed > began ||
+           (d != NULL && (!d->is_replaced || d->is_unusable));
+}
+
+void lsm_suspect_inputs(struct lsm *l, const struct pick *p, uint64_t began)
 {
     size_t count = p->input_count + p->below_count;
-    bool   is_unexplained = true;
 
     metric_add(&l->metrics.corrupt_reads, 1);
     for (size_t i = 0; i < count; i++) {
-        const struct damaged_table *d = input_of(p, i)->damage;
-
-        if (d != NULL && (!d->is_replaced || d->is_unusable))
-            return; /* this table explains the failure */
+        if (may_explain_failure(input_of(p, i), began))
+            return;
     }
     for (size_t i = 0; i < count; i++) {
-        struct version_file *f = input_of(p, i);
-
-        is_unexplained &= f->verifications >= VERIFICATIONS_MAX;
-        lsm_forget_damage(f); /* it may have grown */
-        atomic_store(&f->is_suspect, true);
+        input_of(p, i)->is_unverified =
+            true; /* also if it has known damage, which may have grown */
+        input_of(p, i)->failed_compactions++;
     }
-    l->has_unexplained_damage |= is_unexplained;
 }
 
 void lsm_skip_replaced_blocks(const struct version_file *f, struct lsm_table_scan *scan)
@@ -324,16 +356,36 @@ static status review_table(struct lsm *l, const struct version *v, const struct 
     for (size_t i = 0; d != NULL && d->lost != NULL && i < d->lost->count; i++)
         exposed += report_exposed(a, d->lost->items[i], hidden, out);
     clear_set_unref(hidden);
-    out->affects_store |= !st_ok(st) && f->verifications >= VERIFICATIONS_MAX;
+    out->affects_store |= f->failed_verifications >= FAILURES_MAX;
     if (d == NULL || exposed > 0 || !st_ok(st))
         return st;
+    if (!d->is_replaced)
+        f->damage_changed = ++l->damage_changes;
     d->is_replaced = true;
     return d->is_unusable ? drop(l, f->current) : rewrite(l, f);
 }
 
 static bool needs_review(const struct version_file *f)
 {
-    return f->current != NULL && (f->damage != NULL || atomic_load(&f->is_suspect));
+    return f->current != NULL &&
+           (f->damage != NULL || f->is_unverified || atomic_load(&f->is_suspect));
+}
+
+/* Whether compactions keep failing on tables in which verification finds nothing new. */
+static bool has_unexplained_damage(const struct version *v)
+{
+    bool has_failures = false;
+
+    for (unsigned level = 0; level < LSM_LEVELS; level++) {
+        for (size_t i = 0; i < v->levels[level].count; i++) {
+            const struct version_file *f = v->levels[level].tables[i]->file;
+
+            if (f->is_unverified)
+                return false;
+            has_failures |= f->failed_compactions >= FAILURES_MAX;
+        }
+    }
+    return has_failures;
 }
 
 uint64_t lsm_damage_count(const struct lsm *l)
@@ -347,10 +399,9 @@ status lsm_review_damage(struct engine *e, struct arena *a, struct damage_report
     struct lsm     *l = lsm_of(e);
     struct version *v = version_ref(l->set.current);
     uint64_t        count = lsm_damage_count(l);
-    bool            is_sound = !l->has_unexplained_damage;
+    bool            is_sound = true;
     status          st = STATUS_OK;
 
-    out->affects_store = l->has_unexplained_damage;
     for (unsigned level = 0; level < LSM_LEVELS; level++) {
         for (size_t i = 0; i < v->levels[level].count && st_ok(st); i++) {
             const struct version_table *vt = v->levels[level].tables[i];
@@ -361,7 +412,8 @@ status lsm_review_damage(struct engine *e, struct arena *a, struct damage_report
         }
     }
     version_unref(v);
-    if (st_ok(st) && is_sound)
+    out->affects_store |= has_unexplained_damage(l->set.current);
+    if (st_ok(st) && is_sound && !out->affects_store)
         l->damage_resolved += count;
     return st;
 }

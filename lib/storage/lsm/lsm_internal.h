@@ -111,11 +111,11 @@ struct lsm {
     bool              is_rekeying;
     struct lsm_review review;
     struct lsm_trim   trim;
-    unsigned          reclaims;         /* running calls of lsm_reclaim() */
-    bool              is_churning;      /* yield_stress.c is flushing */
-    uint64_t          damage_resolved;  /* the part of the damage metrics that no longer applies */
-    bool        has_unexplained_damage; /* compactions fail on tables that pass verification */
-    struct umap table_clones;           /* in a reader: by table number */
+    unsigned          reclaims;        /* running calls of lsm_reclaim() */
+    bool              is_churning;     /* yield_stress.c is flushing */
+    uint64_t          damage_resolved; /* the part of the damage metrics that no longer applies */
+    uint64_t    damage_changes; /* counts verifications, and tables whose lost keys were replaced */
+    struct umap table_clones;   /* in a reader: by table number */
 };
 
 static inline struct lsm *lsm_of(struct engine *e)
@@ -302,8 +302,8 @@ status MAY_YIELD lsm_review_damage(struct engine *e, struct arena *a, struct dam
     MUST_CHECK;
 /* Returns engine_stats.damage. */
 uint64_t lsm_damage_count(const struct lsm *l);
-/* Reports that a compaction has failed with CORRUPT. */
-void     lsm_suspect_inputs(struct lsm *l, const struct pick *p);
+/* Reports that a compaction has failed with CORRUPT. `began` is lsm.damage_changes at its start. */
+void     lsm_suspect_inputs(struct lsm *l, const struct pick *p, uint64_t began);
 /* Lets a compaction's scan skip the table's damaged blocks, if their keys have been replaced. */
 void     lsm_skip_replaced_blocks(const struct version_file *f, struct lsm_table_scan *scan);
 void     lsm_forget_damage(struct version_file *f);

@@ -36,9 +36,12 @@ struct version_file {
     bool                  is_counted;
     bool                  is_surveyed;
     /* damage.c */
-    _Atomic bool          is_suspect; /* a read has failed, on any thread */
-    unsigned              verifications;
-    struct damaged_table *damage; /* NULL: none is known */
+    _Atomic bool          is_suspect;     /* a read has failed, on any thread */
+    bool                  is_unverified;  /* a compaction has failed since the last verification */
+    uint64_t              damage_changed; /* lsm.damage_changes at the last change of `damage` */
+    unsigned              failed_compactions;   /* that no damage explains */
+    unsigned              failed_verifications; /* in a row */
+    struct damaged_table *damage;               /* NULL: none is known */
     /* The results of the last history review, in entries. Except for `unburied`, the counts are set
      * only for a table with parts. */
     struct {

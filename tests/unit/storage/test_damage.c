@@ -8,9 +8,9 @@
 #include "tests/unit/env/sim_fixture.h"
 
 enum { ROWS = 400, VALUE_SIZE = 300, LARGE_SIZE = 40 << 10, LARGE_EVERY = 100, BLOCKS_MAX = 256 };
+enum { RACE_US = 200 * 1000 }; /* longer than a compaction takes */
 
-static const struct engine_options options = {
-    .type = ENGINE_LSM, .path = "store", .log_segment_size = 64 << 10};
+static const struct engine_options options = {.path = "store", .log_segment_size = 64 << 10};
 
 struct trial {
     struct sim_node   *node;
@@ -19,6 +19,8 @@ struct trial {
     struct table_block blocks[BLOCKS_MAX];  /* without their keys */
     size_t             block_count, victim; /* victim == block_count: the footer */
     bool               is_cleared[ROWS];
+    uint64_t           delay_us;   /* of the racing compaction */
+    bool               has_failed; /* that compaction */
 };
 
 static slice key_of(unsigned row)
@@ -55,13 +57,17 @@ static status list_block(void *trial, const struct table_block *b)
     return STATUS_OK;
 }
 
-/* Returns the path of the damaged table, which lies above a table of older versions. */
-static char *make_damage(struct env *env, struct trial *t)
+static struct version_table *upper_table(const struct trial *t)
+{
+    return lsm_of(t->e)->set.current->levels[LSM_LEVELS - 2].tables[0];
+}
+
+/* Opens a new store without compactions. Returns the path of a table that lies above a table of
+ * older versions. */
+static char *make_tables(struct env *env, struct trial *t)
 {
     const struct version_table *vt;
     struct lsm_table           *table;
-    uint64_t                    offset;
-    char                       *path;
 
     assert_st_ok(engine_open(env, &options, &t->e));
     lsm_of(t->e)->compactions_max = 0;
@@ -69,12 +75,19 @@ static char *make_damage(struct env *env, struct trial *t)
         engine_separate_history(t->e);
     load(t, 1, 1);
     load(t, 3, 2);
-    vt = lsm_of(t->e)->set.current->levels[LSM_LEVELS - 2].tables[0];
+    vt = upper_table(t);
     t->block_count = 0;
     assert_st_ok(lsm_table_of(lsm_of(t->e), vt, &table));
     assert_st_ok(lsm_table_walk(table, &(struct table_walk){.ctx = t, .block = list_block}));
-    offset = t->victim < t->block_count ? t->blocks[t->victim].handle.offset : vt->meta.size - 1;
-    path = lsm_table_path(lsm_of(t->e), vt->meta.number);
+    return lsm_table_path(lsm_of(t->e), vt->meta.number);
+}
+
+/* Returns the path of the damaged table. */
+static char *make_damage(struct env *env, struct trial *t)
+{
+    char *path = make_tables(env, t);
+    uint64_t offset = t->victim < t->block_count ? t->blocks[t->victim].handle.offset : upper_table(t)->meta.size - 1;
+
     engine_close(t->e);
     assert_st_ok(sim_disk_flip(t->node, path, offset, 0));
     return path;
@@ -226,12 +239,138 @@ static void growing_damage(UNUSED void **state)
     sim_free(sim);
 }
 
+/* ---- compactions that fail ---- */
+
+static uint64_t last_data_offset(const struct trial *t)
+{
+    size_t at = t->block_count - 1;
+
+    while (t->blocks[at].kind != TABLE_BLOCK_DATA)
+        at--;
+    return t->blocks[at].handle.offset;
+}
+
+static status compact_upper(const struct trial *t)
+{
+    struct lsm  *l = lsm_of(t->e);
+    struct pick *p = picker_pick_in_place(&l->picker, l->set.current, upper_table(t), NULL, 0);
+
+    assert_non_null(p);
+    return lsm_compact(l, p);
+}
+
+static void race_fiber(struct env *env, void *trial)
+{
+    struct trial *t = trial;
+    status        st;
+
+    st_clear(env_sleep_us(env, t->delay_us));
+    st = compact_upper(t);
+    t->has_failed = !st_ok(st);
+    if (t->has_failed)
+        assert_st_code(st, ST_CORRUPT);
+}
+
+/* The compaction runs beside the review that finds the lost keys replaced. */
+static void race_main(struct env *env, void *trial)
+{
+    struct trial *t = trial;
+    char         *path = make_tables(env, t);
+    struct fiber *compaction;
+
+    assert_st_ok(sim_disk_flip(t->node, path, last_data_offset(t), 0));
+    cache_evict_all(lsm_of(t->e)->cache);
+    assert_true(read_all(t) > 0);
+    assert_true(clear_lost(env, t) > 0);
+    assert_st_ok(env_spawn(env, "compaction", race_fiber, t, &compaction));
+    assert_st_ok(env_sleep_us(env, RACE_US));
+    assert_int_equal(clear_lost(env, t), 0);
+    fiber_join(compaction);
+    if (t->has_failed) /* the retry needs no further review */
+        assert_st_ok(compact_upper(t));
+    assert_int_equal(clear_lost(env, t), 0);
+    assert_int_equal(read_all(t), 0);
+    assert_int_equal(lsm_damage_count(lsm_of(t->e)), 0);
+    engine_close(t->e);
+    heap_free(path);
+}
+
+static void racing_compactions(UNUSED void **state)
+{
+    unsigned failures = 0, runs = 0;
+
+    for (uint64_t lead_us = RACE_US; lead_us > 0; lead_us = lead_us * 2 / 3, runs++) {
+        struct sim  *sim = sim_new(test_seed(1), NULL);
+        struct trial t = {.node = sim_add_node(sim, "a", sim_idle_main, NULL),
+                          .delay_us = RACE_US - lead_us};
+
+        sim_do(sim, t.node, race_main, &t);
+        failures += t.has_failed;
+        sim_free(sim);
+    }
+    assert_in_range(failures, 1, runs - 1);
+}
+
+static bool review_gives_up(struct env *env, const struct trial *t)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(env), NULL);
+    struct damage_report        r;
+
+    assert_st_ok(engine_review_damage(t->e, a, &r));
+    return r.affects_store;
+}
+
+/* Only the compaction sees the flipped bit. */
+static void fail_compaction(const struct trial *t, const char *path, uint64_t offset)
+{
+    assert_st_ok(sim_disk_flip(t->node, path, offset, 0));
+    assert_st_code(compact_upper(t), ST_CORRUPT);
+    assert_st_ok(sim_disk_flip(t->node, path, offset, 0));
+}
+
+static void unexplained_main(struct env *env, void *trial)
+{
+    struct trial *t = trial;
+    char         *path = make_tables(env, t);
+    uint64_t      offset = last_data_offset(t);
+
+    for (size_t i = 0, at = 0; i < 5; i++) { /* damage that keeps growing explains each failure */
+        at = next_data_block(t, at);
+        assert_st_ok(sim_disk_flip(t->node, path, t->blocks[at].handle.offset, 0));
+        cache_evict_all(lsm_of(t->e)->cache);
+        assert_st_code(compact_upper(t), ST_CORRUPT);
+        assert_true(clear_lost(env, t) > 0);
+        assert_int_equal(clear_lost(env, t), 0);
+    }
+    for (int reviews = 1; reviews <= 3; reviews++) {
+        for (int i = 0; i < 4; i++) /* these count as one */
+            fail_compaction(t, path, offset);
+        assert_int_equal(review_gives_up(env, t), reviews == 3);
+    }
+    assert_st_ok(compact_upper(t));
+    assert_false(review_gives_up(env, t));
+    engine_close(t->e);
+    heap_free(path);
+}
+
+static void unexplained_failures(UNUSED void **state)
+{
+    struct sim  *sim = sim_new(test_seed(1), NULL);
+    struct trial t = {.node = sim_add_node(sim, "a", sim_idle_main, NULL)};
+
+    sim_do(sim, t.node, unexplained_main, &t);
+    sim_free(sim);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         T("any damaged block goes away with only its keys, and no old version returns",
           every_block),
         T("later damage in the same table is found too, also during an erasure", growing_damage),
+        T("a compaction that began before a repair does not undo it", racing_compactions),
+        T("only failed compactions that no damage explains give up the store",
+          unexplained_failures),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

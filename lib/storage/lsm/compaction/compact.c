@@ -128,8 +128,9 @@ static status next_chunk(struct compaction *c, struct input *in, struct lsm_tabl
             learn_format(c->lsm, t);
             in->seal = lsm_table_seal(t);
             in->scan = lsm_table_scan_open(t, in->part);
-            lsm_skip_replaced_blocks(in->tables[in->next - 1]->file, in->scan);
         }
+        /* A repair may finish during the scan. */
+        lsm_skip_replaced_blocks(in->tables[in->next - 1]->file, in->scan);
         TRY_RETURN(lsm_table_scan_next(in->scan, (uint32_t)KNOB(COMPACTION_READ_SIZE), out));
         if (KNOB_HIT(COMPACTION_READ_SIZE, out->count > 0))
             return STATUS_OK;
@@ -433,6 +434,7 @@ static void compaction_free(struct compaction *c)
 static status compact(struct lsm *l, struct pick *p, uint64_t drops)
 {
     struct compaction *c = compaction_new(l, p, drops);
+    uint64_t           damage_changes = l->damage_changes;
     status             st = STATUS_OK;
 
     pick_edit(p, &c->edit);
@@ -443,7 +445,7 @@ static status compact(struct lsm *l, struct pick *p, uint64_t drops)
     if (st_ok(st))
         st = install(c);
     if (status_code(st) == ST_CORRUPT)
-        lsm_suspect_inputs(l, p);
+        lsm_suspect_inputs(l, p, damage_changes);
     if (!st_ok(st) &&
         !manifest_has_failed(l->manifest)) /* otherwise the edit may have taken effect */
         delete_outputs(c);

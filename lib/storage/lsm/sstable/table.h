@@ -105,7 +105,7 @@ struct lsm_table_scan;
 struct lsm_table_scan *lsm_table_scan_open(struct lsm_table *t, enum table_part part);
 void                   lsm_table_scan_close(struct lsm_table_scan *s);
 /* Omits the data and index blocks at these offsets, with everything below them. Copies the array.
- * Call it at most once, before reading. */
+ * It replaces the previous array, and does not affect blocks that the scan has already reached. */
 void lsm_table_scan_skip(struct lsm_table_scan *s, const uint64_t *offsets, size_t count);
 
 /* Raw bytes of the file, not yet verified or decoded. */

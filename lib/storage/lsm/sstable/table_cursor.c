@@ -380,9 +380,9 @@ void lsm_table_scan_close(struct lsm_table_scan *s)
 
 void lsm_table_scan_skip(struct lsm_table_scan *s, const uint64_t *offsets, size_t count)
 {
-    ASSERT(!s->begun && s->skipped == NULL);
+    heap_free(s->skipped);
     s->skipped = heap_must_alloc(s->path.t->heap, count + 1, sizeof *offsets);
-    for (; s->skipped_count < count; s->skipped_count++)
+    for (s->skipped_count = 0; s->skipped_count < count; s->skipped_count++)
         s->skipped[s->skipped_count] = offsets[s->skipped_count];
 }
 
