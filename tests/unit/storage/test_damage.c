@@ -85,8 +85,9 @@ static char *make_tables(struct env *env, struct trial *t)
 /* Returns the path of the damaged table. */
 static char *make_damage(struct env *env, struct trial *t)
 {
-    char *path = make_tables(env, t);
-    uint64_t offset = t->victim < t->block_count ? t->blocks[t->victim].handle.offset : upper_table(t)->meta.size - 1;
+    char    *path = make_tables(env, t);
+    uint64_t offset = t->victim < t->block_count ? t->blocks[t->victim].handle.offset
+                                                 : upper_table(t)->meta.size - 1;
 
     engine_close(t->e);
     assert_st_ok(sim_disk_flip(t->node, path, offset, 0));
