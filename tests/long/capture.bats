@@ -57,7 +57,7 @@ erased() { has t q "select bool_and(state = 'succeeded') from linera_catalog.job
     new_node
     make_shop
     archive
-    folders() { find "$URL/data" -mindepth 1 -maxdepth 1 | sort; }
+    folders() { find "$URL/data" -ignore_readdir_race -mindepth 1 -maxdepth 1 | sort; }
     # The manifest cannot be written. If that stops a segment without rows, try again.
     while :; do
         linera-admin job pause "$JOB"

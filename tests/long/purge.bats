@@ -11,7 +11,7 @@ sql() { on "$1" "set client_min_messages = warning; $2" 60s; }
 is_true() { [ "$(sql "$1" "$2")" = t ]; }
 hex() { mark "$1" | tr -d '\n' | od -An -tx1 | tr -d ' \n'; }
 store_of() { echo "$LINERA_CLUSTER/n$1"; }
-files_have() { grep -rqaF "$(mark "$2" | cut -c 9-)" "$(store_of "$1")"; }
+files_have() { files_with -F "$(mark "$2" | cut -c 9-)" "$(store_of "$1")"; }
 refused() { run --separate-stderr sql "$1" "$2"; [ "$status" -ne 0 ] && [[ "$stderr" == *"$3"* ]]; }
 
 @test "after PURGE no store has a marked value, also that of a node that was down" {
@@ -44,7 +44,7 @@ refused() { run --separate-stderr sql "$1" "$2"; [ "$status" -ne 0 ] && [[ "$std
     refused 2 "table uploads as of system time $before" 'oldest readable time'
     until_true 90 is_true 1 "$(erasures "bool_and(phase = 'waiting for node 3, which does not answer') and count(*) = 5")"
     for secret in "${secrets[@]}"; do
-        for n in 1 2; do run ! files_have $n "$secret"; done
+        for n in 1 2; do run -1 files_have $n "$secret"; done
     done
 
     linera-cluster restart 3 --dir "$LINERA_CLUSTER" >/dev/null 3>&-
@@ -52,7 +52,7 @@ refused() { run --separate-stderr sql "$1" "$2"; [ "$status" -ne 0 ] && [[ "$std
     [ "$(sql 3 'select email from people, cards')" = "$(mark kept)" ]
     local stores=("$(store_of 1)" "$(store_of 2)" "$(store_of 3)")
     for secret in "${secrets[@]}"; do
-        for n in 1 2 3; do run ! files_have $n "$secret"; done
+        for n in 1 2 3; do run -1 files_have $n "$secret"; done
     done
     linera-cluster stop --dir "$LINERA_CLUSTER"
     for n in 0 1 2; do

@@ -165,7 +165,7 @@ role|refused|-|set role postgres|permission denied to set role "postgres"' ]
     head -c 32 /dev/urandom >"$key"
     admin key rotate
     q 'select 7'
-    run -1 grep -rq 'select\|postgres' "$STORE/audit"
+    run -1 files_with 'select\|postgres' "$STORE/audit"
     [ "$(entries .seq --class read | wc -l)" = 7 ]
     admin audit verify
     sed -i '4d' "$LOG" # the first line is the encryption header

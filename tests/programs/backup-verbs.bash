@@ -29,7 +29,7 @@ rules() { json '[.findings[].rule] | join(" ")' doctor; }
 has() { [ "$("${@:2}")" = "$1" ]; }                          # OUTPUT COMMAND...
 soon() { until_true 30 slowly "$@"; }
 slowly() { "$@" || { sleep 0.05; false; }; }
-largest_file() { find "$URL" -type f -printf '%s %p\n' | sort -n | tail -1 | cut -d ' ' -f 2; }
+largest_file() { find "$URL" -name '~*' -prune -o -type f -printf '%s %p\n' | sort -n | tail -1 | cut -d ' ' -f 2; }
 is_archived() { [[ ! $(json '[.places[].archived_commit_time] | max // 0' backup status) < $1 ]]; }
 
 # fails CODE TEXT VERB...

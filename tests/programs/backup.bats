@@ -188,8 +188,8 @@ load backup-verbs
     fails 1 '' backup create 's3://id:hunter2@backups/a' --key key
     { linera-admin audit tail -F json; linera-admin job list -F json; linera-admin events; echo "$stderr"; } >told
     grep -q "backup create.*$URL\|$URL.*backup create" told
-    refute grep -r -e "$(<key)" -e hunter2 told node.err backups
-    refute grep -r "$(q "select md5('1')")" backups
+    run -1 files_with -e "$(<key)" -e hunter2 told node.err backups
+    run -1 files_with "$(q "select md5('1')")" backups
 }
 
 @test "an archive without a key writes nothing after a restore into an encrypted store" {

@@ -10,7 +10,8 @@ entries_passed() { metric storage_entries_passed_total; }
 pins() { q "select count(*) from linera_catalog.gc_holds where kind = 'pin'"; }
 state_of() { json .job.state job show "$1"; }
 catch_up() { soon is_archived "$(now)"; }
-segments() { find "$URL/archive" -type f | wc -l; }
+segment_files() { find "$URL/archive" -name '~*' -prune -o -type f -print | sort; } # ~* are temporary files
+segments() { segment_files | wc -l; }
 has_segments() { [ "$(segments)" -ge "$1" ]; }
 
 # make_big ROWS: about 250 bytes each, which do not compress well.

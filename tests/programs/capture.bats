@@ -40,7 +40,7 @@ load capture
     echo "$count segments: $blocks blocks, $entries entries"
     [ $((blocks / count)) -lt 50 ]
     [ $((entries / count)) -lt 200 ]
-    [ "$(stat -c %s "$(find "$URL/archive" -type f | sort | tail -1)")" -lt 500 ]
+    [ "$(stat -c %s "$(segment_files | tail -1)")" -lt 500 ]
 }
 
 @test "a backup keeps to its rate, and a job that has ended has no pin" {

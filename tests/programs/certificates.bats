@@ -26,8 +26,8 @@ doctor_says() { admin "$1" doctor --format json | grep -q "$2"; }
     eventually test -e b/certs/ca.key
     openssl verify -x509_strict -CAfile a/certs/ca.crt b/certs/node.crt a/certs/client.postgres.crt
     [ "$(stat -c %a a/certs/{join-token,*.key} b/certs/*.key | sort -u)" = 600 ]
-    [ "$(grep -rlF "$(cut -d. -f3 a/certs/join-token)" .)" = ./a/certs/join-token ]
-    [ "$(grep -rlF "$(sed -n 3p a/certs/ca.key)" . | sort | xargs)" = './a/certs/ca.key ./b/certs/ca.key' ]
+    [ "$(files_with -F "$(cut -d. -f3 a/certs/join-token)" .)" = ./a/certs/join-token ]
+    [ "$(files_with -F "$(sed -n 3p a/certs/ca.key)" . | sort | xargs)" = './a/certs/ca.key ./b/certs/ca.key' ]
     stop b
     start b --token @a-file-that-is-gone
 }

@@ -154,5 +154,23 @@ has_answer() { [ "$(q "$1")" = "$2" ]; }
 # has_exited PID: unlike with kill -0, a zombie counts.
 has_exited() { ! grep -qsE '^State:\s+[^ZX[:space:]]' "/proc/$1"/task/*/status; }
 
+# files_with GREP_ARGUMENT...: the files that match, in folders that a node may be writing to. The status is grep's. A search that meets a removed
+# file is repeated, because the contents may have moved to a file that it has not listed.
+files_with() {
+    local found code
+    for _ in {1..20}; do
+        found=$(grep -rla "$@" 2>&1) && code=0 || code=$?
+        ((code > 1)) || break
+    done
+    [ -z "$found" ] || echo "$found"
+    return "$code"
+}
+
+# copy_stopped PID FROM TO: copy the store of a node that has been sent SIGSTOP. Each thread first finishes its system call.
+copy_stopped() {
+    until_true 30 refute grep -qsE '^State:\s+[^Tt[:space:]]' "/proc/$1"/task/*/status
+    cp -a "$2" "$3"
+}
+
 # refute COMMAND...: "! COMMAND" fails a test only as its last line.
 refute() { ! "$@"; }

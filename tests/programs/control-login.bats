@@ -38,7 +38,7 @@ sql_as() { PGPASSWORD=$1-secret psql -X -qAtw "postgresql://$1@$(address a sql)/
     LINERA_PASSWORD=wrong run -4 remote -U alice user list
     [ "${output/alice/}" = "$unknown" ]
     [[ "$(get /metrics -i)" == *' 401 '*'WWW-Authenticate: Basic'* ]]
-    [ -z "$(grep -rl -e -secret a a.log)" ]
+    run -1 files_with -e -secret a a.log
 }
 
 @test "a certificate of another authority, an expired and a revoked one are refused; so is a node that the client does not trust" {
@@ -71,7 +71,7 @@ sql_as() { PGPASSWORD=$1-secret psql -X -qAtw "postgresql://$1@$(address a sql)/
     LINERA_API_TOKEN_FILE=orphan remote user list
     root_sql 'drop user alice; create user alice'
     LINERA_API_TOKEN_FILE=orphan run -4 remote user list
-    [ -z "$(grep -rlF -f orphan a a.log)" ]
+    run -1 files_with -F -f orphan a a.log
 }
 
 @test "a foreign Host is refused, also with an Origin that agrees; the setting adds names" {

@@ -59,11 +59,13 @@ is_refused() {
 
 @test "a copy of a running node's directory is refused, and the node goes on" {
     three_nodes
-    cp -a "$LINERA_CLUSTER/n3" "$BATS_TEST_TMPDIR/copy"
+    linera-cluster pause 3
+    copy_stopped "$(<"$LINERA_CLUSTER/n3.pid")" "$LINERA_CLUSTER/n3" "$BATS_TEST_TMPDIR/copy"
+    linera-cluster resume 3
     run timeout 20 linera-node --store "$BATS_TEST_TMPDIR/copy" --sql 127.0.0.1:0 --rpc 127.0.0.1:0 --http 127.0.0.1:0 --log-level error 3>&-
     [ "$status" -eq 1 ]
     [[ "$output" == *'runs already'* ]]
-    [ "$(on 3 'select count(*) from t')" = 100 ]
+    [ "$(on 3 'select count(*) from t' 15s)" = 100 ]
 }
 
 @test "when an old copy was accepted, doctor says so, and the node with the missing commits keeps them" {
@@ -96,7 +98,7 @@ is_refused() {
     start_node "$BATS_TEST_TMPDIR/store"
     q 'create table t (a int); insert into t values (1)'
     kill -STOP "$NODE_PID"
-    cp -a "$BATS_TEST_TMPDIR/store" "$BATS_TEST_TMPDIR/copy"
+    copy_stopped "$NODE_PID" "$BATS_TEST_TMPDIR/store" "$BATS_TEST_TMPDIR/copy"
     does_not_start "$BATS_TEST_TMPDIR/copy" 'node 1 may still run'
     kill -CONT "$NODE_PID"
     q 'select 1'
@@ -121,7 +123,7 @@ is_refused() {
     three_nodes
     local later taken
     linera-cluster pause 2
-    cp -a "$LINERA_CLUSTER/n2" "$BATS_TEST_TMPDIR/copy"
+    copy_stopped "$(<"$LINERA_CLUSTER/n2.pid")" "$LINERA_CLUSTER/n2" "$BATS_TEST_TMPDIR/copy"
     linera-cluster resume 2
     later=$((EPOCHSECONDS + 3))
     has_written_later() { [ "$EPOCHSECONDS" -ge "$later" ] && on "$(id_of 2)" 'update t set k = k'; }

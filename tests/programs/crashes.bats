@@ -42,7 +42,7 @@ admin() { linera-admin --http "http://$(field_of 1 http)" "$@"; }
     [[ "$output" == *"has crashed node 2, and all nodes refuse it: select linera_crash(\$1)"* ]]
     grep -q 'fn_linera_crash' "$LINERA_CLUSTER"/n[1-3]/crashes/crash-*.txt
     grep -q 'select linera_crash($1)' "$LINERA_CLUSTER"/n[1-3]/crashes/crash-*.txt
-    run ! grep -rq segv "$LINERA_CLUSTER"/n[1-3]/crashes "$LINERA_CLUSTER"/n[1-3]/crash.record
+    run ! files_with segv "$LINERA_CLUSTER"/n[1-3]/crashes "$LINERA_CLUSTER"/n[1-3]/crash.record
 
     id=$(admin statement list --format tsv --no-header | cut -f 1)
     admin statement allow "$id"

@@ -25,7 +25,7 @@ fill() {
 }
 
 # grep_store: the files in which the secret can be read.
-grep_store() { grep -rlaE "planted-|secret-4" "$STORE" || true; }
+grep_store() { files_with -E "planted-|secret-4" "$STORE" || true; }
 
 # refused WORD...: the node does not start; its line is in $output.
 refused() { run -2 linera-node --store "$STORE" --sql 127.0.0.1:0 --http 127.0.0.1:0 --rpc 127.0.0.1:0 "$@"; }

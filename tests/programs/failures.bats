@@ -309,6 +309,12 @@ mix_own_keys_with_rows() {
     until_true 60 has_repaired 2
 }
 
+# damage_large_tables MIB: overwrite one MiB from there in node 2's large tables. A compaction may remove one meanwhile, which must not be recreated.
+damage_large_tables() {
+    find "$LINERA_CLUSTER/n2" -ignore_readdir_race -name '*.sst' -size +1M \
+        -exec dd if=/dev/urandom of={} bs=1M seek="$1" count=1 conv=notrunc,nocreat status=none ';' -print | grep sst
+}
+
 @test "corruption of a running node's own keys does not affect clients, and the other nodes rebuild its store automatically" {
     three_nodes_with_tables
     ask_node 1
@@ -319,8 +325,7 @@ mix_own_keys_with_rows() {
     linera-chaos workload register --url "$urls" --rate 300 --duration 8s >"$BATS_TEST_TMPDIR/history" 3>&- &
     local clients=$!
     until_true 60 grep -qs '"ok"' "$BATS_TEST_TMPDIR/history" # they are at work
-    find "$LINERA_CLUSTER/n2" -name '*.sst' -size +1M -exec dd if=/dev/urandom of={} bs=1M count=1 conv=notrunc status=none ';' \
-        -print | grep sst
+    until_true 30 damage_large_tables 0
     # Now it is the one that reads, unless its own clients have met the damage already and its replica is gone.
     linera-admin range lease 1 --to 2 || grep -q 'the store is damaged' "$LINERA_CLUSTER/n2.log"
     [ "$(papers 1)" = "$whole" ]
@@ -346,8 +351,7 @@ mix_own_keys_with_rows() {
     SESSIONS+=($!)
     is_sleeping() { [ "$(on 1 "select count(*) from pg_stat_activity where query = 'select pg_sleep(600)'")" = 1 ]; }
     until_true 30 is_sleeping
-    find "$LINERA_CLUSTER/n2" -name '*.sst' -size +1M -exec dd if=/dev/urandom of={} bs=1M count=1 conv=notrunc status=none ';' \
-        -print | grep sst
+    until_true 30 damage_large_tables 0
     meets_damage() {
         grep -q 'the store is damaged; it is to be rebuilt' "$LINERA_CLUSTER/n2.log" || { linera-admin range lease 1 --to 2 && papers 1 && false; }
     }
@@ -364,8 +368,7 @@ mix_own_keys_with_rows() {
     until_true 30 linera-admin range lease 1 --to 1
     linera-cluster kill 3 --dir "$LINERA_CLUSTER"
     # In the middle, where only rows lie: the store reads its own keys, at the beginning, while it applies entries.
-    find "$LINERA_CLUSTER/n2" -name '*.sst' -size +1M -exec dd if=/dev/urandom of={} bs=1M seek=2 count=1 conv=notrunc status=none ';' \
-        -print | grep sst
+    until_true 30 damage_large_tables 2
     # The tables of the snapshot may have been merged already. More than a memtable of new versions makes another compaction necessary.
     for _ in 1 2 3 4 5; do on 1 "update papers set text = text || '!'" 15s; done
     compaction_fails() { grep -q 'a compaction failed' "$LINERA_CLUSTER/n2.log"; }
@@ -387,8 +390,7 @@ mix_own_keys_with_rows() {
     linera-cluster restart 2 --dir "$LINERA_CLUSTER" 3>&- # with an empty cache
     linera-cluster kill 3 --dir "$LINERA_CLUSTER"
     until_true 15 finds node-down
-    find "$LINERA_CLUSTER/n2" -name '*.sst' -size +1M -exec dd if=/dev/urandom of={} bs=1M seek=2 count=1 conv=notrunc status=none ';' \
-        -print | grep sst
+    until_true 30 damage_large_tables 2
     until_true 15 linera-admin range lease 1 --to 2
     [ "$(papers 1)" = "$whole" ]
     [ "$(papers 2)" = "$whole" ]
@@ -404,10 +406,16 @@ mix_own_keys_with_rows() {
     linera-cluster kill 3 --dir "$LINERA_CLUSTER"
     on 1 'create table later (k int)' 15s # node 3 lacks this entry, so that it cannot win against node 2
     # Only tables with the store's own keys: other damage would be repaired.
-    for number in $(linera-dump manifest "$LINERA_CLUSTER"/n2/*.manifest -F ndjson | jq 'select(.least | startswith("meta:")) | .number'); do
-        table=$(printf '%s/n2/%012d.sst' "$LINERA_CLUSTER" "$number")
-        head -c $(($(stat -c %s "$table") * 9 / 10)) /dev/urandom | dd of="$table" bs=1M conv=notrunc status=none
-    done
+    damage_own_keys() { # fails if a compaction replaces a file meanwhile
+        local numbers number table size
+        numbers=$(linera-dump manifest "$LINERA_CLUSTER"/n2/*.manifest -F ndjson | jq -e 'select(.least | startswith("meta:")) | .number') || return
+        for number in $numbers; do
+            table=$(printf '%s/n2/%012d.sst' "$LINERA_CLUSTER" "$number")
+            size=$(stat -c %s "$table") || return
+            head -c $((size * 9 / 10)) /dev/urandom | dd of="$table" bs=1M conv=notrunc,nocreat status=none || return
+        done
+    }
+    until_true 30 damage_own_keys
     until_true 30 linera-admin range lease 1 --to 2
     linera-cluster kill 1 --dir "$LINERA_CLUSTER"
     linera-cluster restart 3 --dir "$LINERA_CLUSTER" 3>&- &

@@ -79,8 +79,7 @@ is_stopped_at() {
     until_true 60 admin trace 4bf92f3577b34da6a3ce929d0e0e4736 --format json >"$BATS_TEST_TMPDIR/seen"
     curl -sf "http://$(field_of 1 http)/api/v1/statements" "http://$(field_of 2 http)/api/v1/statements" >>"$BATS_TEST_TMPDIR/seen"
     grep -q 'from notes' "$BATS_TEST_TMPDIR/seen"
-    run grep -rls Private4711 "$BATS_TEST_TMPDIR/seen" "$LINERA_CLUSTER" # a store's files may vanish meanwhile
-    [ -z "$output" ]
+    run -1 files_with Private4711 "$BATS_TEST_TMPDIR/seen" "$LINERA_CLUSTER"
 
     # The client's node has not heard of this change, so the remote session records the read.
     on 3 "alter role ann set linera.audit = 'read'" 60s

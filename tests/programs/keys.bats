@@ -27,7 +27,7 @@ is_rewritten() { [ "$(keys state)" = '["current","current","plain"]' ]; }
     eventually is_rewritten
     fails 'no store is encrypted' admin a key rotate --node 3
     fails 'no node 4' admin a key rotate --node 4
-    [ -z "$(grep -rlF -f a.key -f b.key a b c ./*.log)" ] # not its status: running nodes remove files
+    run -1 files_with -F -f a.key -f b.key a b c ./*.log
 
     stop b
     [ "$(keys state)" = '["current","unknown","plain"]' ]

@@ -25,7 +25,7 @@ scram() { "$BATS_TEST_DIRNAME/scram-client" "$(address a sql)" trusting/ca.crt "
     fails 'authentication failed' enter alice alice-secret
     enter alice new-secret
     grep -q 'login refused' a.log
-    [ -z "$(grep -rl -e -secret a a.log)" ]
+    run -1 files_with -e -secret a a.log
 }
 
 @test "a recorded exchange, a hidden or foreign channel binding, and plain text behind the request for TLS are refused" {

@@ -125,5 +125,5 @@ node() { timeout 30 linera-node --sql 127.0.0.1:0 --http 127.0.0.1:0 --rpc 127.0
     echo "$output" >>said
     admin b debug zip debug.zip
     python3 -m zipfile -e debug.zip unpacked
-    run -1 grep -r marked- said b b.log unpacked
+    run -1 files_with marked- said b b.log unpacked
 }

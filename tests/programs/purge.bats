@@ -80,7 +80,7 @@ END
     q "alter table kept set (gc_window = '1h')"
     t=$(now)
     q 'delete from own; truncate plain; delete from kept'
-    for secret in own plain; do grep -rqaF "$(mark $secret | cut -c 9-)" "$store"; done
+    for secret in own plain; do files_with -F "$(mark $secret | cut -c 9-)" "$store"; done
     coproc READER { psql -X -q -At 3>&-; }
     echo "begin as of system time $t; select count(*) from own;" >&"${READER[1]}"
     read -r -u "${READER[0]}"
@@ -91,7 +91,7 @@ END
     linera-admin --http "127.0.0.1:$HTTP_PORT" settings set history.gc_window_ms 0
     [ "$(q "$(erasures 'count(*)')")" = 2 ]
     until_true 60 all_succeed
-    for secret in own plain; do refute grep -rqaF "$(mark $secret | cut -c 9-)" "$store"; done
+    for secret in own plain; do run -1 files_with -F "$(mark $secret | cut -c 9-)" "$store"; done
     [ "$(q "table kept as of system time $t")" = "$(mark kept)" ]
 }
 
@@ -199,9 +199,9 @@ create view v as select 1 ;; create materialized view s.m as select $(computed i
 set role guest ;; create table s.t as select '$(mark of_guest)' ;; drop table s.t ;; purge table m => 42501
 undrop table m ;; select name from linera_catalog.dropped => 42P01 t
 END
-    for secret in "${secrets[@]}"; do grep -rqaF "$(mark "$secret" | cut -c 9-)" "$store"; done
+    for secret in "${secrets[@]}"; do files_with -F "$(mark "$secret" | cut -c 9-)" "$store"; done
     answers <<<'purge table m ;; drop database x purge ;; alter schema s rename to r ;; set role boss ;; drop schema r purge =>'
     until_true 60 all_succeed
-    for secret in "${secrets[@]}"; do refute grep -rqaF "$(mark "$secret" | cut -c 9-)" "$store"; done
-    grep -rqaF "$(mark kept | cut -c 9-)" "$store"
+    for secret in "${secrets[@]}"; do run -1 files_with -F "$(mark "$secret" | cut -c 9-)" "$store"; done
+    files_with -F "$(mark kept | cut -c 9-)" "$store"
 }

@@ -68,6 +68,6 @@ teardown() {
     start_node "$BATS_TEST_TMPDIR/store"
     q "notify news, 'for-nobody'"
     [[ "$(q "listen news; notify news, 'for-somebody'")" == *for-somebody* ]]
-    grep -rq for-somebody "$BATS_TEST_TMPDIR/store"
-    run ! grep -rq for-nobody "$BATS_TEST_TMPDIR/store"
+    files_with for-somebody "$BATS_TEST_TMPDIR/store"
+    run -1 files_with for-nobody "$BATS_TEST_TMPDIR/store"
 }
