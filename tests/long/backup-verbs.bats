@@ -122,9 +122,9 @@ example() {
 @test "the runbook moves a database from and to PostgreSQL" {
     TMPDIR=$BATS_TMPDIR start_postgres
     new_node
-    in_postgres q 'create database old'
     in_postgres q 'create database new'
-    in_postgres run_sql -d old -f "$ROOT/examples/northwind.sql"
+    in_postgres load_bikes
+    in_postgres q 'alter database bikes rename to old'
     POSTGRES="postgresql:///old?host=$PG_DIR&port=5432" example runbook 'shop.sql'
     POSTGRES="postgresql:///new?host=$PG_DIR&port=5432" example runbook '--for postgresql'
     diff <(in_postgres dump old | sort) <(in_postgres dump new | sort)

@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# linera-dump sql and restore: the samples and the stores of releases in PostgreSQL 15, and dumps and restores under stress.
+# linera-dump sql and restore: the sample and the stores of releases in PostgreSQL 15, and dumps and restores under stress.
 bats_require_minimum_version 1.5.0
 load ../programs/common
 load ../programs/dumps
@@ -15,12 +15,12 @@ open_store() { # ARCHIVE [FLAG...]
 
 jobs_in() { linera-admin job list -F ndjson | jq --arg states "$1" 'select(.state | test($states)).id'; }
 
-@test "Chinook, Northwind and every kind of object are the same in PostgreSQL 15, and after a restore" {
+@test "the sample and every kind of object are the same in PostgreSQL 15, and after a restore" {
     start_postgres
     start_node
     load_samples
     run_sql -f "$ROOT/tests/programs/sql/every-grant.sql"
-    for db in chinook northwind every granted; do
+    for db in bikes every granted; do
         moves_to_postgres "$db"
         comes_back "$db"
     done

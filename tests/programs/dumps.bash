@@ -9,10 +9,11 @@ load_samples() {
     psql -X -q -v ON_ERROR_STOP=1 -c 'create database every'
     psql -X -q -v ON_ERROR_STOP=1 -d every -f "$ROOT/tests/programs/sql/every-object.sql" >/dev/null
     psql -X -q -v ON_ERROR_STOP=1 -d every -f "$ROOT/tests/programs/sql/text-objects.sql" >/dev/null
-    psql -X -q -v ON_ERROR_STOP=1 -c 'create database northwind'
-    psql -X -q -v ON_ERROR_STOP=1 -d northwind -f "$ROOT/examples/northwind.sql" >/dev/null
-    psql -X -q -v ON_ERROR_STOP=1 -f "$ROOT/examples/chinook.sql" >/dev/null 2>&1
+    load_bikes
 }
+
+# The sample, without the options that PostgreSQL lacks.
+load_bikes() { sed -E 's/ WITH \((shards|gc_window) = [^)]*\)//' "$ROOT/examples/bikes.sql" | restore_plain bikes -; }
 
 restore_plain() { # DATABASE FILE
     psql -X -q -v ON_ERROR_STOP=1 -c "create database $1"
@@ -53,6 +54,47 @@ comparable() {
 in_postgres() { PGHOST=$PG_DIR PGPORT=5432 "$@"; }
 
 run_sql() { psql -X -q -v ON_ERROR_STOP=1 "$@" >/dev/null; }
+
+# restores_from_plain_dumps DATABASE: with COPY as DATABASE2, and with INSERT as DATABASE3.
+restores_from_plain_dumps() {
+    dump "$1" >"$1.sql"
+    restore_plain "${1}2" "$1.sql"
+    dump "${1}2" >"$1.again"
+    diff "$1.sql" "$1.again"
+    dump --inserts --rows-per-insert=7 "$1" >"$1.inserts"
+    restore_plain "${1}3" "$1.inserts"
+    dump "${1}3" >"$1.again"
+    diff "$1.sql" "$1.again"
+}
+
+# restores_from_custom_dump DATABASE: whole as DATABASE2, and by sections as DATABASE3.
+restores_from_custom_dump() {
+    dump "$1" >"$1.sql"
+    pg_dump -Fc -f "$1.dump" "$1"
+    psql -X -q -c "create database ${1}2" -c "create database ${1}3"
+    pg_restore --exit-on-error -d "${1}2" "$1.dump"
+    dump "${1}2" >"$1.again"
+    diff "$1.sql" "$1.again"
+    pg_restore --exit-on-error --section=pre-data -d "${1}3" "$1.dump"
+    pg_restore --exit-on-error --section=data -d "${1}3" "$1.dump"
+    pg_restore --exit-on-error --section=post-data -d "${1}3" "$1.dump"
+    dump "${1}3" >"$1.again"
+    diff "$1.sql" "$1.again"
+    pg_restore --exit-on-error --clean --if-exists -d "${1}3" "$1.dump"
+    dump "${1}3" >"$1.again"
+    diff "$1.sql" "$1.again"
+}
+
+# returns_from_postgres DATABASE: its dump loads there, and the dump from there loads here as DATABASE2.
+returns_from_postgres() {
+    dump "$1" >"$1.sql"
+    in_postgres restore_plain "$1" "$1.sql"
+    in_postgres dump "$1" >"$1.pg"
+    diff <(comparable "$1.sql") <(comparable "$1.pg")
+    restore_plain "${1}2" "$1.pg"
+    dump "${1}2" >"$1.again"
+    diff <(sort "$1.pg") <(sort "$1.again")
+}
 
 # whole DATABASE: all that pg_dump knows of it, under the name "db".
 whole() {

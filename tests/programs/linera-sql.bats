@@ -231,11 +231,11 @@ SQL
 
 @test "a script of pg_dump loads, and within \\restrict no command is taken" {
     start_node
-    linera-sql "$(url)" -f "$ROOT/examples/chinook.sql" >/dev/null
-    pg_dump -d chinook >"$BATS_TEST_TMPDIR/dump"
+    linera-sql "$(url)" -f "$ROOT/examples/bikes.sql" >/dev/null
+    pg_dump >"$BATS_TEST_TMPDIR/dump"
     q 'create database copied'
     linera-sql "$(url)" -c '\c copied' -f "$BATS_TEST_TMPDIR/dump" >/dev/null
-    [ "$(linera-sql "$(url)" -c '\c copied' -c 'select count(*) from track')" = 3503 ]
+    [ "$(linera-sql "$(url)" -c '\c copied' -c 'select count(*) from rides')" = 2000 ]
     run --separate-stderr linera-sql "$(url)" --on-error continue <<<$'\\restrict key\n\\! echo ran\n\\unrestrict wrong\n\\unrestrict key\n\\echo after'
     [ "$output" = after ]
     [[ "$stderr" == *'only \unrestrict is allowed'*'wrong key'* ]]

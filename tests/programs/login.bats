@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # Who may open a SQL session, on real nodes: each guard with the input that it must refuse.
+bats_require_minimum_version 1.5.0
 load common
 load cluster
 load named-nodes

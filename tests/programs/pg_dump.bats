@@ -18,56 +18,32 @@ start_with_samples() {
     start_node "$BATS_TEST_TMPDIR/store"
 }
 
-@test "a plain dump restored and dumped again is the same, for every kind of object and the samples" {
+@test "a plain dump restored and dumped again is the same, for every kind of object and the sample" {
     start_with_samples
     cd "$BATS_TEST_TMPDIR"
-    for db in every northwind chinook; do
-        dump "$db" >"$db.sql"
-        restore_plain "${db}2" "$db.sql"
-        dump "${db}2" >"$db.again"
-        diff "$db.sql" "$db.again"
-        dump --inserts --rows-per-insert=7 "$db" >"$db.inserts"
-        restore_plain "${db}3" "$db.inserts"
-        dump "${db}3" >"$db.again"
-        diff "$db.sql" "$db.again"
-    done
-    [ "$(grep -c '^COPY' northwind.sql)" -ge 13 ]
+    for db in every bikes; do restores_from_plain_dumps "$db"; done
+    [ "$(grep -c '^COPY' bikes.sql)" -eq 5 ]
 }
 
 @test "a custom-format dump goes through pg_restore, whole and in parts" {
     start_with_samples
     cd "$BATS_TEST_TMPDIR"
-    for db in every northwind; do
-        dump "$db" >"$db.sql"
-        pg_dump -Fc -f "$db.dump" "$db"
-        psql -X -q -c "create database ${db}2" -c "create database ${db}3"
-        pg_restore --exit-on-error -d "${db}2" "$db.dump"
-        dump "${db}2" >"$db.again"
-        diff "$db.sql" "$db.again"
-        pg_restore --exit-on-error --section=pre-data -d "${db}3" "$db.dump"
-        pg_restore --exit-on-error --section=data -d "${db}3" "$db.dump"
-        pg_restore --exit-on-error --section=post-data -d "${db}3" "$db.dump"
-        dump "${db}3" >"$db.again"
-        diff "$db.sql" "$db.again"
-        pg_restore --exit-on-error --clean --if-exists -d "${db}3" "$db.dump"
-        dump "${db}3" >"$db.again"
-        diff "$db.sql" "$db.again"
-    done
+    for db in every bikes; do restores_from_custom_dump "$db"; done
 }
 
 @test "--schema-only and --data-only together are the whole; --table and --schema are parts" {
     start_with_samples
     cd "$BATS_TEST_TMPDIR"
-    dump northwind >whole.sql
-    dump --schema-only northwind >schema.sql
-    dump --data-only --disable-triggers northwind >data.sql
+    dump bikes >whole.sql
+    dump --schema-only bikes >schema.sql
+    dump --data-only --disable-triggers bikes >data.sql
     refute grep -q '^COPY' schema.sql
     refute grep -q '^CREATE' data.sql
-    dump --data-only northwind >data.sql
+    dump --data-only bikes >data.sql
     psql -X -q -c 'create database parts'
-    dump --section=pre-data northwind | psql -X -q -v ON_ERROR_STOP=1 -d parts >/dev/null
+    dump --section=pre-data bikes | psql -X -q -v ON_ERROR_STOP=1 -d parts >/dev/null
     psql -X -q -v ON_ERROR_STOP=1 -d parts -f data.sql >/dev/null
-    dump --section=post-data northwind | psql -X -q -v ON_ERROR_STOP=1 -d parts >/dev/null
+    dump --section=post-data bikes | psql -X -q -v ON_ERROR_STOP=1 -d parts >/dev/null
     dump parts >again.sql
     diff whole.sql again.sql
     dump -t shop.orders every >table.sql
@@ -81,12 +57,12 @@ start_with_samples() {
 @test "a directory-format dump with parallel jobs restores with parallel jobs" {
     start_with_samples
     cd "$BATS_TEST_TMPDIR"
-    dump northwind >northwind.sql
-    pg_dump -Fd -j 1 -f northwind.d northwind
-    psql -X -q -c 'create database northwind2'
-    pg_restore --exit-on-error -j 2 -d northwind2 northwind.d
-    dump northwind2 >again.sql
-    diff northwind.sql again.sql
+    dump bikes >bikes.sql
+    pg_dump -Fd -j 1 -f bikes.d bikes
+    psql -X -q -c 'create database bikes2'
+    pg_restore --exit-on-error -j 2 -d bikes2 bikes.d
+    dump bikes2 >again.sql
+    diff bikes.sql again.sql
 }
 
 @test "pg_dumpall writes all databases and roles, and another node takes them" {
@@ -111,15 +87,7 @@ start_with_samples() {
     start_postgres
     start_with_samples
     cd "$BATS_TEST_TMPDIR"
-    for db in every northwind chinook; do
-        dump "$db" >"$db.sql"
-        PGHOST=$PG_DIR PGPORT=5432 restore_plain "$db" "$db.sql"
-        PGHOST=$PG_DIR PGPORT=5432 dump "$db" >"$db.pg"
-        diff <(comparable "$db.sql") <(comparable "$db.pg")
-        restore_plain "${db}2" "$db.pg"
-        dump "${db}2" >"$db.again"
-        diff <(sort "$db.pg") <(sort "$db.again")
-    done
+    for db in every bikes; do returns_from_postgres "$db"; done
 }
 
 everything() { # all roles, and the database "granted" with its own privileges and settings

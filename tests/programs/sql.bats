@@ -1,27 +1,8 @@
 #!/usr/bin/env bats
-# SQL through stock psql: the sample databases load unmodified, and queries over them give PostgreSQL 15's answers.
+# SQL through stock psql.
 # bats file_tags=fast
 bats_require_minimum_version 1.5.0
 load common
-
-answers_like_postgres() { # DATABASE
-    PGOPTIONS='-c timezone=UTC' psql -X -q -e -d "$1" <"$ROOT/tests/programs/sql/$1.sql" >"$BATS_TEST_TMPDIR/$1.out" 2>&1
-    diff -u "$ROOT/tests/programs/sql/$1.out" "$BATS_TEST_TMPDIR/$1.out"
-}
-
-@test "Chinook loads unmodified and answers as PostgreSQL 15 does" {
-    start_node
-    psql -X -q -v ON_ERROR_STOP=1 -f "$ROOT/examples/chinook.sql" 2>"$BATS_TEST_TMPDIR/err"
-    refute grep ERROR "$BATS_TEST_TMPDIR/err"
-    answers_like_postgres chinook
-}
-
-@test "Northwind loads unmodified and answers as PostgreSQL 15 does" {
-    start_node
-    psql -X -q -v ON_ERROR_STOP=1 -c 'create database northwind'
-    psql -X -q -v ON_ERROR_STOP=1 -d northwind -f "$ROOT/examples/northwind.sql"
-    answers_like_postgres northwind
-}
 
 @test "a read-only transaction refuses a REINDEX that has an index to build" {
     start_node

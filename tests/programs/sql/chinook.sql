@@ -1,4 +1,4 @@
--- Queries over Chinook; chinook.out is what PostgreSQL 15 answers (tests/programs/sql/take-expected).
+-- Queries over Chinook. samples.bats compares their answers with PostgreSQL's.
 select count(*) from track;
 select genre.name, count(*) from track join genre using (genre_id) group by genre.name order by 2 desc, 1 limit 10;
 select ar.name, count(al.album_id) as albums from artist ar left join album al on al.artist_id = ar.artist_id group by ar.name order by albums desc, ar.name limit 10;

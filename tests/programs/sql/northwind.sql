@@ -1,4 +1,4 @@
--- Queries over Northwind; northwind.out is what PostgreSQL 15 answers (tests/programs/sql/take-expected).
+-- Queries over Northwind. samples.bats compares their answers with PostgreSQL's.
 select count(*) from orders;
 select count(*), count(shipped_date), count(distinct customer_id) from orders;
 select category_id, category_name from categories order by category_id;
