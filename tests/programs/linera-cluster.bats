@@ -205,6 +205,23 @@ END
     [[ "$stderr" == *'there is no cluster in'* ]]
 }
 
+@test "a stopped cluster takes new options, unless its nodes do not start with them" {
+    linera-cluster start --nodes 2 -- --cache 64MiB >/dev/null 3>&-
+    run -1 linera-cluster start -- --chaos
+    [[ $output == *'running without "--chaos"; run "linera-cluster stop"'* ]]
+    linera-cluster stop
+    before=$(cat "$LINERA_CLUSTER"/n?.command)
+    run -1 linera-cluster start -- --chaos --no-such-option 3>&-
+    [[ $output == *'keep their former options'* ]]
+    run -1 linera-cluster start -- --sql 127.0.0.1:0
+    [ "$(cat "$LINERA_CLUSTER"/n?.command)" = "$before" ]
+    eval "$(linera-cluster start -- --chaos --cache 32MiB 3>&-)"
+    linera-chaos inject delay 2 --for 10ms
+    linera-cluster stop
+    linera-cluster start -- --cache 64MiB --chaos >/dev/null 3>&-
+    [ "$(grep -A1 -e --cache -e --chaos "$LINERA_CLUSTER/n2.command" | xargs)" = '--cache 32MiB --cache 64MiB --chaos' ]
+}
+
 @test "an added node has the faults and distances of the others, and one that cannot start is forgotten" {
     run --separate-stderr linera-cluster start --regions a,,b
     [[ $status -eq 2 && $stderr == *'empty name'* ]]
