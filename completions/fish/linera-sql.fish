@@ -5,6 +5,7 @@ complete -c linera-sql -s F -l format -x -a 'table csv tsv json ndjson markdown 
 complete -c linera-sql -l no-header -d 'omit column names'
 complete -c linera-sql -l url -x -d 'connection URL'
 complete -c linera-sql -l on-error -x -a 'stop continue' -d 'action on error'
+complete -c linera-sql -l error-format -x -a 'text json' -d 'format of errors and notices'
 complete -c linera-sql -s X -l no-rc -d 'do not read ~/.linerarc'
 complete -c linera-sql -s h -l host -x -d 'server host'
 complete -c linera-sql -s p -l port -x -d 'server port'

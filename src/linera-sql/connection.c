@@ -7,10 +7,7 @@
 
 static void on_notice(void *arg, const PGresult *r)
 {
-    struct shell *s = arg;
-
-    (void)cli_flush(s->out);
-    message_put(PQresultErrorMessage(r));
+    shell_report(arg, r);
 }
 
 static void connected(struct shell *s)
@@ -92,7 +89,8 @@ enum cli_exit shell_connect(struct shell *s, const struct connect_target *t)
     }
     st = connect_failure(conn);
     code = status_code(st) == ST_INVALID_AUTHORIZATION ? CLI_NOT_AUTHORISED : CLI_NO_CONNECTION;
-    shell_error(s, PROGRAM ": %s%s", status_message(st), advice_for(conn, st));
+    shell_message(s, "FATAL", status_sqlstate(st), PROGRAM ": %s%s", status_message(st),
+                  advice_for(conn, st));
     st_clear(st);
     PQfinish(conn);
     return code;
@@ -100,20 +98,21 @@ enum cli_exit shell_connect(struct shell *s, const struct connect_target *t)
 
 bool shell_reconnect(struct shell *s, bool sent)
 {
-    shell_error(s, sent ? PROGRAM
-                       ": connection lost; the statement may or may not have taken effect"
-                        : PROGRAM ": connection lost");
+    shell_message(s, "ERROR", sent ? "08007" : "08006",
+                  sent ? PROGRAM ": connection lost; the statement may or may not have taken effect"
+                       : PROGRAM ": connection lost");
     /* On a new connection, the rest of a --single-transaction script would commit statement by
      * statement. */
     if (!s->single_transaction) {
         PQreset(s->conn);
         if (PQstatus(s->conn) == CONNECTION_OK) {
             connected(s);
-            shell_error(s, PROGRAM ": reconnected to %s:%s", PQhost(s->conn), PQport(s->conn));
+            shell_message(s, "NOTICE", "00000", PROGRAM ": reconnected to %s:%s", PQhost(s->conn),
+                          PQport(s->conn));
             return true;
         }
-        shell_error(s, PROGRAM ": could not reconnect: %.*s",
-                    (int)strcspn(PQerrorMessage(s->conn), "\n"), PQerrorMessage(s->conn));
+        shell_message(s, "FATAL", "08001", PROGRAM ": could not reconnect: %.*s",
+                      (int)strcspn(PQerrorMessage(s->conn), "\n"), PQerrorMessage(s->conn));
     }
     if (!s->interactive) { /* on a terminal, the next statement retries */
         s->exit = CLI_NO_CONNECTION;

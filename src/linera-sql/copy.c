@@ -138,13 +138,6 @@ static int close_file(struct shell *s, const struct copy *c, FILE *f)
     return 0;
 }
 
-static size_t without_end(const char *message)
-{
-    size_t size = strlen(message);
-
-    return size - (size > 0 && message[size - 1] == '\n');
-}
-
 /* Run the COPY protocol exchange and print its results. The data go to, or come from, `f`. */
 static bool converse(struct shell *s, const struct copy *c, FILE *f, const char *sql)
 {
@@ -167,8 +160,8 @@ static bool converse(struct shell *s, const struct copy *c, FILE *f, const char 
             variable_set(s, "ROW_COUNT", PQcmdTuples(r));
             break;
         default:
-            shell_error(s, "%.*s", (int)without_end(PQresultErrorMessage(r)),
-                        PQresultErrorMessage(r)); /* DETAIL and CONTEXT identify the line */
+            shell_report(s, r);
+            history_explain_error(s, r);
             good = false;
             break;
         }

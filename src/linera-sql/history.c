@@ -169,6 +169,22 @@ void history_remember(const struct shell *s, const char *entry)
     save(s, entry);
 }
 
+void history_explain_error(struct shell *s, const PGresult *error)
+{
+    const char *state = PQresultErrorField(error, PG_DIAG_SQLSTATE);
+
+    if (!s->interactive || s->input != NULL || state == NULL ||
+        variable_is_on(s, "HISTORY_LITERALS"))
+        return;
+    /* Where SQL allows no parameter, as in INTERVAL $1, the error is one of syntax. */
+    if (strcmp(state, "42P02") == 0 ||
+        (strcmp(state, "42601") == 0 && strstr(PQresultErrorMessage(error), "near \"$") != NULL))
+        shell_message(s, "NOTICE", "00000",
+                      PROGRAM
+                      ": the history file has $1, $2 ... in place of literals; to keep them, "
+                      "put \"\\set HISTORY_LITERALS on\" in ~/.linerarc");
+}
+
 /* \s [FILE]. As in the history file, FILE gets no literals. */
 bool do_history(struct shell *s, UNUSED const char *name, const char **args)
 {

@@ -10,7 +10,7 @@
 struct arguments {
     struct connection_flags connection;
     struct cli_list         commands, files, variables;
-    const char             *format, *on_error;
+    const char             *format, *on_error, *error_format;
     bool                    no_header, no_align, no_rc, expanded, quiet, list;
 };
 
@@ -50,6 +50,8 @@ static bool parse(int argc, char **argv, struct arguments *a, struct shell *s)
          {"no-password", 'w', CLI_FLAG, NULL, "never prompt for a password", NULL, &s->never_asks},
          {"format", 'F', CLI_CHOICE, "FORMAT", "output format; default: table, or tsv in a pipe",
           TABLE_FORMATS, &a->format},
+         {"error-format", 0, CLI_CHOICE, "FORMAT", "format of errors and notices; default: text",
+          "text|json", &a->error_format},
          {"no-align", 'A', CLI_FLAG, NULL, "use the unaligned output format", NULL, &a->no_align},
          {"no-header", 0, CLI_FLAG, NULL, "omit the column headers", NULL, &a->no_header},
          {"tuples-only", 't', CLI_FLAG, NULL, "print rows only", NULL, &s->print.style.bare},
@@ -109,6 +111,7 @@ static void set_up(struct shell *s, const struct arguments *a)
     if (format != NULL)
         table_format_parse(format, &s->print.style.format);
     s->print.style.header = !a->no_header && (format != NULL || isatty(STDOUT_FILENO));
+    s->has_json_errors = a->error_format != NULL && strcmp(a->error_format, "json") == 0;
     s->print.expanded = a->expanded ? TOGGLE_ON : TOGGLE_OFF;
     buf_init(&s->buffer, NULL);
     buf_init(&s->previous, NULL);

@@ -205,7 +205,8 @@ static void suggest_other_database(struct shell *s, const PGresult *error)
 {
     const char *state = PQresultErrorField(error, PG_DIAG_SQLSTATE);
 
-    if (!s->differs_from_psql || state == NULL || strstr("42P01 3F000 42883 42704", state) == NULL)
+    if (!s->differs_from_psql || s->has_json_errors || state == NULL ||
+        strstr("42P01 3F000 42883 42704", state) == NULL)
         return;
     connect_explain_default(PROGRAM, s->conn);
     s->differs_from_psql = false;
@@ -231,10 +232,8 @@ static bool show(struct shell *s, PGresult *r)
     case PGRES_COPY_IN:
         return copy_send(s, s->input != NULL ? s->input->file : stdin, true);
     default:
-        fflush(s->out);
-        if (s->input != NULL && s->input->name != NULL)
-            fprintf(stderr, "%s:%d: ", s->input->name, s->input->line);
-        message_put(PQresultErrorMessage(r));
+        shell_report(s, r);
+        history_explain_error(s, r);
         suggest_other_database(s, r);
         return false;
     }

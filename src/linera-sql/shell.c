@@ -1,64 +1,11 @@
-/* Messages and variables. */
+/* Variables. */
 #include "shell.h"
 
-#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
-#include <unistd.h>
 
 #include "client/cli.h"
-
-void message_put(const char *text)
-{
-    text_put(stderr, text, strlen(text), isatty(STDERR_FILENO));
-}
-
-PRINTF(2, 0) static void say(struct shell *s, const char *fmt, va_list args)
-{
-    struct buf text;
-    char      *line;
-
-    (void)cli_flush(s->out);
-    if (s->input != NULL && s->input->name != NULL)
-        fprintf(stderr, "%s:%d: ", s->input->name, s->input->line);
-    if (vasprintf(&line, fmt, args) < 0)
-        abort();
-    buf_init(&text, NULL);
-    buf_printf(&text, "%s\n", line);
-    message_put(buf_cstr(&text)); /* parts of it may come from the server */
-    buf_deinit(&text);
-    free(line);
-}
-
-void shell_error(struct shell *s, const char *fmt, ...)
-{
-    va_list args;
-
-    va_start(args, fmt);
-    say(s, fmt, args);
-    va_end(args);
-}
-
-bool shell_failed(struct shell *s, const char *fmt, ...)
-{
-    va_list args;
-
-    va_start(args, fmt);
-    say(s, fmt, args);
-    va_end(args);
-    return shell_note_failure(s);
-}
-
-bool shell_note_failure(struct shell *s)
-{
-    s->failed = true;
-    if (s->stop_on_error)
-        s->exit = CLI_FAILED;
-    return !s->stop_on_error;
-}
-
-/* ---- variables ---- */
 
 const char *variable_get(const struct shell *s, const char *name)
 {

@@ -73,6 +73,7 @@ struct shell {
     bool              stop_on_error;
     bool              single_transaction;
     bool              never_asks; /* for a password */
+    bool              has_json_errors;
     bool              timing;
     struct printing   print;
     FILE             *out;       /* \o */
@@ -93,16 +94,21 @@ struct shell {
     int               exit; /* the exit code */
 };
 
-/* ---- shell.c: messages and variables ---- */
+/* ---- message.c: errors and notices ---- */
 
 /* Print one line to stderr, prefixed with the current file and line number. */
 void shell_error(struct shell *s, const char *fmt, ...) PRINTF(2, 3);
-/* Print a server message to stderr. Control characters are escaped on a terminal. */
-void message_put(const char *text);
+/* The same with the severity and SQLSTATE (or NULL) that --error-format json shows. */
+void shell_message(struct shell *s, const char *severity, const char *sqlstate, const char *fmt,
+                   ...) PRINTF(4, 5);
+/* Print an error or a notice of the server. */
+void shell_report(struct shell *s, const PGresult *r);
 /* Like shell_error(); returns whether to continue. */
 bool shell_failed(struct shell *s, const char *fmt, ...) PRINTF(2, 3);
 /* The same for an error that has already been printed. */
 bool shell_note_failure(struct shell *s);
+
+/* ---- shell.c: variables ---- */
 
 const char *variable_get(const struct shell *s, const char *name);
 void        variable_set(struct shell *s, const char *name, const char *value); /* NULL: unset */
@@ -290,6 +296,8 @@ void   history_load(void);
 /* Add a complete statement or command to the history, and to the history file without its
  * literals. */
 void   history_remember(const struct shell *s, const char *entry);
+/* After an error that a placeholder from the history file may have caused, say how to keep literals. */
+void   history_explain_error(struct shell *s, const PGresult *error);
 /* The completions for `text`, which begins at `start` in the line being edited, in readline's
  * format. */
 char **complete_line(struct shell *s, const char *line, const char *text, int start);

@@ -189,6 +189,17 @@ END
     [ "$(tail -2 "$BATS_TEST_TMPDIR/home/.linera_history")" = $'select \'kept\';\nalter role a password $1;' ]
 }
 
+@test "on a terminal: a statement from the history file that lacks its literals says how to keep them" {
+    start_node
+    for statement in "select 'a'" "select interval '1 day'"; do
+        typed "$(enter "$statement;")"
+        typed 'send "\x12select\r"
+want "HISTORY_LITERALS on"'
+    done
+    run -1 linera-sql -c 'select $1'
+    [[ $output != *HISTORY* ]]
+}
+
 @test "on a terminal: \\s shows the history, and writes it without literals; \\copyright names the license" {
     start_node
     typed "$(enter "select 'sec' || 'ret';" "\\s $BATS_TEST_TMPDIR/saved")"'

@@ -1,0 +1,146 @@
+/* Errors and notices on standard error: as text, or as one JSON object per line. */
+#include <cjson/cJSON.h>
+#include <stdarg.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "shell.h"
+
+/* The members of a JSON message, in order. Those up to the hint are always present. */
+static const struct {
+    const char *name;
+    int         field;
+} members[] = {
+    {"severity", PG_DIAG_SEVERITY_NONLOCALIZED},
+    {"sqlstate", PG_DIAG_SQLSTATE},
+    {"message", PG_DIAG_MESSAGE_PRIMARY},
+    {"detail", PG_DIAG_MESSAGE_DETAIL},
+    {"hint", PG_DIAG_MESSAGE_HINT},
+    {"position", PG_DIAG_STATEMENT_POSITION},
+    {"context", PG_DIAG_CONTEXT},
+    {"schema", PG_DIAG_SCHEMA_NAME},
+    {"table", PG_DIAG_TABLE_NAME},
+    {"column", PG_DIAG_COLUMN_NAME},
+    {"data_type", PG_DIAG_DATATYPE_NAME},
+    {"constraint", PG_DIAG_CONSTRAINT_NAME},
+};
+
+enum { MEMBERS_ALWAYS = 5 };
+
+/* Parts of the text may come from the server, so control characters are escaped on a terminal. */
+static void put(const char *text)
+{
+    text_put(stderr, text, strlen(text), isatty(STDERR_FILENO));
+}
+
+static bool is_in_file(const struct shell *s)
+{
+    return s->input != NULL && s->input->name != NULL;
+}
+
+static void put_json(const struct shell *s, const char *const values[ARRAY_LEN(members)])
+{
+    cJSON *o = cJSON_CreateObject();
+    char  *line;
+
+    for (size_t i = 0; i < ARRAY_LEN(members); i++) {
+        if (values[i] != NULL && members[i].field == PG_DIAG_STATEMENT_POSITION)
+            cJSON_AddNumberToObject(o, members[i].name, strtod(values[i], NULL));
+        else if (values[i] != NULL)
+            cJSON_AddStringToObject(o, members[i].name, values[i]);
+        else if (i < MEMBERS_ALWAYS)
+            cJSON_AddNullToObject(o, members[i].name);
+    }
+    if (is_in_file(s))
+        cJSON_AddStringToObject(o, "file", s->input->name);
+    if (s->input != NULL)
+        cJSON_AddNumberToObject(o, "line", s->input->line);
+    line = cJSON_PrintUnformatted(o);
+    if (line == NULL)
+        abort();
+    put(line);
+    put("\n");
+    cJSON_free(line);
+    cJSON_Delete(o);
+}
+
+PRINTF(4, 0)
+static void say(struct shell *s, const char *severity, const char *sqlstate, const char *fmt,
+                va_list args)
+{
+    char *text;
+
+    (void)cli_flush(s->out);
+    if (vasprintf(&text, fmt, args) < 0)
+        abort();
+    if (s->has_json_errors) {
+        size_t prefix = strlen(PROGRAM ": ");
+
+        put_json(s, (const char * [ARRAY_LEN(members)]){
+                        severity, sqlstate,
+                        strncmp(text, PROGRAM ": ", prefix) == 0 ? text + prefix : text});
+    } else {
+        if (is_in_file(s))
+            fprintf(stderr, "%s:%d: ", s->input->name, s->input->line);
+        put(text);
+        put("\n");
+    }
+    free(text);
+}
+
+void shell_message(struct shell *s, const char *severity, const char *sqlstate, const char *fmt,
+                   ...)
+{
+    va_list args;
+
+    va_start(args, fmt);
+    say(s, severity, sqlstate, fmt, args);
+    va_end(args);
+}
+
+void shell_error(struct shell *s, const char *fmt, ...)
+{
+    va_list args;
+
+    va_start(args, fmt);
+    say(s, "ERROR", NULL, fmt, args);
+    va_end(args);
+}
+
+bool shell_failed(struct shell *s, const char *fmt, ...)
+{
+    va_list args;
+
+    va_start(args, fmt);
+    say(s, "ERROR", NULL, fmt, args);
+    va_end(args);
+    return shell_note_failure(s);
+}
+
+bool shell_note_failure(struct shell *s)
+{
+    s->failed = true;
+    if (s->stop_on_error)
+        s->exit = CLI_FAILED;
+    return !s->stop_on_error;
+}
+
+void shell_report(struct shell *s, const PGresult *r)
+{
+    const char *values[ARRAY_LEN(members)], *text = PQresultErrorMessage(r);
+
+    (void)cli_flush(s->out);
+    if (!s->has_json_errors) {
+        if (is_in_file(s) && PQresultStatus(r) != PGRES_NONFATAL_ERROR)
+            fprintf(stderr, "%s:%d: ", s->input->name, s->input->line);
+        put(text);
+    } else if (PQresultErrorField(r, PG_DIAG_MESSAGE_PRIMARY) == NULL) { /* libpq's own error */
+        shell_message(s, "ERROR", PQstatus(s->conn) == CONNECTION_BAD ? "08006" : NULL, "%.*s",
+                      (int)strcspn(text, "\n"), text);
+    } else {
+        for (size_t i = 0; i < ARRAY_LEN(members); i++)
+            values[i] = PQresultErrorField(r, members[i].field);
+        put_json(s, values);
+    }
+}
