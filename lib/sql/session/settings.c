@@ -585,6 +585,14 @@ static status check_changeable(const struct setting_def *d, enum setting_scope s
                                     d->name, why);
 }
 
+/* As in PostgreSQL 15: the name reaches logs and other users' terminals. */
+static void keep_printable_ascii(char *text)
+{
+    for (; *text != '\0'; text++)
+        if ((uint8_t)*text < ' ' || (uint8_t)*text > '~')
+            *text = '?';
+}
+
 status settings_set(struct settings *s, enum setting_id id, const char *value,
                     enum setting_scope scope)
 {
@@ -597,6 +605,8 @@ status settings_set(struct settings *s, enum setting_id id, const char *value,
     TRY_RETURN(check_changeable(d, scope));
     TRY_RETURN(check_memory(s, cost_of(v, value, scope)));
     TRY_RETURN(normalise(s->heap, d, value != NULL ? value : settings_get_reset(s, id), &text));
+    if (id == SETTING_APPLICATION_NAME)
+        keep_printable_ascii(text);
     st = s->apply(s->ctx, id, text, &canonical);
     if (!st_ok(st)) {
         heap_free(text);
