@@ -138,13 +138,22 @@ static bool changes_all_roles(const struct difference *d)
     }
 }
 
+/* Other kinds are stored under a schema that is not part of their name. */
+static const struct schema_desc *qualifier_of(const struct noting *n, const struct object *o)
+{
+    return object_kind_is_replication(o->kind) || o->kind == OBJECT_EXTENSION ||
+                   o->kind == OBJECT_CAST
+               ? NULL
+               : schema_of(n, o);
+}
+
 static void name_difference(const struct noting *n, const struct difference *d)
 {
     const struct object *o = either(d);
 
     if (d->before != NULL && strcmp(object_name(d->before), object_name(o)) != 0)
-        add_name(n, schema_of(n, d->before), object_name(d->before));
-    add_name(n, schema_of(n, o), changes_all_roles(d) ? "ALL" : object_name(o));
+        add_name(n, qualifier_of(n, d->before), object_name(d->before));
+    add_name(n, qualifier_of(n, o), changes_all_roles(d) ? "ALL" : object_name(o));
     if (o->kind == OBJECT_TABLE && d->before != NULL && d->after != NULL) {
         name_indexes(n, d->before, d->after);
         name_indexes(n, d->after, d->before);
