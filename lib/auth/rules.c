@@ -296,3 +296,21 @@ bool rules_trust_everybody(const struct auth_rules *r, const struct rule_query *
     }
     return false;
 }
+
+const char *rules_withdrawn_trust(struct arena *a, const struct auth_rule *rule,
+                                  const struct auth_rules *before, const struct auth_rules *after)
+{
+    struct ip_address host = rule->address;
+    struct rule_query q = {.peer = "127.0.0.1"};
+
+    if (host.size > 0) {
+        host.bytes[host.size - 1] |= (uint8_t)(1 & ~rule->mask.bytes[host.size - 1]);
+        q.peer = ip_text(a, &host);
+    }
+    for (int tls = 0; tls < 2; tls++) {
+        q.has_tls = tls == 1;
+        if (rules_trust_everybody(before, &q) && !rules_trust_everybody(after, &q))
+            return q.peer;
+    }
+    return NULL;
+}

@@ -77,4 +77,9 @@ const struct auth_rule *rules_match(const struct auth_rules *r, const struct rul
  * has no database, else to all databases. */
 bool rules_trust_everybody(const struct auth_rules *r, const struct rule_query *q);
 
+/* An address in the network of `rule`, from which `before` lets everybody use the control plane and
+ * `after` does not; or NULL. Only the network's first host is tried. */
+const char *rules_withdrawn_trust(struct arena *a, const struct auth_rule *rule,
+                                  const struct auth_rules *before, const struct auth_rules *after);
+
 #endif

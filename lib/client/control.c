@@ -2,10 +2,12 @@
 
 #include <curl/curl.h>
 #include <inttypes.h>
+#include <pwd.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 #include <sys/random.h>
+#include <unistd.h>
 
 #include "client/credentials.h"
 #include "env/net.h"
@@ -24,6 +26,7 @@ struct control {
     bool   has_probed;
     struct certificate_files files;
     const char              *user; /* NULL: the certificate or the address must suffice */
+    char                     system_user[64]; /* set once it has been tried as `user` */
     struct buf               password, token;
     char                     error[CURL_ERROR_SIZE];
 };
@@ -402,6 +405,34 @@ static status try_all_addresses(struct control *c, struct exchange *x)
                        "is a node running there? Use --http or LINERA_HTTP to specify the address");
 }
 
+/* The rules may trust a role but not every role. So a client without any credentials that is refused
+ * tries the name of the operating system user, as SQL clients do. If that does not help, the first
+ * refusal stands. */
+static status send_exchange(struct control *c, struct exchange *x)
+{
+    struct exchange again = *x;
+    struct passwd   entry, *me = NULL;
+    char            texts[4096];
+    status          st;
+
+    TRY_RETURN(try_all_addresses(c, x));
+    if (x->code != 401 || c->user != NULL || c->token.size > 0 || c->files.certificate[0] != '\0' ||
+        c->system_user[0] != '\0' || getpwuid_r(geteuid(), &entry, texts, sizeof texts, &me) != 0 ||
+        me == NULL)
+        return STATUS_OK;
+    snprintf(c->system_user, sizeof c->system_user, "%s", me->pw_name);
+    c->user = c->system_user;
+    st = try_all_addresses(c, &again);
+    if (st_ok(st) && (again.code == 401 || again.code == 403 || again.code == 429)) {
+        c->user = NULL;
+        buf_deinit(&again.answer);
+        return STATUS_OK;
+    }
+    buf_deinit(&x->answer);
+    *x = again;
+    return st;
+}
+
 /* If a proxy or another intermediary resends a write, it must not be executed twice. */
 static struct curl_slist *make_headers(const char *method)
 {
@@ -424,7 +455,7 @@ status control_call(struct control *c, const char *method, const char *path, con
                          .body = text,
                          .headers = make_headers(method),
                          .timeout_us = timeout_us};
-    status          st = try_all_addresses(c, &x);
+    status          st = send_exchange(c, &x);
 
     if (st_ok(st))
         st = read_answer(&x, out);
@@ -439,7 +470,7 @@ status control_stream(struct control *c, const char *path, uint64_t timeout_us, 
 {
     struct exchange x = {
         .method = "GET", .path = path, .timeout_us = timeout_us, .on_part = fn, .ctx = ctx};
-    status st = try_all_addresses(c, &x);
+    status st = send_exchange(c, &x);
 
     if (st_ok(st) && x.code >= 300)
         st = read_answer(&x, NULL);

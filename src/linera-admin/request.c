@@ -69,8 +69,13 @@ status send_request(struct admin *a, cJSON **out)
 {
     const struct operation *o = a->operation;
     const char             *path = fill_in(a, o->path, true);
-    status st = o->method == HTTP_GET ? send_read(a, path, out) : send_write(a, path, out);
+    status      st = o->method == HTTP_GET ? send_read(a, path, out) : send_write(a, path, out);
+    const char *warning = st_ok(st) && out != NULL && o->member != NULL
+                              ? text_of(cJSON_GetObjectItem(*out, o->member), "warning")
+                              : NULL;
 
+    if (warning != NULL)
+        fprintf(stderr, PROGRAM ": warning: %s\n", warning);
     return o->failure != NULL ? status_wrap(st, "%s", fill_in(a, o->failure, false)) : st;
 }
 

@@ -1,4 +1,5 @@
 /* The settings of the cluster. */
+#include "auth/rules.h"
 #include "cluster/settings.h"
 #include "control/call.h"
 #include "control/operations/zones.h"
@@ -43,10 +44,40 @@ status serve_setting(struct call *c)
     return status_new(ST_UNDEFINED_OBJECT, "there is no setting \"%.100s\"", name);
 }
 
+/* One rule that asks one role for a password ends all access without a role. */
+static void warn_of_withdrawn_trust(struct call *c, const char *before, const char *after)
+{
+    struct auth_rules rules[2];
+    const char       *peer = NULL;
+    status            st = rules_parse(c->arena, before, &rules[0]);
+
+    if (st_ok(st))
+        st = rules_parse(c->arena, after, &rules[1]);
+    for (size_t k = 0; st_ok(st) && k < ARRAY_LEN(rules); k++) {
+        for (size_t i = 0; peer == NULL && i < rules[k].count; i++) {
+            peer = rules_withdrawn_trust(c->arena, &rules[k].rules[i], &rules[0], &rules[1]);
+            env_yield(c->plane->env);
+        }
+    }
+    st_clear(st);
+    if (peer == NULL)
+        return;
+    http_add_text(
+        cJSON_GetObjectItem(c->answer, "setting"), "warning",
+        arena_printf(c->arena,
+                     "the control plane, including /metrics, now refuses requests from %s that "
+                     "name no role. For monitoring, create a role in pg_monitor, and send the "
+                     "result of \"linera-admin token create ROLE\" as a bearer token. For "
+                     "linera-admin, use --user or --certs.",
+                     peer));
+}
+
 static status change(struct call *c, const char *value)
 {
     const char         *name = call_text(c, "setting");
     struct login_client client = login_client_of(c->request->peer, c->request->tls);
+    const char         *rules_before =
+        arena_strdup(c->arena, cluster_setting_text(c->plane->cluster, RULES_SETTING));
 
     TRY_RETURN(cluster_check_setting(c->plane->txns, name, &value));
     if (cluster_setting_is_about_logins(name) && !call_flag(c, "force"))
@@ -58,7 +89,10 @@ static status change(struct call *c, const char *value)
         TRY_RETURN(history_settle(c->plane->txns));
     if (strcmp(name, SLOT_AGE_SETTING) == 0)
         TRY_RETURN(slots_apply_max_age(c->plane->env, c->plane->txns));
-    return serve_setting(c);
+    TRY_RETURN(serve_setting(c));
+    if (strcmp(name, RULES_SETTING) == 0)
+        warn_of_withdrawn_trust(c, rules_before, value);
+    return STATUS_OK;
 }
 
 status serve_setting_set(struct call *c)
