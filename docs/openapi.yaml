@@ -3563,6 +3563,7 @@ components:
         value: {type: string}
         default: {type: string}
         text: {type: string, description: "The setting's description."}
+        warning: {type: string, description: "Only in the response to a change: a side effect, and what to do about it."}
     Finding:
       type: object
       properties:
@@ -3574,6 +3575,7 @@ components:
         statement: {type: [string, "null"], description: The id of a statement's statistics.}
         what: {type: string}
         advice: {type: string}
+        command: {type: [string, "null"], description: "The shell command or SQL within the advice. It may have the placeholders name or URL."}
     Session:
       type: object
       properties:

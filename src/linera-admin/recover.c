@@ -228,6 +228,13 @@ static status refuse_node(const cJSON *node)
                        "acknowledged would be lost");
 }
 
+static void replace_advice(cJSON *finding, const char *advice)
+{
+    replace_text(finding, "advice", advice);
+    cJSON_DeleteItemFromObject(finding, "command");
+    cJSON_AddNullToObject(finding, "command");
+}
+
 static void note_cut_off(struct admin *a, const cJSON *findings, const cJSON *node)
 {
     cJSON *f;
@@ -235,8 +242,7 @@ static void note_cut_off(struct admin *a, const cJSON *findings, const cJSON *no
     cJSON_ArrayForEach(f, findings)
     {
         if (is_same(text_of(f, "rule"), "quorum-lost"))
-            replace_text(f, "advice",
-                         "nodes are cut off, not lost; repair the network connection to them");
+            replace_advice(f, "nodes are cut off, not lost; repair the network connection to them");
         if (!is_same(text_of(f, "rule"), "node-down") ||
             number_of(f, "node") != number_of(node, "id"))
             continue;
@@ -247,7 +253,7 @@ static void note_cut_off(struct admin *a, const cJSON *findings, const cJSON *no
                 a->arena,
                 "node %.0f is cut off from the queried node: this machine can reach it at %s",
                 number_of(node, "id"), text_of(node, "http")));
-        replace_text(f, "advice", "repair the network between the nodes; the node is not lost");
+        replace_advice(f, "repair the network between the nodes; the node is not lost");
     }
 }
 

@@ -73,7 +73,7 @@ export function sentence(text) {
     if (!text) return '';
     const begun = /^[a-z]+[ :,]/.test(text) ? text[0].toUpperCase() + text.slice(1) : text;
 
-    return /[.?!]$|linera-|: (CREATE|ALTER) /.test(text) ? begun : begun + '.';
+    return /[.?!]$|linera-/.test(text) ? begun : begun + '.';
 }
 
 export const nodes = ids => `${ids.length === 1 ? 'node' : 'nodes'} ${ids.join(', ')}`;

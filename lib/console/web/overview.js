@@ -70,15 +70,19 @@ function fold(findings) {
     return [...groups.values()];
 }
 
-// The doctor puts a command after a colon. SQL ends where the prose continues.
-const COMMAND = /(?<=: )(linera-[^;,]+|(?:CREATE|ALTER) (?:(?!; [a-z]).)+)/;
-const withCommands = text => text.split(COMMAND).map((part, i) => (i % 2 === 1 ? h('code', part) : part));
+function withCommand({advice, command}) {
+    const text = format.sentence(advice);
+    const at = command ? text.lastIndexOf(command) : -1;
+
+    if (at < 0) return text;
+    return [text.slice(0, at), h('code', command), advice.endsWith(command) ? '' : text.slice(at + command.length)];
+}
 
 function advice(finding) {
     const page = PAGE_OF_RULE[finding.rule];
 
     return [
-        finding.advice && h('p.advice', h('b', 'What to do: '), withCommands(format.sentence(finding.advice))),
+        finding.advice && h('p.advice', h('b', 'What to do: '), withCommand(finding)),
         (page || finding.session || finding.statement) &&
             h(
                 'div.buttons',

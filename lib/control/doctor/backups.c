@@ -34,13 +34,15 @@ bool doctor_has_stalled(const struct facts *s, const struct location_state *x, s
     out->advice = arena_printf(
         s->a,
         "fix the cause; the archive then continues, with a gap if its history has expired. If its "
-        "files are permanently lost: linera-admin job cancel %llu, and start the archive again",
+        "files are permanently lost: " COMMAND(
+            "linera-admin job cancel %llu") ", and start the archive again",
         (unsigned long long)x->location.archive_job);
     if (strstr(x->location.archive_error, "--with-restricted") != NULL)
         out->advice =
             arena_printf(s->a,
-                         "if those rows may be stored there: linera-admin job cancel %" PRIu64
-                         ", and start the archive again with --with-restricted",
+                         "if those rows may be stored there: " COMMAND(
+                             "linera-admin job cancel %" PRIu64) ", and start the archive again "
+                                                                 "with --with-restricted",
                          x->location.archive_job);
     return true;
 }
@@ -60,8 +62,8 @@ bool doctor_is_archive_paused(const struct facts *s, const struct location_state
     out->what = arena_printf(s->a, "the archive at %s is paused", x->location.url);
     out->advice =
         arena_printf(s->a,
-                     "if this cluster should write there: linera-admin job resume %" PRIu64
-                     "; otherwise job cancel %" PRIu64,
+                     "if this cluster should write there: " COMMAND(
+                         "linera-admin job resume %" PRIu64) "; otherwise job cancel %" PRIu64,
                      x->location.archive_job, x->location.archive_job);
     return x->archive == ARCHIVE_PAUSED;
 }
@@ -79,7 +81,8 @@ bool doctor_has_archive_gap(const struct facts *s, const struct location_state *
     out->what = arena_printf(s->a, "the archive at %s cannot restore the times from %s to %s",
                              p->url, time_text(s, hlc_wall_us(p->gap_from)),
                              is_open ? "now" : time_text(s, hlc_wall_us(p->gap_to)));
-    out->advice = "it continues from a new backup; linera-admin events shows the cause";
+    out->advice =
+        "it continues from a new backup; " COMMAND("linera-admin events") " shows the cause";
     return true;
 }
 
@@ -92,14 +95,16 @@ bool doctor_is_failing(const struct facts *s, const schedule_record *x, struct f
     if (x->error[0] != '\0') {
         out->what = arena_printf(s->a, "schedule \"%s\" has failed %" PRIu32 " time%s: %s", name,
                                  x->failures, x->failures == 1 ? "" : "s", x->error);
-        out->advice = arena_printf(
-            s->a, "fix the cause; to retry immediately: linera-admin backup schedule resume %s",
-            doctor_shell_word(s, name));
+        out->advice = arena_printf(s->a,
+                                   "fix the cause; to retry immediately: " COMMAND(
+                                       "linera-admin backup schedule resume %s"),
+                                   doctor_shell_word(s, name));
         if (strstr(x->error, "--with-restricted") != NULL)
             out->advice =
                 arena_printf(s->a,
-                             "if those rows may be stored there: linera-admin backup schedule "
-                             "remove %s, and create it again with --with-restricted",
+                             "if those rows may be stored there: " COMMAND(
+                                 "linera-admin backup schedule remove %s") ", and create it again "
+                                                                           "with --with-restricted",
                              doctor_shell_word(s, name));
         return true;
     }
@@ -116,7 +121,9 @@ bool doctor_is_late(const struct facts *s, const schedule_record *x, struct find
     out->what = arena_printf(s->a, "schedule \"%s\" is late: its backup of %s has not finished",
                              x->plan->name, time_text(s, x->started_us));
     out->advice = arena_printf(
-        s->a, "see linera-admin job show %" PRIu64 "; if it is only slow, choose a longer period",
+        s->a,
+        "see " COMMAND(
+            "linera-admin job show %" PRIu64) "; if it is only slow, choose a longer period",
         x->job);
     return true;
 }
@@ -124,10 +131,11 @@ bool doctor_is_late(const struct facts *s, const schedule_record *x, struct find
 bool doctor_is_schedule_paused(const struct facts *s, const schedule_record *x, struct finding *out)
 {
     out->what = arena_printf(s->a, "schedule \"%s\" is paused", x->plan->name);
-    out->advice = arena_printf(s->a,
-                               "if this cluster should write to %s: linera-admin backup schedule "
-                               "resume %s; otherwise remove it",
-                               x->plan->url, doctor_shell_word(s, x->plan->name));
+    out->advice =
+        arena_printf(s->a,
+                     "if this cluster should write to %s: " COMMAND(
+                         "linera-admin backup schedule resume %s") "; otherwise remove it",
+                     x->plan->url, doctor_shell_word(s, x->plan->name));
     return x->is_paused;
 }
 
@@ -164,10 +172,11 @@ size_t doctor_finds_vanished_backups(const struct facts *s, struct finding *out)
             .what = arena_printf(s->a, "the last backup at %s, of %s, has vanished: %s",
                                  x->location.url, time_text(s, hlc_wall_us(x->location.last.to)),
                                  x->vanished),
-            .advice = arena_printf(s->a,
-                                   "check the mount, or the bucket's lifecycle rules; if the files "
-                                   "are lost, back up now: linera-admin backup create %s",
-                                   doctor_shell_word(s, x->location.url))};
+            .advice =
+                arena_printf(s->a,
+                             "check the mount, or the bucket's lifecycle rules; if the files "
+                             "are lost, back up now: " COMMAND("linera-admin backup create %s"),
+                             doctor_shell_word(s, x->location.url))};
     }
     return count;
 }
@@ -207,7 +216,7 @@ bool doctor_lacks_backups(const struct facts *s, struct finding *out)
 {
     out->what = s->lack_of_backups;
     out->advice = arena_printf(
-        s->a, "%slinera-admin backup schedule create nightly URL --every 1d",
+        s->a, "%s" COMMAND("linera-admin backup schedule create nightly URL --every 1d"),
         find_node_with_prefix(s) == 0 ? "start the nodes with --backup-to, then: " : "run: ");
     return s->lack_of_backups != NULL;
 }

@@ -41,9 +41,9 @@ bool doctor_authority_expires(const struct facts *s, struct finding *out)
         return false;
     st_clear(certificates_read(s->a, certs_authorities(s->plane->certs), &all, &count));
     if (trust_newest(certs_trust(s->plane->certs)) != NULL)
-        out->advice =
-            "replace it (linera-admin cert rotate --authority), give clients the new ca.crt, "
-            "then revoke it";
+        out->advice = "replace it (" COMMAND(
+            "linera-admin cert rotate --authority") "), give clients the new ca.crt, "
+                                                    "then revoke it";
     else
         out->advice = "add a new authority to every ca.crt, replace all certificates, then remove "
                       "the old authority";
@@ -70,10 +70,11 @@ bool doctor_trusts_old_authority(const struct facts *s, struct finding *out)
             continue;
         out->what = arena_printf(s->a, "authority %s was replaced and is still trusted",
                                  old->holder.serial);
-        out->advice = arena_printf(
-            s->a,
-            "give clients the new ca.crt and new certificates, then: linera-admin cert revoke %s",
-            old->holder.serial);
+        out->advice =
+            arena_printf(s->a,
+                         "give clients the new ca.crt and new certificates, then: " COMMAND(
+                             "linera-admin cert revoke %s"),
+                         old->holder.serial);
         return true;
     }
     return false;

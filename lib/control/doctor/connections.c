@@ -87,10 +87,13 @@ static const char *client_text(const struct facts *s, const struct client *c)
 
 static const char *advise_limits(const struct facts *s, const struct client *c, const char *first)
 {
-    return arena_printf(s->a,
-                        "%s; see linera-admin session list --of %s, and end unused sessions; "
-                        "CONNECTION LIMIT or idle_session_timeout on the role limits only new ones",
-                        first, doctor_shell_word(s, c->sessions->user));
+    return arena_printf(
+        s->a,
+        "%s; see " COMMAND(
+            "linera-admin session list --of %s") ", and end unused sessions; "
+                                                 "CONNECTION LIMIT or idle_session_timeout on the "
+                                                 "role limits only new ones",
+        first, doctor_shell_word(s, c->sessions->user));
 }
 
 /* ---- full nodes ---- */

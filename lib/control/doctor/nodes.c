@@ -20,8 +20,8 @@ bool doctor_is_waiting(const struct facts *s, struct finding *out)
 
     out->what = arena_printf(s->a, "the cluster is not bootstrapped: %zu %s", count,
                              count == 1 ? "node is waiting" : "nodes are waiting");
-    out->advice =
-        "for a new cluster, once all nodes are running: linera-admin init; otherwise check --join";
+    out->advice = "for a new cluster, once all nodes are running: " COMMAND(
+        "linera-admin init") "; otherwise check --join";
     return s->cluster == NULL;
 }
 
@@ -155,13 +155,14 @@ bool doctor_is_down(const struct facts *s, const struct cluster_node *n, struct 
     if (s->has_gap || s->lacks_quorum)
         out->advice = "start it again, with its store: it may have commits that no other node has";
     else
-        out->advice = arena_printf(
-            s->a,
-            "start it again; if it is permanently lost%s: linera-admin node decommission %" PRIu64,
-            can_be_spared(s, n)       ? ""
-            : s->plane->certs != NULL ? ", add a node with --join and --token, and then"
-                                      : ", add a node with --join, and then",
-            n->id);
+        out->advice = arena_printf(s->a,
+                                   "start it again; if it is permanently lost%s: " COMMAND(
+                                       "linera-admin node decommission %" PRIu64),
+                                   can_be_spared(s, n) ? ""
+                                   : s->plane->certs != NULL
+                                       ? ", add a node with --join and --token, and then"
+                                       : ", add a node with --join, and then",
+                                   n->id);
     return true;
 }
 
@@ -171,8 +172,8 @@ bool doctor_is_drained(const struct facts *s, const struct cluster_node *n, stru
     if (!n->live || n->state != NODE_DRAINING)
         return false;
     out->what = arena_printf(s->a, "node %" PRIu64 " is drained, and holds no leases", n->id);
-    out->advice =
-        arena_printf(s->a, "when it is healthy again: linera-admin node undrain %" PRIu64, n->id);
+    out->advice = arena_printf(
+        s->a, "when it is healthy again: " COMMAND("linera-admin node undrain %" PRIu64), n->id);
     return true;
 }
 
@@ -213,8 +214,9 @@ bool doctor_is_mislabelled(const struct facts *s, const struct cluster_node *n, 
             region.size == 0 || other.size == 0
                 ? "no locality puts them in different regions"
                 : arena_printf(s->a, "both claim to be in %.*s", (int)region.size, region.data));
-        out->advice = "see linera-admin node latency; restart the node with the right --locality, "
-                      "or check the network";
+        out->advice = "see " COMMAND(
+            "linera-admin node latency") "; restart the node with the right --locality, "
+                                         "or check the network";
         return true;
     }
     return false;
@@ -278,10 +280,12 @@ bool doctor_has_met_damage(const struct facts *s, const struct cluster_node *n, 
         return false;
     out->what = arena_printf(
         s->a, "node %" PRIu64 " has found a corrupt block in its store's table files", n->id);
-    out->advice = "the node copies its keys from an intact replica; without one, the range cannot "
-                  "be replicated: "
-                  "\"linera-admin range check\" names the range and the file, and you must restore "
-                  "its table from a backup";
+    out->advice =
+        "the node copies its keys from an intact replica; without one, the range cannot "
+        "be replicated: "
+        "\"" COMMAND(
+            "linera-admin range check") "\" names the range and the file, and you must restore "
+                                        "its table from a backup";
     return true;
 }
 
@@ -303,7 +307,7 @@ static bool names_stall(const struct facts *s, const struct cluster_node *n, boo
     out->advice =
         by_computing
             ? "the line \"a fiber kept the worker for long\" in its log names the statement; avoid "
-              "it, and report it with linera-admin debug zip"
+              "it, and report it with " COMMAND("linera-admin debug zip")
             : "check that machine for swapping, a CPU limit, a paused VM or a stalled disk";
     return true;
 }

@@ -31,7 +31,7 @@ static const char *advise_on_quorum(const struct facts *s, const struct range_st
         return arena_printf(s->a, "these nodes are no longer at their addresses: %s", missing);
     return arena_printf(s->a,
                         "start these nodes again, with their stores: %s; if those are permanently "
-                        "lost: linera-admin recover",
+                        "lost: " COMMAND("linera-admin recover"),
                         missing);
 }
 
@@ -86,11 +86,11 @@ bool doctor_has_few_nodes(const struct facts *s, struct finding *out)
         arena_printf(s->a, "the data has %zu cop%s instead of %" PRIu64 ": there %s %zu node%s",
                      copies, copies == 1 ? "y" : "ies", s->replicas_wanted,
                      nodes == 1 ? "is" : "are", nodes, nodes == 1 ? "" : "s");
-    out->advice = arena_printf(s->a,
-                               "add %" PRIu64 " with linera-node --join%s; if this is intended: "
-                               "linera-admin settings set range.replicas %zu",
-                               s->replicas_wanted - nodes,
-                               s->plane->certs != NULL ? " and --token" : "", copies);
+    out->advice = arena_printf(
+        s->a,
+        "add %" PRIu64 " with linera-node --join%s; if this is intended: " COMMAND(
+            "linera-admin settings set range.replicas %zu"),
+        s->replicas_wanted - nodes, s->plane->certs != NULL ? " and --token" : "", copies);
     return true;
 }
 
@@ -114,8 +114,8 @@ bool doctor_lacks_replicas(const struct facts *s, const struct range_state *r, s
     out->what = arena_printf(s->a, "range %" PRIu64 " has %zu live replicas instead of %zu",
                              r->desc.id, v.live, wanted);
     if (live_nodes(s) > v.live)
-        out->advice =
-            "a replacement is created automatically; linera-admin events shows the progress";
+        out->advice = "a replacement is created automatically; " COMMAND(
+            "linera-admin events") " shows the progress";
     else if (facts_list_found(s, RPC_PRESENT)[0] != '\0')
         out->advice =
             arena_printf(s->a, "these nodes are silent, not down: %s; follow the advice for them",
@@ -138,10 +138,12 @@ static bool violates_rule(const struct facts *s, const struct range_state *r, bo
     out->what = arena_printf(s->a, "range %" PRIu64 " %s, which violates %s: %s", r->desc.id,
                              v->what, v->field, v->why);
     out->advice =
-        !v->lacks_nodes ? "it moves automatically; linera-admin zone check shows when it is done"
-        : live_nodes(s) < member_nodes(s)
-            ? "first bring back the silent nodes; linera-admin zone check lists all violations"
-            : "add nodes there, or change the rule; linera-admin zone check lists all violations";
+        !v->lacks_nodes
+            ? "it moves automatically; " COMMAND("linera-admin zone check") " shows when it is done"
+        : live_nodes(s) < member_nodes(s) ? "first bring back the silent nodes; " COMMAND(
+                                                "linera-admin zone check") " lists all violations"
+                                          : "add nodes there, or change the rule; " COMMAND(
+                                                "linera-admin zone check") " lists all violations";
     return true;
 }
 

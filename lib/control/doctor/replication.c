@@ -44,16 +44,19 @@ bool doctor_is_slot_behind(const struct facts *s, const struct slot_info *x, str
                              x->holder != NULL ? "" : " and has no consumer",
                              duration_text(s->a, x->expires_us - now_us));
     out->advice = arena_printf(
-        s->a, "check its consumer, or: SELECT pg_drop_replication_slot('%s')", x->record->name);
+        s->a, "check its consumer, or: " COMMAND("SELECT pg_drop_replication_slot('%s')"),
+        x->record->name);
     return behind_us > MIN((uint64_t)BEHIND_S * SECOND_US, x->expires_us - now_us);
 }
 
 bool doctor_is_slot_lost(const struct facts *s, const struct slot_info *x, struct finding *out)
 {
     out->what = arena_printf(s->a, "replication slot %s has been invalidated", x->record->name);
-    out->advice = arena_printf(
-        s->a, "SELECT pg_drop_replication_slot('%s'); its consumer needs a new slot and a new copy",
-        x->record->name);
+    out->advice =
+        arena_printf(s->a,
+                     COMMAND("SELECT pg_drop_replication_slot('%s')") "; its consumer needs a new "
+                                                                      "slot and a new copy",
+                     x->record->name);
     return x->expires_us == 0;
 }
 
@@ -62,7 +65,8 @@ bool doctor_is_subscription_stopped(const struct facts *s, const job_record *j, 
     out->what =
         arena_printf(s->a, "%s (job %" PRIu64 ") is %s; its slot retains data at the source",
                      j->description, j->id, j->is_stalled ? j->phase : "disabled");
-    out->advice = j->is_stalled ? "for the cause: SELECT * FROM linera_catalog.subscriptions"
-                                : "ALTER SUBSCRIPTION name ENABLE, or DROP SUBSCRIPTION name";
+    out->advice = j->is_stalled
+                      ? "for the cause: " COMMAND("SELECT * FROM linera_catalog.subscriptions")
+                      : "ALTER SUBSCRIPTION name ENABLE, or DROP SUBSCRIPTION name";
     return strcmp(j->kind, SUBSCRIPTION_JOB_KIND) == 0 && !job_has_ended(j);
 }

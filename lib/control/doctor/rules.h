@@ -11,6 +11,12 @@
 enum { STATEMENT_SHOWN = 200 }; /* bytes */
 enum { WORKLOAD_SHOWN = 10 };   /* findings of one rule */
 
+/* Marks the one command in a finding's advice, which the response repeats in a member of its own.
+ * UTF-8 never contains these two bytes, so no name can end the command early. */
+#define COMMAND_START     "\xfe"
+#define COMMAND_END       "\xff"
+#define COMMAND(literals) COMMAND_START literals COMMAND_END
+
 struct finding {
     size_t      rule;
     uint64_t    node, range, session; /* its subject; 0: none */

@@ -235,7 +235,7 @@ static const char *advise(const struct facts *s, const struct sequence_state *x)
         return "change that column to bigint, in the table that it is inherited from";
     if (steps[0] == '\0')
         return "no wider type exists: restart the sequence in a range of unused values";
-    return arena_printf(s->a, "in that database, run:%s", steps);
+    return arena_printf(s->a, "in that database, run: " COMMAND("%s"), steps + 1);
 }
 
 /* The position is not shown, because a monitoring role may not read it. */

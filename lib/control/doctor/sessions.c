@@ -62,11 +62,13 @@ static const char *introduce(const struct facts *s, const struct session_info *x
 static const char *advise_to_end(const struct facts *s, const struct session_info *x)
 {
     if (strcmp(x->state, "active") == 0)
-        return arena_printf(
-            s->a, "let it finish, or cancel its statement: linera-admin session cancel %" PRIu32,
-            x->process_id);
+        return arena_printf(s->a,
+                            "let it finish, or cancel its statement: " COMMAND(
+                                "linera-admin session cancel %" PRIu32),
+                            x->process_id);
     return arena_printf(
-        s->a, "have its client commit, or roll it back: linera-admin session kill %" PRIu32,
+        s->a,
+        "have its client commit, or roll it back: " COMMAND("linera-admin session kill %" PRIu32),
         x->process_id);
 }
 
@@ -105,7 +107,8 @@ bool doctor_blocks_others(const struct facts *s, const struct waiter *x, struct 
         out->advice = "check that node; its locks are released once it is considered down";
     } else {
         out->what = arena_printf(s->a, "a transaction without a client %s", harm);
-        out->advice = "it is usually a job: see linera-admin job list, and linera-admin locks";
+        out->advice =
+            "it is usually a job: see " COMMAND("linera-admin job list") ", and linera-admin locks";
     }
     return true;
 }
@@ -156,7 +159,8 @@ bool doctor_has_hot_key(const struct facts *s, const struct busy_range *r, struc
                        sql_now_us(s->plane->env), statements) > 0)
         out->what = arena_printf(s->a, "%s; the table's most frequent statement: %s", out->what,
                                  doctor_shape_of(s, statements[0]->text));
-    out->advice = "splitting or adding nodes will not help: make the application spread this work "
-                  "over several rows; linera-admin range list --hot --values shows the key";
+    out->advice =
+        "splitting or adding nodes will not help: make the application spread this work "
+        "over several rows; " COMMAND("linera-admin range list --hot --values") " shows the key";
     return true;
 }

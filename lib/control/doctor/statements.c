@@ -146,8 +146,10 @@ static struct finding describe_burst(const struct facts *s, const struct suspect
                          meaning[0] != '\0' ? ")" : "", top->database, statements_text(s, x)),
         .advice = arena_printf(
             s->a,
-            "the client has the error messages; linera-admin statement history --statement "
-            "%016" PRIx64 " shows when they began, and linera-admin events lists schema changes",
+            "the client has the error messages; " COMMAND(
+                "linera-admin statement history --statement %016" PRIx64) " shows when they began, "
+                                                                          "and linera-admin events "
+                                                                          "lists schema changes",
             top->id)};
 }
 
@@ -200,8 +202,8 @@ static struct finding describe_no_retry(const struct facts *s, const struct susp
         .advice = arena_printf(
             s->a,
             "make the application retry; or, if it was written for PostgreSQL's default, READ "
-            "COMMITTED, run this and reconnect: ALTER ROLE %s SET default_transaction_isolation = "
-            "'read committed'",
+            "COMMITTED, run this and reconnect: " COMMAND(
+                "ALTER ROLE %s SET default_transaction_isolation = 'read committed'"),
             doctor_quote(s, top->user))};
 }
 
@@ -311,10 +313,12 @@ static struct finding describe_regression(const struct facts *s, const struct st
                              own_operator(s, now, former),
                              duration_text(s, statement_plan_mean_us(earlier)),
                              own_operator(s, former, now), text_of(s, x)),
-        .advice = arena_printf(s->a,
-                               "compare the plans: linera-admin statement show %016" PRIx64
-                               "; then recreate a dropped index, or ANALYZE the tables",
-                               x->id)};
+        .advice = arena_printf(
+            s->a,
+            "compare the plans: " COMMAND(
+                "linera-admin statement show %016" PRIx64) "; then recreate a dropped index, or "
+                                                           "ANALYZE the tables",
+            x->id)};
 }
 
 size_t doctor_finds_worse_plans(const struct facts *s, struct finding *out)
@@ -356,7 +360,8 @@ static struct finding describe_scans(const struct facts *s, const struct suspect
                              " times for a few of its rows; %s",
                              top->user, tables_name_of(s->tables, s->a, advice->table_oid),
                              advice->table_rows, x->sum, statements_text(s, x)),
-        .advice = arena_printf(s->a, "in database %s, run: %s", top->database, x->detail)};
+        .advice =
+            arena_printf(s->a, "in database %s, run: " COMMAND("%s"), top->database, x->detail)};
 }
 
 size_t doctor_finds_full_scans(const struct facts *s, struct finding *out)

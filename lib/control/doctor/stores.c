@@ -24,7 +24,7 @@ static const char *advise_on_slow_disk(const struct facts *s, const struct clust
         return "; most nodes have a slow disk, so look for a common cause: draining will not help";
     if (n->state != NODE_ACTIVE)
         return "; the node is already drained";
-    return arena_printf(s->a, "; meanwhile: linera-admin node drain %" PRIu64, n->id);
+    return arena_printf(s->a, "; meanwhile: " COMMAND("linera-admin node drain %" PRIu64), n->id);
 }
 
 static bool names_slow_disk(const struct facts *s, const struct cluster_node *n,
@@ -115,8 +115,9 @@ bool doctor_has_shrunk_history(const struct facts *s, struct finding *out)
         s->a,
         "low disk space has shortened the history of some tables; the shortest is %" PRIu64 " s",
         window_us / 1000000);
-    out->advice = "linera-admin events names the node, and linera_catalog.gc_windows the tables; "
-                  "free up disk space, or shorten their gc_window";
+    out->advice =
+        COMMAND("linera-admin events") " names the node, and linera_catalog.gc_windows the tables; "
+                                       "free up disk space, or shorten their gc_window";
     return window_us != 0;
 }
 
@@ -126,8 +127,8 @@ bool doctor_is_not_encrypted(const struct facts *s, const struct cluster_node *n
     out->what = arena_printf(
         s->a, "the store of node %" PRIu64 " is not encrypted, but other stores are", n->id);
     out->advice = arena_printf(s->a,
-                               "add a node with a new directory and --store-key, then: "
-                               "linera-admin node decommission %" PRIu64,
+                               "add a node with a new directory and --store-key, then: " COMMAND(
+                                   "linera-admin node decommission %" PRIu64),
                                n->id);
     return s->is_plain[n - s->nodes] && s->encrypted_count > 0;
 }

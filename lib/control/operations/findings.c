@@ -402,6 +402,19 @@ static const char *list_of(const struct rule *r)
     return strcmp(r->severity, "note") == 0 ? "notes" : "findings";
 }
 
+static void add_advice(struct arena *a, cJSON *o, const char *advice)
+{
+    const char *start = strstr(advice, COMMAND_START), *command = NULL;
+    const char *end = start != NULL ? strrchr(start, COMMAND_END[0]) : NULL;
+
+    if (end != NULL) {
+        command = arena_cstr(a, slice_make(start + 1, (size_t)(end - start - 1)));
+        advice = arena_printf(a, "%.*s%s%s", (int)(start - advice), advice, command, end + 1);
+    }
+    http_add_text(o, "advice", advice);
+    http_add_text(o, "command", command);
+}
+
 static cJSON *describe_finding(struct arena *a, const struct finding *f)
 {
     cJSON *o = cJSON_CreateObject();
@@ -414,7 +427,7 @@ static cJSON *describe_finding(struct arena *a, const struct finding *f)
     http_add_text(o, "statement",
                   f->statement != 0 ? arena_printf(a, "%016" PRIx64, f->statement) : NULL);
     cJSON_AddStringToObject(o, "what", f->what);
-    cJSON_AddStringToObject(o, "advice", f->advice);
+    add_advice(a, o, f->advice);
     return o;
 }
 
