@@ -112,7 +112,8 @@ bool doctor_has_orphans(const struct facts *s, struct finding *out)
         return false;
     out->what =
         arena_printf(s->a, "objects refer to something that does not exist: %s", s->orphans);
-    out->advice = "run \"linera-admin catalog repair\", keep its output, and review each change";
+    out->advice = "run \"" COMMAND(
+        "linera-admin catalog repair") "\", keep its output, and review each change";
     return true;
 }
 
@@ -124,8 +125,8 @@ bool doctor_has_old_superusers(const struct facts *s, struct finding *out)
                              "roles from before the upgrade have superuser privileges, and can "
                              "create other superusers: %s",
                              s->old_superusers);
-    out->advice =
-        "grant each what it needs, then: ALTER ROLE name NOSUPERUSER; or confirm it with SUPERUSER";
+    out->advice = "grant each what it needs, then: " COMMAND(
+        "ALTER ROLE name NOSUPERUSER") "; or confirm it with SUPERUSER";
     return true;
 }
 
@@ -136,8 +137,9 @@ bool doctor_has_old_tokens(const struct facts *s, struct finding *out)
     out->what = arena_printf(
         s->a, "tokens from before the upgrade from 0.2.0 have gained the right to run SQL: %s",
         s->old_tokens);
-    out->advice =
-        "if a role only monitors: ALTER ROLE name CONNECTION LIMIT 0; otherwise finalize the "
-        "upgrade, and replace the token with \"linera-admin token create\" and \"revoke\"";
+    out->advice = "if a role only monitors: " COMMAND(
+        "ALTER ROLE name CONNECTION LIMIT 0") "; otherwise finalize the "
+                                              "upgrade, and replace the token with \"linera-admin "
+                                              "token create\" and \"revoke\"";
     return true;
 }
