@@ -303,7 +303,7 @@ static const struct meta {
     const char *arguments, *text; /* text NULL: an alias of the entry above */
     bool        whole_line;       /* a backslash in its arguments does not start a command */
 } metas[] = {
-    {"?", do_help, "", "show help on backslash commands", false},
+    {"?", do_help, "", "list these commands", false},
     {"h", do_sql_help, "[STATEMENT]", "show the syntax of an SQL statement", true},
     {"help", do_sql_help, "", NULL, true},
     {"copyright", do_copyright, "", "show the copyright and the license", false},
@@ -324,7 +324,7 @@ static const struct meta {
     {"ev", do_edit_definition, "[VIEW [LINE]]", "edit the definition of a view with EDITOR", true},
     {"p", do_print_buffer, "", "show the query buffer", false},
     {"print", do_print_buffer, "", NULL, false},
-    {"r", do_reset, "", "reset (clear) the query buffer", false},
+    {"r", do_reset, "", "empty the query buffer", false},
     {"reset", do_reset, "", NULL, false},
     {"s", do_history, "[FILE]", "show the command history, or write it to a file without its literals", false},
     {"w", do_write_buffer, "FILE", "write the query buffer to a file or |program", false},
