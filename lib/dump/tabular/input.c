@@ -18,6 +18,7 @@ struct input {
     bool             converts, is_guess;
     iconv_t          converter;
     struct buf       example;
+    struct rivals    rivals;
     bool             at_end; /* the window has the rest of the file */
     size_t           size;
     char             window[WINDOW_SIZE];
@@ -130,15 +131,21 @@ void input_close(struct input *in)
         iconv_close(in->converter);
     unpacker_close(in->unpacker);
     buf_deinit(&in->example);
+    rivals_deinit(&in->rivals);
     heap_free(in);
 }
 
 struct input_form input_form(const struct input *in)
 {
+    const char *telling = rivals_example(&in->rivals);
+
     return (struct input_form){
         .compression = unpacker_format(in->unpacker),
         .encoding = in->encoding != NULL ? in->encoding : CHARSET_UTF8,
-        .guessed_from = in->example.size > 0 ? in->example.data : NULL,
+        .guessed_from = telling != NULL        ? telling
+                        : in->example.size > 0 ? in->example.data
+                                               : NULL,
+        .rivals = &in->rivals,
     };
 }
 
@@ -159,8 +166,10 @@ static status choose_encoding(struct input *in)
         return use_encoding(in, CHARSET_UTF8);
     const char *guess = charset_guess(whole_words(in), &is_sure);
     in->is_guess = is_sure;
-    if (is_sure)
+    if (is_sure) {
+        rivals_init(&in->rivals, guess);
         return use_encoding(in, guess);
+    }
     /* The detector reports windows-1252 even for words that make no sense in that encoding. */
     return status_hint(status_new(ST_CHARACTER_NOT_IN_REPERTOIRE,
                                   "the text is not UTF-8, and its encoding could not be detected"),
@@ -209,6 +218,7 @@ static status convert(struct input *in, struct buf *text)
                                       in->is_guess ? ", the encoding detected at its start" : ""),
                            "specify the encoding with --encoding");
     buf_advance(text, (size_t)(to - start));
+    rivals_scan(&in->rivals, slice_make(in->window, size - left));
     consume(in, size - left);
     if (in->is_guess && in->example.size == 0)
         keep_example(in, slice_make(start, (size_t)(to - start)));

@@ -6,6 +6,7 @@
 
 #include "base/buf.h"
 #include "base/status.h"
+#include "dump/tabular/rivals.h"
 
 /* A rewindable byte stream. */
 struct byte_source {
@@ -18,9 +19,10 @@ struct input;
 
 /* What has been detected so far. The strings live as long as the input. */
 struct input_form {
-    const char *compression; /* NULL: none */
-    const char *encoding;
-    const char *guessed_from; /* a sample decoded word; NULL: the encoding is certain */
+    const char          *compression; /* NULL: none */
+    const char          *encoding;
+    const char          *guessed_from; /* a sample decoded word; NULL: the encoding is certain */
+    const struct rivals *rivals;
 };
 
 /* Whether input_open() accepts this encoding name. */

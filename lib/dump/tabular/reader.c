@@ -731,6 +731,7 @@ void reader_report(const struct reader *r, struct buf *notes)
     if (form.guessed_from != NULL)
         buf_printf(notes, "the encoding was guessed and yields %s; use --encoding to override it\n",
                    text_shown(r->arena, slice_cstr(form.guessed_from)));
+    rivals_report(form.rivals, r->arena, notes);
     if (r->has_escapes)
         buf_append_cstr(notes, "\\t and \\n"
                                " are kept literally; use --quoting copy to read them as escapes\n");

@@ -460,6 +460,27 @@ static void encodings(void **state)
                 &(struct example)REFUSED("cut", "not UTF-16LE", AS_IS));
 }
 
+static void similar_code_pages(void **state)
+{
+    static const char *const cases[][3] = {
+        {"windows-1250", "Košice\nTrenčín", "yields \"Trenèín\""},
+        {"windows-1250", "Pécs\nGyőr", "\"Gyõr\" would be \"Győr\" in windows-1250"},
+        {"windows-1254", "Çorum\nmahkûm\nEskişehir",
+         "\"Eskiþehir\" would be \"Eskişehir\" in windows-1254"},
+        {"windows-1257", "Pärnu\nPanevėžys", "would be \"Panevėžys\" in windows-1257"},
+        {"ISO-8859-15", "café\n5 €", "\"¤\" would be \"€\" in ISO-8859-15"},
+    };
+    char text[200], expected[200], bytes[200];
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        snprintf(text, sizeof text, "name\n%s\n", cases[i][1]);
+        slice file = recode(text, cases[i][0], bytes, sizeof bytes);
+        snprintf(expected, sizeof expected, "%s", import(file, &(struct import_options){0}, false));
+        check_bytes(file, &(struct example)READ(text, expected, .says = cases[i][2]));
+    }
+}
+
 /* More rows than the sample has, and more bytes than a window; then `end`. */
 static const char *import_long(const char *header, const char *row, const char *end)
 {
@@ -666,6 +687,7 @@ int main(void)
         T("columns of a table are found by name, and refuse what they would lose", existing_table),
         T("JSON and JSON Lines are read exactly", json),
         T("an encoding is found or asked for, never mistaken", encodings),
+        T("the report shows a word that a wrong guess has garbled", similar_code_pages),
         T("a row behind the sample counts as one within it", late_rows),
         T("a compressed stream that is cut anywhere is refused", compression),
         T("any texts that are exported come back unchanged", round_trips),
