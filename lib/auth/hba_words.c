@@ -1,6 +1,8 @@
 #include "auth/hba_words.h"
 
 #include "base/ascii.h"
+#include "base/buf.h"
+#include "base/text_file.h"
 #include "base/utf8.h"
 
 struct scanner {
@@ -115,6 +117,41 @@ status words_split(struct arena *a, const char *text, struct word_line **out, si
         ARENA_GROW(a, *out, *count, capacity);
         TRY_RETURN(scan_line(&s, &(*out)[*count]));
         *count += (*out)[*count].count > 0;
+    }
+    return STATUS_OK;
+}
+
+status words_prepare(struct arena *a, const char **text)
+{
+    SCOPED(buf) struct buf plain = {.heap = arena_heap(a)};
+    slice                  rest = text_file_body(slice_cstr(*text));
+    struct word_line      *lines;
+    size_t                 count;
+
+    if (rest.size > WORDS_TEXT_SIZE_MAX)
+        return status_too_large("the text", rest.size, WORDS_TEXT_SIZE_MAX);
+    while (rest.size > 0) {
+        slice line = text_file_take_line(&rest);
+
+        buf_append_slice(&plain, line);
+        if (line.data[line.size] != '\0')
+            buf_put_u8(&plain, '\n');
+    }
+    *text = arena_cstr(a, buf_slice(&plain));
+    TRY_RETURN(words_split(a, *text, &lines, &count));
+    for (const struct word_line *l = lines; count-- > 0; l++) {
+        for (const struct word_list *f = l->fields; f < l->fields + l->count; f++) {
+            for (const struct word *w = f->words; w < f->words + f->count; w++) {
+                status st = w->is_quoted ? STATUS_OK : text_file_check_word(slice_cstr(w->text));
+
+                if (!st_ok(st)) {
+                    status refusal = words_error(l->number, "%s", status_message(st));
+
+                    st_clear(st);
+                    return refusal;
+                }
+            }
+        }
     }
     return STATUS_OK;
 }

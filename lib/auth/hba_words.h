@@ -31,6 +31,11 @@ struct word_line {
 status words_split(struct arena *a, const char *text, struct word_line **out, size_t *count)
     MUST_CHECK;
 
+/* For a text that is about to be stored: replace it by a copy in `a` with LF line ends and no
+ * byte-order mark, and refuse invisible characters in unquoted words. words_split() does neither,
+ * because stored texts must keep their meaning. */
+status words_prepare(struct arena *a, const char **text) MUST_CHECK;
+
 bool word_is_key(const struct word *w, const char *key);
 
 /* INVALID_PARAMETER_VALUE: "line N: ...". */

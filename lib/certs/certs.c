@@ -2,6 +2,8 @@
  * current. */
 #include "certs/certs.h"
 
+#include "base/ascii.h"
+#include "base/text_file.h"
 #include "certs/certs_internal.h"
 #include "cluster/version.h"
 #include "env/fiber_stop.h"
@@ -344,7 +346,7 @@ static status read_token(const struct certs *c, struct arena *a, struct join_tok
     if (text.data[0] == '@')
         st = env_file_read_all(c->env, c->options.token + 1, TOKEN_FILE_MAX, a, &text);
     if (st_ok(st))
-        return join_token_parse(a, text, out);
+        return join_token_parse(a, ascii_trim(text_file_body(text)), out);
     code = status_code(st);
     st_clear(st); /* it quotes the name, which may be the token itself */
     return status_hint(status_new(code, "the file specified by --token %s",

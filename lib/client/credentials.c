@@ -12,6 +12,7 @@
 #include <openssl/pem.h>
 
 #include "auth/password.h"
+#include "base/text_file.h"
 
 static bool take_certificate(const char *dir, slice user, struct certificate_files *out)
 {
@@ -86,21 +87,27 @@ status credentials_check_expiry(const char *path)
 status credentials_read_secret(const char *path, const char *origin, struct buf *out)
 {
     FILE  *f = fopen(path, "re");
-    char   line[PASSWORD_SIZE_MAX + 2];
-    size_t size;
+    char   line[PASSWORD_SIZE_MAX + 4]; /* a byte-order mark, and one byte too many */
+    size_t size = 0;
+    slice  secret;
+    status st;
 
     if (f == NULL)
         return status_new(ST_CONFIG_ERROR, "could not read the file specified by %s: %s", origin,
                           strerror(errno));
     setbuf(f, NULL); /* leaves no copy in a stdio buffer */
-    size = fgets(line, sizeof line, f) != NULL ? strcspn(line, "\r\n") : 0;
+    for (int c; size < sizeof line && (c = getc(f)) != EOF && c != '\n' && c != '\r';)
+        line[size++] = (char)c;
     fclose(f);
-    buf_append(out, line, size);
+    secret = text_file_body(slice_make(line, size));
+    st = status_wrap(text_file_check_narrow(secret), "%s", path);
+    if (st_ok(st) && (secret.size == 0 || secret.size > PASSWORD_SIZE_MAX))
+        st = status_new(ST_CONFIG_ERROR, "the first line of \"%s\" must be 1 to %d bytes long",
+                        path, PASSWORD_SIZE_MAX);
+    if (st_ok(st))
+        buf_append_slice(out, secret);
     explicit_bzero(line, sizeof line);
-    if (size == 0 || size > PASSWORD_SIZE_MAX)
-        return status_new(ST_CONFIG_ERROR, "the first line of \"%s\" must be 1 to %d bytes long",
-                          path, PASSWORD_SIZE_MAX);
-    return STATUS_OK;
+    return st;
 }
 
 status credentials_get_secret(const char *variable, struct buf *out)

@@ -29,7 +29,7 @@ void credentials_find(const char *user, struct certificate_files *out);
  * cannot be read is no error. */
 status credentials_check_expiry(const char *path) MUST_CHECK;
 
-/* Append the first line of a file, without the newline. CONFIG_ERROR: the file is unreadable, or
+/* Append the first line of a file, without a byte-order mark or the newline. CONFIG_ERROR: the file is unreadable or in UTF-16, or
  * the line is empty or too long. The error for an unreadable file names `origin` (a flag or
  * variable), because `path` may be the secret itself. */
 status credentials_read_secret(const char *path, const char *origin, struct buf *out) MUST_CHECK;

@@ -6,6 +6,8 @@
 
 #include <sodium.h>
 
+#include "base/ascii.h"
+#include "base/text_file.h"
 #include "env/secret_command.h"
 
 /* Read to EOF, or far enough to see that the input is too long for a key. */
@@ -32,19 +34,14 @@ static status read_file(const char *noun, const char *path, char *bytes, size_t 
     return STATUS_OK;
 }
 
-static size_t without_line_end(const char *bytes, size_t size)
-{
-    while (size > 0 && (bytes[size - 1] == '\n' || bytes[size - 1] == '\r'))
-        size--;
-    return size;
-}
-
 static bool parse(const char *bytes, size_t size, uint8_t key[STORE_KEY_BYTES])
 {
-    size_t digits = without_line_end(bytes, size), n;
+    slice  digits = ascii_trim(text_file_body(slice_make(bytes, size)));
+    size_t n;
 
-    if (digits == 2 * STORE_KEY_BYTES)
-        return sodium_hex2bin(key, STORE_KEY_BYTES, bytes, digits, NULL, &n, NULL) == 0 &&
+    if (digits.size == 2 * STORE_KEY_BYTES)
+        return sodium_hex2bin(key, STORE_KEY_BYTES, digits.data, digits.size, NULL, &n, NULL) ==
+                   0 &&
                n == STORE_KEY_BYTES;
     if (size != STORE_KEY_BYTES)
         return false;
@@ -56,7 +53,7 @@ static bool parse(const char *bytes, size_t size, uint8_t key[STORE_KEY_BYTES])
 static status read_key(const struct secret_command *c, const char *source,
                        uint8_t key[STORE_KEY_BYTES])
 {
-    char   bytes[2 * STORE_KEY_BYTES + 2];
+    char   bytes[4 * STORE_KEY_BYTES]; /* the digits, a byte-order mark, and white space */
     size_t size = 0;
     status st = source[0] == '|' ? secret_command_run(c, source + 1, bytes, sizeof bytes, &size)
                                  : read_file(c->noun, source, bytes, sizeof bytes, &size);
@@ -64,7 +61,7 @@ static status read_key(const struct secret_command *c, const char *source,
     if (st_ok(st) && (size > sizeof bytes || !parse(bytes, size, key)))
         st = status_hint(
             status_new(ST_CONFIG_ERROR,
-                       "%s is not a valid %s: expected 32 bytes or 64 hexadecimal digits",
+                       "%s is not a valid %s: expected 32 bytes or 64 hexadecimal digits in ASCII",
                        source[0] == '|' ? "the output of the command" : source, c->noun),
             "Generate one with: openssl rand -hex 32");
     sodium_memzero(bytes, sizeof bytes);

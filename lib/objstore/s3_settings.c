@@ -3,6 +3,7 @@
 #include <cjson/cJSON.h>
 
 #include "base/ascii.h"
+#include "base/text_file.h"
 #include "env/file.h"
 #include "env/secret_command.h"
 #include "env/system_file.h"
@@ -107,16 +108,20 @@ status s3_settings_parse(struct arena *a, slice text, enum objstore_role role,
     slice section = SLICE_LIT("[default]");
 
     *out = (struct s3_settings){0};
+    TRY_RETURN(status_wrap(text_file_check_narrow(text), "could not read the credentials for S3"));
+    text = text_file_body(text);
     for (size_t number = 1; text.size > 0; number++) {
-        slice line = take_until(&text, '\n'), name;
+        slice line = ascii_trim(text_file_take_line(&text)), name;
 
         if (line.size == 0 || line.data[0] == '#' || line.data[0] == ';')
             continue;
+        TRY_RETURN(
+            status_wrap(text_file_check_word(line), "line %zu of the credentials file", number));
         if (line.data[0] == '[' && line.data[line.size - 1] == ']') {
             section = line;
             continue;
         }
-        if (memchr(line.data, '=', line.size) == NULL || memchr(line.data, '\0', line.size) != NULL)
+        if (memchr(line.data, '=', line.size) == NULL)
             return status_new(
                 ST_CONFIG_ERROR,
                 "line %zu of the credentials file is neither [section] nor name = value", number);

@@ -5,10 +5,11 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/text_file.h"
 
 enum { LINE_SIZE = 256, MS_MAX = 2000, LOSS_PERCENT_MAX = 20 };
 
-#define BLANKS     " \t\r"
+#define BLANKS     " \t"
 #define WRONG(...) status_new(ST_INVALID_PARAMETER_VALUE, __VA_ARGS__)
 
 struct reader {
@@ -112,7 +113,8 @@ static status read_line(struct reader *r, slice line)
 
     if (comment != NULL)
         line.size = (size_t)(comment - line.data);
-    if (line.size >= sizeof copy || memchr(line.data, '\0', line.size) != NULL)
+    TRY_RETURN(text_file_check_word(line));
+    if (line.size >= sizeof copy)
         return WRONG("expected text of less than %d bytes", LINE_SIZE);
     memcpy(copy, line.data, line.size);
     copy[line.size] = '\0';
@@ -147,15 +149,10 @@ status topology_parse(slice text, struct topology *out)
     struct reader r = {.t = out};
 
     *out = (struct topology){0};
-    if (slice_starts_with(text, SLICE_LIT("\xef\xbb\xbf")))
-        text = slice_from(text, 3);
-    for (size_t number = 1; text.size > 0; number++) {
-        const char *end = memchr(text.data, '\n', text.size);
-        size_t      size = end != NULL ? (size_t)(end - text.data) : text.size;
-
-        TRY_RETURN(status_wrap(read_line(&r, slice_make(text.data, size)), "line %zu", number));
-        text = slice_from(text, MIN(size + 1, text.size));
-    }
+    TRY_RETURN(text_file_check_narrow(text));
+    text = text_file_body(text);
+    for (size_t number = 1; text.size > 0; number++)
+        TRY_RETURN(status_wrap(read_line(&r, text_file_take_line(&text)), "line %zu", number));
     return check_whole(&r);
 }
 

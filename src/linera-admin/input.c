@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "admin.h"
+#include "base/text_file.h"
 
 enum { INPUT_MAX = 64 << 10 };
 
@@ -23,9 +24,11 @@ static status read_file(struct arena *a, const char *path, const char *shown, ch
         fclose(f);
     if (error != 0)
         return status_new(ST_IO_ERROR, "could not read \"%s\": %s", path, strerror(error));
-    if (size > INPUT_MAX || strlen(*out) != size)
+    if (size > INPUT_MAX || strlen(*out) != size || !utf8_is_valid(slice_make(*out, size), NULL))
         return status_new(ST_INVALID_PARAMETER_VALUE,
-                          "\"%s\" must be a text file of at most %d bytes", path, INPUT_MAX);
+                          "\"%s\" must be a text file of at most %d bytes, in UTF-8", path,
+                          INPUT_MAX);
+    *out += size - text_file_body(slice_make(*out, size)).size;
     return STATUS_OK;
 }
 

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/ascii.h"
+#include "base/text_file.h"
 
 enum { FILE_SIZE_MAX = 1 << 20 };
 
@@ -39,20 +40,52 @@ static slice without_quotes(slice value)
     return is_quoted ? slice_make(value.data + 1, value.size - 2) : value;
 }
 
+/* Whether a blank and "#" or ";" occur after the first `quote`, or anywhere if that is 0. In a
+ * command ("|..."), a semicolon belongs to the shell. */
+static bool has_comment(slice value, char quote)
+{
+    bool is_outside = quote == '\0';
+
+    for (size_t i = 1; i < value.size; i++) {
+        is_outside |= value.data[i - 1] == quote;
+        if (is_outside && ascii_is_space(value.data[i - 1]) &&
+            (value.data[i] == '#' || (value.data[i] == ';' && value.data[0] != '|')))
+            return true;
+    }
+    return false;
+}
+
+/* Within quotes, everything is taken as written. */
+static status check_value(slice value)
+{
+    slice inner = without_quotes(value);
+    bool  is_quoted = inner.size != value.size;
+
+    if (!is_quoted)
+        TRY_RETURN(text_file_check_word(value));
+    if (has_comment(inner, is_quoted ? value.data[0] : '\0'))
+        return status_new(ST_CONFIG_ERROR, "a comment must be on its own line, and a value that "
+                                           "contains \" #\" or \" ;\" must be quoted");
+    if (!is_quoted && value.size > 0 && (value.data[0] == '"' || value.data[0] == '\''))
+        return status_new(ST_CONFIG_ERROR,
+                          "the value begins with a quote, and does not end with one");
+    if (!is_quoted && value.size > 0 && value.data[0] == '=')
+        return status_new(ST_CONFIG_ERROR, "expected \"name = value\", with a single \"=\"");
+    return STATUS_OK;
+}
+
 /* Errors never quote a line, because it may contain a token. */
 static status take_line(struct arena *a, slice line, const struct cli_option *options, bool *seen)
 {
     const char *equals = memchr(line.data, '=', line.size);
-    slice       name, value;
+    slice name = slice_make(line.data, equals != NULL ? (size_t)(equals - line.data) : line.size);
+    slice value = ascii_trim(slice_from(line, name.size + 1));
 
-    if (equals == NULL || memchr(line.data, '\0', line.size) != NULL)
-        return status_new(ST_CONFIG_ERROR, "expected \"name = value\", in UTF-8");
-    name = ascii_trim(slice_make(line.data, (size_t)(equals - line.data)));
-    value = ascii_trim(slice_from(line, (size_t)(equals - line.data) + 1));
-    if (without_quotes(value).size == value.size && memmem(value.data, value.size, " #", 2) != NULL)
-        return status_new(
-            ST_CONFIG_ERROR,
-            "a comment must be on its own line, and a value that contains \" #\" must be quoted");
+    name = ascii_trim(name);
+    TRY_RETURN(text_file_check_word(name));
+    if (equals == NULL)
+        return status_new(ST_CONFIG_ERROR, "expected \"name = value\"");
+    TRY_RETURN(check_value(value));
     value = without_quotes(value);
     for (const struct cli_option *o = options; o->name != NULL; o++) {
         if (!slice_eq(name, slice_cstr(o->name)) || !belongs_in_file(o))
@@ -96,17 +129,13 @@ status config_file_read(struct arena *a, const char *path, const struct cli_opti
         count++;
     seen = ARENA_ARRAY(scratch, bool, count + 1);
     TRY_RETURN(read_all(scratch, path, &rest));
-    if (slice_starts_with(rest,
-                          SLICE_LIT("\xef\xbb\xbf"))) /* the byte-order mark that Windows adds */
-        rest = slice_from(rest, 3);
+    TRY_RETURN(status_wrap(text_file_check_narrow(rest), "%s", path));
+    rest = text_file_body(rest);
     for (size_t number = 1; rest.size > 0; number++) {
-        const char *end = memchr(rest.data, '\n', rest.size);
-        size_t      size = end != NULL ? (size_t)(end - rest.data) + 1 : rest.size;
-        slice       line = ascii_trim(slice_make(rest.data, size));
+        slice line = ascii_trim(text_file_take_line(&rest));
 
         if (line.size > 0 && line.data[0] != '#')
             TRY_RETURN(status_wrap(take_line(a, line, options, seen), "%s:%zu", path, number));
-        rest = slice_from(rest, size);
     }
     return STATUS_OK;
 }
@@ -128,11 +157,12 @@ static bool is_secret(const struct cli_option *o, const char *text)
 
 static void print_text(const struct cli_option *o, const char *text)
 {
-    slice value = slice_cstr(text != NULL ? text : "");
-    bool  needs_quotes = ascii_trim(value).size != value.size ||
-                        without_quotes(value).size != value.size ||
-                        strstr(value.data, " #") != NULL;
+    slice  value = slice_cstr(text != NULL ? text : "");
+    status bare = check_value(value);
+    bool   needs_quotes = !st_ok(bare) || ascii_trim(value).size != value.size ||
+                        without_quotes(value).size != value.size;
 
+    st_clear(bare);
     if (value.size == 0)
         printf("# %s = %s\n", o->name, o->argument);
     else if (is_secret(o, text))

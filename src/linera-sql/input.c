@@ -4,10 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/text_file.h"
 #include "client/cli.h"
 #include "shell.h"
-
-#define BYTE_ORDER_MARK "\xEF\xBB\xBF"
 
 enum { NESTING_MAX = 32 };
 
@@ -150,6 +149,12 @@ static bool run_statement(struct shell *s, const char *text, size_t size)
 /* "\;" adds a semicolon without ending the statement, so both statements are sent together. */
 static bool command_at(struct shell *s, const char *command, const char **rest)
 {
+    const char *carriage_return = command + strcspn(command, "\r");
+
+    /* The lines after it would become arguments, which many commands ignore. */
+    if (s->input != NULL && carriage_return[strspn(carriage_return, " \t\r")] != '\0')
+        return shell_failed(s, "a backslash command ends with CR alone, so the text after it was "
+                               "not run; save the file with LF or CRLF line ends");
     if (*command != ';')
         return meta_run(s, command, rest);
     buf_put_u8(&s->buffer, ';');
@@ -244,8 +249,8 @@ static bool read_lines(struct shell *s)
     while (keep_going && !s->quit && (n = getline(&line, &capacity, s->input->file)) >= 0) {
         const char *echo = variable_get(s, "ECHO"), *text = line;
 
-        if (++s->input->line == 1 && strncmp(line, BYTE_ORDER_MARK, strlen(BYTE_ORDER_MARK)) == 0)
-            text += strlen(BYTE_ORDER_MARK);
+        if (++s->input->line == 1)
+            text = text_file_body(slice_cstr(line)).data;
         if (strlen(line) < (size_t)n) { /* the lost rest could be a WHERE clause */
             free(line);
             return shell_failed(s, "the line contains a zero byte, so the rest of the file was not "

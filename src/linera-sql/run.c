@@ -7,6 +7,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/text_file.h"
 #include "client/cli.h"
 #include "shell.h"
 
@@ -99,15 +100,22 @@ bool copy_send(struct shell *s, FILE *in, bool until_mark)
     size_t  capacity = 0;
     ssize_t n;
     bool    prompts = s->interactive && in == stdin;
+    bool    is_start = s->input == NULL || in != s->input->file;
 
     if (prompts)
         printf("Enter data to be copied followed by a newline.\n"
                "End with a backslash and a period on a line by itself, or an EOF signal.\n>> ");
     fflush(stdout);
     while ((n = getline(&line, &capacity, in)) > 0) {
+        slice row = slice_make(line, (size_t)n);
+
+        if (is_start) /* a byte-order mark would become part of the first value */
+            row = text_file_body(row);
+        is_start = false;
         if (s->input != NULL && in == s->input->file)
             s->input->line++;
-        if ((until_mark && is_end_mark(line)) || PQputCopyData(s->conn, line, (int)n) < 0)
+        if ((until_mark && is_end_mark(line)) ||
+            PQputCopyData(s->conn, row.data, (int)row.size) < 0)
             break;
         if (prompts) {
             printf(">> ");

@@ -72,6 +72,7 @@ static void topologies_are_read(void **state)
         {"region a\nregion b\nbetween a b round-trip=60", "line 3: expected round-trip"},
         {"region a\nregion b\nbetween a b round-trip=nanms", "line 3: expected round-trip"},
         {"region a\nregion b\nbetween a b round-trip=1ms loss=100%", "line 3: expected"},
+        {"# two\rregion a\xc2\xa0nodes=2", "line 2: found a no-break space"},
         {"zone a", "line 1: expected \"region\""},
     };
     struct topology t;

@@ -79,6 +79,8 @@ static status change(struct call *c, const char *value)
     const char         *rules_before =
         arena_strdup(c->arena, cluster_setting_text(c->plane->cluster, RULES_SETTING));
 
+    if (value != NULL && cluster_setting_is_about_logins(name))
+        TRY_RETURN(words_prepare(c->arena, &value));
     TRY_RETURN(cluster_check_setting(c->plane->txns, name, &value));
     if (cluster_setting_is_about_logins(name) && !call_flag(c, "force"))
         TRY_RETURN(login_check_lockout(c->plane->login, &client, name, value));

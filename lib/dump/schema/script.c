@@ -7,10 +7,10 @@
 #include <xxhash.h>
 
 #include "base/ascii.h"
+#include "base/text_file.h"
 #include "client/lexer.h"
 
-#define PG_DUMP_HEADER  "-- PostgreSQL database dump"
-#define BYTE_ORDER_MARK "\xef\xbb\xbf"
+#define PG_DUMP_HEADER "-- PostgreSQL database dump"
 
 enum { STATEMENT_SIZE_MAX = 256 << 20 };
 
@@ -27,9 +27,9 @@ static status fault(uint64_t line, const char *text)
 
 static status not_a_dump(void)
 {
-    return status_hint(
-        status_new(ST_SYNTAX_ERROR, "the input is not an SQL dump"),
-        "use pg_restore for pg_dump's other formats, and linera-sql for other scripts");
+    return status_hint(status_new(ST_SYNTAX_ERROR, "the input is not an SQL dump"),
+                       "use pg_restore for pg_dump's other formats, and linera-sql for other "
+                       "scripts; a dump must not be in UTF-16, or have CR line ends");
 }
 
 static status cut_short(const struct script *s)
@@ -48,8 +48,8 @@ static status read_line(struct script *s)
         return status_new(ST_IO_ERROR, "could not read the dump: %s", strerror(errno));
     s->rest = slice_make(s->input, (size_t)MAX(size, 0));
     s->line += size > 0;
-    if (s->line == 1 && slice_starts_with(s->rest, SLICE_LIT(BYTE_ORDER_MARK)))
-        s->rest = slice_from(s->rest, strlen(BYTE_ORDER_MARK));
+    if (s->line == 1)
+        s->rest = text_file_body(s->rest);
     if (size > 0 && memchr(s->input, '\0', (size_t)size) != NULL)
         return s->has_header ? fault(s->line, "the dump contains a zero byte") : not_a_dump();
     return STATUS_OK;

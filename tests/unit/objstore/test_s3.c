@@ -60,6 +60,7 @@ static void roles_have_their_own_keys(void **state)
                                          KEYS "endpoint_url = http://a:secret@host",
                                          KEYS "endpoint_url = ftp://secret",
                                          KEYS "region = secret/",
+                                         KEYS "endpoint_url\xc2\xa0= https://secret",
                                          KEYS "addressing_style = secret",
                                          KEYS "aws_session_token = secret\rx"};
     SCOPED(arena) struct arena *a = arena_new(NULL, NULL);
@@ -77,6 +78,9 @@ static void roles_have_their_own_keys(void **state)
     assert_string_equal(s.key_id, "r");
     assert_string_equal(s.region, "x");
     assert_null(s.token);
+    assert_st_ok(s3_settings_parse(a, SLICE_LIT("\xef\xbb\xbfregion = x\r# ours\r" KEYS),
+                                   OBJSTORE_WRITER, &s));
+    assert_string_equal(s.region, "x");
     for (size_t i = 0; i < ARRAY_LEN(bad); i++) {
         status st = s3_settings_parse(a, slice_cstr(bad[i]), OBJSTORE_WRITER, &s);
 
