@@ -167,6 +167,8 @@ static void print_text(const struct cli_option *o, const char *text)
         printf("# %s = %s\n", o->name, o->argument);
     else if (is_secret(o, text))
         printf("# %s is set, and not shown\n", o->name);
+    else if (needs_quotes && has_comment(value, '"'))
+        printf("%s = '%s'\n", o->name, text);
     else
         printf(needs_quotes ? "%s = \"%s\"\n" : "%s = %s\n", o->name, text);
 }

@@ -71,6 +71,7 @@ static PGresult *check_query(const char *sql)
 #include "src/linera-sql/help.c"
 #include "src/linera-sql/history.c"
 #include "src/linera-sql/input.c"
+#include "src/linera-sql/message.c"
 #include "src/linera-sql/meta.c"
 #include "src/linera-sql/nested.c"
 #include "src/linera-sql/pset.c"

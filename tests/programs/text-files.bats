@@ -20,7 +20,7 @@ store_of() { linera-node --config <(printf %s "$1") --print-config 2>&1 | grep -
     for end in $'\n' $'\r\n' $'\r' $'\xc2\x85' $'\xe2\x80\xa8'; do
         [ "$(store_of "$BOM# caf"$'\xe9'"${end}store = /srv/data$end")" = 'store = /srv/data' ]
     done
-    for value in "\"/srv/my${NO_BREAK}data\"" '"/srv/a ;b"' '/srv/a#b;c' '/srv/données'; do
+    for value in "\"/srv/my${NO_BREAK}data\"" '"/srv/a ;b"' "'/srv/a\" #b'" '/srv/a#b;c' '/srv/données'; do
         [ "$(store_of "store = $value")" = "store = $value" ]
     done
     while IFS='|' read -r cause line; do
