@@ -26,8 +26,7 @@ bool doctor_needs_rebuild(const struct facts *s, const struct changed_index *x, 
     out->what = arena_printf(s->a, "index %s was built with different library versions%s: %s",
                              x->name, x->is_unused ? ", and no query uses it" : "", x->changes);
     out->advice = arena_printf(
-        s->a,
-        "when all nodes have the same versions%s, in database %s%s: " COMMAND("REINDEX INDEX %s"),
+        s->a, "when all nodes have the same versions%s, in database %s%s: REINDEX INDEX %s",
         gate_is_open(s->plane->txns, GATE_ROUTINE_COLLATIONS) ? ""
                                                               : " and the upgrade is finalized",
         x->database,
