@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # Who may open a SQL session, on real nodes: each guard with the input that it must refuse.
+bats_require_minimum_version 1.5.0
 load common
 load cluster
 load named-nodes
@@ -25,7 +26,7 @@ scram() { "$BATS_TEST_DIRNAME/scram-client" "$(address a sql)" trusting/ca.crt "
     fails 'authentication failed' enter alice alice-secret
     enter alice new-secret
     grep -q 'login refused' a.log
-    [ -z "$(grep -rl -e -secret a a.log)" ]
+    run -1 files_with -e -secret a a.log
 }
 
 @test "a recorded exchange, a hidden or foreign channel binding, and plain text behind the request for TLS are refused" {
