@@ -83,6 +83,18 @@ static bool fits(size_t used, size_t more, size_t limit)
 
 /* ---- the pool ---- */
 
+static size_t reserve_of(const struct mem_account *a)
+{
+    return a->parent == NULL ? MIN(a->limit / 8, (size_t)MEM_RESERVE_MAX) : 0;
+}
+
+bool mem_member_is_spared(const struct mem_account *pool, const struct mem_account *member,
+                          size_t more)
+{
+    return member->parent != pool && fits(member->used, more, MEM_MEMBER_SMALL) &&
+           fits(member->parent->used, more, reserve_of(pool));
+}
+
 /* Choose the busy member that holds the most memory, counting the request for `asks`. The memory of
  * members that were chosen earlier is added to *ending, because their statements are about to
  * end. */
@@ -100,17 +112,12 @@ static struct mem_account *choose(struct mem_account *pool, struct mem_account *
             continue;
         if (m->failed) {
             *ending += m->used;
-        } else if (m->used > used) {
+        } else if (m->used > used && !mem_member_is_spared(pool, m, 0)) {
             most = m;
             used = m->used;
         }
     }
     return most;
-}
-
-static size_t reserve_of(const struct mem_account *a)
-{
-    return a->parent == NULL ? MIN(a->limit / 8, (size_t)MEM_RESERVE_MAX) : 0;
 }
 
 size_t mem_pool_asked(const struct mem_account *pool, size_t used_max)
@@ -157,6 +164,9 @@ static status check_pool(struct mem_account *pool, struct mem_account *asks, siz
         return past_limit(pool);
     most = choose(pool, asks, more, &ending);
     if ((!is_short || ending > 0) && fits(pool->used - ending, more, pool->limit - reserve))
+        return STATUS_OK;
+    if (most == asks && !is_short && mem_member_is_spared(pool, asks, more) &&
+        fits(pool->used / 2, more / 2, pool->limit))
         return STATUS_OK;
     if (most == asks)
         return is_short ? has_failed() : past_limit(pool);

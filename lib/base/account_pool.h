@@ -13,5 +13,10 @@ size_t mem_pool_asked(const struct mem_account *pool, size_t used_max);
  * are in use. */
 bool   mem_pool_is_exhausted(const struct mem_account *pool, size_t used,
                              const struct mem_account *asks, size_t more);
+/* Whether the member holds little memory even with `more` bytes, and its whole group fits in the
+ * reserve. Such a member has not caused a shortage. It is never chosen to fail, and is served until
+ * the pool has twice its limit. */
+bool   mem_member_is_spared(const struct mem_account *pool, const struct mem_account *member,
+                            size_t more);
 
 #endif

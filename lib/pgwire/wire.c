@@ -12,6 +12,7 @@ enum {
         64 * 1024, /* results that fit take one write, and can be retracted (result_sink.rewind) */
     KEEP_SIZE =
         64 * 1024, /* an idle connection keeps no larger buffer; smaller ones are not charged */
+    PIPELINE_KEEP_SIZE = 4 * KEEP_SIZE, /* the same if the next message has begun to arrive */
     PROVEN_SIZE = 1 << 20, /* a client that has sent this much of a message will send the rest */
     HEADER_SIZE = 5,
 };
@@ -80,6 +81,12 @@ static void compact(struct wire *w)
     w->in_paid = 0;
     if (left == 0 && w->in.capacity > KEEP_SIZE) {
         buf_deinit(&w->in);
+    } else if (w->in.capacity > PIPELINE_KEEP_SIZE) {
+        struct buf large = w->in;
+
+        buf_init(&w->in, large.heap);
+        buf_append(&w->in, large.data + w->in_at, left);
+        buf_deinit(&large);
     } else if (left > 0) {
         memmove(w->in.data, w->in.data + w->in_at, left);
     }
@@ -87,14 +94,15 @@ static void compact(struct wire *w)
     w->in_at = 0;
 }
 
-/* A large message is charged to the account as it arrives. */
-static status pay(struct wire *w)
+/* A large message is charged to the account as it arrives, but its whole `size` must fit. Otherwise
+ * its beginning would take the memory that is reserved for small statements, or abort them. */
+static status pay(struct wire *w, size_t size)
 {
     size_t due = w->in.size > KEEP_SIZE ? (w->in.size / KEEP_SIZE + 1) * KEEP_SIZE : 0;
 
     if (due <= w->in_paid)
         return STATUS_OK;
-    TRY_RETURN(mem_account_check_more(w->account, due - w->in_paid));
+    TRY_RETURN(mem_account_check_more(w->account, MAX(due, size) - w->in_paid));
     mem_account_charge(w->account, due - w->in_paid);
     w->in_paid = due;
     return STATUS_OK;
@@ -129,7 +137,7 @@ static status fill(struct wire *w, size_t size, uint64_t deadline_us)
                        : status_new(ST_CONNECTION_FAILURE,
                                     "the client closed the connection within a message");
         buf_advance(&w->in, n);
-        TRY_RETURN(pay(w));
+        TRY_RETURN(pay(w, size));
     }
     return STATUS_OK;
 }

@@ -149,6 +149,7 @@ static void order_part(const struct catalog_view *v, struct arena *a,
              c.provider != PROVIDER_ICU)
         return;
     out->locale = c.locale;
+    out->account = arena_account(a);
     out->flags = (c.is_deterministic ? COLLATED_DETERMINISTIC : 0) |
                  (out->type->oid == OID_BPCHAR ? COLLATED_PADDED : 0);
 }
@@ -253,7 +254,7 @@ status bound_compare(const struct partition_order *o, const struct bound_value *
             *order = part->type->compare(a[i].value, b[i].value);
         else
             TRY_RETURN(
-                collator_compare(part->locale, part->flags, a[i].value.s, b[i].value.s, order));
+                collator_compare(part->account, part->locale, part->flags, a[i].value.s, b[i].value.s, order));
     }
     return STATUS_OK;
 }

@@ -84,6 +84,7 @@ struct partition_order {
         const struct type *type;
         const char        *locale; /* of ICU; NULL: the type's own order */
         int64_t            flags;  /* func/text/collated.h */
+        struct mem_account *account; /* for ICU's memory */
     } * parts;
 };
 

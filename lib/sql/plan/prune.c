@@ -360,7 +360,7 @@ static int compare(const struct step *s, datum x, datum y)
 
     if (s->icu == NULL)
         return s->type->compare(x, y);
-    st_clear(collator_compare(s->icu->locale, s->icu->flags, x.s, y.s, &order));
+    st_clear(collator_compare(s->icu->account, s->icu->locale, s->icu->flags, x.s, y.s, &order));
     return order;
 }
 

@@ -126,6 +126,29 @@ static void reserve_is_for_small_ones(void **state)
     teardown(&p);
 }
 
+static void small_groups_are_spared(void **state)
+{
+    struct pool        p;
+    struct mem_account roles[2];
+
+    (void)state;
+    setup(&p);
+    for (size_t i = 0; i < ARRAY_LEN(roles); i++) {
+        mem_account_init(&roles[i], &p.node, "role", 0);
+        p.sessions[2 * i].parent = p.sessions[2 * i + 1].parent = &roles[i];
+    }
+    mem_account_charge(&p.sessions[0], 64 * MB);
+    mem_member_end(&p.sessions[0]);
+    mem_account_charge(&p.sessions[2], 500 * KB);
+    assert_st_code(mem_account_check_more(&p.sessions[1], 100 * KB), ST_OUT_OF_MEMORY);
+    assert_st_ok(mem_account_check_more(&p.sessions[3], 100 * KB));
+    assert_null(chosen);
+    assert_st_code(mem_account_check_more(&p.sessions[2], 1 * MB), ST_OUT_OF_MEMORY);
+    mem_account_charge(&p.sessions[0], 64 * MB);
+    assert_st_code(mem_account_check_more(&p.sessions[3], 100 * KB), ST_OUT_OF_MEMORY);
+    teardown(&p);
+}
+
 static void sizes_do_not_overflow(void **state)
 {
     struct pool p;
@@ -207,6 +230,8 @@ int main(void)
         T("caches are reclaimed before a statement fails", caches_go_first),
         T("a session without a statement is not chosen", idle_ones_are_spared),
         T("the reserve serves sessions that hold little memory", reserve_is_for_small_ones),
+        T("small sessions of a role that holds little are served when another role fills the pool",
+          small_groups_are_spared),
         T("a size near the end of the range is refused", sizes_do_not_overflow),
         T("a buffer drops what exceeds its account's limit, and the account reports it",
           buffers_drop_over_limit),

@@ -10,6 +10,8 @@
 #include "base/keyenc.h"
 #include "env/env.h"
 #include "sql/func/comparisons.h"
+#include "sql/func/text/call_account.h"
+#include "sql/func/text/icu_memory.h"
 #include "sql/func/text/text.h"
 #include "sql/func/text/text_unicode.h"
 #include "sql/types/container/array.h"
@@ -220,10 +222,27 @@ static status check_size(slice text)
                : STATUS_OK;
 }
 
-status collator_compare(const char *locale, int64_t flags, slice a, slice b, int *order)
+struct compare_job {
+    const UCollator *icu;
+    slice            a, b;
+    int              order;
+    UErrorCode       error;
+};
+
+static void compare_texts(void *arg)
+{
+    struct compare_job *j = arg;
+
+    j->error = U_ZERO_ERROR;
+    j->order = ucol_strcollUTF8(j->icu, j->a.data, (int32_t)j->a.size, j->b.data,
+                                (int32_t)j->b.size, &j->error);
+}
+
+status collator_compare(struct mem_account *account, const char *locale, int64_t flags, slice a,
+                        slice b, int *order)
 {
     struct collator c SCOPED(collator) = {0};
-    UErrorCode        error = U_ZERO_ERROR;
+    status            st = STATUS_OK;
 
     TRY_RETURN(check_size(a.size > b.size ? a : b));
     TRY_RETURN(collator_open(locale, flags, &c));
@@ -231,10 +250,18 @@ status collator_compare(const char *locale, int64_t flags, slice a, slice b, int
         a = bpchar_trim(a);
         b = bpchar_trim(b);
     }
-    *order = ucol_strcollUTF8(c.icu, a.data, (int32_t)a.size, b.data, (int32_t)b.size, &error);
-    if (*order == 0 && flags & COLLATED_DETERMINISTIC)
-        *order = slice_cmp(a, b);
-    return U_SUCCESS(error) ? STATUS_OK : STATUS_OOM;
+    struct compare_job j = {.icu = c.icu, .a = a, .b = b};
+
+    if (a.size + b.size > INLINE_LENGTH_MAX)
+        st = icu_call_charged(NULL, account, a.size + b.size, compare_texts, &j);
+    else
+        compare_texts(&j);
+    if (!st_ok(st) || U_FAILURE(j.error)) {
+        mem_account_fail(account);
+        return st_ok(st) ? STATUS_OOM : st;
+    }
+    *order = j.order == 0 && flags & COLLATED_DETERMINISTIC ? slice_cmp(a, b) : j.order;
+    return STATUS_OK;
 }
 
 struct key_job {
@@ -251,14 +278,16 @@ static void make_key(void *arg)
     j->size = ucol_getSortKey(j->icu, j->text, j->length, j->key, j->capacity);
 }
 
-/* Returns the size of the whole key including its zero byte, even if that exceeds the capacity. */
-static size_t sort_key(struct fn_call *call, struct key_job j)
+/* *size is that of the whole key including its zero byte, even if that exceeds the capacity. */
+static status sort_key(struct fn_call *call, struct key_job j, size_t *size)
 {
-    if (j.length > INLINE_LENGTH_MAX && call->context->env != NULL)
-        env_offload(call->context->env, ENV_POOL_CPU, make_key, &j);
+    if (j.length > INLINE_LENGTH_MAX)
+        TRY_RETURN(icu_call_charged(call->context->env, call_account(call), (size_t)j.length,
+                                    make_key, &j));
     else
         make_key(&j);
-    return (size_t)j.size;
+    *size = (size_t)j.size;
+    return j.size > 0 ? STATUS_OK : STATUS_OOM;
 }
 
 /* Build a value that has no compared bytes. */
@@ -290,22 +319,20 @@ static status with_key(struct fn_call *call, const struct collator *c, slice tex
         TRY_RETURN(arena_try_alloc(call->arena, (text.size + 1) * sizeof(UChar), &wide));
     u_strFromUTF8WithSub(wide, (int32_t)text.size + 1, &length, counted.data, (int32_t)counted.size,
                          0xfffd, NULL, &error);
-    size = sort_key(
-        call,
-        (struct key_job){
-            .icu = c->icu, .text = wide, .length = length, .key = key, .capacity = sizeof key});
-    if (U_FAILURE(error) || size == 0)
+    if (U_FAILURE(error))
         return STATUS_OOM;
+    struct key_job j = {
+        .icu = c->icu, .text = wide, .length = length, .key = key, .capacity = sizeof key};
+
+    TRY_RETURN(sort_key(call, j, &size));
     TRY_RETURN(text_alloc(call, 4 + size + text.size, &value));
     put_u32le(value, (uint32_t)(size + (c->flags & COLLATED_DETERMINISTIC ? counted.size : 0)));
+    j.key = (uint8_t *)value + 4;
+    j.capacity = (int32_t)size;
     if (size <= sizeof key)
-        memcpy(value + 4, key, size);
+        memcpy(j.key, key, size);
     else
-        sort_key(call, (struct key_job){.icu = c->icu,
-                                        .text = wide,
-                                        .length = length,
-                                        .key = (uint8_t *)value + 4,
-                                        .capacity = (int32_t)size});
+        TRY_RETURN(sort_key(call, j, &size));
     if (text.size > 0)
         memcpy(value + 4 + size, text.data, text.size);
     out->s = slice_make(value, 4 + size + text.size);
@@ -648,6 +675,24 @@ static bool change_ascii_case(struct case_job *j)
     return true;
 }
 
+/* To find the words of Chinese or Thai for initcap(), ICU keeps several numbers for each character.
+ * That code does not survive a failed allocation, so it gets an estimate instead of a budget. */
+static status offload_case(struct fn_call *call, struct case_job *j)
+{
+    enum { BYTES_PER_CHARACTER = 48 };
+    size_t size = 0;
+
+    for (size_t i = 0; j->flags & COLLATED_TITLE && i < j->text.size; i++) {
+        size += (uint8_t)j->text.data[i] >= 0xe0 ? BYTES_PER_CHARACTER : 0;
+        mem_account_step(call_account(call), i);
+    }
+    TRY_RETURN(mem_account_check_more(call_account(call), size));
+    mem_account_charge(call_account(call), size);
+    env_offload(call->context->env, ENV_POOL_CPU, change_case, j);
+    mem_account_release(call_account(call), size);
+    return STATUS_OK;
+}
+
 FN(collated_case)
 {
     slice           text = args[0].s;
@@ -658,7 +703,7 @@ FN(collated_case)
     j.capacity = (int32_t)(3 * text.size + 1); /* the maximum expansion */
     TRY_RETURN(text_alloc(call, (size_t)j.capacity, &j.result));
     if (text.size > INLINE_LENGTH_MAX && call->context->env != NULL)
-        env_offload(call->context->env, ENV_POOL_CPU, change_case, &j);
+        TRY_RETURN(offload_case(call, &j));
     else if (!change_ascii_case(&j))
         change_case(&j);
     if (U_FAILURE(j.error))

@@ -104,8 +104,9 @@ enum { LOCALE_SIZE_MAX = 150 };
 status collator_version(struct arena *a, const char *locale, const char **out) MUST_CHECK;
 
 /* Compare two texts in the order of their sort keys. `flags`: COLLATED_DETERMINISTIC,
- * COLLATED_PADDED. */
-status collator_compare(const char *locale, int64_t flags, slice a, slice b, int *order) MUST_CHECK;
+ * COLLATED_PADDED. OUT_OF_MEMORY also marks the account as failed, for callers that ignore it. */
+status collator_compare(struct mem_account *account, const char *locale, int64_t flags, slice a,
+                        slice b, int *order) MUST_CHECK;
 
 status collated_output(struct sql_context *c, const struct type *t, datum v, struct buf *out);
 TYPE_ORDER_DECLARE(collated);

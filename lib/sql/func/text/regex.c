@@ -4,6 +4,7 @@
 #include <pcre2.h>
 
 #include "env/env.h"
+#include "sql/func/text/call_account.h"
 #include "sql/types/fill.h"
 
 _Static_assert(REGEX_UNSET == PCRE2_UNSET, "spans are copied as they are");
@@ -56,23 +57,6 @@ static void *arena_malloc(size_t size, void *arena)
 static void arena_no_free(void *p, void *arena)
 {
     (void)p, (void)arena;
-}
-
-/* PCRE2 doubles its backtracking stack and copies it without a callout. Page faults would take most
- * of that time, so touch the pages here, where yielding is possible. */
-static void *heap_malloc(size_t size, void *arena)
-{
-    void *p = heap_alloc(arena_heap(arena), size);
-
-    if (p != NULL && size > MEM_CHUNK_SIZE)
-        fill_yielding(arena, p, 0, size);
-    return p;
-}
-
-static void heap_release(void *p, void *arena)
-{
-    (void)arena;
-    heap_free(p);
 }
 
 static status compile_error(int code)
@@ -225,14 +209,50 @@ struct search {
     slice                text;
     pcre2_match_context *context;
     pcre2_match_data    *data;
-    pcre2_match_data    *longest;       /* has no groups */
-    status               st;            /* the error of a callout that ended the search */
+    pcre2_match_data    *longest; /* has no groups */
+    status               st; /* the error of a callout or an allocation that ended the search */
     size_t               callouts_left; /* until the search counts as slow; 0: no limit */
     enum { END_ANY, END_BEST, END_EXACT } wants;
     size_t end; /* the best so far, or the exact one */
 };
 
 enum { SEARCH_IS_SLOW = PCRE2_ERROR_CALLOUT, SEARCH_IS_OVER = -1000 };
+
+struct search_block {
+    _Alignas(16) size_t charged;
+};
+
+/* Every search has a few small blocks, which are not worth charging. PCRE2 doubles its backtracking
+ * stack and copies it without a callout. Page faults would take most of that time, so touch the
+ * pages here, where yielding is possible. */
+static void *search_malloc(size_t size, void *search)
+{
+    struct search       *s = search;
+    size_t               charged = size > ARENA_VALUE_LARGE ? size : 0;
+    struct search_block *b;
+
+    if (charged > 0 && st_ok(s->st))
+        s->st = mem_account_check_more(call_account(s->call), charged);
+    b = st_ok(s->st) ? heap_alloc(arena_heap(s->call->arena), sizeof *b + size) : NULL;
+    if (b == NULL)
+        return NULL;
+    b->charged = charged;
+    if (charged > 0)
+        mem_account_charge(call_account(s->call), charged);
+    if (size > MEM_CHUNK_SIZE)
+        fill_yielding(s->call->arena, (char *)(b + 1), 0, size);
+    return b + 1;
+}
+
+static void search_free(void *p, void *search)
+{
+    const struct search *s = search;
+    struct search_block *b = p != NULL ? (struct search_block *)p - 1 : NULL;
+
+    if (b != NULL && b->charged > 0)
+        mem_account_release(call_account(s->call), b->charged);
+    heap_free(b);
+}
 
 static int maybe_yield(struct search *s)
 {
@@ -385,10 +405,9 @@ static status search(struct search *s, size_t from, bool *found, struct regex_sp
 status regex_search(struct regex *r, struct fn_call *call, slice text, size_t from, bool *found,
                     struct regex_span *spans)
 {
-    pcre2_general_context *memory =
-        pcre2_general_context_create(heap_malloc, heap_release, call->arena);
     struct search s = {.r = r, .call = call, .text = text.data != NULL ? text : SLICE_LIT("")};
-    status        st = STATUS_OOM;
+    pcre2_general_context *memory = pcre2_general_context_create(search_malloc, search_free, &s);
+    status                 st;
 
     if (memory == NULL)
         return STATUS_OOM;
@@ -397,6 +416,8 @@ status regex_search(struct regex *r, struct fn_call *call, slice text, size_t fr
     s.longest = pcre2_match_data_create(1, memory);
     if (s.context != NULL && s.data != NULL && s.longest != NULL)
         st = search(&s, from, found, spans);
+    else
+        st = search_error(&s, PCRE2_ERROR_NOMEMORY);
     pcre2_match_data_free(s.longest);
     pcre2_match_data_free(s.data);
     pcre2_match_context_free(s.context);

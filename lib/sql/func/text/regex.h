@@ -65,8 +65,7 @@ struct regex_span {
 
 /* Find the leftmost match at or after byte `from`. The text before `from` still counts for ^ and
  * \m. `spans` has 1 + regex_group_count() entries, or is NULL if only *found is needed. Fails with
- * 2201B if the search takes too many steps. Temporary memory comes from the heap of the call's
- * arena. */
+ * 2201B if the search takes too many steps. Temporary memory is charged to the call's account. */
 status MAY_YIELD regex_search(struct regex *r, struct fn_call *call, slice text, size_t from,
                               bool *found, struct regex_span *spans) MUST_CHECK;
 

@@ -254,13 +254,22 @@ static double within_bucket(const struct type *t, datum low, datum high, datum v
     return h > l && x >= l && x <= h ? (x - l) / (h - l) : 0.5;
 }
 
+/* An estimate needs no more, and ICU needs little memory for it. */
+static slice head_of(slice text)
+{
+    enum { HEAD_SIZE = 1024 };
+
+    return slice_make(text.data, MIN(text.size, (size_t)HEAD_SIZE));
+}
+
 static int compare_with_value(const struct comparison *c, datum v)
 {
     int order = 0;
 
     if (c->locale == NULL)
         return c->type->compare(v, *c->value);
-    st_clear(collator_compare(c->locale, c->flags, v.s, c->value->s, &order));
+    st_clear(
+        collator_compare(NULL, c->locale, c->flags, head_of(v.s), head_of(c->value->s), &order));
     return order;
 }
 

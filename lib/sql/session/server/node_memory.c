@@ -92,7 +92,7 @@ static void answer(struct sql_server *s)
     sql_server_of_node(s)->memory.answers_due--;
 }
 
-/* NULL: none runs. */
+/* NULL: no statement runs that may be chosen to fail. */
 static struct sql_session *largest_running(const struct sql_server *s)
 {
     struct sql_session *largest = NULL;
@@ -100,7 +100,8 @@ static struct sql_session *largest_running(const struct sql_server *s)
     LIST_FOR_EACH (it, &s->sessions) {
         struct sql_session *x = CONTAINER_OF(it, struct sql_session, link);
 
-        if (x->account.busy && (largest == NULL || x->account.used > largest->account.used))
+        if (x->account.busy && !mem_member_is_spared(&s->account, &x->account, 0) &&
+            (largest == NULL || x->account.used > largest->account.used))
             largest = x;
     }
     return largest;

@@ -376,6 +376,31 @@ static int log_weight(const struct num *n)
 
 /* ---- exp, ln, log ---- */
 
+/* GMP cannot recover from a failed allocation, so its memory is charged in advance. The limits of
+ * the type keep it small, except for the fractions of split_terms(). */
+struct series_charge {
+    struct mem_account *account;
+    size_t              size;
+};
+
+static void series_charge_scoped_end(struct series_charge *c)
+{
+    mem_account_release(c->account, c->size);
+}
+
+static status charge_series(struct arena *a, long bits, struct series_charge *out)
+{
+    enum { BYTES_PER_BIT = 8 };
+    size_t size = BYTES_PER_BIT * (size_t)bits;
+
+    if (size <= ARENA_VALUE_LARGE)
+        return STATUS_OK;
+    TRY_RETURN(mem_account_check_more(arena_account(a), size));
+    *out = (struct series_charge){arena_account(a), size};
+    mem_account_charge(out->account, size);
+    return STATUS_OK;
+}
+
 status numeric_exp(struct arena *a, slice x, slice *out)
 {
     struct num n SCOPED(num);
@@ -468,10 +493,11 @@ static status log_specials(struct arena *a, const struct num *base, const struct
 status numeric_log(struct arena *a, slice base, slice x, slice *out)
 {
     struct num b SCOPED(num), n SCOPED(num);
-    int   scale, weight_b, weight_n;
-    long  bits, base_bits;
-    bool  done;
-    mpz_t v, w;
+    struct series_charge charge SCOPED(series_charge) = {0};
+    int                         scale, weight_b, weight_n;
+    long                        bits, base_bits;
+    bool                        done;
+    mpz_t                       v, w;
 
     num_load(&b, base);
     num_load(&n, x);
@@ -484,6 +510,7 @@ status numeric_log(struct arena *a, slice base, slice x, slice *out)
     /* Only the divisor needs further bits for its leading zeros. */
     bits = bits_for(scale + labs(weight_b) + labs(weight_n) + 32);
     base_bits = bits + bits_for(labs(weight_b));
+    TRY_RETURN(charge_series(a, base_bits, &charge));
     mpz_inits(v, w, NULL);
     log_fixed(a, v, &n, bits);
     log_fixed(a, w, &b, base_bits);
@@ -621,12 +648,14 @@ static void power_exact(struct num *x, long e, int scale)
 }
 
 /* |x|^y through logarithms, `weight` being about the decimal weight of the result. */
-static void power_by_log(struct arena *a, struct num *x, const struct num *y, double weight,
-                         int scale)
+static status power_by_log(struct arena *a, struct num *x, const struct num *y, double weight,
+                           int scale)
 {
     long  bits = bits_for(scale + (long)fabs(weight) + (long)num_digits(y) + 32);
     mpz_t v, w;
+    struct series_charge charge SCOPED(series_charge) = {0};
 
+    TRY_RETURN(charge_series(a, bits, &charge));
     mpz_inits(v, w, NULL);
     mpz_abs(x->m, x->m);
     log_fixed(a, v, x, bits);
@@ -636,6 +665,7 @@ static void power_by_log(struct arena *a, struct num *x, const struct num *y, do
     exp_fixed(a, v, v, bits);
     from_fixed(x, v, bits, scale);
     mpz_clears(v, w, NULL);
+    return STATUS_OK;
 }
 
 static status power_integer(struct arena *a, struct num *x, const struct num *y, long e, slice *out)
@@ -656,7 +686,7 @@ static status power_integer(struct arena *a, struct num *x, const struct num *y,
     if ((double)mpz_sizeinbase(x->m, 2) * fabs((double)e) <= POWER_EXACT_BITS_MAX) {
         power_exact(x, e, scale);
     } else {
-        power_by_log(a, x, y, weight, scale);
+        TRY_RETURN(power_by_log(a, x, y, weight, scale));
         if (negative)
             mpz_neg(x->m, x->m);
     }
@@ -711,7 +741,7 @@ static status power_real(struct arena *a, struct num *x, const struct num *y, sl
     scale = clamp_scale(NUMERIC_SIGNIFICANT_DIGITS -
                             (mpz_sgn(x->m) > 0 ? power_weight(x, y, weight) : (int)weight),
                         MAX(x->scale, y->scale));
-    power_by_log(a, x, y, weight, scale);
+    TRY_RETURN(power_by_log(a, x, y, weight, scale));
     if (negative)
         mpz_neg(x->m, x->m);
     return num_pack(a, x, out);
