@@ -6,6 +6,7 @@
 #include "sql/catalog/named/collation.h"
 #include "sql/catalog/internal.h"
 #include "sql/func/text/collated.h"
+#include "sql/func/text/icu_record.h"
 
 /* ---- parents and children ---- */
 
@@ -161,6 +162,7 @@ void partition_order_init(const struct catalog_view *v, struct arena *a,
 
     ASSERT(table_is_partitioned(parent));
     out->of = p;
+    out->has_other_icu = parent->index_count > 0 && icu_record_differs(parent->indexes[0].versions);
     out->count = p->strategy == PARTITION_HASH ? 2 : p->part_count;
     out->parts = ARENA_ARRAY(a, struct bound_order, out->count);
     for (size_t i = 0; i < out->count; i++) {
@@ -169,6 +171,16 @@ void partition_order_init(const struct catalog_view *v, struct arena *a,
         else
             order_part(v, a, parent, i, &out->parts[i]);
     }
+}
+
+status partition_check_icu(const struct partition_order *o)
+{
+    if (LIKELY(!o->has_other_icu))
+        return STATUS_OK;
+    return status_hint(
+        status_new(ST_WRONG_STATE, "the table was partitioned with another version of ICU"),
+        "Install the same version of ICU on all nodes, and run REINDEX TABLE on the partitioned "
+        "table.");
 }
 
 void bound_put(const struct partition_order *o, size_t position, const struct bound_value *value,
@@ -253,8 +265,8 @@ status bound_compare(const struct partition_order *o, const struct bound_value *
         if (part->locale == NULL)
             *order = part->type->compare(a[i].value, b[i].value);
         else
-            TRY_RETURN(
-                collator_compare(part->account, part->locale, part->flags, a[i].value.s, b[i].value.s, order));
+            TRY_RETURN(collator_compare(part->account, part->locale, part->flags, a[i].value.s,
+                                        b[i].value.s, order));
     }
     return STATUS_OK;
 }
@@ -265,6 +277,7 @@ status partition_search(const struct partition_order *o, const struct bound_valu
     struct bound_value entry[INDEX_KEY_PARTS_MAX];
     size_t             high = o->of->entry_count;
 
+    TRY_RETURN(partition_check_icu(o));
     for (*out = 0; *out < high;) {
         size_t middle = (*out + high) / 2;
         int    order;
@@ -317,6 +330,7 @@ status partition_find(const struct partition_order *o, const datum *values, cons
 status partition_find_hash(const struct partition_order *o, uint64_t hash, uint32_t *oid)
 {
     ASSERT(o->of->strategy == PARTITION_HASH);
+    TRY_RETURN(partition_check_icu(o));
     *oid = 0;
     if (o->of->entry_count >
         0) { /* usually there is one modulus, and a partition for each remainder */

@@ -80,10 +80,13 @@ enum { BOUND_ENTRY_VALUES_MAX = 2 * INDEX_KEY_PARTS_MAX };
 struct partition_order {
     const struct partitioning *of;
     size_t                     count; /* of parts; 2 for hash */
+    /* The bounds were sorted, or the rows were placed, with another ICU than this node's. Searches
+     * then fail with WRONG_STATE. */
+    bool                       has_other_icu;
     struct bound_order {
-        const struct type *type;
-        const char        *locale; /* of ICU; NULL: the type's own order */
-        int64_t            flags;  /* func/text/collated.h */
+        const struct type  *type;
+        const char         *locale;  /* of ICU; NULL: the type's own order */
+        int64_t             flags;   /* func/text/collated.h */
         struct mem_account *account; /* for ICU's memory */
     } * parts;
 };
@@ -93,6 +96,9 @@ uint32_t partition_collation(const struct table_desc *parent, size_t part);
 /* *out is allocated in `a`, and borrows from `parent`. */
 void     partition_order_init(const struct catalog_view *v, struct arena *a,
                               const struct table_desc *parent, struct partition_order *out);
+
+/* WRONG_STATE if o->has_other_icu. */
+status partition_check_icu(const struct partition_order *o) MUST_CHECK;
 
 /* Append value number `position` of a bound. */
 void   bound_put(const struct partition_order *o, size_t position, const struct bound_value *value,

@@ -137,6 +137,7 @@ static status replace_row_id(const struct ddl *d, struct table_desc *t, struct i
         return STATUS_OK;
     }
     shards_inherit(d, &t->indexes[0], x);
+    x->versions = t->indexes[0].versions; /* of the partition key */
     t->indexes[0] = *x;
     t->has_row_id = false;
     return d->alteration != NULL ? alter_new_storage(d, t) : STATUS_OK;

@@ -11,6 +11,7 @@
 #include "sql/ddl/history/gc_window.h"
 #include "txn/fresh.h"
 #include "sql/ddl/hierarchy/hierarchy.h"
+#include "sql/table/index_versions.h"
 
 /* ---- LIKE ---- */
 
@@ -398,6 +399,7 @@ static status define_table(const struct ddl *d, const PgQuery__Node *n, struct t
     TRY_RETURN(window_of_new_table(d, t, s->options, s->n_options));
     TRY_RETURN(add_constraints(d, t, &pending, true)); /* one may reference a key of LIKE */
     TRY_RETURN(storage_is_new(d, t));
+    TRY_RETURN(partition_versions_record(d->c, d->a, t));
     TRY_RETURN(catalog_put_table(d->v, t));
     return like_statistics(d, t, likes);
 }

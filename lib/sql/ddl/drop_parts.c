@@ -35,7 +35,8 @@ static status drop_primary(const struct ddl *d, struct table_desc *t)
     const struct table_desc *before = table_desc_copy(d->a, t, 0);
     struct ddl               at_work = *d;
 
-    t->indexes[0] = (struct index_desc){.key_id = 1, .name = "", .unique = true};
+    t->indexes[0] = (struct index_desc){
+        .key_id = 1, .name = "", .unique = true, .versions = before->indexes[0].versions};
     t->has_row_id = true;
     at_work.alteration = alter_of(d, t->oid);
     if (at_work.alteration != NULL) {

@@ -6,7 +6,9 @@
 #include "sql/catalog/first_release.h"
 #include "sql/ddl/online/online.h"
 #include "sql/ddl/shards.h"
+#include "sql/func/text/icu_record.h"
 #include "sql/table/index_versions.h"
+#include "sql/table/partition_key.h"
 #include "sql/table/table_exclusion.h"
 #include "sql/ddl/hierarchy/hierarchy.h"
 
@@ -354,11 +356,17 @@ status index_rebuild(const struct ddl *d, struct table_desc *t, size_t position)
     return fill(d, t, position);
 }
 
-/* The primary index is the table itself, so only the other indexes can be rebuilt. */
+/* The primary index is the table itself, so only the other indexes can be rebuilt. Rows are not
+ * moved between partitions either, but verified. */
 static status rebuild_all(const struct ddl *d, const struct table_desc *before)
 {
     struct table_desc *t = table_desc_copy(d->a, before, 0);
 
+    if (table_is_partitioned(t) && icu_record_differs(t->indexes[0].versions)) {
+        TRY_RETURN(partition_versions_record(d->c, d->a, t));
+        TRY_RETURN(partitions_verify(d->c, d->a, t));
+        TRY_RETURN(catalog_put_table(d->v, t));
+    }
     for (size_t i = 1; i < t->index_count; i++)
         TRY_RETURN(index_rebuild(d, t, i));
     return STATUS_OK;

@@ -631,6 +631,10 @@ static status select_entries(const struct run *r, const struct limit *limits, ui
         set[0] |= passes;
         return STATUS_OK;
     }
+    if (r->p->order.has_other_icu) {
+        set_add_span(set, 0, r->p->order.of->entry_count + 1);
+        return STATUS_OK;
+    }
     if (r->p->order.of->strategy == PARTITION_HASH)
         return select_hash(r->p, limits, set);
     return r->p->order.of->strategy == PARTITION_LIST ? select_list(r->p, limits, set)
@@ -729,7 +733,7 @@ static status choose_by_key(const struct run *r, struct limit *limits, uint32_t 
         is_key &= limits[i].is_point;
         values[i] = limits[i].low;
     }
-    if (!is_key)
+    if (!is_key || p->order.has_other_icu)
         return STATUS_OK;
     if (p->order.of->strategy != PARTITION_HASH)
         return partition_find(&p->order, values, no_nulls, oid);
@@ -826,7 +830,8 @@ bool pruner_gives_order(const struct pruner *p, const struct path_keys *keys)
     const struct expr *first = keys->count > 0 ? expr_strip(keys->keys[0].expr) : NULL;
 
     if (first == NULL || p->order.of == NULL || p->order.of->strategy != PARTITION_RANGE ||
-        p->order.parts[0].locale != NULL || (keys->count > 1 && p->part_count > 1) ||
+        p->order.has_other_icu || p->order.parts[0].locale != NULL ||
+        (keys->count > 1 && p->part_count > 1) ||
         !compare_alike(p->order.parts[0].type, keys->keys[0].expr->type))
         return false;
     return p->keys[0]->kind == EXPR_COLUMN

@@ -7,11 +7,15 @@
 #include <xxhash.h>
 
 #include "cluster/version.h"
+#include "sql/bind/expressions/collate.h"
+#include "sql/bind/partition_bound.h"
 #include "sql/catalog/catalog.h"
+#include "sql/catalog/named/collation.h"
 #include "sql/catalog/first_release.h"
 #include "sql/catalog/partition.h"
 #include "sql/catalog/second_release.h"
 #include "sql/func/text/collated.h"
+#include "sql/func/text/icu_record.h"
 #include "sql/table/corrected_exprs.h"
 #include "sql/table/table_internal.h"
 #include "sql/search/objects.h"
@@ -20,7 +24,6 @@
 
 #define ALL_ZONES "tzdata"
 #define ONE_ZONE  "time zone "
-#define ICU       "ICU"
 #define UNICODE   "Unicode"
 #define STEMMERS  "Snowball"
 #define FUNCTIONS "built-in functions"
@@ -83,11 +86,10 @@ static const char *collator_version_or_missing(struct arena *a, const char *loca
 static const char *version_of(struct sql_context *c, struct arena *a, slice name)
 {
     UVersionInfo v;
+    char         of_icu[ICU_VALUE_SIZE];
 
-    if (slice_eq_cstr(name, ICU)) {
-        u_getVersion(v);
-        return arena_printf(a, "%d", v[0]);
-    }
+    if (icu_record_value(name, of_icu))
+        return arena_strdup(a, of_icu);
     if (slice_eq_cstr(name, UNICODE)) {
         u_getUnicodeVersion(v);
         return arena_printf(a, "%d.%d", v[0], v[1]);
@@ -124,22 +126,34 @@ static const char *list_versions(struct sql_context *c, struct arena *a, const c
 
 const char *library_versions(struct sql_context *c, struct arena *a)
 {
-    static const char *const names[] = {ALL_ZONES, ICU, UNICODE, STEMMERS};
+    static const char *const names[] = {ALL_ZONES, ICU_RELEASE,         UNICODE,
+                                        STEMMERS,  ICU_SORT_KEYS "und", ICU_CASE};
 
     return list_versions(c, a, names, ARRAY_LEN(names));
+}
+
+static bool has_line(const char *versions, const char *start)
+{
+    const char *at = versions != NULL ? strstr(versions, start) : NULL;
+
+    while (at != NULL && at != versions && at[-1] != '\n')
+        at = strstr(at + 1, start);
+    return at != NULL;
+}
+
+static bool has_failed_verification(const char *versions)
+{
+    return has_line(versions, VERIFIED_NO) || has_line(versions, VERIFIED_STALE);
 }
 
 const char *library_changes(struct sql_context *c, struct arena *a, const char *versions,
                             bool *matters)
 {
-    const char *text = NULL, *sign, *end;
+    const char *text = has_failed_verification(versions) ? "the verification has failed" : NULL;
+    slice       name, then;
 
-    *matters = false;
-    for (const char *line = versions; line != NULL && (end = strchr(line, '\n')) != NULL &&
-                                      (sign = memrchr(line, '=', (size_t)(end - line))) != NULL;
-         line = end + 1) {
-        slice       name = slice_make(line, (size_t)(sign - line));
-        slice       then = slice_make(sign + 1, (size_t)(end - sign - 1));
+    *matters = text != NULL;
+    while (versions_next(&versions, &name, &then)) {
         const char *here = version_of(c, a, name);
 
         if (here == NULL || slice_eq_cstr(then, here))
@@ -161,7 +175,47 @@ struct needs {
     size_t        count;
     bool          has_stale_collator;
     bool          has_icu_default;
+    /* Lines of icu_record.h. They do not make the index possibly stale, because a node for which
+     * they differ cannot write it. */
+    bool          wants_hashed;
+    const char  **hashed;
+    size_t        hashed_count, hashed_capacity;
 };
+
+static void need_hashed(struct needs *n, const char *name, slice locale)
+{
+    name = arena_printf(n->a, "%s%.*s", name, SLICE_FMT(locale));
+    for (size_t i = 0; i < n->hashed_count; i++)
+        if (strcmp(n->hashed[i], name) == 0)
+            return;
+    ARENA_GROW(n->a, n->hashed, n->hashed_count, n->hashed_capacity);
+    n->hashed[n->hashed_count++] = name;
+}
+
+/* The release stands for what the hash misses, such as a language's rules for three letters. */
+static void need_order(struct needs *n, slice locale)
+{
+    need_hashed(n, ICU_RELEASE, SLICE_LIT(""));
+    need_hashed(n, ICU_SORT_KEYS, locale);
+}
+
+static void need_hashes_of_call(struct needs *n, const struct expr *e)
+{
+    uint32_t oid = e->call.fn->oid;
+    bool     has_locale = e->call.arg_count == 3 && e->call.args[1]->kind == EXPR_CONST &&
+                      e->call.args[2]->kind == EXPR_CONST;
+    slice   locale = has_locale ? e->call.args[1]->constant.value.s : SLICE_LIT("und");
+    int64_t flags = has_locale ? e->call.args[2]->constant.value.i : 0;
+
+    if (oid == FN_COLLATED_CASE || oid == FN_COLLATED_CASES)
+        need_hashed(n, ICU_CASE_OF, locale);
+    else if (function_collates(oid) || oid == FN_COLLATED_ARRAY)
+        need_order(n, locale);
+    if (flags & COLLATED_TITLE) /* the boundaries of words change between releases */
+        need_hashed(n, ICU_RELEASE, SLICE_LIT(""));
+    if (flags & COLLATED_FOLDED)
+        need_hashed(n, ICU_CASE, SLICE_LIT(""));
+}
 
 static void need(struct needs *n, const char *name)
 {
@@ -206,8 +260,11 @@ static void need_of_call(struct needs *n, const struct expr *e)
          strcmp(fn->name, "date_subtract") == 0))
         need_zone(n, e->call.args[2]);
     /* An index on lower(email) should be as cheap with an ICU default collation as without. */
-    if (strncmp(fn->name, "collated", strlen("collated")) == 0)
-        need(n, fn->oid == FN_COLLATED_CASE && n->has_icu_default ? UNICODE : ICU);
+    if (strncmp(fn->name, "collated", strlen("collated")) == 0) {
+        need(n, fn->oid == FN_COLLATED_CASE && n->has_icu_default ? UNICODE : ICU_RELEASE);
+        if (n->wants_hashed)
+            need_hashes_of_call(n, e);
+    }
     if (e->type == OID_COLLATED && fn->arg_count == 3 && e->call.args[2]->kind == EXPR_CONST)
         n->has_stale_collator |= (e->call.args[2]->constant.value.i & COLLATED_STALE) != 0;
     if (fn->arg_count > 0 &&
@@ -226,18 +283,24 @@ static bool needs_visit(struct expr **place, void *ctx)
     return expr_walk_children(*place, needs_visit, ctx);
 }
 
-static struct needs needs_of(struct arena *a, struct index_layout *ix)
+static void need_of_index(struct needs *n, struct index_layout *ix)
 {
-    struct needs n = {.a = a, .has_icu_default = ix->desc->locale != NULL};
-
+    n->has_icu_default = ix->desc->locale != NULL;
     for (size_t i = 0; i < ix->part_count; i++) {
         if (ix->parts[i].expression != NULL)
-            (void)needs_visit(&ix->parts[i].expression, &n);
+            (void)needs_visit(&ix->parts[i].expression, n);
         if (ix->parts[i].terms == TERMS_TRIGRAM || strcmp(ix->parts[i].type->name, "citext") == 0)
-            need(&n, UNICODE);
+            need(n, UNICODE);
     }
     if (ix->predicate != NULL)
-        (void)needs_visit(&ix->predicate, &n);
+        (void)needs_visit(&ix->predicate, n);
+}
+
+static struct needs needs_of(struct arena *a, struct index_layout *ix)
+{
+    struct needs n = {.a = a};
+
+    need_of_index(&n, ix);
     return n;
 }
 
@@ -297,6 +360,87 @@ static bool calls_routine(struct index_layout *ix)
     return calls;
 }
 
+/* ---- recording ---- */
+
+/* Add the lines that `versions` lacks. */
+static const char *add_versions(struct sql_context *c, struct arena *a, const char *versions,
+                                const char *const *names, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        const char *line = has_line(versions, arena_printf(a, "%s=", names[i]))
+                               ? NULL
+                               : list_versions(c, a, &names[i], 1);
+
+        if (line != NULL)
+            versions = arena_printf(a, "%s%s", versions != NULL ? versions : "", line);
+    }
+    return versions;
+}
+
+static const char *add_needs(struct sql_context *c, const char *versions, struct needs *n)
+{
+    for (size_t i = 0; i < n->count; i++)
+        if (strcmp(n->names[i], UNICODE) == 0)
+            need_hashed(n, ICU_CASE, SLICE_LIT(""));
+    versions = add_versions(c, n->a, versions, n->names, n->count);
+    return add_versions(c, n->a, versions, n->hashed, n->hashed_count);
+}
+
+/* The verdict is the last line. */
+static const char *without_verdict(struct arena *a, const char *versions)
+{
+    const char *rest = versions;
+    slice       name, value;
+
+    while (versions_next(&rest, &name, &value))
+        if (slice_eq_cstr(name, VERIFIED))
+            return arena_cstr(a, slice_make(versions, (size_t)(name.data - versions)));
+    return versions != NULL ? versions : "";
+}
+
+static void set_verdict(struct arena *a, struct index_desc *x, const char *verdict)
+{
+    x->versions = arena_printf(a, "%s%s", without_verdict(a, x->versions), verdict);
+}
+
+/* Returns whether the index depends on ICU. */
+static bool record_hashes(struct sql_context *c, struct arena *a, struct index_layout *ix,
+                          struct index_desc *x)
+{
+    struct needs n = {.a = a, .wants_hashed = true};
+
+    need_of_index(&n, ix);
+    if (x->locale != NULL && (index_has_locale(ix, ix->part_count) || calls_routine(ix)))
+        need_order(&n, slice_cstr(x->locale));
+    else if (passes_collations(ix))
+        need_order(&n, SLICE_LIT("und"));
+    x->versions = add_needs(c, without_verdict(a, x->versions), &n);
+    return n.hashed_count > 0;
+}
+
+/* Decided without binding, so it errs towards true. */
+static bool may_need_icu(const struct table_desc *t, const struct index_desc *x)
+{
+    const struct partitioning *key = &t->hierarchy.partitioning;
+
+    for (size_t i = 0; x == t->indexes && i < key->part_count; i++)
+        if (key->parts[i].column == 0 || partition_collation(t, i) != 0)
+            return true;
+    if (x == t->indexes)
+        return false;
+    for (const struct index_part *p = x->parts; p < x->parts + x->part_count; p++)
+        if (p->column == 0 || p->terms == TERMS_TRIGRAM || p->type == TYPE_CITEXT ||
+            MAX(p->collation, t->columns[p->column - 1].collation) >= OID_FIRST_USER ||
+            (x->locale != NULL && collation_default_orders(t, x, p, 0)))
+            return true;
+    return x->predicate_text != NULL || x->versions != NULL;
+}
+
+static bool records_hashes(const struct sql_context *c)
+{
+    return gate_is_open(catalog_view_txns(c->catalog), GATE_SORT_KEY_HASHES);
+}
+
 status index_versions_record(struct sql_context *c, struct arena *a, const struct table_desc *t,
                              struct index_desc *x)
 {
@@ -318,8 +462,63 @@ status index_versions_record(struct sql_context *c, struct arena *a, const struc
         gate_is_open(catalog_view_txns(c->catalog), GATE_ROUTINE_COLLATIONS))
         need(&n, ROUTINES);
     x->versions = list_versions(c, a, n.names, n.count);
+    if (records_hashes(c) && may_need_icu(t, x)) {
+        (void)record_hashes(c, a, &ix, x);
+        set_verdict(a, x, VERIFIED_YES);
+    }
     return STATUS_OK;
 }
+
+status index_versions_extend(struct sql_context *c, struct arena *a, const struct table_desc *t,
+                             struct index_desc *x)
+{
+    struct index_layout ix = {0};
+
+    if (x == t->indexes || !has_line(x->versions, VERIFIED_YES))
+        return STATUS_OK;
+    TRY_RETURN(index_layout_bind(c, a, t, x, &ix));
+    (void)record_hashes(c, a, &ix, x);
+    set_verdict(a, x, VERIFIED_YES);
+    return STATUS_OK;
+}
+
+/* Only ICU is recorded for a partition key. */
+static status record_partitioning(struct sql_context *c, struct arena *a, struct table_desc *t,
+                                  const char *verdict)
+{
+    const struct partitioning *key = &t->hierarchy.partitioning;
+    struct needs               n = {.a = a, .wants_hashed = true, .has_icu_default = true};
+    struct partition_order     order;
+
+    partition_order_init(c->catalog, a, t, &order);
+    for (size_t i = 0; i < key->part_count; i++) {
+        struct expr *e;
+
+        if (key->strategy != PARTITION_HASH && order.parts[i].locale != NULL)
+            need_order(&n, slice_cstr(order.parts[i].locale));
+        if (key->parts[i].column != 0)
+            continue;
+        TRY_RETURN(partition_key_expression(c, a, t, i, t, &e));
+        TRY_RETURN(collate_expression(c, a, e));
+        (void)needs_visit(&e, &n);
+    }
+    for (size_t i = 0; i < n.count; i++)
+        if (strcmp(n.names[i], UNICODE) == 0)
+            need_hashed(&n, ICU_CASE, SLICE_LIT(""));
+    t->indexes[0].versions = list_versions(c, a, n.hashed, n.hashed_count);
+    set_verdict(a, t->indexes, n.hashed_count > 0 ? verdict : VERIFIED_YES);
+    return STATUS_OK;
+}
+
+status partition_versions_record(struct sql_context *c, struct arena *a, struct table_desc *t)
+{
+    t->indexes[0].versions = NULL;
+    return records_hashes(c) && may_need_icu(t, t->indexes)
+               ? record_partitioning(c, a, t, VERIFIED_YES)
+               : STATUS_OK;
+}
+
+/* ---- judging ---- */
 
 static bool has_other_collator(const struct index_layout *ix)
 {
@@ -337,7 +536,9 @@ void index_versions_judge(struct sql_context *c, struct arena *a, struct index_l
 {
     struct needs n = needs_of(a, ix);
 
-    ix->is_outdated = has_older_results(c, ix) || has_lost_collations(ix) || has_other_collator(ix);
+    ix->has_other_icu = has_other_collator(ix) || icu_record_differs(ix->desc->versions);
+    ix->is_outdated = has_older_results(c, ix) || has_lost_collations(ix) || ix->has_other_icu ||
+                      has_failed_verification(ix->desc->versions);
     ix->may_be_stale = ix->is_outdated || calls_routine(ix);
     if (n.count == 0 || ix->is_outdated)
         return;
@@ -368,9 +569,91 @@ bool index_terms_are_trusted(struct sql_context *c, struct arena *a, const struc
         is_trusted &= strcmp(n.names[i], STEMMERS) == 0 || strcmp(n.names[i], UNICODE) == 0;
     for (size_t i = 0; i < ix->part_count; i++)
         is_trusted &= has_fixed_dictionaries(&copy.parts[i].expression, NULL);
+    for (size_t i = 0; i < n.count; i++)
+        is_trusted &= has_line(ix->desc->versions, n.names[i]);
     return is_trusted &&
-           (n.count == 0 || (ix->desc->versions != NULL &&
+           (n.count == 0 || (!has_line(ix->desc->versions, VERIFIED_PENDING) &&
                              library_changes(c, a, ix->desc->versions, &matters) == NULL));
+}
+
+/* ---- verifying what an older release has built ---- */
+
+static bool has_other_default_collator(const struct index_desc *x)
+{
+    SCOPED(arena) struct arena *a = x->locale != NULL ? arena_new(NULL, NULL) : NULL;
+
+    return x->locale != NULL &&
+           (x->collator_version == NULL ||
+            strcmp(collator_version_or_missing(a, x->locale), x->collator_version) != 0);
+}
+
+bool index_versions_are_pending(const struct index_desc *x)
+{
+    return has_line(x->versions, VERIFIED_PENDING) && !icu_record_differs(x->versions);
+}
+
+/* A node whose ICU is known to differ leaves the index to the other nodes. */
+static bool lacks_hashes(const struct table_desc *t, const struct index_desc *x)
+{
+    return !has_line(x->versions, VERIFIED "=") && may_need_icu(t, x) &&
+           (x == t->indexes ||
+            (!icu_record_differs(x->versions) && !has_other_default_collator(x)));
+}
+
+bool index_versions_need_verification(const struct table_desc *t)
+{
+    for (const struct index_desc *x = t->indexes; x < t->indexes + t->index_count; x++)
+        if (lacks_hashes(t, x) || (index_versions_are_pending(x) && may_need_icu(t, x)))
+            return true;
+    return false;
+}
+
+status index_versions_propose(struct sql_context *c, struct arena *a, struct table_desc *t,
+                              bool *has_changed)
+{
+    *has_changed = false;
+    for (struct index_desc *x = t->indexes; x < t->indexes + t->index_count; x++) {
+        struct index_layout ix = {0};
+
+        if (!lacks_hashes(t, x))
+            continue;
+        *has_changed = true;
+        if (x == t->indexes) {
+            TRY_RETURN(record_partitioning(c, a, t, VERIFIED_PENDING));
+            continue;
+        }
+        TRY_RETURN(index_layout_bind(c, a, t, x, &ix));
+        index_versions_judge(c, a, &ix);
+        const char *before = x->versions;
+
+        if (!ix.is_outdated && record_hashes(c, a, &ix, x)) {
+            set_verdict(a, x, VERIFIED_PENDING);
+        } else {
+            x->versions = before;
+            set_verdict(a, x, ix.is_outdated ? VERIFIED_SKIPPED : VERIFIED_YES);
+        }
+    }
+    return STATUS_OK;
+}
+
+status index_versions_conclude(struct sql_context *c, struct arena *a, const struct table_desc *t,
+                               struct index_desc *x, bool has_passed)
+{
+    struct index_layout ix = {0};
+    bool                has_other_cause = false;
+
+    ASSERT(index_versions_are_pending(x));
+    if (!has_passed && x != t->indexes) {
+        TRY_RETURN(index_layout_bind(c, a, t, x, &ix));
+        struct needs n = needs_of(a, &ix);
+
+        has_other_cause = calls_routine(&ix);
+        for (size_t i = 0; i < n.count; i++)
+            has_other_cause |=
+                strcmp(n.names[i], ICU_RELEASE) != 0 && strcmp(n.names[i], UNICODE) != 0;
+    }
+    set_verdict(a, x, has_passed ? VERIFIED_YES : has_other_cause ? VERIFIED_STALE : VERIFIED_NO);
+    return STATUS_OK;
 }
 
 /* ---- what a REINDEX would change ---- */
@@ -403,22 +686,19 @@ bool index_must_keep_bytes(const struct catalog_view *v, const struct table_desc
 
 bool index_versions_hide_reasons(const struct table_desc *t, const struct index_desc *x)
 {
-    if (x->locale != NULL) {
-        SCOPED(arena) struct arena *a = arena_new(NULL, NULL);
+    bool has_field_keys = !x->collates_fields || has_line(x->versions, ICU_RELEASE "=");
 
-        if (x->collator_version == NULL ||
-            strcmp(collator_version_or_missing(a, x->locale), x->collator_version) != 0)
-            return true;
-    }
+    if (has_other_default_collator(x))
+        return true;
     for (const struct index_part *p = x->parts; p < x->parts + x->part_count; p++) {
         const struct column_desc *column = p->column != 0 ? &t->columns[p->column - 1] : NULL;
 
         if (p->collation >= OID_FIRST_USER ||
             (column != NULL && (column->collation >= OID_FIRST_USER ||
-                                (!x->collates_fields && type_oid_is_user(column->type)))))
+                                (has_field_keys && type_oid_is_user(column->type)))))
             return true;
     }
-    return computes(x) || (x->versions != NULL && strstr(x->versions, ICU "=") != NULL);
+    return computes(x);
 }
 
 static bool differs(const struct expr *x, const struct expr *y)

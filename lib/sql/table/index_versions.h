@@ -4,7 +4,8 @@
  *
  * index_desc.versions has a line "name=version" for each library. A library without a version
  * number is identified by a hash of its behaviour. The server's own functions count as a library
- * (corrected_exprs.h). */
+ * (corrected_exprs.h). ICU's lines are in func/text/icu_record.h. For a partitioned table,
+ * indexes[0].versions has those on which its partition key depends. */
 #ifndef LINERA_SQL_TABLE_INDEX_VERSIONS_H
 #define LINERA_SQL_TABLE_INDEX_VERSIONS_H
 
@@ -14,6 +15,26 @@
  * to that of the database, in `a`. */
 status MAY_YIELD index_versions_record(struct sql_context *c, struct arena *a,
                                        const struct table_desc *t, struct index_desc *x) MUST_CHECK;
+
+/* Call after the columns of `x` have changed their types: adds what it now depends on. */
+status MAY_YIELD index_versions_extend(struct sql_context *c, struct arena *a,
+                                       const struct table_desc *t, struct index_desc *x) MUST_CHECK;
+/* Record this node's ICU for the partition key of `t`, if it has one. The caller knows or verifies
+ * that all rows are in the right partitions. */
+status MAY_YIELD partition_versions_record(struct sql_context *c, struct arena *a,
+                                           struct table_desc *t) MUST_CHECK;
+
+/* Whether an index or the partition key of `t` may depend on ICU, and this node should verify it. */
+bool             index_versions_need_verification(const struct table_desc *t);
+/* Record this node's ICU wherever `t` lacks a record, pending verification. */
+status MAY_YIELD index_versions_propose(struct sql_context *c, struct arena *a,
+                                        struct table_desc *t, bool *has_changed) MUST_CHECK;
+/* Whether the record of `x` is pending, and this node has that ICU. */
+bool             index_versions_are_pending(const struct index_desc *x);
+/* Replace a pending record with the result of its verification. */
+status MAY_YIELD index_versions_conclude(struct sql_context *c, struct arena *a,
+                                         const struct table_desc *t, struct index_desc *x,
+                                         bool has_passed) MUST_CHECK;
 
 /* Whether REINDEX must not change x->collates_fields, because foreign keys and exclusion
  * constraints search by bytes. */
@@ -34,7 +55,7 @@ status MAY_YIELD index_versions_examine(struct sql_context *c, struct arena *a,
                                         const struct table_desc *t, const struct index_desc *x,
                                         struct index_assessment *out) MUST_CHECK;
 
-/* Set ix->may_be_stale and ix->is_outdated. The expressions are bound. */
+/* Set ix->may_be_stale, ix->is_outdated and ix->has_other_icu. The expressions are bound. */
 void MAY_YIELD index_versions_judge(struct sql_context *c, struct arena *a,
                                     struct index_layout *ix);
 

@@ -7,6 +7,7 @@
 #include "sql/eval/eval.h"
 #include "sql/func/hash.h"
 #include "sql/table/disclose.h"
+#include "sql/table/table_build.h"
 #include "sql/table/table_internal.h"
 #include "txn/row_move.h"
 
@@ -85,6 +86,7 @@ static status find_values(const struct partition_key *k, const struct partition_
 {
     uint64_t hash = 0;
 
+    TRY_RETURN(partition_check_icu(order));
     if (order->of->strategy != PARTITION_HASH)
         return partition_find(order, k->values, k->nulls, oid);
     for (size_t i = 0; i < k->count; i++)
@@ -181,6 +183,100 @@ status partition_bounds_admit(struct partition_bounds *f, const struct table_row
 
         TRY_RETURN(partition_key_find(f->key, row, scratch, &oid));
         *out = oid == f->oid;
+    }
+    return STATUS_OK;
+}
+
+/* ---- verifying ---- */
+
+static status misplaced(const struct catalog_view *v, const struct table_desc *parent,
+                        uint32_t child, const char *what)
+{
+    const struct table_desc *t =
+        catalog_peek_table(v, child != 0 ? child : partition_pending(parent));
+
+    return status_hint(status_new(ST_CHECK_VIOLATION,
+                                  "partition \"%s\" of relation \"%s\" has %s under this version "
+                                  "of ICU",
+                                  t != NULL ? t->name : "", parent->name, what),
+                       "Detach the partition, run REINDEX TABLE again, and insert the partition's "
+                       "rows into the partitioned table.");
+}
+
+static status verify_bounds(struct sql_context *c, struct arena *a, const struct table_desc *parent)
+{
+    struct bound_value     entry[BOUND_ENTRY_VALUES_MAX], last[INDEX_KEY_PARTS_MAX] = {0};
+    struct partition_order o;
+
+    partition_order_init(c->catalog, a, parent, &o);
+    bool is_range = o.of->strategy == PARTITION_RANGE;
+
+    for (size_t i = 0; o.of->strategy != PARTITION_HASH && i < o.of->entry_count; i++) {
+        const struct bound_value *end = is_range ? entry + o.count : entry;
+        int                       to_last = 1, to_start = 1;
+
+        TRY_RETURN(partition_entry(&o, i, entry));
+        if (i > 0)
+            TRY_RETURN(bound_compare(&o, entry, last, o.count, &to_last));
+        if (is_range)
+            TRY_RETURN(bound_compare(&o, end, entry, o.count, &to_start));
+        if (to_last < (is_range ? 0 : 1) || to_start <= 0)
+            return misplaced(c->catalog, parent, o.of->entry_oids[i],
+                             "a bound that is out of order");
+        memcpy(last, end, o.count * sizeof *last);
+        TRY_RETURN(sql_maybe_yield(c));
+    }
+    return STATUS_OK;
+}
+
+static status verify_row(void *partition_bounds, const struct table_row *row, struct arena *a)
+{
+    struct partition_bounds *f = partition_bounds;
+    bool                     is_admitted;
+
+    TRY_RETURN(partition_bounds_admit(f, row, a, &is_admitted));
+    return is_admitted ? STATUS_OK
+                       : misplaced(f->key->eval.c->catalog, f->key->parent, f->oid,
+                                   "a row that belongs elsewhere");
+}
+
+/* `leaf` is `child`, or one of its descendants. */
+static status verify_rows(struct sql_context *c, struct arena *outer,
+                          const struct table_desc *parent, uint32_t child,
+                          const struct table_desc *leaf)
+{
+    SCOPED(arena) struct arena *a = arena_new(arena_heap(outer), arena_account(outer));
+    struct partition_bounds     bounds = {.oid = child};
+    struct maintenance          before = c->maintenance;
+    const struct table_layout  *layout;
+    struct table               *t = NULL;
+    status                      st;
+
+    c->maintenance = (struct maintenance){parent->oid, parent->owner_oid};
+    TRY(st, partition_key_new(c, a, parent, leaf, &bounds.key), done);
+    TRY(st, table_layout_new(c, a, leaf, &layout), done);
+    TRY(st, table_open(c, a, layout, &t), done);
+    TRY(st, table_catch_up(t), done);
+    st = table_read_chunk(t, &(struct table_chunk){0}, NULL, verify_row, &bounds);
+done:
+    table_close(t);
+    c->maintenance = before;
+    return st;
+}
+
+status partitions_verify(struct sql_context *c, struct arena *a, const struct table_desc *parent)
+{
+    TRY_RETURN(verify_bounds(c, a, parent));
+    for (size_t i = 0; i < parent->hierarchy.child_count; i++) {
+        const struct table_desc *child;
+        struct table_list        all = {0};
+
+        TRY_RETURN(
+            hierarchy_lock(c->catalog, parent->hierarchy.children[i], TABLE_LOCK_READ, &child));
+        TRY_RETURN(hierarchy_lock_all(c->catalog, a, child, TABLE_LOCK_READ, &all));
+        for (size_t k = 0; k < all.count; k++)
+            if (!table_is_partitioned(all.items[k]))
+                TRY_RETURN(verify_rows(c, a, parent, child->oid, all.items[k]));
     }
     return STATUS_OK;
 }

@@ -34,6 +34,11 @@ status MAY_YIELD partition_bounds_new(struct sql_context *c, struct arena *a,
 status MAY_YIELD partition_bounds_admit(struct partition_bounds *f, const struct table_row *row,
                                         struct arena *scratch, bool *out) MUST_CHECK;
 
+/* Verify that the bounds of `parent` are in order on this node, and that each row is in its
+ * partition. Locks the partitions for reading. CHECK_VIOLATION names a partition that fails. */
+status MAY_YIELD partitions_verify(struct sql_context *c, struct arena *a,
+                                   const struct table_desc *parent) MUST_CHECK;
+
 /* ---- rows of parents and children ---- */
 
 /* Mark the row that was just deleted as moved to another partition. A writer that has waited for it

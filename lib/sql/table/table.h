@@ -80,7 +80,8 @@ struct index_layout {
     /* See index_versions.h. The row of an entry may have been deleted, or may have another key by
      * now. */
     bool                     may_be_stale;
-    bool                     is_outdated; /* this node computes other keys, so no query uses it */
+    bool                     is_outdated;   /* this node computes other keys, so no query uses it */
+    bool                     has_other_icu; /* outdated, and this node must not write it either */
 };
 
 /* Whether an ICU default collation orders any of the first `count` parts. */

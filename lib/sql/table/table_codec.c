@@ -192,7 +192,12 @@ status index_check_collator(const struct index_layout *ix)
                            "locale \"%s\"",
                            ix->desc->name, ix->parts[i].locale),
                 "Install the same version of ICU on all nodes, and run REINDEX DATABASE.");
-    return STATUS_OK;
+    if (LIKELY(!ix->has_other_icu))
+        return STATUS_OK;
+    return status_hint(status_new(ST_WRONG_STATE,
+                                  "index \"%s\" was built with another version of ICU",
+                                  ix->desc->name),
+                       "Install the same version of ICU on all nodes, and run REINDEX DATABASE.");
 }
 
 status entry_compute(struct table *t, size_t index, const struct table_row *row, struct entry *out)
@@ -204,6 +209,8 @@ status entry_compute(struct table *t, size_t index, const struct table_row *row,
     out->has_null = false;
     if (row == NULL)
         return STATUS_OK;
+    if (UNLIKELY(ix->has_other_icu))
+        return index_check_collator(ix);
     set_slots(&r, row);
     if (ix->predicate != NULL)
         TRY_RETURN(eval_condition(t->evals[index].predicate, &r, t->scratch, &out->exists));
@@ -220,8 +227,6 @@ status entry_compute(struct table *t, size_t index, const struct table_row *row,
                                 &out->nulls[i]));
         }
         out->has_null |= out->nulls[i];
-        if (UNLIKELY(ix->parts[i].locale != NULL))
-            TRY_RETURN(index_check_collator(ix));
         if (UNLIKELY(ix->parts[i].locale != NULL) && !out->nulls[i])
             TRY_RETURN(collated_key_check(t->c, is_padded(&ix->parts[i]), out->values[i].s));
     }

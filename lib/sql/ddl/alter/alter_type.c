@@ -13,6 +13,7 @@
 #include "sql/ddl/named/named.h"
 #include "sql/ddl/history/undo.h"
 #include "sql/catalog/trigger.h"
+#include "sql/table/index_versions.h"
 
 /* ---- dependents that prevent the change ---- */
 
@@ -430,8 +431,10 @@ status alter_retype_texts(const struct ddl *d)
         return STATUS_OK;
     TRY_RETURN(catalog_table_by_oid_for_change(d->v, d->alteration->table, &now));
     t = table_desc_copy(d->a, now, 0);
-    for (size_t i = 0; i < t->index_count; i++)
+    for (size_t i = 0; i < t->index_count; i++) {
         TRY_RETURN(retype_index(d, t, &t->indexes[i]));
+        TRY_RETURN(index_versions_extend(d->c, d->a, t, &t->indexes[i]));
+    }
     for (size_t i = 0; i < t->constraint_count; i++)
         TRY_RETURN(retype_text(d, t, OID_BOOL, &t->constraints[i].check_text, &e));
     TRY_RETURN(catalog_put_table(d->v, t));

@@ -50,6 +50,9 @@ static uint64_t hash_definition(struct heap *heap, const struct table_desc *now)
                                             .cluster_index_oid = t->cluster_index_oid,
                                             .hierarchy = t->hierarchy};
 
+    replaced.indexes = table_desc_copy(a, t, 0)->indexes;
+    for (size_t i = 0; i < t->index_count; i++)
+        replaced.indexes[i].versions = NULL; /* a verification may add to them at any time */
     rights_reset(&replaced, 0);
     object_encode(OBJECT_TABLE, t->oid, 1, &replaced, &stored);
     return hash_bytes(stored.data, stored.size, 0);

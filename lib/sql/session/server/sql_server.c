@@ -11,6 +11,7 @@
 #include "kv/kv.h"
 #include "sql/exec/parallel/worker_pool.h"
 #include "sql/ddl/ddl.h"
+#include "sql/session/server/index_verifier.h"
 #include "sql/session/server/parallel.h"
 #include "sql/session/routines.h"
 #include "sql/session/monitor/timing.h"
@@ -149,6 +150,8 @@ status sql_server_new(struct env *env, struct catalog *c, struct txn_system *txn
     if (st_ok(st))
         st = auto_analyze_start(s);
     if (st_ok(st))
+        st = index_verifier_start(s);
+    if (st_ok(st))
         st = temp_sweeper_start(&s->background, &s->temp_sweeper);
     if (st_ok(st))
         st = env_spawn(env, "history quotas", history_quota_main, s, &s->history_watcher);
@@ -204,6 +207,7 @@ void sql_server_free(struct sql_server *s)
     buf_deinit(&s->stored_sizes);
     limits_free(s);
     auto_analyze_stop(s);
+    fiber_stop(s->index_watcher);
     temp_sweeper_stop(s->temp_sweeper);
     if (s->root == NULL)
         job_runner_stop(s->jobs);
