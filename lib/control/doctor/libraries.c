@@ -23,15 +23,19 @@ bool doctor_has_other_libraries(const struct facts *s, const struct cluster_node
 
 bool doctor_needs_rebuild(const struct facts *s, const struct changed_index *x, struct finding *out)
 {
-    out->what = arena_printf(s->a, "index %s was built with different library versions%s: %s",
-                             x->name, x->is_unused ? ", and no query uses it" : "", x->changes);
+    out->what =
+        arena_printf(s->a, "%s %s was %s with different library versions%s: %s%s",
+                     x->is_partition_key ? "table" : "index", x->name,
+                     x->is_partition_key ? "partitioned" : "built",
+                     x->is_unused && !x->is_partition_key ? ", and no query uses it" : "",
+                     x->changes, x->is_unwritable ? "; this node refuses writes to it" : "");
     out->advice = arena_printf(
-        s->a, "when all nodes have the same versions%s, in database %s%s: REINDEX INDEX %s",
+        s->a, "when all nodes have the same versions%s, in database %s%s: REINDEX %s %s",
         gate_is_open(s->plane->txns, GATE_ROUTINE_COLLATIONS) ? ""
                                                               : " and the upgrade is finalized",
         x->database,
         x->has_stale_collator ? ", in one transaction with ALTER COLLATION ... REFRESH VERSION"
                               : "",
-        x->name);
+        x->is_partition_key ? "TABLE" : "INDEX", x->name);
     return true;
 }

@@ -2,6 +2,7 @@
 
 #include "control/timeout.h"
 #include "sql/catalog/catalog.h"
+#include "sql/func/text/icu_record.h"
 #include "sql/table/index_versions.h"
 #include "sql/session/server/libraries.h"
 #include "sql/session/session.h"
@@ -76,11 +77,13 @@ static status judge_suspect(void *arg)
 
 static void examine_index(struct survey *s, const struct table_desc *t, const struct index_desc *x)
 {
-    struct changed_index   found = {.database = ""};
+    struct changed_index   found = {.database = "",
+                                    .is_unwritable = icu_record_differs(x->versions),
+                                    .is_partition_key = x == t->indexes};
     SCOPED(buf) struct buf name = {0};
     struct suspect         suspect = {s, t, x, .result.versions = x->versions};
 
-    if (s->ranges_answer && index_versions_hide_reasons(t, x))
+    if (s->ranges_answer && !found.is_partition_key && index_versions_hide_reasons(t, x))
         s->ranges_answer = timeout_run(s->plane->env, judge_suspect, &suspect);
     found.changes = library_changes(&s->context, s->a, suspect.result.versions, &found.is_unused);
     found.is_unused = suspect.is_judged ? suspect.result.is_unused : found.is_unused;
@@ -98,7 +101,7 @@ static void examine_index(struct survey *s, const struct table_desc *t, const st
             buf_put_u8(&name, '.');
         }
     }
-    reg_quote_identifier(slice_cstr(x->name), &name);
+    reg_quote_identifier(slice_cstr(found.is_partition_key ? t->name : x->name), &name);
     found.name = arena_strdup(s->a, buf_cstr(&name));
     ARENA_GROW(s->a, s->found, s->count, s->capacity);
     s->found[s->count++] = found;
@@ -113,7 +116,7 @@ static status examine_indexes(struct survey *s, struct catalog_view *v)
     TRY_RETURN(catalog_list_schemas(v, s->a, &s->schemas, &s->schema_count));
     TRY_RETURN(catalog_list_databases(v, s->a, &s->databases, &s->database_count));
     for (size_t i = 0; i < count; i++) {
-        for (size_t k = 1; k < tables[i]->index_count; k++)
+        for (size_t k = table_is_partitioned(tables[i]) ? 0 : 1; k < tables[i]->index_count; k++)
             examine_index(s, tables[i], &tables[i]->indexes[k]);
         TRY_RETURN(sql_maybe_yield(&s->context));
     }

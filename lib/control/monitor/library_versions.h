@@ -15,6 +15,8 @@ struct changed_index {
     const char *changes;
     bool        is_unused; /* by queries */
     bool        has_stale_collator;
+    bool        is_unwritable;    /* by this node */
+    bool        is_partition_key; /* not an index; the name is that of the table */
 };
 
 /* The indexes that were built with other library versions, according to the catalog cache. Those
