@@ -11,6 +11,7 @@
 #include "base/slice.h"
 #include "base/status.h"
 #include "sql/datum.h"
+#include "sql/effect.h"
 
 struct bind_variables; /* bind/routines/variables.h */
 struct cache_user;     /* statement/result_cache.h */
@@ -120,7 +121,11 @@ struct sql_context {
     uint32_t    process_id;       /* pg_backend_pid() */
     uint64_t    random_state[4];  /* random() and setseed() of this session */
     uint64_t    uuid_ticks;       /* of the last uuidv7() of this session, in 1/4096 ms */
-    struct value_log *values;     /* NULL: the transaction cannot be replayed */
+    /* What evaluations have done, also inside routines. To learn whether an expression is pure,
+     * clear it, bind and evaluate the expression, and test for EFFECTS_IMPURE. Do not clear it
+     * between rows: a call with constant arguments may run only once. */
+    effect_set  effects;
+    struct value_log *values; /* NULL: the transaction cannot be replayed */
     /* The statement had an effect that others can see and that no rollback undoes. */
     bool              touched_outside;
     bool              queried;            /* the transaction has begun to read or write */
@@ -163,6 +168,13 @@ struct sql_context {
     status (*setting_get)(struct sql_context *c, slice name, struct arena *a, const char **out);
     status (*setting_set)(struct sql_context *c, slice name, slice value, bool local);
 };
+
+/* Services call this when they are used. Accepts NULL. */
+static inline void sql_record_effects(struct sql_context *c, effect_set effects)
+{
+    if (c != NULL)
+        c->effects |= effects;
+}
 
 /* The wall clock, in us since 2000-01-01 UTC. */
 int64_t sql_now_us(struct env *env);

@@ -261,8 +261,9 @@ uint64_t value_log_exchange(const struct sql_context *c, uint64_t source, uint64
     return bits;
 }
 
-void value_log_random(const struct sql_context *c, void *out, size_t size)
+void value_log_random(struct sql_context *c, void *out, size_t size)
 {
+    sql_record_effects(c, EFFECT_RANDOM);
     env_random(c->env, out, size);
     for (size_t at = 0; at < size; at += sizeof(uint64_t)) {
         size_t   part = MIN(size - at, sizeof(uint64_t));

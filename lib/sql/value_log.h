@@ -70,7 +70,7 @@ uint32_t value_log_set_routine(const struct sql_context *c, uint32_t oid);
 /* Log a call that has drawn `bits`, and return the value that it must use. */
 uint64_t value_log_exchange(const struct sql_context *c, uint64_t source, uint64_t bits);
 /* env_random(), through the log. */
-void     value_log_random(const struct sql_context *c, void *out, size_t size);
+void     value_log_random(struct sql_context *c, void *out, size_t size);
 
 /* ---- for sequences, which draw a value only if there is none to reuse ---- */
 

@@ -80,6 +80,8 @@ struct expr {
     /* Planner: it runs a routine with side effects that is not in the tree: in the constraint of a
      * domain, or as a step of an aggregate. */
     bool           hides_effects : 1;
+    /* The binder sets it in a call on strings, and bind/expressions/collate.h clears it. */
+    bool           awaits_collation : 1;
     bool     is_implied : 1; /* a column that the statement does not name: it needs no SELECT */
     /* For a routine call: the collation of its arguments if that differs from `collation`, else 0.
      * Also set for a built-in call that gets C from the type name. bind/expressions/collate.h sets

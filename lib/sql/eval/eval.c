@@ -623,6 +623,25 @@ static void keep_if_fixed(struct eval *e)
     e->one = once_one;
 }
 
+/* ---- recording ---- */
+
+static status record_one(struct eval *e, const struct eval_row *row, struct arena *a, datum *out,
+                         bool *null)
+{
+    sql_record_effects(e->context->c, e->call.fn->effects & EFFECTS_RECORDED_BY_CALL);
+    return e->unrecorded(e, row, a, out, null);
+}
+
+/* An execution records the calls of its whole plan at once. */
+static void record_if_declared(struct eval *e)
+{
+    if (e->context->execution != NULL || e->call.fn == NULL ||
+        (e->call.fn->effects & EFFECTS_RECORDED_BY_CALL) == 0)
+        return;
+    e->unrecorded = e->one;
+    e->one = record_one;
+}
+
 status eval_compile(struct eval_context *ec, const struct expr *x, struct eval **out)
 {
     struct eval *e = ARENA_NEW(ec->arena, struct eval);
@@ -633,6 +652,7 @@ status eval_compile(struct eval_context *ec, const struct expr *x, struct eval *
     e->context = ec;
     e->type = type_by_oid(x->type);
     TRY_RETURN(compile_kind(e));
+    record_if_declared(e);
     if (UNLIKELY(x->hides_effects))
         eval_note_hidden_effects(ec);
     else

@@ -113,6 +113,7 @@ status eval_batch_call(struct eval *e, const struct column **args, const uint16_
     struct column *r = result_column(e);
 
     spread_nulls(e, args, selected, count, r);
+    sql_record_effects(e->context->c, e->call.fn->effects & EFFECTS_RECORDED_BY_CALL);
     e->call.arena = a;
     *out = r;
     if (e->call.fn->batch != NULL)

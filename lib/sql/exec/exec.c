@@ -146,6 +146,7 @@ static ALWAYS_INLINE status open_execution(struct sql_context *c, const struct p
     struct execution *x = ARENA_NEW(a, struct execution);
     status            st;
 
+    c->effects |= p->recorded_effects;
     x->c = c;
     x->plan = p;
     x->arena = a;

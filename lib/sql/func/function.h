@@ -100,6 +100,8 @@ struct function {
     /* It needs no catalog, no session, and only the settings that a plan fragment carries. So any
      * worker of any node may call it. Some immutable functions are not portable. */
     bool                     is_portable;
+    bool                     never_fails;
+    effect_set               effects; /* as declared; use function_effects() of bind/effects.h */
     const uint32_t          *arg_types;
     const char *const       *arg_names; /* NULL: none */
     const datum             *defaults;  /* values of the trailing defaults; NULL: none */

@@ -21,6 +21,7 @@ static uint64_t mix(uint64_t x)
 static uint64_t random_seed(struct fn_call *call)
 {
     if (call->state == NULL) {
+        sql_record_effects(call->context, EFFECT_RANDOM);
         call->state = ARENA_NEW(call->call_arena, uint64_t);
         *(uint64_t *)call->state =
             value_log_exchange(call->context, SOURCE_SAMPLE, env_rand64(call->context->env));

@@ -48,10 +48,12 @@ static enum walk_step survey_column_lists(struct query *q, UNUSED int depth, voi
 {
     struct survey *s = ctx;
 
+    s->plan->recorded_effects |= query_writes(q) ? EFFECT_WRITES : 0;
     for (size_t i = 0; i < q->table_count; i++) {
         const struct table_ref *ref = q->tables[i];
         bool                    found = false;
 
+        s->plan->recorded_effects |= ref->kind == TABLE_REF_RELATION ? EFFECT_TABLES : 0;
         if (ref->kind != TABLE_REF_FUNCTION || ref->function->type != OID_RECORD)
             continue;
         for (size_t k = 0; k < ref->column_count && !found && st_ok(s->st); k++)
@@ -73,6 +75,8 @@ static enum walk_step survey_call(struct expr **e, UNUSED int depth, void *ctx)
         return WALK_STOP;
     if (hides_effects)
         mark_hidden_effects(s, *e);
+    if (fn != NULL)
+        s->plan->recorded_effects |= fn->effects & (EFFECTS_RECORDED_BY_CALL | EFFECT_TABLES);
     if (fn == NULL || !function_has_effects(fn, (struct statement_effects){.orders_clock = true}))
         return WALK_INTO;
     s->plan->may_have_effects = true;

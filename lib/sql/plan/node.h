@@ -418,6 +418,7 @@ struct plan {
     size_t                 batch_rows; /* the batch size; small for small results */
     bool                   returns_rows;
     bool                   may_have_effects;
+    effect_set             recorded_effects; /* by each execution, when it begins */
     struct statement_effects effects;
     size_t                   table_count; /* relations it relies on, in order of first use */
     uint32_t                *table_oids;

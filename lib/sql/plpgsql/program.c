@@ -83,9 +83,11 @@ const char *pl_option_name(enum pl_option_kind kind)
 const char *pl_setting(struct sql_context *c, struct arena *a, const char *name)
 {
     const char *value = NULL;
+    effect_set  before = c->effects;
 
     if (c->setting_get != NULL)
         st_clear(c->setting_get(c, slice_cstr(arena_printf(a, "plpgsql.%s", name)), a, &value));
+    c->effects = before; /* compiling a routine is not one of its effects */
     return cstr_or_null(value);
 }
 

@@ -524,6 +524,7 @@ status frame_run(struct sql_context *c, const struct invocation *call, struct fr
     result->null = true;
     /* cppcheck-suppress autoVariables ; it is set back below */
     c->frame = &f;
+    c->effects |= EFFECT_ROUTINE;
     c->maintenance = (struct maintenance){0};
     c->variables = NULL;
     c->trigger = call->trigger != NULL ? call->trigger : c->trigger;

@@ -89,6 +89,16 @@ static status run_planned(struct frame *f, struct nested *n, struct nested_run *
 
 /* ---- what a frame may run ---- */
 
+/* The expressions and queries of the statement record their own effects. */
+static effect_set effects_of_utility(const PgQuery__Node *node)
+{
+    if (statement_is(node, STATEMENT_CALL) || statement_is(node, STATEMENT_DO))
+        return 0;
+    if (statement_is(node, STATEMENT_SET) || statement_is(node, STATEMENT_RESET))
+        return EFFECT_SETS_SETTING;
+    return statement_is(node, STATEMENT_SHOW) ? EFFECT_ANY_SETTING : EFFECT_WRITES;
+}
+
 static bool is_harmless(const struct statement_kind *k)
 {
     switch (k->id) {
@@ -240,6 +250,7 @@ static status run_by_host(struct frame *f, struct nested *n, struct arena *a,
     if (!statement_is(nested_node(n), STATEMENT_NOTIFY))
         TRY_RETURN(txn_refuse_attempt(c->txn));
     c->variables = takes_variables(nested_node(n)) ? &constants : NULL;
+    sql_record_effects(c, effects_of_utility(nested_node(n)));
     st = c->host->run(c, nested_node(n), n->prepared->text, run->arena != NULL ? run->arena : a,
                       run, take_rows, &(struct taking){.run = run});
     c->variables = NULL;
@@ -404,6 +415,7 @@ static status run_on_cursor(struct frame *f, const char *name, const PgQuery__No
     if (name[0] == '\0' || !f->c->host->has_cursor(f->c, name))
         return status_new(ST_INVALID_CURSOR_NAME, "cursor \"%s\" does not exist", name);
     TRY_RETURN(frame_step(f));
+    sql_record_effects(f->c, EFFECT_SESSION); /* the cursor may be older than the routine */
     return f->c->host->run(f->c, node, SLICE_LIT(""), run->arena != NULL ? run->arena : a, run,
                            take_rows, &(struct taking){.run = run});
 }

@@ -252,6 +252,7 @@ static status advance(struct sql_context *c, uint32_t oid, uint32_t any, int64_t
     struct taken            *t;
     struct sequence_run      run = {0};
 
+    sql_record_effects(c, EFFECT_NEXTVAL);
     TRY_RETURN(find_sequence(c, oid, any, &d));
     TRY_RETURN(refuse_read_only(c, d, "nextval"));
     TRY_RETURN(find_logged(c, d, &run));
@@ -313,6 +314,7 @@ status sequence_current(struct sql_context *c, uint32_t oid, int64_t *out)
     const struct table_desc *d;
     const struct taken      *t;
 
+    sql_record_effects(c, EFFECT_SEQUENCE);
     TRY_RETURN(find_sequence(c, oid, TO_READ, &d));
     t = umap_get(&c->sequences->taken, oid);
     if (t == NULL)
@@ -327,6 +329,7 @@ status sequence_last(struct sql_context *c, int64_t *out)
     uint32_t                 oid = c->sequences->last_oid;
     const struct table_desc *d = NULL;
 
+    sql_record_effects(c, EFFECT_SEQUENCE);
     if (oid != 0)
         TRY_RETURN(catalog_table_by_oid(c->catalog, oid, &d));
     if (d == NULL)
@@ -340,6 +343,7 @@ status sequence_set(struct sql_context *c, uint32_t oid, int64_t value, bool is_
     const struct table_desc *d;
 
     facts_note_relation(c, oid, true);
+    sql_record_effects(c, EFFECT_SEQUENCE | EFFECT_IRREVERSIBLE);
     TRY_RETURN(find_sequence(c, oid, TO_SET, &d));
     TRY_RETURN(refuse_read_only(c, d, "setval"));
     if (value < d->sequence.min || value > d->sequence.max)

@@ -79,6 +79,7 @@ static status context_setting_get(struct sql_context *c, slice name, struct aren
     const char         *value = id >= 0 ? session_setting_text(s, (enum setting_id)id)
                                         : settings_get_custom(s->settings, name);
 
+    sql_record_effects(c, EFFECT_SETTINGS);
     if (id >= 0) {
         TRY_RETURN(setting_check_visible(s, (enum setting_id)id));
         value = setting_with_unit(a, (enum setting_id)id, value);
@@ -93,6 +94,7 @@ static status context_setting_set(struct sql_context *c, slice name, slice value
     char               *text = heap_must_alloc(s->heap, 1, value.size + 1);
     status              st;
 
+    sql_record_effects(c, EFFECT_SETS_SETTING);
     memcpy(text, value.data != NULL ? value.data : "", value.size);
     st = session_set(s, name, text, local ? SETTING_FOR_TRANSACTION : SETTING_FOR_SESSION);
     heap_free(text);

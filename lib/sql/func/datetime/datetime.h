@@ -26,6 +26,7 @@ static inline const struct time_zone *zone_of(const struct fn_call *call)
 /* When the transaction began, in us since 2000-01-01 UTC. */
 static inline int64_t txn_start(const struct fn_call *call)
 {
+    sql_record_effects(call->context, EFFECT_TXN_TIME);
     return call->context != NULL ? call->context->txn_start_us : 0;
 }
 

@@ -148,6 +148,7 @@ FN(now)
 
 FN(statement_timestamp)
 {
+    sql_record_effects(call->context, EFFECT_STATEMENT_TIME);
     out->i = call->context != NULL ? call->context->statement_start_us : 0;
     return STATUS_OK;
 }

@@ -21,8 +21,9 @@ static int64_t read_clock(const struct sql_context *c)
     return r != NULL ? r->now_us : sql_now_us(c->env) + c->clock_offset_us;
 }
 
-int64_t sql_clock_now(const struct sql_context *c)
+int64_t sql_clock_now(struct sql_context *c)
 {
+    sql_record_effects(c, EFFECT_CLOCK);
     return (int64_t)value_log_exchange(c, SOURCE_CLOCK, (uint64_t)read_clock(c));
 }
 
@@ -38,6 +39,7 @@ uint64_t sql_clock_next_ticks(struct sql_context *c)
     struct clock_reading *r = recorded(c);
     uint64_t             *last = r != NULL ? &r->uuid_ticks : &c->uuid_ticks;
 
+    sql_record_effects(c, EFFECT_CLOCK);
     *last = ticks_after(*last, read_clock(c));
     return value_log_exchange(c, SOURCE_UUID_TICKS, *last);
 }

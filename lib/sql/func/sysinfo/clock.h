@@ -14,7 +14,7 @@ struct clock_reading {
 };
 
 /* As a timestamptz. */
-int64_t              sql_clock_now(const struct sql_context *c);
+int64_t              sql_clock_now(struct sql_context *c);
 /* Ticks since 1970. They increase with each call, even if the clock stops or goes backwards (RFC
  * 9562 §6.2, method 3). */
 uint64_t             sql_clock_next_ticks(struct sql_context *c);

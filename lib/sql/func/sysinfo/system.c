@@ -121,6 +121,7 @@ FN(drandom)
     const struct logged_value *logged = value_log_take(call->context, SOURCE_FRACTION, &is_first);
     uint64_t                   bits;
 
+    sql_record_effects(call->context, EFFECT_RANDOM);
     if (logged != NULL) /* without advancing the generator, whose series setseed() fixes */
         memcpy(&out->f, &logged->bits, sizeof bits);
     else

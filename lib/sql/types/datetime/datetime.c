@@ -6,8 +6,9 @@
 #include "sql/types/datetime/timetz.h"
 #include "sql/types/datetime/timezone.h"
 
-static const struct time_zone *session_zone(const struct sql_context *c)
+static const struct time_zone *session_zone(struct sql_context *c)
 {
+    sql_record_effects(c, EFFECT_SETTINGS);
     return c != NULL ? c->settings.time_zone : NULL;
 }
 
@@ -16,6 +17,7 @@ static int64_t now_us(struct sql_context *c)
     if (c == NULL)
         return 0;
     c->has_unstable_input = true;
+    sql_record_effects(c, EFFECT_TXN_TIME);
     return c->txn_start_us;
 }
 
@@ -29,7 +31,7 @@ static status out_of_range(const char *what, slice text)
     return status_new(ST_DATETIME_OVERFLOW, "%s out of range: \"%.*s\"", what, SLICE_FMT(text));
 }
 
-static int32_t zone_offset_of(const struct sql_context *c, const struct datetime_text *d,
+static int32_t zone_offset_of(struct sql_context *c, const struct datetime_text *d,
                               int64_t local_us)
 {
     if (d->has_zone)
@@ -74,6 +76,7 @@ status date_input(struct sql_context *c, struct arena *a, const struct type *t, 
 status date_output(struct sql_context *c, const struct type *t, datum v, struct buf *out)
 {
     (void)t;
+    sql_record_effects(c, EFFECT_SETTINGS);
     datetime_format_date(c, v.i, out);
     return STATUS_OK;
 }
@@ -302,6 +305,7 @@ status timestamp_input(struct sql_context *c, struct arena *a, const struct type
 
 status timestamp_output(struct sql_context *c, const struct type *t, datum v, struct buf *out)
 {
+    sql_record_effects(c, EFFECT_SETTINGS);
     datetime_format_timestamp(c, v.i, t->oid == OID_TIMESTAMPTZ, out);
     return STATUS_OK;
 }
@@ -373,6 +377,7 @@ status interval_input(struct sql_context *c, struct arena *a, const struct type 
 status interval_output(struct sql_context *c, const struct type *t, datum v, struct buf *out)
 {
     (void)t;
+    sql_record_effects(c, EFFECT_SETTINGS);
     interval_format(c, v.iv, out);
     return STATUS_OK;
 }

@@ -182,6 +182,7 @@ static void place_number(struct parser *p, int v, size_t digits, int have, int *
 
     switch (have & HAVE_DATE) {
     case 0:
+        sql_record_effects(p->c, digits >= 3 ? 0 : EFFECT_SETTINGS);
         if (digits >= 3 || order == DATE_ORDER_YMD)
             set_year(p, v, digits, fields);
         else if (order == DATE_ORDER_DMY)
@@ -417,6 +418,7 @@ static int64_t now_local_us(const struct parser *p)
 
     if (p->c != NULL)
         p->c->has_unstable_input = true;
+    sql_record_effects(p->c, EFFECT_TXN_TIME);
     return now + time_zone_offset_at(tz, now, NULL) * US_PER_SECOND;
 }
 
