@@ -14,7 +14,7 @@ enum effect {
     /* ---- what it reads ---- */
     EFFECT_CATALOG = 1 << 0,
     EFFECT_SETTINGS = 1 << 1,       /* those for which a plan is made, and the current role */
-    EFFECT_ANY_SETTING = 1 << 2,    /* a setting that an argument names, or that plans ignore */
+    EFFECT_ANY_SETTING = 1 << 2,    /* the one that its first argument names, if it has one */
     EFFECT_SESSION = 1 << 3,        /* other state of the session, such as its process id */
     EFFECT_SERVER = 1 << 4,         /* state that changes by itself: sizes, locks, statistics */
     EFFECT_TXN_TIME = 1 << 5,       /* now() */
@@ -52,6 +52,8 @@ enum effect {
                      EFFECT_TXN_TIME | EFFECT_STATEMENT_TIME | EFFECT_CLOCK | EFFECT_RANDOM |
                      EFFECT_TABLES | EFFECT_NEXTVAL | EFFECT_SEQUENCE | EFFECT_WRITES |
                      EFFECT_SETS_SETTING | EFFECT_IRREVERSIBLE,
+    /* A value with one of these must not be computed ahead of a condition that may guard it. */
+    EFFECTS_ONLY_IN_TURN = EFFECT_VOLATILE | EFFECT_NOTICE | EFFECT_HIDDEN | EFFECT_LOCKS,
     /* A call records these as declared, because they have no single service that could. */
     EFFECTS_RECORDED_BY_CALL = EFFECT_CATALOG | EFFECT_SETTINGS | EFFECT_ANY_SETTING |
                                EFFECT_SESSION | EFFECT_SERVER | EFFECT_WRITES | EFFECT_IRREVERSIBLE,

@@ -2,6 +2,7 @@
 
 #include "sql/access/access.h"
 #include "sql/bind/default.h"
+#include "sql/bind/expressions/collate.h"
 #include "sql/catalog/counters.h"
 #include "sql/catalog/named/publication.h"
 #include "sql/catalog/statistics.h"
@@ -119,6 +120,7 @@ static status bind_defaults(struct apply_target *x, const bool *is_sent)
         if (is_sent[i] || column->dropped || column->generated_stored)
             continue;
         TRY_RETURN(bind_omitted_value(x->c, x->arena, x->desc, column, &e));
+        TRY_RETURN(collate_expression(x->c, x->arena, e));
         TRY_RETURN(eval_compile(&x->eval, e, &x->defaults[i]));
     }
     return STATUS_OK;

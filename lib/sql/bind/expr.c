@@ -233,6 +233,19 @@ static enum volatility volatility_max(enum volatility a, enum volatility b)
     return a == VOLATILITY_STABLE ? a : b;
 }
 
+static bool compare_alike_types(uint32_t x, uint32_t y)
+{
+    return x == y || type_by_oid(x)->compare == type_by_oid(y)->compare;
+}
+
+struct expr *expr_uncast(const struct expr *e, enum cast_keeps keeps)
+{
+    while (e->kind == EXPR_CAST && e->cast.method == CAST_RELABEL && e->cast.element_cast == NULL &&
+           (keeps == KEEPS_VALUE || compare_alike_types(e->type, e->cast.arg->type)))
+        e = e->cast.arg;
+    return (struct expr *)(uintptr_t)e;
+}
+
 static enum volatility volatility_of_op(const struct operator_def *op)
 {
     return op == NULL || op->fn == NULL ? VOLATILITY_IMMUTABLE : op->fn->volatility;

@@ -266,7 +266,17 @@ static inline uint32_t expr_call_collation(const struct expr *e)
     return e->input_collation != 0 ? e->input_collation : e->collation;
 }
 
-/* Highest volatility of any function in it; a subquery counts as volatile. */
+/* What must remain true of an expression whose casts are removed. */
+enum cast_keeps {
+    KEEPS_VALUE,
+    KEEPS_ORDER, /* and equality: not so from text to citext, or to character */
+};
+
+/* Remove the outer casts that only relabel a value. */
+struct expr *expr_uncast(const struct expr *e, enum cast_keeps keeps);
+
+/* The highest volatility of any function in it, by which SQL admits an expression to an index or a
+ * generated column. A subquery counts as volatile. Optimizations use bind/effects.h. */
 enum volatility expr_volatility(const struct expr *e);
 enum volatility expr_own_volatility(const struct expr *e); /* without its children */
 

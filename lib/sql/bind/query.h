@@ -4,6 +4,7 @@
 #ifndef LINERA_SQL_BIND_QUERY_H
 #define LINERA_SQL_BIND_QUERY_H
 
+#include "sql/bind/effects.h"
 #include "sql/bind/expr.h"
 #include "sql/catalog/catalog.h"
 
@@ -330,10 +331,6 @@ static inline bool query_is_one_expression(const struct query *q)
 
 /* The error for on_conflict.lacks_arbiter. */
 status conflict_lacks_arbiter(void) MUST_CHECK;
-
-/* Whether it calls a volatile function, including in subqueries at any depth. */
-bool expr_calls_volatile(struct expr *e);
-bool query_calls_volatile(struct query *q);
 
 /* Pseudo-columns of a table reference. The first is the row's identity (the key of struct
  * table_row). */

@@ -319,22 +319,3 @@ bool expr_is_collate(const struct expr *e)
 {
     return e->kind == EXPR_CAST && e->cast.collates;
 }
-
-static enum walk_step stop_at_volatile(struct expr **e, UNUSED int depth, UNUSED void *ctx)
-{
-    const struct function *f = expr_function(*e);
-
-    if ((*e)->kind == EXPR_SUBQUERY)
-        return f != NULL && f->volatility == VOLATILITY_VOLATILE ? WALK_STOP : WALK_INTO;
-    return expr_own_volatility(*e) == VOLATILITY_VOLATILE ? WALK_STOP : WALK_INTO;
-}
-
-bool expr_calls_volatile(struct expr *e)
-{
-    return !walk_expr(&e, 0, &(struct walker){.expr = stop_at_volatile});
-}
-
-bool query_calls_volatile(struct query *q)
-{
-    return !walk_query(q, 0, &(struct walker){.expr = stop_at_volatile});
-}

@@ -86,7 +86,7 @@ static status add_volatile_defaults(struct copy_filter *f, bool come_first)
             position_of(c, column->number) < c->column_count)
             continue;
         TRY_RETURN(bind_omitted_value(c->context, c->arena, c->table, column, &e));
-        if (expr_volatility(e) != VOLATILITY_VOLATILE)
+        if (expr_is_stable(e))
             continue;
         TRY_RETURN(come_first ? add_default(f, column)
                               : eval_compile(&f->context, e, &f->unread[f->unread_count++]));

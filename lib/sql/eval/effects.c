@@ -1,38 +1,70 @@
 #include "sql/eval/effects.h"
 
-#include <string.h>
-#include <strings.h>
+#include <stdio.h>
 
-#include "sql/catalog/named/routine.h"
+#include "base/assert.h"
+#include "sql/eval/eval.h"
 
-/* A match in a comment or a string only costs speed. */
-static bool sends_notices(const struct routine_desc *d)
+/* Nobody can tell which of two random numbers was drawn first. */
+bool effects_are_observable(effect_set effects, struct statement_effects statement)
 {
-    static const char *const levels[] = {"notice", "warning", "info"};
+    enum {
+        UNORDERED = EFFECT_VOLATILE | EFFECT_FAILS | EFFECT_LEAKS | EFFECT_CATALOG |
+                    EFFECT_SETTINGS | EFFECT_RANDOM | EFFECT_CLOCK | EFFECT_SUBQUERY |
+                    EFFECT_INPUT | EFFECT_OUTPUT
+    };
 
-    if (d->language != OID_LANGUAGE_PLPGSQL)
+    if (effects & (EFFECT_NOTICE | EFFECT_HIDDEN))
+        return true;
+    if (!(effects & EFFECT_VOLATILE))
         return false;
-    for (const char *at = d->body; (at = strcasestr(at, "raise")) != NULL;) {
-        at += strlen("raise");
-        at += strspn(at, " \t\r\n");
-        for (size_t i = 0; i < ARRAY_LEN(levels); i++)
-            if (strncasecmp(at, levels[i], strlen(levels[i])) == 0)
-                return true;
-    }
-    return false;
+    return (effects & ~(effect_set)UNORDERED) != 0 ||
+           (statement.orders_clock && (effects & (EFFECT_CLOCK | EFFECT_RANDOM)) == EFFECT_CLOCK);
 }
 
-/* Most volatile functions change or read state, as nextval() and currval() do. */
-bool function_has_effects(const struct function *fn, struct statement_effects statement)
-{
-    static const char *const harmless[] = {"random",        "random_normal",   "array_sample",
-                                           "array_shuffle", "gen_random_uuid", "uuidv4",
-                                           "uuidv7"};
+/* ---- checking declarations ---- */
 
-    if (fn->volatility != VOLATILITY_VOLATILE)
-        return fn->user != NULL && sends_notices(fn->user->routine);
-    for (size_t i = 0; i < ARRAY_LEN(harmless); i++)
-        if (strcmp(fn->name, harmless[i]) == 0)
-            return false;
-    return statement.orders_clock || strcmp(fn->name, "clock_timestamp") != 0;
+/* What the services may record during a call of a built-in function. Routines, domain checks and
+ * queries may do anything. */
+static effect_set allowed_in_call(const struct function *fn, effect_set recorded)
+{
+    effect_set declared = fn->effects;
+
+    if ((declared & (EFFECT_ROUTINE | EFFECT_INPUT | EFFECT_TABLES)) ||
+        ((declared & EFFECT_OUTPUT) && (recorded & EFFECT_ROUTINE))) /* a cast to json */
+        return EFFECTS_ALL;
+    return declared | (declared & (EFFECT_OUTPUT | EFFECT_ANY_SETTING) ? EFFECT_SETTINGS : 0);
+}
+
+static NORETURN void wrong_declaration(const struct function *fn, effect_set effects)
+{
+    char text[160];
+
+    snprintf(text, sizeof text, "the .def line of function %s (%u) lacks the effects %#x", fn->name,
+             fn->oid, effects);
+    assert_failed(text, __FILE__, __LINE__);
+}
+
+void call_check_begin(struct fn_call *call)
+{
+    if (call->context == NULL)
+        return;
+    call->outer_effects = call->context->effects;
+    call->context->effects = 0;
+}
+
+/* The message of an error may print a value, and so read a setting. */
+status call_check_end(const struct fn_call *call, status st)
+{
+    const struct function *fn = call->fn;
+    effect_set             recorded = call->context != NULL ? call->context->effects : 0;
+
+    sql_record_effects(call->context, call->outer_effects);
+    if (fn->user != NULL || fn->source == NULL)
+        return st;
+    if (fn->never_fails && is_data_exception(st))
+        wrong_declaration(fn, EFFECT_FAILS);
+    if ((st_ok(st) || st == STATUS_NO_DATA) && (recorded & ~allowed_in_call(fn, recorded)) != 0)
+        wrong_declaration(fn, recorded & ~allowed_in_call(fn, recorded));
+    return st;
 }

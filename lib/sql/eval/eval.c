@@ -74,7 +74,8 @@ static status call_one(struct eval *e, const struct eval_row *row, struct arena 
     }
     *null = false;
     e->call.arena = a;
-    return e->call.fn->scalar(&e->call, e->arg_values, e->arg_nulls, out, null);
+    return CHECKED_CALL(&e->call,
+                        e->call.fn->scalar(&e->call, e->arg_values, e->arg_nulls, out, null));
 }
 
 status eval_call_two(struct eval *e, datum x, datum y, struct arena *a, datum *out, bool *null)
@@ -84,7 +85,7 @@ status eval_call_two(struct eval *e, datum x, datum y, struct arena *a, datum *o
 
     *null = false;
     e->call.arena = a;
-    return e->call.fn->scalar(&e->call, args, nulls, out, null);
+    return CHECKED_CALL(&e->call, e->call.fn->scalar(&e->call, args, nulls, out, null));
 }
 
 /* ---- logic ---- */
@@ -326,19 +327,20 @@ static void prepare_call(struct eval *e, const struct function *fn, struct expr 
 
 static void note_effect(struct eval_context *ec, const struct function *fn)
 {
-    bool is_volatile = fn->volatility == VOLATILITY_VOLATILE;
-    bool is_clock = is_volatile &&
-                    (strcmp(fn->name, "clock_timestamp") == 0 || strcmp(fn->name, "uuidv7") == 0);
+    if (LIKELY(fn->volatility == VOLATILITY_IMMUTABLE && fn->user == NULL))
+        return;
+    effect_set effects = function_effects(fn);
+    bool       is_clock = (effects & (EFFECT_CLOCK | EFFECT_IRREVERSIBLE)) == EFFECT_CLOCK;
 
-    if (fn->volatility == VOLATILITY_STABLE)
-        ec->is_order_sensitive |= fn->user != NULL || strcmp(fn->name, "statement_timestamp") == 0;
+    if (effects & EFFECT_STABLE)
+        ec->is_order_sensitive |= (effects & (EFFECT_ROUTINE | EFFECT_STATEMENT_TIME)) != 0;
     ec->reads_clock |= is_clock;
-    if (!function_has_effects(fn, ec->statement))
+    if (!effects_are_observable(effects, ec->statement))
         return;
     ec->effects++;
-    ec->is_order_sensitive |= !is_clock && strcmp(fn->name, "nextval") != 0;
+    ec->is_order_sensitive |= !is_clock && !(effects & EFFECT_NEXTVAL);
     ec->changes_settings |=
-        is_volatile && (fn->user != NULL || strcmp(fn->name, "set_config") == 0);
+        (effects & EFFECT_VOLATILE) && (effects & (EFFECT_ROUTINE | EFFECT_SETS_SETTING));
 }
 
 void eval_note_hidden_effects(struct eval_context *ec)
@@ -399,7 +401,11 @@ static status compile_array_op(struct eval *e)
 
         args[0] = x->binary.left;
         memcpy(args + 1, right->list.args, count * sizeof *args);
-        return compile_args(e, args, count + 1);
+        size_t effects = e->context->effects;
+
+        TRY_RETURN(compile_args(e, args, count + 1));
+        e->has_effects = e->context->effects > effects;
+        return STATUS_OK;
     }
     return compile_args(e, (struct expr *[]){x->binary.left, right}, 2);
 }
@@ -510,6 +516,8 @@ static status compile_kind(struct eval *e)
     case EXPR_CAST:
         e->source = type_by_oid(x->cast.arg->type);
         e->one = eval_cast_one;
+        if (x->cast.element_cast != NULL && x->cast.element_cast->fn != NULL)
+            note_effect(e->context, x->cast.element_cast->fn);
         return compile_args(e, &e->expr->cast.arg, 1);
     case EXPR_AND:
         return compile_list(e, eval_and_or_one);
@@ -580,11 +588,17 @@ static status once_one(struct eval *e, const struct eval_row *row, struct arena 
     return STATUS_OK;
 }
 
-/* Whether a stable function must be called again for each row. */
-static bool is_unsteady(const struct eval_context *ec, const struct function *fn)
+/* Whether a call or a cast must be evaluated again for each row. */
+static bool is_unsteady(const struct eval_context *ec, const struct expr *x)
 {
-    return ec->changes_settings || function_has_effects(fn, ec->statement) ||
-           (ec->statement.calls_volatile_routine && strcmp(fn->name, "current_setting") == 0);
+    const struct function *fn = x->kind == EXPR_CALL ? x->call.fn : expr_function(x);
+    effect_set             effects;
+
+    if (fn == NULL || LIKELY(fn->volatility == VOLATILITY_IMMUTABLE))
+        return false;
+    effects = function_effects(fn);
+    return (effects & (EFFECT_VOLATILE | EFFECT_NOTICE)) || ec->changes_settings ||
+           (ec->statement.calls_volatile_routine && (effects & EFFECT_ANY_SETTING));
 }
 
 /* An expression of constants, parameters and non-volatile functions is evaluated for the first row,
@@ -601,11 +615,10 @@ static void keep_if_fixed(struct eval *e)
         e->is_fixed = !e->context->params_vary;
         return;
     case EXPR_CALL:
-        if (e->call.fn->volatility == VOLATILITY_VOLATILE ||
-            (e->call.fn->volatility == VOLATILITY_STABLE && is_unsteady(e->context, e->call.fn)))
+    case EXPR_CAST:
+        if (is_unsteady(e->context, e->expr))
             return;
         break;
-    case EXPR_CAST:
     case EXPR_ARRAY:
     case EXPR_CASE:
     case EXPR_COALESCE:
@@ -648,6 +661,7 @@ status eval_compile(struct eval_context *ec, const struct expr *x, struct eval *
 
     TRY_RETURN(sql_check_stack(ec->c));
     TRY_RETURN(sql_maybe_yield(ec->c));
+    DASSERT(!x->awaits_collation); /* the caller must run collate_expression() first */
     e->expr = x;
     e->context = ec;
     e->type = type_by_oid(x->type);
@@ -711,4 +725,27 @@ status eval_constant(struct sql_context *c, struct arena *a, const struct expr *
 bool is_data_exception(status st)
 {
     return !st_ok(st) && strncmp(status_sqlstate(st), "22", 2) == 0;
+}
+
+/* Each level of a recursion would repeat its failed batch, which takes exponential time. */
+static bool comes_from_deep_call(status st)
+{
+    enum { LEVELS_MAX = 4 };
+    const char *line = status_fields(st)->context;
+
+    for (int level = 0; line != NULL && level <= LEVELS_MAX; level++)
+        line = strstr(line + (level > 0), "SQL function "); /* also PL/pgSQL */
+    return line != NULL;
+}
+
+bool is_row_error(status st)
+{
+    const char *state = st_ok(st) ? "" : status_sqlstate(st);
+
+    /* Class 42: a cast to regclass or a similar type finds no such name. Classes 20, 2F and P0 come
+     * from routines, and RAISE can use any SQLSTATE. */
+    return ((state[0] == '2' && strchr("0123F", state[1]) != NULL) ||
+            strncmp(state, "42", 2) == 0 || strncmp(state, "P0", 2) == 0 ||
+            status_code(st) == ST_RAISE_EXCEPTION) &&
+           !comes_from_deep_call(st);
 }

@@ -111,5 +111,8 @@ status eval_yield(struct eval_context *ec, size_t computed) MUST_CHECK;
 
 /* Is it an error of SQLSTATE class 22, which a value causes? Accepts OK. */
 bool is_data_exception(status st);
+/* Whether it is a *row error*, one that the values of a single row cause, also in a routine. Accepts
+ * OK. Code that evaluates an expression ahead of its turn must not raise such an error. */
+bool is_row_error(status st);
 
 #endif

@@ -80,19 +80,22 @@ static status array_op_step(struct eval *e, datum x, bool x_null, datum y, bool 
     return STATUS_OK;
 }
 
+/* Like an array constructor, it evaluates all elements if they have side effects. */
 static status array_op_list(struct eval *e, const struct eval_row *row, struct arena *a, datum x,
                             bool x_null, datum *out, bool *null)
 {
-    for (size_t i = 1; i < e->arg_count; i++) {
+    bool   settled = false;
+    size_t i;
+
+    for (i = 1; i < e->arg_count && (!settled || e->has_effects); i++) {
         datum y;
-        bool  y_null, settled;
+        bool  y_null;
 
         TRY_RETURN(e->args[i]->one(e->args[i], row, a, &y, &y_null));
-        TRY_RETURN(array_op_step(e, x, x_null, y, y_null, a, out, null, &settled));
-        if (settled)
-            return eval_yield(e->context, i);
+        if (!settled)
+            TRY_RETURN(array_op_step(e, x, x_null, y, y_null, a, out, null, &settled));
     }
-    return eval_yield(e->context, e->arg_count);
+    return eval_yield(e->context, i);
 }
 
 static status array_op_packed(struct eval *e, const struct eval_row *row, struct arena *a, datum x,

@@ -117,8 +117,8 @@ status eval_batch_call(struct eval *e, const struct column **args, const uint16_
     e->call.arena = a;
     *out = r;
     if (e->call.fn->batch != NULL)
-        return e->call.fn->batch(&e->call, args, selected, count, r);
-    return scalar_loop(e, args, selected, count, r);
+        return CHECKED_CALL(&e->call, e->call.fn->batch(&e->call, args, selected, count, r));
+    return CHECKED_CALL(&e->call, scalar_loop(e, args, selected, count, r));
 }
 
 static status batch_call(struct eval *e, const struct column *columns, const uint16_t *selected,

@@ -36,14 +36,14 @@ static bool is_fixed_visit(struct expr **place, void *ctx)
         return false;
     case EXPR_PARAM:
         return !ec->params_vary;
-    case EXPR_CALL:
-        return e->call.fn->volatility != VOLATILITY_VOLATILE &&
-               expr_walk_children(*place, is_fixed_visit, ctx);
+    case EXPR_CONST:
+        return true;
     case EXPR_SUBQUERY: /* run once, whatever it calls */
         return ec->subqueries != NULL && !ec->subqueries->uses_outer(ec, e) &&
                e->subquery.left_count == 0;
     default:
-        return expr_walk_children(*place, is_fixed_visit, ctx);
+        return !(expr_own_effects(e) & (EFFECT_VOLATILE | EFFECT_NOTICE | EFFECT_HIDDEN)) &&
+               expr_walk_children(*place, is_fixed_visit, ctx);
     }
 }
 

@@ -22,10 +22,11 @@ struct eval {
     bool                 constant_null;
     const struct type   *source; /* EXPR_CAST: the argument's type */
     struct subplan_site *subplan;
-    bool                 is_fixed;   /* the same for all rows of the execution */
-    bool                 is_known;   /* `constant` holds it */
-    eval_row_fn         *once;       /* computes the cached value; NULL: not cached */
-    eval_row_fn         *unrecorded; /* evaluates the node after `one` has recorded its effects */
+    bool                 is_fixed;    /* the same for all rows of the execution */
+    bool                 has_effects; /* ARRAY_OP: its operands have side effects */
+    bool                 is_known;    /* `constant` holds it */
+    eval_row_fn         *once;        /* computes the cached value; NULL: not cached */
+    eval_row_fn         *unrecorded;  /* evaluates the node after `one` has recorded its effects */
     union {
         struct element_table *elements;   /* ARRAY_OP, hashed */
         struct last_array    *last_array; /* SUBSCRIPT */

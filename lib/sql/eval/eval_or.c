@@ -24,8 +24,7 @@ static struct eval *operand_of(struct eval *arm, size_t position)
 
 static bool is_column(const struct expr *x)
 {
-    return x->kind == EXPR_SLOT ||
-           (x->kind == EXPR_CAST && x->cast.method == CAST_RELABEL && is_column(x->cast.arg));
+    return expr_uncast(x, KEEPS_VALUE)->kind == EXPR_SLOT;
 }
 
 /* Whether it is "column = fixed value", and equal values have equal hashes. */
@@ -86,7 +85,6 @@ static status fill(struct eval *e, const struct eval_row *row)
         TRY_RETURN(eval_yield(e->context, count));
     }
     e->arms->rows = has_null ? NULL : rows;
-    e->arms->is_filled = true;
     return STATUS_OK;
 }
 
@@ -98,8 +96,14 @@ static status hashed_or_one(struct eval *e, const struct eval_row *row, struct a
     struct kept_row   key = {.values = values, .nulls = nulls};
     struct row_table *rows;
 
-    if (!e->arms->is_filled)
-        TRY_RETURN(fill(e, row));
+    if (!e->arms->is_filled) {
+        status st = fill(e, row);
+
+        if (!st_ok(st) && !is_row_error(st))
+            return st;
+        st_clear(st); /* no row may reach the value that has failed: the arms run in order */
+        e->arms->is_filled = true;
+    }
     rows = e->arms->rows;
     TRY_RETURN(compute_key(e, e->args[0], 0, row, a, &key, &has_null));
     if (rows == NULL || has_null)

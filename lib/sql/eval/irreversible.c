@@ -1,7 +1,5 @@
 #include "sql/eval/irreversible.h"
 
-#include <string.h>
-
 #include "sql/sequence/sequence.h"
 #include "txn/speculate.h"
 
@@ -10,20 +8,16 @@ struct guarded {
     const struct function *fn;
 };
 
-/* The list names the harmless functions, so that a new function is treated as irreversible by
- * default. */
+/* A rollback restores sequences, the random generator and notifications. What a volatile function
+ * reads from the server or from tables may depend on the order of the calls. */
 static bool is_irreversible(const struct function *fn)
 {
-    static const char *const prefixes[] = {
-        "nextval", "currval", "lastval",       "random",    "clock_timestamp", "timeofday",
-        "uuid",    "gen_",    "current_query", "pg_notify", "array_sample",    "array_shuffle"};
+    enum {
+        UNSAFE = EFFECT_IRREVERSIBLE | EFFECT_SETS_SETTING | EFFECT_SERVER | EFFECT_TABLES |
+                 EFFECT_ROUTINE
+    };
 
-    if (fn->volatility != VOLATILITY_VOLATILE || fn->user != NULL)
-        return false;
-    for (size_t i = 0; i < ARRAY_LEN(prefixes); i++)
-        if (strncmp(fn->name, prefixes[i], strlen(prefixes[i])) == 0)
-            return false;
-    return true;
+    return fn->volatility == VOLATILITY_VOLATILE && (fn->effects & UNSAFE) != 0;
 }
 
 static status call_guarded(struct fn_call *call, const datum *args, const bool *nulls, datum *out,

@@ -203,29 +203,6 @@ status refuse_in_read_only(const struct execution *x, const char *command)
                       command);
 }
 
-/* Each level of a recursion would repeat its failed batch, which takes exponential time. */
-static bool comes_from_deep_call(status st)
-{
-    enum { LEVELS_MAX = 4 };
-    const char *line = status_fields(st)->context;
-
-    for (int level = 0; line != NULL && level <= LEVELS_MAX; level++)
-        line = strstr(line + (level > 0), "SQL function "); /* also PL/pgSQL */
-    return line != NULL;
-}
-
-bool is_row_error(status st)
-{
-    const char *state = st_ok(st) ? "" : status_sqlstate(st);
-
-    /* Class 42: a cast to regclass or a similar type finds no such name. Classes 20, 2F and P0 come
-     * from routines, and RAISE can use any SQLSTATE. */
-    return ((state[0] == '2' && strchr("0123F", state[1]) != NULL) ||
-            strncmp(state, "42", 2) == 0 || strncmp(state, "P0", 2) == 0 ||
-            status_code(st) == ST_RAISE_EXCEPTION) &&
-           !comes_from_deep_call(st);
-}
-
 status op_defer_error(struct op *op, status st, size_t rows)
 {
     if (rows == 0 || !is_row_error(st))

@@ -164,8 +164,6 @@ void                op_close(struct op *op);
 
 /* Rows are computed in batches, but LIMIT, EXISTS and FETCH may stop before a row that fails. So an
  * operator first returns the rows before that one, and then the error on every later call. */
-/* Whether it is a *row error*, one that the values of a single row cause. Accepts OK. */
-bool   is_row_error(status st);
 /* If `st` is a row error and `rows` is not 0, defer the error to the next call and return OK. */
 status op_defer_error(struct op *op, status st, size_t rows) MUST_CHECK;
 /* Run `compute`, which has no side effects, on *b. If a row fails, *b is truncated to the rows

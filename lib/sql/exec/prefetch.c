@@ -50,7 +50,7 @@ static struct op *first_scan(struct op *op, const struct outer_rows *rows)
                                               : op->node->kind == PLAN_SCAN && scan_can_expect(op)))
         return NULL;
     for (size_t i = 0; i < rows->value_count; i++) {
-        if (expr_volatility(rows->values[i]) == VOLATILITY_VOLATILE)
+        if (!expr_is_stable(rows->values[i]))
             return NULL;
     }
     return op;
@@ -95,10 +95,10 @@ static bool count_takers(const struct expr *e, size_t *count)
     if (e->kind == EXPR_CAST)
         return count_takers(e->cast.arg, count);
     if (e->kind != EXPR_CALL)
-        return expr_volatility(e) != VOLATILITY_VOLATILE;
+        return expr_is_stable(e);
     if (e->call.fn->volatility == VOLATILITY_VOLATILE) {
         ++*count;
-        return strcmp(e->call.fn->name, "nextval") == 0 && is_plain_argument(e->call.args[0]);
+        return (e->call.fn->effects & EFFECT_NEXTVAL) != 0 && is_plain_argument(e->call.args[0]);
     }
     for (size_t i = 0; i < e->call.arg_count; i++) {
         if (!count_takers(e->call.args[i], count))

@@ -394,10 +394,11 @@ static void fields_init(struct execution *x, const struct expr *e, struct set_ca
 static status next_value(struct set_call *s, datum *out, bool *null)
 {
     if (s->field_count == 0)
-        return s->call.fn->set(&s->call, &s->cursor, s->values, s->nulls, out, null);
+        return CHECKED_CALL(&s->call,
+                            s->call.fn->set(&s->call, &s->cursor, s->values, s->nulls, out, null));
     memset(s->field_nulls, 0, s->field_count);
-    TRY_RETURN(
-        s->call.fn->set(&s->call, &s->cursor, s->values, s->nulls, s->fields, s->field_nulls));
+    TRY_RETURN(CHECKED_CALL(&s->call, s->call.fn->set(&s->call, &s->cursor, s->values, s->nulls,
+                                                      s->fields, s->field_nulls)));
     return record_build_shaped(s->call.arena, &s->shape, s->fields, s->field_nulls, &out->s);
 }
 

@@ -138,7 +138,7 @@ static status values_row(struct values_op *o, size_t row, size_t at)
 
         if (*e == NULL) {
             TRY_RETURN(eval_compile(&o->op.x->eval, x, e));
-            o->is_volatile |= expr_volatility(x) == VOLATILITY_VOLATILE;
+            o->is_volatile |= !expr_is_stable(x);
         }
         TRY_RETURN(values_cell(o, row, i, at));
     }
@@ -489,7 +489,8 @@ static status call_function(struct function_op *o, struct function_source *f)
         return eval_one(f->scalar, &(struct eval_row){0}, o->kept.op.rows, f->row, f->row_nulls);
     }
     f->call.arena = o->kept.op.rows;
-    st = f->call.fn->set(&f->call, &f->cursor, f->values, f->nulls, f->row, f->row_nulls);
+    st = CHECKED_CALL(
+        &f->call, f->call.fn->set(&f->call, &f->cursor, f->values, f->nulls, f->row, f->row_nulls));
     f->done = st == STATUS_NO_DATA;
     return st;
 }

@@ -42,6 +42,7 @@ struct fn_call {
      * record. */
     const struct record_shape *result_shape;
     enum set_pausing           pausing;
+    effect_set                 outer_effects; /* for CHECKED_CALL() of eval/effects.h */
     bool has_paused; /* set by the function: the next fetch resumes its query */
 };
 

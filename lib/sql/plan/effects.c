@@ -1,7 +1,5 @@
 #include "sql/plan/effects.h"
 
-#include <string.h>
-
 #include "sql/bind/walk.h"
 #include "sql/catalog/named/routine.h"
 #include "sql/catalog/trigger.h"
@@ -31,7 +29,7 @@ static status find_hidden_effects(const struct survey *s, const struct expr *e, 
     if (fn != NULL && fn->user != NULL && fn->user->routine->kind == ROUTINE_AGGREGATE)
         *out = is_volatile_routine(s, fn->user->routine->aggregate.transition) ||
                is_volatile_routine(s, fn->user->routine->aggregate.final);
-    else if (e->kind == EXPR_CAST || (fn != NULL && strstr(fn->name, "populate_record") != NULL))
+    else if (e->kind == EXPR_CAST || (fn != NULL && (fn->effects & EFFECT_INPUT)))
         TRY_RETURN(domain_checks_have_effects(s->c, e->type, out));
     return STATUS_OK;
 }
@@ -75,15 +73,18 @@ static enum walk_step survey_call(struct expr **e, UNUSED int depth, void *ctx)
         return WALK_STOP;
     if (hides_effects)
         mark_hidden_effects(s, *e);
-    if (fn != NULL)
-        s->plan->recorded_effects |= fn->effects & (EFFECTS_RECORDED_BY_CALL | EFFECT_TABLES);
-    if (fn == NULL || !function_has_effects(fn, (struct statement_effects){.orders_clock = true}))
+    if (fn == NULL || LIKELY(fn->effects == 0 && fn->volatility == VOLATILITY_IMMUTABLE))
+        return WALK_INTO;
+    effect_set effects = function_effects(fn);
+
+    s->plan->recorded_effects |= fn->effects & (EFFECTS_RECORDED_BY_CALL | EFFECT_TABLES);
+    if (!effects_are_observable(effects, (struct statement_effects){.orders_clock = true}))
         return WALK_INTO;
     s->plan->may_have_effects = true;
-    s->plan->effects.calls_set_config |= strcmp(fn->name, "set_config") == 0;
+    s->plan->effects.calls_set_config |= (effects & EFFECT_SETS_SETTING) != 0;
     s->plan->effects.calls_volatile_routine |=
-        fn->user != NULL && fn->volatility == VOLATILITY_VOLATILE;
-    s->timed_calls += strcmp(fn->name, "nextval") != 0;
+        (effects & EFFECT_ROUTINE) && (effects & EFFECT_VOLATILE);
+    s->timed_calls += !(effects & EFFECT_NEXTVAL);
     return WALK_INTO;
 }
 
@@ -111,10 +112,8 @@ status plan_survey_effects(struct sql_context *c, struct plan *p)
 static enum walk_step stop_at_effect(struct expr **e, UNUSED int depth, void *ctx)
 {
     const struct statement_effects *statement = ctx;
-    const struct function          *fn = expr_function(*e);
 
-    return (*e)->hides_effects || (fn != NULL && function_has_effects(fn, *statement)) ? WALK_STOP
-                                                                                       : WALK_INTO;
+    return effects_are_observable(expr_own_effects(*e), *statement) ? WALK_STOP : WALK_INTO;
 }
 
 bool expr_has_effects(const struct plan *p, struct expr *e)

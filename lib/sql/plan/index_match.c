@@ -72,7 +72,7 @@ static bool is_repeatable(struct expr **place, void *plan)
         if (((struct plan *)plan)->subplans[e->subquery.plan_id]->uses_outer &&
             expr_calls_volatile(e))
             return false;
-    } else if (expr_own_volatility(e) == VOLATILITY_VOLATILE) {
+    } else if (expr_own_effects(e) & EFFECT_VOLATILE) {
         return false;
     }
     return plan_walk_children(e, is_repeatable, plan);
@@ -276,7 +276,7 @@ static void lengthen_end(struct range_match *w, const struct expr *e, int key, s
         if (e->row_compare.ops[0]->order == 0 || e->row_compare.ops[i]->order == 0)
             return; /* a date and a timestamp: the value is not an exact key */
         if (p->descending != w->part->descending || !is_key_of(w, p, keys[i]) ||
-            !is_value_of(w, p, values[i]))
+            !is_value_of(w, p, values[i]) || expr_effects(values[i], EFFECTS_ONLY_IN_TURN) != 0)
             return;
         w->bound->values[w->bound->value_count++] = values[i];
     }
@@ -295,7 +295,7 @@ static bool match_loose_ends(struct range_match *w, struct expr *e, int key)
             !take_end(w, end, ends[end], true,
                       make_comparison(w->lv, operand, end == 0 ? 'g' : 'l', ends[end])))
             continue;
-        any = true;
+        any = w->bound->is_loose[end] = true;
         if (e->kind == EXPR_ROW_COMPARE && w->bound->value_count == 2)
             lengthen_end(w, e, key, end);
     }
@@ -371,8 +371,8 @@ static bool widen_hull(const struct range_match *w, struct hull *h, const struct
         struct expr *value = end_in_hull(w, h, arm->items[i], &is_strict);
 
         nested = nested == NULL && arm->items[i]->kind == EXPR_OR ? arm->items[i] : nested;
-        /* A subquery may lock rows or fail, and must run only if a row reaches its arm. */
-        if (value == NULL || expr_has_kind(value, EXPR_SUBQUERY))
+        /* These must run only if a row reaches their arm. An error only leaves the end open. */
+        if (value == NULL || expr_effects(value, EFFECT_SUBQUERY | EFFECTS_ONLY_IN_TURN) != 0)
             continue;
         exprs_add_new(a, &h->values, value);
         if (!is_strict) {
@@ -457,6 +457,7 @@ static bool match_hull(struct range_match *w, struct expr *e, const struct exprs
     if (comparison == NULL || has_better_end(w, h, conds, comparison) ||
         !take_end(w, h->end, value, true, comparison))
         return false;
+    w->bound->is_loose[h->end] = true;
     if (w->bound->value_count == 2)
         lengthen_hull(w, *h);
     return true;

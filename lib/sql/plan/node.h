@@ -59,6 +59,9 @@ struct part_bound {
     size_t        value_count;
     bool          in_array;
     bool          low_inclusive, high_inclusive;
+    /* RANGE: the filter repeats the condition of this end, which may guard a value against its
+     * error. So a value that fails is left out. */
+    bool          is_loose[2];
     /* RANGE from (a, b) > (x, y): values[2...] continue values[long_end] over the next parts. */
     size_t        long_end;
     /* TERMS, of an inverted index, in any order: `part operator_name values[0]`. */

@@ -350,6 +350,8 @@ static struct plan_node *arm_path(struct level *lv, struct rel *r, struct expr *
         match_index(lv, r, ix, &conds, outer_rels, &m);
         for (size_t k = 0; k < m.used.count; k++)
             uses_arm |= exprs_have(&own, m.used.items[k]);
+        for (size_t k = 0; k < m.used.count && own.count > 1; k++) /* the others may guard it */
+            uses_arm &= expr_effects(m.used.items[k], EFFECTS_ONLY_IN_TURN) == 0;
         if (!uses_arm)
             continue;
         n = finder_node(lv, r, ix, &m);

@@ -187,10 +187,9 @@ struct expr         *expr_map_columns(struct expr *e, int depth, map_fn *fn, voi
 
 uint64_t     expr_rels(const struct level *lv, struct expr *e);
 bool         expr_has_kind(struct expr *e, enum expr_kind kind);
-bool         expr_is_stable(struct expr *e); /* nothing volatile in it */
 /* The value does not depend on rows of this level: constants, parameters, outer values. */
 bool         expr_is_fixed(const struct level *lv, struct expr *e);
-/* Strip relabelling. */
+/* expr_uncast() for the value alone. Its equality and order may be different. */
 struct expr *expr_strip(struct expr *e);
 /* False if the relabelling changes which values are equal, as from text to citext or character. */
 bool         strip_keeps_equality(struct expr *e);
@@ -261,8 +260,6 @@ status        prepare_expr(struct level *lv, struct expr **e) MUST_CHECK;
 status        prepare_policy_expr(struct level *lv, struct expr **e) MUST_CHECK;
 status        prepare_lateral_expr(struct level *lv, struct rel *r, struct expr **e) MUST_CHECK;
 status        plan_subquery_in_from(struct level *lv, struct rel *r) MUST_CHECK;
-/* Whether it may run any number of times: it calls no volatile function, and locks no rows. */
-bool          query_is_repeatable(struct query *q);
 /* Plan `q`, a changed copy of r->unplanned. */
 status        plan_subquery_copy(struct level *lv, const struct rel *r, struct query *q,
                                  struct plan_node **out) MUST_CHECK;
@@ -285,9 +282,7 @@ bool exprs_equal_in(const struct level *lv, const struct expr *x, const struct e
  * relations implies all the others. That is so if each relation has at most one member. 0: none. */
 int  equality_class(const struct level *lv, const struct expr *e);
 
-/* leakproof.c: whether it may be computed for a row that the role may not see. */
-bool                           expr_is_leakproof(struct expr *e);
-/* The same for the expression behind an output column of a query that is not planned yet. */
+/* leakproof.c: expr_is_leakproof() of an output column of a query that is not planned yet. */
 bool                           query_column_is_leakproof(const struct query *q, int16_t column);
 /* The statistics that estimates may use for a table with hidden rows. Returns NULL if there are
  * none, or `s` is NULL. */

@@ -13,9 +13,8 @@ struct call_survey {
 
 static bool stays_the_same(struct expr **place, void *ctx)
 {
-    struct call_survey    *s = ctx;
-    struct expr           *e = *place;
-    const struct function *f = expr_function(e);
+    struct call_survey *s = ctx;
+    struct expr        *e = *place;
 
     if (e->kind == EXPR_SUBQUERY) {
         const struct subplan *inner = s->plan->subplans[e->subquery.plan_id];
@@ -24,7 +23,7 @@ static bool stays_the_same(struct expr **place, void *ctx)
             return false;
     }
     s->is_noticed |=
-        (f != NULL && f->user != NULL) || expr_own_volatility(e) == VOLATILITY_VOLATILE;
+        (expr_own_effects(e) & (EFFECT_ROUTINE | EFFECT_VOLATILE | EFFECT_SUBQUERY)) != 0;
     return e->kind != EXPR_OUTER && expr_walk_children(e, stays_the_same, s);
 }
 

@@ -354,16 +354,6 @@ status prepare_lateral_expr(struct level *lv, struct rel *r, struct expr **e)
 
 /* ---- FROM and WITH ---- */
 
-static enum walk_step stop_at_lock(struct query *q, UNUSED int depth, UNUSED void *ctx)
-{
-    return q->lock_count > 0 ? WALK_STOP : WALK_INTO;
-}
-
-bool query_is_repeatable(struct query *q)
-{
-    return !query_calls_volatile(q) && walk_query(q, 0, &(struct walker){.query = stop_at_lock});
-}
-
 /* Whether a join or a remaining condition might supply a key to look up in the subquery. */
 static bool may_get_parameters(struct level *lv, const struct rel *r)
 {

@@ -69,7 +69,7 @@ struct key {
 static struct key key_of_sides(struct level *lv, const struct rel *r, struct expr *column,
                                struct expr *value, uint32_t type, uint64_t outer_rels)
 {
-    column = expr_strip(column);
+    column = expr_uncast(column, KEEPS_ORDER);
     if (column->kind != EXPR_COLUMN || column->column.table != r->table ||
         column->column.levels_up != 0 || column->column.column <= 0 ||
         (expr_rels(lv, value) & ~outer_rels) != 0 || !expr_is_stable(value) ||

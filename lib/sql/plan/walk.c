@@ -91,14 +91,12 @@ struct expr *expr_column(struct arena *a, const struct table_ref *ref, int table
 
 struct expr *expr_strip(struct expr *e)
 {
-    while (e->kind == EXPR_CAST && e->cast.method == CAST_RELABEL && e->cast.element_cast == NULL)
-        e = e->cast.arg;
-    return e;
+    return expr_uncast(e, KEEPS_VALUE);
 }
 
 bool strip_keeps_equality(struct expr *e)
 {
-    return type_by_oid(expr_strip(e)->type)->compare == type_by_oid(e->type)->compare;
+    return expr_uncast(e, KEEPS_ORDER) == expr_strip(e);
 }
 
 /* ---- walks ---- */
@@ -196,11 +194,6 @@ struct expr *operator_call(struct arena *a, const struct operator_def *op, struc
     call->call.args[0] = left;
     call->call.args[1] = right;
     return call;
-}
-
-bool expr_is_stable(struct expr *e)
-{
-    return expr_volatility(e) != VOLATILITY_VOLATILE;
 }
 
 struct rels_walk {

@@ -2,7 +2,6 @@
 
 #include "sql/bind/walk.h"
 #include "sql/types/type.h"
-#include "sql/types/user.h"
 
 enum { KEY_SIZE_MAX = 64 << 10 };
 
@@ -67,91 +66,24 @@ enum cache_outcome cache_key_append(struct sql_context *c, const struct prepared
 
 /* ---- functions ---- */
 
-/* Stable built-in functions that depend only on the plan environment and the catalog. */
-static bool is_listed(const struct function *fn)
-{
-    static const char *const names[] = {"anytextcat",
-                                        "array_to_json",
-                                        "array_to_string",
-                                        "concat",
-                                        "concat_ws",
-                                        "current_database",
-                                        "current_user",
-                                        "date",
-                                        "date_part",
-                                        "date_trunc",
-                                        "extract",
-                                        "format",
-                                        "generate_series",
-                                        "json_agg",
-                                        "json_build_array",
-                                        "json_build_object",
-                                        "json_object_agg",
-                                        "jsonb_agg",
-                                        "jsonb_build_array",
-                                        "jsonb_build_object",
-                                        "phraseto_tsquery",
-                                        "plainto_tsquery",
-                                        "row_to_json",
-                                        "session_user",
-                                        "textanycat",
-                                        "timestamp",
-                                        "timestamptz",
-                                        "to_char",
-                                        "to_json",
-                                        "to_jsonb",
-                                        "to_tsquery",
-                                        "to_tsvector",
-                                        "websearch_to_tsquery"};
-
-    for (size_t i = 0; i < ARRAY_LEN(names); i++)
-        if (strcmp(fn->name, names[i]) == 0)
-            return true;
-    return false;
-}
-
-/* A stable built-in operator depends only on settings, such as the time zone. */
-static bool is_repeatable_operator(const struct operator_def *op)
-{
-    return op->user == NULL && op->fn->volatility != VOLATILITY_VOLATILE;
-}
-
-/* A user-defined type may contain a domain, whose constraints can call anything. The input of a
- * date reads the clock for 'now'. */
-static bool is_repeatable_cast(const struct expr *e)
-{
-    const struct type *to = type_by_oid(e->type);
-
-    if (type_oid_is_user(e->type))
-        return to->kind == TYPE_ENUM;
-    return to->category == 'S' || expr_own_volatility(e) == VOLATILITY_IMMUTABLE;
-}
-
-/* Whether the node has the same value for the same inputs and the same key. */
+/* Whether the node has the same value for the same inputs and the same key. The key covers the plan
+ * environment and the catalog. */
 static bool is_repeatable(const struct expr *e)
 {
-    const struct function *fn = expr_function(e);
+    enum {
+        TOLERATED = EFFECT_STABLE | EFFECT_SETTINGS | EFFECT_CATALOG | EFFECT_LOCALE |
+                    EFFECT_OUTPUT | EFFECT_FAILS | EFFECT_LEAKS | EFFECT_SUBQUERY
+    };
 
-    /* hstore declares its function immutable, although it parses dates and checks domains. */
-    if (fn != NULL && (fn->user != NULL || strcmp(fn->name, "populate_record") == 0))
-        return false;
-    if (e->kind == EXPR_CAST)
-        return is_repeatable_cast(e);
-    for (size_t i = 0; e->kind == EXPR_ROW_COMPARE && i < e->row_compare.count; i++)
-        if (!is_repeatable_operator(e->row_compare.ops[i]))
-            return false;
-    if (fn == NULL || fn->volatility == VOLATILITY_IMMUTABLE)
-        return true;
-    if (e->kind == EXPR_CALL && e->call.op != NULL)
-        return is_repeatable_operator(e->call.op);
-    return fn->volatility == VOLATILITY_STABLE && is_listed(fn);
+    return (expr_own_effects(e) & ~(effect_set)TOLERATED) == 0;
 }
 
+/* current_setting() of a constant. */
 static bool reads_named_setting(const struct expr *e)
 {
-    return e->kind == EXPR_CALL && e->call.fn->user == NULL &&
-           strcmp(e->call.fn->name, "current_setting") == 0 &&
-           e->call.args[0]->kind == EXPR_CONST && !e->call.args[0]->constant.is_null;
+    return e->kind == EXPR_CALL && e->call.fn->effects == EFFECT_ANY_SETTING &&
+           e->call.arg_count > 0 && e->call.args[0]->kind == EXPR_CONST &&
+           !e->call.args[0]->constant.is_null;
 }
 
 /* ---- queries ---- */

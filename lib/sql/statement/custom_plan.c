@@ -84,12 +84,11 @@ static bool is_free_of_rows(struct expr **place, UNUSED void *ctx)
  * user-defined one may be called only by a running statement. */
 static bool is_immutable(struct expr **place, void *has_param)
 {
-    struct expr           *e = *place;
-    const struct function *fn = expr_function(e);
+    enum { UNFIXED = EFFECT_STABLE | EFFECT_VOLATILE | EFFECT_SUBQUERY | EFFECT_ROUTINE };
+    struct expr *e = *place;
 
     *(bool *)has_param |= e->kind == EXPR_PARAM;
-    return e->kind != EXPR_CASE_OPERAND && (fn == NULL || fn->user == NULL) &&
-           expr_own_volatility(e) == VOLATILITY_IMMUTABLE &&
+    return e->kind != EXPR_CASE_OPERAND && (expr_own_effects(e) & UNFIXED) == 0 &&
            expr_walk_children(e, is_immutable, has_param);
 }
 
@@ -287,8 +286,7 @@ static void customize_order(struct customizing *k, struct query *q)
 
 static bool is_own_column(const struct expr *e, int16_t column)
 {
-    while (e->kind == EXPR_CAST && e->cast.method == CAST_RELABEL)
-        e = e->cast.arg;
+    e = expr_uncast(e, KEEPS_ORDER);
     return e->kind == EXPR_COLUMN && e->column.levels_up == 0 && e->column.column == column;
 }
 

@@ -1,6 +1,7 @@
 #include "sql/statement/system_time.h"
 
 #include "env/env.h"
+#include "sql/bind/expressions/collate.h"
 #include "sql/bind/time_clause.h"
 #include "sql/eval/eval.h"
 #include "sql/types/datetime/calendar.h"
@@ -154,6 +155,7 @@ status system_time_eval_after(struct sql_context *c, struct arena *a, const PgQu
 
     params.fixed = true;
     TRY_RETURN(bind_time_clause(c, a, time, text, &params, &e));
+    TRY_RETURN(collate_expression(c, a, e));
     TRY_RETURN(params.count > 0
                    ? eval_for_values(c, a, e, r->params, r->param_nulls, r->param_count, &v, &null)
                    : eval_constant(c, a, e, &v, &null));

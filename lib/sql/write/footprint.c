@@ -1,7 +1,5 @@
 #include "sql/write/footprint.h"
 
-#include <string.h>
-
 #include "sql/bind/walk.h"
 #include "sql/catalog/partition.h"
 
@@ -36,22 +34,12 @@ struct search {
     struct footprint *f;
 };
 
-static bool uses_sequence(const struct function *fn)
-{
-    static const char *const names[] = {"nextval", "currval", "setval", "lastval"};
-
-    for (size_t i = 0; fn->user == NULL && i < ARRAY_LEN(names); i++)
-        if (strcmp(fn->name, names[i]) == 0)
-            return true;
-    return false;
-}
-
 static enum walk_step note_sequence(struct expr **place, UNUSED int depth, void *ctx)
 {
     const struct search *s = ctx;
     const struct expr   *e = *place;
 
-    if (e->kind == EXPR_CALL && uses_sequence(e->call.fn)) {
+    if (e->kind == EXPR_CALL && (e->call.fn->effects & (EFFECT_NEXTVAL | EFFECT_SEQUENCE))) {
         const struct expr *name = e->call.arg_count > 0 ? e->call.args[0] : e;
 
         add(s->a, s->f, FOOTPRINT_SEQUENCE,

@@ -14,16 +14,7 @@
 /* The built-in functions for case conversion, ILIKE and regular expressions. */
 static bool asks_locale(const struct function *fn)
 {
-    static const char *const names[] = {"lower", "upper", "initcap", "casefold", NULL};
-
-    if (fn->user == NULL && fn->arg_count > 1 && fn->arg_types[0] == TYPE_CITEXT)
-        return strncmp(fn->name, "citext", strlen("citext")) != 0; /* equality ignores collations */
-    if (fn->oid >= OID_FIRST_EXTENSION || fn->arg_count == 0 || !is_string(fn->arg_types[0]))
-        return false;
-    if (strcmp(fn->name, "substring") == 0)
-        return fn->arg_types[1] == OID_TEXT;
-    return is_one_of(fn->name, names) || strstr(fn->name, "regex") != NULL ||
-           strstr(fn->name, "iclike") != NULL || strstr(fn->name, "icnlike") != NULL;
+    return (fn->effects & EFFECT_LOCALE) != 0;
 }
 
 static bool has_locale_c(const struct collating *g, uint32_t oid)
@@ -127,6 +118,8 @@ static enum walk_step survey(struct expr **e, UNUSED int depth, void *ctx)
 {
     struct survey *s = ctx;
 
+    if ((*e)->awaits_collation) /* other threads may read a tree that has been here before */
+        (*e)->awaits_collation = false;
     s->has_other |= (*e)->collation > OID_COLLATION_DEFAULT || collate_makes_name(*e);
     s->names_icu |= collation_may_be_icu((*e)->collation);
     s->has_icu |= s->names_icu || collate_row_type((*e)->type) != 0 ||

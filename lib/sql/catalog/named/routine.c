@@ -1,5 +1,8 @@
 #include "sql/catalog/named/routine.h"
 
+#include <string.h>
+#include <strings.h>
+
 #include "base/sort.h"
 #include "sql/catalog/internal.h"
 #include "sql/catalog/named/operator.h"
@@ -327,6 +330,23 @@ static void list_columns(struct arena *a, const struct routine_desc *d, struct f
     f->column_names = names;
 }
 
+/* A volatile routine has side effects anyway. A match in a comment or a string only costs speed. */
+static bool sends_notices(const struct routine_desc *d)
+{
+    static const char *const levels[] = {"notice", "warning", "info"};
+
+    if (d->language != OID_LANGUAGE_PLPGSQL || d->volatility == VOLATILITY_VOLATILE)
+        return false;
+    for (const char *at = d->body; (at = strcasestr(at, "raise")) != NULL;) {
+        at += strlen("raise");
+        at += strspn(at, " \t\r\n");
+        for (size_t i = 0; i < ARRAY_LEN(levels); i++)
+            if (strncasecmp(at, levels[i], strlen(levels[i])) == 0)
+                return true;
+    }
+    return false;
+}
+
 struct function *routine_as_function(struct arena *a, const struct named_desc *n)
 {
     struct named_desc         *own = ARENA_NEW(a, struct named_desc);
@@ -349,6 +369,7 @@ struct function *routine_as_function(struct arena *a, const struct named_desc *n
                            .returns_set = d->returns_set,
                            .result_type = d->result_type,
                            .source = d->body,
+                           .effects = sends_notices(d) ? EFFECT_NOTICE : 0,
                            .user = own};
     if (d->returns_set)
         f->set = call_set;

@@ -56,12 +56,11 @@ struct slot_search {
 
 static bool is_repeatable(const struct eval_context *ec, const struct expr *e)
 {
-    const struct function *fn = expr_function(e);
-    enum volatility        volatility = expr_own_volatility(e);
+    effect_set refused = EFFECT_ROUTINE | EFFECT_VOLATILE | EFFECT_HIDDEN;
 
-    if ((fn != NULL && fn->user != NULL) || volatility == VOLATILITY_VOLATILE)
-        return false;
-    return volatility == VOLATILITY_IMMUTABLE || !(ec->changes_settings || ec->is_reused);
+    if (ec->changes_settings || ec->is_reused)
+        refused |= EFFECT_STABLE;
+    return (expr_own_effects(e) & refused) == 0;
 }
 
 static bool find_slot(struct expr **place, void *ctx)

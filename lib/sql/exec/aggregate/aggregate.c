@@ -334,7 +334,7 @@ static status update(struct agg_call *g, struct arena *a, void *state, const dat
         return STATUS_OK;
     g->call.arena = a;
     TRY_RETURN(sql_maybe_yield(g->call.context));
-    return g->call.fn->aggregate->update(&g->call, state, values, nulls);
+    return CHECKED_CALL(&g->call, g->call.fn->aggregate->update(&g->call, state, values, nulls));
 }
 
 static void buffer_row(struct agg_op *o, struct agg_call *g, char *states, size_t row)

@@ -56,7 +56,7 @@ static bool is_repeatable(const struct plan_node *n)
     switch (n->kind) {
     case PLAN_INHERIT_SCAN: /* its conditions are not compiled yet, so their effects are not counted */
         for (size_t i = 0; i < n->inherit.condition_count; i++)
-            if (expr_volatility(n->inherit.conditions[i]) == VOLATILITY_VOLATILE)
+            if (!expr_is_stable(n->inherit.conditions[i]))
                 return false;
         return true;
     case PLAN_SCAN:

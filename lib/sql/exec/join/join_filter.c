@@ -17,9 +17,14 @@ static void push_to_output(struct push *p, struct op *op, int position);
 
 int join_key_column(const struct expr *e)
 {
-    while (e->kind == EXPR_CAST && e->cast.method == CAST_RELABEL && e->cast.element_cast == NULL)
-        e = e->cast.arg;
+    e = expr_uncast(e, KEEPS_VALUE);
     return e->kind == EXPR_SLOT ? e->slot.position : -1;
+}
+
+/* The same, if equal keys have equal values in that column. */
+static int column_of_equal_keys(const struct expr *e)
+{
+    return expr_uncast(e, KEEPS_ORDER)->kind == EXPR_SLOT ? join_key_column(e) : -1;
 }
 
 static void attach(struct push *p, struct op *op, int column)
@@ -52,9 +57,9 @@ static bool push_through_join(struct push *p, struct op *op, int column)
         const struct expr *own = is_left ? n->join.left_keys[i] : n->join.right_keys[i];
         const struct expr *other = is_left ? n->join.right_keys[i] : n->join.left_keys[i];
 
-        if (join_key_column(own) == column &&
+        if (column_of_equal_keys(own) == column &&
             (n->join.kind == JOIN_INNER || n->join.kind == JOIN_SEMI))
-            push_to_output(p, is_left ? op->right : op->left, join_key_column(other));
+            push_to_output(p, is_left ? op->right : op->left, column_of_equal_keys(other));
     }
     return true;
 }
@@ -67,7 +72,7 @@ static void push_through_aggregate(struct push *p, struct op *op, int column)
 
     if ((size_t)column < n->aggregate.group_count && n->aggregate.set_count == 0 &&
         n->aggregate.carried == NULL)
-        push_to_output(p, op->left, join_key_column(n->aggregate.groups[column]));
+        push_to_output(p, op->left, column_of_equal_keys(n->aggregate.groups[column]));
     attach(p, op, column);
 }
 

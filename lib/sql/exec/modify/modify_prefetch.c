@@ -68,7 +68,7 @@ static status expect_conflicts(struct modify_op *o, const struct batch *b)
     if (o->named.fires_before) /* the keys are not known yet */
         return STATUS_OK;
     for (size_t i = 0; i < o->plan->assignment_count; i++) {
-        if (expr_volatility(o->plan->assignments[i].value) == VOLATILITY_VOLATILE)
+        if (!expr_is_stable(o->plan->assignments[i].value))
             return STATUS_OK;
     }
     TRY_RETURN(expect_probes(o, b, NULL));
@@ -86,7 +86,7 @@ static status expect_merges(struct modify_op *o, const struct batch *b)
         int condition = o->plan->actions[i].condition;
 
         if (o->plan->actions[i].is_matched && condition >= 0 &&
-            expr_volatility(o->plan->assignments[condition].value) == VOLATILITY_VOLATILE)
+            !expr_is_stable(o->plan->assignments[condition].value))
             return STATUS_OK;
     }
     for (size_t i = 0; i < batch_live_count(b); i++) {

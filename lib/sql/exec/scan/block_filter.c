@@ -44,21 +44,16 @@ static bool compare_as_numbers(uint32_t column, uint32_t value)
 /* NULL: the expression is no raw column. */
 static const struct expr *slot_of(const struct expr *e)
 {
-    if (e->kind == EXPR_CAST && e->cast.method == CAST_RELABEL &&
-        type_base_oid(e->cast.arg->type) == type_base_oid(e->type))
-        e = e->cast.arg;
-    return e->kind == EXPR_SLOT ? e : NULL;
+    const struct expr *slot = expr_uncast(e, KEEPS_ORDER);
+
+    return slot->kind == EXPR_SLOT && type_base_oid(slot->type) == type_base_oid(e->type) ? slot
+                                                                                          : NULL;
 }
 
 /* The filter may never evaluate this value, so a user's function must not run here. */
 static bool is_built_in(const struct eval *e)
 {
-    const struct function *fn = expr_function(e->expr);
-    bool                   is = fn == NULL || fn->user == NULL;
-
-    for (size_t i = 0; i < e->arg_count && is; i++)
-        is = is_built_in(e->args[i]);
-    return is;
+    return expr_effects(e->expr, EFFECT_ROUTINE | EFFECT_HIDDEN) == 0;
 }
 
 /* *is_known is false for null, and for an error. The filter reports the error if a row reaches

@@ -54,7 +54,7 @@ static status inherit_open(struct op *op)
                           "that table has children",
                           named->name);
     for (size_t i = 0; i < f->condition_count; i++)
-        o->has_subqueries |= expr_volatility(f->conditions[i]) == VOLATILITY_VOLATILE;
+        o->has_subqueries |= !expr_is_stable(f->conditions[i]);
     if (op->node->order_count > 0)
         row_merge_open(&o->merge, op, f->keys, op->node->order_count);
     o->next = x->inherit_scans;

@@ -118,7 +118,14 @@ static status read_end(const struct bound_reader *r, size_t side, struct key_spa
 
         if (r->values[i] == NULL || (i < 2 ? i : b->long_end) != side)
             continue;
-        TRY_RETURN(eval_one(r->values[i], &(struct eval_row){0}, r->scan->arena, &v, &null));
+        status st = eval_one(r->values[i], &(struct eval_row){0}, r->scan->arena, &v, &null);
+
+        if (UNLIKELY(!st_ok(st))) {
+            if (!b->is_loose[side] || !is_row_error(st))
+                return st;
+            st_clear(st);
+            break;
+        }
         if (null && parts == 0) /* in a later part, the earlier ones may still decide */
             s->count = 0;
         if (null)

@@ -27,7 +27,7 @@ static bool lacks_kind(struct expr **e, void *kind)
 /* Is the value free of inputs of this kind, of subqueries and of volatile functions? */
 static bool is_independent_of(struct expr *e, enum expr_kind kind)
 {
-    return expr_volatility(e) != VOLATILITY_VOLATILE && lacks_kind(&e, &kind);
+    return expr_is_stable(e) && lacks_kind(&e, &kind);
 }
 
 bool expr_ignores_outer_rows(struct expr *e)
@@ -76,10 +76,8 @@ static bool hash_alike(const struct expr *x, const struct expr *y)
 
 static status try_key(struct scan_cache *c, const struct expr *side, struct expr *value)
 {
-    const struct expr *column = side;
+    const struct expr *column = expr_uncast(side, KEEPS_ORDER);
 
-    while (column->kind == EXPR_CAST && column->cast.method == CAST_RELABEL)
-        column = column->cast.arg;
     if (c->key_count == KEYS_MAX || column->kind != EXPR_SLOT || !hash_alike(side, value) ||
         !hash_alike(column, value) || !is_independent_of(value, EXPR_SLOT) ||
         is_independent_of(value, EXPR_OUTER))

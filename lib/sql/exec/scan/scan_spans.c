@@ -149,10 +149,21 @@ static status keep_found_keys(struct scan_op *o, struct op *finder)
     return STATUS_OK;
 }
 
+/* An arm may guard a bound against its error, so after an error the filter decides in a full
+ * scan. */
 static status unite_finders(struct scan_op *o)
 {
-    for (size_t i = 0; o->by_points && i < o->op.node->child_count; i++)
-        TRY_RETURN(run_finder(o, o->finders[i], NULL));
+    for (size_t i = 0; o->by_points && i < o->op.node->child_count; i++) {
+        status st = run_finder(o, o->finders[i], NULL);
+
+        if (!is_row_error(st)) {
+            TRY_RETURN(st);
+            continue;
+        }
+        st_clear(st);
+        o->by_points = false;
+        o->span_count = 0;
+    }
     order_spans(o);
     return STATUS_OK;
 }

@@ -20,6 +20,7 @@ static inline bool is_point_in_time(uint32_t type)
 /* The session's zone; NULL is UTC. */
 static inline const struct time_zone *zone_of(const struct fn_call *call)
 {
+    sql_record_effects(call->context, EFFECT_SETTINGS);
     return call->context != NULL ? call->context->settings.time_zone : NULL;
 }
 

@@ -213,7 +213,7 @@ static status series_next(struct fn_call *call, void **cursor, const datum *args
 {
     struct series          *s = *cursor;
     int128_t                step = interval_span(args[2].iv);
-    const struct time_zone *tz = zone_of(call);
+    const struct time_zone *tz = zone && call->arg_count == 3 ? zone_of(call) : NULL;
 
     if (call->arg_count > 3)
         TRY_RETURN(zone_by_name(call, args[3].s, &tz));

@@ -170,7 +170,8 @@ static bool has_zone(uint32_t type)
  * this. */
 static status apply_session_zone(struct fn_call *call, struct path_datetime *m, uint32_t type)
 {
-    const struct time_zone *zone = zone_of(call);
+    const struct time_zone *zone =
+        call->fn->volatility != VOLATILITY_IMMUTABLE ? zone_of(call) : NULL;
 
     if (call->fn->volatility == VOLATILITY_IMMUTABLE)
         return status_hint(status_new(ST_FEATURE_NOT_SUPPORTED,

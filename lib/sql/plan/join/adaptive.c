@@ -334,7 +334,7 @@ static bool reads_outer(struct expr *e)
 
 static bool is_outer_column(struct expr *e)
 {
-    e = expr_strip(e);
+    e = expr_uncast(e, KEEPS_ORDER);
     return e->kind == EXPR_COLUMN && e->column.levels_up > 0 && e->column.column > 0;
 }
 

@@ -129,7 +129,8 @@ static bool conditions_may_move(struct level *lv, const struct query *sub, bool 
     for (size_t i = 0; i < all.count; i++) {
         struct expr *e = all.items[i];
 
-        if (!expr_has_kind(e, EXPR_SUBQUERY) ? !expr_is_stable(e) : negated || sides_of(e).inside)
+        if (expr_has_kind(e, EXPR_SUBQUERY) &&
+            (negated || sides_of(e).inside || expr_effects(e, EFFECTS_ONLY_IN_TURN) != 0))
             return false;
     }
     return true;
@@ -144,7 +145,7 @@ static status exists_to_join(struct level *lv, struct expr *e, bool negated, str
 
     if (lv->q->from == NULL || !exists_is_simple(sub) ||
         from_has_outer_join_or_lateral(sub, sub->from) || from_is_correlated(sub) ||
-        where_has_outer_aggregate(sub))
+        where_has_outer_aggregate(sub) || expr_calls_volatile(sub->where))
         return STATUS_OK;
     if (sub->where != NULL && expr_has_kind(sub->where, EXPR_SUBQUERY))
         TRY_RETURN(join_own_sublinks(lv, sub));
@@ -332,7 +333,7 @@ static bool is_plain_correlated_in(const struct expr *e)
             expr_has_kind(e->subquery.left[i], EXPR_AGGREGATE) ||
             !expr_is_leakproof(sub->targets[i].expr))
             return false;
-    return reads_parent_row(sub) && !query_calls_volatile(sub);
+    return reads_parent_row(sub) && query_effects(sub, EFFECTS_ONLY_IN_TURN) == 0;
 }
 
 /* A correlated x IN (SELECT y ...) becomes EXISTS (... AND x = y), which can be joined or hashed.
@@ -473,7 +474,9 @@ void exists_to_any(struct level *lv, struct expr *e)
     struct exprs  all = {0}, rest = {0}, inner = {0}, outer = {0};
     struct exprs  ops = {0};
 
-    if (!exists_is_simple(q) || q->where == NULL || from_is_correlated(q))
+    /* It would run once, and also for the rows that no outer row asks for. */
+    if (!exists_is_simple(q) || q->where == NULL || from_is_correlated(q) ||
+        query_effects(q, EFFECTS_ONLY_IN_TURN) != 0)
         return;
     exprs_add_conjuncts(a, &all, q->where);
     for (size_t i = 0; i < all.count; i++) {

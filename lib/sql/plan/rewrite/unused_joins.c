@@ -16,11 +16,11 @@ static bool is_outside(struct expr **column, void *side)
  * collation, but that has wrapped the column in a call. */
 static bool fixes(struct expr *operand, struct expr *value, struct from_node *side)
 {
-    const struct expr *column = expr_strip(operand);
+    const struct expr *column = expr_uncast(operand, KEEPS_ORDER);
     const struct type *own = type_by_oid(column->type);
 
     return column->kind == EXPR_COLUMN && column->column.levels_up == 0 &&
-           column->column.column > 0 && own->compare != NULL && strip_keeps_equality(operand) &&
+           column->column.column > 0 && own->compare != NULL &&
            own->compare == type_by_oid(value->type)->compare && !expr_calls_volatile(value) &&
            expr_walk_columns(&value, is_outside, side);
 }
@@ -187,7 +187,7 @@ static enum walk_step note_expr(struct expr **place, int depth, void *ctx)
 
     u->count += e->kind == EXPR_COLUMN && e->column.levels_up == depth &&
                 from_has_table(u->side, e->column.table);
-    u->must_run |= e->kind != EXPR_SUBQUERY && expr_own_volatility(e) == VOLATILITY_VOLATILE;
+    u->must_run |= (expr_own_effects(e) & EFFECT_VOLATILE) != 0;
     return WALK_INTO;
 }
 
