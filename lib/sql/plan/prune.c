@@ -191,6 +191,8 @@ static void match_or(const struct matching *m, const struct expr *e, struct step
 {
     struct step s = {.kind = STEP_OR, .arm_count = e->list.count};
 
+    if (expr_effects(e, EFFECTS_ONLY_IN_TURN) != 0) /* the values of all arms are computed */
+        return;
     s.arms = ARENA_ARRAY(arena_of(m->p), struct steps, s.arm_count);
     for (size_t i = 0; i < s.arm_count; i++) {
         match_condition(m, e->list.args[i], &s.arms[i]);
@@ -347,7 +349,7 @@ static status compute(const struct run *r, struct step *s, datum *value, enum va
     st = eval_one(s->compiled, &(struct eval_row){0}, r->a, value, &null);
     if (st_ok(st))
         *state = null ? VALUE_NULL : VALUE_KNOWN;
-    if (!is_data_exception(st))
+    if (!is_row_error(st))
         return st;
     st_clear(st);
     return STATUS_OK;
@@ -823,7 +825,8 @@ double pruner_estimate(const struct pruner *p)
 /* Rows with the same first part may lie in several partitions, which further keys would mix. */
 bool pruner_gives_order(const struct pruner *p, const struct path_keys *keys)
 {
-    const struct expr *first = keys->count > 0 ? expr_strip(keys->keys[0].expr) : NULL;
+    const struct expr *first =
+        keys->count > 0 ? expr_uncast(keys->keys[0].expr, KEEPS_ORDER) : NULL;
 
     if (first == NULL || p->order.of == NULL || p->order.of->strategy != PARTITION_RANGE ||
         p->order.parts[0].locale != NULL || (keys->count > 1 && p->part_count > 1) ||
