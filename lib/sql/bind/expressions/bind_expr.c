@@ -597,6 +597,13 @@ static status bind_node(struct scope *s, const PgQuery__Node *n, struct expr **o
     }
 }
 
+/* For the assertion of eval_compile(). */
+static void await_collation(struct expr *e)
+{
+    if (e->kind == EXPR_CALL && e->call.arg_count > 0 && e->call.args[0]->collation != 0)
+        e->awaits_collation = true;
+}
+
 status bind_expr(struct scope *s, const PgQuery__Node *n, struct expr **out)
 {
     status st;
@@ -605,6 +612,8 @@ status bind_expr(struct scope *s, const PgQuery__Node *n, struct expr **out)
     LEVEL_DOWN(s->b);
     st = bind_node(s, n, out);
     LEVEL_UP(s->b);
+    if (st_ok(st))
+        DCHECK(await_collation(*out));
     return st_ok(st) && n->node_case == NODE(A_EXPR) ? refuse_order_of_xmin(s->b, *out) : st;
 }
 
