@@ -25,7 +25,8 @@ struct routine_state {
     uint64_t              as_of;       /* a hash of the setting linera.as_of; 0: it is empty */
     struct paused_set    *paused_sets; /* a list */
     struct trigger_batch *batch;       /* must run before any other routine is called; NULL: none */
-    struct speculator    *speculator;  /* NULL: no speculation runs */
+    struct settings      *job_settings; /* session/job_settings.h; NULL in a session */
+    struct speculator    *speculator;   /* NULL: no speculation runs */
     /* The statements of this frame read a recorded time (func/sysinfo/clock.h). */
     struct recorded_clock {
         const struct frame   *frame;

@@ -6,6 +6,7 @@
 #include "range/pb.h"
 #include "rpc/message.h"
 #include "sql/access/access.h"
+#include "sql/session/job_settings.h"
 #include "sql/session/server/worker_jobs.h"
 #include "sql/session/server/workers_internal.h"
 #include "sql/statement/retry.h"
@@ -97,15 +98,20 @@ status worker_checkpoint(struct apply_worker *w, struct sql_context *c, struct a
 /* ---- transactions with rows ---- */
 
 struct replica_work {
+    uint32_t       subscription_oid;
     background_fn *fn;
     void          *arg;
 };
 
 static status run_as_replica(struct sql_context *c, struct arena *a, void *work)
 {
-    struct replica_work *x = work;
-    status               st;
+    struct replica_work     *x = work;
+    const struct named_desc *n;
+    status                   st;
 
+    TRY_RETURN(catalog_view_validate(c->catalog));
+    n = catalog_peek_named(c->catalog, x->subscription_oid);
+    TRY_RETURN(job_take_settings(c, a, n != NULL ? n->owner_oid : 0));
     c->settings.skips_foreign_keys = true;
     c->settings.row_security = true;
     c->deferred = deferred_checks_new(arena_heap(a));
@@ -122,7 +128,7 @@ status worker_transact(struct apply_worker *w, background_fn *fn, void *arg)
 {
     struct background_options o = {
         .database_oid = w->step->database_oid, .isolation = TXN_READ_COMMITTED, .runs_once = true};
-    struct replica_work x = {fn, arg};
+    struct replica_work x = {w->progress->subscription_oid, fn, arg};
     status              st = background_run(&w->server->background, &o, run_as_replica, &x);
 
     server_note_commit(w->server, 0);

@@ -50,7 +50,7 @@ status session_set(struct sql_session *s, slice name, const char *value, enum se
 /* ---- applying settings ---- */
 
 /* Parse both parts of a DateStyle. A part that the text omits is unchanged. */
-static status parse_date_style(struct sql_session *s, const char *value, enum date_style *style,
+static status parse_date_style(struct sql_context *c, const char *value, enum date_style *style,
                                enum date_order *order)
 {
     static const struct {
@@ -64,13 +64,13 @@ static status parse_date_style(struct sql_session *s, const char *value, enum da
         {"dmy", -1, DATE_ORDER_DMY},         {"european", -1, DATE_ORDER_DMY},
         {"euro", -1, DATE_ORDER_DMY},        {"ymd", -1, DATE_ORDER_YMD},
     };
-    char       *text = heap_strdup(s->heap, value);
+    char       *text = heap_strdup(env_heap(c->env), value);
     const char *names[4];
     size_t      count = split_identifiers(text, names, ARRAY_LEN(names));
     bool        good = true;
 
-    *style = s->context.settings.date_style;
-    *order = s->context.settings.date_order;
+    *style = c->settings.date_style;
+    *order = c->settings.date_order;
     for (size_t i = 0; i < count && good; i++) {
         size_t w = 0;
 
@@ -130,13 +130,13 @@ void session_share_search_path(struct sql_session *s, struct catalog_view *v)
     catalog_view_set_search_path(v, s->search_path, s->search_path_count);
 }
 
-static status apply_date_style(struct sql_session *s, const char *value, const char **canonical)
+static status apply_date_style(struct sql_context *c, const char *value, const char **canonical)
 {
-    struct sql_settings *o = &s->context.settings;
+    struct sql_settings *o = &c->settings;
     enum date_style      style;
     enum date_order      order;
 
-    TRY_RETURN(parse_date_style(s, value, &style, &order));
+    TRY_RETURN(parse_date_style(c, value, &style, &order));
     o->date_style = style;
     o->date_order = order;
     *canonical = date_style_name(o);
@@ -167,12 +167,12 @@ static status apply_server_encoding(struct sql_session *s, const char *value)
     return apply_client_encoding(s, settings_get(s->settings, SETTING_CLIENT_ENCODING), &client);
 }
 
-static status apply_time_zone(struct sql_session *s, const char *value, const char **canonical)
+static status apply_time_zone(struct sql_context *c, const char *value, const char **canonical)
 {
     const struct time_zone *tz = NULL;
 
-    TRY_RETURN(time_zone_find(s->server->zones, slice_cstr(value), &tz));
-    s->context.settings.time_zone = tz;
+    TRY_RETURN(time_zone_find(c->time_zones, slice_cstr(value), &tz));
+    c->settings.time_zone = tz;
     *canonical = time_zone_name(tz);
     return STATUS_OK;
 }
@@ -306,6 +306,31 @@ static void apply_result_cache(struct sql_session *s, const char *value)
     s->context.result_cache = s->cache_user;
 }
 
+status context_apply_setting(struct sql_context *c, enum setting_id id, const char *value,
+                             const char **canonical)
+{
+    switch (id) {
+    case SETTING_DATE_STYLE:
+        c->settings.generation++;
+        return apply_date_style(c, value, canonical);
+    case SETTING_INTERVAL_STYLE:
+        c->settings.generation++; /* it also affects how literals are parsed */
+        c->settings.interval_style = interval_style_of(value);
+        return STATUS_OK;
+    case SETTING_TIME_ZONE:
+        c->settings.generation++;
+        return apply_time_zone(c, value, canonical);
+    case SETTING_EXTRA_FLOAT_DIGITS:
+        c->settings.extra_float_digits = atoi(value);
+        return STATUS_OK;
+    case SETTING_BYTEA_OUTPUT:
+        c->settings.bytea_output_escape = strcmp(value, "escape") == 0;
+        return STATUS_OK;
+    default:
+        return STATUS_OK;
+    }
+}
+
 status session_apply_setting(void *ctx, enum setting_id id, const char *value,
                              const char **canonical)
 {
@@ -317,17 +342,8 @@ status session_apply_setting(void *ctx, enum setting_id id, const char *value,
         s->context.settings.generation++;
     }
     parallel_settings_apply(s, id, value);
+    TRY_RETURN(context_apply_setting(&s->context, id, value, canonical));
     switch (id) {
-    case SETTING_DATE_STYLE:
-        s->context.settings.generation++;
-        return apply_date_style(s, value, canonical);
-    case SETTING_INTERVAL_STYLE:
-        s->context.settings.generation++; /* it also affects how literals are parsed */
-        s->context.settings.interval_style = interval_style_of(value);
-        break;
-    case SETTING_TIME_ZONE:
-        s->context.settings.generation++;
-        return apply_time_zone(s, value, canonical);
     case SETTING_SERVER_ENCODING:
         return apply_server_encoding(s, value);
     case SETTING_CLIENT_ENCODING:
@@ -339,12 +355,6 @@ status session_apply_setting(void *ctx, enum setting_id id, const char *value,
         s->context.settings.vectors = strcmp(value, "auto") == 0  ? USE_AUTO
                                       : strcmp(value, "off") == 0 ? USE_OFF
                                                                   : USE_FORCED;
-        break;
-    case SETTING_EXTRA_FLOAT_DIGITS:
-        s->context.settings.extra_float_digits = atoi(value);
-        break;
-    case SETTING_BYTEA_OUTPUT:
-        s->context.settings.bytea_output_escape = strcmp(value, "escape") == 0;
         break;
     case SETTING_TRANSACTION_ISOLATION:
     case SETTING_TRANSACTION_READ_ONLY:

@@ -2,7 +2,23 @@
 #ifndef LINERA_SQL_SESSION_SETTINGS_APPLY_H
 #define LINERA_SQL_SESSION_SETTINGS_APPLY_H
 
+#include "sql/context.h"
 #include "sql/session/settings.h"
+
+struct database_desc;
+struct stored_setting;
+
+/* Put a value into effect if it changes how values are read or printed. Sessions and jobs share
+ * these settings. */
+status context_apply_setting(struct sql_context *c, enum setting_id id, const char *value,
+                             const char **canonical) MUST_CHECK;
+
+/* stored_settings.c: visit the settings that a login of the role to the database gets. A later one
+ * overrides an earlier one. `source` is as in pg_settings. */
+typedef status stored_setting_visit(void *ctx, const struct stored_setting *x, const char *source);
+status MAY_YIELD stored_settings_visit(struct catalog_view *v, const struct database_desc *database,
+                                       uint32_t role_oid, stored_setting_visit *visit, void *ctx)
+    MUST_CHECK;
 
 /* Put a value into effect in the session `ctx`. This is the callback of settings_new() that runs
  * before the value is stored, so a rejected value never takes effect. */

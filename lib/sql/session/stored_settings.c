@@ -8,6 +8,7 @@
 #include "sql/catalog/history/gc_window.h"
 #include "sql/catalog/tenant.h"
 #include "sql/session/session_internal.h"
+#include "sql/session/settings_apply.h"
 
 /* ---- privileges ---- */
 
@@ -235,10 +236,11 @@ const char *role_setting(const struct role_desc *role, enum setting_id id)
 }
 
 /* A value that has become invalid must not lock its role out. */
-static status apply_one(struct sql_session *s, const struct stored_setting *x, const char *source)
+static status apply_one(void *session, const struct stored_setting *x, const char *source)
 {
-    int    id = setting_find(slice_cstr(x->name));
-    status st;
+    struct sql_session *s = session;
+    int                 id = setting_find(slice_cstr(x->name));
+    status              st;
 
     if (id >= 0 && (setting_def_at((size_t)id)->flags & SETTING_OF_ROLE))
         return STATUS_OK; /* limits.c applies these */
@@ -252,28 +254,35 @@ static status apply_one(struct sql_session *s, const struct stored_setting *x, c
     return STATUS_OK;
 }
 
-static status apply_list(struct sql_session *s, const struct stored_settings *list,
-                         uint32_t database_oid, const char *source)
+static status visit_list(const struct stored_settings *list, uint32_t database_oid,
+                         const char *source, stored_setting_visit *visit, void *ctx)
 {
     for (size_t i = 0; i < list->count; i++)
         if (list->items[i].database_oid == database_oid)
-            TRY_RETURN(apply_one(s, &list->items[i], source));
+            TRY_RETURN(visit(ctx, &list->items[i], source));
     return STATUS_OK;
+}
+
+status stored_settings_visit(struct catalog_view *v, const struct database_desc *database,
+                             uint32_t role_oid, stored_setting_visit *visit, void *ctx)
+{
+    const struct role_desc *role = NULL, *bootstrap;
+
+    if (role_oid != 0)
+        TRY_RETURN(catalog_role_by_oid(v, role_oid, &role));
+    TRY_RETURN(catalog_role_by_oid(v, OID_ROLE_BOOTSTRAP, &bootstrap));
+    if (bootstrap != NULL)
+        TRY_RETURN(visit_list(&bootstrap->settings, STORED_FOR_EVERYBODY, "global", visit, ctx));
+    for (size_t i = 0; i < database->settings.count; i++)
+        if (strcmp(database->settings.items[i].name, WINDOW_NAME) != 0) /* not a session setting */
+            TRY_RETURN(visit(ctx, &database->settings.items[i], "database"));
+    if (role == NULL)
+        return STATUS_OK;
+    TRY_RETURN(visit_list(&role->settings, 0, "user", visit, ctx));
+    return visit_list(&role->settings, database->oid, "database user", visit, ctx);
 }
 
 status stored_settings_apply(struct sql_session *s, const struct database_desc *database)
 {
-    const struct role_desc *role, *bootstrap;
-
-    TRY_RETURN(catalog_role_by_oid(s->view, s->identity.login_oid, &role));
-    TRY_RETURN(catalog_role_by_oid(s->view, OID_ROLE_BOOTSTRAP, &bootstrap));
-    if (bootstrap != NULL)
-        TRY_RETURN(apply_list(s, &bootstrap->settings, STORED_FOR_EVERYBODY, "global"));
-    for (size_t i = 0; i < database->settings.count; i++)
-        if (strcmp(database->settings.items[i].name, WINDOW_NAME) != 0) /* not a session setting */
-            TRY_RETURN(apply_one(s, &database->settings.items[i], "database"));
-    if (role == NULL)
-        return STATUS_OK;
-    TRY_RETURN(apply_list(s, &role->settings, 0, "user"));
-    return apply_list(s, &role->settings, database->oid, "database user");
+    return stored_settings_visit(s->view, database, s->identity.login_oid, apply_one, s);
 }

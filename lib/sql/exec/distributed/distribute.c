@@ -55,7 +55,7 @@ bool statement_may_distribute(const struct execution *x)
 {
     const struct sql_context *c = x->c;
 
-    return c->settings.distribution != USE_OFF && c->setting_get != NULL && c->txn != NULL &&
+    return c->settings.distribution != USE_OFF && c->session != NULL && c->txn != NULL &&
            !kv_is_alone(kv_of(x)) && txn_may_delegate(c->txn) && !x->eval.changes_settings &&
            gate_is_open(txn_system_of(c->txn), GATE_DISTRIBUTION);
 }

@@ -4,6 +4,7 @@
 #include "sql/catalog/statistics.h"
 #include "sql/catalog/versions.h"
 #include "sql/ddl/ddl.h"
+#include "sql/session/job_settings.h"
 #include "sql/session/tenants/tenants.h"
 #include "sql/write/write.h"
 #include "sql/parse/fingerprint.h"
@@ -30,6 +31,7 @@ static status step_in(struct sql_context *c, struct arena *a, void *arg)
     status                        st;
 
     TRY_RETURN(job_step_begin(x->step, c->txn, a));
+    TRY_RETURN(job_take_owner_settings(c, a, x->step->job->table_oid));
     text = slice_cstr(x->step->job->description);
     if (guard->refuses != NULL && x->step->job->state == JOB_RUNNING)
         TRY_RETURN(guard->refuses(guard->ctx, text));

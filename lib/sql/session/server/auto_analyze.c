@@ -9,6 +9,7 @@
 #include "env/request.h"
 #include "sql/catalog/statistics.h"
 #include "sql/ddl/ddl.h"
+#include "sql/session/job_settings.h"
 #include "sql/session/session_internal.h"
 #include "txn/txn.h"
 
@@ -21,6 +22,7 @@ static status analyze_table(struct sql_context *c, struct arena *a, void *arg)
     if (step->job->state == JOB_RUNNING)
         TRY_RETURN(catalog_lock_by_oid(c->catalog, step->job->table_oid, TABLE_LOCK_READ, &t));
     if (t != NULL) {
+        TRY_RETURN(job_take_settings(c, a, t->owner_oid));
         /* Do not wait: the holder of the statistics lock may need the table next, and become a
          * deadlock victim. */
         txn_set_lock_timeout(c->txn, TXN_NO_WAIT_US);

@@ -1,0 +1,72 @@
+#include "sql/session/job_settings.h"
+
+#include "sql/catalog/catalog.h"
+#include "sql/routine_calls.h"
+#include "sql/session/settings_apply.h"
+
+static status apply_in_job(void *context, enum setting_id id, const char *value,
+                           const char **canonical)
+{
+    return context_apply_setting(context, id, value, canonical);
+}
+
+static void report_to_nobody(UNUSED void *ctx, UNUSED const char *name, UNUSED const char *value)
+{
+}
+
+static void free_job_settings(void *settings)
+{
+    settings_free(settings);
+}
+
+static status job_setting_get(struct sql_context *c, slice name, struct arena *a, const char **out)
+{
+    const struct settings *settings = c->routine_state->job_settings;
+    int                    at = setting_find(name);
+    enum setting_id        id = (enum setting_id)at;
+
+    sql_record_effects(c, EFFECT_SETTINGS);
+    if (at >= 0 && (setting_def_at(id)->flags & SETTING_SECRET))
+        return status_new(ST_INSUFFICIENT_PRIVILEGE, "a job cannot examine \"%s\"",
+                          setting_def_at(id)->name);
+    *out = arena_strdup(a, at >= 0 ? setting_with_unit(a, id, settings_get(settings, id))
+                                   : settings_get_custom(settings, name));
+    return STATUS_OK;
+}
+
+/* A login skips a value that has become invalid too. */
+static status take_stored(void *settings, const struct stored_setting *x, UNUSED const char *source)
+{
+    slice name = slice_cstr(x->name);
+    int   id = setting_find(name);
+
+    if (id < 0)
+        st_clear(settings_set_custom(settings, name, x->value, SETTING_AT_START));
+    else if (id != SETTING_SEARCH_PATH &&
+             !(setting_def_at((size_t)id)->flags & (SETTING_IDENTITY | SETTING_OF_ROLE)))
+        st_clear(settings_set(settings, (enum setting_id)id, x->value, SETTING_AT_START));
+    return STATUS_OK;
+}
+
+status job_take_settings(struct sql_context *c, struct arena *a, uint32_t role_oid)
+{
+    const struct database_desc *database = NULL;
+    struct settings            *settings;
+
+    if (c->database_oid != 0 && (database = catalog_own_database(c->catalog)) == NULL)
+        TRY_RETURN(catalog_database_by_oid(c->catalog, c->database_oid, &database));
+    if (database == NULL)
+        return STATUS_OK;
+    settings = settings_new(arena_heap(a), c->account, apply_in_job, report_to_nobody, c);
+    arena_on_end(a, free_job_settings, settings);
+    c->routine_state->job_settings = settings;
+    c->setting_get = job_setting_get;
+    return stored_settings_visit(c->catalog, database, role_oid, take_stored, settings);
+}
+
+status job_take_owner_settings(struct sql_context *c, struct arena *a, uint32_t table_oid)
+{
+    const struct table_desc *t = table_oid != 0 ? catalog_peek_table(c->catalog, table_oid) : NULL;
+
+    return job_take_settings(c, a, t != NULL ? t->owner_oid : 0);
+}
