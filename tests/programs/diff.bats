@@ -27,6 +27,8 @@ agrees() { # PROGRAM ARGUMENT...
 
 @test "random joins of many rows, with wrong statistics, have the rows that PostgreSQL 15 finds" { agrees joins --seed 1 --rounds 2; }
 
+@test "functions have their declared effects, and plans run the expressions that PostgreSQL 15 runs" { agrees effects --seed 1 --rounds 4; }
+
 @test "random schema changes leave the rows and the catalog that they leave in PostgreSQL 15" {
     agrees schema --seed 1 --rounds "$(short_or_full 5 20)"
 }
