@@ -34,6 +34,7 @@ select (select id from t where (o.n <> 0 and id < o.s::int) or id < 18 order by 
 select (select id from t where (o.n <> 0 and id > divide(10, o.n)) or id > 18 order by id limit 1) from o;
 select (select id from t where k > 400 or (o.n <> 0 and k = 400 and id > 10 / o.n) order by k, id limit 1) from o;
 select (select id from t where (o.n <> 0 and (k, id) > (10 / o.n, 1)) or k > 6 order by k, id limit 1) from o;
+select (select count(*) from job where not exists (select from t where o.n <> 0 and t.id > 10 / o.n)) from o;
 -- PostgreSQL's bitmap scans would compute the guarded values.
 set enable_bitmapscan = off;
 select (select count(*) from t where (o.n <> 0 and id = 10 / o.n) or k = 18) from o;

@@ -136,6 +136,23 @@ static bool conditions_may_move(struct level *lv, const struct query *sub, bool 
     return true;
 }
 
+static bool reads_parent_row(struct query *q);
+
+/* Whether a condition on outer values alone may guard another against an error. In a subquery it
+ * runs before any scan. In a join it does only if it reads the rows of the enclosing level. */
+static bool needs_its_gate(struct level *lv, struct query *sub)
+{
+    struct exprs all = {0};
+
+    if (expr_effects(sub->where, EFFECT_FAILS) == 0 || reads_parent_row(sub))
+        return false;
+    exprs_add_conjuncts(lv->p->a, &all, sub->where);
+    for (size_t i = 0; i < all.count && all.count > 1; i++)
+        if (!sides_of(all.items[i]).inside)
+            return true;
+    return false;
+}
+
 /* *done: the condition has become a join. *more receives the conditions that move next to it. */
 static status exists_to_join(struct level *lv, struct expr *e, bool negated, struct exprs *more,
                              bool *done)
@@ -145,7 +162,7 @@ static status exists_to_join(struct level *lv, struct expr *e, bool negated, str
 
     if (lv->q->from == NULL || !exists_is_simple(sub) ||
         from_has_outer_join_or_lateral(sub, sub->from) || from_is_correlated(sub) ||
-        where_has_outer_aggregate(sub) || expr_calls_volatile(sub->where))
+        where_has_outer_aggregate(sub) || expr_calls_volatile(sub->where) || needs_its_gate(lv, sub))
         return STATUS_OK;
     if (sub->where != NULL && expr_has_kind(sub->where, EXPR_SUBQUERY))
         TRY_RETURN(join_own_sublinks(lv, sub));
