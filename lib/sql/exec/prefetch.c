@@ -50,7 +50,7 @@ static struct op *first_scan(struct op *op, const struct outer_rows *rows)
                                               : op->node->kind == PLAN_SCAN && scan_can_expect(op)))
         return NULL;
     for (size_t i = 0; i < rows->value_count; i++) {
-        if (!expr_is_stable(rows->values[i]))
+        if (expr_effects(rows->values[i], EFFECT_SUBQUERY | EFFECTS_ONLY_IN_TURN) != 0)
             return NULL;
     }
     return op;
@@ -67,7 +67,10 @@ static status expect_each(struct op *scan, const struct outer_rows *rows, bool s
             st = scan->node->kind == PLAN_SCAN ? scan_expect(scan, second_pass)
                                                : inherit_expect(scan, second_pass);
     }
-    return list_has_ended(st);
+    if (!is_row_error(st))
+        return list_has_ended(st);
+    st_clear(st); /* a condition may guard the bound, or a LIMIT may end before its row */
+    return STATUS_OK;
 }
 
 status op_expect_runs(struct op *op, const struct outer_rows *rows)

@@ -35,6 +35,7 @@ select (select id from t where (o.n <> 0 and id > divide(10, o.n)) or id > 18 or
 select (select id from t where k > 400 or (o.n <> 0 and k = 400 and id > 10 / o.n) order by k, id limit 1) from o;
 select (select id from t where (o.n <> 0 and (k, id) > (10 / o.n, 1)) or k > 6 order by k, id limit 1) from o;
 select (select count(*) from job where not exists (select from t where o.n <> 0 and t.id > 10 / o.n)) from o;
+select job.id, x.n from job, lateral (select distinct n from t where job.odd <> 0 and k = 2 and id > divide(7, job.odd)) x order by 1, 2;
 -- PostgreSQL's bitmap scans would compute the guarded values.
 set enable_bitmapscan = off;
 select (select count(*) from t where (o.n <> 0 and id = 10 / o.n) or k = 18) from o;

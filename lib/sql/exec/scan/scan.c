@@ -278,7 +278,7 @@ bool scan_can_expect(struct op *op)
         for (size_t k = 0; k < s->bounds[i].value_count; k++) {
             const struct expr *e = s->bounds[i].values[k];
 
-            if (e != NULL && !expr_is_stable(e))
+            if (expr_effects(e, EFFECT_SUBQUERY | EFFECTS_ONLY_IN_TURN) != 0)
                 return false;
         }
     }

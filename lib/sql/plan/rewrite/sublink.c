@@ -162,7 +162,8 @@ static status exists_to_join(struct level *lv, struct expr *e, bool negated, str
 
     if (lv->q->from == NULL || !exists_is_simple(sub) ||
         from_has_outer_join_or_lateral(sub, sub->from) || from_is_correlated(sub) ||
-        where_has_outer_aggregate(sub) || expr_calls_volatile(sub->where) || needs_its_gate(lv, sub))
+        where_has_outer_aggregate(sub) || expr_calls_volatile(sub->where) ||
+        needs_its_gate(lv, sub))
         return STATUS_OK;
     if (sub->where != NULL && expr_has_kind(sub->where, EXPR_SUBQUERY))
         TRY_RETURN(join_own_sublinks(lv, sub));
