@@ -36,6 +36,7 @@ select (select id from t where k > 400 or (o.n <> 0 and k = 400 and id > 10 / o.
 select (select id from t where (o.n <> 0 and (k, id) > (10 / o.n, 1)) or k > 6 order by k, id limit 1) from o;
 select (select count(*) from job where not exists (select from t where o.n <> 0 and t.id > 10 / o.n)) from o;
 select job.id, x.n from job, lateral (select distinct n from t where job.odd <> 0 and k = 2 and id > divide(7, job.odd)) x order by 1, 2;
+select (select count(*) from job where job.odd in (select job.odd from t where t.n = job.id and o.n <> 0 and t.n > 10 / o.n)) from o;
 -- PostgreSQL's bitmap scans would compute the guarded values.
 set enable_bitmapscan = off;
 select (select count(*) from t where (o.n <> 0 and id = 10 / o.n) or k = 18) from o;

@@ -136,7 +136,14 @@ static bool conditions_may_move(struct level *lv, const struct query *sub, bool 
     return true;
 }
 
-static bool reads_parent_row(struct query *q);
+static struct expr *find_parent(struct expr *e, int depth, void *ctx)
+{
+    struct find_outer *f = ctx;
+
+    f->found |=
+        e->kind == EXPR_COLUMN ? e->column.levels_up == depth + 1 : e->aggregate.levels_up > depth;
+    return e;
+}
 
 /* Whether a condition on outer values alone may guard another against an error. In a subquery it
  * runs before any scan. In a join it does only if it reads the rows of the enclosing level. */
@@ -144,12 +151,17 @@ static bool needs_its_gate(struct level *lv, struct query *sub)
 {
     struct exprs all = {0};
 
-    if (expr_effects(sub->where, EFFECT_FAILS) == 0 || reads_parent_row(sub))
+    if (expr_effects(sub->where, EFFECT_FAILS) == 0)
         return false;
     exprs_add_conjuncts(lv->p->a, &all, sub->where);
-    for (size_t i = 0; i < all.count && all.count > 1; i++)
-        if (!sides_of(all.items[i]).inside)
+    for (size_t i = 0; i < all.count && all.count > 1; i++) {
+        struct sides      sides = sides_of(all.items[i]);
+        struct find_outer parent = {0};
+
+        expr_map_columns(all.items[i], 0, find_parent, &parent);
+        if (sides.outside && !sides.inside && !parent.found)
             return true;
+    }
     return false;
 }
 
@@ -178,15 +190,6 @@ static status exists_to_join(struct level *lv, struct expr *e, bool negated, str
         join_below(lv, negated ? JOIN_ANTI : JOIN_SEMI, sub->from, exprs_and(lv->p->a, &on));
     *done = true;
     return STATUS_OK;
-}
-
-static struct expr *find_parent(struct expr *e, int depth, void *ctx)
-{
-    struct find_outer *f = ctx;
-
-    f->found |=
-        e->kind == EXPR_COLUMN ? e->column.levels_up == depth + 1 : e->aggregate.levels_up > depth;
-    return e;
 }
 
 /* Columns of levels further out are constants for the join. */
