@@ -129,10 +129,40 @@ static bool conditions_may_move(struct level *lv, const struct query *sub, bool 
     for (size_t i = 0; i < all.count; i++) {
         struct expr *e = all.items[i];
 
-        if (!expr_has_kind(e, EXPR_SUBQUERY) ? !expr_is_stable(e) : negated || sides_of(e).inside)
+        if (expr_has_kind(e, EXPR_SUBQUERY) &&
+            (negated || sides_of(e).inside || expr_effects(e, EFFECTS_ONLY_IN_TURN) != 0))
             return false;
     }
     return true;
+}
+
+static struct expr *find_parent(struct expr *e, int depth, void *ctx)
+{
+    struct find_outer *f = ctx;
+
+    f->found |=
+        e->kind == EXPR_COLUMN ? e->column.levels_up == depth + 1 : e->aggregate.levels_up > depth;
+    return e;
+}
+
+/* Whether a condition on outer values alone may guard another against an error. In a subquery it
+ * runs before any scan. In a join it does only if it reads the rows of the enclosing level. */
+static bool needs_its_gate(struct level *lv, struct query *sub)
+{
+    struct exprs all = {0};
+
+    if (expr_effects(sub->where, EFFECT_FAILS) == 0)
+        return false;
+    exprs_add_conjuncts(lv->p->a, &all, sub->where);
+    for (size_t i = 0; i < all.count && all.count > 1; i++) {
+        struct sides      sides = sides_of(all.items[i]);
+        struct find_outer parent = {0};
+
+        expr_map_columns(all.items[i], 0, find_parent, &parent);
+        if (sides.outside && !sides.inside && !parent.found)
+            return true;
+    }
+    return false;
 }
 
 /* *done: the condition has become a join. *more receives the conditions that move next to it. */
@@ -144,7 +174,8 @@ static status exists_to_join(struct level *lv, struct expr *e, bool negated, str
 
     if (lv->q->from == NULL || !exists_is_simple(sub) ||
         from_has_outer_join_or_lateral(sub, sub->from) || from_is_correlated(sub) ||
-        where_has_outer_aggregate(sub))
+        where_has_outer_aggregate(sub) || expr_calls_volatile(sub->where) ||
+        needs_its_gate(lv, sub))
         return STATUS_OK;
     if (sub->where != NULL && expr_has_kind(sub->where, EXPR_SUBQUERY))
         TRY_RETURN(join_own_sublinks(lv, sub));
@@ -159,15 +190,6 @@ static status exists_to_join(struct level *lv, struct expr *e, bool negated, str
         join_below(lv, negated ? JOIN_ANTI : JOIN_SEMI, sub->from, exprs_and(lv->p->a, &on));
     *done = true;
     return STATUS_OK;
-}
-
-static struct expr *find_parent(struct expr *e, int depth, void *ctx)
-{
-    struct find_outer *f = ctx;
-
-    f->found |=
-        e->kind == EXPR_COLUMN ? e->column.levels_up == depth + 1 : e->aggregate.levels_up > depth;
-    return e;
 }
 
 /* Columns of levels further out are constants for the join. */
@@ -332,7 +354,7 @@ static bool is_plain_correlated_in(const struct expr *e)
             expr_has_kind(e->subquery.left[i], EXPR_AGGREGATE) ||
             !expr_is_leakproof(sub->targets[i].expr))
             return false;
-    return reads_parent_row(sub) && !query_calls_volatile(sub);
+    return reads_parent_row(sub) && query_effects(sub, EFFECTS_ONLY_IN_TURN) == 0;
 }
 
 /* A correlated x IN (SELECT y ...) becomes EXISTS (... AND x = y), which can be joined or hashed.
@@ -473,7 +495,9 @@ void exists_to_any(struct level *lv, struct expr *e)
     struct exprs  all = {0}, rest = {0}, inner = {0}, outer = {0};
     struct exprs  ops = {0};
 
-    if (!exists_is_simple(q) || q->where == NULL || from_is_correlated(q))
+    /* It would run once, and also for the rows that no outer row asks for. */
+    if (!exists_is_simple(q) || q->where == NULL || from_is_correlated(q) ||
+        query_effects(q, EFFECTS_ONLY_IN_TURN) != 0)
         return;
     exprs_add_conjuncts(a, &all, q->where);
     for (size_t i = 0; i < all.count; i++) {
