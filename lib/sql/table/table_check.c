@@ -16,12 +16,13 @@ enum { BUCKETS = 16384, ATTEMPTS_MAX = 10 };
 
 struct checker {
     struct table_check *c;
-    struct sql_context  context;
+    struct sql_context *context;
     struct arena       *results;
     struct arena       *arena; /* of one transaction */
     struct table       *t;
     struct table_row    row;
     uint64_t           *buckets;
+    bool                catches_up; /* with the rows that were committed after the snapshot */
     bool                is_second_pass;
     slice               unclaimed; /* the key of an entry, until its row is found to have it */
     uint64_t            version;   /* of the descriptor that was checked */
@@ -49,7 +50,7 @@ static const char *describe_row(struct checker *k)
         e.values[i] = k->row.values[primary->parts[i].column - 1];
         e.nulls[i] = k->row.nulls[primary->parts[i].column - 1];
     }
-    table_describe_key(&k->context, k->t->layout, primary, e.values, e.nulls, &text);
+    table_describe_key(k->context, k->t->layout, primary, e.values, e.nulls, &text);
     return arena_strdup(k->results, buf_cstr(&text));
 }
 
@@ -231,7 +232,7 @@ static status visit_all(struct checker *k, size_t index, struct txn_cursor *curs
     while (!is_full(k)) {
         slice key, value;
 
-        TRY_RETURN(sql_maybe_yield(&k->context));
+        TRY_RETURN(sql_maybe_yield(k->context));
         if (env_cancelled(k->c->env))
             return status_new(ST_CANCELLED, "the check was cancelled");
         arena_reset(k->t->scratch);
@@ -270,8 +271,10 @@ static status compare(struct checker *k, const struct table_desc *d)
     if (d == NULL || k->c->indexes == 0)
         return STATUS_OK;
     k->version = d->version;
-    TRY_RETURN(table_layout_new(&k->context, k->arena, d, &l));
-    TRY_RETURN(table_open(&k->context, k->arena, l, &k->t));
+    TRY_RETURN(table_layout_new(k->context, k->arena, d, &l));
+    TRY_RETURN(table_open(k->context, k->arena, l, &k->t));
+    if (k->catches_up)
+        TRY_RETURN(table_catch_up(k->t));
     table_row_init(l, k->arena, &k->row);
     k->buckets = ARENA_ARRAY(k->arena, uint64_t, BUCKETS);
     k->is_second_pass = false;
@@ -279,6 +282,25 @@ static status compare(struct checker *k, const struct table_desc *d)
     for (size_t i = 0; i < BUCKETS; i++)
         k->is_second_pass |= k->buckets[i] != 0;
     return k->is_second_pass ? run_pass(k) : STATUS_OK;
+}
+
+status table_check_index(struct sql_context *c, const struct table_desc *t, size_t position,
+                         bool *is_right)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(c->env), c->account);
+    struct checker              k = {.c = ARENA_NEW(a, struct table_check),
+                                     .context = c,
+                                     .results = a,
+                                     .arena = a,
+                                     .catches_up = true};
+
+    k.c->env = c->env;
+    k.c->index_oid = t->indexes[position].oid;
+    status st = compare(&k, t);
+
+    table_close(k.t);
+    *is_right = k.c->difference_count == 0;
+    return st;
 }
 
 /* After a fault the check may lose its table lock, and a schema change can then remove an index
@@ -305,7 +327,7 @@ static status with_table(struct checker *k,
                          status (*fn)(struct checker *k, const struct table_desc *d))
 {
     struct txn_options       options = {.isolation = TXN_SNAPSHOT, .read_only = true};
-    struct sql_context      *x = &k->context;
+    struct sql_context      *x = k->context;
     struct txn              *holder;
     const struct table_desc *d;
     status                   st;
@@ -342,24 +364,25 @@ static bool is_passing(status st)
 
 status table_check(struct arena *a, struct table_check *c)
 {
-    struct checker k = {
-        .c = c,
-        .results = a,
-        .arena = arena_new(env_heap(c->env), NULL),
-        .context = {.env = c->env,
-                    .services = &sql_services,
-                    .routines = c->routines,
-                    .routine_state = &(struct routine_state){0},
-                    .time_zones = time_zones_new(env_heap(c->env)),
-                    .settings = {.extra_float_digits = 1, .standard_conforming_strings = true},
-                    .database = "",
-                    .user = "",
-                    .session_user = "",
-                    .database_oid = c->database_oid,
-                    .user_oid = OID_ROLE_BOOTSTRAP,
-                    .notice = drop_notice}};
-    status st = STATUS_OK;
-    int    attempts = 0;
+    struct checker k = {.c = c,
+                        .results = a,
+                        .arena = arena_new(env_heap(c->env), NULL),
+                        .context =
+                            &(struct sql_context){.env = c->env,
+                                                  .services = &sql_services,
+                                                  .routines = c->routines,
+                                                  .routine_state = &(struct routine_state){0},
+                                                  .time_zones = time_zones_new(env_heap(c->env)),
+                                                  .settings = {.extra_float_digits = 1,
+                                                               .standard_conforming_strings = true},
+                                                  .database = "",
+                                                  .user = "",
+                                                  .session_user = "",
+                                                  .database_oid = c->database_oid,
+                                                  .user_oid = OID_ROLE_BOOTSTRAP,
+                                                  .notice = drop_notice}};
+    status         st = STATUS_OK;
+    int            attempts = 0;
 
     do {
         st_clear(st);
@@ -367,7 +390,7 @@ status table_check(struct arena *a, struct table_check *c)
         if (st_ok(st) && c->difference_count > 0)
             st = with_table(&k, confirm);
     } while (is_passing(st) && ++attempts < ATTEMPTS_MAX);
-    time_zones_free(k.context.time_zones);
+    time_zones_free(k.context->time_zones);
     arena_free(k.arena);
     return st;
 }

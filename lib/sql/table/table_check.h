@@ -38,4 +38,8 @@ struct table_check {
  * reads and of index expressions; the results are then undefined. */
 status MAY_YIELD table_check(struct arena *a, struct table_check *c) MUST_CHECK;
 
+/* Verify one secondary index in the context's transaction, which must block writers. */
+status MAY_YIELD table_check_index(struct sql_context *c, const struct table_desc *t,
+                                   size_t position, bool *is_right) MUST_CHECK;
+
 #endif
