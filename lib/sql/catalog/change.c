@@ -6,6 +6,7 @@
 #include "range/keys.h"
 #include "sql/catalog/history/adopt.h"
 #include "sql/catalog/cache/head.h"
+#include "sql/catalog/dependencies/validate.h"
 #include "sql/catalog/history/journal.h"
 #include "sql/catalog/history/purge.h"
 #include "sql/catalog/partition_change.h"
@@ -168,6 +169,7 @@ static status before_commit(void *arg)
      * affected. */
     TRY_RETURN(txn_mark_unshared(v->txn, catalog_key_head()));
     TRY_RETURN(catalog_confirm_copy(v, head_advance(v)));
+    TRY_RETURN(catalog_validate_changes(v));
     TRY_RETURN(windows_follow_changes(v));
     TRY_RETURN(placement_follow_changes(v));
     return journal_write(v);

@@ -48,12 +48,6 @@ const struct table_desc *catalog_table_of_storage(struct catalog_view *v, uint64
 /* Pin a relation of any database. NULL if it does not exist. */
 const struct table_desc *catalog_pin_table(struct catalog_view *v, uint32_t oid);
 
-/* Find the next constant '...'::reg... in the text `start` (may be NULL). Initialize *text to
- * `start`; it advances to the name of the constant's type. *oid is 0 if the constant is a name.
- * Returns false after the last one. */
-bool stored_text_next_reg(const char *start, const char **text, uint32_t *oid);
-/* Whether stored SQL (may be NULL) refers to relations or schemas by name rather than by OID. */
-bool stored_text_holds_names(const char *text);
 /* Whether the view's text depends on the names of what it reads. */
 bool view_text_is_old(const struct table_desc *view);
 

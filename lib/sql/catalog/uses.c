@@ -1,19 +1,13 @@
 #include "sql/catalog/uses.h"
 
-#include <stdlib.h>
-
 #include "cluster/version.h"
 #include "sql/catalog/first_release.h"
 #include "sql/catalog/builtin/index_class.h"
 #include "sql/catalog/internal.h"
 #include "sql/catalog/named/operator.h"
-#include "sql/catalog/named/publication.h"
-#include "sql/catalog/policy.h"
 #include "sql/catalog/named/routine.h"
-#include "sql/catalog/search.h"
 #include "sql/catalog/named/types.h"
 #include "sql/catalog/third_release.h"
-#include "sql/catalog/trigger.h"
 
 struct search {
     const struct catalog_view *v;
@@ -21,9 +15,30 @@ struct search {
     struct uses                found;
 };
 
-/* `oid` is a type, a collation or another object. Most are built in, and are ignored. */
-static void note(struct search *s, enum use_part part, uint32_t sub, uint32_t oid)
+/* The object whose DROP affects the source; 0: none. */
+static uint32_t used_by(const struct catalog_view *v, const struct edge *e)
 {
+    if (e->kind == EDGE_CONSTANT)
+        return type_oid_is_user(e->target) &&
+                       (strncmp(e->reg_type, "regtype", strlen("regtype")) == 0 ||
+                        strncmp(e->reg_type, "regproc", strlen("regproc")) == 0)
+                   ? e->target
+                   : 0;
+    if (e->kind != EDGE_KEY_TYPE)
+        return e->target;
+    const struct index_class *k =
+        e->index->method != METHOD_BTREE
+            ? index_class_find(v, e->index->method, e->key->operator_class, e->target)
+            : NULL;
+
+    return k != NULL ? k->oid : 0;
+}
+
+/* Most targets are built in, and are ignored. */
+static void note(void *arg, const struct edge *e)
+{
+    struct search           *s = arg;
+    uint32_t                 oid = used_by(s->v, e);
     const struct named_desc *extension = catalog_builtin_extension(s->v, oid);
 
     if (extension != NULL)
@@ -31,135 +46,31 @@ static void note(struct search *s, enum use_part part, uint32_t sub, uint32_t oi
     if (!type_oid_is_user(oid))
         return;
     ARENA_GROW(s->a, s->found.items, s->found.count, s->found.capacity);
-    s->found.items[s->found.count++] = (struct use){part, sub, user_type_element(oid), 0};
+    s->found.items[s->found.count++] =
+        (struct use){e->part, e->sub, user_type_element(oid), e->column};
 }
 
-static void note_text(struct search *s, enum use_part part, uint32_t sub, const char *text)
+static struct uses uses_of(const struct catalog_view *v, struct arena *a, struct descriptor x)
 {
-    uint32_t oid;
+    struct search s = {.v = v, .a = a};
 
-    for (const char *at = text; stored_text_next_reg(text, &at, &oid);)
-        if (strncmp(at, "regtype", strlen("regtype")) == 0 ||
-            strncmp(at, "regproc", strlen("regproc")) == 0)
-            note(s, part, sub, type_oid_is_user(oid) ? oid : 0);
-    while ((oid = stored_text_next_object(&text)) != 0) {
-        const char *behind = text + strspn(text, "0123456789");
-
-        note(s, part, sub, oid);
-        if (row_type_relation(oid) != 0 && *behind == '.') /* stored_field_name() */
-            s->found.items[s->found.count - 1].field = (int16_t)strtol(behind + 1, NULL, 10);
-    }
-}
-
-static void note_column(struct search *s, const struct column_desc *c)
-{
-    uint32_t number = (uint32_t)c->number;
-
-    note(s, USE_COLUMN, number, c->type);
-    note(s, USE_COLUMN, number, c->collation);
-    note_text(s, c->generated_stored ? USE_COLUMN : USE_DEFAULT, number, c->default_text);
-}
-
-/* An index that belongs to a constraint is dropped with it. */
-static void note_index(struct search *s, const struct table_desc *t, const struct index_desc *x)
-{
-    enum use_part part = USE_INDEX;
-    uint32_t      sub = x->oid;
-
-    for (size_t i = 0; x->enforces != 0 && i < t->constraint_count; i++) {
-        if (t->constraints[i].index_oid == x->oid) {
-            part = USE_CONSTRAINT;
-            sub = t->constraints[i].oid;
-        }
-    }
-    for (size_t i = 0; i < x->part_count; i++) {
-        const struct index_part  *p = &x->parts[i];
-        const struct index_class *k =
-            x->method != METHOD_BTREE
-                ? index_class_find(s->v, x->method, p->operator_class, p->type)
-                : NULL;
-
-        if (k != NULL)
-            note(s, part, sub, k->oid);
-        note(s, part, sub, p->collation);
-        note_text(s, part, sub, p->expression_text);
-    }
-    note_text(s, part, sub, x->predicate_text);
+    descriptor_edges(x, EDGE_USE | EDGE_CONSTANT | EDGE_KEY_TYPE, note, &s);
+    return s.found;
 }
 
 struct uses table_uses(const struct catalog_view *v, struct arena *a, const struct table_desc *t)
 {
-    struct search s = {.v = v, .a = a};
-
-    note_text(&s, USE_WHOLE, 0, t->view_text);
-    for (size_t i = 0; i < t->hierarchy.partitioning.part_count; i++) {
-        note(&s, USE_WHOLE, 0, t->hierarchy.partitioning.parts[i].collation);
-        note_text(&s, USE_WHOLE, 0, t->hierarchy.partitioning.parts[i].expression_text);
-    }
-    if (t->of_type != 0)
-        note(&s, USE_WHOLE, 0, t->of_type + OID_ROW_TYPE_OFFSET);
-    for (size_t i = 0; i < t->column_count; i++)
-        if (!t->columns[i].dropped)
-            note_column(&s, &t->columns[i]);
-    for (size_t i = 0; i < t->constraint_count; i++)
-        note_text(&s, USE_CONSTRAINT, t->constraints[i].oid, t->constraints[i].check_text);
-    for (size_t i = 0; i < t->index_count; i++)
-        note_index(&s, t, &t->indexes[i]);
-    for (size_t i = 0; i < t->policy_count; i++)
-        for (int k = 0; k < POLICY_CLAUSES; k++)
-            note_text(&s, USE_POLICY, t->policies[i].oid, t->policies[i].clauses[k].text);
-    for (size_t i = 0; i < t->rule_count; i++)
-        note_text(&s, USE_RULE, t->rules[i].oid, t->rules[i].definition.text);
-    for (size_t i = 0; i < t->trigger_count; i++) {
-        note(&s, USE_TRIGGER, t->triggers[i].oid, t->triggers[i].function_oid);
-        note_text(&s, USE_TRIGGER, t->triggers[i].oid, t->triggers[i].condition.text);
-    }
-    return s.found;
-}
-
-static void note_routine(struct search *s, const struct routine_desc *r)
-{
-    note(s, USE_WHOLE, 0, r->result_type);
-    note(s, USE_WHOLE, 0, r->aggregate.transition);
-    note(s, USE_WHOLE, 0, r->aggregate.final);
-    note(s, USE_WHOLE, 0, r->aggregate.state_type);
-    for (size_t i = 0; i < r->arg_count; i++) {
-        note(s, USE_WHOLE, 0, r->args[i].type);
-        note_text(s, USE_WHOLE, 0, r->args[i].default_text);
-    }
-    for (size_t i = 0; i < r->statement_count; i++)
-        note_text(s, USE_WHOLE, 0, r->statements[i].text);
+    return uses_of(v, a, (struct descriptor){OBJECT_TABLE, t->oid, {t}});
 }
 
 struct uses named_uses(const struct catalog_view *v, struct arena *a, const struct named_desc *n)
 {
-    struct search        s = {.v = v, .a = a};
-    struct operand_needs operands = operand_needs_of(n);
-
-    for (size_t i = 0; i < ARRAY_LEN(operands.types); i++)
-        note(&s, USE_WHOLE, 0, operands.types[i]);
-    note(&s, USE_WHOLE, 0, operands.function);
-    if (n->kind == OBJECT_ROUTINE)
-        note_routine(&s, n->routine);
-    if (n->member != NULL)
-        note_text(&s, USE_WHOLE, 0, n->member->filter);
-    for (size_t i = 0; i < n->need_count; i++)
-        if (!n->needs[i].is_part && n->needs[i].kind != OBJECT_TABLE)
-            note(&s, USE_WHOLE, 0, n->needs[i].oid);
-    if (n->type.kind != TYPE_MULTIRANGE) { /* which is a part of its range */
-        note(&s, USE_WHOLE, 0, n->type.over);
-        note(&s, USE_WHOLE, 0, n->type.collation);
-        note(&s, USE_WHOLE, 0, n->type.difference);
-    }
-    note_text(&s, USE_WHOLE, 0, n->type.default_text);
-    for (size_t i = 0; i < n->type.check_count; i++)
-        note_text(&s, USE_CONSTRAINT, n->type.checks[i].oid, n->type.checks[i].text);
-    return s.found;
+    return uses_of(v, a, (struct descriptor){n->kind, n->oid, {n}});
 }
 
 /* ---- locking ---- */
 
-/* Ignore objects that do not exist: a string literal may look like a stored name. */
+/* Ignore objects that do not exist: a constant may outlive its object. */
 static status lock_one(struct catalog_view *v, uint32_t oid)
 {
     const struct object *o = row_type_relation(oid) != 0

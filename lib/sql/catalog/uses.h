@@ -1,21 +1,9 @@
-/* lib/sql/catalog/uses.h: computes which parts of a descriptor depend on which types and named
- * objects. Locking, DROP and pg_depend all use this. Dependencies are derived from the descriptor:
- * nothing extra is stored, and no SQL is bound. */
+/* lib/sql/catalog/uses.h: the edges of a descriptor to types and named objects, resolved in a view:
+ * a member of an extension stands for the extension. Locking, DROP and pg_depend use these. */
 #ifndef LINERA_SQL_CATALOG_USES_H
 #define LINERA_SQL_CATALOG_USES_H
 
-#include "sql/catalog/named/named.h"
-
-enum use_part {
-    USE_WHOLE,      /* a view's text, a typed table's type, or a named object itself */
-    USE_COLUMN,     /* its type, collation or generation expression */
-    USE_DEFAULT,    /* of a column */
-    USE_CONSTRAINT, /* of a table or a domain */
-    USE_INDEX,
-    USE_POLICY,
-    USE_RULE,
-    USE_TRIGGER,
-};
+#include "sql/catalog/dependencies/edges.h"
 
 struct use {
     enum use_part part;

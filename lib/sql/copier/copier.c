@@ -67,6 +67,8 @@ static status draw_ids(struct copier *k)
             define(k, reference_to(d->kind), d->oid);
         else if (d->kind != OBJECT_STATISTICS)
             TRY_RETURN(references_walk(&k->r, arena_heap(k->a), *d, NULL));
+        DASSERT((d->kind != OBJECT_TABLE && !object_kind_is_named(d->kind)) ||
+                references_are_edges(arena_heap(k->a), *d));
         TRY_RETURN(sql_maybe_yield(k->c));
     }
     sort_stable(arena_heap(k->a), k->defined, k->defined_count, sizeof *k->defined,
@@ -240,8 +242,8 @@ static bool derives_from_ids(struct copier *k, const struct table_desc *t)
 
     for (const struct column_desc *c = t->columns; c < t->columns + t->column_count; c++)
         if (c->generated_stored && !c->dropped)
-            derives |=
-                strstr(c->default_text, "tableoid") != NULL || changes_constant(k, c->default_text);
+            derives |= stored_text_has_words(c->default_text, "tableoid") ||
+                       changes_constant(k, c->default_text);
     for (size_t i = 0; i < t->constraint_count; i++)
         derives |= changes_constant(k, t->constraints[i].check_text);
     for (const struct index_desc *x = t->indexes; x < t->indexes + t->index_count; x++) {

@@ -2,6 +2,8 @@
 #ifndef LINERA_SQL_COPIER_INTERNAL_H
 #define LINERA_SQL_COPIER_INTERNAL_H
 
+#include <protobuf-c/protobuf-c.h>
+
 #include "sql/copier/copier.h"
 #include "sql/types/type.h"
 
@@ -9,6 +11,14 @@ static inline uint32_t references_visit(struct references *r, enum reference_kin
 {
     return id != 0 ? r->visit(r, kind, id) : 0;
 }
+
+/* ---- references.c ---- */
+
+/* The values of a field, whether it is repeated or not. */
+void *message_field_values(ProtobufCMessage *m, const ProtobufCFieldDescriptor *f, size_t *count);
+/* For assertions: whether descriptor_edges() lists each object and role that fields.def finds in a
+ * relation or a named object. */
+bool  references_are_edges(struct heap *heap, struct descriptor d);
 
 /* ---- stored_text.c: results are in `a` ---- */
 

@@ -5,9 +5,11 @@
 #include "base/assert.h"
 #include "range/pb.h"
 #include "rpc/message.h"
+#include "sql/catalog/dependencies/edges.h"
 #include "sql/catalog/stored/descriptor.pb-c.h"
 #include "sql/copier/internal.h"
 #include "sql/search/objects.h"
+#include "sql/types/user.h"
 
 enum { STORED_SQL = -1 };
 
@@ -33,8 +35,7 @@ static status walk_message(const struct walk *w, ProtobufCMessage *m);
 
 /* ---- fields by their rules ---- */
 
-/* The values of a field, whether it is repeated or not. */
-static void *values_of(ProtobufCMessage *m, const ProtobufCFieldDescriptor *f, size_t *count)
+void *message_field_values(ProtobufCMessage *m, const ProtobufCFieldDescriptor *f, size_t *count)
 {
     void *member = (char *)m + f->offset, *quantifier = (char *)m + f->quantifier_offset;
 
@@ -51,7 +52,7 @@ static void apply_rule(const struct walk *w, ProtobufCMessage *m, const char *fi
     const ProtobufCFieldDescriptor *f =
         protobuf_c_message_descriptor_get_field_by_name(m->descriptor, field);
     size_t    count;
-    void     *values = values_of(m, f, &count);
+    void     *values = message_field_values(m, f, &count);
     char    **texts = values;
     uint32_t *ids = values;
     uint64_t *wide_ids = values; /* storage ids come from the counter of OIDs */
@@ -180,7 +181,7 @@ static status walk_message(const struct walk *w, ProtobufCMessage *m)
     for (const ProtobufCFieldDescriptor *f = type->fields; f < type->fields + type->n_fields; f++) {
         size_t             count = 0;
         ProtobufCMessage **nested =
-            f->type == PROTOBUF_C_TYPE_MESSAGE ? values_of(m, f, &count) : NULL;
+            f->type == PROTOBUF_C_TYPE_MESSAGE ? message_field_values(m, f, &count) : NULL;
 
         for (size_t i = 0; i < count; i++)
             if (nested[i] != NULL)
@@ -252,7 +253,43 @@ status references_lock_roles(struct catalog_view *v, struct umap *locked, struct
     return STATUS_OK;
 }
 
-/* ---- checking that fields.def is complete ---- */
+/* ---- checking that fields.def and the edges are complete ---- */
+
+struct edge_search {
+    struct references r;
+    struct umap       targets;
+    bool              is_complete;
+};
+
+static void note_edge(void *search, const struct edge *e)
+{
+    struct edge_search *s = search;
+
+    umap_put(&s->targets, e->target % OID_ARRAY_OFFSET, s);
+}
+
+static uint32_t find_edge(struct references *r, enum reference_kind kind, uint32_t id)
+{
+    struct edge_search *s = CONTAINER_OF(r, struct edge_search, r);
+
+    if (kind != REFERENCE_OWN && kind != REFERENCE_LINK && kind != REFERENCE_STORAGE &&
+        type_oid_is_user(id) && !umap_has(&s->targets, id % OID_ARRAY_OFFSET))
+        s->is_complete = false;
+    return id;
+}
+
+bool references_are_edges(struct heap *heap, struct descriptor d)
+{
+    struct edge_search s = {.r = {find_edge, .skips_constants = true}, .is_complete = true};
+
+    if (object_kind_is_named(d.kind) && d.named->data.size > 0) /* its needs stand for its data */
+        return true;
+    umap_init(&s.targets, heap);
+    descriptor_edges(d, ~0U, note_edge, &s);
+    st_clear(references_walk(&s.r, heap, d, NULL));
+    umap_deinit(&s.targets);
+    return s.is_complete;
+}
 
 static bool is_listed(struct arena *a, const char *message, const char *field)
 {

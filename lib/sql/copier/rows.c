@@ -154,7 +154,7 @@ static bool has_id_constant(const char *text)
 {
     uint32_t oid;
 
-    for (const char *at = text; stored_text_next_reg(text, &at, &oid);)
+    for (const char *at = text; stored_text_next_reg(&at, &oid);)
         if ((oid == 0 || type_oid_is_user(oid)) &&
             strncmp(at, "regconfig", strlen("regconfig")) != 0)
             return true;
@@ -165,7 +165,7 @@ bool column_generates_ids(const struct column_desc *c)
 {
     if (!c->generated_stored || c->dropped || c->default_text == NULL)
         return false;
-    return has_id_constant(c->default_text) || strstr(c->default_text, "tableoid") != NULL;
+    return has_id_constant(c->default_text) || stored_text_has_words(c->default_text, "tableoid");
 }
 
 bool table_holds_ids(const struct table_desc *t)
@@ -260,11 +260,40 @@ struct translation {
     struct table_row            row;
     bool                       *is_partition_key; /* by column number - 1 */
     struct eval               **generated; /* likewise; NULL: the column is not computed again */
-    slice                       old_prefix;
-    struct buf                  key;
-    table_row_fn               *put;
-    void                       *put_arg;
+    bool         *is_impure; /* likewise: its function has had an effect, so the values are kept */
+    slice         old_prefix;
+    struct buf    key;
+    table_row_fn *put;
+    void         *put_arg;
 };
+
+static status regenerate(struct translation *x, size_t column)
+{
+    const struct table_desc *t = x->layout->desc;
+    effect_set               outer = x->c->effects;
+    datum                    value = {0};
+    bool                     null = false;
+
+    x->c->effects = 0;
+    status st = eval_one(x->generated[column],
+                         &(struct eval_row){.values = x->row.values, .nulls = x->row.nulls},
+                         x->scratch, &value, &null);
+
+    x->is_impure[column] = (x->c->effects & EFFECTS_IMPURE) != 0;
+    x->c->effects |= outer;
+    TRY_RETURN(st);
+    if (!x->is_impure[column]) {
+        x->row.values[column] = value;
+        x->row.nulls[column] = null;
+    } else if (x->c->notice != NULL) {
+        x->c->notice(x->c, "WARNING",
+                     status_new(ST_SUCCESS,
+                                "generated column \"%s\" of table \"%s\" keeps values that were "
+                                "computed from old OIDs, because its function is not immutable",
+                                t->columns[column].name, t->name));
+    }
+    return STATUS_OK;
+}
 
 /* The copy's layout can decode the old bytes too. A column beyond the row's column count (table.h)
  * gets its value from that layout, which already has new ids. */
@@ -286,10 +315,8 @@ static status translate_row(void *arg, slice key, slice value)
         if (!x->row.nulls[i] && !x->is_partition_key[i])
             TRY_RETURN(value_walk(x->c, x->r, x->scratch, l->types[i], &x->row.values[i]));
     for (size_t i = 0; i < l->column_count; i++)
-        if (x->generated[i] != NULL)
-            TRY_RETURN(eval_one(x->generated[i],
-                                &(struct eval_row){.values = x->row.values, .nulls = x->row.nulls},
-                                x->scratch, &x->row.values[i], &x->row.nulls[i]));
+        if (x->generated[i] != NULL && !x->is_impure[i])
+            TRY_RETURN(regenerate(x, i));
     st = x->put(x->put_arg, &x->row, x->scratch);
     if (st == STATUS_NO_DATA) {
         x->chunk->key = arena_copy(x->a, row_key);
@@ -370,6 +397,7 @@ static status compile_generated(struct translation *x, struct eval_context *ec,
                                 const struct table_desc *t)
 {
     x->generated = ARENA_ARRAY(ec->arena, struct eval *, t->column_count + 1);
+    x->is_impure = ARENA_ARRAY(ec->arena, bool, t->column_count + 1);
     for (size_t i = 0; i < t->column_count; i++) {
         const struct column_desc *c = &t->columns[i];
         struct expr              *e;

@@ -1,6 +1,6 @@
 /* The ids in stored SQL. They stand in three forms:
  *
- *     "........object.16400"            a name (catalog/named/named.h), also in a comment
+ *     "........object.16400"            a name (see stored_object_name()), also in a comment
  *     '16400'::regclass                 a constant, whose type says what its text holds
  *     '{000...016401}'::"........o..."  an enum's label, here in an array
  *
@@ -173,19 +173,6 @@ char *constant_walk(struct references *r, struct arena *a, uint32_t type, const 
 
 /* ---- SQL ---- */
 
-/* The position after the quote that closes the one at `p`. */
-static const char *skip_quoted(const char *p)
-{
-    char quote = *p;
-
-    do {
-        const char *end = strchr(p + 1, quote);
-
-        p = end != NULL ? end + 1 : p + strlen(p);
-    } while (*p == quote);
-    return p;
-}
-
 /* The type of the constant that ends before `p`; 0 if it contains no id. */
 static uint32_t type_behind(const char *p)
 {
@@ -199,7 +186,7 @@ static uint32_t type_behind(const char *p)
         return 0;
     p += strncmp(p, "::pg_catalog.", strlen("::pg_catalog.")) == 0 ? strlen("::pg_catalog.") : 2;
     if (*p == '"') {
-        end = skip_quoted(p);
+        end = stored_token_end(p);
         oid = *end != '.' ? stored_object_oid(p + 1) : 0;
         return oid != 0 && *end == '[' ? oid + OID_ARRAY_OFFSET : oid;
     }
@@ -250,16 +237,13 @@ char *text_walk(struct references *r, struct arena *a, const char *text)
     const struct rewriting x = {r, a};
 
     for (const char *p = text, *end; *p != '\0'; p = end) {
-        if (*p == '\'') {
-            put_literal(&x, p, end = skip_quoted(p), &out);
-        } else if (*p == '"') {
-            put_name(&x, p, p + 1, end = skip_quoted(p), &out);
-        } else if (strncmp(p, "/*", 2) == 0 && (end = strstr(p + 2, "*/")) != NULL) {
-            put_name(&x, p, p + 2, end, &out);
-        } else {
-            end = p + 1 + strcspn(p + 1, "'\"/");
+        end = stored_token_end(p);
+        if (*p == '\'')
+            put_literal(&x, p, end, &out);
+        else if (*p == '"' || strncmp(p, "/*", 2) == 0)
+            put_name(&x, p, p + (*p == '"' ? 1 : 2), end, &out);
+        else
             buf_append(&out, p, (size_t)(end - p));
-        }
     }
     return arena_cstr(a, buf_slice(&out));
 }

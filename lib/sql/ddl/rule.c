@@ -166,7 +166,7 @@ status rule_switch(const struct ddl *d, struct table_desc *t, const PgQuery__Alt
 
 bool rule_lacks_constraints(const struct rule_desc *r)
 {
-    return !rule_has_constraint(r, 0) && strstr(r->definition.text, " ON CONSTRAINT ") != NULL;
+    return !rule_has_constraint(r, 0) && stored_text_has_words(r->definition.text, "ON CONSTRAINT");
 }
 
 void rule_add_named_constraints(const struct ddl *d, struct rule_desc *r,
@@ -179,10 +179,10 @@ void rule_add_named_constraints(const struct ddl *d, struct rule_desc *r,
         SCOPED(buf) struct buf        words = {.heap = arena_heap(d->a)};
         struct view_source           *all;
 
-        buf_append_cstr(&words, " ON CONSTRAINT ");
+        buf_append_cstr(&words, "ON CONSTRAINT ");
         reg_quote_identifier(slice_cstr(c->name), &words);
-        buf_append_cstr(&words, " DO ");
-        if (!constraint_owns_index(c->kind) || strstr(q->text, buf_cstr(&words)) == NULL)
+        buf_append_cstr(&words, " DO");
+        if (!constraint_owns_index(c->kind) || !stored_text_has_words(q->text, buf_cstr(&words)))
             continue;
         all = ARENA_ARRAY(d->a, struct view_source, q->source_count + 1);
         for (size_t k = 0; k < q->source_count; k++)

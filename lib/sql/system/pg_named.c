@@ -172,7 +172,7 @@ static bool names_before(const char *text, const char *end, uint32_t relation)
 {
     uint32_t oid;
 
-    for (const char *at = text; stored_text_next_reg(text, &at, &oid) && at < end;)
+    for (const char *at = text; stored_text_next_reg(&at, &oid) && at < end;)
         if (oid == relation)
             return true;
     return false;
@@ -187,7 +187,7 @@ static status depends_of_text(struct rows *r, struct address from, const char *t
     const char *name;
     uint32_t    oid, schema;
 
-    for (const char *at = text; stored_text_next_reg(text, &at, &oid);)
+    for (const char *at = text; stored_text_next_reg(&at, &oid);)
         if (strncmp(at, "regclass", strlen("regclass")) == 0 && oid >= OID_FIRST_USER &&
             oid != listed && !names_before(text, at, oid) &&
             catalog_relation_name(r->v, oid, &schema, &name))

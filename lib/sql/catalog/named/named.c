@@ -9,8 +9,6 @@
 #include "sql/types/standard_domains.h"
 #include "sql/types/type.h"
 
-#define STORED_OBJECT "........object."
-
 enum { MEMBERS_PER_EXTENSION = 1000 };
 
 static const struct {
@@ -224,43 +222,4 @@ bool catalog_builtin_is_in(struct catalog_view *v, uint32_t oid, const char *sch
     if (oid < OID_FIRST_EXTENSION)
         return schema == NULL || strcmp(schema, "pg_catalog") == 0;
     return catalog_builtin_extension(v, oid) != NULL && member_is_in(v, oid, schema);
-}
-
-/* ---- stored texts ---- */
-
-const char *stored_object_name(struct arena *a, uint32_t oid)
-{
-    return arena_printf(a, STORED_OBJECT "%u", oid);
-}
-
-uint32_t stored_object_oid(const char *name)
-{
-    return name != NULL && strncmp(name, STORED_OBJECT, strlen(STORED_OBJECT)) == 0
-               ? stored_text_next_object(&name)
-               : 0;
-}
-
-uint32_t stored_text_next_object(const char **text)
-{
-    while (*text != NULL && (*text = strstr(*text, STORED_OBJECT)) != NULL) {
-        *text += strlen(STORED_OBJECT);
-        unsigned long oid = strtoul(*text, NULL, 10);
-
-        if (oid != 0 && oid <= UINT32_MAX)
-            return (uint32_t)oid;
-    }
-    return 0;
-}
-
-const char *stored_field_name(struct arena *a, uint32_t type, int number)
-{
-    return arena_printf(a, STORED_OBJECT "%u.%d", type, number);
-}
-
-int stored_field_number(const char *name)
-{
-    const char *dot =
-        stored_object_oid(name) != 0 ? strchr(name + strlen(STORED_OBJECT), '.') : NULL;
-
-    return dot != NULL ? (int)MIN(strtoul(dot + 1, NULL, 10), INT16_MAX) : 0;
 }

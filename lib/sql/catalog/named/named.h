@@ -8,6 +8,7 @@
 #define LINERA_SQL_CATALOG_NAMED_NAMED_H
 
 #include "sql/catalog/change.h"
+#include "sql/catalog/dependencies/stored_text.h"
 
 struct enum_label {
     uint32_t    oid;
@@ -118,21 +119,5 @@ const struct named_desc *catalog_builtin_extension(const struct catalog_view *v,
 uint32_t                 catalog_builtin_schema(const struct catalog_view *v, uint32_t oid);
 /* Whether a name with that qualifier (NULL: unqualified) can refer to the object. */
 bool MAY_YIELD catalog_builtin_is_in(struct catalog_view *v, uint32_t oid, const char *schema);
-
-/* ---- in stored SQL ---- */
-
-/* The name by which stored SQL refers to a named object or a row type. RENAME does not change it.
- * For a member of an extension, it takes the place of the schema. SQL that contains this name
- * depends on the object. */
-const char *stored_object_name(struct arena *a, uint32_t oid);
-/* The inverse; 0 for any other name. Accepts NULL. */
-uint32_t    stored_object_oid(const char *name);
-/* Stored SQL refers to a field of a composite type by number. The inverse returns 0 for any other
- * name. */
-const char *stored_field_name(struct arena *a, uint32_t type, int number);
-int         stored_field_number(const char *name);
-/* Return the next such OID in *text (may be NULL), and advance *text. Returns 0 after the last
- * one. */
-uint32_t    stored_text_next_object(const char **text);
 
 #endif

@@ -157,7 +157,7 @@ status publication_draft_table(const struct ddl *d, const struct table_desc *t,
     if (filter != NULL)
         TRY_RETURN(text_columns(d, t, filter, filtered));
     add_need(d, n, &capacity, (struct named_need){.oid = t->oid, .is_part = true});
-    for (const char *at = filter; stored_text_next_reg(filter, &at, &oid);)
+    for (const char *at = filter; stored_text_next_reg(&at, &oid);)
         if (oid >= OID_FIRST_USER && catalog_relation_name(d->v, oid, &schema, &name))
             add_need(d, n, &capacity, (struct named_need){.oid = oid});
     need_columns(d, n, &capacity, t, filtered);

@@ -1,6 +1,7 @@
 /* A backup is untrusted input. Decoding validates each descriptor in isolation. This file validates
  * the references between descriptors, as far as the code that uses the catalog relies on them. */
 #include "base/search.h"
+#include "sql/catalog/dependencies/validate.h"
 #include "sql/ddl/restore/internal.h"
 #include "sql/ddl/hierarchy/hierarchy.h"
 
@@ -33,44 +34,6 @@ static const struct table_desc *neighbour(const struct catalog_restore *r,
                : NULL;
 }
 
-static bool has_parent(const struct catalog_restore *r, const struct table_desc *t,
-                       const struct constraint_desc *k)
-{
-    const struct table_desc *parent = neighbour(r, t, k->ref_table_oid, RELATION_TABLE);
-    size_t                   at = parent != NULL ? table_index_position(parent, k->index_oid) : 0;
-    bool                     is_known = false;
-
-    if (parent == NULL) /* a single table may be restored without it */
-        return r->scope == SCOPE_TABLE;
-    for (size_t i = 0; i < k->column_count; i++)
-        if (k->ref_columns[i] < 1 || (size_t)k->ref_columns[i] > parent->column_count ||
-            parent->columns[k->ref_columns[i] - 1].dropped)
-            return false;
-    for (size_t i = 0; i < parent->inbound_count; i++)
-        is_known |= parent->inbound[i].constraint_oid == k->oid;
-    return (is_known || k->parent_oid != 0) && at < parent->index_count &&
-           parent->indexes[at].unique && parent->indexes[at].part_count == k->column_count;
-}
-
-static bool fits_parent(const struct table_desc *t, const struct table_desc *p)
-{
-    bool fits = u32s_contain(p->hierarchy.children, p->hierarchy.child_count, t->oid) &&
-                t->hierarchy.is_partition == table_is_partitioned(p);
-
-    for (const struct column_desc *c = p->columns; fits && c < p->columns + p->column_count; c++) {
-        const struct column_desc *own = table_column_by_name(t, c->name);
-
-        fits = c->dropped || (own != NULL && own->type == c->type);
-    }
-    for (size_t i = 0; fits && t->hierarchy.is_partition && i < p->index_count; i++)
-        fits = p->indexes[i].oid == 0 || p->indexes[i].is_incomplete ||
-               partition_index_copy(t, p->indexes[i].oid) != NULL;
-    for (size_t i = 0; fits && t->hierarchy.is_partition && i < p->constraint_count; i++)
-        fits = p->constraints[i].kind != CONSTRAINT_FOREIGN ||
-               partition_constraint_copy(t, p->constraints[i].oid) != NULL;
-    return fits;
-}
-
 /* `steps` stops cycles, and bounds the work if parents share ancestors. */
 static bool has_ancestors(const struct catalog_restore *r, const struct table_desc *t, size_t depth,
                           size_t *steps)
@@ -79,25 +42,43 @@ static bool has_ancestors(const struct catalog_restore *r, const struct table_de
         const struct table_desc *p = neighbour(r, t, t->hierarchy.parents[i], RELATION_TABLE);
 
         --*steps;
-        if (p == NULL || depth == HIERARCHY_DEPTH_MAX || (depth == 1 && !fits_parent(t, p)) ||
-            !has_ancestors(r, p, depth + 1, steps))
+        if (p == NULL || depth == HIERARCHY_DEPTH_MAX || !has_ancestors(r, p, depth + 1, steps))
             return false;
     }
     return true;
 }
 
-static bool has_relatives(const struct catalog_restore *r, const struct table_desc *t)
+struct link_check {
+    const struct catalog_restore *r;
+    const struct table_desc      *table;
+    const char                   *what;
+};
+
+static void check_link(void *arg, const struct edge *e)
+{
+    struct link_check       *c = arg;
+    const struct table_desc *other = neighbour(
+        c->r, c->table, e->target, e->kind == EDGE_IDENTITY ? RELATION_SEQUENCE : RELATION_TABLE);
+    struct violation found = link_validate(c->table, e, other);
+
+    /* A single table is restored without these. */
+    if (c->r->scope == SCOPE_TABLE && (e->kind == EDGE_PARENT || e->kind == EDGE_CHILD ||
+                                       (e->kind == EDGE_FOREIGN_KEY && other == NULL)))
+        return;
+    if (found.is_fatal)
+        c->what = found.what;
+}
+
+static status check_links(const struct catalog_restore *r, struct descriptor x)
 {
     enum { STEPS_MAX = 4096 };
+    struct link_check c = {r, x.table, NULL};
 
-    for (size_t i = 0; i < t->hierarchy.child_count; i++) {
-        const struct table_desc *child = neighbour(r, t, t->hierarchy.children[i], RELATION_TABLE);
-
-        if (child == NULL ||
-            !u32s_contain(child->hierarchy.parents, child->hierarchy.parent_count, t->oid))
-            return false;
-    }
-    return has_ancestors(r, t, 1, &(size_t){STEPS_MAX});
+    descriptor_edges(x, EDGES_OF_LINKS, check_link, &c);
+    if (c.what == NULL && r->scope != SCOPE_TABLE &&
+        !has_ancestors(r, x.table, 1, &(size_t){STEPS_MAX}))
+        c.what = "has a parent or child that does not fit";
+    return c.what != NULL ? backup_damaged(x, c.what) : STATUS_OK;
 }
 
 static status check_sequence(const struct catalog_restore *r, struct descriptor x)
@@ -128,15 +109,7 @@ static status check_relation(const struct catalog_restore *r, struct descriptor 
             if (t->indexes[i].key_id == (k < i ? t->indexes[k].key_id : 0) ||
                 t->indexes[i].key_id >= t->next_key_id)
                 return backup_damaged(x, "has an index with an invalid or duplicate id");
-    for (const struct column_desc *c = t->columns; c < t->columns + t->column_count; c++)
-        if (!c->dropped && c->identity != IDENTITY_NONE &&
-            neighbour(r, t, c->sequence_oid, RELATION_SEQUENCE) == NULL)
-            return backup_damaged(x, "has an identity column without its sequence");
-    for (size_t i = 0; i < t->constraint_count; i++)
-        if (t->constraints[i].kind == CONSTRAINT_FOREIGN && !has_parent(r, t, &t->constraints[i]))
-            return backup_damaged(x, "has a foreign key without its other side");
-    if (r->scope != SCOPE_TABLE && !has_relatives(r, t))
-        return backup_damaged(x, "has a parent or child that does not fit");
+    TRY_RETURN(check_links(r, x));
     return t->kind == RELATION_SEQUENCE ? check_sequence(r, x) : STATUS_OK;
 }
 

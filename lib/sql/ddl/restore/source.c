@@ -143,8 +143,7 @@ static void fix_default_region(struct arena *a, struct table_desc *t)
 {
     struct column_desc *c = &t->columns[t->region_column - 1];
 
-    if (c->default_text != NULL &&
-        strstr(c->default_text, "default_to_database_primary_region") != NULL)
+    if (stored_text_has_words(c->default_text, "default_to_database_primary_region"))
         c->default_text = arena_printf(a, "'%.*s'", (int)strcspn(t->regions, ","), t->regions);
 }
 

@@ -1,6 +1,5 @@
 /* Repairs a relation. It loses what DROP ... CASCADE would have removed, but keeps its rows,
  * columns and policies. */
-#include "base/ascii.h"
 #include "sql/catalog/trigger.h"
 #include "sql/ddl/hierarchy/hierarchy.h"
 #include "sql/ddl/salvage/internal.h"
@@ -78,14 +77,6 @@ uint32_t missing_in_query(struct planner *p, const struct stored_query *q)
     return missing;
 }
 
-static bool has_word(const char *text, const char *word)
-{
-    for (const char *at = text; *at != '\0' && (at = strstr(at, word)) != NULL; at++)
-        if ((at == text || !ascii_is_word(at[-1])) && !ascii_is_word(at[strlen(word)]))
-            return true;
-    return false;
-}
-
 /* An expression over missing types cannot be bound, so its columns are found by name. */
 static uint32_t missing_in_expression(struct planner *p, const struct table_desc *t,
                                       const char *text, bool is_key)
@@ -93,7 +84,7 @@ static uint32_t missing_in_expression(struct planner *p, const struct table_desc
     for (size_t i = 0; text != NULL && i < t->column_count; i++) {
         uint32_t missing = missing_in_column(p, t->oid, t->columns[i].number, is_key);
 
-        if (missing != 0 && has_word(text, quoted(p->a, t->columns[i].name)))
+        if (missing != 0 && stored_text_has_words(text, quoted(p->a, t->columns[i].name)))
             return missing;
     }
     return missing_in_text(p, text);
