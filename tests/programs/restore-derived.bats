@@ -127,7 +127,7 @@ search_objects() {
     q "restore table t to system time $THEN as early"
     answers <<<'select w from early where f(w) = 1 ;; drop table early => the'
     q "$STOP_WORDS"
-    [[ $(q 'begin; undrop table dropped; rollback' 2>&1) == *'column "x" was not evaluated again'* ]]
+    [[ $(q 'begin; undrop table dropped; rollback' 2>&1) == *'column "x"'*'keeps its old generated values'*'not immutable'* ]]
     every_route_gives 'select x from @ where f(w) = 0 => 1'
 }
 
@@ -141,7 +141,7 @@ search_objects() {
         y text generated always as (anything(d)) stored); insert into @ values ('o', 's', '{r}', 'o')"
     q "create table probing (n text, z bool generated always as (has(n)) stored); insert into probing values ('later')"
     q 'drop table probing'
-    answers <<<"create type later as enum () ;; undrop table probing ;; select z from probing => t"
+    answers <<<"create type later as enum () ;; undrop table probing ;; select z from probing => WARNING:  01000 t"
     [[ $(q 'begin; undrop table dropped; rollback' 2>&1) != *recomputing* ]]
     q 'alter table o rename to o2; alter schema s rename to s2; alter role r rename to r2'
     every_route_gives 'select v = a::text, w = b::text, x = c::text, y = d::text from @ => t|t|t|t'
@@ -172,7 +172,7 @@ search_objects() {
     q "create extension citext; create view i as select; create table factor as select 1 n; $(define f '(select i * n from factor)')"
     remember 'create table @ (a int check (f(a) = 1), b int generated always as (f(a)) stored); insert into @ values (1); create index on @ (f(a))'
     q 'update factor set n = 2; drop extension citext; drop view i'
-    [[ $(q 'begin; undrop table dropped; rollback' 2>&1) == *'column "b" was not evaluated again'* ]]
+    [[ $(q 'begin; undrop table dropped; rollback' 2>&1) == *'column "b"'*'keeps its old generated values'*'not immutable'* ]]
     every_route_gives 'select b from @ where f(a) = 2 => 1'
 }
 
@@ -208,7 +208,7 @@ search_objects() {
     q "$(define public.helper -i); $(define app.helper i); $(define public.f "$body"); $zoned"
     remember 'create table public.@ (a int, b int generated always as (f(a)) stored); insert into @ values (1); create index on @ (f(a))'
     q "$(define app.helper '2 * i')"
-    every_route_gives 'select b from @ where f(a) = 11 => 11'
+    every_route_gives 'select b from @ where f(a) = 11 => 10' # the column is kept, because f reads a setting
 }
 
 @test "the owner of a database cannot choose the functions that run as a stronger role" {
@@ -242,7 +242,7 @@ search_objects() {
     q "$(define f i)"
     remember 'create table @ (a int primary key, b int generated always as (f(a)) stored references @); insert into @ values (1)'
     q "$(define f -i)"
-    answers <<<"restore table t to system time $THEN ;; undrop table dropped => 23503 23503"
+    answers <<<"restore table t to system time $THEN ;; undrop table dropped => 23503 WARNING:  01000 23503"
 }
 
 # refused_until_defined_again SQLSTATE SQL: the rows 1 and 2 fit only while f is the identity.
@@ -360,4 +360,67 @@ SQL
 
     q "create or replace function ready(i int) returns bool language plpgsql as \$\$ declare r record; begin return r.x; end \$\$"
     answers <<<"restore table t to system time $THEN => 55000"
+}
+
+# field_changes_to TYPE: the field of a type that the lost tables stored.
+field_changes_to() {
+    q "create collation blind (provider = icu, locale = 'und-u-ks-level2', deterministic = false); create type code as (s varchar(10))"
+    remember "create table @ (k int primary key, v code unique); insert into @ values (1, row('abcdefghij'))"
+    q "alter table t drop column v; alter type code alter attribute s type $1"
+}
+
+every_route_refuses_the_type() {
+    refused 'has other columns' "$BACKUPS/b" --table t --into from_backup
+    answers <<<"restore table t to system time $THEN as beside ;; restore table t to system time $THEN ;; undrop table dropped => 55000 55000 55000"
+}
+
+@test "values are refused if a field has another collation" {
+    field_changes_to 'varchar(10) collate blind'
+    every_route_refuses_the_type
+}
+
+@test "values are refused if a field has become shorter" {
+    field_changes_to 'varchar(2)'
+    every_route_refuses_the_type
+}
+
+@test "values come back if a field has become longer" {
+    field_changes_to 'varchar(20)'
+    every_route_gives "select k from @ where v = row('abcdefghij')::code => 1"
+}
+
+@test "the values of an impure function are kept, even if it was replaced" {
+    local body="returns uuid immutable language plpgsql as 'begin return uuidv4(); end'" values
+    q "create extension hstore; create function f(int) $body"
+    remember 'create table @ (k int, u uuid generated always as (f(k)) stored); insert into @ values (1)'
+    values=$(q "select u from t union all select u from dropped as of system time $THEN" | sort)
+    q 'drop extension hstore'
+    [[ $(q 'begin; undrop table dropped; rollback' 2>&1) == *'keeps its old generated values'* ]]
+    q "create or replace function f(int) ${body/uuidv4/uuidv7}"
+    every_route_gives 'select count(u) from @ => 1'
+    [ "$(q 'select u from t union select u from beside union select u from from_backup union select u from dropped' | sort)" = "$values" ]
+}
+
+@test "a copy keeps the values of an impure function of an OID" {
+    q "create function f(regclass) returns int immutable language plpgsql as \$\$begin return (random() * 1e9)::int; end\$\$; create table o ();
+        create table t (k int, n int generated always as (f('o')) stored); insert into t values (1), (2)"
+    [[ $(q 'create database copy template postgres' 2>&1) == *'column "n" of table "t" keeps values'* ]]
+    [ "$(in_db copy 'table t')" = "$(q 'table t')" ]
+}
+
+@test "a warning counts the generated values that are replaced" {
+    q "$(define f i)"
+    remember 'create table @ (a int, b int generated always as (f(a)) stored); insert into @ values (0), (1), (2)'
+    q "$(define f -i)"
+    [[ $(q 'undrop table dropped' 2>&1) == *WARNING*'has changed 2 of its values'* ]]
+    [[ $(q "restore table t to system time $THEN" 2>&1) == *WARNING*'has changed 2 of its values'* ]]
+}
+
+@test "a string that looks like a stored reference is no dependency" {
+    local oid
+    q "create type mood as enum ('ok')"
+    oid=$(q "select 'mood'::regtype::oid")
+    q "create table t (s text default '........object.$oid' check (s <> '''$oid''::regtype'));
+        create view v as select '\"........object.$oid\"' as s; create index on t ((s || '/*........object.$oid*/'))"
+    answers <<<"select count(*) from pg_depend where refobjid = $oid and deptype = 'n' ;; drop type mood ;; table v ;; insert into t default values returning s => 0 \"........object.$oid\" ........object.$oid"
 }

@@ -8,6 +8,7 @@
 #include "sql/catalog/trigger.h"
 #include "sql/catalog/named/types.h"
 #include "sql/catalog/uses.h"
+#include "sql/copier/definition.h"
 #include "sql/ddl/rule.h"
 #include "sql/ddl/history/undo.h"
 #include "sql/statement/system_time.h"
@@ -186,49 +187,23 @@ static status mismatch(const struct needs *n, struct descriptor need, const char
     return status_hint(st, TEMPLATE_HINT);
 }
 
-static bool column_is_unchanged(const struct table_desc *then, const struct table_desc *now,
-                                size_t i)
+/* The values of a type contain those of its fields, or of its base type. */
+static status check_definition(struct needs *n, struct descriptor then, struct descriptor now)
 {
-    return i < then->column_count && i < now->column_count &&
-           then->columns[i].dropped == now->columns[i].dropped &&
-           (then->columns[i].dropped || then->columns[i].type == now->columns[i].type);
-}
+    bool        has_values = n->user.kind == OBJECT_TABLE && n->user.table->kind == RELATION_TABLE;
+    const char *why;
 
-static status check_row_type(struct needs *n, struct descriptor then, struct descriptor now)
-{
-    for (size_t i = 0; i < MAX(then.table->column_count, now.table->column_count); i++) {
-        if (i >= then.table->column_count && now.table->columns[i].dropped)
-            continue;
-        if (!column_is_unchanged(then.table, now.table, i))
-            return mismatch(n, now, "has different columns now");
+    if (!definition_fits(then, now, has_values ? 0 : FIT_NO_VALUES, &why))
+        return now.kind != OBJECT_TYPE
+                   ? mismatch(n, now, why)
+                   : status_hint(mismatch(n, now, why), "Drop the constraint, and add it again "
+                                                        "afterwards: that checks the rows.");
+    if (then.kind == OBJECT_TYPE)
+        (void)note_need(&n->r, REFERENCE_OBJECT, then.named->type.over);
+    for (size_t i = 0; then.kind == OBJECT_TABLE && i < then.table->column_count; i++)
         if (!then.table->columns[i].dropped)
             (void)note_need(&n->r, REFERENCE_OBJECT, then.table->columns[i].type);
-    }
     return STATUS_OK;
-}
-
-static bool has_new_constraint(const struct type_desc *then, const struct type_desc *now)
-{
-    for (size_t i = 0; i < now->check_count; i++) {
-        size_t k = 0;
-
-        while (k < then->check_count && then->checks[k].oid != now->checks[i].oid)
-            k++;
-        if (now->checks[i].validated && (k == then->check_count || !then->checks[k].validated))
-            return true;
-    }
-    return now->not_null && !then->not_null;
-}
-
-/* An enum only gains labels, so all old values remain valid. */
-static status check_type(struct needs *n, struct descriptor then, struct descriptor now)
-{
-    (void)note_need(&n->r, REFERENCE_OBJECT, then.named->type.over);
-    if (n->user.kind != OBJECT_TABLE || n->user.table->kind != RELATION_TABLE ||
-        !has_new_constraint(&then.named->type, &now.named->type))
-        return STATUS_OK;
-    return status_hint(mismatch(n, now, "has gained a constraint"),
-                       "Drop the constraint, and add it again afterwards: that checks the rows.");
 }
 
 /* An id that exists at neither time is a part, such as an index, or has never been used. */
@@ -242,13 +217,14 @@ static status check_need(struct needs *n, uint32_t id)
         return then.any != NULL ? mismatch(n, then, "has been dropped") : STATUS_OK;
     if (now.kind == OBJECT_TABLE && (now.table->kind == RELATION_COMPOSITE || id != now.oid))
         return then.any != NULL
-                   ? check_row_type(n, then, now)
+                   ? check_definition(n, then, now)
                    : mismatch(n, now, "was created in the transaction that dropped it");
-    return now.kind == OBJECT_TYPE && then.any != NULL ? check_type(n, then, now) : STATUS_OK;
+    return now.kind != OBJECT_TABLE && then.any != NULL ? check_definition(n, then, now)
+                                                        : STATUS_OK;
 }
 
 static status check_reads(const struct needs *n, const struct relation_dependency *reads,
-                          size_t count)
+                          size_t count, enum column_fit needed)
 {
     for (const struct relation_dependency *x = reads; count > 0; x++, count--) {
         struct descriptor then, now;
@@ -261,9 +237,8 @@ static status check_reads(const struct needs *n, const struct relation_dependenc
             return status_new(ST_WRONG_STATE,
                               "cannot bring back %s: a relation that it reads is gone",
                               descriptor_label(n->d, n->user));
-        if (!column_is_unchanged(then.any != NULL ? then.table : now.table, now.table,
-                                 (size_t)x->column - 1) ||
-            now.table->columns[x->column - 1].dropped)
+        if (column_fit(then.any != NULL ? then.table : now.table, now.table,
+                       (size_t)x->column - 1) < needed)
             return mismatch(n, now, "has lost a column that it reads, or changed its type");
     }
     return STATUS_OK;
@@ -296,7 +271,7 @@ static status check_rule(const struct needs *n, const struct rule_desc *r)
     for (size_t i = 0; i < r->definition.source_count; i++)
         if (source_is_constraint(&r->definition.sources[i]))
             TRY_RETURN(check_arbiter(n, r, &r->definition.sources[i]));
-    return check_reads(n, r->definition.depends, r->definition.depends_count);
+    return check_reads(n, r->definition.depends, r->definition.depends_count, COLUMN_BINDS);
 }
 
 static status check_queries(const struct needs *n, const struct table_desc *t)
@@ -304,13 +279,14 @@ static status check_queries(const struct needs *n, const struct table_desc *t)
     for (size_t i = 0; i < t->policy_count; i++)
         for (int k = 0; k < POLICY_CLAUSES; k++)
             TRY_RETURN(check_reads(n, t->policies[i].clauses[k].depends,
-                                   t->policies[i].clauses[k].depends_count));
+                                   t->policies[i].clauses[k].depends_count, COLUMN_BINDS));
     for (size_t i = 0; i < t->rule_count; i++)
         TRY_RETURN(check_rule(n, &t->rules[i]));
     for (size_t i = 0; i < t->trigger_count; i++)
         TRY_RETURN(check_reads(n, t->triggers[i].condition.depends,
-                               t->triggers[i].condition.depends_count));
-    return check_reads(n, t->depends, t->depends_count);
+                               t->triggers[i].condition.depends_count, COLUMN_BINDS));
+    /* The columns of a view have the lengths and collations of those that it reads. */
+    return check_reads(n, t->depends, t->depends_count, COLUMN_SAME);
 }
 
 static status check_all(struct needs *n)

@@ -1,38 +1,33 @@
-/* lib/sql/ddl/history/drift.h: drift detection: whether an expression still computes what it did
- * when a table's rows were stored (docs/design/19-history.md, "Derived data"). Used by
- * rederive.c. */
+/* lib/sql/ddl/history/drift.h: whether an expression must be evaluated again on rows that were
+ * stored under an older catalog (docs/design/19-history.md, "Derived data"). It compares
+ * descriptors, and never reads the body of a routine. Used by rederive.c. */
 #ifndef LINERA_SQL_DDL_HISTORY_DRIFT_H
 #define LINERA_SQL_DDL_HISTORY_DRIFT_H
 
 #include "sql/ddl/history/rederive.h"
 
-/* In ascending order of concern. */
+/* In ascending order of concern. The body of a routine may use any object by name. */
 enum drift {
-    DRIFT_IMPOSSIBLE, /* it uses no user-defined routine, operator or text search object */
-    DRIFT_NONE,       /* it does, and their definitions are unchanged */
-    DRIFT_UNKNOWN,    /* unchanged too, but a routine reads relations */
-    DRIFT_SUSPECTED,  /* a name may resolve differently, but results may also vary without that */
-    DRIFT_FOUND,      /* a definition has changed; or it may have, and recomputing is harmless */
+    DRIFT_IMPOSSIBLE, /* it uses only built-in objects and unchanged types */
+    DRIFT_NONE,       /* it runs user-defined code, and the catalog is unchanged */
+    DRIFT_NAMES,      /* only tables, sequences, schemas or roles have come or gone */
+    DRIFT_POSSIBLE,   /* some definition has changed */
+    DRIFT_FOUND,      /* one of its recorded dependencies has changed */
 };
 
 struct drift_survey {
     const struct ddl  *d;
     struct old_catalog old;
-    struct umap        findings; /* a cache; the caller initializes and frees it */
-    /* Computed on first use: the objects of the database, and the former names of old objects. */
-    bool               has_objects, has_lost_names;
-    struct descriptor *objects;
-    struct lost_name  *lost_names;
-    size_t             object_count, lost_count, lost_capacity;
+    /* Computed on first use. The caller initializes and frees the maps. */
+    bool               is_compared;
+    enum drift         of_code; /* from DRIFT_NONE to DRIFT_POSSIBLE */
+    bool               has_other_casts;
+    struct umap        unchanged; /* the set of kind << 32 | OID */
+    struct umap        findings;  /* OID -> 1 + its drift */
 };
 
-/* NULL unless it is a relation, a named object, a schema or a role. */
-const char        *drift_name(struct descriptor x);
-/* The contents of the view's database, and all roles; in `a`. */
-struct descriptor *drift_list_with_roles(struct catalog_view *v, struct arena *a, size_t *count);
-
 /* Both functions can only increase *drift. The first examines a current type or named object with
- * all its dependencies. The second examines a stored expression over `t`, which may be NULL. */
+ * all its dependencies. The second examines a stored expression over `t`; `text` may be NULL. */
 status MAY_YIELD drift_of_object(struct drift_survey *s, uint32_t oid, enum drift *drift)
     MUST_CHECK;
 status MAY_YIELD drift_of_text(struct drift_survey *s, const struct table_desc *t, const char *text,

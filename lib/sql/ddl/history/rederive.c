@@ -1,6 +1,7 @@
 #include "sql/ddl/history/rederive.h"
 
 #include "jobs/runner.h"
+#include "sql/bind/expressions/collate.h"
 #include "sql/bind/partition_bound.h"
 #include "sql/catalog/placement/storage_ids.h"
 #include "sql/catalog/named/types.h"
@@ -8,64 +9,18 @@
 #include "sql/ddl/history/drift.h"
 #include "sql/ddl/hierarchy/hierarchy.h"
 #include "sql/ddl/index.h"
-#include "sql/ddl/history/undrop.h"
+#include "sql/eval/eval.h"
+#include "sql/table/table_check.h"
+
+enum { SAMPLE_ROWS = 100 };
 
 struct rederiving {
     const struct ddl   *d;
     struct drift_survey survey;
-    bool                is_dry_run, has_new_ids, has_other_collation;
-    enum drift          rebuilds_from;
+    bool                has_new_ids, has_other_collation, distrusts_indexes;
 };
 
-/* ---- the old catalog in history ---- */
-
-/* The committed version. as_of_get() would include the changes of the transaction that ran the
- * DROP. */
-static status find_in_history(const struct ddl *d, void *as_of, struct descriptor now,
-                              struct descriptor *out)
-{
-    return catalog_read(d->v, ((struct as_of_catalog *)as_of)->reader, now.kind, now.oid, out);
-}
-
-static const char *schema_name(const struct catalog_view *v, struct descriptor x)
-{
-    const struct schema_desc *schema = catalog_peek_schema(v, descriptor_schema(x));
-
-    return schema != NULL ? schema->name : "";
-}
-
-static bool has_kept_name(const struct ddl *d, const struct catalog_view *past,
-                          struct descriptor old)
-{
-    struct descriptor now = catalog_peek(d->v, old.kind, old.oid);
-
-    return now.any != NULL && ddl_equal(drift_name(old), drift_name(now)) &&
-           ddl_equal(schema_name(past, old), schema_name(d->v, now));
-}
-
-static status list_lost_in_history(const struct ddl *d, void *as_of, old_name_fn *fn, void *ctx)
-{
-    struct catalog_view *past;
-    size_t               count;
-
-    TRY_RETURN(catalog_view_open(catalog_view_catalog(d->v),
-                                 ((struct as_of_catalog *)as_of)->reader,
-                                 catalog_view_database(d->v), &past));
-    const struct descriptor *all = drift_list_with_roles(past, d->a, &count);
-
-    for (size_t i = 0; i < count; i++)
-        if (drift_name(all[i]) != NULL && !has_kept_name(d, past, all[i]))
-            fn(ctx, all[i]);
-    catalog_view_close(past);
-    return STATUS_OK;
-}
-
-struct old_catalog old_catalog_as_of(struct as_of_catalog *e)
-{
-    return (struct old_catalog){find_in_history, list_lost_in_history, e};
-}
-
-/* ---- functions that fail ---- */
+/* ---- steps: each evaluates one part of a table, under a savepoint ---- */
 
 /* Whether an expression or a constraint has failed, rather than the cluster. */
 static bool is_about_rows(status st)
@@ -74,44 +29,82 @@ static bool is_about_rows(status st)
            (status_code(st) == ST_WRONG_STATE || strchr("5X", status_sqlstate(st)[0]) == NULL);
 }
 
-/* A body names something that is dropped, or that only its callers have on their search path. */
+/* A body names something that is dropped, or that only its callers can find or use. */
 static bool is_unresolved_name(status st)
 {
     return status_code(st) == ST_UNDEFINED_FUNCTION || status_code(st) == ST_UNDEFINED_TABLE ||
-           status_code(st) == ST_UNDEFINED_OBJECT || status_code(st) == ST_UNDEFINED_SCHEMA;
+           status_code(st) == ST_UNDEFINED_OBJECT || status_code(st) == ST_UNDEFINED_SCHEMA ||
+           status_code(st) == ST_INSUFFICIENT_PRIVILEGE;
 }
 
-/* End the savepoint `start` of a step whose result is `st`. A function that cannot run says nothing
- * about the rows, and must not prevent their recovery: it may read a table that is restored next.
- * So the step is undone with a warning, which begins with `outcome`. If no definition has changed,
- * this applies to any error of a function. */
-static status end_step(const struct ddl *d, txn_savepoint_id start, status st, enum drift drift,
-                       const char *outcome)
+struct step {
+    enum drift       drift;
+    bool             writes;  /* otherwise the effects of its functions are rolled back */
+    const char      *outcome; /* the beginning of the warning if it is skipped */
+    txn_savepoint_id start;
+    effect_set       outer;
+    /* Results. */
+    effect_set       effects;
+    bool             is_skipped;
+};
+
+static status step_begin(const struct ddl *d, struct step *s)
 {
-    if (drift == DRIFT_FOUND ? is_unresolved_name(st)
-                             : is_about_rows(st) && status_code(st) != ST_UNIQUE_VIOLATION &&
-                                   status_code(st) != ST_EXCLUSION_VIOLATION) {
+    TRY_RETURN(txn_savepoint(d->c->txn, &s->start));
+    s->outer = d->c->effects;
+    d->c->effects = 0;
+    return STATUS_OK;
+}
+
+static bool is_impure(const struct step *s)
+{
+    return (s->effects & EFFECTS_IMPURE) != 0;
+}
+
+/* Whether only a change of the catalog can explain a result that differs from the old one. */
+static bool is_conclusive(const struct step *s)
+{
+    return !is_impure(s) && (s->drift >= DRIFT_POSSIBLE ||
+                             (s->drift == DRIFT_NAMES && (s->effects & EFFECT_CATALOG) != 0));
+}
+
+/* A function that cannot run says nothing about the rows, and must not prevent their recovery: it
+ * may read a table that is restored next. Nor must a check that reads the clock. */
+static bool refuses_rows(const struct step *s, status st)
+{
+    if (status_code(st) == ST_UNIQUE_VIOLATION || status_code(st) == ST_EXCLUSION_VIOLATION)
+        return true;
+    return !is_unresolved_name(st) &&
+           (s->drift == DRIFT_FOUND ||
+            (is_conclusive(s) && status_code(st) != ST_FEATURE_NOT_SUPPORTED));
+}
+
+static const char *doubt_of(const struct step *s)
+{
+    return is_impure(s)
+               ? "a function that it uses is not immutable"
+               : "a function that it uses may have been replaced before the rows were lost";
+}
+
+/* Takes ownership of `st`, the step's result. A rollback also invalidates the plans of routines,
+ * whose folded constants would hide effects from the next step. */
+static status step_end(const struct ddl *d, struct step *s, status st)
+{
+    s->effects = d->c->effects;
+    d->c->effects |= s->outer;
+    s->is_skipped = is_about_rows(st) && !refuses_rows(s, st);
+    if (!s->is_skipped)
+        TRY_RETURN(st);
+    else if (status_code(st) == ST_CHECK_VIOLATION)
+        ddl_warning(d,
+                    status_new(ST_SUCCESS, "%s: a row now fails, but %s", s->outcome, doubt_of(s)));
+    else
         ddl_warning(d, status_new(ST_SUCCESS, "%s: a function that it uses fails with SQLSTATE %s",
-                                  outcome, status_sqlstate(st)));
-        st_clear(st);
-        st = txn_rollback_to(d->c->txn, start);
-    }
-    return st_ok(st) ? txn_release(d->c->txn, start) : st;
-}
-
-/* ---- shared by the steps ---- */
-
-/* Whether to recompute or revalidate. Suspected drift only causes a warning. */
-static bool is_due(const struct rederiving *r, enum drift drift, const char *noun, const char *name)
-{
-    if (drift == DRIFT_SUSPECTED && !r->is_dry_run)
-        ddl_warning(
-            r->d,
-            status_new(ST_SUCCESS,
-                       "%s \"%s\" was not evaluated again, because its function is not immutable: "
-                       "a definition that it uses may have changed, so check the rows",
-                       noun, name));
-    return drift == DRIFT_FOUND;
+                                  s->outcome, status_sqlstate(st)));
+    st_clear(st);
+    if (s->is_skipped || !s->writes)
+        TRY_RETURN(txn_rollback_to(d->c->txn, s->start));
+    return txn_release(d->c->txn, s->start);
 }
 
 static const struct table_desc *pin_parent(const struct ddl *d, const struct table_desc *t)
@@ -138,6 +131,70 @@ static status drift_of_parts(struct rederiving *r, const struct table_desc *t,
     return STATUS_OK;
 }
 
+/* ---- evaluating an expression on the rows ---- */
+
+struct evaluation {
+    struct sql_context       *c;
+    const struct column_desc *stored; /* the column that has the results; NULL: none */
+    struct eval              *eval;
+    struct buf                old, new;
+    uint64_t                  differences;
+};
+
+static status evaluate_row(void *arg, const struct table_row *row, struct arena *a)
+{
+    struct evaluation *x = arg;
+    datum              value = {0};
+    bool               null = false;
+
+    /* Further calls would tell nothing new, and may have side effects. */
+    if ((x->c->effects & EFFECTS_IMPURE) != 0 && (x->stored == NULL || x->differences > 0))
+        return STATUS_NO_DATA;
+    TRY_RETURN(eval_one(x->eval, &(struct eval_row){.values = row->values, .nulls = row->nulls}, a,
+                        &value, &null));
+    if (x->stored == NULL)
+        return STATUS_OK;
+    size_t at = (size_t)x->stored->number - 1;
+
+    buf_reset(&x->old);
+    buf_reset(&x->new);
+    if (!null && !row->nulls[at]) {
+        type_value_encode(type_by_oid(x->stored->type), row->values[at], &x->old);
+        type_value_encode(type_by_oid(x->stored->type), value, &x->new);
+    }
+    x->differences += null != row->nulls[at] || !slice_eq(buf_slice(&x->old), buf_slice(&x->new));
+    return STATUS_OK;
+}
+
+/* Evaluate `text` on at most `rows_max` rows (0: all), and count those in which the result is not
+ * the value of the column `stored`, which may be NULL. */
+static status evaluate(const struct ddl *d, const struct table_desc *t, const char *text,
+                       const struct column_desc *stored, uint64_t rows_max, uint64_t *differences)
+{
+    SCOPED(arena) struct arena *a = arena_new(arena_heap(d->a), d->c->account);
+    struct eval_context         context = {.c = d->c, .arena = a, .batch_rows = 1};
+    struct evaluation x = {d->c, stored, .old.heap = arena_heap(a), .new.heap = arena_heap(a)};
+    struct expr      *e;
+    struct table     *table;
+
+    TRY_RETURN(bind_expression_text(d->c, a, text, t, stored != NULL ? stored->type : 0,
+                                    stored != NULL ? stored->typmod : -1, &e));
+    TRY_RETURN(collate_expression(d->c, a, e));
+    expr_over_row(a, t, &e);
+    TRY_RETURN(eval_compile(&context, e, &x.eval));
+    TRY_RETURN(ddl_open_table(d, t, &table));
+    status st = table_catch_up(table);
+
+    if (st_ok(st))
+        st = table_read_chunk(table, &(struct table_chunk){.rows_max = rows_max}, NULL,
+                              evaluate_row, &x);
+    table_close(table);
+    buf_deinit(&x.old);
+    buf_deinit(&x.new);
+    *differences = x.differences;
+    return st;
+}
+
 /* ---- generated columns ---- */
 
 static status rewrite(const struct ddl *d, const struct table_desc *before, struct expr **computed)
@@ -157,41 +214,71 @@ static status rewrite(const struct ddl *d, const struct table_desc *before, stru
     return STATUS_OK;
 }
 
+static const char *keeps_values(const struct ddl *d, const struct table_desc *t, const char *column)
+{
+    return arena_printf(
+        d->a,
+        "column \"%s\" of table \"%s\" keeps its old generated values until you UPDATE its rows",
+        column, t->name);
+}
+
+/* *stale is the number of values that must be replaced. */
+static status verify_column(struct rederiving *r, const struct table_desc *t,
+                            const struct column_desc *c, enum drift *drift, uint64_t *stale)
+{
+    const struct ddl *d = r->d;
+    struct step       s = {0};
+    uint64_t          differences = 0;
+
+    TRY_RETURN(drift_of_expression(r, t, c->default_text, &s.drift));
+    if (s.drift <= DRIFT_NONE)
+        return STATUS_OK;
+    s.outcome = keeps_values(d, t, c->name);
+    TRY_RETURN(step_begin(d, &s));
+    TRY_RETURN(step_end(d, &s, evaluate(d, t, c->default_text, c, 0, &differences)));
+    if (s.is_skipped || differences == 0)
+        return STATUS_OK;
+    if (!is_conclusive(&s)) {
+        ddl_warning(d, status_new(ST_SUCCESS, "%s: its expression now gives other results, but %s",
+                                  s.outcome, doubt_of(&s)));
+        return STATUS_OK;
+    }
+    *stale = differences;
+    *drift = MAX(*drift, s.drift);
+    return STATUS_OK;
+}
+
 static status recompute_columns(struct rederiving *r, const struct table_desc *t,
                                 bool *is_rewritten)
 {
     const struct ddl *d = r->d;
     struct expr     **computed = ARENA_ARRAY(d->a, struct expr *, t->column_count + 1);
-    txn_savepoint_id  start;
+    uint64_t         *stale = ARENA_ARRAY(d->a, uint64_t, t->column_count + 1);
+    struct step       s = {.writes = true};
 
     for (size_t i = 0; i < t->column_count; i++) {
         const struct column_desc *c = &t->columns[i];
-        enum drift                drift = DRIFT_IMPOSSIBLE;
 
         if (c->generated_stored && !c->dropped)
-            TRY_RETURN(drift_of_expression(r, t, c->default_text, &drift));
-        if (!is_due(r, drift, "generated column", c->name))
+            TRY_RETURN(verify_column(r, t, c, &s.drift, &stale[i]));
+        if (stale[i] == 0)
             continue;
-        ddl_notice(
-            d,
-            status_new(
-                ST_SUCCESS,
-                "recomputing column \"%s\" of table \"%s\": a definition that it uses may differ",
-                c->name, t->name));
+        s.outcome = keeps_values(d, t, c->name);
         TRY_RETURN(
             bind_expression_text(d->c, d->a, c->default_text, t, c->type, c->typmod, &computed[i]));
-        *is_rewritten = !r->is_dry_run;
     }
-    if (!*is_rewritten)
+    if (s.outcome == NULL)
         return STATUS_OK;
-    TRY_RETURN(txn_savepoint(d->c->txn, &start));
-    status st = rewrite(d, t, computed);
-
-    *is_rewritten = st_ok(st);
-    return end_step(
-        d, start, st, DRIFT_FOUND,
-        arena_printf(d->a, "table \"%s\" keeps its old generated values until you UPDATE its rows",
-                     t->name));
+    TRY_RETURN(step_begin(d, &s));
+    TRY_RETURN(step_end(d, &s, rewrite(d, t, computed)));
+    *is_rewritten = !s.is_skipped;
+    for (size_t i = 0; *is_rewritten && i < t->column_count; i++)
+        if (stale[i] > 0)
+            ddl_warning(d, status_new(ST_SUCCESS,
+                                      "recomputing column \"%s\" of table \"%s\" has changed %llu "
+                                      "of its values: the current definitions give other results",
+                                      t->columns[i].name, t->name, (unsigned long long)stale[i]));
+    return STATUS_OK;
 }
 
 /* A generated column may be on either side of a key. */
@@ -209,61 +296,80 @@ static status verify_keys(const struct ddl *d, const struct table_desc *t)
 
 /* ---- indexes ---- */
 
-static status rebuild_indexes(struct rederiving *r, const struct table_desc *t)
+/* A function that reads tables may give other results under an unchanged catalog. The first rows
+ * show that, without the cost of a scan. */
+static status verify_index(const struct rederiving *r, const struct table_desc *t, size_t position,
+                           enum drift drift, bool *is_right)
 {
-    const struct ddl *d = r->d;
+    const struct index_desc *x = &t->indexes[position];
+    uint64_t                 unused;
 
-    for (size_t i = 1; i < t->index_count; i++) {
-        const struct index_desc *x = &t->indexes[i];
-        enum drift               drift = DRIFT_IMPOSSIBLE;
+    if (drift == DRIFT_NONE && !r->distrusts_indexes) {
+        if (x->predicate_text != NULL)
+            TRY_RETURN(evaluate(r->d, t, x->predicate_text, NULL, SAMPLE_ROWS, &unused));
+        for (size_t i = 0; i < x->part_count; i++) {
+            const char *text = x->parts[i].expression_text;
 
-        TRY_RETURN(drift_of_parts(r, t, x->parts, x->part_count, &drift));
-        TRY_RETURN(drift_of_expression(r, t, x->predicate_text, &drift));
-        if (drift == DRIFT_FOUND)
-            ddl_notice(d,
-                       status_new(ST_SUCCESS,
-                                  "rebuilding index \"%s\": a definition that it uses may differ",
-                                  x->name));
-        if (drift < r->rebuilds_from || r->is_dry_run)
-            continue;
-        struct table_desc *draft = table_desc_copy(d->a, catalog_pin_table(d->v, t->oid), 0);
-        txn_savepoint_id   start;
-
-        TRY_RETURN(txn_savepoint(d->c->txn, &start));
-        status st = index_rebuild(d, draft, i);
-
-        TRY_RETURN(
-            end_step(d, start, st, drift,
-                     arena_printf(d->a, "index \"%s\" keeps its old entries until you run REINDEX",
-                                  x->name)));
+            if (text != NULL && x->predicate_text != NULL) /* it may fail on the other rows */
+                text = arena_printf(r->d->a, "CASE WHEN %s THEN %s END", x->predicate_text, text);
+            if (text != NULL)
+                TRY_RETURN(evaluate(r->d, t, text, NULL, SAMPLE_ROWS, &unused));
+        }
+        if ((r->d->c->effects & EFFECT_TABLES) == 0)
+            return STATUS_OK;
     }
-    return STATUS_OK;
+    return table_check_index(r->d->c, t, position, is_right);
+}
+
+static status rebuild_index(struct rederiving *r, const struct table_desc *t, size_t position)
+{
+    const struct ddl        *d = r->d;
+    const struct index_desc *x = &t->indexes[position];
+    struct step              s = {0};
+    bool                     is_right = true;
+
+    TRY_RETURN(drift_of_parts(r, t, x->parts, x->part_count, &s.drift));
+    TRY_RETURN(drift_of_expression(r, t, x->predicate_text, &s.drift));
+    if (s.drift == DRIFT_IMPOSSIBLE)
+        return STATUS_OK;
+    s.outcome =
+        arena_printf(d->a, "index \"%s\" keeps its old entries until you run REINDEX", x->name);
+    TRY_RETURN(step_begin(d, &s));
+    TRY_RETURN(step_end(d, &s, verify_index(r, t, position, s.drift, &is_right)));
+    if (is_right || s.is_skipped)
+        return STATUS_OK;
+    ddl_notice(d, status_new(ST_SUCCESS,
+                             "rebuilding index \"%s\": its expressions now give other results",
+                             x->name));
+    s.writes = true;
+    TRY_RETURN(step_begin(d, &s));
+    return step_end(
+        d, &s,
+        index_rebuild(d, table_desc_copy(d->a, catalog_pin_table(d->v, t->oid), 0), position));
 }
 
 /* ---- conditions ---- */
 
-static status end_validation(const struct ddl *d, txn_savepoint_id start, status st,
-                             const char *noun, const char *name)
+static status validation_begin(const struct ddl *d, struct step *s, const char *noun,
+                               const char *name)
 {
-    return end_step(
-        d, start, st, DRIFT_FOUND,
-        arena_printf(d->a, "the old rows were not validated against %s \"%s\"", noun, name));
+    s->outcome =
+        arena_printf(d->a, "the old rows were not validated against %s \"%s\"", noun, name);
+    return step_begin(d, s);
 }
 
 static status validate_checks(struct rederiving *r, const struct table_desc *t)
 {
     for (size_t i = 0; i < t->constraint_count; i++) {
         const struct constraint_desc *k = &t->constraints[i];
-        enum drift                    drift = DRIFT_IMPOSSIBLE;
-        txn_savepoint_id              start;
+        struct step                   s = {0};
 
         if (k->kind == CONSTRAINT_CHECK && k->validated)
-            TRY_RETURN(drift_of_expression(r, t, k->check_text, &drift));
-        if (!is_due(r, drift, "constraint", k->name))
+            TRY_RETURN(drift_of_expression(r, t, k->check_text, &s.drift));
+        if (s.drift <= DRIFT_NONE)
             continue;
-        TRY_RETURN(txn_savepoint(r->d->c->txn, &start));
-        TRY_RETURN(end_validation(r->d, start, verify_constraint(r->d, t, k, NULL), "constraint",
-                                  k->name));
+        TRY_RETURN(validation_begin(r->d, &s, "constraint", k->name));
+        TRY_RETURN(step_end(r->d, &s, verify_constraint(r->d, t, k, NULL)));
     }
     return STATUS_OK;
 }
@@ -290,14 +396,14 @@ static status validate_checks_of_ids(const struct ddl *d, const struct table_des
 {
     for (const struct constraint_desc *k = t->constraints; k < t->constraints + t->constraint_count;
          k++) {
-        txn_savepoint_id start;
+        struct step s = {.writes = true};
 
         if (k->kind != CONSTRAINT_CHECK || !k->validated ||
-            (strstr(k->check_text, "'::regclass") == NULL &&
-             strstr(k->check_text, "'::regtype") == NULL &&
-             strstr(k->check_text, "tableoid") == NULL))
+            (!stored_text_has_words(k->check_text, "regclass") &&
+             !stored_text_has_words(k->check_text, "regtype") &&
+             !stored_text_has_words(k->check_text, "tableoid")))
             continue;
-        TRY_RETURN(txn_savepoint(d->c->txn, &start));
+        TRY_RETURN(validation_begin(d, &s, "constraint", k->name));
         status st = verify_constraint(d, t, k, NULL);
 
         if (status_code(st) == ST_CHECK_VIOLATION) {
@@ -309,10 +415,7 @@ static status validate_checks_of_ids(const struct ddl *d, const struct table_des
                               k->name, t->name));
             st = mark_not_valid(d, t->oid, k->name);
         }
-        TRY_RETURN(
-            end_step(d, start, st, DRIFT_NONE,
-                     arena_printf(d->a, "the old rows were not validated against constraint \"%s\"",
-                                  k->name)));
+        TRY_RETURN(step_end(d, &s, st));
     }
     return STATUS_OK;
 }
@@ -324,16 +427,14 @@ static status validate_domain(struct rederiving *r, const struct table_desc *t,
 
     for (size_t i = 0; i < domain->type.check_count; i++) {
         const struct domain_check *k = &domain->type.checks[i];
-        enum drift                 drift = DRIFT_IMPOSSIBLE;
-        txn_savepoint_id           start;
+        struct step                s = {0};
 
         if (k->validated)
-            TRY_RETURN(drift_of_expression(r, domain_as_table(d->a, domain), k->text, &drift));
-        if (!is_due(r, drift, "constraint", k->name))
+            TRY_RETURN(drift_of_expression(r, domain_as_table(d->a, domain), k->text, &s.drift));
+        if (s.drift <= DRIFT_NONE)
             continue;
-        TRY_RETURN(txn_savepoint(d->c->txn, &start));
-        TRY_RETURN(end_validation(d, start, domain_validate_table(d, domain, k->text, t),
-                                  "constraint", k->name));
+        TRY_RETURN(validation_begin(d, &s, "constraint", k->name));
+        TRY_RETURN(step_end(d, &s, domain_validate_table(d, domain, k->text, t)));
     }
     return STATUS_OK;
 }
@@ -348,7 +449,7 @@ static status validate_domains(struct rederiving *r, const struct table_desc *t)
     for (size_t i = 0; i < t->column_count; i++)
         if (!t->columns[i].dropped)
             TRY_RETURN(drift_of_object(&r->survey, t->columns[i].type, &drift));
-    if (drift < DRIFT_SUSPECTED && !r->has_other_collation)
+    if (drift <= DRIFT_NONE && !r->has_other_collation)
         return STATUS_OK;
     TRY_RETURN(catalog_list_named(d->v, d->a, OBJECT_TYPE, &types, &count));
     for (size_t i = 0; i < count; i++) {
@@ -360,29 +461,35 @@ static status validate_domains(struct rederiving *r, const struct table_desc *t)
     return STATUS_OK;
 }
 
+static status verify_bound(const struct ddl *d, const struct table_desc *parent,
+                           const struct table_desc *t, const char *condition)
+{
+    const struct table_desc *offender = NULL;
+
+    TRY_RETURN(verify_condition(d, parent, t, condition, false, &offender));
+    return offender == NULL
+               ? STATUS_OK
+               : status_new(ST_CHECK_VIOLATION,
+                            "partition constraint of relation \"%s\" is violated by some old row",
+                            t->name);
+}
+
 static status validate_bounds(struct rederiving *r, const struct table_desc *t)
 {
     const struct ddl *d = r->d;
 
     for (const struct table_desc *below = t, *p; (p = pin_parent(d, below)) != NULL; below = p) {
         const struct partitioning *key = &p->hierarchy.partitioning;
-        const struct table_desc   *offender = NULL;
         const char                *text = NULL;
-        enum drift                 drift = DRIFT_IMPOSSIBLE;
-        txn_savepoint_id           start;
+        struct step                s = {0};
 
-        TRY_RETURN(drift_of_parts(r, p, key->parts, key->part_count, &drift));
-        if (is_due(r, drift, "the partition key of", p->name))
+        TRY_RETURN(drift_of_parts(r, p, key->parts, key->part_count, &s.drift));
+        if (s.drift > DRIFT_NONE)
             TRY_RETURN(partition_bound_condition(d->c, d->a, p, below->hierarchy.bound, &text));
         if (text == NULL)
             continue;
-        TRY_RETURN(txn_savepoint(d->c->txn, &start));
-        TRY_RETURN(end_validation(d, start, verify_condition(d, p, t, text, false, &offender),
-                                  "the partition key of", p->name));
-        if (offender != NULL)
-            return status_new(ST_CHECK_VIOLATION,
-                              "partition constraint of relation \"%s\" is violated by some old row",
-                              t->name);
+        TRY_RETURN(validation_begin(d, &s, "the partition key of", p->name));
+        TRY_RETURN(step_end(d, &s, verify_bound(d, p, t, text)));
     }
     return STATUS_OK;
 }
@@ -391,16 +498,15 @@ static status validate_bounds(struct rederiving *r, const struct table_desc *t)
 
 static status rederive(struct rederiving *r, const struct table_desc *t, bool *is_rewritten)
 {
-    if (!r->is_dry_run) {
-        TRY_RETURN(validate_bounds(r, t));
-        TRY_RETURN(validate_domains(r, t));
-    }
+    TRY_RETURN(validate_bounds(r, t));
+    TRY_RETURN(validate_domains(r, t));
     TRY_RETURN(recompute_columns(r, t, is_rewritten));
     if (*is_rewritten) /* that has run all checks and filled all indexes */
         return STATUS_OK;
-    if (!r->is_dry_run)
-        TRY_RETURN(validate_checks(r, t));
-    return rebuild_indexes(r, t);
+    TRY_RETURN(validate_checks(r, t));
+    for (size_t i = 1; i < t->index_count; i++)
+        TRY_RETURN(rebuild_index(r, t, i));
+    return STATUS_OK;
 }
 
 static status rederive_all(struct rederiving *r, const uint32_t *oids, size_t count)
@@ -417,7 +523,7 @@ static status rederive_all(struct rederiving *r, const uint32_t *oids, size_t co
         struct actor user = ddl_act_for(d, t);
         status       st = rederive(r, t, &is_rewritten[i]);
 
-        if (st_ok(st) && r->has_new_ids && !r->is_dry_run)
+        if (st_ok(st) && r->has_new_ids)
             st = validate_checks_of_ids(d, catalog_pin_table(d->v, oids[i]));
         ddl_act_again(d, user);
         TRY_RETURN(st);
@@ -432,17 +538,17 @@ static status rederive_all(struct rederiving *r, const uint32_t *oids, size_t co
 status rederive_tables(const struct ddl *d, struct old_catalog old, const uint32_t *oids,
                        size_t count, unsigned flags)
 {
-    struct rederiving r = {
-        .d = d,
-        .survey = {.d = d, .old = old},
-        .is_dry_run = (flags & REDERIVE_DRY_RUN) != 0,
-        .has_new_ids = (flags & REDERIVE_NEW_IDS) != 0,
-        .has_other_collation = (flags & REDERIVE_OTHER_COLLATION) != 0,
-        .rebuilds_from = (flags & REDERIVE_DISTRUST_INDEXES) != 0 ? DRIFT_NONE : DRIFT_UNKNOWN};
+    struct rederiving r = {.d = d,
+                           .survey = {.d = d, .old = old},
+                           .has_new_ids = (flags & REDERIVE_NEW_IDS) != 0,
+                           .has_other_collation = (flags & REDERIVE_OTHER_COLLATION) != 0,
+                           .distrusts_indexes = (flags & REDERIVE_DISTRUST_INDEXES) != 0};
 
+    umap_init(&r.survey.unchanged, arena_heap(d->a));
     umap_init(&r.survey.findings, arena_heap(d->a));
     status st = rederive_all(&r, oids, count);
 
+    umap_deinit(&r.survey.unchanged);
     umap_deinit(&r.survey.findings);
     if (!is_about_rows(st))
         return st;

@@ -8,6 +8,7 @@
 #include "sql/catalog/named/publication.h"
 #include "sql/catalog/replication/subscription.h"
 #include "sql/catalog/statistics.h"
+#include "sql/copier/definition.h"
 #include "sql/ddl/alter/alter.h"
 #include "sql/ddl/drop_readers.h"
 #include "sql/ddl/named/named.h"
@@ -21,15 +22,6 @@
 static bool has_column(const struct table_desc *t, size_t position)
 {
     return position < t->column_count && !t->columns[position].dropped;
-}
-
-/* Whether the readers of the column of `now` can read that of `then`. */
-static bool column_is_same(const struct table_desc *then, const struct table_desc *now, size_t i)
-{
-    return has_column(then, i) && has_column(now, i) &&
-           then->columns[i].type == now->columns[i].type &&
-           then->columns[i].typmod == now->columns[i].typmod &&
-           then->columns[i].collation == now->columns[i].collation;
 }
 
 static status with_as_hint(status st)
@@ -170,8 +162,10 @@ static uint32_t *old_sequences(const struct table_restore *r, const struct table
 /* `oids` are the tables that have received the rows of the members. */
 static status rederive_members(struct table_restore *r, const uint32_t *oids)
 {
-    unsigned flags = r->is_dry_run ? REDERIVE_DRY_RUN : 0;
+    unsigned flags = 0;
 
+    if (r->is_dry_run) /* it has no rows */
+        return STATUS_OK;
     for (const struct restore_member *m = r->members; m < r->members + r->count; m++)
         if (m->now == NULL || m->now->next_key_id != m->then->next_key_id) /* perhaps a REINDEX */
             flags |= REDERIVE_DISTRUST_INDEXES;
@@ -333,7 +327,8 @@ static status prepare_columns(const struct table_restore *r, const struct table_
     for (size_t i = 0; i < now->column_count; i++) {
         int16_t number = now->columns[i].number;
 
-        if (column_is_same(then, now, i) || (!has_column(then, i) && !has_column(now, i)))
+        if (column_fit(then, now, i) == COLUMN_SAME ||
+            (!has_column(then, i) && !has_column(now, i)))
             continue;
         if (now->of_type != 0)
             return ddl_unsupported("cannot change the columns of typed table \"%s\"", now->name);
@@ -497,7 +492,7 @@ static bool policies_fit(const struct table_desc *then, const struct table_desc 
 {
     for (size_t i = 0; i < now->policy_count; i++)
         for (size_t k = 0; k < now->column_count; k++)
-            if (!column_is_same(then, now, k) &&
+            if (column_fit(then, now, k) != COLUMN_SAME &&
                 policy_reads(&now->policies[i], now->oid, now->columns[k].number))
                 return false;
     return true;

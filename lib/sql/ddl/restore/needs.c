@@ -6,6 +6,7 @@
 #include "sql/catalog/policy.h"
 #include "sql/catalog/named/routine.h"
 #include "sql/catalog/rule.h"
+#include "sql/copier/definition.h"
 #include "sql/ddl/restore/internal.h"
 #include "sql/ddl/named/routine_body.h"
 
@@ -179,84 +180,22 @@ status needs_warn_of_callees(const struct catalog_restore *r, const struct ddl *
 
 /* ---- compatibility: `old` has the new ids ---- */
 
-static bool column_fits(const struct table_desc *old, const struct table_desc *now, size_t i)
-{
-    if (i >= old->column_count || old->columns[i].dropped)
-        return i >= now->column_count || now->columns[i].dropped;
-    const struct column_desc *x = &old->columns[i];
-
-    return i < now->column_count && !now->columns[i].dropped && x->type == now->columns[i].type &&
-           x->collation == now->columns[i].collation && x->typmod == now->columns[i].typmod &&
-           ddl_equal(x->name, now->columns[i].name);
-}
-
-static bool has_labels(const struct type_desc *old, const struct type_desc *now)
-{
-    for (size_t i = 0, k = 0; i < old->label_count; i++) {
-        while (k < now->label_count && !slice_eq(now->labels[k].key, old->labels[i].key))
-            k++;
-        if (k == now->label_count || !ddl_equal(now->labels[k].name, old->labels[i].name))
-            return false;
-    }
-    return true;
-}
-
-static bool has_no_new_check(const struct type_desc *old, const struct type_desc *now)
-{
-    for (const struct domain_check *x = now->checks; x < now->checks + now->check_count; x++) {
-        bool is_verified = !x->validated;
-
-        for (size_t i = 0; i < old->check_count; i++)
-            is_verified |= old->checks[i].validated && ddl_equal(old->checks[i].text, x->text);
-        if (!is_verified)
-            return false;
-    }
-    return old->not_null || !now->not_null;
-}
-
 /* Returns NULL if it is compatible. */
-static const char *type_mismatch(const struct type_desc *old, const struct type_desc *now)
-{
-    if (old->kind != now->kind || old->over != now->over || old->typmod != now->typmod ||
-        old->collation != now->collation || old->partner != now->partner)
-        return "has another definition";
-    if (!has_labels(old, now))
-        return "lacks a label, or has its labels in another order";
-    return has_no_new_check(old, now) ? NULL : "has a constraint that the backup's lacks";
-}
-
-/* The body may differ, as after CREATE OR REPLACE. */
-static const char *routine_mismatch(const struct routine_desc *old, const struct routine_desc *now)
-{
-    return old->kind == now->kind && old->result_type == now->result_type &&
-                   old->returns_set == now->returns_set && old->arg_count == now->arg_count
-               ? NULL
-               : "has another result";
-}
-
 static const char *mismatch_of(const struct item *it, struct descriptor now)
 {
-    struct descriptor old = it->new;
+    const char *why = NULL;
 
-    if (old.kind == OBJECT_TYPE)
-        return type_mismatch(&old.named->type, &now.named->type);
-    if (old.kind == OBJECT_ROUTINE)
-        return routine_mismatch(old.named->routine, now.named->routine);
-    if (old.kind == OBJECT_OPERATOR)
-        return old.named->op->function == now.named->op->function ? NULL : "has another function";
-    if (object_kind_is_named(old.kind) && old.kind != OBJECT_EXTENSION)
-        return old.named->number == now.named->number && slice_eq(old.named->data, now.named->data)
-                   ? NULL
-                   : "has another definition";
-    if (old.kind != OBJECT_TABLE)
-        return NULL;
-    if (old.table->kind != now.table->kind)
+    if (now.kind == OBJECT_TABLE && it->new.table->kind != now.table->kind)
         return "is another kind of relation";
-    for (size_t i = 0; it->is_row_type && i < MAX(old.table->column_count, now.table->column_count);
-         i++)
-        if (!column_fits(old.table, now.table, i))
-            return "has other columns";
-    return NULL;
+    if (now.kind != OBJECT_TABLE || it->is_row_type)
+        (void)definition_fits(it->new, now, FIT_BY_NAME, &why);
+    return why;
+}
+
+static bool has_same_column(const struct table_desc *old, const struct table_desc *now, size_t i)
+{
+    return column_fit(old, now, i) == COLUMN_SAME &&
+           ddl_equal(old->columns[i].name, now->columns[i].name);
 }
 
 static status refuse(const struct catalog_restore *r, const struct ddl *d, const struct item *it,
@@ -276,7 +215,8 @@ static status check_reads(const struct catalog_restore *r, const struct ddl *d,
 
         if (it != NULL && it->use == ITEM_EXISTING && it->new.kind == OBJECT_TABLE &&
             x->column > 0 &&
-            !column_fits(it->new.table, catalog_peek_table(d->v, it->match), (size_t)x->column - 1))
+            !has_same_column(it->new.table, catalog_peek_table(d->v, it->match),
+                             (size_t)x->column - 1))
             return refuse(r, d, it, "has other columns");
     }
     return STATUS_OK;

@@ -347,33 +347,39 @@ static status share_sequence(const struct catalog_restore *r, const struct ddl *
     return advance(r, d, it);
 }
 
-static status find_in_backup(const struct ddl *d, void *restore, struct descriptor now,
-                             struct descriptor *out)
+/* An object that is neither restored nor matched gets OID 0, like one that cannot be translated. */
+static status list_item(struct catalog_restore *r, const struct ddl *d, const struct item *it,
+                        old_object_fn *fn, void *ctx)
 {
-    struct catalog_restore *r = restore;
-    SCOPED(buf) struct buf  stored = {.heap = arena_heap(d->a)};
-    slice                   rewritten;
+    SCOPED(arena) struct arena *a = arena_new(arena_heap(d->a), NULL);
+    SCOPED(buf) struct buf      stored = {.heap = arena_heap(a)};
+    uint32_t                    oid = it->use == ITEM_BROUGHT ? it->new.oid : it->match;
+    struct descriptor           old = it->old;
+    slice                       rewritten;
 
-    *out = (struct descriptor){0};
-    for (const struct item *it = r->items; it < r->items + r->item_count; it++) {
-        if (it->old.kind != now.kind ||
-            (it->use == ITEM_BROUGHT ? it->new.oid : it->match) != now.oid)
-            continue;
-        object_encode(it->old.kind, it->old.oid, 1, it->old.any, &stored);
-        TRY_RETURN(references_rewrite(&r->references, d->a, buf_slice(&stored), &rewritten));
-        return foreign_decode(d->a, rewritten, out);
+    if (oid != 0) {
+        object_encode(old.kind, old.oid, 1, old.any, &stored);
+        status st = references_rewrite(&r->references, a, buf_slice(&stored), &rewritten);
+
+        if (st_ok(st))
+            st = foreign_decode(a, rewritten, &old);
+        if (!st_ok(st)) {
+            old = it->old;
+            oid = 0;
+        }
+        st_clear(st);
     }
-    return STATUS_OK;
+    old.oid = oid;
+    return fn(ctx, old);
 }
 
-static status list_lost_names(const struct ddl *d, void *restore, old_name_fn *fn, void *ctx)
+static status list_backup(const struct ddl *d, void *restore, old_object_fn *fn, void *ctx)
 {
-    const struct catalog_restore *r = restore;
+    struct catalog_restore *r = restore;
 
     for (const struct item *it = r->items; it < r->items + r->item_count; it++)
-        if (it->use == ITEM_UNUSED && it->match == 0 && it->old.kind != OBJECT_DATABASE)
-            fn(ctx, it->old);
-    return sql_maybe_yield(d->c);
+        TRY_RETURN(list_item(r, d, it, fn, ctx));
+    return STATUS_OK;
 }
 
 /* Whether it is regclass or a similar type, or an array of one. */
@@ -471,8 +477,7 @@ static status rederive_own(struct catalog_restore *r, const struct ddl *d)
     }
     for (size_t i = 0; i < r->table_count; i++)
         oids[i] = r->tables[i]->new.oid;
-    return rederive_tables(d, (struct old_catalog){find_in_backup, list_lost_names, r}, oids,
-                           r->table_count, flags);
+    return rederive_tables(d, (struct old_catalog){list_backup, r}, oids, r->table_count, flags);
 }
 
 status table_settle(struct catalog_restore *r, const struct ddl *d, bool is_dry_run)

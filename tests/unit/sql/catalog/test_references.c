@@ -1,4 +1,5 @@
 /* The walk over the ids of a descriptor. */
+#include "sql/copier/definition.h"
 #include "sql/copier/references.h"
 #include "tests/common/test.h"
 
@@ -31,6 +32,8 @@ static void all_fields(void **state)
     (void)state;
     if (field != NULL)
         fail_msg("lib/sql/copier/fields.def does not say whether %s holds an id", field);
+    if ((field = definition_find_unmarked(arena)) != NULL)
+        fail_msg("lib/sql/copier/fields.def does not say whether %s affects stored values", field);
 }
 
 static void ids_in_texts(void **state)
@@ -51,6 +54,25 @@ static void data_in_texts(void **state)
     check_text("'\"........object.16400\"'::text", NULL);
     check_text("'it''s ''16400''::regclass'::text", NULL);
     check_text("\"a'\" || '{16400}'::integer[]", NULL);
+}
+
+static void searches_skip_literals(void **state)
+{
+    const char *text = "'\"........object.16400\" ''16401''::regclass tableoid' || \"a'\" || "
+                       "('16402'::regclass).\"........object.16403.2\"";
+    const char *at = text;
+    struct stored_reference r;
+
+    (void)state;
+    assert_true(stored_text_next(&at, &r));
+    assert_int_equal(r.oid, 16402);
+    assert_true(stored_text_next(&at, &r));
+    assert_int_equal(r.oid, 16403);
+    assert_int_equal(r.field, 2);
+    assert_false(stored_text_next(&at, &r));
+    assert_false(stored_text_has_words(text, "tableoid"));
+    assert_false(stored_text_has_words("my_tableoid + tableoids", "tableoid"));
+    assert_true(stored_text_has_words("('a' || tableoid)", "tableoid"));
 }
 
 static int setup(void **state)
@@ -75,6 +97,7 @@ int main(void)
         T("the copier knows every field of a descriptor", all_fields),
         T("names and constants in stored SQL get the new ids", ids_in_texts),
         T("a user's text that looks like an id stays as it is", data_in_texts),
+        T("a search of stored SQL skips the contents of literals", searches_skip_literals),
     };
 
     return cmocka_run_group_tests(tests, setup, teardown);
