@@ -31,6 +31,8 @@ agrees() { # PROGRAM ARGUMENT...
     agrees schema --seed 1 --rounds "$(short_or_full 5 20)"
 }
 
+@test "a table that comes back after a change of what it uses is refused, or fits" { agrees recoveries --rounds "$(short_or_full 6 30)"; }
+
 @test "tables with sharded keys answer as plain ones do, also while their shards change" { agrees shards --seed 1; }
 
 @test "foreign keys whose actions meet in the same rows leave what PostgreSQL 15 leaves" {
