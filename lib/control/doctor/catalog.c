@@ -4,6 +4,7 @@
 #include "control/timeout.h"
 #include "retention/service.h"
 #include "login/bearer.h"
+#include "sql/catalog/dependencies/validate.h"
 #include "sql/ddl/salvage/orphans.h"
 #include "sql/session/session.h"
 #include "sql/statement/background.h"
@@ -42,6 +43,29 @@ static status name_orphans(struct sql_context *c, struct arena *a, struct facts 
             found.findings[i].statement != NULL)
             add_name(s->a, &names, salvage_describe(a, &found.findings[i]));
     s->orphans = names_text(s->a, names);
+    return STATUS_OK;
+}
+
+static status name_mismatches(struct sql_context *c, struct arena *a, struct facts *s)
+{
+    const struct table_desc **tables;
+    struct names              names = {0};
+    size_t                    count;
+
+    TRY_RETURN(catalog_list_all_tables(c->catalog, a, &tables, &count));
+    uint64_t version = catalog_version(c->catalog);
+
+    for (size_t i = 0; i < count; i++) {
+        const struct table_desc *t = catalog_peek(c->catalog, OBJECT_TABLE, tables[i]->oid).table;
+        const char *what = t != NULL ? catalog_validate_links(c->catalog, t).what : NULL;
+
+        if (what != NULL)
+            add_name(s->a, &names,
+                     arena_printf(a, "table \"%s\" (OID %u) %s", t->name, t->oid, what));
+        TRY_RETURN(sql_maybe_yield(c));
+    }
+    if (catalog_version(c->catalog) == version) /* else two sides may be of different versions */
+        s->mismatches = names_text(s->a, names);
     return STATUS_OK;
 }
 
@@ -91,6 +115,7 @@ static status name_all(struct sql_context *c, struct arena *a, void *facts)
 {
     TRY_RETURN(name_old_superusers(c, a, facts));
     TRY_RETURN(name_orphans(c, a, facts));
+    TRY_RETURN(name_mismatches(c, a, facts));
     return name_old_tokens(c, a, facts);
 }
 
@@ -113,6 +138,15 @@ bool doctor_has_orphans(const struct facts *s, struct finding *out)
     out->what =
         arena_printf(s->a, "objects refer to something that does not exist: %s", s->orphans);
     out->advice = "run \"linera-admin catalog repair\", keep its output, and review each change";
+    return true;
+}
+
+bool doctor_has_mismatches(const struct facts *s, struct finding *out)
+{
+    if (s->mismatches == NULL)
+        return false;
+    out->what = arena_printf(s->a, "definitions contradict each other: %s", s->mismatches);
+    out->advice = "drop the foreign key, partition link or identity, and add it again";
     return true;
 }
 

@@ -39,6 +39,7 @@ struct facts {
     const char                 *lack_of_backups;      /* NULL: none, or not known */
     const char                 *old_superusers;       /* their names; NULL: none, or not known */
     const char                 *old_tokens, *orphans; /* likewise */
+    const char                 *mismatches;           /* likewise: tables whose links disagree */
     struct certs_survey         certificates;         /* empty without TLS */
     bool                        has_gap;              /* between the ranges that were found */
     bool                        lacks_quorum;         /* one of them does */

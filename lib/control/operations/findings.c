@@ -56,6 +56,7 @@ static const struct rule {
     {"clock-stopped", "error", .of_node = doctor_has_stopped_clock},
     {"clock-ahead", "error", .of_cluster = doctor_runs_ahead},
     {"orphaned-objects", "error", .of_cluster = doctor_has_orphans},
+    {"catalog-mismatch", "warning", .of_cluster = doctor_has_mismatches},
     {"statement-refused", "error", .of_statement = doctor_has_crashed},
     {"shape-refused", "error", .of_statement = doctor_has_crashed_twice},
     {"insecure", "error", .of_node = doctor_is_insecure},
