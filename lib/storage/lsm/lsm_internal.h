@@ -131,6 +131,15 @@ struct lsm_state {
     bool                  is_borrowed; /* a reader's copy, which the shared snapshot pins */
 };
 
+/* How many views of a state that was just taken count towards a size. A flush installs its table
+ * before it releases the memtable, so for a moment both have the same entries. */
+static inline size_t lsm_unflushed_views(const struct lsm *l, const struct lsm_state *s)
+{
+    const struct memtable *oldest = s->views[s->view_count - 1].memtable;
+
+    return s->view_count - (l->is_installing && oldest->sequence_end <= l->set.log_sequence);
+}
+
 /* lsm_check.c: assert the invariants above. */
 void lsm_check(const struct lsm *l);
 

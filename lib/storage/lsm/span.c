@@ -69,7 +69,10 @@ status lsm_span_size(struct engine *e, slice start, slice end, uint64_t *size)
     buf_init(&scratch, l->heap);
     s = lsm_span_of(&scratch, LSM_SPACE_DATA, start, end);
     lsm_state_take(l, &state);
-    st = state_size(l, &state, &s, size);
+    struct lsm_state counted = state;
+
+    counted.view_count = lsm_unflushed_views(l, &state);
+    st = state_size(l, &counted, &s, size);
     lsm_state_release(&state);
     l->readers--;
     buf_deinit(&scratch);

@@ -119,6 +119,7 @@ static void end_source(struct estimate *k)
 static status add_sources(struct estimate *k)
 {
     const struct version *v = k->state.version;
+    size_t                view_count = lsm_unflushed_views(k->lsm, &k->state);
 
     for (unsigned level = LSM_LEVELS - 1; level > 0; level--) {
         size_t first, count = version_overlaps(v, level, k->span.start, k->span.end, &first);
@@ -129,7 +130,7 @@ static status add_sources(struct estimate *k)
     }
     for (size_t i = v->levels[0].count; i-- > 0; end_source(k))
         TRY_RETURN(add_table(k, v->levels[0].tables[i]));
-    for (size_t i = k->state.view_count; i-- > 0; end_source(k))
+    for (size_t i = view_count; i-- > 0; end_source(k))
         add_memtable(k, &k->state.views[i]);
     return STATUS_OK;
 }

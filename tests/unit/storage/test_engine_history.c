@@ -224,12 +224,49 @@ static void deleted_rows_stay_deleted(struct engine_world *w)
     check_scans(w, VERSIONS + 1, ROWS / 2, UINT32_MAX);
 }
 
+struct flusher {
+    struct engine *e;
+    bool           is_done;
+};
+
+static void flush_all(UNUSED struct env *env, void *flusher)
+{
+    struct flusher *f = flusher;
+
+    assert_st_ok(engine_checkpoint(f->e));
+    f->is_done = true;
+}
+
+static void flush_counts_once(struct engine_world *w)
+{
+    struct flusher f = {.e = w->e};
+    struct fiber  *fiber;
+
+    if (!engine_world_has_files(w))
+        return;
+    change_rows(w, 'a', 0, 100, 1, false);
+    uint64_t before = bytes_of(w, "ab", 0).live, most = 0;
+
+    assert_st_ok(env_spawn(w->env, "flusher", flush_all, &f, &fiber));
+    while (!f.is_done) {
+        uint64_t now = bytes_of(w, "ab", 0).live;
+
+        most = MAX(most, now);
+        assert_st_ok(env_sleep_us(w->env, 1));
+    }
+    fiber_join(fiber);
+    uint64_t after = bytes_of(w, "ab", 0).live;
+
+    assert_true(most <= MAX(before, after));
+}
+
 static const struct engine_case cases[] = {
     {"reclaiming drops what is below the threshold of each span", reclaim_follows_spans},
     {"reclaiming frees the disk space of a cleared span", reclaim_removes_cleared},
     {"10,000 spans keep thresholds of their own", many_thresholds},
     {"the expired history of one span leaves without writes, once", expired_history_leaves},
     {"the size of a span tells history from live data", sizes_tell_history},
+    {"a flush does not count the memtable and its table together", flush_counts_once},
     {"the first read jumps over a deleted head", deleted_head_is_jumped},
     {"a read of a steady queue passes a bounded number of entries", steady_queue_stays_flat},
     {"a scan after ten updates of each row passes no old versions", old_versions_are_skipped},
