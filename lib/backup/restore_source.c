@@ -2,6 +2,7 @@
  * restore. */
 #include "backup/restore.h"
 #include "backup/contents.h"
+#include "cluster/membership.h"
 #include "cluster/settings.h"
 #include "env/worker.h"
 #include "range/keys.h"
@@ -76,6 +77,8 @@ status backup_source_open(struct backups *b, struct objstore *store, const resto
     TRY_RETURN(restore_point_check_files(s->point));
     request.only_database_oid = restore_point_backup(s->point)->scope.database_oid;
     request.only_table_oid = restore_point_backup(s->point)->scope.table_oid;
+    request.is_from_here =
+        restore_point_backup(s->point)->cluster == get_u64be(cluster_id(b->root->cluster));
     TRY_RETURN(catalog_restore_open(b->env, &(struct copier_source){.scan = scan, .arg = s},
                                     &request, &s->restorer));
     return options.defers_from.size > 0 ? load_tables(s, a) : STATUS_OK;

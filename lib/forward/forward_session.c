@@ -1,5 +1,6 @@
 /* The session hooks, and the session operations of forward_session.h. */
 #include "base/assert.h"
+#include "cluster/version.h"
 #include "forward/forward_internal.h"
 #include "sql/catalog/catalog.h"
 #include "sql/sequence/sequence.h"
@@ -100,6 +101,8 @@ void forward_put_identity(const struct sql_session *s, struct buf *out)
         buf_put_sized(out, slice_cstr(texts[i]));
     for (size_t i = 0; i < ARRAY_LEN(numbers); i++)
         buf_put_varint(out, numbers[i]);
+    if (gate_is_open(s->server->txns, GATE_TENANT_IDS))
+        buf_put_varint(out, s->identity.tenant_oid);
 }
 
 /* A Parse locks tables. Release them, or the remote session might wait behind DDL that waits for
@@ -301,6 +304,8 @@ status forward_open_remote(struct sql_server *server, slice introduction, struct
     s->process_id = s->context.process_id = (uint32_t)n[0];
     s->node_start_us = (int64_t)n[5];
     s->identity.login_oid = (uint32_t)n[1];
+    if (take_varint(&introduction, &n[1]))
+        s->identity.tenant_oid = (uint32_t)n[1];
     identity_apply(s, SETTING_SESSION_AUTHORIZATION, "");
     st = forward_learn_roles(s);
     if (!st_ok(st)) {

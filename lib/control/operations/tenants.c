@@ -268,21 +268,22 @@ static status drop(struct sql_context *s, struct arena *a, void *c)
     const char                  *name = call_text(c, "name");
     const struct database_desc **databases;
     const struct role_desc     **roles;
+    const struct role_desc      *owner;
     size_t                       count;
 
+    TRY_RETURN(find(c, s, &owner));
     TRY_RETURN(catalog_list_databases(s->catalog, a, &databases, &count));
     for (size_t i = 0; i < count; i++) {
-        if (!role_is_in_tenant(catalog_peek_role(s->catalog, databases[i]->owner_oid), name))
+        if (catalog_tenant_of_database(s->catalog, databases[i]) != owner->oid)
             continue;
         if (databases[i]->is_template)
             TRY_RETURN(
                 execute(s, a, "ALTER DATABASE @ IS_TEMPLATE false", databases[i]->name, NULL));
         TRY_RETURN(execute(s, a, "DROP DATABASE @", databases[i]->name, NULL));
     }
-    TRY_RETURN(catalog_list_roles(s->catalog, a, &roles, &count));
+    roles = catalog_tenant_members(s->catalog, a, owner->oid, &count);
     for (size_t i = 0; i < count; i++)
-        if (role_is_in_tenant(roles[i], name) && !role_owns_tenant(roles[i]))
-            TRY_RETURN(execute(s, a, "DROP ROLE @", roles[i]->name, NULL));
+        TRY_RETURN(execute(s, a, "DROP ROLE @", roles[i]->name, NULL));
     return execute(s, a, "DROP ROLE @", name, NULL);
 }
 

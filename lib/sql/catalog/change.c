@@ -18,6 +18,7 @@
 #include "sql/catalog/versions.h"
 #include "sql/catalog/named/collation.h"
 #include "sql/catalog/temporary.h"
+#include "sql/catalog/tenant.h"
 #include "sql/catalog/history/gc_window.h"
 #include "txn/exempt.h"
 
@@ -267,7 +268,12 @@ status catalog_adopt(struct catalog_view *v, struct descriptor d, enum adoption 
 {
     SCOPED(arena) struct arena *a = NULL;
     uint32_t                    unique = 0;
+    struct database_desc        database;
 
+    if (d.kind == OBJECT_DATABASE) {
+        database = database_with_tenant(v, d.database);
+        d.database = &database;
+    }
     if (d.kind == OBJECT_TABLE && d.table->region_column != 0) {
         a = arena_new(v->catalog->heap, NULL);
         TRY_RETURN(placement_add_regions(v, a, &d.table));
@@ -325,12 +331,9 @@ status catalog_put_schema(struct catalog_view *v, const struct schema_desc *s)
 
 status catalog_put_database(struct catalog_view *v, const struct database_desc *d)
 {
-    return view_put(v, OBJECT_DATABASE, d->oid, d);
-}
+    struct database_desc stored = database_with_tenant(v, d);
 
-status catalog_put_role(struct catalog_view *v, const struct role_desc *r)
-{
-    return view_put(v, OBJECT_ROLE, r->oid, r);
+    return view_put(v, OBJECT_DATABASE, d->oid, &stored);
 }
 
 status catalog_put_statistics(struct catalog_view *v, uint32_t table_oid,

@@ -558,7 +558,8 @@ struct database_desc {
     const char                  *primary_region;
     const char                  *regions; /* sorted and comma-separated */
     bool                         survives_region, is_restricted;
-    const char                  *zone; /* as that of an index */
+    const char                  *zone;       /* as that of an index */
+    uint32_t                     tenant_oid; /* read it through tenant.h */
     const struct unknown_fields *unknown;
 };
 
@@ -581,7 +582,9 @@ struct role_desc {
     size_t      membership_count;
     const struct membership     *memberships; /* the roles that it is a member of */
     struct stored_settings       settings;
-    struct acl_entries           entries; /* only the bootstrap role has any */
+    struct acl_entries           entries;      /* only the bootstrap role has any */
+    uint32_t                     tenant_oid;   /* read it through tenant.h */
+    uint32_t                     original_oid; /* of a tenant's owner before any restore; or 0 */
     const struct unknown_fields *unknown;
 };
 

@@ -118,6 +118,7 @@ struct catalog_view {
     uint32_t                  database_oid;
     const uint32_t           *role;   /* the role for name lookups */
     const struct name_guards *guards; /* NULL: it is the bootstrap role */
+    const uint32_t           *tenant; /* of the session; may be NULL */
     struct temp_space        *temp;   /* temporary.h; NULL: there is no session */
     struct arena             *arena;
     const char *const        *path; /* the session's */

@@ -53,6 +53,7 @@ struct object {
     uint32_t         refs;
     enum object_kind kind;
     uint32_t         oid;
+    uint32_t         stored_size;
     uint64_t         version;
     uint64_t         hash;  /* of its stored form, because a recovery can reissue a version */
     uint64_t         since; /* at or after this version's commit; 0: a table's first version */

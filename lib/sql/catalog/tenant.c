@@ -1,9 +1,11 @@
 #include "sql/catalog/tenant.h"
 
 #include "base/search.h"
+#include "cluster/version.h"
 #include "sql/catalog/internal.h"
+#include "sql/catalog/payer.h"
 
-/* ---- roles ---- */
+/* ---- names ---- */
 
 const char *role_tenant(const struct role_desc *r)
 {
@@ -42,6 +44,163 @@ bool role_is_limited(const struct role_desc *r)
     return false;
 }
 
+/* ---- ids ---- */
+
+/* The role that the setting of `r` names; 0: none. */
+static uint32_t find_owner(const struct catalog_view *v, const struct role_desc *r)
+{
+    const char *name = role_tenant(r);
+
+    if (name == NULL || strcmp(name, r->name) == 0)
+        return name != NULL ? r->oid : 0;
+    struct mention_cursor c = mentions_open(v, mention_of_name(MENTION_NAME, 0, name));
+
+    for (const struct object *o; (o = mentions_next_unconfined(&c)) != NULL;)
+        if (o->kind == OBJECT_ROLE && strcmp(o->role->name, name) == 0)
+            return o->oid;
+    return 0;
+}
+
+/* An older release may have dropped the role that a setting names. The member stays confined. */
+static uint32_t tenant_of(const struct catalog_view *v, const struct role_desc *r)
+{
+    if (r == NULL || r->tenant_oid != 0 || role_tenant(r) == NULL)
+        return r != NULL ? r->tenant_oid : 0;
+    uint32_t owner = find_owner(v, r);
+
+    return owner != 0 ? owner : r->oid;
+}
+
+uint32_t catalog_tenant_of_role(const struct catalog_view *v, uint32_t role)
+{
+    return tenant_of(v, catalog_peek_role(v, role));
+}
+
+uint32_t catalog_tenant_of_database(const struct catalog_view *v, const struct database_desc *d)
+{
+    if (d == NULL)
+        return 0;
+    return d->tenant_oid != 0 ? d->tenant_oid : catalog_tenant_of_role(v, d->owner_oid);
+}
+
+/* NULL: there is no such database. */
+static const struct database_desc *any_database(const struct catalog_view *v, uint32_t oid)
+{
+    const struct object *o = view_peek_unconfined(v, OBJECT_DATABASE, oid);
+
+    return o != NULL ? o->database : NULL;
+}
+
+const struct role_desc **catalog_tenant_members(const struct catalog_view *v, struct arena *a,
+                                                uint32_t role, size_t *count)
+{
+    struct mention_cursor    c = mentions_open(v, mention_term(MENTION_KIND, OBJECT_ROLE));
+    const struct role_desc **members = NULL;
+    size_t                   capacity = 0;
+
+    *count = 0;
+    for (struct object *o; catalog_has_limits(v) && (o = mentions_next_unconfined(&c)) != NULL;) {
+        if (o->oid == role || tenant_of(v, o->role) != role)
+            continue;
+        ARENA_GROW(a, members, *count, capacity);
+        members[(*count)++] = catalog_peek_role(v, o->oid);
+    }
+    return members;
+}
+
+void catalog_join_tenant(const struct catalog_view *v, struct arena *a, struct role_desc *r,
+                         uint32_t tenant)
+{
+    const struct role_desc *owner = tenant != 0 ? catalog_peek_role(v, tenant) : NULL;
+    struct stored_setting  *setting = ARENA_NEW(a, struct stored_setting);
+
+    ASSERT(r->settings.count == 0);
+    if (owner == NULL)
+        return;
+    *setting = (struct stored_setting){0, TENANT_SETTING, owner->name};
+    r->settings = (struct stored_settings){1, setting};
+}
+
+/* ---- storing ids ---- */
+
+struct database_desc database_with_tenant(const struct catalog_view  *v,
+                                          const struct database_desc *d)
+{
+    const struct role_desc *owner = catalog_peek_role(v, d->owner_oid);
+    struct database_desc    copy = *d;
+
+    copy.tenant_oid = owner != NULL ? owner->tenant_oid : 0;
+    return copy;
+}
+
+static status move_databases(struct catalog_view *v, uint32_t owner)
+{
+    SCOPED(arena) struct arena *a = arena_new(v->catalog->heap, NULL);
+    size_t                      count;
+    struct object             **all = view_list(v, a, OBJECT_DATABASE, 0, &count);
+
+    for (size_t i = 0; i < count; i++) {
+        if (all[i]->database->owner_oid != owner)
+            continue;
+        TRY_RETURN(catalog_lock_for_update(v, OBJECT_DATABASE, all[i]->oid));
+        const struct database_desc *now = any_database(v, all[i]->oid);
+
+        if (now != NULL)
+            TRY_RETURN(catalog_put_database(v, now));
+    }
+    return STATUS_OK;
+}
+
+/* The owner is locked, so that it cannot be dropped or renamed before the commit. */
+static status choose_tenant(struct catalog_view *v, const struct role_desc *before,
+                            struct role_desc *r)
+{
+    const char *name = role_tenant(r);
+
+    if (name == NULL || !gate_is_open(v->catalog->txns, GATE_TENANT_IDS)) {
+        r->tenant_oid = 0;
+    } else if (role_is_in_tenant(before, name) && before->tenant_oid != 0) {
+        r->tenant_oid = before->tenant_oid;
+    } else if ((r->tenant_oid = find_owner(v, r)) != 0 && r->tenant_oid != r->oid) {
+        TRY_RETURN(catalog_lock(v, OBJECT_ROLE, r->tenant_oid, false));
+        if (find_owner(v, r) != r->tenant_oid)
+            return status_new(
+                ST_SERIALIZATION,
+                "could not serialize access due to a concurrent change of role \"%s\"", name);
+    }
+    return STATUS_OK;
+}
+
+status catalog_put_role(struct catalog_view *v, const struct role_desc *r)
+{
+    const struct role_desc *before = catalog_peek_role(v, r->oid);
+    struct role_desc        copy = *r;
+
+    TRY_RETURN(choose_tenant(v, before, &copy));
+    bool is_moved = before != NULL && before->tenant_oid != copy.tenant_oid;
+
+    if (is_moved && before->tenant_oid != 0) /* wait for the databases that it is about to own */
+        TRY_RETURN(catalog_lock(v, OBJECT_ROLE, r->oid, true));
+    TRY_RETURN(view_put(v, OBJECT_ROLE, r->oid, &copy));
+    return is_moved ? move_databases(v, r->oid) : STATUS_OK;
+}
+
+status catalog_store_tenant_ids(struct catalog_view *v, struct arena *a)
+{
+    const struct role_desc **roles, *now;
+    size_t                   count;
+
+    TRY_RETURN(catalog_list_roles(v, a, &roles, &count));
+    for (size_t i = 0; i < count; i++) {
+        if (roles[i]->tenant_oid != 0 || find_owner(v, roles[i]) == 0)
+            continue;
+        TRY_RETURN(catalog_lock_for_update(v, OBJECT_ROLE, roles[i]->oid));
+        if ((now = catalog_peek_role(v, roles[i]->oid)) != NULL)
+            TRY_RETURN(catalog_put_role(v, now));
+    }
+    return STATUS_OK;
+}
+
 /* ---- groups ---- */
 
 bool catalog_has_limits(const struct catalog_view *v)
@@ -49,20 +208,16 @@ bool catalog_has_limits(const struct catalog_view *v)
     return UNLIKELY((v->catalog->mentions.limited_count | v->mentions.limited_count) != 0);
 }
 
+/* A dump may set a member's tenant before that of its owner. Until then it is a group of its own. */
 const struct role_desc *catalog_group_of_role(const struct catalog_view *v, uint32_t role)
 {
-    const struct role_desc *r = catalog_peek_role(v, role);
-    const char             *tenant = role_tenant(r);
+    const struct role_desc *r = catalog_peek_role(v, role), *owner;
+    uint32_t                tenant = tenant_of(v, r);
 
-    if (LIKELY(tenant == NULL) || strcmp(tenant, r->name) == 0)
+    if (LIKELY(tenant == 0) || tenant == role)
         return r;
-    struct mention_cursor c = mentions_open(v, mention_of_name(MENTION_NAME, 0, tenant));
-
-    for (const struct object *o; (o = mentions_next_unconfined(&c)) != NULL;)
-        if (o->kind == OBJECT_ROLE && role_owns_tenant(o->role) &&
-            strcmp(o->role->name, tenant) == 0)
-            return catalog_peek_role(v, o->oid);
-    return r;
+    owner = catalog_peek_role(v, tenant);
+    return role_owns_tenant(owner) ? owner : r;
 }
 
 const struct role_desc **catalog_list_groups(struct catalog_view *v, struct arena *a, size_t *count)
@@ -79,25 +234,6 @@ const struct role_desc **catalog_list_groups(struct catalog_view *v, struct aren
     return groups;
 }
 
-/* NULL: there is no such database. */
-static const struct role_desc *owner_of_database(const struct catalog_view *v, uint32_t oid)
-{
-    const struct object *o = view_peek_unconfined(v, OBJECT_DATABASE, oid);
-
-    return o != NULL ? catalog_peek_role(v, o->database->owner_oid) : NULL;
-}
-
-const struct role_desc *catalog_payer(const struct catalog_view *v, uint32_t database,
-                                      uint32_t owner)
-{
-    const struct role_desc *r = owner_of_database(v, database);
-
-    if (r != NULL && (role_tenant(r) != NULL || owner == OID_ROLE_DATABASE_OWNER))
-        owner = r->oid;
-    r = catalog_group_of_role(v, owner);
-    return role_is_limited(r) ? r : NULL;
-}
-
 const struct role_desc *catalog_group_of_session(const struct catalog_view *v, uint32_t database,
                                                  uint32_t role)
 {
@@ -106,90 +242,26 @@ const struct role_desc *catalog_group_of_session(const struct catalog_view *v, u
     return group != NULL || role == 0 ? group : catalog_payer(v, database, role);
 }
 
-const struct role_desc *catalog_payer_of_table(const struct catalog_view *v,
-                                               const struct table_desc   *t)
-{
-    const struct schema_desc *schema = catalog_peek_schema(v, t->schema_oid);
-
-    return schema != NULL ? catalog_payer(v, t->database_oid,
-                                          schema->is_temporary ? t->owner_oid : schema->owner_oid)
-                          : NULL;
-}
-
-struct tally {
-    const struct catalog_view *v;
-    struct arena              *a;
-    uint32_t                   group;
-    uint64_t                  *ids, descriptor_size;
-    size_t                     count, capacity;
-};
-
-static bool pays(const struct tally *t, const struct role_desc *payer)
-{
-    return payer != NULL && payer->oid == t->group;
-}
-
-/* Count a schema or database with its direct contents; or else only the group's temporary tables in it. */
-static void tally_contents(struct tally *t, const struct object *parent, bool is_own)
-{
-    struct mention_cursor c = mentions_open(t->v, mention_term(MENTION_PARENT, parent->oid));
-
-    t->descriptor_size += is_own ? arena_size(parent->arena) : 0;
-    for (const struct object *o; (o = mentions_next(&c)) != NULL;) {
-        if (o->kind == OBJECT_SCHEMA ||
-            !(is_own ||
-              (o->kind == OBJECT_TABLE && pays(t, catalog_payer_of_table(t->v, o->table)))))
-            continue;
-        t->descriptor_size += arena_size(o->arena);
-        if (o->kind != OBJECT_TABLE || o->table->kind != RELATION_TABLE)
-            continue;
-        ARENA_GROW(t->a, t->ids, t->count, t->capacity);
-        t->ids[t->count++] = o->table->storage_id;
-    }
-}
-
-uint64_t *catalog_storages_of_group(struct catalog_view *v, struct arena *a, uint32_t group,
-                                    size_t *count, uint64_t *descriptor_size)
-{
-    struct mention_cursor schemas = mentions_open(v, mention_term(MENTION_KIND, OBJECT_SCHEMA)),
-                          databases = mentions_open(v, mention_term(MENTION_KIND, OBJECT_DATABASE)),
-                          roles = mentions_open(v, mention_term(MENTION_KIND, OBJECT_ROLE));
-    struct tally         t = {.v = v, .a = a, .group = group};
-    const struct object *o;
-
-    while ((o = mentions_next(&schemas)) != NULL) {
-        bool is_own = pays(&t, catalog_payer(v, o->schema->database_oid, o->schema->owner_oid));
-
-        if (is_own || o->schema->is_temporary)
-            tally_contents(&t, o, is_own);
-    }
-    while ((o = mentions_next(&databases)) != NULL)
-        if (pays(&t, catalog_group_of_role(v, o->database->owner_oid)))
-            tally_contents(&t, o, true);
-    while ((o = mentions_next(&roles)) != NULL)
-        if (pays(&t, catalog_group_of_role(v, o->oid)))
-            t.descriptor_size += arena_size(o->arena);
-    *count = t.count;
-    *descriptor_size = t.descriptor_size;
-    return t.ids;
-}
-
 /* ---- confinement ---- */
 
-const char *catalog_view_tenant(const struct catalog_view *v)
+void catalog_view_set_tenant(struct catalog_view *v, const uint32_t *tenant)
+{
+    v->tenant = tenant;
+}
+
+uint32_t catalog_view_tenant(const struct catalog_view *v)
 {
     if (!catalog_has_limits(v) || v->sees_all)
-        return NULL;
+        return 0;
     if (v->present != NULL)
         return catalog_view_tenant(v->present);
-    if (v->guards == NULL)
-        return role_tenant(owner_of_database(v, v->database_oid));
-    const struct role_desc *r = catalog_peek_role(v, *v->role);
+    const struct role_desc *r = v->guards != NULL ? catalog_peek_role(v, *v->role) : NULL;
 
     if (r != NULL && role_is_superuser(r))
-        return NULL;
-    /* A tenant's session may have a shared role such as pg_database_owner, or a dropped one. */
-    return role_tenant(role_tenant(r) != NULL ? r : owner_of_database(v, v->database_oid));
+        return 0;
+    uint32_t tenant = v->tenant != NULL && *v->tenant != 0 ? *v->tenant : tenant_of(v, r);
+
+    return tenant != 0 ? tenant : catalog_tenant_of_database(v, any_database(v, v->database_oid));
 }
 
 void catalog_view_see_all(struct catalog_view *v, bool sees_all)
@@ -197,35 +269,32 @@ void catalog_view_see_all(struct catalog_view *v, bool sees_all)
     v->sees_all = sees_all;
 }
 
-/* The role whose tenant counts; NULL: that tenant was dropped. Since the time of a historical view,
- * a role may have joined a tenant, and a tenant's name may have been reused. */
-static const struct role_desc *role_today(const struct catalog_view *v, const struct role_desc *r)
+bool catalog_hides_tenant(const struct catalog_view *v, uint32_t tenant)
 {
-    const struct role_desc *today =
-        r != NULL && v->present != NULL ? catalog_peek_role(v->present, r->oid) : r;
+    uint32_t own = tenant != 0 ? catalog_view_tenant(v) : 0;
 
-    if (today != NULL || role_tenant(r) == NULL)
-        return today != NULL ? today : r;
-    r = catalog_group_of_role(v, r->oid);
-    return r != NULL ? catalog_peek_role(v->present, r->oid) : NULL;
+    return own != 0 && own != tenant;
 }
 
+/* Since the time of a historical view, the role may have joined or changed a tenant. */
 bool catalog_hides_role(const struct catalog_view *v, const struct role_desc *r)
 {
-    const char *tenant = r != NULL ? catalog_view_tenant(v) : NULL;
-
-    if (tenant == NULL)
-        return false;
-    r = role_today(v, r);
-    return r == NULL || (role_tenant(r) != NULL && !role_is_in_tenant(r, tenant));
+    return r != NULL && catalog_has_limits(v) &&
+           (catalog_hides_tenant(v, tenant_of(v, r)) ||
+            (v->present != NULL &&
+             catalog_hides_tenant(v, catalog_tenant_of_role(v->present, r->oid))));
 }
 
+/* A database that changes its tenant takes its history along. */
 bool catalog_hides_database(const struct catalog_view *v, uint32_t oid)
 {
-    const char *tenant = catalog_view_tenant(v);
+    uint32_t tenant = catalog_view_tenant(v);
 
-    return tenant != NULL && (oid == 0 || oid != v->database_oid) &&
-           !role_is_in_tenant(role_today(v, owner_of_database(v, oid)), tenant);
+    if (tenant == 0 || (oid != 0 && oid == v->database_oid))
+        return false;
+    if (v->present != NULL && any_database(v->present, oid) != NULL)
+        v = v->present;
+    return catalog_tenant_of_database(v, any_database(v, oid)) != tenant;
 }
 
 bool view_hides(const struct catalog_view *v, const struct object *o)

@@ -70,6 +70,7 @@ status catalog_view_open(struct catalog *c, struct txn *txn, uint32_t database_o
     v->database_oid = database_oid;
     v->role = &bootstrap_role;
     v->guards = NULL;
+    v->tenant = NULL;
     v->temp = NULL;
     if (txn != NULL && UNLIKELY(txn_as_of(txn) != 0)) {
         status st = snapshot_attach(v);

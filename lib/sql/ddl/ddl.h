@@ -33,6 +33,7 @@ struct ddl_result {
     bool        has_rows; /* the tag is followed by a row count: "SELECT 12" */
     uint64_t    rows;
     uint64_t    job;                  /* the job that finishes the change; 0: none */
+    uint32_t    table_grown_by_job;   /* the table to which it may add data; 0: none */
     uint32_t    table_with_new_terms; /* the table that got an inverted index; 0: none */
     /* The zone rules of the storages in this interval may have changed: see placement_await(). 0:
      * none. */
@@ -48,6 +49,11 @@ struct ddl_result {
  * every statement fails with READ_ONLY_TRANSACTION. MAY_YIELD. */
 status ddl_execute(struct sql_context *c, struct arena *a, const PgQuery__Node *node,
                    const char *text, const struct ddl_hooks *hooks, struct ddl_result *out)
+    MUST_CHECK;
+
+/* Rewrite a table that has dropped columns, so that its rows lose their values. OBJECT_IN_USE: the
+ * session is using the table. */
+status MAY_YIELD ddl_remove_dropped_values(struct sql_context *c, struct arena *a, uint32_t table)
     MUST_CHECK;
 
 #define DDL_JOB_KIND     "schema change"

@@ -97,14 +97,19 @@ void usage_release(struct sql_server *server, uint32_t oid)
     heap_free(umap_remove(&server->role_usages, oid));
 }
 
-/* NULL: the role was dropped. */
-static const struct role_desc *group_of(const struct sql_session *s)
+/* NULL: the role was dropped. A session stays in its first tenant, even if its role moves on. */
+static const struct role_desc *group_of(struct sql_session *s)
 {
-    const struct role_desc *role = catalog_peek_role(s->view, s->identity.login_oid);
+    const struct role_desc *role = catalog_peek_role(s->view, s->identity.login_oid), *owner;
 
-    return !catalog_has_limits(s->view) || role == NULL || role_is_superuser(role)
-               ? role
-               : catalog_group_of_role(s->view, role->oid);
+    if (!catalog_has_limits(s->view) || role == NULL || role_is_superuser(role))
+        return role;
+    if (s->identity.tenant_oid == 0)
+        s->identity.tenant_oid = catalog_tenant_of_role(s->view, role->oid);
+    if (s->identity.tenant_oid == 0)
+        return role;
+    owner = catalog_peek_role(s->view, s->identity.tenant_oid);
+    return role_owns_tenant(owner) ? owner : role;
 }
 
 static void join(struct sql_session *s, uint32_t oid, const char *name)
@@ -198,11 +203,13 @@ static void follow_group(struct sql_session *s, const struct role_desc *role,
     (void)follow_limit(s, group, SETTING_GROUP_CONNECTIONS);
     (void)follow_limit(s, group, SETTING_MAX_DISK);
     (void)follow_limit(s, group, SETTING_MAX_HISTORY);
-    settings_force(s->settings, SETTING_TENANT, role_setting(role, SETTING_TENANT));
+    settings_force(s->settings, SETTING_TENANT, role_setting(group, SETTING_TENANT));
     s->weight = catalog_has_limits(s->view) ? weight : 0;
     s->group = s->weight == 0 || role_is_superuser(role) ? 0 : group->oid;
     s->is_suspended = s->group != 0 && group_is_suspended(group);
     env_set_group(s->server->env, s->group, s->weight);
+    if (s->group != 0 && s->txn != NULL)
+        quota_watch_writes(s);
 }
 
 void limits_follow(struct sql_session *s)

@@ -98,6 +98,7 @@ struct role_usage {
 /* The OIDs of the two users are in the context, whose names point here. */
 struct identity {
     uint32_t login_oid;
+    uint32_t tenant_oid;   /* of the login role; once it is not 0, it never changes */
     uint32_t role_oid;     /* SET ROLE; 0: none */
     bool     is_superuser; /* the current user */
     char     user[ROLE_NAME_SIZE], session_user[ROLE_NAME_SIZE];
@@ -308,7 +309,7 @@ struct sql_session {
     struct statement_log   log;
     struct role_usage     *usage;
     uint32_t          group, weight; /* env/groups.h; the weight is 0 while no role is limited */
-    struct txn_quota *quota;         /* NULL: the transaction has not written under a disk quota */
+    struct txn_quota *quota;         /* NULL: the transaction has not written, or has no group */
     bool              is_suspended, is_queued, is_deleting;
     uint64_t          limits_digest; /* of the role's settings when they were last read */
     bool              is_counted;    /* against connection limits */

@@ -72,7 +72,7 @@ static bool may_restrict(const struct sql_session *s, const char *name, uint32_t
     if (access_is_superuser(s->view, s->context.user_oid))
         return true;
     return has_set_privilege(s, name) && role != s->identity.login_oid &&
-           role != s->context.user_oid && catalog_view_tenant(s->view) == NULL;
+           role != s->context.user_oid && catalog_view_tenant(s->view) == 0;
 }
 
 bool stored_setting_is_allowed(struct sql_context *c, uint32_t role, const char *name)

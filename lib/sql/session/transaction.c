@@ -133,10 +133,13 @@ static status begin(struct sql_session *s)
     s->context.txn = s->txn;
     s->context.catalog = s->view;
     access_look_up_as(s->view, &s->context.user_oid);
+    catalog_view_set_tenant(s->view, &s->identity.tenant_oid);
     catalog_view_set_temp(s->view, &s->temp);
     catalog_view_on_invalidation(s->view, follow_catalog, s);
     identity_follow(s);
     limits_follow(s);
+    if (UNLIKELY(s->group != 0))
+        quota_watch_writes(s);
     session_apply_search_path(s);
     return STATUS_OK;
 }

@@ -2,6 +2,7 @@
  * rows in the store; old versions do not count. As in PostgreSQL, they measure committed data. */
 #include "range/keys.h"
 #include "sql/access/access.h"
+#include "sql/catalog/payer.h"
 #include "sql/system/rows.h"
 #include "sql/func/implement.h"
 
@@ -17,20 +18,23 @@ static status span_size(struct catalog_view *v, struct buf *prefix, int64_t *tot
     return STATUS_OK;
 }
 
-/* The size of one index, or of everything that the table stores if `key_id` is 0. */
+/* The size of one index, or of the table with its indexes if `key_id` is 0. */
 static status index_size(struct catalog_view *v, const struct table_desc *t, uint32_t key_id,
                          int64_t *total)
 {
     SCOPED(buf) struct buf prefix = {0};
+    uint64_t               size = 0;
 
     buf_init(&prefix, NULL);
     if (t->kind != RELATION_TABLE || t->virtual_table != NULL)
         return STATUS_OK;
-    if (key_id == 0)
-        key_append_table(&prefix, t->storage_id);
-    else
+    if (key_id != 0) {
         key_append_index(&prefix, t->storage_id, key_id);
-    return span_size(v, &prefix, total);
+        return span_size(v, &prefix, total);
+    }
+    TRY_RETURN(catalog_add_table_size(v, t, &size));
+    *total += (int64_t)size;
+    return STATUS_OK;
 }
 
 /* The rows, which are the primary index's entries. */

@@ -2,6 +2,7 @@
 #include <strings.h>
 
 #include "jobs/job.h"
+#include "sql/catalog/tenant.h"
 #include "sql/system/rows.h"
 
 #define AT(column) COLUMN_AT(pg_stat_progress_create_index, column)
@@ -29,7 +30,8 @@ status scan_pg_stat_progress_create_index(struct rows *r)
         const job_record           *j = jobs[i];
         const struct database_desc *database;
 
-        if (j->index_oid == 0 || j->state == JOB_REVERTING || begins_with(j, "drop"))
+        if (j->index_oid == 0 || j->state == JOB_REVERTING || begins_with(j, "drop") ||
+            catalog_hides_database(r->v, j->database_oid))
             continue;
         TRY_RETURN(catalog_database_by_oid(r->v, j->database_oid, &database));
         row_begin(r);

@@ -57,7 +57,7 @@ bool rows_user_owns(const struct rows *r, uint32_t owner)
 bool rows_user_owns_in(const struct rows *r, uint32_t database, uint32_t owner)
 {
     if (catalog_hides_database(r->v, database) &&
-        !role_is_in_tenant(catalog_peek_role(r->v, owner), catalog_view_tenant(r->v)))
+        catalog_tenant_of_role(r->v, owner) != catalog_view_tenant(r->v))
         return false;
     if (owner != OID_ROLE_DATABASE_OWNER || database == catalog_view_database(r->v))
         return rows_user_owns(r, owner);

@@ -253,9 +253,10 @@ static bool is_removed_here(const struct catalog_view *v, uint64_t key)
 
 static bool is_of_other_tenant(const struct catalog_view *v, const journal_dropped *d)
 {
-    const char *tenant = d->kind == OBJECT_DATABASE ? catalog_view_tenant(v) : NULL;
+    uint32_t tenant = d->kind == OBJECT_DATABASE ? catalog_view_tenant(v) : 0;
 
-    return tenant != NULL && !role_is_in_tenant(catalog_peek_role(v, d->owner_oid), tenant);
+    return tenant != 0 &&
+           tenant != (d->tenant_oid != 0 ? d->tenant_oid : catalog_tenant_of_role(v, d->owner_oid));
 }
 
 static status note_drop(void *arg, struct journal_entry e)

@@ -4,6 +4,7 @@
 #include "sql/catalog/internal.h"
 #include "sql/catalog/history/journal.h"
 #include "sql/catalog/history/purge.h"
+#include "sql/catalog/tenant.h"
 #include "sql/func/datetime/datetime.h"
 
 enum { NAMES_MAX = 16, RANK_CHANGED = 4 };
@@ -246,6 +247,7 @@ static void add_dropped(const struct noting *n, const struct object *o)
         add_table_storage(n, o->table, x, &(size_t){0});
     } else {
         x->owner_oid = o->kind == OBJECT_SCHEMA ? o->schema->owner_oid : o->database->owner_oid;
+        x->tenant_oid = o->kind == OBJECT_DATABASE ? o->database->tenant_oid : 0;
         add_storage_ids(n, o, x);
     }
     n->record->dropped[n->record->n_dropped++] = x;
@@ -327,6 +329,8 @@ static status describe(struct noting *n, const struct sql_context *c, const char
     r->began_us = (uint64_t)(c->statement_start_us + UNIX_EPOCH_US);
     r->role = arena_strdup(n->a, c->user != NULL ? c->user : "");
     r->role_oid = c->user_oid;
+    if (gate_is_open(n->v->catalog->txns, GATE_TENANT_IDS))
+        r->tenant_oid = catalog_view_tenant(n->v);
     r->database_oid = n->v->database_oid;
     r->database = arena_strdup(n->a, c->database != NULL ? c->database : "");
     r->command = arena_printf(n->a, purges ? "%s PURGE" : "%s", command);

@@ -154,6 +154,7 @@ struct unknown_fields {
     S(regions)                                                                                     \
     N(survives_region)                                                                             \
     N(is_sql_ascii)                                                                                \
+    N(tenant_oid)                                                                                  \
     N(is_restricted)                                                                               \
     S(locale)                                                                                      \
     S(collator_version)                                                                            \
@@ -170,6 +171,8 @@ struct unknown_fields {
     N(inherit)                                                                                     \
     N(replication)                                                                                 \
     N(bypass_rls)                                                                                  \
+    N(tenant_oid)                                                                                  \
+    N(original_oid)                                                                                \
     N(connection_limit)                                                                            \
     S(verifier)                                                                                    \
     S(valid_until)                                                                                 \
@@ -772,6 +775,7 @@ status object_decode(struct heap *heap, slice bytes, struct object **out)
         return st;
     }
     (*out)->hash = hash_bytes(bytes.data, bytes.size, 0);
+    (*out)->stored_size = (uint32_t)bytes.size;
     object_announce_type(*out);
     return STATUS_OK;
 }

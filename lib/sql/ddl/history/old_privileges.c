@@ -66,21 +66,47 @@ static bool is_powerless(const struct role_desc *r)
            !r->bypass_rls && !r->replication && r->membership_count == 0;
 }
 
-static status create_placeholder(const struct ddl *d, const char *name, uint32_t *out)
+static status create_placeholder(const struct ddl *d, const char *name, uint32_t tenant,
+                                 uint32_t *out)
 {
-    struct role_desc      role = {.name = name, .inherit = true, .connection_limit = -1};
-    struct stored_setting tenant = {0, TENANT_SETTING, catalog_view_tenant(d->v)};
+    struct role_desc role = {.name = name, .inherit = true, .connection_limit = -1};
 
-    role.settings = (struct stored_settings){tenant.value != NULL, &tenant};
+    catalog_join_tenant(d->v, d->a, &role, tenant);
     TRY_RETURN(catalog_new_oid(d->v, &role.oid));
     *out = role.oid;
     return catalog_put_role(d->v, &role);
 }
 
+/* A database stays with its tenant, if that still exists. */
+static uint32_t tenant_of_placeholder(const struct ddl *d, struct descriptor x)
+{
+    uint32_t tenant = catalog_view_tenant(d->v);
+
+    if (tenant == 0 && x.kind == OBJECT_DATABASE &&
+        role_owns_tenant(catalog_peek_role(d->v, x.database->tenant_oid)))
+        return x.database->tenant_oid;
+    return tenant;
+}
+
+static bool may_own(const struct ddl *d, const struct role_desc *role, struct descriptor x)
+{
+    uint32_t tenant = catalog_tenant_of_role(d->v, role->oid);
+    uint32_t database = x.kind == OBJECT_TABLE         ? x.table->database_oid
+                        : x.kind == OBJECT_SCHEMA      ? x.schema->database_oid
+                        : object_kind_is_named(x.kind) ? x.named->database_oid
+                                                       : 0;
+
+    return is_powerless(role) &&
+           (tenant == tenant_of_placeholder(d, x) ||
+            (database != 0 &&
+             tenant == catalog_tenant_of_database(d->v, catalog_peek_database(d->v, database))));
+}
+
 /* Find and lock the placeholder role that owns the objects of the dropped role `gone`. Only its
  * name ties it to `gone`, and anyone with CREATEROLE can take a name. So a role that has any
- * privileges is skipped. */
-static status MAY_YIELD find_placeholder(const struct ddl *d, uint32_t gone, uint32_t *out)
+ * privileges, or belongs to another tenant than `x`, is skipped. */
+static status MAY_YIELD find_placeholder(const struct ddl *d, struct descriptor x, uint32_t gone,
+                                         uint32_t *out)
 {
     const char *first = rights_placeholder_name(d->a, gone);
 
@@ -90,10 +116,10 @@ static status MAY_YIELD find_placeholder(const struct ddl *d, uint32_t gone, uin
 
         TRY_RETURN(catalog_claim_name(d->v, OBJECT_ROLE, 0, name, out));
         if (*out == 0)
-            return create_placeholder(d, name, out);
+            return create_placeholder(d, name, tenant_of_placeholder(d, x), out);
         TRY_RETURN(catalog_lock(d->v, OBJECT_ROLE, *out, false));
         TRY_RETURN(catalog_role_by_oid(d->v, *out, &role));
-        if (role != NULL && is_powerless(role))
+        if (role != NULL && may_own(d, role, x))
             return STATUS_OK;
         TRY_RETURN(sql_maybe_yield(d->c));
     }
@@ -119,7 +145,7 @@ static status MAY_YIELD fix_owned(const struct ddl *d, struct descriptor x, enum
         *acl = fix_acl(d, h, *acl, *owner);
         return STATUS_OK;
     }
-    TRY_RETURN(find_placeholder(d, *owner, owner));
+    TRY_RETURN(find_placeholder(d, x, *owner, owner));
     warning =
         status_new(ST_SUCCESS, "the owner of %s %s: it belongs to \"%s\", and has no grants",
                    descriptor_label(d, x), is_foreign ? "does not exist here" : "has been dropped",

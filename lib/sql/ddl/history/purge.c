@@ -40,6 +40,12 @@ static status rewrite(const struct ddl *d, uint32_t oid)
     return st;
 }
 
+status ddl_remove_dropped_values(struct sql_context *c, struct arena *a, uint32_t table)
+{
+    return rewrite(
+        &(struct ddl){.c = c, .a = a, .v = c->catalog, .result = &(struct ddl_result){0}}, table);
+}
+
 static status add_without_dropped_columns(const struct ddl *d, struct purge *p,
                                           const struct table_desc *t)
 {

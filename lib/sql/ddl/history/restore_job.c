@@ -215,6 +215,7 @@ static status make_job(struct table_restore *r, const uint32_t *oids, size_t cou
     job->phase = arena_strdup(d->a, "copying rows");
     job->checkpoint = pb_bytes(message_pack(&r->plan->base, d->a));
     d->result->job = job->id;
+    d->result->table_grown_by_job = job->table_oid;
     return job_write(d->c->env, d->c->txn, d->a, job);
 }
 

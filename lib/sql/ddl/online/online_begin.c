@@ -196,6 +196,8 @@ static status begin(const struct ddl *d, struct table_desc *t, online_change *ch
     j->table_oid = t->oid;
     j->process_id = d->c->process_id;
     d->result->job = j->id;
+    if (change->stage == STAGE_FILL && change->rebuilt_oid == 0)
+        d->result->table_grown_by_job = t->oid;
     return job_write(d->c->env, d->c->txn, d->a, j);
 }
 

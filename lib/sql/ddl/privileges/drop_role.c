@@ -79,16 +79,14 @@ static status tell_other_databases(const struct ddl *d, const struct role_depend
     return STATUS_OK;
 }
 
-static status tell_members(const struct ddl *d, const struct role_desc *owner, struct buf *out)
+static void tell_members(const struct ddl *d, const struct role_desc *owner, struct buf *out)
 {
-    const struct role_desc **roles;
     size_t                   count;
+    const struct role_desc **members = catalog_tenant_members(d->v, d->a, owner->oid, &count);
 
-    TRY_RETURN(catalog_list_roles(d->v, d->a, &roles, &count));
     for (size_t i = 0; i < count; i++)
-        if (roles[i]->oid != owner->oid && role_is_in_tenant(roles[i], owner->name))
-            buf_printf(out, "tenant of role %s\n", roles[i]->name);
-    return STATUS_OK;
+        buf_printf(out, "tenant of role %s\n",
+                   catalog_hides_role(d->v, members[i]) ? "outside the tenant" : members[i]->name);
 }
 
 static status refuse_dependents(const struct ddl *d, const struct role_desc *role)
@@ -104,9 +102,8 @@ static status refuse_dependents(const struct ddl *d, const struct role_desc *rol
     TRY_RETURN(st);
     tell_own_database(d, &list, &lines);
     TRY_RETURN(tell_other_databases(d, &list, &lines));
-    if (role_owns_tenant(role))
-        TRY_RETURN(tell_members(d, role, &lines));
-    if (lines.size == 0 && list.count > 0 && catalog_view_tenant(d->v) != NULL)
+    tell_members(d, role, &lines);
+    if (lines.size == 0 && list.count > 0 && catalog_view_tenant(d->v) != 0)
         buf_printf(&lines, "objects outside the tenant\n");
     if (lines.size == 0)
         return STATUS_OK;

@@ -58,13 +58,15 @@ status roles_lock(const struct ddl *d, PgQuery__Node *const *specs, size_t count
 
 status role_check_tenant(const struct ddl *d, uint32_t oid)
 {
-    const char *tenant =
-        access_is_superuser(d->v, d->c->user_oid) ? NULL : catalog_view_tenant(d->v);
+    uint32_t tenant = access_is_superuser(d->v, d->c->user_oid) ? 0 : catalog_view_tenant(d->v);
 
-    if (tenant == NULL || role_is_in_tenant(catalog_peek_role(d->v, oid), tenant))
+    if (tenant == 0 || catalog_tenant_of_role(d->v, oid) == tenant)
         return STATUS_OK;
+    const struct role_desc *owner = catalog_peek_role(d->v, tenant);
+
     return status_new(ST_INSUFFICIENT_PRIVILEGE,
-                      "permission denied for a role outside tenant \"%s\"", tenant);
+                      "permission denied for a role outside tenant \"%s\"",
+                      owner != NULL ? owner->name : "");
 }
 
 status role_for_update(const struct ddl *d, uint32_t oid, struct role_desc *copy)
@@ -260,11 +262,10 @@ static status join_roles(const struct ddl *d, const PgQuery__DefElem *e, uint32_
 
 status ddl_create_role(const struct ddl *d, const PgQuery__CreateRoleStmt *s)
 {
-    struct role_desc      role = {.name = s->role, .inherit = true, .connection_limit = -1};
-    struct options        o = {s->options, s->n_options};
-    struct stored_setting tenant = {0, TENANT_SETTING, catalog_view_tenant(d->v)};
+    struct role_desc role = {.name = s->role, .inherit = true, .connection_limit = -1};
+    struct options   o = {s->options, s->n_options};
 
-    role.settings = (struct stored_settings){tenant.value != NULL, &tenant};
+    catalog_join_tenant(d->v, d->a, &role, catalog_view_tenant(d->v));
     role.can_login = s->stmt_type == PG_QUERY__ROLE_STMT_TYPE__ROLESTMT_USER;
     role.is_unchecked = !privileges_are_stored(d);
     TRY_RETURN(apply_attributes(d, o, &role));
@@ -273,6 +274,7 @@ status ddl_create_role(const struct ddl *d, const PgQuery__CreateRoleStmt *s)
     TRY_RETURN(apply_password(d, o, &role));
     TRY_RETURN(catalog_new_oid(d->v, &role.oid));
     TRY_RETURN(catalog_put_role(d->v, &role));
+    TRY_RETURN(role_check_tenant(d, role.oid)); /* the session's tenant may have been dropped */
     warn_if_unchecked(d, &role);
     TRY_RETURN(join_roles(d, find_option(o, "addroleto"), role.oid));
 
@@ -327,11 +329,14 @@ status ddl_alter_role(const struct ddl *d, const PgQuery__AlterRoleStmt *s)
 
 static status check_rename(const struct ddl *d, const struct role_desc *role)
 {
+    size_t member_count;
+
+    (void)catalog_tenant_members(d->v, d->a, role->oid, &member_count);
     if (role->oid == d->c->session_user_oid)
         return ddl_unsupported("session user cannot be renamed");
     if (role->oid == d->c->user_oid)
         return ddl_unsupported("current user cannot be renamed");
-    if (role_owns_tenant(role))
+    if (role_owns_tenant(role) || member_count > 0)
         return ddl_unsupported("the owner of a tenant cannot be renamed");
     TRY_RETURN(refuse_reserved(role->name));
     return role_is_superuser(role) ? role_need_superuser(d, "rename superusers")

@@ -16,7 +16,8 @@ struct catalog_restore_request {
     const char *database, *table, *into;           /* `table` and its `into` are SQL names */
     uint32_t    only_database_oid, only_table_oid; /* the backup has no other rows */
     bool        without_placement;                 /* omit regions, localities and zone rules */
-    bool        is_isolated; /* omit a table's triggers, rules, grants and outbound foreign keys */
+    bool        is_isolated;  /* omit a table's triggers, rules, grants and outbound foreign keys */
+    bool        is_from_here; /* this cluster has made the backup */
 };
 
 /* The state that the caller stores between transactions; initially zero. */

@@ -41,7 +41,7 @@ struct catalog_restore {
     struct arena              *a;
     struct copier_source       source;
     enum catalog_restore_scope scope;
-    bool                       without_placement, is_isolated;
+    bool                       without_placement, is_isolated, is_from_here;
     const char                *subject;
     struct item               *items; /* roles, databases, schemas, then the rest */
     size_t                     item_count;
@@ -120,6 +120,9 @@ status MAY_YIELD plan_follow(struct catalog_restore *r, const struct ddl *d,
 uint32_t         plan_new_id(struct catalog_restore *r, enum reference_kind kind, uint32_t old);
 /* roles.c: whether one database is restored, and this role of the backup belongs to its tenant. */
 bool role_is_of_restored_tenant(const struct catalog_restore *r, const struct role_desc *role);
+/* Whether the tenant of this role of the backup was dropped, and a new one has taken its name. */
+bool role_is_of_replaced_tenant(const struct catalog_restore *r, const struct ddl *d,
+                                const struct role_desc *role);
 /* Whether the id means the same in every cluster. */
 bool reference_is_built_in(enum reference_kind kind, uint32_t id);
 

@@ -245,6 +245,8 @@ static status make(struct catalog_restore *r, const struct ddl *d)
         for (struct item *it = r->items; it < end; it++) {
             if ((it->old.kind == OBJECT_ROUTINE || it->old.kind == OBJECT_OPERATOR) != routines)
                 continue;
+            if (it->old.kind == OBJECT_ROLE && role_is_of_replaced_tenant(r, d, it->old.role))
+                continue;
             match(r, d, it);
             choose_use(r, it);
             TRY_RETURN(sql_maybe_yield(d->c));

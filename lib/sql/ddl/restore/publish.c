@@ -165,14 +165,13 @@ static status refuse_taken(const struct ddl *d, const struct item *it, const cha
 static status refuse_other_tenant(const struct ddl *d, const struct item *it)
 {
     const struct database_desc *now = catalog_peek_database(d->v, it->match);
-    const char *tenant = now != NULL ? role_tenant(catalog_peek_role(d->v, now->owner_oid)) : NULL;
+    uint32_t                    tenant = catalog_tenant_of_database(d->v, now);
 
-    if (tenant == NULL ||
-        role_is_in_tenant(catalog_peek_role(d->v, it->new.database->owner_oid), tenant))
+    if (tenant == 0 || tenant == catalog_tenant_of_role(d->v, it->new.database->owner_oid))
         return STATUS_OK;
     return status_hint(status_new(ST_DUPLICATE_DATABASE,
                                   "database \"%s\" already exists, and belongs to tenant \"%s\"",
-                                  now->name, tenant),
+                                  now->name, role_tenant(catalog_peek_role(d->v, now->owner_oid))),
                        "Drop the database, or restore it under another name.");
 }
 

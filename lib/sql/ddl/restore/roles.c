@@ -1,5 +1,6 @@
 /* Roles are matched by name. An existing role keeps its password and attributes, so that the
  * operator is not locked out. It only gains the memberships and settings that it lacks. */
+#include "cluster/version.h"
 #include "sql/catalog/tenant.h"
 #include "sql/ddl/restore/internal.h"
 
@@ -16,6 +17,28 @@ bool role_is_of_restored_tenant(const struct catalog_restore *r, const struct ro
             : NULL;
 
     return owner != NULL && role_is_in_tenant(role, role_tenant(owner->old.role));
+}
+
+static uint32_t original_oid(const struct role_desc *r)
+{
+    return r->original_oid != 0 ? r->original_oid : r->oid;
+}
+
+/* Only ids of the same cluster can be compared. A tenant that was put together again from its
+ * undropped database has a new id, but is the same. */
+bool role_is_of_replaced_tenant(const struct catalog_restore *r, const struct ddl *d,
+                                const struct role_desc *role)
+{
+    const struct item *owner = item_by_old(r, REFERENCE_ROLE, role->tenant_oid);
+
+    if (!r->is_from_here || r->scope == SCOPE_CLUSTER || owner == NULL)
+        return false;
+    const struct role_desc *now =
+        catalog_peek_role(d->v, catalog_find_name(d->v, OBJECT_ROLE, 0, owner->old.role->name));
+
+    return role_owns_tenant(now) && original_oid(now) != original_oid(owner->old.role) &&
+           catalog_tenant_of_database(d->v, catalog_peek_database(d->v, r->database->old.oid)) !=
+               now->oid;
 }
 
 /* Whether its memberships, and its settings for all databases, are restored. */
@@ -74,6 +97,8 @@ static status create(const struct catalog_restore *r, const struct ddl *d, const
                    "role \"%s\" is restored without LOGIN, because its tenant may have dropped it",
                    role.name));
     }
+    if (role_owns_tenant(&role) && gate_is_open(catalog_view_txns(d->v), GATE_TENANT_IDS))
+        role.original_oid = original_oid(it->old.role);
     role.membership_count = role.settings.count = role.entries.count = 0;
     return catalog_put_role(d->v, &role);
 }
@@ -146,9 +171,11 @@ status roles_publish(struct catalog_restore *r, const struct ddl *d)
         if (it->use != ITEM_UNUSED)
             TRY_RETURN(it->use == ITEM_BROUGHT ? create(r, d, it) : compare(r, d, it));
         else if (it->is_mentioned)
-            ddl_warning(d, status_new(ST_SUCCESS,
-                                      "role \"%s\" does not exist: its rights are left out",
-                                      it->old.role->name));
+            ddl_warning(d, status_new(ST_SUCCESS, "role \"%s\" %s: its rights are left out",
+                                      it->old.role->name,
+                                      role_is_of_replaced_tenant(r, d, it->old.role)
+                                          ? "belonged to an earlier tenant of the same name"
+                                          : "does not exist"));
         TRY_RETURN(sql_maybe_yield(d->c));
     }
     for (const struct item *it = r->items; is_role(r, it); it++)

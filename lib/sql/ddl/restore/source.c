@@ -634,6 +634,7 @@ status catalog_restore_open(struct env *env, const struct copier_source *source,
                                   .a = a,
                                   .source = *source,
                                   .is_isolated = request->is_isolated,
+                                  .is_from_here = request->is_from_here,
                                   .without_placement = request->without_placement,
                                   .plan_arena = arena_new(heap, NULL)};
     umap_init(&r->by_old, heap);

@@ -244,19 +244,19 @@ static struct ddl_hooks hooks_of(struct sql_session *s, slice text, bool is_alon
 static status execute_with(struct sql_session *s, const PgQuery__Node *node, slice text,
                            const struct ddl_hooks *hooks, struct ddl_result *r)
 {
-    size_t               mark = s->sink->mark(s->sink);
-    struct quota_charge *outer = NULL;
-    status               st;
+    size_t mark = s->sink->mark(s->sink), first_change = 0;
+    bool   is_charged = s->group != 0;
+    status st;
 
-    if (UNLIKELY(s->weight != 0))
-        TRY_RETURN(quota_begin_schema_change(s, node, text, &outer));
     forget_old_versions(s);
+    if (UNLIKELY(is_charged))
+        first_change = quota_begin_schema_change(s);
     s->is_changing_schema = !statement_is(node, STATEMENT_CREATE_TABLE_AS) &&
                             !statement_is(node, STATEMENT_SELECT_INTO);
     st = ddl_execute(&s->context, s->scratch, node, text.data, hooks, r);
     s->is_changing_schema = false;
-    if (UNLIKELY(s->quota != NULL))
-        st = quota_end_schema_change(s, node, outer, st);
+    if (UNLIKELY(is_charged))
+        st = quota_end_schema_change(s, first_change, r, st);
     if (!txn_is_read_only(s->txn) || r->tag == NULL ||
         (statement_kind(node)->flags & KIND_READ_ONLY_OK))
         return txn_confirm_error(s->txn, st);

@@ -668,8 +668,7 @@ status peers_activity(struct sql_context *c, struct arena *a, const struct activ
     const struct sql_session *own = c->session;
     struct activity_query     asked = *q;
 
-    asked.sessions |=
-        catalog_view_tenant(c->catalog) != NULL && (q->all_locks || q->contended_locks);
+    asked.sessions |= catalog_view_tenant(c->catalog) != 0 && (q->all_locks || q->contended_locks);
     TRY_RETURN(peers_survey(c->session, a, &asked, out));
     activity_confine(c->catalog, out);
     /* Check the login role, so that a SECURITY DEFINER function cannot expose literals in the

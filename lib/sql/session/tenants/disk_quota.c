@@ -5,55 +5,28 @@
 
 #include "base/format.h"
 #include "range/keys.h"
-#include "sql/session/tenants/tenants.h"
-#include "sql/statement/kind.h"
+#include "sql/catalog/search.h"
+#include "sql/session/tenants/quota_internal.h"
 #include "txn/usage.h"
 
 enum {
     STEP_SHARE = 64, /* of the quota is written between two measurements */
-    SLACK_SHARE = 4, /* of the quota is left for a DELETE's side effects, and at COMMIT */
     CURRENT_US = 1000 * 1000,
     PAUSE_PER_WORK = 20, /* between measurements that only look for other nodes' writes */
-    DDL_PAUSE_PER_WORK = 4,
-    LONG_ALTER_SIZE = 1024, /* a longer statement may store its text */
-};
-
-/* A transaction's writes to one group. */
-struct quota_charge {
-    struct quota_charge *next;
-    struct disk_usage   *usage;
-    uint32_t             group;
-    char                 name[ROLE_NAME_SIZE];
-    uint64_t             limit;
-    uint64_t             size, statement_size;
-    bool                 has_grown; /* since its last check */
-};
-
-struct txn_quota {
-    struct quota_charge *charges;
-    struct umap          by_storage;       /* the charges of the statement's tables */
-    struct quota_charge *of_schema_change; /* pays for all other keys; may be NULL */
-    bool                 has_grown;
+    HELD_PER_SIZE = 4,   /* a rewrite writes uncompressed what was measured compressed */
 };
 
 /* ---- measuring ---- */
 
-static status measure_in(struct sql_server *server, struct catalog_view *v, uint32_t group,
-                         uint64_t *size)
+status quota_measure_in(struct sql_server *server, struct catalog_view *v, uint32_t group,
+                        uint64_t *size)
 {
     SCOPED(arena) struct arena *a = arena_new(server->heap, NULL);
-    SCOPED(buf) struct buf      prefix = {.heap = server->heap};
-    size_t                      count;
-    const uint64_t             *ids = catalog_storages_of_group(v, a, group, &count, size);
+    struct group_contents       all = catalog_group_contents(v, a, group);
 
-    for (size_t i = 0; i < count; i++) {
-        uint64_t part;
-
-        buf_reset(&prefix);
-        key_append_table(&prefix, ids[i]);
-        TRY_RETURN(txn_system_span_size(server->txns, buf_slice(&prefix),
-                                        key_prefix_end(a, buf_slice(&prefix)), &part));
-        *size += part;
+    *size = all.definition_size;
+    for (size_t i = 0; i < all.table_count; i++) {
+        TRY_RETURN(catalog_add_table_size(v, all.tables[i], size));
         if (env_yield_due(server->env))
             env_yield(server->env);
     }
@@ -65,7 +38,7 @@ status quota_measure(struct sql_server *server, uint32_t group, uint64_t *size)
     struct catalog_view *v;
 
     TRY_RETURN(catalog_view_open_cached(server->catalog, &v));
-    status st = measure_in(server, v, group, size);
+    status st = quota_measure_in(server, v, group, size);
 
     catalog_view_close(v);
     return st;
@@ -96,14 +69,21 @@ static uint64_t unmeasured(const struct disk_usage *u)
     return u->ended - before;
 }
 
-static uint64_t estimate(const struct disk_usage *u)
+uint64_t quota_estimate(const struct quota_charge *q)
 {
-    return u->measured + unmeasured(u) + u->pending;
+    return q->usage->measured + unmeasured(q->usage) + q->usage->pending;
 }
 
 static bool is_older(struct env *env, const struct disk_usage *u, uint64_t us)
 {
     return u->measured_us == 0 || u->measured_us + us < env_mono_us(env);
+}
+
+status quota_refresh(struct sql_session *s, const struct quota_charge *q, uint64_t pause)
+{
+    return pause == 0 || is_older(s->server->env, q->usage, pause * q->usage->cost_us)
+               ? measure(s->server, q)
+               : STATUS_OK;
 }
 
 /* ---- refusing ---- */
@@ -118,7 +98,7 @@ static status refuse(struct sql_session *s, const struct quota_charge *q)
     buf_printf(&text, ". Stored data takes ");
     format_size(&text, q->usage->measured + unmeasured(q->usage));
     buf_printf(&text, ", and uncommitted writes ");
-    format_size(&text, q->usage->pending);
+    format_size(&text, q->usage->pending + q->change.held);
     return status_hint(
         status_detail(st, "%s.", buf_cstr(&text)),
         "Commit a DELETE, TRUNCATE or DROP, or ask an administrator to raise linera.max_disk.");
@@ -129,33 +109,26 @@ static status require_fit(struct sql_session *s, const struct quota_charge *q, b
 {
     uint64_t limit = q->limit + (has_slack ? q->limit / SLACK_SHARE : 0);
 
-    if (is_due || estimate(q->usage) > limit)
+    if (is_due || quota_estimate(q) > limit)
         TRY_RETURN(measure(s->server, q));
-    return estimate(q->usage) > limit ? refuse(s, q) : STATUS_OK;
+    return quota_estimate(q) > limit ? refuse(s, q) : STATUS_OK;
 }
 
-/* ---- statements ---- */
-
-static void add_pending(struct txn_quota *all, struct quota_charge *q, uint64_t size)
+status quota_require_fit(struct sql_session *s, const struct quota_charge *q, bool has_slack)
 {
-    q->size += size;
-    q->statement_size += size;
-    q->usage->pending += size;
-    q->has_grown = all->has_grown = true;
+    return require_fit(s, q, false, has_slack);
 }
 
-static void charge_put(void *session, slice key, size_t size)
-{
-    struct txn_quota    *all = ((struct sql_session *)session)->quota;
-    struct quota_charge *q = NULL;
-    uint64_t             storage_id, key_id;
+/* ---- charges ---- */
 
-    if (all == NULL)
-        return;
-    if (key_take_index(&key, &storage_id, &key_id))
-        q = umap_get(&all->by_storage, storage_id);
-    if (q != NULL || (q = all->of_schema_change) != NULL)
-        add_pending(all, q, size);
+struct txn_quota *quota_of_session(struct sql_session *s)
+{
+    if (s->quota == NULL) {
+        s->quota = heap_must_alloc(s->heap, 1, sizeof *s->quota);
+        s->quota->statement = 1;
+        umap_init(&s->quota->by_storage, s->heap);
+    }
+    return s->quota;
 }
 
 static struct quota_charge *add_charge(struct sql_session *s, const struct role_desc *group)
@@ -163,10 +136,6 @@ static struct quota_charge *add_charge(struct sql_session *s, const struct role_
     struct role_usage   *u = usage_acquire(s->server, group->oid);
     struct quota_charge *q = heap_must_alloc(s->heap, 1, sizeof *q);
 
-    if (s->quota == NULL) {
-        s->quota = heap_must_alloc(s->heap, 1, sizeof *s->quota);
-        umap_init(&s->quota->by_storage, s->heap);
-    }
     u->has_quota = true;
     q->usage = &(u->root != NULL ? u->root : u)->disk;
     q->group = group->oid;
@@ -175,11 +144,10 @@ static struct quota_charge *add_charge(struct sql_session *s, const struct role_
     return s->quota->charges = q;
 }
 
-/* NULL: the group has no quota. */
-static struct quota_charge *find_charge(struct sql_session *s, const struct role_desc *group)
+struct quota_charge *quota_find_charge(struct sql_session *s, const struct role_desc *group)
 {
     uint64_t limit = group != NULL && s->group != 0 ? group_limit(group, SETTING_MAX_DISK) : 0;
-    struct quota_charge *q = s->quota != NULL ? s->quota->charges : NULL;
+    struct quota_charge *q = s->quota->charges;
 
     if (limit == 0)
         return NULL;
@@ -187,8 +155,116 @@ static struct quota_charge *find_charge(struct sql_session *s, const struct role
         q = q->next;
     q = q != NULL ? q : add_charge(s, group);
     q->limit = limit;
-    txn_on_put(s->txn, charge_put, s);
     return q;
+}
+
+void quota_add(struct quota_charge *q, uint64_t size)
+{
+    q->size += size;
+    q->statement_size += size;
+    q->change.size += size;
+    q->usage->pending += size;
+    q->has_grown = true;
+}
+
+void quota_refund(struct quota_charge *q, uint64_t size)
+{
+    size = MIN(size, q->change.size);
+    ASSERT(size <= q->statement_size);
+    q->size -= size;
+    q->statement_size -= size;
+    q->change.size -= size;
+    q->usage->pending -= size;
+}
+
+/* ---- writes ---- */
+
+static struct storage_writes *writes_to(struct sql_session *s, uint64_t storage_id)
+{
+    struct txn_quota      *all = quota_of_session(s);
+    struct storage_writes *w = umap_get(&all->by_storage, storage_id);
+
+    if (w == NULL) {
+        w = heap_must_alloc(s->heap, 1, sizeof *w);
+        w->storage_id = storage_id;
+        umap_put(&all->by_storage, storage_id, w);
+    }
+    return w;
+}
+
+static void add_fresh(struct txn_quota *all, struct storage_writes *w, uint64_t size)
+{
+    if (w->fresh == 0) {
+        w->next_fresh = all->fresh;
+        all->fresh = w;
+    }
+    w->fresh += size;
+}
+
+static void note_put(void *session, slice key, size_t size)
+{
+    struct sql_session *s = session;
+    uint64_t            storage_id, key_id;
+
+    if (!key_take_index(&key, &storage_id, &key_id))
+        return;
+    struct storage_writes *w = writes_to(s, storage_id);
+
+    if (w->is_exempt && w->noted_in == s->quota->statement)
+        return;
+    w->total += size;
+    add_fresh(s->quota, w, size);
+}
+
+void quota_watch_writes(struct sql_session *s)
+{
+    txn_on_put(s->txn, note_put, s);
+}
+
+/* A schema change may be replacing what an existing table stores, or may put the descriptor of a
+ * storage later. Its end will tell. */
+static void hold(struct sql_session *s, struct storage_writes *w, const struct table_desc *t,
+                 uint64_t size)
+{
+    struct quota_charge *q = quota_find_charge(
+        s, t != NULL ? catalog_payer_of_table(s->view, t)
+                     : catalog_payer(s->view, s->context.database_oid, s->context.user_oid));
+
+    if (w->held == 0) {
+        w->next_held = s->quota->held;
+        s->quota->held = w;
+    }
+    w->held += size;
+    if (q != NULL) {
+        q->change.held += size;
+        q->has_grown = true;
+    }
+}
+
+/* Nobody pays for a storage without a table, because it is history already. */
+void quota_charge_writes(struct sql_session *s)
+{
+    struct txn_quota      *all = s->quota;
+    struct storage_writes *w;
+    struct quota_charge   *q;
+
+    for (; all->schema_changes == 0 && (w = all->held) != NULL; w->held = 0) {
+        all->held = w->next_held;
+        add_fresh(all, w, w->held);
+    }
+    while ((w = all->fresh) != NULL) {
+        uint64_t size = w->fresh;
+
+        all->fresh = w->next_fresh;
+        w->fresh = 0;
+        const struct table_desc *t = catalog_table_of_storage(s->view, w->storage_id);
+
+        if (all->schema_changes > 0 && (t == NULL || catalog_table_is_committed(s->view, t->oid)))
+            hold(s, w, t, size);
+        else if (t != NULL &&
+                 (q = quota_find_charge(s, catalog_payer_of_table(s->view, t))) != NULL)
+            quota_add(q, size);
+    }
 }
 
 static bool computes_values(const struct table_desc *t)
@@ -202,145 +278,22 @@ static bool computes_values(const struct table_desc *t)
     return false;
 }
 
-/* Without routines and computed values, a DELETE and its referential actions add no data. */
+/* Without routines and computed values, a DELETE and its referential actions add no data. Their
+ * writes do not show that, because a write does not know the size of the version that it replaces. */
 void quota_note_table(struct sql_context *c, const struct table_desc *t)
 {
-    struct sql_session  *s = c->session;
-    struct quota_charge *q;
+    struct sql_session *s = c->session;
 
-    if (c->txn == s->txn &&
-        (!s->is_deleting || c->frame != NULL || t->trigger_count > 0 || computes_values(t)) &&
-        (q = find_charge(s, catalog_payer_of_table(c->catalog, t))) != NULL)
-        umap_put(&s->quota->by_storage, t->storage_id, q);
+    if (c->txn != s->txn || s->group == 0 || !s->is_deleting)
+        return;
+    struct storage_writes *w = writes_to(s, t->storage_id);
+
+    w->is_exempt = (w->is_exempt || w->noted_in != s->quota->statement) && c->frame == NULL &&
+                   t->trigger_count == 0 && !computes_values(t);
+    w->noted_in = s->quota->statement;
 }
 
-static bool adds_no_data(const PgQuery__AlterTableStmt *s)
-{
-    for (size_t i = 0; i < s->n_cmds; i++)
-        switch (s->cmds[i]->alter_table_cmd->subtype) {
-        case PG_QUERY__ALTER_TABLE_TYPE__AT_AddColumn:
-        case PG_QUERY__ALTER_TABLE_TYPE__AT_AddConstraint:
-        case PG_QUERY__ALTER_TABLE_TYPE__AT_AlterColumnType:
-            return false;
-        default:
-            break;
-        }
-    return true;
-}
-
-static bool moves_table(const PgQuery__Node *node)
-{
-    return node->node_case == PG_QUERY__NODE__NODE_ALTER_OBJECT_SCHEMA_STMT &&
-           node->alter_object_schema_stmt->relation != NULL;
-}
-
-static bool may_grow(const PgQuery__Node *node, slice text)
-{
-    const struct statement_kind *k = statement_kind(node);
-
-    switch (k->id) {
-    case STATEMENT_SELECT_INTO:
-    case STATEMENT_UNDROP:
-    case STATEMENT_RESTORE:
-    case STATEMENT_ALTER_ENUM:
-        return true;
-    case STATEMENT_DROP:
-    case STATEMENT_TRUNCATE:
-        return false;
-    case STATEMENT_REFRESH:
-        return !node->refresh_mat_view_stmt->skip_data;
-    case STATEMENT_ALTER_ROLE_SET:
-        return node->alter_role_set_stmt->setstmt->kind ==
-                   PG_QUERY__VARIABLE_SET_KIND__VAR_SET_CURRENT ||
-               text.size > LONG_ALTER_SIZE;
-    default:
-        return text.size > LONG_ALTER_SIZE || moves_table(node) ||
-               (node->node_case == PG_QUERY__NODE__NODE_ALTER_TABLE_STMT
-                    ? !adds_no_data(node->alter_table_stmt)
-                    : k->tag != NULL && strncmp(k->tag, "CREATE", strlen("CREATE")) == 0);
-    }
-}
-
-/* NULL if the statement stores no rows. */
-static const PgQuery__RangeVar *target_of(const PgQuery__Node *node)
-{
-    switch (node->node_case) {
-    case PG_QUERY__NODE__NODE_CREATE_TABLE_AS_STMT:
-        return node->create_table_as_stmt->into->rel;
-    case PG_QUERY__NODE__NODE_SELECT_STMT:
-        for (const PgQuery__SelectStmt *s = node->select_stmt; s != NULL; s = s->larg)
-            if (s->into_clause != NULL)
-                return s->into_clause->rel;
-        return NULL;
-    case PG_QUERY__NODE__NODE_INDEX_STMT:
-        return node->index_stmt->relation;
-    case PG_QUERY__NODE__NODE_ALTER_TABLE_STMT:
-        return node->alter_table_stmt->relation;
-    case PG_QUERY__NODE__NODE_REFRESH_MAT_VIEW_STMT:
-        return node->refresh_mat_view_stmt->relation;
-    default:
-        return NULL;
-    }
-}
-
-/* The owner of the target's schema, or else the current role. Errors are left to the statement. */
-static uint32_t find_owner(struct sql_session *s, const PgQuery__Node *node)
-{
-    const PgQuery__RangeVar  *name = target_of(node);
-    const struct schema_desc *schema = NULL;
-    const struct table_desc  *t;
-
-    if (moves_table(node))
-        st_clear(
-            catalog_schema_by_name(s->view, node->alter_object_schema_stmt->newschema, &schema));
-    else if (name == NULL || name->relpersistence[0] == 't')
-        return s->context.user_oid;
-    else if (name->schemaname[0] != '\0')
-        st_clear(catalog_schema_by_name(s->view, name->schemaname, &schema));
-    else if (node->node_case == PG_QUERY__NODE__NODE_CREATE_TABLE_AS_STMT ||
-             node->node_case == PG_QUERY__NODE__NODE_SELECT_STMT)
-        st_clear(catalog_creation_schema(s->view, &schema));
-    else if ((t = catalog_peek_table(s->view,
-                                     catalog_relation_oid(s->view, NULL, name->relname))) != NULL)
-        schema = catalog_peek_schema(s->view, t->schema_oid);
-    return schema != NULL && !schema->is_temporary ? schema->owner_oid : s->context.user_oid;
-}
-
-/* An earlier schema change may have added data without writing it here, as a job. */
-status quota_begin_schema_change(struct sql_session *s, const PgQuery__Node *node, slice text,
-                                 struct quota_charge **outer)
-{
-    struct quota_charge *q = NULL;
-
-    if (may_grow(node, text))
-        q = find_charge(s, catalog_payer(s->view, s->context.database_oid, find_owner(s, node)));
-    if (q != NULL)
-        TRY_RETURN(require_fit(
-            s, q, is_older(s->server->env, q->usage, DDL_PAUSE_PER_WORK * q->usage->cost_us),
-            false));
-    if (s->quota != NULL) {
-        *outer = s->quota->of_schema_change;
-        s->quota->of_schema_change = q;
-    }
-    return STATUS_OK;
-}
-
-/* UNDROP and SET SCHEMA add rows without writing them. */
-status quota_end_schema_change(struct sql_session *s, const PgQuery__Node *node,
-                               struct quota_charge *outer, status result)
-{
-    struct quota_charge *q = s->quota->of_schema_change;
-    uint64_t             size;
-
-    s->quota->of_schema_change = outer;
-    TRY_RETURN(result);
-    if (q != NULL && (statement_is(node, STATEMENT_UNDROP) || moves_table(node))) {
-        TRY_RETURN(measure(s->server, q));
-        TRY_RETURN(measure_in(s->server, s->view, q->group, &size));
-        add_pending(s->quota, q, size - MIN(size, q->usage->measured + q->size));
-    }
-    return quota_check(&s->context);
-}
+/* ---- statements ---- */
 
 static status check(struct sql_session *s, struct quota_charge *q)
 {
@@ -350,36 +303,46 @@ static status check(struct sql_session *s, struct quota_charge *q)
         ((u->measuring == 0 || u->measured_us == 0) &&
          is_older(s->server->env, u, MAX(PAUSE_PER_WORK * u->cost_us, (uint64_t)CURRENT_US)));
 
-    return require_fit(s, q, is_due, s->is_deleting);
+    if (s->quota->schema_changes == 0 || q->change.size > 0)
+        TRY_RETURN(require_fit(s, q, is_due, s->is_deleting));
+    else if (is_due)
+        TRY_RETURN(measure(s->server, q));
+    uint64_t measured = u->measured;
+
+    return q->change.held / HELD_PER_SIZE > MAX(q->limit, measured) ? refuse(s, q) : STATUS_OK;
 }
 
 status quota_check(struct sql_context *c)
 {
     struct sql_session *s = c->session;
 
-    if (fiber_self(s->server->env) != s->fiber || s->quota == NULL || !s->quota->has_grown)
+    if (fiber_self(s->server->env) != s->fiber || s->quota == NULL || s->quota->is_settling)
         return STATUS_OK;
+    quota_charge_writes(s);
     for (struct quota_charge *q = s->quota->charges; q != NULL; q = q->next) {
         if (!q->has_grown)
             continue;
         q->has_grown = false;
         TRY_RETURN(check(s, q));
     }
-    s->quota->has_grown = false;
     return STATUS_OK;
 }
 
 void quota_end_statement(struct sql_session *s)
 {
+    quota_charge_writes(s);
     for (struct quota_charge *q = s->quota->charges; q != NULL; q = q->next) {
         q->has_grown = false;
         q->statement_size = 0;
+        q->change = (struct change_charge){0};
     }
-    umap_reset(&s->quota->by_storage);
+    s->quota->statement++;
 }
 
 void quota_undo_statement(struct sql_session *s)
 {
+    for (struct storage_writes *w; (w = s->quota->fresh) != NULL; w->fresh = 0)
+        s->quota->fresh = w->next_fresh;
     for (struct quota_charge *q = s->quota->charges; q != NULL; q = q->next) {
         q->usage->pending -= q->statement_size;
         q->size -= q->statement_size;
@@ -392,6 +355,7 @@ void quota_undo_statement(struct sql_session *s)
 /* Other nodes may have used the same free space meanwhile. */
 status quota_check_commit(struct sql_session *s)
 {
+    quota_charge_writes(s);
     for (const struct quota_charge *q = s->quota->charges; q != NULL; q = q->next)
         if (q->size >= q->limit / STEP_SHARE)
             TRY_RETURN(require_fit(s, q, true, true));
@@ -401,12 +365,17 @@ status quota_check_commit(struct sql_session *s)
 /* Writes that were rolled back count too, but only until the next measurement. */
 void quota_end_transaction(struct sql_session *s)
 {
+    uint64_t storage_id;
+    void    *writes;
+
     for (struct quota_charge *q; (q = s->quota->charges) != NULL; heap_free(q)) {
         q->usage->ended += q->size;
         q->usage->pending -= q->size;
         s->quota->charges = q->next;
         usage_release(s->server, q->group);
     }
+    for (size_t at = 0; umap_next(&s->quota->by_storage, &at, &storage_id, &writes);)
+        heap_free(writes);
     umap_deinit(&s->quota->by_storage);
     heap_free(s->quota);
     s->quota = NULL;

@@ -33,7 +33,11 @@ static const struct role_desc *payer_of(const struct classifier *k, uint64_t sto
 
     if (e == NULL || e->record->n_dropped == 0)
         return catalog_payer(k->v, retired->database_oid, 0);
-    return catalog_payer(k->v, e->record->database_oid, e->record->dropped[0]->owner_oid);
+    const journal_dropped *d = e->record->dropped[0];
+
+    if (d->kind == OBJECT_DATABASE) /* the session was in another one */
+        return catalog_payer(k->v, 0, d->tenant_oid != 0 ? d->tenant_oid : d->owner_oid);
+    return catalog_payer(k->v, e->record->database_oid, d->owner_oid);
 }
 
 static size_t quota_of(void *ctx, uint64_t storage_id, const struct history_retired *retired)

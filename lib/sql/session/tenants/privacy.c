@@ -34,12 +34,11 @@ static void keep_own_locks(struct activity *all)
 /* Waits name only transactions, and are shown through their locks. */
 void activity_confine(struct catalog_view *v, struct activity *all)
 {
-    if (catalog_view_tenant(v) == NULL)
+    if (catalog_view_tenant(v) == 0)
         return;
     KEEP(all->sessions, all->session_count, !catalog_hides_database(v, x->database_oid));
     KEEP(all->snapshots, all->snapshot_count, activity_session(all, x->process_id) != NULL);
     KEEP(all->counters, all->counter_count, !catalog_hides_database(v, x->of.database_oid));
-    KEEP(all->statements, all->statement_count,
-         role_is_in_tenant(catalog_peek_role(v, x->group), catalog_view_tenant(v)));
+    KEEP(all->statements, all->statement_count, x->group == catalog_view_tenant(v));
     keep_own_locks(all);
 }

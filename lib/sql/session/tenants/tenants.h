@@ -2,11 +2,11 @@
 #ifndef LINERA_SQL_SESSION_TENANTS_TENANTS_H
 #define LINERA_SQL_SESSION_TENANTS_TENANTS_H
 
-#include "sql/catalog/tenant.h"
+#include "sql/catalog/payer.h"
 #include "sql/session/monitor/activity.h"
 #include "sql/session/session_internal.h"
 
-struct quota_charge;
+struct ddl_result;
 
 /* ---- ../limits.c ---- */
 
@@ -29,15 +29,10 @@ status MAY_YIELD admission_enter(struct sql_session *s) MUST_CHECK;
 /* The live bytes of the group's committed tables, indexes and definitions, for one replica. */
 status MAY_YIELD quota_measure(struct sql_server *server, uint32_t group, uint64_t *size)
     MUST_CHECK;
-/* Charge the statement's further writes to the table's group. */
+/* Charge the transaction's further writes to the groups that pay for their storages. */
+void             quota_watch_writes(struct sql_session *s);
+/* The statement will write to the table. */
 void             quota_note_table(struct sql_context *c, const struct table_desc *t);
-/* The same for a schema change, unless it only removes something. Refuses it if the group is full. */
-status MAY_YIELD quota_begin_schema_change(struct sql_session *s, const PgQuery__Node *node,
-                                           slice text, struct quota_charge **outer) MUST_CHECK;
-/* Call after it has succeeded, if s->quota is not NULL. */
-/* `outer` is from that call, or NULL. Returns `result`, that of the statement, if it is an error. */
-status MAY_YIELD quota_end_schema_change(struct sql_session *s, const PgQuery__Node *node,
-                                         struct quota_charge *outer, status result) MUST_CHECK;
 /* Charge the writes since the last call, and refuse them if they do not fit. */
 status MAY_YIELD quota_check(struct sql_context *c) MUST_CHECK;
 /* Call these four if s->quota is not NULL. */
@@ -45,6 +40,15 @@ void             quota_end_statement(struct sql_session *s);
 void             quota_undo_statement(struct sql_session *s);
 status MAY_YIELD quota_check_commit(struct sql_session *s) MUST_CHECK;
 void             quota_end_transaction(struct sql_session *s);
+
+/* ---- schema_quota.c: call both around each schema change of a session with a group ---- */
+
+/* Returns the mark for the second call. */
+size_t           quota_begin_schema_change(struct sql_session *s);
+/* Returns `result`, that of the statement, if it is an error. DISK_FULL: the statement adds more
+ * than it releases, and that does not fit. */
+status MAY_YIELD quota_end_schema_change(struct sql_session *s, size_t mark,
+                                         const struct ddl_result *r, status result) MUST_CHECK;
 
 /* ---- history_quota.c ---- */
 

@@ -1,6 +1,7 @@
 /* linera_catalog.dropped and .ddl_log: the record of DDL (catalog/history/journal.h). */
 #include "sql/catalog/history/journal.h"
 #include "sql/catalog/history/historical_view.h"
+#include "sql/catalog/tenant.h"
 #include "sql/system/rows.h"
 
 #define AT(column) COLUMN_AT(dropped, column)
@@ -24,9 +25,11 @@ static status dropped_row(struct rows *r, const struct dropped *x)
                                         : d->schema);
     row_text(r, AT(name), d->name);
     row_int(r, AT(oid), d->oid);
-    row_text(r, AT(owner), owner != NULL ? owner->name : NULL);
+    if (owner != NULL && !catalog_hides_role(r->v, owner))
+        row_text(r, AT(owner), owner->name);
     row_wall_time(r, AT(dropped_at), record->began_us);
-    row_text(r, AT(dropped_by), record->role);
+    if (!catalog_hides_tenant(r->v, record->tenant_oid))
+        row_text(r, AT(dropped_by), record->role);
     row_wall_time(r, AT(kept_until), x->until_us);
     return row_end(r);
 }
@@ -45,12 +48,21 @@ status scan_dropped(struct rows *r)
 #undef AT
 #define AT(column) COLUMN_AT(ddl_log, column)
 
+static bool is_hidden(const struct rows *r, const journal_record *record)
+{
+    if (record->tenant_oid != 0)
+        return catalog_hides_tenant(r->v, record->tenant_oid);
+    return catalog_hides_database(r->v, record->database_oid) &&
+           catalog_tenant_of_role(r->v, record->role_oid) != catalog_view_tenant(r->v);
+}
+
 static status ddl_row(void *arg, struct journal_entry e)
 {
     struct rows          *r = arg;
     const journal_record *record = e.record;
 
-    if (!rows_user_owns_in(r, record->database_oid, record->role_oid) && !rows_user_monitors(r))
+    if (is_hidden(r, record) ||
+        (!rows_user_owns_in(r, record->database_oid, record->role_oid) && !rows_user_monitors(r)))
         return STATUS_OK;
     row_begin(r);
     row_int(r, AT(position), (int64_t)e.position);

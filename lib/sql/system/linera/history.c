@@ -2,6 +2,7 @@
  * retains it. */
 #include "sql/catalog/change.h"
 #include "sql/catalog/history/gc_window.h"
+#include "sql/catalog/tenant.h"
 #include "sql/facts.h"
 #include "sql/system/rows.h"
 
@@ -100,22 +101,22 @@ static void put_reader(struct rows *r, const struct activity *all, const struct 
     }
 }
 
-/* `owned`: the storages of the user's tables. */
+/* `owned`: the storages of the tables whose pins the user may see. */
 static status pin_row(struct rows *r, const struct holds *h, const struct history_pin *pin,
                       const struct umap *owned)
 {
     int64_t *ids = ARENA_ARRAY(r->a, int64_t, pin->storage_count + 1);
     size_t   count = 0;
-    bool     has_all = false;
+    bool     has_all = false, sees_all = rows_user_monitors(r) && catalog_view_tenant(r->v) == 0;
 
     for (size_t i = 0; i < pin->storage_count; i++) {
         uint64_t id = pin->storage_ids[i];
 
         has_all |= id == HISTORY_ALL_TABLES;
-        if (id != HISTORY_CATALOG && (rows_user_monitors(r) || umap_has(owned, id)))
+        if (id != HISTORY_CATALOG && (sees_all || umap_has(owned, id)))
             ids[count++] = (int64_t)id;
     }
-    if (count == 0 && !rows_user_monitors(r))
+    if (count == 0 && !sees_all)
         return STATUS_OK;
     row_begin(r);
     row_text(r, HOLD(kind), "pin");
@@ -141,7 +142,8 @@ static status pin_rows(struct rows *r, struct holds *h)
     umap_init(&owned, arena_heap(r->a));
     for (size_t i = 0; i < count; i++)
         if (relation_keeps_history(tables[i]) &&
-            rows_user_owns_in(r, tables[i]->database_oid, tables[i]->owner_oid))
+            (rows_user_monitors(r) ||
+             rows_user_owns_in(r, tables[i]->database_oid, tables[i]->owner_oid)))
             umap_put(&owned, tables[i]->storage_id, r);
     h->pins = history_list_pins(r->v->catalog->txns, r->a, &h->pin_count);
     for (size_t i = 0; i < h->pin_count && st_ok(st); i++)

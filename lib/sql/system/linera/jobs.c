@@ -1,6 +1,9 @@
 /* linera_catalog.jobs: the jobs of all nodes and databases. */
 #include "jobs/job.h"
+#include "retention/erasure.h"
 #include "sql/access/access.h"
+#include "sql/catalog/replication/slot.h"
+#include "sql/catalog/tenant.h"
 #include "sql/system/rows.h"
 
 #define AT(column) COLUMN_AT(jobs, column)
@@ -40,6 +43,32 @@ static void row_error(struct rows *r, const job_record *j, bool sees_rows)
     st_clear(error);
 }
 
+/* The phase of a stalled job or of an erasure describes the whole cluster. A tenant gets a constant
+ * text instead, and the names of its own slots that the job waits for. */
+static status row_phase(struct rows *r, const job_record *j)
+{
+    const char *text =
+        j->is_stalled ? "waiting for a slot, a backup, a reader or a node" : "erasing";
+    struct slot_info *slots;
+    size_t            count;
+
+    if (j->phase[0] == '\0' || catalog_view_tenant(r->v) == 0 ||
+        (!j->is_stalled && strcmp(j->kind, ERASURE_JOB_KIND) != 0)) {
+        row_text(r, AT(phase), cstr_or_null(j->phase));
+        return STATUS_OK;
+    }
+    TRY_RETURN(slots_list(r->c->env, r->v->catalog->txns, r->a, &slots, &count));
+    for (size_t i = 0; i < count; i++) {
+        const char *pin = arena_printf(r->a, HISTORY_SLOT_PIN "\"%s\"", slots[i].record->name);
+
+        if (strstr(j->phase, pin) != NULL &&
+            !catalog_hides_database(r->v, slots[i].record->database_oid))
+            text = arena_printf(r->a, "%s; waiting for the pin of %s", text, pin);
+    }
+    row_text(r, AT(phase), text);
+    return STATUS_OK;
+}
+
 static status job_row(struct rows *r, const job_record *j)
 {
     const struct table_desc *t = catalog_peek_table(r->v, j->table_oid);
@@ -47,14 +76,14 @@ static status job_row(struct rows *r, const job_record *j)
     bool                     owns = t != NULL ? rows_user_owns_in(r, t->database_oid, t->owner_oid)
                                               : access_is_superuser(r->v, user);
 
-    if (!owns && !rows_user_monitors(r))
+    if ((!owns && !rows_user_monitors(r)) || catalog_hides_database(r->v, j->database_oid))
         return STATUS_OK;
     row_begin(r);
     row_int(r, AT(id), (int64_t)j->id);
     row_text(r, AT(kind), j->kind);
     row_text(r, AT(state), job_state_name(j));
     row_known(r, AT(node), j->node);
-    row_text(r, AT(phase), cstr_or_null(j->phase));
+    TRY_RETURN(row_phase(r, j));
     row_int(r, AT(rows_done), (int64_t)j->done);
     row_known(r, AT(rows_total), j->total);
     row_wall_time(r, AT(created), j->created_us);
