@@ -22,7 +22,11 @@ two_tenants() {
     as acme 'create table t (k int, v text)'
 }
 
-@test "no relation, function or route shows a neighbour" { LINERA_BIN=${LINERA_BIN:-bin} "$ROOT/tests/diff/tenant-leaks" 3>&-; }
+leaks() { LINERA_BIN=${LINERA_BIN:-bin} "$ROOT/tests/diff/tenant-leaks" "$@" 3>&-; }
+
+@test "no relation, function or route shows a neighbour" { leaks --rounds 0; }
+
+@test "random histories leak nothing, and a full tenant only shrinks" { leaks --seed 1 --rounds "$(short_or_full 1 4)"; }
 
 @test "a tenant stays in its databases, and cannot raise its limits" {
     two_tenants --max-disk 8MiB --cpu-weight 3
@@ -113,6 +117,81 @@ two_tenants() {
         as acme "$remedy"
         as acme "create table if not exists t (k int, v text); insert into t $(rows 500)"
     done
+}
+
+@test "a dropped or rebuilt index does not count" {
+    two_tenants --max-disk 64MiB
+    local size sizes="select pg_total_relation_size('t'), pg_database_size('acme')" before sql
+    as acme "insert into t $(rows 2000)"
+    size=$(figure acme disk_bytes) before=$(as acme "$sizes")
+    as acme 'create index i on t (v)'
+    for sql in 'reindex index i' 'reindex index concurrently i' 'drop index i' 'alter table t add unique (v)' 'alter table t drop constraint t_v_key'; do
+        as acme "$sql"
+    done
+    is_below acme disk_bytes $((size + MIB / 4))
+    [ "$(as acme "select a + b < ${before/|/+} + $((MIB / 4)) from ($sizes) s (a, b)")" = t ]
+}
+
+@test "a full tenant can make every schema change that adds nothing, and a dropped column frees its values" {
+    two_tenants
+    as acme "insert into t $(rows 3000); alter table t add primary key (k); create index i on t (v); create table u (k int)"
+    tenant set acme --max-disk 1MiB
+    local sql
+    for sql in 'reindex table t' 'reindex index concurrently i' 'alter table t purge' 'alter table t drop constraint t_pkey' \
+        'revoke all on t from public' "alter role acme password 'secret'" 'alter table t alter k set not null' 'drop index concurrently i'; do
+        as acme "$sql"
+    done
+    for sql in 'create index on t (k)' 'begin; create index on t (k)' 'begin; alter table t alter v type text using v || v' \
+        "comment on table u is '$(printf %099999d 0)'" 'create table w ()' 'insert into u values (1)'; do
+        refuses 'disk quota' as acme "$sql"
+    done
+    as acme 'alter table t drop v'
+    as acme 'insert into u values (1)'
+    [ "$(as acme 'select count(*) from t')" = 3000 ]
+}
+
+@test "jobs show nothing of a neighbour" {
+    two_tenants
+    local name
+    for name in acme other; do as postgres "select pg_create_logical_replication_slot('of_$name', 'pgoutput')" "$name"; done
+    as acme 'insert into t values (1); commit; delete from t where k = 1 purge'
+    await_answer "select phase ~ 'of_acme' and phase ~ 'of_other' from linera_catalog.jobs" t
+    [ "$(as acme "select phase ~ 'of_acme', phase ~ 'other' from linera_catalog.jobs")" = 't|f' ]
+    as acme 'insert into t values (2); select pg_sleep(600)' 3>&- &
+    await_answer "select count(*) from pg_stat_activity where wait_event = 'PgSleep'" 1
+    as acme 'create index concurrently on t (k)' 3>&- &
+    PGUSER=acme PGDATABASE=acme await_answer 'select count(*) from pg_stat_progress_create_index' 1
+    q 'create user watcher in role pg_monitor; grant connect on database other to watcher'
+    for name in other watcher; do
+        [ "$(as "$name" "select count(*) from (select from pg_stat_progress_create_index union all select from linera_catalog.jobs
+            union all select from linera_catalog.gc_holds where holder ~ 'acme') s" other)" = 0 ]
+    done
+    tenant suspend acme
+}
+
+@test "a session stays in the tenant of its login, and so does the log of its statements" {
+    two_tenants
+    q "create user app in role acme; alter role app set linera.tenant = 'acme'; grant connect on database other to app"
+    as app 'create table secret ()' acme
+    [ "$(PGUSER=app psql -XqAt acme <<<"\\! psql -Xq -U postgres acme -c \"alter role app set linera.tenant = 'other'\"
+        select datname, current_setting('linera.tenant') from pg_database")" = 'acme|acme' ]
+    [ "$(as app "select count(*) from linera_catalog.ddl_log where objects ~ 'secret'" other)" = 0 ]
+}
+
+@test "databases follow their owner's tenant, and stay in it if the owner is dropped" {
+    two_tenants
+    q 'create user app; alter role other createrole'
+    q 'create database shop owner app'
+    local oid databases="select string_agg(datname, ' ' order by datname) from pg_database"
+    oid=$(q "select 'app'::regrole::oid")
+    q "alter role app set linera.tenant = 'other'"
+    q "alter role app set linera.tenant = 'acme'"
+    [ "$(as acme "$databases") $(as other "$databases")" = 'acme shop other' ]
+    q 'drop database shop'
+    q 'drop role app'
+    as other "create role lost_owner_$oid"
+    q 'undrop database shop'
+    [ "$(as acme "$databases") $(as other "$databases")" = 'acme shop other' ]
 }
 
 @test "one endless statement stops at the quota, and DELETE frees rows that are on disk" {
@@ -271,6 +350,21 @@ has_only_acme() {
     refuses 'belongs to tenant "other"' admin restore "$url" --database acme --into other
     admin restore "$url" --database acme --into copy
     refuses 'not permitted to log in' as fired 'select' acme
+}
+
+@test "a restore tells a restored tenant from a new one of the same name" {
+    two_tenants
+    local url=$BATS_TEST_TMPDIR/backups
+    admin backup create "$url" --database acme
+    tenant drop acme --yes
+    admin restore "$url"
+    admin restore "$url" --database acme --into copy
+    as acme 'table t' copy
+    tenant drop acme --yes
+    tenant create acme
+    refuses 'belongs to tenant "acme"' admin restore "$url"
+    admin restore "$url" --database acme --into copy
+    refuses 'does not exist' as acme 'select' copy
 }
 
 @test "tenants stay consistent under simulated faults" { linera-chaos sim --tenants --result-cache --seconds 20 --seeds "1..$(short_or_full 2 10)"; }
