@@ -1,6 +1,7 @@
 #include "sql/catalog/payer.h"
 
 #include "range/keys.h"
+#include "sql/catalog/history/adopt.h"
 #include "sql/catalog/internal.h"
 
 /* ---- payers ---- */
