@@ -157,8 +157,8 @@ leaks() { LINERA_BIN=${LINERA_BIN:-bin} "$ROOT/tests/diff/tenant-leaks" "$@" 3>&
     as acme 'insert into t values (1); commit; delete from t where k = 1 purge'
     await_answer "select phase ~ 'of_acme' and phase ~ 'of_other' from linera_catalog.jobs where kind = 'erasure'" t
     [ "$(as acme "select phase ~ 'of_acme', phase ~ 'other' from linera_catalog.jobs where kind = 'erasure'")" = 't|f' ]
-    as acme 'insert into t values (2); select pg_sleep(600)' 3>&- &
-    await_answer "select count(*) from pg_stat_activity where wait_event = 'PgSleep'" 1
+    as acme 'insert into t values (2); select pg_advisory_lock(1), pg_sleep(600)' 3>&- &
+    await_answer "select count(*) from pg_locks where locktype = 'advisory'" 1
     as acme 'create index concurrently on t (k)' 3>&- &
     PGUSER=acme PGDATABASE=acme await_answer 'select count(*) from pg_stat_progress_create_index' 1
     q 'create user watcher in role pg_monitor; grant connect on database other to watcher'
