@@ -2,7 +2,8 @@
  *
  * Writers transfer money, record each transfer in a ledger without a key, and swap unique ranks. So
  * a transaction that is lost, repeated, split or out of order breaks the copy's sums or keys. They
- * also truncate, rewrite and restore tables, and disable the subscription. */
+ * also truncate, rewrite and restore tables, and disable the subscription. Some transactions change
+ * a schema between their writes, so that the stream comes from their statement logs. */
 #include "simulation/pg_client.h"
 #include "simulation/simulation_internal.h"
 
@@ -14,7 +15,8 @@ enum { WRITERS = 2, ACCOUNTS = 8, PAUSE_MAX_US = 150 * MS, TIMEOUT_US = 8 * SECO
     "where account = id)) + abs(sum(balance)) from r_accounts"
 #define CONTENTS                                                                                   \
     "select concat((select string_agg(a::text, '' order by id) from r_accounts a), "               \
-    "(select (count(*), sum(hashtext(l::text))) from r_ledger l), "                                \
+    "(select (count(*), sum(hashtext(l::text))) from r_ledger l "                                  \
+    "where account >= 0 or current_database() = 'copy'), "                                         \
     "(select (count(*), sum(hashtext(n::text))) from r_notes n))"
 
 struct actor {
@@ -68,7 +70,32 @@ static const char *must(struct actor *x, const char *sql)
 
 /* ---- writers ---- */
 
-static void put_write(const struct actor *x, struct buf *sql)
+/* The subscriber must not get the rows of the account -1, nor those that are rolled back. */
+static void put_logged_transfer(const struct actor *x, unsigned from, unsigned to, unsigned amount,
+                                struct buf *sql)
+{
+    static const char *const changes[] = {
+        "alter table r_ledger rename to r_away; alter table r_away rename to r_ledger",
+        "alter table r_ledger alter amount type int using amount + 0",
+        "alter publication p drop table r_ledger; insert into r_ledger values (-1, 0); "
+        "alter publication p add table r_ledger",
+        "comment on publication p is 'kept'; do $$ begin truncate r_ledger; insert into r_ledger "
+        "values (0, 1); raise 'undone'; exception when raise_exception then null; end $$",
+        "create table r_brief as select generate_series(1, 300) i; drop table r_brief",
+    };
+
+    buf_printf(sql,
+               "insert into r_ledger values (%u, -%u); "
+               "update r_accounts set balance = balance - %u where id = %u; %s; "
+               "update r_accounts set rank = -1 - rank; update r_accounts set rank = -rank %% %d; "
+               "update r_accounts set balance = balance + %u where id = %u; "
+               "insert into r_ledger values (%u, %u)",
+               from, amount, amount, from, changes[below(x, ARRAY_LEN(changes))], ACCOUNTS, amount,
+               to, to, amount);
+}
+
+/* Returns whether it is a logged transfer. */
+static bool put_write(const struct actor *x, struct buf *sql)
 {
     unsigned from = below(x, ACCOUNTS), to = (from + 1 + below(x, ACCOUNTS - 1)) % ACCOUNTS;
     unsigned amount = 1 + below(x, 1000), choice = below(x, 40);
@@ -95,12 +122,15 @@ static void put_write(const struct actor *x, struct buf *sql)
                    "update r_accounts set rank = -1 - rank; "
                    "update r_accounts set rank = -rank %% %d",
                    ACCOUNTS);
+    else if (choice < 16)
+        put_logged_transfer(x, from, to, amount, sql);
     else
         buf_printf(
             sql,
             "insert into r_ledger values (%u, -%u), (%u, %u); update r_accounts set balance = "
             "balance + case id when %u then %u else -%u end where id in (%u, %u)",
             from, amount, to, amount, to, amount, amount, from, to);
+    return choice >= 10 && choice < 16;
 }
 
 static void writer_main(struct env *env, void *simulation)
@@ -110,9 +140,14 @@ static void writer_main(struct env *env, void *simulation)
 
     while (!x.s->load_over) {
         buf_reset(&sql);
-        put_write(&x, &sql);
+        bool is_logged = put_write(&x, &sql);
+
         /* RESTORE TABLE may lack the history, or be superseded by the other writer's. */
-        (void)try_sql(&x, buf_cstr(&sql), sql.data[0] == 'r' ? "22023 42P01 55000 55P03" : "55P03");
+        const char *done =
+            try_sql(&x, buf_cstr(&sql),
+                    sql.data[0] == 'r' ? "22023 42P01 55000 55P03" : "40001 40P01 55P03");
+
+        x.s->result->logged_commits += done != NULL && pg_sqlstate(x.pg) == NULL && is_logged;
     }
     pg_close(x.pg);
     x.s->replication_writers--;

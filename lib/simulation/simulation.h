@@ -167,12 +167,13 @@ struct simulation_result {
     uint64_t    starts;                    /* of nodes */
     uint64_t    jobs;                      /* that have run */
     uint64_t    forwarded, forwarded_lost; /* transactions, as in struct sql_counters */
-    uint64_t    elections;     /* after the tables were created, excluding lease transfers */
-    uint64_t    placements;    /* changes of zone rules and localities, and of their tables */
-    uint64_t    old_copies;    /* that were refused ten times */
-    uint64_t    cache_hits;    /* of the result cache */
-    uint64_t    copy_checks;   /* of a subscriber's sums */
-    bool        is_copy_equal; /* at the end; false also if a full disk has invalidated the slot */
+    uint64_t    elections;      /* after the tables were created, excluding lease transfers */
+    uint64_t    placements;     /* changes of zone rules and localities, and of their tables */
+    uint64_t    old_copies;     /* that were refused ten times */
+    uint64_t    cache_hits;     /* of the result cache */
+    uint64_t    copy_checks;    /* of a subscriber's sums */
+    uint64_t    logged_commits; /* transfers with a schema change between their writes */
+    bool        is_copy_equal;  /* at the end; false also if a full disk has invalidated the slot */
     uint64_t    exercised[EXERCISE_COUNT];
 
     struct simulation_feeds feeds;

@@ -18,7 +18,7 @@ seeds() { LINERA_SEEDS=$1 "$ROOT/build/test/tests/$2"; }
     "$ROOT/tests/diff/messages" --seed 1001 --rounds 4000 3>&-
     "$ROOT/tests/diff/streams" --seed 1001 --rounds 100 3>&-
     "$ROOT/tests/diff/streams" --icu-locale en --seed 2001 --rounds 50 3>&-
-    "$ROOT/tests/diff/streams" --statements 4 --seed 3001 --rounds 100 3>&-
+    "$ROOT/tests/diff/streams" --statements 3 --seed 3001 --rounds 100 3>&-
     "$ROOT/tests/diff/foreign-keys" --seed 1001 --rounds 200 3>&-
     "$ROOT/tests/diff/queries" --routines --seed 1001 --rounds 60 3>&-
 }

@@ -86,31 +86,69 @@ SQL
     yields 'create table t (k int primary key, v int); insert into t values (1, 1), (2, 2)' 't: INSERT: k:1 v:1' 't: INSERT: k:2 v:2'
     yields 'alter table t alter k type bigint'
     before=$(q 'select now()')
-    yields 'alter table t alter v type bigint; update t set v = 5 where k = 2' 't: UPDATE: k:1 v:1' 't: UPDATE: k:2 v:5'
+    yields 'alter table t alter v type bigint; update t set v = 5 where k = 2' 't: UPDATE: k:2 v:5'
     yields 'begin; alter table t alter v type int; savepoint s; delete from t; rollback to s; commit'
-    yields 'insert into t values (7, 7); truncate t; insert into t values (3, 3)' 't: TRUNCATE: (no-flags)' 't: INSERT: k:3 v:3'
+    yields 'insert into t values (7, 7); truncate t; insert into t values (3, 3)' 't: INSERT: k:7 v:7' 't: TRUNCATE: (no-flags)' 't: INSERT: k:3 v:3'
     yields "restore table t to system time '$before'" 't: DELETE: k:3' 't: INSERT: k:1 v:1' 't: INSERT: k:2 v:2'
     yields 'delete from t where k = 1; drop table t' 't: DELETE: k:1'
     yields 'undrop table t'
     yields 'update t set v = 9' 't: UPDATE: k:2 v:9'
-    yields 'truncate t; insert into t values (4, 4); drop table t'
-    q 'create table keyless as select 1 as v'
-    changes
-    yields 'alter table keyless alter v type numeric using v + 0.5; delete from keyless where v = 9' 'keyless: TRUNCATE: (no-flags)' 'keyless: INSERT: v:1.5'
-    q "create type e as enum ('a'); alter table keyless add w e; insert into keyless values (2, 'a'); drop table keyless"
-    q "select count(*) from pg_logical_slot_get_changes('s', null, null)"
+    yields 'truncate t; insert into t values (4, 4); drop table t' 't: TRUNCATE: (no-flags)' 't: INSERT: k:4 v:4'
+    yields 'undrop table t' 't: TRUNCATE: (no-flags)'
+    yields 'create table keyless as select 1 as v' 'keyless: INSERT: v:1'
+    yields "create type e as enum ('a'); create table brief (w e); insert into brief values ('a'); drop type e cascade; drop table brief" \
+        "brief: INSERT: w[public.e]:'a'"
 }
 
-@test "a commit fails if its publication could not send the writes between two schema changes" {
+@test "after a schema change, rows are sent in statement order, with the names that they had" {
     replicating_node
-    q "create table t (k int); create publication p for table t with (publish = 'insert')"
-    for first in 'alter table t add z int' 'alter table t alter k type bigint' 'truncate t'; do
-        for last in 'truncate t' 'alter publication p drop table t'; do
-            refuses 'publication "p" cannot send' q "$first; insert into t values (1); $last"
-        done
-    done
-    at "$LINERA" 'insert into t values (1); truncate t; insert into t values (2)' "alter publication p set (publish = 'insert, truncate')" \
-        'truncate t; insert into t values (3); truncate t'
+    q 'create table t (k int primary key, price numeric); insert into t values (1, 1.5), (2, 2), (3, 3)'
+    slot s
+    yields 'alter table t add cents int; update t set cents = price * 100 where k = 1; alter table t drop price; alter table t rename cents to price' \
+        't: UPDATE: k:1 price:1.5 cents:150'
+    yields 'update t set price = 7 where k = 2; delete from t where k = 3; insert into t values (4, 4); alter table t rename price to v;
+            update t set k = 3 where k = 2; delete from t where k = 4; insert into t values (5); delete from t where k = 5' \
+        't: DELETE: k:3' 't: UPDATE: k:2 price:7' 't: INSERT: k:4 price:4' \
+        't: UPDATE: old-key: k:2 new-tuple: k:3 v:7' 't: DELETE: k:4' 't: INSERT: k:5 v:null' 't: DELETE: k:5'
+    yields 'begin; savepoint s; alter table t add w int; insert into t values (6); rollback to s; insert into t values (7); commit' \
+        't: INSERT: k:7 v:null'
+    q "alter table t replica identity full;
+       create function late(k int) returns bool language plpgsql as 'begin create table if not exists side (); return k = 1; end'"
+    yields 'delete from t where late(k)' 't: DELETE: k:1 v:150'
+}
+
+@test "a logged row may be as large as any other" {
+    replicating_node
+    q "create table t (k int primary key, v text); insert into t values (1, repeat('a', 34000000))"
+    slot s
+    q "alter table t replica identity full; update t set k = 2"
+    has_answer "select max(length(data)) / 1000000 from pg_logical_slot_get_changes('s', null, null)" 68
+}
+
+@test "a new slot waits for a transaction that has not logged its writes" {
+    replicating_node
+    q 'create table t (k int)'
+    at "$LINERA" begin 'alter table t add v int' 'insert into t values (1, 1)' "\\! psql -X \
+        -c 'set lock_timeout = 100' -c \"select pg_create_logical_replication_slot('s', 'test_decoding')\" 2>$BATS_TEST_TMPDIR/error || true" commit
+    grep 'lock timeout' "$BATS_TEST_TMPDIR/error"
+    slot s
+    at "$LINERA" begin 'alter table t drop v' 'insert into t values (2)' \
+        "\\! psql -X -c \"select pg_create_logical_replication_slot('second', 'test_decoding')\"" 'alter table t rename k to id' commit
+    has_answer "select data from pg_logical_slot_get_changes('second', null, null) where data like 'table%'" 'table public.t: INSERT: k[integer]:2'
+}
+
+@test "PURGE erases the logged rows, also those of its own transaction" {
+    replicating_node
+    q 'create table t (k int primary key, v text)'
+    slot s
+    q "alter table t add w int; insert into t values (1, 'first-secret')"
+    q "alter table t drop w; insert into t values (2, 'second-secret'); delete from t where true purge"
+    [ "$(changes | grep -c secret)" = 2 ]
+    await_answer "select count(*) from pg_logical_slot_get_changes('s', null, null);
+                  select count(*) from linera_catalog.jobs where state = 'running'" $'0\n0'
+    stop_node TERM
+    run -0 linera-dump store "$BATS_TEST_TMPDIR/store"
+    [[ $output != *secret* && $output != *736563726574* ]]
 }
 
 published_root() {
@@ -126,35 +164,45 @@ sends() { # SQL MESSAGE_TYPES
                 from pg_logical_slot_get_binary_changes('s', null, null, 'proto_version', '1', 'publication_names', 'p')" "$2"
 }
 
-@test "a commit fails if the stream would depend on when its table left the publication" {
+@test "each write follows the publication of its time" {
     published_root
-    for steps in 'truncate t; alter publication p drop table t' 'alter table t detach partition a; delete from a'{,'; drop table a'} \
-        'alter publication p drop table t; delete from t'{,'; alter publication p add table t'} \
-        "delete from t; alter publication p set (publish = 'insert')" \
-        'create table c partition of t default; insert into t values (9); alter table t detach partition c'; do
-        refuses 'publication "p" cannot send' q "$steps"
-    done
-    sends 'begin; delete from b; alter table t detach partition b; savepoint x; insert into b values (3); rollback to x; commit' D
-    sends 'alter table t detach partition a; alter table t add v serial' ''
+    sends 'delete from a; alter table t detach partition a; insert into a values (2); insert into t values (3) on conflict (k) do update set k = 3' DU
+    sends 'alter table t attach partition a for values in (1, 2); alter table t add w int; delete from a; drop table a' D
+    sends 'truncate t; alter publication p drop table t; insert into t values (3); alter publication p add table t; delete from t' TD
+    sends "insert into t values (3); alter publication p set (publish = 'delete'); truncate t; insert into t values (3); delete from t" ID
 }
 
-@test "a commit fails if it would lose the writes to a partition that it alters and drops" {
+@test "a logged write is sent if another session publishes its table before the commit" {
     published_root
-    q 'alter table t add v int'
-    for first in 'alter table t alter v type bigint' 'alter table t add w int' 'truncate a'; do
-        refuses 'publication "p" cannot send' q "$first; delete from a; drop table a"
-    done
-    sends 'delete from a; alter table t alter v type bigint; drop table a' D
-    sends 'alter table t alter v type int; delete from b; drop table t' ''
+    q 'create table other (k int)'
+    at "$LINERA" begin 'create table side ()' 'insert into other values (1)' "\\! psql -X -c 'alter publication p add table other'" commit
+    sends 'select' I
 }
 
 @test "the TRUNCATE of a root is sent whatever becomes of its partitions" {
     published_root
-    sends 'insert into t values (2); truncate t; alter table t detach partition a' T
+    sends 'insert into t values (2); truncate t; alter table t detach partition a' IT
+    sends 'insert into t values (3); truncate b; drop table t' I
+    sends 'undrop table t' T
     sends 'truncate t; drop table b' T
-    sends 'truncate t' T
     q 'drop table t'
-    refuses 'cannot send' q 'undrop table t; truncate t'
+    sends 'undrop table t; truncate t' T
+}
+
+@test "commits of cluster version 4 are inferred from their descriptors, also after the upgrade" {
+    zstd -dqc "$ROOT/tests/compat/1.0-beta/clean.tar.zst" | tar --warning=no-timestamp -C "$BATS_TEST_TMPDIR" -xf -
+    mv "$BATS_TEST_TMPDIR"/{n1,store}
+    replicating_node
+    q 'create table old (k int primary key, v int); create publication old for table old; create table undone as select 1 k'
+    slot s
+    refuses 'publication "old" cannot send' q 'truncate old; alter publication old drop table old'
+    at "$LINERA" 'insert into old values (7, 7); truncate old; insert into old values (1, 1), (2, 2)' 'alter table old alter k type bigint' \
+        'alter table old alter v type bigint; update old set v = 5 where k = 2' 'drop table old' 'undrop table old' \
+        'alter table undone add v int; update undone set v = 2; drop table undone'
+    linera-admin upgrade finalize --yes
+    yields 'undrop table undone; truncate old; alter publication old drop table old' 'old: TRUNCATE: (no-flags)' 'old: INSERT: k:1 v:1' \
+        'old: INSERT: k:2 v:2' 'old: UPDATE: k:1 v:1' 'old: UPDATE: k:2 v:5' 'undone: UPDATE: k:1' 'old: TRUNCATE: (no-flags)' \
+        'undone: TRUNCATE: (no-flags)' 'undone: INSERT: k:1 v:2'
 }
 
 @test "a restore deletes the rows that a subscriber may have kept, and keeps REPLICA IDENTITY FULL" {
@@ -165,12 +213,12 @@ sends() { # SQL MESSAGE_TYPES
     has_answer "select relreplident from pg_class where relname = 'b'" f
 }
 
-@test "a rewrite that the publication cannot express stops the slot, and can be skipped" {
+@test "a restore that the publication cannot express stops the slot, and can be skipped" {
     replicating_node
     q "create table t (v int); create publication p for table t with (publish = 'insert')"
-    slot s linera_json
     slot b pgoutput
-    at "$LINERA" 'insert into t values (1)' 'alter table t alter v type numeric using v + 0.5; insert into t values (3)' 'insert into t values (2)'
+    before=$(q 'select linera_hlc()')
+    at "$LINERA" 'insert into t values (1)' "restore table t to system time '$before'" 'insert into t values (2)'
     get="select count(*) from pg_logical_slot_get_binary_changes('b', null, 1, 'proto_version', '1', 'publication_names', 'p')"
     has_answer "$get" 4
     refuses 'cannot stream the rewrite or restore of table "t"' q "$get"

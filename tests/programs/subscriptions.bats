@@ -91,12 +91,17 @@ hard_changes() {
         'alter type pair add attribute b int; alter type pair add attribute c int' 'alter table keyless alter k type int using k * 7' \
         'alter table keyless alter k type int using k * 7; delete from keyless where k = 0' \
         "alter table n alter k type bigint; update n set v = 'x' where k = 1" \
-        'alter table t alter k type bigint using k + 2; delete from t where false' 'alter table t alter k type bigint using k - 2' \
-        'create table u (like t including all); insert into u table t; drop table t; alter table u rename to t'; do
-        [[ $sql == create* ]] || at "$POSTGRES" "$sql"
+        'alter table t alter k type bigint using k + 2; delete from t where false' 'alter table t alter k type bigint using k - 2'; do
+        at "$POSTGRES" "$sql"
         at "$LINERA" "$sql" 'insert into child values (1)'
         converges "$LINERA" "$POSTGRES"
     done
+    at "$POSTGRES" 'alter table t add cents int'
+    replace='alter table t drop v; alter table t rename cents to v'
+    q "alter table t add cents int; update t set cents = k * 100; $replace"
+    until_true 30 answers "$POSTGRES" 'select count(cents) from t' 3
+    at "$POSTGRES" "$replace"
+    converges "$LINERA" "$POSTGRES"
     at "$POSTGRES" 'alter table t add z int default 5; alter table t rename v to w'
     q 'alter table t add z int default 5; alter table t rename v to w; update t set z = nullif(k, 103); alter table t alter z type bigint'
     converges "$LINERA" "$POSTGRES"
@@ -108,7 +113,6 @@ hard_changes() {
     both 'create table t (k int primary key, u int unique); create table keyless (k int, v int); alter table keyless replica identity full'
     q 'insert into t values (1, 1), (2, 2); insert into keyless table t; create publication p for all tables'
     subscribe "$POSTGRES" "$LINERA dbname=postgres"
-    refuses 'cannot send' q 'delete from keyless where k = 1; alter table keyless drop v; delete from keyless'
     at "$LINERA" 'update t set u = -u; update t set u = 3 + u; alter table t drop constraint t_u_key' \
         'insert into t values (3); alter table t rename to other' 'alter table other rename to t' 'alter table keyless replica identity default' \
         'alter table keyless replica identity full; update keyless set v = null; alter table keyless replica identity default' \
@@ -236,6 +240,26 @@ hard_changes() {
     q 'alter subscription s enable'
     at "$POSTGRES" 'insert into t values (0)'
     converges "$POSTGRES" "$LINERA"
+}
+
+@test "a subscription pauses if its slot has passed changes that it lacks" {
+    one_table
+    subscribe "$LINERA" "$POSTGRES"
+    at "$POSTGRES" 'insert into t values (2)'
+    converges "$POSTGRES" "$LINERA"
+    q 'alter subscription s disable'
+    until_true 30 at "$POSTGRES" 'insert into t values (3) on conflict do nothing' "select pg_replication_slot_advance('s', pg_current_wal_lsn())"
+    at "$POSTGRES" 'insert into t values (4)'
+    for _ in 1 2; do
+        q 'alter subscription s enable'
+        await_state 'paused 55000'
+    done
+    [[ $(q 'select error from linera_catalog.subscriptions') == *'will not send the changes from'* ]]
+    q "alter subscription s set (slot_name = 's'); alter subscription s enable"
+    await_answer 'select array_agg(k order by k) from t' '{1,2,4}'
+    q 'alter subscription s disable'
+    run -0 q "restore table t to system time '-1ms'"
+    [[ $output == *'subscription "s" will not apply the undone changes again'* ]]
 }
 
 @test "stop_lsn disables a subscription at a position" {

@@ -6,7 +6,7 @@
 
 static void faults(UNUSED void **state)
 {
-    unsigned long long seed, to, checks = 0, equal = 0;
+    unsigned long long seed, to, checks = 0, equal = 0, logged = 0;
 
     for (test_seed_range(&seed, &to, short_or_full(3, 20)); test_at_seed(seed, to); seed++) {
         SCOPED(buf) struct buf    report = {0};
@@ -20,8 +20,9 @@ static void faults(UNUSED void **state)
             fail_msg("seed %llu: %s", seed, buf_cstr(&report));
         checks += r.copy_checks;
         equal += r.is_copy_equal;
+        logged += r.is_copy_equal ? r.logged_commits : 0;
     }
-    assert_true(checks > 0 && equal > 0);
+    assert_true(checks > 0 && equal > 0 && logged > 0);
 }
 
 static bool has_wrong_copy(uint64_t seed, uint32_t bug)
@@ -43,7 +44,8 @@ static void planted(UNUSED void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        T("a subscriber has whole transactions, once and in order", faults),
+        T("a subscriber has whole transactions, once and in order, also those with a statement log",
+          faults),
         T("a planted lost transaction is noticed", planted),
     };
 

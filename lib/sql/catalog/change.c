@@ -10,6 +10,7 @@
 #include "sql/catalog/history/purge.h"
 #include "sql/catalog/partition_change.h"
 #include "sql/catalog/replication/late_writes.h"
+#include "sql/catalog/replication/statement_log.h"
 #include "sql/catalog/statistics.h"
 #include "sql/catalog/placement/placement.h"
 #include "sql/catalog/placement/row_regions.h"
@@ -119,6 +120,7 @@ static void undo_since(struct catalog_view *v, txn_savepoint_id savepoint)
     view_undo_locks(v, savepoint);
     journal_undo(v, savepoint);
     late_writes_undo(v, savepoint);
+    statement_log_undo(v, savepoint);
     /* Plans for the view's own version may depend on changes and locks that were rolled back. */
     v->version = v->version_seen = 0;
     if (v->change_count > 0)
@@ -131,6 +133,7 @@ static void forget_changes(struct catalog_view *v)
     mentions_deinit(&v->mentions);
     v->change_count = 0;
     v->notes = NULL;
+    v->log = NULL;
     v->written = NULL;
     umap_reset(&v->written_keys);
     v->copy = NULL;
@@ -170,6 +173,7 @@ static status before_commit(void *arg)
     TRY_RETURN(catalog_confirm_copy(v, head_advance(v)));
     TRY_RETURN(windows_follow_changes(v));
     TRY_RETURN(placement_follow_changes(v));
+    TRY_RETURN(statement_log_finish(v));
     return journal_write(v);
 }
 
@@ -224,6 +228,7 @@ static status note_change(struct catalog_view *v, enum object_kind kind, uint32_
     mentions_set(&v->mentions, key, o);
     v->replaced_size += size_of(change->before);
     append_change(v, change);
+    statement_log_note_change(v, view_last_version(v, kind, oid));
     view_new_version(v);
     return STATUS_OK;
 
@@ -274,7 +279,10 @@ status catalog_adopt(struct catalog_view *v, struct descriptor d, enum adoption 
     }
     if (how == ADOPT_AGAIN)
         TRY_RETURN(catalog_new_oid(v, &unique));
-    return put_version(v, d.kind, d.oid, ((uint64_t)unique << DRAWN_VERSION_SHIFT) + 1, d.any);
+    TRY_RETURN(put_version(v, d.kind, d.oid, ((uint64_t)unique << DRAWN_VERSION_SHIFT) + 1, d.any));
+    if (d.kind == OBJECT_TABLE)
+        statement_log_note_adopted(v, d.table);
+    return STATUS_OK;
 }
 
 bool object_was_adopted_again(const struct object *o)

@@ -153,6 +153,8 @@ struct catalog_view {
     struct journal_note  *notes;   /* journal.h: to be written at the commit, the newest first */
     struct written_table *written; /* replication/late_writes.h */
     struct umap           written_keys; /* the same, by table and publication */
+    struct statement_log *log;          /* replication/statement_log.h; NULL: no schema change */
+    bool                  has_purged;   /* for that log */
     struct guarded_copy  *copy; /* history/purge.h: to be checked at the commit; may be NULL */
 
     void (*on_invalidation)(void *ctx); /* invalidation.h; NULL: nobody listens */

@@ -126,6 +126,8 @@ void catalog_view_close(struct catalog_view *v)
     if (UNLIKELY(v->written != NULL))
         umap_reset(&v->written_keys);
     v->written = NULL;
+    v->log = NULL;
+    v->has_purged = false;
     v->watches = NULL;
     v->watch_count = v->watch_capacity = 0;
     v->replaced_size = v->freed_size = 0;

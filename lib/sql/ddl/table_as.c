@@ -9,6 +9,7 @@
 #include "sql/eval/eval.h"
 #include "sql/table/table.h"
 #include "sql/statement/runner.h"
+#include "sql/write/row_log.h"
 #include "sql/ddl/history/gc_window.h"
 
 status table_columns_of_query(const struct ddl *d, const PgQuery__IntoClause *into,
@@ -72,6 +73,7 @@ static status insert_batch(void *arg, const struct batch *b)
     for (size_t i = 0; i < batch_live_count(b); i++) {
         table_row_of_batch(b, batch_live_row(b, i), row);
         TRY_RETURN(table_insert(to->table, row));
+        TRY_RETURN(row_log_insert(to->c, to->table, row));
     }
     return sql_check_interrupts(to->c);
 }

@@ -1,8 +1,8 @@
 /* TRUNCATE and COMMENT ON. */
 #include "sql/catalog/replication/late_writes.h"
+#include "sql/catalog/replication/statement_log.h"
 #include "sql/ddl/privileges/privileges.h"
 
-#include "cluster/version.h"
 #include "sql/ddl/trigger.h"
 #include "sql/facts.h"
 #include "sql/table/table.h"
@@ -136,20 +136,20 @@ static status add_referencing(const struct ddl *d, struct targets *p, bool casca
     return STATUS_OK;
 }
 
+static uint8_t options_of(const PgQuery__TruncateStmt *s)
+{
+    return (
+        uint8_t)((s->restart_seqs ? TRUNCATED_RESTART_IDENTITY : 0) |
+                 (s->behavior == PG_QUERY__DROP_BEHAVIOR__DROP_CASCADE ? TRUNCATED_CASCADE : 0));
+}
+
 static status truncate_one(const struct ddl *d, const struct table_desc *before,
                            const PgQuery__TruncateStmt *s)
 {
     struct table_desc *t = table_desc_copy(d->a, before, 0);
 
-    if (!t->is_temporary && gate_is_open(catalog_view_txns(d->v), GATE_LOGICAL_REPLICATION)) {
-        late_writes_note_truncate(d->v, t);
-        t->truncate_count++;
-        t->truncate_options = s->restart_seqs ? TRUNCATED_RESTART_IDENTITY : 0;
-        if (s->behavior == PG_QUERY__DROP_BEHAVIOR__DROP_CASCADE)
-            t->truncate_options |= TRUNCATED_CASCADE;
-    }
     TRY_RETURN(catalog_new_storage(d->v, t));
-    t->converted_from = t->converted_to = 0;
+    late_writes_note_truncate(d->v, t, options_of(s));
     TRY_RETURN(storage_is_new(d, t));
     TRY_RETURN(catalog_put_table(d->v, t));
     TRY_RETURN(table_wipe(d->c, before, SIZE_MAX));
@@ -219,6 +219,7 @@ status ddl_truncate(const struct ddl *d, const PgQuery__TruncateStmt *s)
     for (size_t i = 0; i < p.count; i++)
         TRY_RETURN(fires ? truncate_after_triggers(d, p.items[i]->oid, s)
                          : truncate_one(d, p.items[i], s));
+    TRY_RETURN(statement_log_add_truncate(d->v, p.items, p.count, options_of(s)));
     return fire_triggers(d, &p, TRIGGER_AFTER);
 }
 

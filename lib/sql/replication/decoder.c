@@ -10,6 +10,8 @@
 #include "sql/catalog/replication/lsn.h"
 #include "sql/knobs.h"
 #include "sql/replication/collect.h"
+#include "sql/replication/replay.h"
+#include "sql/replication/version4.h"
 #include "txn/versions.h"
 
 enum {
@@ -25,7 +27,7 @@ struct decoder {
     struct sql_context            c;
     struct arena                 *arena;
     uint32_t                     *publication_oids;
-    struct kv_span                descriptors;
+    struct kv_span                catalog[2]; /* descriptors, and headers of statement logs */
     hlc_ts                        position;
     uint64_t                      span_us; /* the longest next interval; 0: no limit */
     struct epoch                 *epoch;   /* at the position; NULL: not open */
@@ -74,8 +76,9 @@ struct decoder *decoder_new(const struct background *node, const struct sql_cont
     d->c.settings.work_mem = MAX(c->settings.work_mem, (size_t)SORT_MEMORY);
     d->publication_oids = ARENA_ARRAY(a, uint32_t, options->publication_count);
     catalog_key_all_descriptors(&prefix);
-    d->descriptors.start = arena_copy(a, buf_slice(&prefix));
-    d->descriptors.end = key_prefix_end(a, d->descriptors.start);
+    d->catalog[0].start = arena_copy(a, buf_slice(&prefix));
+    d->catalog[0].end = key_prefix_end(a, d->catalog[0].start);
+    d->catalog[1] = statement_log_header_span();
     umap_init(&d->followed, arena_heap(a));
     return d;
 }
@@ -155,14 +158,15 @@ static status begin_epoch(struct decoder *d, hlc_ts ts)
 static void open_feed(struct decoder *d, struct arena *a)
 {
     size_t          count = d->epoch->table_count;
-    struct kv_span *spans = ARENA_ARRAY(a, struct kv_span, count + 1);
+    struct kv_span *spans = ARENA_ARRAY(a, struct kv_span, count + ARRAY_LEN(d->catalog));
 
     umap_reset(&d->followed);
     for (size_t i = 0; i < count; i++) {
         spans[i] = d->epoch->tables[i].rows;
         umap_put(&d->followed, d->epoch->tables[i].desc->storage_id, d);
     }
-    spans[count++] = d->descriptors;
+    for (size_t i = 0; i < ARRAY_LEN(d->catalog); i++)
+        spans[count++] = d->catalog[i];
     sort_stable(arena_heap(a), spans, count, sizeof *spans, kv_span_compare, NULL);
     VIA_STORE_THREAD(kv_feed_close)(d->feed);
     d->feed =
@@ -183,11 +187,8 @@ struct commits {
 
 static bool affects_stream(const struct decoder *d, const struct object *o)
 {
-    if (o->kind == OBJECT_TABLE)
-        return o->table->database_oid == d->c.database_oid && !o->table->is_temporary;
-    if (o->kind == OBJECT_SCHEMA)
-        return o->schema->database_oid == d->c.database_oid && !o->schema->is_temporary;
-    return !object_kind_is_named(o->kind) || o->named->database_oid == d->c.database_oid;
+    return object_is_logged(o) &&
+           (object_database(o) == 0 || object_database(o) == d->c.database_oid);
 }
 
 static void add_commit(struct commits *x, hlc_ts ts)
@@ -195,6 +196,18 @@ static void add_commit(struct commits *x, hlc_ts ts)
     ARENA_GROW(x->a, x->items, x->count, x->capacity);
     if (ts > x->d->position)
         x->items[x->count++] = ts;
+}
+
+/* A commit that creates a table, writes to it and drops it leaves no descriptor. */
+static status take_header(struct commits *x, const struct kv_version *v)
+{
+    SCOPED(arena) struct arena *a = arena_new(arena_heap(x->a), x->d->c.account);
+    const statement_log_header *header;
+
+    TRY_RETURN(statement_log_decode_header(v->value, a, &header));
+    if (header->storage_id != 0 && header->database_oid == x->d->c.database_oid)
+        add_commit(x, v->ts);
+    return sql_maybe_yield(&x->d->c);
 }
 
 /* A tombstone counts if the version before it does. */
@@ -205,6 +218,8 @@ static status take_descriptor(void *commits, const struct kv_version *v)
     uint32_t         oid;
     struct object   *o;
 
+    if (slice_cmp(v->key, x->d->catalog[1].start) >= 0)
+        return take_header(x, v);
     if (!catalog_key_is_descriptor(v->key, &kind, &oid) || kind == OBJECT_STATISTICS)
         return STATUS_OK;
     if (!v->is_tombstone) {
@@ -228,10 +243,11 @@ static status list_commits(struct commits *x, hlc_ts to)
     size_t          distinct = 0;
     status          st;
 
-    if (!kv_feed_find_changed(d->feed, d->descriptors, &changed))
+    if (!kv_feed_find_changed(d->feed, d->catalog[0], &changed) &&
+        !kv_feed_find_changed(d->feed, d->catalog[1], &changed))
         return STATUS_OK;
     TRY_RETURN(epoch_read_at(d->node->txns, d->c.account, d->position, &reader));
-    st = txn_scan_versions(reader, &d->descriptors, 1, to, take_descriptor, x);
+    st = txn_scan_versions(reader, d->catalog, ARRAY_LEN(d->catalog), to, take_descriptor, x);
     txn_free(reader);
     TRY_RETURN(st);
     TRY_RETURN(sort_yielding(x->a, x->items, x->count, sizeof *x->items, sort_compare_u64, NULL));
@@ -245,15 +261,15 @@ static status list_commits(struct commits *x, hlc_ts to)
 /* ---- the rows of an interval ---- */
 
 static status collect_table(struct decoder *d, struct source_table *t, struct txn *reader,
-                            hlc_ts to)
+                            hlc_ts to, struct logged_keys *logged)
 {
     struct kv_span rest = t->rows, span;
 
     if (!umap_has(&d->followed, t->desc->storage_id))
-        return collect_versions(d->changes, t, reader, rest, to);
+        return collect_versions(d->changes, t, reader, rest, to, logged);
     for (; slice_cmp(rest.start, rest.end) < 0 && kv_feed_find_changed(d->feed, rest, &span);
          rest.start = span.end)
-        TRY_RETURN(collect_versions(d->changes, t, reader, span, to));
+        TRY_RETURN(collect_versions(d->changes, t, reader, span, to, logged));
     return sql_maybe_yield(&d->c);
 }
 
@@ -264,31 +280,58 @@ static status collect_tables(struct decoder *d, struct txn *reader, hlc_ts to)
     if (!d->is_feed_outdated && !kv_feed_find_changed(d->feed, (struct kv_span){0}, &changed))
         return STATUS_OK;
     for (size_t i = 0; i < d->epoch->table_count; i++)
-        TRY_RETURN(collect_table(d, &d->epoch->tables[i], reader, to));
+        TRY_RETURN(collect_table(d, &d->epoch->tables[i], reader, to, NULL));
     return STATUS_OK;
 }
 
-/* The commit at `ts` has changed the schema. Its rows are sent with the new definitions, or with
- * the old ones if it has ended the table's publication or replaced its storage. */
-static status collect_commit(struct decoder *d, struct txn *reader, hlc_ts ts)
+static status collect_version4(struct decoder *d, struct txn *reader, hlc_ts ts)
 {
-    struct epoch        *old = d->epoch;
+    struct epoch        *old = d->epoch->previous;
     struct source_table *versions;
 
-    TRY_RETURN(begin_epoch(d, ts));
     for (size_t i = 0; i < old->table_count; i++) {
         if (umap_has(&d->epoch->by_oid, old->tables[i].desc->oid))
             continue;
-        TRY_RETURN(collect_removal(d->changes, &old->tables[i], d->epoch, reader, &versions));
+        TRY_RETURN(
+            version4_collect_removal(d->changes, &old->tables[i], d->epoch, reader, &versions));
         if (versions != NULL)
-            TRY_RETURN(collect_table(d, versions, reader, ts));
+            TRY_RETURN(collect_table(d, versions, reader, ts, NULL));
     }
     for (size_t i = 0; i < d->epoch->table_count; i++) {
-        TRY_RETURN(collect_schema_change(d->changes, &d->epoch->tables[i], reader, &versions));
+        TRY_RETURN(version4_collect_table(d->changes, &d->epoch->tables[i], reader, &versions));
         if (versions != NULL)
-            TRY_RETURN(collect_table(d, versions, reader, ts));
+            TRY_RETURN(collect_table(d, versions, reader, ts, NULL));
     }
-    return collect_truncated_roots(d->changes, d->epoch);
+    return version4_collect_roots(d->changes, d->epoch);
+}
+
+/* The versions that the log does not explain precede the first schema change, or belong to another
+ * transaction with the same timestamp. The old definitions fit both. */
+static status collect_logged(struct decoder *d, struct log_replay *x, struct txn *reader, hlc_ts ts)
+{
+    struct epoch *old = d->epoch->previous;
+
+    TRY_RETURN(log_replay_run(x, d->node, reader));
+    for (struct source_table *t = old->tables; t < old->tables + old->table_count; t++) {
+        if (log_replay_has_compared(x, t->desc->oid))
+            continue;
+        TRY_RETURN(collect_table(d, t, reader, ts, log_replay_logged_keys(x)));
+        TRY_RETURN(collect_unstored(d->changes, t, log_replay_logged_keys(x)));
+    }
+    return STATUS_OK;
+}
+
+/* The commit at `ts` has changed the schema. */
+static status collect_commit(struct decoder *d, struct txn *reader, hlc_ts ts)
+{
+    SCOPED(arena) struct arena *a = arena_new(arena_heap(d->arena), d->c.account);
+    const statement_log_header *header;
+
+    TRY_RETURN(statement_log_read_header(reader, a, &header));
+    TRY_RETURN(begin_epoch(d, ts));
+    if (header == NULL)
+        return collect_version4(d, reader, ts);
+    return collect_logged(d, log_replay_new(a, d->changes, d->epoch, header), reader, ts);
 }
 
 static status collect_between(struct decoder *d, hlc_ts from, hlc_ts to,

@@ -17,39 +17,55 @@ status epoch_read_at(struct txn_system *s, struct mem_account *account, hlc_ts t
     return STATUS_OK;
 }
 
-static status find_publications(struct epoch *e, const uint32_t *oids,
-                                const struct named_desc **out, size_t *count)
+struct publications {
+    const struct named_desc **all;
+    size_t                    count;
+};
+
+static status find_publications(struct epoch *e, struct publications *out)
 {
+    *out = (struct publications){
+        .all = ARENA_ARRAY(e->arena, const struct named_desc *, e->options->publication_count)};
     for (size_t i = 0; i < e->options->publication_count; i++) {
+        const struct named_desc *p;
+
         TRY_RETURN(catalog_find_named(e->c.catalog, OBJECT_PUBLICATION, NULL,
-                                      e->options->publications[i], &out[*count]));
-        e->lacks_publication |= out[*count] == NULL;
-        if (out[*count] == NULL)
-            out[*count] = catalog_pin_named(e->c.catalog, oids[i]);
-        *count += out[*count] != NULL;
+                                      e->options->publications[i], &p));
+        e->lacks_publication |= p == NULL;
+        if (p == NULL)
+            p = catalog_pin_named(e->c.catalog, e->publication_oids[i]);
+        if (p != NULL)
+            out->all[out->count++] = p;
     }
     return STATUS_OK;
 }
 
-static status list_tables(struct epoch *e, const uint32_t *oids)
+static status resolve(struct epoch *e, struct publications publications, const struct table_desc *t,
+                      struct published *out)
 {
-    const struct named_desc **publications =
-        ARENA_ARRAY(e->arena, const struct named_desc *, e->options->publication_count);
-    const struct table_desc **all;
-    size_t                    count, publication_count = 0, capacity = 0, root_capacity = 0;
+    *out = (struct published){{true, true, true, true}, .as = t};
+    if (e->options->publication_count == 0)
+        return STATUS_OK;
+    return publications_resolve(e->c.catalog, e->arena, publications.all, publications.count, t,
+                                out);
+}
 
-    TRY_RETURN(find_publications(e, oids, publications, &publication_count));
+static status list_tables(struct epoch *e)
+{
+    struct publications       publications;
+    const struct table_desc **all;
+    size_t                    count, capacity = 0, root_capacity = 0;
+
+    TRY_RETURN(find_publications(e, &publications));
     TRY_RETURN(catalog_list_tables(e->c.catalog, e->arena, &all, &count));
     for (size_t i = 0; i < count; i++) {
-        struct published p = {{true, true, true, true}, .as = all[i]};
+        struct published p;
 
         TRY_RETURN(sql_maybe_yield(&e->c));
         if (!table_is_publishable(all[i]) ||
-            (table_is_partitioned(all[i]) && publication_count == 0))
+            (table_is_partitioned(all[i]) && publications.count == 0))
             continue;
-        if (e->options->publication_count > 0)
-            TRY_RETURN(publications_resolve(e->c.catalog, e->arena, publications, publication_count,
-                                            all[i], &p));
+        TRY_RETURN(resolve(e, publications, all[i], &p));
         if (memchr(p.actions, 1, sizeof p.actions) == NULL)
             continue;
         if (!table_is_partitioned(all[i])) {
@@ -66,19 +82,55 @@ static status list_tables(struct epoch *e, const uint32_t *oids)
     return STATUS_OK;
 }
 
-status epoch_open(const struct background *node, const struct sql_context *c,
-                  const struct decoder_options *options, const uint32_t *oids, hlc_ts ts,
-                  struct epoch **out)
+static status open_view(const struct background *node, const struct sql_context *c,
+                        const struct decoder_options *options, const uint32_t *oids, hlc_ts ts,
+                        struct epoch **out)
 {
     struct arena *a = arena_new(env_heap(c->env), c->account);
     struct epoch *e = *out = ARENA_NEW(a, struct epoch);
 
-    *e = (struct epoch){.options = options, .ts = ts, .arena = a, .c = *c};
+    *e =
+        (struct epoch){.options = options, .publication_oids = oids, .ts = ts, .arena = a, .c = *c};
+    e->c.txn = NULL;
+    e->c.catalog = NULL;
     e->eval = (struct eval_context){.c = &e->c, .arena = a, .batch_rows = 1};
     umap_init(&e->by_oid, arena_heap(a));
     TRY_RETURN(epoch_read_at(node->txns, c->account, ts, &e->c.txn));
-    TRY_RETURN(catalog_view_open(node->catalog, e->c.txn, c->database_oid, &e->c.catalog));
-    return list_tables(e, oids);
+    return catalog_view_open(node->catalog, e->c.txn, c->database_oid, &e->c.catalog);
+}
+
+status epoch_open(const struct background *node, const struct sql_context *c,
+                  const struct decoder_options *options, const uint32_t *oids, hlc_ts ts,
+                  struct epoch **out)
+{
+    TRY_RETURN(open_view(node, c, options, oids, ts, out));
+    return list_tables(*out);
+}
+
+status epoch_open_replay(const struct background *node, struct epoch *before, hlc_ts ts,
+                         struct epoch **out)
+{
+    status st = open_view(node, &before->c, before->options, before->publication_oids, ts - 1, out);
+
+    (*out)->ts = ts;
+    (*out)->previous = before->previous;
+    before->previous = *out;
+    return st;
+}
+
+status epoch_describe(struct epoch *e, uint32_t oid, struct source_table **out)
+{
+    const struct table_desc *desc = catalog_peek_table(e->c.catalog, oid);
+    struct publications      publications;
+
+    if (desc == NULL)
+        return status_new(ST_CORRUPT, "a statement log names table %u, which does not exist", oid);
+    *out = ARENA_NEW(e->arena, struct source_table);
+    **out = (struct source_table){e, desc, .rows = rows_span(e->arena, desc)};
+    e->description_count++;
+    TRY_RETURN(find_publications(e, &publications));
+    TRY_RETURN(resolve(e, publications, desc, &(*out)->published));
+    return source_table_prepare(*out);
 }
 
 void epoch_free(struct epoch *e)
@@ -150,7 +202,7 @@ static void describe_relation(struct source_table *t)
                     : keyed->replica_identity != 0 ? keyed->replica_identity
                                                    : 'd',
         .columns = ARENA_ARRAY(e->arena, struct stream_column, as->column_count),
-        .serial = hash_u64(e->ts) ^ keyed->oid};
+        .serial = hash_u64(hash_u64(e->ts) + e->description_count) ^ keyed->oid};
     t->positions = ARENA_ARRAY(e->arena, size_t, as->column_count);
     for (size_t i = 0; i < as->column_count; i++) {
         const struct column_desc *c = &as->columns[i];
@@ -243,44 +295,4 @@ status source_table_prepare(struct source_table *t)
         if (t->desc->indexes[i].unique || t->desc->indexes[i].enforces != 0)
             TRY_RETURN(describe_key(t, &t->desc->indexes[i]));
     return rows_layout_new(&e->c, e->arena, t->desc, &t->layout);
-}
-
-static bool is_key_position(const struct source_table *t, size_t position)
-{
-    for (size_t i = 0; i < t->relation.column_count; i++)
-        if (t->positions[i] == position)
-            return t->relation.columns[i].is_key;
-    return false;
-}
-
-status source_table_keep_identity(struct source_table **t, struct source_table *old)
-{
-    struct arena           *a = (*t)->epoch->arena;
-    struct source_table    *copy = ARENA_NEW(a, struct source_table);
-    struct stream_relation *r = &copy->relation;
-    bool                    differs = false;
-
-    TRY_RETURN(source_table_prepare(old));
-    TRY_RETURN(source_table_prepare(*t));
-    *copy = **t;
-    /* Only an identity that the transaction has removed again can have allowed its updates. */
-    r->identity =
-        old->relation.key_count + r->key_count == 0 && old->epoch->options->publication_count > 0
-            ? 'f'
-            : old->relation.identity;
-    r->serial = hash_u64(r->serial);
-    r->columns = ARENA_ARRAY(a, struct stream_column, r->column_count);
-    r->key_count = 0;
-    for (size_t i = 0; i < r->column_count; i++) {
-        bool was_key = is_key_position(old, copy->positions[i]);
-
-        r->columns[i] = (*t)->relation.columns[i];
-        r->columns[i].is_key = was_key || r->identity == 'f';
-        differs |= r->columns[i].is_key != (*t)->relation.columns[i].is_key;
-        r->key_count += r->columns[i].is_key;
-    }
-    if (differs && (*t)->relation.identity != 'f' &&
-        r->key_count >= MAX(old->relation.key_count, (size_t)1))
-        *t = copy;
-    return STATUS_OK;
 }

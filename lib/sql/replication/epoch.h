@@ -23,6 +23,7 @@ struct source_table {
     const struct table_desc   *desc;
     struct published           published;
     struct kv_span             rows;
+    bool                       is_rewritten; /* for compare.h: by an ALTER, and not by a restore */
     /* The rest is set by source_table_prepare(). */
     const struct table_layout *layout;
     struct stream_relation     relation;
@@ -35,7 +36,9 @@ struct source_table {
 struct epoch {
     struct epoch                 *previous; /* owned; NULL once its changes are sent */
     const struct decoder_options *options;
+    const uint32_t               *publication_oids;
     hlc_ts                        ts;
+    uint64_t                      description_count; /* of epoch_describe() */
     struct arena                 *arena;
     struct sql_context            c; /* reads at `ts` */
     struct eval_context           eval;
@@ -47,13 +50,20 @@ struct epoch {
     bool                          lacks_publication;
 };
 
-/* `oids` has today's OID of each publication, which finds it if it had another name at `ts`. Free
- * *out even after an error. */
+/* `oids` has today's OID of each publication, which finds it if it had another name at `ts`. It is
+ * borrowed. Free *out even after an error. */
 status MAY_YIELD epoch_open(const struct background *node, const struct sql_context *c,
                             const struct decoder_options *options, const uint32_t *oids, hlc_ts ts,
                             struct epoch **out) MUST_CHECK;
+/* An epoch for the statement log of the commit at `ts`. Its view begins as that of `before`, which
+ * then owns it, and it lists no tables. */
+status MAY_YIELD epoch_open_replay(const struct background *node, struct epoch *before, hlc_ts ts,
+                                   struct epoch **out) MUST_CHECK;
+/* The table as the view has it now, prepared. If it is not published, it has no actions. */
+status MAY_YIELD epoch_describe(struct epoch *e, uint32_t oid, struct source_table **out)
+    MUST_CHECK;
 /* With all previous ones. Accepts NULL. */
-void             epoch_free(struct epoch *e);
+void epoch_free(struct epoch *e);
 
 /* Begin a transaction that reads pinned history, and retains none itself. */
 status epoch_read_at(struct txn_system *s, struct mem_account *account, hlc_ts ts, struct txn **out)
@@ -61,9 +71,5 @@ status epoch_read_at(struct txn_system *s, struct mem_account *account, hlc_ts t
 
 /* Call it before the table's first row. A repeated call does nothing. */
 status MAY_YIELD source_table_prepare(struct source_table *t) MUST_CHECK;
-/* A new replica identity need not have been unique before its commit. Replace *t by a copy with that
- * of `old`, its previous version, if those columns still exist. */
-status MAY_YIELD source_table_keep_identity(struct source_table **t, struct source_table *old)
-    MUST_CHECK;
 
 #endif

@@ -11,10 +11,10 @@
 #include "sql/knobs.h"
 #include "sql/types/type.h"
 
-/* The columns of a record. ORDER has the logical part of the timestamp, the step and the table.
- * SUBJECT is a position in `subjects`, or for STEP_COUNT the number of rows. */
+/* The columns of a record. ORDER has the logical part of the timestamp, the part of the commit,
+ * and then the step and the table, or the position in the log. SUBJECT is a position in `subjects`, or for STEP_COUNT the number of rows. */
 enum { MICROSECOND, ORDER, SUBJECT, BEFORE, AFTER, KEYS, COLUMN_COUNT };
-enum { STEP_SHIFT = 32, LOGICAL_SHIFT = 40, RECORD_OVERHEAD = 64 };
+enum { STEP_BITS = 3, STEP_SHIFT = 32, PART_SHIFT = 48, LOGICAL_SHIFT = 50, RECORD_OVERHEAD = 64 };
 enum step { STEP_COUNT, STEP_KEYS, STEP_TRUNCATE, STEP_DELETE, STEP_UPDATE, STEP_INSERT };
 
 struct subject {
@@ -31,7 +31,9 @@ struct reorder {
     size_t              size; /* since the end was last lowered */
     struct subject     *subjects;
     size_t              subject_count, subject_capacity;
-    hlc_ts              truncate_ts; /* of the latest TRUNCATE */
+    enum commit_part    part;
+    uint64_t            position;
+    hlc_ts              truncate_ts; /* of the latest TRUNCATE in this part and position */
     size_t              truncate_subject;
     /* While adding: rows that no record counts yet. While reading: those left in the transaction. */
     hlc_ts              ts;
@@ -90,12 +92,35 @@ static status put_count(struct reorder *r)
     return sorted_set_add(r->records, values, (bool[COLUMN_COUNT]){false});
 }
 
+void reorder_set_part(struct reorder *r, enum commit_part part, uint64_t position)
+{
+    ASSERT(position >> (PART_SHIFT - STEP_BITS) == 0);
+    r->part = part;
+    r->position = position;
+    r->truncate_ts = 0;
+}
+
 /* Older tables get their rows first and lose them last, which suits most foreign keys. */
+static uint64_t order_of(const struct reorder *r, const struct row_change *c, enum step step)
+{
+    uint32_t table = step == STEP_DELETE ? ~c->relation->oid : c->relation->oid;
+
+    return hlc_logical(c->ts) << LOGICAL_SHIFT | (uint64_t)r->part << PART_SHIFT |
+           (r->part == PART_LOG ? r->position << STEP_BITS | step
+                                : (uint64_t)step << STEP_SHIFT | table);
+}
+
+static enum step step_of(uint64_t order)
+{
+    bool is_logged = (order >> PART_SHIFT & ((1u << (LOGICAL_SHIFT - PART_SHIFT)) - 1)) == PART_LOG;
+
+    return (enum step)((is_logged ? order : order >> STEP_SHIFT) & ((1u << STEP_BITS) - 1));
+}
+
 static status put(struct reorder *r, const struct row_change *c, enum step step, slice before,
                   slice after)
 {
-    uint32_t table = step == STEP_DELETE ? ~c->relation->oid : c->relation->oid;
-    uint64_t order = hlc_logical(c->ts) << LOGICAL_SHIFT | (uint64_t)step << STEP_SHIFT | table;
+    uint64_t order = order_of(r, c, step);
     datum    values[COLUMN_COUNT] = {{.i = (int64_t)hlc_wall_us(c->ts)},
                                      {.i = (int64_t)order},
                                      {.i = (int64_t)r->subject_count - 1},
@@ -134,6 +159,7 @@ status reorder_add(struct reorder *r, const struct row_change *c)
 {
     bool may_split = c->keys.size > 0;
 
+    ASSERT(!may_split || r->part != PART_LOG);
     if (r->subject_count == 0 || r->subjects[r->subject_count - 1].relations[0] != c->relation)
         begin_subject(r, c->relation);
     if (may_split)
@@ -272,7 +298,7 @@ status reorder_next(struct reorder *r, struct stream_change *out)
         if (r->is_at_end)
             return STATUS_NO_DATA;
         r->ts = microsecond_end(record_ts(r));
-        step = (enum step)(uint8_t)(r->record[ORDER].i >> STEP_SHIFT);
+        step = step_of((uint64_t)r->record[ORDER].i);
         if (step == STEP_COUNT) {
             r->rows += (uint64_t)r->record[SUBJECT].i;
         } else if (step == STEP_KEYS) {

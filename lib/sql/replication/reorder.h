@@ -3,7 +3,8 @@
  *
  * Versions do not record the order of statements. A commit's changes are returned as truncations,
  * deletes, updates and inserts, so that a unique key is free before another row takes it. If one
- * update takes the key of another, the other is *split* into a delete and an insert. */
+ * update takes the key of another, the other is *split* into a delete and an insert. Changes
+ * from a statement log keep their order instead. */
 #ifndef LINERA_SQL_REPLICATION_REORDER_H
 #define LINERA_SQL_REPLICATION_REORDER_H
 
@@ -27,6 +28,11 @@ void            reorder_free(struct reorder *r);
  * the end to the microsecond of the change that is being added. */
 hlc_ts reorder_end(const struct reorder *r);
 
+/* The parts of a commit, in the order in which they are returned. */
+enum commit_part { PART_VERSIONS, PART_LOG, PART_COMPARED };
+/* Where the following changes belong; at first PART_VERSIONS. Only PART_LOG has positions. */
+void reorder_set_part(struct reorder *r, enum commit_part part, uint64_t position);
+
 struct row_change {
     enum change_kind              kind;
     hlc_ts                        ts;
@@ -37,7 +43,7 @@ struct row_change {
 };
 /* The changes of one table and commit must be added in a repeatable order. */
 status MAY_YIELD reorder_add(struct reorder *r, const struct row_change *c) MUST_CHECK;
-/* Add the relation to the one TRUNCATE of that commit. Commits must not alternate. */
+/* Add the relation to the one TRUNCATE of that commit, part and position. These must not alternate. */
 status MAY_YIELD reorder_add_truncate(struct reorder *r, hlc_ts ts,
                                       const struct stream_relation *relation, uint8_t options)
     MUST_CHECK;

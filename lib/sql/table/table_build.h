@@ -17,6 +17,9 @@
 
 #include "sql/table/table.h"
 
+/* Append the value of the row in the primary index. */
+void row_encode_value(const struct table_layout *l, const struct table_row *row, struct buf *out);
+
 /* ---- reading a table in chunks ---- */
 
 struct table_chunk {

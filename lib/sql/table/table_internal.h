@@ -4,6 +4,7 @@
 
 #include "sql/table/entry_batch.h"
 #include "sql/eval/eval.h"
+#include "sql/table/table_build.h"
 #include "sql/table/table_regions.h"
 #include "sql/table/terms.h"
 #include "txn/batch.h"
@@ -75,10 +76,9 @@ status entry_of_key(const struct table_layout *l, const struct index_layout *ix,
 
 /* The region label for the values of a row; in `a`. */
 slice row_label(const struct table_layout *l, const struct table_row *row, struct arena *a);
-/* Rows of the primary index: key bytes without prefix, value. */
+/* The key bytes of a row, without the prefix of the primary index. */
 void  row_encode_key(const struct table_layout *l, const struct table_row *row, struct buf *out,
                      bool *inexact);
-void  row_encode_value(const struct table_layout *l, const struct table_row *row, struct buf *out);
 /* Mark an encoded row as the successor of a deleted one with the same key. */
 void  row_mark_successor(struct buf *value);
 bool  row_is_successor(slice value);

@@ -5,10 +5,12 @@
 #include "sql/bind/bind.h"
 #include "sql/bind/expressions/collate.h"
 #include "sql/catalog/replication/late_writes.h"
+#include "sql/catalog/replication/statement_log.h"
 #include "sql/catalog/named/publication.h"
 #include "sql/catalog/tenant.h"
 #include "sql/facts.h"
 #include "sql/table/table_load.h"
+#include "sql/write/row_log.h"
 #include "sql/write/write_internal.h"
 
 /* ---- plans ---- */
@@ -124,6 +126,11 @@ static bool has_fks(const struct table_desc *t)
     return t->inbound_count > 0;
 }
 
+static bool is_logged(const struct write_target *t)
+{
+    return statement_log_wants_rows(t->session->c->catalog, target_desc(t));
+}
+
 status write_target_open(struct write_session *s, const struct write_plan *p,
                          struct write_target **out)
 {
@@ -146,6 +153,7 @@ status write_target_open_below(struct write_session *s, const struct write_plan 
     t->scratch = arena_new(arena_heap(s->a), NULL);
     s->targets = t;
     late_writes_note(s->c->catalog, p->layout->desc);
+    t->was_logged = is_logged(t);
     if (s->c->facts != NULL && catalog_has_limits(s->c->catalog))
         s->c->facts->note_write(s->c, p->layout->desc);
     if (p->layout->desc->kind != RELATION_VIEW)
@@ -262,6 +270,8 @@ status write_generate(struct write_target *t, struct arena *scratch, struct tabl
 static status note_change(struct write_target *t, const struct table_row *old,
                           const struct table_row *row)
 {
+    if (old == NULL)
+        TRY_RETURN(row_log_insert(t->session->c, t->table, row));
     if (t->named != NULL && !t->is_moving)
         TRY_RETURN(inherit_capture(t, old, row));
     if (t->has_exclusions)
@@ -293,7 +303,8 @@ status write_insert_or_find(struct write_target *t, struct table_row *row,
 
 status write_update(struct write_target *t, const struct table_row *old, struct table_row *row)
 {
-    TRY_RETURN(table_update(t->table, old, row));
+    TRY_RETURN(is_logged(t) ? row_log_update(t->session->c, t->table, old, row)
+                            : table_update(t->table, old, row));
     return note_change(t, old, row);
 }
 
@@ -301,11 +312,13 @@ bool write_delete_needs_columns(const struct write_target *t)
 {
     const struct table_desc *d = t->plan->layout->desc;
 
-    return t->has_fks || t->triggers != NULL || d->log_key_id != 0;
+    return t->has_fks || t->triggers != NULL || d->log_key_id != 0 || t->was_logged;
 }
 
 status write_delete(struct write_target *t, const struct table_row *old)
 {
-    TRY_RETURN(table_delete(t->table, old));
+    TRY_RETURN(is_logged(t)
+                   ? row_log_delete(t->session->c, t->table, old, write_delete_needs_columns(t))
+                   : table_delete(t->table, old));
     return note_change(t, old, NULL);
 }

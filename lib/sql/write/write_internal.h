@@ -66,6 +66,7 @@ struct write_target {
     struct eval_context      eval;
     struct eval            **checks, **generated;
     bool                     has_fks, has_exclusions;
+    bool                     was_logged; /* statement_log_wants_rows(), when it was opened */
     struct write_target     *next;
     struct arena            *scratch;
     struct trigger_set      *triggers;        /* NULL: none is enabled */

@@ -164,6 +164,15 @@ status txn_has_written(struct txn *t, slice key, struct arena *a, bool *out)
     return STATUS_OK;
 }
 
+status txn_get_written_value(struct txn *t, slice key, struct arena *a, slice *out)
+{
+    struct own_write own = {0};
+
+    TRY_RETURN(txn_find_own(t, key, UINT32_MAX, a, &own));
+    *out = own.is_one && !own.tombstone ? own.value : SLICE_EMPTY;
+    return STATUS_OK;
+}
+
 /* ---- scans ---- */
 
 /* Take the newest visible entry of the key at *e, if there is one, and advance *e past that key. */

@@ -20,6 +20,7 @@ struct catalog_snapshot {
     struct list     link;       /* in catalog.snapshots, most recently used first */
     size_t          references; /* of views */
     bool            is_usable;  /* false while loading, or if it must not be reused */
+    bool            is_private; /* catalog_view_replay() changes it */
     uint64_t        number;     /* for catalog_version() */
     uint64_t        head_version;
     hlc_ts          from, until;

@@ -370,6 +370,40 @@ void snapshot_detach(struct catalog_view *v)
     v->present = NULL;
 }
 
+/* Other views may share the snapshot. The copy is never reused, because it is not usable. */
+static void copy_snapshot(struct catalog_view *v)
+{
+    struct catalog_snapshot *shared = v->past,
+                            *own = snapshot_new(v->catalog, shared->head_version);
+    uint64_t key;
+    void    *o;
+
+    for (size_t pos = 0; umap_next(&shared->objects, &pos, &key, &o);)
+        put_object(own, key, o);
+    own->is_private = true;
+    v->past = own;
+    snapshot_unref(v->catalog, shared);
+}
+
+status catalog_view_replay(struct catalog_view *v, enum object_kind kind, uint32_t oid,
+                           slice stored)
+{
+    struct object *o = NULL, *replaced;
+
+    ASSERT(v->past != NULL);
+    if (stored.size > 0)
+        TRY_RETURN(snapshot_decode(v->catalog, stored, &o));
+    if (!v->past->is_private)
+        copy_snapshot(v);
+    replaced = object_in(v->catalog, v->past, object_key(kind, oid));
+    if (replaced != NULL)
+        view_pin(v, replaced);
+    put_object(v->past, object_key(kind, oid), o);
+    object_unref(o);
+    v->past->number = ++v->catalog->snapshot_count;
+    return STATUS_OK;
+}
+
 /* The current privileges and policies apply, so a plan depends on both versions. */
 uint64_t snapshot_version(const struct catalog_view *v)
 {

@@ -9,6 +9,7 @@
 #define LINERA_SQL_CATALOG_HISTORY_HISTORICAL_VIEW_H
 
 #include "sql/catalog/catalog.h"
+#include "sql/catalog/object.h"
 
 /* Accepts NULL. */
 bool catalog_view_is_historical(const struct catalog_view *v);
@@ -28,5 +29,10 @@ status MAY_YIELD catalog_last_version(struct catalog_view *past, uint32_t oid,
 
 /* Increases with each committed change to a permanent object. For history_follow(). */
 uint64_t catalog_permanent_version(const struct catalog_view *v);
+
+/* Change one descriptor in a historical view, and in no other; an empty `stored` removes it. The
+ * previous version stays in memory until the view closes. Fails as object_decode() does. */
+status catalog_view_replay(struct catalog_view *v, enum object_kind kind, uint32_t oid,
+                           slice stored) MUST_CHECK;
 
 #endif

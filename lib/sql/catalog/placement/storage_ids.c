@@ -6,6 +6,7 @@
 #include "sql/catalog/history/gc_window.h"
 #include "sql/catalog/internal.h"
 #include "sql/catalog/placement/placement.h"
+#include "sql/catalog/replication/late_writes.h"
 
 /* *out is NULL if all ids are equivalent. The local copy of the zone map may lack a table that
  * another worker has just created, and so the ids that are now in its home region. So each
@@ -71,16 +72,11 @@ status storage_id_settle(struct catalog_view *v, struct table_desc *t)
 
 status catalog_new_storage(struct catalog_view *v, struct table_desc *t)
 {
-    const struct object *committed = view_committed(v, OBJECT_TABLE, t->oid);
-    bool                 is_repeated = committed != NULL && table_is_converted(t, committed->table);
-    uint64_t             from = is_repeated ? t->converted_from : t->storage_id;
+    uint64_t from = t->storage_id;
 
     TRY_RETURN(storage_id_draw(v, t));
     TRY_RETURN(storage_id_settle(v, t));
-    if (!t->is_temporary && gate_is_open(v->catalog->txns, GATE_LOGICAL_REPLICATION)) {
-        t->converted_from = from;
-        t->converted_to = t->storage_id;
-    }
+    late_writes_note_rewrite(v, t, from);
     return STATUS_OK;
 }
 

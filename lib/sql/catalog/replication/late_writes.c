@@ -1,9 +1,11 @@
+/* FROZEN: see the header. */
 #include "sql/catalog/replication/late_writes.h"
 
 #include "cluster/version.h"
 #include "sql/catalog/internal.h"
 #include "sql/catalog/named/publication.h"
 #include "sql/catalog/primary_key.h"
+#include "sql/catalog/replication/statement_log.h"
 
 enum write_kind {
     WRITE_ANY,   /* has no publication */
@@ -122,7 +124,7 @@ static void note_late(struct catalog_view *v, const struct table_desc *t)
 
 void late_writes_note(struct catalog_view *v, const struct table_desc *t)
 {
-    if (v == NULL || table_is_partitioned(t))
+    if (v == NULL || statement_log_is_available(v) || table_is_partitioned(t))
         return;
     if (UNLIKELY(v->change_count > 0)) {
         note_late(v, t);
@@ -134,13 +136,46 @@ void late_writes_note(struct catalog_view *v, const struct table_desc *t)
         add(v, t, WRITE_EARLY, p);
 }
 
-void late_writes_note_truncate(struct catalog_view *v, const struct table_desc *t)
+static bool has_marks(const struct catalog_view *v, const struct table_desc *t)
+{
+    return !t->is_temporary && !statement_log_is_available(v) &&
+           gate_is_open(catalog_view_txns(v), GATE_LOGICAL_REPLICATION);
+}
+
+void late_writes_note_rewrite(struct catalog_view *v, struct table_desc *t, uint64_t old_storage_id)
+{
+    const struct object *committed = view_committed(v, OBJECT_TABLE, t->oid);
+
+    if (!has_marks(v, t))
+        return;
+    if (committed == NULL || t->converted_from != committed->table->storage_id ||
+        t->converted_to != old_storage_id)
+        t->converted_from = old_storage_id;
+    t->converted_to = t->storage_id;
+}
+
+void late_writes_note_truncate(struct catalog_view *v, struct table_desc *t, uint8_t options)
 {
     struct mention_cursor all = mentions_open(v, mention_term(MENTION_KIND, OBJECT_PUBLICATION));
 
+    if (!has_marks(v, t))
+        return;
     for (const struct named_desc *p; (p = next_publication(&all, t)) != NULL;)
         if (publication_has(p, PUBLISH_TRUNCATE) && publication_route(v, p, t).as == t)
             add(v, t, WRITE_NEEDS_FINAL, p);
+    t->truncate_count++;
+    t->truncate_options = options;
+    t->converted_from = t->converted_to = 0;
+}
+
+/* The dropping transaction may have created or undropped the table. Or it may have added columns,
+ * whose values were not streamed; an id that no storage has makes the decoder send all rows. */
+void late_writes_note_undrop(struct catalog_view *v, struct table_desc *t,
+                             const struct table_desc *committed)
+{
+    if (has_marks(v, t) && committed != NULL)
+        t->undropped_storage_id = committed->column_count == t->column_count ? committed->storage_id
+                                                                             : STORAGE_ID_UNMATCHED;
 }
 
 void late_writes_undo(struct catalog_view *v, txn_savepoint_id savepoint)
@@ -216,6 +251,8 @@ static status refuse(const struct table_desc *t, const struct named_desc *p)
 
 status late_writes_finish(struct catalog_view *v)
 {
+    if (statement_log_is_available(v))
+        return STATUS_OK;
     for (const struct written_table *w = v->written; w != NULL && v->change_count > 0;
          w = w->next) {
         const struct change     *c = umap_get(&v->overlay, object_key(OBJECT_TABLE, w->oid));

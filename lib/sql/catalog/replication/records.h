@@ -5,7 +5,11 @@
 #include "rpc/message.h"
 #include "txn/txn.h"
 
-enum replication_subspace { SYSTEM_SUBSCRIBED_TABLE = 0x24, SYSTEM_SLOT = 0x25 };
+enum replication_subspace {
+    SYSTEM_SUBSCRIBED_TABLE = 0x24,
+    SYSTEM_SLOT = 0x25,
+    SYSTEM_SLOT_CREATION = 0x26, /* <database u32be>: only a lock */
+};
 
 /* In `a`. */
 slice replication_key(struct arena *a, enum replication_subspace subspace, slice suffix);

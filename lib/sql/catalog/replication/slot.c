@@ -461,8 +461,28 @@ static status write_new(struct txn *t, void *lease)
     return put_held(t, l->arena, l);
 }
 
+static slice creation_key(struct arena *a, uint32_t database_oid)
+{
+    char suffix[4];
+
+    put_u32be(suffix, database_oid);
+    return replication_key(a, SYSTEM_SLOT_CREATION, slice_make(suffix, sizeof suffix));
+}
+
+/* The slot's row is stored, so later transactions find it. */
+static status await_unaware(struct txn *t, void *lease)
+{
+    struct slot_lease *l = lease;
+    uint32_t           mark = txn_lock_mark(t);
+
+    TRY_RETURN(
+        txn_lock(t, creation_key(l->arena, l->record.database_oid), LOCK_UPDATE, LOCK_WAIT, NULL));
+    txn_unlock_since(t, mark);
+    return STATUS_OK;
+}
+
 /* The slot counts as temporary until its position is pinned and stored. */
-static status create(struct slot_lease *l)
+static status create(struct slot_lease *l, struct txn *t)
 {
     hlc_ts ts;
 
@@ -471,6 +491,7 @@ static status create(struct slot_lease *l)
     TRY_RETURN(extend(l, write_new, l));
     TRY_RETURN(env_spawn(l->env, "slot lease", renewer_main, l, &l->renewer));
     TRY_RETURN(replication_transact(l->txns, check_count, l));
+    TRY_RETURN(t != NULL ? await_unaware(t, l) : replication_transact(l->txns, await_unaware, l));
     TRY_RETURN(slot_now(l->txns, &ts));
     TRY_RETURN(move_pin(l, ts));
     slot_confirm(l, lsn_of_end(ts));
@@ -487,7 +508,7 @@ status slot_create(const struct slot_request *r, const slot_record *model, struc
     l->record.database_oid = model->database_oid;
     l->record.is_temporary = model->is_temporary;
     l->record.is_two_phase = model->is_two_phase;
-    st = create(l);
+    st = create(l, r->txn);
     if (st_ok(st))
         *out = l;
     else
@@ -514,6 +535,30 @@ status slots_list(struct env *env, struct txn_system *s, struct arena *a, struct
             (*out)[(*count)++] = describe(env, s, r);
     }
     return STATUS_OK;
+}
+
+static status find_record(struct txn_system *s, struct arena *a, uint32_t database_oid, bool *found)
+{
+    struct listing all = {.a = a};
+
+    TRY_RETURN(replication_transact(s, list_records, &all));
+    for (size_t i = 0; i < all.count; i++)
+        *found |= ((const slot_record *)all.records[i])->database_oid == database_oid;
+    return STATUS_OK;
+}
+
+/* Only a read under the lock proves that there is no slot. The read before it avoids the lock, which
+ * would delay further slots. */
+status slots_find_or_block(struct env *env, struct txn_system *s, struct txn *t,
+                           uint32_t database_oid, bool *found)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(env), NULL);
+
+    *found = false;
+    TRY_RETURN(find_record(s, a, database_oid, found));
+    if (!*found)
+        TRY_RETURN(txn_lock(t, creation_key(a, database_oid), LOCK_SHARE, LOCK_SKIP, found));
+    return *found ? STATUS_OK : find_record(s, a, database_oid, found);
 }
 
 status slots_drop_database(struct env *env, struct txn_system *s, uint32_t database_oid)

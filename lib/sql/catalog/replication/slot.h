@@ -32,9 +32,11 @@ struct slot_request {
     const char        *name;
     uint32_t           process_id;
     bool               waits; /* for another holder, without a limit */
+    struct txn        *txn; /* the caller's, so that slot_create() detects deadlocks; may be NULL */
 };
 
-/* Create a slot like `model`. Its position is above all acknowledged commits. DUPLICATE_OBJECT.
+/* Create a slot like `model`. Its position is above all acknowledged commits. Waits for the
+ * transactions that slots_find_or_block() has told that there is no slot. DUPLICATE_OBJECT.
  * CONFIGURATION_LIMIT_EXCEEDED: there are SLOTS_MAX slots. */
 status MAY_YIELD slot_create(const struct slot_request *r, const slot_record *model,
                              struct slot_lease **out) MUST_CHECK;
@@ -72,6 +74,10 @@ struct slot_info {
 /* Sorted by name, in `a`. */
 status MAY_YIELD slots_list(struct env *env, struct txn_system *s, struct arena *a,
                             struct slot_info **out, size_t *count) MUST_CHECK;
+/* Whether the database may have a slot. If not, none gets a position until `t` ends or rolls back to
+ * an earlier savepoint. Never waits for a lock. */
+status MAY_YIELD slots_find_or_block(struct env *env, struct txn_system *s, struct txn *t,
+                                     uint32_t database_oid, bool *found) MUST_CHECK;
 /* For DROP DATABASE. OBJECT_IN_USE. */
 status MAY_YIELD slots_drop_database(struct env *env, struct txn_system *s, uint32_t database_oid)
     MUST_CHECK;

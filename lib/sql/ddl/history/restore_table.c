@@ -6,6 +6,7 @@
 #include "sql/access/historical_access.h"
 #include "sql/catalog/history/historical_view.h"
 #include "sql/catalog/named/publication.h"
+#include "sql/catalog/replication/statement_log.h"
 #include "sql/catalog/replication/subscription.h"
 #include "sql/catalog/statistics.h"
 #include "sql/ddl/alter/alter.h"
@@ -445,6 +446,7 @@ static status replace(struct table_restore *r, struct restore_member *m, struct 
     tell_lost_parts(d, m->now, t);
     TRY_RETURN(publications_follow_names(d, m->now, t));
     TRY_RETURN(catalog_put_table(d->v, t));
+    statement_log_note_replaced(d->v, t);
     TRY_RETURN(table_wipe(d->c, m->now, SIZE_MAX));
     TRY_RETURN(table_follow_name(d, t->oid, m->then->name));
     TRY_RETURN(take_old_statistics(r, t->oid));
@@ -463,12 +465,18 @@ static status refuse_subscribed(const struct table_restore *r)
         struct subscription_info s;
 
         TRY_RETURN(subscription_describe(catalog_view_txns(d->v), all[i], d->a, &s));
-        for (size_t k = 0; k < s.table_count && s.job->state == JOB_RUNNING; k++)
-            if (restore_find(r, s.tables[k]->oid) != NULL)
-                return status_hint(
-                    status_new(ST_WRONG_STATE, "cannot restore a table of subscription \"%s\"",
-                               all[i]->name),
-                    "Restore it at the publisher, or disable the subscription first.");
+        while (s.table_count > 0 && restore_find(r, s.tables[s.table_count - 1]->oid) == NULL)
+            s.table_count--;
+        if (s.table_count == 0)
+            continue;
+        if (s.job->state == JOB_RUNNING)
+            return status_hint(status_new(ST_WRONG_STATE,
+                                          "cannot restore a table of subscription \"%s\"",
+                                          all[i]->name),
+                               "Restore it at the publisher, or disable the subscription first.");
+        ddl_warning(d, status_new(ST_SUCCESS,
+                                  "subscription \"%s\" will not apply the undone changes again",
+                                  all[i]->name));
     }
     return STATUS_OK;
 }

@@ -5,6 +5,7 @@
 #include "cluster/version.h"
 #include "retention/history.h"
 #include "range/pb.h"
+#include "sql/catalog/replication/statement_log.h"
 #include "sql/catalog/statistics.h"
 #include "sql/catalog/placement/storage_ids.h"
 #include "sql/ddl/named/named.h"
@@ -484,13 +485,8 @@ static status mark_undropped(const struct ddl *d, const struct revival *r, struc
         !gate_is_open(catalog_view_txns(d->v), GATE_LOGICAL_REPLICATION))
         return STATUS_OK;
     TRY_RETURN(catalog_read(d->v, r->deletion->as_of.reader, OBJECT_TABLE, t->oid, &committed));
-    /* The dropping transaction may have created or undropped the table. Or it may have added columns,
-     * whose values were not streamed; an id that no storage has makes the decoder send all rows. */
-    if (committed.any != NULL)
-        t->undropped_storage_id = committed.table->column_count == t->column_count
-                                      ? committed.table->storage_id
-                                      : STORAGE_ID_UNMATCHED;
-    return STATUS_OK;
+    return statement_log_note_undrop(d->v, t, r->has_lost_rows, r->deletion->as_of.reader,
+                                     committed.table);
 }
 
 static status draft_relation(struct undrop *u, const struct revival *r, struct descriptor *x)

@@ -47,7 +47,11 @@ void sql_server_plant_lost_transactions(struct sql_server *server)
 
 static struct slot_request request_of(const struct sql_session *s, const char *name, bool waits)
 {
-    return (struct slot_request){s->server->env, s->server->txns, name, s->process_id, waits};
+    /* A lock may take the snapshot, which a replication command has yet to set. */
+    bool has_txn = s->txn != NULL && !s->is_walsender && txn_as_of(s->txn) == 0;
+
+    return (struct slot_request){s->server->env, s->server->txns, name,
+                                 s->process_id,  waits,           has_txn ? s->txn : NULL};
 }
 
 /* The link that points to it, or to NULL. */
@@ -182,6 +186,9 @@ status session_create_slot(struct sql_session *s, const struct slot_definition *
     struct slot_lease   *l;
     status               st;
 
+    if (s->txn != NULL && txn_has_writes(s->txn))
+        return status_new(ST_ACTIVE_TRANSACTION, "cannot create logical replication slot in "
+                                                 "transaction that has performed writes");
     TRY_RETURN(plugin_find(d->plugin, &plugin));
     TRY_RETURN(check_snapshot(s, d->snapshot));
     TRY_RETURN(slot_create(&request, &model, &l));
@@ -301,9 +308,6 @@ FN(pg_create_logical_replication_slot)
     uint64_t               lsn;
 
     TRY_RETURN(begin_call(call, &s));
-    if (txn_has_writes(s->txn))
-        return status_new(ST_ACTIVE_TRANSACTION, "cannot create logical replication slot in "
-                                                 "transaction that has performed writes");
     TRY_RETURN(session_create_slot(s, &d, call->arena, &lsn, &exported));
     return name_and_lsn(call, args[0], lsn, out);
 }

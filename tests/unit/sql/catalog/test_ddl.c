@@ -603,24 +603,6 @@ DDL_TEST(temporary_versions)
 
 /* ---- logical replication ---- */
 
-CATALOG_TEST(storage_markers)
-{
-    struct ddl_client d;
-
-    ddl_client_open(&d, f, c);
-    ok(&d,
-       "create table t (k int, v int) partition by list (k); create table u partition of t default;"
-       "truncate u; truncate t restart identity cascade; alter table t alter v type text;"
-       "create table twin (like u including all)");
-    commit(&d);
-    assert_int_equal(table(&d, "t")->truncate_count, 1);
-    assert_int_equal(table(&d, "u")->truncate_count, 2);
-    assert_int_equal(table(&d, "u")->truncate_options,
-                     TRUNCATED_CASCADE | TRUNCATED_RESTART_IDENTITY);
-    assert_int_equal(table(&d, "twin")->truncate_count, 0);
-    ddl_client_close(&d);
-}
-
 /* Each letter of `names` is a publication. */
 static status resolve(struct ddl_client *d, const char *names, const char *relation,
                       struct published *out)
@@ -708,7 +690,6 @@ int main(void)
         T("a temporary table leaves the plans of other sessions current", temporary_versions),
         T("every system table has rows of its own shape", system_tables),
         T("a database in use is not dropped, unless its sessions are terminated", databases_in_use),
-        T("only TRUNCATE counts as a truncation", storage_markers),
         T("publications combine their filters, and the highest ancestor wins",
           publications_combine),
         T("a subscription keeps its owner and its database from being dropped",

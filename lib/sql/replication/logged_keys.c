@@ -1,0 +1,84 @@
+#include "sql/replication/logged_keys.h"
+
+#include "base/assert.h"
+#include "base/buf.h"
+#include "sql/exec/sorted_set.h"
+#include "sql/types/type.h"
+
+enum { TABLE, KEY, POSITION, VALUE, IS_UNCHANGED, COLUMN_COUNT };
+
+struct logged_keys {
+    struct sql_context *c;
+    struct sorted_set  *set; /* NULL: it is empty */
+    struct arena       *row;
+    struct logged_key   next;
+    struct buf          taken; /* the last key; it names its storage, and so its table */
+    bool                has_next, is_at_end;
+};
+
+static void logged_keys_deinit(void *keys)
+{
+    struct logged_keys *s = keys;
+
+    sorted_set_free(s->set);
+    arena_free(s->row);
+    buf_deinit(&s->taken);
+}
+
+struct logged_keys *logged_keys_new(struct sql_context *c, struct arena *a, hlc_ts commit_ts)
+{
+    struct logged_keys *s = ARENA_NEW(a, struct logged_keys);
+
+    *s = (struct logged_keys){.c = c,
+                              .row = arena_new(arena_heap(a), c->account),
+                              .next.ts = commit_ts,
+                              .taken.heap = arena_heap(a)};
+    arena_on_end(a, logged_keys_deinit, s);
+    return s;
+}
+
+status logged_keys_add(struct logged_keys *s, uint64_t position, const struct logged_key *k)
+{
+    static const uint32_t types[COLUMN_COUNT] = {OID_INT8, OID_BYTEA, OID_INT8, OID_BYTEA,
+                                                 OID_BOOL};
+    datum                 values[COLUMN_COUNT] = {{.i = k->table_oid},
+                                                  {.s = k->key},
+                                                  {.i = (int64_t)position},
+                                                  {.s = k->is_unchanged ? SLICE_EMPTY : k->value},
+                                                  {.b = k->is_unchanged}};
+
+    ASSERT(!s->has_next && !s->is_at_end);
+    if (s->set == NULL)
+        s->set = sorted_set_open(s->c, types, COLUMN_COUNT, VALUE);
+    return sorted_set_add(s->set, values, (bool[COLUMN_COUNT]){false});
+}
+
+status logged_keys_peek(struct logged_keys *s, const struct logged_key **out)
+{
+    datum values[COLUMN_COUNT];
+    bool  nulls[COLUMN_COUNT];
+
+    while (!s->has_next && !s->is_at_end) {
+        status st;
+
+        arena_reset(s->row);
+        st = s->set != NULL ? sorted_set_next(s->set, s->row, values, nulls) : STATUS_NO_DATA;
+        s->is_at_end = st == STATUS_NO_DATA;
+        if (s->is_at_end)
+            break;
+        TRY_RETURN(st);
+        s->next = (struct logged_key){(uint32_t)values[TABLE].i, values[KEY].s, values[VALUE].s,
+                                      values[IS_UNCHANGED].b, s->next.ts};
+        s->has_next = !slice_eq(s->next.key, buf_slice(&s->taken));
+        TRY_RETURN(sql_maybe_yield(s->c));
+    }
+    *out = s->has_next ? &s->next : NULL;
+    return STATUS_OK;
+}
+
+void logged_keys_take(struct logged_keys *s)
+{
+    ASSERT(s->has_next);
+    buf_set(&s->taken, s->next.key);
+    s->has_next = false;
+}
