@@ -116,6 +116,7 @@ static status apply_batch(struct sql_context *c, struct arena *a, void *follower
     x->rows = applier.rows;
     *p = *w->progress;
     p->applied_lsn = x->lsn;
+    gaps_note_position(w, p);
     p->missing_rows += applier.missing_rows;
     p->lag_us = MAX(env_wall_us(w->env), commit_us) - commit_us;
     p->error.len = 0;
@@ -134,6 +135,7 @@ static status follow(struct follower *x)
         if (x->has_begin) {
             TRY_RETURN(worker_transact(w, apply_batch, x));
             *w->progress = x->committing;
+            w->stored_lsn = w->progress->applied_lsn;
             w->rows += x->rows;
             w->batch_count = 0;
             w->busy_until_us = env_deadline(w->env, 10 * BATCH_US);
@@ -146,6 +148,7 @@ static status follow(struct follower *x)
             TRY_RETURN(st);
         if (!x->has_begin && x->lsn > w->progress->applied_lsn) {
             w->progress->applied_lsn = x->lsn;
+            gaps_note_position(w, w->progress);
             TRY_RETURN(stream_acknowledge(w, false));
         }
     }
@@ -158,7 +161,7 @@ status stream_acknowledge(struct apply_worker *w, bool wants_reply)
     char message[34] = {'r', [33] = wants_reply};
 
     for (size_t i = 0; i < 3; i++) /* written, flushed, applied */
-        put_u64be(message + 1 + 8 * i, w->progress->applied_lsn);
+        put_u64be(message + 1 + 8 * i, i == 1 ? w->stored_lsn : w->progress->applied_lsn);
     put_u64be(message + 25, (uint64_t)sql_now_us(w->env));
     return source_send(w->stream, 'd', slice_make(message, sizeof message));
 }
@@ -173,6 +176,7 @@ status stream_follow(struct apply_worker *w)
     status      st;
 
     TRY_RETURN(source_open(w->env, &w->source_options, true, &w->stream));
+    TRY_RETURN(gaps_check_slot(w, &x.lsn));
     TRY_RETURN(source_begin(
         w->stream,
         arena_printf(a,

@@ -358,6 +358,7 @@ static status new_job(struct statement *x)
     x->job->database_oid = x->desc->database_oid;
     x->record->job = x->job->id;
     x->progress->subscription_oid = x->desc->oid;
+    gaps_accept(x->d.c->env, x->session->server->txns, x->progress);
     set_enabled(x);
     return STATUS_OK;
 }
@@ -438,6 +439,8 @@ static status alter(struct statement *x, const PgQuery__AlterSubscriptionStmt *s
         TRY_RETURN(store_tables(x));
     if (s->kind == ALTER(ENABLED))
         set_enabled(x);
+    if (x->is_given[SLOT_NAME])
+        gaps_accept(x->d.c->env, x->session->server->txns, x->progress);
     TRY_RETURN(set_lsn(x, LSN, &x->progress->skip_lsn));
     TRY_RETURN(set_lsn(x, STOP_LSN, &x->progress->stop_lsn));
     return store(x);

@@ -37,6 +37,7 @@ struct apply_worker {
     struct umap           tables;   /* OID -> subscribed_table * */
     struct source_options source_options;
     struct source        *stream;           /* NULL: not streaming */
+    uint64_t              stored_lsn;       /* an applied_lsn that has committed */
     uint64_t              rows;             /* written, as in job_record.done */
     uint64_t              rows_copying;     /* not yet committed */
     uint64_t              single_until_lsn; /* transactions up to here are applied one by one */
@@ -63,11 +64,23 @@ status MAY_YIELD worker_transact(struct apply_worker *w, background_fn *fn, void
 status MAY_YIELD worker_checkpoint(struct apply_worker *w, struct sql_context *c, struct arena *a,
                                    const progress_record *p) MUST_CHECK;
 
+/* ---- gaps.c: the errors are WRONG_STATE, which pauses the subscription ---- */
+
+/* Disregard the changes that may have been missed so far. */
+void             gaps_accept(struct env *env, struct txn_system *txns, progress_record *p);
+/* `p` has just taken its applied_lsn from the stream. */
+void             gaps_note_position(const struct apply_worker *w, progress_record *p);
+status           gaps_check_recovery(const struct apply_worker *w) MUST_CHECK;
+/* Before w->stream starts at *lsn, the applied position. Raises that to the slot's position. */
+status MAY_YIELD gaps_check_slot(struct apply_worker *w, uint64_t *lsn) MUST_CHECK;
+
+/* ---- other files ---- */
+
 /* table_copy.c: copy the tables that are not ready. */
 status MAY_YIELD tables_copy(struct apply_worker *w) MUST_CHECK;
 /* follow.c: open w->stream, and apply it. It succeeds only when it has reached the stop LSN. */
 status MAY_YIELD stream_follow(struct apply_worker *w) MUST_CHECK;
-/* follow.c: tell the source the applied position. */
+/* follow.c: tell the source the applied position. Only the stored one counts as flushed. */
 status MAY_YIELD stream_acknowledge(struct apply_worker *w, bool wants_reply) MUST_CHECK;
 
 #endif

@@ -77,6 +77,7 @@ static void keep_newer(progress_record *p, const progress_record *stored)
     p->applied_lsn = stored->applied_lsn;
     p->skip_lsn = stored->skip_lsn;
     p->missing_rows = stored->missing_rows;
+    p->limits_slot = stored->limits_slot;
 }
 
 status worker_checkpoint(struct apply_worker *w, struct sql_context *c, struct arena *a,
@@ -86,6 +87,7 @@ status worker_checkpoint(struct apply_worker *w, struct sql_context *c, struct a
     progress_record *stored, newest;
 
     TRY_RETURN(lock_job(w, c, a, &job, &stored));
+    TRY_RETURN(gaps_check_recovery(w));
     newest = *p;
     keep_newer(&newest, stored);
     /* The runner counts adoptions to stop a job that crashes each node in turn. */
@@ -172,6 +174,9 @@ static status load(struct sql_context *c, struct arena *a, void *worker)
     w->source_options = source_options_of(w->subscriber, c, w->arena, n, w->record);
     p->generation++;
     p->is_streaming = false;
+    if (p->checked_us == 0)
+        gaps_accept(w->env, w->server->txns, p);
+    w->stored_lsn = p->applied_lsn;
     w->progress = p;
     return write_job(w, c, a, job, p);
 }
@@ -239,7 +244,15 @@ static void supervise(struct apply_worker *w)
     while (!w->has_ended && !env_cancelled(w->env) && (st_ok(st) || job_error_is_transient(st))) {
         st_clear(st);
         st_clear(env_wait(w->env, &w->ended, env_deadline(w->env, BEAT_US)));
-        st = w->has_ended ? STATUS_OK : transact(w, beat, w);
+        if (w->has_ended) {
+            st = STATUS_OK;
+            break;
+        }
+        uint64_t lsn = w->progress->applied_lsn;
+
+        st = transact(w, beat, w);
+        if (st_ok(st))
+            w->stored_lsn = MAX(w->stored_lsn, lsn);
     }
 done:
     fiber_stop(work);

@@ -77,6 +77,16 @@ published() { PGDATABASE=${1:-shop} q "select concat_ws(' ', pubname, tablename,
     has "$ALL" published
 }
 
+@test "a table from a backup warns of the streams that do not continue" {
+    publish
+    create
+    q "drop table t, s.u; create subscription inbound connection 'host=source' publication p with (connect = false)"
+    run -0 linera-admin restore "$URL" --database shop --table t
+    [[ $output == *'table "t" is not in publication "p", "s"'*'subscription "inbound" skips the changes of table "t"'* ]]
+    run -0 linera-admin restore "$URL" --database shop --table s.u
+    [[ $output == *'publication "s" sends all rows of table "u" as inserts'* ]]
+}
+
 @test "publication DDL neither waits for writers nor blocks them" {
     publish
     export PGOPTIONS='-c lock_timeout=5s'

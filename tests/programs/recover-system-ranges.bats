@@ -88,12 +88,13 @@ five_nodes() {
 
 is_archived() { [[ ! $(linera-admin backup status -F json | jq -r '[.places[].archived_commit_time] | max // 0') < $1 ]]; }
 
-@test "backups, archives, slots and cached results do not continue across a recovery" {
+@test "backups, archives, slots, subscriptions and cached results do not continue across a recovery" {
     five_nodes
     cd "$LINERA_CLUSTER"
     on 2 "create table t as select 'old' v"
     cached='set linera.result_cache = on; select min(v) from t, generate_series(1, 9000)'
     on 2 "select from pg_create_logical_replication_slot('s', 'test_decoding')"
+    on 2 "create subscription inbound connection 'host=source' publication p with (connect = false)"
     until_true 30 linera-admin range split t
     LAGGING=$(linera-admin range list -F json | jq -r '.ranges[-1].start_key') until_true 120 place_ranges
     linera-admin backup archive "$PWD/backups/archive"
@@ -106,6 +107,8 @@ is_archived() { [[ ! $(linera-admin backup status -F json | jq -r '[.places[].ar
     until_true 60 answers 2 'table t' old
     for _ in {1..8}; do answers 2 "$cached" old; done
     answers 2 'select wal_status from pg_replication_slots' lost
+    on 2 'alter subscription inbound enable'
+    until_true 60 answers 2 "select state from linera_catalog.subscriptions where error like '%recover may have discarded%'" paused
     linera-admin backup create "$PWD/backups/chain" --incremental
     until_true 120 is_archived "$(on 2 'select linera_hlc()')"
     for place in chain archive; do

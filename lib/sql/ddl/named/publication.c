@@ -476,3 +476,54 @@ status ddl_alter_publication(const struct ddl *d, const PgQuery__AlterPublicatio
         TRY_RETURN(refuse_limited_roots(d, p));
     return catalog_put_named(d->v, p);
 }
+
+/* ---- restored tables ---- */
+
+/* The route of a partitioned table is that of its partitions. */
+static bool publishes(const struct ddl *d, const struct named_desc *p, const struct table_desc *t)
+{
+    struct named_desc as_root = *p;
+
+    as_root.number |= PUBLICATION_VIA_ROOT;
+    return publication_route(d->v, &as_root, t).as != NULL;
+}
+
+static void append_name(struct buf *list, const struct named_desc *n)
+{
+    buf_printf(list, "%s\"%s\"", list->size > 0 ? ", " : "", n->name);
+}
+
+/* The warnings of a restore have no hints. */
+status replication_warn_of_restored(const struct ddl *d, const struct table_desc *t)
+{
+    SCOPED(buf) struct buf    without = {.heap = arena_heap(d->a)}, with = without;
+    SCOPED(buf) struct buf    subscriptions = without;
+    const struct named_desc **all;
+    size_t                    count;
+
+    if (!table_is_publishable(t))
+        return STATUS_OK;
+    TRY_RETURN(catalog_list_named(d->v, d->a, OBJECT_PUBLICATION, &all, &count));
+    for (size_t i = 0; i < count; i++)
+        append_name(publishes(d, all[i], t) ? &with : &without, all[i]);
+    TRY_RETURN(catalog_list_named(d->v, d->a, OBJECT_SUBSCRIPTION, &all, &count));
+    for (size_t i = 0; i < count; i++)
+        append_name(&subscriptions, all[i]);
+    if (without.size > 0)
+        ddl_warning(d, status_new(ST_SUCCESS,
+                                  "table \"%s\" is not in publication %s: if its subscribers need "
+                                  "it, add it with ALTER PUBLICATION, and copy it again",
+                                  t->name, buf_cstr(&without)));
+    if (with.size > 0)
+        ddl_warning(d, status_new(ST_SUCCESS,
+                                  "publication %s sends all rows of table \"%s\" as inserts: "
+                                  "subscribers must not have older rows of it",
+                                  buf_cstr(&with), t->name));
+    if (subscriptions.size > 0)
+        ddl_warning(d, status_new(ST_SUCCESS,
+                                  "subscription %s skips the changes of table \"%s\": if it "
+                                  "should not, truncate the table, and run ALTER SUBSCRIPTION ... "
+                                  "REFRESH PUBLICATION",
+                                  buf_cstr(&subscriptions), t->name));
+    return STATUS_OK;
+}

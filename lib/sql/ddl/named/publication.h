@@ -19,6 +19,9 @@ status replication_check_owner(const struct ddl *d, const struct named_desc *n, 
  * OK, or an error that the caller owns. */
 status publication_check_return(const struct ddl *d, const struct named_desc *member,
                                 status *mismatch) MUST_CHECK;
+/* For a table that is restored from a backup, and so has a new OID: warn of the publications and
+ * subscriptions of its database, which do not continue where they left the original. */
+status replication_warn_of_restored(const struct ddl *d, const struct table_desc *t) MUST_CHECK;
 
 /* ---- publication_table.c ---- */
 

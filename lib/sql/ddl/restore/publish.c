@@ -5,6 +5,7 @@
 #include "sql/catalog/statistics.h"
 #include "sql/catalog/placement/storage_ids.h"
 #include "sql/catalog/tenant.h"
+#include "sql/ddl/named/publication.h"
 #include "sql/ddl/restore/internal.h"
 
 enum { WARNINGS_MAX = 30, ORPHAN_WARNINGS_MAX = 20, ORPHAN_WARNING_SIZE_MAX = 32 << 10 };
@@ -261,7 +262,10 @@ static status publish(struct catalog_restore *r, const struct ddl *d,
             TRY_RETURN(publish_statistics(r, d, it));
         TRY_RETURN(sql_maybe_yield(d->c));
     }
-    return r->scope == SCOPE_TABLE ? table_settle(r, d, is_dry_run) : roles_publish_settings(r, d);
+    if (r->scope != SCOPE_TABLE)
+        return roles_publish_settings(r, d);
+    TRY_RETURN(table_settle(r, d, is_dry_run));
+    return replication_warn_of_restored(d, catalog_pin_table(d->v, r->table->new.oid));
 }
 
 /* `role` is NULL in a dry run. */
