@@ -12,6 +12,8 @@ SETUP = """create type mood as enum ('e0'); create type pair as (x int); create 
     create table b (v int, u int, k int not null); alter table r attach partition b default;
     create function copy_row() returns trigger language plpgsql as 'begin insert into f (k, u) values (new.k, new.u); return null; end';"""
 RENAMES = "'e0' to 'e1'", "'e1' to 'e0'"
+# A message has the LSN of the next record, so PostgreSQL may swap the two. The second message is ignored.
+MARK = "select pg_logical_emit_message(true, '{}', ''), pg_logical_emit_message(true, '', '')"
 ALL_ACTIONS = "insert, update, delete, truncate"
 # The columns of a Relation are (is_key, name, type, typmod).
 Relation = collections.namedtuple("Relation", "schema name identity columns")
@@ -87,7 +89,7 @@ class Reader:
             return Change(kind, relation, rows.get(False), rows.get(True))
         elif kind == "M":
             self.at += 9
-            return self.text()
+            return self.text() or None
         return None
 
 
@@ -152,7 +154,7 @@ def transact(r, both, count, has_lists, script, seen):
         kind = "schema change" if r.random() < changes_schema else "write"
         sql = schema_change(r, has_lists) if kind == "schema change" else write(r)
         states = [ours.query(f"savepoint one; {sql}")[-1].state,
-                  theirs.query(f"savepoint one; {sql}; select pg_logical_emit_message(true, '{kind}', '')")[-1].state]
+                  theirs.query(f"savepoint one; {sql}; {MARK.format(kind)}")[-1].state]
         assert states[0] != "XX000", sql
         for c in both:
             c.query("rollback to one; " * any(states) + "release one")

@@ -199,7 +199,7 @@ sends() { # SQL MESSAGE_TYPES
     at "$LINERA" 'insert into old values (7, 7); truncate old; insert into old values (1, 1), (2, 2)' 'alter table old alter k type bigint' \
         'alter table old alter v type bigint; update old set v = 5 where k = 2' 'drop table old' 'undrop table old' \
         'alter table undone add v int; update undone set v = 2; drop table undone'
-    linera-admin upgrade finalize --yes
+    linera-admin upgrade finalize
     yields 'undrop table undone; truncate old; alter publication old drop table old' 'old: TRUNCATE: (no-flags)' 'old: INSERT: k:1 v:1' \
         'old: INSERT: k:2 v:2' 'old: UPDATE: k:1 v:1' 'old: UPDATE: k:2 v:5' 'undone: UPDATE: k:1' 'old: TRUNCATE: (no-flags)' \
         'undone: TRUNCATE: (no-flags)' 'undone: INSERT: k:1 v:2'

@@ -380,7 +380,7 @@ struct table_desc {
     uint32_t            replica_index_oid, cluster_index_oid;
     /* The key prefix of the table's data. TRUNCATE and table rewrites allocate a new one. */
     uint64_t            storage_id;
-    /* With these, logical replication tells why the storage changed. Only TRUNCATE sets the first
+    /* Only for cluster version 4: they tell why the storage changed. Only TRUNCATE sets the first
      * two. UNDROP sets the third to the last committed storage_id before the drop, or to
      * STORAGE_ID_UNMATCHED. */
     uint32_t            truncate_count;
