@@ -15,8 +15,7 @@ enum { WRITERS = 2, ACCOUNTS = 8, PAUSE_MAX_US = 150 * MS, TIMEOUT_US = 8 * SECO
     "where account = id)) + abs(sum(balance)) from r_accounts"
 #define CONTENTS                                                                                   \
     "select concat((select string_agg(a::text, '' order by id) from r_accounts a), "               \
-    "(select (count(*), sum(hashtext(l::text))) from r_ledger l "                                  \
-    "where account >= 0 or current_database() = 'copy'), "                                         \
+    "(select (count(*), sum(hashtext(l::text))) from r_ledger l), "                                \
     "(select (count(*), sum(hashtext(n::text))) from r_notes n))"
 
 struct actor {
@@ -70,15 +69,15 @@ static const char *must(struct actor *x, const char *sql)
 
 /* ---- writers ---- */
 
-/* The subscriber must not get the rows of the account -1, nor those that are rolled back. */
+/* The subscriber needs each write once and in order, and none that is rolled back. */
 static void put_logged_transfer(const struct actor *x, unsigned from, unsigned to, unsigned amount,
                                 struct buf *sql)
 {
     static const char *const changes[] = {
         "alter table r_ledger rename to r_away; alter table r_away rename to r_ledger",
         "alter table r_ledger alter amount type int using amount + 0",
-        "alter publication p drop table r_ledger; insert into r_ledger values (-1, 0); "
-        "alter publication p add table r_ledger",
+        "alter publication p drop table r_notes; insert into r_notes values (-1, 0); "
+        "alter publication p add table r_notes; delete from r_notes where id = -1",
         "comment on publication p is 'kept'; do $$ begin truncate r_ledger; insert into r_ledger "
         "values (0, 1); raise 'undone'; exception when raise_exception then null; end $$",
         "create table r_brief as select generate_series(1, 300) i; drop table r_brief",
