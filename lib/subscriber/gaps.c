@@ -19,8 +19,10 @@ void gaps_note_position(const struct apply_worker *w, progress_record *p)
     p->limits_slot |= w->progress->checked_us != 0;
 }
 
+/* Without a context, a job would retry this code (job_error_is_transient()). */
 static status with_remedy(const struct apply_worker *w, status st)
 {
+    st = status_context(st, "checking the stream for missing changes");
     return status_hint(st,
                        "Drop the subscription, truncate its tables, and create it again. To "
                        "continue without those changes, run ALTER SUBSCRIPTION ... SET "
