@@ -130,7 +130,7 @@ static inline bool is_lost_history(status st)
 /* A backup of that time may have commits that `linera-admin recover` has discarded since. */
 static inline bool precedes_recovery(const struct backups *b, hlc_ts ts)
 {
-    return hlc_wall_us(ts) < cluster_last_loss_us(b->txns);
+    return cluster_has_lost_since(b->txns, hlc_wall_us(ts));
 }
 
 /* ---- capture_data.c ---- */

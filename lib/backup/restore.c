@@ -432,6 +432,7 @@ static status step_in(struct sql_context *c, struct arena *a, void *arg)
                                 &m));
     x->progress = (restore_progress *)m;
     x->job->is_stalled = false;
+    job_revert_after_loss(x->b->txns, x->job, a);
     TRY_RETURN(advance(x));
     x->job->checkpoint = pb_bytes(message_pack(m, a));
     return job_step_end(x->step, c->txn, a);

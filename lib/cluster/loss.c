@@ -11,6 +11,11 @@ uint64_t cluster_last_loss_us(struct txn_system *s)
     return rpc_last_loss_us(kv_rpc(txn_system_kv(s)));
 }
 
+bool cluster_has_lost_since(struct txn_system *s, uint64_t wall_us)
+{
+    return wall_us < cluster_last_loss_us(s);
+}
+
 /* Concurrent callers may each skip ids, which does no harm. */
 status cluster_ids_before_loss(struct txn_system *s, slice key, int64_t *out)
 {

@@ -2,6 +2,7 @@
 
 #include "base/assert.h"
 #include "cluster/loss.h"
+#include "cluster/version.h"
 #include "jobs/job_keys.h"
 #include "jobs/supersede.h"
 #include "range/keys.h"
@@ -152,6 +153,19 @@ void job_revert(job_record *j, status reason, struct arena *a)
         return;
     j->state = JOB_REVERTING;
     j->error = pb_bytes(error_pack(reason, a));
+}
+
+void job_revert_after_loss(struct txn_system *s, job_record *j, struct arena *a)
+{
+    status st;
+
+    if (!cluster_has_lost_since(s, j->created_us) || !gate_is_open(s, GATE_RECOVERY_JOBS))
+        return;
+    st = status_hint(status_new(ST_WRONG_STATE, "job %llu began before a loss-of-quorum recovery",
+                                (unsigned long long)j->id),
+                     "Some of its work may be lost. Run its statement or command again.");
+    job_revert(j, st, a);
+    st_clear(st);
 }
 
 void job_end(job_record *j)

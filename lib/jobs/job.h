@@ -52,6 +52,9 @@ status MAY_YIELD job_restore(struct txn_system *s, struct txn *t, struct arena *
 /* Make the job undo its work; `reason` is borrowed. Does nothing if the job is already
  * reverting. */
 void             job_revert(job_record *j, status reason, struct arena *a);
+/* Revert the job if it began before a loss-of-quorum recovery. A job that stores rows calls this at
+ * each step, because its checkpoint and its rows may have lost different commits. */
+void             job_revert_after_loss(struct txn_system *s, job_record *j, struct arena *a);
 /* Record that the last step has run: a running job has succeeded, and a reverting one has failed or
  * is cancelled. */
 void             job_end(job_record *j);

@@ -3,11 +3,29 @@
 #include "cluster/membership.h"
 #include "node/node_internal.h"
 #include "sql/catalog/cache/recovery.h"
+#include "sql/ddl/salvage/recovery_job.h"
+#include "sql/session/session.h"
 
 enum { CHECK_US = 2 * 1000 * 1000 }; /* a shutdown waits for the check */
 
+status lost_nodes_start(struct node *n)
+{
+    return recovery_jobs_start(sql_server_background(n->sql), sql_server_jobs(n->sql), n->cluster,
+                               n->rpc, &n->recovery_jobs);
+}
+
+void lost_nodes_stop(struct node *n)
+{
+    struct recovery_jobs *r = n->recovery_jobs;
+
+    n->recovery_jobs = NULL; /* settings may still change */
+    recovery_jobs_stop(r);
+}
+
 void lost_nodes_on_setting(struct node *n, const char *setting)
 {
+    if (n->recovery_jobs != NULL && cluster_setting_declares_loss(setting))
+        recovery_jobs_wake(n->recovery_jobs);
     if (n->catalog != NULL && cluster_setting_declares_loss(setting))
         catalog_note_recovery(n->catalog);
 }

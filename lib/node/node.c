@@ -204,6 +204,7 @@ void node_stop(struct node *n, uint64_t grace_us)
     login_free(n->login);
     faults_stop(n->faults);
     refusals_guard(n->refusals, NULL);
+    lost_nodes_stop(n);
     subscriber_stop(n->subscriber);
     backups_close(n->backups);
     sql_server_free(n->sql);

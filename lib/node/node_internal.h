@@ -73,6 +73,7 @@ struct node {
     struct copier       *copier;      /* NULL in memory, and without a control plane */
     struct sql_server   *sql;
     struct backups      *backups;
+    struct recovery_jobs   *recovery_jobs;
     struct subscriber_node *subscriber;
     struct forwarder       *forwarder;   /* NULL: the node is standalone */
     struct task_server     *task_server; /* likewise */
@@ -140,6 +141,9 @@ void damage_retire_former(struct env *env, void *arg);
 
 /* ---- lost_nodes.c ---- */
 
+/* Call it once the SQL server runs. */
+status           lost_nodes_start(struct node *n) MUST_CHECK;
+void MAY_YIELD   lost_nodes_stop(struct node *n);
 void             lost_nodes_on_setting(struct node *n, const char *setting);
 /* For history_options.check_storage. */
 status MAY_YIELD lost_nodes_check_storage(void *node, uint64_t storage_id, bool *is_used)

@@ -104,6 +104,9 @@ status MAY_YIELD history_retire(struct txn *t, const struct history_retired *r) 
  * record, so that it is not cleared concurrently. NO_DATA: it is not retired, it is cleared or
  * purged, or its window has passed. */
 status MAY_YIELD history_unretire(struct txn *t, uint64_t storage_id) MUST_CHECK;
+/* Remove an entry of history_list_retired() in `t`, because a descriptor uses its keys. An entry
+ * that is gone or was replaced is not an error. */
+status MAY_YIELD history_cancel_retirement(struct txn *t, struct history_retired r) MUST_CHECK;
 /* All committed entries that are not cleared yet, sorted by storage and index, in `a`. */
 status MAY_YIELD history_list_retired(struct txn_system *s, struct arena *a,
                                       struct history_retired **out, size_t *count) MUST_CHECK;

@@ -152,7 +152,7 @@ static uint64_t *copy_ids(struct arena *a, const uint64_t *ids, size_t count)
 /* Its consumer may have received commits that a recovery has discarded. */
 static bool is_of_diverged_slot(const struct history_node *h, const struct history_pin *pin)
 {
-    return hlc_wall_us(pin->ts) < cluster_last_loss_us(h->o.txns) &&
+    return cluster_has_lost_since(h->o.txns, hlc_wall_us(pin->ts)) &&
            strncmp(pin->holder, HISTORY_SLOT_PIN, strlen(HISTORY_SLOT_PIN)) == 0;
 }
 

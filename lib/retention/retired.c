@@ -130,6 +130,16 @@ status history_unretire(struct txn *t, uint64_t storage_id)
     return records_remove_retired(t, &r);
 }
 
+status history_cancel_retirement(struct txn *t, struct history_retired r)
+{
+    status st = records_lock_retired(t, &r, LOCK_WAIT);
+
+    if (st == STATUS_NO_DATA)
+        return STATUS_OK;
+    TRY_RETURN(st);
+    return records_remove_retired(t, &r);
+}
+
 status history_list_retired(struct txn_system *s, struct arena *a, struct history_retired **out,
                             size_t *count)
 {

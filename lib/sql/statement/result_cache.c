@@ -357,7 +357,7 @@ static status validate(struct runner *r)
     struct sql_context *c = r->context;
     struct cache_run   *run = r->cached;
     struct entry       *e = run->entry;
-    bool is_valid = hlc_wall_us(e->reads.ts) >= cluster_last_loss_us(txn_system_of(c->txn));
+    bool is_valid = !cluster_has_lost_since(txn_system_of(c->txn), hlc_wall_us(e->reads.ts));
 
     /* A partition may have been truncated during the wait for its lock. */
     if (is_valid && sees_version(c, e->version) &&

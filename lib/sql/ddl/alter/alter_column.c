@@ -65,7 +65,7 @@ status alter_fill_column(const struct ddl *d, struct table_desc *t, struct colum
 {
     bool may_have_lost_columns;
 
-    TRY_RETURN(catalog_storage_predates_loss(d->v, t, &may_have_lost_columns));
+    TRY_RETURN(catalog_storage_is_unverified(d->v, t, &may_have_lost_columns));
     if (may_have_lost_columns)
         TRY_RETURN(alter_new_storage(d, t));
     TRY_RETURN(default_for_rows(d, t, c));

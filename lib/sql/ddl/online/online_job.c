@@ -385,6 +385,7 @@ status ddl_job_step(struct sql_context *c, struct arena *a, struct job_step *ste
     ProtobufCMessage *m;
     status            st;
 
+    job_revert_after_loss(catalog_view_txns(c->catalog), o.job, a);
     if (ddl_equal(o.job->kind, RESTORE_JOB_KIND))
         return restore_step(&o.d, step);
     TRY_RETURN(message_from_row(&linera__online__change__descriptor, pb_slice(o.job->checkpoint),

@@ -1,0 +1,376 @@
+/* Each range may have lost different commits. The descriptor decides what a table consists of, and
+ * the rows decide what its indexes contain. No row is changed. */
+#include "sql/ddl/salvage/recovery_table.h"
+
+#include "base/codec.h"
+#include "jobs/runner.h"
+#include "range/keys.h"
+#include "sql/catalog/cache/recovery.h"
+#include "sql/copier/copier.h"
+#include "sql/ddl/index.h"
+#include "sql/ddl/online/online.h"
+#include "sql/table/table_check.h"
+
+/* A scan does not find a lost index that has no live entries. */
+enum { KEY_IDS_SKIPPED = 32 };
+
+struct table_repair {
+    struct recovery_step *s;
+    uint32_t              database_oid, oid;
+    /* The table as the repair has found it. */
+    const char           *name;
+    uint64_t              storage_id; /* 0: it needs no repair */
+    uint64_t              job;
+    size_t                column_count;
+    uint32_t             *index_oids; /* of the secondary indexes */
+    size_t                index_count;
+    /* What its storage contains. */
+    uint64_t              key_id_max;
+    bool                  has_lost_columns;
+    /* The index that is being checked. */
+    uint32_t              index_oid;
+    const char           *index_name;
+};
+
+static void warn_about(struct table_repair *r, const char *text)
+{
+    catalog_restore_warn(&r->s->warnings, r->s->a,
+                         arena_printf(r->s->a, "table \"%s\" (OID %u): %s", r->name, r->oid, text));
+}
+
+/* Takes `st`, and returns it only if a retry may succeed. */
+static status warn_unless_transient(struct table_repair *r, const char *what, status st)
+{
+    if (st_ok(st) || job_error_is_transient(st))
+        return st;
+    /* The message may contain row values. */
+    warn_about(r, arena_printf(r->s->a, "%s (SQLSTATE %s)", what, status_sqlstate(st)));
+    st_clear(st);
+    return STATUS_OK;
+}
+
+static status transact(struct table_repair *r, background_fn *fn)
+{
+    const struct background_options o = {.database_oid = r->database_oid,
+                                         .isolation = TXN_READ_COMMITTED};
+
+    return background_run(r->s->b, &o, fn, r);
+}
+
+/* ---- the descriptor, and retirements that contradict it ---- */
+
+static bool uses_key_id(const struct table_desc *t, uint32_t key_id)
+{
+    for (size_t i = 0; i < t->index_count; i++)
+        if (t->indexes[i].key_id == key_id)
+            return true;
+    return key_id == 0 || key_id == t->log_key_id;
+}
+
+static status cancel_retirements(struct table_repair *r, struct txn *txn,
+                                 const struct table_desc *t)
+{
+    for (size_t i = 0; i < r->s->retired_count; i++) {
+        struct history_retired retired = r->s->retired[i];
+
+        if (retired.storage_id != t->storage_id)
+            continue;
+        r->key_id_max = MAX(r->key_id_max, (uint64_t)retired.key_id);
+        if (uses_key_id(t, retired.key_id))
+            TRY_RETURN(history_cancel_retirement(txn, retired));
+    }
+    return STATUS_OK;
+}
+
+static status read_descriptor(struct sql_context *c, UNUSED struct arena *a, void *arg)
+{
+    struct table_repair     *r = arg;
+    const struct table_desc *t;
+    bool                     is_old = false;
+
+    r->storage_id = 0;
+    TRY_RETURN(catalog_lock_by_oid(c->catalog, r->oid, TABLE_LOCK_READ, &t));
+    if (t != NULL)
+        TRY_RETURN(catalog_storage_predates_loss(c->catalog, t, &is_old));
+    if (!is_old)
+        return STATUS_OK;
+    r->name = arena_strdup(r->s->a, t->name);
+    r->storage_id = t->storage_id;
+    r->job = t->job;
+    r->column_count = t->column_count;
+    r->index_oids = ARENA_ARRAY(r->s->a, uint32_t, t->index_count + 1);
+    r->index_count = 0;
+    for (size_t i = 1; i < t->index_count; i++)
+        r->index_oids[r->index_count++] = t->indexes[i].oid;
+    return cancel_retirements(r, c->txn, t);
+}
+
+/* ---- a schema change whose job was lost ---- */
+
+static status retire_key_id(const struct ddl *d, const struct table_desc *t, uint32_t key_id)
+{
+    return history_retire(d->c->txn, &(struct history_retired){.storage_id = t->storage_id,
+                                                               .key_id = key_id,
+                                                               .table_oid = t->oid});
+}
+
+static status remove_unfinished(const struct ddl *d, const struct table_desc *before)
+{
+    const struct table_desc *finished = copier_finished_table(d->a, before);
+    struct table_desc       *t = table_desc_copy(d->a, before, 0);
+
+    t->columns = finished->columns;
+    t->indexes = finished->indexes;
+    t->index_count = finished->index_count;
+    t->constraints = finished->constraints;
+    t->constraint_count = finished->constraint_count;
+    t->job = t->log_key_id = 0;
+    t->is_being_copied = false;
+    for (size_t i = 0; i < before->inbound_count; i++) {
+        struct inbound_fk             in = before->inbound[i];
+        const struct table_desc      *child = catalog_peek_table(d->v, in.table_oid);
+        const struct constraint_desc *k =
+            child != NULL ? table_constraint_by_oid(child, in.constraint_oid) : NULL;
+
+        if (k == NULL || k->is_unfinished)
+            draft_remove_inbound(t, in.constraint_oid);
+    }
+    for (size_t i = 1; i < before->index_count; i++)
+        if (before->indexes[i].state != INDEX_PUBLIC)
+            TRY_RETURN(table_wipe(d->c, before, i));
+    if (before->log_key_id != 0)
+        TRY_RETURN(retire_key_id(d, before, before->log_key_id));
+    return catalog_put_table(d->v, t);
+}
+
+/* The job of a foreign key has two tables. */
+static status undo_lost_job(struct sql_context *c, struct arena *a, void *arg)
+{
+    const struct table_repair *r = arg;
+    const struct ddl           d = {.c = c, .a = a, .v = c->catalog, .text = ""};
+    const struct table_desc  **all, *t;
+    size_t                     count;
+
+    catalog_view_act_for(d.v, r->job, false);
+    TRY_RETURN(catalog_view_validate(d.v));
+    TRY_RETURN(catalog_list_tables(d.v, a, &all, &count));
+    for (size_t i = 0; i < count; i++) {
+        if (all[i]->job != r->job)
+            continue;
+        TRY_RETURN(catalog_table_by_oid_for_change(d.v, all[i]->oid, &t));
+        if (t != NULL && t->job == r->job)
+            TRY_RETURN(remove_unfinished(&d, t));
+    }
+    return STATUS_OK;
+}
+
+/* A job from before the loss reverts itself, unless it is paused. */
+static status settle_job(struct table_repair *r)
+{
+    const struct background *b = r->s->b;
+    job_record              *j = NULL;
+    status                   st = job_get(b->txns, r->job, r->s->a, &j);
+
+    if (st_ok(st) && !job_has_ended(j)) {
+        if (j->state == JOB_PAUSED && j->created_us < r->s->loss_us)
+            TRY_RETURN(job_cancel_unless_ended(b->env, b->txns, j->id));
+        return status_new(ST_OBJECT_IN_USE, "another job is changing the table");
+    }
+    if (!st_ok(st) && status_code(st) != ST_UNDEFINED_OBJECT)
+        return st;
+    st_clear(st);
+    TRY_RETURN(transact(r, undo_lost_job));
+    return transact(r, read_descriptor);
+}
+
+/* ---- columns and indexes that the descriptor has lost ---- */
+
+static struct kv_span span_of(const struct table_repair *r, uint32_t key_id)
+{
+    slice prefix = online_prefix(r->s->a, r->storage_id, key_id);
+
+    return (struct kv_span){prefix, key_prefix_end(r->s->a, prefix)};
+}
+
+static bool has_lost_keys(const struct table_repair *r)
+{
+    struct kv_span all = span_of(r, 0), rest = all, part;
+
+    return !lost_keys_take_part(&r->s->lost, &rest, &part) || !slice_eq(part.start, all.start) ||
+           !slice_eq(part.end, all.end);
+}
+
+/* Each row begins with the number of columns that its writer knew. */
+static status find_lost_columns(struct table_repair *r, struct sql_context *c, struct txn *t)
+{
+    struct kv_span     rows = span_of(r, 1);
+    struct txn_cursor *cursor;
+    slice              key, value;
+    uint64_t           known;
+    status             st = STATUS_OK;
+
+    TRY_RETURN(txn_scan_open(t, &(struct txn_scan){.start = rows.start, .end = rows.end}, &cursor));
+    while (!r->has_lost_columns) {
+        TRY(st, sql_maybe_yield(c), done);
+        TRY(st, txn_cursor_next(cursor, &key, &value), done);
+        r->has_lost_columns = !take_varint(&value, &known) || known > r->column_count;
+    }
+done:
+    txn_cursor_close(cursor);
+    return st == STATUS_NO_DATA ? STATUS_OK : st;
+}
+
+static status find_last_key_id(struct table_repair *r, struct txn *t)
+{
+    struct txn_scan    scan = {.start = span_of(r, 1).start,
+                               .end = span_of(r, INT32_MAX).start,
+                               .reverse = true,
+                               .limit_hint = 1};
+    struct txn_cursor *cursor;
+    slice              key, value;
+    uint64_t           storage_id, key_id;
+    status             st;
+
+    TRY_RETURN(txn_scan_open(t, &scan, &cursor));
+    st = txn_cursor_next(cursor, &key, &value);
+    if (st_ok(st) && key_take_index(&key, &storage_id, &key_id))
+        r->key_id_max = MAX(r->key_id_max, key_id);
+    txn_cursor_close(cursor);
+    return st == STATUS_NO_DATA ? STATUS_OK : st;
+}
+
+/* Takes no table lock, so that a table with an unavailable range can be dropped meanwhile. A fixed
+ * timestamp is never uncertain. */
+static status scan_storage(struct sql_context *c, UNUSED struct arena *a, void *arg)
+{
+    struct table_repair     *r = arg;
+    const struct txn_options o = {
+        .isolation = TXN_SNAPSHOT, .read_only = true, .as_of = txn_read_ts(c->txn)};
+    struct txn *t;
+    status      st;
+
+    TRY_RETURN(txn_begin(r->s->b->txns, &o, &t));
+    st = find_lost_columns(r, c, t);
+    if (st_ok(st))
+        st = find_last_key_id(r, t);
+    txn_free(t);
+    return st;
+}
+
+/* A value of an unknown type cannot be skipped, so no later column can follow a lost one. Such
+ * storage stays unverified, and the next ADD COLUMN rewrites it. */
+static status raise_key_ids(struct sql_context *c, struct arena *a, void *arg)
+{
+    const struct table_repair *r = arg;
+    const struct table_desc   *before;
+    struct table_desc         *t;
+
+    catalog_let_writers_in(c->catalog, true);
+    TRY_RETURN(catalog_lock_by_oid(c->catalog, r->oid, TABLE_LOCK_EXTEND, &before));
+    if (before == NULL || before->storage_id != r->storage_id)
+        return STATUS_OK;
+    t = table_desc_copy(a, before, 0);
+    t->next_key_id = MAX(t->next_key_id, (uint32_t)r->key_id_max + 1) + KEY_IDS_SKIPPED;
+    TRY_RETURN(catalog_put_table(c->catalog, t));
+    return r->has_lost_columns ? STATUS_OK
+                               : catalog_write_verified(c->txn, r->storage_id, r->s->loss_us);
+}
+
+/* ---- indexes ---- */
+
+static status rebuild_index(struct sql_context *c, struct arena *a, void *arg)
+{
+    const struct table_repair *r = arg;
+    const struct ddl           d = {.c = c, .a = a, .v = c->catalog, .text = ""};
+    const struct table_desc   *t;
+    struct actor               system;
+    size_t                     position;
+    status                     st;
+
+    TRY_RETURN(catalog_table_by_oid_for_change(d.v, r->oid, &t));
+    if (t == NULL || (position = table_index_position(t, r->index_oid)) == t->index_count)
+        return STATUS_OK;
+    system = ddl_act_for(&d, t);
+    st = index_rebuild(&d, table_desc_copy(a, t, 0), position);
+    ddl_act_again(&d, system);
+    return st;
+}
+
+/* Sets r->index_name if r->index_oid, or with 0 any index, differs from the rows. */
+static status compare_index(struct table_repair *r)
+{
+    const struct background    *b = r->s->b;
+    SCOPED(arena) struct arena *a = arena_new(env_heap(b->env), NULL);
+    struct table_check         *check = ARENA_NEW(a, struct table_check);
+
+    *check = (struct table_check){.env = b->env,
+                                  .catalog = b->catalog,
+                                  .txns = b->txns,
+                                  .routines = b->routines,
+                                  .database_oid = r->database_oid,
+                                  .table_oid = r->oid,
+                                  .index_oid = r->index_oid};
+    r->index_name = NULL;
+    TRY_RETURN(table_check(a, check));
+    for (size_t i = 0; i < check->difference_count; i++) {
+        if (check->differences[i].problem == INDEX_ROW_DAMAGED)
+            return status_new(ST_CORRUPT, "a row is damaged");
+        r->index_name = arena_strdup(r->s->a, check->differences[i].index);
+    }
+    return STATUS_OK;
+}
+
+static status repair_index(struct table_repair *r)
+{
+    status st;
+
+    TRY_RETURN(compare_index(r));
+    if (r->index_name == NULL)
+        return STATUS_OK;
+    st = transact(r, rebuild_index);
+    if (st_ok(st))
+        warn_about(r, arena_printf(r->s->a, "index \"%s\" differed from the rows, and was rebuilt",
+                                   r->index_name));
+    return warn_unless_transient(
+        r,
+        arena_printf(r->s->a, "index \"%s\" differs from the rows; correct them and run REINDEX",
+                     r->index_name),
+        st);
+}
+
+/* ---- the whole table ---- */
+
+static status repair_storage(struct table_repair *r)
+{
+    if (has_lost_keys(r)) {
+        warn_about(r, "some of its keys are lost; drop it, and restore it from a backup");
+        return STATUS_OK;
+    }
+    TRY_RETURN(transact(r, scan_storage));
+    TRY_RETURN(transact(r, raise_key_ids));
+    TRY_RETURN(compare_index(r)); /* usually all indexes are right, and one scan shows that */
+    for (size_t i = 0, count = r->index_name != NULL ? r->index_count : 0; i < count; i++) {
+        r->index_oid = r->index_oids[i];
+        TRY_RETURN(repair_index(r));
+    }
+    if (r->has_lost_columns)
+        warn_about(r, "its rows have values of a column that was lost");
+    return STATUS_OK;
+}
+
+status recovery_repair_table(struct recovery_step *s, uint32_t database_oid, uint32_t oid)
+{
+    struct table_repair r = {.s = s, .database_oid = database_oid, .oid = oid, .name = ""};
+    status              st = transact(&r, read_descriptor);
+
+    if (st_ok(st) && r.storage_id != 0 && r.job != 0)
+        st = settle_job(&r);
+    if (st_ok(st) && r.storage_id != 0)
+        st = repair_storage(&r);
+    if (status_code(st) == ST_OBJECT_IN_USE)
+        return st;
+    if (status_code(st) != ST_UNDEFINED_DATABASE)
+        return warn_unless_transient(&r, "could not be checked; run linera-admin range check", st);
+    st_clear(st); /* it was dropped meanwhile */
+    return STATUS_OK;
+}
