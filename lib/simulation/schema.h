@@ -47,5 +47,7 @@ void schema_work_alone(struct client *c);
 /* After the clients have finished: check that all jobs end, and that the stored keys are exactly
  * those of the tables and their indexes. Runs the simulation. */
 bool verify_schema(struct simulation *s);
+/* Wait until the job that follows stores_lose_two() has succeeded. Runs the simulation. */
+bool verify_recovery(struct simulation *s);
 
 #endif

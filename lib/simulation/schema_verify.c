@@ -1,10 +1,13 @@
 /* Checks the state after schema changes: all descriptors are finished, and every key belongs to
  * one. */
+#include "cluster/loss.h"
+#include "cluster/version.h"
 #include "retention/history.h"
 #include "jobs/job.h"
 #include "range/keys.h"
 #include "simulation/schema.h"
 #include "sql/catalog/change.h"
+#include "sql/ddl/salvage/recovery_job.h"
 #include "sql/session/session.h"
 
 enum {
@@ -18,6 +21,7 @@ struct inspection {
     struct node       *node;
     const char        *obstacle; /* why the last attempt has failed */
     bool               is_done;
+    status (*inspect)(struct env *env, struct inspection *x);
 };
 
 static uint64_t index_key(uint64_t storage_id, uint64_t key_id)
@@ -163,7 +167,7 @@ static void inspect_main(struct env *env, void *arg)
     struct inspection *x = arg;
     status             st;
 
-    while (!st_ok(st = inspect(env, x))) {
+    while (!st_ok(st = x->inspect(env, x))) {
         x->obstacle = arena_strdup(x->s->arena, status_message(st));
         st_clear(st);
         st_clear(env_sleep_us(env, LOOK_US));
@@ -176,14 +180,56 @@ static bool is_inspected(void *arg)
     return ((const struct inspection *)arg)->is_done;
 }
 
-bool verify_schema(struct simulation *s)
+/* Repeat `fn` on the first node until it succeeds. */
+static bool await_inspection(struct simulation *s, status (*fn)(struct env *, struct inspection *),
+                             const char        *failure)
 {
     struct inspection *x = ARENA_NEW(s->arena, struct inspection);
 
-    *x = (struct inspection){.s = s, .node = s->members[0].node, .obstacle = "no answer"};
+    *x = (struct inspection){
+        .s = s, .node = s->members[0].node, .obstacle = "no answer", .inspect = fn};
     simulation_spawn(sim_node_env(s->members[0].machine), "inspect", inspect_main, x);
     if (sim_run_until(s->sim, is_inspected, x,
                       simulation_may_erase(s->o.seed) ? ERASURES_END_US : JOBS_END_US) != SIM_DONE)
-        simulation_fail(s, "schema changes do not end: %s", x->obstacle);
+        simulation_fail(s, "%s: %s", failure, x->obstacle);
     return x->is_done;
+}
+
+bool verify_schema(struct simulation *s)
+{
+    return await_inspection(s, inspect, "schema changes do not end");
+}
+
+/* ---- after a loss-of-quorum recovery ---- */
+
+/* No replica has missed a row, so the job must find nothing to repair. */
+static status inspect_recovery(struct env *env, struct inspection *x)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(env), NULL);
+    job_record                **jobs;
+    size_t                      count;
+    bool                        is_found = false;
+
+    TRY_RETURN(job_list(node_txns(x->node), true, a, &jobs, &count));
+    for (size_t i = 0; i < count; i++) {
+        const job_record *j = jobs[i];
+
+        if (strcmp(j->kind, RECOVERY_JOB_KIND) != 0)
+            continue;
+        if (j->state != JOB_SUCCEEDED || j->n_warnings > 0)
+            return status_new(ST_WRONG_STATE, "it is %s: %s", job_state_name(j),
+                              j->n_warnings > 0 ? j->warnings[0] : j->phase);
+        is_found |= j->done > 0;
+    }
+    /* If no range has lost its quorum, the nodes may be decommissioned before they are declared
+     * lost. */
+    is_found |= cluster_last_loss_us(node_txns(x->node)) == 0;
+    return is_found || !gate_is_open(node_txns(x->node), GATE_RECOVERY_JOBS)
+               ? STATUS_OK
+               : status_new(ST_WRONG_STATE, "it has checked no table");
+}
+
+bool verify_recovery(struct simulation *s)
+{
+    return await_inspection(s, inspect_recovery, "the recovery job does not succeed");
 }

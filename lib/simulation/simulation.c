@@ -139,7 +139,7 @@ static bool survive_disaster(struct simulation *s)
 {
     stores_lose_two(s);
     return await(s, all_is_well, HEAL_US, "the cluster does not continue without two nodes") &&
-           read_and_verify(s);
+           await_replicas(s) && verify_recovery(s) && read_and_verify(s);
 }
 
 static bool old_copy_was_refused(void *simulation)

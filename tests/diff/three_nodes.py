@@ -29,6 +29,17 @@ class Member(Node):
         super().start()
         self.http, self.rpc = self.addresses["http"], self.addresses["rpc"]
 
+    @property
+    def id(self):
+        return self.addresses["node"]
+
+    def start_peer(self):
+        """Start a further node that joins this one."""
+        folder = tempfile.mkdtemp(dir=os.path.dirname(self.folder))
+        peer = Member(folder + "/n", *itertools.takewhile(lambda flag: flag != "--join", self.flags), "--join", self.rpc)
+        peer.start()
+        return peer
+
     def replace(self, peer):
         """Start with an empty store, as a new node that joins `peer`."""
         shutil.rmtree(self.folder)

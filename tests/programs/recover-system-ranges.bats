@@ -138,6 +138,49 @@ is_archived() { [[ ! $(linera-admin backup status -F json | jq -r '[.places[].ar
     start_node "$(mktemp -d -p "$BATS_TEST_TMPDIR")" --join "$(field_of 2 rpc)"
 }
 
+STORAGE_OF_T="select storage_id from linera_catalog.gc_windows where table_name = 't'"
+is_repaired() { answers 2 "select state from linera_catalog.jobs where kind = 'recovery' order by id desc limit 1" succeeded; }
+
+@test "the recovery job undoes a schema change whose job was lost, and spares sound tables a rewrite" {
+    five_nodes
+    on 2 'create table t as select generate_series(1, 100) k'
+    until_true 30 linera-admin range split /system/14
+    until_true 30 linera-admin range split t
+    until_true 120 place_ranges
+    storage=$(on 2 "$STORAGE_OF_T")
+    linera-chaos inject isolate 1
+    until_true 60 on 2 'create table later ()'
+    in_background 'delete from t; select pg_advisory_xact_lock(1); select pg_sleep(600)'
+    until_true 30 find_holder 1
+    in_background 'create index concurrently on t (k)'
+    until_true 30 open_jobs 1
+    linera-admin job pause "$(on 2 "select id from linera_catalog.jobs where kind = 'schema change' and state = 'running'")"
+    end_holder
+    lose_quorum
+    until_true 60 is_repaired
+    answers 2 "select count(*) from pg_index where indrelid = 't'::regclass" 0
+    on 2 'alter table t add n int; create index on t (k)'
+    answers 3 "select ($STORAGE_OF_T), sum(k) from t" "$storage|5050"
+}
+
+@test "an index whose DROP was lost is not cleared" {
+    five_nodes
+    on 2 'create table t as select generate_series(1, 100) k; create index kept on t (k)'
+    on 2 'create table last as table t; create table beyond ()'
+    for at in /system/14 last beyond; do until_true 30 linera-admin range split "$at"; done
+    range_of_last=$(linera-admin range list --no-header | grep -F public.last | cut -f 1)
+    LAGGING=first until_true 120 place_ranges
+    linera-chaos inject isolate 1
+    until_true 60 on 3 'drop index kept'
+    lose_quorum
+    until_true 60 is_repaired
+    on 2 'drop table last'
+    linera-admin settings set history.gc_window_ms 0
+    until_true 90 is_last_cleared
+    answers 2 "select count(*) from pg_class where relname = 'kept'" 1
+    until_true 60 linera-admin range check
+}
+
 range_with() { linera-admin range list -F json | jq ".ranges[$1].id"; }
 is_sound() { linera-admin range check && answers "$1" "select string_agg(v, ' ' order by k) from t" 'old new old new'; }
 

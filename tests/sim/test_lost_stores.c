@@ -36,6 +36,7 @@ static void disasters(void **state)
         SCOPED(buf) struct buf          report = {0};
         const struct simulation_options o = {.seed = seed,
                                              .load_us = 5000000,
+                                             .workload = seed % 4 == 2 ? "online" : NULL,
                                              .faults = ALL_FAULTS,
                                              .disaster = true,
                                              .trace =

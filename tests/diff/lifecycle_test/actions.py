@@ -33,6 +33,8 @@ CATALOGS = [
     r"select rolname from pg_roles where rolname ~ '\d' union all select nspname from pg_namespace where nspname ~ '^x\d'",
 ]
 
+RECOVERY_JOBS = "select count(*) from linera_catalog.jobs where kind = 'recovery'"
+
 RestorePoint = collections.namedtuple("RestorePoint", "position time backup")
 
 
@@ -177,12 +179,41 @@ class Actions(Replication):
     def start_node(self):
         self.cluster.start_node()
 
-    def recover(self):
-        """Loss-of-quorum recovery. verify() has waited for all replicas, so no commit may be missing afterwards."""
+    def recover(self, table, lagging, changes):
+        """Loss-of-quorum recovery from a replica that has missed `changes` to `table`: pairs of a statement and whether it is DDL.
+
+        `lagging` is the part that loses them: "descriptors", "jobs" with the retention rules, the table's secondary "indexes", or "nothing".
+        """
+        def ranges():
+            return {r["start_key"] for r in self.cluster.node().ranges()}
+
+        def is_split():
+            for key in set(bounds) - ranges():
+                self.cluster.admin("range", "split", key)
+            return set(bounds) <= ranges()
+
+        def has_job():
+            return self.cluster.rows(RECOVERY_JOBS) != earlier or time.monotonic() > end
+
+        if table not in self.oracle.tables():
+            return
         session = self.cluster.session
         self.verify()
         self.cluster.session, self.slot_database = session, None     # recovery invalidates the slot
-        self.cluster.recover()
+        storage = int(self.cluster.rows(f"select storage_id from linera_catalog.gc_windows where table_oid = '{table}'::regclass")[0][0])
+        bounds = {"descriptors": [None, "/system/13"], "jobs": ["/system/14", f"/table/{storage}"],
+                  "indexes": [f"/table/{storage}/2/", f"/table/{storage + 1}"], "nothing": []}[lagging]
+        wait_until("the lagging keys have their own range", is_split)
+        earlier = self.cluster.rows(RECOVERY_JOBS)
+        starts = [key for key in ranges() if key and "/system/14" <= key < "/table"] if lagging == "jobs" else bounds[:1]
+        with self.cluster.losing_quorum(starts):
+            for sql, is_ddl in changes:
+                self.cluster.rows(sql)
+                if not (is_ddl and lagging == "descriptors"):
+                    self.oracle.change(sql)
+        end = time.monotonic() + 5               # older releases have no such job
+        wait_until("the recovery job exists", has_job)
+        self.verify()
 
     def idle(self, seconds):
         time.sleep(seconds)

@@ -127,22 +127,49 @@ class Cluster:
                     raise
                 raise Finding("restart", error.code) from error
 
-    def recover(self):
-        """All nodes but the current session's are lost, and then replaced."""
+    @contextlib.contextmanager
+    def losing_quorum(self, lagging):
+        """The ranges that begin at the keys `lagging` lose the commits of the block. All other ranges keep them.
+
+        The current session's node is down during the block. Of the other two, one has a replica of each range, and the other only of the
+        lagging ones; a fourth node has the rest. Both are then lost, and replaced.
+        """
+        def is_placed():
+            placed = True
+            for r in survivor.ranges():
+                wanted = {survivor.id, lost[0].id, lost[1].id if r["start_key"] in lagging else fourth.id}
+                placed &= set(r["nodes"]) == wanted and len(r["replicas"]) == 3
+                for old, new in zip(set(r["nodes"]) - wanted, wanted - set(r["nodes"])):
+                    survivor.admin("range", "move", r["id"], "--from", old, "--to", new)
+            return placed
+
         def is_recovered():
-            survivor.admin("recover", *(node.addresses["node"] for node in lost), "--yes")
-            states = {node["id"]: node["state"] for node in json.loads(survivor.get("api/v1/nodes"))["nodes"]}
-            return all(states[node.addresses["node"]] == "lost" for node in lost)
+            fourth.admin("recover", *(node.id for node in lost), "--yes")
+            states = {node["id"]: node["state"] for node in json.loads(fourth.get("api/v1/nodes"))["nodes"]}
+            return all(states[node.id] in ("lost", "decommissioned") for node in lost)
 
         survivor = self.node()
         lost = [node for node in self.nodes if node is not survivor]
-        for node in lost:
-            self.collect_counters(node)
-            node.kill()
-        self.disconnect([session for session in range(SESSIONS) if self.nodes[session % 3] in lost])
-        wait_until("the nodes are declared lost", is_recovered)
-        for node in lost:
-            node.replace(survivor)
+        for name in "range.balance", "range.follow_clients":
+            survivor.admin("settings", "set", name, 0)
+        fourth = survivor.start_peer()
+        try:
+            wait_until("the ranges are placed", is_placed)
+            self.stop_node(gracefully=False)
+            yield
+            for node in lost:
+                self.collect_counters(node)
+                node.kill()
+            self.disconnect()
+            with concurrent.futures.ThreadPoolExecutor() as pool:
+                declared = pool.submit(wait_until, "the nodes are declared lost", is_recovered)
+                self.start_node()                # it may wait for a quorum
+                declared.result()
+        except BaseException:
+            fourth.kill()
+            raise
+        self.nodes[self.nodes.index(lost[1])] = fourth
+        lost[0].replace(survivor)
         survivor.await_replicas()
         self.counts["recoveries"] += 1
 

@@ -296,9 +296,22 @@ def start_node(g):
         yield ("start_node",)
 
 
-def recover(_):
-    """Runs only on request, because it waits for timeouts."""
-    yield ("recover",)
+def recover(g):
+    """Runs only on request, because it waits for timeouts. The lagging replica misses a random series of changes to a new table."""
+    t, lagging = g.name("t"), g.pick("descriptors", "descriptors", "jobs", "indexes", "indexes", "nothing")
+    yield "ddl", f"create table {t} (id int primary key, k int not null); create index {t}_a on {t} (k); create unique index {t}_b on {t} ((-id))"
+    yield "write", f"insert into {t} select i, i % {KINDS} from generate_series(1, 100) i"
+    changes = [[(f"alter table {t} add lost text", True), (f"update {t} set lost = 'lost' where id % 2 = 0", True)],
+               [(f"create index {g.pick('', 'concurrently')} {t}_c on {t} (k, id)", True)],
+               [(f"drop index {t}_a", True)],
+               [(f"create table {g.name('other')} as select id from {t} where false", True)],
+               [(f"update {t} set k = (k + 1) % {KINDS} where id % 3 = 0", False)],
+               [(f"delete from {t} where id % 7 = 0", False)],
+               [(f"insert into {t} (id, k) select i, 1 from generate_series(101, 120) i", False)]]
+    yield "recover", t, lagging, [change for series in g.sample(changes, g.randint(3, len(changes))) for change in series]
+    g.focus = t
+    yield "ddl", f"alter table {t} add {g.name('c')} int; create index on {t} ((k + 1))"
+    yield ("verify",)
 
 
 @operation(1)
