@@ -211,6 +211,7 @@ class Actions(Replication):
                 self.cluster.rows(sql)
                 if not (is_ddl and lagging == "descriptors"):
                     self.oracle.change(sql)
+            self.cluster.rows(digest_of(table))  # a parallel commit that is still unresolved would be lost in all its ranges
         end = time.monotonic() + 5               # older releases have no such job
         wait_until("the recovery job exists", has_job)
         self.verify()
