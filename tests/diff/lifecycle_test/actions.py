@@ -34,6 +34,7 @@ CATALOGS = [
 ]
 
 RECOVERY_JOBS = "select count(*) from linera_catalog.jobs where kind = 'recovery'"
+RESOLVE_SECONDS = 2                              # a parallel commit that is not resolved yet would be lost in all its ranges
 
 RestorePoint = collections.namedtuple("RestorePoint", "position time backup")
 
@@ -211,7 +212,7 @@ class Actions(Replication):
                 self.cluster.rows(sql)
                 if not (is_ddl and lagging == "descriptors"):
                     self.oracle.change(sql)
-            self.cluster.rows(digest_of(table))  # a parallel commit that is still unresolved would be lost in all its ranges
+            time.sleep(RESOLVE_SECONDS)
         end = time.monotonic() + 5               # older releases have no such job
         wait_until("the recovery job exists", has_job)
         self.verify()
