@@ -30,7 +30,8 @@ bool doctor_needs_rebuild(const struct facts *s, const struct changed_index *x, 
                      x->is_unused && !x->is_partition_key ? ", and no query uses it" : "",
                      x->changes, x->is_unwritable ? "; this node refuses writes to it" : "");
     out->advice = arena_printf(
-        s->a, "when all nodes have the same versions%s, in database %s%s: REINDEX %s %s",
+        s->a,
+        "when all nodes have the same versions%s, in database %s%s: " COMMAND("REINDEX %s %s"),
         gate_is_open(s->plane->txns, GATE_ROUTINE_COLLATIONS) ? ""
                                                               : " and the upgrade is finalized",
         x->database,
