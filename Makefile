@@ -252,7 +252,7 @@ $(BENCH_BIN): $(OUT)/%: $(OUT)/%.o $(TEST_COMMON_OBJ) $(LIB)
 deps:           ## install what is missing (Debian packages)
 	@scripts/deps
 
-quickstart:     ## build, start a node in memory, load a sample, show two queries
+quickstart:     ## build, start a node in memory, load a sample, show a join, a mistake and its undo
 	@scripts/quickstart
 
 check:          ## set up, build once and run the tests (SAN=address,undefined or SAN=thread for sanitizer builds)
