@@ -145,6 +145,7 @@ def transact(r, both, count, has_lists, script, seen):
     changes_schema = r.choice([0.1, 0.3, 0.5])
     for c in both:
         c.query("begin; savepoint part")
+    began = len(script)
     script.append("begin; savepoint part")
     for _ in range(count):
         if r.random() < 0.08:
@@ -153,6 +154,9 @@ def transact(r, both, count, has_lists, script, seen):
             continue
         kind = "schema change" if r.random() < changes_schema else "write"
         sql = schema_change(r, has_lists) if kind == "schema change" else write(r)
+        # Unlike PostgreSQL, a node removes the rows of a table that a new one replaces. subscriptions.bats tests that.
+        if sql.startswith("create table") and f"drop table {sql.split()[2]}" in script[began:]:
+            continue
         states = [ours.query(f"savepoint one; {sql}")[-1].state,
                   theirs.query(f"savepoint one; {sql}; {MARK.format(kind)}")[-1].state]
         assert states[0] != "XX000", sql

@@ -91,8 +91,9 @@ hard_changes() {
         'alter type pair add attribute b int; alter type pair add attribute c int' 'alter table keyless alter k type int using k * 7' \
         'alter table keyless alter k type int using k * 7; delete from keyless where k = 0' \
         "alter table n alter k type bigint; update n set v = 'x' where k = 1" \
-        'alter table t alter k type bigint using k + 2; delete from t where false' 'alter table t alter k type bigint using k - 2'; do
-        at "$POSTGRES" "$sql"
+        'alter table t alter k type bigint using k + 2; delete from t where false' 'alter table t alter k type bigint using k - 2' \
+        'create table u (like t including all); insert into u table t; drop table t; alter table u rename to t'; do
+        [[ $sql == create* ]] || at "$POSTGRES" "$sql"
         at "$LINERA" "$sql" 'insert into child values (1)'
         converges "$LINERA" "$POSTGRES"
     done

@@ -259,3 +259,25 @@ status compare_delete_all(struct reorder *r, struct source_table *old, struct tx
     return run(&(struct comparer){.old = old, .commit_ts = ts}, r, old,
                (struct diff_side){old->desc, reader, old->rows}, (struct diff_side){0});
 }
+
+bool source_table_replaces(const struct source_table *t, const struct source_table *old)
+{
+    const struct table_desc *as = t->published.as, *was = old->published.as;
+    const struct hierarchy  *h = &t->desc->hierarchy, *g = &old->desc->hierarchy;
+
+    if (as->schema_oid != was->schema_oid || strcmp(as->name, was->name) != 0 ||
+        catalog_peek_table(old->epoch->c.catalog, t->desc->oid) != NULL)
+        return false;
+    return as->oid != was->oid || (h->parents[0] == g->parents[0] && slice_eq(h->bound, g->bound));
+}
+
+status compare_remove_replaced(struct reorder *r, struct source_table *t, struct source_table *old,
+                               struct txn *reader)
+{
+    TRY_RETURN(source_table_prepare(old));
+    TRY_RETURN(source_table_prepare(t));
+    if (t->relation.oid != old->relation.oid)
+        return reorder_add_truncate(r, t->epoch->ts, &t->relation, 0);
+    return old->relation.key_count > 0 ? compare_delete_all(r, old, reader, t->epoch->ts)
+                                       : compare_send_again(r, t);
+}

@@ -17,6 +17,13 @@ status MAY_YIELD compare_send_again(struct reorder *r, struct source_table *t) M
 status MAY_YIELD compare_delete_all(struct reorder *r, struct source_table *old, struct txn *reader,
                                     hlc_ts ts) MUST_CHECK;
 
+/* Whether `t` is new, and a subscriber cannot tell its rows from those of `old`, a table of the
+ * previous epoch: it has the same name, or is a partition with the same bounds. */
+bool source_table_replaces(const struct source_table *t, const struct source_table *old);
+/* Then remove the rows of `old` at the subscriber, by TRUNCATE or by deletes. */
+status MAY_YIELD compare_remove_replaced(struct reorder *r, struct source_table *t,
+                                         struct source_table *old, struct txn *reader) MUST_CHECK;
+
 enum comparison {
     COMPARE_SEND,
     COMPARE_DRY,     /* add nothing; NO_DATA: the identity of an old row has changed or is gone */

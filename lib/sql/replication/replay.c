@@ -13,7 +13,9 @@ struct log_replay {
     struct umap                 origins;  /* OID -> statement_log_origin * */
     struct umap                 compared; /* the OIDs whose net change is sent instead of the log */
     struct umap                 emptied;  /* the OIDs of roots whose rows are all sent again */
+    struct umap                 successors; /* OID -> the new source_table that replaces it */
     struct logged_keys         *keys;
+    struct txn                 *reader; /* just before the commit */
 };
 
 static void log_replay_deinit(void *replay)
@@ -23,6 +25,7 @@ static void log_replay_deinit(void *replay)
     umap_deinit(&x->origins);
     umap_deinit(&x->compared);
     umap_deinit(&x->emptied);
+    umap_deinit(&x->successors);
 }
 
 struct log_replay *log_replay_new(struct arena *a, struct reorder *out, struct epoch *after,
@@ -34,6 +37,7 @@ struct log_replay *log_replay_new(struct arena *a, struct reorder *out, struct e
     umap_init(&x->origins, arena_heap(a));
     umap_init(&x->compared, arena_heap(a));
     umap_init(&x->emptied, arena_heap(a));
+    umap_init(&x->successors, arena_heap(a));
     arena_on_end(a, log_replay_deinit, x);
     x->keys = logged_keys_new(&after->c, a, after->ts);
     for (size_t i = 0; i < header->n_origins; i++)
@@ -114,8 +118,8 @@ static status scan_run(struct log_replay *x, struct source_table *t, uint64_t st
     if (!r.has_old_storage && memchr(t->published.actions, 1, PUBLISH_TRUNCATE) == NULL)
         return STATUS_OK;
     for (size_t i = 0; i < regions.count; i++)
-        TRY_RETURN(statement_log_scan(&x->after->c, storage_id, regions.labels[i], position,
-                                      take_row, &r));
+        TRY_RETURN(statement_log_scan(&x->after->c, x->reader, storage_id, regions.labels[i],
+                                      position, take_row, &r));
     return STATUS_OK;
 }
 
@@ -210,13 +214,41 @@ static status choose_compared(struct log_replay *x)
     return STATUS_OK;
 }
 
+static bool is_new(const struct log_replay *x, uint32_t oid)
+{
+    const statement_log_origin *origin = umap_get(&x->origins, oid);
+
+    return table_before(x, oid) == NULL && (origin == NULL || origin->kind == ORIGIN_ADDED);
+}
+
+/* A subscriber knows a table by its name, and keeps it if the commit puts a new table in its place.
+ * It gets the net change, because the new table may have been filled under another name. */
+static status find_successors(struct log_replay *x)
+{
+    const struct epoch *before = x->before, *after = x->after;
+
+    for (struct source_table *old = before->tables; old < before->tables + before->table_count;
+         old++) {
+        if (umap_has(&after->by_oid, old->desc->oid))
+            continue;
+        for (struct source_table *t = after->tables; t < after->tables + after->table_count; t++) {
+            if (!t->published.actions[PUBLISH_TRUNCATE] || !source_table_replaces(t, old) ||
+                !is_new(x, t->desc->oid))
+                continue;
+            umap_put(&x->successors, old->desc->oid, t);
+            umap_put(&x->compared, old->desc->oid, old);
+            umap_put(&x->compared, t->desc->oid, t);
+        }
+        TRY_RETURN(sql_maybe_yield(&x->after->c));
+    }
+    return STATUS_OK;
+}
+
 static status compare_table(struct log_replay *x, struct source_table *t, struct txn *reader)
 {
     const statement_log_origin *origin = umap_get(&x->origins, t->desc->oid);
-    bool                        is_new =
-        table_before(x, t->desc->oid) == NULL && (origin == NULL || origin->kind == ORIGIN_ADDED);
 
-    if (is_new || (origin != NULL && origin->is_truncated) ||
+    if (is_new(x, t->desc->oid) || (origin != NULL && origin->is_truncated) ||
         umap_has(&x->emptied, t->published.as->oid))
         return compare_storages(x->out, t, NULL, NULL, COMPARE_SEND);
     t->is_rewritten = !is_replaced(x, t->desc->oid);
@@ -251,7 +283,11 @@ static status compare_tables(struct log_replay *x, struct txn *reader)
         TRY_RETURN(compare_send_again(x->out, t));
     }
     for (struct source_table *t = before->tables; t < before->tables + before->table_count; t++) {
-        if (!is_restored_away(x, t))
+        struct source_table *successor = umap_get(&x->successors, t->desc->oid);
+
+        if (successor != NULL)
+            TRY_RETURN(compare_remove_replaced(x->out, successor, t, reader));
+        if (successor != NULL || !is_restored_away(x, t))
             continue;
         TRY_RETURN(source_table_prepare(t));
         if (t->relation.key_count > 0)
@@ -265,10 +301,12 @@ static status compare_tables(struct log_replay *x, struct txn *reader)
 
 status log_replay_run(struct log_replay *x, const struct background *node, struct txn *reader)
 {
+    x->reader = reader;
     TRY_RETURN(choose_compared(x));
+    TRY_RETURN(find_successors(x));
     if (x->header->storage_id != 0 && x->header->database_oid == x->after->c.database_oid) {
         TRY_RETURN(epoch_open_replay(node, x->before, x->after->ts, &x->now));
-        TRY_RETURN(statement_log_scan(&x->after->c, x->header->storage_id, SLICE_EMPTY, 0,
+        TRY_RETURN(statement_log_scan(&x->after->c, reader, x->header->storage_id, SLICE_EMPTY, 0,
                                       take_record, x));
     }
     TRY_RETURN(compare_tables(x, reader));

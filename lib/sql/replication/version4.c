@@ -118,19 +118,6 @@ status version4_collect_roots(struct reorder *r, const struct epoch *e)
 
 /* ---- replaced tables ---- */
 
-/* Whether `t` is new, and a subscriber cannot tell its rows from those of `old`. */
-static bool replaces(const struct source_table *t, const struct source_table *old)
-{
-    const struct table_desc *as = t->published.as, *was = old->published.as;
-    const struct hierarchy  *h = &t->desc->hierarchy, *g = &old->desc->hierarchy;
-
-    if (as->schema_oid != was->schema_oid || strcmp(as->name, was->name) != 0 ||
-        t->desc->undropped_storage_id != 0 ||
-        catalog_peek_table(old->epoch->c.catalog, t->desc->oid) != NULL)
-        return false;
-    return as->oid != was->oid || (h->parents[0] == g->parents[0] && slice_eq(h->bound, g->bound));
-}
-
 /* Whether the commit has restored an ancestor that the partition had. */
 static bool was_restored(const struct epoch *e, const struct table_desc *t)
 {
@@ -161,15 +148,10 @@ status version4_collect_removal(struct reorder *r, struct source_table *old, con
             return compare_delete_all(r, old, reader, e->ts);
     }
     *versions = old;
-    while (t < end && !replaces(t, old))
+    while (t < end && (t->desc->undropped_storage_id != 0 || !source_table_replaces(t, old)))
         t++;
     if (t == end || !t->published.actions[PUBLISH_TRUNCATE])
         return STATUS_OK;
-    TRY_RETURN(source_table_prepare(old));
-    TRY_RETURN(source_table_prepare(t));
     *versions = NULL;
-    if (t->relation.oid != old->relation.oid)
-        return reorder_add_truncate(r, e->ts, &t->relation, 0);
-    return old->relation.key_count > 0 ? compare_delete_all(r, old, reader, e->ts)
-                                       : compare_send_again(r, t);
+    return compare_remove_replaced(r, t, old, reader);
 }

@@ -86,8 +86,9 @@ status MAY_YIELD statement_log_read_header(struct txn *reader, struct arena *a,
 typedef status MAY_YIELD statement_log_fn(void *arg, uint64_t position,
                                           const statement_log_record *record);
 /* Call `fn` for the records of the main log if `run` is 0, else for those of that run and region.
- * c->txn reads at the commit. */
-status MAY_YIELD         statement_log_scan(struct sql_context *c, uint64_t storage_id, slice label,
-                                            uint64_t run, statement_log_fn *fn, void *arg) MUST_CHECK;
+ * c->txn reads at the commit, and `before` just before it. Fails if the log has been cleared. */
+status MAY_YIELD statement_log_scan(struct sql_context *c, struct txn *before, uint64_t storage_id,
+                                    slice label, uint64_t run, statement_log_fn *fn, void *arg)
+    MUST_CHECK;
 
 #endif
