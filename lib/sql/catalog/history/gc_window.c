@@ -4,6 +4,7 @@
 #include "retention/erasure.h"
 #include "sql/catalog/history/adopt.h"
 #include "sql/catalog/internal.h"
+#include "sql/catalog/replication/statement_log.h"
 #include "sql/catalog/policy.h"
 #include "sql/types/datetime/calendar.h"
 
@@ -220,6 +221,7 @@ static status erase(struct catalog_view *v, const struct plan *p)
                                   .storage_count = p->erased_count};
     uint64_t             job;
 
+    statement_log_note_purge(v);
     return erasure_begin(v->catalog->env, v->txn, p->arena, &order, &job);
 }
 
