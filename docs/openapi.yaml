@@ -156,7 +156,7 @@ paths:
               schema:
                 type: object
                 required: [version, setting]
-                properties: {version: {type: integer}, setting: {$ref: "#/components/schemas/Setting"}}
+                properties: {version: {type: integer}, setting: {$ref: "#/components/schemas/ChangedSetting"}}
         default: {$ref: "#/components/responses/Problem"}
     delete:
       summary: "Reset a setting to its default."
@@ -175,7 +175,7 @@ paths:
               schema:
                 type: object
                 required: [version, setting]
-                properties: {version: {type: integer}, setting: {$ref: "#/components/schemas/Setting"}}
+                properties: {version: {type: integer}, setting: {$ref: "#/components/schemas/ChangedSetting"}}
         default: {$ref: "#/components/responses/Problem"}
   /api/v1/nodes:
     get:
@@ -3563,7 +3563,12 @@ components:
         value: {type: string}
         default: {type: string}
         text: {type: string, description: "The setting's description."}
-        warning: {type: string, description: "Only in the response to a change: a side effect, and what to do about it."}
+    ChangedSetting:
+      allOf:
+        - {$ref: "#/components/schemas/Setting"}
+        - type: object
+          properties:
+            warning: {type: string, description: "A side effect of the change, and what to do about it; absent if there is none."}
     Finding:
       type: object
       properties:
