@@ -408,7 +408,8 @@ damage_large_tables() {
     # Only tables with the store's own keys: other damage would be repaired.
     damage_own_keys() { # fails if a compaction replaces a file meanwhile
         local numbers number table size
-        numbers=$(linera-dump manifest "$LINERA_CLUSTER"/n2/*.manifest -F ndjson | jq -e 'select(.least | startswith("meta:")) | .number') || return
+        numbers=$(linera-dump manifest "$LINERA_CLUSTER"/n2/*.manifest -F ndjson | jq 'select(.least | startswith("meta:")) | .number')
+        [ -n "$numbers" ] || return
         for number in $numbers; do
             table=$(printf '%s/n2/%012d.sst' "$LINERA_CLUSTER" "$number")
             size=$(stat -c %s "$table") || return
