@@ -316,7 +316,9 @@ static status attempt(struct apply_worker *w, struct job_run *run)
     if (w->progress == NULL)
         return STATUS_NO_DATA;
     w->source_options.silence_us = run->silence_us;
-    supervise(w);
+    w->result = gaps_check_recovery(w);
+    if (st_ok(w->result))
+        supervise(w);
     if (status_code(w->result) == ST_TIMED_OUT)
         w->result = status_wrap(w->result, "the publisher does not respond");
     run->silence_us =

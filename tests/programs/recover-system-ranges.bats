@@ -94,7 +94,7 @@ is_archived() { [[ ! $(linera-admin backup status -F json | jq -r '[.places[].ar
     on 2 "create table t as select 'old' v"
     cached='set linera.result_cache = on; select min(v) from t, generate_series(1, 9000)'
     on 2 "select from pg_create_logical_replication_slot('s', 'test_decoding')"
-    on 2 "create subscription inbound connection 'host=source' publication p with (connect = false)"
+    on 2 "create subscription inbound connection 'host=127.0.0.1 port=1' publication p with (connect = false)"
     until_true 30 linera-admin range split t
     LAGGING=$(linera-admin range list -F json | jq -r '.ranges[-1].start_key') until_true 120 place_ranges
     linera-admin backup archive "$PWD/backups/archive"
