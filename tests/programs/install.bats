@@ -15,7 +15,7 @@ version() { linera-node --version | cut -d' ' -f2; }
     local stage=$BATS_TEST_TMPDIR/stage program
     local prefix="$stage/opt/my linera"
     in_tree "$ROOT" install DESTDIR="$stage" PREFIX='/opt/my linera'
-    for program in "$ROOT"/src/* linera-cluster; do
+    for program in "$ROOT"/src/linera-* linera-cluster; do
         [ -x "$prefix/bin/${program##*/}" ]
         head -1 "$prefix/share/man/man1/${program##*/}.1" | grep -qF "\"LineraDB $(version)\""
     done

@@ -4,6 +4,11 @@
 bats_require_minimum_version 1.5.0
 load common
 
+answers_like_postgres() { # DATABASE
+    PGOPTIONS='-c timezone=UTC' psql -X -q -e -d "$1" <"$ROOT/tests/programs/sql/$1.sql" >"$BATS_TEST_TMPDIR/$1.out" 2>&1
+    diff -u "$ROOT/tests/programs/sql/$1.out" "$BATS_TEST_TMPDIR/$1.out"
+}
+
 @test "a read-only transaction refuses a REINDEX that has an index to build" {
     start_node
     q 'create table t (k int primary key, v int); insert into t values (1, 1)'

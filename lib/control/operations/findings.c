@@ -406,7 +406,7 @@ static const char *list_of(const struct rule *r)
 static void add_advice(struct arena *a, cJSON *o, const char *advice)
 {
     const char *start = strstr(advice, COMMAND_START), *command = NULL;
-    const char *end = start != NULL ? strrchr(start, COMMAND_END[0]) : NULL;
+    const char *end = start != NULL ? strrchr(start, (unsigned char)COMMAND_END[0]) : NULL;
 
     if (end != NULL) {
         command = arena_cstr(a, slice_make(start + 1, (size_t)(end - start - 1)));
