@@ -109,9 +109,11 @@ GEN_SRC += $(PROTO_SRC:lib/%.proto=$(OUT)/gen/lib/%.pb-c.c)
 -include $(wildcard lib/*/*.mk lib/*/*/*.mk)
 
 # UNITS are the translation units that scripts/unity makes of LIB_SRC. A folder changes when a file enters or leaves it.
-ifdef UNITY
+# Goals that compile nothing in this configuration must work without the libraries, and must not create its folder.
+OTHER_GOALS := deps quickstart check% clean conformance coverage deb dist format% fuzz help lint manual planted raft-log release sim uninstall
+ifneq ($(and $(UNITY),$(filter-out $(OTHER_GOALS),$(or $(MAKECMDGOALS),all))),)
 include $(OUT)/units.mk
-$(OUT)/units.mk: scripts/unity $(sort $(dir $(LIB_SRC)))
+$(OUT)/units.mk: scripts/unity $(sort $(dir $(LIB_SRC))) | $(OUT)/libraries-checked
 	@mkdir -p $(OUT)/units
 	@units=$$(scripts/unity $(OUT)/units $(LIB_SRC)) && echo UNITS := $$units >$@
 endif

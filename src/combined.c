@@ -15,7 +15,7 @@ __attribute__((section(".linera_program"), used)) static const volatile char pro
 
 int main(int argc, char **argv)
 {
-    char name[sizeof program];
+    char name[sizeof program] = "";
 
     for (size_t i = 0; i < sizeof name; i++)
         name[i] = program[i];
