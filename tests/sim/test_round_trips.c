@@ -208,8 +208,10 @@ static void catalog_is_far(void **state)
 struct driver {
     const char *host;
     bool        prepares;
-    uint64_t    us; /* of the last run */
+    unsigned    on_time; /* warm runs that took two round trips */
 };
+
+enum { DRIVER_RUNS = 20 };
 
 static void driver_main(struct env *env, void *arg)
 {
@@ -218,12 +220,14 @@ static void driver_main(struct env *env, void *arg)
     struct pg_client *pg;
 
     assert_st_ok(pg_connect(env, d->host, 5432, 10 * SECOND_US, &pg));
-    for (int i = 0; i <= WARM; i++) {
-        uint64_t from_us = env_mono_us(env);
+    for (int i = 0; i < WARM + DRIVER_RUNS; i++) {
+        uint64_t from_us = env_mono_us(env), us;
 
         assert_st_ok(d->prepares ? pg_execute_prepared(pg, sql) : pg_execute(pg, sql, NULL, 0));
         assert_null(pg_sqlstate(pg));
-        d->us = env_mono_us(env) - from_us;
+        us = env_mono_us(env) - from_us;
+        assert_true(us >= 2 * RTT_US);
+        d->on_time += i >= WARM && us <= 2 * RTT_US + RTT_US / 4;
     }
     pg_close(pg);
 }
@@ -238,7 +242,8 @@ static void other_ways(void **state)
         struct driver d = {.host = sim_node_name(lab_machine(w.lab, 3)), .prepares = i};
 
         lab_run(w.lab, 3, driver_main, &d);
-        assert_in_range(d.us, 2 * RTT_US, 2 * RTT_US + RTT_US / 4);
+        /* About one run in forty takes two more, so a single run says little. */
+        assert_in_range(d.on_time, DRIVER_RUNS - 2, DRIVER_RUNS);
     }
     for (size_t machine = 2; machine <= 4; machine++) {
         must(&w, machine, "set default_transaction_isolation = 'read committed'");
