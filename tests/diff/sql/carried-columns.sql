@@ -13,6 +13,13 @@ create view counted as select p.*, count(r.post) from post p left join reply r o
 select * from counted where meta::text = '[7]';
 set work_mem = 64;
 select p.id, p.meta, p.last, count(*) from post p, generate_series(1, 2) group by p.id;
+-- A row fails inside a group of a sorted aggregation.
+create table vote (post int, n int, weight int, primary key (post, n));
+insert into vote select i / 2, i % 2, 5 - i from generate_series(2, 6000) i;
+analyze vote;
+set enable_hashjoin = off;
+select p.id, p.meta, sum(1 / v.weight) from post p join vote v on v.post = p.id group by p.id order by p.id limit 3;
+reset enable_hashjoin;
 
 -- Types that have equality, but no order.
 create domain transaction_id as xid;

@@ -9,6 +9,8 @@ static bool is_open_key(struct agg_op *o, size_t n, size_t key, datum value, boo
 {
     const struct column *c = &o->raw.columns[key];
 
+    if (o->carried[key])
+        return true;
     if (null || c->nulls[n])
         return null == c->nulls[n];
     return value_compare(&o->op.x->account, o->key_shape.types[key], c->values[n], value) == 0;
