@@ -129,6 +129,17 @@ stalled() {
     job_is id null
 }
 
+@test "a job casts to text as its statement would, whatever is stored for the owner" {
+    large_table
+    sql 1 'alter table big add f float8 default 0.1234567890123456; alter role current_user set extra_float_digits = -3'
+    connect a 2
+    say a 'set extra_float_digits = 3'
+    say a 'alter table big alter f type text'
+    sql 1 'alter role current_user reset extra_float_digits'
+    job_is state succeeded
+    [ "$(sql 1 'select min(f) from big')" = 0.1234567890123456 ]
+}
+
 @test "an unfinished foreign key is not shown, and only a writer that needs its action waits" {
     large_table
     sql 1 'insert into t select 1000'

@@ -32,6 +32,9 @@ static status step_in(struct sql_context *c, struct arena *a, void *arg)
 
     TRY_RETURN(job_step_begin(x->step, c->txn, a));
     TRY_RETURN(job_take_owner_settings(c, a, x->step->job->table_oid));
+    /* online_try() starts a job only for a statement that casts to text as these do. */
+    c->settings.extra_float_digits = 1;
+    c->settings.bytea_output_escape = false;
     text = slice_cstr(x->step->job->description);
     if (guard->refuses != NULL && x->step->job->state == JOB_RUNNING)
         TRY_RETURN(guard->refuses(guard->ctx, text));
