@@ -636,22 +636,56 @@ status index_versions_propose(struct sql_context *c, struct arena *a, struct tab
     return STATUS_OK;
 }
 
+/* The text of a float or a bytea depends on the settings of the session that wrote the row. */
+static bool lacks_text_cast(struct expr **e, void *ctx)
+{
+    return *e == NULL || (((*e)->kind != EXPR_CAST || (*e)->cast.method != CAST_BY_IO) &&
+                          expr_walk_children(*e, lacks_text_cast, ctx));
+}
+
+/* Whether something other than ICU may have changed the values of `e`, which may be NULL. */
+static bool depends_on_more_than_icu(struct arena *a, struct expr *e)
+{
+    struct needs n = {.a = a};
+    bool         depends = !lacks_routine(&e, NULL) || !lacks_text_cast(&e, NULL);
+
+    if (e != NULL)
+        (void)needs_visit(&e, &n);
+    for (size_t i = 0; i < n.count; i++)
+        depends |= strcmp(n.names[i], ICU_RELEASE) != 0 && strcmp(n.names[i], UNICODE) != 0;
+    return depends;
+}
+
+static status find_other_cause(struct sql_context *c, struct arena *a, const struct table_desc *t,
+                               const struct index_desc *x, bool *found)
+{
+    const struct partitioning *key = &t->hierarchy.partitioning;
+    struct index_layout        ix = {0};
+    struct expr               *e;
+
+    for (size_t i = 0; x == t->indexes && i < key->part_count; i++) {
+        if (key->parts[i].column != 0)
+            continue;
+        TRY_RETURN(partition_key_expression(c, a, t, i, t, &e));
+        *found |= depends_on_more_than_icu(a, e);
+    }
+    if (x == t->indexes)
+        return STATUS_OK;
+    TRY_RETURN(index_layout_bind(c, a, t, x, &ix));
+    *found |= depends_on_more_than_icu(a, ix.predicate);
+    for (size_t i = 0; i < ix.part_count; i++)
+        *found |= depends_on_more_than_icu(a, ix.parts[i].expression);
+    return STATUS_OK;
+}
+
 status index_versions_conclude(struct sql_context *c, struct arena *a, const struct table_desc *t,
                                struct index_desc *x, bool has_passed)
 {
-    struct index_layout ix = {0};
-    bool                has_other_cause = false;
+    bool has_other_cause = false;
 
     ASSERT(index_versions_are_pending(x));
-    if (!has_passed && x != t->indexes) {
-        TRY_RETURN(index_layout_bind(c, a, t, x, &ix));
-        struct needs n = needs_of(a, &ix);
-
-        has_other_cause = calls_routine(&ix);
-        for (size_t i = 0; i < n.count; i++)
-            has_other_cause |=
-                strcmp(n.names[i], ICU_RELEASE) != 0 && strcmp(n.names[i], UNICODE) != 0;
-    }
+    if (!has_passed)
+        TRY_RETURN(find_other_cause(c, a, t, x, &has_other_cause));
     set_verdict(a, x, has_passed ? VERIFIED_YES : has_other_cause ? VERIFIED_STALE : VERIFIED_NO);
     return STATUS_OK;
 }
