@@ -112,10 +112,13 @@ GEN_SRC += $(PROTO_SRC:lib/%.proto=$(OUT)/gen/lib/%.pb-c.c)
 # Goals that compile nothing in this configuration must work without the libraries, and must not create its folder.
 OTHER_GOALS := deps quickstart check% clean conformance coverage deb dist format% fuzz help lint manual planted raft-log release sim uninstall
 ifneq ($(and $(UNITY),$(filter-out $(OTHER_GOALS),$(or $(MAKECMDGOALS),all))),)
+MAKE_UNITS = mkdir -p $(OUT)/units && units=$$(scripts/unity $(OUT)/units $(LIB_SRC)) && echo UNITS := $$units >$(OUT)/units.mk
 include $(OUT)/units.mk
-$(OUT)/units.mk: scripts/unity $(sort $(dir $(LIB_SRC))) | $(OUT)/libraries-checked
-	@mkdir -p $(OUT)/units
-	@units=$$(scripts/unity $(OUT)/units $(LIB_SRC)) && echo UNITS := $$units >$@
+$(OUT)/units.mk: scripts/unity $(sort $(dir $(LIB_SRC))) | $(if $(filter deps,$(MAKECMDGOALS)),,$(OUT)/libraries-checked)
+	@$(MAKE_UNITS)
+# For `make clean all`, which removes them after their list was read.
+$(or $(UNITS),$(OUT)/units/none) &:
+	@$(MAKE_UNITS)
 endif
 
 LIB_OBJ  := $(if $(UNITY),$(UNITS:.c=.o),$(LIB_SRC:%.c=$(OUT)/%.o)) $(GEN_SRC:$(OUT)/%.c=$(OUT)/%.o)

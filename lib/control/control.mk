@@ -16,6 +16,6 @@ $(OUT)/$(ADDED_DIR)/linera-admin: $(call objects_of,linera-admin,src/linera-admi
 $(ADDED_BIN): lib/control/operation.c $(ADDED_DIR)/control/operations.def $(OUT)/liblinera.a
 	@mkdir -p $(@D)
 	@echo "  LD  $@"
-	@$(CC) -I$(ADDED_DIR) $(CFLAGS_ALL) $(LDFLAGS_ALL) -o $@ $(filter %.c %.o,$^) $(OUT)/liblinera.a $(PKG_LIBS)
+	@$(CC) -I$(ADDED_DIR) $(CFLAGS_ALL) $(LDFLAGS_ALL) -Wl,-z,muldefs -o $@ $(filter %.c %.o,$^) $(OUT)/liblinera.a $(PKG_LIBS)
 
 tests: $(ADDED_BIN)
