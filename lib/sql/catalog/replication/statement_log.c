@@ -525,30 +525,35 @@ static status visit(struct sql_context *c, struct txn_cursor *cursor, size_t pre
     return st == STATUS_NO_DATA ? STATUS_OK : st;
 }
 
-static status scan_with(struct sql_context *c, struct txn *txn, const struct txn_scan *scan,
-                        statement_log_fn *fn, void *arg)
+/* A log is retired at its commit, so a cleared one looks empty at that time. Only an earlier read is
+ * refused. What it finds does not matter. */
+static status check_not_cleared(struct txn *before, const struct txn_scan *scan)
 {
     struct txn_cursor *cursor;
+    slice              key, value;
     status             st;
 
-    TRY_RETURN(txn_scan_open(txn, scan, &cursor));
-    st = visit(c, cursor, scan->start.size, fn, arg);
+    TRY_RETURN(txn_scan_open(before, scan, &cursor));
+    st = txn_cursor_next(cursor, &key, &value);
     txn_cursor_close(cursor);
-    return st;
+    return st == STATUS_NO_DATA ? STATUS_OK : st;
 }
 
 status statement_log_scan(struct sql_context *c, struct txn *before, uint64_t storage_id,
                           slice label, uint64_t run, statement_log_fn *fn, void *arg)
 {
     SCOPED(buf) struct buf start = {.heap = env_heap(c->env)}, end = {.heap = env_heap(c->env)};
+    struct txn_cursor     *cursor;
+    status                 st;
 
     put_prefix(&start, storage_id, label, run);
     key_append_prefix_end(&end, buf_slice(&start));
 
     struct txn_scan scan = {.start = buf_slice(&start), .end = buf_slice(&end)};
 
-    TRY_RETURN(scan_with(c, c->txn, &scan, fn, arg));
-    /* A log is retired at its commit, so a cleared one looks empty at that time. An earlier read
-     * finds no record either, but is refused if the storage has been cleared. */
-    return scan_with(c, before, &scan, fn, arg);
+    TRY_RETURN(txn_scan_open(c->txn, &scan, &cursor));
+    st = visit(c, cursor, start.size, fn, arg);
+    txn_cursor_close(cursor);
+    TRY_RETURN(st);
+    return check_not_cleared(before, &scan);
 }
