@@ -8,6 +8,8 @@
 #include "simulation/simulation_internal.h"
 
 enum { WRITERS = 2, ACCOUNTS = 8, PAUSE_MAX_US = 150 * MS, TIMEOUT_US = 8 * SECOND_US };
+/* Less than the simulation waits for its clients, so that a difference is reported as one. */
+enum { CATCH_UP_US = 50 * SECOND_US };
 
 #define STATE "select concat_ws(' ', state, sqlstate, error) from linera_catalog.subscriptions"
 #define WRONG_SUMS                                                                                 \
@@ -16,7 +18,7 @@ enum { WRITERS = 2, ACCOUNTS = 8, PAUSE_MAX_US = 150 * MS, TIMEOUT_US = 8 * SECO
 #define CONTENTS                                                                                   \
     "select concat((select string_agg(a::text, '' order by id) from r_accounts a), "               \
     "(select (count(*), sum(hashtext(l::text))) from r_ledger l), "                                \
-    "(select (count(*), sum(hashtext(n::text))) from r_notes n))"
+    "(select (count(*), sum(hashtext(r::text))) from r_notes r))"
 
 struct actor {
     struct simulation *s;
@@ -42,6 +44,7 @@ static const char *try_sql(struct actor *x, const char *sql, const char *expecte
     if (st_ok(st))
         st = pg_query(x->pg, sql);
     if (!st_ok(st)) {
+        simulation_say(x->s, "replication, %s: %s -> no answer", x->database, sql);
         st_clear(st);
         pg_close(x->pg);
         x->pg = NULL;
@@ -102,11 +105,11 @@ static bool put_write(const struct actor *x, struct buf *sql)
     if (choice == 0)
         buf_printf(sql,
                    "truncate r_ledger; insert into r_ledger select id, balance from r_accounts");
-    else if (choice == 1)
+    else if (choice == 1) /* a rewrite sends nothing, so the new values need an UPDATE */
         buf_printf(
             sql,
             "update r_notes set n = n + 1; alter table r_notes alter n type bigint using n + %s",
-            amount % 2 ? "0" : "id % 2; delete from r_notes where id = 1");
+            amount % 2 ? "0" : "id % 2; update r_notes set n = n where id % 2 = 1");
     else if (choice == 2)
         buf_printf(sql, "restore table r_notes to system time '-1s'");
     else if (choice == 3)
@@ -182,7 +185,7 @@ static bool check_copy(struct actor *x, bool *is_copied)
 static void await_equal(struct actor *copy, bool *is_copied)
 {
     struct actor source = {copy->s, copy->env, "postgres", NULL};
-    uint64_t     deadline_us = env_deadline(copy->env, 90 * (uint64_t)SECOND_US);
+    uint64_t     deadline_us = env_deadline(copy->env, CATCH_UP_US);
 
     while (check_copy(copy, is_copied)) {
         const char *expected = must(&source, CONTENTS);

@@ -1,8 +1,5 @@
 /* Slots and subscriptions on complete nodes under faults (lib/simulation/replication.c). */
-#include "tests/common/test.h"
-
-#include "simulation/simulation.h"
-#include "tests/common/seeds.h"
+#include "tests/sim/cluster_seeds.h"
 
 static void faults(UNUSED void **state)
 {
@@ -12,7 +9,8 @@ static void faults(UNUSED void **state)
         SCOPED(buf) struct buf    report = {0};
         struct simulation_options o = {.seed = seed,
                                        .workload = SIMULATION_REPLICATION,
-                                       .faults = (1u << SIMULATION_LOCAL_FAULT_COUNT) - 1};
+                                       .faults = (1u << SIMULATION_LOCAL_FAULT_COUNT) - 1,
+                                       .trace = getenv("LINERA_TRACE") != NULL ? trace : NULL};
         struct simulation_result  r;
 
         simulation_run(&o, &report, NULL, &r);

@@ -34,7 +34,6 @@ CATALOGS = [
 ]
 
 RECOVERY_JOBS = "select count(*) from linera_catalog.jobs where kind = 'recovery'"
-RESOLVE_SECONDS = 2                              # a parallel commit that is not resolved yet would be lost in all its ranges
 
 RestorePoint = collections.namedtuple("RestorePoint", "position time backup")
 
@@ -212,7 +211,10 @@ class Actions(Replication):
                 self.cluster.rows(sql)
                 if not (is_ddl and lagging == "descriptors"):
                     self.oracle.change(sql)
-            time.sleep(RESOLVE_SECONDS)
+            if lagging == "indexes":
+                # Recovery aborts an unresolved parallel commit that lacks a part. A read waits for the decision, and any entry then records it.
+                self.cluster.rows(digest_of(table))
+                self.cluster.admin("range", "check", "--table", f"{self.cluster.database}.public.{table}")
         end = time.monotonic() + 5               # older releases have no such job
         wait_until("the recovery job exists", has_job)
         self.verify()
