@@ -130,6 +130,20 @@ restart_shifted() {
     [ "$(state_of "insert into mail values ('u7@x')") $(outdated)" = '23505 ranged' ]
 }
 
+@test "an index whose function fails or has changed is not blamed on ICU, and does not delay the others" {
+    other_icu MOVED
+    old_store
+    define() { q "create or replace function $1(t text) returns text immutable language plpgsql as \$\$begin return $2; end\$\$"; }
+    define fails t && define changes t
+    q "create table notes (t text); insert into notes values ('a'); create index failing on notes (fails(t)); create index changed on notes (changes(t))"
+    define fails 't::int' && define changes 'upper(t)'
+    admin upgrade finalize
+    until_true 60 is_verified
+    [ "$(outdated)" = changed ]
+    define fails t
+    q "insert into notes values ('b')"
+}
+
 @test "the runbook's procedure updates ICU node by node" {
     local pids=() ports=() https=() join=() n
     other_icu MOVED

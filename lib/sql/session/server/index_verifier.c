@@ -27,7 +27,7 @@ struct verification {
     const struct background *node;
     uint32_t                 database_oid, table_oid; /* 0: no table is left */
     uint64_t                 tables_left;
-    /* The index that is being verified. Key 1 stands for the partition key. */
+    /* The index that is being verified. For the partition key, index_oid is 0. */
     uint32_t                 index_oid, key_id;
     bool                     has_passed;
 };
@@ -90,20 +90,23 @@ static status await_writers(struct sql_context *c, UNUSED struct arena *a, void 
     return catalog_await_holders(c->catalog, ((struct verification *)verification)->table_oid);
 }
 
-/* Sets v->key_id to 0 if nothing is pending. */
+/* Advance v->key_id to the next pending index, or set it to 0. */
 static status choose_index(struct sql_context *c, UNUSED struct arena *a, void *verification)
 {
     struct verification     *v = verification;
     const struct table_desc *t;
+    uint32_t                 after = v->key_id;
 
     v->key_id = 0;
     TRY_RETURN(catalog_lock_by_oid(c->catalog, v->table_oid, TABLE_LOCK_READ, &t));
     for (size_t i = t != NULL && table_is_partitioned(t) ? 0 : 1; t != NULL && i < t->index_count;
          i++) {
-        if (t->indexes[i].state == INDEX_PUBLIC && index_versions_are_pending(&t->indexes[i])) {
-            v->index_oid = i > 0 ? t->indexes[i].oid : 0;
-            v->key_id = t->indexes[i].key_id;
-            break;
+        const struct index_desc *x = &t->indexes[i];
+
+        if (x->state == INDEX_PUBLIC && index_versions_are_pending(x) && x->key_id > after &&
+            (v->key_id == 0 || x->key_id < v->key_id)) {
+            v->index_oid = i > 0 ? x->oid : 0;
+            v->key_id = x->key_id;
         }
     }
     return STATUS_OK;
@@ -160,25 +163,37 @@ static status run_in_database(struct verification *v, background_fn *fn)
     return background_run(v->node, &o, fn, v);
 }
 
+static status verify_index(struct verification *v)
+{
+    status st = v->index_oid != 0 ? check_index(v) : run_in_database(v, check_partitions);
+
+    v->has_passed = st_ok(st);
+    if (!st_ok(st) && status_code(st) != ST_CHECK_VIOLATION)
+        return st;
+    if (!st_ok(st))
+        log_warn(env_log(v->node->env), "a verification has failed; run linera-admin doctor",
+                 kv_u64("table", v->table_oid), kv_u64("index", v->index_oid));
+    st_clear(st);
+    return run_in_database(v, conclude);
+}
+
+/* An index whose function fails stays pending, and must not delay the others. */
 static status verify_table(struct verification *v)
 {
+    status last = STATUS_OK, st;
+
     TRY_RETURN(run_in_database(v, propose));
     TRY_RETURN(run_in_database(v, await_writers));
-    for (;;) {
-        TRY_RETURN(run_in_database(v, choose_index));
-        if (v->key_id == 0)
-            return STATUS_OK;
-        status st = v->index_oid != 0 ? check_index(v) : run_in_database(v, check_partitions);
-
-        v->has_passed = st_ok(st);
-        if (!st_ok(st) && status_code(st) != ST_CHECK_VIOLATION)
-            return st;
-        if (!st_ok(st))
-            log_warn(env_log(v->node->env), "a verification has failed; run linera-admin doctor",
-                     kv_u64("table", v->table_oid), kv_u64("index", v->index_oid));
-        st_clear(st);
-        TRY_RETURN(run_in_database(v, conclude));
+    while (st_ok(st = run_in_database(v, choose_index)) && v->key_id != 0) {
+        if (st_ok(st = verify_index(v)))
+            continue;
+        st_clear(last);
+        last = st;
     }
+    if (st_ok(st))
+        return last;
+    st_clear(last);
+    return st;
 }
 
 /* ---- the job ---- */
