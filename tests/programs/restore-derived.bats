@@ -408,6 +408,39 @@ every_route_refuses_the_type() {
     [ "$(in_db copy 'table t')" = "$(q 'table t')" ]
 }
 
+@test "a copy warns of a check that compares a translated OID with an oid column" {
+    q "create table o (); create table t (o oid constraint same check (o = 'o'::regclass::oid)); insert into t values ('o'::regclass)"
+    [[ $(q 'create database copy template postgres' 2>&1) == *'check "same" of table "t" may not hold'* ]]
+}
+
+@test "an expired check on the clock refuses no table after a new label, a new name or a recomputed column" {
+    q "create type state as enum ('open'); $(define f i); $(define g i); create table clock as select 0 as hour;
+        create function hour() returns int language sql as 'select hour from clock'"
+    remember "create table @ (a int, s state, b int generated always as (g(a)) stored, check (s = 'open' and f(a) > hour()), check (b < 100));
+        insert into @ values (1, 'open')"
+    q "update clock set hour = 5; alter type state add value 'done'; alter function f rename to renamed; $(define g 'i * 100')"
+    [[ $(q 'undrop table dropped' 2>&1) == *ERROR*'"dropped_b_check"'* ]]
+    q "$(define g 'i * 10')"
+    [[ $(q 'begin; undrop table dropped; rollback' 2>&1) == *'not validated against constraint'* ]]
+    every_route_gives 'select b from @ => 10'
+}
+
+@test "each generated column that cannot be rewritten gets a warning" {
+    q "create table gone (); $(define f i); $(define reads '(select i from gone limit 1)')"
+    remember 'create table @ (a int, b int generated always as (f(a)) stored, c int generated always as (f(a)) stored); insert into @ values (1);
+        create index on @ (reads(a))'
+    q "drop table gone; $(define f -i)"
+    [[ $(q 'undrop table dropped' 2>&1) == *'column "b"'*'keeps its old'*'column "c"'*'keeps its old'* ]]
+}
+
+@test "a check follows the function of a cast that to_json() finds" {
+    local cast='create or replace function as_json(size) returns json immutable language sql as'
+    q "create type size as enum ('s'); $cast 'select to_json(1)'; create cast (size as json) with function as_json"
+    remember "create table @ (s size check (to_json(s)::text = '1')); insert into @ values ('s')"
+    q "$cast 'select to_json(2)'"
+    every_route_fails 23514
+}
+
 @test "a warning counts the generated values that are replaced" {
     q "$(define f i)"
     remember 'create table @ (a int, b int generated always as (f(a)) stored); insert into @ values (0), (1), (2)'

@@ -207,6 +207,18 @@ static bool may_break_in_copy(struct sql_context *c, const struct table_desc *t,
     return false;
 }
 
+/* Whether a check may compare a translated constant with a plain oid column. */
+static bool may_fail_in_copy(const struct table_desc *t, const struct constraint_desc *k)
+{
+    bool has_oids = false;
+
+    if (k->kind != CONSTRAINT_CHECK || !has_id_constant(k->check_text))
+        return false;
+    for (size_t i = 0; i < t->column_count; i++)
+        has_oids |= !t->columns[i].dropped && t->columns[i].type == OID_OID;
+    return has_oids;
+}
+
 void copier_warn_of_old_ids(struct sql_context *c, const struct table_desc *t)
 {
     const struct partitioning *p = &t->hierarchy.partitioning;
@@ -217,6 +229,13 @@ void copier_warn_of_old_ids(struct sql_context *c, const struct table_desc *t)
                       status_new(ST_SUCCESS,
                                  "foreign key \"%s\" of table \"%s\" may not hold: OIDs are "
                                  "translated on only one of its sides, so update the other",
+                                 t->constraints[i].name, t->name));
+    for (size_t i = 0; i < t->constraint_count && c->notice != NULL; i++)
+        if (may_fail_in_copy(t, &t->constraints[i]))
+            c->notice(c, "WARNING",
+                      status_new(ST_SUCCESS,
+                                 "check \"%s\" of table \"%s\" may not hold: its OIDs are "
+                                 "translated, but oid columns are not, so update them",
                                  t->constraints[i].name, t->name));
     for (size_t i = 0; i < p->part_count && c->notice != NULL; i++)
         if (type_holds_ids(type_by_oid(p->parts[i].type)))

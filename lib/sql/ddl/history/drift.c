@@ -56,15 +56,28 @@ static bool is_visible_to_expressions(enum object_kind kind)
            !object_kind_is_replication(kind);
 }
 
-/* The object has been created, dropped or, if it is a relation, renamed. */
-static void note_name(struct drift_survey *s, struct descriptor x)
+/* The object has been created, dropped or changed, or it is a relation that has been renamed. */
+static void note_difference(struct drift_survey *s, struct descriptor x)
 {
     bool is_definition = object_kind_is_named(x.kind) ||
                          (x.kind == OBJECT_TABLE &&
                           (x.table->kind == RELATION_VIEW || x.table->kind == RELATION_COMPOSITE));
 
     s->of_code = MAX(s->of_code, is_definition ? DRIFT_POSSIBLE : DRIFT_NAMES);
-    s->has_other_casts |= x.kind == OBJECT_CAST;
+}
+
+static bool is_only_renamed(const struct drift_survey *s, struct descriptor old,
+                            struct descriptor now)
+{
+    struct named_desc renamed;
+
+    if (!object_kind_is_named(old.kind))
+        return false;
+    renamed = *old.named;
+    renamed.name = now.named->name;
+    renamed.schema_oid = now.named->schema_oid;
+    old.named = &renamed;
+    return definition_is_same(arena_heap(s->d->a), old, now);
 }
 
 static status compare_old(void *survey, struct descriptor old)
@@ -74,23 +87,28 @@ static status compare_old(void *survey, struct descriptor old)
 
     if (!is_visible_to_expressions(old.kind))
         return STATUS_OK;
+    s->has_casts |= old.kind == OBJECT_CAST;
     if (now.any == NULL ||
         (old.kind == OBJECT_TABLE && (!ddl_equal(old.table->name, now.table->name) ||
                                       old.table->schema_oid != now.table->schema_oid)))
-        note_name(s, old);
-    if (now.any != NULL && definition_is_same(arena_heap(s->d->a), old, now))
+        note_difference(s, old);
+    if (now.any != NULL && definition_is_same(arena_heap(s->d->a), old, now)) {
         umap_put(&s->unchanged, key_of(now), s);
-    else if (now.any != NULL)
+    } else if (now.any != NULL) {
         s->of_code = DRIFT_POSSIBLE;
+        if (is_only_renamed(s, old, now))
+            umap_put(&s->renamed, key_of(now), s);
+    }
     return sql_maybe_yield(s->d->c);
 }
 
-static status note_if_new(void *survey, struct descriptor now)
+static status note_unless_unchanged(void *survey, struct descriptor now)
 {
     struct drift_survey *s = survey;
 
+    s->has_casts |= now.kind == OBJECT_CAST;
     if (is_visible_to_expressions(now.kind) && !umap_has(&s->unchanged, key_of(now)))
-        note_name(s, now);
+        note_difference(s, now);
     return sql_maybe_yield(s->d->c);
 }
 
@@ -101,7 +119,7 @@ static status compare_catalogs(struct drift_survey *s)
     s->is_compared = true;
     s->of_code = DRIFT_NONE;
     TRY_RETURN(s->old.list(s->d, s->old.arg, compare_old, s));
-    return list_catalog(s->d, s->d->v, note_if_new, s);
+    return list_catalog(s->d, s->d->v, note_unless_unchanged, s);
 }
 
 /* ---- following the recorded dependencies ---- */
@@ -132,7 +150,7 @@ static void reach(struct walk *w, uint32_t oid)
     w->open[w->count++] = oid % OID_ARRAY_OFFSET;
 }
 
-/* A relation stands for its row type. */
+/* Only the row type of a relation matters, so follow only the types and collations of its columns. */
 static void follow(void *arg, const struct edge *e)
 {
     struct walk *w = arg;
@@ -153,11 +171,12 @@ static status walk_from(struct drift_survey *s, struct walk *w, uint32_t oid, en
         if (next < OID_FIRST_USER || w->source.any == NULL || w->source.kind == OBJECT_EXTENSION)
             continue;
         TRY_RETURN(compare_catalogs(s));
+        bool is_code = n != NULL && n->kind != OBJECT_TYPE && n->kind != OBJECT_COLLATION;
+        bool is_replaced = is_code && !umap_has(&s->renamed, key_of(w->source));
+
         if (!umap_has(&s->unchanged, key_of(w->source)))
-            *drift = DRIFT_FOUND;
-        if (s->has_other_casts) /* to_json() and similar find them at run time */
-            *drift = MAX(*drift, DRIFT_POSSIBLE);
-        w->runs_code |= n != NULL && n->kind != OBJECT_TYPE && n->kind != OBJECT_COLLATION;
+            *drift = MAX(*drift, is_replaced ? DRIFT_FOUND : DRIFT_POSSIBLE);
+        w->runs_code |= is_code || s->has_casts; /* to_json() finds a cast at run time */
         descriptor_edges(w->source, EDGE_USE, follow, w);
         TRY_RETURN(sql_maybe_yield(s->d->c));
     }

@@ -10,9 +10,9 @@
 enum drift {
     DRIFT_IMPOSSIBLE, /* it uses only built-in objects and unchanged types */
     DRIFT_NONE,       /* it runs user-defined code, and the catalog is unchanged */
-    DRIFT_NAMES,      /* only tables, sequences, schemas or roles have come or gone */
+    DRIFT_NAMES,      /* only the set of tables, sequences, schemas or roles has changed */
     DRIFT_POSSIBLE,   /* some definition has changed */
-    DRIFT_FOUND,      /* one of its recorded dependencies has changed */
+    DRIFT_FOUND,      /* code that it is recorded to call has been replaced */
 };
 
 struct drift_survey {
@@ -20,9 +20,10 @@ struct drift_survey {
     struct old_catalog old;
     /* Computed on first use. The caller initializes and frees the maps. */
     bool               is_compared;
-    enum drift         of_code; /* from DRIFT_NONE to DRIFT_POSSIBLE */
-    bool               has_other_casts;
+    enum drift         of_code; /* of any call of a routine: DRIFT_NONE to DRIFT_POSSIBLE */
+    bool               has_casts;
     struct umap        unchanged; /* the set of kind << 32 | OID */
+    struct umap        renamed;   /* likewise: only the name or the schema differs */
     struct umap        findings;  /* OID -> 1 + its drift */
 };
 

@@ -29,7 +29,7 @@ static bool is_about_rows(status st)
            (status_code(st) == ST_WRONG_STATE || strchr("5X", status_sqlstate(st)[0]) == NULL);
 }
 
-/* A body names something that is dropped, or that only its callers can find or use. */
+/* A function refers to an object that was dropped, or that the table's owner cannot find or use. */
 static bool is_unresolved_name(status st)
 {
     return status_code(st) == ST_UNDEFINED_FUNCTION || status_code(st) == ST_UNDEFINED_TABLE ||
@@ -69,7 +69,7 @@ static bool is_conclusive(const struct step *s)
 }
 
 /* A function that cannot run says nothing about the rows, and must not prevent their recovery: it
- * may read a table that is restored next. Nor must a check that reads the clock. */
+ * may read a table that is restored next. A check that reads the clock must not prevent it either. */
 static bool refuses_rows(const struct step *s, status st)
 {
     if (status_code(st) == ST_UNIQUE_VIOLATION || status_code(st) == ST_EXCLUSION_VIOLATION)
@@ -96,8 +96,8 @@ static status step_end(const struct ddl *d, struct step *s, status st)
     if (!s->is_skipped)
         TRY_RETURN(st);
     else if (status_code(st) == ST_CHECK_VIOLATION)
-        ddl_warning(d,
-                    status_new(ST_SUCCESS, "%s: a row now fails, but %s", s->outcome, doubt_of(s)));
+        ddl_warning(d, status_new(ST_SUCCESS, "%s: a row violates a check, but %s", s->outcome,
+                                  doubt_of(s)));
     else
         ddl_warning(d, status_new(ST_SUCCESS, "%s: a function that it uses fails with SQLSTATE %s",
                                   s->outcome, status_sqlstate(st)));
@@ -117,7 +117,7 @@ static status drift_of_expression(struct rederiving *r, const struct table_desc 
                                   const char *text, enum drift *drift)
 {
     if (text != NULL && r->has_other_collation)
-        *drift = DRIFT_FOUND;
+        *drift = MAX(*drift, DRIFT_POSSIBLE);
     return drift_of_text(&r->survey, t, text, drift);
 }
 
@@ -197,6 +197,7 @@ static status evaluate(const struct ddl *d, const struct table_desc *t, const ch
 
 /* ---- generated columns ---- */
 
+/* Runs no checks, because each needs a step of its own. */
 static status rewrite(const struct ddl *d, const struct table_desc *before, struct expr **computed)
 {
     struct table_desc *t = table_desc_copy(d->a, before, 0);
@@ -208,6 +209,9 @@ static status rewrite(const struct ddl *d, const struct table_desc *before, stru
     for (size_t i = 0; i < t->column_count; i++)
         t->columns[i].missing_text = NULL;
     TRY_RETURN(catalog_put_table(d->v, t));
+    t = table_desc_copy(d->a, t, 0);
+    for (size_t i = 0; i < t->constraint_count; i++)
+        t->constraints[i].validated &= t->constraints[i].kind != CONSTRAINT_CHECK;
     TRY_RETURN(rewrite_table(d, before, t, computed));
     for (size_t i = 1; i < t->index_count; i++)
         TRY_RETURN(index_verify(d, t, i));
@@ -239,7 +243,8 @@ static status verify_column(struct rederiving *r, const struct table_desc *t,
     if (s.is_skipped || differences == 0)
         return STATUS_OK;
     if (!is_conclusive(&s)) {
-        ddl_warning(d, status_new(ST_SUCCESS, "%s: its expression now gives other results, but %s",
+        ddl_warning(d, status_new(ST_SUCCESS,
+                                  "%s: its expression now returns different results, but %s",
                                   s.outcome, doubt_of(&s)));
         return STATUS_OK;
     }
@@ -248,13 +253,14 @@ static status verify_column(struct rederiving *r, const struct table_desc *t,
     return STATUS_OK;
 }
 
-static status recompute_columns(struct rederiving *r, const struct table_desc *t,
+/* stale[i] becomes the number of replaced values in column i. */
+static status recompute_columns(struct rederiving *r, const struct table_desc *t, uint64_t *stale,
                                 bool *is_rewritten)
 {
-    const struct ddl *d = r->d;
-    struct expr     **computed = ARENA_ARRAY(d->a, struct expr *, t->column_count + 1);
-    uint64_t         *stale = ARENA_ARRAY(d->a, uint64_t, t->column_count + 1);
-    struct step       s = {.writes = true};
+    const struct ddl      *d = r->d;
+    struct expr          **computed = ARENA_ARRAY(d->a, struct expr *, t->column_count + 1);
+    struct step            s = {.writes = true};
+    SCOPED(buf) struct buf outcomes = {.heap = arena_heap(d->a)};
 
     for (size_t i = 0; i < t->column_count; i++) {
         const struct column_desc *c = &t->columns[i];
@@ -263,21 +269,23 @@ static status recompute_columns(struct rederiving *r, const struct table_desc *t
             TRY_RETURN(verify_column(r, t, c, &s.drift, &stale[i]));
         if (stale[i] == 0)
             continue;
-        s.outcome = keeps_values(d, t, c->name);
+        buf_printf(&outcomes, "%s%s", outcomes.size > 0 ? "; " : "", keeps_values(d, t, c->name));
         TRY_RETURN(
             bind_expression_text(d->c, d->a, c->default_text, t, c->type, c->typmod, &computed[i]));
     }
-    if (s.outcome == NULL)
+    if (outcomes.size == 0)
         return STATUS_OK;
+    s.outcome = buf_cstr(&outcomes);
     TRY_RETURN(step_begin(d, &s));
     TRY_RETURN(step_end(d, &s, rewrite(d, t, computed)));
     *is_rewritten = !s.is_skipped;
     for (size_t i = 0; *is_rewritten && i < t->column_count; i++)
         if (stale[i] > 0)
-            ddl_warning(d, status_new(ST_SUCCESS,
-                                      "recomputing column \"%s\" of table \"%s\" has changed %llu "
-                                      "of its values: the current definitions give other results",
-                                      t->columns[i].name, t->name, (unsigned long long)stale[i]));
+            ddl_warning(
+                d, status_new(ST_SUCCESS,
+                              "recomputing column \"%s\" of table \"%s\" has changed %llu "
+                              "of its values: the current definitions return different results",
+                              t->columns[i].name, t->name, (unsigned long long)stale[i]));
     return STATUS_OK;
 }
 
@@ -338,9 +346,10 @@ static status rebuild_index(struct rederiving *r, const struct table_desc *t, si
     TRY_RETURN(step_end(d, &s, verify_index(r, t, position, s.drift, &is_right)));
     if (is_right || s.is_skipped)
         return STATUS_OK;
-    ddl_notice(d, status_new(ST_SUCCESS,
-                             "rebuilding index \"%s\": its expressions now give other results",
-                             x->name));
+    ddl_notice(d,
+               status_new(ST_SUCCESS,
+                          "rebuilding index \"%s\": its expressions now return different results",
+                          x->name));
     s.writes = true;
     TRY_RETURN(step_begin(d, &s));
     return step_end(
@@ -358,14 +367,30 @@ static status validation_begin(const struct ddl *d, struct step *s, const char *
     return step_begin(d, s);
 }
 
-static status validate_checks(struct rederiving *r, const struct table_desc *t)
+static status drift_of_check(struct rederiving *r, const struct table_desc *t, const char *text,
+                             const uint64_t *replaced, enum drift *drift)
+{
+    if (replaced != NULL) {
+        bool *is_read = ARENA_ARRAY(r->d->a, bool, COLUMNS_MAX);
+
+        TRY_RETURN(text_columns(r->d, t, text, is_read));
+        for (size_t i = 0; i < t->column_count; i++)
+            if (is_read[i] && replaced[i] > 0)
+                *drift = DRIFT_POSSIBLE;
+    }
+    return drift_of_expression(r, t, text, drift);
+}
+
+/* `replaced` has the number of recomputed values in each column, or is NULL. */
+static status validate_checks(struct rederiving *r, const struct table_desc *t,
+                              const uint64_t *replaced)
 {
     for (size_t i = 0; i < t->constraint_count; i++) {
         const struct constraint_desc *k = &t->constraints[i];
         struct step                   s = {0};
 
         if (k->kind == CONSTRAINT_CHECK && k->validated)
-            TRY_RETURN(drift_of_expression(r, t, k->check_text, &s.drift));
+            TRY_RETURN(drift_of_check(r, t, k->check_text, replaced, &s.drift));
         if (s.drift <= DRIFT_NONE)
             continue;
         TRY_RETURN(validation_begin(r->d, &s, "constraint", k->name));
@@ -374,7 +399,7 @@ static status validate_checks(struct rederiving *r, const struct table_desc *t)
     return STATUS_OK;
 }
 
-/* A valid check of a parent would vouch for the rows of its children. */
+/* A valid check on a parent also applies to its children's rows, so mark the parents too. */
 static status mark_not_valid(const struct ddl *d, uint32_t oid, const char *name)
 {
     struct table_desc *t = table_desc_copy(d->a, catalog_pin_table(d->v, oid), 0);
@@ -391,6 +416,15 @@ static status mark_not_valid(const struct ddl *d, uint32_t oid, const char *name
     return STATUS_OK;
 }
 
+static bool may_use_ids(const char *text)
+{
+    const char *at = text;
+    uint32_t    oid;
+
+    return stored_text_next_reg(&at, &oid) || stored_text_has_words(text, "tableoid") ||
+           stored_text_has_words(text, "regclass") || stored_text_has_words(text, "regtype");
+}
+
 /* A copy translates 't'::regclass, but not the plain number that a check may compare it with. */
 static status validate_checks_of_ids(const struct ddl *d, const struct table_desc *t)
 {
@@ -398,10 +432,7 @@ static status validate_checks_of_ids(const struct ddl *d, const struct table_des
          k++) {
         struct step s = {.writes = true};
 
-        if (k->kind != CONSTRAINT_CHECK || !k->validated ||
-            (!stored_text_has_words(k->check_text, "regclass") &&
-             !stored_text_has_words(k->check_text, "regtype") &&
-             !stored_text_has_words(k->check_text, "tableoid")))
+        if (k->kind != CONSTRAINT_CHECK || !k->validated || !may_use_ids(k->check_text))
             continue;
         TRY_RETURN(validation_begin(d, &s, "constraint", k->name));
         status st = verify_constraint(d, t, k, NULL);
@@ -498,12 +529,14 @@ static status validate_bounds(struct rederiving *r, const struct table_desc *t)
 
 static status rederive(struct rederiving *r, const struct table_desc *t, bool *is_rewritten)
 {
+    uint64_t *replaced = ARENA_ARRAY(r->d->a, uint64_t, t->column_count + 1);
+
     TRY_RETURN(validate_bounds(r, t));
     TRY_RETURN(validate_domains(r, t));
-    TRY_RETURN(recompute_columns(r, t, is_rewritten));
-    if (*is_rewritten) /* that has run all checks and filled all indexes */
-        return STATUS_OK;
-    TRY_RETURN(validate_checks(r, t));
+    TRY_RETURN(recompute_columns(r, t, replaced, is_rewritten));
+    if (*is_rewritten) /* that has filled all indexes */
+        return validate_checks(r, catalog_pin_table(r->d->v, t->oid), replaced);
+    TRY_RETURN(validate_checks(r, t, NULL));
     for (size_t i = 1; i < t->index_count; i++)
         TRY_RETURN(rebuild_index(r, t, i));
     return STATUS_OK;
@@ -545,10 +578,12 @@ status rederive_tables(const struct ddl *d, struct old_catalog old, const uint32
                            .distrusts_indexes = (flags & REDERIVE_DISTRUST_INDEXES) != 0};
 
     umap_init(&r.survey.unchanged, arena_heap(d->a));
+    umap_init(&r.survey.renamed, arena_heap(d->a));
     umap_init(&r.survey.findings, arena_heap(d->a));
     status st = rederive_all(&r, oids, count);
 
     umap_deinit(&r.survey.unchanged);
+    umap_deinit(&r.survey.renamed);
     umap_deinit(&r.survey.findings);
     if (!is_about_rows(st))
         return st;
@@ -559,6 +594,6 @@ status rederive_tables(const struct ddl *d, struct old_catalog old, const uint32
             "Give the function its old definition first, or one that a job can run. Or bring "
             "back the whole database under another name.");
     return status_hint(status_wrap(st, "the old rows do not fit the current definitions"),
-                       "Give the functions and types that the table uses their old definitions "
-                       "first, or bring back the whole database under another name.");
+                       "First restore the old definitions of the table's functions and types, "
+                       "or recover the whole database under another name.");
 }
