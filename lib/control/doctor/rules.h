@@ -11,7 +11,7 @@
 enum { STATEMENT_SHOWN = 200 }; /* bytes */
 enum { WORKLOAD_SHOWN = 10 };   /* findings of one rule */
 
-/* Marks the one command in a finding's advice, which the response repeats in a member of its own.
+/* Marks the one command in a finding's advice, which the response repeats in its field "command".
  * UTF-8 never contains these two bytes, so no name can end the command early. */
 #define COMMAND_START     "\xfe"
 #define COMMAND_END       "\xff"

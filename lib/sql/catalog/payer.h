@@ -6,7 +6,7 @@
 #include "sql/catalog/tenant.h"
 
 /* The group that pays for a schema with this owner, or for the schema of a table: the database's
- * tenant, or else the owner's group. NULL: that is not limited. */
+ * tenant, or else the owner's group. NULL if that group has no limits. */
 const struct role_desc *catalog_payer(const struct catalog_view *v, uint32_t database,
                                       uint32_t owner);
 const struct role_desc *catalog_payer_of_table(const struct catalog_view *v,

@@ -167,7 +167,7 @@ static const struct {
 #include "sql/copier/fields.def"
 };
 
-/* All fields of a message that is not listed count. */
+/* If fields.def has no MEANING for a message, all its fields are compared. */
 static enum meaning meaning_of(const ProtobufCMessageDescriptor *type, const char *field)
 {
     enum meaning otherwise = MEANING_FIXED;
@@ -199,7 +199,7 @@ static void clear_neutral_fields(ProtobufCMessage *m)
             *(size_t *)(void *)((char *)m + f->quantifier_offset) = 0;
         } else if (f->type == PROTOBUF_C_TYPE_MESSAGE || f->type == PROTOBUF_C_TYPE_STRING) {
             memset(values, 0, sizeof(void *));
-        } else { /* of a wider number, the rest still counts */
+        } else { /* the upper half of a 64-bit field is still compared */
             memset(values, 0, sizeof(uint32_t));
         }
     }

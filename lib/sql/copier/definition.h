@@ -5,7 +5,7 @@
 
 #include "sql/catalog/history/adopt.h"
 
-/* Each includes those before it. */
+/* In ascending order: each level has the guarantees of the previous one. */
 enum column_fit {
     COLUMN_MISSING, /* one of the two lacks it, or its type differs */
     COLUMN_BINDS,   /* it has the same type, so stored SQL that reads it stays valid */

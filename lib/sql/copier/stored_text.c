@@ -174,7 +174,7 @@ char *constant_walk(struct references *r, struct arena *a, uint32_t type, const 
 /* ---- SQL ---- */
 
 /* The type of the constant that ends before `p`; 0 if it contains no id. */
-static uint32_t type_behind(const char *p)
+static uint32_t type_after(const char *p)
 {
     const struct type *builtin;
     const char        *end;
@@ -226,8 +226,8 @@ static void put_literal(const struct rewriting *x, const char *p, const char *en
     bool   is_skipped = x->r->skips_constants && !ends_with_nextval(buf_slice(out));
 
     buf_put_u8(out, '\'');
-    put_constant(x, is_skipped ? 0 : type_behind(end), slice_make(p + 1, size < 2 ? 0 : size - 2),
-                 0, out);
+    put_constant(x, is_skipped ? 0 : type_after(end), slice_make(p + 1, size < 2 ? 0 : size - 2), 0,
+                 out);
     buf_put_u8(out, '\'');
 }
 

@@ -192,7 +192,7 @@ static void need_hashed(struct needs *n, const char *name, slice locale)
     n->hashed[n->hashed_count++] = name;
 }
 
-/* The release stands for what the hash misses, such as a language's rules for three letters. */
+/* Also record the release, because the hash misses some rules, such as those for three letters. */
 static void need_order(struct needs *n, slice locale)
 {
     need_hashed(n, ICU_RELEASE, SLICE_LIT(""));

@@ -67,7 +67,7 @@ bool MAY_YIELD index_terms_are_trusted(struct sql_context *c, struct arena *a,
 /* The versions of this node for all libraries, in the same form. */
 const char *MAY_YIELD library_versions(struct sql_context *c, struct arena *a);
 
-/* Describe how this node differs from `versions` (may be NULL): "ICU (72 then, 76 here)". Returns
+/* Describe how this node differs from `versions` (may be NULL): "ICU (72, not 76)". Returns
  * NULL if it does not differ. *matters: the keys of ordinary values may differ, not only those with
  * new characters. */
 const char *MAY_YIELD library_changes(struct sql_context *c, struct arena *a, const char *versions,

@@ -31,7 +31,7 @@ static void set_key(const struct table_layout *l, const struct table_row *row, s
     buf_append_slice(&e->key, row->key);
 }
 
-/* The lock of such a row was requested without its value. */
+/* Read the value of a row that the statement has locked without reading it. */
 static status read_locked(struct sql_context *c, struct arena *a, struct row_entry *e)
 {
     slice              key = buf_slice(&e->key), value;

@@ -21,7 +21,7 @@
 
 enum { SYSTEM_STATEMENT_LOG = 0x16, RECORDS_KEY_ID = 1 };
 
-/* The next two are versions. Each is valid until a rollback to `since` or an earlier savepoint. */
+/* Both structs are undo lists. A rollback to `since` or an earlier savepoint discards an entry. */
 
 struct log_progress {
     struct log_progress *before;
@@ -191,8 +191,7 @@ void statement_log_note_adopted(struct catalog_view *v, const struct table_desc 
         (void)declare(v, t, ORIGIN_ADDED);
 }
 
-/* A commit without a header does not stream the values of columns that it adds to a table which it
- * then drops. */
+/* Before version 5, a commit could add a column and drop the table without streaming the column's values. Such a commit has no header. */
 status statement_log_note_undrop(struct catalog_view *v, struct table_desc *t, bool has_lost_rows,
                                  struct txn *before_drop, const struct table_desc *committed)
 {
