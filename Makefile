@@ -355,6 +355,11 @@ bench-readme: programs ## measure the README's table of speeds against PostgreSQ
 	@LINERA_BIN=$(OUT)/bin tests/bench/headline $(ARGS)
 .PHONY: bench-readme
 
+bench-page: programs ## measure all tables of docs/reference/benchmarks.md, in several hours; ARGS=--help lists the options
+	@scripts/deps --build postgresql-15 sysbench python3-psycopg2 librocksdb-dev liblmdb-dev
+	@LINERA_BIN=$(CURDIR)/$(OUT)/bin tests/bench/page $(ARGS)
+.PHONY: bench-page
+
 # Needs two libraries that nothing else does; figures that count come from BUILD=release.
 COMPARE_SRC := tests/bench/compare_engines.c $(wildcard tests/bench/target_*.c)
 COMPARE_BIN := $(OUT)/tests/bench/compare_engines

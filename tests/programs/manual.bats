@@ -46,6 +46,15 @@ man_page() { "$ROOT/scripts/manual/man-page" "$1"; }
     play docs/reference/configuration.md
 }
 
+@test "each table of the benchmarks has a command that exists" {
+    local command
+    cd "$ROOT"
+    run -0 tests/bench/page --list
+    ((${#lines[@]} > 15))
+    while read -r command _; do [ -x "$command" ]; done < <(grep -oP '\t\Ktests/.*' <<<"$output")
+    run -1 tests/bench/page --list 'no such heading'
+}
+
 @test "examples/bank.py is the program that the tutorial shows" {
     diff <("$ROOT/scripts/manual/blocks" script tutorial 'import psycopg') <(sed 1d "$ROOT/examples/bank.py" && echo)
 }
