@@ -183,6 +183,7 @@ class Actions(Replication):
         """Loss-of-quorum recovery from a replica that has missed `changes` to `table`: pairs of a statement and whether it is DDL.
 
         `lagging` is the part that loses them: "descriptors", "jobs" with the retention rules, the table's secondary "indexes", or "nothing".
+        That is an empty range, because `recover` does nothing while every range has a quorum.
         """
         def ranges():
             return {r["start_key"] for r in self.cluster.node().ranges()}
@@ -202,7 +203,8 @@ class Actions(Replication):
         self.cluster.session, self.slot_database = session, None     # recovery invalidates the slot
         storage = int(self.cluster.rows(f"select storage_id from linera_catalog.gc_windows where table_oid = '{table}'::regclass")[0][0])
         bounds = {"descriptors": [None, "/system/13"], "jobs": ["/system/14", f"/table/{storage}"],
-                  "indexes": [f"/table/{storage}/2/", f"/table/{storage + 1}"], "nothing": []}[lagging]
+                  "indexes": [f"/table/{storage}/2/", f"/table/{storage + 1}"],
+                  "nothing": [f"/table/{storage}/900/", f"/table/{storage + 1}"]}[lagging]
         wait_until("the lagging keys have their own range", is_split)
         earlier = self.cluster.rows(RECOVERY_JOBS)
         starts = [key for key in ranges() if key and "/system/14" <= key < "/table"] if lagging == "jobs" else bounds[:1]

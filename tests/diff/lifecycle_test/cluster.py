@@ -20,6 +20,7 @@ class Cluster:
         self.database, self.session = "postgres", 0
         self.clients, self.prepared = {}, {}     # by session
         self.down = None                         # at most one node
+        self.lost = []                           # killed for good, and not replaced yet
         self.kill_after = None                   # seconds: the node of the next request is killed during it
         self.repeated = False                    # the last request lost its node, so it may have been sent twice
 
@@ -160,6 +161,7 @@ class Cluster:
             for node in lost:
                 self.collect_counters(node)
                 node.kill()
+            self.lost = lost
             self.disconnect()
             with concurrent.futures.ThreadPoolExecutor() as pool:
                 declared = pool.submit(wait_until, "the nodes are declared lost", is_recovered)
@@ -170,6 +172,7 @@ class Cluster:
             raise
         self.nodes[self.nodes.index(lost[1])] = fourth
         lost[0].replace(survivor)
+        self.lost = []
         survivor.await_replicas()
         self.counts["recoveries"] += 1
 
@@ -180,5 +183,5 @@ class Cluster:
 
     def check_alive(self):
         for node in self.nodes:
-            if node is not self.down and node.process.poll() is not None:
+            if node is not self.down and node not in self.lost and node.process.poll() is not None:
                 raise Finding("crash", f"exit status {node.process.returncode}\n{node.log()[-3000:]}")
