@@ -182,18 +182,21 @@ static status lock_found(struct drop *p, bool *is_final)
     return STATUS_OK;
 }
 
-/* The same for tables, which may have gained a child, and for the parents of partitions. Without
- * CASCADE, lock only the tables that are dropped in any case. */
+/* The same for relations, which may have gained a child or a view, and for the parents of
+ * partitions. Without CASCADE, lock only those that are dropped in any case. */
 static status lock_tables(struct drop *p, bool cascade, bool *is_final)
 {
+    uint64_t version = catalog_version(p->d->v);
+
     for (size_t i = 0; i < p->count; i++) {
         const struct entry      *e = &p->entries[i];
         const struct table_desc *seen =
             e->item.kind != DROP_SCHEMA ? drop_find_table(p, e->item.oid) : NULL;
 
-        if (seen == NULL || seen->kind != RELATION_TABLE ||
+        if (seen == NULL || seen->kind == RELATION_COMPOSITE ||
             (!cascade && !e->wanted && !e->silent) ||
-            (e->item.kind != DROP_RELATION && !table_is_partitioned(seen)))
+            (e->item.kind != DROP_RELATION && e->item.kind != DROP_COLUMN &&
+             !table_is_partitioned(seen)))
             continue;
         for (enum table_lock_mode lock_mode = TABLE_LOCK_CHANGE; seen != NULL;
              lock_mode = TABLE_LOCK_READ) {
@@ -206,6 +209,7 @@ static status lock_tables(struct drop *p, bool cascade, bool *is_final)
                                                 : NULL;
         }
     }
+    *is_final &= version == catalog_version(p->d->v);
     return STATUS_OK;
 }
 
