@@ -441,6 +441,55 @@ every_route_refuses_the_type() {
     every_route_fails 23514
 }
 
+@test "unrelated changes leave the values of a function that was replaced before the rows were lost" {
+    q "$(define f i); $(define g 'f(i)'); create table other ()"
+    q 'create table t (a int check (g(a) > 0), b int generated always as (g(a)) stored); insert into t values (1)'
+    q "$(define f -i)"
+    THEN=$(now)
+    q "drop table t"
+    q "alter table other add c int; $(define unrelated 1); create type mood as enum (); grant create on schema public to public; create role r"
+    [[ $(q 'undrop table t' 2>&1) == *'may have been replaced before'* ]]
+    q "restore table t to system time $THEN as beside"
+    answers <<<'table t ;; table beside => 1|1 1|1'
+}
+
+@test "derived data that depends on the time zone of its writers is kept" {
+    q "create function day(timestamptz) returns date immutable language sql as 'select \$1::date';
+        create function text_of(timestamptz) returns text immutable language plpgsql as 'begin return to_json(\$1); end';
+        create function xml_of(timestamptz) returns text immutable language plpgsql as 'begin return xmlelement(name a, \$1); end'"
+    PGTZ=Asia/Tokyo remember "create table @ (at timestamptz, j text generated always as (text_of(at)) stored, x text generated always as (xml_of(at)) stored);
+        create unique index on @ (day(at)); insert into @ values ('2020-01-01 12:00'), ('2020-01-02 05:00')"
+    q 'create view unrelated as select 1; alter function text_of immutable strict; alter function xml_of strict'
+    admin restore "$BACKUPS/b" --table t --into from_backup
+    q "restore table t to system time $THEN"
+    [[ $(q 'undrop table dropped' 2>&1) == *'keeps its old entries'* ]]
+    for table in from_backup t dropped; do
+        PGTZ=Asia/Tokyo answers <<<"select j like '%+09:00%', x like '%+09:00%' from $table where day(at) = '2020-01-02' => t|t"
+    done
+}
+
+@test "an index is verified if only late rows make a nested function read a table" {
+    q "create table factor as select 1 n; $(define reads '(select i * n from factor)'); $(define f 'case when i > 500 then reads(i) else i end')"
+    remember 'create table @ as select generate_series(1, 501) a; create index on @ (f(a))'
+    q 'update factor set n = 2'
+    every_route_gives 'select a from @ where f(a) = 1002 => 501'
+}
+
+@test "a partition key follows a nested function that reads a setting" {
+    q "$(define zoned "extract(hour from to_timestamp(i))"); $(define f 'zoned(i)')"
+    q 'create table p (a int) partition by list (f(a)); create table p0 partition of p for values in (0); insert into p values (1)'
+    q "drop table p"
+    q "$(define zoned "extract(hour from to_timestamp(i)) + 1")"
+    answers <<<'undrop table p => 23514'
+}
+
+@test "a domain below a multirange is validated" {
+    q "$(define f i); create domain positive as int check (f(value) > 0); create type span as range (subtype = positive)"
+    remember "create table @ (s span_multirange); insert into @ values ('{[1,2]}')"
+    q "$(define f -i)"
+    every_route_fails 23514
+}
+
 @test "a warning counts the generated values that are replaced" {
     q "$(define f i)"
     remember 'create table @ (a int, b int generated always as (f(a)) stored); insert into @ values (0), (1), (2)'

@@ -585,6 +585,7 @@ status reg_output(struct sql_context *c, const struct type *t, datum v, struct b
         buf_append_cstr(out, t->oid == OID_REGOPER || t->oid == OID_REGOPERATOR ? "0" : "-");
         return STATUS_OK;
     }
+    sql_record_effects(c, EFFECT_CATALOG);
     if (c == NULL || !c->settings.is_for_storage || !is_stored_as_number(t->oid, (uint32_t)v.i))
         TRY_RETURN(output_name(c, t->oid, (uint32_t)v.i, out, &found));
     return found ? STATUS_OK : oid_output(c, t, v, out);

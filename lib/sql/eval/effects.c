@@ -33,7 +33,8 @@ static effect_set allowed_in_call(const struct function *fn, effect_set recorded
     if ((declared & (EFFECT_ROUTINE | EFFECT_INPUT | EFFECT_TABLES)) ||
         ((declared & EFFECT_OUTPUT) && (recorded & EFFECT_ROUTINE))) /* a cast to json */
         return EFFECTS_ALL;
-    return declared | (declared & (EFFECT_OUTPUT | EFFECT_ANY_SETTING) ? EFFECT_SETTINGS : 0);
+    return declared | (declared & (EFFECT_OUTPUT | EFFECT_ANY_SETTING) ? EFFECT_SETTINGS : 0) |
+           (declared & EFFECT_OUTPUT ? EFFECT_CATALOG : 0);
 }
 
 static NORETURN void wrong_declaration(const struct function *fn, effect_set effects)

@@ -160,6 +160,7 @@ static int64_t comparable_time(const struct eval_context *ec, uint32_t type, dat
 {
     int64_t us = type == OID_DATE ? date_to_us(v.i) : v.i;
 
+    sql_record_effects(ec->c, other == OID_TIMESTAMPTZ ? EFFECT_SETTINGS : 0);
     return other == OID_TIMESTAMPTZ ? local_to_utc(ec->c->settings.time_zone, us) : us;
 }
 

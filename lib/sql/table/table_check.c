@@ -50,7 +50,10 @@ static const char *describe_row(struct checker *k)
         e.values[i] = k->row.values[primary->parts[i].column - 1];
         e.nulls[i] = k->row.nulls[primary->parts[i].column - 1];
     }
+    effect_set of_expressions = k->context->effects;
+
     table_describe_key(k->context, k->t->layout, primary, e.values, e.nulls, &text);
+    k->context->effects = of_expressions; /* printing a date reads settings */
     return arena_strdup(k->results, buf_cstr(&text));
 }
 
@@ -390,6 +393,7 @@ status table_check(struct arena *a, struct table_check *c)
         if (st_ok(st) && c->difference_count > 0)
             st = with_table(&k, confirm);
     } while (is_passing(st) && ++attempts < ATTEMPTS_MAX);
+    c->reads_settings = (k.context->effects & (EFFECT_SETTINGS | EFFECT_ANY_SETTING)) != 0;
     time_zones_free(k.context->time_zones);
     arena_free(k.arena);
     return st;

@@ -32,6 +32,9 @@ struct table_check {
     uint64_t                indexes, rows;
     struct index_difference differences[INDEX_DIFFERENCES_MAX];
     size_t                  difference_count; /* if at the maximum, there may be more */
+    /* An expression has read a setting, such as the time zone. Writers may have had another value,
+     * so a difference proves nothing. */
+    bool                    reads_settings;
 };
 
 /* Runs its own transactions. Slices and strings in the results are in `a`. Fails with the errors of

@@ -123,6 +123,7 @@ static status put_time(const struct fn_call *call, const struct type *t, datum v
     struct sql_context     iso = *call->context;
 
     iso.settings.date_style = DATE_STYLE_ISO;
+    sql_record_effects(call->context, t->oid == OID_TIMESTAMPTZ ? EFFECT_SETTINGS : 0);
     TRY_RETURN(t->output(&iso, t, v, &text));
     const char *all = buf_cstr(&text), *clock = t->oid != OID_DATE ? strchr(all, ' ') : NULL;
 

@@ -2,6 +2,7 @@
 
 #include "sql/catalog/dependencies/edges.h"
 #include "sql/copier/definition.h"
+#include "sql/ddl/named/routine_body.h"
 #include "sql/search/objects.h"
 
 static uint64_t key_of(struct descriptor x)
@@ -64,6 +65,7 @@ static void note_difference(struct drift_survey *s, struct descriptor x)
                           (x.table->kind == RELATION_VIEW || x.table->kind == RELATION_COMPOSITE));
 
     s->of_code = MAX(s->of_code, is_definition ? DRIFT_POSSIBLE : DRIFT_NAMES);
+    s->resolves_differently |= x.kind == OBJECT_CAST;
 }
 
 static bool is_only_renamed(const struct drift_survey *s, struct descriptor old,
@@ -80,6 +82,30 @@ static bool is_only_renamed(const struct drift_survey *s, struct descriptor old,
     return definition_is_same(arena_heap(s->d->a), old, now);
 }
 
+/* All stored search paths of a database or a role; "" for other kinds. */
+static const char *search_paths(struct arena *a, struct descriptor x)
+{
+    const char *all = "";
+
+    if (x.kind != OBJECT_ROLE && x.kind != OBJECT_DATABASE)
+        return all;
+    const struct stored_settings *settings =
+        x.kind == OBJECT_ROLE ? &x.role->settings : &x.database->settings;
+
+    for (size_t i = 0; i < settings->count; i++)
+        if (ddl_equal(settings->items[i].name, "search_path"))
+            all = arena_printf(a, "%s%s;", all, settings->items[i].value);
+    return all;
+}
+
+static bool has_other_name(struct descriptor old, struct descriptor now)
+{
+    if (old.kind == OBJECT_SCHEMA)
+        return !ddl_equal(old.schema->name, now.schema->name);
+    return old.kind == OBJECT_TABLE && (!ddl_equal(old.table->name, now.table->name) ||
+                                        old.table->schema_oid != now.table->schema_oid);
+}
+
 static status compare_old(void *survey, struct descriptor old)
 {
     struct drift_survey *s = survey;
@@ -88,14 +114,14 @@ static status compare_old(void *survey, struct descriptor old)
     if (!is_visible_to_expressions(old.kind))
         return STATUS_OK;
     s->has_casts |= old.kind == OBJECT_CAST;
-    if (now.any == NULL ||
-        (old.kind == OBJECT_TABLE && (!ddl_equal(old.table->name, now.table->name) ||
-                                      old.table->schema_oid != now.table->schema_oid)))
+    if (now.any == NULL || has_other_name(old, now))
         note_difference(s, old);
     if (now.any != NULL && definition_is_same(arena_heap(s->d->a), old, now)) {
         umap_put(&s->unchanged, key_of(now), s);
     } else if (now.any != NULL) {
         s->of_code = DRIFT_POSSIBLE;
+        s->resolves_differently |=
+            !ddl_equal(search_paths(s->d->a, old), search_paths(s->d->a, now));
         if (is_only_renamed(s, old, now))
             umap_put(&s->renamed, key_of(now), s);
     }
@@ -161,6 +187,12 @@ static void follow(void *arg, const struct edge *e)
     reach(w, e->target);
 }
 
+/* A multirange has only implied edges. */
+static unsigned uses_of(struct descriptor x)
+{
+    return x.kind == OBJECT_TYPE ? EDGE_USE | EDGE_IMPLIED : EDGE_USE;
+}
+
 static status walk_from(struct drift_survey *s, struct walk *w, uint32_t oid, enum drift *drift)
 {
     for (reach(w, oid); w->count > 0;) {
@@ -175,9 +207,9 @@ static status walk_from(struct drift_survey *s, struct walk *w, uint32_t oid, en
         bool is_replaced = is_code && !umap_has(&s->renamed, key_of(w->source));
 
         if (!umap_has(&s->unchanged, key_of(w->source)))
-            *drift = MAX(*drift, is_replaced ? DRIFT_FOUND : DRIFT_POSSIBLE);
+            *drift = MAX(*drift, is_replaced ? DRIFT_FOUND : DRIFT_USED);
         w->runs_code |= is_code || s->has_casts; /* to_json() finds a cast at run time */
-        descriptor_edges(w->source, EDGE_USE, follow, w);
+        descriptor_edges(w->source, uses_of(w->source), follow, w);
         TRY_RETURN(sql_maybe_yield(s->d->c));
     }
     if (w->runs_code) {
@@ -230,4 +262,108 @@ status drift_of_text(struct drift_survey *s, const struct table_desc *t, const c
             *drift = of_column;
     }
     return STATUS_OK;
+}
+
+/* ---- what an evaluation has looked up ---- */
+
+struct tracing {
+    struct drift_survey          *s;
+    const struct catalog_lookups *lookups;
+    enum drift                    drift;
+};
+
+/* A name that now finds another object, or none. */
+static status trace_old(void *tracing, struct descriptor old)
+{
+    struct tracing   *x = tracing;
+    struct descriptor now = catalog_peek(x->s->d->v, old.kind, old.oid);
+
+    if ((now.any == NULL || has_other_name(old, now) || umap_has(&x->s->renamed, key_of(now))) &&
+        (lookups_have_name(x->lookups, old) ||
+         (now.any != NULL && lookups_have_name(x->lookups, now))))
+        x->drift = MAX(x->drift, DRIFT_USED);
+    return sql_maybe_yield(x->s->d->c);
+}
+
+/* Opening the recovered table looks up all that it uses by OID, so that proves less than a name. */
+static status trace_current(void *tracing, struct descriptor now)
+{
+    struct tracing *x = tracing;
+    bool            is_table = now.kind == OBJECT_TABLE && now.table->kind == RELATION_TABLE;
+    bool            has_name = lookups_have_name(x->lookups, now);
+    enum drift      drift = DRIFT_IMPOSSIBLE;
+
+    if ((now.kind == OBJECT_TABLE || object_kind_is_named(now.kind)) &&
+        (has_name || (!is_table && lookups_have_oid(x->lookups, now)))) {
+        if (now.kind == OBJECT_EXTENSION && !umap_has(&x->s->unchanged, key_of(now)))
+            drift = DRIFT_USED;
+        TRY_RETURN(drift_of_object(x->s, now.oid, &drift));
+    }
+    if (drift >= DRIFT_USED)
+        x->drift = MAX(x->drift, has_name ? drift : DRIFT_USED);
+    return sql_maybe_yield(x->s->d->c);
+}
+
+status drift_of_lookups(struct drift_survey *s, const struct catalog_lookups *lookups,
+                        enum drift *drift)
+{
+    struct tracing x = {s, lookups, *drift};
+
+    TRY_RETURN(compare_catalogs(s));
+    TRY_RETURN(s->old.list(s->d, s->old.arg, trace_old, &x));
+    TRY_RETURN(list_catalog(s->d, s->d->v, trace_current, &x));
+    *drift = s->resolves_differently ? MAX(x.drift, DRIFT_USED) : x.drift;
+    return STATUS_OK;
+}
+
+/* ---- routines that read tables ---- */
+
+static bool body_may_read_tables(const struct routine_desc *r)
+{
+    for (size_t i = 0; i < r->statement_count; i++)
+        if (r->statements[i].depends_count > 0)
+            return true;
+    return routine_body_mentions(r, "execute") || routine_body_mentions(r, "table") ||
+           (routine_body_mentions(r, "from") &&
+            (routine_body_mentions(r, "select") || routine_body_mentions(r, "perform")));
+}
+
+static status search_bodies(const struct ddl *d, struct walk *w, bool *may_read)
+{
+    size_t                   count;
+    const struct descriptor *all = catalog_list_contents(d->v, w->a, &count);
+
+    while (w->count > 0 && !*may_read) {
+        const struct named_desc *n = catalog_pin_named(d->v, w->open[--w->count]);
+
+        if (n == NULL)
+            continue;
+        w->source = catalog_peek(d->v, n->kind, n->oid);
+        descriptor_edges(w->source, uses_of(w->source), follow, w);
+        if (n->kind != OBJECT_ROUTINE)
+            continue;
+        *may_read = body_may_read_tables(n->routine);
+        for (const struct descriptor *x = all; x < all + count; x++) {
+            if (x->kind == OBJECT_CAST || (object_kind_is_named(x->kind) &&
+                                           routine_body_mentions(n->routine, x->named->name)))
+                reach(w, x->oid);
+            TRY_RETURN(sql_maybe_yield(d->c));
+        }
+    }
+    return STATUS_OK;
+}
+
+status text_may_read_tables(const struct ddl *d, const char *text, bool *may_read)
+{
+    SCOPED(arena) struct arena *a = arena_new(arena_heap(d->a), NULL);
+    struct walk                 w = {.a = a};
+    uint32_t                    oid;
+
+    umap_init(&w.seen, arena_heap(a));
+    while ((oid = stored_text_next_object(&text)) != 0)
+        reach(&w, oid);
+    status st = w.count > 0 ? search_bodies(d, &w, may_read) : STATUS_OK;
+
+    umap_deinit(&w.seen);
+    return st;
 }

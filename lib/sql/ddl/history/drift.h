@@ -1,9 +1,10 @@
 /* lib/sql/ddl/history/drift.h: whether an expression must be evaluated again on rows that were
- * stored under an older catalog (docs/design/19-history.md, "Derived data"). It compares
- * descriptors, and never reads the body of a routine. Used by rederive.c. */
+ * stored under an older catalog (docs/design/19-history.md, "Derived data"). Used by
+ * rederive.c. */
 #ifndef LINERA_SQL_DDL_HISTORY_DRIFT_H
 #define LINERA_SQL_DDL_HISTORY_DRIFT_H
 
+#include "sql/catalog/history/lookups.h"
 #include "sql/ddl/history/rederive.h"
 
 /* In ascending order of concern. The body of a routine may use any object by name. */
@@ -12,7 +13,8 @@ enum drift {
     DRIFT_NONE,       /* it runs user-defined code, and the catalog is unchanged */
     DRIFT_NAMES,      /* only the set of tables, sequences, schemas or roles has changed */
     DRIFT_POSSIBLE,   /* some definition has changed */
-    DRIFT_FOUND,      /* code that it is recorded to call has been replaced */
+    DRIFT_USED,       /* one that it uses has changed */
+    DRIFT_FOUND,      /* code that it calls has been replaced */
 };
 
 struct drift_survey {
@@ -22,9 +24,10 @@ struct drift_survey {
     bool               is_compared;
     enum drift         of_code; /* of any call of a routine: DRIFT_NONE to DRIFT_POSSIBLE */
     bool               has_casts;
-    struct umap        unchanged; /* the set of kind << 32 | OID */
-    struct umap        renamed;   /* likewise: only the name or the schema differs */
-    struct umap        findings;  /* OID -> 1 + its drift */
+    bool               resolves_differently; /* a cast or a stored search path differs */
+    struct umap        unchanged;            /* the set of kind << 32 | OID */
+    struct umap        renamed;              /* likewise: only the name or the schema differs */
+    struct umap        findings;             /* OID -> 1 + its drift */
 };
 
 /* Both functions can only increase *drift. The first examines a current type or named object with
@@ -33,5 +36,13 @@ status MAY_YIELD drift_of_object(struct drift_survey *s, uint32_t oid, enum drif
     MUST_CHECK;
 status MAY_YIELD drift_of_text(struct drift_survey *s, const struct table_desc *t, const char *text,
                                enum drift *drift) MUST_CHECK;
+/* Increase *drift if an evaluation has looked up something that differs between the catalogs. */
+status MAY_YIELD drift_of_lookups(struct drift_survey *s, const struct catalog_lookups *lookups,
+                                  enum drift *drift) MUST_CHECK;
+
+/* Set *may_read if a stored expression may read tables. It searches the bodies of routines, and so
+ * may set it needlessly. `text` may be NULL. */
+status MAY_YIELD text_may_read_tables(const struct ddl *d, const char *text, bool *may_read)
+    MUST_CHECK;
 
 #endif

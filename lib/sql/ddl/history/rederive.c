@@ -12,12 +12,11 @@
 #include "sql/eval/eval.h"
 #include "sql/table/table_check.h"
 
-enum { SAMPLE_ROWS = 100 };
-
 struct rederiving {
-    const struct ddl   *d;
-    struct drift_survey survey;
-    bool                has_new_ids, has_other_collation, distrusts_indexes;
+    const struct ddl      *d;
+    struct drift_survey    survey;
+    struct catalog_lookups lookups; /* of the current step */
+    bool                   has_new_ids, has_other_collation, distrusts_indexes;
 };
 
 /* ---- steps: each evaluates one part of a table, under a savepoint ---- */
@@ -44,15 +43,21 @@ struct step {
     txn_savepoint_id start;
     effect_set       outer;
     /* Results. */
+    bool             differs; /* set by the evaluation */
     effect_set       effects;
     bool             is_skipped;
 };
 
-static status step_begin(const struct ddl *d, struct step *s)
+static status step_begin(struct rederiving *r, struct step *s)
 {
+    const struct ddl *d = r->d;
+
     TRY_RETURN(txn_savepoint(d->c->txn, &s->start));
     s->outer = d->c->effects;
     d->c->effects = 0;
+    umap_reset(&r->lookups.terms);
+    umap_reset(&r->lookups.objects);
+    catalog_record_lookups(d->v, &r->lookups);
     return STATUS_OK;
 }
 
@@ -64,8 +69,8 @@ static bool is_impure(const struct step *s)
 /* Whether only a change of the catalog can explain a result that differs from the old one. */
 static bool is_conclusive(const struct step *s)
 {
-    return !is_impure(s) && (s->drift >= DRIFT_POSSIBLE ||
-                             (s->drift == DRIFT_NAMES && (s->effects & EFFECT_CATALOG) != 0));
+    return !is_impure(s) && (s->drift >= DRIFT_USED ||
+                             (s->drift >= DRIFT_NAMES && (s->effects & EFFECT_CATALOG) != 0));
 }
 
 /* A function that cannot run says nothing about the rows, and must not prevent their recovery: it
@@ -88,10 +93,21 @@ static const char *doubt_of(const struct step *s)
 
 /* Takes ownership of `st`, the step's result. A rollback also invalidates the plans of routines,
  * whose folded constants would hide effects from the next step. */
-static status step_end(const struct ddl *d, struct step *s, status st)
+static status step_end(struct rederiving *r, struct step *s, status st)
 {
+    const struct ddl *d = r->d;
+
+    catalog_record_lookups(d->v, NULL);
     s->effects = d->c->effects;
     d->c->effects |= s->outer;
+    if ((s->differs || is_about_rows(st)) && s->drift > DRIFT_NONE) {
+        status traced = drift_of_lookups(&r->survey, &r->lookups, &s->drift);
+
+        if (!st_ok(traced)) {
+            st_clear(st);
+            return traced;
+        }
+    }
     s->is_skipped = is_about_rows(st) && !refuses_rows(s, st);
     if (!s->is_skipped)
         TRY_RETURN(st);
@@ -117,7 +133,7 @@ static status drift_of_expression(struct rederiving *r, const struct table_desc 
                                   const char *text, enum drift *drift)
 {
     if (text != NULL && r->has_other_collation)
-        *drift = MAX(*drift, DRIFT_POSSIBLE);
+        *drift = MAX(*drift, DRIFT_USED);
     return drift_of_text(&r->survey, t, text, drift);
 }
 
@@ -135,7 +151,7 @@ static status drift_of_parts(struct rederiving *r, const struct table_desc *t,
 
 struct evaluation {
     struct sql_context       *c;
-    const struct column_desc *stored; /* the column that has the results; NULL: none */
+    const struct column_desc *stored; /* the column that has the results */
     struct eval              *eval;
     struct buf                old, new;
     uint64_t                  differences;
@@ -148,12 +164,10 @@ static status evaluate_row(void *arg, const struct table_row *row, struct arena 
     bool               null = false;
 
     /* Further calls would tell nothing new, and may have side effects. */
-    if ((x->c->effects & EFFECTS_IMPURE) != 0 && (x->stored == NULL || x->differences > 0))
+    if ((x->c->effects & EFFECTS_IMPURE) != 0 && x->differences > 0)
         return STATUS_NO_DATA;
     TRY_RETURN(eval_one(x->eval, &(struct eval_row){.values = row->values, .nulls = row->nulls}, a,
                         &value, &null));
-    if (x->stored == NULL)
-        return STATUS_OK;
     size_t at = (size_t)x->stored->number - 1;
 
     buf_reset(&x->old);
@@ -166,10 +180,9 @@ static status evaluate_row(void *arg, const struct table_row *row, struct arena 
     return STATUS_OK;
 }
 
-/* Evaluate `text` on at most `rows_max` rows (0: all), and count those in which the result is not
- * the value of the column `stored`, which may be NULL. */
-static status evaluate(const struct ddl *d, const struct table_desc *t, const char *text,
-                       const struct column_desc *stored, uint64_t rows_max, uint64_t *differences)
+/* Count the rows in which a generated column does not have the value of its expression. */
+static status evaluate(const struct ddl *d, const struct table_desc *t,
+                       const struct column_desc *stored, uint64_t *differences)
 {
     SCOPED(arena) struct arena *a = arena_new(arena_heap(d->a), d->c->account);
     struct eval_context         context = {.c = d->c, .arena = a, .batch_rows = 1};
@@ -177,8 +190,8 @@ static status evaluate(const struct ddl *d, const struct table_desc *t, const ch
     struct expr      *e;
     struct table     *table;
 
-    TRY_RETURN(bind_expression_text(d->c, a, text, t, stored != NULL ? stored->type : 0,
-                                    stored != NULL ? stored->typmod : -1, &e));
+    TRY_RETURN(
+        bind_expression_text(d->c, a, stored->default_text, t, stored->type, stored->typmod, &e));
     TRY_RETURN(collate_expression(d->c, a, e));
     expr_over_row(a, t, &e);
     TRY_RETURN(eval_compile(&context, e, &x.eval));
@@ -186,8 +199,7 @@ static status evaluate(const struct ddl *d, const struct table_desc *t, const ch
     status st = table_catch_up(table);
 
     if (st_ok(st))
-        st = table_read_chunk(table, &(struct table_chunk){.rows_max = rows_max}, NULL,
-                              evaluate_row, &x);
+        st = table_read_chunk(table, &(struct table_chunk){0}, NULL, evaluate_row, &x);
     table_close(table);
     buf_deinit(&x.old);
     buf_deinit(&x.new);
@@ -238,8 +250,11 @@ static status verify_column(struct rederiving *r, const struct table_desc *t,
     if (s.drift <= DRIFT_NONE)
         return STATUS_OK;
     s.outcome = keeps_values(d, t, c->name);
-    TRY_RETURN(step_begin(d, &s));
-    TRY_RETURN(step_end(d, &s, evaluate(d, t, c->default_text, c, 0, &differences)));
+    TRY_RETURN(step_begin(r, &s));
+    status st = evaluate(d, t, c, &differences);
+
+    s.differs = differences > 0;
+    TRY_RETURN(step_end(r, &s, st));
     if (s.is_skipped || differences == 0)
         return STATUS_OK;
     if (!is_conclusive(&s)) {
@@ -276,8 +291,8 @@ static status recompute_columns(struct rederiving *r, const struct table_desc *t
     if (outcomes.size == 0)
         return STATUS_OK;
     s.outcome = buf_cstr(&outcomes);
-    TRY_RETURN(step_begin(d, &s));
-    TRY_RETURN(step_end(d, &s, rewrite(d, t, computed)));
+    TRY_RETURN(step_begin(r, &s));
+    TRY_RETURN(step_end(r, &s, rewrite(d, t, computed)));
     *is_rewritten = !s.is_skipped;
     for (size_t i = 0; *is_rewritten && i < t->column_count; i++)
         if (stale[i] > 0)
@@ -304,29 +319,12 @@ static status verify_keys(const struct ddl *d, const struct table_desc *t)
 
 /* ---- indexes ---- */
 
-/* A function that reads tables may give other results under an unchanged catalog. The first rows
- * show that, without the cost of a scan. */
-static status verify_index(const struct rederiving *r, const struct table_desc *t, size_t position,
-                           enum drift drift, bool *is_right)
+/* A function that reads tables may return different results under an unchanged catalog. */
+static status index_may_read_tables(const struct ddl *d, const struct index_desc *x, bool *may_read)
 {
-    const struct index_desc *x = &t->indexes[position];
-    uint64_t                 unused;
-
-    if (drift == DRIFT_NONE && !r->distrusts_indexes) {
-        if (x->predicate_text != NULL)
-            TRY_RETURN(evaluate(r->d, t, x->predicate_text, NULL, SAMPLE_ROWS, &unused));
-        for (size_t i = 0; i < x->part_count; i++) {
-            const char *text = x->parts[i].expression_text;
-
-            if (text != NULL && x->predicate_text != NULL) /* it may fail on the other rows */
-                text = arena_printf(r->d->a, "CASE WHEN %s THEN %s END", x->predicate_text, text);
-            if (text != NULL)
-                TRY_RETURN(evaluate(r->d, t, text, NULL, SAMPLE_ROWS, &unused));
-        }
-        if ((r->d->c->effects & EFFECT_TABLES) == 0)
-            return STATUS_OK;
-    }
-    return table_check_index(r->d->c, t, position, is_right);
+    for (size_t i = 0; i < x->part_count; i++)
+        TRY_RETURN(text_may_read_tables(d, x->parts[i].expression_text, may_read));
+    return text_may_read_tables(d, x->predicate_text, may_read);
 }
 
 static status rebuild_index(struct rederiving *r, const struct table_desc *t, size_t position)
@@ -334,37 +332,49 @@ static status rebuild_index(struct rederiving *r, const struct table_desc *t, si
     const struct ddl        *d = r->d;
     const struct index_desc *x = &t->indexes[position];
     struct step              s = {0};
-    bool                     is_right = true;
+    bool                     is_right = true, is_in_doubt = r->distrusts_indexes;
 
     TRY_RETURN(drift_of_parts(r, t, x->parts, x->part_count, &s.drift));
     TRY_RETURN(drift_of_expression(r, t, x->predicate_text, &s.drift));
-    if (s.drift == DRIFT_IMPOSSIBLE)
+    if (s.drift == DRIFT_NONE && !is_in_doubt)
+        TRY_RETURN(index_may_read_tables(d, x, &is_in_doubt));
+    if (s.drift == DRIFT_IMPOSSIBLE || (s.drift == DRIFT_NONE && !is_in_doubt))
         return STATUS_OK;
     s.outcome =
         arena_printf(d->a, "index \"%s\" keeps its old entries until you run REINDEX", x->name);
-    TRY_RETURN(step_begin(d, &s));
-    TRY_RETURN(step_end(d, &s, verify_index(r, t, position, s.drift, &is_right)));
+    TRY_RETURN(step_begin(r, &s));
+    status st = table_check_index(d->c, t, position, &is_right);
+
+    s.differs = !is_right;
+    TRY_RETURN(step_end(r, &s, st));
     if (is_right || s.is_skipped)
         return STATUS_OK;
+    /* The entries may be right for their writers, whose time zone need not be this one. */
+    if (is_impure(&s) && (s.effects & EFFECT_TABLES) == 0 && s.drift < DRIFT_USED) {
+        ddl_warning(d, status_new(ST_SUCCESS,
+                                  "%s: its expressions return different results here, but %s",
+                                  s.outcome, doubt_of(&s)));
+        return STATUS_OK;
+    }
     ddl_notice(d,
                status_new(ST_SUCCESS,
                           "rebuilding index \"%s\": its expressions now return different results",
                           x->name));
     s.writes = true;
-    TRY_RETURN(step_begin(d, &s));
+    TRY_RETURN(step_begin(r, &s));
     return step_end(
-        d, &s,
+        r, &s,
         index_rebuild(d, table_desc_copy(d->a, catalog_pin_table(d->v, t->oid), 0), position));
 }
 
 /* ---- conditions ---- */
 
-static status validation_begin(const struct ddl *d, struct step *s, const char *noun,
+static status validation_begin(struct rederiving *r, struct step *s, const char *noun,
                                const char *name)
 {
     s->outcome =
-        arena_printf(d->a, "the old rows were not validated against %s \"%s\"", noun, name);
-    return step_begin(d, s);
+        arena_printf(r->d->a, "the old rows were not validated against %s \"%s\"", noun, name);
+    return step_begin(r, s);
 }
 
 static status drift_of_check(struct rederiving *r, const struct table_desc *t, const char *text,
@@ -376,7 +386,7 @@ static status drift_of_check(struct rederiving *r, const struct table_desc *t, c
         TRY_RETURN(text_columns(r->d, t, text, is_read));
         for (size_t i = 0; i < t->column_count; i++)
             if (is_read[i] && replaced[i] > 0)
-                *drift = DRIFT_POSSIBLE;
+                *drift = DRIFT_USED;
     }
     return drift_of_expression(r, t, text, drift);
 }
@@ -393,8 +403,8 @@ static status validate_checks(struct rederiving *r, const struct table_desc *t,
             TRY_RETURN(drift_of_check(r, t, k->check_text, replaced, &s.drift));
         if (s.drift <= DRIFT_NONE)
             continue;
-        TRY_RETURN(validation_begin(r->d, &s, "constraint", k->name));
-        TRY_RETURN(step_end(r->d, &s, verify_constraint(r->d, t, k, NULL)));
+        TRY_RETURN(validation_begin(r, &s, "constraint", k->name));
+        TRY_RETURN(step_end(r, &s, verify_constraint(r->d, t, k, NULL)));
     }
     return STATUS_OK;
 }
@@ -426,15 +436,17 @@ static bool may_use_ids(const char *text)
 }
 
 /* A copy translates 't'::regclass, but not the plain number that a check may compare it with. */
-static status validate_checks_of_ids(const struct ddl *d, const struct table_desc *t)
+static status validate_checks_of_ids(struct rederiving *r, const struct table_desc *t)
 {
+    const struct ddl *d = r->d;
+
     for (const struct constraint_desc *k = t->constraints; k < t->constraints + t->constraint_count;
          k++) {
         struct step s = {.writes = true};
 
         if (k->kind != CONSTRAINT_CHECK || !k->validated || !may_use_ids(k->check_text))
             continue;
-        TRY_RETURN(validation_begin(d, &s, "constraint", k->name));
+        TRY_RETURN(validation_begin(r, &s, "constraint", k->name));
         status st = verify_constraint(d, t, k, NULL);
 
         if (status_code(st) == ST_CHECK_VIOLATION) {
@@ -446,7 +458,7 @@ static status validate_checks_of_ids(const struct ddl *d, const struct table_des
                               k->name, t->name));
             st = mark_not_valid(d, t->oid, k->name);
         }
-        TRY_RETURN(step_end(d, &s, st));
+        TRY_RETURN(step_end(r, &s, st));
     }
     return STATUS_OK;
 }
@@ -464,8 +476,8 @@ static status validate_domain(struct rederiving *r, const struct table_desc *t,
             TRY_RETURN(drift_of_expression(r, domain_as_table(d->a, domain), k->text, &s.drift));
         if (s.drift <= DRIFT_NONE)
             continue;
-        TRY_RETURN(validation_begin(d, &s, "constraint", k->name));
-        TRY_RETURN(step_end(d, &s, domain_validate_table(d, domain, k->text, t)));
+        TRY_RETURN(validation_begin(r, &s, "constraint", k->name));
+        TRY_RETURN(step_end(r, &s, domain_validate_table(d, domain, k->text, t)));
     }
     return STATUS_OK;
 }
@@ -519,8 +531,8 @@ static status validate_bounds(struct rederiving *r, const struct table_desc *t)
             TRY_RETURN(partition_bound_condition(d->c, d->a, p, below->hierarchy.bound, &text));
         if (text == NULL)
             continue;
-        TRY_RETURN(validation_begin(d, &s, "the partition key of", p->name));
-        TRY_RETURN(step_end(d, &s, verify_bound(d, p, t, text)));
+        TRY_RETURN(validation_begin(r, &s, "the partition key of", p->name));
+        TRY_RETURN(step_end(r, &s, verify_bound(d, p, t, text)));
     }
     return STATUS_OK;
 }
@@ -557,7 +569,7 @@ static status rederive_all(struct rederiving *r, const uint32_t *oids, size_t co
         status       st = rederive(r, t, &is_rewritten[i]);
 
         if (st_ok(st) && r->has_new_ids)
-            st = validate_checks_of_ids(d, catalog_pin_table(d->v, oids[i]));
+            st = validate_checks_of_ids(r, catalog_pin_table(d->v, oids[i]));
         ddl_act_again(d, user);
         TRY_RETURN(st);
         TRY_RETURN(sql_maybe_yield(d->c));
@@ -580,11 +592,15 @@ status rederive_tables(const struct ddl *d, struct old_catalog old, const uint32
     umap_init(&r.survey.unchanged, arena_heap(d->a));
     umap_init(&r.survey.renamed, arena_heap(d->a));
     umap_init(&r.survey.findings, arena_heap(d->a));
+    umap_init(&r.lookups.terms, arena_heap(d->a));
+    umap_init(&r.lookups.objects, arena_heap(d->a));
     status st = rederive_all(&r, oids, count);
 
     umap_deinit(&r.survey.unchanged);
     umap_deinit(&r.survey.renamed);
     umap_deinit(&r.survey.findings);
+    umap_deinit(&r.lookups.terms);
+    umap_deinit(&r.lookups.objects);
     if (!is_about_rows(st))
         return st;
     if (status_code(st) == ST_FEATURE_NOT_SUPPORTED && d->c->host == NULL)

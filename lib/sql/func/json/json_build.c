@@ -119,6 +119,7 @@ static status append_plain(struct fn_call *call, const struct type *t, datum v, 
         buf_append_cstr(out, v.b ? "true" : "false");
         return STATUS_OK;
     case FORM_DATETIME:
+        sql_record_effects(call->context, has_offset ? EFFECT_SETTINGS : 0);
         json_format_datetime(t->oid, v, has_offset ? time_zone_offset_at(zone, v.i, NULL) : 0, out);
         return STATUS_OK;
     default:

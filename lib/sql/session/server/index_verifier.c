@@ -134,7 +134,7 @@ static status check_index(struct verification *v)
                                   .table_oid = v->table_oid,
                                   .index_oid = v->index_oid};
     TRY_RETURN(table_check(a, check));
-    return check->difference_count == 0
+    return check->difference_count == 0 || check->reads_settings
                ? STATUS_OK
                : status_new(ST_CHECK_VIOLATION, "index entries differ from their rows");
 }
