@@ -349,7 +349,9 @@ status sequence_restart(const struct ddl *d, uint32_t oid) MUST_CHECK;
 /* Rewrite all rows from the storage of `before` into that of `after`, which has a new storage_id or
  * other types. computed[number - 1] is an expression over `before` for that column, or NULL to copy
  * it. Generated columns that `before` lacks are computed last, over the new row. Checks the NOT
- * NULL and CHECK constraints of `after`, and fills its indexes. */
+ * NULL and CHECK constraints of `after`, and fills its indexes. If `computed` is NULL, no value
+ * changes, and only new CHECK constraints are evaluated. A column that keeps its missing_text takes
+ * no more space than before. */
 status rewrite_table(const struct ddl *d, const struct table_desc *before,
                      const struct table_desc *after, struct expr **computed) MUST_CHECK;
 /* The same conversion of rows, for a caller that moves them itself and closes out->to. */

@@ -572,10 +572,18 @@ struct writer {
     struct table_chunk       chunk;        /* of rewrite_table() */
 };
 
+static bool was_validated(const struct table_desc *before, const struct constraint_desc *k)
+{
+    const struct constraint_desc *old = table_constraint_by_oid(before, k->oid);
+
+    return old != NULL && old->validated;
+}
+
 static status writer_open(const struct ddl *d, const struct table_desc *before,
                           const struct table_desc *after, struct expr **computed, struct writer *w)
 {
     const struct table_layout *layout;
+    struct table_layout       *compact = ARENA_NEW(d->a, struct table_layout);
 
     memset(w, 0, sizeof *w);
     w->desc = after;
@@ -601,11 +609,17 @@ static status writer_open(const struct ddl *d, const struct table_desc *before,
             bind_expression_text(d->c, d->a, c->default_text, after, c->type, c->typmod, &e));
         TRY_RETURN(compile(&w->checks.ec, after, e, &w->generated[i]));
     }
-    for (size_t i = 0; i < after->constraint_count; i++)
-        if (after->constraints[i].kind == CONSTRAINT_CHECK && after->constraints[i].validated)
-            TRY_RETURN(checks_add(d, d->a, after, &after->constraints[i], &w->checks));
+    for (size_t i = 0; i < after->constraint_count; i++) {
+        const struct constraint_desc *k = &after->constraints[i];
+
+        if (k->kind == CONSTRAINT_CHECK && k->validated &&
+            (computed != NULL || !was_validated(before, k)))
+            TRY_RETURN(checks_add(d, d->a, after, k, &w->checks));
+    }
     table_row_init(layout, d->a, &w->row);
-    return table_open(d->c, d->a, layout, &w->table);
+    *compact = *layout;
+    compact->omits_missing = true;
+    return table_open(d->c, d->a, compact, &w->table);
 }
 
 /* Report a duplicate as a failed index build, not as a conflict with an insert. */

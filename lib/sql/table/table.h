@@ -110,6 +110,7 @@ struct table_layout {
     struct region_partitions region_partitions; /* sorted; see table_regions.h */
     bool                     has_expressions;   /* any expression part, predicate or exclusion */
     bool                     has_inverted;      /* a row may have any number of entries */
+    bool                     omits_missing;     /* new rows end before values equal to `missing` */
 };
 
 /* Build the layout of a stored table in `a`; the descriptor is borrowed. Binds index expressions

@@ -131,13 +131,29 @@ void row_encode_key(const struct table_layout *l, const struct table_row *row, s
         shard_insert(out, from, primary->desc->shard_count);
 }
 
+/* The column count that leaves out the most values, for the reader to take from `missing`. */
+static size_t count_without_missing(const struct table_layout *l, const struct table_row *row)
+{
+    size_t count = l->column_count;
+
+    for (size_t i = count; i-- > 0 && row->nulls[i] == l->missing_null[i];) {
+        if (row->nulls[i])
+            continue;
+        if (!table_same_image(l->types[i], row->values[i], l->missing[i]))
+            break;
+        count = i;
+    }
+    return count;
+}
+
 void row_encode_value(const struct table_layout *l, const struct table_row *row, struct buf *out)
 {
     const struct index_layout *primary = &l->indexes[0];
-    size_t                     last = 0;
+    size_t count = UNLIKELY(l->omits_missing) ? count_without_missing(l, row) : l->column_count;
+    size_t last = 0;
 
-    buf_put_varint(out, l->column_count);
-    for (size_t i = 0; i < l->column_count; i++) {
+    buf_put_varint(out, count);
+    for (size_t i = 0; i < count; i++) {
         if (row->nulls[i] || l->types[i] == NULL || l->desc->columns[i].dropped ||
             is_dividing(l, i))
             continue;

@@ -140,15 +140,22 @@ static status run_checks(const struct ddl *d)
     return STATUS_OK;
 }
 
-/* Every row is written with all its columns, so no missing_text is needed afterwards. */
+/* A column that is only copied keeps its missing_text, so that the rows do not grow. */
 static status rewrite(const struct ddl *d, const struct table_desc *now)
 {
-    struct table_desc *t = table_desc_copy(d->a, now, 0);
+    const struct alteration *al = d->alteration;
+    struct table_desc       *t = table_desc_copy(d->a, now, 0);
+    bool                     changes_values = false;
 
-    for (size_t i = 0; i < t->column_count; i++)
-        t->columns[i].missing_text = NULL;
+    for (size_t i = 0; i < t->column_count; i++) {
+        bool changes = i >= al->before->column_count || al->computed[i] != NULL || al->retyped[i];
+
+        if (changes || t->columns[i].dropped)
+            t->columns[i].missing_text = NULL;
+        changes_values |= changes;
+    }
     TRY_RETURN(catalog_put_table(d->v, t));
-    return rewrite_table(d, d->alteration->before, t, d->alteration->computed);
+    return rewrite_table(d, al->before, t, changes_values ? al->computed : NULL);
 }
 
 static status finish_rows(const struct ddl *d)

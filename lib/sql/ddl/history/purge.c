@@ -31,7 +31,8 @@ static status rewrite(const struct ddl *d, uint32_t oid)
     t = table_desc_copy(d->a, before, 0);
     TRY_RETURN(catalog_new_storage(d->v, t));
     for (size_t i = 0; i < t->column_count; i++)
-        t->columns[i].missing_text = NULL;
+        if (t->columns[i].dropped)
+            t->columns[i].missing_text = NULL;
     TRY_RETURN(catalog_put_table(d->v, t));
     struct actor user = ddl_act_for(d, t); /* to compute its checks and indexes */
     status       st = rewrite_table(d, before, t, NULL);
