@@ -150,6 +150,30 @@ leaks() { LINERA_BIN=${LINERA_BIN:-bin} "$ROOT/tests/diff/tenant-leaks" "$@" 3>&
     [ "$(as acme 'select count(*) from t')" = 3000 ]
 }
 
+@test "a full tenant's DROP stores no constant default, and evaluates no CHECK constraint" {
+    two_tenants
+    as acme "insert into t $(rows 3000); alter table t add primary key (k)"
+    as acme "alter table t add w text default repeat('w', 2000), add x int default 7; update t set w = null where k = 1; update t set x = 8 where k = 2"
+    as acme "set application_name = 'early'; alter table t add check (current_setting('application_name') = 'early')"
+    tenant set acme --max-disk 1MiB
+    as acme 'alter table t drop constraint t_pkey'
+    as acme 'alter table t drop v'
+    is_below acme disk_bytes $((MIB / 2))
+    [ "$(as acme 'select count(*), count(w), sum(length(w)), count(*) filter (where x = 7) from t')" = '3000|2999|5998000|2999' ]
+}
+
+@test "a full tenant can drop a column if the function of an index fails" {
+    two_tenants
+    as acme "insert into t $(rows 3000); alter table t add x int, add y int"
+    as acme "create function f(int) returns int immutable language plpgsql as 'begin return \$1; end'; create index on t (f(k))"
+    as acme "create or replace function f(int) returns int immutable language plpgsql as 'begin assert \$1 < 9; return 1; end'"
+    tenant set acme --max-disk 1MiB
+    as acme 'alter table t drop x'
+    as acme 'begin; alter table t drop y; commit'
+    [ "$(as acme 'select count(*) from t')" = 3000 ]
+    refuses 'does not exist' as acme 'select y from t'
+}
+
 @test "jobs show nothing of a neighbour" {
     two_tenants
     local name

@@ -217,8 +217,20 @@ static bool loses_column(const struct paid_change *x)
     return false;
 }
 
+/* Whether the error would also have failed a statement that rewrites nothing, or reports damage. */
+static bool fails_statement(status st)
+{
+    static const char classes[][3] = {"08", "40", "57", "58", "XX"};
+
+    for (size_t i = 0; i < ARRAY_LEN(classes); i++)
+        if (strncmp(status_sqlstate(st), classes[i], 2) == 0)
+            return true;
+    return false;
+}
+
 /* Rows keep the values of a dropped column until they are rewritten, and a full group cannot update
- * them. So rewrite them for it, unless that does not fit or the session is using the table. */
+ * them. So rewrite them for it. The column is also dropped if that fails: the copy may not fit, the
+ * session may be using the table, and the function of an index may raise any error. */
 static status reclaim_columns(struct sql_session *s, struct arena *a, struct quota_charge *q,
                               const struct table_desc *t)
 {
@@ -232,7 +244,7 @@ static status reclaim_columns(struct sql_session *s, struct arena *a, struct quo
     status st = end(&(struct schema_change){.s = s, .a = a}, mark, 0,
                     ddl_remove_dropped_values(&s->context, a, t->oid));
 
-    if (status_code(st) == ST_DISK_FULL || status_code(st) == ST_OBJECT_IN_USE) {
+    if (!st_ok(st) && !fails_statement(st)) {
         st_clear(st);
         quota_refund(q, UINT64_MAX);
         st = txn_rollback_to(s->txn, savepoint);
