@@ -3,7 +3,9 @@
 Two tenants are created, dropped, undropped and restored under three names, which their roles and databases also use. Each tenant has a mark of its
 own in all names and values inside its databases. No role that one of its sessions can reach may read another mark, or another database's OID.
 
-Then a tenant fills a database, and its quota is lowered. No statement may make it larger, and whatever it drops must free its share.
+Then a tenant fills a database, and its quota is lowered. No statement may make it larger, and whatever it drops must free its share. Only a
+node in memory has exact sizes: on disk they shrink with each flush, and grow if a statement rewrites compressed data. So that node is measured, and
+the one on disk must give the same answer to each statement.
 """
 import collections
 import contextlib
@@ -48,12 +50,24 @@ DROPS = [("drop index ?", INDEXES + " and not indisunique"), ("drop index concur
                                    "pg_class c where c.oid = attrelid and relkind = 'r' and relname ~ '^t[0-9]' and attname = 'b'"),
          ("drop database ?", "select datname, pg_database_size(oid) from pg_database where datname = 'spare'")]
 ROWS = "select i, repeat(md5(random()::text), 6) a, repeat(md5(random()::text), 6) b from generate_series(1, 500) i"
-NOISE = 48 << 10                                 # of an estimate, in bytes
+EXPIRING = "check (current_setting('application_name') <> 'full')"
+QUOTA, BALLAST_ROWS = 1 << 20, 400               # the rows have 4 KiB and cannot be compressed, so the tenant stays full
+# The bytes by which a full tenant may grow.
+PAGE_HEADERS = 2 << 10
+ROW_IDS = 500 * 16                               # they replace a table's primary key
+DESCRIPTOR_CHUNK = 16 << 10                      # a descriptor counts with its memory, so a few more bytes can add a chunk
+SIZES = """select disk_bytes, (select sum(pg_total_relation_size(oid))::int8 from pg_class where oid >= 16384 and relkind in ('r', 'm'))
+           from linera_catalog.tenants"""
 
 
 class BackupNode(Node):
     def __init__(self, folder):
         super().__init__(folder, "--backup-to", folder + "-backups")
+
+
+class MemoryNode(Node):
+    def __init__(self, folder):
+        super().__init__(folder, "--store", "mem:")
 
 
 def call(node, method, path, body=None, token=None):
@@ -74,7 +88,7 @@ def connect(node, user, database):
 
 def rows(cursor, sql):
     cursor.execute(sql)
-    return cursor.fetchall() if cursor.description else []
+    return cursor.fetchall() if cursor.description is not None else []
 
 
 class Round:
@@ -209,56 +223,65 @@ class Round:
 
     # ---- quotas ----
 
-    def fill(self, cursor):
+    def fill(self, node, constraints):
+        call(node, "POST", "/api/v1/tenants", {"name": "full", "max_history": "1GiB"})
+        connect(node, "postgres", "postgres").execute('alter role "full" createdb')
+        cursor = connect(node, "full", "full")
         cursor.execute("create database spare")
-        with self.session("full", "spare") as spare:
-            spare.execute(f"create table t as {ROWS}")
-        cursor.execute(f"""create schema kept; create table kept.ballast as select r.* from ({ROWS}) r, generate_series(1, 7);
-                           create table gone as {ROWS}; commit; drop table gone; create sequence more;
+        with contextlib.closing(connect(node, "full", "spare").connection) as spare:
+            spare.cursor().execute(f"create table t as {ROWS}")
+        while rows(cursor, "select from pg_stat_activity where datname = 'spare'"):
+            time.sleep(0.002)
+        cursor.execute("create schema kept; create table kept.ballast as select unnest(%s)",
+                       [[self.random.randbytes(4096) for _ in range(BALLAST_ROWS)]])
+        cursor.execute(f"""create table gone as {ROWS}; commit; drop table gone; create sequence more;
                            create materialized view growing as select r.* from ({ROWS}) r, generate_series(1, (select nextval('more')))""")
-        for n in range(4):
+        for n, constraint in enumerate(constraints):
             cursor.execute(f"create table t{n} as {ROWS}; create index on t{n} (a)")
-            cursor.execute(f"alter table t{n} add " + self.random.choice(["primary key (i)", "unique (a)", "check (i > 0)"]))
+            cursor.execute(f"alter table t{n} add {constraint}")
+        cursor.execute("set application_name = 'full'")
+        call(node, "PUT", "/api/v1/tenants/full", {"max_disk": f"{QUOTA >> 20}MiB"})
+        return cursor
 
-    def try_when_full(self, cursor):
-        def size():
-            return rows(cursor, "select disk_bytes from linera_catalog.tenants")[0][0]
-
-        before, share = size(), None
+    def try_when_full(self, in_memory, on_disk):
+        (before, data_before), share = rows(in_memory, SIZES)[0], None
         pattern, listing = self.random.choice(DROPS)
-        if self.random.random() < 0.4 and (objects := sorted(rows(cursor, listing))):
+        if self.random.random() < 0.4 and (objects := sorted(rows(in_memory, listing))):
             name, share = self.random.choice(objects)
             sql = pattern.replace("?", name)
         else:
             pattern = self.random.choice(STATEMENTS)
             sql = pattern.replace("?", f"t{self.random.randrange(4)}").replace("!", self.random.choice("ab")).replace("#", str(next(self.numbers)))
-        state, after = self.attempt(cursor, sql)[0], size()
-        if after > before + NOISE:
+        state, (after, data_after) = self.attempt(in_memory, sql)[0], rows(in_memory, SIZES)[0]
+        growth = PAGE_HEADERS + (ROW_IDS if sql.endswith("_pkey") else 0)
+        allowed = before + growth + DESCRIPTOR_CHUNK
+        if after > allowed or data_after > data_before + growth:
             self.report(pattern, f"a full tenant grows from {before} to {after} bytes: {sql[:120]}")
-        elif share is not None and (state == "53100" or (state is None and after > before - share * 0.8 + NOISE)):
+        elif (state is not None and share is not None) or (state == "53100" and sql.startswith("reindex")):
+            self.report(pattern, f"a full tenant cannot {sql}: {state}")
+        elif share is not None and after > allowed - share:
             self.report(pattern, f"{sql} should free {share} bytes, but frees {before - after}")
-        elif state == "53100" and sql.startswith("reindex"):
-            self.report(pattern, f"a full tenant cannot {sql}")
+        if (other := self.attempt(on_disk, sql)[0]) != state:
+            self.report("disk", f"{sql[:120]}: {other or 'ok'} on disk, but {state or 'ok'} in memory")
+        self.steps.pop()
+        assert min(after, rows(on_disk, SIZES)[0][0]) > QUOTA * 1.25, "the tenant is not full"
 
-    def play_quota(self):
+    def play_quota(self, memory_node):
         self.steps = []
-        self.administer("POST", "tenants", {"name": "full", "max_history": "1GiB"})
-        self.admin.execute('alter role "full" createdb')
-        with self.session("full", "full") as cursor:
-            self.fill(cursor)
-            self.administer("PUT", "tenants/full", {"max_disk": "1MiB"})
-            for _ in range(QUOTA_STEPS):
-                self.try_when_full(cursor)
+        constraints = [self.random.choice(["primary key (i)", "unique (a)", EXPIRING, f"primary key (i), add {EXPIRING}"]) for _ in range(4)]
+        cursors = [self.fill(node, constraints) for node in (memory_node, self.node)]
+        for _ in range(QUOTA_STEPS):
+            self.try_when_full(*cursors)
 
 
 def play(seeds, seconds):
     """Prints the findings, and returns their number."""
     counts, end, found = collections.Counter(), time.monotonic() + seconds, 0
     for seed in seeds:
-        with servers((BackupNode,)) as (node,):
+        with servers((BackupNode, MemoryNode)) as (node, memory_node):
             r = Round(node, seed, counts)
             r.play_history()
-            r.play_quota()
+            r.play_quota(memory_node)
         for text in r.findings.values():
             print(f"seed {seed}: {text}")
         found += len(r.findings)
