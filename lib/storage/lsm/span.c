@@ -16,8 +16,7 @@ struct lsm_span lsm_span_of(struct buf *scratch, enum lsm_space space, slice sta
 
 /* ---- sizes ---- */
 
-/* For a table that crosses a bound, only the blocks inside the span count, according to its
- * index. */
+/* For a table that crosses a bound, only the blocks inside the span count. */
 static status table_size(struct lsm *l, struct version_table *vt, const struct lsm_span *s,
                          uint64_t *size)
 {
@@ -31,7 +30,7 @@ static status table_size(struct lsm *l, struct version_table *vt, const struct l
         return STATUS_OK;
     }
     TRY_RETURN(lsm_table_of(l, vt, &t));
-    TRY_RETURN(lsm_table_tally(t, s->start, s->end, 0, 0, &tally));
+    TRY_RETURN(lsm_table_measure(t, s->start, s->end, 0, &tally));
     *size += tally.size;
     return STATUS_OK;
 }

@@ -98,7 +98,7 @@ static status add_table(struct estimate *k, const struct version_table *vt)
                                                              : 0;
 
         TRY_RETURN(lsm_table_of(k->lsm, vt, &t));
-        TRY_RETURN(lsm_table_tally(t, k->span.start, k->span.end, threshold, threshold, &tally));
+        TRY_RETURN(lsm_table_measure(t, k->span.start, k->span.end, threshold, &tally));
     }
     size = is_inside ? meta->size : tally.size;
     k->size += size;

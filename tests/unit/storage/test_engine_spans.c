@@ -3,6 +3,7 @@
 #include "base/prng.h"
 #include "env/file.h"
 #include "storage/engine.h"
+#include "storage/history.h"
 #include "tests/common/engine_world.h"
 
 enum { KEYS = 4000, VALUE_SIZE = 100 };
@@ -208,6 +209,25 @@ static uint64_t middle_of(struct engine_world *w, const char *start, const char 
     return n;
 }
 
+/* One data block has all these keys. */
+static void large_values_count_for_their_span(struct engine_world *w)
+{
+    enum { LARGE = 10000 };
+    struct engine_span_bytes bytes;
+
+    if (has_tables(w))
+        engine_separate_history(w->e);
+    fill(w, 0, 20, 5, LARGE);
+    fill(w, 20, 30, 5, 10);
+    fill(w, 30, 40, 5, LARGE);
+    flush(w);
+    assert_near(size_of(w, "k00000", "k00020"), 20 * LARGE, 10);
+    assert_true(size_of(w, "k00020", "k00030") < LARGE);
+    assert_near(size_of(w, "k00030", "l"), 10 * LARGE, 10);
+    assert_st_ok(engine_span_bytes(w->e, SLICE_LIT("k00000"), SLICE_LIT("k00020"), 0, &bytes));
+    assert_near(bytes.live, 20 * LARGE, 10);
+}
+
 static void middles_halve(struct engine_world *w)
 {
     assert_int_equal(middle_of(w, "", ""), 0);
@@ -397,6 +417,7 @@ int main(void)
         {"tables of other times are not read", times_select_tables},
         {"tables that hide entries of the time asked for count", hiding_tables_count},
         {"the size of a span is near the truth, at its bounds too", sizes_are_near},
+        {"large values count for their own span", large_values_count_for_their_span},
         {"the middle of a span halves its bytes", middles_halve},
         {"a dropped span is gone, with its tables when no snapshot has them",
          drops_take_whole_tables},

@@ -79,6 +79,10 @@ struct table_tally {
  * it uses `first_threshold`. */
 status MAY_YIELD lsm_table_tally(struct lsm_table *t, slice start, slice end, hlc_ts threshold,
                                  hlc_ts first_threshold, struct table_tally *sum) MUST_CHECK;
+/* The same, but a block at a bound is read and split if it has value blocks. These can have any
+ * size, and would count for a neighbouring span. */
+status MAY_YIELD lsm_table_measure(struct lsm_table *t, slice start, slice end, hlc_ts threshold,
+                                   struct table_tally *sum) MUST_CHECK;
 /* Stores a key that splits the span's data blocks at about the fraction `where` / 2^32 in the empty
  * *key. The key may be past the span, and stays empty if the span has no blocks. A greater `where`
  * never yields a smaller key. History blocks count only if the table has no others. */

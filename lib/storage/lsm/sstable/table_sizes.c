@@ -63,6 +63,7 @@ struct tally {
     struct lsm_table   *t;
     enum table_part     part;
     hlc_ts              threshold, first_threshold;
+    bool                splits_blocks;
     struct table_tally *sum;
 };
 
@@ -76,21 +77,67 @@ static double share_up_to(const struct block_summary *s, hlc_ts threshold)
     return (double)(threshold - s->earliest) / (double)(s->latest - s->earliest);
 }
 
-static void add_child(struct tally *k, const struct block *index, unsigned pos, hlc_ts threshold)
+static void add_summary(struct tally *k, const struct block_summary *s, hlc_ts threshold)
 {
-    struct block_summary s;
-
-    if (!block_summary(index, pos, &s))
-        return;
-    k->sum->size += s.size;
+    k->sum->size += s->size;
     if (k->part == TABLE_HISTORY) {
-        k->sum->expired += (double)s.size * share_up_to(&s, threshold);
+        k->sum->expired += (double)s->size * share_up_to(s, threshold);
         return;
     }
-    k->sum->newest_size += s.size;
-    k->sum->values += s.values;
-    k->sum->tombstones += s.tombstones;
-    k->sum->expired_tombstones += (double)s.tombstones * share_up_to(&s, threshold);
+    k->sum->newest_size += s->size;
+    k->sum->values += s->values;
+    k->sum->tombstones += s->tombstones;
+    k->sum->expired_tombstones += (double)s->tombstones * share_up_to(s, threshold);
+}
+
+/* Reduces the summary of a data block of `block_size` bytes to its entries in [start, end). */
+static void narrow_summary(const struct block *b, uint32_t block_size, slice start, slice end,
+                           struct block_summary *s)
+{
+    const struct page *p = block_page(b);
+    unsigned           from = start.size > 0 ? child_at(b, start) : 0;
+    unsigned           to = end.size > 0 ? child_at(b, end) : p->count;
+
+    s->size = s->values = s->tombstones = 0;
+    for (unsigned i = from; i < to; i++) {
+        uint32_t info = page_info(p, i);
+
+        s->size += block_size / p->count;
+        if ((info & PAGE_OUT_OF_LINE) != 0)
+            s->size += block_handle_get(page_payload(p, i)).size;
+        s->values += (info & (PAGE_TOMBSTONE | PAGE_CLEARED)) == 0;
+        s->tombstones += (info & PAGE_TOMBSTONE) != 0;
+    }
+}
+
+/* `start` and `end` are the bounds that fall into the child. A child with `end` has its separator
+ * outside the span. So it counts only if it can be split. */
+static status add_child(struct tally *k, const struct block *index, unsigned pos, slice start,
+                        slice end)
+{
+    struct block_handle  h = block_child(index, pos).block;
+    struct block_summary s;
+    struct cached       *data;
+    bool                 counts = end.size == 0;
+
+    if (!block_summary(index, pos, &s))
+        return STATUS_OK;
+    if (k->splits_blocks && start.size + end.size > 0 && s.size > h.size) {
+        status st = table_get_block(k->t, &h, 0, true, NULL, &data);
+
+        if (status_code(st) != ST_CORRUPT) { /* a damaged span must still have a size */
+            TRY_RETURN(st);
+            if (!data->block->has_columns) {
+                narrow_summary(data->block, h.size, start, end, &s);
+                counts = true;
+            }
+            cache_release(data);
+        }
+        st_clear(st);
+    }
+    if (counts)
+        add_summary(k, &s, start.size > 0 ? k->first_threshold : k->threshold);
+    return STATUS_OK;
 }
 
 /* An empty bound means that it is outside the block. Only the children at the bounds are read. */
@@ -105,8 +152,7 @@ static status tally_block(struct tally *k, const struct block *index, slice star
         status         st;
 
         if (block_page(index)->level == 1 || low.size + high.size == 0) {
-            if (i < to)
-                add_child(k, index, i, low.size > 0 ? k->first_threshold : k->threshold);
+            TRY_RETURN(add_child(k, index, i, low, high));
             continue;
         }
         TRY_RETURN(get_child(k->t, index, i, &child));
@@ -117,22 +163,40 @@ static status tally_block(struct tally *k, const struct block *index, slice star
     return STATUS_OK;
 }
 
-status lsm_table_tally(struct lsm_table *t, slice start, slice end, hlc_ts threshold,
-                       hlc_ts first_threshold, struct table_tally *sum)
+static status tally_table(struct tally *k, slice start, slice end)
 {
-    struct tally k = {
-        .t = t, .threshold = threshold, .first_threshold = first_threshold, .sum = sum};
+    struct lsm_table *t = k->t;
 
     ASSERT(end.size > 0);
     if (!t->footer.has_parts)
-        return tally_offsets(t, start, end, sum);
-    for (k.part = 0; k.part < TABLE_PARTS; k.part++) {
-        if (t->parts[k.part].root != NULL)
-            TRY_RETURN(tally_block(&k, t->parts[k.part].root,
+        return tally_offsets(t, start, end, k->sum);
+    for (k->part = 0; k->part < TABLE_PARTS; k->part++) {
+        if (t->parts[k->part].root != NULL)
+            TRY_RETURN(tally_block(k, t->parts[k->part].root,
                                    slice_cmp(start, t->least) > 0 ? start : SLICE_EMPTY,
                                    slice_cmp(end, t->greatest) <= 0 ? end : SLICE_EMPTY));
     }
     return STATUS_OK;
+}
+
+status lsm_table_tally(struct lsm_table *t, slice start, slice end, hlc_ts threshold,
+                       hlc_ts first_threshold, struct table_tally *sum)
+{
+    return tally_table(
+        &(struct tally){
+            .t = t, .threshold = threshold, .first_threshold = first_threshold, .sum = sum},
+        start, end);
+}
+
+status lsm_table_measure(struct lsm_table *t, slice start, slice end, hlc_ts threshold,
+                         struct table_tally *sum)
+{
+    return tally_table(&(struct tally){.t = t,
+                                       .threshold = threshold,
+                                       .first_threshold = threshold,
+                                       .splits_blocks = true,
+                                       .sum = sum},
+                       start, end);
 }
 
 /* ---- samples ---- */
