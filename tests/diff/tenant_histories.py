@@ -264,7 +264,8 @@ class Round:
         if (other := self.attempt(on_disk, sql)[0]) != state:
             self.report("disk", f"{sql[:120]}: {other or 'ok'} on disk, but {state or 'ok'} in memory")
         self.steps.pop()
-        assert min(after, rows(on_disk, SIZES)[0][0]) > QUOTA * 1.25, "the tenant is not full"
+        if (least := min(after, rows(on_disk, SIZES)[0][0])) <= QUOTA * 1.25:
+            self.report("full", f"a tenant with {BALLAST_ROWS * 4096} bytes of random data counts {least} bytes")
 
     def play_quota(self, memory_node):
         self.steps = []
