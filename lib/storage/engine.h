@@ -227,8 +227,8 @@ void engine_unpin(struct engine_pins *pins);
 
 /* Estimates the bytes in [start, end), including all versions; 0 for an empty span. Data in memory
  * counts by its memory use. Data in SSTables counts by its size on disk, including shadowed
- * entries, and a block at a bound counts fully or not at all. Reads only indexes. A larger span
- * never gets a smaller estimate. */
+ * entries. A block at a bound counts fully or not at all, unless it has large values; only then is
+ * it read. A larger span never gets a smaller estimate. */
 status MAY_YIELD engine_span_size(struct engine *e, slice start, slice end, uint64_t *size)
     MUST_CHECK;
 
