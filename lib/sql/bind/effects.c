@@ -60,14 +60,19 @@ static effect_set effects_of_operators(const struct operator_def *const *ops, si
     return found;
 }
 
+static bool stop_at_child(UNUSED struct expr **child, UNUSED void *ctx)
+{
+    return false;
+}
+
+static bool has_no_operands(const struct expr *e)
+{
+    return expr_walk_children((struct expr *)(uintptr_t)e, stop_at_child, NULL);
+}
+
 static effect_set effects_of_kind(const struct expr *e)
 {
     switch (e->kind) {
-    case EXPR_CONST:
-    case EXPR_PARAM:
-    case EXPR_COLUMN:
-    case EXPR_SLOT:
-    case EXPR_OUTER:
     case EXPR_AND:
     case EXPR_OR:
     case EXPR_NOT:
@@ -93,8 +98,10 @@ static effect_set effects_of_kind(const struct expr *e)
         return EFFECT_SUBQUERY | effects_of_operators(e->subquery.ops, e->subquery.left_count);
     case EXPR_ARRAY: /* arrays of arrays must match in size */
         return e->list.count == 0 || e->list.args[0]->type != e->type ? 0 : MAY_FAIL;
-    default:
+    case EXPR_DEFAULT:
         return MAY_FAIL;
+    default: /* a constant, a column or a similar node only supplies a value */
+        return has_no_operands(e) ? 0 : MAY_FAIL;
     }
 }
 
