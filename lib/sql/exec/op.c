@@ -212,6 +212,44 @@ status op_defer_error(struct op *op, status st, size_t rows)
     return STATUS_OK;
 }
 
+static bool reads_no_slot(struct expr **place, UNUSED void *ctx)
+{
+    struct expr *e = *place;
+
+    for (size_t i = 0; e->kind == EXPR_SUBQUERY && i < e->subquery.arg_count; i++)
+        if (!reads_no_slot(&e->subquery.args[i], NULL))
+            return false;
+    return e->kind != EXPR_SLOT && expr_walk_children(e, reads_no_slot, NULL);
+}
+
+/* Test the conjuncts that are the same for all rows. NO_DATA: one is not true. */
+static status test_without_row(struct op *op, struct eval *condition)
+{
+    struct expr *e = (struct expr *)(uintptr_t)condition->expr;
+    bool         holds = true;
+
+    if (eval_is_conjunction(condition)) {
+        for (size_t i = 0; i < condition->arg_count; i++)
+            TRY_RETURN(test_without_row(op, condition->args[i]));
+    } else if (reads_no_slot(&e, NULL) && expr_effects(e, EFFECTS_ONLY_IN_TURN) == 0) {
+        TRY_RETURN(eval_condition(condition, &(struct eval_row){0}, op->arena, &holds));
+    }
+    return holds ? STATUS_OK : STATUS_NO_DATA;
+}
+
+status op_guard_error(struct op *op, const struct expr *bounds, status st)
+{
+    status tested;
+
+    if (!is_row_error(st) || op->filter == NULL || expr_effects(bounds, EFFECTS_ONLY_IN_TURN) != 0)
+        return st;
+    tested = test_without_row(op, op->filter);
+    if (st_ok(tested))
+        return st;
+    st_clear(st);
+    return tested;
+}
+
 void batch_cut(struct batch *b, size_t count)
 {
     if (b->selected != NULL)

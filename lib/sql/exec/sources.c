@@ -821,8 +821,12 @@ static status virtual_next(struct op *op, const struct batch **out)
     struct virtual_op *o = (struct virtual_op *)op;
     struct batch      *raw = &o->kept.raw;
 
-    if (!o->has_started)
-        TRY_RETURN(virtual_start(o));
+    if (!o->has_started) {
+        status st = virtual_start(o);
+
+        if (!st_ok(st))
+            return o->keys != NULL ? op_guard_error(op, op->node->virtual_scan.key, st) : st;
+    }
     if (o->buckets == NULL)
         return kept_next(&o->kept, out);
     for (raw->rows = 0; raw->rows < op->x->eval.batch_rows && o->candidate != 0; raw->rows++) {

@@ -338,10 +338,18 @@ status scan_compute_spans(struct scan_op *o)
  * needed. */
 status scan_find_spans(struct scan_op *o)
 {
+    bool   is_search = index_is_inverted(o->op.node->scan.index->desc);
+    status st;
+
     o->has_spans = true;
-    if (index_is_inverted(o->op.node->scan.index->desc))
-        return open_search(o);
-    TRY_RETURN(scan_compute_spans(o));
+    st = is_search ? open_search(o) : scan_compute_spans(o);
+    if (UNLIKELY(!st_ok(st))) {
+        o->span_count = 0;
+        st = op_guard_error(&o->op, o->op.node->scan.condition, st);
+        return st == STATUS_NO_DATA ? STATUS_OK : st;
+    }
+    if (is_search)
+        return STATUS_OK;
     for (size_t i = 0; i < o->span_count && scan_is_guarded(&o->op, &o->guard); i++) {
         TRY_RETURN(guard(o, slice_make(o->spans[i].start.data, o->spans[i].fixed)));
         TRY_RETURN(sql_maybe_yield(o->op.x->c));
