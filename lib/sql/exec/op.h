@@ -206,8 +206,8 @@ int MAY_YIELD   key_compare(struct op *op, const struct plan_key *k, datum x, bo
 
 /* subplan.c */
 extern const struct subquery_runner subplan_runner;
-/* The query level `q` is rerun for another outer row. Reset those of its WITH queries that depend
- * on that row. */
+/* The query level `q` is rerun for another outer row. Reset the WITH queries and the volatile
+ * subqueries in it that depend on that row. */
 void                                subplans_renew(struct execution *x, const struct query *q);
 
 /* Only the first `rows` rows will be read; 0: all. */

@@ -187,6 +187,9 @@ void subplans_renew(struct execution *x, const struct query *q)
     for (size_t i = 0; i < q->cte_count; i++)
         if (q->ctes[i].renewed > 0 && x->subplans[q->ctes[i].renewed - 1] != NULL)
             forget(x->subplans[q->ctes[i].renewed - 1]);
+    for (size_t i = 0; UNLIKELY(x->plan->renews_subplans) && i < x->plan->subplan_count; i++)
+        if (x->subplans[i] != NULL && x->subplans[i]->plan->renewed_with == q)
+            forget(x->subplans[i]);
 }
 
 void subplans_next_round(struct execution *x, size_t from, size_t end)
@@ -451,13 +454,14 @@ static status quantified(struct subplan_site *site, const datum *left, const boo
 {
     struct subplan_state *s = site->state;
     const struct batch   *b;
+    bool                  may_keep = !s->plan->uses_outer || s->plan->renewed_with != NULL;
     status                st;
 
     out->b = site->expr->subquery.kind != SUBQUERY_ANY;
     *null = false;
-    if (!s->plan->uses_outer && !s->computed)
+    if (may_keep && !s->computed)
         TRY_RETURN(keep_all(site));
-    if (!s->plan->uses_outer && !s->is_not_kept)
+    if (may_keep && !s->is_not_kept)
         return quantified_kept(site, left, left_nulls, a, out, null);
     TRY_RETURN(op_rewind(s->root));
     while (st_ok(st = next_rows(site, &b))) {

@@ -140,9 +140,12 @@ struct subplan {
      * empty. For a WITH query: all that it reads. */
     size_t     input_count;
     const int *inputs;
+    /* A volatile subquery that reads only levels beyond its parent runs once for each run of this
+     * query, the innermost one that receives new values for it. NULL for other subplans. */
+    const struct query     *renewed_with;
     /* Its result may be cached for each combination of these outer values; may be empty. */
-    size_t     key_count;
-    const int *keys;
+    size_t                  key_count;
+    const int              *keys;
     /* A plan that computes a scalar aggregate or an EXISTS for all keys in one pass, and returns
      * the keys, then the result. It takes over after runs_max runs. NULL: there is none. */
     struct plan_node       *grouped;
@@ -421,6 +424,7 @@ struct plan {
     size_t                 batch_rows; /* the batch size; small for small results */
     bool                   returns_rows;
     bool                   may_have_effects;
+    bool                   renews_subplans;  /* one has subplan.renewed_with */
     effect_set             recorded_effects; /* by each execution, when it begins */
     struct statement_effects effects;
     size_t                   table_count; /* relations it relies on, in order of first use */

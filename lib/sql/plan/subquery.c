@@ -200,6 +200,35 @@ static double early_runs(const struct plan_node *n)
     return MAX(1, MIN(n->rows, cost_when_repeated(n) / (2 * BULK_LOOKUP)));
 }
 
+/* The innermost query around `inner` that receives one of its outer values from its own parent. */
+static const struct query *receiver_of_values(const struct level *inner)
+{
+    for (const struct level *lv = inner; lv != NULL; lv = lv->parent)
+        for (size_t i = 0; i < inner->used_count; i++)
+            if (lv->p->outer[inner->used[i]].owner == lv->parent)
+                return lv->q;
+    return NULL;
+}
+
+/* A subquery that reads only rows of levels further out has the same result for many rows of this
+ * level. A volatile one must run again for each of those outer rows, even if their values are
+ * equal. */
+static void plan_reuse(const struct level *inner, const struct expr *e, struct subplan *s)
+{
+    if (!s->uses_outer || e->subquery.arg_count > 0 || s->changes_by_round)
+        return;
+    if (s->is_volatile) {
+        s->renewed_with = receiver_of_values(inner);
+        if (s->renewed_with == NULL)
+            return;
+        inner->p->plan->renews_subplans = true;
+    }
+    if (e->subquery.left_count == 0 || e->subquery.kind == SUBQUERY_ROW) {
+        s->input_count = inner->used_count;
+        s->inputs = inner->used;
+    }
+}
+
 /* Its frame must stay out of prepare_visit(), which recurses as deep as any expression. */
 static NOINLINE status plan_expr_subquery(struct level *lv, struct expr *e)
 {
@@ -224,7 +253,6 @@ static NOINLINE status plan_expr_subquery(struct level *lv, struct expr *e)
         grouped = group_exists(lv, q);
     TRY_RETURN(plan_inner(lv, q, &inner, &node));
     TRY_RETURN(add_subplan(lv->p, node, inner, &s));
-    s->hashed = inner->used_count == 0 && can_hash(e);
     s->name = s->uses_outer || e->subquery.kind == SUBQUERY_ANY || e->subquery.kind == SUBQUERY_ALL
                   ? arena_printf(lv->p->a, "SubPlan %d", s->id + 1)
                   : arena_printf(lv->p->a, "InitPlan %d", s->id + 1);
@@ -233,12 +261,8 @@ static NOINLINE status plan_expr_subquery(struct level *lv, struct expr *e)
     pass_outer_values(lv, inner, e);
     s->is_volatile =
         expr_calls_volatile(e) || expr_reads_sequences(e) || expr_has_effects(lv->p->plan, e);
-    /* It reads only rows of levels further out, so many rows of this level get the same result. */
-    if (s->uses_outer && e->subquery.arg_count == 0 && !s->changes_by_round && !s->is_volatile &&
-        (e->subquery.left_count == 0 || e->subquery.kind == SUBQUERY_ROW)) {
-        s->input_count = inner->used_count;
-        s->inputs = inner->used;
-    }
+    plan_reuse(inner, e, s);
+    s->hashed = (!s->uses_outer || s->renewed_with != NULL) && can_hash(e);
     if (e->subquery.arg_count > 0 && e->subquery.left_count == 0 && e->subquery.set_list == NULL &&
         !s->changes_by_round && !s->is_volatile && q->lock_count == 0 &&
         !lv->p->plan->effects.calls_set_config)
