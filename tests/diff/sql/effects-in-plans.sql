@@ -42,6 +42,62 @@ set enable_bitmapscan = off;
 select (select count(*) from t where (o.n <> 0 and id = 10 / o.n) or k = 18) from o;
 reset enable_bitmapscan;
 
+-- A join looks up a value that a condition on the outer row guards. These settings keep PostgreSQL from computing it before the guard.
+create table probe as select i as id, i % 3 as n, case when i % 3 = 0 then 'x' else i::text end as s from generate_series(1, 4) i;
+create table parts (id int primary key, k int) partition by range (id);
+create table parts_low partition of parts for values from (0) to (8);
+create table parts_high partition of parts default;
+insert into parts select id, k from t where id < 300;
+analyze probe, parts;
+set random_page_cost = 1000;
+set enable_memoize = off;
+set enable_partition_pruning = off;
+select p.id, count(t.id) from probe p left join t on p.n <> 0 and t.k < 6 / p.n group by 1 order by 1;
+select p.id, count(t.id) from probe p left join t on p.n <> 0 and 2 / p.n > 0 and t.id < divide(6, p.n) group by 1 order by 1;
+select id from probe p where not exists (select from t where p.n <> 0 and t.id < 6 / p.n) order by 1;
+select p.id, count(x.id) from probe p left join parts x on p.n <> 0 and x.id < 6 / p.n group by 1 order by 1;
+select (select count(*) from t where p.n <> (select 0) and t.id < 6 / p.n + 0 * p.id) from probe p order by id;
+select (select count(*) from pg_class c where p.s <> (select 'x') and c.oid = p.s::int::oid) from probe p order by id;
+select count(t.id) from probe p left join t on p.n <> 1 and t.k < 6 / p.n;
+reset random_page_cost;
+reset enable_memoize;
+
+-- The choice of partitions.
+set enable_bitmapscan = off;
+select (select count(*) from parts where (p.n <> 0 and id = 20 / p.n) or id = 3) from probe p order by id;
+select (select count(*) from parts where (p.n <> 0 and id = any (array[1, p.s::int])) or id > 297) from probe p order by id;
+select (select count(*) from parts where (p.n = 7 and id = seen(p.id)::int) or id = 3) from probe p order by id;
+select taken();
+select (select count(*) from parts where (p.n <> 1 and id = 20 / p.n) or id = 3) from probe p order by id;
+reset enable_partition_pruning;
+reset enable_bitmapscan;
+
+-- A long OR is hashed by the values of its arms. A row reaches the value in the last arm only if `key` is 1.
+create function count_in_long_or(key int, divisor int) returns bigint language plpgsql as $$
+declare
+    result bigint;
+begin
+    execute format('select count(*) filter (where %s or (odd = %s and id = divide(6, %s))) from job',
+                   (select string_agg(format('(odd = %s and id = 2)', i), ' or ') from generate_series(0, 80, 2) i), key, divisor) into result;
+    return result;
+end $$;
+select count_in_long_or(1, 2), count_in_long_or(9, 0);
+select count_in_long_or(1, 0);
+
+-- A volatile subquery that reads only a level beyond its parent runs once for each row of that level, even if the values are equal.
+select (select count(*) from job j where (select seen(p.odd))) from job p;
+select taken();
+select (select sum((select count(*) from job k where k.id > j.id and exists (select where seen(p.odd)))) from job j) from job p where id < 4;
+select taken();
+select (select count(distinct (select nextval('s') + p.odd * 0)) from job j) from job p;
+select count(distinct x.n) from (select 1 as one from job offset 0) p, lateral (select (select nextval('s') + p.one) as n from job offset 0) x;
+select p.id, (select count(*) from job j where j.id not in (select w.id + p.odd from wanted w where seen(p.id))) from job p order by 1;
+select taken();
+select p.id, (select count(*) from job j where j.id > all (select w.id + p.odd from wanted w where seen(p.id))) from job p order by 1;
+select taken();
+select p.id, (select count(*) from job j where (j.id, j.odd) = (select p.id, seen(p.id)::int)) from job p order by 1;
+select taken();
+
 -- A volatile cast of the elements of a constant runs for each row.
 create type ticket as enum ('a');
 create function ticket_number(ticket) returns bigint language sql as $$ select nextval('s') $$;
