@@ -98,6 +98,9 @@ select taken();
 select p.id, (select count(*) from job j where (j.id, j.odd) = (select p.id, seen(p.id)::int)) from job p order by 1;
 select taken();
 
+-- A WITH query that locks rows in a subquery is not inlined, so it also computes the columns that nothing reads.
+with w as (select id, (select 1 / (id - 1) from t order by id limit 1 for update) from wanted) select id from w;
+
 -- A volatile cast of the elements of a constant runs for each row.
 create type ticket as enum ('a');
 create function ticket_number(ticket) returns bigint language sql as $$ select nextval('s') $$;

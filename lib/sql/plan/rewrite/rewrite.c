@@ -334,7 +334,7 @@ static void inline_cte(struct level *lv, struct table_ref *ref)
         return;
     cte = &lv->q->ctes[ref->cte];
     if (cte->materialize == CTE_MATERIALIZED || cte->ref_count != 1 || cte->recursive != NULL ||
-        query_writes(cte->query) || cte->query->lock_count > 0 || query_calls_volatile(cte->query))
+        query_writes(cte->query) || !query_is_repeatable(cte->query))
         return;
     ref->kind = TABLE_REF_SUBQUERY;
     ref->query = cte->query;
