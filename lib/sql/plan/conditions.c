@@ -8,7 +8,7 @@
 
 /* ---- what a condition costs ---- */
 
-/* A correlated subquery runs for each row. Others have run before, or are hashed. */
+/* A correlated subquery runs for each row. Others keep their result, or are hashed. */
 static double subquery_cost(const struct planner *p, const struct expr *e)
 {
     const struct subplan *s;
@@ -16,9 +16,11 @@ static double subquery_cost(const struct planner *p, const struct expr *e)
     if (e->subquery.plan == NULL)
         return 0;
     s = p->plan->subplans[e->subquery.plan_id];
-    if (s->uses_outer)
+    if (s->hashed)
+        return 1;
+    if (s->uses_outer && s->input_count == 0)
         return s->node->total / COST_OPERATOR;
-    return s->hashed || e->subquery.left_count == 0 ? 1 : s->node->rows;
+    return e->subquery.left_count == 0 ? 0 : s->node->rows;
 }
 
 struct cost_walk {
@@ -58,8 +60,10 @@ static bool cost_visit(struct expr **place, void *ctx)
     case EXPR_CALL:
     case EXPR_DISTINCT:
     case EXPR_NULLIF:
-    case EXPR_ROW_COMPARE:
         w->calls++;
+        break;
+    case EXPR_ROW_COMPARE:
+        w->calls += (double)e->row_compare.count;
         break;
     case EXPR_CAST:
         w->calls += e->cast.method == CAST_RELABEL ? 0 : 2;

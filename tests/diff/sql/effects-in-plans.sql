@@ -101,6 +101,10 @@ select taken();
 -- A WITH query that locks rows in a subquery is not inlined, so it also computes the columns that nothing reads.
 with w as (select id, (select 1 / (id - 1) from t order by id limit 1 for update) from wanted) select id from w;
 
+-- Cheaper conditions run first. A row comparison costs a call for each column, and the kept result of a subquery costs nothing.
+select id from job where (odd, id) > (1, 9) and id <= (select seen(1)::int);
+select taken();
+
 -- A volatile cast of the elements of a constant runs for each row.
 create type ticket as enum ('a');
 create function ticket_number(ticket) returns bigint language sql as $$ select nextval('s') $$;
