@@ -72,7 +72,7 @@ static bool cost_visit(struct expr **place, void *ctx)
         w->calls += e->binary.right->kind == EXPR_ARRAY
                         ? MIN(5, 0.5 * (double)e->binary.right->list.count)
                         : 5;
-        return cost_visit(&e->binary.left, ctx);
+        break;
     case EXPR_AGGREGATE: /* its value is ready */
         return true;
     case EXPR_SUBQUERY:

@@ -103,6 +103,7 @@ with w as (select id, (select 1 / (id - 1) from t order by id limit 1 for update
 
 -- Cheaper conditions run first. A row comparison costs a call for each column, and the kept result of a subquery costs nothing.
 select id from job where (odd, id) > (1, 9) and id <= (select seen(1)::int);
+select id from job where (odd, id) > (1, 9) and id = any (array[4, seen(2)::int]);
 select taken();
 
 -- A volatile cast of the elements of a constant runs for each row.
