@@ -43,7 +43,8 @@ def schema_change(r, has_lists):
         f"alter table {table} alter {column} type int using {column} + 1",
         f"alter table t replica identity {r.choice(['full', 'default', 'using index t_u_key'])}",
         "alter table t rename to swap; alter table f rename to t; alter table swap rename to f",
-        "; ".join(f"alter table {table} set schema {schema}" for schema in r.sample(["public", "other"], 2)),
+        # PostgreSQL does not notice that the root of a cached partition has left a published schema.
+        "; ".join(f"alter table {table.replace('r', 't')} set schema {schema}" for schema in r.sample(["public", "other"], 2)),
         f"truncate {r.choice(['t', 'f', 'r', 'a', 't, r', 'n restart identity cascade'])}",
         f"alter table r detach partition {leaf}", "alter table r attach partition a for values from (0) to (4)",
         "alter table r attach partition b default", "drop table a", "create table a partition of r for values from (0) to (4)",

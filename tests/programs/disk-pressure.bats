@@ -120,5 +120,6 @@ END
     for _ in 1 2 3 4; do q 'update busy set body = body'; done
     [ "$(q "select pg_table_size('busy') between $size * 0.8 and $size * 1.2")" = t ]
     [ "$(q "select pg_database_size('postgres') < $size * 1.3 and pg_tablespace_size('pg_default') < $size * 1.3")" = t ]
+    [ "$(q 'select pg_tablespace_size(0::oid) is null')" = t ]
     only_busy_has_shrunk
 }

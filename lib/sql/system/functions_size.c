@@ -182,9 +182,8 @@ FN(pg_tablespace_size_oid)
 {
     uint32_t oid = (uint32_t)args[0].i;
 
-    if (oid != OID_TABLESPACE_DEFAULT && oid != OID_TABLESPACE_GLOBAL)
-        return status_new(ST_UNDEFINED_OBJECT, "tablespace with OID %u does not exist", oid);
-    return tablespace_size(call, oid == OID_TABLESPACE_GLOBAL, out);
+    *null = oid != OID_TABLESPACE_DEFAULT && oid != OID_TABLESPACE_GLOBAL;
+    return *null ? STATUS_OK : tablespace_size(call, oid == OID_TABLESPACE_GLOBAL, out);
 }
 
 FN(pg_tablespace_size_name)
