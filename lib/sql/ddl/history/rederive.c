@@ -38,8 +38,9 @@ static bool is_unresolved_name(status st)
 
 struct step {
     enum drift       drift;
-    bool             writes;  /* otherwise the effects of its functions are rolled back */
-    const char      *outcome; /* the beginning of the warning if it is skipped */
+    bool             writes;      /* otherwise the effects of its functions are rolled back */
+    bool             is_optional; /* the index was just as stale when its rows were lost */
+    const char      *outcome;     /* the beginning of the warning if it is skipped */
     txn_savepoint_id start;
     effect_set       outer;
     /* Results. */
@@ -78,7 +79,7 @@ static bool is_conclusive(const struct step *s)
 static bool refuses_rows(const struct step *s, status st)
 {
     if (status_code(st) == ST_UNIQUE_VIOLATION || status_code(st) == ST_EXCLUSION_VIOLATION)
-        return true;
+        return !s->is_optional;
     return !is_unresolved_name(st) &&
            (s->drift == DRIFT_FOUND ||
             (is_conclusive(s) && status_code(st) != ST_FEATURE_NOT_SUPPORTED));
@@ -111,8 +112,8 @@ static status step_end(struct rederiving *r, struct step *s, status st)
     s->is_skipped = is_about_rows(st) && !refuses_rows(s, st);
     if (!s->is_skipped)
         TRY_RETURN(st);
-    else if (status_code(st) == ST_CHECK_VIOLATION)
-        ddl_warning(d, status_new(ST_SUCCESS, "%s: a row violates a check, but %s", s->outcome,
+    else if (strncmp(status_sqlstate(st), "23", 2) == 0)
+        ddl_warning(d, status_new(ST_SUCCESS, "%s: a row violates a constraint, but %s", s->outcome,
                                   doubt_of(s)));
     else
         ddl_warning(d, status_new(ST_SUCCESS, "%s: a function that it uses fails with SQLSTATE %s",
@@ -361,6 +362,8 @@ static status rebuild_index(struct rederiving *r, const struct table_desc *t, si
                           "rebuilding index \"%s\": its expressions now return different results",
                           x->name));
     s.writes = true;
+    s.is_optional = s.drift < DRIFT_USED && !r->distrusts_indexes &&
+                    (s.effects & (EFFECT_TABLES | EFFECT_CATALOG)) == 0;
     TRY_RETURN(step_begin(r, &s));
     return step_end(
         r, &s,
