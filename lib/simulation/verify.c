@@ -318,16 +318,22 @@ static void tell_leaders(const struct simulation *s, struct buf *out)
     }
 }
 
+/* A range's load may prevent a move that evens out the counts. It lasts until an idle window has
+ * ended, which takes up to two windows. Most runs come to rest sooner, so look early too. */
 bool verify_rest(struct simulation *s)
 {
     SCOPED(buf) struct buf before = {0}, after = {0};
-    bool                   is_same;
+    bool                   is_same = false;
 
-    simulation_pass(s, REST_US);
-    tell_leaders(s, &before);
-    simulation_pass(s, REST_US);
-    tell_leaders(s, &after);
-    is_same = slice_eq(buf_slice(&before), buf_slice(&after));
+    for (int look = 0; look < 2 && !is_same; look++) {
+        buf_reset(&before);
+        buf_reset(&after);
+        simulation_pass(s, REST_US);
+        tell_leaders(s, &before);
+        simulation_pass(s, REST_US);
+        tell_leaders(s, &after);
+        is_same = slice_eq(buf_slice(&before), buf_slice(&after));
+    }
     if (!is_same)
         simulation_fail(s, "leases move while nothing happens: first%s, then%s", buf_cstr(&before),
                         buf_cstr(&after));
