@@ -391,4 +391,18 @@ has_only_acme() {
     refuses 'does not exist' as acme 'select' copy
 }
 
+@test "so does a restore of a backup from before tenants had ids" {
+    local url=$BATS_TEST_TMPDIR/backups
+    zstd -dqc "$ROOT/tests/compat/1.0-beta/clean.tar.zst" | tar --warning=no-timestamp -C "$BATS_TEST_TMPDIR" -xf -
+    mv "$BATS_TEST_TMPDIR"/{n1,store}
+    start_node "$BATS_TEST_TMPDIR/store" --backup-to "$url"
+    tenant create elm
+    admin backup create "$url" --database elm
+    admin upgrade finalize
+    tenant drop elm --yes
+    tenant create elm
+    admin restore "$url" --database elm --into copy
+    refuses 'does not exist' as elm 'select' copy
+}
+
 @test "tenants stay consistent under simulated faults" { linera-chaos sim --tenants --result-cache --seconds 20 --seeds "1..$(short_or_full 2 10)"; }

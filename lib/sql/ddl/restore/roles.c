@@ -24,14 +24,27 @@ static uint32_t original_oid(const struct role_desc *r)
     return r->original_oid != 0 ? r->original_oid : r->oid;
 }
 
+/* NULL: the role has no tenant. A backup from before GATE_TENANT_IDS has only the tenant's name. */
+static const struct item *owner_of_tenant(const struct catalog_restore *r,
+                                          const struct role_desc       *role)
+{
+    if (role->tenant_oid != 0 || role_tenant(role) == NULL)
+        return item_by_old(r, REFERENCE_ROLE, role->tenant_oid);
+    for (const struct item *it = r->items; is_role(r, it); it++)
+        if (role_is_in_tenant(role, it->old.role->name))
+            return it;
+    return NULL;
+}
+
 /* Only ids of the same cluster can be compared. A tenant that was put together again from its
  * undropped database has a new id, but is the same. */
 bool role_is_of_replaced_tenant(const struct catalog_restore *r, const struct ddl *d,
                                 const struct role_desc *role)
 {
-    const struct item *owner = item_by_old(r, REFERENCE_ROLE, role->tenant_oid);
+    const struct item *owner = owner_of_tenant(r, role);
 
-    if (!r->is_from_here || r->scope == SCOPE_CLUSTER || owner == NULL)
+    if (!r->is_from_here || r->scope == SCOPE_CLUSTER || owner == NULL ||
+        !gate_is_open(catalog_view_txns(d->v), GATE_TENANT_IDS))
         return false;
     const struct role_desc *now =
         catalog_peek_role(d->v, catalog_find_name(d->v, OBJECT_ROLE, 0, owner->old.role->name));
@@ -73,10 +86,9 @@ uint32_t catalog_restore_role(const struct catalog_restore *r, uint32_t old_role
 
 static bool has_existing_tenant(const struct catalog_restore *r, const struct role_desc *role)
 {
-    for (const struct item *it = r->items; is_role(r, it); it++)
-        if (role_is_in_tenant(role, it->old.role->name))
-            return it->use == ITEM_EXISTING;
-    return false;
+    const struct item *owner = owner_of_tenant(r, role);
+
+    return owner != NULL && owner->use == ITEM_EXISTING;
 }
 
 static status create(const struct catalog_restore *r, const struct ddl *d, const struct item *it)
