@@ -442,12 +442,13 @@ every_route_refuses_the_type() {
 }
 
 @test "unrelated changes leave the values of a function that was replaced before the rows were lost" {
-    q "$(define f i); $(define g 'f(i)'); create table other ()"
+    q "$(define f i); $(define g 'f(i)'); create table other (); create role r"
     q 'create table t (a int check (g(a) > 0), b int generated always as (g(a)) stored); insert into t values (1)'
     q "$(define f -i)"
     THEN=$(now)
     q "drop table t"
-    q "alter table other add c int; $(define unrelated 1); create type mood as enum (); grant create on schema public to public; create role r"
+    q "alter table other add c int; $(define unrelated 1); create type mood as enum (); grant create on schema public to public; alter role r set search_path = s;
+        create cast (point as mood) with inout; create function g(text, text) returns int return 1"
     [[ $(q 'undrop table t' 2>&1) == *'may have been replaced before'* ]]
     q "restore table t to system time $THEN as beside"
     answers <<<'table t ;; table beside => 1|1 1|1'
@@ -469,10 +470,30 @@ every_route_refuses_the_type() {
 }
 
 @test "an index is verified if only late rows make a nested function read a table" {
-    q "create table factor as select 1 n; $(define reads '(select i * n from factor)'); $(define f 'case when i > 500 then reads(i) else i end')"
+    q "create table factor as select 1 n; $(define reads 'i * n from factor'); $(define f 'case when i > 500 then reads(i) else i end')"
     remember 'create table @ as select generate_series(1, 501) a; create index on @ (f(a))'
     q 'update factor set n = 2'
     every_route_gives 'select a from @ where f(a) = 1002 => 501'
+}
+
+@test "a nested function is followed in each step, also after one that has written" {
+    q "$(define zoned "i + extract(hour from to_timestamp(0))"); $(define f 'zoned(i)'); $(define nested i); $(define g 'nested(i)')"
+    remember 'create table @ (a int, b int); insert into @ values (1, 1); create index on @ (f(a)); create index on @ (f(b))'
+    q 'create table checked (a int check (g(a) < 5), b int generated always as (g(a)) stored); insert into checked values (1)'
+    q 'drop table checked'
+    q "$(define zoned "i + 1 + extract(hour from to_timestamp(0))"); $(define nested 'i + 5')"
+    [[ $(q 'undrop table checked' 2>&1) == *ERROR*'"checked_a_check"'* ]]
+    [[ $(q 'begin; undrop table dropped; rollback' 2>&1) == *'depends on settings'* ]]
+    every_route_gives 'select a from @ where f(a) = 2 ;; select a from @ where f(b) = 2 => 1 1'
+}
+
+@test "a restore to before a REINDEX rebuilds an index that reads the time zone" {
+    q "$(define f "i + extract(hour from to_timestamp(0))"); create table t as select 1 a; create index on t (f(a))"
+    q "$(define f "i + 1 + extract(hour from to_timestamp(0))")"
+    THEN=$(now)
+    q 'reindex table t'
+    q "restore table t to system time $THEN"
+    answers <<<'select a from t where f(a) = 2 => 1'
 }
 
 @test "a partition key follows a nested function that reads a setting" {

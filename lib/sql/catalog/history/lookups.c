@@ -6,6 +6,8 @@
 void catalog_record_lookups(struct catalog_view *v, struct catalog_lookups *l)
 {
     v->lookups = l;
+    if (l != NULL)
+        view_new_version(v);
 }
 
 static bool has_name(const struct catalog_lookups *l, uint32_t parent, const char *name)
@@ -26,8 +28,12 @@ bool lookups_have_name(const struct catalog_lookups *l, struct descriptor x)
     if (n->kind == OBJECT_EXTENSION &&
         umap_has(&l->terms, mention_of_extension(n->database_oid, n->number)))
         return true;
-    /* The second form finds all overloads of a routine or an operator. */
-    return has_name(l, named_parent(n), named_key(n)) || has_name(l, 0, n->name);
+    return has_name(l, named_parent(n), named_key(n)) || has_name(l, named_parent(n), n->name);
+}
+
+bool lookups_have_overload(const struct catalog_lookups *l, struct descriptor x)
+{
+    return (x.kind == OBJECT_ROUTINE || x.kind == OBJECT_OPERATOR) && has_name(l, 0, x.named->name);
 }
 
 bool lookups_have_oid(const struct catalog_lookups *l, struct descriptor x)

@@ -12,12 +12,14 @@ struct catalog_lookups {
     struct umap terms, objects;
 };
 
-/* Add the view's further lookups to `l`, which is borrowed. NULL stops that. Plans that are cached
- * for the view's current version make no lookups. */
+/* Add the view's further lookups to `l`, which is borrowed. NULL stops that. Starting
+ * invalidates the view's cached plans, which would make no lookups. */
 void catalog_record_lookups(struct catalog_view *v, struct catalog_lookups *l);
 
 /* Whether a recorded lookup would find `x`, which need not be in the catalog. */
 bool lookups_have_name(const struct catalog_lookups *l, struct descriptor x);
+/* Whether one has asked if any schema has a routine or an operator with the name of `x`. */
+bool lookups_have_overload(const struct catalog_lookups *l, struct descriptor x);
 bool lookups_have_oid(const struct catalog_lookups *l, struct descriptor x);
 
 #endif

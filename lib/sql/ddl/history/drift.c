@@ -65,7 +65,6 @@ static void note_difference(struct drift_survey *s, struct descriptor x)
                           (x.table->kind == RELATION_VIEW || x.table->kind == RELATION_COMPOSITE));
 
     s->of_code = MAX(s->of_code, is_definition ? DRIFT_POSSIBLE : DRIFT_NAMES);
-    s->resolves_differently |= x.kind == OBJECT_CAST;
 }
 
 static bool is_only_renamed(const struct drift_survey *s, struct descriptor old,
@@ -120,8 +119,8 @@ static status compare_old(void *survey, struct descriptor old)
         umap_put(&s->unchanged, key_of(now), s);
     } else if (now.any != NULL) {
         s->of_code = DRIFT_POSSIBLE;
-        s->resolves_differently |=
-            !ddl_equal(search_paths(s->d->a, old), search_paths(s->d->a, now));
+        if (!ddl_equal(search_paths(s->d->a, old), search_paths(s->d->a, now)))
+            umap_put(&s->other_paths, old.oid, s);
         if (is_only_renamed(s, old, now))
             umap_put(&s->renamed, key_of(now), s);
     }
@@ -279,7 +278,7 @@ static status trace_old(void *tracing, struct descriptor old)
     struct descriptor now = catalog_peek(x->s->d->v, old.kind, old.oid);
 
     if ((now.any == NULL || has_other_name(old, now) || umap_has(&x->s->renamed, key_of(now))) &&
-        (lookups_have_name(x->lookups, old) ||
+        (lookups_have_name(x->lookups, old) || lookups_have_overload(x->lookups, old) ||
          (now.any != NULL && lookups_have_name(x->lookups, now))))
         x->drift = MAX(x->drift, DRIFT_USED);
     return sql_maybe_yield(x->s->d->c);
@@ -304,6 +303,14 @@ static status trace_current(void *tracing, struct descriptor now)
     return sql_maybe_yield(x->s->d->c);
 }
 
+/* The bootstrap role stores the settings of ALTER ROLE ALL. */
+static bool has_other_path(const struct drift_survey *s)
+{
+    return umap_has(&s->other_paths, catalog_view_database(s->d->v)) ||
+           umap_has(&s->other_paths, s->d->c->maintenance.owner) ||
+           umap_has(&s->other_paths, OID_ROLE_BOOTSTRAP);
+}
+
 status drift_of_lookups(struct drift_survey *s, const struct catalog_lookups *lookups,
                         enum drift *drift)
 {
@@ -312,7 +319,9 @@ status drift_of_lookups(struct drift_survey *s, const struct catalog_lookups *lo
     TRY_RETURN(compare_catalogs(s));
     TRY_RETURN(s->old.list(s->d, s->old.arg, trace_old, &x));
     TRY_RETURN(list_catalog(s->d, s->d->v, trace_current, &x));
-    *drift = s->resolves_differently ? MAX(x.drift, DRIFT_USED) : x.drift;
+    *drift = x.drift;
+    if (has_other_path(s))
+        *drift = MAX(*drift, DRIFT_USED);
     return STATUS_OK;
 }
 
@@ -324,8 +333,7 @@ static bool body_may_read_tables(const struct routine_desc *r)
         if (r->statements[i].depends_count > 0)
             return true;
     return routine_body_mentions(r, "execute") || routine_body_mentions(r, "table") ||
-           (routine_body_mentions(r, "from") &&
-            (routine_body_mentions(r, "select") || routine_body_mentions(r, "perform")));
+           routine_body_mentions(r, "from");
 }
 
 static status search_bodies(const struct ddl *d, struct walk *w, bool *may_read)

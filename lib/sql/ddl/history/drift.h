@@ -24,10 +24,11 @@ struct drift_survey {
     bool               is_compared;
     enum drift         of_code; /* of any call of a routine: DRIFT_NONE to DRIFT_POSSIBLE */
     bool               has_casts;
-    bool               resolves_differently; /* a cast or a stored search path differs */
-    struct umap        unchanged;            /* the set of kind << 32 | OID */
-    struct umap        renamed;              /* likewise: only the name or the schema differs */
-    struct umap        findings;             /* OID -> 1 + its drift */
+
+    struct umap unchanged;   /* the set of kind << 32 | OID */
+    struct umap renamed;     /* likewise: only the name or the schema differs */
+    struct umap other_paths; /* the roles and the database whose stored search paths differ */
+    struct umap findings;    /* OID -> 1 + its drift */
 };
 
 /* Both functions can only increase *drift. The first examines a current type or named object with

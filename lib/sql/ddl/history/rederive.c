@@ -16,7 +16,7 @@ struct rederiving {
     const struct ddl      *d;
     struct drift_survey    survey;
     struct catalog_lookups lookups; /* of the current step */
-    bool                   has_new_ids, has_other_collation, distrusts_indexes;
+    bool                   has_new_ids, has_other_collation, distrusts_indexes, was_reindexed;
 };
 
 /* ---- steps: each evaluates one part of a table, under a savepoint ---- */
@@ -49,6 +49,7 @@ struct step {
     bool             is_skipped;
 };
 
+/* Recording invalidates the plans of routines, whose folded constants would also hide effects. */
 static status step_begin(struct rederiving *r, struct step *s)
 {
     const struct ddl *d = r->d;
@@ -92,8 +93,7 @@ static const char *doubt_of(const struct step *s)
                : "a function that it uses may have been replaced before the rows were lost";
 }
 
-/* Takes ownership of `st`, the step's result. A rollback also invalidates the plans of routines,
- * whose folded constants would hide effects from the next step. */
+/* Takes ownership of `st`, the step's result. */
 static status step_end(struct rederiving *r, struct step *s, status st)
 {
     const struct ddl *d = r->d;
@@ -265,16 +265,17 @@ static status verify_column(struct rederiving *r, const struct table_desc *t,
         return STATUS_OK;
     }
     *stale = differences;
-    *drift = MAX(*drift, s.drift);
+    *drift = MAX(s.drift, DRIFT_USED);
     return STATUS_OK;
 }
 
-/* stale[i] becomes the number of replaced values in column i. */
-static status recompute_columns(struct rederiving *r, const struct table_desc *t, uint64_t *stale,
-                                bool *is_rewritten)
+/* drifts[i] becomes the drift of column i if its values must be replaced. */
+static status recompute_columns(struct rederiving *r, const struct table_desc *t,
+                                enum drift *drifts, bool *is_rewritten)
 {
     const struct ddl      *d = r->d;
     struct expr          **computed = ARENA_ARRAY(d->a, struct expr *, t->column_count + 1);
+    uint64_t              *stale = ARENA_ARRAY(d->a, uint64_t, t->column_count + 1);
     struct step            s = {.writes = true};
     SCOPED(buf) struct buf outcomes = {.heap = arena_heap(d->a)};
 
@@ -282,7 +283,8 @@ static status recompute_columns(struct rederiving *r, const struct table_desc *t
         const struct column_desc *c = &t->columns[i];
 
         if (c->generated_stored && !c->dropped)
-            TRY_RETURN(verify_column(r, t, c, &s.drift, &stale[i]));
+            TRY_RETURN(verify_column(r, t, c, &drifts[i], &stale[i]));
+        s.drift = MAX(s.drift, drifts[i]);
         if (stale[i] == 0)
             continue;
         buf_printf(&outcomes, "%s%s", outcomes.size > 0 ? "; " : "", keeps_values(d, t, c->name));
@@ -351,7 +353,8 @@ static status rebuild_index(struct rederiving *r, const struct table_desc *t, si
     if (is_right || s.is_skipped)
         return STATUS_OK;
     /* The entries may be right for their writers, whose time zone need not be this one. */
-    if (is_impure(&s) && (s.effects & EFFECT_TABLES) == 0 && s.drift < DRIFT_USED) {
+    if (is_impure(&s) && (s.effects & EFFECT_TABLES) == 0 && s.drift < DRIFT_USED &&
+        !r->was_reindexed) {
         ddl_warning(d, status_new(ST_SUCCESS,
                                   "%s: its expressions return different results here, but %s",
                                   s.outcome, doubt_of(&s)));
@@ -361,6 +364,11 @@ static status rebuild_index(struct rederiving *r, const struct table_desc *t, si
                status_new(ST_SUCCESS,
                           "rebuilding index \"%s\": its expressions now return different results",
                           x->name));
+    if ((s.effects & (EFFECT_SETTINGS | EFFECT_ANY_SETTING)) != 0)
+        ddl_warning(d, status_new(ST_SUCCESS,
+                                  "index \"%s\" depends on settings such as the time zone: if its "
+                                  "writers use other values, run REINDEX with those",
+                                  x->name));
     s.writes = true;
     s.is_optional = s.drift < DRIFT_USED && !r->distrusts_indexes &&
                     (s.effects & (EFFECT_TABLES | EFFECT_CATALOG)) == 0;
@@ -381,22 +389,22 @@ static status validation_begin(struct rederiving *r, struct step *s, const char 
 }
 
 static status drift_of_check(struct rederiving *r, const struct table_desc *t, const char *text,
-                             const uint64_t *replaced, enum drift *drift)
+                             const enum drift *replaced, enum drift *drift)
 {
     if (replaced != NULL) {
         bool *is_read = ARENA_ARRAY(r->d->a, bool, COLUMNS_MAX);
 
         TRY_RETURN(text_columns(r->d, t, text, is_read));
         for (size_t i = 0; i < t->column_count; i++)
-            if (is_read[i] && replaced[i] > 0)
-                *drift = DRIFT_USED;
+            if (is_read[i])
+                *drift = MAX(*drift, replaced[i]);
     }
     return drift_of_expression(r, t, text, drift);
 }
 
-/* `replaced` has the number of recomputed values in each column, or is NULL. */
+/* `replaced` has the drift of each recomputed column, or is NULL. */
 static status validate_checks(struct rederiving *r, const struct table_desc *t,
-                              const uint64_t *replaced)
+                              const enum drift *replaced)
 {
     for (size_t i = 0; i < t->constraint_count; i++) {
         const struct constraint_desc *k = &t->constraints[i];
@@ -544,7 +552,7 @@ static status validate_bounds(struct rederiving *r, const struct table_desc *t)
 
 static status rederive(struct rederiving *r, const struct table_desc *t, bool *is_rewritten)
 {
-    uint64_t *replaced = ARENA_ARRAY(r->d->a, uint64_t, t->column_count + 1);
+    enum drift *replaced = ARENA_ARRAY(r->d->a, enum drift, t->column_count + 1);
 
     TRY_RETURN(validate_bounds(r, t));
     TRY_RETURN(validate_domains(r, t));
@@ -590,10 +598,12 @@ status rederive_tables(const struct ddl *d, struct old_catalog old, const uint32
                            .survey = {.d = d, .old = old},
                            .has_new_ids = (flags & REDERIVE_NEW_IDS) != 0,
                            .has_other_collation = (flags & REDERIVE_OTHER_COLLATION) != 0,
-                           .distrusts_indexes = (flags & REDERIVE_DISTRUST_INDEXES) != 0};
+                           .distrusts_indexes = (flags & REDERIVE_DISTRUST_INDEXES) != 0,
+                           .was_reindexed = (flags & REDERIVE_REINDEXED) != 0};
 
     umap_init(&r.survey.unchanged, arena_heap(d->a));
     umap_init(&r.survey.renamed, arena_heap(d->a));
+    umap_init(&r.survey.other_paths, arena_heap(d->a));
     umap_init(&r.survey.findings, arena_heap(d->a));
     umap_init(&r.lookups.terms, arena_heap(d->a));
     umap_init(&r.lookups.objects, arena_heap(d->a));
@@ -601,6 +611,7 @@ status rederive_tables(const struct ddl *d, struct old_catalog old, const uint32
 
     umap_deinit(&r.survey.unchanged);
     umap_deinit(&r.survey.renamed);
+    umap_deinit(&r.survey.other_paths);
     umap_deinit(&r.survey.findings);
     umap_deinit(&r.lookups.terms);
     umap_deinit(&r.lookups.objects);

@@ -22,6 +22,8 @@ enum {
     REDERIVE_DISTRUST_INDEXES = 1,
     REDERIVE_NEW_IDS = 2,         /* the tables are copies, whose constants may have other OIDs */
     REDERIVE_OTHER_COLLATION = 4, /* the rows come from a database with another default collation */
+    REDERIVE_REINDEXED =
+        8, /* an index has been rebuilt since, so its entries were probably stale */
 };
 
 /* The tables have been put with their old rows and their foreign keys, and no other transaction can

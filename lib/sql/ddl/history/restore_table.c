@@ -160,6 +160,17 @@ static uint32_t *old_sequences(const struct table_restore *r, const struct table
     return oids;
 }
 
+static bool was_reindexed(const struct restore_member *m)
+{
+    for (size_t i = 1; m->now != NULL && i < m->then->index_count; i++) {
+        size_t at = table_index_position(m->now, m->then->indexes[i].oid);
+
+        if (at < m->now->index_count && m->now->indexes[at].key_id != m->then->indexes[i].key_id)
+            return true;
+    }
+    return false;
+}
+
 /* `oids` are the tables that have received the rows of the members. */
 static status rederive_members(struct table_restore *r, const uint32_t *oids)
 {
@@ -169,7 +180,7 @@ static status rederive_members(struct table_restore *r, const uint32_t *oids)
         return STATUS_OK;
     for (const struct restore_member *m = r->members; m < r->members + r->count; m++)
         if (m->now == NULL || m->now->next_key_id != m->then->next_key_id) /* perhaps a REINDEX */
-            flags |= REDERIVE_DISTRUST_INDEXES;
+            flags |= REDERIVE_DISTRUST_INDEXES | (was_reindexed(m) ? REDERIVE_REINDEXED : 0);
     if (r->plan->schema_oid != 0)
         flags |= REDERIVE_NEW_IDS;
     r->is_rederiving = true;
