@@ -29,6 +29,8 @@ static status find_hidden_effects(const struct survey *s, const struct expr *e, 
     if (fn != NULL && fn->user != NULL && fn->user->routine->kind == ROUTINE_AGGREGATE)
         *out = is_volatile_routine(s, fn->user->routine->aggregate.transition) ||
                is_volatile_routine(s, fn->user->routine->aggregate.final);
+    else if (e->kind == EXPR_SUBQUERY && e->subquery.correlated)
+        *out = query_effects(e->subquery.query, EFFECT_LOCKS) != 0;
     else if (e->kind == EXPR_CAST || (fn != NULL && (fn->effects & EFFECT_INPUT)))
         TRY_RETURN(domain_checks_have_effects(s->c, e->type, out));
     return STATUS_OK;

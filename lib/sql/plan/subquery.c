@@ -259,13 +259,12 @@ static NOINLINE status plan_expr_subquery(struct level *lv, struct expr *e)
     e->subquery.plan = node;
     e->subquery.plan_id = s->id;
     pass_outer_values(lv, inner, e);
-    s->is_volatile =
-        expr_calls_volatile(e) || expr_reads_sequences(e) || expr_has_effects(lv->p->plan, e);
+    s->is_volatile = expr_effects(e, EFFECT_VOLATILE | EFFECT_LOCKS) != 0 ||
+                     expr_reads_sequences(e) || expr_has_effects(lv->p->plan, e);
     plan_reuse(inner, e, s);
     s->hashed = (!s->uses_outer || s->renewed_with != NULL) && can_hash(e);
     if (e->subquery.arg_count > 0 && e->subquery.left_count == 0 && e->subquery.set_list == NULL &&
-        !s->changes_by_round && !s->is_volatile && q->lock_count == 0 &&
-        !lv->p->plan->effects.calls_set_config)
+        !s->changes_by_round && !s->is_volatile && !lv->p->plan->effects.calls_set_config)
         TRY_RETURN(plan_subquery_cache(lv, inner, &grouped, s));
     if (e->subquery.kind == SUBQUERY_EXISTS)
         s->runs_max *= early_runs(node);
