@@ -166,13 +166,14 @@ def transact(r, both, count, has_lists, script, seen):
         if not any(states):
             script.append(sql)
     script.append("commit")
-    theirs.query("commit")
     result = ours.query("commit")[-1]
+    theirs.query("rollback" if result.state else "commit")
     return result.state and result.message
 
 
-def play(r, both, slot, statements_max, seen):
-    """Returns a report, if the streams differ. `both` are connections to empty databases of the node and of PostgreSQL."""
+def play(r, both, slot, statements_max, seen, refusals):
+    """Returns a report, if the streams differ, and adds one to `refusals` for each refused commit. `both` are connections to empty databases of
+    the node and of PostgreSQL."""
     has_lists = r.random() < 0.4
     script = [SETUP + f"""set search_path = public, other; create publication q for table {r.choice(['a', 'f where (k < 4)', 'r'])};
         create publication p for {r.choice(['all tables', 'tables in schema public', 'table t, f, r', 'table t, f, r'])}
@@ -182,8 +183,10 @@ def play(r, both, slot, statements_max, seen):
             assert (result := c.query(sql)[-1]).state is None, result.message
     for _ in range(25):
         sends_all_actions = not both[1].query("select from pg_publication where not (pubinsert and pubupdate and pubdelete)")[-1].rows
+        began = len(script)
         if refusal := transact(r, both, r.randint(1, statements_max), has_lists, script, seen):
-            return [*script, f"-- the commit is refused: {refusal}"]
+            refusals.append([*script, f"-- the commit is refused: {refusal}"])
+            del script[began:]
         ours, theirs = (read_slot(c, slot, "p" if has_lists else "p,q") for c in both)
         seen["compared changes"] += len(ours)
         if what := difference(ours, theirs, sends_all_actions):
