@@ -14,6 +14,7 @@ SETUP = """create type mood as enum ('e0'); create type pair as (x int); create 
 RENAMES = "'e0' to 'e1'", "'e1' to 'e0'"
 # A message has the LSN of the next record, so PostgreSQL may swap the two. The second message is ignored.
 MARK = "select pg_logical_emit_message(true, '{}', ''), pg_logical_emit_message(true, '', '')"
+TAKE_ID = "select pg_logical_emit_message(true, '', '')"
 MEMBERS = "select oid from pg_publication_rel union all select oid from pg_publication_namespace order by 1"
 ALL_ACTIONS = "insert, update, delete, truncate"
 # The columns of a Relation are (is_key, name, type, typmod).
@@ -160,7 +161,8 @@ def transact(r, both, count, has_lists, script, seen):
         if sql.startswith("create table") and f"drop table {sql.split()[2]}" in script[began:]:
             continue
         members = theirs.query(MEMBERS)[-1].rows
-        states = [c.query(f"savepoint one; {sql}")[-1].state for c in both]
+        # PostgreSQL loses the TRUNCATE of a root without partitions if the subtransaction has no id yet.
+        states = [c.query("savepoint one; " + f"{TAKE_ID}; " * (c is theirs) + sql)[-1].state for c in both]
         assert states[0] != "XX000", sql
         if not any(states):
             changes_nothing = " set table " in sql and theirs.query(MEMBERS)[-1].rows == members
