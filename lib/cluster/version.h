@@ -70,6 +70,7 @@ enum { CLUSTER_VERSION_OLDEST = 1, CLUSTER_VERSION_NEWEST = 5 };
     X(LOGICAL_REPLICATION, 4, "logical replication")                                               \
     X(STATEMENT_LOGS, 5, "the log of a transaction that changes a schema")                         \
     X(RECOVERY_JOBS, 5, "the job that repairs tables after a loss-of-quorum recovery")             \
+    X(JOB_TIME_ZONES, 5, "the time zone of the session that has started a schema change")          \
     X(TENANT_IDS, 5, "ids of tenants")                                                             \
     X(SORT_KEY_HASHES, 5, "indexes that record a hash of ICU's sort keys")
 

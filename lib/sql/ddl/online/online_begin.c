@@ -12,6 +12,7 @@
 #include "sql/ddl/online/online.h"
 #include "sql/ddl/shards.h"
 #include "sql/knobs.h"
+#include "sql/types/datetime/timezone.h"
 #include "sql/parse/own_syntax.h"
 #include "sql/statement/kind.h"
 
@@ -188,6 +189,9 @@ static status begin(const struct ddl *d, struct table_desc *t, online_change *ch
     change->must_list_writers = true;
     change->has_small_chunks = d->c->settings.no_large_chunks;
     TRY_RETURN(note_helpers(d, change));
+    if (d->c->settings.time_zone != NULL &&
+        gate_is_open(catalog_view_txns(d->v), GATE_JOB_TIME_ZONES))
+        change->time_zone = arena_strdup(d->a, time_zone_name(d->c->settings.time_zone));
     change->has_tiny_chunks = d->hooks->tiny_jobs;
     j->checkpoint = pb_bytes(message_pack(&change->base, d->a));
     j->phase = arena_strdup(d->a, "initializing");

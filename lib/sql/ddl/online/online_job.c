@@ -7,6 +7,7 @@
 #include "sql/catalog/placement/placement.h"
 #include "sql/ddl/online/online.h"
 #include "sql/ddl/history/undo.h"
+#include "sql/types/datetime/timezone.h"
 
 enum {
     WRITERS_POLL_US = 5 * 1000,
@@ -392,7 +393,10 @@ status ddl_job_step(struct sql_context *c, struct arena *a, struct job_step *ste
                                 "the checkpoint of a schema change", a, &m));
     o.change = (online_change *)m;
     if (o.change->stage > STAGE_REMOVE)
-        return STATUS_NO_DATA; /* only a newer node knows the stage */
+        return STATUS_NO_DATA;      /* only a newer node knows the stage */
+    if (given(o.change->time_zone)) /* a node may lack the zone, and then uses the stored one */
+        st_clear(
+            time_zone_find(c->time_zones, slice_cstr(o.change->time_zone), &c->settings.time_zone));
     if (o.change->copy.len > 0) {
         TRY_RETURN(object_decode(arena_heap(a), pb_slice(o.change->copy), &copy));
         o.copy = copy->table;
