@@ -147,6 +147,8 @@ is_repaired() { answers 2 "select state from linera_catalog.jobs where kind = 'r
 @test "the recovery job undoes a schema change whose job was lost, and spares sound tables a rewrite" {
     five_nodes
     on 2 'create table t as select generate_series(1, 100) k'
+    PGTZ=Asia/Tokyo on 2 "create function hour(timestamptz) returns int immutable return extract(hour from \$1);
+        create table zoned as select timestamptz 'epoch' as at; create index on zoned (hour(at))"
     until_true 30 linera-admin range split /system/14
     until_true 30 linera-admin range split t
     until_true 120 place_ranges
@@ -164,6 +166,7 @@ is_repaired() { answers 2 "select state from linera_catalog.jobs where kind = 'r
     answers 2 "select count(*) from pg_index where indrelid = 't'::regclass" 0
     on 2 'alter table t add n int; create index on t (k)'
     answers 3 "select ($STORAGE_OF_T), sum(k) from t" "$storage|5050"
+    PGTZ=Asia/Tokyo PGOPTIONS='-c enable_seqscan=off' answers 3 'select count(*) from zoned where hour(at) = 9' 1
 }
 
 @test "an index whose DROP was lost is not cleared" {

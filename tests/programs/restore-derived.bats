@@ -442,13 +442,13 @@ every_route_refuses_the_type() {
 }
 
 @test "unrelated changes leave the values of a function that was replaced before the rows were lost" {
-    q "$(define f i); $(define g 'f(i)'); create table other (); create role r"
+    q "$(define f i); $(define g "f(i) * (length(to_tsvector('english', 'cat')) = 1)::int"); create table other (); create role r"
     q 'create table t (a int check (g(a) > 0), b int generated always as (g(a)) stored); insert into t values (1)'
     q "$(define f -i)"
     THEN=$(now)
     q "drop table t"
     q "alter table other add c int; $(define unrelated 1); create type mood as enum (); grant create on schema public to public; alter role r set search_path = s;
-        create cast (point as mood) with inout; create function g(text, text) returns int return 1"
+        create cast (point as mood) with inout; create function g(text, text) returns int return 1; create extension citext"
     [[ $(q 'undrop table t' 2>&1) == *'may have been replaced before'* ]]
     q "restore table t to system time $THEN as beside"
     answers <<<'table t ;; table beside => 1|1 1|1'
@@ -487,13 +487,39 @@ every_route_refuses_the_type() {
     every_route_gives 'select a from @ where f(a) = 2 ;; select a from @ where f(b) = 2 => 1 1'
 }
 
-@test "a restore to before a REINDEX rebuilds an index that reads the time zone" {
-    q "$(define f "i + extract(hour from to_timestamp(0))"); create table t as select 1 a; create index on t (f(a))"
-    q "$(define f "i + 1 + extract(hour from to_timestamp(0))")"
+@test "a restore rebuilds only those indexes on the time zone that were rebuilt or replaced since" {
+    local hour='extract(hour from to_timestamp(0))'
+    PGTZ=Asia/Tokyo q "$(define f "i + 0 * $hour"); $(define g "i + $hour"); create table t as select 1 a, 1 b;
+        create index by_a on t (f(a)); create index by_b on t (f(b)); create index on t (g(a))"
+    q "$(define f "i + 1 + 0 * $hour")"
     THEN=$(now)
-    q 'reindex table t'
+    q 'reindex index by_a; drop index by_b; create index by_b on t (f(b))'
+    q "restore table t to system time $THEN"
+    PGTZ=Asia/Tokyo answers <<<'select a from t where f(a) = 2 ;; select a from t where f(b) = 2 ;; select a from t where g(a) = 10 => 1 1 1'
+}
+
+@test "an index that its writers compute with another search path keeps its entries" {
+    export PGOPTIONS="$PGOPTIONS -c search_path=app,public"
+    q "create schema app; $(define app.helper 2); $(define public.helper 1); $(define public.f 'helper(i)');
+        create table public.t (a int); create index on t (f(a)); insert into t values (1)"
+    THEN=$(now)
+    q 'create view unrelated as select 1'
     q "restore table t to system time $THEN"
     answers <<<'select a from t where f(a) = 2 => 1'
+}
+
+@test "the output settings of the session that undrops a table change no generated text" {
+    q "create domain ratio as float8; create table t (r ratio, s text generated always as (r::text) stored); insert into t values (1 / 3.0)"
+    q 'drop table t'
+    q 'alter domain ratio add check (value > 0) not valid'
+    q 'set extra_float_digits = 0; undrop table t'
+    answers <<<'select s from t => 0.3333333333333333'
+}
+
+@test "an online index build has the time zone of its session" {
+    q "alter database postgres set timezone = 'Asia/Tokyo'; $(define f 'extract(hour from to_timestamp(i))'); create table t as select 0 a"
+    PGTZ=America/Lima q 'create index concurrently on t (f(a))'
+    PGTZ=America/Lima answers <<<'select a from t where f(a) = 19 => 0'
 }
 
 @test "a partition key follows a nested function that reads a setting" {
@@ -501,6 +527,9 @@ every_route_refuses_the_type() {
     q 'create table p (a int) partition by list (f(a)); create table p0 partition of p for values in (0); insert into p values (1)'
     q "drop table p"
     q "$(define zoned "extract(hour from to_timestamp(i)) + 1")"
+    answers <<<'undrop table p => 23514'
+    q "$(define zoned "extract(hour from to_timestamp(i))"); $(define next "extract(hour from to_timestamp(i)) + 1");
+        alter function zoned rename to old; alter function next rename to zoned"
     answers <<<'undrop table p => 23514'
 }
 

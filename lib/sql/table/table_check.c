@@ -394,6 +394,7 @@ status table_check(struct arena *a, struct table_check *c)
             st = with_table(&k, confirm);
     } while (is_passing(st) && ++attempts < ATTEMPTS_MAX);
     c->reads_settings = (k.context->effects & (EFFECT_SETTINGS | EFFECT_ANY_SETTING)) != 0;
+    c->calls_routines = (k.context->effects & EFFECT_ROUTINE) != 0;
     time_zones_free(k.context->time_zones);
     arena_free(k.arena);
     return st;

@@ -35,6 +35,7 @@ struct table_check {
     /* An expression has read a setting, such as the time zone. Writers may have had another value,
      * so a difference proves nothing. */
     bool                    reads_settings;
+    bool calls_routines; /* whose names may also resolve differently for writers */
 };
 
 /* Runs its own transactions. Slices and strings in the results are in `a`. Fails with the errors of

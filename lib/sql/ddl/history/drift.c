@@ -269,6 +269,7 @@ struct tracing {
     struct drift_survey          *s;
     const struct catalog_lookups *lookups;
     enum drift                    drift;
+    bool                          prints_names;
 };
 
 /* A name that now finds another object, or none. */
@@ -277,9 +278,15 @@ static status trace_old(void *tracing, struct descriptor old)
     struct tracing   *x = tracing;
     struct descriptor now = catalog_peek(x->s->d->v, old.kind, old.oid);
 
-    if ((now.any == NULL || has_other_name(old, now) || umap_has(&x->s->renamed, key_of(now))) &&
-        (lookups_have_name(x->lookups, old) || lookups_have_overload(x->lookups, old) ||
-         (now.any != NULL && lookups_have_name(x->lookups, now))))
+    bool is_code = old.kind == OBJECT_ROUTINE || old.kind == OBJECT_OPERATOR;
+
+    if (now.any != NULL && !has_other_name(old, now) && !umap_has(&x->s->renamed, key_of(now)))
+        return sql_maybe_yield(x->s->d->c);
+    if (lookups_have_name(x->lookups, old))
+        x->drift = MAX(x->drift, is_code ? DRIFT_FOUND : DRIFT_USED);
+    else if (lookups_have_overload(x->lookups, old) ||
+             (now.any != NULL && lookups_have_name(x->lookups, now)) ||
+             (x->prints_names && lookups_have_oid(x->lookups, old)))
         x->drift = MAX(x->drift, DRIFT_USED);
     return sql_maybe_yield(x->s->d->c);
 }
@@ -294,8 +301,6 @@ static status trace_current(void *tracing, struct descriptor now)
 
     if ((now.kind == OBJECT_TABLE || object_kind_is_named(now.kind)) &&
         (has_name || (!is_table && lookups_have_oid(x->lookups, now)))) {
-        if (now.kind == OBJECT_EXTENSION && !umap_has(&x->s->unchanged, key_of(now)))
-            drift = DRIFT_USED;
         TRY_RETURN(drift_of_object(x->s, now.oid, &drift));
     }
     if (drift >= DRIFT_USED)
@@ -312,9 +317,9 @@ static bool has_other_path(const struct drift_survey *s)
 }
 
 status drift_of_lookups(struct drift_survey *s, const struct catalog_lookups *lookups,
-                        enum drift *drift)
+                        effect_set effects, enum drift *drift)
 {
-    struct tracing x = {s, lookups, *drift};
+    struct tracing x = {s, lookups, *drift, (effects & EFFECT_CATALOG) != 0};
 
     TRY_RETURN(compare_catalogs(s));
     TRY_RETURN(s->old.list(s->d, s->old.arg, trace_old, &x));

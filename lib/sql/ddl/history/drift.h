@@ -37,9 +37,10 @@ status MAY_YIELD drift_of_object(struct drift_survey *s, uint32_t oid, enum drif
     MUST_CHECK;
 status MAY_YIELD drift_of_text(struct drift_survey *s, const struct table_desc *t, const char *text,
                                enum drift *drift) MUST_CHECK;
-/* Increase *drift if an evaluation has looked up something that differs between the catalogs. */
+/* Increase *drift if an evaluation has looked up something that differs between the catalogs.
+ * `effects` are those of the evaluation. */
 status MAY_YIELD drift_of_lookups(struct drift_survey *s, const struct catalog_lookups *lookups,
-                                  enum drift *drift) MUST_CHECK;
+                                  effect_set effects, enum drift *drift) MUST_CHECK;
 
 /* Set *may_read if a stored expression may read tables. It searches the bodies of routines, and so
  * may set it needlessly. `text` may be NULL. */

@@ -5,6 +5,7 @@
 #include "sql/bind/partition_bound.h"
 #include "sql/catalog/placement/storage_ids.h"
 #include "sql/catalog/named/types.h"
+#include "sql/copier/copier.h"
 #include "sql/ddl/named/domain.h"
 #include "sql/ddl/history/drift.h"
 #include "sql/ddl/hierarchy/hierarchy.h"
@@ -13,10 +14,13 @@
 #include "sql/table/table_check.h"
 
 struct rederiving {
-    const struct ddl      *d;
-    struct drift_survey    survey;
-    struct catalog_lookups lookups; /* of the current step */
-    bool                   has_new_ids, has_other_collation, distrusts_indexes, was_reindexed;
+    const struct ddl        *d;
+    struct drift_survey      survey;
+    struct catalog_lookups   lookups; /* of the current step */
+    bool                     has_new_ids, has_other_collation, distrusts_indexes;
+    /* Of the current table. */
+    const struct table_desc *superseded;
+    bool                     holds_ids;
 };
 
 /* ---- steps: each evaluates one part of a table, under a savepoint ---- */
@@ -38,9 +42,8 @@ static bool is_unresolved_name(status st)
 
 struct step {
     enum drift       drift;
-    bool             writes;      /* otherwise the effects of its functions are rolled back */
-    bool             is_optional; /* the index was just as stale when its rows were lost */
-    const char      *outcome;     /* the beginning of the warning if it is skipped */
+    bool             writes;  /* otherwise the effects of its functions are rolled back */
+    const char      *outcome; /* the beginning of the warning if it is skipped */
     txn_savepoint_id start;
     effect_set       outer;
     /* Results. */
@@ -71,8 +74,7 @@ static bool is_impure(const struct step *s)
 /* Whether only a change of the catalog can explain a result that differs from the old one. */
 static bool is_conclusive(const struct step *s)
 {
-    return !is_impure(s) && (s->drift >= DRIFT_USED ||
-                             (s->drift >= DRIFT_NAMES && (s->effects & EFFECT_CATALOG) != 0));
+    return !is_impure(s) && s->drift >= DRIFT_USED;
 }
 
 /* A function that cannot run says nothing about the rows, and must not prevent their recovery: it
@@ -80,7 +82,7 @@ static bool is_conclusive(const struct step *s)
 static bool refuses_rows(const struct step *s, status st)
 {
     if (status_code(st) == ST_UNIQUE_VIOLATION || status_code(st) == ST_EXCLUSION_VIOLATION)
-        return !s->is_optional;
+        return true;
     return !is_unresolved_name(st) &&
            (s->drift == DRIFT_FOUND ||
             (is_conclusive(s) && status_code(st) != ST_FEATURE_NOT_SUPPORTED));
@@ -102,12 +104,15 @@ static status step_end(struct rederiving *r, struct step *s, status st)
     s->effects = d->c->effects;
     d->c->effects |= s->outer;
     if ((s->differs || is_about_rows(st)) && s->drift > DRIFT_NONE) {
-        status traced = drift_of_lookups(&r->survey, &r->lookups, &s->drift);
+        status traced = drift_of_lookups(&r->survey, &r->lookups, s->effects, &s->drift);
 
         if (!st_ok(traced)) {
             st_clear(st);
             return traced;
         }
+        if (r->holds_ids &&
+            (s->effects & EFFECT_CATALOG) != 0) /* a value may name another object */
+            s->drift = MAX(s->drift, DRIFT_USED);
     }
     s->is_skipped = is_about_rows(st) && !refuses_rows(s, st);
     if (!s->is_skipped)
@@ -269,6 +274,18 @@ static status verify_column(struct rederiving *r, const struct table_desc *t,
     return STATUS_OK;
 }
 
+static void warn_of_settings(const struct ddl *d, const struct table_desc *t, const struct step *s)
+{
+    if ((s->effects & (EFFECT_SETTINGS | EFFECT_ANY_SETTING)) != 0)
+        ddl_warning(
+            d,
+            status_new(
+                ST_SUCCESS,
+                "a rebuilt index of table \"%s\" depends on settings such as the time zone: if its "
+                "writers use other values, run REINDEX with those",
+                t->name));
+}
+
 /* drifts[i] becomes the drift of column i if its values must be replaced. */
 static status recompute_columns(struct rederiving *r, const struct table_desc *t,
                                 enum drift *drifts, bool *is_rewritten)
@@ -297,6 +314,8 @@ static status recompute_columns(struct rederiving *r, const struct table_desc *t
     TRY_RETURN(step_begin(r, &s));
     TRY_RETURN(step_end(r, &s, rewrite(d, t, computed)));
     *is_rewritten = !s.is_skipped;
+    if (*is_rewritten)
+        warn_of_settings(d, t, &s);
     for (size_t i = 0; *is_rewritten && i < t->column_count; i++)
         if (stale[i] > 0)
             ddl_warning(
@@ -330,6 +349,19 @@ static status index_may_read_tables(const struct ddl *d, const struct index_desc
     return text_may_read_tables(d, x->predicate_text, may_read);
 }
 
+/* Entries that differ may be right for their writers, whose time zone or search path need not be
+ * ours. So a rebuild needs evidence. An index that was since rebuilt or replaced is such evidence. */
+static bool must_rebuild(const struct rederiving *r, const struct index_desc *x,
+                         const struct step *s)
+{
+    bool is_replaced = r->superseded != NULL;
+
+    for (size_t i = 0; is_replaced && i < r->superseded->index_count; i++)
+        is_replaced = r->superseded->indexes[i].key_id != x->key_id;
+    return s->drift >= DRIFT_USED || (s->effects & EFFECT_TABLES) != 0 || is_replaced ||
+           (r->distrusts_indexes && r->superseded == NULL && !is_impure(s));
+}
+
 static status rebuild_index(struct rederiving *r, const struct table_desc *t, size_t position)
 {
     const struct ddl        *d = r->d;
@@ -352,26 +384,22 @@ static status rebuild_index(struct rederiving *r, const struct table_desc *t, si
     TRY_RETURN(step_end(r, &s, st));
     if (is_right || s.is_skipped)
         return STATUS_OK;
-    /* The entries may be right for their writers, whose time zone need not be this one. */
-    if (is_impure(&s) && (s.effects & EFFECT_TABLES) == 0 && s.drift < DRIFT_USED &&
-        !r->was_reindexed) {
-        ddl_warning(d, status_new(ST_SUCCESS,
-                                  "%s: its expressions return different results here, but %s",
-                                  s.outcome, doubt_of(&s)));
+    if (!must_rebuild(r, x, &s)) {
+        ddl_warning(
+            d,
+            status_new(
+                ST_SUCCESS,
+                "index \"%s\" keeps its old entries, although its expressions return different "
+                "results here: if its writers have the same time zone and search path, run REINDEX",
+                x->name));
         return STATUS_OK;
     }
     ddl_notice(d,
                status_new(ST_SUCCESS,
                           "rebuilding index \"%s\": its expressions now return different results",
                           x->name));
-    if ((s.effects & (EFFECT_SETTINGS | EFFECT_ANY_SETTING)) != 0)
-        ddl_warning(d, status_new(ST_SUCCESS,
-                                  "index \"%s\" depends on settings such as the time zone: if its "
-                                  "writers use other values, run REINDEX with those",
-                                  x->name));
+    warn_of_settings(d, t, &s);
     s.writes = true;
-    s.is_optional = s.drift < DRIFT_USED && !r->distrusts_indexes &&
-                    (s.effects & (EFFECT_TABLES | EFFECT_CATALOG)) == 0;
     TRY_RETURN(step_begin(r, &s));
     return step_end(
         r, &s,
@@ -565,7 +593,8 @@ static status rederive(struct rederiving *r, const struct table_desc *t, bool *i
     return STATUS_OK;
 }
 
-static status rederive_all(struct rederiving *r, const uint32_t *oids, size_t count)
+static status rederive_all(struct rederiving *r, const uint32_t *oids,
+                           const struct table_desc *const *superseded, size_t count)
 {
     const struct ddl *d = r->d;
     bool             *is_rewritten = ARENA_ARRAY(d->a, bool, count + 1);
@@ -576,6 +605,8 @@ static status rederive_all(struct rederiving *r, const uint32_t *oids, size_t co
 
         if (t->kind != RELATION_TABLE || table_is_partitioned(t))
             continue;
+        r->superseded = superseded != NULL ? superseded[i] : NULL;
+        r->holds_ids = table_holds_ids(t);
         struct actor user = ddl_act_for(d, t);
         status       st = rederive(r, t, &is_rewritten[i]);
 
@@ -592,14 +623,13 @@ static status rederive_all(struct rederiving *r, const uint32_t *oids, size_t co
 }
 
 status rederive_tables(const struct ddl *d, struct old_catalog old, const uint32_t *oids,
-                       size_t count, unsigned flags)
+                       const struct table_desc *const *superseded, size_t count, unsigned flags)
 {
     struct rederiving r = {.d = d,
                            .survey = {.d = d, .old = old},
                            .has_new_ids = (flags & REDERIVE_NEW_IDS) != 0,
                            .has_other_collation = (flags & REDERIVE_OTHER_COLLATION) != 0,
-                           .distrusts_indexes = (flags & REDERIVE_DISTRUST_INDEXES) != 0,
-                           .was_reindexed = (flags & REDERIVE_REINDEXED) != 0};
+                           .distrusts_indexes = (flags & REDERIVE_DISTRUST_INDEXES) != 0};
 
     umap_init(&r.survey.unchanged, arena_heap(d->a));
     umap_init(&r.survey.renamed, arena_heap(d->a));
@@ -607,7 +637,16 @@ status rederive_tables(const struct ddl *d, struct old_catalog old, const uint32
     umap_init(&r.survey.findings, arena_heap(d->a));
     umap_init(&r.lookups.terms, arena_heap(d->a));
     umap_init(&r.lookups.objects, arena_heap(d->a));
-    status st = rederive_all(&r, oids, count);
+    /* Casts to text count as immutable, but these settings affect them. */
+    int  float_digits = d->c->settings.extra_float_digits;
+    bool escapes_bytes = d->c->settings.bytea_output_escape;
+
+    d->c->settings.extra_float_digits = 1;
+    d->c->settings.bytea_output_escape = false;
+    status st = rederive_all(&r, oids, superseded, count);
+
+    d->c->settings.extra_float_digits = float_digits;
+    d->c->settings.bytea_output_escape = escapes_bytes;
 
     umap_deinit(&r.survey.unchanged);
     umap_deinit(&r.survey.renamed);

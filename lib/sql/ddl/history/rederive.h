@@ -22,15 +22,16 @@ enum {
     REDERIVE_DISTRUST_INDEXES = 1,
     REDERIVE_NEW_IDS = 2,         /* the tables are copies, whose constants may have other OIDs */
     REDERIVE_OTHER_COLLATION = 4, /* the rows come from a database with another default collation */
-    REDERIVE_REINDEXED =
-        8, /* an index has been rebuilt since, so its entries were probably stale */
+
 };
 
 /* The tables have been put with their old rows and their foreign keys, and no other transaction can
  * use them. Evaluate their generated columns, indexes, checks, domains and partition bounds, unless
  * no result can have changed, and rebuild what differs. Each stored value that is replaced or in
- * doubt causes a warning. Fails with the error of the first invalid row. */
+ * doubt causes a warning. Fails with the error of the first invalid row. `superseded` is NULL, or
+ * has for each table the version that it had before the restore, or NULL. */
 status MAY_YIELD rederive_tables(const struct ddl *d, struct old_catalog old, const uint32_t *oids,
-                                 size_t count, unsigned flags) MUST_CHECK;
+                                 const struct table_desc *const *superseded, size_t count,
+                                 unsigned flags) MUST_CHECK;
 
 #endif

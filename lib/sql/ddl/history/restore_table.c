@@ -160,31 +160,24 @@ static uint32_t *old_sequences(const struct table_restore *r, const struct table
     return oids;
 }
 
-static bool was_reindexed(const struct restore_member *m)
-{
-    for (size_t i = 1; m->now != NULL && i < m->then->index_count; i++) {
-        size_t at = table_index_position(m->now, m->then->indexes[i].oid);
-
-        if (at < m->now->index_count && m->now->indexes[at].key_id != m->then->indexes[i].key_id)
-            return true;
-    }
-    return false;
-}
-
 /* `oids` are the tables that have received the rows of the members. */
 static status rederive_members(struct table_restore *r, const uint32_t *oids)
 {
+    const struct table_desc **superseded =
+        ARENA_ARRAY(r->d->a, const struct table_desc *, r->count + 1);
     unsigned flags = 0;
 
     if (r->is_dry_run) /* it has no rows */
         return STATUS_OK;
     for (const struct restore_member *m = r->members; m < r->members + r->count; m++)
         if (m->now == NULL || m->now->next_key_id != m->then->next_key_id) /* perhaps a REINDEX */
-            flags |= REDERIVE_DISTRUST_INDEXES | (was_reindexed(m) ? REDERIVE_REINDEXED : 0);
+            flags |= REDERIVE_DISTRUST_INDEXES;
+    for (size_t i = 0; i < r->count; i++)
+        superseded[i] = r->members[i].now;
     if (r->plan->schema_oid != 0)
         flags |= REDERIVE_NEW_IDS;
     r->is_rederiving = true;
-    return rederive_tables(r->d, old_catalog_as_of(&r->as_of), oids, r->count, flags);
+    return rederive_tables(r->d, old_catalog_as_of(&r->as_of), oids, superseded, r->count, flags);
 }
 
 /* ---- in place: sequences ---- */

@@ -477,7 +477,8 @@ static status rederive_own(struct catalog_restore *r, const struct ddl *d)
     }
     for (size_t i = 0; i < r->table_count; i++)
         oids[i] = r->tables[i]->new.oid;
-    return rederive_tables(d, (struct old_catalog){list_backup, r}, oids, r->table_count, flags);
+    return rederive_tables(d, (struct old_catalog){list_backup, r}, oids, NULL, r->table_count,
+                           flags);
 }
 
 status table_settle(struct catalog_restore *r, const struct ddl *d, bool is_dry_run)

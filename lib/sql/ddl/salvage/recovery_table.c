@@ -30,7 +30,7 @@ struct table_repair {
     /* The index that is being checked. */
     uint32_t              index_oid;
     const char           *index_name;
-    bool                  reads_settings;
+    bool                  depends_on_session;
 };
 
 static void warn_about(struct table_repair *r, const char *text)
@@ -313,7 +313,7 @@ static status compare_index(struct table_repair *r)
                                   .index_oid = r->index_oid};
     r->index_name = NULL;
     TRY_RETURN(table_check(a, check));
-    r->reads_settings = check->reads_settings;
+    r->depends_on_session = check->reads_settings || check->calls_routines;
     for (size_t i = 0; i < check->difference_count; i++) {
         if (check->differences[i].problem == INDEX_ROW_DAMAGED)
             return status_new(ST_CORRUPT, "a row is damaged");
@@ -329,10 +329,10 @@ static status repair_index(struct table_repair *r)
     TRY_RETURN(compare_index(r));
     if (r->index_name == NULL)
         return STATUS_OK;
-    if (r->reads_settings) {
+    if (r->depends_on_session) {
         warn_about(r, arena_printf(r->s->a,
-                                   "index \"%s\" depends on settings, and could not be verified; "
-                                   "run REINDEX with those of its writers",
+                                   "index \"%s\" differs from the rows, or needs other settings; "
+                                   "run REINDEX with the time zone and search path of its writers",
                                    r->index_name));
         return STATUS_OK;
     }
