@@ -32,8 +32,8 @@ static unsigned below(const struct actor *x, uint64_t bound)
     return (unsigned)env_rand_below(x->env, bound);
 }
 
-/* Returns the first value, or "" without one. NULL: the statement may have failed. `expected` has the
- * SQLSTATEs that it may get without a fault. */
+/* Returns the first value, or "" without one. NULL: the statement may have failed. `expected` has
+ * the SQLSTATEs that it may get without a fault. */
 static const char *try_sql(struct actor *x, const char *sql, const char *expected)
 {
     const char *host = member_name(&x->s->members[below(x, x->s->member_count)]), *sqlstate;

@@ -139,7 +139,8 @@ static status read_all(struct execution *x, struct subplan_state *s)
 
 /* ---- WITH ---- */
 
-/* Read one more batch. Sets `computed` after the last. Only a WITH query that runs once may spill. */
+/* Read one more batch. Sets `computed` after the last. Only a WITH query that runs once may
+ * spill. */
 static status read_more(struct execution *x, struct subplan_state *s)
 {
     status st =

@@ -24,7 +24,8 @@ status MAY_YIELD index_versions_extend(struct sql_context *c, struct arena *a,
 status MAY_YIELD partition_versions_record(struct sql_context *c, struct arena *a,
                                            struct table_desc *t) MUST_CHECK;
 
-/* Whether an index or the partition key of `t` may depend on ICU, and this node should verify it. */
+/* Whether an index or the partition key of `t` may depend on ICU, and this node should verify
+ * it. */
 bool             index_versions_need_verification(const struct table_desc *t);
 /* Record this node's ICU wherever `t` lacks a record, pending verification. */
 status MAY_YIELD index_versions_propose(struct sql_context *c, struct arena *a,

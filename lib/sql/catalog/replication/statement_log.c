@@ -191,7 +191,8 @@ void statement_log_note_adopted(struct catalog_view *v, const struct table_desc 
         (void)declare(v, t, ORIGIN_ADDED);
 }
 
-/* Before version 5, a commit could add a column and drop the table without streaming the column's values. Such a commit has no header. */
+/* Before version 5, a commit could add a column and drop the table without streaming the column's
+ * values. Such a commit has no header. */
 status statement_log_note_undrop(struct catalog_view *v, struct table_desc *t, bool has_lost_rows,
                                  struct txn *before_drop, const struct table_desc *committed)
 {
@@ -524,8 +525,8 @@ static status visit(struct sql_context *c, struct txn_cursor *cursor, size_t pre
     return st == STATUS_NO_DATA ? STATUS_OK : st;
 }
 
-/* A log is retired at its commit, so a cleared one looks empty at that time. Only an earlier read is
- * refused. What it finds does not matter. */
+/* A log is retired at its commit, so a cleared one looks empty at that time. Only an earlier read
+ * is refused. What it finds does not matter. */
 static status check_not_cleared(struct txn *before, const struct txn_scan *scan)
 {
     struct txn_cursor *cursor;

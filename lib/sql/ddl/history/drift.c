@@ -57,16 +57,6 @@ static bool is_visible_to_expressions(enum object_kind kind)
            !object_kind_is_replication(kind);
 }
 
-/* The object has been created, dropped or changed, or it is a relation that has been renamed. */
-static void note_difference(struct drift_survey *s, struct descriptor x)
-{
-    bool is_definition = object_kind_is_named(x.kind) ||
-                         (x.kind == OBJECT_TABLE &&
-                          (x.table->kind == RELATION_VIEW || x.table->kind == RELATION_COMPOSITE));
-
-    s->of_code = MAX(s->of_code, is_definition ? DRIFT_POSSIBLE : DRIFT_NAMES);
-}
-
 static bool is_only_renamed(const struct drift_survey *s, struct descriptor old,
                             struct descriptor now)
 {
@@ -114,7 +104,7 @@ static status compare_old(void *survey, struct descriptor old)
         return STATUS_OK;
     s->has_casts |= old.kind == OBJECT_CAST;
     if (now.any == NULL || has_other_name(old, now))
-        note_difference(s, old);
+        s->of_code = DRIFT_POSSIBLE;
     if (now.any != NULL && definition_is_same(arena_heap(s->d->a), old, now)) {
         umap_put(&s->unchanged, key_of(now), s);
     } else if (now.any != NULL) {
@@ -133,7 +123,7 @@ static status note_unless_unchanged(void *survey, struct descriptor now)
 
     s->has_casts |= now.kind == OBJECT_CAST;
     if (is_visible_to_expressions(now.kind) && !umap_has(&s->unchanged, key_of(now)))
-        note_difference(s, now);
+        s->of_code = DRIFT_POSSIBLE;
     return sql_maybe_yield(s->d->c);
 }
 
@@ -175,7 +165,8 @@ static void reach(struct walk *w, uint32_t oid)
     w->open[w->count++] = oid % OID_ARRAY_OFFSET;
 }
 
-/* Only the row type of a relation matters, so follow only the types and collations of its columns. */
+/* Only the row type of a relation matters, so follow only the types and collations of its
+ * columns. */
 static void follow(void *arg, const struct edge *e)
 {
     struct walk *w = arg;

@@ -11,8 +11,7 @@
 enum drift {
     DRIFT_IMPOSSIBLE, /* it uses only built-in objects and unchanged types */
     DRIFT_NONE,       /* it runs user-defined code, and the catalog is unchanged */
-    DRIFT_NAMES,      /* only the set of tables, sequences, schemas or roles has changed */
-    DRIFT_POSSIBLE,   /* some definition has changed */
+    DRIFT_POSSIBLE,   /* some object has been created, dropped or changed */
     DRIFT_USED,       /* one that it uses has changed */
     DRIFT_FOUND,      /* code that it calls has been replaced */
 };
@@ -22,7 +21,7 @@ struct drift_survey {
     struct old_catalog old;
     /* Computed on first use. The caller initializes and frees the maps. */
     bool               is_compared;
-    enum drift         of_code; /* of any call of a routine: DRIFT_NONE to DRIFT_POSSIBLE */
+    enum drift         of_code; /* of any call of a routine: DRIFT_NONE or DRIFT_POSSIBLE */
     bool               has_casts;
 
     struct umap unchanged;   /* the set of kind << 32 | OID */

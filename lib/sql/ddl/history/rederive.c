@@ -78,7 +78,8 @@ static bool is_conclusive(const struct step *s)
 }
 
 /* A function that cannot run says nothing about the rows, and must not prevent their recovery: it
- * may read a table that is restored next. A check that reads the clock must not prevent it either. */
+ * may read a table that is restored next. A check that reads the clock must not prevent it
+ * either. */
 static bool refuses_rows(const struct step *s, status st)
 {
     if (status_code(st) == ST_UNIQUE_VIOLATION || status_code(st) == ST_EXCLUSION_VIOLATION)
@@ -350,7 +351,8 @@ static status index_may_read_tables(const struct ddl *d, const struct index_desc
 }
 
 /* Entries that differ may be right for their writers, whose time zone or search path need not be
- * ours. So a rebuild needs evidence. An index that was since rebuilt or replaced is such evidence. */
+ * ours. So a rebuild needs evidence. An index that was since rebuilt or replaced is such
+ * evidence. */
 static bool must_rebuild(const struct rederiving *r, const struct index_desc *x,
                          const struct step *s)
 {

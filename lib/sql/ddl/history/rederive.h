@@ -22,7 +22,6 @@ enum {
     REDERIVE_DISTRUST_INDEXES = 1,
     REDERIVE_NEW_IDS = 2,         /* the tables are copies, whose constants may have other OIDs */
     REDERIVE_OTHER_COLLATION = 4, /* the rows come from a database with another default collation */
-
 };
 
 /* The tables have been put with their old rows and their foreign keys, and no other transaction can

@@ -151,7 +151,8 @@ static status read_members(struct table_restore *r, const uint32_t *oids, size_t
 
 /* ---- the statement ---- */
 
-/* The dry run has no rows. It reports all errors that do not depend on rows, and sends the notices to the client. */
+/* The dry run has no rows. It reports all errors that do not depend on rows, and sends the notices
+ * to the client. */
 static status dry_run(struct table_restore *r)
 {
     struct txn      *txn = r->d->c->txn;
