@@ -226,6 +226,8 @@ static status alter_index(const struct ddl *d, const PgQuery__AlterTableStmt *s,
         TRY_RETURN(run_index_command(d, &changed->indexes[position], s->cmds[i]->alter_table_cmd));
     al.table = t->oid;
     al.before = t;
+    al.computed = ARENA_ARRAY(d->a, struct expr *, COLUMNS_MAX);
+    al.retyped = ARENA_ARRAY(d->a, bool, COLUMNS_MAX);
     at_work.alteration = &al;
     alter_add_step(&at_work, &(struct alter_step){.command = s->cmds[0]->alter_table_cmd});
     TRY_RETURN(shards_alter_index(&at_work, changed, position));
