@@ -99,6 +99,8 @@ class Reader:
 def read_slot(c, slot, publications):
     result, reader = c.query(f"select encode(data, 'hex') from pg_logical_slot_get_binary_changes('{slot}', null, null, "
                              f"'proto_version', '1', 'messages', 'on', 'publication_names', '{publications}')")[-1], Reader()
+    if result.state and "unexpected duplicate for tablespace" in result.message:
+        return None                              # PostgreSQL cannot decode some rewrites of a table
     assert result.state is None, result.message
     return [m for data, in result.rows if (m := reader.read(bytes.fromhex(data))) is not None]
 
@@ -195,6 +197,9 @@ def play(r, both, slot, statements_max, seen, refusals):
             refusals.append([*script, f"-- the commit is refused: {refusal}"])
             del script[began:]
         ours, theirs = (read_slot(c, slot, "p" if has_lists else "p,q") for c in both)
+        if theirs is None:
+            seen["rounds that PostgreSQL could not decode"] += 1
+            break
         seen["compared changes"] += len(ours)
         if what := difference(ours, theirs, sends_all_actions):
             return [*script, f"-- the streams differ in {what}", "-- LineraDB:", *map(str, ours), "-- PostgreSQL:", *map(str, theirs)]
