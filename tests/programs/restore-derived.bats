@@ -208,7 +208,7 @@ search_objects() {
     q "$(define public.helper -i); $(define app.helper i); $(define public.f "$body"); $zoned"
     remember 'create table public.@ (a int, b int generated always as (f(a)) stored); insert into @ values (1); create index on @ (f(a))'
     q "$(define app.helper '2 * i')"
-    every_route_gives 'select b from @ where f(a) = 11 => 10' # the column is kept, because f reads a setting
+    every_route_gives 'select b from @ where f(a) = 11 => 11'
 }
 
 @test "the owner of a database cannot choose the functions that run as a stronger role" {

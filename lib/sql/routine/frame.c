@@ -31,6 +31,7 @@ struct caller_state {
     const char *const         *path; /* without a host */
     size_t                     path_count;
     const struct time_zone    *time_zone; /* also without a host */
+    effect_set                 effects;   /* recorded before the call */
 };
 
 static bool is_for_table(const struct caller_state *outside)
@@ -223,11 +224,20 @@ static status take_settings(struct frame *f, struct caller_state *outside)
     if (count == 0)
         return STATUS_OK;
     outside->generation = c->settings.generation;
+    outside->effects = c->effects;
     TRY_RETURN(c->host != NULL ? c->host->set_settings(c, list, count, &outside->settings)
                                : set_without_host(f, list, count, outside));
     outside->has_settings = true;
     name_generation(f, outside);
     return STATUS_OK;
+}
+
+static bool sets_time_zone(const struct routine_desc *d)
+{
+    for (size_t i = 0; i < d->setting_count; i++)
+        if (strcmp(d->settings[i].name, "TimeZone") == 0)
+            return true;
+    return false;
 }
 
 static void restore_settings(struct frame *f, const struct caller_state *outside,
@@ -242,6 +252,9 @@ static void restore_settings(struct frame *f, const struct caller_state *outside
         catalog_view_set_search_path(c->catalog, outside->path, outside->path_count);
         c->settings.time_zone = outside->time_zone;
     }
+    if (sets_time_zone(
+            f->routine->desc)) /* that is how a function becomes independent of its caller */
+        c->effects &= outside->effects | ~(effect_set)EFFECT_SETTINGS;
     if (has_changed) /* the generations after its own are used up */
         f->routine->private->outer_generation = 0;
     c->settings.generation = outside->generation + has_changed;
