@@ -232,6 +232,7 @@ static status take_settings(struct frame *f, struct caller_state *outside)
     return STATUS_OK;
 }
 
+/* That is the usual way to make a function independent of its caller's settings. */
 static bool sets_time_zone(const struct routine_desc *d)
 {
     for (size_t i = 0; i < d->setting_count; i++)
@@ -252,8 +253,7 @@ static void restore_settings(struct frame *f, const struct caller_state *outside
         catalog_view_set_search_path(c->catalog, outside->path, outside->path_count);
         c->settings.time_zone = outside->time_zone;
     }
-    if (sets_time_zone(
-            f->routine->desc)) /* that is how a function becomes independent of its caller */
+    if (sets_time_zone(f->routine->desc))
         c->effects &= outside->effects | ~(effect_set)EFFECT_SETTINGS;
     if (has_changed) /* the generations after its own are used up */
         f->routine->private->outer_generation = 0;

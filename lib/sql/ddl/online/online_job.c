@@ -393,9 +393,9 @@ status ddl_job_step(struct sql_context *c, struct arena *a, struct job_step *ste
                                 "the checkpoint of a schema change", a, &m));
     o.change = (online_change *)m;
     if (o.change->stage > STAGE_REMOVE)
-        return STATUS_NO_DATA;      /* only a newer node knows the stage */
-    if (given(o.change->time_zone)) /* a node may lack the zone, and then uses the stored one */
-        st_clear(
+        return STATUS_NO_DATA; /* only a newer node knows the stage */
+    if (given(o.change->time_zone))
+        TRY_RETURN(
             time_zone_find(c->time_zones, slice_cstr(o.change->time_zone), &c->settings.time_zone));
     if (o.change->copy.len > 0) {
         TRY_RETURN(object_decode(arena_heap(a), pb_slice(o.change->copy), &copy));
