@@ -36,7 +36,7 @@ open_transaction() {
     until_true 30 grep -q open "$BATS_TEST_TMPDIR/out"
 }
 end_transaction() {
-    printf '%s;\n\\q\n' "$1" >&8
+    echo "$1; \\q" >&8 # one write: after an error, psql is gone before a second
     wait "$SESSION"
 }
 
@@ -90,6 +90,50 @@ there_and_back() {
     there_and_back
 }
 
+@test "a database moves from PostgreSQL without its pg_dump" {
+    postgres_shop
+    migrate start --pg-dump none
+    converges "$SOURCE" "$TARGET"
+    migrate cutover
+    answers "$TARGET" 'table a' 2
+}
+
+@test "a role that only owns the tables moves a database with its settings, and is told if there is no way back" {
+    replicating_postgres
+    at "$POSTGRES" "create role app login replication password 'secret'" 'create database old owner app' \
+        "alter system set datestyle = 'SQL, DMY'" 'alter system set search_path = app, public' 'select pg_reload_conf()'
+    SOURCE="$POSTGRES dbname=old user=app password=secret"
+    until_true 30 answers "$SOURCE" 'show search_path' 'app, public'
+    at "$SOURCE" "create schema app; create table t (k serial primary key, day date); insert into t (day) values ('1/2/2003')"
+    for verb in check start cutover; do
+        run -0 migrate "$verb"
+        [[ $output == *'there will be no way back'* ]]
+    done
+    is_fenced "$SOURCE"
+    answers "$TARGET" "insert into t (day) values ('1/2/2003') returning k, day = (select day from t where k = 1)" '2|t'
+    refuses 'there is no way back' migrate rollback
+    migrate finish --yes
+}
+
+@test "a standby reports a new partition, is not promoted without it, and adopts it" {
+    postgres_shop
+    migrate start
+    at "$SOURCE" 'create table log2 partition of log for values in (2); alter table log2 replica identity full; insert into log values (2)'
+    reports 'schema_differences[0]' 'only the source has relation public.log2'
+    differences() { curl -s "$LINERA_HTTP/metrics" | grep -q "^linera_subscription_schema_differences.* $1$"; }
+    is_reported() { [[ $(linera-admin doctor 2>&1) == *subscription-differs*log2* ]]; }
+    until_true 60 differences 1
+    until_true 60 is_reported
+    refuses 'only the primary has table public.log2' migrate promote target --yes
+    migrate start
+    converges "$SOURCE" "$TARGET"
+    until_true 60 differences 0
+    at "$SOURCE" 'create table lost ()'
+    await_answer 'select differences from linera_catalog.subscriptions' 'only the publisher has table public.lost'
+    run -0 migrate promote target --yes --force
+    [[ $output == *'rows are lost'*public.lost* ]]
+}
+
 @test "check reports obstacles, shows no password, and leaves nothing behind" {
     postgres_shop
     at "$SOURCE" 'create table keyless (a int); create extension pageinspect'
@@ -99,7 +143,8 @@ there_and_back() {
     refuses 'no replica identity' migrate start
     answers "$SOURCE" "select to_regnamespace('linera_migrate')" ''
     answers "$LINERA" "select datname from pg_database where datname ~ 'shop|migrate' union select rolname from pg_roles where rolname = 'app'" ''
-    SOURCE="$SOURCE user=app" run -4 migrate check
+    SOURCE="$SOURCE user=app" run -5 migrate check
+    [[ $output == *'ALTER ROLE app REPLICATION'*'ALTER TABLE public.t OWNER TO app'*'GRANT CREATE ON DATABASE old TO app'* ]]
     SOURCE="$SOURCE secret" run -2 migrate check
     [[ $output != *secret* ]]
 }
@@ -110,7 +155,7 @@ there_and_back() {
         create function f(int) returns int immutable language sql as 'select 1'; create index on t (f(k)); alter table t add check (k > 0) not valid;
         create table g (a int, k int generated always as (a) stored primary key)"
     run -5 migrate check
-    [[ $output == *'find a row by column v'*'calls public.f(integer)'*'generated column k'*'NOT VALID'* ]]
+    [[ $output == *'generated column k'*'NOT VALID'*'find a row by column v'*'calls public.f(integer)'* ]]
     at "$SOURCE" 'drop table g'
     migrate start
     run -0 migrate cutover
@@ -127,8 +172,10 @@ there_and_back() {
     migrate start
     refuses 'table of subscription' at "$TARGET" "restore table t to system time '$(at "$TARGET" 'select linera_hlc()')'"
     at "$TARGET" "set session_replication_role = replica; update t set v = null where k = 1; delete from t where k = 2; insert into log values (1)"
-    for verb in status cutover; do
-        migrate "$verb"
+    refuses 'the rows of table public.log1 differ' migrate cutover
+    for command in status 'cutover --no-compare'; do
+        read -ra words <<<"$command"
+        migrate "${words[@]}"
         run -5 --separate-stderr migrate verify
         [ "$output" = $'public.log1\t(1)\tonly-target\npublic.t\t(1)\tvalues\npublic.t\t(2)\tonly-source' ]
     done
