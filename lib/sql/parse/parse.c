@@ -13,6 +13,7 @@
 #include "sql/parse/own_syntax.h"
 #include "sql/parse/respell.h"
 #include "sql/parse/scan.h"
+#include "sql/parse/stray_params.h"
 #include "sql/types/text/sql_ascii.h"
 
 /* Some tokens make several levels of messages (a subquery in an expression makes seven with two),
@@ -225,9 +226,9 @@ static status make_tree(struct arena *a, slice copy, PgQuery__ParseResult **tree
 {
     status st = make_postgres_tree(a, copy, tree);
 
-    return status_code(st) == ST_SYNTAX_ERROR
-               ? own_syntax_parse(a, copy, make_postgres_tree, st, tree)
-               : st;
+    if (status_code(st) == ST_SYNTAX_ERROR)
+        st = own_syntax_parse(a, copy, make_postgres_tree, st, tree);
+    return st_ok(st) ? stray_params_refuse(*tree, copy) : st;
 }
 
 static status parse_together(struct parse_job *job)

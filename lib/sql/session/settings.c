@@ -10,6 +10,7 @@
 #include "base/ascii.h"
 #include "base/assert.h"
 #include "base/buf.h"
+#include "sql/parse/scan.h"
 
 static const struct setting_def defs[] = {
 #define X(id, name, kind, fallback, unit, min, max, values, flags, category, text)                 \
@@ -586,8 +587,9 @@ static status check_changeable(const struct setting_def *d, enum setting_scope s
 }
 
 /* As in PostgreSQL 15: the name reaches logs and other users' terminals. */
-static void keep_printable_ascii(char *text)
+static void clean_application_name(char *text)
 {
+    text[strnlen(text, TOKEN_NAME_SIZE_MAX)] = '\0';
     for (; *text != '\0'; text++)
         if ((uint8_t)*text < ' ' || (uint8_t)*text > '~')
             *text = '?';
@@ -606,7 +608,7 @@ status settings_set(struct settings *s, enum setting_id id, const char *value,
     TRY_RETURN(check_memory(s, cost_of(v, value, scope)));
     TRY_RETURN(normalise(s->heap, d, value != NULL ? value : settings_get_reset(s, id), &text));
     if (id == SETTING_APPLICATION_NAME)
-        keep_printable_ascii(text);
+        clean_application_name(text);
     st = s->apply(s->ctx, id, text, &canonical);
     if (!st_ok(st)) {
         heap_free(text);

@@ -29,3 +29,13 @@ select name, enumvals, pending_restart, set_config(name, 'hex', false) from pg_s
 -- File modes are octal.
 show log_file_mode;
 select setting, boot_val, reset_val, current_setting(name) from pg_settings where name in ('log_file_mode', 'unix_socket_permissions');
+-- A parameter is neither a setting's value nor a password.
+set search_path = public, $1;
+set time zone interval $1;
+set role $1;
+alter role all set app.tenant = $1;
+alter database postgres set app.tenant = $1;
+create role stray password $1;
+alter role postgres encrypted password $2;
+create function stray() returns int language sql set search_path = $1 as 'select 1';
+select length(set_config('application_name', repeat('a', 100), true));
