@@ -108,13 +108,14 @@ GEN_HDR += $(PROTO_SRC:lib/%.proto=$(OUT)/gen/lib/%.pb-c.h)
 GEN_SRC += $(PROTO_SRC:lib/%.proto=$(OUT)/gen/lib/%.pb-c.c)
 -include $(wildcard lib/*/*.mk lib/*/*/*.mk)
 
-# UNITS are the translation units that scripts/unity makes of LIB_SRC. A folder changes when a file enters or leaves it.
+# UNITS are the translation units that scripts/unity makes of LIB_SRC. An edit can make two names clash, and a folder changes when a
+# file leaves it.
 # Goals that compile nothing in this configuration must work without the libraries, and must not create its folder.
 OTHER_GOALS := deps quickstart check% clean conformance coverage deb dist format% fuzz help lint manual planted raft-log release sim uninstall
 ifneq ($(and $(UNITY),$(filter-out $(OTHER_GOALS),$(or $(MAKECMDGOALS),all))),)
 MAKE_UNITS = mkdir -p $(OUT)/units && units=$$(scripts/unity $(OUT)/units $(LIB_SRC)) && echo UNITS := $$units >$(OUT)/units.mk
 include $(OUT)/units.mk
-$(OUT)/units.mk: scripts/unity $(sort $(dir $(LIB_SRC))) | $(if $(filter deps,$(MAKECMDGOALS)),,$(OUT)/libraries-checked)
+$(OUT)/units.mk: scripts/unity $(LIB_SRC) $(foreach d,$(sort $(dir $(LIB_SRC))),$(d) $(wildcard $(d)*.h)) | $(if $(filter deps,$(MAKECMDGOALS)),,$(OUT)/libraries-checked)
 	@$(MAKE_UNITS)
 # For `make clean all`, which removes them after their list was read.
 $(or $(UNITS),$(OUT)/units/none) &:
