@@ -220,6 +220,9 @@ END
     linera-cluster stop
     linera-cluster start -- --cache 64MiB --chaos >/dev/null 3>&-
     [ "$(grep -A1 -e --cache -e --chaos "$LINERA_CLUSTER/n2.command" | xargs)" = '--cache 32MiB --cache 64MiB --chaos' ]
+    linera-cluster start -- --cache 64MiB >/dev/null 3>&-
+    run -1 linera-cluster start -- --cache 32MiB
+    [[ $output == *'running with other values'* ]]
 }
 
 @test "an added node has the faults and distances of the others, and one that cannot start is forgotten" {
