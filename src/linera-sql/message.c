@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/buf.h"
 #include "shell.h"
 
 /* The members of a JSON message, in order. Those up to the hint are always present. */
@@ -39,6 +40,22 @@ static bool is_in_file(const struct shell *s)
     return s->input != NULL && s->input->name != NULL;
 }
 
+/* cJSON leaves DEL and the C1 controls as they are. */
+static void put_json_line(const char *line)
+{
+    SCOPED(buf) struct buf text = {0};
+
+    for (const uint8_t *p = (const uint8_t *)line; *p != '\0'; p++) {
+        if (p[0] == 0xc2 && p[1] >= 0x80 && p[1] < 0xa0)
+            buf_printf(&text, "\\u%04x", *++p);
+        else if (*p == 0x7f)
+            buf_append_cstr(&text, "\\u007f");
+        else
+            buf_put_u8(&text, *p);
+    }
+    fprintf(stderr, "%s\n", buf_cstr(&text));
+}
+
 static void put_json(const struct shell *s, const char *const values[ARRAY_LEN(members)])
 {
     cJSON *o = cJSON_CreateObject();
@@ -59,8 +76,7 @@ static void put_json(const struct shell *s, const char *const values[ARRAY_LEN(m
     line = cJSON_PrintUnformatted(o);
     if (line == NULL)
         abort();
-    put(line);
-    put("\n");
+    put_json_line(line);
     cJSON_free(line);
     cJSON_Delete(o);
 }

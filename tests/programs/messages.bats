@@ -26,6 +26,8 @@ SQL
     [ "$(jq -r '"\(.file):\(.line) \(.severity) \(.sqlstate)"' <<<"$stderr" | paste -sd ,)" = \
         'script.sql:2 ERROR 23505,script.sql:3 ERROR 42703,script.sql:4 NOTICE 00000,script.sql:5 ERROR 22P02,script.sql:6 ERROR null' ]
     [ "$(jq -sc '[.[0].detail, .[0].constraint, .[1].position, .[1].hint]' <<<"$stderr")" = '["Key (k)=(1) already exists.","t_pkey",8,null]' ]
+    run -1 linera-sql --error-format json -c "select U&'\\007f\\0085'::int"
+    [[ $output == *'\u007f\u0085'* ]]
     run -1 linera-sql -F json -c 'select 1 / 0'
     [ "$output" = 'ERROR:  division by zero' ]
     run linera-sql --error-format json -c 'select pg_terminate_backend(pg_backend_pid()), pg_sleep(30)'

@@ -154,10 +154,10 @@ bool doctor_is_down(const struct facts *s, const struct cluster_node *n, struct 
                     : arena_printf(s->a, "node %" PRIu64 " has not been heard from", n->id);
     if (s->has_gap || s->lacks_quorum)
         out->advice = "start it again, with its store: it may have commits that no other node has";
-    else
+    else /* a last resort is not the finding's command */
         out->advice = arena_printf(s->a,
-                                   "start it again; if it is permanently lost%s: " COMMAND(
-                                       "linera-admin node decommission %" PRIu64),
+                                   "start it again; if it is permanently lost%s: "
+                                   "linera-admin node decommission %" PRIu64,
                                    can_be_spared(s, n) ? ""
                                    : s->plane->certs != NULL
                                        ? ", add a node with --join and --token, and then"

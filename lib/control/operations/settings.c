@@ -66,8 +66,8 @@ static void warn_of_withdrawn_trust(struct call *c, const char *before, const ch
         cJSON_GetObjectItem(c->answer, "setting"), "warning",
         arena_printf(c->arena,
                      "the control plane, including /metrics, now refuses requests from %s that "
-                     "name no role. For monitoring, create a role in pg_monitor, and send the "
-                     "result of \"linera-admin token create ROLE\" as a bearer token. For "
+                     "name no role. For monitoring, create a login role in pg_monitor, and send "
+                     "the result of \"linera-admin token create ROLE\" as a bearer token. For "
                      "linera-admin, use --user or --certs.",
                      peer));
 }
