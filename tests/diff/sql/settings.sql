@@ -39,3 +39,6 @@ create role stray password $1;
 alter role postgres encrypted password $2;
 create function stray() returns int language sql set search_path = $1 as 'select 1';
 select length(set_config('application_name', repeat('a', 100), true));
+-- Nor is it the text of an interval with fields.
+prepare days as select interval $1 day;
+prepare days as select $1::interval day, cast($2 as interval hour to minute);

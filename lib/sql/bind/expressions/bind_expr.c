@@ -4,6 +4,7 @@
 #include "sql/bind/system_column.h"
 #include "sql/bind/expressions/xml.h"
 #include "sql/catalog/named/types.h"
+#include "sql/types/datetime/calendar.h"
 #include "sql/types/text/bits.h"
 
 /* Expressions, except calls (func.c), operators with a syntax of their own (a_expr.c),
@@ -259,6 +260,13 @@ static status fit_stored_row(struct binder *b, struct expr *row, uint32_t type)
     return STATUS_OK;
 }
 
+/* Only libpg_query accepts INTERVAL $1 DAY. As a cast, it would read the number as seconds. */
+static bool is_interval_of_param(const PgQuery__TypeCast *n, uint32_t type)
+{
+    return type == OID_INTERVAL && n->arg->node_case == NODE(PARAM_REF) &&
+           n->type_name->n_typmods > 0 && n->type_name->location < n->arg->param_ref->location;
+}
+
 status bind_type_cast(struct scope *s, const PgQuery__TypeCast *n, struct expr **out)
 {
     struct binder *b = s->b;
@@ -268,6 +276,11 @@ status bind_type_cast(struct scope *s, const PgQuery__TypeCast *n, struct expr *
     int            location = n->location >= 0 ? n->location : n->type_name->location;
 
     TRY_RETURN(bind_type(b, n->type_name, &type, &typmod));
+    if (is_interval_of_param(n, type) && interval_fields(typmod) != INTERVAL_ALL_FIELDS)
+        return binder_at(b, n->arg->param_ref->location,
+                         status_hint(status_new(ST_SYNTAX_ERROR, "syntax error at or near \"$%d\"",
+                                                n->arg->param_ref->number),
+                                     "Multiply an interval instead, as in $1 * interval '1 day'."));
     if (n->arg->node_case == NODE(A_ARRAY_EXPR)) {
         const struct type *t = type_by_oid(type);
 
