@@ -18,6 +18,7 @@
 enum {
     HISTORY_MAX = 2000,
     NUMBER_KEPT_MAX = 3,  /* characters; keeps LIMIT 100, varchar(20) and ORDER BY 1 */
+    ARGUMENTS_MAX = 100,  /* of a routine */
     LINE_END_IN_FILE = 1, /* encodes newlines: the file has one entry per line */
 };
 
@@ -56,7 +57,7 @@ static bool is_literal(const struct token *t)
     return t->kind == TOKEN_STRING || (t->kind == TOKEN_NUMBER && t->text.size > NUMBER_KEPT_MAX);
 }
 
-/* The highest $N that the entry already contains. */
+/* The highest $N that the entry contains, or that would name an argument of what it defines. */
 static long last_parameter(const char *entry)
 {
     struct token t;
@@ -65,11 +66,13 @@ static long last_parameter(const char *entry)
     while (lexer_token(&entry, &t)) {
         if (t.kind == TOKEN_PARAMETER && t.text.size < 8)
             last = MAX(last, strtol(t.text.data + 1, NULL, 10));
+        else if (word_is_among(t.text, "function|procedure|prepare"))
+            last = MAX(last, (long)ARGUMENTS_MAX);
     }
     return last;
 }
 
-static void put_without_literals(const char *entry, struct buf *out)
+static void put_masked(const char *entry, struct buf *out)
 {
     long         parameter = last_parameter(entry);
     bool         about_role = false, password_follows = false;
@@ -92,6 +95,19 @@ static void put_without_literals(const char *entry, struct buf *out)
         if (t.text.data[0] == ';')
             about_role = password_follows = false;
     }
+}
+
+/* These commands would still run, with an empty value or a file named $1. They become comments. */
+static void put_without_literals(const char *entry, struct buf *out)
+{
+    SCOPED(buf) struct buf masked = {0};
+    const char            *start = entry + strspn(entry, " \t");
+
+    put_masked(entry, &masked);
+    if (start[0] == '\\' && strcmp(buf_cstr(&masked), entry) != 0 &&
+        word_is_among(slice_make(start + 1, strcspn(start + 1, " \t\n")), "set|setenv|copy"))
+        buf_append_cstr(out, "-- ");
+    buf_append_slice(out, buf_slice(&masked));
 }
 
 static bool may_keep_literals(const struct shell *s, const char *entry)

@@ -178,8 +178,8 @@ want "ret\x27"'
 select $1, $2, $3, $4 limit 10;
 create role a password $1;
 alter role a password $1;
-\set pw
-\setenv PGPASSWORD
+-- \set pw
+-- \setenv PGPASSWORD
 \c
 \dt pg_class
 select $1 || $2 \gset
@@ -191,7 +191,7 @@ END
 
 @test "on a terminal: a statement from the history file that lacks its literals says how to keep them" {
     start_node
-    for statement in "select 'a'" "select interval '1 day'"; do
+    for statement in "select 'a'" "select interval '1 day'" "create or replace function f(n numeric) returns numeric return (select n * 1.19)"; do
         typed "$(enter "$statement;")"
         typed 'send "\x12select\r"
 want "HISTORY_LITERALS on"'
