@@ -214,6 +214,7 @@ END
     run -1 linera-cluster start -- --chaos --no-such-option 3>&-
     [[ $output == *'keep their former options'* ]]
     run -1 linera-cluster start -- --sql 127.0.0.1:0
+    run -1 linera-cluster start -- -U bob
     [ "$(cat "$LINERA_CLUSTER"/n?.command)" = "$before" ]
     eval "$(linera-cluster start -- --chaos --cache 32MiB 3>&-)"
     linera-chaos inject delay 2 --for 10ms
