@@ -72,6 +72,9 @@ enum { CLUSTER_VERSION_OLDEST = 1, CLUSTER_VERSION_NEWEST = 5 };
     X(RECOVERY_JOBS, 5, "the job that repairs tables after a loss-of-quorum recovery")             \
     X(JOB_TIME_ZONES, 5, "the time zone of the session that has started a schema change")          \
     X(TENANT_IDS, 5, "ids of tenants")                                                             \
+    X(INLINE_LOGS, 5, "logical messages")                                                          \
+    X(UNLOGGED_TABLES, 5, "unlogged tables that are not published")                                \
+    X(SCHEMA_COMPARISONS, 5, "the option compare_schemas")                                         \
     X(SORT_KEY_HASHES, 5, "indexes that record a hash of ICU's sort keys")
 
 enum gate {

@@ -77,6 +77,8 @@ static status send_message(void *walsender, const struct stream_change *c, uint6
     wire_end(x->wire);
     if (c->kind == CHANGE_COMMIT)
         x->holder->sent_lsn = x->data_lsn = lsn;
+    else if (c->kind == CHANGE_MESSAGE && !c->is_transactional)
+        x->data_lsn = lsn;
     st = x->wire->out.size >= FLUSH_SIZE ? flush(x) : STATUS_OK;
     env_mutex_unlock(x->env, &x->writing);
     return st;

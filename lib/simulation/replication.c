@@ -3,7 +3,8 @@
  * Writers transfer money, record each transfer in a ledger without a key, and swap unique ranks. So
  * a transaction that is lost, repeated, split or out of order breaks the copy's sums or keys. They
  * also truncate, rewrite and restore tables, and disable the subscription. Some transactions change
- * a schema between their writes, so that the stream comes from their statement logs. */
+ * a schema between their writes, so that the stream comes from their statement logs. Others pass a
+ * numbered event through an outbox table, of which only inserts are published. */
 #include "simulation/pg_client.h"
 #include "simulation/simulation_internal.h"
 
@@ -14,7 +15,8 @@ enum { CATCH_UP_US = 50 * SECOND_US };
 #define STATE "select concat_ws(' ', state, sqlstate, error) from linera_catalog.subscriptions"
 #define WRONG_SUMS                                                                                 \
     "select count(*) filter (where balance <> (select coalesce(sum(amount), 0) from r_ledger "     \
-    "where account = id)) + abs(sum(balance)) from r_accounts"
+    "where account = id)) + abs(sum(balance)) + (select coalesce((max(n) <> (table r_events) or "  \
+    "count(*) <> max(n) - min(n) + 1)::int, 0) from r_outbox) from r_accounts"
 #define CONTENTS                                                                                   \
     "select concat((select string_agg(a::text, '' order by id) from r_accounts a), "               \
     "(select (count(*), sum(hashtext(l::text))) from r_ledger l), "                                \
@@ -126,6 +128,11 @@ static bool put_write(const struct actor *x, struct buf *sql)
                    ACCOUNTS);
     else if (choice < 16)
         put_logged_transfer(x, from, to, amount, sql);
+    else if (choice < 22)
+        buf_printf(sql,
+                   "update r_events set n = n + 1; insert into r_outbox table r_events; %s"
+                   "delete from r_outbox",
+                   amount % 2 ? "" : "select pg_logical_emit_message(true, 'event', ''); ");
     else
         buf_printf(
             sql,
@@ -235,14 +242,17 @@ void replication_begin(struct simulation *s, struct env *env)
     static const char tables[] =
         "create table r_accounts (id int primary key, balance int, "
         "rank int unique); create table r_ledger (account int, amount int); "
-        "create table r_notes (id int primary key, n bigint)";
+        "create table r_notes (id int primary key, n bigint); "
+        "create table r_events (n int primary key); create table r_outbox (n int primary key)";
     struct actor           source = {s, env, "postgres", NULL}, copy = {s, env, "copy", NULL};
     struct allowed_sources hosts = replication_sources();
     SCOPED(buf) struct buf sql = {.heap = env_heap(env)};
 
     buf_printf(&sql,
                "%s; insert into r_accounts select i, 0, i from generate_series(0, %d) i; "
-               "create publication p for table r_accounts, r_ledger, r_notes",
+               "insert into r_events values (0); "
+               "create publication p for table r_accounts, r_ledger, r_notes, r_events; "
+               "create publication o for table r_outbox with (publish = 'insert')",
                tables, ACCOUNTS - 1);
     (void)must(&source, buf_cstr(&sql));
     (void)must(&source, "select pg_create_logical_replication_slot('s', 'pgoutput')");
@@ -251,7 +261,7 @@ void replication_begin(struct simulation *s, struct env *env)
     buf_printf(&sql, "%s; create subscription s connection 'connect_timeout=2 host=", tables);
     for (size_t i = 0, first = below(&copy, hosts.count); i < hosts.count; i++)
         buf_printf(&sql, "%s%s", i > 0 ? "," : "", hosts.items[(first + i) % hosts.count]);
-    buf_printf(&sql, "' publication p with (create_slot = off, enabled = off, binary = %u)",
+    buf_printf(&sql, "' publication p, o with (create_slot = off, enabled = off, binary = %u)",
                below(&copy, 2));
     (void)must(&copy, buf_cstr(&sql));
     pg_close(source.pg);

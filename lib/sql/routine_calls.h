@@ -26,7 +26,9 @@ struct routine_state {
     struct paused_set    *paused_sets; /* a list */
     struct trigger_batch *batch;       /* must run before any other routine is called; NULL: none */
     struct settings      *job_settings; /* session/job_settings.h; NULL in a session */
-    struct speculator    *speculator;   /* NULL: no speculation runs */
+    /* Set by session/job_notify.h; may be NULL. */
+    status (*job_notify)(struct sql_context *c, slice channel, slice payload);
+    struct speculator *speculator; /* NULL: no speculation runs */
     /* The statements of this frame read a recorded time (func/sysinfo/clock.h). */
     struct recorded_clock {
         const struct frame   *frame;

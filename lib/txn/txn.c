@@ -831,6 +831,25 @@ status txn_commit_after_now(struct txn *t)
     return STATUS_OK;
 }
 
+void txn_delay_commit(struct txn *t, uint32_t ns)
+{
+    t->delay_ns += ns;
+}
+
+/* A lead of less than a timer's resolution only advances the clock. */
+static status apply_delay(struct txn *t)
+{
+    enum { LEAD_MAX_US = 1000 };
+    uint64_t at_us = hlc_wall_us(t->floor_ts) + (t->delay_ns + 999) / 1000;
+    hlc_ts   now;
+
+    TRY_RETURN(hlc_now(t->system->clock, &now));
+    if (at_us > hlc_wall_us(now) + LEAD_MAX_US)
+        TRY_RETURN(env_sleep_us(t->system->env, at_us - hlc_wall_us(now)));
+    t->floor_ts = hlc_make(at_us, 0);
+    return hlc_update(t->system->clock, t->floor_ts);
+}
+
 status txn_commit(struct txn *t)
 {
     status st = txn_check(t);
@@ -843,6 +862,8 @@ status txn_commit(struct txn *t)
     }
     if (st_ok(st))
         st = txn_flush_locks(t);
+    if (st_ok(st) && UNLIKELY(t->delay_ns != 0) && t->floor_ts != 0)
+        st = apply_delay(t);
     DCHECK(txn_check_invariants(t));
     if (st_ok(st) && txn_has_writes(t)) {
         struct span_timer timer;

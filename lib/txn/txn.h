@@ -418,6 +418,9 @@ status           txn_release(struct txn *t, txn_savepoint_id savepoint) MUST_CHE
  * from now on. This node's clock must have seen `ts`. */
 void             txn_commit_after(struct txn *t, hlc_ts ts);
 void             txn_all_commit_after(struct txn_system *s, hlc_ts ts);
+/* Add to the time that must lie between the commit and the newest version that it replaces. The time
+ * is rounded up to microseconds. The commit waits until the clock has reached it. */
+void             txn_delay_commit(struct txn *t, uint32_t ns);
 /* Commit at a timestamp above all that this node has seen so far. */
 status MAY_YIELD txn_commit_after_now(struct txn *t) MUST_CHECK;
 /* OK: committed and durable. OUTCOME_UNKNOWN (08007): it may have committed. Any other error:

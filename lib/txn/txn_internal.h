@@ -133,6 +133,7 @@ struct txn {
     hlc_ts floor_ts;     /* lower bound of the commit timestamp: above overwritten versions */
     hlc_ts refreshed_ts; /* in txn_lock_and_fetch(): `reads` are unchanged up to here; 0: unknown */
     hlc_ts commit_ts;    /* 0 until committed */
+    uint64_t             delay_ns;     /* txn_delay_commit() */
     uint32_t             seq;          /* of the running statement, from 1 */
     uint32_t             undone_stage; /* the lock stage that began when locks were last released */
     struct savepoint    *savepoint;    /* innermost */

@@ -30,6 +30,7 @@ struct transfer_options {
     bool        roles, diff, with_children;
 
     const char     *slot, *end_lsn;
+    bool            is_ordered;
     struct cli_list publications;
     bool            create_slot, follow, peek, transactions;
 

@@ -1,6 +1,6 @@
 """For tests/diff/streams: a node and PostgreSQL run the same random transactions, and pgoutput must send the same changes.
 
-After a transaction's first schema change, each statement must have the same changes. Before it, only the net effect must be equal."""
+After a transaction's first schema change, each statement must have the same changes. Before it, different rows may come in another order."""
 import collections
 import struct
 
@@ -30,7 +30,8 @@ def write(r):
         f"update {table} set {column} = k + {r.randrange(9)} where {some}"] * 3 + [
         f"insert into {table} (k, u) values ({k}, {r.randrange(99)}) on conflict (k) do update set u = excluded.u",
         f"update {table} set k = {r.randrange(8)} where k = {k}", f"update {table} set u = u + 100 where {some}",
-        f"update {table} set {column} = {r.choice('vwx')} * 2", f"delete from {table} where {some}", f"delete from {table} where k = {k}"])
+        f"update {table} set {column} = {r.choice('vwx')} * 2", f"delete from {table} where {some}", f"delete from {table} where k = {k}",
+        f"select pg_logical_emit_message(true, 'user', '{r.randrange(99)}')"])
 
 
 def schema_change(r, has_lists):
@@ -75,7 +76,7 @@ class Reader:
         return tuple(self.take(f"{self.take('I')}s").decode() if self.take("c") == b"t" else None for _ in range(self.take("H")))
 
     def read(self, data):
-        """A Change, the text of a logical message, or None."""
+        """A Change, the prefix of a message that marks a statement, or None."""
         self.data, self.at, kind = data, 1, chr(data[0])
         if kind == "R":
             oid = self.take("I")
@@ -92,7 +93,8 @@ class Reader:
             return Change(kind, relation, rows.get(False), rows.get(True))
         elif kind == "M":
             self.at += 9
-            return self.text() or None
+            prefix = self.text()
+            return Change(kind, None, prefix, self.data[self.at + 4:]) if prefix == "user" else prefix or None
         return None
 
 
@@ -105,34 +107,42 @@ def read_slot(c, slot, publications):
     return [m for data, in result.rows if (m := reader.read(bytes.fromhex(data))) is not None]
 
 
-def net_effect(changes):
-    """For a full identity, how the count of each row changes. Otherwise the last row of each key, or None if the key has disappeared."""
-    counts, rows, is_new = collections.Counter(), {}, {}
-    for kind, relation, old, new in changes:
-        def key(row):
-            return relation, tuple(value for value, column in zip(row, relation.columns) if column[0])
-        if relation.identity == b"f" or not any(column[0] for column in relation.columns):
-            counts.update({(relation, new): kind != "D"})
-            counts.subtract({(relation, old): kind != "I"})
-            continue
-        if kind != "I":
-            is_new.setdefault(key(old or new), False)
-            rows[key(old or new)] = None
-        if kind != "D":
-            is_new.setdefault(key(new), True)
-            rows[key(new)] = new
-    return {row: n for row, n in counts.items() if n}, {k: row for k, row in rows.items() if row or not is_new[k]}
+def subjects(change):
+    """What orders a change against others: the keys of its row. Rows of a table without a key may be equal."""
+    if change.kind == "M":
+        return {"messages"}
+    if change.relation.identity == b"f":
+        return set()
+    return {(change.relation[:2], tuple(value for value, column in zip(row, change.relation.columns) if column[0])) for row in change[2:] if row}
 
 
-def difference(ours, theirs, sends_all_actions):
+def is_in_order(ours, theirs):
+    """The same changes, and those of one row in the same order. Nothing overtakes a message."""
+    numbers, number = collections.defaultdict(list), 0
+    for m in theirs:
+        if isinstance(m, Change):
+            numbers[m].append(number)
+        else:
+            number += 1
+    last = {}
+    for m in ours:
+        if not numbers[m]:
+            return False
+        number = numbers[m].pop(0)
+        if any(last.get(subject, 0) > number for subject in subjects(m) | {"messages"}):
+            return False
+        last.update(dict.fromkeys(subjects(m), number))
+    return not any(numbers.values())
+
+
+def difference(ours, theirs):
     """`theirs` has a text after the changes of each statement. The rows of one statement may come in any order."""
     first = next((i for i, m in enumerate(theirs) if m == "schema change"), len(theirs))
     first = max([0] + [i + 1 for i in range(first) if isinstance(theirs[i], str)]) if first < len(theirs) else first
-    at = len(ours) - sum(isinstance(m, Change) for m in theirs[first:])
-    early, statement = [m for m in theirs[:first] if isinstance(m, Change)], []
+    at, statement = len(ours) - sum(isinstance(m, Change) for m in theirs[first:]), []
     if at < 0 or any(m.kind == "T" for m in ours[:at]):
         return "the number of changes"
-    if sends_all_actions and net_effect(ours[:at]) != net_effect(early):
+    if not is_in_order(ours[:at], theirs[:first]):
         return "the changes before the first schema change"
     for m in theirs[first:]:
         if isinstance(m, Change):
@@ -147,7 +157,7 @@ def difference(ours, theirs, sends_all_actions):
 def transact(r, both, count, has_lists, script, seen):
     """Each statement has a savepoint, and stays only if both servers accept it. Returns the error of the node's commit."""
     ours, theirs = both
-    changes_schema = r.choice([0.1, 0.3, 0.5])
+    changes_schema = r.choice([0, 0.1, 0.3, 0.5])
     for c in both:
         c.query("begin; savepoint part")
     began = len(script)
@@ -191,7 +201,6 @@ def play(r, both, slot, statements_max, seen, refusals):
         for sql in script[0], f"select pg_create_logical_replication_slot('{slot}', 'pgoutput')":
             assert (result := c.query(sql)[-1]).state is None, result.message
     for _ in range(25):
-        sends_all_actions = not both[1].query("select from pg_publication where not (pubinsert and pubupdate and pubdelete)")[-1].rows
         began = len(script)
         if refusal := transact(r, both, r.randint(1, statements_max), has_lists, script, seen):
             refusals.append([*script, f"-- the commit is refused: {refusal}"])
@@ -201,7 +210,7 @@ def play(r, both, slot, statements_max, seen, refusals):
             seen["rounds that PostgreSQL could not decode"] += 1
             break
         seen["compared changes"] += len(ours)
-        if what := difference(ours, theirs, sends_all_actions):
+        if what := difference(ours, theirs):
             return [*script, f"-- the streams differ in {what}", "-- LineraDB:", *map(str, ours), "-- PostgreSQL:", *map(str, theirs)]
     for c in both:
         c.query(f"select pg_drop_replication_slot('{slot}')")

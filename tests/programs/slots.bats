@@ -3,6 +3,7 @@
 bats_require_minimum_version 1.5.0
 load common
 load cluster
+load purge
 load replication
 
 slot() { q "select slot_name from pg_create_logical_replication_slot('$1', '${2:-test_decoding}')"; }
@@ -71,13 +72,50 @@ SQL
     done
 }
 
-@test "an update is split only if another row takes its unique key" {
+@test "each change of a row is sent, and an update stays one" {
     replicating_node
     q "create table t (k int primary key, v int unique); insert into t values (1, 1), (2, 2)"
     slot s
     yields 'update t set v = v + 10' 't: UPDATE: k:1 v:11' 't: UPDATE: k:2 v:12'
-    yields 'update t set v = 13 where k = 2; update t set v = 12 where k = 1' 't: DELETE: k:2' 't: UPDATE: k:1 v:12' 't: INSERT: k:2 v:13'
-    yields 'insert into t values (3, 3); delete from t where k = 3'
+    yields 'update t set v = 13 where k = 2; update t set v = 12 where k = 1' 't: UPDATE: k:2 v:13' 't: UPDATE: k:1 v:12'
+    yields 'update t set k = 4 where k = 2' 't: UPDATE: old-key: k:2 new-tuple: k:4 v:13'
+    yields 'insert into t values (3, 3); delete from t where k = 3' 't: INSERT: k:3 v:3' 't: DELETE: k:3'
+    yields 'delete from t where k = 4; insert into t values (4, 4)' 't: DELETE: k:4' 't: INSERT: k:4 v:4'
+    yields 'begin; insert into t values (5); savepoint s; delete from t where k = 5; rollback to s; commit' 't: INSERT: k:5 v:null'
+    printf '5\t6\n' | at "$LINERA" 'delete from t where k = 5; copy t from stdin'
+    yields select 't: DELETE: k:5' 't: INSERT: k:5 v:6'
+}
+
+@test "messages keep their place, and one that is not transactional survives a rollback" {
+    replicating_node
+    q 'create table t (k int primary key); create publication p for table t'
+    q "select pg_logical_emit_message(true, 'unread', '')"
+    slot s
+    slot b pgoutput
+    yields "insert into t values (1); select pg_logical_emit_message(true, 'p', 'text'); insert into t values (2)" \
+        't: INSERT: k:1' 'message: transactional: 1 prefix: p, sz: 4 content:text' 't: INSERT: k:2'
+    yields "begin; select pg_logical_emit_message(true, 'p', 'lost'), pg_logical_emit_message(false, 'p', 'kept'); rollback" \
+        'message: transactional: 0 prefix: p, sz: 4 content:kept'
+    has_answer "select string_agg(chr(get_byte(data, 0)), '') from unnest('{on,off}'::text[]) mode,
+        pg_logical_slot_peek_binary_changes('b', null, null, 'proto_version', '1', 'publication_names', 'p', 'messages', mode)" BRIMICMBRIIC
+}
+
+@test "linera_json sends net effects, unless it is asked for the order" {
+    replicating_node
+    q "create table t (k int primary key, v int unique); insert into t values (1, 1), (2, 2)"
+    slot s linera_json
+    q "update t set v = 3 where k = 2; update t set v = 2 where k = 1; insert into t values (3); delete from t where k = 3"
+    operations() { linera-dump changes --url "$LINERA_URL" --slot s --peek "$@" | jq -j '.op[:1], .key.k'; }
+    [ "$(operations)" = d2u1i2 ]
+    [ "$(operations --ordered)" = u2u1i3d3 ]
+}
+
+@test "the LSNs of a row's changes ascend, also in a large transaction" {
+    replicating_node
+    q 'create table t (k int primary key, v int); insert into t values (0, 0)'
+    slot s
+    at "$LINERA" begin 'insert into t select generate_series(1, 50000)' "\\! psql -X -c 'update t set v = 1'" 'update t set v = 2 where k = 0' commit
+    has_answer "select string_agg(right(data, 1), '' order by lsn) from pg_logical_slot_get_changes('s', null, null) where data ~ 'UPDATE'" 12
 }
 
 @test "loads, TRUNCATE, rewrites, RESTORE TABLE and UNDROP are streamed" {
@@ -125,6 +163,20 @@ SQL
     has_answer "select max(length(data)) / 1000000 from pg_logical_slot_get_changes('s', null, null)" 68
 }
 
+@test "logged rows and messages are deleted, also after a restart, and a slot still reads them" {
+    replicating_node
+    q 'create table t (k int primary key)'
+    slot s
+    q "insert into t values (1); delete from t; select pg_logical_emit_message(true, 'p', '')"
+    stop_node KILL
+    replicating_node
+    q "select from pg_logical_slot_peek_changes('s', null, null)"
+    operations() { for file in "$BATS_TEST_TMPDIR"/store/*.log; do linera-dump log "$file" -s operations; done; }
+    is_swept() { [ "$(operations | grep -oP 'delete\t/table/\d+/0/\w+' | sort -u | wc -l)" = 2 ]; }
+    until_true 60 is_swept
+    yields select 't: INSERT: k:1' 't: DELETE: k:1' 'message: transactional: 1 prefix: p, sz: 0 content:'
+}
+
 @test "a new slot waits for a transaction that has not logged its writes" {
     replicating_node
     q 'create table t (k int)'
@@ -141,14 +193,14 @@ SQL
     replicating_node
     q 'create table t (k int primary key, v text)'
     slot s
-    q "alter table t add w int; insert into t values (1, 'first-secret')"
-    q "alter table t drop w; insert into t values (2, 'second-secret'); delete from t where true purge"
-    [ "$(changes | grep -c secret)" = 2 ]
+    q "insert into t values (0, '$(mark brief)'); delete from t"
+    q "alter table t add w int; insert into t values (1, '$(mark first)')"
+    q "alter table t drop w; insert into t values (2, '$(mark second)'); delete from t where true purge"
+    for secret in brief first second; do files_with -F "$(mark $secret | cut -c 9-)" "$BATS_TEST_TMPDIR/store"; done
+    [ "$(changes | grep -c INSERT)" = 3 ]
     await_answer "select count(*) from pg_logical_slot_get_changes('s', null, null);
                   select count(*) from linera_catalog.jobs where state = 'running'" $'0\n0'
-    stop_node TERM
-    run -0 linera-dump store "$BATS_TEST_TMPDIR/store"
-    [[ $output != *secret* && $output != *736563726574* ]]
+    for secret in brief first second; do run -1 files_with -F "$(mark $secret | cut -c 9-)" "$BATS_TEST_TMPDIR/store"; done
 }
 
 published_root() {
@@ -203,6 +255,9 @@ sends() { # SQL MESSAGE_TYPES
     yields 'undrop table undone; truncate old; alter publication old drop table old' 'old: TRUNCATE: (no-flags)' 'old: INSERT: k:1 v:1' \
         'old: INSERT: k:2 v:2' 'old: UPDATE: k:1 v:1' 'old: UPDATE: k:2 v:5' 'undone: UPDATE: k:1' 'old: TRUNCATE: (no-flags)' \
         'undone: TRUNCATE: (no-flags)' 'undone: INSERT: k:1 v:2'
+    slot new
+    yields "insert into old values (3, 3); delete from old; select pg_logical_emit_message(true, 'p', '')" 'message: transactional: 1 prefix: p, sz: 0 content:'
+    has_answer "select count(*) from pg_logical_slot_get_changes('new', null, null)" 5
 }
 
 @test "a restore deletes the rows that a subscriber may have kept, and keeps REPLICA IDENTITY FULL" {
@@ -264,7 +319,6 @@ sends() { # SQL MESSAGE_TYPES
     refuses 'already exists' slot s
     refuses 'invalid character' slot S
     refuses 'plugin "wal2json" is not supported' slot w wal2json
-    refuses 'is not supported' q "select pg_logical_emit_message(true, 'a', 'b')"
     refuses 'not created in this database' command_at 'START_REPLICATION SLOT s LOGICAL 0/0'
     q 'drop database other'
     refuses 'does not exist' command_at 'DROP_REPLICATION_SLOT s WAIT'
@@ -335,7 +389,7 @@ SQL
     [ "$(q "select pg_get_replica_identity_index('t')")" = t_pkey ]
     slot s
     yields "delete from t where k = 'a'" "t: DELETE: k:'a'"
-    yields "update t set k = 'c'" "t: DELETE: k:'b'" "t: INSERT: k:'c' v:1"
+    yields "update t set k = 'c'" "t: UPDATE: old-key: k:'b' new-tuple: k:'c' v:1"
     before=$(q 'select linera_hlc()')
     yields 'update t set v = 2' "t: UPDATE: k:'c' v:2"
     yields "restore table t to system time '$before'" "t: UPDATE: k:'c' v:1"

@@ -236,6 +236,7 @@ static status open_cache(struct env *env, struct txn_system *txns,
     umap_init(&c->objects, c->heap);
     mentions_init(&c->mentions, c->heap);
     umap_init(&c->changes, c->heap);
+    log_sweeper_init(&c->log_sweeper, c->heap);
     umap_init(&c->counters, c->heap);
     user_types_open(c->heap);
     umap_init(&c->temp_spaces, c->heap);
@@ -318,6 +319,7 @@ void catalog_close(struct catalog *c)
         lease_close(c);
     }
     sequences_close(c);
+    log_sweeper_deinit(&c->log_sweeper);
     snapshots_forget(c);
     LIST_FOR_EACH (it, &c->views_free) {
         struct catalog_view *v = CONTAINER_OF(it, struct catalog_view, link);

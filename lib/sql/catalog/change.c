@@ -10,6 +10,7 @@
 #include "sql/catalog/history/journal.h"
 #include "sql/catalog/history/purge.h"
 #include "sql/catalog/partition_change.h"
+#include "sql/catalog/replication/inline_log.h"
 #include "sql/catalog/replication/late_writes.h"
 #include "sql/catalog/replication/statement_log.h"
 #include "sql/catalog/statistics.h"
@@ -136,6 +137,7 @@ static void forget_changes(struct catalog_view *v)
     v->change_count = 0;
     v->notes = NULL;
     v->log = NULL;
+    inline_log_end(v);
     v->written = NULL;
     umap_reset(&v->written_keys);
     v->copy = NULL;
@@ -165,6 +167,7 @@ static status before_commit(void *arg)
     struct catalog_view *v = arg;
 
     TRY_RETURN(partitions_before_commit(v));
+    TRY_RETURN(inline_log_finish(v));
     v->sees_all = true;
     if (umap_count(&v->overlay) == 0)
         return STATUS_OK;
@@ -279,6 +282,7 @@ status catalog_adopt(struct catalog_view *v, struct descriptor d, enum adoption 
 
     if (d.kind == OBJECT_DATABASE) {
         database = database_with_tenant(v, d.database);
+        database.has_slots = false;
         d.database = &database;
     }
     if (d.kind == OBJECT_TABLE && d.table->region_column != 0) {
@@ -342,7 +346,9 @@ status catalog_put_schema(struct catalog_view *v, const struct schema_desc *s)
 status catalog_put_database(struct catalog_view *v, const struct database_desc *d)
 {
     struct database_desc stored = database_with_tenant(v, d);
+    const struct object *before = view_peek(v, OBJECT_DATABASE, d->oid);
 
+    stored.has_slots = before != NULL && before->database->has_slots;
     return view_put(v, OBJECT_DATABASE, d->oid, &stored);
 }
 

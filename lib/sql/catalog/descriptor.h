@@ -373,6 +373,7 @@ struct table_desc {
     uint32_t            owner_oid;
     const char         *comment;
     bool                is_temporary; /* in a temporary schema: catalog/temporary.h */
+    bool                is_unlogged;  /* created so; only publications heed it */
     enum on_commit      on_commit;
     bool                is_unpopulated; /* a materialized view WITH NO DATA */
     /* pg_class.relreplident (0: the default), and the indexes that ALTER TABLE named. */
@@ -560,6 +561,7 @@ struct database_desc {
     bool                         survives_region, is_restricted;
     const char                  *zone;       /* as that of an index */
     uint32_t                     tenant_oid; /* read it through tenant.h */
+    bool                         has_slots;  /* only replication/inline_log.h changes it */
     const struct unknown_fields *unknown;
 };
 

@@ -17,6 +17,7 @@
 #include "sql/catalog/mentions.h"
 #include "sql/catalog/sequences/sequence_internal.h"
 #include "sql/catalog/builtin/virtual.h"
+#include "sql/catalog/replication/log_sweeper.h"
 #include "txn/txn.h"
 
 /* See lease.c. */
@@ -63,6 +64,7 @@ struct catalog {
     size_t             counters_kept; /* by the last sweep */
     _Atomic uint64_t   hot_until_us;  /* then all of `hot` have expired */
     struct sequences   sequences;
+    struct log_sweeper log_sweeper;
     struct list        views_free; /* closed views, kept for reuse */
     size_t             views_free_count;
     /* Following the changes of other nodes: head.h. */
@@ -156,6 +158,8 @@ struct catalog_view {
     struct umap           written_keys; /* the same, by table and publication */
     struct statement_log *log;          /* replication/statement_log.h; NULL: no schema change */
     bool                  has_purged;   /* for that log */
+    struct inline_log    *inline_log;   /* replication/inline_log.h; may be NULL */
+    uint64_t              log_position; /* of the last record of either log */
     struct guarded_copy  *copy; /* history/purge.h: to be checked at the commit; may be NULL */
 
     void (*on_invalidation)(void *ctx); /* invalidation.h; NULL: nobody listens */

@@ -130,6 +130,8 @@ void catalog_view_close(struct catalog_view *v)
         umap_reset(&v->written_keys);
     v->written = NULL;
     v->log = NULL;
+    v->inline_log = NULL;
+    v->log_position = 0;
     v->has_purged = false;
     v->watches = NULL;
     v->watch_count = v->watch_capacity = 0;

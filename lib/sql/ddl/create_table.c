@@ -3,8 +3,10 @@
 #include "sql/ddl/regions.h"
 #include "sql/ddl/shards.h"
 
+#include "cluster/version.h"
 #include "range/keys.h"
 #include "sql/catalog/draft_name.h"
+#include "sql/catalog/named/publication.h"
 #include "sql/catalog/placement/storage_ids.h"
 #include "sql/ddl/index.h"
 #include "sql/ddl/named/statistics_object.h"
@@ -311,7 +313,22 @@ status table_begin(const struct ddl *d, const PgQuery__RangeVar *rv, bool if_not
                                  rv->relname));
         return STATUS_OK;
     }
-    return new_table(d, schema, rv->relname, out);
+    TRY_RETURN(new_table(d, schema, rv->relname, out));
+    (*out)->is_unlogged = ddl_equal(rv->relpersistence, "u") &&
+                          gate_is_open(catalog_view_txns(d->v), GATE_UNLOGGED_TABLES);
+    return STATUS_OK;
+}
+
+status table_put_new(const struct ddl *d, const struct table_desc *t)
+{
+    if (t->is_unlogged && publications_omit(d->v, t))
+        ddl_notice(
+            d, status_hint(status_new(ST_SUCCESS,
+                                      "table \"%s\" is not published, because it is unlogged "
+                                      "and has no replica identity",
+                                      t->name),
+                           "To publish it, add a primary key or run ALTER TABLE ... SET LOGGED."));
+    return catalog_put_table(d->v, t);
 }
 
 status table_set_on_commit(struct table_desc *t, PgQuery__OnCommitAction action)
@@ -400,7 +417,7 @@ static status define_table(const struct ddl *d, const PgQuery__Node *n, struct t
     TRY_RETURN(add_constraints(d, t, &pending, true)); /* one may reference a key of LIKE */
     TRY_RETURN(storage_is_new(d, t));
     TRY_RETURN(partition_versions_record(d->c, d->a, t));
-    TRY_RETURN(catalog_put_table(d->v, t));
+    TRY_RETURN(table_put_new(d, t));
     return like_statistics(d, t, likes);
 }
 

@@ -172,7 +172,7 @@ static status define_and_fill(const struct ddl *d, struct prepared *p, const PgQ
     TRY_RETURN(shards_of_new_table(d, t, into->options, into->n_options));
     TRY_RETURN(window_of_new_table(d, t, into->options, into->n_options));
     TRY_RETURN(storage_is_new(d, t));
-    TRY_RETURN(catalog_put_table(d->v, t));
+    TRY_RETURN(table_put_new(d, t));
     if (into->skip_data)
         return STATUS_OK;
     d->result->tag = "SELECT";

@@ -33,6 +33,7 @@ enum change_kind {
     CHANGE_DELETE = 'D',
     CHANGE_TRUNCATE = 'T',
     CHANGE_COMMIT = 'C',
+    CHANGE_MESSAGE = 'M', /* only from the decoder */
 };
 
 #define CHANGE_KINDS "BIUDTC"
@@ -59,6 +60,9 @@ struct stream_change {
     /* Tuples. `before` may have only the key columns, and the others as nulls. An update that keeps
      * the key may omit it. */
     slice                                before, after;
+    /* A message has its prefix in `before`, and its content in `after`. Unless it is transactional,
+     * it precedes the BEGIN of its microsecond. */
+    bool                                 is_transactional;
 };
 
 /* A tuple has pgoutput's format, without the column count. Each value is one of these letters. The

@@ -1,6 +1,8 @@
 #include "sql/replication/collect.h"
 
+#include "range/pb.h"
 #include "sql/catalog/primary_key.h"
+#include "sql/catalog/replication/inline_log.h"
 #include "sql/replication/collector.h"
 #include "txn/versions.h"
 
@@ -172,6 +174,77 @@ status collector_add(struct collector *x, struct arena *a, hlc_ts ts, struct sou
     return reorder_add(x->out, &c);
 }
 
+/* ---- logs ---- */
+
+static status note_keys(struct logged_keys *keys, uint32_t oid, hlc_ts ts, uint64_t position,
+                        const statement_log_row *row)
+{
+    slice old_key = pb_slice(row->old_key), new_key = pb_slice(row->new_key);
+
+    if (old_key.size > 0)
+        TRY_RETURN(logged_keys_add(
+            keys, position,
+            &(struct logged_key){oid, old_key, pb_slice(row->old_value), !row->is_old_own, ts}));
+    if (new_key.size == 0 || slice_eq(old_key, new_key))
+        return STATUS_OK;
+    return logged_keys_add(keys, position, &(struct logged_key){oid, new_key, .ts = ts});
+}
+
+status collector_add_record(void *collector, hlc_ts ts, uint64_t position,
+                            const statement_log_record *record)
+{
+    struct collector        *x = collector;
+    const statement_log_row *row = record->row;
+    struct source_row        before = {0}, after = {0};
+
+    if (row == NULL)
+        return log_record_unknown();
+    if (x->logged != NULL)
+        TRY_RETURN(note_keys(x->logged, x->table->desc->oid, ts, position, row));
+    arena_reset(x->scratch);
+    if (row->old_key.len > 0)
+        TRY_RETURN(source_row_decode(x->table, x->scratch, pb_slice(row->old_key),
+                                     pb_slice(row->old_value), &before));
+    if (row->new_key.len > 0)
+        TRY_RETURN(source_row_decode(x->table, x->scratch, pb_slice(row->new_key),
+                                     pb_slice(row->new_value), &after));
+    x->is_in_order = true;
+    reorder_set_part(x->out, PART_LOG, position);
+    return collector_add(x, x->scratch, ts, &before, &after);
+}
+
+status collect_inline_log(struct reorder *r, struct source_table *t, struct txn *reader, hlc_ts to,
+                          struct logged_keys *keys)
+{
+    SCOPED(collector) struct collector x;
+
+    collector_init(&x, r, t);
+    x.logged = keys;
+    TRY_RETURN(inline_log_scan(&t->epoch->c, reader, t->desc->storage_id, MIN(to, reorder_end(r)),
+                               collector_add_record, &x));
+    reorder_set_part(r, PART_VERSIONS, 0);
+    return STATUS_OK;
+}
+
+static status take_message(void *reorder, hlc_ts ts, uint64_t position,
+                           const statement_log_record *record)
+{
+    const statement_log_message *m = record->message;
+
+    if (m == NULL)
+        return log_record_unknown();
+    reorder_set_part(reorder, PART_LOG, position);
+    return reorder_add_message(reorder, ts, slice_cstr(m->prefix), pb_slice(m->content),
+                               m->is_transactional);
+}
+
+status collect_messages(struct reorder *r, struct epoch *e, struct txn *reader, hlc_ts to)
+{
+    TRY_RETURN(inline_log_scan(&e->c, reader, e->c.database_oid, to, take_message, r));
+    reorder_set_part(r, PART_VERSIONS, 0);
+    return STATUS_OK;
+}
+
 /* ---- versions ---- */
 
 /* A primary key in a secondary index can change while the row keeps its id. */
@@ -206,21 +279,26 @@ static status add_entry(struct collector *x, hlc_ts ts, slice key, const slice *
     return collector_add(x, x->scratch, ts, &before, &after);
 }
 
-/* Add the early changes of the logged keys up to `*key`, whose value before the commit was `older`.
- * NULL: of all keys. The keys that it passes have no version, so they had no value. */
-static status add_logged_keys(struct collector *x, struct logged_keys *keys, const slice *key,
-                              const slice *older, bool *has_key)
+/* Add the early changes of the logged keys up to the version `upto`, whose key had the value `older`
+ * before. NULL: of all keys. Those that it passes have no version, so they had no value. */
+static status add_logged_keys(struct collector *x, struct logged_keys *keys,
+                              const struct kv_version *upto, const slice *older, bool *is_logged)
 {
     const struct logged_key *k;
 
-    for (*has_key = false;; logged_keys_take(keys)) {
+    for (*is_logged = false;; logged_keys_take(keys)) {
+        int order = -1;
+
         TRY_RETURN(logged_keys_peek(keys, &k));
-        if (k == NULL || k->table_oid != x->table->desc->oid ||
-            (key != NULL && slice_cmp(k->key, *key) > 0))
+        if (k == NULL || k->table_oid != x->table->desc->oid)
             return STATUS_OK;
-        *has_key = key != NULL && slice_eq(k->key, *key);
+        if (upto != NULL && (order = slice_cmp(k->key, upto->key)) == 0)
+            order = (k->ts < upto->ts) - (k->ts > upto->ts);
+        if (order > 0)
+            return STATUS_OK;
+        *is_logged = order == 0;
         if (!k->is_unchanged)
-            TRY_RETURN(add_entry(x, k->ts, k->key, *has_key ? older : NULL,
+            TRY_RETURN(add_entry(x, k->ts, k->key, *is_logged ? older : NULL,
                                  k->value.size > 0 ? &k->value : NULL));
     }
 }
@@ -250,7 +328,8 @@ static status add_newer(struct version_scan *s, const slice *older)
     if (s->ts == 0 || s->ts > reorder_end(s->x->out))
         return STATUS_OK;
     if (s->logged != NULL)
-        TRY_RETURN(add_logged_keys(s->x, s->logged, &key, older, &is_logged));
+        TRY_RETURN(add_logged_keys(s->x, s->logged, &(struct kv_version){key, .ts = s->ts}, older,
+                                   &is_logged));
     return is_logged ? STATUS_OK
                      : add_entry(s->x, s->ts, key, older, s->is_deleted ? NULL : &value);
 }

@@ -3,7 +3,9 @@
 #ifndef LINERA_SQL_REPLICATION_COLLECTOR_H
 #define LINERA_SQL_REPLICATION_COLLECTOR_H
 
+#include "sql/catalog/replication/log_records.h"
 #include "sql/replication/epoch.h"
+#include "sql/replication/logged_keys.h"
 #include "sql/replication/reorder.h"
 
 /* A row, and the version of the table that has decoded it. */
@@ -33,6 +35,7 @@ struct collector {
     struct arena        *scratch;
     struct buf           before, after, keys;
     bool                 is_in_order; /* the changes come from a log, so no update is split */
+    struct logged_keys  *logged;      /* gets the keys of records; may be NULL */
 };
 
 void collector_init(struct collector *x, struct reorder *r, struct source_table *t);
@@ -41,5 +44,8 @@ void collector_scoped_end(struct collector *x);
 /* As in PostgreSQL, an update that enters or leaves the row filter becomes an insert or a delete. */
 status MAY_YIELD collector_add(struct collector *x, struct arena *a, hlc_ts ts,
                                struct source_row *before, struct source_row *after) MUST_CHECK;
+/* The same for a Row of a log; an inline_log_fn. It selects PART_LOG. */
+status MAY_YIELD collector_add_record(void *collector, hlc_ts ts, uint64_t position,
+                                      const statement_log_record *record) MUST_CHECK;
 
 #endif

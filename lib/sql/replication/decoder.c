@@ -7,6 +7,7 @@
 #include "kv/feed.h"
 #include "range/keys.h"
 #include "sql/catalog/internal.h"
+#include "sql/catalog/replication/inline_log.h"
 #include "sql/catalog/replication/lsn.h"
 #include "sql/knobs.h"
 #include "sql/replication/collect.h"
@@ -28,6 +29,7 @@ struct decoder {
     struct arena                 *arena;
     uint32_t                     *publication_oids;
     struct kv_span                catalog[2]; /* descriptors, and headers of statement logs */
+    struct kv_span                messages;
     hlc_ts                        position;
     uint64_t                      span_us; /* the longest next interval; 0: no limit */
     struct epoch                 *epoch;   /* at the position; NULL: not open */
@@ -79,6 +81,7 @@ struct decoder *decoder_new(const struct background *node, const struct sql_cont
     d->catalog[0].start = arena_copy(a, buf_slice(&prefix));
     d->catalog[0].end = key_prefix_end(a, d->catalog[0].start);
     d->catalog[1] = statement_log_header_span();
+    d->messages = inline_log_span(a, c->database_oid);
     umap_init(&d->followed, arena_heap(a));
     return d;
 }
@@ -158,15 +161,19 @@ static status begin_epoch(struct decoder *d, hlc_ts ts)
 static void open_feed(struct decoder *d, struct arena *a)
 {
     size_t          count = d->epoch->table_count;
-    struct kv_span *spans = ARENA_ARRAY(a, struct kv_span, count + ARRAY_LEN(d->catalog));
+    struct kv_span *spans = ARENA_ARRAY(a, struct kv_span, count + ARRAY_LEN(d->catalog) + 1);
 
     umap_reset(&d->followed);
     for (size_t i = 0; i < count; i++) {
         spans[i] = d->epoch->tables[i].rows;
+        if (d->options->is_ordered)
+            spans[i].start = d->epoch->tables[i].log.start;
         umap_put(&d->followed, d->epoch->tables[i].desc->storage_id, d);
     }
     for (size_t i = 0; i < ARRAY_LEN(d->catalog); i++)
         spans[count++] = d->catalog[i];
+    if (d->options->has_messages)
+        spans[count++] = d->messages;
     sort_stable(arena_heap(a), spans, count, sizeof *spans, kv_span_compare, NULL);
     VIA_STORE_THREAD(kv_feed_close)(d->feed);
     d->feed =
@@ -273,15 +280,54 @@ static status collect_table(struct decoder *d, struct source_table *t, struct tx
     return sql_maybe_yield(&d->c);
 }
 
-static status collect_tables(struct decoder *d, struct txn *reader, hlc_ts to)
+static bool has_changed(const struct decoder *d, struct kv_span span)
 {
-    struct kv_span changed;
+    return kv_feed_find_changed(d->feed, span, &(struct kv_span){0});
+}
 
-    if (!d->is_feed_outdated && !kv_feed_find_changed(d->feed, (struct kv_span){0}, &changed))
-        return STATUS_OK;
-    for (size_t i = 0; i < d->epoch->table_count; i++)
-        TRY_RETURN(collect_table(d, &d->epoch->tables[i], reader, to, NULL));
+static bool may_have_records(const struct decoder *d, const struct source_table *t)
+{
+    return d->options->is_ordered &&
+           (!umap_has(&d->followed, t->desc->storage_id) || has_changed(d, t->log));
+}
+
+/* It omits the tables that `replay` has compared, unless that is NULL. */
+static status collect_tables(struct decoder *d, struct epoch *e, const struct log_replay *replay,
+                             struct logged_keys *keys, struct txn *reader, hlc_ts to)
+{
+    struct source_table *end = e->tables + e->table_count;
+
+    for (struct source_table *t = e->tables; t < end; t++)
+        if (may_have_records(d, t) &&
+            (replay == NULL || !log_replay_has_compared(replay, t->desc->oid)))
+            TRY_RETURN(collect_inline_log(d->changes, t, reader, to, keys));
+    for (struct source_table *t = e->tables; t < end; t++) {
+        const struct logged_key *next;
+
+        if (replay != NULL && log_replay_has_compared(replay, t->desc->oid))
+            continue;
+        TRY_RETURN(collect_table(d, t, reader, to, keys));
+        TRY_RETURN(logged_keys_peek(keys, &next));
+        if (next != NULL && next->table_oid == t->desc->oid)
+            TRY_RETURN(collect_unstored(d->changes, t, keys));
+    }
     return STATUS_OK;
+}
+
+/* For commits that have not changed the schema. */
+static status collect_epoch(struct decoder *d, struct txn *reader, hlc_ts to)
+{
+    SCOPED(arena) struct arena *a = NULL;
+
+    if (!d->is_feed_outdated && !has_changed(d, (struct kv_span){0}))
+        return STATUS_OK;
+    a = arena_new(arena_heap(d->arena), d->c.account);
+    return collect_tables(d, d->epoch, NULL, logged_keys_new(&d->c, a), reader, to);
+}
+
+static status collect_all_messages(struct decoder *d, struct txn *reader, hlc_ts to)
+{
+    return collect_messages(d->changes, d->epoch, reader, MIN(to, reorder_end(d->changes)));
 }
 
 static status collect_version4(struct decoder *d, struct txn *reader, hlc_ts ts)
@@ -309,16 +355,8 @@ static status collect_version4(struct decoder *d, struct txn *reader, hlc_ts ts)
  * transaction with the same timestamp. The old definitions fit both. */
 static status collect_logged(struct decoder *d, struct log_replay *x, struct txn *reader, hlc_ts ts)
 {
-    struct epoch *old = d->epoch->previous;
-
     TRY_RETURN(log_replay_run(x, d->node, reader));
-    for (struct source_table *t = old->tables; t < old->tables + old->table_count; t++) {
-        if (log_replay_has_compared(x, t->desc->oid))
-            continue;
-        TRY_RETURN(collect_table(d, t, reader, ts, log_replay_logged_keys(x)));
-        TRY_RETURN(collect_unstored(d->changes, t, log_replay_logged_keys(x)));
-    }
-    return STATUS_OK;
+    return collect_tables(d, d->epoch->previous, x, log_replay_logged_keys(x), reader, ts);
 }
 
 /* The commit at `ts` has changed the schema. */
@@ -364,11 +402,13 @@ static status fetch(struct decoder *d, hlc_ts to)
     if (KNOB_EXCEEDED(commits.count, DECODE_EPOCHS_MAX))
         to = microsecond_end(commits.items[KNOB(DECODE_EPOCHS_MAX) - 1]);
     d->changes = reorder_new(&d->c, to);
+    if (d->options->has_messages && has_changed(d, d->messages)) /* first: they may lower the end */
+        TRY_RETURN(collect_between(d, from, to, collect_all_messages));
     for (size_t i = 0; i < commits.count; from = commits.items[i++]) {
         hlc_ts before = hlc_make(hlc_wall_us(commits.items[i]), 0) - 1;
         status st;
 
-        TRY_RETURN(collect_between(d, from, commits.items[i] - 1, collect_tables));
+        TRY_RETURN(collect_between(d, from, commits.items[i] - 1, collect_epoch));
         st = collect_between(d, commits.items[i] - 1, commits.items[i], collect_commit);
         if (st_ok(st))
             continue;
@@ -379,7 +419,7 @@ static status fetch(struct decoder *d, hlc_ts to)
         forget_changes(d, false);
         return fetch(d, before);
     }
-    return collect_between(d, from, to, collect_tables);
+    return collect_between(d, from, to, collect_epoch);
 }
 
 /* After a shortened interval, the next ones grow gradually. Otherwise each would scan the whole

@@ -19,7 +19,9 @@ struct decoder_options {
     const char **publications; /* none: all columns of all tables */
     size_t       publication_count;
     bool         is_binary;
-    bool         has_old_rows;       /* `before` has all columns, whatever the replica identity */
+    bool         has_old_rows; /* `before` has all columns, whatever the replica identity */
+    bool         is_ordered;   /* use inline logs (catalog/replication/inline_log.h) */
+    bool         has_messages;
     bool         loses_transactions; /* a planted bug */
 };
 

@@ -2,9 +2,10 @@
 
 #include "env/env.h"
 #include "sql/bind/bind.h"
-#include "sql/bind/walk.h"
 #include "sql/catalog/named/types.h"
+#include "sql/catalog/replication/inline_log.h"
 #include "sql/statement/storage_diff.h"
+#include "sql/write/row_log.h"
 #include "sql/write/write.h"
 #include "txn/historical.h"
 
@@ -71,7 +72,8 @@ static status list_tables(struct epoch *e)
         if (!table_is_partitioned(all[i])) {
             ARENA_GROW(e->arena, e->tables, e->table_count, capacity);
             e->tables[e->table_count++] =
-                (struct source_table){e, all[i], p, .rows = rows_span(e->arena, all[i])};
+                (struct source_table){e, all[i], p, rows_span(e->arena, all[i]),
+                                      .log = inline_log_span(e->arena, all[i]->storage_id)};
         } else if (p.as == all[i]) {
             ARENA_GROW(e->arena, e->roots, e->root_count, root_capacity);
             e->roots[e->root_count++] = (struct source_table){e, all[i], .published = p};
@@ -219,22 +221,6 @@ static void describe_relation(struct source_table *t)
     }
 }
 
-struct read_columns {
-    bool  *reads;
-    size_t count;
-};
-
-static bool note_column(struct expr **column, void *ctx)
-{
-    const struct read_columns *r = ctx;
-
-    if ((*column)->column.column > 0)
-        r->reads[(*column)->column.column - 1] = true;
-    else
-        memset(r->reads, true, r->count);
-    return true;
-}
-
 /* The expression is only bound. It may call the table owner's functions, which must not run. */
 static status note_columns(const struct source_table *t, const char *text, struct unique_key *k)
 {
@@ -243,8 +229,7 @@ static status note_columns(const struct source_table *t, const char *text, struc
     if (text == NULL)
         return STATUS_OK;
     TRY_RETURN(bind_expression_text(&t->epoch->c, t->epoch->arena, text, t->desc, 0, -1, &e));
-    (void)expr_walk_columns(&e, note_column,
-                            &(struct read_columns){k->reads, t->desc->column_count});
+    row_log_mark_columns(e, k->reads, t->desc->column_count);
     return STATUS_OK;
 }
 

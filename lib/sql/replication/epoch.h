@@ -22,7 +22,7 @@ struct source_table {
     struct epoch              *epoch;
     const struct table_desc   *desc;
     struct published           published;
-    struct kv_span             rows;
+    struct kv_span             rows, log;    /* `log` only in epoch.tables: inline_log_span() */
     bool                       is_rewritten; /* for compare.h: by an ALTER, and not by a restore */
     /* The rest is set by source_table_prepare(). */
     const struct table_layout *layout;

@@ -2,10 +2,12 @@
 
 #include "base/assert.h"
 #include "base/buf.h"
+#include "base/codec.h"
 #include "sql/exec/sorted_set.h"
 #include "sql/types/type.h"
 
-enum { TABLE, KEY, POSITION, VALUE, IS_UNCHANGED, COLUMN_COUNT };
+/* ORDER has the inverted timestamp and the position, both big-endian. */
+enum { TABLE, KEY, ORDER, VALUE, IS_UNCHANGED, COLUMN_COUNT };
 
 struct logged_keys {
     struct sql_context *c;
@@ -13,6 +15,7 @@ struct logged_keys {
     struct arena       *row;
     struct logged_key   next;
     struct buf          taken; /* the last key; it names its storage, and so its table */
+    hlc_ts              taken_ts;
     bool                has_next, is_at_end;
 };
 
@@ -25,29 +28,30 @@ static void logged_keys_deinit(void *keys)
     buf_deinit(&s->taken);
 }
 
-struct logged_keys *logged_keys_new(struct sql_context *c, struct arena *a, hlc_ts commit_ts)
+struct logged_keys *logged_keys_new(struct sql_context *c, struct arena *a)
 {
     struct logged_keys *s = ARENA_NEW(a, struct logged_keys);
 
-    *s = (struct logged_keys){.c = c,
-                              .row = arena_new(arena_heap(a), c->account),
-                              .next.ts = commit_ts,
-                              .taken.heap = arena_heap(a)};
+    *s = (struct logged_keys){
+        .c = c, .row = arena_new(arena_heap(a), c->account), .taken.heap = arena_heap(a)};
     arena_on_end(a, logged_keys_deinit, s);
     return s;
 }
 
 status logged_keys_add(struct logged_keys *s, uint64_t position, const struct logged_key *k)
 {
-    static const uint32_t types[COLUMN_COUNT] = {OID_INT8, OID_BYTEA, OID_INT8, OID_BYTEA,
+    static const uint32_t types[COLUMN_COUNT] = {OID_INT8, OID_BYTEA, OID_BYTEA, OID_BYTEA,
                                                  OID_BOOL};
+    char                  order[16];
     datum                 values[COLUMN_COUNT] = {{.i = k->table_oid},
                                                   {.s = k->key},
-                                                  {.i = (int64_t)position},
+                                                  {.s = slice_make(order, sizeof order)},
                                                   {.s = k->is_unchanged ? SLICE_EMPTY : k->value},
                                                   {.b = k->is_unchanged}};
 
     ASSERT(!s->has_next && !s->is_at_end);
+    put_u64be(order, ~k->ts);
+    put_u64be(order + 8, position);
     if (s->set == NULL)
         s->set = sorted_set_open(s->c, types, COLUMN_COUNT, VALUE);
     return sorted_set_add(s->set, values, (bool[COLUMN_COUNT]){false});
@@ -68,8 +72,8 @@ status logged_keys_peek(struct logged_keys *s, const struct logged_key **out)
             break;
         TRY_RETURN(st);
         s->next = (struct logged_key){(uint32_t)values[TABLE].i, values[KEY].s, values[VALUE].s,
-                                      values[IS_UNCHANGED].b, s->next.ts};
-        s->has_next = !slice_eq(s->next.key, buf_slice(&s->taken));
+                                      values[IS_UNCHANGED].b, ~get_u64be(values[ORDER].s.data)};
+        s->has_next = s->next.ts != s->taken_ts || !slice_eq(s->next.key, buf_slice(&s->taken));
         TRY_RETURN(sql_maybe_yield(s->c));
     }
     *out = s->has_next ? &s->next : NULL;
@@ -80,5 +84,6 @@ void logged_keys_take(struct logged_keys *s)
 {
     ASSERT(s->has_next);
     buf_set(&s->taken, s->next.key);
+    s->taken_ts = s->next.ts;
     s->has_next = false;
 }

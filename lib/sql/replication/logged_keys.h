@@ -12,17 +12,17 @@ struct logged_key {
     slice    key;
     slice    value;        /* empty: it had none */
     bool     is_unchanged; /* it had its old value, which `value` does not repeat */
-    hlc_ts   ts;           /* only in results: of the commit */
+    hlc_ts   ts;           /* of the commit */
 };
 
 struct logged_keys;
 
 /* It spills like a sort, and ends with `a`. `c` is borrowed. */
-struct logged_keys *logged_keys_new(struct sql_context *c, struct arena *a, hlc_ts commit_ts);
-/* Of the states of one key, that with the lowest position in the log counts. It is copied. */
+struct logged_keys *logged_keys_new(struct sql_context *c, struct arena *a);
+/* Of the states of one key in one commit, that with the lowest position in the log counts. It is copied. */
 status MAY_YIELD    logged_keys_add(struct logged_keys *s, uint64_t position,
                                     const struct logged_key *k) MUST_CHECK;
-/* The next key in the order of table and key, or NULL. It is valid until logged_keys_take(). Nothing
+/* The next one in the order of table, key and descending timestamp, or NULL. It is valid until logged_keys_take(). Nothing
  * may be added afterwards. */
 status MAY_YIELD logged_keys_peek(struct logged_keys *s, const struct logged_key **out) MUST_CHECK;
 void             logged_keys_take(struct logged_keys *s);

@@ -36,11 +36,11 @@ struct output {
     void *ctx;
 
     const struct plugin   *plugin;
-    struct decoder_options decoding; /* as the options ask */
+    struct decoder_options decoding; /* as the options ask; the caller sets the slot's is_ordered */
     struct arena          *arena;
     struct buf             message;
     struct umap            described; /* relation OID -> what pgoutput has last sent */
-    bool                   has_version, omits_xids, has_timestamps;
+    bool                   has_version, omits_xids, has_timestamps, asks_for_order;
     uint64_t               position; /* of the change in its transaction */
 };
 

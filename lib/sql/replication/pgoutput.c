@@ -25,8 +25,9 @@ static status set_option(struct output *o, const struct plugin_option *option)
                    : status_new(ST_FEATURE_NOT_SUPPORTED, "origin \"%s\" is not supported", value);
     if (strcmp(name, "streaming") == 0 && strcmp(value, "parallel") == 0)
         return STATUS_OK;
-    if (strcmp(name, "streaming") == 0 || strcmp(name, "messages") == 0 ||
-        strcmp(name, "two_phase") == 0)
+    if (strcmp(name, "messages") == 0)
+        return plugin_option_bool(option, &o->decoding.has_messages);
+    if (strcmp(name, "streaming") == 0 || strcmp(name, "two_phase") == 0)
         return plugin_option_bool(option, &(bool){false});
     return STATUS_NO_DATA;
 }
@@ -40,14 +41,19 @@ static status start(struct output *o)
     return STATUS_OK;
 }
 
-static status put_name(struct output *o, const char *name)
+static status put_string(struct output *o, slice text)
 {
     if (recoder_is_on(o->recoder))
-        TRY_RETURN(recode(o->recoder, RECODE_OUT, slice_cstr(name), &o->message));
+        TRY_RETURN(recode(o->recoder, RECODE_OUT, text, &o->message));
     else
-        buf_append_cstr(&o->message, name);
+        buf_append_slice(&o->message, text);
     buf_put_u8(&o->message, 0);
     return STATUS_OK;
+}
+
+static status put_name(struct output *o, const char *name)
+{
+    return put_string(o, slice_cstr(name));
 }
 
 static status put_relation(struct output *o, const struct stream_relation *r)
@@ -161,6 +167,13 @@ static status write_change(struct output *o, const struct stream_change *c)
         buf_put_u8(b, c->truncate_options);
         for (size_t i = 0; i < c->relation_count; i++)
             buf_put_u32be(b, c->relations[i]->oid);
+        break;
+    case CHANGE_MESSAGE:
+        buf_put_u8(b, c->is_transactional);
+        buf_put_u64be(b, c->lsn);
+        TRY_RETURN(put_string(o, c->before));
+        buf_put_u32be(b, (uint32_t)c->after.size);
+        buf_append_slice(b, c->after);
         break;
     default:
         TRY_RETURN(put_row(o, c));

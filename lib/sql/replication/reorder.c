@@ -15,7 +15,17 @@
  * and then the step and the table, or the position in the log. SUBJECT is a position in `subjects`, or for STEP_COUNT the number of rows. */
 enum { MICROSECOND, ORDER, SUBJECT, BEFORE, AFTER, KEYS, COLUMN_COUNT };
 enum { STEP_BITS = 3, STEP_SHIFT = 32, PART_SHIFT = 48, LOGICAL_SHIFT = 50, RECORD_OVERHEAD = 64 };
-enum step { STEP_COUNT, STEP_KEYS, STEP_TRUNCATE, STEP_DELETE, STEP_UPDATE, STEP_INSERT };
+enum { LONE_MESSAGE_ORDER = 1 }; /* after the counts, and before all rows */
+enum step {
+    STEP_COUNT,
+    STEP_KEYS,
+    STEP_TRUNCATE,
+    STEP_DELETE,
+    STEP_UPDATE,
+    STEP_INSERT,
+    STEP_MESSAGE,
+    STEP_LONE_MESSAGE, /* not transactional */
+};
 
 struct subject {
     const struct stream_relation **relations;
@@ -103,17 +113,22 @@ void reorder_set_part(struct reorder *r, enum commit_part part, uint64_t positio
 /* Older tables get their rows first and lose them last, which suits most foreign keys. */
 static uint64_t order_of(const struct reorder *r, const struct row_change *c, enum step step)
 {
-    uint32_t table = step == STEP_DELETE ? ~c->relation->oid : c->relation->oid;
+    uint64_t part = hlc_logical(c->ts) << LOGICAL_SHIFT | (uint64_t)r->part << PART_SHIFT;
 
-    return hlc_logical(c->ts) << LOGICAL_SHIFT | (uint64_t)r->part << PART_SHIFT |
-           (r->part == PART_LOG ? r->position << STEP_BITS | step
-                                : (uint64_t)step << STEP_SHIFT | table);
+    if (step == STEP_LONE_MESSAGE)
+        return LONE_MESSAGE_ORDER;
+    if (r->part == PART_LOG)
+        return part | r->position << STEP_BITS | step;
+    return part | (uint64_t)step << STEP_SHIFT |
+           (step == STEP_DELETE ? ~c->relation->oid : c->relation->oid);
 }
 
 static enum step step_of(uint64_t order)
 {
     bool is_logged = (order >> PART_SHIFT & ((1u << (LOGICAL_SHIFT - PART_SHIFT)) - 1)) == PART_LOG;
 
+    if (order == LONE_MESSAGE_ORDER)
+        return STEP_LONE_MESSAGE;
     return (enum step)((is_logged ? order : order >> STEP_SHIFT) & ((1u << STEP_BITS) - 1));
 }
 
@@ -195,6 +210,14 @@ status reorder_add_truncate(struct reorder *r, hlc_ts ts, const struct stream_re
     return STATUS_OK;
 }
 
+status reorder_add_message(struct reorder *r, hlc_ts ts, slice prefix, slice content,
+                           bool is_transactional)
+{
+    ASSERT(r->part == PART_LOG);
+    return put(r, &(struct row_change){.ts = ts},
+               is_transactional ? STEP_MESSAGE : STEP_LONE_MESSAGE, prefix, content);
+}
+
 /* ---- reading ---- */
 
 static hlc_ts record_ts(const struct reorder *r)
@@ -264,17 +287,21 @@ static struct stream_change event_of(const struct reorder *r, enum change_kind k
 
 static void take_row(struct reorder *r, enum step step, struct stream_change *out)
 {
-    static const enum change_kind kinds[] = {[STEP_TRUNCATE] = CHANGE_TRUNCATE,
-                                             [STEP_DELETE] = CHANGE_DELETE,
-                                             [STEP_UPDATE] = CHANGE_UPDATE,
-                                             [STEP_INSERT] = CHANGE_INSERT};
-    const struct subject         *s = &r->subjects[r->record[SUBJECT].i];
+    static const enum change_kind kinds[] = {
+        [STEP_TRUNCATE] = CHANGE_TRUNCATE, [STEP_DELETE] = CHANGE_DELETE,
+        [STEP_UPDATE] = CHANGE_UPDATE,     [STEP_INSERT] = CHANGE_INSERT,
+        [STEP_MESSAGE] = CHANGE_MESSAGE,   [STEP_LONE_MESSAGE] = CHANGE_MESSAGE};
 
     ASSERT(r->rows > 0);
     *out = event_of(r, kinds[step], lsn_of_row(r->ts, --r->rows));
-    out->relations = s->relations;
-    out->relation_count = step == STEP_TRUNCATE ? s->count : 1;
-    out->truncate_options = s->truncate_options;
+    out->is_transactional = step != STEP_LONE_MESSAGE;
+    if (out->kind != CHANGE_MESSAGE) {
+        const struct subject *s = &r->subjects[r->record[SUBJECT].i];
+
+        out->relations = s->relations;
+        out->relation_count = step == STEP_TRUNCATE ? s->count : 1;
+        out->truncate_options = s->truncate_options;
+    }
     out->before = r->record[BEFORE].s;
     out->after = r->record[AFTER].s;
     r->has_record = false;
@@ -305,7 +332,7 @@ status reorder_next(struct reorder *r, struct stream_change *out)
             note_keys(r);
         } else if (r->record[KEYS].s.size > 0 && is_split(r) == (step == STEP_UPDATE)) {
             r->rows--;
-        } else if (r->is_in_transaction) {
+        } else if (r->is_in_transaction || step == STEP_LONE_MESSAGE) {
             take_row(r, step, out);
             return STATUS_OK;
         } else {

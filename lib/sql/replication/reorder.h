@@ -48,6 +48,10 @@ status MAY_YIELD reorder_add_truncate(struct reorder *r, hlc_ts ts,
                                       const struct stream_relation *relation, uint8_t options)
     MUST_CHECK;
 
+/* In PART_LOG. */
+status MAY_YIELD reorder_add_message(struct reorder *r, hlc_ts ts, slice prefix, slice content,
+                                     bool is_transactional) MUST_CHECK;
+
 /* As decoder_next(). Nothing may be added afterwards. */
 status MAY_YIELD reorder_next(struct reorder *r, struct stream_change *out) MUST_CHECK;
 

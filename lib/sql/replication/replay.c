@@ -39,7 +39,7 @@ struct log_replay *log_replay_new(struct arena *a, struct reorder *out, struct e
     umap_init(&x->emptied, arena_heap(a));
     umap_init(&x->successors, arena_heap(a));
     arena_on_end(a, log_replay_deinit, x);
-    x->keys = logged_keys_new(&after->c, a, after->ts);
+    x->keys = logged_keys_new(&after->c, a);
     for (size_t i = 0; i < header->n_origins; i++)
         umap_put(&x->origins, header->origins[i]->table_oid, header->origins[i]);
     return x;
@@ -57,52 +57,11 @@ bool log_replay_has_compared(const struct log_replay *x, uint32_t table_oid)
 
 /* ---- the log ---- */
 
-static status unknown_record(void)
+static status take_row(void *collector, uint64_t position, const statement_log_record *record)
 {
-    return status_new(ST_CORRUPT, "a statement log has a record of an unknown kind");
-}
+    struct collector *rows = collector;
 
-struct replayed_run {
-    struct log_replay *x;
-    struct collector  *rows;
-    bool               has_old_storage; /* whose versions the caller collects */
-};
-
-static status note_keys(struct replayed_run *r, uint64_t position, const statement_log_row *row)
-{
-    uint32_t oid = r->rows->table->desc->oid;
-    slice    old_key = pb_slice(row->old_key), new_key = pb_slice(row->new_key);
-
-    if (old_key.size > 0)
-        TRY_RETURN(logged_keys_add(r->x->keys, position,
-                                   &(struct logged_key){oid, old_key, pb_slice(row->old_value),
-                                                        .is_unchanged = !row->is_old_own}));
-    if (new_key.size == 0 || slice_eq(old_key, new_key))
-        return STATUS_OK;
-    return logged_keys_add(r->x->keys, position, &(struct logged_key){oid, .key = new_key});
-}
-
-static status take_row(void *run, uint64_t position, const statement_log_record *record)
-{
-    struct replayed_run     *r = run;
-    struct source_table     *t = r->rows->table;
-    struct arena            *a = r->rows->scratch;
-    const statement_log_row *row = record->row;
-    struct source_row        before = {0}, after = {0};
-
-    if (row == NULL)
-        return unknown_record();
-    if (r->has_old_storage)
-        TRY_RETURN(note_keys(r, position, row));
-    arena_reset(a);
-    if (row->old_key.len > 0)
-        TRY_RETURN(
-            source_row_decode(t, a, pb_slice(row->old_key), pb_slice(row->old_value), &before));
-    if (row->new_key.len > 0)
-        TRY_RETURN(
-            source_row_decode(t, a, pb_slice(row->new_key), pb_slice(row->new_value), &after));
-    reorder_set_part(r->x->out, PART_LOG, position);
-    return collector_add(r->rows, a, r->x->after->ts, &before, &after);
+    return collector_add_record(rows, rows->table->epoch->ts, position, record);
 }
 
 static status scan_run(struct log_replay *x, struct source_table *t, uint64_t storage_id,
@@ -111,15 +70,15 @@ static status scan_run(struct log_replay *x, struct source_table *t, uint64_t st
     const struct source_table         *old = umap_get(&x->before->by_oid, t->desc->oid);
     struct region_partitions           regions = t->layout->region_partitions;
     SCOPED(collector) struct collector rows;
-    struct replayed_run r = {x, &rows, old != NULL && old->desc->storage_id == t->desc->storage_id};
 
     collector_init(&rows, x->out, t);
-    rows.is_in_order = true;
-    if (!r.has_old_storage && memchr(t->published.actions, 1, PUBLISH_TRUNCATE) == NULL)
+    if (old != NULL && old->desc->storage_id == t->desc->storage_id)
+        rows.logged = x->keys; /* the caller collects the versions of that storage */
+    if (rows.logged == NULL && memchr(t->published.actions, 1, PUBLISH_TRUNCATE) == NULL)
         return STATUS_OK;
     for (size_t i = 0; i < regions.count; i++)
         TRY_RETURN(statement_log_scan(&x->after->c, x->reader, storage_id, regions.labels[i],
-                                      position, take_row, &r));
+                                      position, take_row, &rows));
     return STATUS_OK;
 }
 
@@ -160,7 +119,7 @@ static status take_record(void *replay, uint64_t position, const statement_log_r
     if (record->truncate != NULL)
         return take_truncate(x, position, record->truncate);
     if (record->run == NULL)
-        return unknown_record();
+        return log_record_unknown();
     if (log_replay_has_compared(x, record->run->table_oid))
         return STATUS_OK;
     TRY_RETURN(epoch_describe(x->now, record->run->table_oid, &t));

@@ -3,6 +3,8 @@
 #include "sql/replication/output.h"
 #include "sql/types/text/bits.h"
 #include "sql/types/text/keywords.h"
+#include "sql/types/text/sql_ascii.h"
+#include "sql/types/text/string.h"
 #include "sql/types/type.h"
 
 static status set_option(struct output *o, const struct plugin_option *option)
@@ -83,6 +85,32 @@ static void put_change(struct buf *b, const struct stream_change *c)
     put_tuple(b, r, c->after, true);
 }
 
+static status start(struct output *o)
+{
+    o->decoding.has_messages = true;
+    return STATUS_OK;
+}
+
+/* The line is text. PostgreSQL fails for content that is not, so that no later change can be read. */
+static status put_message(struct output *o, const struct stream_change *c)
+{
+    const struct type *bytea = type_by_oid(OID_BYTEA);
+    struct buf        *b = &o->message;
+    status             st = string_check(c->after);
+
+    buf_printf(b, "message: transactional: %d prefix: %.*s, sz: %zu content:", c->is_transactional,
+               SLICE_FMT(c->before), c->after.size);
+    if (!st_ok(st)) {
+        st_clear(st);
+        return bytea->output(o->c, bytea, (datum){.s = c->after}, b);
+    }
+    if (sql_ascii_is_on(o->c))
+        sql_ascii_widen(c->after, b);
+    else
+        buf_append_slice(b, c->after);
+    return STATUS_OK;
+}
+
 static status write_change(struct output *o, const struct stream_change *c)
 {
     const struct type *time = type_by_oid(OID_TIMESTAMPTZ);
@@ -90,6 +118,8 @@ static status write_change(struct output *o, const struct stream_change *c)
 
     if (c->relation_count > 0)
         put_change(b, c);
+    else if (c->kind == CHANGE_MESSAGE)
+        TRY_RETURN(put_message(o, c));
     else if (o->omits_xids)
         buf_append_cstr(b, change_command(c->kind));
     else
@@ -102,4 +132,5 @@ static status write_change(struct output *o, const struct stream_change *c)
     return output_send(o, c, c->lsn);
 }
 
-const struct plugin test_decoding_plugin = {"test_decoding", false, set_option, NULL, write_change};
+const struct plugin test_decoding_plugin = {"test_decoding", false, set_option, start,
+                                            write_change};

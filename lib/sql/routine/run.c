@@ -246,6 +246,11 @@ static status run_by_host(struct frame *f, struct nested *n, struct arena *a,
     struct tables_in_use  tables = tables_around(f, a);
     status                st;
 
+    if (c->routine_state->job_notify != NULL && f->private->recording == NULL &&
+        statement_is(nested_node(n), STATEMENT_NOTIFY))
+        return c->routine_state->job_notify(c,
+                                            slice_cstr(nested_node(n)->notify_stmt->conditionname),
+                                            slice_cstr(nested_node(n)->notify_stmt->payload));
     TRY_RETURN(need_host(f));
     if (!statement_is(nested_node(n), STATEMENT_NOTIFY))
         TRY_RETURN(txn_refuse_attempt(c->txn));

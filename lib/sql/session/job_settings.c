@@ -70,3 +70,13 @@ status job_take_owner_settings(struct sql_context *c, struct arena *a, uint32_t 
 
     return job_take_settings(c, a, t != NULL ? t->owner_oid : 0);
 }
+
+status job_override_setting(struct sql_context *c, const char *name, const char *value)
+{
+    struct settings *settings = c->routine_state->job_settings;
+
+    return settings != NULL
+               ? settings_set(settings, (enum setting_id)setting_find(slice_cstr(name)), value,
+                              SETTING_AT_START)
+               : STATUS_OK;
+}

@@ -13,5 +13,7 @@ status MAY_YIELD job_take_settings(struct sql_context *c, struct arena *a, uint3
 /* The same for the owner of a table, which may have been dropped. */
 status MAY_YIELD job_take_owner_settings(struct sql_context *c, struct arena *a, uint32_t table_oid)
     MUST_CHECK;
+/* After either: replace one of those settings. */
+status job_override_setting(struct sql_context *c, const char *name, const char *value) MUST_CHECK;
 
 #endif

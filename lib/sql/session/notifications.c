@@ -1,5 +1,6 @@
 /* The session's and the client's side of LISTEN and NOTIFY (sql/notify/notify.h). */
 #include "sql/func/implement.h"
+#include "sql/routine_calls.h"
 #include "sql/session/session_internal.h"
 
 static void on_dropped(struct sql_context *c, status why)
@@ -59,12 +60,17 @@ status session_await_notifications(struct sql_session *s, status (*wait)(void *a
 
 FN(pg_notify)
 {
+    const struct routine_state *routines =
+        call->context != NULL ? call->context->routine_state : NULL;
+    slice channel = nulls[0] ? SLICE_EMPTY : args[0].s,
+          payload = nulls[1] ? SLICE_EMPTY : args[1].s;
     struct sql_session *s;
 
-    TRY_RETURN(session_of_call(call, &s));
     out->s = SLICE_EMPTY;
-    return session_notify(s, nulls[0] ? SLICE_EMPTY : args[0].s,
-                          nulls[1] ? SLICE_EMPTY : args[1].s);
+    if (routines != NULL && routines->job_notify != NULL)
+        return routines->job_notify(call->context, channel, payload);
+    TRY_RETURN(session_of_call(call, &s));
+    return session_notify(s, channel, payload);
 }
 
 FN_SET(pg_listening_channels)

@@ -12,6 +12,7 @@
 #include "sql/catalog/history/purge.h"
 #include "sql/catalog/partition.h"
 #include "sql/catalog/named/types.h"
+#include "sql/catalog/replication/inline_log.h"
 #include "sql/catalog/replication/statement_log.h"
 #include "sql/parse/own_syntax.h"
 
@@ -94,6 +95,7 @@ status purge_finish(struct purge *p, const char *command)
         return STATUS_OK;
     TRY_RETURN(add_retired(p));
     statement_log_note_purge(c->catalog);
+    TRY_RETURN(inline_log_note_purge(c->catalog, p->storage_ids, p->storage_count));
     keys = ARENA_ARRAY(p->a, slice, p->oid_count + 1);
     for (size_t i = 0; i < p->oid_count; i++)
         keys[i] = catalog_statistics_key(p->a, p->oids[i]);

@@ -209,6 +209,8 @@ status MAY_YIELD table_follow(struct txn *txn, const struct table_layout *l,
  * may be NULL. */
 status MAY_YIELD table_get_written(struct table *t, slice row_key, struct arena *a,
                                    struct table_row *row, bool *found) MUST_CHECK;
+/* Whether the transaction has written or deleted that row. */
+status MAY_YIELD table_has_written(struct table *t, slice row_key, bool *out) MUST_CHECK;
 /* Call before table_get_row_for() on the rows of a batch, whose keys are in `keys`: see
  * txn_lock_seen_span(). */
 status table_lock_seen_batch(struct table *t, const struct batch *b, const struct column *keys)
@@ -244,6 +246,9 @@ status table_catch_up(struct table *t) MUST_CHECK;
 /* Insert a row with all its entries. A table without a primary key gives it a row id; row->key is
  * set. UNIQUE_VIOLATION with PostgreSQL's text when a key exists. */
 status table_insert(struct table *t, struct table_row *row) MUST_CHECK;
+
+/* Whether the last row that was inserted has the key of one that the transaction had deleted. */
+bool table_inserted_successor(const struct table *t);
 
 /* Like table_insert(), for ON CONFLICT. A conflict in one of the arbiter indexes writes nothing: it
  * sets out->found, and returns the conflicting row's key in `a`. `own_command` means that the

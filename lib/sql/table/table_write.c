@@ -16,6 +16,7 @@
 #include "txn/bulk/load.h"
 #include "txn/row_move.h"
 #include "txn/authors.h"
+#include "txn/written.h"
 
 /* ---- messages ---- */
 
@@ -286,12 +287,25 @@ status table_insert(struct table *t, struct table_row *row)
     TRY_RETURN(write_primary(t, row, t->scratch, &exists, &existing));
     if (exists)
         return primary_violation(t, row);
+    t->inserted_successor = existing.own_deletion;
     if (existing.own_deletion) {
         row_mark_successor(&t->value);
         TRY_RETURN(txn_put(t->txn, buf_slice(&t->key), buf_slice(&t->value)));
     }
     TRY_RETURN(insert_entries(t, row));
     return keep_others(t, NULL, row);
+}
+
+bool table_inserted_successor(const struct table *t)
+{
+    return t->inserted_successor;
+}
+
+status table_has_written(struct table *t, slice row_key, bool *out)
+{
+    buf_set(&t->key_old, t->layout->indexes[0].prefix);
+    buf_append_slice(&t->key_old, row_key);
+    return txn_has_written(t->txn, buf_slice(&t->key_old), t->scratch, out);
 }
 
 /* Check whether the key exists in this index. Locks it, so that it cannot be taken between the

@@ -3,6 +3,8 @@
 #include "env/env.h"
 #include "range/keys.h"
 #include "range/pb.h"
+#include "sql/bind/walk.h"
+#include "sql/catalog/replication/inline_log.h"
 #include "sql/catalog/replication/statement_log.h"
 #include "sql/table/table_build.h"
 #include "sql/table/table_regions.h"
@@ -30,6 +32,70 @@ static void set_key(const struct table_layout *l, const struct table_row *row, s
     buf_set(&e->key, l->indexes[0].prefix);
     buf_append_slice(&e->key, row->key);
 }
+
+/* ---- when the log begins ---- */
+
+struct marked_columns {
+    bool  *marks;
+    size_t count;
+};
+
+static bool mark_column(struct expr **column, void *marked)
+{
+    const struct marked_columns *m = marked;
+
+    if ((*column)->column.column > 0)
+        m->marks[(*column)->column.column - 1] = true;
+    else
+        memset(m->marks, true, m->count);
+    return true;
+}
+
+void row_log_mark_columns(struct expr *e, bool *marks, size_t count)
+{
+    (void)expr_walk_columns(&e, mark_column, &(struct marked_columns){marks, count});
+}
+
+const bool *row_log_key_columns(struct sql_context *c, struct arena *a,
+                                const struct table_layout *l)
+{
+    bool *marks;
+
+    if (!inline_log_applies(c->catalog, l->desc))
+        return NULL;
+    marks = ARENA_ARRAY(a, bool, l->column_count + 1);
+    for (const struct index_layout *x = l->indexes; x < l->indexes + l->index_count; x++) {
+        if (x != l->indexes && !x->desc->unique && x->desc->enforces == 0)
+            continue;
+        row_log_mark_columns(x->predicate, marks, l->column_count);
+        for (const struct layout_part *p = x->parts; p < x->parts + x->part_count; p++) {
+            row_log_mark_columns(p->expression, marks, l->column_count);
+            if (p->column > 0)
+                marks[p->column - 1] = true;
+        }
+    }
+    return marks;
+}
+
+static bool changes_key(const struct table_layout *l, const bool *key_columns,
+                        const struct table_row *old, const struct table_row *row)
+{
+    for (size_t i = 0; i < l->column_count; i++)
+        if (key_columns[i] &&
+            (old->nulls[i] != row->nulls[i] ||
+             (!old->nulls[i] && !table_same_image(l->types[i], old->values[i], row->values[i]))))
+            return true;
+    return false;
+}
+
+status row_log_is_needed(struct sql_context *c, struct table *t, const bool *key_columns,
+                         const struct table_row *old, const struct table_row *row, bool *out)
+{
+    *out = row != NULL && changes_key(table_layout_of(t), key_columns, old, row);
+    return *out || !txn_has_writes(c->txn) ? STATUS_OK : table_has_written(t, old->key, out);
+}
+
+/* ---- records ---- */
 
 /* Read the value of a row that the statement has locked without reading it. */
 static status read_locked(struct sql_context *c, struct arena *a, struct row_entry *e)
@@ -95,9 +161,7 @@ static status add(struct sql_context *c, const struct table_layout *l, const str
 
 status row_log_insert(struct sql_context *c, struct table *t, const struct table_row *row)
 {
-    const struct table_layout *l = table_layout_of(t);
-
-    return statement_log_wants_rows(c->catalog, l->desc) ? add(c, l, NULL, row) : STATUS_OK;
+    return add(c, table_layout_of(t), NULL, row);
 }
 
 status row_log_update(struct sql_context *c, struct table *t, const struct table_row *old,

@@ -5,11 +5,23 @@
 
 #include "sql/table/table.h"
 
-/* Call it after the row was inserted. Does nothing unless statement_log_wants_rows(). */
+/* Set the marks of the columns that an expression over a table reads. `e` may be NULL. */
+void             row_log_mark_columns(struct expr *e, bool *marks, size_t count);
+/* By position, in `a`: the columns that a unique index or an exclusion constraint reads. NULL unless
+ * inline_log_applies(). */
+const bool      *row_log_key_columns(struct sql_context *c, struct arena *a,
+                                     const struct table_layout *l);
+/* Whether the versions alone would misrepresent the update or deletion of `old`: the transaction has
+ * written that row, or a key column changes. `row` is NULL for a deletion. */
+status MAY_YIELD row_log_is_needed(struct sql_context *c, struct table *t, const bool *key_columns,
+                                   const struct table_row *old, const struct table_row *row,
+                                   bool *out) MUST_CHECK;
+
+/* Call it after the row was inserted. */
 status MAY_YIELD row_log_insert(struct sql_context *c, struct table *t, const struct table_row *row)
     MUST_CHECK;
 
-/* These replace table_update() and table_delete() if statement_log_wants_rows(). Without
+/* These replace table_update() and table_delete(). Without
  * `has_columns`, `old` may lack the columns that no index needs. */
 status MAY_YIELD row_log_update(struct sql_context *c, struct table *t, const struct table_row *old,
                                 struct table_row *row) MUST_CHECK;

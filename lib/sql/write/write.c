@@ -4,7 +4,9 @@
 
 #include "sql/bind/bind.h"
 #include "sql/bind/expressions/collate.h"
+#include "sql/catalog/replication/inline_log.h"
 #include "sql/catalog/replication/late_writes.h"
+#include "sql/catalog/replication/lsn.h"
 #include "sql/catalog/replication/statement_log.h"
 #include "sql/catalog/named/publication.h"
 #include "sql/catalog/tenant.h"
@@ -74,6 +76,7 @@ status write_plan_new(struct sql_context *c, struct arena *a, const struct table
 
     p->layout = l;
     p->is_restricted = publications_restrict(c->catalog, l->desc);
+    p->key_columns = row_log_key_columns(c, a, l);
     TRY_RETURN(plan_checks(c, a, p));
     TRY_RETURN(plan_generated(c, a, p));
     if (l->desc->trigger_count > 0)
@@ -270,8 +273,8 @@ status write_generate(struct write_target *t, struct arena *scratch, struct tabl
 static status note_change(struct write_target *t, const struct table_row *old,
                           const struct table_row *row)
 {
-    if (old == NULL)
-        TRY_RETURN(row_log_insert(t->session->c, t->table, row));
+    if (UNLIKELY(t->plan->key_columns != NULL))
+        txn_delay_commit(t->session->c->txn, LSN_ROW_NS);
     if (t->named != NULL && !t->is_moving)
         TRY_RETURN(inherit_capture(t, old, row));
     if (t->has_exclusions)
@@ -281,16 +284,46 @@ static status note_change(struct write_target *t, const struct table_row *old,
     return t->has_fks ? fk_note(t, old, row) : STATUS_OK;
 }
 
+/* The transaction may have deleted a row with the key of the one that was just inserted. */
+static bool may_replace_own(const struct write_target *t, bool is_load)
+{
+    if (t->plan->key_columns == NULL)
+        return false;
+    return is_load ? inline_log_has_deleted(t->session->c->catalog, target_desc(t))
+                   : table_inserted_successor(t->table);
+}
+
+static status note_insert(struct write_target *t, const struct table_row *row, bool is_load)
+{
+    if (is_logged(t) || may_replace_own(t, is_load))
+        TRY_RETURN(row_log_insert(t->session->c, t->table, row));
+    return note_change(t, NULL, row);
+}
+
+/* Before an update or a deletion. */
+static status must_log(struct write_target *t, const struct table_row *old,
+                       const struct table_row *row, bool *out)
+{
+    struct sql_context *c = t->session->c;
+
+    *out = is_logged(t);
+    if (*out || t->plan->key_columns == NULL)
+        return STATUS_OK;
+    if (row == NULL)
+        inline_log_note_deletion(c->catalog, target_desc(t));
+    return row_log_is_needed(c, t->table, t->plan->key_columns, old, row, out);
+}
+
 status write_insert(struct write_target *t, struct table_row *row)
 {
     TRY_RETURN(table_insert(t->table, row));
-    return note_change(t, NULL, row);
+    return note_insert(t, row, false);
 }
 
 status write_insert_to(struct write_target *t, struct table_row *row, struct entry_sink *sink)
 {
     TRY_RETURN(table_insert_to(t->table, row, sink));
-    return note_change(t, NULL, row);
+    return note_insert(t, row, true);
 }
 
 status write_insert_or_find(struct write_target *t, struct table_row *row,
@@ -298,13 +331,16 @@ status write_insert_or_find(struct write_target *t, struct table_row *row,
                             struct table_conflict *out)
 {
     TRY_RETURN(table_insert_or_find(t->table, row, arbiters, a, out));
-    return out->found ? STATUS_OK : note_change(t, NULL, row);
+    return out->found ? STATUS_OK : note_insert(t, row, false);
 }
 
 status write_update(struct write_target *t, const struct table_row *old, struct table_row *row)
 {
-    TRY_RETURN(is_logged(t) ? row_log_update(t->session->c, t->table, old, row)
-                            : table_update(t->table, old, row));
+    bool logs;
+
+    TRY_RETURN(must_log(t, old, row, &logs));
+    TRY_RETURN(logs ? row_log_update(t->session->c, t->table, old, row)
+                    : table_update(t->table, old, row));
     return note_change(t, old, row);
 }
 
@@ -317,8 +353,10 @@ bool write_delete_needs_columns(const struct write_target *t)
 
 status write_delete(struct write_target *t, const struct table_row *old)
 {
-    TRY_RETURN(is_logged(t)
-                   ? row_log_delete(t->session->c, t->table, old, write_delete_needs_columns(t))
-                   : table_delete(t->table, old));
+    bool logs;
+
+    TRY_RETURN(must_log(t, old, NULL, &logs));
+    TRY_RETURN(logs ? row_log_delete(t->session->c, t->table, old, write_delete_needs_columns(t))
+                    : table_delete(t->table, old));
     return note_change(t, old, NULL);
 }

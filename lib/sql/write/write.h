@@ -26,6 +26,7 @@ struct write_plan {
     } * generated;
     const struct trigger_plan *triggers;      /* NULL: the relation has none */
     bool                       is_restricted; /* publications_restrict() */
+    const bool                *key_columns;   /* row_log_key_columns() */
 };
 
 /* MAY_YIELD. */

@@ -26,6 +26,11 @@ const struct index_desc *table_identity_index(const struct table_desc *t)
     return NULL;
 }
 
+bool table_is_scratch(const struct table_desc *t)
+{
+    return t->is_unlogged && t->replica_identity != 'f' && table_identity_index(t) == NULL;
+}
+
 /* ---- members ---- */
 
 void publication_member_key(uint32_t publication, uint32_t target, char key[MEMBER_KEY_SIZE])
@@ -93,8 +98,9 @@ struct publication_route publication_route(struct catalog_view *v, const struct 
         const struct named_desc *own =
             publication_find_member(v, p, OBJECT_PUBLISHED_TABLE, up->oid);
         bool is_whole =
-            (p->number & PUBLICATION_ALL_TABLES) != 0 ||
-            publication_find_member(v, p, OBJECT_PUBLISHED_SCHEMA, up->schema_oid) != NULL;
+            !table_is_scratch(t) &&
+            ((p->number & PUBLICATION_ALL_TABLES) != 0 ||
+             publication_find_member(v, p, OBJECT_PUBLISHED_SCHEMA, up->schema_oid) != NULL);
 
         if (own == NULL && !is_whole)
             continue;
@@ -255,6 +261,14 @@ static enum misfit find_misfit(struct catalog_view *v, const struct table_desc *
         note_misfits(v, t, action, up->schema_oid, &worst);
     }
     return worst;
+}
+
+bool publications_omit(struct catalog_view *v, const struct table_desc *t)
+{
+    struct table_desc logged = *t;
+
+    logged.is_unlogged = false;
+    return table_is_scratch(t) && publications_restrict(v, &logged);
 }
 
 bool publications_restrict(struct catalog_view *v, const struct table_desc *t)

@@ -579,6 +579,24 @@ static void plan_table(struct plan *p, const struct object *o)
     plan_row(p, &wanted);
 }
 
+/* The database's OID names the storage of its logical messages (replication/inline_log.h). */
+static bool has_messages(const struct object *o)
+{
+    return o != NULL && o->kind == OBJECT_DATABASE && o->database->has_slots;
+}
+
+static void plan_messages(struct plan *p, const struct object *o)
+{
+    struct storage_zones wanted;
+
+    if (!has_messages(o))
+        return;
+    wanted = storage_zones_make(p->scratch, o->oid,
+                                placement_rule(p->scratch, o->database, NULL, NULL, NULL));
+    if (has_rule(&wanted) || zone_map_get(p->map, o->oid) != NULL)
+        plan_row(p, &wanted);
+}
+
 /* Returns whether the rules of tables that the transaction has not touched may have changed. */
 static bool plan_changes(struct plan *p)
 {
@@ -591,6 +609,7 @@ static bool plan_changes(struct plan *p)
 
         if (c->kind == OBJECT_TABLE)
             plan_table(p, view_last_version(p->v, c->kind, c->oid));
+        plan_messages(p, c->object);
         concerns_all |= database_differs(p->v, c);
     }
     return concerns_all;
@@ -661,6 +680,8 @@ static void find_named(const struct plan *p, struct umap *named)
         const struct object *o = value;
 
         note_storage(named, o);
+        if (has_messages(o))
+            umap_put(named, o->oid, NULL);
         if (o->kind == OBJECT_TABLE && has_storage(o->table) &&
             (o->table->job != 0 || umap_has(&p->v->overlay, key)))
             umap_put(named, o->table->storage_id, NULL);
@@ -751,9 +772,12 @@ static bool changes_placement(const struct catalog_view *v)
     uint64_t key;
     void    *value;
 
-    for (size_t pos = 0; umap_next(&v->overlay, &pos, &key, &value);)
-        if (((const struct change *)value)->kind == OBJECT_TABLE || database_differs(v, value))
+    for (size_t pos = 0; umap_next(&v->overlay, &pos, &key, &value);) {
+        const struct change *c = value;
+
+        if (c->kind == OBJECT_TABLE || database_differs(v, c) || has_messages(c->object))
             return true;
+    }
     return false;
 }
 

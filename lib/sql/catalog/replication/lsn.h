@@ -15,6 +15,10 @@
 /* No row has an LSN this far below its commit. */
 enum { LSN_ROWS_SPAN = 64 << 20 };
 
+/* The time that a row's LSN takes up. A commit is at least this much later, for each of its rows,
+ * than the versions that it replaces. So the LSNs of one row's changes ascend. */
+enum { LSN_ROW_NS = 500 };
+
 /* The last timestamp of the same microsecond. */
 static inline hlc_ts microsecond_end(hlc_ts ts)
 {

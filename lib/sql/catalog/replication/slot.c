@@ -508,6 +508,7 @@ status slot_create(const struct slot_request *r, const slot_record *model, struc
     l->record.database_oid = model->database_oid;
     l->record.is_temporary = model->is_temporary;
     l->record.is_two_phase = model->is_two_phase;
+    l->record.is_ordered = gate_is_open(r->txns, GATE_INLINE_LOGS);
     st = create(l, r->txn);
     if (st_ok(st))
         *out = l;
@@ -559,6 +560,21 @@ status slots_find_or_block(struct env *env, struct txn_system *s, struct txn *t,
     if (!*found)
         TRY_RETURN(txn_lock(t, creation_key(a, database_oid), LOCK_SHARE, LOCK_SKIP, found));
     return *found ? STATUS_OK : find_record(s, a, database_oid, found);
+}
+
+status slots_find_ordered(struct env *env, struct txn_system *s, uint32_t database_oid, bool *found)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(env), NULL);
+    struct listing              all = {.a = a};
+
+    *found = false;
+    TRY_RETURN(replication_transact(s, list_records, &all));
+    for (size_t i = 0; i < all.count; i++) {
+        const slot_record *r = (slot_record *)all.records[i];
+
+        *found |= r->database_oid == database_oid && r->is_ordered && exists(env, r);
+    }
+    return STATUS_OK;
 }
 
 status slots_drop_database(struct env *env, struct txn_system *s, uint32_t database_oid)

@@ -78,6 +78,9 @@ status MAY_YIELD slots_list(struct env *env, struct txn_system *s, struct arena 
  * an earlier savepoint. Never waits for a lock. */
 status MAY_YIELD slots_find_or_block(struct env *env, struct txn_system *s, struct txn *t,
                                      uint32_t database_oid, bool *found) MUST_CHECK;
+/* Whether the database has a slot with `is_ordered`, or one is being created. */
+status MAY_YIELD slots_find_ordered(struct env *env, struct txn_system *s, uint32_t database_oid,
+                                    bool *found) MUST_CHECK;
 /* For DROP DATABASE. OBJECT_IN_USE. */
 status MAY_YIELD slots_drop_database(struct env *env, struct txn_system *s, uint32_t database_oid)
     MUST_CHECK;

@@ -11,6 +11,7 @@
 #include "sql/catalog/named/publication.h"
 #include "sql/catalog/placement/placement.h"
 #include "sql/catalog/placement/storage_ids.h"
+#include "sql/catalog/replication/inline_log.h"
 #include "sql/catalog/replication/late_writes.h"
 #include "sql/catalog/replication/slot.h"
 #include "txn/exempt.h"
@@ -48,7 +49,6 @@ struct statement_log {
     struct log_progress *progress; /* NULL: nothing has needed a record yet */
     struct logged_table *tables;   /* the newest first */
     struct umap          by_oid;   /* the newest version for each table */
-    uint64_t             position; /* of the last record; rollbacks leave gaps */
     struct buf           key;
     struct arena        *scratch;
 };
@@ -115,7 +115,11 @@ bool statement_log_is_available(const struct catalog_view *v)
 
 bool statement_log_wants_rows(const struct catalog_view *v, const struct table_desc *t)
 {
-    return v != NULL && UNLIKELY(v->log != NULL) && v->log->is_available &&
+    if (v == NULL || (v->log == NULL && v->inline_log == NULL))
+        return false;
+    if (v->log == NULL)
+        return inline_log_has_begun(v) && table_is_publishable(t);
+    return v->log->is_available &&
            (v->log->progress == NULL || v->log->progress->storage_id != 0) &&
            table_is_publishable(t);
 }
@@ -218,27 +222,14 @@ status statement_log_note_undrop(struct catalog_view *v, struct table_desc *t, b
 
 /* ---- records ---- */
 
-/* No other transaction knows the storage, so its keys need no locks. */
 static status append(struct catalog_view *v, uint64_t storage_id, slice label, uint64_t run,
                      const statement_log_record *record)
 {
     struct statement_log *l = v->log;
-    slice                 rest;
 
-    arena_reset(l->scratch);
-    rest = message_pack(&record->base, l->scratch);
-    l->position++;
-    for (uint64_t number = 0; rest.size > 0; number++) {
-        slice piece = slice_make(rest.data, MIN(rest.size, (size_t)TXN_VALUE_SIZE_MAX));
-
-        rest = slice_from(rest, piece.size);
-        buf_reset(&l->key);
-        put_prefix(&l->key, storage_id, label, run);
-        buf_put_ordered_u64(&l->key, l->position);
-        buf_put_ordered_u64(&l->key, 2 * number + (rest.size == 0));
-        TRY_RETURN(txn_write_covered(v->txn, buf_slice(&l->key), piece));
-    }
-    return STATUS_OK;
+    buf_reset(&l->key);
+    put_prefix(&l->key, storage_id, label, run);
+    return log_record_write(v->txn, l->scratch, &l->key, ++v->log_position, record);
 }
 
 static status append_main(struct catalog_view *v, const statement_log_record *record)
@@ -369,7 +360,7 @@ static status begin_run(struct catalog_view *v, const struct table_desc *t,
     TRY_RETURN(append_main(v, &record));
     logged->storage_id = like.storage_id;
     logged->region_column = t->region_column;
-    logged->run = v->log->position;
+    logged->run = v->log_position;
     logged->run_at = newest_change(v);
     *out = logged;
     return STATUS_OK;
@@ -381,6 +372,8 @@ status statement_log_add_row(struct catalog_view *v, const struct table_desc *t,
     statement_log_record       record = LINERA__STATEMENTS__RECORD__INIT;
     const struct logged_table *logged;
 
+    if (v->log == NULL)
+        return inline_log_add_row(v, t, label, row);
     if (!statement_log_wants_rows(v, t))
         return STATUS_OK;
     logged = umap_get(&v->log->by_oid, t->oid);
@@ -500,26 +493,17 @@ status statement_log_read_header(struct txn *reader, struct arena *a,
 static status visit(struct sql_context *c, struct txn_cursor *cursor, size_t prefix_size,
                     statement_log_fn *fn, void *arg)
 {
-    SCOPED(arena) struct arena *a = arena_new(env_heap(c->env), c->account);
-    SCOPED(buf) struct buf      packed = {.heap = env_heap(c->env)};
-    slice                       key, value;
-    status                      st;
+    SCOPED(log_reader) struct log_reader r = log_reader_make(env_heap(c->env), c->account);
+    slice                                key, value;
+    status                               st;
 
     while (st_ok(st = txn_cursor_next(cursor, &key, &value))) {
-        uint64_t          position, piece;
-        ProtobufCMessage *m;
+        const statement_log_record *record;
+        uint64_t                    position;
 
-        key = slice_from(key, prefix_size);
-        if (!key_take_ordered_u64(&key, &position) || !key_take_ordered_u64(&key, &piece))
-            return status_new(ST_CORRUPT, "a key of a statement log is damaged");
-        buf_append_slice(&packed, value);
-        if (piece % 2 == 0)
-            continue;
-        TRY_RETURN(message_from_row(&linera__statements__record__descriptor, buf_slice(&packed),
-                                    "a record of a statement log", a, &m));
-        TRY_RETURN(fn(arg, position, (statement_log_record *)m));
-        buf_reset(&packed);
-        arena_reset(a);
+        TRY_RETURN(log_reader_add(&r, slice_from(key, prefix_size), value, &position, &record));
+        if (record != NULL)
+            TRY_RETURN(fn(arg, position, record));
         TRY_RETURN(sql_maybe_yield(c));
     }
     return st == STATUS_NO_DATA ? STATUS_OK : st;

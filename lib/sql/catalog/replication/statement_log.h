@@ -2,14 +2,13 @@
  * first schema change, in order (docs/design/21-logical-replication.md). Row versions have neither
  * that order nor the definitions under which they were written.
  *
- *     04 16                                                       -> Header
- *     /table/<main log>/1/<position><piece>                       -> Record: Descriptor, Run, Truncate
- *     /table/<a table's log>/1/<region label><run><position><piece> -> Record: Row
+ *     04 16                                        -> Header
+ *     /table/<main log>/1/                         -> Records: Descriptor, Run, Truncate
+ *     /table/<a table's log>/1/<region label><run> -> Records: Row
  *
  * Each commit of a schema change writes a version of the header. Records are written only while
- * the database has a slot. Positions count the records of all storages, and <run> is the position of
- * the Run. A record that exceeds one value has several pieces; <piece> is twice the number of the
- * piece, plus one for the last. The storages are retired from the start, so a slot's pin keeps them.
+ * the database has a slot. log_records.h has the rest of their keys, and <run> is the position of the
+ * Run. The storages are retired from the start, so a slot's pin keeps them.
  *
  * Invariants, whose effects tests/diff/streams checks:
  * 1. The Descriptors before a Run or a Truncate are all that the transaction had changed by then.
@@ -21,13 +20,10 @@
 #include "range/span.h"
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/object.h"
-#include "sql/catalog/replication/statement_log.pb-c.h"
-#include "txn/txn.h"
+#include "sql/catalog/replication/log_records.h"
 
 typedef Linera__Statements__Header   statement_log_header;
 typedef Linera__Statements__Origin   statement_log_origin;
-typedef Linera__Statements__Record   statement_log_record;
-typedef Linera__Statements__Row      statement_log_row;
 typedef Linera__Statements__Truncate statement_log_truncation;
 
 #define ORIGIN_STREAMED LINERA__STATEMENTS__ORIGIN__KIND__STREAMED
@@ -45,7 +41,8 @@ bool statement_log_is_available(const struct catalog_view *v);
 /* Whether the table's row changes must be passed to statement_log_add_row(). `v` may be NULL. */
 bool statement_log_wants_rows(const struct catalog_view *v, const struct table_desc *t);
 
-/* `label` is the region of the row, or empty. These may lock, and refuse a speculative attempt. */
+/* `label` is the region of the row, or empty. Before the first schema change, the row goes to the
+ * inline log, and begins it. These may lock, and refuse a speculative attempt. */
 status MAY_YIELD statement_log_add_row(struct catalog_view *v, const struct table_desc *t,
                                        slice label, statement_log_row *row) MUST_CHECK;
 /* Call it when all these tables have their new storage. `options`: TRUNCATED_... */

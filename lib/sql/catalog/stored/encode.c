@@ -125,6 +125,7 @@ struct unknown_fields {
     N(is_temporary)                                                                                \
     N(on_commit)                                                                                   \
     N(is_unpopulated)                                                                              \
+    N(is_unlogged)                                                                                 \
     N(late_write_count)                                                                            \
     N(truncate_count)                                                                              \
     N(truncate_options)                                                                            \
@@ -155,6 +156,7 @@ struct unknown_fields {
     N(survives_region)                                                                             \
     N(is_sql_ascii)                                                                                \
     N(tenant_oid)                                                                                  \
+    N(has_slots)                                                                                   \
     N(is_restricted)                                                                               \
     S(locale)                                                                                      \
     S(collator_version)                                                                            \

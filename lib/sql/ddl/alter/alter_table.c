@@ -116,6 +116,14 @@ static status alter_options(const struct ddl *d, const struct table_desc *t,
     return shards_alter_table(d, t, cmd);
 }
 
+static status set_logged(const struct ddl *d, const struct table_desc *before)
+{
+    struct table_desc *t = table_desc_copy(d->a, before, 0);
+
+    t->is_unlogged = false;
+    return catalog_put_table(d->v, t);
+}
+
 static status run_table_command(const struct ddl *d, const struct table_desc *t,
                                 const PgQuery__AlterTableCmd *cmd)
 {
@@ -155,8 +163,9 @@ static status run_table_command(const struct ddl *d, const struct table_desc *t,
                                  t->name));
         return STATUS_OK;
     case PG_QUERY__ALTER_TABLE_TYPE__AT_SetLogged:
+        return t->is_unlogged ? set_logged(d, t) : STATUS_OK;
     case PG_QUERY__ALTER_TABLE_TYPE__AT_DropOids:
-        return STATUS_OK; /* already the case, or about pages, which do not exist here */
+        return STATUS_OK; /* already the case */
     default:
         break;
     }

@@ -1,7 +1,10 @@
 #include "sql/session/commands/slots.h"
 
 #include "cluster/membership.h"
+#include "cluster/version.h"
+#include "range/pb.h"
 #include "sql/catalog/internal.h"
+#include "sql/catalog/replication/inline_log.h"
 #include "sql/exec/sorted_set.h"
 #include "sql/func/implement.h"
 #include "sql/session/server/workers.h"
@@ -9,6 +12,7 @@
 #include "sql/types/container/array.h"
 #include "sql/types/container/record.h"
 #include "sql/types/number/counter.h"
+#include "sql/types/text/sql_ascii.h"
 #include "txn/historical.h"
 
 struct temporary_slot {
@@ -141,7 +145,7 @@ static status give_back(struct slot_lease *l, status st)
  * otherwise commit below it. Decoding the next microsecond counts as a read of all tables. */
 static status seal_position(struct sql_session *s, uint64_t lsn)
 {
-    struct decoder_options all = {0};
+    struct decoder_options all = {.has_messages = true};
     hlc_ts                 ts = lsn_covers(lsn), next = ts + hlc_make(1, 0);
     struct decoder        *d;
     status                 st;
@@ -196,6 +200,8 @@ status session_create_slot(struct sql_session *s, const struct slot_definition *
     *exported = NULL;
     /* A subscriber creates such a slot for each table, and reads that table at the position. */
     st = d->snapshot == SNAPSHOT_USE ? STATUS_OK : seal_position(s, *lsn);
+    if (st_ok(st) && slot_of(l)->is_ordered)
+        st = inline_log_follow_slots(s->server->catalog, s->context.database_oid, 0);
     if (!st_ok(st)) {
         st_clear(slot_release(l, true));
         return st;
@@ -249,6 +255,7 @@ status slot_reader_open(struct slot_reader *r, struct sql_session *s, const char
     r->timeout_us = (uint64_t)settings_get_int(s->settings, SETTING_WAL_SENDER_TIMEOUT) * 1000;
     r->output.c = &s->context;
     r->output.recoder = &s->recoder;
+    r->output.decoding.is_ordered = slot->is_ordered;
     TRY_RETURN(output_open(&r->output, slot->plugin, options, count));
     r->output.decoding.loses_transactions = sql_server_of_node(s->server)->loses_transactions;
     r->decoder = decoder_new(&s->server->background, &s->context, &r->output.decoding,
@@ -352,6 +359,30 @@ FN(pg_replication_slot_advance)
     st = borrow(s, arena_cstr(call->arena, args[0].s), &l);
     TRY_RETURN(give_back(l, st_ok(st) ? advance(s, l, &lsn) : st));
     return name_and_lsn(call, args[0], lsn, out);
+}
+
+/* The result is no higher than the LSN of the message's commit. */
+FN(pg_logical_emit_message)
+{
+    struct sql_context    *c = call->context;
+    statement_log_message  m;
+    SCOPED(buf) struct buf bytes = {.heap = arena_heap(call->arena)};
+    slice                  content = args[2].s;
+    hlc_ts                 ts;
+
+    TRY_RETURN(gate_require(catalog_view_txns(c->catalog), GATE_INLINE_LOGS));
+    if (sql_ascii_is_on(c) && call->fn->arg_types[2] == OID_TEXT) {
+        sql_ascii_narrow(content, &bytes);
+        content = buf_slice(&bytes);
+    }
+    linera__statements__message__init(&m);
+    m.is_transactional = args[0].b;
+    m.prefix = arena_cstr(call->arena, args[1].s);
+    m.content = pb_bytes(content);
+    c->touched_outside |= !m.is_transactional;
+    TRY_RETURN(inline_log_add_message(c->catalog, &m, &ts));
+    *out = counter_pack(lsn_of_row(ts, 0));
+    return STATUS_OK;
 }
 
 FN(unsupported_replication)

@@ -9,6 +9,7 @@
 #include "env/forced_yields.h"
 #include "retention/erasure.h"
 #include "kv/kv.h"
+#include "sql/catalog/replication/log_sweeper.h"
 #include "sql/exec/parallel/worker_pool.h"
 #include "sql/ddl/ddl.h"
 #include "sql/session/server/index_verifier.h"
@@ -150,6 +151,8 @@ status sql_server_new(struct env *env, struct catalog *c, struct txn_system *txn
     if (st_ok(st))
         st = auto_analyze_start(s);
     if (st_ok(st))
+        st = env_spawn(env, "log sweeper", log_sweeper_main, c, &s->log_sweeper);
+    if (st_ok(st))
         st = index_verifier_start(s);
     if (st_ok(st))
         st = temp_sweeper_start(&s->background, &s->temp_sweeper);
@@ -180,6 +183,8 @@ status sql_server_for_worker(struct env *env, struct catalog *c, struct txn_syst
     if (st_ok(st))
         st = auto_analyze_start(s);
     if (st_ok(st))
+        st = env_spawn(env, "log sweeper", log_sweeper_main, c, &s->log_sweeper);
+    if (st_ok(st))
         *out = s;
     else
         sql_server_free(s);
@@ -207,6 +212,7 @@ void sql_server_free(struct sql_server *s)
     buf_deinit(&s->stored_sizes);
     limits_free(s);
     auto_analyze_stop(s);
+    fiber_stop(s->log_sweeper);
     fiber_stop(s->index_watcher);
     temp_sweeper_stop(s->temp_sweeper);
     if (s->root == NULL)

@@ -203,6 +203,8 @@ static status own_row(struct rows *r, const struct subscription_info *s)
         row_duration(r, AT(lag), p->lag_us);
     if (p->error.len > 0)
         row_error(r, p);
+    if (is_superuser(r))
+        row_copied_text(r, AT(differences), cstr_or_null(p->differences));
     return row_end(r);
 }
 

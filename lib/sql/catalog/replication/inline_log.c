@@ -1,0 +1,275 @@
+#include "sql/catalog/replication/inline_log.h"
+
+#include "range/keys.h"
+#include "range/region_partition.h"
+#include "sql/catalog/change.h"
+#include "sql/catalog/internal.h"
+#include "sql/catalog/named/publication.h"
+#include "sql/catalog/replication/slot.h"
+#include "txn/exempt.h"
+#include "txn/speculate.h"
+#include "txn/versions.h"
+
+enum { RECORDS_KEY_ID = 0 }; /* no index has it, so backups and copies omit the records */
+
+/* A rollback to a savepoint changes nothing here. At worst, more is logged than is needed. */
+struct inline_log {
+    bool          has_begun;
+    struct umap   logged, purged; /* sets of storage ids */
+    struct umap   deleted_from;   /* a set of table OIDs */
+    struct buf    key;
+    struct arena *scratch; /* NULL before the first record */
+};
+
+/* ---- whether a database logs ---- */
+
+static bool has_slots(const struct catalog_view *v)
+{
+    const struct database_desc *d = catalog_peek_database(v, v->database_oid);
+
+    return d != NULL && d->has_slots;
+}
+
+bool inline_log_applies(const struct catalog_view *v, const struct table_desc *t)
+{
+    return v != NULL && has_slots(v) && table_is_publishable(t);
+}
+
+/* A node that has failed may have left records in a table that no slot has read. */
+static status sweep_all_tables(struct catalog_view *v, struct arena *a)
+{
+    const struct table_desc **tables;
+    size_t                    count;
+
+    TRY_RETURN(catalog_list_tables(v, a, &tables, &count));
+    for (size_t i = 0; i < count; i++)
+        if (table_is_publishable(tables[i]))
+            log_sweeper_note(v->catalog, v->database_oid, tables[i]->storage_id);
+    return STATUS_OK;
+}
+
+/* A new slot's row is stored before this lock is taken, so the last holder has seen all slots. */
+static status follow_slots(struct catalog_view *v)
+{
+    SCOPED(arena) struct arena *a = arena_new(v->catalog->heap, NULL);
+    const struct database_desc *d;
+    struct database_desc        changed;
+    bool                        found;
+
+    TRY_RETURN(catalog_lock_for_update(v, OBJECT_DATABASE, v->database_oid));
+    TRY_RETURN(slots_find_ordered(v->catalog->env, v->catalog->txns, v->database_oid, &found));
+    d = catalog_peek_database(v, v->database_oid);
+    if (d == NULL || d->has_slots == found)
+        return STATUS_OK;
+    changed = *d;
+    changed.has_slots = found;
+    if (!found)
+        TRY_RETURN(sweep_all_tables(v, a));
+    return view_put(v, OBJECT_DATABASE, d->oid, &changed);
+}
+
+status inline_log_follow_slots(struct catalog *c, uint32_t database_oid, uint64_t lock_timeout_us)
+{
+    struct txn_options   options = {TXN_READ_COMMITTED, .lock_timeout_us = lock_timeout_us};
+    struct catalog_view *v = NULL;
+    struct txn          *t;
+    status               st;
+
+    TRY_RETURN(txn_begin(c->txns, &options, &t));
+    TRY(st, catalog_view_open(c, t, database_oid, &v), done);
+    TRY(st, follow_slots(v), done);
+    st = txn_commit(t);
+done:
+    txn_rollback(t);
+    catalog_view_close(v);
+    txn_free(t);
+    return st;
+}
+
+/* ---- the state in a view ---- */
+
+static void log_deinit(void *log)
+{
+    struct inline_log *l = log;
+
+    umap_deinit(&l->logged);
+    umap_deinit(&l->purged);
+    umap_deinit(&l->deleted_from);
+    buf_deinit(&l->key);
+    arena_free(l->scratch);
+}
+
+static struct inline_log *log_of(struct catalog_view *v)
+{
+    struct inline_log *l = v->inline_log;
+
+    if (l != NULL)
+        return l;
+    l = v->inline_log = ARENA_NEW(v->arena, struct inline_log);
+    umap_init(&l->logged, v->catalog->heap);
+    umap_init(&l->purged, v->catalog->heap);
+    umap_init(&l->deleted_from, v->catalog->heap);
+    buf_init(&l->key, v->catalog->heap);
+    arena_on_end(v->arena, log_deinit, l);
+    return l;
+}
+
+bool inline_log_has_begun(const struct catalog_view *v)
+{
+    return v->inline_log != NULL && v->inline_log->has_begun;
+}
+
+void inline_log_note_deletion(struct catalog_view *v, const struct table_desc *t)
+{
+    umap_put(&log_of(v)->deleted_from, t->oid, v);
+}
+
+bool inline_log_has_deleted(const struct catalog_view *v, const struct table_desc *t)
+{
+    return v->inline_log != NULL && umap_has(&v->inline_log->deleted_from, t->oid);
+}
+
+status inline_log_note_purge(struct catalog_view *v, const uint64_t *storage_ids, size_t count)
+{
+    if (!has_slots(v))
+        return STATUS_OK;
+    for (size_t i = 0; i < count; i++)
+        umap_put(&log_of(v)->purged, storage_ids[i], v);
+    return view_hook(v);
+}
+
+status inline_log_finish(struct catalog_view *v)
+{
+    uint64_t id;
+
+    for (size_t at = 0;
+         v->inline_log != NULL && umap_next(&v->inline_log->purged, &at, &id, &(void *){NULL});)
+        TRY_RETURN(log_sweeper_clear(v->catalog, v->txn, id));
+    return STATUS_OK;
+}
+
+/* Also after a rollback, which may stand for an unknown outcome. */
+void inline_log_end(struct catalog_view *v)
+{
+    uint64_t id;
+
+    for (size_t at = 0;
+         v->inline_log != NULL && umap_next(&v->inline_log->logged, &at, &id, &(void *){NULL});)
+        log_sweeper_note(v->catalog, v->database_oid, id);
+    v->inline_log = NULL;
+}
+
+/* ---- writing ---- */
+
+static status append(struct catalog_view *v, struct txn *t, uint64_t storage_id, slice label,
+                     const statement_log_record *record)
+{
+    struct inline_log *l = log_of(v);
+
+    if (l->scratch == NULL)
+        l->scratch = arena_new(v->catalog->heap, NULL);
+    buf_reset(&l->key);
+    key_append_index(&l->key, storage_id, RECORDS_KEY_ID);
+    if (storage_id == v->database_oid && txn_is_read_only(t)) /* as PostgreSQL allows */
+        TRY_RETURN(txn_mark_unshared(t, buf_slice(&l->key)));
+    buf_append_slice(&l->key, label);
+    buf_put_ordered_u64(&l->key, txn_id(t));
+    if (t == v->txn) {
+        TRY_RETURN(view_hook(v));
+        umap_put(&l->logged, storage_id, v);
+    }
+    return log_record_write(t, l->scratch, &l->key, ++v->log_position, record);
+}
+
+status inline_log_add_row(struct catalog_view *v, const struct table_desc *t, slice label,
+                          statement_log_row *row)
+{
+    statement_log_record record = LINERA__STATEMENTS__RECORD__INIT;
+
+    record.row = row;
+    log_of(v)->has_begun = true;
+    return append(v, v->txn, t->storage_id, label, &record);
+}
+
+static status commit_message(struct catalog_view *v, const statement_log_record *record, hlc_ts *ts)
+{
+    struct txn *t;
+    status      st;
+
+    TRY_RETURN(txn_refuse_attempt(v->txn));
+    TRY_RETURN(
+        txn_begin(v->catalog->txns, &(struct txn_options){.isolation = TXN_READ_COMMITTED}, &t));
+    st = append(v, t, v->database_oid, SLICE_EMPTY, record);
+    if (st_ok(st))
+        st = txn_commit(t);
+    *ts = txn_commit_ts(t);
+    txn_free(t);
+    log_sweeper_note(v->catalog, v->database_oid, v->database_oid);
+    return st;
+}
+
+status inline_log_add_message(struct catalog_view *v, statement_log_message *m, hlc_ts *ts)
+{
+    statement_log_record record = LINERA__STATEMENTS__RECORD__INIT;
+
+    record.message = m;
+    TRY_RETURN(catalog_view_validate(v));
+    *ts = txn_read_ts(v->txn);
+    if (!has_slots(v))
+        return STATUS_OK;
+    if (!m->is_transactional)
+        return commit_message(v, &record, ts);
+    log_of(v)->has_begun = true;
+    return append(v, v->txn, v->database_oid, SLICE_EMPTY, &record);
+}
+
+/* ---- reading ---- */
+
+struct kv_span inline_log_span(struct arena *a, uint64_t storage_id)
+{
+    SCOPED(buf) struct buf start = {.heap = arena_heap(a)}, end = {.heap = arena_heap(a)};
+
+    key_append_index(&start, storage_id, RECORDS_KEY_ID);
+    key_append_index(&end, storage_id, RECORDS_KEY_ID + 1);
+    return (struct kv_span){arena_copy(a, buf_slice(&start)), arena_copy(a, buf_slice(&end))};
+}
+
+struct log_scan {
+    struct sql_context *c;
+    struct log_reader  *reader;
+    size_t              prefix_size;
+    inline_log_fn      *fn;
+    void               *arg;
+    bool                has_found;
+};
+
+static status take_piece(void *scan, const struct kv_version *v)
+{
+    struct log_scan            *s = scan;
+    slice                       suffix = slice_from(v->key, s->prefix_size);
+    const statement_log_record *record = NULL;
+    uint64_t                    position;
+
+    (void)region_label_take(&suffix);
+    /* A key without a transaction id is a job's checkpoint. */
+    if (!v->is_base && !v->is_tombstone && key_take_ordered_u64(&suffix, &(uint64_t){0}))
+        TRY_RETURN(log_reader_add(s->reader, suffix, v->value, &position, &record));
+    if (record != NULL)
+        TRY_RETURN(s->fn(s->arg, v->ts, position, record));
+    s->has_found |= record != NULL;
+    return sql_maybe_yield(s->c);
+}
+
+status inline_log_scan(struct sql_context *c, struct txn *reader, uint64_t storage_id, hlc_ts to,
+                       inline_log_fn *fn, void *arg)
+{
+    SCOPED(log_reader) struct log_reader pieces = log_reader_make(env_heap(c->env), c->account);
+    SCOPED(arena) struct arena          *a = arena_new(env_heap(c->env), NULL);
+    struct kv_span                       span = inline_log_span(a, storage_id);
+    struct log_scan                      s = {c, &pieces, span.start.size, fn, .arg = arg};
+
+    TRY_RETURN(txn_scan_versions(reader, &span, 1, to, take_piece, &s));
+    if (s.has_found)
+        log_sweeper_note(catalog_view_catalog(c->catalog), c->database_oid, storage_id);
+    return STATUS_OK;
+}
