@@ -5,6 +5,7 @@
 
 #include "base/buf.h"
 #include "client/nearest.h"
+#include "env/system_file.h"
 #include "sql/catalog/descriptor.h"
 
 #define HOST_DEFAULT     "127.0.0.1"
@@ -82,10 +83,20 @@ static const char *unless_named(const char *url, const char *keyword, const char
     return is_set(value) && !is_named(url, keyword) ? value : NULL;
 }
 
+/* libpq knows sslrootcert=system from version 16 on. */
+static bool needs_system_roots(const char *url)
+{
+    SCOPED(buf) struct buf value = {0};
+
+    put_named(url, "sslrootcert", &value);
+    return PQlibVersion() < 160000 && slice_eq_cstr(buf_slice(&value), "system");
+}
+
 void connect_words(const struct connect_target *t, struct connect_words *out)
 {
     const struct certificate_files *files = &out->certificates;
     const char       *url = url_of(t), *user = find_certificates(t, &out->certificates);
+    bool              trusts_system = needs_system_roots(url);
     /* Later words override earlier ones. Only the first dbname that is not NULL may be a URL. */
     const char *const words[CONNECT_WORDS][2] = {
         {"dbname", url != NULL ? url : ""},
@@ -94,8 +105,10 @@ void connect_words(const struct connect_target *t, struct connect_words *out)
         {"user", user},
         {"dbname", t->database},
         {"password", t->password},
-        {"sslmode", unless_named(url, "sslmode", is_set(files->authority) ? "verify-full" : NULL)},
-        {"sslrootcert", unless_named(url, "sslrootcert", files->authority)},
+        {"sslmode", unless_named(url, "sslmode",
+                                 is_set(files->authority) || trusts_system ? "verify-full" : NULL)},
+        {"sslrootcert", trusts_system ? system_root_certificates()
+                                      : unless_named(url, "sslrootcert", files->authority)},
         {"sslcert", unless_named(url, "sslcert", files->certificate)},
         {"sslkey", is_named(url, "sslcert") ? NULL : unless_named(url, "sslkey", files->key)},
         {"replication", t->replication ? "database" : NULL},

@@ -85,3 +85,10 @@ const char *system_variable(const char *name)
 
     return cstr_or_null(value);
 }
+
+const char *system_root_certificates(void)
+{
+    const char *path = system_variable("SSL_CERT_FILE");
+
+    return path != NULL ? path : "/etc/ssl/certs/ca-certificates.crt";
+}

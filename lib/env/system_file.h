@@ -23,6 +23,9 @@ void system_dir_each(const char *dir, void (*fn)(void *arg, const char *name), v
 /* An environment variable, or NULL if it is unset or empty. */
 const char *system_variable(const char *name);
 
+/* The path of the PEM file with the certificate authorities that the system trusts. */
+const char *system_root_certificates(void);
+
 /* Whether this thread's last system_file_read() or system_dir_find() found no free file
  * descriptor. */
 bool system_file_lacked_descriptor(void);

@@ -662,7 +662,7 @@ static status start_sql(struct node *n)
         TRY_RETURN(login_set_first_password(n->login, n->options.user, n->options.password));
     else if (n->options.user_is_given) /* only for the warning */
         st_clear(login_set_first_password(n->login, n->options.user, NULL));
-    n->subscriber = subscriber_start(n->sql, n->options.sources);
+    n->subscriber = subscriber_start(n->sql, n->options.sources, n->metrics);
     if (!kv_is_alone(n->kv)) {
         TRY_RETURN(forwarder_start(n->env, n->sql, o.connections_max,
                                    p.has_workers ? n->options.workers : 0, &n->forwarder));

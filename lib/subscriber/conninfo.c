@@ -1,15 +1,21 @@
 #include "subscriber/conninfo.h"
 
-#include <libpq-fe.h>
 #include <stdlib.h>
 
 #include "base/ascii.h"
+#include "auth/connection_string.h"
 
 enum { TEXT_SIZE_MAX = 16 << 10, PORT_DEFAULT = 5432, TIMEOUT_S = 10 };
 
 static status invalid(const char *what)
 {
     return status_new(ST_SYNTAX_ERROR, "invalid connection string syntax: %s", what);
+}
+
+static status unsupported(const char *keyword)
+{
+    return status_new(ST_FEATURE_NOT_SUPPORTED,
+                      "connection option \"%s\" is not supported in a subscription", keyword);
 }
 
 /* 0: it is not a port number. */
@@ -65,17 +71,42 @@ static status take_hosts(struct arena *a, PQconninfoOption *all, struct conninfo
     return has_one_port || ports == NULL ? STATUS_OK : invalid("there are more ports than hosts");
 }
 
-static status take_ssl_mode(const char *text, enum ssl_mode *out)
+/* *out is the position of the value in `names`, which end with NULL. */
+static status take_choice(struct arena *a, PQconninfoOption *all, const char *keyword,
+                          const char *const *names, size_t *out)
 {
-    static const char *const names[] = {"disable", "allow",     "prefer",
-                                        "require", "verify-ca", "verify-full"};
+    const char *value = take(a, all, keyword);
 
-    for (size_t i = 0; i < ARRAY_LEN(names); i++) {
-        *out = (enum ssl_mode)i;
-        if (strcmp(text != NULL ? text : "prefer", names[i]) == 0)
+    for (size_t i = 0; value != NULL && names[i] != NULL; i++) {
+        if (strcmp(value, names[i]) == 0) {
+            *out = i;
             return STATUS_OK;
+        }
     }
-    return invalid("unknown sslmode");
+    return value == NULL ? STATUS_OK : invalid(arena_printf(a, "unknown %s", keyword));
+}
+
+static status take_choices(struct arena *a, PQconninfoOption *all, struct conninfo *c)
+{
+    static const char *const modes[] = {"disable",   "allow",       "prefer", "require",
+                                        "verify-ca", "verify-full", NULL};
+    static const char *const bindings[] = {"require", "prefer", "disable", NULL};
+    static const char *const kinds[] = {"any",     "read-write",     "read-only", "primary",
+                                        "standby", "prefer-standby", NULL};
+    size_t                   mode = SSL_PREFER, binding = 1, kind = SERVER_ANY;
+
+    c->trusts_system = c->root_file != NULL && strcmp(c->root_file, "system") == 0;
+    if (c->trusts_system)
+        mode = SSL_VERIFY_FULL;
+    TRY_RETURN(take_choice(a, all, "sslmode", modes, &mode));
+    TRY_RETURN(take_choice(a, all, "channel_binding", bindings, &binding));
+    TRY_RETURN(take_choice(a, all, "target_session_attrs", kinds, &kind));
+    c->ssl_mode = (enum ssl_mode)mode;
+    c->binds_channel = binding == 0;
+    c->server_kind = kind <= SERVER_STANDBY ? (enum server_kind)kind : SERVER_ANY;
+    return c->trusts_system && c->ssl_mode != SSL_VERIFY_FULL
+               ? invalid("sslrootcert=system needs sslmode=verify-full")
+               : STATUS_OK;
 }
 
 /* Options that tune the connection may be ignored, but not those that demand something of it. */
@@ -93,7 +124,7 @@ static bool may_ignore(const PQconninfoOption *o)
         if (strncmp(o->keyword, prefixes[i], strlen(prefixes[i])) == 0)
             return true;
     return o->val == NULL || o->val[0] == '\0' || strcmp(o->val, "disable") == 0 ||
-           strcmp(o->val, "prefer") == 0 || strcmp(o->val, "any") == 0;
+           strcmp(o->val, "prefer") == 0;
 }
 
 static status take_all(struct arena *a, PQconninfoOption *all, struct conninfo *c)
@@ -111,23 +142,24 @@ static status take_all(struct arena *a, PQconninfoOption *all, struct conninfo *
                            .key_file = take(a, all, "sslkey"),
                            .timeout_us = (seconds != 0 ? seconds : TIMEOUT_S) * 1000 * 1000};
     TRY_RETURN(take_hosts(a, all, c));
-    TRY_RETURN(take_ssl_mode(take(a, all, "sslmode"), &c->ssl_mode));
+    TRY_RETURN(take_choices(a, all, c));
     for (const PQconninfoOption *o = all; o->keyword != NULL; o++)
         if (!may_ignore(o))
-            return status_new(ST_FEATURE_NOT_SUPPORTED,
-                              "connection option \"%s\" is not supported in a subscription",
-                              o->keyword);
+            return unsupported(o->keyword);
     return STATUS_OK;
 }
 
 status conninfo_parse(struct arena *a, const char *text, struct conninfo *out)
 {
     PQconninfoOption *all;
+    const char       *unknown;
     status            st;
 
     if (strlen(text) > TEXT_SIZE_MAX)
         return status_too_large("the connection string", strlen(text), TEXT_SIZE_MAX);
-    all = PQconninfoParse(text, NULL); /* its message may quote the password */
+    all = connection_string_parse(a, text, &unknown);
+    if (unknown != NULL)
+        return unsupported(unknown);
     if (all == NULL)
         return invalid("expected libpq's keyword=value pairs, or a postgresql:// URI");
     st = take_all(a, all, out);

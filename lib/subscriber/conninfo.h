@@ -8,6 +8,15 @@
 
 enum ssl_mode { SSL_DISABLE, SSL_ALLOW, SSL_PREFER, SSL_REQUIRE, SSL_VERIFY_CA, SSL_VERIFY_FULL };
 
+/* target_session_attrs */
+enum server_kind {
+    SERVER_ANY,
+    SERVER_READ_WRITE,
+    SERVER_READ_ONLY,
+    SERVER_PRIMARY,
+    SERVER_STANDBY
+};
+
 struct source_host {
     const char *name;    /* for TLS */
     const char *address; /* to connect to: hostaddr, or else the name */
@@ -21,6 +30,9 @@ struct conninfo {
     const char         *user, *password, *database, *application, *options;
     enum ssl_mode       ssl_mode;
     const char         *root_file, *certificate_file, *key_file;
+    bool                trusts_system; /* sslrootcert=system */
+    bool                binds_channel; /* channel_binding=require */
+    enum server_kind    server_kind;
     uint64_t            timeout_us; /* for each host */
 };
 

@@ -67,7 +67,7 @@ static status apply_transaction(struct follower *x, struct applier *applier, siz
     w->batch_lsn = x->event.commit_lsn;
     w->batch_count++;
     for (;;) {
-        status st = read_message(x, SILENCE_US);
+        status st = read_message(x, w->source_options.silence_us);
 
         if (st == STATUS_NO_DATA)
             continue;
@@ -142,7 +142,7 @@ static status follow(struct follower *x)
             TRY_RETURN(stream_acknowledge(w, false));
             continue;
         }
-        st = read_message(x, SILENCE_US);
+        st = read_message(x, w->source_options.silence_us);
         x->has_begin = st_ok(st);
         if (st != STATUS_NO_DATA)
             TRY_RETURN(st);

@@ -44,17 +44,21 @@ status gaps_check_recovery(const struct apply_worker *w)
 status gaps_check_slot(struct apply_worker *w, uint64_t *lsn)
 {
     const struct type *t = type_by_oid(OID_PG_LSN);
-    struct source_rows rows = {.width = 1};
+    struct source_rows rows = {.width = 2};
     struct arena      *a = w->arena;
     datum              confirmed;
 
     TRY_RETURN(source_query(
         w->stream, a,
-        arena_printf(
-            a,
-            "SELECT confirmed_flush_lsn FROM pg_catalog.pg_replication_slots WHERE slot_name = %s",
-            source_quote(a, '\'', w->record->slot)),
+        arena_printf(a,
+                     "SELECT confirmed_flush_lsn, pg_catalog.to_json(s) ->> 'wal_status' "
+                     "FROM pg_catalog.pg_replication_slots s WHERE slot_name = %s",
+                     source_quote(a, '\'', w->record->slot)),
         &rows));
+    if (rows.count > 0 && strcmp(rows.cells[1], "lost") == 0)
+        return with_remedy(w, status_new(ST_WRONG_STATE,
+                                         "the publisher has invalidated its slot \"%s\"",
+                                         w->record->slot));
     if (rows.count == 0 || rows.cells[0][0] == '\0') /* START_REPLICATION reports the cause */
         return STATUS_OK;
     TRY_RETURN(t->input(NULL, a, t, slice_cstr(rows.cells[0]), -1, &confirmed));

@@ -9,17 +9,20 @@
 enum {
     WRITE_US = 60 * 1000 * 1000,
     VERSION_MIN = 10,
+    SENDER_TIMEOUT_VERSION_MIN = 12,
     SQLSTATE_SIZE = 5,
     RESULT_SIZE_MAX = 64 << 20
 };
 
-/* The first three make text values exact. With row_security off, a policy causes an error instead
+/* The first four make text values exact. With row_security off, a policy causes an error instead
  * of an incomplete copy. If this machine fails, the keepalives release its snapshots and slots. */
 #define SETTINGS                                                                                   \
-    " -c datestyle=ISO -c intervalstyle=postgres -c extra_float_digits=3 -c search_path="          \
-    " -c standard_conforming_strings=on -c row_security=off -c statement_timeout=0"                \
-    " -c lock_timeout=0 -c idle_in_transaction_session_timeout=0"                                  \
-    " -c tcp_keepalives_idle=15 -c tcp_keepalives_interval=5 -c tcp_keepalives_count=5"
+    "('datestyle', 'ISO'), ('intervalstyle', 'postgres'), ('extra_float_digits', '3'), "           \
+    "('lc_monetary', 'C'), ('search_path', ''), ('standard_conforming_strings', 'on'), "           \
+    "('quote_all_identifiers', 'off'), ('row_security', 'off'), ('statement_timeout', '0'), "      \
+    "('lock_timeout', '0'), ('idle_in_transaction_session_timeout', '0'), "                        \
+    "('idle_session_timeout', '0'), ('transaction_timeout', '0'), ('tcp_keepalives_idle', '15'), " \
+    "('tcp_keepalives_interval', '5'), ('tcp_keepalives_count', '5')"
 
 /* ---- texts ---- */
 
@@ -57,6 +60,60 @@ void source_close(struct source *s)
     heap_free(s);
 }
 
+/* A pooler refuses settings in the startup packet. Those that the source lacks are skipped. */
+static const char *settings_query(struct arena *a, const char *more, bool is_local)
+{
+    return arena_printf(
+        a,
+        "SELECT pg_catalog.set_config(name, value, %s) FROM (VALUES " SETTINGS
+        "%s) s (name, value) WHERE pg_catalog.current_setting(name, true) IS NOT NULL",
+        is_local ? "true" : "false", more);
+}
+
+/* While PostgreSQL skips unpublished changes, it responds only after half of wal_sender_timeout. */
+static status set_up_replication(struct source *s, struct arena *a)
+{
+    const char *timeout = "";
+
+    if (s->silence_us != 0 && s->version >= SENDER_TIMEOUT_VERSION_MIN)
+        timeout = arena_printf(a, ", ('wal_sender_timeout', '%llu')",
+                               (unsigned long long)s->silence_us / 1000);
+    return source_query(s, a, settings_query(a, timeout, false), NULL);
+}
+
+status source_begin_transaction(struct source *s, struct arena *a, const char *snapshot)
+{
+    const char *import = "";
+
+    if (snapshot != NULL)
+        import = arena_printf(a, "SET TRANSACTION SNAPSHOT %s; ", source_quote(a, '\'', snapshot));
+    return source_query(s, a,
+                        arena_printf(a, "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; %s%s",
+                                     import, settings_query(a, "", true)),
+                        NULL);
+}
+
+static status check_kind(struct source *s, struct arena *a, enum server_kind wanted)
+{
+    struct source_rows rows = {.width = 2};
+    bool               is_standby, is_read_only;
+
+    if (wanted == SERVER_ANY)
+        return STATUS_OK;
+    TRY_RETURN(source_query(s, a,
+                            "SELECT pg_catalog.pg_is_in_recovery(), "
+                            "pg_catalog.current_setting('transaction_read_only')",
+                            &rows));
+    if (rows.count != 1)
+        return source_unexpected('D');
+    is_standby = rows.cells[0][0] == 't';
+    is_read_only = strcmp(rows.cells[1], "on") == 0;
+    if (wanted == (is_standby ? SERVER_STANDBY : SERVER_PRIMARY) ||
+        wanted == (is_read_only ? SERVER_READ_ONLY : SERVER_READ_WRITE))
+        return STATUS_OK;
+    return status_new(ST_CONNECTION_FAILURE, "the server does not match target_session_attrs");
+}
+
 static status connect_to(struct source *s, struct arena *a, const struct conninfo *c,
                          const struct source_host *host, const char *const *parameters)
 {
@@ -69,7 +126,7 @@ static status connect_to(struct source *s, struct arena *a, const struct conninf
     TRY_RETURN(source_log_in(s, a, c, host, parameters, deadline_us));
     if (s->version < VERSION_MIN)
         return status_new(ST_FEATURE_NOT_SUPPORTED, "it is older than PostgreSQL %d", VERSION_MIN);
-    return STATUS_OK;
+    return check_kind(s, a, c->server_kind);
 }
 
 status source_open(struct env *env, const struct source_options *o, bool is_replication,
@@ -89,8 +146,8 @@ status source_open(struct env *env, const struct source_options *o, bool is_repl
         "database", c.database != NULL ? c.database : c.user,
         "application_name", c.application != NULL ? c.application : o->application,
         "client_encoding", o->is_sql_ascii ? "SQL_ASCII" : "UTF8",
-        "options", arena_printf(a, "%s" SETTINGS, c.options != NULL ? c.options : ""),
-        is_replication ? "replication" : NULL, "database", NULL};
+        "options", c.options,
+        "replication", is_replication ? "database" : NULL, NULL};
     /* clang-format on */
 
     for (size_t i = 0; i < c.host_count; i++) {
@@ -103,6 +160,8 @@ status source_open(struct env *env, const struct source_options *o, bool is_repl
         wire_init(&s->wire, NULL, env_heap(env));
         s->wire.is_client = true;
         st = connect_to(s, a, &c, &c.hosts[i], parameters);
+        if (st_ok(st) && is_replication)
+            st = set_up_replication(s, a);
         if (st_ok(st)) {
             *out = s;
             return st;

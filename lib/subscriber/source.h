@@ -29,7 +29,9 @@ struct source {
     bool             is_sql_ascii;
 };
 
-/* Try each host in turn. Only a replication connection takes replication commands. */
+/* Try each host in turn. Only a replication connection takes replication commands. Any other may
+ * share its session in a pooler, so it has the settings that queries need only within
+ * source_begin_transaction(). */
 status MAY_YIELD source_open(struct env *env, const struct source_options *o, bool is_replication,
                              struct source **out) MUST_CHECK;
 /* Accepts NULL. */
@@ -59,8 +61,11 @@ struct source_rows {
 /* Run a simple query. The rows are in `a`. `out` may be NULL. */
 status MAY_YIELD source_query(struct source *s, struct arena *a, const char *sql,
                               struct source_rows *out) MUST_CHECK;
+/* Begin a read-only transaction, with an exported snapshot unless that is NULL. */
+status MAY_YIELD source_begin_transaction(struct source *s, struct arena *a, const char *snapshot)
+    MUST_CHECK;
 /* Take the next field of a DataRow, after its count. *out has no data for a null. */
-status           source_take_field(slice *row, slice *out) MUST_CHECK;
+status source_take_field(slice *row, slice *out) MUST_CHECK;
 
 /* A text of the source as the local database holds it, in `a`. CHARACTER_NOT_IN_REPERTOIRE. */
 status source_text(struct arena *a, bool is_sql_ascii, slice bytes, char **out) MUST_CHECK;
@@ -71,7 +76,8 @@ const char *source_quote(struct arena *a, char quote, const char *text);
 /* The same for each text, with commas between. */
 const char *source_quote_list(struct arena *a, char quote, char *const *texts, size_t count);
 
-/* source_login.c: everything from the new connection to the first ReadyForQuery. */
+/* source_login.c: everything from the new connection to the first ReadyForQuery. `parameters`
+ * has names and values, and ends with a NULL name. Those without a value are omitted. */
 status MAY_YIELD source_log_in(struct source *s, struct arena *a, const struct conninfo *c,
                                const struct source_host *host, const char *const *parameters,
                                uint64_t deadline_us) MUST_CHECK;

@@ -34,6 +34,15 @@ static status read_pem(struct arena *a, const char *path, slice *out)
     return STATUS_OK;
 }
 
+static status read_system_roots(struct arena *a, slice *out)
+{
+    const char *path = system_root_certificates();
+
+    return system_file_read(path, PEM_SIZE_MAX, a, out)
+               ? STATUS_OK
+               : status_new(ST_UNDEFINED_FILE, "could not read \"%s\" on this node", path);
+}
+
 static status start_tls(const struct login_state *x, const char *host)
 {
     const struct conninfo *c = x->c;
@@ -51,7 +60,8 @@ static status start_tls(const struct login_state *x, const char *host)
         return STATUS_OK;
     if (answer != 'S')
         return status_new(ST_CONNECTION_FAILURE, "the server does not offer TLS");
-    TRY_RETURN(read_pem(x->a, c->root_file, &credentials.authorities));
+    TRY_RETURN(c->trusts_system ? read_system_roots(x->a, &credentials.authorities)
+                                : read_pem(x->a, c->root_file, &credentials.authorities));
     TRY_RETURN(read_pem(x->a, c->certificate_file, &credentials.certificate));
     TRY_RETURN(read_pem(x->a, c->key_file, &credentials.key));
     s->tls = tls_new(s->env);
@@ -104,8 +114,22 @@ static bool parse_challenge(struct arena *a, slice message, slice *nonce, struct
     return verifier_is_within_limits(v);
 }
 
+/* The GS2 header and the data that it binds to, in base 64. */
+static const char *binding_text(const struct login_state *x, const char *header)
+{
+    SCOPED(buf) struct buf input = {.heap = arena_heap(x->a)};
+    const struct tls_info *tls = conn_tls(x->s->conn);
+
+    buf_append_cstr(&input, header);
+    if (x->c->binds_channel)
+        buf_append(&input, tls->end_point, tls->end_point_size);
+    return base64_text(x->a, buf_slice(&input));
+}
+
 static status run_scram(const struct login_state *x)
 {
+    const char            *mechanism = x->c->binds_channel ? SCRAM_PLUS : SCRAM_PLAIN;
+    const char            *header = x->c->binds_channel ? "p=tls-server-end-point,," : "n,,";
     SCOPED(buf) struct buf first = {.heap = arena_heap(x->a)};
     char                   random[SCRAM_NONCE_SIZE];
     struct verifier        v = {0};
@@ -116,15 +140,15 @@ static status run_scram(const struct login_state *x)
     env_random(x->s->env, random, sizeof random);
     own_nonce = base64_text(x->a, slice_make(random, sizeof random));
     bare = arena_printf(x->a, "n=,r=%s", own_nonce);
-    buf_append(&first, SCRAM_PLAIN, sizeof SCRAM_PLAIN);
-    buf_put_u32be(&first, (uint32_t)(strlen("n,,") + strlen(bare)));
-    buf_printf(&first, "n,,%s", bare);
+    buf_append(&first, mechanism, strlen(mechanism) + 1);
+    buf_put_u32be(&first, (uint32_t)(strlen(header) + strlen(bare)));
+    buf_printf(&first, "%s%s", header, bare);
     TRY_RETURN(exchange(x, buf_slice(&first), AUTH_CONTINUE, &answer));
     if (!parse_challenge(x->a, answer, &nonce, &v) ||
         !slice_starts_with(nonce, slice_cstr(own_nonce)))
         return status_new(ST_PROTOCOL_VIOLATION, "malformed SCRAM message");
     TRY_RETURN(password_client_key(x->s->env, slice_cstr(x->c->password), &v, &proof));
-    last = arena_printf(x->a, "c=biws,r=%.*s", SLICE_FMT(nonce));
+    last = arena_printf(x->a, "c=%s,r=%.*s", binding_text(x, header), SLICE_FMT(nonce));
     transcript = slice_cstr(arena_printf(x->a, "%s,%.*s,%s", bare, SLICE_FMT(answer), last));
     signature = digest_keyed(&v.stored_key, transcript);
     for (size_t i = 0; i < DIGEST_SIZE; i++)
@@ -145,6 +169,11 @@ static status authenticate(const struct login_state *x)
     slice       data;
 
     TRY_RETURN(read_request(x, &code, &data));
+    if (x->c->binds_channel &&
+        (code != AUTH_SASL || conn_tls(x->s->conn) == NULL ||
+         memmem(data.data, data.size, SCRAM_PLUS, sizeof SCRAM_PLUS) == NULL))
+        return status_new(ST_INVALID_AUTHORIZATION,
+                          "channel binding is required, but the server does not offer it");
     if (code == AUTH_OK)
         return STATUS_OK;
     if (code != AUTH_PASSWORD && code != AUTH_MD5 && code != AUTH_SASL)
@@ -172,8 +201,9 @@ status source_log_in(struct source *s, struct arena *a, const struct conninfo *c
     if (c->ssl_mode != SSL_DISABLE && host->address[0] != '/')
         TRY_RETURN(start_tls(&x, host->name));
     buf_put_u32be(&startup, PROTOCOL);
-    for (; *parameters != NULL; parameters++)
-        buf_append(&startup, *parameters, strlen(*parameters) + 1);
+    for (; *parameters != NULL; parameters += 2)
+        for (size_t i = 0; i < 2 && parameters[1] != NULL; i++)
+            buf_append(&startup, parameters[i], strlen(parameters[i]) + 1);
     buf_put_u8(&startup, 0);
     TRY_RETURN(source_send(s, 0, buf_slice(&startup)));
     TRY_RETURN(authenticate(&x));

@@ -1,5 +1,6 @@
 /* CREATE, ALTER and DROP SUBSCRIPTION. RENAME, OWNER TO and COMMENT are the generic ones for named
  * objects. */
+#include "cluster/version.h"
 #include "env/store_thread.h"
 #include "kv/kv.h"
 #include "rpc/message.h"
@@ -25,6 +26,7 @@
     X(STREAMING, "streaming")                                                                      \
     X(TWO_PHASE, "two_phase")                                                                      \
     X(DISABLE_ON_ERROR, "disable_on_error")                                                        \
+    X(COMPARE_SCHEMAS, "compare_schemas")                                                          \
     X(SLOT_NAME, "slot_name")                                                                      \
     X(SYNCHRONOUS_COMMIT, "synchronous_commit")                                                    \
     X(ORIGIN, "origin")                                                                            \
@@ -40,7 +42,7 @@ static const char *const option_names[] = {OPTIONS(X)};
 
 enum {
     STORED_OPTIONS = 1 << BINARY | 1 << STREAMING | 1 << DISABLE_ON_ERROR | 1 << SLOT_NAME |
-                     1 << SYNCHRONOUS_COMMIT | 1 << ORIGIN,
+                     1 << SYNCHRONOUS_COMMIT | 1 << ORIGIN | 1 << COMPARE_SCHEMAS,
     PUBLICATIONS_MAX = 1000,
 };
 
@@ -104,6 +106,10 @@ static status store_options(struct statement *x)
     r->is_streaming = x->is_given[STREAMING] ? x->is_on[STREAMING] : r->is_streaming;
     if (x->is_given[DISABLE_ON_ERROR])
         r->disables_on_error = x->is_on[DISABLE_ON_ERROR];
+    if (x->is_given[COMPARE_SCHEMAS]) {
+        TRY_RETURN(gate_require(x->session->server->txns, GATE_SCHEMA_COMPARISONS));
+        r->compares_schemas = x->is_on[COMPARE_SCHEMAS];
+    }
     return STATUS_OK;
 }
 

@@ -4,6 +4,7 @@
 
 #include "base/status.h"
 
+struct metrics;
 struct sql_server;
 struct subscriber_node;
 
@@ -16,8 +17,10 @@ struct allowed_sources {
 /* CONFIG_ERROR: an item is malformed. */
 status allowed_sources_check(const struct allowed_sources *s) MUST_CHECK;
 
-/* Call both on the store thread, while the server has no sessions. The items are borrowed. */
-struct subscriber_node *subscriber_start(struct sql_server *root, struct allowed_sources allowed);
+/* Call both on the store thread, while the server has no sessions. The items and
+ * `metrics` are borrowed. */
+struct subscriber_node *subscriber_start(struct sql_server *root, struct allowed_sources allowed,
+                                         struct metrics *metrics);
 /* Accepts NULL. */
 void MAY_YIELD          subscriber_stop(struct subscriber_node *s);
 

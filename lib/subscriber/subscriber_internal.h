@@ -3,6 +3,7 @@
 #ifndef LINERA_SUBSCRIBER_SUBSCRIBER_INTERNAL_H
 #define LINERA_SUBSCRIBER_SUBSCRIBER_INTERNAL_H
 
+#include "base/metrics.h"
 #include "sql/catalog/replication/subscription.h"
 #include "sql/session/commands/utility.h"
 #include "subscriber/apply.h"
@@ -12,6 +13,8 @@ struct subscriber_node {
     struct subscription_host host; /* first */
     struct sql_server       *root;
     struct allowed_sources   allowed;
+    struct metrics          *metrics;
+    struct metric_gauge     *differences;
 };
 
 /* statements.c */
@@ -22,7 +25,8 @@ struct source_options source_options_of(const struct subscriber_node *s,
                                         const struct sql_context *c, struct arena *a,
                                         const struct named_desc *n, const subscription_record *r);
 
-/* A stream that is silent for so long has failed: its source is asked for replies much earlier. */
+/* A source that is silent for so long has failed: it is asked for replies much earlier. The time
+ * doubles with each attempt that ends so. */
 enum { SILENCE_US = 20 * 1000 * 1000 };
 
 /* One attempt to run a subscription, from loading its state until an error. */
@@ -47,6 +51,8 @@ struct apply_worker {
     bool                  has_heard;     /* from the source, since the last feedback */
     bool                  is_healthy;    /* it has worked for a few seconds */
     uint64_t              busy_until_us; /* after this, the last batch's lag is outdated */
+    struct buf            differences;   /* as in progress_record, but newer */
+    size_t                difference_count;
     status                result;
     bool                  has_ended;
     struct env_cond       ended;
@@ -73,6 +79,13 @@ void             gaps_note_position(const struct apply_worker *w, progress_recor
 status           gaps_check_recovery(const struct apply_worker *w) MUST_CHECK;
 /* Before w->stream starts at *lsn, the applied position. Raises that to the slot's position. */
 status MAY_YIELD gaps_check_slot(struct apply_worker *w, uint64_t *lsn) MUST_CHECK;
+
+/* ---- differences.c ---- */
+
+/* A fiber that keeps w->differences up to date until it is cancelled. */
+void differences_main(struct env *env, void *worker);
+/* It also updates the node's metric. */
+void differences_set_count(struct apply_worker *w, size_t count);
 
 /* ---- other files ---- */
 

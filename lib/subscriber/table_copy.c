@@ -32,6 +32,7 @@ struct copier {
 struct published_table {
     struct stream_relation relation;
     const char            *name, *columns, *query;
+    bool is_whole; /* a plain table without a filter, and no generated column is sent */
 };
 
 /* ---- the source's catalog ---- */
@@ -50,26 +51,31 @@ static const char *published_rows(const struct copier *x, struct arena *a,
 static status read_columns(struct copier *x, struct arena *a, struct published_table *p)
 {
     struct stream_relation *r = &p->relation;
-    struct source_rows      rows = {.width = 1};
+    struct source_rows      rows = {.width = 2};
     const char             *condition = "";
+    char                  **names;
 
     if (x->source->version >= GENERATED_VERSION_MIN)
         condition = " AND attgenerated = ''";
     if (x->source->version >= FILTERS_VERSION_MIN) /* since 18, it may list generated columns */
         condition = arena_printf(a, "%s AND attname IN (SELECT unnest(attnames) FROM %s)",
                                  x->source->version < 18 ? condition : "", published_rows(x, a, r));
-    TRY_RETURN(
-        source_query(x->source, a,
-                     arena_printf(a,
-                                  "SELECT attname FROM pg_attribute WHERE attrelid = %s::regclass "
-                                  "AND attnum > 0 AND NOT attisdropped%s ORDER BY attnum",
-                                  source_quote(a, '\'', p->name), condition),
-                     &rows));
+    TRY_RETURN(source_query(
+        x->source, a,
+        arena_printf(a,
+                     "SELECT attname, %s FROM pg_attribute WHERE attrelid = %s::regclass "
+                     "AND attnum > 0 AND NOT attisdropped%s ORDER BY attnum",
+                     x->source->version < 18 ? "''" : "attgenerated",
+                     source_quote(a, '\'', p->name), condition),
+        &rows));
     r->column_count = rows.count;
     r->columns = ARENA_ARRAY(a, struct stream_column, rows.count);
-    for (size_t i = 0; i < rows.count; i++)
-        r->columns[i].name = rows.cells[i];
-    p->columns = source_quote_list(a, '"', rows.cells, rows.count);
+    names = ARENA_ARRAY(a, char *, rows.count);
+    for (size_t i = 0; i < rows.count; i++) {
+        r->columns[i].name = names[i] = rows.cells[2 * i];
+        p->is_whole &= rows.cells[2 * i + 1][0] == '\0';
+    }
+    p->columns = source_quote_list(a, '"', names, rows.count);
     return STATUS_OK;
 }
 
@@ -89,13 +95,15 @@ static status describe(struct copier *x, struct arena *a, struct published_table
     if (rows.count != 1 || rows.cells[1][0] == '\0')
         return status_hint(status_new(ST_UNDEFINED_TABLE, "the source does not publish it"),
                            "Run ALTER SUBSCRIPTION ... REFRESH PUBLICATION, and then ENABLE.");
+    p->is_whole = rows.cells[0][0] == 'r' && strcmp(rows.cells[1], "true") == 0;
     TRY_RETURN(read_columns(x, a, p));
     p->query = arena_printf(a, "SELECT %s FROM %s %s WHERE %s", p->columns,
                             rows.cells[0][0] == 'p' ? "" : "ONLY", p->name, rows.cells[1]);
     return STATUS_OK;
 }
 
-/* In PostgreSQL, a table that is rewritten after a snapshot looks empty in it. */
+/* In PostgreSQL, a table that is rewritten after a snapshot looks empty in it. The next transaction
+ * begins at once, because its settings keep the source from ending an idle session. */
 static status end_reading(struct copier *x, struct arena *a, const struct published_table *p)
 {
     struct source_rows rows = {.width = 1};
@@ -106,12 +114,13 @@ static status end_reading(struct copier *x, struct arena *a, const struct publis
         arena_printf(a,
                      "WITH RECURSIVE tree AS (SELECT %s::regclass::oid AS id UNION "
                      "SELECT inhrelid FROM pg_inherits JOIN tree ON inhparent = id) "
-                     "SELECT 1 FROM pg_class JOIN tree ON oid = id "
-                     "WHERE relkind = 'r' AND relfilenode <> pg_relation_filenode(oid); COMMIT",
+                     "SELECT 1 FROM pg_class c JOIN tree ON c.oid = id "
+                     "WHERE relkind = 'r' AND relfilenode <> pg_relation_filenode(id); COMMIT",
                      source_quote(a, '\'', p->name)),
         &rows));
-    return rows.count == 0 ? STATUS_OK
-                           : status_new(ST_SERIALIZATION, "the source has rewritten it meanwhile");
+    if (rows.count > 0)
+        return status_new(ST_SERIALIZATION, "the source has rewritten it meanwhile");
+    return source_begin_transaction(x->source, a, x->plan->snapshot);
 }
 
 /* ---- rows ---- */
@@ -159,7 +168,12 @@ static status load_by_copy(struct copier *x, struct sql_context *c, struct arena
 
     x->is_at_end = false;
     c->settings.helpers_max = PARSERS_MAX;
-    TRY_RETURN(source_begin(x->source, arena_printf(a, "COPY (%s) TO STDOUT", p->query), 'H'));
+    /* A query is planned. That fails if the function of an index needs a search path. */
+    TRY_RETURN(source_begin(x->source,
+                            p->is_whole
+                                ? arena_printf(a, "COPY %s (%s) TO STDOUT", p->name, p->columns)
+                                : arena_printf(a, "COPY (%s) TO STDOUT", p->query),
+                            'H'));
     TRY_RETURN(parse_statements_in(c, a, text, &parsed));
     return copy_run(&client, parsed.statements[0].node->copy_stmt, text, &rows);
 }
@@ -215,12 +229,6 @@ static status load(struct copier *x, struct sql_context *c, struct arena *a,
         {.schema = arena_strdup(a, table_schema_name(c, t)), .name = t->name},
         .name = applier_table_text(c, a, t)};
 
-    TRY_RETURN(source_query(x->source, a,
-                            arena_printf(a,
-                                         "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; "
-                                         "SET TRANSACTION SNAPSHOT %s",
-                                         source_quote(a, '\'', x->plan->snapshot)),
-                            NULL));
     TRY_RETURN(describe(x, a, &p));
     for (size_t i = 0; i < p.relation.column_count; i++)
         TRY_RETURN(target_find_column(t, p.relation.columns[i].name, &(size_t){0}));
@@ -261,6 +269,15 @@ static subscribed_table *next_to_copy(const struct apply_worker *w, size_t *at)
     return NULL;
 }
 
+static status connect_copier(struct copier *x)
+{
+    struct apply_worker        *w = x->plan->w;
+    SCOPED(arena) struct arena *a = arena_new(env_heap(w->env), NULL);
+
+    TRY_RETURN(source_open(w->env, &w->source_options, false, &x->source));
+    return source_begin_transaction(x->source, a, x->plan->snapshot);
+}
+
 static status copy_tables(struct copier *x)
 {
     struct apply_worker *w = x->plan->w;
@@ -268,7 +285,7 @@ static status copy_tables(struct copier *x)
 
     while (st_ok(x->plan->failure) && (table = next_to_copy(w, &x->plan->next)) != NULL) {
         if (x->source == NULL)
-            TRY_RETURN(source_open(w->env, &w->source_options, false, &x->source));
+            TRY_RETURN(connect_copier(x));
         x->state = *table;
         x->state.is_ready = true;
         x->state.lsn = x->plan->lsn;

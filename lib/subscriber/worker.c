@@ -6,6 +6,7 @@
 #include "range/pb.h"
 #include "rpc/message.h"
 #include "sql/access/access.h"
+#include "sql/session/job_notify.h"
 #include "sql/session/job_settings.h"
 #include "sql/session/server/worker_jobs.h"
 #include "sql/session/server/workers_internal.h"
@@ -17,6 +18,8 @@ enum {
     RETRY_US = 1000 * 1000,
     HEALTHY_US = 3 * 1000 * 1000, /* an attempt that has run this long clears the last error */
 };
+
+#define SILENCE_MAX_US (UINT64_C(24) * 3600 * 1000 * 1000)
 
 /* What outlives an attempt. */
 struct job_run {
@@ -55,7 +58,8 @@ static status lock_job(const struct apply_worker *w, struct sql_context *c, stru
 static status write_job(const struct apply_worker *w, struct sql_context *c, struct arena *a,
                         job_record *j, const progress_record *p)
 {
-    status error = p->error.len > 0 ? error_get(NULL, pb_slice(p->error)) : STATUS_OK;
+    status          error = p->error.len > 0 ? error_get(NULL, pb_slice(p->error)) : STATUS_OK;
+    progress_record stored = *p;
 
     j->is_stalled = !st_ok(error);
     j->done = w->rows + w->rows_copying;
@@ -67,7 +71,14 @@ static status write_job(const struct apply_worker *w, struct sql_context *c, str
     if (j->is_stalled)
         j->phase = arena_printf(a, "%s after error %s", j->phase, status_sqlstate(error));
     st_clear(error);
-    return progress_write(w->env, c->txn, a, j, p);
+    stored.differences = arena_cstr(a, buf_slice(&w->differences));
+    stored.difference_count = w->difference_count;
+    j->n_warnings = w->difference_count > 0;
+    j->warnings = ARENA_NEW(a, char *);
+    j->warnings[0] = arena_printf(
+        a, "%.*s%s", (int)strcspn(stored.differences, "\n"), stored.differences,
+        w->difference_count > 1 ? arena_printf(a, " (and %zu more)", w->difference_count - 1) : "");
+    return progress_write(w->env, c->txn, a, j, &stored);
 }
 
 /* A batch may have committed without the worker's knowledge: just now, or with an unknown outcome. */
@@ -100,9 +111,9 @@ status worker_checkpoint(struct apply_worker *w, struct sql_context *c, struct a
 /* ---- transactions with rows ---- */
 
 struct replica_work {
-    uint32_t       subscription_oid;
-    background_fn *fn;
-    void          *arg;
+    struct apply_worker *w;
+    background_fn       *fn;
+    void                *arg;
 };
 
 static status run_as_replica(struct sql_context *c, struct arena *a, void *work)
@@ -112,8 +123,10 @@ static status run_as_replica(struct sql_context *c, struct arena *a, void *work)
     status                   st;
 
     TRY_RETURN(catalog_view_validate(c->catalog));
-    n = catalog_peek_named(c->catalog, x->subscription_oid);
+    n = catalog_peek_named(c->catalog, x->w->progress->subscription_oid);
     TRY_RETURN(job_take_settings(c, a, n != NULL ? n->owner_oid : 0));
+    TRY_RETURN(job_override_setting(c, "xmloption", "content")); /* it accepts all stored values */
+    job_allow_notify(c, a, x->w->server);
     c->settings.skips_foreign_keys = true;
     c->settings.row_security = true;
     c->deferred = deferred_checks_new(arena_heap(a));
@@ -121,6 +134,8 @@ static status run_as_replica(struct sql_context *c, struct arena *a, void *work)
     st = applier_check_deferred(c);
     if (st_ok(st))
         st = x->fn(c, a, x->arg);
+    if (st_ok(st))
+        st = job_prepare_notifications(c);
     deferred_checks_free(c->deferred);
     c->deferred = NULL;
     return st;
@@ -130,7 +145,7 @@ status worker_transact(struct apply_worker *w, background_fn *fn, void *arg)
 {
     struct background_options o = {
         .database_oid = w->step->database_oid, .isolation = TXN_READ_COMMITTED, .runs_once = true};
-    struct replica_work x = {w->progress->subscription_oid, fn, arg};
+    struct replica_work x = {w, fn, arg};
     status              st = background_run(&w->server->background, &o, run_as_replica, &x);
 
     server_note_commit(w->server, 0);
@@ -171,6 +186,10 @@ static status load(struct sql_context *c, struct arena *a, void *worker)
     n = catalog_pin_named(c->catalog, p->subscription_oid);
     if (n != NULL)
         TRY_RETURN(subscription_decode(n, w->arena, &w->record));
+    if (n != NULL && w->record->compares_schemas) {
+        buf_set(&w->differences, slice_cstr(p->differences));
+        differences_set_count(w, p->difference_count);
+    }
     if (n == NULL || job->state != JOB_RUNNING || w->record->slot[0] == '\0')
         return settle_without_work(w, c, a, job, p, n != NULL);
     TRY_RETURN(subscribed_tables_read(c->txn, n->oid, w->arena, &tables, &count));
@@ -242,11 +261,13 @@ static void work_main(struct env *env, void *worker)
 /* Sets w->result. */
 static void supervise(struct apply_worker *w)
 {
-    struct fiber *work = NULL, *feedback = NULL;
+    struct fiber *work = NULL, *feedback = NULL, *comparison = NULL;
     status        st;
 
     TRY(st, env_spawn(w->env, "subscription", work_main, w, &work), done);
     TRY(st, env_spawn(w->env, "subscription feedback", feedback_main, w, &feedback), done);
+    if (w->record->compares_schemas)
+        TRY(st, env_spawn(w->env, "subscription schemas", differences_main, w, &comparison), done);
     while (!w->has_ended && !env_cancelled(w->env) && (st_ok(st) || job_error_is_transient(st))) {
         st_clear(st);
         st_clear(env_wait(w->env, &w->ended, env_deadline(w->env, BEAT_US)));
@@ -263,6 +284,7 @@ static void supervise(struct apply_worker *w)
 done:
     fiber_stop(work);
     fiber_stop(feedback);
+    fiber_stop(comparison);
     source_close(w->stream);
     if (!st_ok(st)) {
         st_clear(w->result);
@@ -272,9 +294,28 @@ done:
 
 /* ---- after an attempt ---- */
 
-/* All errors of the source have the code of a connection failure. */
-static bool is_retried(status st)
+/* Errors in the data or in the query of a copy recur. So does a missing publication in the stream,
+ * which has the catalog of its time. A missing privilege can be granted. */
+static bool is_incurable(const struct apply_worker *w)
 {
+    static const char *const in_copy[] = {"2F", "38", "39", "42", "54", "P0"};
+    const char              *state = status_sqlstate(w->result);
+
+    for (size_t i = 0; w->is_copying && i < ARRAY_LEN(in_copy); i++)
+        if (strncmp(state, in_copy[i], 2) == 0 && strcmp(state, "42501") != 0)
+            return true;
+    if (w->progress->is_streaming && strcmp(state, "42704") == 0)
+        return true;
+    return strncmp(state, "22", 2) == 0 || strncmp(state, "0A", 2) == 0;
+}
+
+/* All errors of the source have the code of a connection failure. */
+static bool is_retried(const struct apply_worker *w)
+{
+    status st = w->result;
+
+    if (is_incurable(w))
+        return false;
     return job_error_is_transient(st) || status_code(st) == ST_DISK_FULL ||
            status_code(st) == ST_IO_ERROR || status_code(st) == ST_OUT_OF_MEMORY ||
            status_code(st) == ST_INSUFFICIENT_RESOURCES;
@@ -295,7 +336,7 @@ static status record_end(struct sql_context *c, struct arena *a, void *worker)
         p.stop_lsn = 0;
     else
         ++*(w->is_copying ? &p.copy_errors : &p.apply_errors);
-    if (!is_retried(w->result))
+    if (!is_retried(w))
         job->state = JOB_PAUSED;
     if (!st_ok(w->result) && (job->state == JOB_PAUSED || !job->is_stalled))
         log_warn(env_log(w->env),
@@ -321,8 +362,9 @@ static status attempt(struct apply_worker *w, struct job_run *run)
         supervise(w);
     if (status_code(w->result) == ST_TIMED_OUT)
         w->result = status_wrap(w->result, "the publisher does not respond");
-    run->silence_us =
-        w->is_copying && status_code(w->result) == ST_TIMED_OUT ? 2 * run->silence_us : SILENCE_US;
+    run->silence_us = status_code(w->result) == ST_TIMED_OUT
+                          ? MIN(2 * run->silence_us, SILENCE_MAX_US)
+                          : SILENCE_US;
     if (w->result == STATUS_NO_DATA || env_cancelled(w->env))
         return STATUS_OK;
     /* Apply the transactions before the failed one, and find its LSN. */
@@ -331,7 +373,7 @@ static status attempt(struct apply_worker *w, struct job_run *run)
         return STATUS_OK;
     }
     st = transact(w, record_end, w);
-    if (!st_ok(st) || !is_retried(w->result))
+    if (!st_ok(st) || !is_retried(w))
         return st == STATUS_NO_DATA ? STATUS_OK : st;
     return env_sleep_us(w->env, w->is_healthy ? 0 : RETRY_US);
 }
@@ -347,12 +389,15 @@ static status run_attempts(struct sql_server *server, void *job_run)
                                  .env = server->env,
                                  .arena = arena_new(server->heap, NULL),
                                  .step = run->step,
-                                 .single_until_lsn = run->single_until_lsn};
+                                 .single_until_lsn = run->single_until_lsn,
+                                 .differences.heap = server->heap};
 
         umap_init(&w.tables, server->heap);
         env_cond_init(&w.ended);
         st = attempt(&w, run);
         st_clear(w.result);
+        differences_set_count(&w, 0);
+        buf_deinit(&w.differences);
         env_cond_deinit(&w.ended);
         umap_deinit(&w.tables);
         arena_free(w.arena);

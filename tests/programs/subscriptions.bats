@@ -288,6 +288,25 @@ hard_changes() {
     has_answer 'table log order by 1' $'replica INSERT ann\nreplica UPDATE ann'
 }
 
+@test "a replica trigger can notify" {
+    one_table
+    q "create function ring() returns trigger language plpgsql as \$\$ begin notify bell; perform pg_notify('bell', new.v::text); return new; end \$\$;
+       create trigger ring after update on t for each row execute function ring(); alter table t enable replica trigger ring"
+    subscribe "$LINERA" "$POSTGRES"
+    has_rung() { [[ $(at "$LINERA" 'listen bell' "\\! psql -X -d '$POSTGRES' -c 'update t set v = 7'" 'select pg_sleep(0.5)' select) == *'payload "7"'* ]]; }
+    until_true 30 has_rung
+}
+
+@test "an error that no retry cures pauses, and connection options choose the server" {
+    one_table
+    q "create subscription s connection '$POSTGRES target_session_attrs=read-write' publication p"
+    await_answer 'table t' '1|1'
+    at "$POSTGRES" 'drop publication p' 'insert into t values (2)'
+    await_answer 'select state, error from linera_catalog.subscriptions' 'paused|the publisher reports: publication "p" does not exist'
+    refuses target_session_attrs q "create subscription r connection '$POSTGRES target_session_attrs=standby' publication p"
+    refuses 'channel binding is required' q "create subscription r connection '$POSTGRES channel_binding=require' publication p"
+}
+
 @test "a node connects only to allowed sources, with TLS and passwords that it does not show" {
     one_table
     openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=source -addext subjectAltName=DNS:source.test -keyout "$PG_DIR/data/server.key" \
@@ -304,7 +323,7 @@ hard_changes() {
     refuses --subscribe-from create host=localhost
     refuses 'password authentication failed' create 'user=scram password=wrong'
     refuses 'not valid for' create "$verified"
-    create "$verified host=source.test hostaddr=127.0.0.1"
+    create "$verified host=source.test hostaddr=127.0.0.1 channel_binding=require"
     converges "$POSTGRES" "$LINERA"
     run -0 at "$LINERA" "alter subscription s connection 'postgresql://md5:hunter2@127.0.0.1:$PG_PORT/postgres'" \
         "\\! psql -U ann -c 'table pg_stat_activity' -c 'table pg_subscription' -c 'table linera_catalog.subscriptions' -c 'table linera_catalog.jobs'"

@@ -48,6 +48,7 @@ const PAGE_OF_RULE = {
     'region-down': 'map',
     'job-failed': 'jobs',
     'subscription-stopped': 'jobs',
+    'subscription-differs': 'jobs',
     'job-paused': 'jobs',
     'schedule-failing': 'backups',
     'connection-leak': 'sessions',

@@ -68,5 +68,17 @@ bool doctor_is_subscription_stopped(const struct facts *s, const job_record *j, 
     out->advice = j->is_stalled
                       ? "for the cause: " COMMAND("SELECT * FROM linera_catalog.subscriptions")
                       : "ALTER SUBSCRIPTION name ENABLE, or DROP SUBSCRIPTION name";
-    return strcmp(j->kind, SUBSCRIPTION_JOB_KIND) == 0 && !job_has_ended(j);
+    return strcmp(j->kind, SUBSCRIPTION_JOB_KIND) == 0 &&
+           (j->state == JOB_PAUSED || (j->is_stalled && !job_has_ended(j)));
+}
+
+bool doctor_has_schema_differences(const struct facts *s, const job_record *j, struct finding *out)
+{
+    if (strcmp(j->kind, SUBSCRIPTION_JOB_KIND) != 0 || job_has_ended(j) || j->n_warnings == 0)
+        return false;
+    out->what = arena_printf(s->a, "%s (job %" PRIu64 ") finds different schemas: %s",
+                             j->description, j->id, j->warnings[0]);
+    out->advice =
+        "make the columns equal, and adopt new tables: " COMMAND("linera-admin migrate start");
+    return true;
 }

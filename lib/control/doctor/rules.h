@@ -79,7 +79,7 @@ job_rule doctor_is_paused, doctor_has_failed, doctor_is_erasure_waiting, doctor_
 
 /* replication.c */
 slot_rule doctor_is_slot_behind, doctor_is_slot_lost;
-job_rule  doctor_is_subscription_stopped;
+job_rule  doctor_is_subscription_stopped, doctor_has_schema_differences;
 
 /* backups.c */
 location_rule doctor_has_unchecked_backup, doctor_has_stalled, doctor_lags,

@@ -4,6 +4,7 @@
 #include "control/timeout.h"
 #include "retention/erasure.h"
 #include "sql/ddl/ddl.h"
+#include "sql/catalog/replication/subscription.h"
 
 enum {
     SECOND_US = 1000 * 1000,
@@ -69,7 +70,9 @@ static bool needs_operator(const struct reading *r, const job_record *j, uint64_
     case JOB_PAUSED:
         return true;
     case JOB_RUNNING:
-        return j->is_stalled || (is_erasure(j) && is_older(j->created_us, SLOW_ERASURE_S, now_us));
+        return j->is_stalled ||
+               (strcmp(j->kind, SUBSCRIPTION_JOB_KIND) == 0 && j->n_warnings > 0) ||
+               (is_erasure(j) && is_older(j->created_us, SLOW_ERASURE_S, now_us));
     case JOB_FAILED:
         return !is_older(j->updated_us, FAILURE_SHOWN_S, now_us) && !was_repeated(r, j);
     case JOB_CANCELLED:

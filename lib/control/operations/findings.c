@@ -91,6 +91,7 @@ static const struct rule {
     {"slot-lost", "warning", .of_slot = doctor_is_slot_lost},
     {"slot-behind", "warning", .of_slot = doctor_is_slot_behind},
     {"subscription-stopped", "warning", .of_job = doctor_is_subscription_stopped},
+    {"subscription-differs", "warning", .of_job = doctor_has_schema_differences},
     {"job-paused", "warning", .of_job = doctor_is_paused},
     {"job-failed", "warning", .of_job = doctor_has_failed},
     {"erasure-waiting", "warning", .of_job = doctor_is_erasure_waiting},
