@@ -13,40 +13,81 @@ status migration_copy_sequences(struct migration *m)
     return STATUS_OK;
 }
 
-static status print_warnings(struct migration_side *s, const char *const *step)
+static status warn_of_roles(struct migration_side *p, struct migration_side *r)
 {
-    TRY_RETURN(side_run(s, step));
-    for (int i = 0; i < PQntuples(s->result); i++)
-        fprintf(stderr, "warning: %s\n", PQgetvalue(s->result, i, 0));
-    return STATUS_OK;
+    TRY_RETURN(RUN(p, "role_states"));
+    const char *states = side_copy_cell(p, 0);
+
+    TRY_RETURN(side_print_warnings(r, STEP("role_warnings", states)));
+    if (!r->is_superuser)
+        return STATUS_OK;
+    if (!p->is_superuser)
+        return side_print_warnings(r, STEP("missing_passwords", states));
+    TRY_RETURN(RUN(p, "passwords"));
+    return side_print_warnings(r, STEP("password_warnings", side_cell(p, 0)));
 }
 
-/* Everything that is possible while the application writes. Creating the reverse subscription, still
- * disabled, shows that it can connect. */
+/* Creating the reverse subscription, still disabled, shows that it can connect. Sets m->is_one_way
+ * if there can be none. */
+static status prepare_way_back(struct migration *m)
+{
+    struct migration_side *p = m->primary, *r = m->replica;
+    struct way_back        way = {.obstacle = "--one-way is given"};
+
+    if (!m->is_one_way)
+        TRY_RETURN(way_back_find(p, &way));
+    m->is_one_way = way.obstacle != NULL;
+    if (m->is_one_way) {
+        fprintf(stderr, "warning: there will be no way back: %s\n", way.obstacle);
+        return RUN(r, "allow_one_way");
+    }
+    if (!p->is_linera)
+        TRY_RETURN(side_print_warnings(p, STEP("reverse_warnings")));
+    TRY_RETURN(migration_publish(r));
+    return side_subscribe(p, r, false, way.needs_binary);
+}
+
+/* Everything that is possible while the application writes. */
 static status prepare(struct migration *m)
 {
     struct migration_side *p = m->primary, *r = m->replica;
 
+    TRY_RETURN(migration_need_stream(m));
     TRY_RETURN(migration_settle(m));
     TRY_RETURN(migration_check_complete(m));
-    TRY_RETURN(RUN(p, "role_states"));
-    TRY_RETURN(print_warnings(r, STEP("role_warnings", side_cell(p, 0))));
-    if (!p->is_linera)
-        TRY_RETURN(print_warnings(p, STEP("reverse_warnings")));
-    TRY_RETURN(migration_publish(r));
-    TRY_RETURN(RUN(p, "subscribe", side_conninfo(r, r->overrides), r->slot, "false"));
-    TRY_RETURN(GENERATE(p, "add_triggers"));
+    TRY_RETURN(side_add_postponed(r));
+    TRY_RETURN(warn_of_roles(p, r));
+    TRY_RETURN(prepare_way_back(m));
     TRY_RETURN(migration_drain(m));
+    if (!m->skips_sample)
+        TRY_RETURN(migration_compare_samples(m));
+    TRY_RETURN(GENERATE(m->primary, "add_triggers"));
     TRY_RETURN(side_generate(p, r, STEP("refresh_views")));
     TRY_RETURN(migration_copy_sequences(m));
     return migration_drain(m);
+}
+
+/* A lock would also wait for autovacuum, which only a superuser can cancel quickly. */
+static status await_writers(struct migration_side *s)
+{
+    enum { POLL_MS = 5 };
+
+    if (s->is_linera)
+        return GENERATE(s, "await_writers");
+    TRY_RETURN(RUN(s, "writers"));
+    for (const char *writers = side_copy_cell(s, 0);;) {
+        TRY_RETURN(RUN(s, "have_ended", writers));
+        if (side_is_true(s, 0))
+            return STATUS_OK;
+        TRY_RETURN(migration_sleep(s->migration, POLL_MS));
+    }
 }
 
 /* The sequences and schemas are handled while the marker is in transit. */
 static status fence_and_drain(struct migration *m)
 {
     TRY_RETURN(RUN(m->primary, "fence"));
-    TRY_RETURN(status_wrap(GENERATE(m->primary, "await_writers"), "open transactions did not end"));
+    TRY_RETURN(status_wrap(await_writers(m->primary), "open transactions did not end"));
     TRY_RETURN(RUN(m->primary, "mark"));
     const char *mark = side_copy_cell(m->primary, 0);
 
@@ -54,6 +95,8 @@ static status fence_and_drain(struct migration *m)
     TRY_RETURN(migration_check_complete(m));
     TRY_RETURN(
         status_wrap(migration_await(m, STEP("has_mark", mark)), "could not drain the stream"));
+    if (m->is_one_way)
+        return STATUS_OK;
     return status_wrap(RUN(m->replica, "create_slot", m->replica->slot),
                        "could not create the reverse slot");
 }
@@ -86,7 +129,8 @@ static status change_primary(struct migration *m, uint64_t *pause_us)
         return abandon(m, st);
     /* This commit decides. After an error its outcome is unknown, so the fence must stay. */
     migration_begin_undo(m);
-    st = RUN(m->replica, "become_primary", arena_printf(m->arena, "%ld", m->primary->epoch + 1));
+    st = RUN(m->replica, m->is_one_way ? "become_last_primary" : "become_primary",
+             arena_printf(m->arena, "%ld", m->primary->epoch + 1));
     if (!st_ok(st))
         return status_hint(st, "both databases may be read-only: run this command again");
     *pause_us = m->now_us() - begin_us;
@@ -97,11 +141,12 @@ static status change_primary(struct migration *m, uint64_t *pause_us)
 
 static status reverse_stream(struct migration *m)
 {
-    fprintf(stderr, "reversing the stream\n");
     TRY_RETURN(migration_open(m, true));
+    fprintf(stderr, "%s the stream\n", m->primary->is_one_way ? "ending" : "reversing");
     TRY_RETURN(migration_settle(m));
     TRY_RETURN(GENERATE(m->primary, "drop_triggers"));
-    TRY_RETURN(migration_drain(m));
+    if (!m->primary->is_one_way)
+        TRY_RETURN(migration_drain(m));
     return migration_describe(m);
 }
 
@@ -163,28 +208,60 @@ status migration_finish(struct migration *m)
         TRY_RETURN(RUN(sides[i], "lift_fence"));
         TRY_RETURN(RUN(sides[i], "drop_slot", sides[i]->slot));
         TRY_RETURN(GENERATE(sides[i], "drop_triggers"));
+        TRY_RETURN(side_add_postponed(sides[i]));
         TRY_RETURN(RUN(sides[i], "uninstall"));
     }
+    return STATUS_OK;
+}
+
+/* The transactions that have not arrived are lost in any case. */
+static status check_losses(struct migration_side *s, bool is_subscribed)
+{
+    SCOPED(buf) struct buf losses = {0};
+    const char            *differences = "";
+
+    if (!is_subscribed) {
+        buf_append_cstr(&losses, "it has not followed the primary");
+    } else {
+        if (s->is_linera) {
+            TRY_RETURN(RUN(s, "differences"));
+            differences = side_copy_cell(s, 0);
+        }
+        TRY_RETURN(RUN(s, "losses", differences));
+        for (int i = 0; i < PQntuples(s->result); i++)
+            buf_printf(&losses, "%s%s", i > 0 ? "; " : "", PQgetvalue(s->result, i, 0));
+    }
+    if (losses.size > 0 && !s->migration->is_forced)
+        return status_hint(status_new(ST_WRONG_STATE,
+                                      "cannot promote the %s: its copy is incomplete: %s", s->name,
+                                      buf_cstr(&losses)),
+                           "use --force to continue without those rows");
+    if (losses.size > 0)
+        fprintf(stderr, "warning: rows are lost: %s\n", buf_cstr(&losses));
     return STATUS_OK;
 }
 
 status migration_promote(struct migration *m)
 {
     struct migration_side *s = m->source.url != NULL ? &m->source : &m->target;
+    const char            *state = "";
 
     TRY_RETURN(side_load(s, true));
     if (s->id == NULL)
         return status_new(ST_WRONG_STATE, "the %s is not part of a migration", s->name);
-    if (s->is_fenced && !s->is_finishing) {
-        TRY_RETURN(RUN(s, "is_consistent"));
-        if (!side_is_true(s, 0))
-            return status_new(ST_WRONG_STATE, "cannot promote the %s: its copy is incomplete",
-                              s->name);
+    if (!s->is_fenced || s->is_finishing)
+        return migration_finish(m);
+    TRY_RETURN(RUN(s, "is_subscribed"));
+    bool is_subscribed = side_is_true(s, 0);
+
+    TRY_RETURN(check_losses(s, is_subscribed));
+    if (is_subscribed) {
         TRY_RETURN(migration_read_stream(s));
-        TRY_RETURN(print_warnings(s, STEP("promote_warnings", side_cell(s, 0))));
+        state = side_copy_cell(s, 0);
         TRY_RETURN(RUN(s, "disable"));
-        TRY_RETURN(GENERATE(s, "advance_sequences"));
-        TRY_RETURN(GENERATE(s, "refresh_views"));
     }
+    TRY_RETURN(side_print_warnings(s, STEP("promote_warnings", state)));
+    TRY_RETURN(GENERATE(s, "advance_sequences"));
+    TRY_RETURN(GENERATE(s, "refresh_views"));
     return migration_finish(m);
 }

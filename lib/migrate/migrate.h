@@ -21,7 +21,9 @@ struct migration_side {
     const char *id;     /* of the migration; NULL: the database is in none */
     const char *slot;
     long        epoch;
-    bool        is_linera, is_finishing, is_fenced;
+    int         version; /* the major one */
+    bool        is_linera, is_superuser, is_walsender, is_finishing, is_fenced;
+    bool        is_one_way; /* it has become the primary without a stream back */
 };
 
 /* Zero the private members. Everything else is borrowed. */
@@ -32,20 +34,25 @@ struct migration {
     uint64_t              deadline_us; /* by now_us(); UINT64_MAX: none */
     uint64_t              pause_max_us;
     const char           *switch_command; /* runs when the primary has changed; may be NULL */
+    const char           *pg_dump;        /* the program; NULL: search for it; "none" */
+    bool                  is_one_way;     /* a cutover creates no stream back */
+    bool                  skips_sample;   /* a cutover compares no rows */
+    bool                  is_forced;      /* promote accepts the loss of tables */
     uint64_t (*now_us)(void);
     bool (*is_interrupted)(void);
     bool has_errors; /* output: a finding is an error */
 
     /* Private. */
     struct migration_side *primary, *replica;
-    struct migration_side  extra;      /* a temporary third connection */
-    bool                   is_undoing; /* interrupts are ignored */
+    struct migration_side  extra;            /* a temporary third connection */
+    bool                   is_undoing;       /* interrupts are ignored */
+    uint64_t               failing_since_us; /* the stream; 0: it works */
 };
 
 /* Both report "findings". `start` fails if one is an error; otherwise it waits for the copy. */
 status migration_check(struct migration *m) MUST_CHECK;
 status migration_start(struct migration *m) MUST_CHECK;
-/* Reports "migration", as do start, cutover and rollback. */
+/* Reports "migration", as do start, cutover and rollback. Only this compares the schemas. */
 status migration_status(struct migration *m) MUST_CHECK;
 /* Reports "differences". */
 status migration_verify(struct migration *m) MUST_CHECK;

@@ -5,26 +5,40 @@
 #include <stdlib.h>
 
 #include "base/buf.h"
+#include "dump/schema/catalog.h"
 #include "migrate/migrate.h"
+
+/* ---- connection.c ---- */
+
+/* Connect. `database` overrides the one in the URL, unless it is NULL. */
+status side_open(struct migration_side *s, const char *database) MUST_CHECK;
+/* Connect m->extra to the server of `s`. */
+status side_open_extra(struct migration_side *s, const char *database) MUST_CHECK;
+void   side_close(struct migration_side *s);
+/* The settings that all steps assume. side_open() does this. */
+status side_set_up(struct migration_side *s) MUST_CHECK;
+/* Read the state. `locks`: first exclude other commands for as long as the connection lasts. */
+status side_load(struct migration_side *s, bool locks) MUST_CHECK;
+/* The database that the URL names. */
+status side_database(const struct migration_side *s, const char **out) MUST_CHECK;
+
+/* The parameters of the open connection, without its password, for a program on this machine.
+ * `settings` are further words for its `options`, or empty. */
+const char *side_conninfo(const struct migration_side *s, const char *settings);
+/* The same with the password and the overrides of `s`, for a subscription at `subscriber`. */
+const char *side_conninfo_for(const struct migration_side *s, const char *overrides,
+                              const struct migration_side *subscriber);
+/* Connect m->extra to the database of `s`, for replication commands. */
+status      side_open_walsender(struct migration_side *s) MUST_CHECK;
+/* The same with a connection that is closed at once. */
+status      side_try_walsender(const struct migration_side *s) MUST_CHECK;
 
 /* ---- side.c ---- */
 
-/* The name of a step in steps.sql, followed by its arguments. */
+/* The name of a step in steps.sql or checks.sql, followed by its arguments. */
 #define STEP(...)        ((const char *const[]){__VA_ARGS__, NULL})
 #define RUN(s, ...)      side_run((s), STEP(__VA_ARGS__))
 #define GENERATE(s, ...) side_generate((s), (s), STEP(__VA_ARGS__))
-
-/* Connect. `database` overrides the one in the URL, unless it is NULL. */
-status      side_open(struct migration_side *s, const char *database) MUST_CHECK;
-/* Connect m->extra to the server of `s`. */
-status      side_open_extra(struct migration_side *s, const char *database) MUST_CHECK;
-void        side_close(struct migration_side *s);
-/* Read the state. `locks`: first exclude other commands for as long as the connection lasts. */
-status      side_load(struct migration_side *s, bool locks) MUST_CHECK;
-/* The database that the URL names. */
-status      side_database(const struct migration_side *s, const char **out) MUST_CHECK;
-/* The parameters of the open connection, including its password, followed by `more`. */
-const char *side_conninfo(const struct migration_side *s, const char *more);
 
 /* Set s->result. Outside a transaction block, conflicts and lock timeouts are retried. The deadline
  * or an interrupt closes the connection. */
@@ -34,39 +48,126 @@ status side_run(struct migration_side *s, const char *const *step) MUST_CHECK;
 status side_execute_result(struct migration_side *from, struct migration_side *to) MUST_CHECK;
 status side_generate(struct migration_side *from, struct migration_side *to,
                      const char *const *step) MUST_CHECK;
+/* Print the first column of the step's rows. */
+status side_print_warnings(struct migration_side *s, const char *const *step) MUST_CHECK;
 /* The last result, which then lives as long as the arena. */
 const PGresult *side_keep_result(struct migration_side *s);
 /* A cell of the first row, until the next query; "" if it is null or missing. */
 const char     *side_cell(const struct migration_side *s, int column);
 const char     *side_copy_cell(const struct migration_side *s, int column);
 bool            side_is_true(const struct migration_side *s, int column);
+bool            side_is_open(const struct migration_side *s);
+
+/* As a literal of a connection string, or of SQL after an E. */
+void put_quoted(struct buf *out, const char *text);
 
 /* Fails after the deadline or an interrupt. */
 status migration_sleep(const struct migration *m, int ms) MUST_CHECK;
 /* Allow some more time for cleaning up after a failure. */
 void   migration_begin_undo(struct migration *m);
 
+/* ---- findings.c ---- */
+
+/* `severity` is "error" or "warning". */
+void   finding_add(struct migration *m, const char *severity, const char *object,
+                   const char *message);
+/* Takes the error. `remedy` is for an error without a hint, and may be NULL. */
+void   finding_add_status(struct migration *m, const char *severity, const char *object, status st,
+                          const char *remedy);
+/* The step returns these three columns. */
+status findings_add(struct migration_side *s, const char *const *step) MUST_CHECK;
+status findings_need_no_errors(const struct migration *m) MUST_CHECK;
+
+/* Begin a transaction of *attempts*: statements whose errors are findings. */
+status attempts_begin(struct migration_side *s) MUST_CHECK;
+/* Keep the work since the last attempt, or undo it if *st is an error. That error is left for the
+ * caller, unless no further attempt is possible: then it is returned. */
+status attempt_end(struct migration_side *s, status *st) MUST_CHECK;
+
+/* ---- schema.c; `s` has begun attempts ---- */
+
+/* Create the source's roles, settings and objects. `encoding` is that of the database of `s`. */
+status schema_create(struct migration_side *s, const char *encoding) MUST_CHECK;
+/* Read objects of `from` in one snapshot, and create them. */
+status schema_copy(struct migration_side *from, const struct schema_request *request,
+                   struct migration_side *s) MUST_CHECK;
+/* Attempt at `s` each statement that a generator returns at `from`. */
+status schema_generate(struct migration_side *from, struct migration_side *s,
+                       const char *const *step) MUST_CHECK;
+
+/* ---- other files ---- */
+
+/* dialect.c: a statement of a dump from PostgreSQL 17 or later, as LineraDB accepts it. It may be in
+ * `a`. NULL: nothing is left of it. */
+const char *dialect_adapt(struct arena *a, const char *sql);
+
+/* pg_dump.c: append the source's schema, as its own pg_dump writes it. NO_DATA: there is no such
+ * program. */
+status pg_dump_schema(const struct migration_side *source, struct buf *out) MUST_CHECK;
+
+/* rehearsal.c: try the source's routines and rows in `s`, whose attempts have created the schema. */
+status rehearse(struct migration_side *s, const char *encoding) MUST_CHECK;
+
+/* ---- check.c ---- */
+
+struct survey {
+    const char *database, *collation, *encoding;
+    bool        exists; /* the target database */
+};
+
+/* Report the obstacles that the catalogs show, unless the migration has started. Connects m->extra
+ * to the target cluster. */
+status migration_survey(struct migration *m, bool is_starting, struct survey *out) MUST_CHECK;
+
+struct way_back {
+    const char *obstacle; /* NULL: the server can subscribe */
+    bool        needs_binary;
+};
+
+/* Whether the server of `s` can follow a primary, by its version, its settings and the role. */
+status way_back_find(struct migration_side *s, struct way_back *out) MUST_CHECK;
+
+/* ---- tables.c ---- */
+
+/* Add all tables to the publication, unless one lacks a replica identity. */
+status migration_publish(struct migration_side *s) MUST_CHECK;
+/* Add a text to the array for each relation, column or enum value that only one side has. */
+status migration_list_differences(struct migration *m, cJSON *array) MUST_CHECK;
+status migration_compare_schemas(struct migration *m) MUST_CHECK;
+/* The schemas are equal, and all tables are copied and streamed. */
+status migration_check_complete(struct migration *m) MUST_CHECK;
+/* Create at the replica the relations that only the primary has. */
+status migration_adopt(struct migration *m) MUST_CHECK;
+/* Add the NOT VALID constraints that the copy had to do without. */
+status side_add_postponed(struct migration_side *s) MUST_CHECK;
+
 /* ---- stream.c ---- */
 
 /* Connect to both sides of a migration that has started, and find the primary. */
 status migration_open(struct migration *m, bool locks) MUST_CHECK;
+/* WRONG_STATE: the last cutover had no way back. */
+status migration_need_stream(const struct migration *m) MUST_CHECK;
+/* Create the disabled subscription of `s` to the slot of `publisher`. */
+status side_subscribe(struct migration_side *s, const struct migration_side *publisher, bool copies,
+                      bool is_binary) MUST_CHECK;
 /* Establish the normal state, whatever a killed command has left: the primary accepts writes, and
  * only the stream to the replica exists and runs. */
 status migration_settle(struct migration *m) MUST_CHECK;
 status migration_resume(struct migration_side *replica) MUST_CHECK;
 /* The result has the state, the error and the number of rows. */
 status migration_read_stream(struct migration_side *replica) MUST_CHECK;
-/* Repeat a step at the replica until it returns true. Fails if the stream has paused. */
+/* Repeat a step at the replica until it returns true. Fails if the stream has paused, or keeps
+ * failing. */
 status migration_await(struct migration *m, const char *const *step) MUST_CHECK;
 /* Wait until the replica has all that the primary has committed so far. */
 status migration_drain(struct migration *m) MUST_CHECK;
 status migration_await_copy(struct migration *m) MUST_CHECK;
-/* Add all tables to the publication, unless one lacks a replica identity. */
-status migration_publish(struct migration_side *s) MUST_CHECK;
-status migration_compare_schemas(struct migration *m) MUST_CHECK;
-/* The schemas are equal, and all tables are copied and streamed. */
-status migration_check_complete(struct migration *m) MUST_CHECK;
 status migration_describe(struct migration *m) MUST_CHECK;
+
+/* ---- verify.c ---- */
+
+/* Compare some rows of each table, in bounded time. The stream is drained. WRONG_STATE: they differ. */
+status migration_compare_samples(struct migration *m) MUST_CHECK;
 
 /* ---- cutover.c ---- */
 

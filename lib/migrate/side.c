@@ -1,11 +1,11 @@
-/* The connection to one database, and the steps of steps.sql. */
+/* Runs queries, and the steps of steps.sql and checks.sql. */
 #include <poll.h>
 
 #include "base/ascii.h"
 #include "client/connect.h"
 #include "migrate/migrate_internal.h"
 
-enum { POLL_MS = 50, RETRY_MS = 100, LOCK_ATTEMPTS = 100, UNDO_US = 30 * 1000 * 1000 };
+enum { POLL_MS = 50, RETRY_MS = 100, UNDO_US = 30 * 1000 * 1000 };
 
 extern const char migrate_steps_sql[];
 
@@ -24,8 +24,6 @@ void migration_begin_undo(struct migration *m)
     m->is_undoing = true;
     m->deadline_us = m->now_us() + UNDO_US;
 }
-
-/* ---- queries ---- */
 
 /* A server that stops responding must not prolong the write pause, so this cannot use PQexec(). */
 static status query_once(struct migration_side *s, const char *sql)
@@ -74,8 +72,7 @@ status side_query(struct migration_side *s, const char *sql)
     }
 }
 
-/* Connection strings and SQL's escape strings have the same syntax. */
-static void put_quoted(struct buf *out, const char *text)
+void put_quoted(struct buf *out, const char *text)
 {
     buf_put_u8(out, '\'');
     for (; *text != '\0'; text++)
@@ -161,120 +158,15 @@ bool side_is_true(const struct migration_side *s, int column)
     return side_cell(s, column)[0] == 't';
 }
 
-/* ---- connections ---- */
-
-static const char *option_value(const PQconninfoOption *o, const char *keyword)
+bool side_is_open(const struct migration_side *s)
 {
-    for (; o != NULL && o->keyword != NULL; o++)
-        if (strcmp(o->keyword, keyword) == 0)
-            return o->val;
-    return NULL;
+    return PQstatus(s->conn) == CONNECTION_OK;
 }
 
-status side_database(const struct migration_side *s, const char **out)
+status side_print_warnings(struct migration_side *s, const char *const *step)
 {
-    PQconninfoOption *options =
-        PQconninfoParse(s->url, NULL); /* its message may quote a password */
-
-    *out = arena_strdup(s->migration->arena, option_value(options, "dbname"));
-    PQconninfoFree(options);
-    if (*out == NULL)
-        return status_new(ST_SYNTAX_ERROR, "--%s must be a URL that names a database", s->name);
-    return STATUS_OK;
-}
-
-const char *side_conninfo(const struct migration_side *s, const char *more)
-{
-    static const char *const keywords[] = {"host",     "hostaddr", "port",    "user",
-                                           "password", "dbname",   "sslmode", "sslrootcert",
-                                           "sslcert",  "sslkey"};
-    PQconninfoOption        *options = PQconninfo(s->conn);
-    SCOPED(buf) struct buf   text = {0};
-
-    for (size_t i = 0; i < ARRAY_LEN(keywords); i++) {
-        const char *value = strcmp(keywords[i], "password") == 0
-                                ? PQpass(s->conn) /* also knows ~/.pgpass */
-                                : option_value(options, keywords[i]);
-
-        if (value != NULL && value[0] != '\0') {
-            buf_printf(&text, " %s=", keywords[i]);
-            put_quoted(&text, value);
-        }
-    }
-    PQconninfoFree(options);
-    return arena_printf(s->migration->arena, "%s %s", buf_cstr(&text), more != NULL ? more : "");
-}
-
-status side_open(struct migration_side *s, const char *database)
-{
-    if (database == NULL)
-        TRY_RETURN(side_database(s, &database));
-    side_close(s);
-    s->conn = connect_attempt(&(struct connect_target){
-        .program = "linera-admin migrate", .url = s->url, .database = database});
-    if (PQstatus(s->conn) != CONNECTION_OK)
-        return status_hint(connect_failure(s->conn), "check --%s", s->name);
-    TRY_RETURN(RUN(s, "session"));
-    s->is_linera = side_is_true(s, 0);
-    if (!side_is_true(s, 1))
-        return status_new(ST_INSUFFICIENT_PRIVILEGE, "role \"%s\" must be a superuser at the %s",
-                          PQuser(s->conn), s->name);
-    return s->is_linera ? STATUS_OK : RUN(s, "postgresql_session");
-}
-
-status side_open_extra(struct migration_side *s, const char *database)
-{
-    struct migration *m = s->migration;
-
-    side_close(&m->extra);
-    m->extra = (struct migration_side){.migration = m, .name = s->name, .url = s->url};
-    return side_open(&m->extra, database);
-}
-
-void side_close(struct migration_side *s)
-{
-    PQclear(s->result);
-    PQfinish(s->conn);
-    s->result = NULL;
-    s->conn = NULL;
-}
-
-void migration_close(struct migration *m)
-{
-    side_close(&m->extra);
-    side_close(&m->source);
-    side_close(&m->target);
-}
-
-/* The session of a killed command may take a moment to end. */
-static status lock(struct migration_side *s)
-{
-    for (int i = 0; i < LOCK_ATTEMPTS; i++) {
-        TRY_RETURN(RUN(s, "lock"));
-        if (side_is_true(s, 0))
-            return STATUS_OK;
-        TRY_RETURN(migration_sleep(s->migration, RETRY_MS));
-    }
-    return status_new(ST_OBJECT_IN_USE, "another migrate command is using the %s", s->name);
-}
-
-status side_load(struct migration_side *s, bool locks)
-{
-    if (PQstatus(s->conn) != CONNECTION_OK)
-        TRY_RETURN(side_open(s, NULL));
-    if (locks)
-        TRY_RETURN(lock(s));
-    TRY_RETURN(RUN(s, "is_installed"));
-    if (!side_is_true(s, 0))
-        return STATUS_OK;
-    TRY_RETURN(RUN(s, "state"));
-    if (strcmp(side_cell(s, 1), s->name) != 0)
-        return status_new(ST_WRONG_STATE, "--%s names the %s of a migration", s->name,
-                          side_cell(s, 1));
-    s->id = side_copy_cell(s, 0);
-    s->slot = arena_printf(s->migration->arena, "linera_migrate_%s_%s", s->id, s->name);
-    s->epoch = strtol(side_cell(s, 2), NULL, 10);
-    s->is_finishing = side_is_true(s, 3);
-    s->is_fenced = side_is_true(s, 4);
+    TRY_RETURN(side_run(s, step));
+    for (int i = 0; i < PQntuples(s->result); i++)
+        fprintf(stderr, "warning: %s\n", PQgetvalue(s->result, i, 0));
     return STATUS_OK;
 }

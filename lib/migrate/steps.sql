@@ -6,21 +6,31 @@
 WHERE nspname !~ '^(pg_|(information_schema|linera_catalog|linera_migrate)$)'
     AND c.oid NOT IN (SELECT objid FROM pg_depend WHERE classid = 'pg_class'::regclass AND deptype = 'e'))
 
---@ subscription: a subquery
-(SELECT s.* FROM pg_subscription s JOIN pg_database d ON d.oid = subdbid WHERE subname = 'linera_migrate' AND datname = current_database())
+--@ this_database: an expression
+(SELECT oid FROM pg_database WHERE datname = current_database())
+
+--@ subscription: a subquery. Only a superuser can read all columns.
+(SELECT oid, subenabled FROM pg_subscription WHERE subname = 'linera_migrate' AND subdbid = {this_database})
+
+--@ process:
+SELECT pg_catalog.pg_backend_pid()
 
 --@ session: both servers must print values alike
 SET search_path = ''; SET client_encoding = 'UTF8'; SET client_min_messages = error; SET standard_conforming_strings = on;
 SET DateStyle = 'ISO, YMD'; SET IntervalStyle = postgres; SET TimeZone = 'UTC'; SET extra_float_digits = 3; SET bytea_output = hex;
 SET lc_monetary = 'C'; SET quote_all_identifiers = off; SET statement_timeout = 0; SET lock_timeout = 0; SET synchronous_commit = on;
 SET idle_in_transaction_session_timeout = 0; SET default_transaction_isolation = 'read committed'; SET default_transaction_read_only = off;
+SET xmloption = content; SET row_security = off; SET array_nulls = on; SET transform_null_equals = off; SET default_transaction_deferrable = off;
 SET tcp_keepalives_idle = 15; SET tcp_keepalives_interval = 5; SET tcp_keepalives_count = 5;
+SELECT set_config(name, '0', false) FROM pg_settings WHERE name IN ('idle_session_timeout', 'transaction_timeout');
 SELECT to_regclass('linera_catalog.placement') IS NOT NULL, current_setting('is_superuser')::boolean
 
---@ postgresql_session: autovacuum releases a table only after deadlock_timeout. Some statements contain a password.
-SET jit = off; SET deadlock_timeout = '50ms'; SET client_connection_check_interval = '200ms';
-SET log_min_error_statement = panic; SET log_statement = none; SET log_min_duration_statement = -1; SET log_min_duration_sample = -1;
-SET log_transaction_sample_rate = 0; SET track_activities = off; SET pg_stat_statements.track_utility = off
+--@ postgresql_session:
+SET jit = off; SELECT set_config(name, '200ms', false) FROM pg_settings WHERE name = 'client_connection_check_interval'
+
+--@ postgresql_superuser_session: autovacuum releases a table only after deadlock_timeout. Some statements contain a password.
+SET deadlock_timeout = '50ms'; SET log_min_error_statement = panic; SET log_statement = none; SET log_min_duration_statement = -1;
+SET log_min_duration_sample = -1; SET log_transaction_sample_rate = 0; SET track_activities = off; SET pg_stat_statements.track_utility = off
 
 --@ lock: the key is "lineramg" in ASCII
 SELECT pg_try_advisory_lock(7811896410355428711)
@@ -29,7 +39,7 @@ SELECT pg_try_advisory_lock(7811896410355428711)
 SELECT to_regclass('linera_migrate.state') IS NOT NULL
 
 --@ state:
-SELECT id, side, epoch, is_finishing, is_fenced FROM linera_migrate.state
+SELECT id, side, epoch, is_finishing, is_fenced, to_jsonb(s) ->> 'is_one_way' FROM linera_migrate.state s
 
 --@ install: once, with the id, side and epoch. The grants keep pg_dump working for ordinary roles.
 CREATE SCHEMA linera_migrate;
@@ -55,105 +65,56 @@ FROM {relations} r WHERE relkind = 'r' AND (relpersistence = 'u' OR (relrepliden
     SELECT indrelid, 'd' FROM pg_index WHERE indisprimary AND indimmediate UNION ALL SELECT indrelid, 'i' FROM pg_index WHERE indisreplident)))
 UNION ALL SELECT name, format('generated column %I is not streamed, but is in the replica identity; choose another unique index', attname)
 FROM {relations} r JOIN pg_index ON indrelid = r.oid JOIN pg_attribute ON attrelid = r.oid AND attnum = ANY (indkey)
-WHERE relkind = 'r' AND attgenerated <> '' AND CASE relreplident WHEN 'i' THEN indisreplident ELSE indisprimary END
+WHERE relkind = 'r' AND attgenerated <> '' AND CASE relreplident WHEN 'i' THEN indisreplident WHEN 'd' THEN indisprimary END
+UNION ALL SELECT name, format('with REPLICA IDENTITY FULL and generated column %I, UPDATE would fail once it is published; use a unique index', attname)
+FROM {relations} r JOIN pg_attribute ON attrelid = r.oid
+WHERE relkind = 'r' AND attgenerated <> '' AND relreplident = 'f' AND current_setting('server_version_num')::int >= 180000
 
---@ locale: a subquery. The column with the ICU locale has another name in PostgreSQL 17.
+--@ locale: a subquery. Its columns differ between versions.
 (SELECT *, locale ~* '^(C|POSIX|PG_UNICODE_FAST)(\.|$)' AS is_plain FROM (
-    SELECT *, coalesce(to_jsonb(d) ->> 'datlocale', to_jsonb(d) ->> 'daticulocale', datcollate) AS locale
-    FROM pg_database d WHERE datname = current_database()) d)
+    SELECT datctype, coalesce(j ->> 'datlocprovider', 'c') AS provider, coalesce(j ->> 'datlocale', j ->> 'daticulocale', datcollate) AS locale
+    FROM pg_database d, to_jsonb(d) j WHERE datname = current_database()) d)
 
 --@ collation:
-SELECT CASE WHEN is_plain THEN 'C' ELSE replace(split_part(locale, '.', 1), '_', '-') END FROM {locale} l
+SELECT CASE WHEN is_plain THEN 'C' WHEN provider = 'c' THEN replace(substring(locale FROM '^[^.@]*'), '_', '-') ELSE replace(locale, '_', '-') END
+FROM {locale} l
 
 --@ encoding: of a new target. SQL_ASCII excludes ICU.
 SELECT CASE WHEN is_plain AND getdatabaseencoding() = 'SQL_ASCII' THEN 'SQL_ASCII' ELSE 'UTF8' END FROM {locale} l
-
---@ source_findings: severity, object, message
-SELECT 'error', name::text, problem FROM ({unpublishable}) u
-UNION ALL SELECT 'error', 'large objects', 'they are not supported; store them as bytea' WHERE EXISTS (SELECT FROM pg_largeobject_metadata)
-UNION ALL SELECT 'warning', 'collation', format('%s of libc becomes an ICU collation, which sorts spaces and punctuation differently', locale)
-    FROM {locale} l WHERE datlocprovider = 'c' AND NOT is_plain
-UNION ALL SELECT 'warning', name, format('column %I has the libc collation %I, so its order may change', attname, collname)
-    FROM {relations} r JOIN pg_attribute ON attrelid = r.oid JOIN pg_collation c ON c.oid = attcollation
-    WHERE relkind = 'r' AND collprovider = 'c' AND collcollate !~ '^(C|POSIX)(\.|$)'
-UNION ALL SELECT 'warning', 'encoding', format('%s becomes UTF8', getdatabaseencoding()) WHERE getdatabaseencoding() <> ({encoding})
-UNION ALL SELECT 'warning', name, 'a materialized view is not streamed; cutover refreshes it' FROM {relations} r WHERE relkind = 'm'
-UNION ALL SELECT 'warning', tgrelid::regclass::text, format('trigger %I also fires for replicated rows', tgname)
-    FROM pg_trigger WHERE tgenabled IN ('A', 'R')
-UNION ALL SELECT 'warning', name, format('constraint %I is NOT VALID, and old rows that violate it will pause the copy', conname)
-    FROM {relations} r JOIN pg_constraint ON conrelid = r.oid WHERE contype = 'c' AND NOT convalidated
-UNION ALL SELECT 'warning', 'publication ' || pubname, 'it will include the tables of the schema linera_migrate, which its subscribers may lack'
-    FROM pg_publication WHERE puballtables
-UNION ALL SELECT 'warning', 'subscription ' || subname, 'it is neither moved nor stopped; disable it before the cutover'
-    FROM pg_subscription JOIN pg_database d ON d.oid = subdbid WHERE datname = current_database()
-ORDER BY 1, 2, 3
-
---@ postgresql_findings:
-SELECT 'error', object, message FROM (VALUES
-    (current_setting('wal_level') <> 'logical', 'wal_level', 'set it to logical, and restart PostgreSQL'),
-    (pg_is_in_recovery(), 'source', 'it is a standby server; connect to the primary'),
-    (current_setting('max_replication_slots')::int < (SELECT count(*) + 2 FROM pg_replication_slots), 'max_replication_slots', '2 must be free'),
-    (current_setting('max_wal_senders')::int < (SELECT count(*) + 3 FROM pg_stat_replication), 'max_wal_senders', '3 must be free'),
-    (current_setting('max_logical_replication_workers') = '0', 'max_logical_replication_workers', 'the reverse stream needs a worker')
-) f (applies, object, message) WHERE applies
-UNION ALL SELECT 'warning', * FROM {reverse_obstacles} o
-
---@ reverse_obstacles: a subquery, PostgreSQL only; tables whose changes it may fail to apply
-(SELECT name, 'a rollback can fail: ' || problem AS message FROM {relations} r JOIN (
-    SELECT attrelid, format('PostgreSQL cannot find a row by column %I; add a primary key', attname)
-        FROM pg_attribute JOIN pg_type t ON t.oid = atttypid
-        WHERE ARRAY[t.oid, typelem, typbasetype] && ARRAY(SELECT oid FROM pg_type WHERE typcategory = 'G' OR typname ~ '^(json|jsonpath|xml)$')
-            AND attrelid NOT IN (SELECT indrelid FROM pg_index WHERE indisprimary OR indisreplident)
-    UNION SELECT c.oid, 'PostgreSQL does not apply changes under FORCE ROW LEVEL SECURITY' FROM pg_class c JOIN pg_roles o ON o.oid = relowner
-        WHERE relrowsecurity AND relforcerowsecurity AND NOT (rolsuper OR rolbypassrls) AND current_setting('server_version_num')::int >= 160000
-    UNION SELECT relid, format('PostgreSQL calls %s with an empty search_path; set one for it if it needs one', p.oid::regprocedure)
-        FROM (SELECT indexrelid, indrelid FROM pg_index UNION ALL SELECT oid, conrelid FROM pg_constraint
-            UNION ALL SELECT k.oid, attrelid FROM pg_constraint k JOIN pg_attribute ON atttypid = contypid AND contypid <> 0
-            UNION ALL SELECT oid, adrelid FROM pg_attrdef JOIN pg_attribute ON (attrelid, attnum) = (adrelid, adnum) WHERE attgenerated <> ''
-        ) u (objid, relid) JOIN pg_depend USING (objid) JOIN pg_proc p ON refclassid = 'pg_proc'::regclass AND p.oid = refobjid
-        WHERE probin IS NULL AND prosqlbody IS NULL AND concat(proconfig) !~ 'search_path='
-) p (oid, problem) USING (oid) WHERE relkind = 'r' ORDER BY 1, 2)
-
---@ reverse_warnings: PostgreSQL only
-SELECT name || ': ' || message FROM {reverse_obstacles} o
 
 --@ neighbours: the roles of other tenants, which stay behind
 SELECT setrole FROM pg_db_role_setting, unnest(setconfig) o WHERE o LIKE 'linera.tenant=%' AND o <> (
     SELECT own FROM pg_db_role_setting JOIN pg_database ON datdba = setrole, unnest(setconfig) own
     WHERE datname = current_database() AND own LIKE 'linera.tenant=%' LIMIT 1)
 
---@ role_tenant: an expression over pg_roles
-(SELECT o FROM unnest(rolconfig) o WHERE o LIKE 'linera.tenant=%')
-
---@ roles:
-SELECT json_object_agg(rolname, {role_tenant}) FROM pg_roles WHERE rolname !~ '^pg_' AND oid NOT IN ({neighbours})
-
---@ role_findings: given the source's roles
-SELECT CASE WHEN is_other THEN 'error' ELSE 'warning' END, 'role ' || rolname, 'it exists at the target, '
-    || CASE WHEN is_other THEN 'but not in the same tenant; rename one of the two' ELSE 'and keeps its attributes and password there' END
-FROM pg_roles JOIN json_each_text({1}) ON key = rolname, LATERAL (SELECT value <> coalesce({role_tenant}, '')) t (is_other)
-WHERE rolname <> current_user ORDER BY 2
-
---@ role_state: an expression over pg_authid
-ROW(rolsuper, rolcanlogin, rolcreaterole, rolbypassrls, rolvaliduntil, md5(rolpassword), ARRAY(
-    SELECT o FROM pg_db_role_setting, unnest(setconfig) o WHERE setrole = pg_authid.oid AND setdatabase = 0 AND o LIKE 'linera.%'
-    ORDER BY o COLLATE "C"))::text
+--@ role_state: an expression over pg_roles
+ROW(rolsuper, rolcanlogin, rolcreaterole, rolbypassrls, rolvaliduntil, ARRAY(
+    SELECT o FROM unnest(rolconfig) o WHERE o LIKE 'linera.%' ORDER BY o COLLATE "C"))::text
 
 --@ role_states:
-SELECT coalesce(json_object_agg(rolname, {role_state}), json_build_object()) FROM pg_authid WHERE rolname !~ '^pg_' AND oid <> 10
+SELECT coalesce(json_object_agg(rolname, {role_state}), json_build_object()) FROM pg_roles WHERE rolname !~ '^pg_' AND oid <> 10
     AND oid NOT IN ({neighbours})
 
 --@ role_warnings: given the primary's role_states
-SELECT format('role %I is missing at the replica, or has other attributes, other limits or another password', key) FROM json_each_text({1})
-WHERE NOT EXISTS (SELECT FROM pg_authid WHERE rolname = key AND (rolname = current_user OR {role_state} = value)) ORDER BY 1
+SELECT format('role %I is missing at the replica, or has other attributes or other limits', key) FROM json_each_text({1})
+WHERE NOT EXISTS (SELECT FROM pg_roles WHERE rolname = key AND (rolname = current_user OR {role_state} = value)) ORDER BY 1
 
---@ target_findings: for a database that exists, given the source's collation
-SELECT 'error', 'target', format('database %I is not empty', current_database()) WHERE EXISTS {relations}
-UNION ALL SELECT 'warning', 'collation', format('the target database has %s, and the source has %s', name, {1})
-    FROM ({collation}) c (name) WHERE name <> {1}
+--@ passwords: for a superuser
+SELECT coalesce(json_object_agg(rolname, md5(rolpassword)), json_build_object()) FROM pg_authid WHERE oid <> 10 AND oid NOT IN ({neighbours})
 
---@ scratch_name:
-SELECT 'linera_migrate_check_' || md5({1})
+--@ password_warnings: for a superuser, given the primary's passwords
+SELECT format('role %I has another password at the replica', key) FROM json_each_text({1}) JOIN pg_authid ON rolname = key
+WHERE rolname <> current_user AND md5(rolpassword) IS DISTINCT FROM value ORDER BY 1
+
+--@ missing_passwords: for a superuser, given the primary's role_states
+SELECT format('role %I has no password at the replica', key) FROM json_each_text({1}) JOIN pg_authid ON rolname = key
+WHERE rolname <> current_user AND rolcanlogin AND rolpassword IS NULL ORDER BY 1
+
+--@ has_role:
+SELECT EXISTS (SELECT FROM pg_roles WHERE rolname = {1})
+
+--@ set_password: a generator
+SELECT format('ALTER ROLE %I PASSWORD %L', rolname, {2}) FROM pg_roles WHERE rolname = {1}
 
 --@ has_database:
 SELECT EXISTS (SELECT FROM pg_database WHERE datname = {1})
@@ -161,24 +122,116 @@ SELECT EXISTS (SELECT FROM pg_database WHERE datname = {1})
 --@ create_database: a generator, given the name, the collation and the encoding
 SELECT concat(format('CREATE DATABASE %I ENCODING %L', {1}, {3}), ' LOCALE_PROVIDER icu ICU_LOCALE ' || quote_literal(nullif({2}, 'C')))
 
---@ drop_database: a generator
-SELECT format('DROP DATABASE IF EXISTS %I WITH (FORCE)', {1})
+--@ meaningful: an array of the settings that change what SQL means
+ARRAY['TimeZone', 'DateStyle', 'IntervalStyle', 'search_path', 'default_text_search_config', 'default_transaction_isolation',
+    'default_transaction_deferrable', 'extra_float_digits', 'bytea_output', 'standard_conforming_strings', 'backslash_quote', 'escape_string_warning',
+    'xmlbinary', 'xmloption', 'row_security', 'check_function_bodies', 'client_min_messages', 'statement_timeout', 'lock_timeout',
+    'transaction_timeout', 'idle_in_transaction_session_timeout', 'idle_session_timeout']
 
---@ isolation:
-RESET default_transaction_isolation; SHOW default_transaction_isolation
+--@ stored_settings: a subquery; those of the roles, and of this database
+(SELECT setrole, split_part(o, '=', 1) AS name, substr(o, strpos(o, '=') + 1) AS value FROM pg_db_role_setting, unnest(setconfig) o
+WHERE setdatabase IN (0, {this_database}))
 
---@ set_isolation: a generator
-SELECT format('ALTER DATABASE %I SET default_transaction_isolation = %L', current_database(), {1})
+--@ configured_names: PostgreSQL only, for a superuser
+SELECT string_agg(name, ',') FROM pg_file_settings WHERE name LIKE '%.%'
 
---@ objects: a subquery; what must be equal on both sides
-(SELECT 'relation ' || name AS object FROM {relations} r WHERE relkind IN ('r', 'p', 'S', 'm')
-UNION ALL SELECT format('column %s.%I %s', name, attname, format_type(atttypid, atttypmod))
-    FROM {relations} r JOIN pg_attribute ON attrelid = r.oid WHERE relkind = 'r' AND attnum > 0 AND NOT attisdropped
-UNION ALL SELECT format('value %L of %s', enumlabel, enumtypid::regtype) FROM pg_enum
-UNION ALL SELECT 'large objects' WHERE EXISTS (SELECT FROM pg_largeobject_metadata))
+--@ custom_names: given configured_names. pg_settings omits custom settings, so this also finds those that definitions read.
+SELECT string_agg(DISTINCT name, ',') FROM (
+    SELECT m[1] FROM (
+        SELECT prosrc FROM pg_proc WHERE oid >= 16384
+        UNION ALL SELECT concat(pg_get_expr(polqual, polrelid), pg_get_expr(polwithcheck, polrelid)) FROM pg_policy
+        UNION ALL SELECT pg_get_expr(adbin, adrelid) FROM pg_attrdef
+        UNION ALL SELECT pg_get_viewdef(oid) FROM {relations} r WHERE relkind IN ('v', 'm')
+    ) d (definition), regexp_matches(definition, 'current_setting\s*\(\s*''(\w+\.[\w.]+)''', 'gi') m
+    UNION ALL SELECT unnest(string_to_array({1}, ','))
+    UNION ALL SELECT 'pg_trgm.' || unnest(ARRAY['', 'word_', 'strict_word_']) || 'similarity_threshold') n (name)
+WHERE (name LIKE 'pg\_trgm.%' OR name NOT IN (SELECT name FROM pg_settings)) AND name !~ '^(linera|pg_stat_statements)\.'
 
---@ shape:
-SELECT object FROM {objects} o ORDER BY convert_to(object, 'UTF8')
+--@ begin_defaults: the transaction has the settings of a new session, apart from these
+BEGIN; RESET ALL; SET client_encoding = 'UTF8'; SET client_min_messages = error; SET standard_conforming_strings = on
+
+--@ server_values: a subquery; the settings that neither the database nor all roles override
+(SELECT name, boot_val, CASE name WHEN 'standard_conforming_strings' THEN reset_val WHEN 'client_min_messages' THEN reset_val ELSE setting END AS value,
+    source IN ('user', 'database user', 'client') OR name IN (
+        SELECT name FROM {stored_settings} s WHERE setrole = (SELECT oid FROM pg_roles WHERE rolname = session_user)) AS is_hidden
+FROM pg_settings WHERE name = ANY ({meaningful}) AND name NOT IN (SELECT name FROM {stored_settings} s WHERE setrole = 0))
+
+--@ hidden_settings: after begin_defaults
+SELECT 'warning', 'setting ' || name, 'this role or its connection overrides the value of the source''s server, which therefore stays behind; '
+    'if other roles rely on it, set it for the target database'
+FROM {server_values} v WHERE is_hidden ORDER BY 2
+
+--@ server_settings: after begin_defaults, given custom_names and the target's encoding. A client that names no encoding gets the database's.
+SELECT pg_catalog.json_object_agg(name, value) FROM (
+    SELECT name, CASE WHEN is_hidden THEN boot_val ELSE value END AS value FROM {server_values} v
+        WHERE NOT is_hidden OR name = 'default_transaction_isolation'
+    UNION ALL SELECT name, pg_catalog.current_setting(name, true) FROM pg_catalog.unnest(pg_catalog.string_to_array({1}, ',')) name
+        WHERE pg_catalog.current_setting(name, true) <> '' AND name NOT IN (
+            SELECT name FROM {stored_settings} s WHERE setrole IN (0, (SELECT oid FROM pg_roles WHERE rolname = session_user)))
+    UNION ALL SELECT 'client_encoding', getdatabaseencoding() WHERE getdatabaseencoding() NOT IN ({2}, 'SQL_ASCII')) s
+
+--@ carry_settings: a generator, given the source's server_settings. A literal would make one schema of a search path.
+SELECT format('ALTER DATABASE %I SET %s', current_database(), CASE key
+    WHEN 'search_path' THEN 'search_path TO ' || coalesce((
+        SELECT string_agg(quote_literal(coalesce(replace(m[1], '""', '"'), lower(m[2]))), ', ' ORDER BY n)
+        FROM regexp_matches(value, '"((?:[^"]|"")*)"|([^,\s"]+)', 'g') WITH ORDINALITY e (m, n)), '''''')
+    ELSE format('%I TO %L', key, value) END)
+FROM json_each_text({1}) LEFT JOIN pg_settings ON name = key
+WHERE value IS DISTINCT FROM boot_val OR key = 'default_transaction_isolation' ORDER BY 1
+
+--@ public_schema: a generator. pg_dump assumes the defaults of its own version.
+SELECT CASE WHEN has_schema_privilege('public', oid, 'CREATE') THEN 'GRANT CREATE ON SCHEMA public TO PUBLIC'
+    ELSE 'REVOKE CREATE ON SCHEMA public FROM PUBLIC' END
+FROM pg_namespace WHERE nspname = 'public'
+
+--@ unvalidated: a subquery; the checks that old rows may violate
+(SELECT oid, conname, coninhcount, CASE conrelid WHEN 0 THEN 'DOMAIN ' || contypid::regtype ELSE 'TABLE ' || conrelid::regclass END AS owner
+FROM pg_constraint WHERE contype = 'c' AND NOT convalidated AND conislocal)
+
+--@ postpone_unvalidated: a generator
+SELECT format('CREATE TABLE linera_migrate.postponed AS SELECT %L::text AS statements', string_agg(concat(
+    format('ALTER %s ADD CONSTRAINT %I %s; ', owner, conname, pg_get_constraintdef(oid)),
+    format('COMMENT ON CONSTRAINT %I ON %s IS ', conname, regexp_replace(owner, '^TABLE ', ''))
+        || quote_literal(obj_description(oid, 'pg_constraint')) || '; '), '' ORDER BY coninhcount DESC))
+FROM {unvalidated} u HAVING count(*) > 0
+
+--@ drop_unvalidated: a generator
+SELECT format('ALTER %s DROP CONSTRAINT %I', owner, conname) FROM {unvalidated} u ORDER BY coninhcount
+
+--@ has_postponed:
+SELECT to_regclass('linera_migrate.postponed') IS NOT NULL
+
+--@ add_postponed: a generator
+SELECT statements || 'DROP TABLE linera_migrate.postponed' FROM linera_migrate.postponed
+
+--@ relation_names: of those that both sides must have, as an array
+SELECT coalesce(array_agg(name), ARRAY[]::text[]) FROM {relations} r WHERE relkind IN ('r', 'p', 'S', 'm')
+
+--@ shape: what must be equal on both sides, given the other's relation_names
+SELECT object FROM (
+    SELECT 'relation ' || name AS object FROM {relations} r WHERE relkind IN ('r', 'p', 'S', 'm')
+    UNION ALL SELECT format('column %s.%I %s', name, attname, format_type(atttypid, atttypmod))
+        FROM {relations} r JOIN pg_attribute ON attrelid = r.oid
+        WHERE relkind = 'r' AND attnum > 0 AND NOT attisdropped AND name IN (SELECT unnest({1}::text[]))
+    UNION ALL SELECT format('value %L of %s', enumlabel, enumtypid::regtype) FROM pg_enum
+    UNION ALL SELECT 'large objects' WHERE EXISTS (SELECT FROM pg_largeobject_metadata)) o
+ORDER BY convert_to(object, 'UTF8')
+
+--@ new_relations: their OIDs and names, given the replica's relation_names. A sequence that a column owns comes with that column.
+SELECT array_agg(oid), string_agg(name, ', ' ORDER BY name) FROM {relations} r
+WHERE relkind IN ('r', 'p', 'S', 'm') AND name NOT IN (SELECT unnest({1}::text[])) AND NOT (relkind = 'S' AND oid IN (
+    SELECT objid FROM pg_depend WHERE classid = 'pg_class'::regclass AND refclassid = classid AND deptype IN ('a', 'i')))
+
+--@ create_schemas: a generator, given new_relations
+SELECT DISTINCT format('DO %L', format('BEGIN CREATE SCHEMA %I AUTHORIZATION %s; EXCEPTION WHEN duplicate_schema THEN END', nspname, nspowner::regrole))
+FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace WHERE c.oid = ANY ({1}::oid[]) AND nspname <> 'public'
+
+--@ attach_children: a generator, given new_relations. A partition gets the triggers of its parent again.
+SELECT concat((SELECT string_agg(format('DROP TRIGGER IF EXISTS %I ON %s; ', tgname, name), '') FROM pg_trigger WHERE tgrelid = r.oid AND tgparentid <> 0),
+    CASE WHEN relispartition THEN format('ALTER TABLE %s ATTACH PARTITION %s %s', inhparent::regclass, name, pg_get_expr(relpartbound, oid))
+        ELSE format('ALTER TABLE %s INHERIT %s', name, inhparent::regclass) END)
+FROM {relations} r JOIN pg_inherits ON inhrelid = oid
+WHERE oid = ANY ({1}::oid[]) AND oid IN (SELECT inhrelid FROM pg_inherits WHERE inhparent <> ALL ({1}::oid[])) ORDER BY name, inhseqno
 
 --@ unpublished:
 SELECT name FROM {relations} r WHERE relkind = 'r'
@@ -198,22 +251,31 @@ SELECT {impatient} || 'ALTER PUBLICATION linera_migrate ADD TABLE ' || string_ag
 --@ create_slot:
 SELECT pg_create_logical_replication_slot({1}, 'pgoutput') WHERE NOT EXISTS (SELECT FROM pg_replication_slots WHERE slot_name = {1})
 
+--@ slot: a subquery, given its name. A copy of a database has the same migration, but not its slot.
+(SELECT * FROM pg_replication_slots WHERE slot_name = {1} AND database = current_database())
+
 --@ has_slot:
-SELECT wal_status <> 'lost' FROM pg_replication_slots WHERE slot_name = {1}
+SELECT wal_status <> 'lost' FROM {slot} s
 
 --@ drop_slot:
-SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE slot_name = {1}
+SELECT pg_drop_replication_slot(slot_name) FROM {slot} s
 
---@ is_subscribed:
-SELECT EXISTS {subscription}
+--@ is_subscribed: PostgreSQL 13 may hide a subscription's OID
+SELECT EXISTS (SELECT FROM pg_subscription WHERE subname = 'linera_migrate' AND subdbid = {this_database})
 
 --@ subscribe: once, given the connection string, the slot, and whether to copy
 CREATE SUBSCRIPTION linera_migrate CONNECTION {1} PUBLICATION linera_migrate
-    WITH (slot_name = {2}, copy_data = {3}, create_slot = false, enabled = false, streaming = off)
+    WITH (slot_name = {2}, copy_data = {3}, create_slot = false, enabled = false)
+
+--@ set_format: given whether it is binary
+ALTER SUBSCRIPTION linera_migrate SET (streaming = off, binary = {1})
+
+--@ compare_schemas: LineraDB only
+ALTER SUBSCRIPTION linera_migrate SET (compare_schemas = true)
 
 --@ unsubscribe: a generator. It works without the other server.
 SELECT unnest(ARRAY['ALTER SUBSCRIPTION linera_migrate DISABLE', 'ALTER SUBSCRIPTION linera_migrate SET (slot_name = NONE)',
-    'DROP SUBSCRIPTION linera_migrate']) FROM {subscription} s
+    'DROP SUBSCRIPTION linera_migrate']) WHERE ({is_subscribed})
 
 --@ set_connection:
 ALTER SUBSCRIPTION linera_migrate CONNECTION {1}
@@ -240,6 +302,20 @@ FROM {subscription} s JOIN pg_stat_subscription_stats ON subid = oid,
     LATERAL (SELECT min(backend_start) AS began FROM pg_stat_subscription w JOIN pg_stat_activity USING (pid) WHERE w.subid = s.oid) w,
     LATERAL (SELECT apply_error_count > 0 AND (began < now() - interval '5 s') IS NOT TRUE AS is_failing) f
 
+--@ old_postgresql_stream: before version 15
+SELECT CASE WHEN NOT subenabled THEN 'disabled' WHEN pid IS NOT NULL THEN 'streaming' ELSE 'retrying' END,
+    CASE WHEN subenabled AND pid IS NULL THEN 'the worker is not running; see the log of PostgreSQL' END, NULL
+FROM {subscription} s LEFT JOIN pg_stat_subscription ON subid = oid AND relid IS NULL
+
+--@ differences: LineraDB only; those that the subscription has last seen
+SELECT to_jsonb(s) ->> 'differences' FROM linera_catalog.subscriptions s WHERE name = 'linera_migrate' AND database_name = current_database()
+
+--@ losses: given the differences. The first marker is written after the copy.
+SELECT format('table %s has not been copied', name) FROM ({uncopied}) u
+UNION ALL SELECT format('only the primary has %s', substr(line, length('only the publisher has ') + 1))
+    FROM regexp_split_to_table({1}, '\n') line WHERE line LIKE 'only the publisher has table %'
+UNION ALL SELECT 'the first copy has not caught up' WHERE NOT EXISTS (TABLE linera_migrate.marker)
+
 --@ has_stopped: LineraDB only
 SELECT state = 'disabled' FROM ({stream}) s
 
@@ -247,7 +323,7 @@ SELECT state = 'disabled' FROM ({stream}) s
 SELECT (SELECT count(*) FROM ({uncopied}) u), count(*) FROM {relations} r WHERE relkind = 'r'
 
 --@ lag:
-SELECT greatest(pg_current_wal_lsn() - confirmed_flush_lsn, 0) FROM pg_replication_slots WHERE slot_name = {1}
+SELECT greatest(pg_current_wal_lsn() - confirmed_flush_lsn, 0) FROM {slot} s
 
 --@ mark:
 INSERT INTO linera_migrate.marker AS m VALUES (1, 1) ON CONFLICT (id) DO UPDATE SET n = m.n + 1 RETURNING n
@@ -255,16 +331,15 @@ INSERT INTO linera_migrate.marker AS m VALUES (1, 1) ON CONFLICT (id) DO UPDATE 
 --@ has_mark:
 SELECT n >= {1} FROM linera_migrate.marker
 
---@ is_consistent: the first marker is written after the copy
-SELECT EXISTS (TABLE linera_migrate.marker) AND NOT EXISTS ({uncopied})
-
 --@ impatient: a prefix for statements that lock tables. Applications queue behind them, so they give up soon and are retried.
-'SET LOCAL lock_timeout = 250; '
+format('SET LOCAL lock_timeout = %s; ', CASE WHEN current_setting('is_superuser')::boolean THEN 250
+    ELSE (SELECT setting::int + 200 FROM pg_settings WHERE name = 'deadlock_timeout') END)
 
 --@ add_triggers: a generator. Locking one table at a time cannot deadlock with an application.
-SELECT {impatient} || format('CREATE OR REPLACE TRIGGER linera_migrate BEFORE INSERT OR UPDATE OR DELETE OR TRUNCATE ON %s '
-    'EXECUTE FUNCTION linera_migrate.fence()', name)
-FROM {relations} r WHERE relkind IN ('r', 'p') AND oid NOT IN (SELECT tgrelid FROM pg_trigger WHERE tgname = 'linera_migrate' AND tgenabled = 'O')
+SELECT {impatient} || format(CASE WHEN tgname IS NOT NULL THEN 'ALTER TABLE ONLY %s ENABLE TRIGGER linera_migrate'
+    ELSE 'CREATE TRIGGER linera_migrate BEFORE INSERT OR UPDATE OR DELETE OR TRUNCATE ON %s EXECUTE FUNCTION linera_migrate.fence()' END, name)
+FROM {relations} r LEFT JOIN pg_trigger ON tgrelid = r.oid AND tgname = 'linera_migrate'
+WHERE relkind IN ('r', 'p') AND tgenabled IS DISTINCT FROM 'O'
 
 --@ drop_triggers: a generator
 SELECT {impatient} || format('DROP TRIGGER linera_migrate ON %s', tgrelid::regclass) FROM pg_trigger WHERE tgname = 'linera_migrate'
@@ -280,12 +355,29 @@ UPDATE linera_migrate.state SET is_fenced = true
 CREATE OR REPLACE FUNCTION linera_migrate.fence() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NULL; END';
 UPDATE linera_migrate.state SET is_fenced = false
 
---@ await_writers: a generator. A transaction that wrote before the fence holds a lock on the table.
+--@ await_writers: a generator for LineraDB. A transaction that wrote before the fence holds a lock on the table.
 SELECT string_agg('BEGIN; ' || {impatient} || format('LOCK ONLY %s IN SHARE MODE; COMMIT', name), '; ') FROM {relations} r WHERE relkind IN ('r', 'p')
+
+--@ write_locks: the end of a query, for PostgreSQL
+FROM pg_locks WHERE locktype = 'relation' AND database = {this_database} AND granted
+    AND mode NOT IN ('AccessShareLock', 'RowShareLock', 'ShareUpdateExclusiveLock', 'ShareLock')
+    AND relation IN (SELECT oid FROM {relations} r WHERE relkind IN ('r', 'p'))
+
+--@ writers: PostgreSQL only
+SELECT coalesce(array_agg(DISTINCT virtualtransaction), ARRAY[]::text[]) {write_locks}
+
+--@ have_ended: PostgreSQL only, given the writers. PREPARE TRANSACTION gives one another id, and no process.
+SELECT NOT EXISTS (SELECT {write_locks} AND (virtualtransaction = ANY ({1}::text[]) OR pid IS NULL))
+
+--@ allow_one_way: the column is missing until it is needed
+ALTER TABLE linera_migrate.state ADD IF NOT EXISTS is_one_way boolean
 
 --@ become_primary: given the epoch
 {lift_fence};
 UPDATE linera_migrate.state SET epoch = {1}
+
+--@ become_last_primary: the same without a way back
+{become_primary}, is_one_way = true
 
 --@ read_sequences: generates generators, whose statements set the sequences of the other side
 SELECT 'SELECT concat(' || string_agg(format('(SELECT format(%L, %L, last_value, is_called) FROM %2$s)',
@@ -343,18 +435,38 @@ BEGIN; LOCK linera_migrate.marker IN SHARE MODE
 SELECT true FROM pg_locks JOIN pg_stat_subscription USING (pid) JOIN {subscription} s ON s.oid = subid
 WHERE relation = 'linera_migrate.marker'::regclass AND NOT granted
 
---@ applied_time: PostgreSQL only; lsn_covers() of lib/sql/catalog/replication/lsn.h
-SELECT timestamptz '2000-01-01 UTC' + (div(remote_lsn - '0/1'::pg_lsn, 4) || ' microseconds')::interval
-FROM pg_replication_origin_status JOIN {subscription} s ON external_id = 'pg_' || s.oid
+--@ limit_slot_wait: without it, PostgreSQL keeps the slot of a client that has given up
+SET lock_timeout = '1s'
 
---@ row_queries: for each table, a query for the key and the hash of its rows. Without a key, the start of the row identifies it.
-SELECT name, format('SELECT left(%s, 500) AS key, md5(convert_to(ROW(%s)::text, %L)) AS hash FROM ONLY %s',
-    format(CASE ({encoding}) WHEN 'UTF8' THEN 'ROW(%s)::text' ELSE $$encode(convert_to(ROW(%s)::text, 'SQL_ASCII'), 'escape')$$ END,
-        coalesce(key, columns)),
-    columns, ({encoding}), name)
+--@ before_last_commit: LineraDB only; the end of the previous microsecond, since all commits of one form a transaction of the stream
+SELECT timestamptz 'epoch' + (split_part(current_setting('linera.last_commit_ts'), '.', 1)::bigint - 1 || ' microseconds')::interval
+
+--@ function_path: a search path under which PostgreSQL can plan a query, although the functions of indexes have unqualified names
+SELECT string_agg(quote_ident(nspname), ', ' ORDER BY rank, nspname) FROM (
+    SELECT nspname, CASE nspname WHEN 'pg_catalog' THEN 0 WHEN 'public' THEN 1 ELSE 2 END AS rank FROM pg_namespace
+    WHERE nspname = 'public' OR oid IN (SELECT pronamespace FROM pg_proc) AND nspname !~ '^(pg_t|information_schema$|linera_)'
+    ORDER BY 2, 1 LIMIT 60) s
+
+--@ set_path: given function_path
+SELECT pg_catalog.set_config('search_path', {1}, true)
+
+--@ begin_samples:
+SET LOCAL statement_timeout = '1s'; SAVEPOINT sample
+
+--@ row_queries: for each table, a query for the key and the hash of its rows; the key; and a query for the keys at both ends of the table
+SELECT name, format('SELECT pg_catalog.left(%s, 500) AS key, pg_catalog.md5(pg_catalog.convert_to(ROW(%s)::text, %L)) AS hash FROM ONLY %s',
+        format(CASE ({encoding}) WHEN 'UTF8' THEN 'ROW(%s)::text'
+            ELSE $$pg_catalog.encode(pg_catalog.convert_to(ROW(%s)::text, 'SQL_ASCII'), 'escape')$$ END, coalesce(key, columns)),
+        columns, ({encoding}), name),
+    key, format($$SELECT pg_catalog.string_agg(pg_catalog.format(%L, %s), ', ') FROM ((SELECT %2$s FROM ONLY %s ORDER BY %4$s LIMIT 100)
+        UNION ALL (SELECT %2$s FROM ONLY %3$s ORDER BY %5$s LIMIT 100)) e$$, '(' || literals || ')', key, name, ascending, descending)
 FROM (SELECT name, string_agg(quote_ident(attname), ', ' ORDER BY attnum) AS columns,
-        string_agg(quote_ident(attname), ', ' ORDER BY attnum) FILTER (WHERE attnum = ANY (indkey)) AS key
+        string_agg(quote_ident(attname), ', ' ORDER BY attnum) FILTER (WHERE place IS NOT NULL) AS key,
+        string_agg('%L', ', ') FILTER (WHERE place IS NOT NULL) AS literals,
+        string_agg(quote_ident(attname), ', ' ORDER BY place) FILTER (WHERE place IS NOT NULL) AS ascending,
+        string_agg(quote_ident(attname) || ' DESC', ', ' ORDER BY place) FILTER (WHERE place IS NOT NULL) AS descending
     FROM {relations} r LEFT JOIN pg_attribute ON attrelid = r.oid AND attnum > 0 AND NOT attisdropped
-        LEFT JOIN pg_index ON indrelid = r.oid AND CASE relreplident WHEN 'i' THEN indisreplident ELSE indisprimary END
+        LEFT JOIN (SELECT indrelid, indisprimary, indisreplident, k, place FROM pg_index, unnest(indkey) WITH ORDINALITY u (k, place)
+            WHERE place <= indnkeyatts) i ON indrelid = r.oid AND k = attnum AND CASE relreplident WHEN 'i' THEN indisreplident ELSE indisprimary END
     WHERE relkind = 'r' GROUP BY name) t
 ORDER BY name

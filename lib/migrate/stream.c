@@ -2,6 +2,7 @@
 #include "migrate/migrate_internal.h"
 
 enum { AWAIT_MS = 20, COPY_POLL_MS = 200, PROGRESS_US = 2 * 1000 * 1000, LSN_PER_US = 4 };
+enum { FAILING_US = 60 * 1000 * 1000, OPTIONS_VERSION = 14, STATISTICS_VERSION = 15 };
 
 status migration_open(struct migration *m, bool locks)
 {
@@ -19,6 +20,38 @@ status migration_open(struct migration *m, bool locks)
     return STATUS_OK;
 }
 
+status migration_need_stream(const struct migration *m)
+{
+    if (!m->primary->is_one_way)
+        return STATUS_OK;
+    return status_hint(status_new(ST_WRONG_STATE,
+                                  "there is no way back: the %s does not follow the %s",
+                                  m->replica->name, m->primary->name),
+                       "end the migration with \"migrate finish\"");
+}
+
+status side_subscribe(struct migration_side *s, const struct migration_side *publisher, bool copies,
+                      bool is_binary)
+{
+    TRY_RETURN(side_query(s, "BEGIN"));
+    TRY_RETURN(RUN(s, "subscribe", side_conninfo_for(publisher, publisher->overrides, s),
+                   publisher->slot, copies ? "true" : "false"));
+    if (s->version >= OPTIONS_VERSION)
+        TRY_RETURN(RUN(s, "set_format", is_binary ? "true" : "false"));
+    return side_query(s, "COMMIT");
+}
+
+/* A cluster of an earlier version lacks the option. */
+static status watch_schemas(struct migration_side *replica)
+{
+    status st = replica->is_linera ? RUN(replica, "compare_schemas") : STATUS_OK;
+
+    if (status_code(st) != ST_SYNTAX_ERROR && status_code(st) != ST_WRONG_STATE)
+        return st;
+    st_clear(st);
+    return STATUS_OK;
+}
+
 status migration_resume(struct migration_side *replica)
 {
     return replica->is_linera ? RUN(replica, "enable_until", "none") : RUN(replica, "enable");
@@ -30,7 +63,10 @@ status migration_settle(struct migration *m)
         TRY_RETURN(RUN(m->primary, "lift_fence"));
     m->primary->is_fenced = false;
     TRY_RETURN(GENERATE(m->primary, "unsubscribe"));
-    TRY_RETURN(migration_resume(m->replica));
+    if (!m->primary->is_one_way) {
+        TRY_RETURN(watch_schemas(m->replica));
+        TRY_RETURN(migration_resume(m->replica));
+    }
     return RUN(m->replica, "drop_slot", m->replica->slot);
 }
 
@@ -38,13 +74,25 @@ status migration_settle(struct migration *m)
 
 status migration_read_stream(struct migration_side *replica)
 {
-    return RUN(replica, replica->is_linera ? "stream" : "postgresql_stream");
+    return RUN(replica, replica->is_linera                       ? "stream"
+                        : replica->version >= STATISTICS_VERSION ? "postgresql_stream"
+                                                                 : "old_postgresql_stream");
 }
 
 /* Leaves the result of migration_read_stream(). */
 static status check_stream(struct migration_side *replica)
 {
+    struct migration *m = replica->migration;
+
     TRY_RETURN(migration_read_stream(replica));
+    if (strcmp(side_cell(replica, 0), "retrying") != 0)
+        m->failing_since_us = 0;
+    else if (m->failing_since_us == 0)
+        m->failing_since_us = m->now_us();
+    else if (m->now_us() > m->failing_since_us + FAILING_US)
+        return status_hint(status_new(ST_WRONG_STATE, "the stream to the %s keeps failing: %s",
+                                      replica->name, side_cell(replica, 1)),
+                           "it continues when you remove the cause; then run this command again");
     if (strcmp(side_cell(replica, 0), "paused") != 0)
         return STATUS_OK;
     return status_hint(status_new(ST_WRONG_STATE, "the stream to the %s has paused: %s",
@@ -100,53 +148,6 @@ status migration_await_copy(struct migration *m)
     }
 }
 
-/* ---- tables ---- */
-
-status migration_publish(struct migration_side *s)
-{
-    TRY_RETURN(RUN(s, "unpublishable"));
-    if (PQntuples(s->result) > 0)
-        return status_new(ST_WRONG_STATE, "cannot publish %s at the %s: %s", side_cell(s, 0),
-                          s->name, side_cell(s, 1));
-    return GENERATE(s, "publish");
-}
-
-status migration_compare_schemas(struct migration *m)
-{
-    TRY_RETURN(RUN(&m->source, "shape"));
-    TRY_RETURN(RUN(&m->target, "shape"));
-    const PGresult *a = m->source.result, *b = m->target.result;
-
-    for (int i = 0; i < MAX(PQntuples(a), PQntuples(b)); i++) {
-        int                          order = i == PQntuples(a)   ? 1
-                                             : i == PQntuples(b) ? -1
-                                                                 : strcmp(PQgetvalue(a, i, 0), PQgetvalue(b, i, 0));
-        const struct migration_side *s = order < 0 ? &m->source : &m->target;
-
-        if (order != 0)
-            return status_hint(status_new(ST_WRONG_STATE, "only the %s has %s", s->name,
-                                          PQgetvalue(s->result, i, 0)),
-                               "make the schemas equal, and run \"migrate start\" again");
-    }
-    return STATUS_OK;
-}
-
-static status need_no_table(struct migration_side *s, const char *step)
-{
-    TRY_RETURN(RUN(s, step));
-    if (PQntuples(s->result) == 0)
-        return STATUS_OK;
-    return status_hint(status_new(ST_WRONG_STATE, "table %s has not been copied", side_cell(s, 0)),
-                       "run \"migrate start\" again");
-}
-
-status migration_check_complete(struct migration *m)
-{
-    TRY_RETURN(migration_compare_schemas(m));
-    TRY_RETURN(need_no_table(m->primary, "unpublished"));
-    return need_no_table(m->replica, "uncopied");
-}
-
 /* ---- status ---- */
 
 static void add_number(cJSON *o, const char *name, const char *text, long long divisor)
@@ -157,13 +158,10 @@ static void add_number(cJSON *o, const char *name, const char *text, long long d
                           *text != '\0' ? cJSON_CreateNumber((double)n) : cJSON_CreateNull());
 }
 
-status migration_describe(struct migration *m)
+static status describe_stream(struct migration *m, cJSON *o)
 {
-    struct migration_side *p = m->primary, *r = m->replica;
-    cJSON                 *o = cJSON_AddObjectToObject(m->report, "migration");
+    struct migration_side *r = m->replica;
 
-    cJSON_AddStringToObject(o, "primary", p->name);
-    cJSON_AddBoolToObject(o, "accepts_writes", !p->is_fenced);
     TRY_RETURN(migration_read_stream(r));
     cJSON_AddStringToObject(o, "stream", PQntuples(r->result) > 0 ? side_cell(r, 0) : "missing");
     cJSON_AddItemToObject(o, "error",
@@ -173,14 +171,43 @@ status migration_describe(struct migration *m)
     TRY_RETURN(RUN(r, "tables_left"));
     add_number(o, "tables_left", side_cell(r, 0), 1);
     add_number(o, "tables", side_cell(r, 1), 1);
+    return STATUS_OK;
+}
+
+status migration_describe(struct migration *m)
+{
+    static const char *const unknown[] = {"error", "rows", "tables_left", "tables"};
+    struct migration_side   *p = m->primary;
+    cJSON                   *o = cJSON_AddObjectToObject(m->report, "migration");
+
+    cJSON_AddStringToObject(o, "primary", p->name);
+    cJSON_AddBoolToObject(o, "accepts_writes", !p->is_fenced);
+    if (p->is_one_way) {
+        cJSON_AddStringToObject(o, "stream", "none");
+        for (size_t i = 0; i < ARRAY_LEN(unknown); i++)
+            cJSON_AddNullToObject(o, unknown[i]);
+    } else {
+        TRY_RETURN(describe_stream(m, o));
+    }
     TRY_RETURN(RUN(p, "lag", p->slot));
     add_number(o, "lag_bytes", p->is_linera ? "" : side_cell(p, 0), 1);
     add_number(o, "lag_us", p->is_linera ? side_cell(p, 0) : "", LSN_PER_US);
     return STATUS_OK;
 }
 
+/* A monitor that watches `error` learns of a difference too. */
 status migration_status(struct migration *m)
 {
+    cJSON *o, *differences, *each;
+
     TRY_RETURN(migration_open(m, false));
-    return migration_describe(m);
+    TRY_RETURN(migration_describe(m));
+    o = cJSON_GetObjectItem(m->report, "migration");
+    differences = cJSON_AddArrayToObject(o, "schema_differences");
+    if (!m->primary->is_one_way)
+        TRY_RETURN(migration_list_differences(m, differences));
+    cJSON_ArrayForEach(each, differences) fprintf(stderr, "warning: %s\n", each->valuestring);
+    if (differences->child != NULL && cJSON_IsNull(cJSON_GetObjectItem(o, "error")))
+        cJSON_ReplaceItemInObject(o, "error", cJSON_CreateString(differences->child->valuestring));
+    return STATUS_OK;
 }

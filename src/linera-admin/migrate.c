@@ -33,7 +33,9 @@ static void print_findings(const cJSON *report)
 
 static status run(struct admin *a, status (*verb)(struct migration *), int *exit)
 {
-    bool is_long = (verb == migration_start || verb == migration_verify) && !a->options.has_timeout;
+    bool is_long =
+        (verb == migration_check || verb == migration_start || verb == migration_verify) &&
+        !a->options.has_timeout;
     uint64_t         pause_max_us = (uint64_t)number_of(a->values, "max_pause_us");
     struct migration m = {.source = {.migration = &m, .name = "source"},
                           .target = {.migration = &m, .name = "target"},
@@ -43,11 +45,17 @@ static status run(struct admin *a, status (*verb)(struct migration *), int *exit
                                              : now_us() + a->options.timeout_us,
                           .pause_max_us = pause_max_us != 0 ? pause_max_us : PAUSE_MAX_US,
                           .switch_command = text_of(a->values, "switch"),
+                          .pg_dump = text_of(a->values, "pg_dump"),
+                          .is_one_way = flag_of(a->values, "one_way"),
+                          .skips_sample = flag_of(a->values, "no_compare"),
+                          .is_forced = flag_of(a->values, "force"),
                           .now_us = now_us,
                           .is_interrupted = is_interrupted};
 
     TRY_RETURN(read_side(a, &m.source, "LINERA_MIGRATE_SOURCE"));
     TRY_RETURN(read_side(a, &m.target, "LINERA_MIGRATE_TARGET"));
+    unsetenv("PGTZ"); /* libpq would send these two, and so hide the values of the source */
+    unsetenv("PGDATESTYLE");
     m.report = http_document();
     catch_interrupts();
     status st = verb(&m);

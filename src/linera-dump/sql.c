@@ -121,8 +121,10 @@ static status read_catalog(struct snapshot *s, PGconn *conn, bool *is_same)
     struct sql_run                *r = CONTAINER_OF(s, struct sql_run, snapshot);
     const struct transfer_options *o = s->options;
     struct schema                  old = r->schema;
-    struct schema_request          request = {chosen_tables(s), o->roles,
-                                              o->target != NULL && strcmp(o->target, "postgresql") == 0};
+    struct schema_request          request = {.tables = chosen_tables(s),
+                                              .with_roles = o->roles,
+                                              .for_postgresql =
+                                                  o->target != NULL && strcmp(o->target, "postgresql") == 0};
 
     /* Names and times in the options are parsed under the user's own settings. */
     TRY_RETURN(connect_query(conn, "SET TimeZone = 'UTC'; " EMPTY_PATH, NULL));

@@ -60,6 +60,8 @@ agrees() { # PROGRAM ARGUMENT...
 
 @test "a subscriber follows a primary key under an ICU collation" { agrees streams --icu-locale en --seed 5 --rounds "$(short_or_full 1 5)"; }
 
+@test "random databases migrate from PostgreSQL and back, or check names the obstacle" { agrees migrations --seed 1 --rounds "$(short_or_full 3 20)"; }
+
 @test "sessions wait for each other where they do in PostgreSQL 15" { agrees sessions; }
 
 @test "sessions wait for each other alike, and foreign keys act alike, through a node that holds no lease" {

@@ -1,6 +1,7 @@
 /* Runs the sections of catalog.sql, and sorts objects topologically by their dependencies. */
 #include "dump/schema/catalog.h"
 
+#include <limits.h>
 #include <stdlib.h>
 
 #include "base/sort.h"
@@ -20,12 +21,29 @@ static const char postgresql_catalog[] =
     "pg_depend AS NOT MATERIALIZED (SELECT * FROM pg_depend "
     "WHERE classid NOT IN ('pg_amop'::regclass, 'pg_amproc'::regclass)), ";
 
-/* Makes the catalog of PostgreSQL 17 and later look like that of 15, which has no rows for NOT NULL
- * constraints. One that is NOT VALID stays, and so is refused. */
-enum { NEWER_CATALOG_VERSION = 170000 };
-static const char newer_catalog[] =
-    "pg_collation AS (SELECT *, colllocale AS colliculocale FROM pg_collation), "
-    "pg_constraint AS (SELECT * FROM pg_constraint WHERE contype <> 'n' OR NOT convalidated), ";
+/* These make the catalog of other versions look like that of 15. */
+static const struct {
+    int         from, until; /* major versions */
+    const char *text;
+} catalog_versions[] = {
+    {0, 13, "pg_range AS (SELECT *, NULL::oid AS rngmultitypid FROM pg_range), "},
+    {0, 14,
+     "pg_collation AS (SELECT *, collcollate::text AS colliculocale FROM pg_collation), "
+     "pg_publication_rel AS (SELECT *, NULL::int2[] AS prattrs, NULL::pg_node_tree AS prqual "
+     "FROM pg_publication_rel), "
+     "pg_publication_namespace AS (SELECT 0::oid AS pnpubid, 0::oid AS pnnspid WHERE false), "
+     "pg_parameter_acl AS (SELECT 0::oid AS oid, '' AS parname, NULL::aclitem[] AS paracl "
+     "WHERE false), "},
+    /* NOT NULL constraints have rows. One that is NOT VALID stays, and so is refused. */
+    {17, INT_MAX,
+     "pg_collation AS (SELECT *, colllocale AS colliculocale FROM pg_collation), "
+     "pg_constraint AS (SELECT * FROM pg_constraint WHERE contype <> 'n' OR NOT convalidated), "},
+};
+
+static const char roles_without_passwords[] =
+    "pg_authid AS (SELECT oid, rolname, rolsuper, rolinherit, rolcreaterole, rolcreatedb, "
+    "rolcanlogin, rolreplication, rolbypassrls, rolconnlimit, NULL::text AS rolpassword, "
+    "rolvaliduntil FROM pg_roles), ";
 
 struct need {
     struct node *node;
@@ -187,7 +205,9 @@ static bool visit(struct reading *r, struct node *n)
 
 static status take_refuse(struct reading *r, const PGresult *result)
 {
-    if (PQntuples(result) == 0)
+    for (int i = 0; r->request->lists_refusals && i < PQntuples(result); i++)
+        buf_printf(&r->schema->refusals, "%s\n", printable(r->arena, cell(result, i, "sql")));
+    if (PQntuples(result) == 0 || r->request->lists_refusals)
         return STATUS_OK;
     return status_new(ST_FEATURE_NOT_SUPPORTED, "cannot dump: %s",
                       printable(r->arena, cell(result, 0, "sql")));
@@ -317,11 +337,24 @@ static const struct section_kind {
     {"views", take_views},   {"refresh", take_refresh},
 };
 
+/* The request is not in parameters, because a replication connection takes only simple queries. */
+static void put_first_tables(const struct reading *r, int version, struct buf *query)
+{
+    const struct schema_request *request = r->request;
+
+    buf_printf(query, "WITH request AS (SELECT %s::oid[] AS tables, %s AS roles), %s%s",
+               request->tables != NULL ? arena_printf(r->arena, "'%s'", request->tables) : "NULL",
+               request->with_roles ? "true" : "false", r->has_placement ? "" : postgresql_catalog,
+               request->without_passwords ? roles_without_passwords : "");
+    for (size_t i = 0; i < ARRAY_LEN(catalog_versions); i++)
+        if (version >= catalog_versions[i].from && version <= catalog_versions[i].until)
+            buf_append_cstr(query, catalog_versions[i].text);
+}
+
 /* `section` begins with the name of its kind. */
 static status run_section(struct reading *r, PGconn *conn, slice prelude, slice section)
 {
     const struct section_kind *kind = section_kinds;
-    const char                *values[] = {r->request->tables, r->request->with_roles ? "t" : "f"};
     SCOPED(buf) struct buf     query = {0};
 
     while (!slice_starts_with(section, slice_cstr(kind->name))) {
@@ -335,10 +368,9 @@ static status run_section(struct reading *r, PGconn *conn, slice prelude, slice 
     if (slice_starts_with(slice_from(section, strlen(kind->name)), slice_cstr(" placed")) &&
         !r->has_placement)
         return STATUS_OK;
-    buf_printf(&query, "WITH %s%s%.*s\n-- %.*s", r->has_placement ? "" : postgresql_catalog,
-               PQserverVersion(conn) >= NEWER_CATALOG_VERSION ? newer_catalog : "",
-               SLICE_FMT(prelude), SLICE_FMT(section));
-    PGresult *result = PQexecParams(conn, buf_cstr(&query), 2, NULL, values, NULL, NULL, 0);
+    put_first_tables(r, PQserverVersion(conn) / 10000, &query);
+    buf_printf(&query, "%.*s\n-- %.*s", SLICE_FMT(prelude), SLICE_FMT(section));
+    PGresult *result = PQexec(conn, buf_cstr(&query));
     status    st = status_wrap(connect_result(conn, result), "could not read the %s",
                             strcmp(kind->name, "roles") == 0 ? "roles" : "catalog");
 
@@ -389,4 +421,5 @@ void schema_deinit(struct schema *s)
     buf_deinit(&s->before);
     buf_deinit(&s->after);
     buf_deinit(&s->notes);
+    buf_deinit(&s->refusals);
 }

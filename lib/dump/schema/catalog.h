@@ -9,8 +9,12 @@
 #include "base/buf.h"
 
 struct schema_request {
-    const char *tables; /* OIDs as an array, "{16400,16402}"; NULL: the whole database */
+    /* OIDs as an array, "{16400,16402}"; NULL: the whole database; "{}": the database without its
+     * objects. */
+    const char *tables;
     bool        with_roles, for_postgresql;
+    bool        without_passwords; /* which only a superuser can read */
+    bool lists_refusals; /* instead of failing at the first; the script may then be invalid */
 };
 
 /* A table or a sequence. Both texts are SQL. */
@@ -27,6 +31,7 @@ struct schema_relations {
 struct schema {
     struct buf              before, after; /* the script before and after the rows */
     struct buf              notes;         /* one line for each omitted object */
+    struct buf              refusals;      /* one line for each */
     struct schema_relations tables, sequences;
 };
 

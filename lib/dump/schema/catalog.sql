@@ -1,15 +1,15 @@
 -- Catalog queries that generate the DDL for a database's objects. README.md explains the sections and their columns.
 -- This first part is prepended to each query. The search path is empty, so the server schema-qualifies all user object names.
-WITH wanted AS (SELECT $1::oid[] AS tables, $1::oid[] IS NULL AS everything, $2::boolean AS roles,
+WITH wanted AS (SELECT tables, tables IS NULL AS everything, roles,
     -- The target's name is known only when the dump is loaded.
     E'SELECT %L || pg_catalog.quote_ident(pg_catalog.current_database()) || %L\n\\gexec' AS on_database,
     -- An expression that matches may name a type, relation or function that comes later, so it is added after all of them.
     '::(reg|"|\w+\.)|\.(\w+|"([^"]|"")*")\(|OPERATOR\(' AS looks_ahead,
-    'default_to_database_primary_region(gateway_region())' AS default_region),
+    'default_to_database_primary_region(gateway_region())' AS default_region FROM request),
 members AS (SELECT classid, objid FROM pg_depend WHERE deptype = 'e'),
 user_schemas AS (SELECT * FROM pg_namespace WHERE nspname !~ '^(pg_|(information_schema|linera_catalog|linera_restore)$)'),
 schemas AS (SELECT s.* FROM user_schemas s, wanted WHERE everything),
-this_database AS (SELECT d.* FROM pg_database d, wanted WHERE everything AND datname = current_database()),
+this_database AS (SELECT d.* FROM pg_database d, wanted WHERE coalesce(cardinality(tables), 0) = 0 AND datname = current_database()),
 -- A tenant's database is dumped without the roles of other tenants.
 neighbours AS (
     SELECT setrole FROM pg_db_role_setting, unnest(setconfig) o WHERE o LIKE 'linera.tenant=%' AND o <> (
@@ -124,7 +124,7 @@ UNION ALL SELECT format('%s is of a kind that this program does not support', wh
     UNION ALL SELECT 'type ' || name FROM types WHERE typtype NOT IN ('c', 'd', 'e', 'm', 'r') AND oid NOT IN (SELECT typarray FROM pg_type)
     UNION ALL SELECT format('constraint %I of %s', conname, owner_name) FROM constraints WHERE contype NOT IN ('c', 'f', 'p', 'u', 'x')
     UNION ALL SELECT format('column %I of %s', attname, table_name) FROM columns
-        WHERE attgenerated NOT IN ('', 's') OR (attidentity <> '' AND NOT is_written)
+        WHERE attgenerated NOT IN ('', 's', 'v') OR (attidentity <> '' AND NOT is_written)
     UNION ALL SELECT format('object %s of %s', objid, classid::regclass) FROM wanted, (
             SELECT classid, objid FROM pg_depend
             UNION SELECT classid, objid FROM pg_shdepend WHERE dbid IN (SELECT oid FROM this_database)
@@ -146,6 +146,7 @@ SELECT format('index %s is omitted: its build has not finished', indexrelid::reg
 UNION SELECT format('partition %s is pending detach, and is dumped as attached: run ALTER TABLE %s DETACH PARTITION %1$s FINALIZE first',
         inhrelid::regclass, inhparent::regclass)
     FROM pg_inherits JOIN children ON oid = inhrelid WHERE (to_jsonb(pg_inherits) ->> 'inhdetachpending')::boolean
+UNION SELECT format('virtual column %I of %s is dumped as a stored one', attname, table_name) FROM columns WHERE attgenerated = 'v'
 UNION SELECT format('subscription %I is omitted: it may contain a password; pg_dump can dump it', subname) FROM pg_subscription
     WHERE subdbid IN (SELECT oid FROM this_database)
 UNION SELECT 'the database has an unfinished restore; its schema linera_restore is omitted' FROM pg_namespace WHERE nspname = 'linera_restore'
@@ -277,6 +278,10 @@ ORDER BY id NOT IN (SELECT oid FROM casts), name
 
 --@ needs: an array stands for its element, a row type for its relation, a multirange for its range, an identity's sequence for its table
 , computed AS (SELECT attrelid, attnum FROM columns WHERE attgenerated <> '' UNION ALL SELECT partrelid, 0::int2 FROM pg_partitioned_table),
+-- PostgreSQL 15 and later record these for the expression, and others for the column.
+generated_uses AS (
+    SELECT adrelid AS id, refclassid, refobjid FROM pg_attrdef d JOIN pg_depend ON classid = 'pg_attrdef'::regclass AND objid = d.oid
+    WHERE (adrelid, adnum) IN (SELECT * FROM computed)),
 type_uses AS (
     SELECT attrelid AS id, atttypid AS type, false AS by_query FROM columns
     UNION SELECT oid, reloftype, false FROM relations
@@ -285,6 +290,7 @@ type_uses AS (
     UNION SELECT objid, refobjid, false FROM pg_depend
         WHERE classid IN ('pg_proc'::regclass, 'pg_operator'::regclass, 'pg_cast'::regclass) AND refclassid = 'pg_type'::regclass
     UNION SELECT id, refobjid, true FROM view_uses WHERE refclassid = 'pg_type'::regclass
+    UNION SELECT id, refobjid, false FROM generated_uses WHERE refclassid = 'pg_type'::regclass
     UNION SELECT objid, refobjid, false FROM pg_depend JOIN columns ON attrelid = objid AND attgenerated <> ''
         WHERE classid = 'pg_class'::regclass AND refclassid = 'pg_type'::regclass AND objsubid IN (0, attnum))
 SELECT * FROM (
@@ -298,6 +304,8 @@ SELECT * FROM (
     UNION SELECT objid, refobjid, false, refobjid::regprocedure::text FROM pg_depend
         WHERE refclassid = 'pg_proc'::regclass AND (classid IN (refclassid, 'pg_operator'::regclass, 'pg_cast'::regclass)
             OR (classid = 'pg_class'::regclass AND (objid, objsubid) IN (SELECT * FROM computed)))
+    UNION SELECT id, refobjid, false, refobjid::regprocedure::text FROM generated_uses WHERE refclassid = 'pg_proc'::regclass
+    UNION SELECT id, o.oid, false, o.name FROM generated_uses JOIN operators o ON o.oid = refobjid WHERE refclassid = 'pg_operator'::regclass
     UNION SELECT rngtypid, rngsubdiff::oid, false, rngsubdiff::regprocedure::text FROM pg_range WHERE rngsubdiff::oid >= 16384
     UNION SELECT id, o.oid, true, o.name FROM view_uses JOIN operators o ON o.oid = refobjid WHERE refclassid = 'pg_operator'::regclass
     UNION SELECT objid, o.oid, false, o.name FROM pg_depend JOIN operators o ON o.oid = refobjid
@@ -310,8 +318,7 @@ SELECT * FROM (
         FROM (SELECT objid AS id, refobjid FROM pg_depend WHERE refclassid = 'pg_class'::regclass AND (classid = 'pg_proc'::regclass
                 OR (classid = refclassid AND deptype = 'n' AND (objid, objsubid) IN (SELECT * FROM computed)
                     AND (objid, refobjid) NOT IN (SELECT inhrelid, inhparent FROM pg_inherits)))
-            UNION ALL SELECT adrelid, refobjid FROM pg_attrdef d JOIN pg_depend ON classid = 'pg_attrdef'::regclass AND objid = d.oid
-                WHERE refclassid = 'pg_class'::regclass AND (adrelid, adnum) IN (SELECT * FROM computed)) u
+            UNION ALL SELECT id, refobjid FROM generated_uses WHERE refclassid = 'pg_class'::regclass) u
             LEFT JOIN owned ON sequence = refobjid AND is_identity LEFT JOIN pg_index ON indexrelid = refobjid) n
 WHERE id <> needed ORDER BY id, by_query, name, needed
 

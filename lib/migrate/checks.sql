@@ -1,0 +1,183 @@
+-- The steps that look for obstacles, in the form of steps.sql. Those that end with "findings" return a severity, an object and a message.
+
+--@ source_findings:
+SELECT 'error', name::text, problem FROM ({unpublishable}) u
+UNION ALL SELECT 'error', 'large objects', 'they are not supported; store them as bytea' WHERE EXISTS (SELECT FROM pg_largeobject_metadata)
+UNION ALL SELECT 'warning', 'collation', format('%s of libc becomes an ICU collation, which sorts spaces and punctuation differently', locale)
+    FROM {locale} l WHERE provider = 'c' AND NOT is_plain
+UNION ALL SELECT 'warning', 'collation', 'the locale C becomes C.UTF-8, so upper(), lower() and ILIKE also know letters beyond ASCII'
+    FROM {locale} l WHERE provider = 'c' AND datctype IN ('C', 'POSIX') AND getdatabaseencoding() <> 'SQL_ASCII'
+UNION ALL SELECT 'warning', name, format('column %I has the libc collation %I, so its order may change', attname, collname)
+    FROM {relations} r JOIN pg_attribute ON attrelid = r.oid JOIN pg_collation c ON c.oid = attcollation
+    WHERE relkind = 'r' AND collprovider = 'c' AND collcollate !~ '^(C|POSIX)(\.|$)'
+UNION ALL SELECT 'warning', 'encoding', format('%s becomes UTF8', getdatabaseencoding()) WHERE getdatabaseencoding() <> ({encoding})
+UNION ALL SELECT 'warning', name, 'a materialized view is not streamed; cutover refreshes it' FROM {relations} r WHERE relkind = 'm'
+UNION ALL SELECT 'warning', tgrelid::regclass::text, format('trigger %I also fires for replicated rows', tgname)
+    FROM pg_trigger WHERE tgenabled IN ('A', 'R')
+UNION ALL SELECT 'warning', name, format('constraint %I is NOT VALID, so the target gets it after the copy', conname)
+    FROM {relations} r JOIN pg_constraint ON conrelid = r.oid WHERE contype = 'c' AND NOT convalidated
+UNION ALL SELECT 'warning', 'publication ' || pubname, 'it will include the tables of the schema linera_migrate, which its subscribers may lack'
+    FROM pg_publication WHERE puballtables
+UNION ALL SELECT 'warning', 'subscription ' || subname, 'it is neither moved nor stopped; disable it before the cutover'
+    FROM pg_subscription WHERE subdbid = {this_database}
+ORDER BY 1, 2, 3
+
+--@ postgresql_findings:
+SELECT 'error', object, message FROM (VALUES
+    (current_setting('wal_level') <> 'logical', 'wal_level', 'set it to logical, and restart PostgreSQL'),
+    (pg_is_in_recovery(), 'source', 'it is a standby server; connect to the primary'),
+    (current_setting('max_replication_slots')::int < (SELECT count(*) + 2 FROM pg_replication_slots), 'max_replication_slots', '2 must be free'),
+    (current_setting('max_wal_senders')::int < (SELECT count(*) + 3 FROM pg_stat_replication), 'max_wal_senders', '3 must be free'),
+    (current_setting('max_logical_replication_workers') = '0', 'max_logical_replication_workers', 'the reverse stream needs a worker')
+) f (applies, object, message) WHERE applies
+UNION ALL SELECT 'warning', name, format('virtual column %I becomes a stored one', attname)
+    FROM {relations} r JOIN pg_attribute ON attrelid = r.oid WHERE attgenerated = 'v' AND attislocal
+UNION ALL SELECT CASE WHEN admin_option THEN 'warning' ELSE 'error' END, 'role ' || m.rolname,
+        format('its membership in %s has an INHERIT or SET option, which LineraDB lacks, so it would %s; grant that role without the option',
+            roleid::regrole, CASE WHEN m.rolinherit THEN 'gain privileges' ELSE 'have other privileges' END)
+    FROM (SELECT roleid, member, bool_or(admin_option) AS admin_option, bool_or((j ->> 'inherit_option')::boolean) AS inherits,
+            bool_or((j ->> 'set_option')::boolean) AS sets
+        FROM pg_auth_members a, to_jsonb(a) j GROUP BY 1, 2) a JOIN pg_roles m ON m.oid = member
+    WHERE m.rolname !~ '^pg_' AND NOT m.rolsuper AND (inherits <> m.rolinherit OR NOT sets)
+
+--@ reverse_obstacles: a subquery, PostgreSQL only; why it may fail to apply changes
+(SELECT name, 'a rollback can fail: ' || problem AS message FROM {relations} r JOIN (
+    SELECT attrelid, format('PostgreSQL cannot find a row by column %I; add a primary key', attname)
+        FROM pg_attribute JOIN pg_type t ON t.oid = atttypid
+        WHERE ARRAY[t.oid, typelem, typbasetype] && ARRAY(SELECT oid FROM pg_type WHERE typcategory = 'G' OR typname ~ '^(json|jsonpath|xml)$')
+            AND attrelid NOT IN (SELECT indrelid FROM pg_index WHERE indisprimary OR indisreplident)
+    UNION SELECT c.oid, 'PostgreSQL does not apply changes under FORCE ROW LEVEL SECURITY' FROM pg_class c JOIN pg_roles o ON o.oid = relowner
+        WHERE relrowsecurity AND relforcerowsecurity AND NOT (rolsuper OR rolbypassrls) AND current_setting('server_version_num')::int >= 160000
+    UNION SELECT relid, format('PostgreSQL calls %s with an empty search_path; set one for it if it needs one', p.oid::regprocedure)
+        FROM (SELECT indexrelid, indrelid FROM pg_index UNION ALL SELECT oid, conrelid FROM pg_constraint
+            UNION ALL SELECT k.oid, attrelid FROM pg_constraint k JOIN pg_attribute ON atttypid = contypid AND contypid <> 0
+            UNION ALL SELECT oid, adrelid FROM pg_attrdef JOIN pg_attribute ON (attrelid, attnum) = (adrelid, adnum) WHERE attgenerated <> ''
+        ) u (objid, relid) JOIN pg_depend USING (objid) JOIN pg_proc p ON refclassid = 'pg_proc'::regclass AND p.oid = refobjid
+        WHERE probin IS NULL AND prosrc <> '' AND concat(proconfig) !~ 'search_path='
+) p (oid, problem) USING (oid) WHERE relkind = 'r'
+UNION ALL SELECT 'encoding', format('a rollback can fail: the target accepts characters that %s lacks', getdatabaseencoding())
+    WHERE getdatabaseencoding() NOT IN ('UTF8', 'SQL_ASCII')
+UNION ALL SELECT 'setting xmloption', 'a rollback can fail: PostgreSQL will refuse XML values that are not documents'
+    FROM pg_settings WHERE name = 'xmloption' AND reset_val = 'document' AND 'xml' IN {used_types}
+ORDER BY 1, 2)
+
+--@ reverse_warnings: PostgreSQL only
+SELECT name || ': ' || message FROM {reverse_obstacles} o
+
+--@ role_tenant: an expression over pg_roles
+(SELECT o FROM unnest(rolconfig) o WHERE o LIKE 'linera.tenant=%')
+
+--@ roles:
+SELECT json_object_agg(rolname, {role_tenant}) FROM pg_roles WHERE rolname !~ '^pg_' AND oid NOT IN ({neighbours})
+
+--@ role_findings: given the source's roles
+SELECT CASE WHEN is_other THEN 'error' ELSE 'warning' END, 'role ' || rolname, 'it exists at the target, '
+    || CASE WHEN is_other THEN 'but not in the same tenant; rename one of the two' ELSE 'and keeps its attributes and password there' END
+FROM pg_roles JOIN json_each_text({1}) ON key = rolname, LATERAL (SELECT value <> coalesce({role_tenant}, '')) t (is_other)
+WHERE rolname <> current_user ORDER BY 2
+
+--@ target_findings: for a database that exists, given the source's collation
+SELECT 'error', 'target', format('database %I is not empty', current_database()) WHERE EXISTS {relations}
+UNION ALL SELECT 'warning', 'collation', format('the target database has %s, and the source has %s', name, {1})
+    FROM ({collation}) c (name) WHERE name <> {1}
+
+--@ scratch_name:
+SELECT 'linera_migrate_check_' || md5({1})
+
+--@ drop_database: a generator
+SELECT format('DROP DATABASE IF EXISTS %I WITH (FORCE)', {1})
+
+--@ privilege_findings: for a role that is not a superuser
+SELECT 'error', 'privileges', 'run ' || needed FROM (
+    SELECT format('ALTER ROLE %I REPLICATION', rolname) FROM pg_roles
+        WHERE rolname = current_user AND NOT rolreplication AND NOT coalesce(pg_has_role(to_regrole('rds_replication'), 'USAGE'), false)
+    UNION SELECT format('GRANT CREATE ON DATABASE %I TO %I', current_database(), current_user)
+        WHERE NOT has_database_privilege(current_database(), 'CREATE')
+    UNION SELECT format('GRANT USAGE ON LANGUAGE plpgsql TO %I', current_user) WHERE NOT has_language_privilege('plpgsql', 'USAGE')
+    UNION SELECT format('GRANT USAGE ON SCHEMA %s TO %I', relnamespace::regnamespace, current_user) FROM {relations} r
+        WHERE NOT has_schema_privilege(relnamespace, 'USAGE')
+    UNION SELECT CASE WHEN rolsuper THEN format('ALTER TABLE %s OWNER TO %I', name, current_user) ELSE format('GRANT %I TO %I', rolname, current_user) END
+        FROM {relations} r JOIN pg_roles o ON o.oid = relowner WHERE relkind IN ('r', 'p', 'm') AND NOT pg_has_role(relowner, 'USAGE')
+    UNION SELECT format('GRANT %s ON %s TO %I', privilege, name, current_user) FROM {relations} r, unnest(ARRAY['SELECT', 'TRIGGER']) privilege
+        WHERE relkind IN ('r', 'p') AND pg_has_role(relowner, 'USAGE') AND NOT has_table_privilege(oid, privilege)
+    UNION SELECT format('GRANT SELECT, UPDATE ON SEQUENCE %s TO %I', name, current_user) FROM {relations} r
+        WHERE relkind = 'S' AND NOT (has_table_privilege(oid, 'SELECT') AND has_table_privilege(oid, 'UPDATE'))
+    UNION SELECT format('ALTER ROLE %I BYPASSRLS', rolname) FROM {relations} r, pg_roles
+        WHERE relrowsecurity AND relforcerowsecurity AND rolname = current_user AND NOT rolbypassrls) p (needed)
+UNION ALL SELECT 'warning', 'role ' || rolname, 'only a superuser can read its password; set one at the target after "migrate start"'
+    FROM pg_roles WHERE rolcanlogin AND rolname <> current_user AND oid <> 10 AND oid NOT IN ({neighbours})
+ORDER BY 1, 2, 3
+
+--@ setting_findings: PostgreSQL only; the settings that LineraDB accepts, but ignores
+SELECT DISTINCT severity, 'setting ' || name, format('it is %s, which has no effect in LineraDB: %s', value, effect)
+FROM (SELECT name, reset_val AS value FROM pg_settings UNION SELECT name, value FROM {stored_settings} s) s JOIN (VALUES
+    ('array_nulls', '^(on|t|y|1)', 'error', 'NULL in an array''s text is a null; turn it on at the source, and test the application'),
+    ('transform_null_equals', '^(of|f|n|0)', 'error', '"= NULL" is never true; turn it off at the source, and test the application'),
+    ('quote_all_identifiers', '^(of|f|n|0)', 'warning', 'quote_ident() quotes only where it must'),
+    ('timezone_abbreviations', '^Default$', 'warning', 'abbreviations have their default meanings'),
+    ('lc_monetary', '^(C|POSIX|en_US)(\.|$)', 'warning', 'money is written and read as $1,234.56'),
+    ('lc_numeric', '^(C|POSIX|en_US)(\.|$)', 'warning', 'to_char() and to_number() use English separators'),
+    ('lc_time', '^(C|POSIX|en_US)(\.|$)', 'warning', 'to_char() writes English names')
+) f (name, usual, severity, effect) USING (name)
+WHERE value !~* usual ORDER BY 1, 2, 3
+
+--@ used_types: a subquery; the names of the types that columns may have, also as elements or through domains
+(SELECT ltrim(typname, '_') FROM pg_type WHERE oid IN (
+    SELECT atttypid FROM pg_attribute JOIN {relations} r ON r.oid = attrelid WHERE attnum > 0 AND relkind IN ('r', 'c')
+    UNION SELECT typbasetype FROM pg_type WHERE oid >= 16384 UNION SELECT rngsubtype FROM pg_range WHERE rngtypid >= 16384))
+
+--@ money: PostgreSQL only; whether its amounts have another text, whether they have another scale, and whether any value holds an OID
+SET LOCAL lc_monetary TO DEFAULT;
+SELECT is_used AND (-1234.56)::money::text <> '-$1,234.56', is_used AND scale(1::money::numeric) <> 2,
+    EXISTS (SELECT FROM {used_types} t (name) WHERE name ~ '^(reg(class|collation|config|dictionary|namespace|oper|proc|role|type)|aclitem$)')
+FROM (SELECT 'money' IN {used_types}) u (is_used)
+
+--@ subscribe_nowhere: a role that is not a superuser must name a password
+CREATE SUBSCRIPTION linera_migrate CONNECTION 'password=none' PUBLICATION linera_migrate WITH (connect = false)
+
+--@ reverse_findings: PostgreSQL only
+SELECT 'warning', * FROM {reverse_obstacles} o
+
+--@ routines: LineraDB only; the names and definitions of those with a body as text
+SELECT p.oid::regprocedure::text, pg_get_functiondef(p.oid) FROM pg_proc p JOIN pg_language l ON l.oid = prolang
+WHERE p.oid >= 16384 AND lanname IN ('sql', 'plpgsql') AND prosrc <> '' AND prokind <> 'a'
+    AND p.oid NOT IN (SELECT objid FROM pg_depend WHERE classid = 'pg_proc'::regclass AND deptype = 'e') ORDER BY 1
+
+--@ check_bodies: among attempts, given function_path
+SET check_function_bodies = on; {set_path}; SAVEPOINT attempt
+
+--@ begin_trial_at_source: given function_path and the target's encoding
+BEGIN READ ONLY; {set_path}; SET LOCAL client_encoding = {2}; SET LOCAL statement_timeout = '10s'; SAVEPOINT attempt
+
+--@ begin_trial_at_target: among attempts, given its encoding. A subscription has these settings.
+SET search_path = public; SET session_replication_role = replica; SET client_encoding = {1}; SAVEPOINT attempt
+
+--@ value_checks: a subquery, given the target's encoding; conditions for rows that LineraDB cannot store
+(SELECT attrelid, format('pg_catalog.%s(%I) > 67000000', CASE WHEN typcategory = 'S' OR typname = 'bytea' THEN 'octet_length' ELSE 'pg_column_size' END,
+        attname) AS condition, format('a value of column %I exceeds the limit of 64 MiB for a row; shorten it', attname) AS problem
+    FROM pg_attribute JOIN pg_type t ON t.oid = atttypid JOIN {relations} r ON r.oid = attrelid
+    WHERE attnum > 0 AND attlen < 0 AND reltoastrelid <> 0 AND pg_relation_size(reltoastrelid) > 200000
+UNION ALL SELECT attrelid, format('pg_catalog.octet_length(%I) > 8100', attname),
+        format('a value of column %I exceeds the limit of 8 KiB for a key; shorten it, or index a hash of it', attname)
+    FROM pg_attribute JOIN pg_type t ON t.oid = atttypid WHERE attnum > 0 AND atttypmod NOT BETWEEN 0 AND 2000
+        AND (typcategory = 'S' OR typname = 'bytea') AND (attrelid, attnum) IN (
+            SELECT indrelid, unnest(indkey) FROM pg_index JOIN pg_class c ON c.oid = indexrelid JOIN pg_am a ON a.oid = relam
+            WHERE amname = 'btree' AND indpred IS NULL)
+UNION ALL SELECT attrelid, format('NOT pg_catalog.isfinite(%I)', attname), format('column %I has an infinite interval; replace it', attname)
+    FROM pg_attribute JOIN pg_type t ON t.oid = atttypid
+    WHERE 'interval'::regtype IN (t.oid, typbasetype) AND current_setting('server_version_num')::int >= 170000
+-- The conversion fails for a byte that is no character.
+UNION ALL SELECT oid, $$pg_catalog.convert_to(ROW(t.*)::text, 'UTF8') IS NULL$$, ''
+    FROM {relations} r WHERE getdatabaseencoding() NOT IN ({1}, 'LATIN1'))
+
+--@ trial_queries: given the target's encoding; for each table, two COPY commands for some of its rows, and a query for a row that cannot be stored
+-- The plan needs function_path, but a regclass must be printed without a path.
+SELECT name, format($$COPY (SELECT %s FROM ONLY %s WHERE (SELECT pg_catalog.set_config('search_path', '', true)) IS NOT NULL LIMIT 100) TO STDOUT$$,
+        columns, name), format('COPY %s (%s) FROM STDIN', name, columns),
+    'SELECT pg_catalog.min(CASE ' || cases || ' END) FROM ONLY ' || name || ' t'
+FROM {relations} r
+    JOIN (SELECT attrelid, string_agg(quote_ident(attname), ', ' ORDER BY attnum) AS columns FROM pg_attribute
+        WHERE attnum > 0 AND NOT attisdropped AND attgenerated = '' GROUP BY 1) c ON c.attrelid = r.oid
+    LEFT JOIN (SELECT attrelid, string_agg(format('WHEN %s THEN %L', condition, problem), ' ') AS cases FROM {value_checks} v GROUP BY 1) v
+        ON v.attrelid = r.oid
+WHERE relkind = 'r' ORDER BY name

@@ -1,0 +1,237 @@
+/* Creates the source's roles, settings and objects, one attempt for each statement. */
+#include "base/ascii.h"
+#include "dump/schema/script.h"
+#include "migrate/migrate_internal.h"
+
+#define REMEDY "change or drop it at the source"
+
+enum { TITLE_SIZE_MAX = 120 };
+
+/* ---- statements ---- */
+
+static bool begins_with_any(const char *sql, const char *const *words)
+{
+    for (; *words != NULL; words++)
+        if (strncmp(sql, *words, strlen(*words)) == 0)
+            return true;
+    return false;
+}
+
+/* It only concerns a role, an object or a setting that LineraDB lacks, or whose creation has failed. */
+static bool is_dispensable(const char *sql, status st)
+{
+    const char *state = status_sqlstate(st);
+
+    if (begins_with_any(sql, STEP("ALTER ROLE ", "ALTER DATABASE ")))
+        return strcmp(state, "42704") == 0 && strstr(sql, " SET ") != NULL;
+    return begins_with_any(sql, STEP("GRANT ", "REVOKE ", "COMMENT ", "ALTER DEFAULT ")) &&
+           strstr("42704 42883 42P01 3F000", state) != NULL;
+}
+
+/* It ends before the first literal, which may be a password. */
+static const char *title_of(struct arena *a, const char *sql)
+{
+    size_t size = strcspn(sql, "'(\n");
+
+    while (size > TITLE_SIZE_MAX || (size > 0 && ((uint8_t)sql[size] & 0xc0) == 0x80))
+        size--;
+    return arena_cstr(a, ascii_trim(slice_make(sql, size)));
+}
+
+static status attempt(struct migration_side *s, const char *sql)
+{
+    struct migration *m = s->migration;
+    status            st;
+
+    if (s->is_linera && (sql = dialect_adapt(m->arena, sql)) == NULL)
+        return STATUS_OK;
+    st = side_query(s, sql);
+    TRY_RETURN(attempt_end(s, &st));
+    if (!st_ok(st) && !is_dispensable(sql, st))
+        finding_add_status(m, "error", title_of(m->arena, sql), st, REMEDY);
+    else if (!st_ok(st) && !m->has_errors)
+        finding_add_status(m, "warning", title_of(m->arena, sql), st, "it is left out");
+    else
+        st_clear(st);
+    return STATUS_OK;
+}
+
+static status attempt_result(struct migration_side *from, struct migration_side *s)
+{
+    const PGresult *statements = side_keep_result(from);
+
+    for (int i = 0; i < PQntuples(statements); i++)
+        TRY_RETURN(attempt(s, PQgetvalue(statements, i, 0)));
+    return STATUS_OK;
+}
+
+status schema_generate(struct migration_side *from, struct migration_side *s,
+                       const char *const *step)
+{
+    TRY_RETURN(side_run(from, step));
+    return attempt_result(from, s);
+}
+
+static status run_statements(struct migration_side *s, struct script *script)
+{
+    struct statement statement;
+
+    for (;;) {
+        TRY_RETURN(script_next(script, &statement));
+        if (statement.kind == STATEMENT_END)
+            return STATUS_OK;
+        if (statement.kind != STATEMENT_GENERATOR) {
+            TRY_RETURN(attempt(s, statement.text));
+            continue;
+        }
+        TRY_RETURN(side_query(s, statement.text));
+        TRY_RETURN(attempt_result(s, s));
+    }
+}
+
+static status run_script(struct migration_side *s, struct buf *text)
+{
+    struct script script = {.file = fmemopen(text->data, text->size, "r")};
+    status        st;
+
+    if (script.file == NULL)
+        return STATUS_OOM;
+    st = run_statements(s, &script);
+    fclose(script.file);
+    script_deinit(&script);
+    return st;
+}
+
+static status run_part(struct migration_side *s, struct buf *part)
+{
+    SCOPED(buf) struct buf text = {0};
+
+    buf_printf(&text, SCRIPT_HEADER "\n%s" SCRIPT_TRAILER "\n", buf_cstr(part));
+    return run_script(s, &text);
+}
+
+/* ---- linera-dump's reader of catalogs ---- */
+
+static void schema_scoped_end(struct schema *s)
+{
+    schema_deinit(s);
+}
+
+static void add_lines(struct migration *m, const char *severity, struct buf *lines,
+                      const char *suffix)
+{
+    for (char *rest = arena_strdup(m->arena, buf_cstr(lines)); *rest != '\0';)
+        finding_add(m, severity, "schema",
+                    arena_printf(m->arena, "%s%s", strsep(&rest, "\n"), suffix));
+}
+
+static status read_catalog(struct migration_side *from, struct schema_request request,
+                           struct schema *out)
+{
+    struct migration *m = from->migration;
+    status            st;
+
+    request.without_passwords = !from->is_superuser;
+    request.lists_refusals = true;
+    TRY_RETURN(RUN(from, "snapshot"));
+    st = schema_read(from->conn, m->arena, &request, out);
+    add_lines(m, "warning", &out->notes, "");
+    add_lines(m, "error", &out->refusals, "; " REMEDY);
+    if (status_code(st) == ST_FEATURE_NOT_SUPPORTED)
+        finding_add_status(m, "error", "schema", st, REMEDY);
+    else
+        TRY_RETURN(st);
+    return side_query(from, "ROLLBACK");
+}
+
+status schema_copy(struct migration_side *from, const struct schema_request *request,
+                   struct migration_side *s)
+{
+    SCOPED(schema) struct schema schema = {0};
+
+    TRY_RETURN(read_catalog(from, *request, &schema));
+    TRY_RETURN(run_part(s, &schema.before));
+    return run_part(s, &schema.after);
+}
+
+/* ---- the whole database ---- */
+
+/* The settings of the source's server become those of the database. */
+static status carry_settings(struct migration_side *s, const char *encoding)
+{
+    struct migration_side *source = &s->migration->source;
+    const char            *names = "";
+
+    if (source->is_superuser && !source->is_linera) {
+        TRY_RETURN(RUN(source, "configured_names"));
+        names = side_copy_cell(source, 0);
+    }
+    TRY_RETURN(RUN(source, "custom_names", names));
+    names = side_copy_cell(source, 0);
+    TRY_RETURN(RUN(source, "begin_defaults"));
+    TRY_RETURN(findings_add(source, STEP("hidden_settings")));
+    TRY_RETURN(RUN(source, "server_settings", names, encoding));
+    TRY_RETURN(schema_generate(s, s, STEP("carry_settings", side_cell(source, 0))));
+    return side_query(source, "ROLLBACK");
+}
+
+/* pg_dump leaves out the roles, the database itself, and the contents of materialized views. */
+static status create_by_pg_dump(struct migration_side *s, struct buf *script)
+{
+    struct migration_side       *source = &s->migration->source;
+    SCOPED(schema) struct schema rest = {0};
+
+    TRY_RETURN(read_catalog(source, (struct schema_request){"{}", .with_roles = true}, &rest));
+    TRY_RETURN(run_part(s, &rest.before));
+    TRY_RETURN(run_script(s, script));
+    TRY_RETURN(side_set_up(s));
+    TRY_RETURN(schema_generate(source, s, STEP("public_schema")));
+    TRY_RETURN(run_part(s, &rest.after));
+    TRY_RETURN(schema_generate(source, s, STEP("refresh_views")));
+    return side_set_up(s);
+}
+
+static status create_objects(struct migration_side *s)
+{
+    struct migration      *m = s->migration;
+    SCOPED(buf) struct buf script = {0};
+    status                 st = pg_dump_schema(&m->source, &script);
+
+    if (st_ok(st))
+        return create_by_pg_dump(s, &script);
+    if (st != STATUS_NO_DATA)
+        finding_add_status(m, m->pg_dump != NULL ? "error" : "warning", "pg_dump", st,
+                           "the schema is read without it");
+    return schema_copy(&m->source, &(struct schema_request){.with_roles = true}, s);
+}
+
+/* This tests the connection from the cluster to the source, and creates no slot. */
+static status try_subscription(struct migration_side *s)
+{
+    struct migration_side *source = &s->migration->source;
+    status                 st =
+        RUN(s, "subscribe", side_conninfo_for(source, source->overrides, s), "none", "false");
+
+    if (st_ok(st))
+        return side_query(s, "ROLLBACK TO attempt");
+    TRY_RETURN(attempt_end(s, &st));
+    finding_add_status(s->migration, "error", "connection", st,
+                       "--advertise-source sets how the cluster reaches the source");
+    return STATUS_OK;
+}
+
+status schema_create(struct migration_side *s, const char *encoding)
+{
+    struct migration_side *source = &s->migration->source;
+    const char            *role = PQuser(source->conn), *password = PQpass(source->conn);
+
+    TRY_RETURN(try_subscription(s));
+    TRY_RETURN(RUN(s, "has_role", role));
+    bool lacks_password = !source->is_superuser && !side_is_true(s, 0);
+
+    TRY_RETURN(carry_settings(s, encoding));
+    TRY_RETURN(create_objects(s));
+    if (lacks_password && password != NULL && password[0] != '\0')
+        TRY_RETURN(schema_generate(s, s, STEP("set_password", role, password)));
+    return STATUS_OK;
+}

@@ -1,0 +1,107 @@
+/* Keeps the tables of the primary and the replica the same, and all of them in the stream. */
+#include "migrate/migrate_internal.h"
+
+status migration_publish(struct migration_side *s)
+{
+    TRY_RETURN(RUN(s, "unpublishable"));
+    if (PQntuples(s->result) > 0)
+        return status_new(ST_WRONG_STATE, "cannot publish %s at the %s: %s", side_cell(s, 0),
+                          s->name, side_cell(s, 1));
+    return GENERATE(s, "publish");
+}
+
+/* ---- differences ---- */
+
+static void add_text(cJSON *array, const char *text)
+{
+    cJSON_AddItemToArray(array, cJSON_CreateString(text));
+}
+
+/* Only relations that both sides have are compared by their columns. */
+static status read_shapes(struct migration *m)
+{
+    TRY_RETURN(RUN(&m->source, "relation_names"));
+    const char *at_source = side_copy_cell(&m->source, 0);
+
+    TRY_RETURN(RUN(&m->target, "relation_names"));
+    TRY_RETURN(RUN(&m->source, "shape", side_cell(&m->target, 0)));
+    return RUN(&m->target, "shape", at_source);
+}
+
+status migration_list_differences(struct migration *m, cJSON *array)
+{
+    TRY_RETURN(read_shapes(m));
+    const PGresult *a = m->source.result, *b = m->target.result;
+
+    for (int i = 0, k = 0; i < PQntuples(a) || k < PQntuples(b);) {
+        int order = i == PQntuples(a)   ? 1
+                    : k == PQntuples(b) ? -1
+                                        : strcmp(PQgetvalue(a, i, 0), PQgetvalue(b, k, 0));
+
+        if (order != 0)
+            add_text(array, arena_printf(m->arena, "only the %s has %s",
+                                         order < 0 ? m->source.name : m->target.name,
+                                         order < 0 ? PQgetvalue(a, i, 0) : PQgetvalue(b, k, 0)));
+        i += order <= 0;
+        k += order >= 0;
+    }
+    return STATUS_OK;
+}
+
+status migration_compare_schemas(struct migration *m)
+{
+    cJSON *list = cJSON_CreateArray();
+    status st = migration_list_differences(m, list);
+
+    if (st_ok(st) && list->child != NULL)
+        st = status_hint(status_new(ST_WRONG_STATE, "%s", list->child->valuestring),
+                         "make the columns and types equal, and run \"migrate start\" again, which "
+                         "adopts the primary's new tables");
+    cJSON_Delete(list);
+    return st;
+}
+
+static status need_no_table(struct migration_side *s, const char *step)
+{
+    TRY_RETURN(RUN(s, step));
+    if (PQntuples(s->result) == 0)
+        return STATUS_OK;
+    return status_hint(status_new(ST_WRONG_STATE, "table %s has not been copied", side_cell(s, 0)),
+                       "run \"migrate start\" again");
+}
+
+status migration_check_complete(struct migration *m)
+{
+    TRY_RETURN(migration_compare_schemas(m));
+    TRY_RETURN(need_no_table(m->primary, "unpublished"));
+    return need_no_table(m->replica, "uncopied");
+}
+
+/* ---- new tables ---- */
+
+/* Each is created with all its indexes and constraints, and is then attached to its parent. */
+status migration_adopt(struct migration *m)
+{
+    struct migration_side *p = m->primary, *r = m->replica;
+
+    TRY_RETURN(RUN(r, "relation_names"));
+    TRY_RETURN(RUN(p, "new_relations", side_cell(r, 0)));
+    const char *oids = side_copy_cell(p, 0);
+
+    if (oids[0] == '\0')
+        return STATUS_OK;
+    fprintf(stderr, "adopting %s\n", side_cell(p, 1));
+    TRY_RETURN(attempts_begin(r));
+    TRY_RETURN(schema_generate(p, r, STEP("create_schemas", oids)));
+    TRY_RETURN(schema_copy(p, &(struct schema_request){oids, .for_postgresql = !r->is_linera}, r));
+    TRY_RETURN(schema_generate(p, r, STEP("attach_children", oids)));
+    TRY_RETURN(findings_need_no_errors(m));
+    TRY_RETURN(GENERATE(r, "add_triggers"));
+    return side_query(r, "COMMIT");
+}
+
+status side_add_postponed(struct migration_side *s)
+{
+    TRY_RETURN(RUN(s, "has_postponed"));
+    return side_is_true(s, 0) ? GENERATE(s, "add_postponed") : STATUS_OK;
+}
