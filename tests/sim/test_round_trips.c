@@ -211,7 +211,7 @@ struct driver {
     unsigned    on_time; /* warm runs that took two round trips */
 };
 
-enum { DRIVER_RUNS = 20 };
+enum { DRIVER_RUNS = 200 };
 
 static void driver_main(struct env *env, void *arg)
 {
@@ -243,7 +243,7 @@ static void other_ways(void **state)
 
         lab_run(w.lab, 3, driver_main, &d);
         /* About one run in forty takes two more, so a single run says little. */
-        assert_in_range(d.on_time, DRIVER_RUNS - 2, DRIVER_RUNS);
+        assert_in_range(d.on_time, DRIVER_RUNS * 9 / 10, DRIVER_RUNS);
     }
     for (size_t machine = 2; machine <= 4; machine++) {
         must(&w, machine, "set default_transaction_isolation = 'read committed'");
