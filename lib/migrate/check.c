@@ -81,7 +81,7 @@ static status check_way_back(struct migration *m, bool is_starting)
                                  "there is no way back, because the source cannot subscribe: %s; "
                                  "%s, or use --one-way",
                                  status_message(outcome),
-                                 strstr(status_message(outcome), "password is required") != NULL
+                                 has_state(outcome, "2F003")
                                      ? "make the target ask it for a password (auth.rules)"
                                      : "let it connect (--advertise-target)"));
     st_clear(outcome);

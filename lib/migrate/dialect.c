@@ -2,11 +2,6 @@
 #include "client/lexer.h"
 #include "migrate/migrate_internal.h"
 
-static bool begins_with(const char *text, const char *words)
-{
-    return strncmp(text, words, strlen(words)) == 0;
-}
-
 /* GRANT ALL includes MAINTAIN. pg_dump separates privileges by commas without spaces. */
 static const char *without_maintain(struct arena *a, const char *sql)
 {

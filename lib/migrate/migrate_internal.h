@@ -8,6 +8,17 @@
 #include "dump/schema/catalog.h"
 #include "migrate/migrate.h"
 
+static inline bool begins_with(const char *text, const char *words)
+{
+    return strncmp(text, words, strlen(words)) == 0;
+}
+
+/* `states` are SQLSTATEs, separated by spaces. */
+static inline bool has_state(status st, const char *states)
+{
+    return strstr(states, status_sqlstate(st)) != NULL;
+}
+
 /* ---- connection.c ---- */
 
 /* Connect. `database` overrides the one in the URL, unless it is NULL. */

@@ -3,11 +3,6 @@
 #include "client/connect.h"
 #include "migrate/migrate_internal.h"
 
-static bool has_state(status st, const char *states)
-{
-    return strstr(states, status_sqlstate(st)) != NULL;
-}
-
 /* A dump creates routines unchecked. One that names a missing function may be as broken at the
  * source. */
 static status check_routines(struct migration_side *s, const char *path)

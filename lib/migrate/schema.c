@@ -12,7 +12,7 @@ enum { TITLE_SIZE_MAX = 120 };
 static bool begins_with_any(const char *sql, const char *const *words)
 {
     for (; *words != NULL; words++)
-        if (strncmp(sql, *words, strlen(*words)) == 0)
+        if (begins_with(sql, *words))
             return true;
     return false;
 }
@@ -20,12 +20,10 @@ static bool begins_with_any(const char *sql, const char *const *words)
 /* It only concerns a role, an object or a setting that LineraDB lacks, or whose creation has failed. */
 static bool is_dispensable(const char *sql, status st)
 {
-    const char *state = status_sqlstate(st);
-
     if (begins_with_any(sql, STEP("ALTER ROLE ", "ALTER DATABASE ")))
-        return strcmp(state, "42704") == 0 && strstr(sql, " SET ") != NULL;
+        return has_state(st, "42704") && strstr(sql, " SET ") != NULL;
     return begins_with_any(sql, STEP("GRANT ", "REVOKE ", "COMMENT ", "ALTER DEFAULT ")) &&
-           strstr("42704 42883 42P01 3F000", state) != NULL;
+           has_state(st, "42704 42883 42P01 3F000");
 }
 
 /* It ends before the first literal, which may be a password. */

@@ -7,13 +7,13 @@
 #include "range/region_partition.h"
 #include "sql/catalog/internal.h"
 #include "sql/catalog/replication/inline_log.h"
+#include "sql/knobs.h"
 #include "txn/historical.h"
 
 enum {
     ROUND_US = 1000 * 1000,
     SLOTS_CHECK_S = 30,
     LOCK_TIMEOUT_US = 1000 * 1000,
-    BATCH_KEYS = 4096,
 };
 
 struct pending_storage {
@@ -77,9 +77,9 @@ static status read_keys(struct txn *t, const struct txn_scan *scan, struct arena
     slice              key, value;
     status             st = STATUS_OK;
 
-    *out = (struct batch_of_keys){.items = ARENA_ARRAY(a, slice, BATCH_KEYS)};
+    *out = (struct batch_of_keys){.items = ARENA_ARRAY(a, slice, KNOB(LOG_SWEEP_KEYS))};
     TRY_RETURN(txn_scan_open(t, scan, &cursor));
-    while (out->count < BATCH_KEYS && st_ok(st = txn_cursor_next(cursor, &key, &value)))
+    while (out->count < KNOB(LOG_SWEEP_KEYS) && st_ok(st = txn_cursor_next(cursor, &key, &value)))
         if (is_record(key))
             out->items[out->count++] = arena_copy(a, key);
     txn_cursor_close(cursor);
@@ -127,7 +127,7 @@ static status clear(struct catalog *c, struct txn *reader, bool is_historical, u
                                  : delete_keys(reader, span.start, scratch, keys));
         scan.start = key_next(a, keys.items[keys.count - 1]);
         env_yield(c->env);
-    } while (keys.count == BATCH_KEYS);
+    } while (KNOB_REACHED(keys.count, LOG_SWEEP_KEYS));
     return STATUS_OK;
 }
 
