@@ -4,8 +4,8 @@
  *     update cards set holder = 'Ann', number = 4111 where id = 7;   -- typed
  *     update cards set holder = $1, number = $2 where id = 7;        -- in the file
  *
- * A statement with such placeholders fails if it is run unchanged, so it cannot write wrong
- * values. */
+ * A statement with such placeholders fails if it is run unchanged. Any other entry that has lost a
+ * value would still do something, so it is saved as a comment. */
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
@@ -30,25 +30,49 @@ enum {
 
 /* ---- redaction ---- */
 
+struct masked {
+    struct buf text;
+    bool       has_lost;  /* a literal, or a command's argument */
+    bool       is_single; /* the entry is one statement, so a placeholder makes all of it fail */
+};
+
+static void masked_scoped_end(struct masked *m)
+{
+    buf_deinit(&m->text);
+}
+
+/* A URL, a program, a further command, or SQL that was typed on the same line. */
+static bool may_be_secret(const char *command, size_t size)
+{
+    const char *password = strcasestr(command, "password ");
+
+    return strcspn(command, "@=`|\\") < size || memmem(command, size, "; ", 2) != NULL ||
+           (password != NULL && password < command + size);
+}
+
 /* `at` points after a backslash. Returns the end of the command's arguments. */
-static const char *put_command(const char *at, struct buf *out)
+static const char *put_command(const char *at, struct masked *out)
 {
     slice       name = slice_make(at, strcspn(at, " \t\n\\"));
     const char *args = at + name.size, *end = args + strcspn(args, "\n");
     size_t      size = (size_t)(end - args);
 
-    buf_append(out, name.data, name.size);
+    buf_append_slice(&out->text, name);
+    out->is_single &= word_is_among(name, "g|gx|gset|gexec|watch");
     if (word_is_among(name, "copy") || *at == ';')
         return args;                         /* SQL follows */
     if (word_is_among(name, "set|setenv")) { /* the variable's name */
         size = strspn(args, " \t");
         size += strcspn(args + size, " \t\n'\"`\\");
-    } else if (*at != 'd' && !word_is_among(name, HARMLESS_COMMANDS)) {
-        size = 0;
-    } else if (strcspn(args, "@=`|\\") < size) { /* a URL, a program, a further command */
+    } else if ((*at != 'd' && !word_is_among(name, HARMLESS_COMMANDS)) ||
+               may_be_secret(at, name.size + size)) {
         size = 0;
     }
-    buf_append(out, args, size);
+    buf_append(&out->text, args, size);
+    if (args + size + strspn(args + size, " \t") < end) {
+        out->has_lost = true;
+        out->is_single = false;
+    }
     return end;
 }
 
@@ -72,21 +96,26 @@ static long last_parameter(const char *entry)
     return last;
 }
 
-static void put_masked(const char *entry, struct buf *out)
+static void put_masked(const char *entry, struct masked *out)
 {
     long         parameter = last_parameter(entry);
-    bool         about_role = false, password_follows = false;
+    bool         about_role = false, password_follows = false, has_ended = false;
     struct token t;
 
     while (lexer_token(&entry, &t)) {
-        if (t.kind == TOKEN_COMMENT) /* often a commented-out statement */
-            buf_append_cstr(out, t.text.data[0] == '/' ? " " : "");
-        else if (is_literal(&t) ||
-                 (password_follows && t.kind != TOKEN_SPACE && t.kind != TOKEN_PARAMETER &&
-                  !word_is_among(t.text, "null|;|\\")))
-            buf_printf(out, "$%ld", ++parameter);
-        else
-            buf_append(out, t.text.data, t.text.size);
+        if (t.kind == TOKEN_COMMENT) { /* often a commented-out statement */
+            buf_append_cstr(&out->text, t.text.data[0] == '/' ? " " : "");
+            continue;
+        }
+        if (is_literal(&t) || (password_follows && t.kind != TOKEN_SPACE &&
+                               t.kind != TOKEN_PARAMETER && !word_is_among(t.text, "null|;|\\"))) {
+            buf_printf(&out->text, "$%ld", ++parameter);
+            out->has_lost = true;
+        } else {
+            buf_append_slice(&out->text, t.text);
+        }
+        out->is_single &= !has_ended || t.kind == TOKEN_SPACE;
+        has_ended |= word_is_among(t.text, ";|\\");
         if (t.text.data[0] == '\\')
             entry = put_command(entry, out);
         /* Remove whatever follows PASSWORD, because its quotes may have been forgotten. */
@@ -97,17 +126,16 @@ static void put_masked(const char *entry, struct buf *out)
     }
 }
 
-/* These commands would still run, with an empty value or a file named $1. They become comments. */
 static void put_without_literals(const char *entry, struct buf *out)
 {
-    SCOPED(buf) struct buf masked = {0};
-    const char            *start = entry + strspn(entry, " \t");
+    SCOPED(masked) struct masked m = {.is_single = true};
 
-    put_masked(entry, &masked);
-    if (start[0] == '\\' && strcmp(buf_cstr(&masked), entry) != 0 &&
-        word_is_among(slice_make(start + 1, strcspn(start + 1, " \t\n")), "set|setenv|copy"))
-        buf_append_cstr(out, "-- ");
-    buf_append_slice(out, buf_slice(&masked));
+    put_masked(entry, &m);
+    for (size_t i = 0; i < m.text.size; i++) {
+        if (m.has_lost && !m.is_single && (i == 0 || m.text.data[i - 1] == '\n'))
+            buf_append_cstr(out, "-- ");
+        buf_put_u8(out, (uint8_t)m.text.data[i]);
+    }
 }
 
 static bool may_keep_literals(const struct shell *s, const char *entry)

@@ -192,6 +192,17 @@ static void forget(struct shell *s, struct buf *entry)
     conditions_free(s);
 }
 
+/* Pasted text arrives as one string, but a backslash command ends with its line. */
+static void run_lines(struct shell *s, const char *text)
+{
+    SCOPED(buf) struct buf copy = {0};
+
+    buf_append(&copy, text, strlen(text) + 1);
+    for (char *rest = copy.data; rest != NULL && !s->quit;)
+        if (!shell_line(s, strsep(&rest, "\n")))
+            return;
+}
+
 void interactive_loop(struct shell *s)
 {
     SCOPED(buf) struct buf entry = {0};
@@ -204,7 +215,7 @@ void interactive_loop(struct shell *s)
         if (gave_up) {
             forget(s, &entry);
         } else if (!take_plain_word(s, line)) {
-            shell_line(s, line);
+            run_lines(s, line);
             remember(s, &entry, line);
         }
         free(line);

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "base/buf.h"
+#include "base/utf8.h"
 #include "shell.h"
 
 /* The members of a JSON message, in order. Those up to the hint are always present. */
@@ -40,18 +41,23 @@ static bool is_in_file(const struct shell *s)
     return s->input != NULL && s->input->name != NULL;
 }
 
-/* cJSON leaves DEL and the C1 controls as they are. */
+/* cJSON leaves DEL, the C1 controls and invalid UTF-8 as they are. */
 static void put_json_line(const char *line)
 {
     SCOPED(buf) struct buf text = {0};
 
-    for (const uint8_t *p = (const uint8_t *)line; *p != '\0'; p++) {
-        if (p[0] == 0xc2 && p[1] >= 0x80 && p[1] < 0xa0)
-            buf_printf(&text, "\\u%04x", *++p);
-        else if (*p == 0x7f)
-            buf_append_cstr(&text, "\\u007f");
-        else
-            buf_put_u8(&text, *p);
+    for (slice rest = slice_cstr(line); rest.size > 0;) {
+        slice    from = rest;
+        uint32_t c;
+
+        if (!utf8_take(&rest, &c)) {
+            buf_append_cstr(&text, "\\ufffd");
+            rest = slice_from(rest, 1);
+        } else if (c >= 0x7f && c < 0xa0) {
+            buf_printf(&text, "\\u%04x", c);
+        } else {
+            buf_append(&text, from.data, from.size - rest.size);
+        }
     }
     fprintf(stderr, "%s\n", buf_cstr(&text));
 }

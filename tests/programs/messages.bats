@@ -28,6 +28,8 @@ SQL
     [ "$(jq -sc '[.[0].detail, .[0].constraint, .[1].position, .[1].hint]' <<<"$stderr")" = '["Key (k)=(1) already exists.","t_pkey",8,null]' ]
     run -1 linera-sql --error-format json -c "select U&'\\007f\\0085'::int"
     [[ $output == *'\u007f\u0085'* ]]
+    run -1 linera-sql --error-format json -c '\encoding LATIN1' -c 'select chr(228)::int'
+    [[ $output == *'\ufffd'* ]]
     run -1 linera-sql -F json -c 'select 1 / 0'
     [ "$output" = 'ERROR:  division by zero' ]
     run linera-sql --error-format json -c 'select pg_terminate_backend(pg_backend_pid()), pg_sleep(30)'

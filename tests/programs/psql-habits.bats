@@ -171,7 +171,8 @@ enter() { printf 'send -- {%s}; send "\\r"; want "\\n"; want "> "\n' "$@"; }
     start_node
     typed "$(enter "select 'secret', E'it''s \\' secret', \$x\$secret\$x\$, 4111222233334444 limit 10; -- secret" \
         "create role a password 'secret';" 'alter role a password secret;' '\set pw secret' '\setenv PGPASSWORD secret' \
-        "\\c postgresql://postgres:secret@127.0.0.1:$SQL_PORT/postgres" '\dt pg_class' "select 'sec' || 'ret' \\gset")"'
+        "\\c postgresql://postgres:secret@127.0.0.1:$SQL_PORT/postgres" '\dt pg_class' "set search_path = 'secret'; drop table if exists w;" \
+        "select 1; \\copy (select 1) to '$BATS_TEST_TMPDIR/secret'" "\\dt; alter role a password 'secret';" "select 'sec' || 'ret' \\gset")"'
 send "\x1b\[A"
 want "ret\x27"'
     diff - "$BATS_TEST_TMPDIR/home/.linera_history" <<'END'
@@ -180,13 +181,22 @@ create role a password $1;
 alter role a password $1;
 -- \set pw
 -- \setenv PGPASSWORD
-\c
+-- \c
 \dt pg_class
+-- set search_path = $1; drop table if exists w;
+-- select 1; \copy (select 1) to $1
+-- \dt;
 select $1 || $2 \gset
 END
     [ "$(stat -c %a "$BATS_TEST_TMPDIR/home/.linera_history")" = 600 ]
     typed "$(enter "select 'kept';" "alter role a password 'secret';")" '-v HISTORY_LITERALS=on'
     [ "$(tail -2 "$BATS_TEST_TMPDIR/home/.linera_history")" = $'select \'kept\';\nalter role a password $1;' ]
+}
+
+@test "on a terminal: a pasted backslash command ends with its line" {
+    start_node
+    typed 'send "\x1b\[200~select 20 as a \\gset\r\\set b 22\rselect :a + :b as sum;\x1b\[201~\r"
+want "42"'
 }
 
 @test "on a terminal: a statement from the history file that lacks its literals says how to keep them" {
