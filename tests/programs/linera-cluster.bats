@@ -224,6 +224,10 @@ END
     linera-cluster start -- --cache 64MiB >/dev/null 3>&-
     run -1 linera-cluster start -- --cache 32MiB
     [[ $output == *'running with other values'* ]]
+    linera-cluster start --nodes 3 -- --chaos >/dev/null 3>&-
+    grep -qx 64MiB "$LINERA_CLUSTER/n3.command"
+    run -0 linera-cluster stop 2
+    [[ $output == *'"2" is ignored'* ]]
 }
 
 @test "an added node has the faults and distances of the others, and one that cannot start is forgotten" {
