@@ -107,7 +107,7 @@ status applier_flush(struct applier *x)
     txn_expect_list(t);
     for (size_t i = 0; i < x->pending_count; i++)
         target_expect(&x->pending[i]);
-    if (target_has_triggers(&x->pending[x->pending_count - 1])) {
+    if (target_ends_group(&x->pending[x->pending_count - 1])) {
         TRY_RETURN(write_pending(x));
     } else {
         txn_defer_begin(t);
@@ -123,7 +123,7 @@ status applier_flush(struct applier *x)
 
 static status add_row(struct applier *x, const struct stream_change *c)
 {
-    struct target_change *change = &x->pending[x->pending_count];
+    struct target_change *change;
     struct mapping       *m;
 
     TRY_RETURN(map(x, c, c->relations[0], &m));
@@ -131,6 +131,9 @@ static status add_row(struct applier *x, const struct stream_change *c)
         return STATUS_OK;
     if (m->target == NULL)
         TRY_RETURN(target_new(x->c, x->arena, m->desc, c->relations[0], &m->target));
+    if (target_checks_read_tables(m->target))
+        TRY_RETURN(applier_flush(x));
+    change = &x->pending[x->pending_count];
     if (x->group.writes == NULL) {
         background_step(x->c);
         x->group.writes = write_session_new(x->c, x->group.arena);
@@ -138,7 +141,7 @@ static status add_row(struct applier *x, const struct stream_change *c)
     }
     TRY_RETURN(about_table(target_prepare(m->target, &x->group, c, change), m->desc->name));
     x->pending_count++;
-    if (KNOB_REACHED(x->pending_count, APPLY_BATCH_ROWS) || target_has_triggers(change) ||
+    if (KNOB_REACHED(x->pending_count, APPLY_BATCH_ROWS) || target_ends_group(change) ||
         KNOB_REACHED(arena_size(x->group.arena), APPLY_GROUP_SIZE))
         return applier_flush(x);
     return STATUS_OK;

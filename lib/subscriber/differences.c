@@ -1,5 +1,5 @@
-/* With the option compare_schemas, a subscription lists the tables and columns that only one of its
- * two databases has. A publication does not show those, so a standby would lose them unnoticed. */
+/* With the option compare_schemas, a subscription lists the tables, parents and columns that only
+ * one of its two databases has, and the tables that are not streamed. A publication does not show those, so a standby would lose them unnoticed. */
 #include "base/sort.h"
 #include "sql/catalog/named/publication.h"
 #include "sql/table/table.h"
@@ -15,15 +15,25 @@ enum {
 
 #define OWN_SCHEMA "linera_migrate"
 
-static const char source_columns[] =
-    "SELECT nspname, relname, attname FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace "
-    "LEFT JOIN pg_attribute ON attrelid = c.oid AND attnum > 0 AND NOT attisdropped "
-    "WHERE relkind IN ('r', 'p') AND c.oid >= 16384 AND relpersistence <> 't' "
-    "AND nspname <> '" OWN_SCHEMA "' AND c.oid NOT IN "
-    "(SELECT objid FROM pg_depend WHERE classid = 'pg_class'::regclass AND deptype = 'e'); COMMIT";
+/* Each row has a schema, a table, and one fact about it: a letter of `enum fact` and a name. */
+#define SOURCE_FACTS                                                                               \
+    "WITH t AS (SELECT c.oid, nspname, relname FROM pg_class c "                                   \
+    "JOIN pg_namespace n ON n.oid = relnamespace "                                                 \
+    "WHERE relkind IN ('r', 'p') AND c.oid >= 16384 AND relpersistence <> 't' "                    \
+    "AND nspname <> '" OWN_SCHEMA "' AND c.oid NOT IN "                                            \
+    "(SELECT objid FROM pg_depend WHERE classid = 'pg_class'::regclass AND deptype = 'e')) "       \
+    "SELECT nspname, relname, 't'::text FROM t "                                                   \
+    "UNION ALL SELECT nspname, relname, 'c' || attname FROM t "                                    \
+    "JOIN pg_attribute ON attrelid = t.oid AND attnum > 0 AND NOT attisdropped "                   \
+    "UNION ALL SELECT t.nspname, t.relname, 'p' || p.nspname || '.' || p.relname FROM t "          \
+    "JOIN pg_inherits ON inhrelid = t.oid JOIN t p ON p.oid = inhparent "                          \
+    "UNION ALL SELECT schemaname, tablename, 's' FROM pg_publication_tables "                      \
+    "WHERE pubname IN (%s); COMMIT"
 
-/* In the order of the list. linera-admin migrate promote matches the texts of the first two. */
-enum kind { ONLY_PUBLISHER, UNSUBSCRIBED, ONLY_SUBSCRIBER, COLUMN };
+enum fact { HAS_TABLE = 't', HAS_COLUMN = 'c', HAS_PARENT = 'p', IS_PUBLISHED = 's' };
+
+/* In the order of the list. The step "losses" of lib/migrate/steps.sql matches the texts of the first three. */
+enum kind { ONLY_PUBLISHER, UNPUBLISHED, PARENT, UNSUBSCRIBED, ONLY_SUBSCRIBER, COLUMN };
 
 struct difference {
     enum kind   kind;
@@ -34,14 +44,15 @@ struct comparison {
     struct apply_worker *w;
     struct arena        *a;
     struct source_rows   rows;
-    struct hmap          unmatched; /* "schema", "table" [, "column"] -> its row, of the source */
+    struct hmap          unmatched; /* the source's facts -> their rows */
     struct difference   *found;
     size_t               count, capacity;
 };
 
-static slice key_of(struct arena *a, const char *schema, const char *table, const char *column)
+static slice key_of(struct arena *a, const char *schema, const char *table, char fact,
+                    const char *name)
 {
-    return slice_cstr(arena_printf(a, "%s\1%s\1%s", schema, table, column));
+    return slice_cstr(arena_printf(a, "%s\1%s\1%c%s", schema, table, fact, name));
 }
 
 static void add(struct comparison *x, enum kind kind, const char *text)
@@ -50,26 +61,49 @@ static void add(struct comparison *x, enum kind kind, const char *text)
     x->found[x->count++] = (struct difference){kind, text};
 }
 
-static void add_column(struct comparison *x, const char *side, const char *schema,
-                       const char *table, const char *column)
+static void add_fact(struct comparison *x, const char *side, const char *schema, const char *table,
+                     char fact, const char *name)
 {
-    add(x, COLUMN,
-        arena_printf(x->a, "only the %s has column %s.%s.%s", side, schema, table, column));
+    if (fact == HAS_COLUMN)
+        add(x, COLUMN,
+            arena_printf(x->a, "only the %s has column %s.%s.%s", side, schema, table, name));
+    else if (fact == HAS_PARENT)
+        add(x, PARENT,
+            arena_printf(x->a, "only the %s has child %s.%s of %s", side, schema, table, name));
 }
 
-static void match_table(struct comparison *x, const char *schema, const struct table_desc *t)
+static bool match(struct comparison *x, const char *schema, const struct table_desc *t, char fact,
+                  const char *name)
 {
-    if (hmap_remove(&x->unmatched, key_of(x->a, schema, t->name, "")) == NULL) {
+    bool found = hmap_remove(&x->unmatched, key_of(x->a, schema, t->name, fact, name)) != NULL;
+
+    if (!found)
+        add_fact(x, "subscriber", schema, t->name, fact, name);
+    return found;
+}
+
+static void match_table(struct comparison *x, struct sql_context *c, const char *schema,
+                        const struct table_desc *t)
+{
+    if (!match(x, schema, t, HAS_TABLE, "")) {
         add(x, ONLY_SUBSCRIBER,
             arena_printf(x->a, "only the subscriber has table %s.%s", schema, t->name));
         return;
     }
     if (!table_is_partitioned(t) && !umap_has(&x->w->tables, t->oid))
         add(x, UNSUBSCRIBED, arena_printf(x->a, "table %s.%s is not subscribed", schema, t->name));
-    for (const struct column_desc *c = t->columns; c < t->columns + t->column_count; c++)
-        if (!c->dropped &&
-            hmap_remove(&x->unmatched, key_of(x->a, schema, t->name, c->name)) == NULL)
-            add_column(x, "subscriber", schema, t->name, c->name);
+    else if (!table_is_partitioned(t) && !match(x, schema, t, IS_PUBLISHED, ""))
+        add(x, UNPUBLISHED, arena_printf(x->a, "table %s.%s is not published", schema, t->name));
+    for (size_t i = 0; i < t->hierarchy.parent_count; i++) {
+        const struct table_desc *p = catalog_peek_table(c->catalog, t->hierarchy.parents[i]);
+
+        if (p != NULL)
+            match(x, schema, t, HAS_PARENT,
+                  arena_printf(x->a, "%s.%s", table_schema_name(c, p), p->name));
+    }
+    for (size_t i = 0; i < t->column_count; i++)
+        if (!t->columns[i].dropped)
+            match(x, schema, t, HAS_COLUMN, t->columns[i].name);
 }
 
 static status match_tables(struct sql_context *c, struct arena *a, void *comparison)
@@ -84,7 +118,7 @@ static status match_tables(struct sql_context *c, struct arena *a, void *compari
             table_is_publishable(tables[i]) ? table_schema_name(c, tables[i]) : NULL;
 
         if (schema != NULL && strcmp(schema, OWN_SCHEMA) != 0)
-            match_table(x, schema, tables[i]);
+            match_table(x, c, schema, tables[i]);
         TRY_RETURN(sql_maybe_yield(c));
     }
     return STATUS_OK;
@@ -104,11 +138,11 @@ static void add_unmatched(struct comparison *x)
     for (size_t at = 0; hmap_next(&x->unmatched, &at, &key, &value); yield_if_due(x->w->env)) {
         char *const *row = value;
 
-        if (key.data[key.size - 1] == '\1')
+        if (row[2][0] == HAS_TABLE)
             add(x, ONLY_PUBLISHER,
                 arena_printf(x->a, "only the publisher has table %s.%s", row[0], row[1]));
-        else if (hmap_get(&x->unmatched, key_of(x->a, row[0], row[1], "")) == NULL)
-            add_column(x, "publisher", row[0], row[1], row[2]);
+        else if (hmap_get(&x->unmatched, key_of(x->a, row[0], row[1], HAS_TABLE, "")) == NULL)
+            add_fact(x, "publisher", row[0], row[1], row[2][0], row[2] + 1);
     }
 }
 
@@ -123,12 +157,13 @@ static status compare(struct comparison *x, struct source *s)
 {
     struct apply_worker      *w = x->w;
     struct background_options o = {w->step->database_oid, .read_only = true, .runs_once = true};
+    const char               *publications =
+        source_quote_list(x->a, '\'', w->record->publications, w->record->n_publications);
 
     TRY_RETURN(source_begin_transaction(s, x->a, NULL));
-    TRY_RETURN(source_query(s, x->a, source_columns, &x->rows));
+    TRY_RETURN(source_query(s, x->a, arena_printf(x->a, SOURCE_FACTS, publications), &x->rows));
     for (char **row = x->rows.cells; row < x->rows.cells + 3 * x->rows.count; row += 3) {
-        hmap_put(&x->unmatched, key_of(x->a, row[0], row[1], ""), row);
-        hmap_put(&x->unmatched, key_of(x->a, row[0], row[1], row[2]), row);
+        hmap_put(&x->unmatched, key_of(x->a, row[0], row[1], row[2][0], row[2] + 1), row);
         yield_if_due(w->env);
     }
     TRY_RETURN(background_run(&w->server->background, &o, match_tables, x));

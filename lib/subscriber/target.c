@@ -2,6 +2,7 @@
 
 #include "sql/access/access.h"
 #include "sql/bind/default.h"
+#include "sql/bind/effects.h"
 #include "sql/bind/expressions/collate.h"
 #include "sql/catalog/counters.h"
 #include "sql/catalog/named/publication.h"
@@ -38,7 +39,7 @@ struct apply_target {
     /* By position. */
     bool                    *is_identity;
     struct eval            **defaults; /* NULL: the source has the column */
-    bool                     has_full_identity;
+    bool                     has_full_identity, checks_read_tables;
     uint64_t                 group; /* for which `own` is open */
     struct leaf_table        own;
 };
@@ -153,7 +154,19 @@ status target_new(struct sql_context *c, struct arena *a, const struct table_des
     }
     TRY_RETURN(bind_defaults(x, is_sent));
     TRY_RETURN(table_layout_new(c, a, t, &layout));
-    return write_plan_new(c, a, layout, &x->plan);
+    TRY_RETURN(write_plan_new(c, a, layout, &x->plan));
+    for (size_t i = 0; i < x->plan->check_count; i++) {
+        const struct expr *e = x->plan->checks[i].condition;
+
+        x->checks_read_tables |= expr_effects(e, EFFECT_ROUTINE) != 0 &&
+                                 expr_effects(e, EFFECT_STABLE | EFFECT_VOLATILE) != 0;
+    }
+    return STATUS_OK;
+}
+
+bool target_checks_read_tables(const struct apply_target *t)
+{
+    return t->checks_read_tables;
 }
 
 /* ---- leaves ---- */
@@ -352,9 +365,9 @@ status target_prepare(struct apply_target *t, const struct change_group *g,
     return c->kind != CHANGE_INSERT ? prepare_lookup(out, a) : STATUS_OK;
 }
 
-bool target_has_triggers(const struct target_change *c)
+bool target_ends_group(const struct target_change *c)
 {
-    return write_fires_any(c->leaf->write);
+    return c->target->checks_read_tables || write_fires_any(c->leaf->write);
 }
 
 /* ---- finding the old row ---- */

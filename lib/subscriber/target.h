@@ -50,7 +50,9 @@ status MAY_YIELD target_prepare(struct apply_target *t, const struct change_grou
 void             target_expect(const struct target_change *c);
 /* NO_DATA: the row to update or delete does not exist. */
 status MAY_YIELD target_write(const struct change_group *g, struct target_change *c) MUST_CHECK;
-/* Whether the change may fire triggers. It must then be the last of its group. */
-bool             target_has_triggers(const struct target_change *c);
+/* Whether the change may run routines that read tables. It must then be the last of its group. */
+bool             target_ends_group(const struct target_change *c);
+/* A check sees only the changes of earlier groups, so each change of such a table must begin one. */
+bool             target_checks_read_tables(const struct apply_target *t);
 
 #endif

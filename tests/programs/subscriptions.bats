@@ -297,6 +297,15 @@ hard_changes() {
     until_true 30 has_rung
 }
 
+@test "the function of a check sees the earlier rows of the same transaction" {
+    one_table
+    q "create function has(n int) returns boolean stable language sql as 'select exists (select from public.t where k = n)';
+       alter table t add check (k < 1001 or has(k - 1))"
+    subscribe "$LINERA" "$POSTGRES"
+    at "$POSTGRES" 'insert into t (k) select generate_series(1000, 1005)'
+    converges "$POSTGRES" "$LINERA"
+}
+
 @test "an error that no retry cures pauses, and connection options choose the server" {
     one_table
     q "create subscription s connection '$POSTGRES target_session_attrs=read-write' publication p"
