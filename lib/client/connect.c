@@ -322,6 +322,11 @@ status connect_nearest(const char *flag, const char *program, PGconn **out)
                        out);
 }
 
+bool connect_has_settings(PGconn *conn)
+{
+    return is_set(PQoptions(conn)) || is_set(getenv("PGTZ")) || is_set(getenv("PGDATESTYLE"));
+}
+
 status connect_result(const PGconn *conn, const PGresult *result)
 {
     const char *sqlstate, *message, *hint;

@@ -53,6 +53,9 @@ status connect_nearest(const char *flag, const char *program, PGconn **out) MUST
 /* Whether `text` is a URL or a keyword=value connection string, rather than a database name. */
 bool connect_is_url(const char *text);
 
+/* Whether its options or libpq's environment variables have chosen settings of the session. */
+bool connect_has_settings(PGconn *conn);
+
 /* Why a connection failed; never STATUS_OK. */
 status connect_failure(const PGconn *conn) MUST_CHECK;
 

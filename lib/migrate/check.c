@@ -155,6 +155,8 @@ status migration_survey(struct migration *m, bool is_starting, struct survey *ou
     TRY_RETURN(check_source(m, is_starting, out));
     TRY_RETURN(RUN(source, "roles"));
     TRY_RETURN(findings_add(cluster, STEP("role_findings", side_cell(source, 0))));
+    TRY_RETURN(RUN(source, "plain_roles"));
+    TRY_RETURN(findings_add(cluster, STEP("superuser_findings", side_cell(source, 0))));
     if (out->exists)
         TRY_RETURN(findings_add(&m->target, STEP("target_findings", out->collation)));
     return check_way_back(m, is_starting);
@@ -167,7 +169,7 @@ static status rehearse_in(struct migration *m, const char *scratch, const char *
     TRY_RETURN(side_open(s, scratch));
     TRY_RETURN(attempts_begin(s));
     TRY_RETURN(schema_create(s, encoding));
-    TRY_RETURN(schema_generate(s, s, STEP("drop_unvalidated")));
+    TRY_RETURN(schema_generate(s, s, STEP("drop_unvalidated", "{}")));
     return rehearse(s, encoding);
 }
 

@@ -18,6 +18,8 @@ UNION ALL SELECT 'warning', name, format('constraint %I is NOT VALID, so the tar
     FROM {relations} r JOIN pg_constraint ON conrelid = r.oid WHERE contype = 'c' AND NOT convalidated
 UNION ALL SELECT 'warning', 'publication ' || pubname, 'it will include the tables of the schema linera_migrate, which its subscribers may lack'
     FROM pg_publication WHERE puballtables
+UNION ALL SELECT 'warning', 'setting ' || name, 'ALTER ROLE ALL sets it, so it will apply to all databases of the target'
+    FROM {stored_settings} s WHERE setdatabase = 0 AND setrole = 0 AND to_regclass('linera_catalog.placement') IS NOT NULL
 UNION ALL SELECT 'warning', 'subscription ' || subname, 'it is neither moved nor stopped; disable it before the cutover'
     FROM pg_subscription WHERE subdbid = {this_database}
 ORDER BY 1, 2, 3
@@ -32,6 +34,11 @@ SELECT 'error', object, message FROM (VALUES
 ) f (applies, object, message) WHERE applies
 UNION ALL SELECT 'warning', name, format('virtual column %I becomes a stored one', attname)
     FROM {relations} r JOIN pg_attribute ON attrelid = r.oid WHERE attgenerated = 'v' AND attislocal
+UNION ALL SELECT 'error', name, format('LineraDB has no NOT NULL that is NOT VALID or NO INHERIT; replace constraint %I by a CHECK', conname)
+    FROM {relations} r JOIN pg_constraint ON conrelid = r.oid WHERE contype = 'n' AND conislocal AND (connoinherit OR NOT convalidated)
+UNION ALL SELECT 'warning', 'custom settings', 'only a superuser can list those of the configuration files, such as app.region; '
+        'if the application reads one, set it for the target database'
+    WHERE NOT current_setting('is_superuser')::boolean
 UNION ALL SELECT CASE WHEN admin_option THEN 'warning' ELSE 'error' END, 'role ' || m.rolname,
         format('its membership in %s has an INHERIT or SET option, which LineraDB lacks, so it would %s; grant that role without the option',
             roleid::regrole, CASE WHEN m.rolinherit THEN 'gain privileges' ELSE 'have other privileges' END)
@@ -48,6 +55,9 @@ UNION ALL SELECT CASE WHEN admin_option THEN 'warning' ELSE 'error' END, 'role '
             AND attrelid NOT IN (SELECT indrelid FROM pg_index WHERE indisprimary OR indisreplident)
     UNION SELECT c.oid, 'PostgreSQL does not apply changes under FORCE ROW LEVEL SECURITY' FROM pg_class c JOIN pg_roles o ON o.oid = relowner
         WHERE relrowsecurity AND relforcerowsecurity AND NOT (rolsuper OR rolbypassrls) AND current_setting('server_version_num')::int >= 160000
+    UNION SELECT c.oid, format('PostgreSQL applies changes as the owner, who lacks %s', privilege)
+        FROM pg_class c, unnest(ARRAY['INSERT', 'UPDATE', 'DELETE', 'TRUNCATE']) privilege
+        WHERE relacl IS NOT NULL AND NOT has_table_privilege(relowner, c.oid, privilege) AND current_setting('server_version_num')::int >= 160000
     UNION SELECT relid, format('PostgreSQL calls %s with an empty search_path; set one for it if it needs one', p.oid::regprocedure)
         FROM (SELECT indexrelid, indrelid FROM pg_index UNION ALL SELECT oid, conrelid FROM pg_constraint
             UNION ALL SELECT k.oid, attrelid FROM pg_constraint k JOIN pg_attribute ON atttypid = contypid AND contypid <> 0
@@ -75,6 +85,17 @@ SELECT CASE WHEN is_other THEN 'error' ELSE 'warning' END, 'role ' || rolname, '
     || CASE WHEN is_other THEN 'but not in the same tenant; rename one of the two' ELSE 'and keeps its attributes and password there' END
 FROM pg_roles JOIN json_each_text({1}) ON key = rolname, LATERAL (SELECT value <> coalesce({role_tenant}, '')) t (is_other)
 WHERE rolname <> current_user ORDER BY 2
+
+--@ plain_roles: those that are not superusers, and whether it would change what others may do if they became one
+SELECT coalesce(json_object_agg(rolname, oid IN (SELECT roleid FROM pg_auth_members JOIN pg_roles m ON m.oid = member WHERE NOT m.rolsuper)
+    OR oid IN (SELECT relowner FROM {relations} r UNION SELECT proowner FROM pg_proc WHERE prosecdef)
+        AND EXISTS (SELECT FROM pg_class WHERE relrowsecurity AND (relforcerowsecurity OR relowner <> o.oid))), json_build_object())
+FROM pg_roles o WHERE NOT rolsuper AND oid NOT IN ({neighbours})
+
+--@ superuser_findings: given the source's plain_roles
+SELECT CASE WHEN value::boolean THEN 'error' ELSE 'warning' END, 'role ' || rolname, 'it is a superuser only at the target'
+    || CASE WHEN value::boolean THEN ', so its members or its views would gain privileges; rename one of the two roles' ELSE '' END
+FROM pg_roles JOIN json_each_text({1}) ON key = rolname WHERE rolsuper ORDER BY 2
 
 --@ target_findings: for a database that exists, given the source's collation
 SELECT 'error', 'target', format('database %I is not empty', current_database()) WHERE EXISTS {relations}
@@ -147,9 +168,13 @@ WHERE p.oid >= 16384 AND lanname IN ('sql', 'plpgsql') AND prosrc <> '' AND prok
 SET check_function_bodies = on; {set_path}; SAVEPOINT attempt
 
 --@ begin_trial_at_source: given function_path and the target's encoding
-BEGIN READ ONLY; {set_path}; SET LOCAL client_encoding = {2}; SET LOCAL statement_timeout = '10s'; SAVEPOINT attempt
+BEGIN READ ONLY; {set_path}; SET LOCAL TimeZone TO DEFAULT; SET LOCAL client_encoding = {2}; SET LOCAL statement_timeout = '10s'; SAVEPOINT attempt
 
---@ begin_trial_at_target: among attempts, given its encoding. A subscription has these settings.
+--@ database_settings: a generator
+SELECT {as_owner} FROM (SELECT 0::oid AS relowner) r
+
+--@ begin_trial_at_target: among attempts, after database_settings, given its encoding. A subscription has these settings.
+SET xmloption = content; SET standard_conforming_strings = on; SET row_security = off;
 SET search_path = public; SET session_replication_role = replica; SET client_encoding = {1}; SAVEPOINT attempt
 
 --@ value_checks: a subquery, given the target's encoding; conditions for rows that LineraDB cannot store
@@ -157,12 +182,23 @@ SET search_path = public; SET session_replication_role = replica; SET client_enc
         attname) AS condition, format('a value of column %I exceeds the limit of 64 MiB for a row; shorten it', attname) AS problem
     FROM pg_attribute JOIN pg_type t ON t.oid = atttypid JOIN {relations} r ON r.oid = attrelid
     WHERE attnum > 0 AND attlen < 0 AND reltoastrelid <> 0 AND pg_relation_size(reltoastrelid) > 200000
-UNION ALL SELECT attrelid, format('pg_catalog.octet_length(%I) > 8100', attname),
-        format('a value of column %I exceeds the limit of 8 KiB for a key; shorten it, or index a hash of it', attname)
-    FROM pg_attribute JOIN pg_type t ON t.oid = atttypid WHERE attnum > 0 AND atttypmod NOT BETWEEN 0 AND 2000
-        AND (typcategory = 'S' OR typname = 'bytea') AND (attrelid, attnum) IN (
-            SELECT indrelid, unnest(indkey) FROM pg_index JOIN pg_class c ON c.oid = indexrelid JOIN pg_am a ON a.oid = relam
-            WHERE amname = 'btree' AND indpred IS NULL)
+UNION ALL SELECT indrelid, format('CASE WHEN %s THEN %s > 8100 END', coalesce(min(pg_get_expr(indpred, indrelid)), 'true'),
+            string_agg(format('coalesce(pg_catalog.octet_length(%s), 0)', pg_get_indexdef(indexrelid, attnum, false)), ' + ')),
+        format('a key of index %s exceeds the limit of 8 KiB; shorten it, or index a hash of it', indexrelid::regclass)
+    FROM pg_index JOIN {relations} r ON r.oid = indexrelid JOIN pg_am a ON a.oid = relam
+        JOIN pg_attribute ON attrelid = indexrelid AND attnum <= indnkeyatts JOIN pg_type t ON t.oid = atttypid
+    WHERE amname = 'btree' AND atttypmod NOT BETWEEN 0 AND 2000 AND (typcategory = 'S' OR typname = 'bytea') GROUP BY indrelid, indexrelid
+-- Only the clock or a function can make a check fail for a row that it has accepted.
+UNION ALL SELECT conrelid, format('NOT (%s)', pg_get_expr(conbin, conrelid)),
+        format('a row no longer satisfies constraint %I; correct it, or make the constraint NOT VALID', conname)
+    FROM pg_constraint k WHERE contype = 'c' AND convalidated AND conrelid <> 0 AND (pg_get_expr(conbin, conrelid) ~ 'now\(|CURRENT_|LOCALTIME|_timestamp\('
+        OR oid IN (SELECT objid FROM pg_depend JOIN pg_proc p ON refclassid = 'pg_proc'::regclass AND p.oid = refobjid
+            WHERE classid = 'pg_constraint'::regclass AND provolatile = 's'))
+UNION ALL SELECT relid, format($$pg_catalog.convert_to(%I, 'UTF8') <> pg_catalog.convert_to(%1$I, %L)$$, attname, getdatabaseencoding()),
+        format('in UTF8, a value of column %I may belong to another hash partition; move this database with pg_dump --load-via-partition-root', attname)
+    FROM pg_partitioned_table JOIN pg_attribute ON attrelid = partrelid AND attnum = ANY (partattrs) JOIN pg_type t ON t.oid = atttypid,
+        pg_partition_tree(partrelid)
+    WHERE partstrat = 'h' AND typcategory = 'S' AND getdatabaseencoding() <> {1}
 UNION ALL SELECT attrelid, format('NOT pg_catalog.isfinite(%I)', attname), format('column %I has an infinite interval; replace it', attname)
     FROM pg_attribute JOIN pg_type t ON t.oid = atttypid
     WHERE 'interval'::regtype IN (t.oid, typbasetype) AND current_setting('server_version_num')::int >= 170000

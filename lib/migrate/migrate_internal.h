@@ -142,14 +142,17 @@ status way_back_find(struct migration_side *s, struct way_back *out) MUST_CHECK;
 
 /* Add all tables to the publication, unless one lacks a replica identity. */
 status migration_publish(struct migration_side *s) MUST_CHECK;
-/* Add a text to the array for each relation, column or enum value that only one side has. */
+/* Add a text to the array for each relation, parent, column or enum value that only one side has,
+ * and for each table that both have but that is not streamed. */
 status migration_list_differences(struct migration *m, cJSON *array) MUST_CHECK;
 status migration_compare_schemas(struct migration *m) MUST_CHECK;
 /* The schemas are equal, and all tables are copied and streamed. */
 status migration_check_complete(struct migration *m) MUST_CHECK;
 /* Create at the replica the relations that only the primary has. */
 status migration_adopt(struct migration *m) MUST_CHECK;
-/* Add the NOT VALID constraints that the copy had to do without. */
+/* Drop the NOT VALID constraints of the tables that the array `copied` does not name. */
+status side_postpone(struct migration_side *s, const char *copied) MUST_CHECK;
+/* Add them again, after the copy. */
 status side_add_postponed(struct migration_side *s) MUST_CHECK;
 
 /* ---- stream.c ---- */

@@ -71,7 +71,9 @@ static void add_row_error(struct migration *m, const char *table, status st)
 {
     const char *remedy = has_state(st, "42883 42704 42P01")
                              ? "give the functions of its indexes and constraints a search_path"
-                             : "correct the rows at the source";
+                         : has_state(st, "23514") ? "correct the rows at the source, or make a "
+                                                    "constraint that reads other tables NOT VALID"
+                                                  : "correct the rows at the source";
 
     if (m->has_errors && has_state(st, "42P01 42703 42501 3F000"))
         st_clear(st);
@@ -127,6 +129,7 @@ status rehearse(struct migration_side *s, const char *encoding)
     const PGresult *tables = side_keep_result(source);
 
     TRY_RETURN(RUN(source, "begin_trial_at_source", path, encoding));
+    TRY_RETURN(GENERATE(s, "database_settings"));
     TRY_RETURN(RUN(s, "begin_trial_at_target", encoding));
     for (int i = 0; i < PQntuples(tables); i++) {
         bool has_failed;

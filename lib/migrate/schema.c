@@ -1,5 +1,6 @@
 /* Creates the source's roles, settings and objects, one attempt for each statement. */
 #include "base/ascii.h"
+#include "client/connect.h"
 #include "dump/schema/script.h"
 #include "migrate/migrate_internal.h"
 
@@ -131,6 +132,7 @@ static status read_catalog(struct migration_side *from, struct schema_request re
 
     request.without_passwords = !from->is_superuser;
     request.lists_refusals = true;
+    request.confines_defaults = !from->is_linera;
     TRY_RETURN(RUN(from, "snapshot"));
     st = schema_read(from->conn, m->arena, &request, out);
     add_lines(m, "warning", &out->notes, "");
@@ -159,6 +161,9 @@ static status carry_settings(struct migration_side *s, const char *encoding)
 {
     struct migration_side *source = &s->migration->source;
     const char            *names = "";
+    /* A pooler passes the server's own values as if its client had chosen them. */
+    const char            *is_pooled =
+        source->is_walsender && !connect_has_settings(source->conn) ? "true" : "false";
 
     if (source->is_superuser && !source->is_linera) {
         TRY_RETURN(RUN(source, "configured_names"));
@@ -167,8 +172,8 @@ static status carry_settings(struct migration_side *s, const char *encoding)
     TRY_RETURN(RUN(source, "custom_names", names));
     names = side_copy_cell(source, 0);
     TRY_RETURN(RUN(source, "begin_defaults"));
-    TRY_RETURN(findings_add(source, STEP("hidden_settings")));
-    TRY_RETURN(RUN(source, "server_settings", names, encoding));
+    TRY_RETURN(findings_add(source, STEP("hidden_settings", is_pooled)));
+    TRY_RETURN(RUN(source, "server_settings", is_pooled, names, encoding));
     TRY_RETURN(schema_generate(s, s, STEP("carry_settings", side_cell(source, 0))));
     return side_query(source, "ROLLBACK");
 }

@@ -15,8 +15,7 @@ static status install_target(struct migration *m, const struct survey *x)
     TRY_RETURN(schema_create(s, x->encoding));
     TRY_RETURN(findings_need_no_errors(m));
     TRY_RETURN(RUN(s, "install", "", s->name, "0"));
-    TRY_RETURN(GENERATE(s, "postpone_unvalidated"));
-    TRY_RETURN(GENERATE(s, "drop_unvalidated"));
+    TRY_RETURN(side_postpone(s, "{}"));
     TRY_RETURN(RUN(s, "fence"));
     TRY_RETURN(GENERATE(s, "add_triggers"));
     TRY_RETURN(side_query(s, "COMMIT"));

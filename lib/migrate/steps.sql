@@ -122,15 +122,25 @@ SELECT EXISTS (SELECT FROM pg_database WHERE datname = {1})
 --@ create_database: a generator, given the name, the collation and the encoding
 SELECT concat(format('CREATE DATABASE %I ENCODING %L', {1}, {3}), ' LOCALE_PROVIDER icu ICU_LOCALE ' || quote_literal(nullif({2}, 'C')))
 
+--@ of_values: an array of the settings on which the value of an expression may depend
+ARRAY['TimeZone', 'DateStyle', 'IntervalStyle', 'search_path', 'default_text_search_config', 'extra_float_digits', 'bytea_output',
+    'standard_conforming_strings', 'xmlbinary', 'xmloption', 'row_security']
+
 --@ meaningful: an array of the settings that change what SQL means
-ARRAY['TimeZone', 'DateStyle', 'IntervalStyle', 'search_path', 'default_text_search_config', 'default_transaction_isolation',
-    'default_transaction_deferrable', 'extra_float_digits', 'bytea_output', 'standard_conforming_strings', 'backslash_quote', 'escape_string_warning',
-    'xmlbinary', 'xmloption', 'row_security', 'check_function_bodies', 'client_min_messages', 'statement_timeout', 'lock_timeout',
-    'transaction_timeout', 'idle_in_transaction_session_timeout', 'idle_session_timeout']
+{of_values} || ARRAY['default_transaction_isolation', 'default_transaction_deferrable', 'backslash_quote', 'escape_string_warning',
+    'check_function_bodies', 'client_min_messages', 'statement_timeout', 'lock_timeout', 'transaction_timeout',
+    'idle_in_transaction_session_timeout', 'idle_session_timeout']
 
 --@ stored_settings: a subquery; those of the roles, and of this database
-(SELECT setrole, split_part(o, '=', 1) AS name, substr(o, strpos(o, '=') + 1) AS value FROM pg_db_role_setting, unnest(setconfig) o
+(SELECT setdatabase, setrole, split_part(o, '=', 1) AS name, substr(o, strpos(o, '=') + 1) AS value FROM pg_db_role_setting, unnest(setconfig) o
 WHERE setdatabase IN (0, {this_database}))
+
+--@ as_owner: an expression over relowner; statements that replace the step session, until the transaction ends, by that role's own settings
+(SELECT string_agg(sql, '' ORDER BY rank) FROM (
+    SELECT 0 AS rank, format('SET LOCAL %s TO DEFAULT; ', name) AS sql FROM unnest({of_values} || ARRAY['lc_monetary']) name
+    UNION ALL SELECT 1 + (setdatabase <> 0)::int + 2 * (setrole <> 0)::int, format('SELECT pg_catalog.set_config(%L, %L, true); ', name, value)
+    FROM {stored_settings} s WHERE setrole IN (0, relowner)
+        AND (name = ANY ({of_values}) OR name LIKE '%.%' AND name NOT LIKE 'linera.%' AND name NOT IN (SELECT name FROM pg_settings))) x)
 
 --@ configured_names: PostgreSQL only, for a superuser
 SELECT string_agg(name, ',') FROM pg_file_settings WHERE name LIKE '%.%'
@@ -144,31 +154,32 @@ SELECT string_agg(DISTINCT name, ',') FROM (
         UNION ALL SELECT pg_get_viewdef(oid) FROM {relations} r WHERE relkind IN ('v', 'm')
     ) d (definition), regexp_matches(definition, 'current_setting\s*\(\s*''(\w+\.[\w.]+)''', 'gi') m
     UNION ALL SELECT unnest(string_to_array({1}, ','))
-    UNION ALL SELECT 'pg_trgm.' || unnest(ARRAY['', 'word_', 'strict_word_']) || 'similarity_threshold') n (name)
-WHERE (name LIKE 'pg\_trgm.%' OR name NOT IN (SELECT name FROM pg_settings)) AND name !~ '^(linera|pg_stat_statements)\.'
+    UNION ALL SELECT 'pg_trgm.' || unnest(ARRAY['', 'word_', 'strict_word_']) || 'similarity_threshold'
+    UNION ALL VALUES ('plpgsql.variable_conflict'), ('plpgsql.check_asserts')) n (name)
+WHERE (name ~ '^(pg_trgm|plpgsql)\.' OR name NOT IN (SELECT name FROM pg_settings)) AND name !~ '^(linera|pg_stat_statements)\.'
 
 --@ begin_defaults: the transaction has the settings of a new session, apart from these
 BEGIN; RESET ALL; SET client_encoding = 'UTF8'; SET client_min_messages = error; SET standard_conforming_strings = on
 
---@ server_values: a subquery; the settings that neither the database nor all roles override
+--@ server_values: a subquery, given whether the client's settings are a pooler's; those that neither the database nor all roles override
 (SELECT name, boot_val, CASE name WHEN 'standard_conforming_strings' THEN reset_val WHEN 'client_min_messages' THEN reset_val ELSE setting END AS value,
-    source IN ('user', 'database user', 'client') OR name IN (
+    source IN ('user', 'database user') OR source = 'client' AND NOT {1} OR name IN (
         SELECT name FROM {stored_settings} s WHERE setrole = (SELECT oid FROM pg_roles WHERE rolname = session_user)) AS is_hidden
 FROM pg_settings WHERE name = ANY ({meaningful}) AND name NOT IN (SELECT name FROM {stored_settings} s WHERE setrole = 0))
 
---@ hidden_settings: after begin_defaults
+--@ hidden_settings: after begin_defaults, given as for server_values
 SELECT 'warning', 'setting ' || name, 'this role or its connection overrides the value of the source''s server, which therefore stays behind; '
     'if other roles rely on it, set it for the target database'
 FROM {server_values} v WHERE is_hidden ORDER BY 2
 
---@ server_settings: after begin_defaults, given custom_names and the target's encoding. A client that names no encoding gets the database's.
+--@ server_settings: the same, and given custom_names and the target's encoding. A client that names no encoding gets the database's.
 SELECT pg_catalog.json_object_agg(name, value) FROM (
     SELECT name, CASE WHEN is_hidden THEN boot_val ELSE value END AS value FROM {server_values} v
         WHERE NOT is_hidden OR name = 'default_transaction_isolation'
-    UNION ALL SELECT name, pg_catalog.current_setting(name, true) FROM pg_catalog.unnest(pg_catalog.string_to_array({1}, ',')) name
+    UNION ALL SELECT name, pg_catalog.current_setting(name, true) FROM pg_catalog.unnest(pg_catalog.string_to_array({2}, ',')) name
         WHERE pg_catalog.current_setting(name, true) <> '' AND name NOT IN (
             SELECT name FROM {stored_settings} s WHERE setrole IN (0, (SELECT oid FROM pg_roles WHERE rolname = session_user)))
-    UNION ALL SELECT 'client_encoding', getdatabaseencoding() WHERE getdatabaseencoding() NOT IN ({2}, 'SQL_ASCII')) s
+    UNION ALL SELECT 'client_encoding', getdatabaseencoding() WHERE getdatabaseencoding() NOT IN ({3}, 'SQL_ASCII')) s
 
 --@ carry_settings: a generator, given the source's server_settings. A literal would make one schema of a search path.
 SELECT format('ALTER DATABASE %I SET %s', current_database(), CASE key
@@ -184,25 +195,26 @@ SELECT CASE WHEN has_schema_privilege('public', oid, 'CREATE') THEN 'GRANT CREAT
     ELSE 'REVOKE CREATE ON SCHEMA public FROM PUBLIC' END
 FROM pg_namespace WHERE nspname = 'public'
 
---@ unvalidated: a subquery; the checks that old rows may violate
+--@ unvalidated: a subquery, given the replica's earlier relation_names; the checks that the rows of a copy may violate
 (SELECT oid, conname, coninhcount, CASE conrelid WHEN 0 THEN 'DOMAIN ' || contypid::regtype ELSE 'TABLE ' || conrelid::regclass END AS owner
-FROM pg_constraint WHERE contype = 'c' AND NOT convalidated AND conislocal)
+FROM pg_constraint WHERE contype = 'c' AND NOT convalidated AND conislocal
+    AND CASE conrelid WHEN 0 THEN cardinality({1}::text[]) = 0 ELSE conrelid::regclass::text <> ALL ({1}::text[]) END)
 
---@ postpone_unvalidated: a generator
-SELECT format('CREATE TABLE linera_migrate.postponed AS SELECT %L::text AS statements', string_agg(concat(
+--@ postpone_unvalidated: a generator, given as for unvalidated
+SELECT format('CREATE TABLE IF NOT EXISTS linera_migrate.postponed (statements text); INSERT INTO linera_migrate.postponed VALUES (%L)', string_agg(concat(
     format('ALTER %s ADD CONSTRAINT %I %s; ', owner, conname, pg_get_constraintdef(oid)),
     format('COMMENT ON CONSTRAINT %I ON %s IS ', conname, regexp_replace(owner, '^TABLE ', ''))
         || quote_literal(obj_description(oid, 'pg_constraint')) || '; '), '' ORDER BY coninhcount DESC))
 FROM {unvalidated} u HAVING count(*) > 0
 
---@ drop_unvalidated: a generator
+--@ drop_unvalidated: likewise
 SELECT format('ALTER %s DROP CONSTRAINT %I', owner, conname) FROM {unvalidated} u ORDER BY coninhcount
 
 --@ has_postponed:
 SELECT to_regclass('linera_migrate.postponed') IS NOT NULL
 
 --@ add_postponed: a generator
-SELECT statements || 'DROP TABLE linera_migrate.postponed' FROM linera_migrate.postponed
+SELECT string_agg(statements, '') || 'DROP TABLE linera_migrate.postponed' FROM linera_migrate.postponed
 
 --@ relation_names: of those that both sides must have, as an array
 SELECT coalesce(array_agg(name), ARRAY[]::text[]) FROM {relations} r WHERE relkind IN ('r', 'p', 'S', 'm')
@@ -213,6 +225,8 @@ SELECT object FROM (
     UNION ALL SELECT format('column %s.%I %s', name, attname, format_type(atttypid, atttypmod))
         FROM {relations} r JOIN pg_attribute ON attrelid = r.oid
         WHERE relkind = 'r' AND attnum > 0 AND NOT attisdropped AND name IN (SELECT unnest({1}::text[]))
+    UNION ALL SELECT concat(name, ' as a child of ', inhparent::regclass, ' ' || pg_get_expr(relpartbound, oid))
+        FROM {relations} r JOIN pg_inherits ON inhrelid = oid WHERE relkind IN ('r', 'p') AND name IN (SELECT unnest({1}::text[]))
     UNION ALL SELECT format('value %L of %s', enumlabel, enumtypid::regtype) FROM pg_enum
     UNION ALL SELECT 'large objects' WHERE EXISTS (SELECT FROM pg_largeobject_metadata)) o
 ORDER BY convert_to(object, 'UTF8')
@@ -236,6 +250,9 @@ WHERE oid = ANY ({1}::oid[]) AND oid IN (SELECT inhrelid FROM pg_inherits WHERE 
 --@ unpublished:
 SELECT name FROM {relations} r WHERE relkind = 'r'
     AND oid NOT IN (SELECT prrelid FROM pg_publication_rel JOIN pg_publication p ON p.oid = prpubid WHERE pubname = 'linera_migrate')
+
+--@ unstreamed: given the replica's relation_names. The primary may have replaced such a table by another of the same name.
+SELECT format('table %s is not streamed', name) FROM ({unpublished}) u WHERE name IN (SELECT unnest({1}::text[])) ORDER BY 1
 
 --@ uncopied:
 SELECT name FROM {relations} r WHERE relkind = 'r'
@@ -312,8 +329,8 @@ SELECT to_jsonb(s) ->> 'differences' FROM linera_catalog.subscriptions s WHERE n
 
 --@ losses: given the differences. The first marker is written after the copy.
 SELECT format('table %s has not been copied', name) FROM ({uncopied}) u
-UNION ALL SELECT format('only the primary has %s', substr(line, length('only the publisher has ') + 1))
-    FROM regexp_split_to_table({1}, '\n') line WHERE line LIKE 'only the publisher has table %'
+UNION ALL SELECT regexp_replace(line, '^only the publisher', 'only the primary')
+    FROM regexp_split_to_table({1}, '\n') line WHERE line ~ '^(only the publisher has (table|child) |table .* is not published$)'
 UNION ALL SELECT 'the first copy has not caught up' WHERE NOT EXISTS (TABLE linera_migrate.marker)
 
 --@ has_stopped: LineraDB only
@@ -404,17 +421,20 @@ UNION ALL SELECT format('sequence %s is used by an expression or a domain; check
     WHERE s.oid IN (SELECT seqrelid FROM {sequence_columns}) AND s.oid IN (
         SELECT refobjid FROM pg_depend LEFT JOIN pg_attrdef d ON classid = 'pg_attrdef'::regclass AND d.oid = objid
         WHERE classid = 'pg_type'::regclass AND deptype = 'n' OR pg_get_expr(adbin, adrelid) !~ '^nextval[(].*::regclass[)]$')
+UNION ALL SELECT 'PostgreSQL cannot tell whether the primary has created or replaced tables since the last "migrate start"; their rows are lost'
+    WHERE to_regclass('linera_catalog.placement') IS NULL
 UNION ALL SELECT 'the primary still seemed reachable, and stays writable' WHERE {1} = 'streaming'
 UNION ALL SELECT 'the stream had stopped, so this database may lack many transactions' WHERE {1} IN ('paused', 'disabled')
 
---@ refresh_views: a generator. A view comes after those that it reads. Its functions may need the usual search path.
+--@ refresh_views: a generator. A view comes after those that it names, and otherwise after older ones, which its functions may read.
 WITH RECURSIVE used (oid, depth) AS (
     SELECT oid, 0 FROM pg_class WHERE relkind = 'm'
     UNION SELECT refobjid, depth + 1 FROM used JOIN pg_rewrite w ON ev_class = used.oid
         JOIN pg_depend ON classid = 'pg_rewrite'::regclass AND objid = w.oid
     WHERE refclassid = 'pg_class'::regclass AND refobjid <> ev_class AND depth < 100)
-SELECT 'SET LOCAL search_path TO DEFAULT; REFRESH MATERIALIZED VIEW ' || name FROM used JOIN {relations} r USING (oid)
-WHERE relkind = 'm' AND relispopulated GROUP BY name ORDER BY max(depth) DESC
+SELECT {as_owner} || 'REFRESH MATERIALIZED VIEW ' || r.name
+FROM (SELECT oid, max(depth) AS depth FROM used GROUP BY 1) u JOIN {relations} r USING (oid)
+WHERE relkind = 'm' AND relispopulated ORDER BY depth DESC, oid
 
 --@ snapshot:
 BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; SELECT FROM pg_catalog.pg_namespace LIMIT 1

@@ -28,7 +28,7 @@ static status read_shapes(struct migration *m)
     return RUN(&m->target, "shape", at_source);
 }
 
-status migration_list_differences(struct migration *m, cJSON *array)
+static status compare_shapes(struct migration *m, cJSON *array)
 {
     TRY_RETURN(read_shapes(m));
     const PGresult *a = m->source.result, *b = m->target.result;
@@ -48,15 +48,25 @@ status migration_list_differences(struct migration *m, cJSON *array)
     return STATUS_OK;
 }
 
+status migration_list_differences(struct migration *m, cJSON *array)
+{
+    TRY_RETURN(compare_shapes(m, array));
+    TRY_RETURN(RUN(m->replica, "relation_names"));
+    TRY_RETURN(RUN(m->primary, "unstreamed", side_cell(m->replica, 0)));
+    for (int i = 0; i < PQntuples(m->primary->result); i++)
+        add_text(array, PQgetvalue(m->primary->result, i, 0));
+    return STATUS_OK;
+}
+
 status migration_compare_schemas(struct migration *m)
 {
     cJSON *list = cJSON_CreateArray();
-    status st = migration_list_differences(m, list);
+    status st = compare_shapes(m, list);
 
     if (st_ok(st) && list->child != NULL)
         st = status_hint(status_new(ST_WRONG_STATE, "%s", list->child->valuestring),
-                         "make the columns and types equal, and run \"migrate start\" again, which "
-                         "adopts the primary's new tables");
+                         "make the columns, types and partitions equal, and run \"migrate start\" "
+                         "again, which adopts the primary's new tables");
     cJSON_Delete(list);
     return st;
 }
@@ -85,7 +95,9 @@ status migration_adopt(struct migration *m)
     struct migration_side *p = m->primary, *r = m->replica;
 
     TRY_RETURN(RUN(r, "relation_names"));
-    TRY_RETURN(RUN(p, "new_relations", side_cell(r, 0)));
+    const char *known = side_copy_cell(r, 0);
+
+    TRY_RETURN(RUN(p, "new_relations", known));
     const char *oids = side_copy_cell(p, 0);
 
     if (oids[0] == '\0')
@@ -96,8 +108,15 @@ status migration_adopt(struct migration *m)
     TRY_RETURN(schema_copy(p, &(struct schema_request){oids, .for_postgresql = !r->is_linera}, r));
     TRY_RETURN(schema_generate(p, r, STEP("attach_children", oids)));
     TRY_RETURN(findings_need_no_errors(m));
+    TRY_RETURN(side_postpone(r, known));
     TRY_RETURN(GENERATE(r, "add_triggers"));
     return side_query(r, "COMMIT");
+}
+
+status side_postpone(struct migration_side *s, const char *copied)
+{
+    TRY_RETURN(GENERATE(s, "postpone_unvalidated", copied));
+    return GENERATE(s, "drop_unvalidated", copied);
 }
 
 status side_add_postponed(struct migration_side *s)

@@ -10,7 +10,8 @@ SETTINGS = {
     "intervalstyle": ["iso_8601", "sql_standard", "postgres_verbose"], "search_path": ["app, public", "public, app", '"$user", "odd ""one", app, public'],
     "default_text_search_config": ["'pg_catalog.german'", "'pg_catalog.simple'"], "extra_float_digits": ["0", "-3", "3"], "bytea_output": ["escape"],
     "default_transaction_isolation": ["'repeatable read'", "serializable"], "xmlbinary": ["hex"], "statement_timeout": ["'45s'"],
-    "idle_in_transaction_session_timeout": ["'20s'"], "standard_conforming_strings": ["off"], "lock_timeout": ["'30s'"], "app.mode": ["'strict'"]}
+    "idle_in_transaction_session_timeout": ["'20s'"], "standard_conforming_strings": ["off"], "lock_timeout": ["'30s'"], "app.mode": ["'strict'"],
+    "plpgsql.variable_conflict": ["use_column"]}
 # A type, and its value for the integer g. WORD is a word of the encoding.
 TYPES = [
     ("int", "g * 7"), ("bigint", "g * 10000000000"), ("numeric(12, 3)", "g / 7.0"), ("float8", "g / 3.0::float8"), ("real", "g / 9.0"),
@@ -26,7 +27,9 @@ BASE = """create schema app; create schema "odd ""one"; create type app.mood as 
     create domain app.positive as int check (value > 0) default 1; create sequence app.numbers increment 3;
     create function app.zeta(int) returns int immutable language sql as 'select $1 * 2';
     create function app.mode() returns text stable language sql as $$ select coalesce(current_setting('app.mode', true), '') $$;
-    create table app.plain (id int primary key, v text); insert into app.plain values (1, 'a');"""
+    create table app.plain (id int primary key, v text); insert into app.plain values (1, 'a');
+    create function app.ambiguous(id int) returns int language plpgsql as 'begin return (select min(id) from app.plain); end';
+    create materialized view app.shown as select to_timestamp(id)::text as at, make_interval(1, id)::text as span, app.mode() from app.plain where id = 1;"""
 # The name, its first version, its definitions, and a query.
 FEATURES = [
     ("partitions", 13, """create table app.event (id int, day date, primary key (id, day)) partition by range (day);
@@ -67,6 +70,10 @@ OBSTACLES = [
     ("large", 13, "select lo_create(0)"), ("pageinspect", 13, "create extension pageinspect"),
     ("transform_null_equals", 13, "alter database db@ set transform_null_equals = on"),
     ("8 KiB", 13, "create index on app.plain (v); insert into app.plain select g, case g when 200 then repeat('a', 9000) end from generate_series(2, 200) g"),
+    ("index app.wide", 13, """create table app.pairs (id int primary key, a text); alter table app.pairs owner to owner@;
+        create index wide on app.pairs (a, lower(a)); insert into app.pairs select g, repeat('a', g * 25) from generate_series(1, 200) g"""),
+    ("no longer satisfies", 13, """create table app.due (id int primary key, at timestamptz check (at >= now())); alter table app.due owner to owner@;
+        insert into app.due select g, case g when 200 then now() end from generate_series(1, 200) g"""),
     ("app.later", 16, "create function app.later() returns boolean language sql as $$ select '1' is json $$"),
     ("infinite", 17, """create table app.spans (id int primary key, i interval); alter table app.spans owner to owner@;
         insert into app.spans select g, case g when 200 then 'infinity'::interval end from generate_series(1, 200) g""")]
@@ -74,7 +81,8 @@ PROBES = [
     "select '01.02.2003'::date, '2024-03-01 00:30'::timestamptz, make_interval(1, 2, 0, -3, 4), 1 / 3.0::float8, decode('00ff41', 'hex')",
     "select to_tsvector('Hauser running'), current_schemas(false), current_setting('transaction_isolation'), length('a\\tb'), app.mode()",
     "select xmlelement(name a, decode('00ff', 'hex')), current_setting('statement_timeout'), current_setting('lock_timeout')",
-    "select has_schema_privilege('reader@', 'public', 'create'), pg_has_role('reader@', 'member'), last_value, is_called from app.numbers"]
+    "select has_schema_privilege('reader@', 'public', 'create'), pg_has_role('reader@', 'member'), last_value, is_called from app.numbers",
+    "table app.shown", "select app.ambiguous(5)"]
 
 # For the schemas of other projects.
 USER_TABLES = "from pg_class c where relkind = 'r' and oid >= 16384 and relnamespace::regnamespace::text <> 'linera_migrate'"
@@ -128,8 +136,8 @@ def add_settings(r, source, version, locales):
     if money := [repr(name) for name in ("es_AR.UTF-8", "de_DE.UTF-8", "ja_JP.UTF-8") if name in locales and source.encoding == "UTF8"]:
         choices["lc_monetary"] = money
     for name in r.sample(sorted(choices), r.randint(0, 6)):
-        places = ["system", "system", "database db@", "role app@", "role app@ in database db@"]
-        for place in r.sample(places[2:] if "." in name else places[:3] if name == "lc_monetary" else places, r.choice([1, 1, 2])):
+        places = ["system", "system", "database db@", "role app@", "role app@ in database db@", "role all"]
+        for place in r.sample(places[2:] if name == "app.mode" else places[:3] if name == "lc_monetary" else places, r.choice([1, 1, 2])):
             source.settings.append(f"alter {place} set {name} = {r.choice(choices[name])}")
 
 

@@ -134,6 +134,42 @@ there_and_back() {
     [[ $output == *'rows are lost'*public.lost* ]]
 }
 
+@test "a standby reports a table that was replaced or attached at the primary, and is not promoted without it" {
+    postgres_shop
+    at "$SOURCE" 'create table log2 (a int); alter table log2 replica identity full'
+    migrate start
+    at "$SOURCE" 'alter table log attach partition log2 for values in (2)' 'create table next (like word including all); drop table word' \
+        'alter table next rename to word'
+    reports 'schema_differences | join("; ")' \
+        'only the source has public.log2 as a child of public.log FOR VALUES IN (2); table public.word is not streamed'
+    refuses 'public.log2 as a child' migrate cutover
+    await_answer 'select differences from linera_catalog.subscriptions' \
+        $'table public.word is not published\nonly the publisher has child public.log2 of public.log'
+    refuses 'public.word is not published; only the primary has child public.log2' migrate promote target --yes
+}
+
+@test "a new table is adopted although its rows violate a NOT VALID check, and PostgreSQL is promoted with a warning" {
+    postgres_shop
+    migrate start
+    at "$SOURCE" 'create table u (k int primary key); insert into u values (-1); alter table u add check (k > 0) not valid'
+    migrate start
+    migrate cutover
+    answers "$TARGET" 'table u' -1
+    refuses u_k_check at "$TARGET" 'insert into u values (-2)'
+    run -0 migrate promote source --yes
+    [[ $output == *'PostgreSQL cannot tell whether the primary has created'* ]]
+}
+
+@test "check refuses a role with members that is a superuser only at the target" {
+    postgres_shop
+    at "$LINERA" 'create role app superuser'
+    run -0 migrate check
+    [[ $output == *'role app'*'a superuser only at the target'* ]]
+    at "$SOURCE" 'create role web in role app'
+    run -5 migrate check
+    [[ $output == *'would gain privileges'* ]]
+}
+
 @test "check reports obstacles, shows no password, and leaves nothing behind" {
     postgres_shop
     at "$SOURCE" 'create table keyless (a int); create extension pageinspect'

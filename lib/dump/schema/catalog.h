@@ -14,6 +14,7 @@ struct schema_request {
     const char *tables;
     bool        with_roles, for_postgresql;
     bool        without_passwords; /* which only a superuser can read */
+    bool        confines_defaults; /* the settings of all roles become those of the database */
     bool lists_refusals; /* instead of failing at the first; the script may then be invalid */
 };
 
