@@ -19,7 +19,9 @@ UNION ALL SELECT 'warning', name, format('constraint %I is NOT VALID, so the tar
 UNION ALL SELECT 'warning', 'publication ' || pubname, 'it will include the tables of the schema linera_migrate, which its subscribers may lack'
     FROM pg_publication WHERE puballtables
 UNION ALL SELECT 'warning', 'setting ' || name, 'ALTER ROLE ALL sets it, so it will apply to all databases of the target'
-    FROM {stored_settings} s WHERE setdatabase = 0 AND setrole = 0 AND to_regclass('linera_catalog.placement') IS NOT NULL
+    FROM {stored_settings} s WHERE setdatabase = 0 AND setrole = 0 AND {is_linera}
+UNION ALL SELECT DISTINCT 'warning', 'setting ' || name, 'a role or the database sets it to replica, so it can still write at the old primary'
+    FROM {stored_settings} s WHERE name = 'session_replication_role' AND lower(value) = 'replica'
 UNION ALL SELECT 'warning', 'subscription ' || subname, 'it is neither moved nor stopped; disable it before the cutover'
     FROM pg_subscription WHERE subdbid = {this_database}
 ORDER BY 1, 2, 3

@@ -62,7 +62,8 @@ static status prepare(struct migration *m)
     if (!m->skips_sample)
         TRY_RETURN(migration_compare_samples(m));
     TRY_RETURN(GENERATE(m->primary, "add_triggers"));
-    TRY_RETURN(side_generate(p, r, STEP("refresh_views")));
+    TRY_RETURN(RUN(p, "populated_views"));
+    TRY_RETURN(side_generate(&m->target, r, STEP("refresh_views", side_cell(p, 0))));
     TRY_RETURN(migration_copy_sequences(m));
     return migration_drain(m);
 }
@@ -262,6 +263,7 @@ status migration_promote(struct migration *m)
     }
     TRY_RETURN(side_print_warnings(s, STEP("promote_warnings", state)));
     TRY_RETURN(GENERATE(s, "advance_sequences"));
-    TRY_RETURN(GENERATE(s, "refresh_views"));
+    TRY_RETURN(RUN(s, "populated_views"));
+    TRY_RETURN(GENERATE(s, "refresh_views", side_cell(s, 0)));
     return migration_finish(m);
 }

@@ -148,6 +148,9 @@ status migration_list_differences(struct migration *m, cJSON *array) MUST_CHECK;
 status migration_compare_schemas(struct migration *m) MUST_CHECK;
 /* The schemas are equal, and all tables are copied and streamed. */
 status migration_check_complete(struct migration *m) MUST_CHECK;
+/* In a transaction: keep this role's default privileges from applying to what it creates. Run
+ * *restore before the commit. */
+status side_suspend_defaults(struct migration_side *s, const char **restore) MUST_CHECK;
 /* Create at the replica the relations that only the primary has. */
 status migration_adopt(struct migration *m) MUST_CHECK;
 /* Drop the NOT VALID constraints of the tables that the array `copied` does not name. */

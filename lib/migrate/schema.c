@@ -190,7 +190,8 @@ static status create_by_pg_dump(struct migration_side *s, struct buf *script)
     TRY_RETURN(side_set_up(s));
     TRY_RETURN(schema_generate(source, s, STEP("public_schema")));
     TRY_RETURN(run_part(s, &rest.after));
-    TRY_RETURN(schema_generate(source, s, STEP("refresh_views")));
+    TRY_RETURN(RUN(source, "populated_views"));
+    TRY_RETURN(schema_generate(s, s, STEP("refresh_views", side_cell(source, 0))));
     return side_set_up(s);
 }
 

@@ -5,6 +5,7 @@
 static status install_target(struct migration *m, const struct survey *x)
 {
     struct migration_side *s = &m->target;
+    const char            *defaults;
 
     TRY_RETURN(findings_need_no_errors(m));
     if (!x->exists)
@@ -14,10 +15,12 @@ static status install_target(struct migration *m, const struct survey *x)
     TRY_RETURN(attempts_begin(s));
     TRY_RETURN(schema_create(s, x->encoding));
     TRY_RETURN(findings_need_no_errors(m));
+    TRY_RETURN(side_suspend_defaults(s, &defaults));
     TRY_RETURN(RUN(s, "install", "", s->name, "0"));
     TRY_RETURN(side_postpone(s, "{}"));
     TRY_RETURN(RUN(s, "fence"));
     TRY_RETURN(GENERATE(s, "add_triggers"));
+    TRY_RETURN(side_query(s, defaults));
     TRY_RETURN(side_query(s, "COMMIT"));
     return side_load(s, false);
 }
@@ -25,10 +28,17 @@ static status install_target(struct migration *m, const struct survey *x)
 /* A target that has ever subscribed belongs to another source. */
 static status install_source(struct migration *m)
 {
+    struct migration_side *s = &m->source;
+    const char            *defaults;
+
     TRY_RETURN(RUN(&m->target, "is_subscribed"));
     if (side_is_true(&m->target, 0) || m->target.epoch > 0 || m->target.is_finishing)
         return STATUS_OK;
-    return RUN(&m->source, "install", m->target.id, m->source.name, "1");
+    TRY_RETURN(side_query(s, "BEGIN"));
+    TRY_RETURN(side_suspend_defaults(s, &defaults));
+    TRY_RETURN(RUN(s, "install", m->target.id, s->name, "1"));
+    TRY_RETURN(side_query(s, defaults));
+    return side_query(s, "COMMIT");
 }
 
 static status need_empty_tables(struct migration_side *replica)

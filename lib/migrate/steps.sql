@@ -9,6 +9,9 @@ WHERE nspname !~ '^(pg_|(information_schema|linera_catalog|linera_migrate)$)'
 --@ this_database: an expression
 (SELECT oid FROM pg_database WHERE datname = current_database())
 
+--@ is_linera: an expression
+(to_regclass('linera_catalog.placement') IS NOT NULL)
+
 --@ subscription: a subquery. Only a superuser can read all columns.
 (SELECT oid, subenabled FROM pg_subscription WHERE subname = 'linera_migrate' AND subdbid = {this_database})
 
@@ -23,7 +26,7 @@ SET idle_in_transaction_session_timeout = 0; SET default_transaction_isolation =
 SET xmloption = content; SET row_security = off; SET array_nulls = on; SET transform_null_equals = off; SET default_transaction_deferrable = off;
 SET tcp_keepalives_idle = 15; SET tcp_keepalives_interval = 5; SET tcp_keepalives_count = 5;
 SELECT set_config(name, '0', false) FROM pg_settings WHERE name IN ('idle_session_timeout', 'transaction_timeout');
-SELECT to_regclass('linera_catalog.placement') IS NOT NULL, current_setting('is_superuser')::boolean
+SELECT {is_linera}, current_setting('is_superuser')::boolean
 
 --@ postgresql_session:
 SET jit = off; SELECT set_config(name, '200ms', false) FROM pg_settings WHERE name = 'client_connection_check_interval'
@@ -135,11 +138,13 @@ ARRAY['TimeZone', 'DateStyle', 'IntervalStyle', 'search_path', 'default_text_sea
 (SELECT setdatabase, setrole, split_part(o, '=', 1) AS name, substr(o, strpos(o, '=') + 1) AS value FROM pg_db_role_setting, unnest(setconfig) o
 WHERE setdatabase IN (0, {this_database}))
 
---@ as_owner: an expression over relowner; statements that replace the step session, until the transaction ends, by that role's own settings
-(SELECT string_agg(sql, '' ORDER BY rank) FROM (
-    SELECT 0 AS rank, format('SET LOCAL %s TO DEFAULT; ', name) AS sql FROM unnest({of_values} || ARRAY['lc_monetary']) name
-    UNION ALL SELECT 1 + (setdatabase <> 0)::int + 2 * (setrole <> 0)::int, format('SELECT pg_catalog.set_config(%L, %L, true); ', name, value)
-    FROM {stored_settings} s WHERE setrole IN (0, relowner)
+--@ as_owner: an expression over relowner; statements that replace the step session, until the transaction ends, by that role's own settings.
+-- It is exact at LineraDB, where all settings are stored ones. At PostgreSQL, DEFAULT may be a setting of the connection.
+(SELECT string_agg(CASE WHEN value IS NULL THEN format('SET LOCAL %s TO DEFAULT; ', name)
+    ELSE format('SELECT pg_catalog.set_config(%L, %L, true); ', name, value) END, '' ORDER BY rank) FROM (
+    SELECT 0 AS rank, name, CASE WHEN {is_linera} AND name <> 'lc_monetary' THEN boot_val END AS value FROM pg_settings
+        WHERE name = ANY ({of_values}) OR name = 'lc_monetary'
+    UNION ALL SELECT 1 + (setdatabase <> 0)::int + 2 * (setrole <> 0)::int, name, value FROM {stored_settings} s WHERE setrole IN (0, relowner)
         AND (name = ANY ({of_values}) OR name LIKE '%.%' AND name NOT LIKE 'linera.%' AND name NOT IN (SELECT name FROM pg_settings))) x)
 
 --@ configured_names: PostgreSQL only, for a superuser
@@ -190,10 +195,27 @@ SELECT format('ALTER DATABASE %I SET %s', current_database(), CASE key
 FROM json_each_text({1}) LEFT JOIN pg_settings ON name = key
 WHERE value IS DISTINCT FROM boot_val OR key = 'default_transaction_isolation' ORDER BY 1
 
+--@ grantee: an expression over aclexplode()
+coalesce(nullif(grantee, 0)::regrole::text, 'PUBLIC')
+
+--@ grant_option: likewise
+CASE WHEN is_grantable THEN ' WITH GRANT OPTION' ELSE '' END
+
+--@ schema_privileges: an expression over pg_namespace; statements that give a new schema this one's owner and privileges
+format('ALTER SCHEMA %I OWNER TO %s; REVOKE ALL ON SCHEMA %1$I FROM PUBLIC, %2$s; %3$s', nspname, nspowner::regrole, (
+    SELECT string_agg(format('GRANT %s ON SCHEMA %I TO %s%s; ', privilege_type, nspname, {grantee}, {grant_option}), '')
+    FROM aclexplode(coalesce(nspacl, acldefault('n', nspowner)))))
+
 --@ public_schema: a generator. pg_dump assumes the defaults of its own version.
-SELECT CASE WHEN has_schema_privilege('public', oid, 'CREATE') THEN 'GRANT CREATE ON SCHEMA public TO PUBLIC'
-    ELSE 'REVOKE CREATE ON SCHEMA public FROM PUBLIC' END
-FROM pg_namespace WHERE nspname = 'public'
+SELECT {schema_privileges} FROM pg_namespace WHERE nspname = 'public'
+
+--@ own_defaults: statements that suspend this role's default privileges, and statements that restore them
+SELECT string_agg(format('%s REVOKE %s FROM %s; ', head, privilege, {grantee}), ''),
+    string_agg(format('%s GRANT %s TO %s%s; ', head, privilege, {grantee}, {grant_option}), '')
+FROM pg_default_acl JOIN pg_roles o ON o.oid = defaclrole, aclexplode(defaclacl),
+    concat('ALTER DEFAULT PRIVILEGES', ' IN SCHEMA ' || nullif(defaclnamespace, 0)::regnamespace) head,
+    concat(privilege_type, ' ON ', CASE defaclobjtype WHEN 'r' THEN 'TABLES' WHEN 'S' THEN 'SEQUENCES' ELSE 'SCHEMAS' END) privilege
+WHERE rolname = current_user AND grantee <> defaclrole AND defaclobjtype IN ('r', 'S', 'n')
 
 --@ unvalidated: a subquery, given the replica's earlier relation_names; the checks that the rows of a copy may violate
 (SELECT oid, conname, coninhcount, CASE conrelid WHEN 0 THEN 'DOMAIN ' || contypid::regtype ELSE 'TABLE ' || conrelid::regclass END AS owner
@@ -237,8 +259,12 @@ WHERE relkind IN ('r', 'p', 'S', 'm') AND name NOT IN (SELECT unnest({1}::text[]
     SELECT objid FROM pg_depend WHERE classid = 'pg_class'::regclass AND refclassid = classid AND deptype IN ('a', 'i')))
 
 --@ create_schemas: a generator, given new_relations
-SELECT DISTINCT format('DO %L', format('BEGIN CREATE SCHEMA %I AUTHORIZATION %s; EXCEPTION WHEN duplicate_schema THEN END', nspname, nspowner::regrole))
-FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace WHERE c.oid = ANY ({1}::oid[]) AND nspname <> 'public'
+SELECT format('DO %L', format('BEGIN CREATE SCHEMA %I; %s EXCEPTION WHEN duplicate_schema THEN END', nspname, {schema_privileges}))
+FROM pg_namespace WHERE oid IN (SELECT relnamespace FROM pg_class WHERE oid = ANY ({1}::oid[])) AND nspname <> 'public'
+
+--@ adoption_warnings: given new_relations
+SELECT format('publication %I has table %s only at the primary; add it at the replica too', pubname, prrelid::regclass)
+FROM pg_publication_rel JOIN pg_publication p ON p.oid = prpubid WHERE prrelid = ANY ({1}::oid[]) AND pubname <> 'linera_migrate' ORDER BY 1
 
 --@ attach_children: a generator, given new_relations. A partition gets the triggers of its parent again.
 SELECT concat((SELECT string_agg(format('DROP TRIGGER IF EXISTS %I ON %s; ', tgname, name), '') FROM pg_trigger WHERE tgrelid = r.oid AND tgparentid <> 0),
@@ -422,19 +448,22 @@ UNION ALL SELECT format('sequence %s is used by an expression or a domain; check
         SELECT refobjid FROM pg_depend LEFT JOIN pg_attrdef d ON classid = 'pg_attrdef'::regclass AND d.oid = objid
         WHERE classid = 'pg_type'::regclass AND deptype = 'n' OR pg_get_expr(adbin, adrelid) !~ '^nextval[(].*::regclass[)]$')
 UNION ALL SELECT 'PostgreSQL cannot tell whether the primary has created or replaced tables since the last "migrate start"; their rows are lost'
-    WHERE to_regclass('linera_catalog.placement') IS NULL
+    WHERE NOT {is_linera}
 UNION ALL SELECT 'the primary still seemed reachable, and stays writable' WHERE {1} = 'streaming'
 UNION ALL SELECT 'the stream had stopped, so this database may lack many transactions' WHERE {1} IN ('paused', 'disabled')
 
---@ refresh_views: a generator. A view comes after those that it names, and otherwise after older ones, which its functions may read.
+--@ populated_views: the names of those, as an array. A view comes after those that it names, and otherwise after older ones, which its functions may read.
 WITH RECURSIVE used (oid, depth) AS (
     SELECT oid, 0 FROM pg_class WHERE relkind = 'm'
     UNION SELECT refobjid, depth + 1 FROM used JOIN pg_rewrite w ON ev_class = used.oid
         JOIN pg_depend ON classid = 'pg_rewrite'::regclass AND objid = w.oid
     WHERE refclassid = 'pg_class'::regclass AND refobjid <> ev_class AND depth < 100)
-SELECT {as_owner} || 'REFRESH MATERIALIZED VIEW ' || r.name
-FROM (SELECT oid, max(depth) AS depth FROM used GROUP BY 1) u JOIN {relations} r USING (oid)
-WHERE relkind = 'm' AND relispopulated ORDER BY depth DESC, oid
+SELECT coalesce(array_agg(name ORDER BY depth DESC, oid), ARRAY[]::text[])
+FROM (SELECT oid, max(depth) AS depth FROM used GROUP BY 1) u JOIN {relations} r USING (oid) WHERE relkind = 'm' AND relispopulated
+
+--@ refresh_views: a generator, given populated_views
+SELECT {as_owner} || 'REFRESH MATERIALIZED VIEW ' || r.name FROM {relations} r JOIN unnest({1}::text[]) WITH ORDINALITY v (name, place) USING (name)
+ORDER BY place
 
 --@ snapshot:
 BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; SELECT FROM pg_catalog.pg_namespace LIMIT 1

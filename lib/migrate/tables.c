@@ -89,6 +89,13 @@ status migration_check_complete(struct migration *m)
 
 /* ---- new tables ---- */
 
+status side_suspend_defaults(struct migration_side *s, const char **restore)
+{
+    TRY_RETURN(RUN(s, "own_defaults"));
+    *restore = side_copy_cell(s, 1);
+    return side_query(s, side_copy_cell(s, 0));
+}
+
 /* Each is created with all its indexes and constraints, and is then attached to its parent. */
 status migration_adopt(struct migration *m)
 {
@@ -98,18 +105,21 @@ status migration_adopt(struct migration *m)
     const char *known = side_copy_cell(r, 0);
 
     TRY_RETURN(RUN(p, "new_relations", known));
-    const char *oids = side_copy_cell(p, 0);
+    const char *oids = side_copy_cell(p, 0), *defaults;
 
     if (oids[0] == '\0')
         return STATUS_OK;
     fprintf(stderr, "adopting %s\n", side_cell(p, 1));
+    TRY_RETURN(side_print_warnings(p, STEP("adoption_warnings", oids)));
     TRY_RETURN(attempts_begin(r));
+    TRY_RETURN(side_suspend_defaults(r, &defaults));
     TRY_RETURN(schema_generate(p, r, STEP("create_schemas", oids)));
     TRY_RETURN(schema_copy(p, &(struct schema_request){oids, .for_postgresql = !r->is_linera}, r));
     TRY_RETURN(schema_generate(p, r, STEP("attach_children", oids)));
     TRY_RETURN(findings_need_no_errors(m));
     TRY_RETURN(side_postpone(r, known));
     TRY_RETURN(GENERATE(r, "add_triggers"));
+    TRY_RETURN(side_query(r, defaults));
     return side_query(r, "COMMIT");
 }
 

@@ -82,6 +82,8 @@ PROBES = [
     "select to_tsvector('Hauser running'), current_schemas(false), current_setting('transaction_isolation'), length('a\\tb'), app.mode()",
     "select xmlelement(name a, decode('00ff', 'hex')), current_setting('statement_timeout'), current_setting('lock_timeout')",
     "select has_schema_privilege('reader@', 'public', 'create'), pg_has_role('reader@', 'member'), last_value, is_called from app.numbers",
+    "select nspname, nspowner::regrole, array(select a::text from unnest(coalesce(nspacl, acldefault('n', nspowner))) a order by a::text collate \"C\") "
+    "from pg_namespace where nspname in ('app', 'public') order by 1",
     "table app.shown", "select app.ambiguous(5)"]
 
 # For the schemas of other projects.
@@ -155,6 +157,8 @@ def make(r, version, locales):
             source.probes.append(probe)
     source.schema.append("grant usage on schema app to reader@; grant select on all tables in schema app to reader@")
     add_settings(r, source, version, locales)
+    source.settings += r.sample(["revoke create on schema public from public", "alter schema public owner to owner@", "grant all on schema public to reader@"],
+                                r.randint(0, 2))
     if r.random() < 0.2:
         source.obstacles = {word: sql for word, since, sql in r.sample(OBSTACLES, r.randint(1, 3)) if version >= since}
     if encoding == "WIN1252" and r.random() < 0.3:

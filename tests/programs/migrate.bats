@@ -160,6 +160,31 @@ there_and_back() {
     [[ $output == *'PostgreSQL cannot tell whether the primary has created'* ]]
 }
 
+@test "adopted tables and schemas have the primary's privileges, whatever the default ones are" {
+    postgres_shop
+    at "$SOURCE" 'alter default privileges grant all on tables to app'
+    migrate start
+    at "$SOURCE" 'create schema n; grant usage on schema n to app; create table n.s (k int primary key, pay int); revoke all on n.s from app' \
+        'grant select (k) on n.s to app; create publication own for table n.s'
+    run -0 migrate start
+    [[ $output == *'publication own has table n.s only at the primary'* ]]
+    for side in "$SOURCE" "$TARGET"; do
+        answers "$side" "select has_schema_privilege('app', 'n', 'usage'), has_table_privilege('app', 'n.s', 'select'),
+            has_column_privilege('app', 'n.s', 'k', 'select'), has_table_privilege('app', 'linera_migrate.state', 'update')" 't|f|t|f'
+        answers "$side" "select count(*) >= 7 from pg_default_acl, aclexplode(defaclacl) where grantee = 'app'::regrole" t
+    done
+}
+
+@test "a materialized view gets the source's time zone, although the target's superuser has another" {
+    postgres_shop
+    at "$LINERA" "alter role postgres set timezone = 'America/Lima'"
+    at "$SOURCE" "alter database old set timezone = 'Asia/Tokyo'; set timezone = 'Asia/Tokyo';
+        create materialized view hour as select extract(hour from to_timestamp(0)); alter table hour owner to app"
+    migrate start
+    migrate cutover
+    answers "$TARGET" 'table hour' 9
+}
+
 @test "check refuses a role with members that is a superuser only at the target" {
     postgres_shop
     at "$LINERA" 'create role app superuser'
