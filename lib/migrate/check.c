@@ -155,6 +155,8 @@ status migration_survey(struct migration *m, bool is_starting, struct survey *ou
     TRY_RETURN(check_source(m, is_starting, out));
     TRY_RETURN(RUN(source, "roles"));
     TRY_RETURN(findings_add(cluster, STEP("role_findings", side_cell(source, 0))));
+    TRY_RETURN(RUN(source, "all_memberships"));
+    TRY_RETURN(findings_add(cluster, STEP("membership_findings", side_cell(source, 0))));
     TRY_RETURN(RUN(source, "plain_roles"));
     TRY_RETURN(findings_add(cluster, STEP("superuser_findings", side_cell(source, 0))));
     if (out->exists)

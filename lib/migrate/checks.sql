@@ -88,16 +88,31 @@ SELECT CASE WHEN is_other THEN 'error' ELSE 'warning' END, 'role ' || rolname, '
 FROM pg_roles JOIN json_each_text({1}) ON key = rolname, LATERAL (SELECT value <> coalesce({role_tenant}, '')) t (is_other)
 WHERE rolname <> current_user ORDER BY 2
 
---@ plain_roles: those that are not superusers, and whether it would change what others may do if they became one
-SELECT coalesce(json_object_agg(rolname, oid IN (SELECT roleid FROM pg_auth_members JOIN pg_roles m ON m.oid = member WHERE NOT m.rolsuper)
-    OR oid IN (SELECT relowner FROM {relations} r UNION SELECT proowner FROM pg_proc WHERE prosecdef)
-        AND EXISTS (SELECT FROM pg_class WHERE relrowsecurity AND (relforcerowsecurity OR relowner <> o.oid))), json_build_object())
-FROM pg_roles o WHERE NOT rolsuper AND oid NOT IN ({neighbours})
+--@ plain_roles: those that are not superusers, and whether others would gain privileges if they became one
+SELECT coalesce(json_object_agg(rolname, oid IN (
+        SELECT roleid FROM pg_auth_members JOIN pg_roles m ON m.oid = member WHERE NOT m.rolsuper
+        UNION SELECT proowner FROM pg_proc WHERE prosecdef
+        UNION SELECT v.relowner FROM pg_class t, {relations} v
+            WHERE t.relrowsecurity AND v.relkind IN ('v', 'm') AND (t.relforcerowsecurity OR t.relowner <> v.relowner)
+        UNION SELECT relowner FROM pg_class WHERE relrowsecurity AND relforcerowsecurity)), json_build_object())
+FROM pg_roles WHERE NOT rolsuper AND oid NOT IN ({neighbours})
 
 --@ superuser_findings: given the source's plain_roles
 SELECT CASE WHEN value::boolean THEN 'error' ELSE 'warning' END, 'role ' || rolname, 'it is a superuser only at the target'
-    || CASE WHEN value::boolean THEN ', so its members or its views would gain privileges; rename one of the two roles' ELSE '' END
+    || CASE WHEN value::boolean THEN ', so its members, views or functions would gain privileges; rename one of the two roles' ELSE '' END
 FROM pg_roles JOIN json_each_text({1}) ON key = rolname WHERE rolsuper ORDER BY 2
+
+--@ memberships: a subquery
+(SELECT DISTINCT m.rolname::text AS member, r.rolname::text AS role FROM pg_auth_members JOIN pg_roles r ON r.oid = roleid JOIN pg_roles m ON m.oid = member
+WHERE m.rolname !~ '^pg_' AND m.oid NOT IN ({neighbours}))
+
+--@ all_memberships:
+SELECT json_agg(m) FROM {memberships} m
+
+--@ membership_findings: given the source's all_memberships
+SELECT 'warning', 'role ' || member, format('it becomes a member of %I, and so gets that role''s privileges in all databases of the target', role)
+FROM (SELECT * FROM json_to_recordset(nullif({1}, '')::json) s (member text, role text) EXCEPT {memberships}) m
+WHERE role IN (SELECT rolname FROM pg_roles) ORDER BY 2, 3
 
 --@ target_findings: for a database that exists, given the source's collation
 SELECT 'error', 'target', format('database %I is not empty', current_database()) WHERE EXISTS {relations}
@@ -189,7 +204,8 @@ UNION ALL SELECT indrelid, format('CASE WHEN %s THEN %s > 8100 END', coalesce(mi
         format('a key of index %s exceeds the limit of 8 KiB; shorten it, or index a hash of it', indexrelid::regclass)
     FROM pg_index JOIN {relations} r ON r.oid = indexrelid JOIN pg_am a ON a.oid = relam
         JOIN pg_attribute ON attrelid = indexrelid AND attnum <= indnkeyatts JOIN pg_type t ON t.oid = atttypid
-    WHERE amname = 'btree' AND atttypmod NOT BETWEEN 0 AND 2000 AND (typcategory = 'S' OR typname = 'bytea') GROUP BY indrelid, indexrelid
+    WHERE amname = 'btree' AND indisvalid AND atttypmod NOT BETWEEN 0 AND 2000 AND (typcategory = 'S' OR typname = 'bytea')
+    GROUP BY indrelid, indexrelid
 -- Only the clock or a function can make a check fail for a row that it has accepted.
 UNION ALL SELECT conrelid, format('NOT (%s)', pg_get_expr(conbin, conrelid)),
         format('a row no longer satisfies constraint %I; correct it, or make the constraint NOT VALID', conname)
@@ -205,14 +221,14 @@ UNION ALL SELECT attrelid, format('NOT pg_catalog.isfinite(%I)', attname), forma
     FROM pg_attribute JOIN pg_type t ON t.oid = atttypid
     WHERE 'interval'::regtype IN (t.oid, typbasetype) AND current_setting('server_version_num')::int >= 170000
 -- The conversion fails for a byte that is no character.
-UNION ALL SELECT oid, $$pg_catalog.convert_to(ROW(t.*)::text, 'UTF8') IS NULL$$, ''
+UNION ALL SELECT oid, format($$pg_catalog.convert_to(ROW(%I.*)::text, 'UTF8') IS NULL$$, relname), ''
     FROM {relations} r WHERE getdatabaseencoding() NOT IN ({1}, 'LATIN1'))
 
 --@ trial_queries: given the target's encoding; for each table, two COPY commands for some of its rows, and a query for a row that cannot be stored
 -- The plan needs function_path, but a regclass must be printed without a path.
 SELECT name, format($$COPY (SELECT %s FROM ONLY %s WHERE (SELECT pg_catalog.set_config('search_path', '', true)) IS NOT NULL LIMIT 100) TO STDOUT$$,
         columns, name), format('COPY %s (%s) FROM STDIN', name, columns),
-    'SELECT pg_catalog.min(CASE ' || cases || ' END) FROM ONLY ' || name || ' t'
+    'SELECT pg_catalog.min(CASE ' || cases || ' END) FROM ONLY ' || name
 FROM {relations} r
     JOIN (SELECT attrelid, string_agg(quote_ident(attname), ', ' ORDER BY attnum) AS columns FROM pg_attribute
         WHERE attnum > 0 AND NOT attisdropped AND attgenerated = '' GROUP BY 1) c ON c.attrelid = r.oid

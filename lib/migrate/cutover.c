@@ -13,6 +13,13 @@ status migration_copy_sequences(struct migration *m)
     return STATUS_OK;
 }
 
+/* The target has stored all settings, also those of the source's configuration. */
+status migration_refresh_views(struct migration *m)
+{
+    TRY_RETURN(RUN(m->primary, "populated_views"));
+    return side_generate(&m->target, m->replica, STEP("refresh_views", side_cell(m->primary, 0)));
+}
+
 static status warn_of_roles(struct migration_side *p, struct migration_side *r)
 {
     TRY_RETURN(RUN(p, "role_states"));
@@ -62,8 +69,7 @@ static status prepare(struct migration *m)
     if (!m->skips_sample)
         TRY_RETURN(migration_compare_samples(m));
     TRY_RETURN(GENERATE(m->primary, "add_triggers"));
-    TRY_RETURN(RUN(p, "populated_views"));
-    TRY_RETURN(side_generate(&m->target, r, STEP("refresh_views", side_cell(p, 0))));
+    TRY_RETURN(migration_refresh_views(m));
     TRY_RETURN(migration_copy_sequences(m));
     return migration_drain(m);
 }

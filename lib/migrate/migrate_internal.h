@@ -189,5 +189,6 @@ status migration_compare_samples(struct migration *m) MUST_CHECK;
 /* ---- cutover.c ---- */
 
 status migration_copy_sequences(struct migration *m) MUST_CHECK;
+status migration_refresh_views(struct migration *m) MUST_CHECK;
 
 #endif

@@ -66,14 +66,20 @@ static status write_rows(struct migration_side *s, const char *sql, slice rows)
     return end_copy(s);
 }
 
+static const char *remedy_for_rows(status st)
+{
+    if (has_state(st, "42883 42704 42P01"))
+        return "give the functions of its indexes and constraints a search_path";
+    if (has_state(st, "23514"))
+        return "correct the rows at the source, or make a constraint that reads other tables NOT "
+               "VALID";
+    return "correct the rows at the source";
+}
+
 /* An earlier finding explains a missing table or privilege. */
 static void add_row_error(struct migration *m, const char *table, status st)
 {
-    const char *remedy = has_state(st, "42883 42704 42P01")
-                             ? "give the functions of its indexes and constraints a search_path"
-                         : has_state(st, "23514") ? "correct the rows at the source, or make a "
-                                                    "constraint that reads other tables NOT VALID"
-                                                  : "correct the rows at the source";
+    const char *remedy = remedy_for_rows(st);
 
     if (m->has_errors && has_state(st, "42P01 42703 42501 3F000"))
         st_clear(st);

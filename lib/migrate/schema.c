@@ -4,8 +4,6 @@
 #include "dump/schema/script.h"
 #include "migrate/migrate_internal.h"
 
-#define REMEDY "change or drop it at the source"
-
 enum { TITLE_SIZE_MAX = 120 };
 
 /* ---- statements ---- */
@@ -16,6 +14,27 @@ static bool begins_with_any(const char *sql, const char *const *words)
         if (begins_with(sql, *words))
             return true;
     return false;
+}
+
+static const char *remedy(const struct migration *m)
+{
+    return arena_printf(m->arena, "change or drop it at the %s",
+                        (m->primary != NULL ? m->primary : &m->source)->name);
+}
+
+/* It may follow the settings for it. NULL: `sql` is another statement. */
+static const char *refresh_in(const char *sql)
+{
+    return begins_with_any(sql, STEP("REFRESH ", "SET LOCAL ", "SELECT "))
+               ? strstr(sql, "REFRESH MATERIALIZED VIEW ")
+               : NULL;
+}
+
+/* The tables are still empty, so a view's query may divide by zero. It is refreshed after the copy. */
+static bool is_premature(const char *sql, status st)
+{
+    return refresh_in(sql) != NULL &&
+           (begins_with(status_sqlstate(st), "22") || has_state(st, "55000 P0001 P0002"));
 }
 
 /* It only concerns a role, an object or a setting that LineraDB lacks, or whose creation has failed. */
@@ -30,8 +49,10 @@ static bool is_dispensable(const char *sql, status st)
 /* It ends before the first literal, which may be a password. */
 static const char *title_of(struct arena *a, const char *sql)
 {
-    size_t size = strcspn(sql, "'(\n");
+    size_t size;
 
+    sql = refresh_in(sql) != NULL ? refresh_in(sql) : sql;
+    size = strcspn(sql, "'(\n");
     while (size > TITLE_SIZE_MAX || (size > 0 && ((uint8_t)sql[size] & 0xc0) == 0x80))
         size--;
     return arena_cstr(a, ascii_trim(slice_make(sql, size)));
@@ -46,9 +67,11 @@ static status attempt(struct migration_side *s, const char *sql)
         return STATUS_OK;
     st = side_query(s, sql);
     TRY_RETURN(attempt_end(s, &st));
-    if (!st_ok(st) && !is_dispensable(sql, st))
-        finding_add_status(m, "error", title_of(m->arena, sql), st, REMEDY);
-    else if (!st_ok(st) && !m->has_errors)
+    if (st_ok(st) || is_premature(sql, st))
+        st_clear(st);
+    else if (!is_dispensable(sql, st))
+        finding_add_status(m, "error", title_of(m->arena, sql), st, remedy(m));
+    else if (!m->has_errors)
         finding_add_status(m, "warning", title_of(m->arena, sql), st, "it is left out");
     else
         st_clear(st);
@@ -132,13 +155,12 @@ static status read_catalog(struct migration_side *from, struct schema_request re
 
     request.without_passwords = !from->is_superuser;
     request.lists_refusals = true;
-    request.confines_defaults = !from->is_linera;
     TRY_RETURN(RUN(from, "snapshot"));
     st = schema_read(from->conn, m->arena, &request, out);
     add_lines(m, "warning", &out->notes, "");
-    add_lines(m, "error", &out->refusals, "; " REMEDY);
+    add_lines(m, "error", &out->refusals, arena_printf(m->arena, "; %s", remedy(m)));
     if (status_code(st) == ST_FEATURE_NOT_SUPPORTED)
-        finding_add_status(m, "error", "schema", st, REMEDY);
+        finding_add_status(m, "error", "schema", st, remedy(m));
     else
         TRY_RETURN(st);
     return side_query(from, "ROLLBACK");
@@ -179,12 +201,14 @@ static status carry_settings(struct migration_side *s, const char *encoding)
 }
 
 /* pg_dump leaves out the roles, the database itself, and the contents of materialized views. */
-static status create_by_pg_dump(struct migration_side *s, struct buf *script)
+static status create_by_pg_dump(struct migration_side *s, struct schema_request request,
+                                struct buf *script)
 {
     struct migration_side       *source = &s->migration->source;
     SCOPED(schema) struct schema rest = {0};
 
-    TRY_RETURN(read_catalog(source, (struct schema_request){"{}", .with_roles = true}, &rest));
+    request.tables = "{}";
+    TRY_RETURN(read_catalog(source, request, &rest));
     TRY_RETURN(run_part(s, &rest.before));
     TRY_RETURN(run_script(s, script));
     TRY_RETURN(side_set_up(s));
@@ -199,14 +223,21 @@ static status create_objects(struct migration_side *s)
 {
     struct migration      *m = s->migration;
     SCOPED(buf) struct buf script = {0};
-    status                 st = pg_dump_schema(&m->source, &script);
+    struct schema_request  request = {.with_roles = true};
+    status                 st;
 
+    if (!m->source.is_linera) { /* other databases of the target keep their settings */
+        TRY_RETURN(RUN(&m->source, "role_settings"));
+        TRY_RETURN(RUN(s, "shared_roles", side_cell(&m->source, 0)));
+        request.confined_roles = side_copy_cell(s, 0);
+    }
+    st = pg_dump_schema(&m->source, &script);
     if (st_ok(st))
-        return create_by_pg_dump(s, &script);
+        return create_by_pg_dump(s, request, &script);
     if (st != STATUS_NO_DATA)
         finding_add_status(m, m->pg_dump != NULL ? "error" : "warning", "pg_dump", st,
                            "the schema is read without it");
-    return schema_copy(&m->source, &(struct schema_request){.with_roles = true}, s);
+    return schema_copy(&m->source, &request, s);
 }
 
 /* This tests the connection from the cluster to the source, and creates no slot. */

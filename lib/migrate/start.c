@@ -101,6 +101,7 @@ status migration_start(struct migration *m)
         return status_hint(st, "the copy continues: run this command again");
     TRY_RETURN(st);
     TRY_RETURN(side_add_postponed(m->replica));
+    TRY_RETURN(migration_refresh_views(m));
     TRY_RETURN(migration_copy_sequences(m));
     return migration_describe(m);
 }

@@ -113,6 +113,13 @@ WHERE rolname <> current_user AND md5(rolpassword) IS DISTINCT FROM value ORDER 
 SELECT format('role %I has no password at the replica', key) FROM json_each_text({1}) JOIN pg_authid ON rolname = key
 WHERE rolname <> current_user AND rolcanlogin AND rolpassword IS NULL ORDER BY 1
 
+--@ role_settings:
+SELECT json_agg(r) FROM (SELECT oid, rolname, rolconfig::text FROM pg_roles WHERE rolconfig IS NOT NULL) r
+
+--@ shared_roles: given the source's role_settings; its OIDs of the roles that exist here with other settings, and 0 for all roles
+SELECT array_agg(s.oid) || 0::oid FROM json_to_recordset(nullif({1}, '')::json) s (oid oid, rolname text, rolconfig text) JOIN pg_roles r USING (rolname)
+WHERE s.rolconfig IS DISTINCT FROM r.rolconfig::text
+
 --@ has_role:
 SELECT EXISTS (SELECT FROM pg_roles WHERE rolname = {1})
 
@@ -141,11 +148,12 @@ WHERE setdatabase IN (0, {this_database}))
 --@ as_owner: an expression over relowner; statements that replace the step session, until the transaction ends, by that role's own settings.
 -- It is exact at LineraDB, where all settings are stored ones. At PostgreSQL, DEFAULT may be a setting of the connection.
 (SELECT string_agg(CASE WHEN value IS NULL THEN format('SET LOCAL %s TO DEFAULT; ', name)
-    ELSE format('SELECT pg_catalog.set_config(%L, %L, true); ', name, value) END, '' ORDER BY rank) FROM (
+    ELSE format($$SELECT pg_catalog.set_config(%L, %L, true) WHERE pg_catalog.current_setting('is_superuser')::boolean
+        OR %1$L NOT IN (SELECT name FROM pg_catalog.pg_settings WHERE context <> 'user'); $$, name, value) END, '' ORDER BY rank) FROM (
     SELECT 0 AS rank, name, CASE WHEN {is_linera} AND name <> 'lc_monetary' THEN boot_val END AS value FROM pg_settings
         WHERE name = ANY ({of_values}) OR name = 'lc_monetary'
     UNION ALL SELECT 1 + (setdatabase <> 0)::int + 2 * (setrole <> 0)::int, name, value FROM {stored_settings} s WHERE setrole IN (0, relowner)
-        AND (name = ANY ({of_values}) OR name LIKE '%.%' AND name NOT LIKE 'linera.%' AND name NOT IN (SELECT name FROM pg_settings))) x)
+        AND (name = ANY ({of_values}) OR name LIKE '%.%' AND name NOT LIKE 'linera.%')) x)
 
 --@ configured_names: PostgreSQL only, for a superuser
 SELECT string_agg(name, ',') FROM pg_file_settings WHERE name LIKE '%.%'
@@ -193,7 +201,8 @@ SELECT format('ALTER DATABASE %I SET %s', current_database(), CASE key
         FROM regexp_matches(value, '"((?:[^"]|"")*)"|([^,\s"]+)', 'g') WITH ORDINALITY e (m, n)), '''''')
     ELSE format('%I TO %L', key, value) END)
 FROM json_each_text({1}) LEFT JOIN pg_settings ON name = key
-WHERE value IS DISTINCT FROM boot_val OR key = 'default_transaction_isolation' ORDER BY 1
+WHERE value IS DISTINCT FROM boot_val OR key = 'default_transaction_isolation'
+    OR key IN (SELECT name FROM {stored_settings} s WHERE setdatabase = 0 AND setrole = 0) ORDER BY 1
 
 --@ grantee: an expression over aclexplode()
 coalesce(nullif(grantee, 0)::regrole::text, 'PUBLIC')
@@ -223,7 +232,8 @@ FROM pg_constraint WHERE contype = 'c' AND NOT convalidated AND conislocal
     AND CASE conrelid WHEN 0 THEN cardinality({1}::text[]) = 0 ELSE conrelid::regclass::text <> ALL ({1}::text[]) END)
 
 --@ postpone_unvalidated: a generator, given as for unvalidated
-SELECT format('CREATE TABLE IF NOT EXISTS linera_migrate.postponed (statements text); INSERT INTO linera_migrate.postponed VALUES (%L)', string_agg(concat(
+SELECT 'CREATE TABLE IF NOT EXISTS linera_migrate.postponed (statements text); '
+    || format('INSERT INTO linera_migrate.postponed VALUES (%L)', string_agg(concat(
     format('ALTER %s ADD CONSTRAINT %I %s; ', owner, conname, pg_get_constraintdef(oid)),
     format('COMMENT ON CONSTRAINT %I ON %s IS ', conname, regexp_replace(owner, '^TABLE ', ''))
         || quote_literal(obj_description(oid, 'pg_constraint')) || '; '), '' ORDER BY coninhcount DESC))
@@ -452,7 +462,7 @@ UNION ALL SELECT 'PostgreSQL cannot tell whether the primary has created or repl
 UNION ALL SELECT 'the primary still seemed reachable, and stays writable' WHERE {1} = 'streaming'
 UNION ALL SELECT 'the stream had stopped, so this database may lack many transactions' WHERE {1} IN ('paused', 'disabled')
 
---@ populated_views: the names of those, as an array. A view comes after those that it names, and otherwise after older ones, which its functions may read.
+--@ populated_views: an array of names. A view comes after those that it names, and otherwise after older ones, which its functions may read.
 WITH RECURSIVE used (oid, depth) AS (
     SELECT oid, 0 FROM pg_class WHERE relkind = 'm'
     UNION SELECT refobjid, depth + 1 FROM used JOIN pg_rewrite w ON ev_class = used.oid

@@ -29,7 +29,8 @@ BASE = """create schema app; create schema "odd ""one"; create type app.mood as 
     create function app.mode() returns text stable language sql as $$ select coalesce(current_setting('app.mode', true), '') $$;
     create table app.plain (id int primary key, v text); insert into app.plain values (1, 'a');
     create function app.ambiguous(id int) returns int language plpgsql as 'begin return (select min(id) from app.plain); end';
-    create materialized view app.shown as select to_timestamp(id)::text as at, make_interval(1, id)::text as span, app.mode() from app.plain where id = 1;"""
+    create materialized view app.shown as select to_timestamp(id)::text as at, make_interval(1, id)::text as span, app.mode() from app.plain where id = 1;
+    create materialized view app.share as select 100 / count(*) from app.plain;"""
 # The name, its first version, its definitions, and a query.
 FEATURES = [
     ("partitions", 13, """create table app.event (id int, day date, primary key (id, day)) partition by range (day);

@@ -193,6 +193,21 @@ there_and_back() {
     at "$SOURCE" 'create role web in role app'
     run -5 migrate check
     [[ $output == *'would gain privileges'* ]]
+    at "$SOURCE" 'drop role web' "create function f() returns int security definer return 1; alter function f owner to app"
+    run -5 migrate check
+    [[ $output == *'would gain privileges'* ]]
+}
+
+@test "the target's roles keep their settings in other databases, and its defaults do not replace the source's" {
+    postgres_shop
+    at "$LINERA" "create role app login; create role web; alter role all set datestyle = 'German'"
+    at "$SOURCE" "create role web in role app; alter role app set timezone = 'Asia/Tokyo'"
+    run -0 migrate start
+    [[ $output == *'role web: it becomes a member of app'* ]]
+    settings="select current_setting('timezone'), current_setting('datestyle')"
+    answers "$TARGET user=app" "$settings" 'Asia/Tokyo|ISO, MDY'
+    answers "$LINERA user=app dbname=postgres" "$settings" 'UTC|German, DMY'
+    answers "$TARGET" 'table a' 2
 }
 
 @test "check reports obstacles, shows no password, and leaves nothing behind" {

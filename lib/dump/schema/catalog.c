@@ -343,9 +343,11 @@ static void put_first_tables(const struct reading *r, int version, struct buf *q
     const struct schema_request *request = r->request;
 
     buf_printf(
-        query, "WITH request AS (SELECT %s::oid[] AS tables, %s AS roles, %s AS confines), %s%s",
+        query,
+        "WITH request AS (SELECT %s::oid[] AS tables, %s AS roles, '%s'::oid[] AS confined), %s%s",
         request->tables != NULL ? arena_printf(r->arena, "'%s'", request->tables) : "NULL",
-        request->with_roles ? "true" : "false", request->confines_defaults ? "true" : "false",
+        request->with_roles ? "true" : "false",
+        request->confined_roles != NULL ? request->confined_roles : "{}",
         r->has_placement ? "" : postgresql_catalog,
         request->without_passwords ? roles_without_passwords : "");
     for (size_t i = 0; i < ARRAY_LEN(catalog_versions); i++)

@@ -13,8 +13,9 @@ struct schema_request {
      * objects. */
     const char *tables;
     bool        with_roles, for_postgresql;
+    /* The OIDs of roles whose settings are to apply only in this database; 0 is ALL. May be NULL. */
+    const char *confined_roles;
     bool        without_passwords; /* which only a superuser can read */
-    bool        confines_defaults; /* the settings of all roles become those of the database */
     bool lists_refusals; /* instead of failing at the first; the script may then be invalid */
 };
 

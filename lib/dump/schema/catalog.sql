@@ -1,6 +1,6 @@
 -- Catalog queries that generate the DDL for a database's objects. README.md explains the sections and their columns.
 -- This first part is prepended to each query. The search path is empty, so the server schema-qualifies all user object names.
-WITH wanted AS (SELECT tables, tables IS NULL AS everything, roles, confines,
+WITH wanted AS (SELECT tables, tables IS NULL AS everything, roles, confined,
     -- The target's name is known only when the dump is loaded.
     E'SELECT %L || pg_catalog.quote_ident(pg_catalog.current_database()) || %L\n\\gexec' AS on_database,
     -- An expression that matches may name a type, relation or function that comes later, so it is added after all of them.
@@ -546,13 +546,13 @@ ORDER BY 2
     FROM (SELECT setdatabase, setrole, n, split_part(o, '=', 1) AS option_name, substr(o, strpos(o, '=') + 1) AS option_value
         FROM pg_db_role_setting, unnest(setconfig) WITH ORDINALITY u (o, n) WHERE o NOT LIKE 'linera.tenant=%') s, wanted
     WHERE setdatabase IN (SELECT oid FROM this_database) OR (setdatabase = 0 AND roles AND setrole NOT IN (TABLE neighbours)
-        AND NOT (confines AND setrole = 0 AND option_name IN (
-            SELECT split_part(o, '=', 1) FROM pg_db_role_setting JOIN this_database d ON d.oid = setdatabase, unnest(setconfig) o WHERE setrole = 0))))
+        AND NOT (setrole = ANY (confined) AND (setrole, option_name) IN (
+            SELECT setrole, split_part(o, '=', 1) FROM pg_db_role_setting JOIN this_database d ON d.oid = setdatabase, unnest(setconfig) o))))
 SELECT name, own, sql FROM (
     SELECT n, option_name = 'gc_window' OR option_name LIKE 'linera.%' AS own,
         concat(option_name, ' of ', CASE WHEN setrole <> 0 THEN 'role ' || setrole::regrole WHEN setdatabase = 0 THEN 'all roles'
             ELSE 'the database' END) AS name, concat(setdatabase = 0, nullif(setrole, 0)::regrole) AS owner, CASE
-            WHEN setdatabase = 0 AND NOT (confines AND setrole = 0) THEN concat('ALTER ROLE ', coalesce(nullif(setrole, 0)::regrole::text, 'ALL'), clause)
+            WHEN setdatabase = 0 AND setrole <> ALL (confined) THEN concat('ALTER ROLE ', coalesce(nullif(setrole, 0)::regrole::text, 'ALL'), clause)
             WHEN setrole = 0 THEN format(on_database, 'ALTER DATABASE ', clause)
             ELSE format(on_database, format('ALTER ROLE %s IN DATABASE ', setrole::regrole), clause) END AS sql
         FROM settings, wanted
