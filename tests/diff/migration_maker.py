@@ -72,7 +72,7 @@ OBSTACLES = [
     ("transform_null_equals", 13, "alter database db@ set transform_null_equals = on"),
     ("8 KiB", 13, "create index on app.plain (v); insert into app.plain select g, case g when 200 then repeat('a', 9000) end from generate_series(2, 200) g"),
     ("index app.wide", 13, """create table app.pairs (id int primary key, a text); alter table app.pairs owner to owner@;
-        create index wide on app.pairs (a, lower(a)); insert into app.pairs select g, repeat('a', g * 25) from generate_series(1, 200) g"""),
+        create index wide on app.pairs (a, lower(a)); insert into app.pairs select g, repeat('a', g / 200 * 5000) from generate_series(1, 200) g"""),
     ("no longer satisfies", 13, """create table app.due (id int primary key, at timestamptz check (at >= now())); alter table app.due owner to owner@;
         insert into app.due select g, case g when 200 then now() end from generate_series(1, 200) g"""),
     ("app.later", 16, "create function app.later() returns boolean language sql as $$ select '1' is json $$"),
