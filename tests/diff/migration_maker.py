@@ -136,6 +136,8 @@ def add_table(r, source, number, word):
 
 def add_settings(r, source, version, locales):
     choices = dict(SETTINGS, **{"idle_session_timeout": ["'2s'"]} if version >= 14 else {})
+    if source.encoding in ("WIN1251", "EUC_JP"):  # PostgreSQL cannot load its German stop words there
+        choices["default_text_search_config"] = ["'pg_catalog.simple'"]
     if money := [repr(name) for name in ("es_AR.UTF-8", "de_DE.UTF-8", "ja_JP.UTF-8") if name in locales and source.encoding == "UTF8"]:
         choices["lc_monetary"] = money
     for name in r.sample(sorted(choices), r.randint(0, 6)):
