@@ -1,5 +1,6 @@
 /* With the option compare_schemas, a subscription lists the tables, parents and columns that only
- * one of its two databases has, and the tables that are not streamed. A publication does not show those, so a standby would lose them unnoticed. */
+ * one of its two databases has, and the tables that are not streamed. The stream does not show
+ * those, so a standby would lose them unnoticed. */
 #include "base/sort.h"
 #include "sql/catalog/named/publication.h"
 #include "sql/table/table.h"
@@ -32,7 +33,8 @@ enum {
 
 enum fact { HAS_TABLE = 't', HAS_COLUMN = 'c', HAS_PARENT = 'p', IS_PUBLISHED = 's' };
 
-/* In the order of the list. The step "losses" of lib/migrate/steps.sql matches the texts of the first three. */
+/* In the order of the list. The step "losses" of lib/migrate/steps.sql matches the texts of the
+ * first three. */
 enum kind { ONLY_PUBLISHER, UNPUBLISHED, PARENT, UNSUBSCRIBED, ONLY_SUBSCRIBER, COLUMN };
 
 struct difference {
