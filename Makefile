@@ -27,7 +27,9 @@ VERSION := $(shell sed -n 's/^.define LINERA_VERSION  *"\(.*\)"/\1/p' lib/base/v
 PKGS      := libuv libssl libcrypto libsodium libcurl libcjson libpq readline liblz4 \
              libzstd zlib libxxhash gmp icu-i18n icu-uc libpcre2-8 libprotobuf-c
 PKG_CFLAGS := $(patsubst -I%,-isystem %,$(filter-out -I/usr/include,$(shell pkg-config --cflags-only-I $(PKGS) 2>/dev/null)))
-PKG_LIBS   := -Wl,--as-needed $(shell pkg-config --libs $(PKGS) 2>/dev/null) -lpg_query -lstemmer -lcrypt -lboost_context -lpthread -lm
+# scripts/fetch-parser fills PARSER where the system's libpg_query is too old for the dialect 17. The folder need not exist.
+PARSER     := build/parser
+PKG_LIBS   := -Wl,--as-needed $(shell pkg-config --libs $(PKGS) 2>/dev/null) -L$(PARSER)/lib -lpg_query -lstemmer -lcrypt -lboost_context -lpthread -lm
 
 # ---- flags -----------------------------------------------------------------------
 # DEBUG=-g1 keeps only what a backtrace needs, and compiles the same code sooner. A value such as DEBUG=1 is meant for other programs.
@@ -85,7 +87,7 @@ ifneq ($(WERROR),)
 WARN    += -Werror
 endif
 
-CFLAGS_ALL  := $(BASE) $(OPT) $(WARN) $(HARDEN) $(INC) $(CFLAGS)
+CFLAGS_ALL  := $(BASE) $(OPT) $(WARN) $(HARDEN) $(INC) $(CFLAGS) -I$(PARSER)/include
 # Test builds link some 200 programs, which mold does in a fraction of the time.
 ifneq ($(and $(filter test draft san-quick coverage,$(BUILD)),$(shell command -v mold)),)
 LDOPT       += -fuse-ld=mold
@@ -157,22 +159,24 @@ $(LIB): $(LIB_OBJ)
 	@$(AR) rcs $@ $(LIB_OBJ)
 
 # Every object waits for the generated headers, so a missing or unsupported library is reported before anything is compiled.
-CHECK_LIBRARIES = CC='$(CC)' CFLAGS='$(CFLAGS)' LDFLAGS='$(LDFLAGS)' scripts/check-libraries $(PKGS) libxml-2.0
+BUILD_ENV       = CC='$(CC)' CFLAGS='$(CFLAGS)' LDFLAGS='$(LDFLAGS)'
+CHECK_LIBRARIES = $(BUILD_ENV) scripts/check-libraries $(PKGS) libxml-2.0
 $(GEN_HDR) $(GEN_SRC): | $(OUT)/libraries-checked
 $(OUT)/libraries-checked:
 	@$(CHECK_LIBRARIES)
+	@$(BUILD_ENV) scripts/fetch-parser $(PARSER)
 	@mkdir -p $(@D) && touch $@
 check-libraries: ## name the libraries that are missing or have an unsupported version
 	@$(CHECK_LIBRARIES)
 .PHONY: check-libraries
 
-$(OUT)/%.o: %.c | $(GEN_HDR)
+$(OUT)/%.o: %.c $(wildcard $(PARSER)/version) | $(GEN_HDR)
 	@mkdir -p $(@D)
 	@echo "  CC  $<"
 	@$(CC) $(CFLAGS_ALL) -MMD -MP -c -o $@ $<
 
 # If two files of a unit disagree on a name, each is compiled alone. That also reports any other error in terms of its own file.
-$(OUT)/units/%.o: $(OUT)/units/%.c | $(GEN_HDR)
+$(OUT)/units/%.o: $(OUT)/units/%.c $(wildcard $(PARSER)/version) | $(GEN_HDR)
 	@echo "  CC  $<"
 	@if $(CC) $(CFLAGS_ALL) -MMD -MP -c -o $@ $< 2>$@.log; then cat $@.log >&2; else \
 	    files=$$(sed -n 's/^#include "\(.*\)"/\1/p' $<) && rm -f $@.*.o && \
@@ -340,7 +344,7 @@ fuzz:           ## run every fuzzer for FUZZ_SECONDS (clang's libFuzzer with ASa
 
 build/fuzz/bin/%: tests/fuzz/%.c tests/common/wire_world.c tests/common/any_message.c tests/common/control_world.c tests/common/http_world.c build/fuzz/liblinera.a
 	@mkdir -p $(@D)
-	@clang $(BASE) -O1 -fsanitize=fuzzer,address,undefined -DLINERA_DEBUG -DHEAP_ON_MALLOC $(INC) -o $@ $^ $(PKG_LIBS)
+	@clang $(BASE) -O1 -fsanitize=fuzzer,address,undefined -DLINERA_DEBUG -DHEAP_ON_MALLOC $(INC) -I$(PARSER)/include -o $@ $^ $(PKG_LIBS)
 
 bench: $(BENCH_BIN) ## run the micro-benchmarks
 	@for b in $(BENCH_BIN); do echo "== $$b"; $$b || exit 1; done
@@ -400,7 +404,7 @@ BINDIR  ?= $(PREFIX)/bin
 DOCDIR  ?= $(PREFIX)/share/doc/linera
 UNITDIR ?= $(PREFIX)/lib/systemd/system
 ZSHDIR  ?= $(PREFIX)/share/zsh/site-functions
-INSTALL_ENV = $(foreach v,DESTDIR PREFIX BINDIR DOCDIR UNITDIR ZSHDIR VERSION OUT PROGRAMS,$(v)='$(subst ','\'',$($(v)))')
+INSTALL_ENV = $(foreach v,DESTDIR PREFIX BINDIR DOCDIR UNITDIR ZSHDIR VERSION OUT PROGRAMS PARSER ONLY_DIALECT_15,$(v)='$(subst ','\'',$($(v)))')
 .PHONY: install install-strip uninstall dist deb release
 
 install: $(PROG_BIN) ## install programs, man pages, completions, documents, examples and the systemd unit under PREFIX (/usr/local)

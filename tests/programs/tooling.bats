@@ -67,6 +67,16 @@ script() { printf '#!/bin/sh\n%s\n' "$2" >"$1" && chmod +x "$1"; }
     make -s -C "$ROOT" check-libraries CFLAGS='-isystem "/no such/include"'
 }
 
+@test "without the newer parser, the build says so and continues" {
+    mkdir old
+    echo '#define PG_VERSION_NUM 150001' >old/pg_query.h
+    run -0 env CFLAGS="-I$PWD/old" FETCH_PARSER=no "$ROOT/scripts/fetch-parser" "$PWD/parser"
+    [[ $output == *'only the dialect 15'* && ! -e parser ]]
+    echo '#define PG_VERSION_NUM 170004' >old/pg_query.h
+    run -0 env CFLAGS="-I$PWD/old" FETCH_PARSER=no "$ROOT/scripts/fetch-parser" "$PWD/parser"
+    [ -z "$output" ]
+}
+
 @test "without dpkg, deps succeeds if the libraries are present" {
     mkdir bin
     find /usr/bin/ -mindepth 1 -maxdepth 1 ! -name 'dpkg*' ! -name 'apt*' ! -name npm -exec ln -s -t bin {} +
