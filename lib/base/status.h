@@ -180,7 +180,8 @@ typedef struct status_object *status;
     X(NO_DATA_FOUND, "P0002", false, "a query that must give a row gave none")                     \
     X(TOO_MANY_ROWS, "P0003", false, "a query that must give one row gave more")                   \
     X(ASSERT_FAILURE, "P0004", false, "an ASSERT statement has failed")                            \
-    X(UNSAFE_ENUM_VALUE, "55P04", false, "an enum value is not committed yet")
+    X(UNSAFE_ENUM_VALUE, "55P04", false, "an enum value is not committed yet")                     \
+    X(EVENT_TRIGGER_PROTOCOL, "39P03", false, "a function needs a running event trigger")
 
 enum status_code {
 #define X(name, sqlstate, retry, meaning) ST_##name,

@@ -75,6 +75,12 @@ enum { CLUSTER_VERSION_OLDEST = 1, CLUSTER_VERSION_NEWEST = 5 };
     X(INLINE_LOGS, 5, "logical messages")                                                          \
     X(UNLOGGED_TABLES, 5, "unlogged tables that are not published")                                \
     X(SCHEMA_COMPARISONS, 5, "the option compare_schemas")                                         \
+    X(DIALECTS, 5, "the dialect 17")                                                               \
+    X(LOCALE_C, 5, "a database with the locale C")                                                 \
+    X(FIFTH_FUNCTIONS, 5, "this function in a stored definition")                                  \
+    X(FIFTH_EXTENSIONS, 5, "this extension")                                                       \
+    X(LARGE_OBJECTS, 5, "large objects")                                                           \
+    X(EVENT_TRIGGERS, 5, "event triggers")                                                         \
     X(SORT_KEY_HASHES, 5, "indexes that record a hash of ICU's sort keys")
 
 enum gate {

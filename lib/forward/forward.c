@@ -419,7 +419,7 @@ static status fail(struct exchange *x, char message_type, status st, bool *is_do
 
     session_note_error(c->session);
     TRY_RETURN(connection_report(c, st));
-    *is_done = message_type == 'Q';
+    *is_done = is_among(message_type, "QF");
     c->skip_to_sync = !*is_done;
     if (!*is_done)
         return STATUS_OK;
@@ -446,7 +446,7 @@ static status finish_commit(struct exchange *x, const Forward__Answer *a, struct
 
         TRY_RETURN(connection_report(c, session_simple_query(c->session, rest)));
     }
-    return a->message_type == 'Q' || a->message_type == 'S' ? connection_ready(c) : STATUS_OK;
+    return is_among((char)a->message_type, "QFS") ? connection_ready(c) : STATUS_OK;
 }
 
 /* If `st` is OK, the transaction has committed but its result for the client is lost. Otherwise

@@ -7,6 +7,7 @@
 
 #include "base/status.h"
 #include "objstore/objstore.h"
+#include "sql/dialect.h"
 #include "storage/engine.h"
 #include "subscriber/subscriber.h"
 
@@ -38,9 +39,10 @@ struct node_options {
     const char *user;     /* first superuser of a new store */
     const char *password; /* for that user if it has none; may be NULL. Used only by node_start() */
     bool        user_is_given; /* by the operator: warn if the first superuser has another name */
-    const char *default_isolation; /* of a new cluster, such as "read committed"; may be NULL */
-    const char *temp_dir;          /* for temporary files of an in-memory store; NULL: "/tmp" */
-    struct node_address sql, http; /* http.host NULL: no HTTP server */
+    enum dialect default_dialect;   /* of the databases of a new cluster */
+    const char  *default_isolation; /* of a new cluster, such as "read committed"; may be NULL */
+    const char  *temp_dir;          /* for temporary files of an in-memory store; NULL: "/tmp" */
+    struct node_address sql, http;  /* http.host NULL: no HTTP server */
     /* For a store on disk. An in-memory store is always a standalone database. */
     struct node_address rpc;          /* where other nodes reach this one; host NULL: 127.0.0.1 */
     bool                rpc_may_move; /* use a free port if its own is taken */

@@ -54,6 +54,7 @@
 #include "storage/rekey.h"
 #include "trace/tracer.h"
 #include "txn/txn.h"
+#include "sql/parse/parse.h"
 #include "sql/system/cluster.h"
 
 enum {
@@ -117,6 +118,7 @@ static status start_storage(struct node *n)
     if (o.scrub_rate == 0)
         o.scrub_rate = SCRUB_RATE;
     o.path = n->options.store;
+    o.lacks_dialect_17 = parse_newest_dialect() < DIALECT_17;
     o.on_stop = damage_on_store_stopped;
     o.on_stop_ctx = n;
     TRY_RETURN(engine_open(n->env, &o, &n->engine));
@@ -300,6 +302,7 @@ static status start_replication(struct node *n)
                                     .clock_bound = n->clock_bound_found,
                                     .load = tell_load,
                                     .expelled = damage_on_expelled,
+                                    .lacks_dialect_17 = parse_newest_dialect() < DIALECT_17,
                                     .ctx = n};
     struct store_options       s = {.clock = n->clock,
                                     .engine = n->engine,
@@ -534,11 +537,13 @@ static bool may_pass(const struct node *n, status st)
 status node_open_catalog(const struct node *n, struct env *env, struct txn_system *txns,
                          struct catalog **out)
 {
-    struct log_limit limit = {.interval_us = LOG_INTERVAL_US};
+    struct log_limit     limit = {.interval_us = LOG_INTERVAL_US};
+    struct first_choices first = {.superuser = n->options.user,
+                                  .isolation = n->options.default_isolation,
+                                  .dialect = n->options.default_dialect};
 
     for (;;) {
-        status st = env == n->env ? catalog_open_with_isolation(env, txns, n->options.user,
-                                                                n->options.default_isolation, out)
+        status st = env == n->env ? catalog_open_in_cluster(env, txns, n->cluster, &first, out)
                                   : catalog_open_for_worker(env, txns, n->catalog, out);
 
         if (env == n->env ? !may_pass(n, st) : status_code(st) != ST_CONNECTION_FAILURE)

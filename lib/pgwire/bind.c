@@ -1,5 +1,6 @@
 #include "pgwire/bind.h"
 
+#include "pgwire/result.h"
 #include "sql/types/text/encoding.h"
 
 static status take_formats(struct arena *a, slice *body, const int16_t **formats, size_t *count)
@@ -9,9 +10,10 @@ static status take_formats(struct arena *a, slice *body, const int16_t **formats
 
     TRY_RETURN(wire_take_i16(body, &n));
     out = ARENA_ARRAY(a, int16_t, (uint16_t)n);
-    for (int i = 0; i < (uint16_t)n; i++)
-        TRY_RETURN(
-            wire_take_i16(body, &out[i])); /* any code: it is checked only where a value uses it */
+    for (int i = 0; i < (uint16_t)n; i++) { /* any code: it is checked only where a value uses it */
+        TRY_RETURN(wire_take_i16(body, &out[i]));
+        out[i] = MAX(out[i], FORMAT_CALL_BINARY + 1);
+    }
     *formats = out;
     *count = (uint16_t)n;
     return STATUS_OK;
@@ -49,6 +51,24 @@ status bind_take_values(struct arena *a, slice body, struct bind_values *out)
     TRY_RETURN(take_formats(a, &body, &out->formats, &out->format_count));
     TRY_RETURN(take_values(a, &body, out));
     TRY_RETURN(take_formats(a, &body, &out->result_formats, &out->result_format_count));
+    return wire_take_end(body);
+}
+
+status bind_take_call(struct arena *a, slice body, uint32_t *function, struct bind_values *out)
+{
+    static const int16_t formats[] = {FORMAT_CALL_TEXT, FORMAT_CALL_BINARY};
+    int32_t              oid;
+    int16_t              format;
+
+    *out = (struct bind_values){.result_format_count = 1};
+    TRY_RETURN(wire_take_i32(&body, &oid));
+    TRY_RETURN(take_formats(a, &body, &out->formats, &out->format_count));
+    TRY_RETURN(take_values(a, &body, out));
+    TRY_RETURN(wire_take_i16(&body, &format));
+    if (format != 0 && format != 1)
+        return status_new(ST_INVALID_PARAMETER_VALUE, "unsupported format code: %d", format);
+    *function = (uint32_t)oid;
+    out->result_formats = &formats[format];
     return wire_take_end(body);
 }
 

@@ -8,6 +8,9 @@
 
 /* `body`: all that follows the two names. *out is in `a`, and points into `body`. */
 status bind_take_values(struct arena *a, slice body, struct bind_values *out) MUST_CHECK;
+/* The same for the body of a FunctionCall. */
+status bind_take_call(struct arena *a, slice body, uint32_t *function, struct bind_values *out)
+    MUST_CHECK;
 
 /* As result_sink.peek_execute. */
 bool bind_peek_run(const struct wire *w, struct arena *a, size_t *offset,

@@ -294,6 +294,29 @@ static status on_query(struct connection *c, slice body)
     return connection_ready(c);
 }
 
+static status on_call(struct connection *c, slice body)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(c->env), NULL);
+    struct bind_values          v;
+    uint32_t                    function;
+
+    if (c->skip_to_sync)
+        return STATUS_OK;
+    status st =
+        c->is_walsender
+            ? status_new(ST_PROTOCOL_VIOLATION,
+                         "fastpath function calls not supported in a replication connection")
+            : bind_take_call(a, body, &function, &v);
+
+    if (st_ok(st))
+        st = session_call_function(c->session, function, &v);
+    else
+        session_note_error(c->session);
+    c->sink.has_answered_call = false;
+    TRY_RETURN(connection_report(c, st));
+    return connection_ready(c);
+}
+
 static status on_message(struct connection *c, char type, slice body)
 {
     switch (type) {
@@ -316,12 +339,7 @@ static status on_message(struct connection *c, char type, slice body)
     case 'f':
         return STATUS_OK;
     case 'F':
-        if (c->skip_to_sync)
-            return STATUS_OK;
-        session_note_error(c->session);
-        TRY_RETURN(connection_report(c, status_new(ST_FEATURE_NOT_SUPPORTED,
-                                                   "the function call protocol is not supported")));
-        return connection_ready(c);
+        return on_call(c, body);
     default:
         return status_new(ST_PROTOCOL_VIOLATION, "invalid frontend message type %d",
                           (unsigned char)type);

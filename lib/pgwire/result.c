@@ -101,10 +101,15 @@ static status put_value(struct wire *w, struct sql_context *c, const struct type
     return wire_check_size(w);
 }
 
+static bool is_of_call(const int16_t *formats)
+{
+    return formats != NULL && formats[0] <= FORMAT_CALL_BINARY;
+}
+
 static status check_formats(const int16_t *formats, size_t count)
 {
     for (size_t i = 0; formats != NULL && i < count; i++) {
-        if (formats[i] != 0 && formats[i] != 1)
+        if (formats[i] != 0 && formats[i] != 1 && !is_of_call(formats))
             return status_new(ST_INVALID_PARAMETER_VALUE, "unsupported format code: %d",
                               formats[i]);
     }
@@ -135,15 +140,20 @@ static status put_row(struct wire *w, struct sql_context *c, const struct batch 
     status st = STATUS_OK;
 
     expect_values(&w->out, b, types, row);
-    wire_begin(w, 'D');
-    wire_put_i16(w, (int)b->column_count);
+    if (UNLIKELY(b->column_count == 1 && is_of_call(formats))) {
+        wire_begin(w, 'V');
+    } else {
+        wire_begin(w, 'D');
+        wire_put_i16(w, (int)b->column_count);
+    }
     for (size_t i = 0; i < b->column_count && st_ok(st); i++) {
         const struct column *column = &b->columns[i];
 
         if (column->may_be_null && column->nulls[row])
             wire_put_i32(w, -1);
         else
-            st = put_value(w, c, types[i], column->values[row], formats != NULL && formats[i] == 1);
+            st = put_value(w, c, types[i], column->values[row],
+                           formats != NULL && (formats[i] & 1) != 0);
     }
     if (!st_ok(st)) {
         wire_abandon(w);
@@ -173,6 +183,7 @@ static status sink_rows(struct result_sink *k, struct sql_context *c, const stru
         if (st_ok(st))
             st = sql_maybe_yield(c);
     }
+    sink->has_answered_call = st_ok(st) && b->column_count == 1 && is_of_call(formats);
     arena_reset(sink->scratch);
     if (!st_ok(st)) {
         st_clear(wire_values_end(sink->wire));
@@ -185,7 +196,12 @@ static status sink_complete(struct result_sink *k, const char *tag)
 {
     struct wire_sink *sink = sink_of(k);
 
+    bool ends_call = sink->has_answered_call;
+
     sink->completed_at = sink_mark(k);
+    sink->has_answered_call = false;
+    if (UNLIKELY(ends_call))
+        return STATUS_OK;
     wire_begin(sink->wire, 'C');
     wire_put_cstr(sink->wire, tag);
     wire_end(sink->wire);
@@ -390,6 +406,7 @@ static struct result_sink *sink_silent(struct result_sink *k)
     }
     wire_forget(&sink->silent->wire);
     sink->silent->wire.sent = 0;
+    sink->silent->sink.has_answered_call = false;
     sink->silent->wire.recoder = sink->wire->recoder;
     wire_charge_to(&sink->silent->wire, sink->wire->account);
     return &sink->silent->sink.base;

@@ -166,6 +166,7 @@ static status let_in(struct connection *c, struct startup *s, struct login_attem
         s->start.socket = (struct session_socket){conn_local(c->conn), conn_peer_port(c->conn),
                                                   conn_local_port(c->conn)};
     s->start.tls = conn_tls(c->conn);
+    s->start.auth_method = t->method != NULL && strcmp(t->method, "trust") != 0 ? t->method : NULL;
     TRY_RETURN(session_open(c->sql, &s->start, &c->sink.base, &c->session));
     if (s->start.is_reserved)
         TRY_RETURN(connection_admit_superuser(c));

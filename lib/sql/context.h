@@ -11,6 +11,7 @@
 #include "base/slice.h"
 #include "base/status.h"
 #include "sql/datum.h"
+#include "sql/dialect.h"
 #include "sql/effect.h"
 
 struct bind_variables; /* bind/routines/variables.h */
@@ -71,8 +72,9 @@ struct sql_settings {
     bool     forces_parallel;       /* force_parallel_mode */
     uint16_t helpers_max;           /* other workers that may join a parallel scan */
     bool     skips_foreign_keys;    /* session_replication_role = replica */
-    bool     is_sql_ascii;          /* server_encoding; see types/text/sql_ascii.h */
     uint64_t generation;            /* incremented when a change invalidates cached plans */
+
+    struct database_traits database;
 };
 
 struct record_shape; /* types/container/record.h */
@@ -100,8 +102,10 @@ struct sql_context {
     /* foreign key checks deferred to commit, owned by the session. NULL: all checks run at the end
      * of their statement */
     struct deferred_checks    *deferred;
-    struct undo_list          *undo;    /* state to roll back with the writes; may be NULL */
-    const struct trigger_call *trigger; /* the innermost running one, or NULL */
+    struct undo_list          *undo;         /* state to roll back with the writes; may be NULL */
+    const struct trigger_call *trigger;      /* the innermost running one, or NULL */
+    const struct event_call   *event;        /* of the innermost running event trigger, or NULL */
+    const char                *merge_action; /* while RETURNING of a MERGE is computed */
     uint32_t            busy_table; /* set with a 40001: the retry must wait for this table's job */
     struct sql_settings settings;
     struct {
@@ -138,9 +142,10 @@ struct sql_context {
     const struct routine_host  *host;          /* NULL: routines can run only queries and DML */
     struct routine_state       *routine_state; /* NULL before the first call */
     struct frame               *frame;         /* the innermost running call, or NULL */
+    bool reads_older_input; /* in an immutable routine of the dialect 15: dialect_reads() */
     /* While a routine runs a utility statement: the variables that its queries may reference. */
-    struct bind_variables      *variables;
-    struct execution           *executions; /* open executions, newest first */
+    struct bind_variables *variables;
+    struct execution      *executions; /* open executions, newest first */
     /* The table whose rows are being rebuilt, checked or sampled; `table` is 0 if there is none.
      * Functions then run as its owner with a fixed search path, like in PostgreSQL's
      * security-restricted operations. */
@@ -174,6 +179,30 @@ static inline void sql_record_effects(struct sql_context *c, effect_set effects)
 {
     if (c != NULL)
         c->effects |= effects;
+}
+
+/* `c` may be NULL. */
+static inline enum dialect sql_dialect(const struct sql_context *c)
+{
+    return c != NULL ? c->settings.database.dialect : DIALECT_15;
+}
+
+static inline bool sql_has_c_ctype(const struct sql_context *c)
+{
+    return c != NULL && c->settings.database.has_c_ctype;
+}
+
+/* Whether a row of dialect.def is in effect. `c` may be NULL. */
+static inline bool dialect_has(const struct sql_context *c, enum dialect_difference difference)
+{
+    return c != NULL && traits_have(c->settings.database, difference);
+}
+
+/* The same for a difference in the input of values. An immutable routine may catch an input error,
+ * and an index may hold its result. So it keeps the input syntax of its own dialect. */
+static inline bool dialect_reads(const struct sql_context *c, enum dialect_difference difference)
+{
+    return dialect_has(c, difference) && !c->reads_older_input;
 }
 
 /* The wall clock, in us since 2000-01-01 UTC. */

@@ -142,6 +142,8 @@ struct prepared_info {
     int64_t         prepared_us;
     size_t          param_count;
     const uint32_t *param_types;
+    size_t          result_count;
+    const uint32_t *result_types; /* NULL: it returns no rows, or has no plan */
     bool            from_sql;
 };
 

@@ -199,7 +199,7 @@ static status truncate_tables(struct applier *x, const struct stream_change *c)
     umap_reset(&x->mappings); /* the tables get new descriptors */
     TRY_RETURN(applier_check_deferred(x->c));
     target_become(x->c, x->arena, owner != 0 ? owner : OID_ROLE_BOOTSTRAP);
-    TRY_RETURN(parse_statements_in(x->c, x->arena, slice_cstr(text), &parsed));
+    TRY_RETURN(parse_statements_as(x->c, GRAMMAR_15, x->arena, slice_cstr(text), &parsed));
     return ddl_execute(x->c, x->arena, parsed.statements[0].node, text, &(struct ddl_hooks){0},
                        &result);
 }

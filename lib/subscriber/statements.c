@@ -27,6 +27,9 @@
     X(TWO_PHASE, "two_phase")                                                                      \
     X(DISABLE_ON_ERROR, "disable_on_error")                                                        \
     X(COMPARE_SCHEMAS, "compare_schemas")                                                          \
+    X(FAILOVER, "failover")                                                                        \
+    X(PASSWORD_REQUIRED, "password_required")                                                      \
+    X(RUN_AS_OWNER, "run_as_owner")                                                                \
     X(SLOT_NAME, "slot_name")                                                                      \
     X(SYNCHRONOUS_COMMIT, "synchronous_commit")                                                    \
     X(ORIGIN, "origin")                                                                            \
@@ -42,7 +45,8 @@ static const char *const option_names[] = {OPTIONS(X)};
 
 enum {
     STORED_OPTIONS = 1 << BINARY | 1 << STREAMING | 1 << DISABLE_ON_ERROR | 1 << SLOT_NAME |
-                     1 << SYNCHRONOUS_COMMIT | 1 << ORIGIN | 1 << COMPARE_SCHEMAS,
+                     1 << SYNCHRONOUS_COMMIT | 1 << ORIGIN | 1 << COMPARE_SCHEMAS | 1 << FAILOVER |
+                     1 << PASSWORD_REQUIRED | 1 << RUN_AS_OWNER,
     PUBLICATIONS_MAX = 1000,
 };
 
@@ -89,9 +93,14 @@ static status store_options(struct statement *x)
     subscription_record *r = x->record;
     const char          *slot = x->texts[SLOT_NAME], *commit = x->texts[SYNCHRONOUS_COMMIT];
 
-    if (x->is_on[TWO_PHASE] || (x->is_given[ORIGIN] && strcmp(x->texts[ORIGIN], "any") != 0))
-        return status_new(ST_FEATURE_NOT_SUPPORTED, "subscription parameter %s is not supported",
-                          option_names[x->is_on[TWO_PHASE] ? TWO_PHASE : ORIGIN]);
+    static const enum option missing[] = {TWO_PHASE, ORIGIN, FAILOVER, RUN_AS_OWNER};
+
+    x->is_on[ORIGIN] = x->is_given[ORIGIN] && strcmp(x->texts[ORIGIN], "any") != 0;
+    for (size_t i = 0; i < ARRAY_LEN(missing); i++)
+        if (x->is_on[missing[i]])
+            return status_new(ST_FEATURE_NOT_SUPPORTED,
+                              "subscription parameter %s is not supported",
+                              option_names[missing[i]]);
     if (slot != NULL) {
         TRY_RETURN(slot_check_name(slot));
         r->slot = arena_strdup(x->d.a, strcmp(slot, "none") != 0 ? slot : "");
@@ -211,7 +220,7 @@ struct source_options source_options_of(const struct subscriber_node *s,
 
     return (struct source_options){&s->allowed, r->conninfo, arena_strdup(a, n->name),
                                    owner != NULL ? arena_strdup(a, owner->name) : "",
-                                   .is_sql_ascii = c->settings.is_sql_ascii};
+                                   .is_sql_ascii = c->settings.database.is_sql_ascii};
 }
 
 static status connect_to_source(struct statement *x)
@@ -382,7 +391,7 @@ static status create(struct statement *x, const PgQuery__CreateSubscriptionStmt 
     if (x->is_on[CREATE_SLOT])
         TRY_RETURN(need_no_block(x->session, "CREATE SUBSCRIPTION ... WITH (create_slot = true)"));
     TRY_RETURN(role_need_superuser(&x->d, "create subscriptions"));
-    TRY_RETURN(replication_object_begin(&x->d, OBJECT_SUBSCRIPTION, s->subname, &x->desc));
+    TRY_RETURN(global_object_begin(&x->d, OBJECT_SUBSCRIPTION, s->subname, &x->desc));
     TRY_RETURN(set_connection(x, s->conninfo));
     TRY_RETURN(edit_publications(x, s->publication, s->n_publication, true));
     if (x->is_on[CONNECT])

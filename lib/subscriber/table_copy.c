@@ -160,7 +160,7 @@ static void ignore_plan(UNUSED struct sql_context *c, UNUSED const struct prepar
 static status load_by_copy(struct copier *x, struct sql_context *c, struct arena *a,
                            const struct published_table *p)
 {
-    int                encoding = c->settings.is_sql_ascii ? ENCODING_SQL_ASCII : ENCODING_UTF8;
+    int encoding = c->settings.database.is_sql_ascii ? ENCODING_SQL_ASCII : ENCODING_UTF8;
     struct copy_client client = {c, &x->sink, encoding_by_number(encoding), ignore_plan};
     slice text = slice_cstr(arena_printf(a, "COPY %s (%s) FROM STDIN", p->name, p->columns));
     struct parse_result parsed;
@@ -174,7 +174,7 @@ static status load_by_copy(struct copier *x, struct sql_context *c, struct arena
                                 ? arena_printf(a, "COPY %s (%s) TO STDOUT", p->name, p->columns)
                                 : arena_printf(a, "COPY (%s) TO STDOUT", p->query),
                             'H'));
-    TRY_RETURN(parse_statements_in(c, a, text, &parsed));
+    TRY_RETURN(parse_statements_as(c, GRAMMAR_15, a, text, &parsed));
     return copy_run(&client, parsed.statements[0].node->copy_stmt, text, &rows);
 }
 

@@ -145,7 +145,7 @@ status target_new(struct sql_context *c, struct arena *a, const struct table_des
                                .is_identity = ARENA_ARRAY(a, bool, t->column_count),
                                .defaults = ARENA_ARRAY(a, struct eval *, t->column_count),
                                .has_full_identity = r->identity == 'f'};
-    if (c->settings.is_sql_ascii)
+    if (c->settings.database.is_sql_ascii)
         recoder_keep_bytes(&x->recoder, encoding_by_number(ENCODING_SQL_ASCII));
     for (size_t i = 0; i < r->column_count; i++) {
         TRY_RETURN(target_find_column(t, r->columns[i].name, &x->positions[i]));

@@ -10,6 +10,7 @@
 #include "env/cpu.h"
 #include "env/worker.h"
 #include "knobs.h"
+#include "sql/parse/parse.h"
 #include "trace/exporter.h"
 
 #define ISOLATION_LEVELS "serializable|repeatable-read|read-committed"
@@ -38,6 +39,9 @@ static const struct cli_option *list_options(struct arena *arena, struct argumen
          &a->http},
         {"user", 'U', CLI_TEXT, "NAME",
          "bootstrap superuser of a new store (default: your user name)", NULL, &a->user},
+        {"default-dialect", 0, CLI_TEXT, "VERSION",
+         "PostgreSQL version that a new cluster's databases follow; default: 15", "15|17",
+         &a->default_dialect},
         {"default-isolation", 0, CLI_TEXT, "LEVEL",
          "default isolation level of a new cluster; default: serializable", ISOLATION_LEVELS,
          &a->default_isolation},
@@ -150,6 +154,16 @@ static status take_isolation(struct arguments *a)
                       a->default_isolation);
 }
 
+static status check_dialect(const char *name)
+{
+    if (dialect_by_name(name) == DIALECT_COUNT)
+        return status_new(ST_CONFIG_ERROR, "--default-dialect must be 15 or 17, not \"%s\"", name);
+    if (dialect_by_name(name) > parse_newest_dialect())
+        return status_hint(status_new(ST_CONFIG_ERROR, "this build lacks the dialect %s", name),
+                           "Use a build with libpg_query 17.");
+    return STATUS_OK;
+}
+
 /* The list may omit this node. A cluster is bootstrapped only when all listed addresses respond, so
  * their number suffices for --expect in both cases. */
 static status take_peers(struct arguments *a)
@@ -171,6 +185,8 @@ static status check(struct arguments *a)
 {
     if (a->node_id > 1 && a->peers == NULL && a->join == NULL)
         return status_new(ST_CONFIG_ERROR, "--node-id above 1 requires --peers or --join");
+    if (a->default_dialect != NULL)
+        TRY_RETURN(check_dialect(a->default_dialect));
     if (a->default_isolation != NULL)
         TRY_RETURN(take_isolation(a));
     if (a->admin_only && a->insecure)

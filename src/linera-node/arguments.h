@@ -14,6 +14,7 @@ struct arguments {
     const char *store, *sql, *http, *user, *log_level, *log_format, *pid_file;
     const char *store_key, *old_store_key, *password_file;
     const char *rpc, *join, *advertise, *locality, *certs, *token;
+    const char *default_dialect;
     const char *default_isolation; /* as the option spells it */
     const char *isolation_level;   /* the same, as SQL spells it */
     const char *peers;             /* sets `join` and `expect` */

@@ -379,6 +379,9 @@ static status start(struct server *s)
                                  .user = a->user != NULL ? a->user : system_user(),
                                  .user_is_given = a->user != NULL,
                                  .default_isolation = a->isolation_level,
+                                 .default_dialect = a->default_dialect != NULL
+                                                        ? dialect_by_name(a->default_dialect)
+                                                        : DIALECT_15,
                                  .temp_dir = temp_dir != NULL && temp_dir[0] == '/' ? temp_dir : NULL,
                                  .rpc_may_move = a->rpc == NULL && a->join == NULL,
                                  .join = a->join,

@@ -171,11 +171,3 @@ SQL
     wait "$client" || true
     grep 'FATAL:  terminating connection due to administrator command' "$BATS_TEST_TMPDIR/out"
 }
-
-@test "a call of a large object function names the missing feature" {
-    start_node
-    run q 'select lo_create(0)'
-    [[ $output == *'lo_create(integer) does not exist'*'Large objects are not supported'* ]]
-    run q 'select lo_price(0)'
-    [[ $output == *'lo_price(integer) does not exist'* && $output != *'Large objects'* ]]
-}

@@ -60,7 +60,7 @@ bool access_is_member(const struct catalog_view *v, uint32_t member, uint32_t ro
 
 bool access_may_become(const struct catalog_view *v, uint32_t member, uint32_t role)
 {
-    return access_is_superuser(v, member) || access_is_member(v, member, role);
+    return access_is_superuser(v, member) || reaches(v, member, role, ROLES_SETTABLE);
 }
 
 bool access_is_admin(const struct catalog_view *v, uint32_t member, uint32_t role)
@@ -69,12 +69,8 @@ bool access_is_admin(const struct catalog_view *v, uint32_t member, uint32_t rol
     struct role_set roles;
 
     role_set_init(&roles, catalog_view_present(v), member, ROLES_ALL);
-    for (size_t i = 0; i < roles.count && !found; i++) {
-        const struct role_desc *r = attributes(v, roles.oids[i]);
-
-        for (size_t k = 0; k < r->membership_count; k++)
-            found |= r->memberships[k].role == role && r->memberships[k].is_admin;
-    }
+    for (size_t i = 0; i < roles.count && !found; i++)
+        found = role_has_admin(attributes(v, roles.oids[i]), role);
     role_set_deinit(&roles);
     return found;
 }
@@ -226,10 +222,17 @@ static status check_owner(const struct catalog_view *v, uint32_t role, const str
     return status_new(ST_INSUFFICIENT_PRIVILEGE, "must be owner of index %s", index);
 }
 
+bool access_may_maintain(const struct catalog_view *v, uint32_t role, const struct table_desc *t)
+{
+    return access_has_role(v, role, t->owner_oid) || access_has_relation(v, role, t, ACL_MAINTAIN);
+}
+
 void access_look_up_as(struct catalog_view *v, const uint32_t *role)
 {
-    static const struct name_guards guards = {
-        .may_use_schema = may_use_schema, .check_schema = check_schema, .check_owner = check_owner};
+    static const struct name_guards guards = {.may_use_schema = may_use_schema,
+                                              .check_schema = check_schema,
+                                              .check_owner = check_owner,
+                                              .may_maintain = access_may_maintain};
 
     catalog_view_set_role(v, role, &guards);
 }

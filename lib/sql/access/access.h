@@ -52,6 +52,7 @@ status access_check_relation(const struct catalog_view *v, uint32_t role,
 /* "must be owner of table t" */
 status access_check_owner(const struct catalog_view *v, uint32_t role, const struct table_desc *t)
     MUST_CHECK;
+bool access_may_maintain(const struct catalog_view *v, uint32_t role, const struct table_desc *t);
 /* Whether the table's policies limit what `role` reads and writes. */
 bool policies_apply(const struct catalog_view *v, uint32_t role, const struct table_desc *t);
 

@@ -7,8 +7,8 @@
 #include "base/sort.h"
 
 static const char *const privilege_names[] = {
-    "INSERT",  "SELECT", "UPDATE", "DELETE",    "TRUNCATE", "REFERENCES", "TRIGGER",
-    "EXECUTE", "USAGE",  "CREATE", "TEMPORARY", "CONNECT",  "SET",        "ALTER SYSTEM"};
+    "INSERT", "SELECT", "UPDATE",    "DELETE",  "TRUNCATE", "REFERENCES",   "TRIGGER", "EXECUTE",
+    "USAGE",  "CREATE", "TEMPORARY", "CONNECT", "SET",      "ALTER SYSTEM", "MAINTAIN"};
 
 enum { OF_COLUMNS = ACL_INSERT | ACL_SELECT | ACL_UPDATE | ACL_REFERENCES };
 
@@ -56,6 +56,11 @@ const char *acl_kind_name(enum acl_kind kind)
 uint32_t acl_kind_privileges(enum acl_kind kind)
 {
     return kinds[(uint8_t)kind].privileges;
+}
+
+uint32_t acl_kind_grantable(enum acl_kind kind)
+{
+    return acl_kind_privileges(kind) | (kind == ACL_ON_TABLE ? ACL_MAINTAIN : 0);
 }
 
 uint32_t acl_kind_public(enum acl_kind kind)
@@ -127,6 +132,17 @@ const struct acl *acl_add(struct arena *a, const struct acl *acl, struct acl_ite
 
     draft_add(d, item);
     return &d->acl;
+}
+
+const struct acl *acl_with_maintain(struct arena *a, const struct acl *acl, enum acl_kind kind,
+                                    uint32_t owner)
+{
+    uint32_t all = acl_kind_privileges(kind), own = acl_get(acl, owner, owner);
+    uint32_t option = acl_grantable(own) == all ? acl_options_for(ACL_MAINTAIN) : 0;
+
+    return kind == ACL_ON_TABLE && (own & all) == all
+               ? acl_add(a, acl, (struct acl_item){owner, owner, ACL_MAINTAIN | option})
+               : acl;
 }
 
 const struct acl *acl_remove(struct arena *a, const struct acl *acl, struct acl_item item)

@@ -6,8 +6,9 @@
 #include "base/arena.h"
 #include "base/slice.h"
 #include "sql/catalog/descriptor.h"
+#include "sql/context.h"
 
-#define ACL_LETTERS "arwdDxtXUCTcsA" /* in the order of the bits */
+#define ACL_LETTERS "arwdDxtXUCTcsAm" /* in the order of the bits */
 
 static inline uint32_t acl_options_for(uint32_t privileges)
 {
@@ -25,11 +26,22 @@ const char *privilege_name(uint32_t privilege);
 /* Ignores case. Returns 0 if there is no such privilege. */
 uint32_t    privilege_by_name(slice name);
 
+/* The same, but 0 for a privilege that the dialect lacks. */
+static inline uint32_t privilege_in_dialect(const struct sql_context *c, slice name)
+{
+    return privilege_by_name(name) & ~(dialect_has(c, SINCE_17_MAINTAIN) ? 0u : ACL_MAINTAIN);
+}
+
 /* "table", "schema" ...; NULL if `kind` is invalid. */
-const char *acl_kind_name(enum acl_kind kind);
+const char       *acl_kind_name(enum acl_kind kind);
 /* The privileges that objects of the kind have, and those that PUBLIC has on a new one. */
-uint32_t    acl_kind_privileges(enum acl_kind kind);
-uint32_t    acl_kind_public(enum acl_kind kind);
+uint32_t          acl_kind_privileges(enum acl_kind kind);
+uint32_t          acl_kind_public(enum acl_kind kind);
+/* Those that can be granted. An owner always has MAINTAIN, so no list stores it for the owner. */
+uint32_t          acl_kind_grantable(enum acl_kind kind);
+/* The list with the owner's MAINTAIN, as the dialect 17 shows it. NULL stays NULL. */
+const struct acl *acl_with_maintain(struct arena *a, const struct acl *acl, enum acl_kind kind,
+                                    uint32_t owner);
 
 static inline enum acl_kind acl_kind_of(const struct table_desc *t)
 {

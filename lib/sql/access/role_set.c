@@ -19,11 +19,14 @@ void role_set_init(struct role_set *s, const struct catalog_view *v, uint32_t ro
     for (size_t i = 0; i < s->count; i++) {
         const struct role_desc *r = catalog_peek_role(v, s->oids[i]);
 
-        if (r == NULL || (reach == ROLES_INHERITED && !r->inherit))
+        if (r == NULL)
             continue;
         for (size_t k = 0; k < r->membership_count; k++)
-            add(s, r->memberships[k].role);
-        if (database != NULL && database->owner_oid == r->oid)
+            if (reach == ROLES_INHERITED ? membership_inherits(r, &r->memberships[k])
+                                         : reach == ROLES_ALL || !r->memberships[k].refuses_set)
+                add(s, r->memberships[k].role);
+        if (database != NULL && database->owner_oid == r->oid &&
+            (reach != ROLES_INHERITED || r->inherit))
             add(s, OID_ROLE_DATABASE_OWNER);
     }
 }

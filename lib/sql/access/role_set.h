@@ -13,7 +13,8 @@ struct role_set {
 
 enum role_reach {
     ROLES_ALL,
-    ROLES_INHERITED, /* stops at roles with NOINHERIT */
+    ROLES_INHERITED, /* only memberships that inherit */
+    ROLES_SETTABLE,  /* only those that allow SET ROLE */
 };
 
 void role_set_init(struct role_set *s, const struct catalog_view *v, uint32_t role,

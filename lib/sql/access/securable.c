@@ -139,6 +139,9 @@ static void find_function(const struct function *f, struct securable *s)
     if (slice_starts_with(slice_cstr(f->name), slice_cstr("pg_ls_")))
         s->initial = &monitor_function;
     if (slice_starts_with(slice_cstr(f->name), slice_cstr("pg_stat_reset")) ||
+        strcmp(f->name, "lo_import") == 0 || strcmp(f->name, "lo_export") == 0 ||
+        slice_starts_with(slice_cstr(f->name), slice_cstr("bt_index_")) ||
+        strcmp(f->name, "verify_heapam") == 0 ||
         strcmp(f->name, "linera_crash") == 0) /* of test builds */
         s->initial = &closed_function;
 }
@@ -264,7 +267,8 @@ static uint32_t granted(const struct securable *s, uint32_t role, const struct r
 {
     enum acl_kind kind = s->target.kind;
     bool          owns = s->owner == role || (roles != NULL && role_set_has(roles, s->owner));
-    uint32_t      set = owns ? acl_options_for(acl_kind_privileges(kind)) : 0;
+    uint32_t      all = owns ? acl_kind_grantable(kind) : 0;
+    uint32_t      set = acl_options_for(all) | (all & ACL_MAINTAIN);
 
     if (s->acl == NULL)
         return set |
@@ -288,7 +292,7 @@ static uint32_t by_predefined_roles(const struct securable *s, const struct role
         return reads || writes ? ACL_USAGE : 0;
     if (s->target.kind != ACL_ON_TABLE && s->target.kind != ACL_ON_SEQUENCE)
         return 0;
-    return (reads ? ACL_SELECT : 0) |
+    return (reads ? ACL_SELECT : 0) | (role_set_has(roles, OID_ROLE_MAINTAIN) ? ACL_MAINTAIN : 0) |
            (writes && s->is_stored ? ACL_INSERT | ACL_UPDATE | ACL_DELETE : 0);
 }
 

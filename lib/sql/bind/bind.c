@@ -419,13 +419,18 @@ status bind_expression_text(struct sql_context *c, struct arena *a, const char *
     const char         *text = arena_printf(a, "SELECT (%s)", expression_text);
     struct parse_result parsed;
 
-    TRY_RETURN(parse_statements_in(c, a, slice_cstr(text), &parsed));
+    TRY_RETURN(parse_statements_as(c, GRAMMAR_STORED, a, slice_cstr(text), &parsed));
     if (parsed.count != 1 || parsed.statements[0].node->node_case != NODE(SELECT_STMT) ||
         parsed.statements[0].node->select_stmt->n_target_list != 1)
         return status_new(ST_CORRUPT, "a stored expression cannot be read: %s", expression_text);
-    return bind_and_coerce(c, a,
-                           parsed.statements[0].node->select_stmt->target_list[0]->res_target->val,
-                           text, table, target_type, target_typmod, NULL, true, out);
+    bool reads_older_input = c->reads_older_input;
+
+    c->reads_older_input = false; /* its constants may be of a newer dialect */
+    status st = bind_and_coerce(
+        c, a, parsed.statements[0].node->select_stmt->target_list[0]->res_target->val, text, table,
+        target_type, target_typmod, NULL, true, out);
+    c->reads_older_input = reads_older_input;
+    return st;
 }
 
 status bind_type_name(struct sql_context *c, const PgQuery__Node *type_name, const char *text,

@@ -115,8 +115,9 @@ struct scope {
     int recursing_cte; /* position + 1 of the one whose recursive term is being bound; 0: none */
     const PgQuery__WithClause *with; /* NULL for WITH RECURSIVE, which allows forward references */
     const struct table_desc   *target_desc; /* of INSERT, UPDATE, DELETE */
-    int    named_table; /* the entry that the statement names: the target, or a view over it */
-    size_t step_count;
+    int      named_table;  /* the entry that the statement names: the target, or a view over it */
+    unsigned merge_events; /* of MERGE: the trigger events of its actions */
+    size_t   step_count;
     struct view_step *steps; /* view_write.c: the views from there to the target */
 };
 
@@ -200,6 +201,9 @@ status search_cycle_end(struct scope *s, struct cte *cte) MUST_CHECK;
 /* ---- from_function.c, sample.c ---- */
 status bind_range_function(struct scope *s, const PgQuery__RangeFunction *r, struct from_node **out)
     MUST_CHECK;
+/* Add XMLTABLE or JSON_TABLE, whose syntax lists its columns, to FROM. */
+status add_table_function(struct scope *s, struct expr *call, const struct record_shape *shape,
+                          const PgQuery__Alias *alias, struct from_node **out) MUST_CHECK;
 status bind_table_sample(struct scope *s, const PgQuery__RangeTableSample *n,
                          struct from_node **out) MUST_CHECK;
 
@@ -260,6 +264,7 @@ status bind_insert(struct scope *s, const PgQuery__InsertStmt *n) MUST_CHECK;
 status bind_update(struct scope *s, const PgQuery__UpdateStmt *n) MUST_CHECK;
 status bind_delete(struct scope *s, const PgQuery__DeleteStmt *n) MUST_CHECK;
 status bind_merge(struct scope *s, const PgQuery__MergeStmt *n) MUST_CHECK;
+status bind_merge_action(struct scope *s, int location, struct expr **out) MUST_CHECK;
 /* The assignments of WHEN NOT MATCHED THEN INSERT, one for each column. */
 status bind_merge_insert(struct scope *s, const PgQuery__MergeWhenClause *n,
                          struct assignment **out, size_t *out_count) MUST_CHECK;
@@ -281,6 +286,8 @@ status bind_assigned_value(struct scope *s, const struct column_desc *column, st
 status check_assignable(struct scope *s, const struct column_desc *column, const struct expr *value,
                         bool is_default, const char *verb, bool override_system, int location)
     MUST_CHECK;
+/* The kind of identity that a column of the target has, or shares with its partitioned table. */
+char target_identity(const struct scope *s, const struct column_desc *column);
 
 /* ---- view_write.c: these do nothing unless the statement's target is a view ---- */
 /* Follow views from *t to the table that they read. */

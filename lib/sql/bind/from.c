@@ -1,10 +1,12 @@
 #include <stdlib.h>
 
+#include "sql/access/access.h"
 #include "sql/bind/bind_internal.h"
 #include "sql/bind/expressions/collate.h"
 #include "sql/bind/inheritance.h"
 #include "sql/bind/search_cycle.h"
 #include "sql/bind/rewrite/trigger.h"
+#include "sql/bind/expressions/sql_json.h"
 #include "sql/bind/expressions/xml.h"
 #include "sql/catalog/search.h"
 
@@ -261,6 +263,8 @@ static void rename_to_current(struct table_ref *t)
     if (!t->alias_written)
         t->alias = d->name;
     t->column_count = d->column_count;
+    if (d->virtual_table != NULL) /* the view keeps the columns of its dialect */
+        return;
     for (size_t i = 0; i < d->column_count; i++) {
         if (d->columns[i].dropped)
             t->column_names[i] = NULL;
@@ -280,7 +284,8 @@ status bind_view_query(struct binder *b, struct query **out)
     const struct table_desc *view = b->view;
     struct parse_result      parsed;
 
-    TRY_RETURN(parse_statements_in(b->c, b->a, slice_cstr(view->view_text), &parsed));
+    TRY_RETURN(
+        parse_statements_as(b->c, GRAMMAR_STORED, b->a, slice_cstr(view->view_text), &parsed));
     if (parsed.count != 1)
         return status_new(ST_CORRUPT, "the text of view \"%s\" cannot be read", view->name);
     TRY_RETURN(bind_query_node(b, NULL, parsed.statements[0].node, false, CLAUSE_OTHER, out));
@@ -440,7 +445,8 @@ status bind_target_relation(struct scope *s, const PgQuery__RangeVar *r)
     TRY_RETURN(view_chain_find(s, &d));
     if (d->kind == RELATION_SEQUENCE)
         return status_new(ST_WRONG_OBJECT_TYPE, "cannot change sequence \"%s\"", d->name);
-    if (d->virtual_table != NULL)
+    if (d->virtual_table != NULL ||
+        (d->is_internal && !access_is_superuser(s->b->c->catalog, s->b->c->user_oid)))
         return status_new(ST_INSUFFICIENT_PRIVILEGE,
                           "permission denied: \"%s\" is a system catalog", d->name);
     if (d->kind != RELATION_TABLE && d->view_text == NULL)
@@ -515,7 +521,7 @@ status bind_from_item(struct scope *s, const PgQuery__Node *n, struct from_node 
         st = bind_xml_table(s, n->range_table_func, out);
         break;
     default:
-        st = status_new(ST_FEATURE_NOT_SUPPORTED, "this kind of FROM item is not supported");
+        st = bind_newer_from_item(s, n, out);
         break;
     }
     LEVEL_UP(s->b);

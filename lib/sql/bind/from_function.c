@@ -378,3 +378,25 @@ status bind_range_function(struct scope *s, const PgQuery__RangeFunction *r, str
     TRY_RETURN(apply_alias(s->b, t, alias_of_today(s->b, f, count, columns, r->alias)));
     return add_to_from(s, t, out);
 }
+
+status add_table_function(struct scope *s, struct expr *call, const struct record_shape *shape,
+                          const PgQuery__Alias *alias, struct from_node **out)
+{
+    struct binder    *b = s->b;
+    struct table_ref *t = table_ref_new(b, TABLE_REF_FUNCTION, call->call.fn->name, shape->count);
+    struct function_item *item = ARENA_NEW(b->a, struct function_item);
+
+    for (size_t i = 0; i < shape->count; i++) {
+        t->column_names[i] = shape->names[i];
+        t->column_types[i] = shape->types[i];
+        t->column_typmods[i] = shape->typmods[i];
+        t->column_collations[i] = expr_null(b->a, shape->types[i], -1)->collation;
+    }
+    *item = (struct function_item){.column_count = shape->count, .unpacks = true};
+    call->call.shape = shape;
+    t->function_items = item;
+    t->function = call;
+    t->lateral = expr_has_columns(call, 0);
+    TRY_RETURN(apply_alias(b, t, alias));
+    return add_to_from(s, t, out);
+}

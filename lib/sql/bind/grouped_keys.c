@@ -106,7 +106,7 @@ status grouped_keys_of_routine(struct sql_context *c, struct arena *a, const str
         struct parse_result   parsed;
         struct query         *q;
 
-        TRY_RETURN(parse_statements_in(c, a, b.text, &parsed));
+        TRY_RETURN(parse_statements_as(c, GRAMMAR_STORED, a, b.text, &parsed));
         if (parsed.count != 1)
             return status_new(ST_CORRUPT, "the body of a function cannot be read");
         variables_begin(&b);

@@ -100,10 +100,11 @@ static status match_count(struct scope *s, struct insert *in, size_t given, int 
 
 /* ---- values ---- */
 
-static bool uses_default(const struct insert *in, const struct column_desc *column)
+static bool uses_default(const struct scope *s, const struct insert *in,
+                         const struct column_desc *column)
 {
     /* OVERRIDING USER VALUE discards the value given for an identity column. */
-    return column->identity != IDENTITY_NONE &&
+    return target_identity(s, column) != IDENTITY_NONE &&
            overrides(in, PG_QUERY__OVERRIDING_KIND__OVERRIDING_USER_VALUE);
 }
 
@@ -117,7 +118,7 @@ static status fit_value(struct scope *s, const struct insert *in, size_t i, stru
 static status check_given(struct scope *s, const struct insert *in,
                           const struct column_desc *column, bool is_default)
 {
-    return check_assignable(s, column, NULL, is_default || uses_default(in, column), "INSERT",
+    return check_assignable(s, column, NULL, is_default || uses_default(s, in, column), "INSERT",
                             overrides(in, PG_QUERY__OVERRIDING_KIND__OVERRIDING_SYSTEM_VALUE), -1);
 }
 
@@ -200,7 +201,7 @@ static status bind_one_row(struct scope *s, struct insert *in, const PgQuery__Li
             st = fit_value(s, in, i, e, &in->values[i]);
         if (st_ok(st))
             st = check_given(s, in, in->columns[i], is_default);
-        if (uses_default(in, in->columns[i]))
+        if (uses_default(s, in, in->columns[i]))
             in->values[i] = NULL;
     }
     s->clause = saved;
@@ -222,7 +223,7 @@ static status bind_values_row_item(struct scope *s, struct scope *inner, struct 
 {
     struct expr *e;
 
-    if (uses_default(in, in->columns[i])) { /* taken when the row is assigned */
+    if (uses_default(s, in, in->columns[i])) { /* taken when the row is assigned */
         *out = expr_null(s->b->a, in->columns[i]->type, -1);
         return STATUS_OK;
     }
@@ -277,7 +278,7 @@ static status assign_from_source(struct scope *s, struct insert *in, struct quer
     for (size_t i = 0; i < in->count; i++) {
         struct expr *e = scope_item_column(s, &item, (int)i + 1, 0, q->targets[i].expr->location);
 
-        if (uses_default(in, in->columns[i]))
+        if (uses_default(s, in, in->columns[i]))
             continue;
         TRY_RETURN(fit_value(s, in, i, e, &in->values[i]));
     }
@@ -455,9 +456,10 @@ status bind_merge_insert(struct scope *s, const PgQuery__MergeWhenClause *n,
 {
     PgQuery__InsertStmt stmt = {
         .n_cols = n->n_target_list, .cols = n->target_list, .override = n->override};
-    struct insert in = {.n = &stmt, .table = s->target_desc};
+    struct insert in = {.n = &stmt, .table = s->q->tables[s->named_table]->table};
 
     TRY_RETURN(find_columns(s, &in));
+    in.table = s->target_desc;
     TRY_RETURN(bind_one_row(s, &in, &(PgQuery__List){.n_items = n->n_values, .items = n->values}));
     return make_assignments(s, &in, out, out_count);
 }

@@ -1,4 +1,5 @@
 #include "sql/bind/default.h"
+#include "sql/catalog/partition.h"
 #include "sql/bind/expressions/indirection.h"
 #include "sql/bind/walk.h"
 #include "sql/sequence/sequence.h"
@@ -12,6 +13,7 @@ status bind_column_default(struct scope *s, const struct table_desc *t,
 {
     struct binder *b = s->b;
 
+    column = partition_identity(b->c->catalog, t, column);
     if (column->identity != IDENTITY_NONE) {
         struct expr **args = ARENA_ARRAY(b->a, struct expr *, 1), *e;
 
@@ -42,11 +44,16 @@ static status bind_view_default(struct scope *s, const struct column_desc *colum
     return bind_expression_text(s->b->c, s->b->a, text, NULL, column->type, column->typmod, out);
 }
 
+char target_identity(const struct scope *s, const struct column_desc *column)
+{
+    return partition_identity(s->b->c->catalog, s->target_desc, column)->identity;
+}
+
 status bind_target_default(struct scope *s, const struct column_desc *column, struct expr **out)
 {
     const char *text = view_chain_default(s, s->step_count, column->number);
 
-    return text != NULL && column->identity != IDENTITY_ALWAYS
+    return text != NULL && target_identity(s, column) != IDENTITY_ALWAYS
                ? bind_view_default(s, column, text, out)
                : bind_column_default(s, s->target_desc, column, out);
 }
@@ -57,7 +64,7 @@ status check_assignable(struct scope *s, const struct column_desc *column, const
     status st = STATUS_OK;
 
     (void)value;
-    if (is_default || (!column->generated_stored && column->identity != IDENTITY_ALWAYS))
+    if (is_default || (!column->generated_stored && target_identity(s, column) != IDENTITY_ALWAYS))
         return STATUS_OK;
     if (column->generated_stored)
         st = status_detail(
@@ -188,7 +195,7 @@ static status bind_set_value(struct scope *s, const struct column_desc *column,
 
     TRY_RETURN(
         check_assignable(s, column, NULL, is_default, "UPDATE", false, node_location(single)));
-    if (is_default && s->step_count > 0 && column->identity != IDENTITY_ALWAYS) {
+    if (is_default && s->step_count > 0 && target_identity(s, column) != IDENTITY_ALWAYS) {
         /* Only INSERT falls back on the defaults of the relations below the named view. */
         const char *text = view_chain_default(s, 1, column->number);
 

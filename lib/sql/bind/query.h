@@ -191,13 +191,18 @@ struct assignment {
                             already replaced */
 };
 
+/* MATCHED, NOT MATCHED [BY TARGET], and NOT MATCHED BY SOURCE. */
+enum merge_match { MERGE_MATCHED, MERGE_ONLY_SOURCE, MERGE_ONLY_TARGET };
+
+enum { MERGE_JOIN_CONDITION, MERGE_HAS_SOURCE }; /* positions in the assignments of a MERGE */
+
 /* One WHEN of MERGE. Its expressions are among the query's assignments, a condition with column
  * 0. */
 struct merge_action {
-    bool            is_matched;
-    enum query_kind kind;         /* QUERY_SELECT: DO NOTHING */
-    int             condition;    /* position in the assignments; -1: none */
-    size_t          first, count; /* what it assigns */
+    enum merge_match match;
+    enum query_kind  kind;         /* QUERY_SELECT: DO NOTHING */
+    int              condition;    /* position in the assignments; -1: none */
+    size_t           first, count; /* what it assigns */
 };
 
 enum conflict_action { CONFLICT_ERROR, CONFLICT_NOTHING, CONFLICT_UPDATE };
@@ -296,7 +301,7 @@ struct query {
     struct target       *returning;
     size_t               row_check_count, row_check_capacity;
     struct row_check    *row_checks;
-    /* MERGE: FROM joins the source with the target, and assignments[0] is the condition again. */
+    /* MERGE: FROM joins the source with the target. */
     size_t               action_count;
     struct merge_action *actions;
 
@@ -328,6 +333,10 @@ static inline bool query_is_one_expression(const struct query *q)
            !q->has_subqueries && !q->has_set_calls && !q->has_windows && !q->has_group &&
            q->limit == NULL && q->offset == NULL;
 }
+
+/* An expression that is true for each row of `f`, and null where an outer join has null-extended
+ * it. */
+struct expr *from_presence(struct arena *a, const struct from_node *f);
 
 /* The error for on_conflict.lacks_arbiter. */
 status conflict_lacks_arbiter(void) MUST_CHECK;

@@ -1,5 +1,6 @@
 #include "sql/bind/expressions/indirection.h"
 #include "sql/bind/routines/routine_internal.h"
+#include "sql/bind/expressions/sql_json.h"
 #include "sql/bind/expressions/xml.h"
 #include "sql/types/container/record.h"
 
@@ -158,7 +159,8 @@ static const char *figure_name(const PgQuery__Node *n, int *strength)
         *strength = 2;
         return "xmlserialize";
     default:
-        return "?column?";
+        *strength = newer_expr_name(n) != NULL ? 2 : 0;
+        return *strength > 0 ? newer_expr_name(n) : "?column?";
     }
 }
 

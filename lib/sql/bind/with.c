@@ -20,7 +20,7 @@ static status check_cte(struct scope *s, const PgQuery__CommonTableExpr *c)
 {
     bool writes = c->ctequery->node_case != NODE(SELECT_STMT);
 
-    if (c->ctequery->node_case == NODE(MERGE_STMT))
+    if (c->ctequery->node_case == NODE(MERGE_STMT) && !dialect_has(s->b->c, SINCE_17_MERGE))
         return binder_unsupported(s->b, c->location, "MERGE not supported in WITH query");
     if (writes && s->parent != s->b->rule_scope)
         return binder_unsupported(

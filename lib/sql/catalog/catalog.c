@@ -1,5 +1,6 @@
 #include "cluster/loss.h"
 #include "sql/catalog/counters.h"
+#include "sql/catalog/database_traits.h"
 #include "sql/catalog/internal.h"
 
 #include "env/store_thread.h"
@@ -128,11 +129,6 @@ static const struct acl_item template_items[] = {
     {OID_ROLE_BOOTSTRAP, OID_ROLE_BOOTSTRAP, ACL_CREATE | ACL_TEMPORARY | ACL_CONNECT}};
 static const struct acl template_acl = {ARRAY_LEN(template_items), template_items};
 
-/* What the operator chooses about the contents of a new store. */
-struct first_choices {
-    const char *superuser, *isolation;
-};
-
 /* The initial contents of a new store. They have PostgreSQL's OIDs where PostgreSQL defines one. */
 static status put_first_descriptors(struct catalog_view *v, const struct first_choices *first)
 {
@@ -164,6 +160,7 @@ static status put_first_descriptors(struct catalog_view *v, const struct first_c
                              .bypass_rls = true,
                              .connection_limit = -1};
 
+    TRY_RETURN(catalog_admit_dialect(v, first->dialect));
     if (first->isolation != NULL)
         role.settings = (struct stored_settings){.count = 1, .items = &isolation};
     TRY_RETURN(catalog_put_role(v, &role));
@@ -179,9 +176,12 @@ static status put_first_descriptors(struct catalog_view *v, const struct first_c
                                      .owner_oid = OID_ROLE_DATABASE_OWNER,
                                      .comment = "standard public schema"};
 
-        if (view_find_name(v, OBJECT_DATABASE, 0, databases[i].name) != 0)
+        struct database_desc database = databases[i];
+
+        if (view_find_name(v, OBJECT_DATABASE, 0, database.name) != 0)
             continue;
-        TRY_RETURN(catalog_put_database(v, &databases[i]));
+        database.dialect = database.newest_dialect = first->dialect;
+        TRY_RETURN(catalog_put_database(v, &database));
         TRY_RETURN(catalog_put_schema(v, &schema));
     }
     return STATUS_OK;
@@ -219,7 +219,7 @@ done:
     return st;
 }
 
-static status open_cache(struct env *env, struct txn_system *txns,
+static status open_cache(struct env *env, struct txn_system *txns, struct cluster *cluster,
                          const struct first_choices *first, struct catalog *node_catalog,
                          struct catalog **out)
 {
@@ -231,6 +231,7 @@ static status open_cache(struct env *env, struct txn_system *txns,
     c->env = env;
     c->heap = env_heap(env);
     c->txns = txns;
+    c->cluster = cluster;
     c->node_catalog = node_catalog;
     c->version = c->version_last = 1;
     umap_init(&c->objects, c->heap);
@@ -263,13 +264,13 @@ fail:
 status catalog_open(struct env *env, struct txn_system *txns, const char *superuser,
                     struct catalog **out)
 {
-    return catalog_open_with_isolation(env, txns, superuser, NULL, out);
+    return open_cache(env, txns, NULL, &(struct first_choices){.superuser = superuser}, NULL, out);
 }
 
-status catalog_open_with_isolation(struct env *env, struct txn_system *txns, const char *superuser,
-                                   const char *isolation, struct catalog **out)
+status catalog_open_in_cluster(struct env *env, struct txn_system *txns, struct cluster *cluster,
+                               const struct first_choices *first, struct catalog **out)
 {
-    return open_cache(env, txns, &(struct first_choices){superuser, isolation}, NULL, out);
+    return open_cache(env, txns, cluster, first, NULL, out);
 }
 
 status catalog_open_for_worker(struct env *env, struct txn_system *txns,
@@ -277,9 +278,8 @@ status catalog_open_for_worker(struct env *env, struct txn_system *txns,
 {
     ASSERT(node_catalog->shared);
     node_catalog->has_workers = true;
-    TRY_RETURN(open_cache(env, txns, NULL, node_catalog, out));
+    TRY_RETURN(open_cache(env, txns, node_catalog->cluster, NULL, node_catalog, out));
     (*out)->shared = true;
-    (*out)->cluster = node_catalog->cluster;
     (*out)->ranges = node_catalog->ranges;
     return STATUS_OK;
 }

@@ -30,10 +30,19 @@ struct catalog_view;
  * and the databases "defaultdb", "postgres" and "template1". MAY_YIELD. */
 status catalog_open(struct env *env, struct txn_system *txns, const char *superuser,
                     struct catalog **out) MUST_CHECK;
-/* The same, but a new store also gets this default_transaction_isolation for all roles, in the
- * transaction that creates its catalog. `isolation` is a valid value of that setting, or NULL. */
-status catalog_open_with_isolation(struct env *env, struct txn_system *txns, const char *superuser,
-                                   const char *isolation, struct catalog **out) MUST_CHECK;
+
+/* What the operator chooses about the contents of a new store. */
+struct first_choices {
+    const char  *superuser;
+    const char  *isolation; /* a valid default_transaction_isolation for all roles, or NULL */
+    enum dialect dialect;   /* of the first databases */
+};
+
+struct cluster;
+
+/* The same for a node. The transaction that creates a catalog stores the choices too. */
+status catalog_open_in_cluster(struct env *env, struct txn_system *txns, struct cluster *cluster,
+                               const struct first_choices *first, struct catalog **out) MUST_CHECK;
 void   catalog_close(struct catalog *c);
 
 /* Declare that other nodes change descriptors too. From now on, each statement validates the cache
@@ -108,12 +117,15 @@ typedef status   table_lock_guard(const struct catalog_view *v, uint32_t role,
                                   const struct table_desc *t, const char *index);
 /* The guard that catalog_lock_by_name() uses. */
 table_lock_guard catalog_guard_owner;
+/* While this is set, that guard accepts the privilege MAINTAIN too. */
+void             catalog_let_maintainers_in(struct catalog_view *v, bool lets);
 
 /* The privilege checks of a lookup by name. sql/access implements them. */
 struct name_guards {
     bool (*may_use_schema)(const struct catalog_view *v, uint32_t role, uint32_t schema_oid);
     status (*check_schema)(const struct catalog_view *v, uint32_t role, uint32_t schema_oid);
     table_lock_guard *check_owner;
+    bool (*may_maintain)(const struct catalog_view *v, uint32_t role, const struct table_desc *t);
 };
 /* For access_look_up_as(). Before this call the view has the bootstrap role, which may do
  * anything. */
@@ -144,6 +156,16 @@ status                      catalog_database_by_oid(struct catalog_view *v, uint
                                                     const struct database_desc **out) MUST_CHECK;
 /* The view's own database, without a lock. NULL if it has been dropped. */
 const struct database_desc *catalog_own_database(const struct catalog_view *v);
+/* The dialect decides which system relations and columns exist, and how names are quoted. It is
+ * that of the view's database, unless a session has set its own. `v` may be NULL. */
+enum dialect                catalog_view_dialect(const struct catalog_view *v);
+void                        catalog_view_set_dialect(struct catalog_view *v, enum dialect dialect);
+
+static inline bool catalog_view_has(const struct catalog_view *v,
+                                    enum dialect_difference    difference)
+{
+    return dialect_shows(catalog_view_dialect(v), difference);
+}
 status catalog_role_by_name(struct catalog_view *v, const char *name, const struct role_desc **out)
     MUST_CHECK;
 status catalog_role_by_oid(struct catalog_view *v, uint32_t oid, const struct role_desc **out)

@@ -13,6 +13,7 @@
 
 #include "base/search.h"
 #include "base/slice.h"
+#include "sql/dialect.h"
 
 struct unknown_fields; /* catalog/stored/encode.c: preserved fields of newer versions */
 
@@ -46,7 +47,8 @@ enum privilege {
     ACL_CONNECT = 1 << 11,
     ACL_SET = 1 << 12,
     ACL_ALTER_SYSTEM = 1 << 13,
-    ACL_ALL = (1 << 14) - 1,
+    ACL_MAINTAIN = 1 << 14,
+    ACL_ALL = (1 << 15) - 1,
 };
 
 struct acl_item {
@@ -374,6 +376,7 @@ struct table_desc {
     const char         *comment;
     bool                is_temporary; /* in a temporary schema: catalog/temporary.h */
     bool                is_unlogged;  /* created so; only publications heed it */
+    bool                is_internal;  /* it stores large objects, and only a superuser can use it */
     enum on_commit      on_commit;
     bool                is_unpopulated; /* a materialized view WITH NO DATA */
     /* pg_class.relreplident (0: the default), and the indexes that ALTER TABLE named. */
@@ -513,6 +516,14 @@ struct schema_desc {
     const struct unknown_fields *unknown;
 };
 
+/* Users cannot create a schema of this name. pg_catalog does not list it or its tables. */
+#define LARGE_OBJECT_SCHEMA "pg_large_objects"
+
+static inline bool schema_is_internal(const struct schema_desc *s)
+{
+    return strcmp(s->name, LARGE_OBJECT_SCHEMA) == 0;
+}
+
 /* ALTER ROLE ... SET and ALTER DATABASE ... SET: the initial settings of new sessions. */
 struct stored_setting {
     uint32_t    database_oid; /* 0: in all databases */
@@ -551,7 +562,11 @@ struct database_desc {
     int32_t                      connection_limit;
     bool                         refuses_connections; /* ALLOW_CONNECTIONS false */
     bool                         is_template;
-    bool                         is_sql_ascii; /* the encoding; false: UTF8 */
+    bool                         is_sql_ascii;               /* the encoding; false: UTF8 */
+    bool                         has_c_collate, has_c_ctype; /* C instead of C.UTF-8 */
+    /* The second is the newest that it has ever had. Its contents and their history may need that
+     * one, and so the cluster does too: database_traits.h. */
+    enum dialect                 dialect, newest_dialect;
     /* The ICU locale of the default collation, and pg_database.datcollversion. Both are NULL if the
      * default collation is bytewise. */
     const char                  *locale, *collator_version;
@@ -565,9 +580,14 @@ struct database_desc {
     const struct unknown_fields *unknown;
 };
 
+/* Stored. A membership of the dialect 15 follows the INHERIT attribute of its member. */
+enum inheritance { INHERITS_BY_MEMBER, INHERITS_ALWAYS, INHERITS_NEVER };
+
 struct membership {
-    uint32_t role, grantor; /* the grantor may have been dropped */
-    bool     is_admin;
+    uint32_t         role, grantor; /* the grantor may have been dropped */
+    bool             is_admin;
+    bool             refuses_set; /* WITH SET FALSE */
+    enum inheritance inheritance;
 };
 
 struct role_desc {
@@ -581,6 +601,7 @@ struct role_desc {
     /* The role was created while a release without privilege checks could still run. As in that
      * release, it may do everything, until ALTER ROLE ... NOSUPERUSER. */
     bool        is_unchecked;
+    bool        needs_admin; /* SINCE_17_CREATEROLE applies to changes of it, and by it */
     size_t      membership_count;
     const struct membership     *memberships; /* the roles that it is a member of */
     struct stored_settings       settings;
@@ -590,6 +611,21 @@ struct role_desc {
     const struct unknown_fields *unknown;
 };
 
+static inline bool membership_inherits(const struct role_desc *member, const struct membership *m)
+{
+    return m->inheritance == INHERITS_BY_MEMBER ? member->inherit
+                                                : m->inheritance == INHERITS_ALWAYS;
+}
+
+/* Whether it has ADMIN OPTION on `role` by a membership of its own. */
+static inline bool role_has_admin(const struct role_desc *r, uint32_t role)
+{
+    for (size_t i = 0; i < r->membership_count; i++)
+        if (r->memberships[i].role == role && r->memberships[i].is_admin)
+            return true;
+    return false;
+}
+
 static inline bool role_is_superuser(const struct role_desc *r)
 {
     return r->superuser || r->is_unchecked;
@@ -598,6 +634,7 @@ static inline bool role_is_superuser(const struct role_desc *r)
 /* OIDs that are the same in every cluster. */
 enum {
     OID_DATABASE_TEMPLATE1 = 1,
+    OID_DATABASE_TEMPLATE0 = 4, /* has no descriptor: database_traits.h */
     OID_DATABASE_BOOTSTRAP = 7, /* named after the bootstrap role: psql's default */
     OID_SCHEMA_PG_CATALOG = 11,
     OID_SCHEMA_PUBLIC = 2200,
@@ -611,12 +648,15 @@ enum {
     OID_ROLE_STAT_SCAN_TABLES = 3377,
     OID_ROLE_SIGNAL_BACKEND = 4200,
     OID_ROLE_CHECKPOINT = 4544,
+    OID_ROLE_USE_RESERVED_CONNECTIONS = 4550,
     OID_ROLE_READ_SERVER_FILES = 4569,
     OID_ROLE_WRITE_SERVER_FILES = 4570,
     OID_ROLE_EXECUTE_SERVER_PROGRAM = 4571,
     OID_ROLE_DATABASE_OWNER = 6171,
     OID_ROLE_READ_ALL_DATA = 6181,
     OID_ROLE_WRITE_ALL_DATA = 6182,
+    OID_ROLE_CREATE_SUBSCRIPTION = 6304,
+    OID_ROLE_MAINTAIN = 6337,
     OID_LANGUAGE_SQL = 14,
     OID_TABLESPACE_DEFAULT = 1663,
     OID_TABLESPACE_GLOBAL = 1664,
@@ -630,6 +670,12 @@ enum {
 static inline bool role_is_predefined(uint32_t oid)
 {
     return oid > OID_ROLE_BOOTSTRAP && oid < OID_FIRST_USER;
+}
+
+static inline bool role_is_since_17(uint32_t oid)
+{
+    return oid == OID_ROLE_MAINTAIN || oid == OID_ROLE_CREATE_SUBSCRIPTION ||
+           oid == OID_ROLE_USE_RESERVED_CONNECTIONS;
 }
 
 #endif

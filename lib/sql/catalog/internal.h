@@ -96,6 +96,7 @@ struct catalog {
      * share. */
     struct arena *builtins;
     const struct table_desc *builtin_tables;
+    struct umap newer_builtins; /* OID -> the relation in the dialect 17, if it differs */
 };
 
 static inline struct catalog *catalog_of_node(struct catalog *c)
@@ -118,10 +119,11 @@ struct catalog_view {
     struct catalog           *catalog;
     struct txn               *txn;
     uint32_t                  database_oid;
-    const uint32_t           *role;   /* the role for name lookups */
-    const struct name_guards *guards; /* NULL: it is the bootstrap role */
-    const uint32_t           *tenant; /* of the session; may be NULL */
-    struct temp_space        *temp;   /* temporary.h; NULL: there is no session */
+    enum dialect              dialect; /* DIALECT_COUNT: that of the database */
+    const uint32_t           *role;    /* the role for name lookups */
+    const struct name_guards *guards;  /* NULL: it is the bootstrap role */
+    const uint32_t           *tenant;  /* of the session; may be NULL */
+    struct temp_space        *temp;    /* temporary.h; NULL: there is no session */
     struct arena             *arena;
     const char *const        *path; /* the session's */
     size_t                    path_count;
@@ -145,6 +147,8 @@ struct catalog_view {
     bool            is_first;  /* it creates the descriptors of a new store */
     uint64_t        job;       /* catalog_view_act_for() */
     bool            lets_writers_in;
+    bool            lets_maintainers_in;
+    bool            hides_internal;  /* in listings, while a relation of PostgreSQL is scanned */
     bool            has_fresh_zones; /* storage_ids.c */
     uint64_t        head_version;    /* the head's version after this commit */
     bool            head_is_complete;
@@ -227,6 +231,9 @@ void             view_sort_and_pin(struct catalog_view *v, struct object **list,
 /* Whether listings include the descriptor. Tools treat every schema that PostgreSQL lacks as a user
  * schema, so linera_catalog and its views are listed only while it is on the search path. */
 bool             view_lists(const struct catalog_view *v, const struct object *o);
+/* The system relation as the view's dialect has it. One that the dialect lacks is found only by its
+ * OID, for stored definitions; otherwise the result is NULL. */
+struct object   *virtual_in_dialect(const struct catalog_view *v, struct object *o, bool is_by_oid);
 /* All listed descriptors of one kind, pinned and in OID order. `database_oid` 0 means all
  * databases. */
 struct object  **view_list(struct catalog_view *v, struct arena *a, enum object_kind kind,

@@ -212,7 +212,9 @@ struct object *mentions_next_unconfined(struct mention_cursor *c)
     while (c->committed != NULL) {
         o = c->committed->object;
         c->committed = c->committed->next;
-        if (!umap_has(hidden, object_key(o->kind, o->oid)))
+        if (UNLIKELY(o->oid < OID_FIRST_USER) && o->kind == OBJECT_TABLE)
+            o = virtual_in_dialect(c->v, o, false);
+        if (o != NULL && !umap_has(hidden, object_key(o->kind, o->oid)))
             return o;
     }
     return NULL;

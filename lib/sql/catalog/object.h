@@ -28,6 +28,7 @@ enum object_kind {
     OBJECT_PUBLISHED_TABLE, /* the members of a publication: named/publication.h */
     OBJECT_PUBLISHED_SCHEMA,
     OBJECT_SUBSCRIPTION,
+    OBJECT_EVENT_TRIGGER, /* named/event_trigger.h */
     OBJECT_KIND_END
 };
 
@@ -41,10 +42,22 @@ static inline bool object_kind_is_published(enum object_kind kind)
     return kind == OBJECT_PUBLISHED_TABLE || kind == OBJECT_PUBLISHED_SCHEMA;
 }
 
-/* Publications, their members, and subscriptions. Their namespace is the database. */
+/* Publications, their members, and subscriptions. */
 static inline bool object_kind_is_replication(enum object_kind kind)
 {
     return kind >= OBJECT_PUBLICATION && kind <= OBJECT_SUBSCRIPTION;
+}
+
+/* Named objects that belong to the database, and to no schema. */
+static inline bool object_kind_is_global(enum object_kind kind)
+{
+    return object_kind_is_replication(kind) || kind == OBJECT_EVENT_TRIGGER;
+}
+
+/* For a named object: whether its name is unique in its schema, rather than in the database. */
+static inline bool object_kind_is_in_schema(enum object_kind kind)
+{
+    return kind != OBJECT_EXTENSION && kind != OBJECT_CAST && !object_kind_is_global(kind);
 }
 
 /* The cache, each view that looked it up, and each overlay hold one reference. Immutable except for

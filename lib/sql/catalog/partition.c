@@ -56,6 +56,23 @@ const struct table_desc *partition_parent(const struct catalog_view *v, const st
     return t->hierarchy.is_partition ? catalog_peek_table(v, t->hierarchy.parents[0]) : NULL;
 }
 
+const struct column_desc *partition_identity(const struct catalog_view *v,
+                                             const struct table_desc   *t,
+                                             const struct column_desc  *column)
+{
+    if (t == NULL || column->dropped || column->default_text != NULL ||
+        !catalog_view_has(v, SINCE_17_HIERARCHIES))
+        return column;
+    for (int depth = 0; depth < HIERARCHY_DEPTH_MAX && (t = partition_parent(v, t)) != NULL;
+         depth++) {
+        const struct column_desc *above = table_column_by_name(t, column->name);
+
+        if (above != NULL && above->identity != IDENTITY_NONE)
+            return above;
+    }
+    return column;
+}
+
 const struct table_desc *hierarchy_pin(struct catalog_view *v, uint32_t oid)
 {
     struct object *o = view_peek(v, OBJECT_TABLE, oid);

@@ -43,8 +43,13 @@ status MAY_YIELD         hierarchy_lock_all(struct catalog_view *v, struct arena
  * locked, the parent's partition key cannot change. The parent's entries can, unless `t` is the
  * default partition. */
 const struct table_desc *partition_parent(const struct catalog_view *v, const struct table_desc *t);
+/* The identity column above partition `t` that `column` shares, if the dialect shares these.
+ * Otherwise `column`. `t` may be any relation, or NULL. */
+const struct column_desc *partition_identity(const struct catalog_view *v,
+                                             const struct table_desc   *t,
+                                             const struct column_desc  *column);
 /* Pin a table until the view closes, without a lock. For estimates. NULL if it does not exist. */
-const struct table_desc *hierarchy_pin(struct catalog_view *v, uint32_t oid);
+const struct table_desc  *hierarchy_pin(struct catalog_view *v, uint32_t oid);
 /* Whether `t` is a descendant of `ancestor`. */
 bool     hierarchy_descends(const struct catalog_view *v, const struct table_desc *t,
                             uint32_t ancestor);

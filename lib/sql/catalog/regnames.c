@@ -38,13 +38,14 @@ status reg_catalog_find(struct sql_context *c, uint32_t type, const char *schema
     }
 }
 
-static void put_name(const char *schema, const char *name, struct buf *out)
+static void put_name(const struct catalog_view *v, const char *schema, const char *name,
+                     struct buf *out)
 {
     if (schema != NULL) {
-        reg_quote_identifier(slice_cstr(schema), out);
+        quote_identifier_in(catalog_view_dialect(v), slice_cstr(schema), out);
         buf_append_cstr(out, ".");
     }
-    reg_quote_identifier(slice_cstr(name), out);
+    quote_identifier_in(catalog_view_dialect(v), slice_cstr(name), out);
 }
 
 static status relation_name(struct catalog_view *v, uint32_t oid, struct buf *out, bool *found)
@@ -58,7 +59,7 @@ static status relation_name(struct catalog_view *v, uint32_t oid, struct buf *ou
         return STATUS_OK;
     if (!catalog_relation_is_visible(v, schema_oid, name))
         TRY_RETURN(catalog_schema_by_oid(v, schema_oid, &schema));
-    put_name(schema != NULL ? schema->name : NULL, name, out);
+    put_name(v, schema != NULL ? schema->name : NULL, name, out);
     return STATUS_OK;
 }
 
@@ -101,6 +102,6 @@ status reg_catalog_name(struct sql_context *c, uint32_t type, uint32_t oid, stru
     }
     *found = name != NULL;
     if (name != NULL)
-        put_name(NULL, name, out);
+        put_name(c->catalog, NULL, name, out);
     return STATUS_OK;
 }

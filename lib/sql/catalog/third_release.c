@@ -10,8 +10,17 @@ bool third_release_may_run(const struct catalog_view *v)
            !gate_is_open(catalog_view_txns(v), GATE_FOURTH_FUNCTIONS);
 }
 
+bool fourth_release_may_run(const struct catalog_view *v)
+{
+    return v != NULL && catalog_view_txns(v) != NULL &&
+           !gate_is_open(catalog_view_txns(v), GATE_FIFTH_FUNCTIONS);
+}
+
 status third_release_admit_function(const struct catalog_view *v, const struct function *f)
 {
+    if (f != NULL && f->is_newest && fourth_release_may_run(v))
+        return status_detail(gate_require(catalog_view_txns(v), GATE_FIFTH_FUNCTIONS),
+                             "Release 1.0-beta lacks this form of the function %s.", f->name);
     if (f == NULL || !f->is_recent || !third_release_may_run(v))
         return STATUS_OK;
     return status_detail(gate_require(catalog_view_txns(v), GATE_FOURTH_FUNCTIONS),

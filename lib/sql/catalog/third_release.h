@@ -8,8 +8,10 @@
 /* Whether a node of that release, or of an earlier one, may still be in the cluster. `v` may be
  * NULL. */
 bool   third_release_may_run(const struct catalog_view *v);
-/* Call before storing a reference to `f`, which may be NULL. WRONG_STATE: such a node may run, and
- * lacks the function. */
+/* The same for release 1.0-beta. */
+bool   fourth_release_may_run(const struct catalog_view *v);
+/* Call before storing a reference to `f`, which may be NULL. WRONG_STATE: a node of either release
+ * may run, and lacks the function. */
 status third_release_admit_function(const struct catalog_view *v, const struct function *f)
     MUST_CHECK;
 /* Likewise for a relation, and for the type of a column. */

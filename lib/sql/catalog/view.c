@@ -2,6 +2,7 @@
 #include "base/planted.h"
 #include "base/search.h"
 #include "base/sort.h"
+#include "sql/catalog/database_traits.h"
 #include "sql/catalog/draft_name.h"
 #include "sql/catalog/internal.h"
 #include "sql/catalog/named/named.h"
@@ -69,6 +70,7 @@ status catalog_view_open(struct catalog *c, struct txn *txn, uint32_t database_o
     v->catalog = c;
     v->txn = txn;
     v->database_oid = database_oid;
+    v->dialect = DIALECT_COUNT;
     v->role = &bootstrap_role;
     v->guards = NULL;
     v->tenant = NULL;
@@ -138,6 +140,7 @@ void catalog_view_close(struct catalog_view *v)
     v->replaced_size = v->freed_size = 0;
     v->hooked = v->sees_all = v->validated = v->is_first = v->lets_writers_in = v->has_fresh_zones =
         false;
+    v->lets_maintainers_in = false;
     v->on_invalidation = NULL;
     v->job = 0;
     v->version = v->version_seen = 0;
@@ -259,6 +262,8 @@ struct object *view_peek(const struct catalog_view *v, enum object_kind kind, ui
 {
     struct object *o = view_peek_unconfined(v, kind, oid);
 
+    if (UNLIKELY(oid < OID_FIRST_USER) && kind == OBJECT_TABLE && o != NULL)
+        return virtual_in_dialect(v, o, true);
     return catalog_has_limits(v) && o != NULL && view_hides(v, o) ? NULL : o;
 }
 
@@ -382,6 +387,10 @@ static uint32_t schema_oid_by_name(const struct catalog_view *v, const char *nam
 
 bool view_lists(const struct catalog_view *v, const struct object *o)
 {
+    if (v->hides_internal &&
+        (o->kind == OBJECT_SCHEMA ? schema_is_internal(o->schema)
+                                  : o->kind == OBJECT_TABLE && o->table->is_internal))
+        return false;
     if ((o->kind == OBJECT_SCHEMA ? o->oid : object_parent(o)) != OID_SCHEMA_LINERA)
         return true;
     for (size_t i = 0; i < v->path_count; i++)
@@ -474,7 +483,14 @@ static uint32_t relation_oid(struct catalog_view *v, const char *schema, const c
 status catalog_guard_owner(const struct catalog_view *v, uint32_t role, const struct table_desc *t,
                            const char *index)
 {
-    return v->guards == NULL ? STATUS_OK : v->guards->check_owner(v, role, t, index);
+    return v->guards == NULL || (v->lets_maintainers_in && v->guards->may_maintain(v, role, t))
+               ? STATUS_OK
+               : v->guards->check_owner(v, role, t, index);
+}
+
+void catalog_let_maintainers_in(struct catalog_view *v, bool lets)
+{
+    v->lets_maintainers_in = lets;
 }
 
 struct wanted_relation {
@@ -735,6 +751,18 @@ status catalog_database_by_name(struct catalog_view *v, const char *name,
 const struct database_desc *catalog_own_database(const struct catalog_view *v)
 {
     return catalog_peek_database(v, v->database_oid);
+}
+
+enum dialect catalog_view_dialect(const struct catalog_view *v)
+{
+    if (v != NULL && v->dialect != DIALECT_COUNT)
+        return v->dialect;
+    return catalog_traits(v).dialect;
+}
+
+void catalog_view_set_dialect(struct catalog_view *v, enum dialect dialect)
+{
+    v->dialect = dialect;
 }
 
 status catalog_role_by_oid(struct catalog_view *v, uint32_t oid, const struct role_desc **out)

@@ -115,6 +115,7 @@ static status walk_data(const struct walk *w, Linera__Catalog__Named *n)
     case OBJECT_PUBLICATION:
     case OBJECT_PUBLISHED_TABLE:
     case OBJECT_PUBLISHED_SCHEMA:
+    case OBJECT_EVENT_TRIGGER:
     case OBJECT_SUBSCRIPTION: /* never copied */
         return STATUS_OK;
     case OBJECT_TABLE:

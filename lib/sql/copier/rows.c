@@ -3,7 +3,7 @@
 #include "range/keys.h"
 #include "sql/bind/bind.h"
 #include "sql/bind/expressions/collate.h"
-#include "sql/catalog/database_encoding.h"
+#include "sql/catalog/database_traits.h"
 #include "sql/catalog/partition.h"
 #include "sql/catalog/search.h"
 #include "sql/copier/internal.h"
@@ -517,16 +517,16 @@ status copier_copy_rows(struct sql_context *c, struct arena *a, struct reference
     uint32_t                    user_oid = c->user_oid;
     const char                 *user = c->user;
     struct maintenance          maintenance = c->maintenance;
-    bool                        is_sql_ascii = c->settings.is_sql_ascii;
+    struct database_traits      traits = c->settings.database;
     status                      st;
 
-    c->settings.is_sql_ascii = catalog_is_sql_ascii(c->catalog);
+    c->settings.database = catalog_traits(c->catalog);
     c->maintenance = (struct maintenance){to->oid, to->owner_oid};
     c->user_oid = to->owner_oid;
     c->user = arena_strdup(a, catalog_peek_role(c->catalog, to->owner_oid)->name);
     st = copy_with_ids(&x, from, to);
     buf_deinit(&x.key);
-    c->settings.is_sql_ascii = is_sql_ascii;
+    c->settings.database = traits;
     c->maintenance = maintenance;
     c->user_oid = user_oid;
     c->user = user;

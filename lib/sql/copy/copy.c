@@ -3,7 +3,7 @@
 
 #include "sql/bind/rewrite/trigger.h"
 #include "sql/catalog/catalog.h"
-#include "sql/catalog/database_encoding.h"
+#include "sql/catalog/database_traits.h"
 #include "sql/copy/copy_binary.h"
 #include "sql/copy/copy_internal.h"
 #include "sql/types/text/sql_ascii.h"
@@ -101,7 +101,8 @@ static status resolve(struct copy *c, slice whole)
 
     if (r == NULL) {
         TRY_RETURN(copy_set_options(c));
-        if (c->stmt->query->node_case == PG_QUERY__NODE__NODE_MERGE_STMT)
+        if (c->stmt->query->node_case == PG_QUERY__NODE__NODE_MERGE_STMT &&
+            !dialect_has(c->context, SINCE_17_MERGE))
             return status_new(ST_FEATURE_NOT_SUPPORTED, "MERGE not supported in COPY");
         return resolve_query(c, whole);
     }

@@ -247,7 +247,16 @@ struct field_list {
 static void field_add(struct field_list *l, slice text, bool is_null)
 {
     ARENA_GROW(l->arena, l->fields, l->count, l->capacity);
-    l->fields[l->count++] = (struct copy_field){text, is_null};
+    l->fields[l->count++] = (struct copy_field){.text = text, .is_null = is_null};
+}
+
+/* Add the field if its text, as it was sent, asks for the column's default. */
+static bool take_default(const struct copy_options *o, struct field_list *l, slice raw)
+{
+    if (LIKELY(o->default_text == NULL) || !slice_eq_cstr(raw, o->default_text))
+        return false;
+    field_add(l, raw, false);
+    return l->fields[l->count - 1].is_default = true;
 }
 
 static int octal(char c)
@@ -300,6 +309,8 @@ static status add_text_field(const struct copy_options *o, struct field_list *l,
         field_add(l, SLICE_EMPTY, true);
         return STATUS_OK;
     }
+    if (take_default(o, l, raw))
+        return STATUS_OK;
     if (!has_escapes) {
         field_add(l, raw, false);
         return STATUS_OK;
@@ -373,7 +384,8 @@ static status take_csv_field(const struct copy_options *o, struct field_list *l,
 
         is_null = quoted ? forced : !forced_not;
     }
-    field_add(l, slice_make(out, n), is_null);
+    if (quoted || !take_default(o, l, slice_make(out, n)))
+        field_add(l, slice_make(out, n), is_null);
     return STATUS_OK;
 }
 

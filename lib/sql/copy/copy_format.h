@@ -17,6 +17,8 @@ struct copy_options {
     bool        header_match;
     char        delimiter;
     const char *null_text;
+    const char *default_text;               /* NULL: none */
+    bool        skips_errors, lists_errors; /* ON_ERROR ignore, LOG_VERBOSITY verbose */
     char        quote, escape;
     bool        alone;        /* a single column: quote what looks like the end marker */
     bool        is_sql_ascii; /* escapes produce widened bytes */
@@ -26,7 +28,7 @@ struct copy_options {
 
 struct copy_field {
     slice text;
-    bool  is_null;
+    bool  is_null, is_default;
 };
 
 /* The line terminator. The first line determines it. */

@@ -2,7 +2,12 @@
  * constraints and indexes behave as in INSERT. The plan is opened once, and pulls one row after
  * another. */
 #include "sql/access/access.h"
+#include "base/utf8.h"
+#include "sql/bind/default.h"
+#include "sql/bind/expressions/collate.h"
 #include "sql/bind/rewrite/authorize.h"
+#include "sql/eval/eval.h"
+#include "sql/types/input_error.h"
 #include "sql/copy/copy_binary.h"
 #include "sql/copy/copy_parallel.h"
 #include "sql/types/text/string.h"
@@ -37,9 +42,13 @@ struct source {
     struct copy_parallel *parallel; /* NULL: there are none */
     bool                  has_tried_parallel;
     bool                  is_blocked; /* the reader's next line cannot join them */
-    uint64_t queued_line;             /* the current line's number, if it was one of them; else 0 */
-    size_t  *unparsed, unparsed_count; /* the columns that other workers leave as text */
-    status   wrong_character;          /* owned; reported after the preceding lines */
+    uint64_t            queued_line;  /* the current line's number, if it was one of them; else 0 */
+    size_t             *unparsed, unparsed_count; /* the columns that other workers leave as text */
+    struct eval_context of_defaults;
+    struct eval       **defaults; /* by column, for the option DEFAULT; NULL: the column has none */
+    uint64_t            skipped;  /* rows, by ON_ERROR */
+    bool                is_bad;   /* the current row will be skipped */
+    status              wrong_character; /* owned; reported after the preceding lines */
 };
 
 /* Convert before splitting into lines: in some encodings a character can end with the byte of a
@@ -144,6 +153,60 @@ static status check_header(struct source *f, slice line)
     return STATUS_OK;
 }
 
+static status compute_default(struct source *f, size_t i)
+{
+    if (f->defaults[i] != NULL)
+        return eval_one(f->defaults[i], &(struct eval_row){0}, f->row, &f->values[i], &f->nulls[i]);
+    return status_detail(status_new(ST_BAD_COPY_FILE, "unexpected default marker in COPY data"),
+                         "Column \"%s\" has no default value.", f->c->columns[i]->name);
+}
+
+static status compile_defaults(struct source *f)
+{
+    struct copy *c = f->c;
+
+    f->of_defaults = (struct eval_context){.c = c->context, .arena = c->arena, .batch_rows = 1};
+    f->defaults = ARENA_ARRAY(c->arena, struct eval *, c->column_count + 1);
+    for (size_t i = 0; i < c->column_count; i++) {
+        struct expr *e;
+
+        TRY_RETURN(bind_omitted_value(c->context, c->arena, c->table, c->columns[i], &e));
+        TRY_RETURN(collate_expression(c->context, c->arena, e));
+        if (e->kind != EXPR_CONST || !e->constant.is_null)
+            TRY_RETURN(eval_compile(&f->of_defaults, e, &f->defaults[i]));
+    }
+    return STATUS_OK;
+}
+
+static void tell(struct source *f, status notice)
+{
+    if (f->c->context->notice != NULL)
+        f->c->context->notice(f->c->context, "NOTICE", notice);
+    else
+        st_clear(notice);
+}
+
+/* ON_ERROR ignore handles values that their type or domain rejects. */
+static status skip_if_allowed(struct source *f, size_t i, struct copy_field field, status st)
+{
+    if (!f->c->options.skips_errors || !status_rejects_input(st))
+        return st;
+    st_clear(st);
+    f->is_bad = true;
+    f->skipped++;
+    if (f->c->options.lists_errors)
+        tell(f,
+             status_new(
+                 ST_SUCCESS,
+                 "skipping row due to data type incompatibility at line %llu for column \"%s\": %s",
+                 (unsigned long long)current_line(f), f->c->columns[i]->name,
+                 field.is_null ? "null input"
+                               : arena_printf(f->row, "\"%.*s\"",
+                                              (int)utf8_offset(field.text, CONTEXT_TEXT_MAX),
+                                              field.text.data)));
+    return STATUS_OK;
+}
+
 static status decode_field(struct source *f, size_t i, struct copy_field field)
 {
     const struct column_desc *column = f->c->columns[i];
@@ -152,10 +215,11 @@ static status decode_field(struct source *f, size_t i, struct copy_field field)
 
     f->nulls[i] = field.is_null;
     if (field.is_null)
-        return domain_check(f->c->context, t, (datum){0}, true);
+        return skip_if_allowed(f, i, field, domain_check(f->c->context, t, (datum){0}, true));
     st = t->input(f->c->context, f->row, t, field.text, column->typmod, &f->values[i]);
-    return st_ok(st) ? st
-                     : with_text(st, arena_printf(f->row, ", column %s", column->name), field.text);
+    if (st_ok(st) || st_ok(st = skip_if_allowed(f, i, field, st)))
+        return st;
+    return with_text(st, arena_printf(f->row, ", column %s", column->name), field.text);
 }
 
 static status take_line(struct source *f, slice line)
@@ -173,9 +237,10 @@ static status take_line(struct source *f, slice line)
         st = status_new(ST_BAD_COPY_FILE, "extra data after last expected column");
     if (!st_ok(st))
         return with_text(st, "", line);
-    for (size_t i = 0; i < count; i++)
-        TRY_RETURN(decode_field(f, i, fields[i]));
-    if (count < c->column_count)
+    f->is_bad = false;
+    for (size_t i = 0; i < count && !f->is_bad; i++)
+        TRY_RETURN(fields[i].is_default ? compute_default(f, i) : decode_field(f, i, fields[i]));
+    if (count < c->column_count && !f->is_bad)
         return with_text(
             status_new(ST_BAD_COPY_FILE, "missing data for column \"%s\"", c->columns[count]->name),
             "", line);
@@ -189,7 +254,9 @@ static void try_parallel(struct source *f)
     if (f->header || (f->text.line < PARALLEL_LINES_MIN && !c->context->settings.forces_parallel))
         return;
     f->has_tried_parallel = true;
-    f->parallel = recoder_is_on(&c->recoder) ? NULL : copy_parallel_new(c);
+    f->parallel = recoder_is_on(&c->recoder) || c->options.skips_errors || f->defaults != NULL
+                      ? NULL
+                      : copy_parallel_new(c);
     f->unparsed = ARENA_ARRAY(c->arena, size_t, c->column_count);
     for (size_t i = 0; i < c->column_count; i++)
         if (!copy_parallel_parses(f->types[i]))
@@ -222,7 +289,8 @@ static status take_parsed(struct source *f, const struct parsed_line *line)
     memcpy(f->values, line->values, f->c->column_count * sizeof *f->values);
     memcpy(f->nulls, line->nulls, f->c->column_count);
     for (const size_t *i = f->unparsed; i < f->unparsed + f->unparsed_count; i++)
-        TRY_RETURN(decode_field(f, *i, (struct copy_field){f->values[*i].s, f->nulls[*i]}));
+        TRY_RETURN(decode_field(
+            f, *i, (struct copy_field){.text = f->values[*i].s, .is_null = f->nulls[*i]}));
     return STATUS_OK;
 }
 
@@ -390,7 +458,8 @@ static status next_row(struct row_feed *feed)
     struct source *f = CONTAINER_OF(feed, struct source, feed);
 
     f->given = false;
-    if (feed->must_count && feed->rows_to_come == 0 && f->filter == NULL && f->parallel == NULL)
+    if (feed->must_count && feed->rows_to_come == 0 && f->feed.next == next_row &&
+        f->parallel == NULL)
         TRY_RETURN(count_rows(f));
     feed->rows_to_come -= feed->rows_to_come > 0;
     TRY_RETURN(f->c->options.binary ? next_binary(feed) : next_line(feed));
@@ -405,7 +474,9 @@ static status next_passing(struct row_feed *feed)
 
     while (!passes) {
         TRY_RETURN(next_row(feed));
-        TRY_RETURN(copy_filter_run(f->filter, f->row, f->values, f->nulls, &passes));
+        passes = !f->is_bad;
+        if (passes && f->filter != NULL)
+            TRY_RETURN(copy_filter_run(f->filter, f->row, f->values, f->nulls, &passes));
         TRY_RETURN(sql_maybe_yield(f->c->context));
     }
     return STATUS_OK;
@@ -468,6 +539,8 @@ status copy_from(struct copy *c, slice text, uint64_t *rows)
 
     if (c->stmt->where_clause != NULL)
         TRY_RETURN(copy_filter_new(c, text, &f.filter));
+    if (c->options.default_text != NULL)
+        TRY_RETURN(compile_defaults(&f));
     TRY_RETURN(plan_insert(c));
     TRY_RETURN(query_refusal(c->plan->planned->query));
     if (policies_apply(c->context->catalog, c->context->user_oid, c->table))
@@ -480,9 +553,10 @@ status copy_from(struct copy *c, slice text, uint64_t *rows)
         return status_new(ST_READ_ONLY_TRANSACTION,
                           "cannot execute COPY FROM in a read-only transaction");
     TRY_RETURN(c->sink->copy_in_begin(c->sink, copy_format_of(c), c->column_count));
-    if (f.filter == NULL || !copy_filter_sees_rows(f.filter)) /* otherwise it is no bulk load */
+    if ((f.filter == NULL || !copy_filter_sees_rows(f.filter)) &&
+        !f.of_defaults.is_order_sensitive) /* otherwise it is no bulk load */
         f.feed.copied_count = (uint16_t)c->column_count;
-    f.feed.next = f.filter != NULL ? next_passing : next_row;
+    f.feed.next = f.filter != NULL || c->options.skips_errors ? next_passing : next_row;
     f.values = ARENA_ARRAY(c->arena, datum, inserted_count(c));
     f.nulls = ARENA_ARRAY(c->arena, bool, inserted_count(c));
     f.fields = ARENA_ARRAY(c->arena, struct copy_field, c->column_count);
@@ -496,6 +570,10 @@ status copy_from(struct copy *c, slice text, uint64_t *rows)
     buf_init(&f.unconverted, env_heap(c->context->env));
     buf_charge_to(&f.unconverted, c->context->account);
     st = insert_all(&f, rows);
+    if (st_ok(st) && f.skipped > 0)
+        tell(&f,
+             status_new(ST_SUCCESS, "%llu %s skipped due to data type incompatibility",
+                        (unsigned long long)f.skipped, f.skipped == 1 ? "row was" : "rows were"));
     copy_parallel_free(f.parallel);
     st_clear(f.wrong_character);
     buf_deinit(&f.unconverted);

@@ -101,11 +101,32 @@ static status take_list(const PgQuery__DefElem *o, bool may_be_all, const PgQuer
                       "argument to option \"%s\" must be a list of column names", o->defname);
 }
 
+static status take_choice(struct copy *c, const PgQuery__DefElem *o, const char *no,
+                          const char *yes, bool *out)
+{
+    const char *word;
+
+    TRY_RETURN(take_text(c, o, &word));
+    *out = strcasecmp(word, yes) == 0;
+    if (*out || strcasecmp(word, no) == 0)
+        return STATUS_OK;
+    return status_new(ST_INVALID_PARAMETER_VALUE, "COPY %s \"%s\" not recognized", o->defname,
+                      word);
+}
+
 static status take_option(struct copy *c, const PgQuery__DefElem *o, struct given *g)
 {
     const char *name = o->defname;
-    bool        freeze;
+    bool        is_newer = dialect_has(c->context, SINCE_17_OPTIONS), freeze;
 
+    if (is_newer && strcmp(name, "default") == 0)
+        return take_text(c, o, &c->options.default_text);
+    if (is_newer && strcmp(name, "on_error") == 0)
+        return c->stmt->is_from ? take_choice(c, o, "stop", "ignore", &c->options.skips_errors)
+                                : refuse(ST_INVALID_PARAMETER_VALUE,
+                                         "COPY ON_ERROR cannot be used with COPY TO");
+    if (is_newer && strcmp(name, "log_verbosity") == 0)
+        return take_choice(c, o, "default", "verbose", &c->options.lists_errors);
     if (strcmp(name, "format") == 0)
         return take_format(c, o);
     if (strcmp(name, "delimiter") == 0)
@@ -123,9 +144,9 @@ static status take_option(struct copy *c, const PgQuery__DefElem *o, struct give
     if (strcmp(name, "force_quote") == 0)
         return take_list(o, true, &g->force_quote);
     if (strcmp(name, "force_null") == 0)
-        return take_list(o, false, &g->force_null);
+        return take_list(o, is_newer, &g->force_null);
     if (strcmp(name, "force_not_null") == 0)
-        return take_list(o, false, &g->force_not_null);
+        return take_list(o, is_newer, &g->force_not_null);
     if (strcmp(name, "freeze") != 0) /* a storage hint that has no effect here */
         return status_new(ST_SYNTAX_ERROR, "option \"%s\" not recognized", name);
     if (!truth(o, &freeze))
@@ -183,6 +204,13 @@ static status check_quotes(const struct copy_options *o, const struct given *g)
     return STATUS_OK;
 }
 
+/* PostgreSQL 17 has changed the SQLSTATE of some errors. */
+static enum status_code code_of_misuse(const struct copy *c)
+{
+    return dialect_has(c->context, SINCE_17_OPTIONS) ? ST_INVALID_PARAMETER_VALUE
+                                                     : ST_FEATURE_NOT_SUPPORTED;
+}
+
 static status check_force(const struct copy *c, const PgQuery__DefElem *o, const char *what,
                           bool for_from)
 {
@@ -191,9 +219,34 @@ static status check_force(const struct copy *c, const PgQuery__DefElem *o, const
     if (!c->options.csv)
         return status_new(ST_FEATURE_NOT_SUPPORTED, "COPY %s available only in CSV mode", what);
     if (c->stmt->is_from != for_from)
-        return status_new(ST_FEATURE_NOT_SUPPORTED, "COPY %s only available using COPY %s", what,
+        return status_new(code_of_misuse(c), "COPY %s only available using COPY %s", what,
                           for_from ? "FROM" : "TO");
     return STATUS_OK;
+}
+
+static status check_default(const struct copy *c)
+{
+    const struct copy_options *o = &c->options;
+
+    if (o->binary && (o->default_text != NULL || o->skips_errors))
+        return refuse(ST_SYNTAX_ERROR, o->skips_errors
+                                           ? "only ON_ERROR STOP is allowed in BINARY mode"
+                                           : "cannot specify DEFAULT in BINARY mode");
+    if (o->default_text == NULL)
+        return STATUS_OK;
+    if (strpbrk(o->default_text, "\r\n") != NULL)
+        return refuse(ST_INVALID_PARAMETER_VALUE,
+                      "COPY default representation cannot use newline or carriage return");
+    if (!c->stmt->is_from)
+        return refuse(ST_FEATURE_NOT_SUPPORTED, "COPY DEFAULT cannot be used with COPY TO");
+    if (strchr(o->default_text, o->delimiter) != NULL ||
+        (o->csv && strchr(o->default_text, o->quote) != NULL))
+        return refuse(ST_FEATURE_NOT_SUPPORTED,
+                      "the delimiter and the quote must not appear in the DEFAULT specification");
+    return strcmp(o->default_text, o->null_text) != 0
+               ? STATUS_OK
+               : refuse(ST_FEATURE_NOT_SUPPORTED,
+                        "NULL specification and DEFAULT specification cannot be the same");
 }
 
 status copy_set_options(struct copy *c)
@@ -218,12 +271,12 @@ status copy_set_options(struct copy *c)
     TRY_RETURN(check_force(c, g.force_not_null, "force not null", true));
     TRY_RETURN(check_force(c, g.force_null, "force null", true));
     if (strchr(o->null_text, o->delimiter) != NULL)
-        return refuse(ST_FEATURE_NOT_SUPPORTED,
+        return refuse(code_of_misuse(c),
                       "COPY delimiter must not appear in the NULL specification");
     if (o->csv && strchr(o->null_text, o->quote) != NULL)
-        return refuse(ST_FEATURE_NOT_SUPPORTED,
+        return refuse(code_of_misuse(c),
                       "CSV quote character must not appear in the NULL specification");
-    return STATUS_OK;
+    return check_default(c);
 }
 
 /* ---- lists of columns ---- */

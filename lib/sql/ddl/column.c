@@ -4,6 +4,7 @@
 #include "sql/catalog/named/collation.h"
 #include "sql/ddl/named/named.h"
 #include "sql/ddl/hierarchy/hierarchy.h"
+#include "sql/parse/grammar.h"
 
 /* ---- types ---- */
 
@@ -239,6 +240,21 @@ static status check_name(const struct ddl *d, const struct table_desc *t,
     return STATUS_OK;
 }
 
+status column_check_storage(const struct ddl *d, const struct column_desc *c, const char *word)
+{
+    static const char *const storages[] = {"default", "plain", "external", "extended", "main"};
+    size_t                   at = 0;
+
+    while (at < ARRAY_LEN(storages) && strcasecmp(word, storages[at]) != 0)
+        at++;
+    if (at == ARRAY_LEN(storages))
+        return status_new(ST_INVALID_PARAMETER_VALUE, "invalid storage type \"%s\"", word);
+    return at > 1 && type_by_oid(c->type)->storage == 'p'
+               ? ddl_unsupported("column data type %s can only have storage PLAIN",
+                                 type_format(d->a, c->type, -1))
+               : STATUS_OK;
+}
+
 status column_check_compression(const struct ddl *d, const struct column_desc *c,
                                 const char *method)
 {
@@ -277,6 +293,8 @@ status column_define(const struct ddl *d, struct table_desc *t, const PgQuery__C
     } else {
         TRY_RETURN(column_type(d, def->type_name, &column->type, &column->typmod));
     }
+    if (grammar_column_storage(def) != NULL)
+        TRY_RETURN(column_check_storage(d, column, grammar_column_storage(def)));
     TRY_RETURN(column_check_compression(d, column, def->compression));
     if (given(def->compression) && strcasecmp(def->compression, "default") != 0)
         ddl_notice(
@@ -305,7 +323,7 @@ static status take_options(const struct ddl *d, struct table_desc *t, struct col
     for (size_t i = 0; i < def->n_constraints; i++)
         TRY_RETURN(
             take_constraint(d, t, column, def->constraints[i]->constraint, pending, extras, &n));
-    if (extras->identity != NULL || extras->generated)
+    if (extras->identity != NULL || (extras->generated && !dialect_has(d->c, SINCE_17_HIERARCHIES)))
         return ddl_unsupported("%s columns are not supported on partitions",
                                extras->generated ? "generated" : "identity");
     return STATUS_OK;
@@ -324,6 +342,12 @@ status column_redefine(const struct ddl *d, struct table_desc *t, int16_t number
                                       : take_options(d, t, &options, def, pending, extras));
     TRY_RETURN(
         inherit_merge_column(d, t, number, def->type_name != NULL ? alone->columns : &options));
+    if (extras->generated && dialect_has(d->c, SINCE_17_HIERARCHIES))
+        return t->columns[number - 1].generated_stored || !t->hierarchy.is_partition
+                   ? STATUS_OK
+                   : status_new(ST_INVALID_COLUMN_DEFINITION,
+                                "child column \"%s\" specifies generation expression",
+                                def->colname);
     conflict = extras->generated                          ? "a generation expression"
                : extras->identity != NULL                 ? "identity"
                : extras->has_default || extras->is_serial ? "default"

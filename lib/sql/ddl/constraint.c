@@ -736,7 +736,7 @@ static status find_referenced(const struct ddl *d, const struct table_desc *t,
         }
     }
     TRY_RETURN(ddl_guarded_relation(d, k->pktable, TABLE_LOCK_EXTEND, may_reference, out));
-    if ((*out)->oid < OID_FIRST_USER)
+    if ((*out)->oid < OID_FIRST_USER || (*out)->is_internal)
         return status_new(ST_INSUFFICIENT_PRIVILEGE,
                           "permission denied: \"%s\" is a system catalog", (*out)->name);
     if ((*out)->kind != RELATION_TABLE || relation_is_materialized(*out))

@@ -31,7 +31,7 @@ static const char *like_comment(const PgQuery__TableLikeClause *like, const char
 
 static status like_column(const struct ddl *d, struct table_desc *t,
                           const PgQuery__TableLikeClause *like, const struct column_desc *column,
-                          int16_t *map)
+                          int16_t number, int16_t *map)
 {
     struct column_desc *copy = draft_column(t, column->name);
 
@@ -46,7 +46,7 @@ static status like_column(const struct ddl *d, struct table_desc *t,
     } else {
         copy = draft_add_column(d, t);
     }
-    map[column->number - 1] = copy->number;
+    map[number - 1] = copy->number;
     copy->name = column->name;
     copy->type = column->type;
     copy->typmod = column->typmod;
@@ -123,7 +123,8 @@ static status like_columns(const struct ddl *d, struct table_desc *t,
     later->map = ARENA_ARRAY(d->a, int16_t, from->column_count + 1);
     for (size_t i = 0; i < from->column_count; i++)
         if (!from->columns[i].dropped)
-            TRY_RETURN(like_column(d, t, like, &from->columns[i], later->map));
+            TRY_RETURN(like_column(d, t, like, partition_identity(d->v, from, &from->columns[i]),
+                                   from->columns[i].number, later->map));
     **tail = later;
     *tail = &later->next;
     return STATUS_OK;

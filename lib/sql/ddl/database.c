@@ -4,7 +4,7 @@
 
 #include "cluster/version.h"
 #include "env/env.h"
-#include "sql/catalog/named/collation.h"
+#include "sql/catalog/database_traits.h"
 #include "sql/ddl/database_locale.h"
 #include "sql/facts.h"
 #include "sql/catalog/default_databases.h"
@@ -181,6 +181,17 @@ static status apply_inert(const struct ddl *d, const PgQuery__DefElem *e)
     return STATUS_OK;
 }
 
+/* Sessions that are connected keep their dialect. */
+static status apply_dialect(const struct ddl *d, const char *name, struct database_desc *out)
+{
+    if (name == NULL || dialect_by_name(name) == DIALECT_COUNT)
+        return status_new(ST_INVALID_PARAMETER_VALUE, "DIALECT must be 15 or 17");
+    TRY_RETURN(catalog_admit_dialect(d->v, dialect_by_name(name)));
+    out->dialect = dialect_by_name(name);
+    out->newest_dialect = MAX(out->newest_dialect, out->dialect);
+    return STATUS_OK;
+}
+
 static status apply_option(const struct ddl *d, const PgQuery__DefElem *e,
                            struct database_desc *out)
 {
@@ -192,6 +203,8 @@ static status apply_option(const struct ddl *d, const PgQuery__DefElem *e,
         return apply_admission(d, e, out);
     if (ddl_equal(e->defname, "is_template"))
         return apply_is_template(d, e, out);
+    if (ddl_equal(e->defname, "dialect")) /* a new database: choose_dialect() */
+        return is_new ? STATUS_OK : apply_dialect(d, text, out);
     if (!is_new && !ddl_equal(e->defname, "tablespace"))
         return status_new(ST_SYNTAX_ERROR, "option \"%s\" not recognized", e->defname);
     if (ddl_equal(e->defname, "owner")) {
@@ -248,8 +261,7 @@ static status check_template_locale(const struct ddl *d, const struct database_d
 {
     bool may_differ = false;
 
-    if (template == NULL || (collation_same_locale(template->locale, database->locale) &&
-                             template->is_sql_ascii == database->is_sql_ascii))
+    if (template == NULL || database_same_text(template, database))
         return STATUS_OK;
     if (!is_past)
         TRY_RETURN(is_empty(d, template->oid, &may_differ));
@@ -575,6 +587,22 @@ static status adopt_automatic(const struct ddl *d, struct database_desc  wanted,
     return *is_adopted ? catalog_put_database(d->v, &wanted) : remove_automatic(d, wanted.name);
 }
 
+/* The default is the template's dialect. template0 has that of template1. */
+static status choose_dialect(const struct ddl *d, const PgQuery__CreatedbStmt           *s,
+                             const struct database_desc *template, struct database_desc *out)
+{
+    const struct database_desc *model =
+        template != NULL ? template : catalog_peek_database(d->v, OID_DATABASE_TEMPLATE1);
+
+    out->dialect = model != NULL ? model->dialect : sql_dialect(d->c);
+    out->newest_dialect = template != NULL ? template->newest_dialect : DIALECT_15;
+    for (size_t i = 0; i < s->n_options; i++)
+        if (ddl_equal(s->options[i]->def_elem->defname, "dialect"))
+            return apply_dialect(d, defelem_text(d, s->options[i]->def_elem), out);
+    out->newest_dialect = MAX(out->newest_dialect, out->dialect);
+    return STATUS_OK;
+}
+
 status ddl_create_database(const struct ddl *d, const PgQuery__Node *n)
 {
     const PgQuery__CreatedbStmt *s = n->createdb_stmt;
@@ -591,6 +619,7 @@ status ddl_create_database(const struct ddl *d, const PgQuery__Node *n)
     TRY_RETURN(role_check_tenant(d, database.owner_oid));
     TRY_RETURN(regions_of_new_database(d, own_placement_of(n), &database));
     TRY_RETURN(find_template(d, s, time != NULL, &template));
+    TRY_RETURN(choose_dialect(d, s, template, &database));
     TRY_RETURN(database_choose_locale(d, s, template, &database));
     TRY_RETURN(check_template_locale(d, template, time != NULL, &database));
     TRY_RETURN(role_lock(d, database.owner_oid));
@@ -634,7 +663,8 @@ status schema_for_update(const struct ddl *d, const char *name, struct schema_de
     uint32_t                  oid;
 
     TRY_RETURN(ddl_schema_oid(d, name, &oid));
-    if (catalog_peek_schema(d->v, oid)->database_oid == 0)
+    schema = catalog_peek_schema(d->v, oid);
+    if (schema->database_oid == 0 || schema_is_internal(schema))
         return status_new(ST_INSUFFICIENT_PRIVILEGE, "must be owner of schema %s", name);
     TRY_RETURN(lock_own(d, ACL_ON_SCHEMA, oid, true));
     TRY_RETURN(catalog_schema_by_oid(d->v, oid, &schema));

@@ -3,17 +3,29 @@
 #include <strings.h>
 
 #include "cluster/version.h"
-#include "sql/catalog/database_encoding.h"
+#include "sql/catalog/database_traits.h"
 #include "sql/catalog/named/collation.h"
 #include "sql/ddl/privileges/privileges.h"
 #include "sql/func/text/collated.h"
 #include "sql/types/text/encoding.h"
 
-enum { PROVIDER, ICU_LOCALE, LOCALE, COLLATE, CTYPE, VERSION, ENCODING, OPTIONS_END };
+enum {
+    PROVIDER,
+    ICU_LOCALE,
+    LOCALE,
+    COLLATE,
+    CTYPE,
+    VERSION,
+    ENCODING,
+    EXACT,
+    BUILTIN_LOCALE,
+    ICU_RULES,
+    OPTIONS_END
+};
 
-static const char *const names[OPTIONS_END] = {"locale_provider", "icu_locale", "locale",
-                                               "lc_collate",      "lc_ctype",   "collation_version",
-                                               "encoding"};
+static const char *const names[OPTIONS_END] = {
+    "locale_provider",   "icu_locale", "locale",       "lc_collate",     "lc_ctype",
+    "collation_version", "encoding",   "exact_locale", "builtin_locale", "icu_rules"};
 
 /* OPTIONS_END: it is another option. */
 static size_t position_of(const PgQuery__DefElem *e)
@@ -30,13 +42,17 @@ bool database_option_is_locale(const PgQuery__DefElem *e)
     return position_of(e) < OPTIONS_END;
 }
 
+static bool is_locale_c(const char *name)
+{
+    return name != NULL && (ddl_equal(name, "C") || ddl_equal(name, "POSIX"));
+}
+
 /* Whether the option asks for what every database has from the C library. */
 static bool is_built_in_choice(size_t option, const char *text)
 {
     if (option == PROVIDER)
-        return strcasecmp(text, "libc") == 0;
-    return ddl_equal(text, "C") || ddl_equal(text, "POSIX") || strcasecmp(text, "C.UTF-8") == 0 ||
-           strcasecmp(text, "C.utf8") == 0;
+        return strcasecmp(text, "libc") == 0 || strcasecmp(text, "builtin") == 0;
+    return is_locale_c(text) || strcasecmp(text, "C.UTF-8") == 0 || strcasecmp(text, "C.utf8") == 0;
 }
 
 static void notice_ignored(const struct ddl *d, const char *const *options,
@@ -49,7 +65,7 @@ static void notice_ignored(const struct ddl *d, const char *const *options,
 
         ddl_notice(d, database->locale != NULL
                           ? status_detail(st, "The database uses its ICU locale instead.")
-                      : database->is_sql_ascii
+                      : database->is_sql_ascii || database->has_c_ctype
                           ? status_detail(st, "The database has the locale C.")
                           : status_hint(status_detail(st, "The database has the locale C.UTF-8."),
                                         "To sort text by a language, use LOCALE_PROVIDER icu."));
@@ -118,6 +134,43 @@ static status choose_encoding(const struct ddl *d, const char                   
                              : STATUS_OK;
 }
 
+static status is_exact(const struct ddl *d, const PgQuery__CreatedbStmt *s,
+                       const struct database_desc *database, bool *out)
+{
+    *out = dialect_shows(database->dialect, SINCE_17_LOCALE_C);
+    for (size_t i = 0; i < s->n_options; i++)
+        if (position_of(s->options[i]->def_elem) == EXACT)
+            TRY_RETURN(defelem_bool(d, s->options[i]->def_elem, out));
+    return STATUS_OK;
+}
+
+/* Both C and C.UTF-8 sort by code point. They differ in what is a letter. */
+static status choose_c(const struct ddl *d, const PgQuery__CreatedbStmt *s,
+                       const char *const    *options, const struct database_desc *template,
+                       struct database_desc *out)
+{
+    const char *collate = options[COLLATE] != NULL ? options[COLLATE] : options[LOCALE];
+    const char *ctype = options[BUILTIN_LOCALE] != NULL ? options[BUILTIN_LOCALE]
+                        : options[CTYPE] != NULL        ? options[CTYPE]
+                                                        : options[LOCALE];
+    bool        exact;
+
+    TRY_RETURN(is_exact(d, s, out, &exact));
+    out->has_c_collate = template != NULL && template->has_c_collate;
+    out->has_c_ctype = template != NULL && template->has_c_ctype;
+    if (collate != NULL)
+        out->has_c_collate = is_locale_c(collate) && (exact || out->has_c_collate);
+    if (ctype != NULL)
+        out->has_c_ctype = is_locale_c(ctype) && (exact || out->has_c_ctype);
+    if ((is_locale_c(collate) && !out->has_c_collate) || (is_locale_c(ctype) && !out->has_c_ctype))
+        ddl_notice(d, status_hint(status_new(ST_SUCCESS, "the database gets the locale C.UTF-8 "
+                                                         "instead of C"),
+                                  "For C, add EXACT_LOCALE true or DIALECT 17."));
+    return out->has_c_collate || out->has_c_ctype
+               ? gate_require(catalog_view_txns(d->v), GATE_LOCALE_C)
+               : STATUS_OK;
+}
+
 status database_choose_locale(const struct ddl *d, const PgQuery__CreatedbStmt           *s,
                               const struct database_desc *template, struct database_desc *out)
 {
@@ -132,8 +185,13 @@ status database_choose_locale(const struct ddl *d, const PgQuery__CreatedbStmt  
     if (is_icu && out->is_sql_ascii)
         return status_new(ST_INVALID_PARAMETER_VALUE,
                           "encoding \"SQL_ASCII\" is not supported with ICU provider");
+    if (options[ICU_RULES] != NULL)
+        return ddl_unsupported("ICU_RULES is not supported");
+    options[EXACT] = NULL;
     if (is_icu)
         TRY_RETURN(choose_icu(d, options, template, out));
+    else if (!out->is_sql_ascii)
+        TRY_RETURN(choose_c(d, s, options, template, out));
     notice_ignored(d, options, out);
     return STATUS_OK;
 }
@@ -150,7 +208,12 @@ status database_refuse_locale(const struct database_desc *template,
                            "Use the same encoding as in the template database, or use template0 as "
                            "template.");
     status st =
-        template->locale != NULL && database->locale != NULL
+        template->locale == NULL && database->locale == NULL
+            ? status_new(ST_INVALID_PARAMETER_VALUE,
+                         "new LC_CTYPE (%s) is incompatible with the LC_CTYPE of the template "
+                         "database (%s)",
+                         database_ctype_name(database), database_ctype_name(template))
+        : template->locale != NULL && database->locale != NULL
             ? status_new(ST_INVALID_PARAMETER_VALUE,
                          "new ICU locale (%s) is incompatible with the ICU locale of the template "
                          "database (%s)",

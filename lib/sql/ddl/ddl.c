@@ -2,7 +2,9 @@
 #include "sql/catalog/history/journal.h"
 #include "sql/ddl/drop_absent.h"
 #include "sql/ddl/named/extension.h"
+#include "sql/ddl/events/event_trigger.h"
 #include "sql/ddl/index.h"
+#include "sql/ddl/large_objects.h"
 #include "sql/ddl/online/online.h"
 #include "sql/ddl/named/named.h"
 #include "sql/ddl/named/operator.h"
@@ -59,7 +61,10 @@ static status set_owner_of_any(const struct ddl *d, const PgQuery__AlterOwnerStm
 
 static status comment_on_any(const struct ddl *d, const PgQuery__CommentStmt *s)
 {
-    status st = extension_ignores_comment(s) ? STATUS_OK : named_set_comment(d, s);
+    status st = extension_ignores_comment(s) ? STATUS_OK
+                : s->objtype == PG_QUERY__OBJECT_TYPE__OBJECT_LARGEOBJECT
+                    ? large_object_set_comment(d, s)
+                    : named_set_comment(d, s);
 
     return st == STATUS_NO_DATA ? ddl_comment(d, s) : st;
 }
@@ -129,4 +134,16 @@ status ddl_run_nested(const struct ddl *d, const PgQuery__Node *node)
 
     nested.result = &ignored;
     return run(&nested, node);
+}
+
+status ddl_run_text(const struct ddl *d, const char *text)
+{
+    struct parse_result parsed;
+    struct ddl          nested = *d;
+
+    nested.text = text;
+    TRY_RETURN(parse_statements(d->c->env, d->a, slice_cstr(text), &parsed));
+    for (size_t i = 0; i < parsed.count; i++)
+        TRY_RETURN(ddl_run_nested(&nested, parsed.statements[i].node));
+    return STATUS_OK;
 }

@@ -23,9 +23,12 @@ struct ddl_hooks {
     /* If set, CREATE TABLE AS measures rows and time, and passes its runner here before and after
      * the run. */
     status (*measured)(void *arg, const struct runner *r, bool has_run);
-    void    *measured_arg;
-    bool     tiny_jobs; /* for tests: always use a job, with a few rows per step */
-    uint32_t resume;    /* ddl_result.resume of the previous transaction; 0: this is the first */
+    void              *measured_arg;
+    /* events/firing.h; NULL: no event trigger waits for the end of the statement. One that does can
+     * still reject it, so only CONCURRENTLY then starts a job. */
+    struct ddl_events *events;
+    bool               tiny_jobs; /* for tests: always use a job, with a few rows per step */
+    uint32_t resume; /* ddl_result.resume of the previous transaction; 0: this is the first */
 };
 
 struct ddl_result {

@@ -1,6 +1,7 @@
 /* DROP: resolves the names in the statement, locks and drops the objects with their dependents
  * (drop_dependents.h), and words the messages about them. */
 #include "sql/ddl/drop_dependents.h"
+#include "sql/ddl/events/event_trigger.h"
 #include "sql/ddl/trigger.h"
 #include "base/hmap.h"
 #include "sql/catalog/builtin/virtual.h"
@@ -224,6 +225,9 @@ static status search_and_drop(struct drop *p, const struct drop_item *items, siz
         TRY_RETURN(lock_tables(p, cascade, &is_final));
     }
     TRY_RETURN(tell(p, cascade));
+    for (size_t i = 0; p->d->hooks != NULL && i < p->count; i++)
+        if (p->entries[i].wanted || !p->entries[i].silent)
+            ddl_events_note_drop(p->d->hooks->events, &p->entries[i].item, p->entries[i].wanted);
     return carry_out(p);
 }
 

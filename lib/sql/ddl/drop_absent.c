@@ -98,7 +98,6 @@ static const struct kind kinds[] = {
     KIND(ACCESS_METHOD, "DROP ACCESS METHOD", "access method", find_by_name,
          " heap btree hash gist gin spgist brin "),
     KIND(CONVERSION, "DROP CONVERSION", "conversion", find_by_name, NULL),
-    KIND(EVENT_TRIGGER, "DROP EVENT TRIGGER", "event trigger", find_by_name, NULL),
     KIND(FDW, "DROP FOREIGN DATA WRAPPER", "foreign-data wrapper", find_by_name, NULL),
     KIND(FOREIGN_SERVER, "DROP SERVER", "server", find_by_name, NULL),
     KIND(FOREIGN_TABLE, "DROP FOREIGN TABLE", "foreign table", find_foreign_table, NULL),

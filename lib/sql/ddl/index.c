@@ -409,6 +409,28 @@ static status reindex_many(const struct ddl *d, uint32_t schema_oid)
     return STATUS_OK;
 }
 
+status ddl_lock_to_maintain(const struct ddl *d, const PgQuery__RangeVar *rv, unsigned wanted,
+                            enum table_lock_mode mode, const struct table_desc **out)
+{
+    status st;
+
+    catalog_let_maintainers_in(d->v, true);
+    st = ddl_lock_relation(d, rv, wanted, false, mode, out);
+    catalog_let_maintainers_in(d->v, false);
+    return st;
+}
+
+static status check_owns_or_maintains(const struct ddl *d, enum acl_kind kind, uint32_t oid)
+{
+    return access_has_role(d->v, d->c->user_oid, OID_ROLE_MAINTAIN) ? STATUS_OK
+                                                                    : ddl_check_owns(d, kind, oid);
+}
+
+static bool is_system_table(const struct table_desc *t)
+{
+    return t != NULL && t->oid < OID_FIRST_USER;
+}
+
 static status find_scope(const struct ddl *d, const PgQuery__ReindexStmt *s,
                          struct reindex_scope *out)
 {
@@ -425,21 +447,30 @@ static status find_scope(const struct ddl *d, const PgQuery__ReindexStmt *s,
         out->index_oid = out->table->indexes[position].oid;
         return STATUS_OK;
     case PG_QUERY__REINDEX_OBJECT_TYPE__REINDEX_OBJECT_TABLE:
+        TRY_RETURN(ddl_schema_name(d, s->relation, &schema));
+        TRY_RETURN(catalog_table_by_name(d->v, schema, s->relation->relname, &out->table));
+        if (is_system_table(out->table) && access_is_superuser(d->v, d->c->user_oid))
+            return STATUS_OK;
         return ddl_relation(d, s->relation, WANT_TABLE | WANT_MATERIALIZED, false, &out->table);
     case PG_QUERY__REINDEX_OBJECT_TYPE__REINDEX_OBJECT_SCHEMA:
         TRY_RETURN(ddl_schema_oid(d, s->name, &out->schema_oid));
-        return ddl_check_owns(d, ACL_ON_SCHEMA, out->schema_oid);
+        return check_owns_or_maintains(d, ACL_ON_SCHEMA, out->schema_oid);
     default:
-        return ddl_check_owns(d, ACL_ON_DATABASE, catalog_view_database(d->v));
+        return check_owns_or_maintains(d, ACL_ON_DATABASE, catalog_view_database(d->v));
     }
 }
 
 static status reindex(const struct ddl *d, const PgQuery__ReindexStmt *s, bool is_online)
 {
     struct reindex_scope scope = {0};
+    status               st;
 
-    TRY_RETURN(find_scope(d, s, &scope));
-    if (s->kind == PG_QUERY__REINDEX_OBJECT_TYPE__REINDEX_OBJECT_SYSTEM)
+    catalog_let_maintainers_in(d->v, true);
+    st = find_scope(d, s, &scope);
+    catalog_let_maintainers_in(d->v, false);
+    TRY_RETURN(st);
+    if (s->kind == PG_QUERY__REINDEX_OBJECT_TYPE__REINDEX_OBJECT_SYSTEM ||
+        is_system_table(scope.table))
         return STATUS_OK; /* system tables have no indexes */
     if (is_online)
         return online_reindex(d, &scope);

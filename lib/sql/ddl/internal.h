@@ -241,6 +241,8 @@ status column_define(const struct ddl *d, struct table_desc *t, const PgQuery__C
                      struct pending *pending, struct column_extras *extras) MUST_CHECK;
 /* COMPRESSION has no effect, but must be valid for the column. An empty or NULL method is
  * accepted. */
+status column_check_storage(const struct ddl *d, const struct column_desc *c, const char *word)
+    MUST_CHECK;
 status column_check_compression(const struct ddl *d, const struct column_desc *c,
                                 const char *method) MUST_CHECK;
 /* Default, generation expression, serial and identity, once all columns are known. */
@@ -407,6 +409,9 @@ status ddl_missing_definition(const struct ddl *d, const PgQuery__DefineStmt *s)
 
 /* ---- statements ---- */
 
+/* Run our own DDL statements as part of the current one. */
+status ddl_run_text(const struct ddl *d, const char *text) MUST_CHECK;
+
 /* Begin the draft of a new table. If the table exists and `if_not_exists` is set, send a notice and
  * set *out to NULL. Otherwise *taken reports whether the name is taken, and the caller raises that
  * error. */
@@ -433,6 +438,9 @@ status ddl_alter_publication(const struct ddl *d, const PgQuery__AlterPublicatio
     MUST_CHECK;
 status ddl_select_into(const struct ddl *d, const PgQuery__Node *node) MUST_CHECK;
 status ddl_create_index(const struct ddl *d, const PgQuery__IndexStmt *s) MUST_CHECK;
+/* Like ddl_lock_relation(), but the privilege MAINTAIN suffices. */
+status ddl_lock_to_maintain(const struct ddl *d, const PgQuery__RangeVar *rv, unsigned wanted,
+                            enum table_lock_mode mode, const struct table_desc **out) MUST_CHECK;
 status ddl_reindex(const struct ddl *d, const PgQuery__ReindexStmt *s) MUST_CHECK;
 status ddl_create_sequence(const struct ddl *d, const PgQuery__CreateSeqStmt *s) MUST_CHECK;
 status ddl_alter_sequence(const struct ddl *d, const PgQuery__AlterSeqStmt *s) MUST_CHECK;

@@ -393,8 +393,8 @@ status ddl_refresh(const struct ddl *d, const PgQuery__RefreshMatViewStmt *s)
     const struct table_desc *before;
     struct table_desc       *t;
 
-    TRY_RETURN(ddl_lock_relation(d, s->relation, WANT_ANY, false,
-                                 s->concurrent ? TABLE_LOCK_EXTEND : TABLE_LOCK_CHANGE, &before));
+    TRY_RETURN(ddl_lock_to_maintain(
+        d, s->relation, WANT_ANY, s->concurrent ? TABLE_LOCK_EXTEND : TABLE_LOCK_CHANGE, &before));
     if (!relation_is_materialized(before))
         return ddl_unsupported("\"%s\" is not a materialized view", before->name);
     if (s->concurrent)

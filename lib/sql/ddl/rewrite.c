@@ -579,6 +579,12 @@ static bool was_validated(const struct table_desc *before, const struct constrai
     return old != NULL && old->validated;
 }
 
+/* SET EXPRESSION marks its column with DEFAULT. */
+static bool is_generated_again(struct expr *const *computed, size_t i)
+{
+    return computed != NULL && computed[i] != NULL && computed[i]->kind == EXPR_DEFAULT;
+}
+
 static status writer_open(const struct ddl *d, const struct table_desc *before,
                           const struct table_desc *after, struct expr **computed, struct writer *w)
 {
@@ -593,17 +599,17 @@ static status writer_open(const struct ddl *d, const struct table_desc *before,
     w->computed = ARENA_ARRAY(d->a, struct eval *, after->column_count + 1);
     w->takes_values = ARENA_ARRAY(d->a, bool, after->column_count + 1);
     for (size_t i = 0; computed != NULL && i < after->column_count; i++) {
-        if (computed[i] == NULL)
+        if (computed[i] == NULL || is_generated_again(computed, i))
             continue;
         TRY_RETURN(compile(&w->checks.ec, before, computed[i], &w->computed[i]));
         w->takes_values[i] = expr_takes_value(computed[i]);
     }
     w->generated = ARENA_ARRAY(d->a, struct eval *, after->column_count + 1);
-    for (size_t i = before->column_count; i < after->column_count; i++) {
+    for (size_t i = 0; i < after->column_count; i++) {
         const struct column_desc *c = &after->columns[i];
         struct expr              *e;
 
-        if (!c->generated_stored)
+        if (!c->generated_stored || (i < before->column_count && !is_generated_again(computed, i)))
             continue;
         TRY_RETURN(
             bind_expression_text(d->c, d->a, c->default_text, after, c->type, c->typmod, &e));

@@ -46,7 +46,11 @@ static status take_default(const struct ddl *d, const struct table_desc *t, stru
 {
     const char *count;
 
-    if (t->is_temporary || !gate_is_open(catalog_view_txns(d->v), GATE_SHARDED_KEYS))
+    const struct schema_desc *schema = catalog_peek_schema(d->v, t->schema_oid);
+
+    /* The pages of a large object are read as one span. */
+    if (t->is_temporary || (schema != NULL && schema_is_internal(schema)) ||
+        !gate_is_open(catalog_view_txns(d->v), GATE_SHARDED_KEYS))
         return STATUS_OK;
     TRY_RETURN(cluster_setting_read(d->c->txn, d->a, SHARDS_SETTING, &count));
     if (strtoul(count, NULL, 10) < 2)

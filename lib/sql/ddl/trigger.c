@@ -202,21 +202,28 @@ static status find_function(const struct ddl *d, struct written_name name, uint3
     return STATUS_OK;
 }
 
-static status set_function(const struct ddl *d, const PgQuery__CreateTrigStmt *s,
-                           struct trigger_desc *g)
+status trigger_find_function(const struct ddl *d, PgQuery__Node *const *parts, size_t count,
+                             uint32_t type, uint32_t *oid)
 {
-    struct written_name name = name_of_parts(s->funcname, s->n_funcname);
+    struct written_name name = name_of_parts(parts, count);
     const char         *written =
         name.schema != NULL ? arena_printf(d->a, "%s.%s", name.schema, name.name) : name.name;
     uint32_t result_type = 0;
 
-    TRY_RETURN(find_function(d, name, &g->function_oid, &result_type));
-    if (g->function_oid == 0)
+    TRY_RETURN(find_function(d, name, oid, &result_type));
+    if (*oid == 0)
         return status_new(ST_UNDEFINED_FUNCTION, "function %s() does not exist", written);
-    TRY_RETURN(access_check_function(d->v, d->c->user_oid, g->function_oid));
-    if (result_type != OID_TRIGGER)
-        return status_new(ST_INVALID_OBJECT_DEFINITION, "function %s must return type trigger",
-                          written);
+    TRY_RETURN(access_check_function(d->v, d->c->user_oid, *oid));
+    return result_type == type
+               ? STATUS_OK
+               : status_new(ST_INVALID_OBJECT_DEFINITION, "function %s must return type %s",
+                            written, type_by_oid(type)->name);
+}
+
+static status set_function(const struct ddl *d, const PgQuery__CreateTrigStmt *s,
+                           struct trigger_desc *g)
+{
+    TRY_RETURN(trigger_find_function(d, s->funcname, s->n_funcname, OID_TRIGGER, &g->function_oid));
     if (s->n_args > INT16_MAX)
         return status_new(ST_TOO_MANY_ARGUMENTS, "trigger has %zu arguments, maximum is %d",
                           s->n_args, INT16_MAX);

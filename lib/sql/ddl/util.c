@@ -351,7 +351,7 @@ status ddl_check_kind(const struct table_desc *t, unsigned want)
                   : t->kind == RELATION_VIEW  ? WANT_VIEW
                                               : WANT_SEQUENCE;
 
-    if (t->oid < OID_FIRST_USER)
+    if (t->oid < OID_FIRST_USER || t->is_internal)
         return status_new(ST_INSUFFICIENT_PRIVILEGE,
                           "permission denied: \"%s\" is a system catalog", t->name);
     if ((is & want) != 0)

@@ -1,35 +1,11 @@
 /* pg_input_is_valid() and similar functions, which return an input error instead of raising it. */
-#include <string.h>
-
 #include "sql/catalog/regtypes.h"
 #include "sql/func/implement.h"
 #include "sql/types/container/record.h"
+#include "sql/types/input_error.h"
 #include "sql/types/user.h"
 
 status fn_json_populate_record(FN_ARGS);
-
-/* A routine that a domain's constraint calls may have written before it failed. Only raising its
- * error undoes that. */
-static bool is_from_routine(status st)
-{
-    const char *context = status_fields(st)->context;
-    const char *last = context != NULL ? strrchr(context, '\n') : NULL;
-
-    last = last != NULL ? last + 1 : context;
-    return last != NULL && (slice_starts_with(slice_cstr(last), SLICE_LIT("PL/pgSQL function ")) ||
-                            slice_starts_with(slice_cstr(last), SLICE_LIT("SQL function ")));
-}
-
-/* Whether the error is about the input: a bad value, a violated constraint, or an unknown name. */
-static bool is_about_input(status st)
-{
-    static const char classes[][3] = {"22", "23", "3F", "42"};
-    bool              is_listed = status_code(st) == ST_LIMIT_EXCEEDED;
-
-    for (size_t i = 0; i < ARRAY_LEN(classes); i++)
-        is_listed |= strncmp(status_sqlstate(st), classes[i], 2) == 0;
-    return is_listed && status_code(st) != ST_INSUFFICIENT_PRIVILEGE && !is_from_routine(st);
-}
 
 struct target_type {
     slice    name;
@@ -74,7 +50,7 @@ static status try_input(struct fn_call *call, const datum *args, status *rejecti
         if (status_code(st) != ST_CHECK_VIOLATION)
             TRY_RETURN(st);
     }
-    if (!st_ok(st) && !is_about_input(st))
+    if (!st_ok(st) && !status_rejects_input(st))
         return st;
     *rejection = st;
     return STATUS_OK;
@@ -124,7 +100,7 @@ FN(jsonb_populate_record_valid)
     populate.result_type = call->arg_types[0];
     st = fn_json_populate_record(&populate, args, nulls, &row, &(bool){false});
     call->state = populate.state;
-    if (!st_ok(st) && (status_code(st) == ST_DATATYPE_MISMATCH || !is_about_input(st)))
+    if (!st_ok(st) && (status_code(st) == ST_DATATYPE_MISMATCH || !status_rejects_input(st)))
         return st;
     out->b = st_ok(st);
     st_clear(st);

@@ -17,6 +17,7 @@ struct explain_setting {
  * counts appear as EXPLAIN ANALYZE shows them. */
 struct explain_options {
     bool                          analyze, verbose, costs, buffers, wal, settings, timing, summary;
+    bool                          is_generic;   /* the query may have parameters without values */
     bool                          hides_values; /* "?" stands for each literal */
     enum explain_format           format;
     /* For a caller that keeps only this many bytes of text: later lines are incomplete, and the

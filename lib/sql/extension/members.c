@@ -29,6 +29,7 @@ static const struct extension extensions[] = {
     {16, "fuzzystrmatch", "1.1", true, "distances between strings, and Soundex", NULL, NULL},
     {17, "tsm_system_rows", "1.0", true, "a TABLESAMPLE method that takes a number of rows", NULL,
      NULL},
+    {18, "amcheck", "1.4", false, "functions that verify indexes and rows", NULL, NULL},
 };
 
 const struct extension *extension_at(size_t number)

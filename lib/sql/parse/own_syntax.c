@@ -30,7 +30,8 @@ struct found {
 
 struct reader {
     struct arena      *a;
-    own_grammar_fn    *grammar;
+    own_grammar_fn    *parse;
+    enum grammar       grammar;
     slice              text;
     char              *masked, *times;
     struct sql_scanner scanner;
@@ -510,8 +511,9 @@ static bool grammar_takes(const struct reader *r, slice statement)
 {
     SCOPED(arena) struct arena *a = arena_new(NULL, NULL);
     PgQuery__ParseResult       *tree;
-    status st = r->grammar(a, slice_make(arena_cstr(a, statement), statement.size), &tree);
-    bool   takes = status_code(st) != ST_SYNTAX_ERROR;
+    status                      st =
+        r->parse(a, r->grammar, slice_make(arena_cstr(a, statement), statement.size), &tree);
+    bool takes = status_code(st) != ST_SYNTAX_ERROR;
 
     st_clear(st);
     return takes;
@@ -768,7 +770,7 @@ static status complete(struct reader *r, const struct found *f, PgQuery__Node *n
  * more than the original, so they are mapped back. */
 static status parse_copy(struct reader *r, const char *copy, PgQuery__ParseResult **tree)
 {
-    status             st = r->grammar(r->a, slice_make(copy, r->text.size), tree);
+    status             st = r->parse(r->a, r->grammar, slice_make(copy, r->text.size), tree);
     int                position = st_ok(st) ? 0 : status_fields(st)->position, characters = 0;
     size_t             at = 0;
     struct sql_scanner scanner;
@@ -828,10 +830,11 @@ bool own_syntax_mentions_time(slice text)
     return r.t.kind == TOKEN_WORD;
 }
 
-status own_syntax_parse(struct arena *a, slice text, own_grammar_fn *grammar, status refusal,
-                        PgQuery__ParseResult **tree)
+status own_syntax_parse(struct arena *a, enum grammar grammar, slice text, own_grammar_fn *parse,
+                        status refusal, PgQuery__ParseResult **tree)
 {
     struct reader r = {.a = a,
+                       .parse = parse,
                        .grammar = grammar,
                        .text = text,
                        .masked = arena_cstr(a, text),

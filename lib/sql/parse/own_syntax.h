@@ -13,6 +13,7 @@
 #include "base/arena.h"
 #include "base/slice.h"
 #include "base/status.h"
+#include "sql/parse/parse.h"
 
 enum own_kind {
     /* Clauses. The node is that of the statement without the clause. */
@@ -95,11 +96,12 @@ bool own_syntax_mentions_time(slice text);
 /* ---- for parse.c ---- */
 
 /* Parses with PostgreSQL's grammar. `text` is NUL-terminated. */
-typedef status own_grammar_fn(struct arena *a, slice text, PgQuery__ParseResult **tree);
+typedef status own_grammar_fn(struct arena *a, enum grammar grammar, slice text,
+                              PgQuery__ParseResult **tree);
 
-/* Parse `text`, which `grammar` has rejected with the syntax error `refusal`. Takes ownership of
+/* Parse `text`, which `parse` has rejected with the syntax error `refusal`. Takes ownership of
  * `refusal`, and returns it if the text has none of LineraDB's own syntax. Does not yield. */
-status own_syntax_parse(struct arena *a, slice text, own_grammar_fn *grammar, status refusal,
-                        PgQuery__ParseResult **tree) MUST_CHECK;
+status own_syntax_parse(struct arena *a, enum grammar grammar, slice text, own_grammar_fn *parse,
+                        status refusal, PgQuery__ParseResult **tree) MUST_CHECK;
 
 #endif

@@ -7,7 +7,7 @@
 #include "env/env.h"
 #include "env/spans.h"
 #include "sql/parse/byte_escapes.h"
-#include "sql/parse/dialect.h"
+#include "sql/parse/grammar.h"
 #include "sql/parse/depth_guard.h"
 #include "sql/parse/normalise.h"
 #include "sql/parse/own_syntax.h"
@@ -40,6 +40,7 @@ enum shape_state { SHAPE_SEEN, SHAPE_FITS, SHAPE_DOES_NOT_FIT };
 struct parse_job {
     status (*parse)(struct parse_job *job);
     slice               text;
+    enum grammar        grammar;
     struct arena       *arena;
     size_t              depth_max;
     size_t              memory; /* estimated bytes for parsing */
@@ -180,11 +181,13 @@ static slice copy_text(struct arena *a, slice text)
 
 /* Neither libpg_query (longjmp, thread-local memory contexts) nor protobuf-c tolerates a yield.
  * Nothing in this function yields. */
-static status call_library(struct arena *a, slice copy, PgQuery__ParseResult **tree)
+static status call_library(struct arena *a, enum grammar grammar, slice copy,
+                           PgQuery__ParseResult **tree)
 {
     ProtobufCAllocator allocator = {
         .alloc = arena_protobuf_alloc, .free = arena_protobuf_free, .allocator_data = a};
-    const char                *masked = dialect_mask(a, copy);
+    bool                       needs_admit;
+    const char                *masked = grammar_mask(a, grammar, copy, &needs_admit);
     PgQueryProtobufParseResult raw = pg_query_parse_protobuf(masked);
     status                     st;
 
@@ -193,21 +196,23 @@ static status call_library(struct arena *a, slice copy, PgQuery__ParseResult **t
                 : pg_query__parse_result__unpack(&allocator, raw.parse_tree.len,
                                                  (const uint8_t *)raw.parse_tree.data);
     if (raw.error != NULL) {
-        dialect_unmask(raw.error->message);
+        grammar_unmask(raw.error->message);
         st = error_from_library(raw.error);
-        st = masked != copy.data ? dialect_explain(st, copy) : st;
+        st = masked != copy.data && grammar == GRAMMAR_15 ? grammar_explain(st, copy) : st;
     } else {
-        st = *tree != NULL ? dialect_admit(*tree, copy)
-                           : status_new(ST_INTERNAL, "the parser's result could not be read");
+        st = *tree == NULL ? status_new(ST_INTERNAL, "the parser's result could not be read")
+             : needs_admit ? grammar_admit(grammar, *tree, copy)
+                           : STATUS_OK;
     }
     pg_query_free_protobuf_parse_result(raw);
     return st;
 }
 
 /* The grammar of version 15 requires an alias for a subquery in FROM. Later ones do not. */
-static status make_postgres_tree(struct arena *a, slice copy, PgQuery__ParseResult **tree)
+static status make_postgres_tree(struct arena *a, enum grammar grammar, slice copy,
+                                 PgQuery__ParseResult **tree)
 {
-    status               st = call_library(a, copy, tree);
+    status               st = call_library(a, grammar, copy, tree);
     struct added_aliases added;
 
     if (status_code(st) != ST_SYNTAX_ERROR ||
@@ -215,19 +220,20 @@ static status make_postgres_tree(struct arena *a, slice copy, PgQuery__ParseResu
         return st;
     st_clear(st);
     added = respell_aliases(a, copy);
-    st = call_library(a, added.text, tree);
+    st = call_library(a, grammar, added.text, tree);
     if (!st_ok(st))
         return respell_aliases_position(&added, st);
     respell_aliases_undo(&added, &(*tree)->base);
     return STATUS_OK;
 }
 
-static status make_tree(struct arena *a, slice copy, PgQuery__ParseResult **tree)
+static status make_tree(struct arena *a, enum grammar grammar, slice copy,
+                        PgQuery__ParseResult **tree)
 {
-    status st = make_postgres_tree(a, copy, tree);
+    status st = make_postgres_tree(a, grammar, copy, tree);
 
     if (status_code(st) == ST_SYNTAX_ERROR)
-        st = own_syntax_parse(a, copy, make_postgres_tree, st, tree);
+        st = own_syntax_parse(a, grammar, copy, make_postgres_tree, st, tree);
     return st_ok(st) ? stray_params_refuse(*tree, copy) : st;
 }
 
@@ -236,7 +242,7 @@ static status parse_together(struct parse_job *job)
     slice                 copy = copy_text(job->arena, job->text);
     PgQuery__ParseResult *tree;
 
-    TRY_RETURN(make_tree(job->arena, copy, &tree));
+    TRY_RETURN(make_tree(job->arena, job->grammar, copy, &tree));
     job->result.count = tree->n_stmts;
     job->result.statements = ARENA_ARRAY(job->arena, struct parse_statement, tree->n_stmts);
     for (size_t i = 0; i < tree->n_stmts; i++) {
@@ -259,11 +265,12 @@ static int characters_before(const struct parse_job *job, slice part)
     return last->characters_before + parse_position(rest, (int)(part.data - rest.data)) - 1;
 }
 
-static status parse_one(struct arena *a, slice copy, const PgQuery__Node **node)
+static status parse_one(struct arena *a, enum grammar grammar, slice copy,
+                        const PgQuery__Node **node)
 {
     PgQuery__ParseResult *tree;
 
-    TRY_RETURN(make_tree(a, copy, &tree));
+    TRY_RETURN(make_tree(a, grammar, copy, &tree));
     if (tree->n_stmts > 1)
         return status_new(ST_INTERNAL, "the end of a statement was not found");
     *node = tree->n_stmts == 1 ? tree->stmts[0]->stmt : NULL;
@@ -293,7 +300,7 @@ static bool repeats_shape(struct parse_job *job)
     } else if (*state == SHAPE_SEEN) {
         SCOPED(arena) struct arena *a = arena_new(NULL, NULL);
         PgQuery__ParseResult       *tree;
-        status                      st = make_tree(a, slice_make(n->key.data, n->sql_size), &tree);
+        status st = make_tree(a, job->grammar, slice_make(n->key.data, n->sql_size), &tree);
 
         *state = st_ok(st) ? SHAPE_FITS : SHAPE_DOES_NOT_FIT;
         st_clear(st);
@@ -309,7 +316,7 @@ static status add_statement(struct parse_job *job, slice part)
                                     .characters_before = characters_before(job, part)};
 
     if (!find_shape(job, added.text) || !repeats_shape(job)) {
-        TRY_RETURN(parse_one(job->arena, added.text, &added.node));
+        TRY_RETURN(parse_one(job->arena, job->grammar, added.text, &added.node));
         if (added.node == NULL)
             return STATUS_OK;
     }
@@ -323,7 +330,7 @@ static status add_by_grammar(struct parse_job *job, slice rest)
 {
     SCOPED(arena) struct arena *a = arena_new(NULL, NULL);
     PgQuery__ParseResult       *tree;
-    status                      st = make_tree(a, copy_text(a, rest), &tree);
+    status                      st = make_tree(a, job->grammar, copy_text(a, rest), &tree);
 
     if (!st_ok(st))
         return status_shift(st, characters_before(job, rest));
@@ -457,20 +464,38 @@ status parse_query(struct env *env, struct arena *a, slice text, struct parse_re
                    out);
 }
 
+static status run_job_in(const struct sql_context *c, struct parse_job job,
+                         struct parse_result *out)
+{
+    if (sql_ascii_is_on(c))
+        TRY_RETURN(byte_escapes_widen(c, job.arena, &job.text));
+    return run_job(c->env, job, out);
+}
+
+status parse_statements_as(const struct sql_context *c, enum grammar grammar, struct arena *a,
+                           slice text, struct parse_result *out)
+{
+    return run_job_in(
+        c,
+        (struct parse_job){.parse = parse_together, .text = text, .grammar = grammar, .arena = a},
+        out);
+}
+
 status parse_statements_in(const struct sql_context *c, struct arena *a, slice text,
                            struct parse_result *out)
 {
-    if (sql_ascii_is_on(c))
-        TRY_RETURN(byte_escapes_widen(c, a, &text));
-    return parse_statements(c->env, a, text, out);
+    return parse_statements_as(c, (enum grammar)sql_dialect(c), a, text, out);
 }
 
 status parse_query_in(const struct sql_context *c, struct arena *a, slice text,
                       struct parse_result *out)
 {
-    if (sql_ascii_is_on(c))
-        TRY_RETURN(byte_escapes_widen(c, a, &text));
-    return parse_query(c->env, a, text, out);
+    enum grammar grammar = (enum grammar)sql_dialect(c);
+
+    return run_job_in(
+        c,
+        (struct parse_job){.parse = parse_separately, .text = text, .grammar = grammar, .arena = a},
+        out);
 }
 
 int parse_position(slice text, int location)

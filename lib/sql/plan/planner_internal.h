@@ -247,9 +247,6 @@ bool afford_join_search(struct planner *p, uint64_t rels);
 /* whole_row.c */
 /* The expression for a whole-row reference (column 0) to one of q's tables. */
 struct expr *whole_row_expr(struct arena *a, const struct query *q, const struct expr *e);
-/* An expression that is true for each row of `f`, and null where an outer join has null-extended
- * it. */
-struct expr *from_presence(struct arena *a, const struct from_node *f);
 struct expr *row_if_present(struct arena *a, struct expr *row, struct expr *present);
 
 /* simplify.c */

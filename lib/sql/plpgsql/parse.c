@@ -34,6 +34,12 @@ static status add_trigger_variables(struct pl_parser *p)
     return STATUS_OK;
 }
 
+static status add_event_variables(struct pl_parser *p)
+{
+    TRY_RETURN(add_plain(p, "tg_event", OID_TEXT, NULL));
+    return add_plain(p, "tg_tag", OID_TEXT, NULL);
+}
+
 static status add_argument(struct pl_parser *p, size_t position)
 {
     const struct routine_arg *arg = &p->routine->desc->args[position];
@@ -103,8 +109,9 @@ static status parse_all(struct pl_parser *p)
     if (p->routine->is_validating)
         p->shadowing = pl_extra_check(p->c, p->scratch, "shadowed_variables");
     pl_open_scope(p, p->routine->name, NULL);
-    TRY_RETURN(p->routine->desc->result_type == OID_TRIGGER ? add_trigger_variables(p)
-                                                            : add_arguments(p));
+    TRY_RETURN(p->routine->desc->result_type == OID_TRIGGER         ? add_trigger_variables(p)
+               : p->routine->desc->result_type == OID_EVENT_TRIGGER ? add_event_variables(p)
+                                                                    : add_arguments(p));
     TRY_RETURN(add_plain(p, "found", OID_BOOL, &p->program->found));
     TRY_RETURN(pl_tokenize(p));
     while (pl_take(p, "#"))

@@ -158,7 +158,8 @@ static status bind_written_type(struct pl_parser *p, slice name, struct pl_varia
     struct parse_result  parsed;
     const PgQuery__Node *cast;
 
-    TRY_RETURN(parse_statements_in(p->c, p->scratch, slice_cstr(text), &parsed));
+    TRY_RETURN(parse_statements_as(p->c, routine_grammar(p->routine->desc), p->scratch,
+                                   slice_cstr(text), &parsed));
     cast = only_target(&parsed);
     if (cast == NULL || cast->node_case != PG_QUERY__NODE__NODE_TYPE_CAST)
         return status_new(ST_SYNTAX_ERROR, "invalid type name \"%.*s\"", (int)name.size, name.data);
@@ -173,6 +174,23 @@ static status move_to(const struct pl_parser *p, const struct pl_token *t, statu
     return pl_error_at(p, t, status_shift(st, -status_fields(st)->position));
 }
 
+/* After %TYPE or %ROWTYPE. As everywhere, the number and the sizes of the dimensions do not matter. */
+static status read_array_suffix(struct pl_parser *p, struct pl_variable *v)
+{
+    if (!pl_is_any(p->at, "array [ "))
+        return STATUS_OK;
+    TRY_RETURN(pl_skip_sql(p, "; := = default not collate , ) ", "data type declaration"));
+    const struct type *t = type_by_oid(v->type);
+
+    if (t->element_oid != 0)
+        return STATUS_OK;
+    if (t->array_oid == 0)
+        return status_new(ST_UNDEFINED_OBJECT, "could not find array type for data type %s",
+                          catalog_type_format(p->c->catalog, p->scratch, v->type, -1));
+    v->type = t->array_oid;
+    return STATUS_OK;
+}
+
 static status read_type(struct pl_parser *p, struct pl_variable *v)
 {
     const struct pl_token *first = p->at;
@@ -183,9 +201,12 @@ static status read_type(struct pl_parser *p, struct pl_variable *v)
     if (count > 0 && pl_is(pl_peek(p, 2 * count - 1), "%") &&
         pl_is_any(pl_peek(p, 2 * count), "type rowtype ")) {
         p->at += 2 * count + 1;
-        return move_to(p, first,
-                       pl_is(p->at - 1, "type") ? copy_type(p, names, count, v)
-                                                : row_type_of(p, names, count, &v->type));
+        TRY_RETURN(move_to(p, first,
+                           pl_is(p->at - 1, "type") ? copy_type(p, names, count, v)
+                                                    : row_type_of(p, names, count, &v->type)));
+        return dialect_shows(p->routine->desc->dialect, SINCE_17_GRAMMAR)
+                   ? move_to(p, first, read_array_suffix(p, v))
+                   : STATUS_OK;
     }
     TRY_RETURN(pl_skip_sql(p, "; := = default not collate , ) ", "data type declaration"));
     return move_to(p, first, bind_written_type(p, pl_text_since(p, first), v));

@@ -316,7 +316,8 @@ static const char *without_result(const struct pl_parser *p)
         return "function returning set";
     if (r->desc->kind == ROUTINE_PROCEDURE && r->oid != 0)
         return "a procedure";
-    if (r->result_type == OID_VOID || r->desc->kind == ROUTINE_PROCEDURE)
+    if (r->result_type == OID_VOID || r->result_type == OID_EVENT_TRIGGER ||
+        r->desc->kind == ROUTINE_PROCEDURE)
         return "function returning void";
     return p->program->output_count > 0 ? "function with OUT parameters" : NULL;
 }

@@ -1,4 +1,5 @@
 /* Implements routine/language.h for PL/pgSQL: compiling a body, and calling it. */
+#include "sql/catalog/named/event_trigger.h"
 #include "sql/catalog/trigger.h"
 #include "sql/plpgsql/run.h"
 #include "sql/types/container/array.h"
@@ -86,6 +87,10 @@ static status init_arguments(struct pl_run *r)
         return f->trigger != NULL ? init_trigger(r, f->trigger)
                                   : status_new(ST_FEATURE_NOT_SUPPORTED,
                                                "trigger functions can only be called as triggers");
+    if (f->routine->desc->result_type == OID_EVENT_TRIGGER && f->c->event != NULL) {
+        set_text_ref(r, 0, ddl_event_name(f->c->event->event));
+        set_text_ref(r, 1, f->c->event->tag);
+    }
     for (int i = 0; (size_t)i < f->routine->desc->arg_count; i++) {
         struct value v = {f->args[i], f->arg_nulls[i], f->routine->arg_types[i], -1};
 

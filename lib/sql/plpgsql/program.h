@@ -112,6 +112,7 @@ struct pl_option {
 #define PL_DIAGNOSTICS(X)                                                                          \
     X(ROW_COUNT, false)                                                                            \
     X(PG_CONTEXT, false)                                                                           \
+    X(PG_ROUTINE_OID, false)                                                                       \
     X(RETURNED_SQLSTATE, true)                                                                     \
     X(MESSAGE_TEXT, true)                                                                          \
     X(COLUMN_NAME, true)                                                                           \

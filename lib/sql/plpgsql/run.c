@@ -54,7 +54,8 @@ static status declare(struct pl_run *r, int variable)
     r->steps++;
     if (v->initial != NULL)
         TRY_RETURN(pl_value(r, v->initial, &value));
-    else if (v->cursor != NULL)
+    else if (v->cursor != NULL &&
+             !dialect_shows(r->f->routine->desc->dialect, SINCE_17_CURSOR_NAMES))
         value = (struct value){.datum.s = slice_cstr(v->name), .type = v->type, .typmod = -1};
     else if (v->type >= OID_FIRST_USER && type_base_oid(v->type) != v->type)
         TRY_RETURN(domain_check(r->f->c, type_by_oid(v->type), value.datum, true));

@@ -160,6 +160,10 @@ static status get_item(struct pl_run *r, const struct pl_item *item)
         return pl_assign(
             r, &item->target,
             (struct value){.datum.i = (int64_t)r->row_count, .type = OID_INT8, .typmod = -1});
+    if (item->kind == ITEM_PG_ROUTINE_OID)
+        return pl_assign(
+            r, &item->target,
+            (struct value){.datum.i = r->f->routine->oid, .type = OID_OID, .typmod = -1});
     text = item->kind == ITEM_PG_CONTEXT ? frame_context(r->f, r->scratch)
                                          : item_of_caught(r, item->kind);
     return pl_assign_text(r, &item->target, text != NULL ? text : "");

@@ -145,7 +145,7 @@ status pl_return_at_end(struct pl_run *r)
         return STATUS_OK;
     if (r->program->output_count > 0)
         return return_outputs(r);
-    if (routine->desc->kind == ROUTINE_PROCEDURE)
+    if (routine->desc->kind == ROUTINE_PROCEDURE || routine->result_type == OID_EVENT_TRIGGER)
         return STATUS_OK;
     if (routine->result_type == OID_VOID)
         return frame_return(r->f, (datum){.s = slice_cstr("")}, false);

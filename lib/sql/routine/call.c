@@ -60,7 +60,7 @@ static status invoke(struct fn_call *call, const datum *args, const bool *nulls,
         site->routine = NULL;
         return st;
     }
-    if (site->routine->result_type == OID_TRIGGER)
+    if (type_is_trigger(site->routine->result_type))
         return status_new(ST_FEATURE_NOT_SUPPORTED,
                           "trigger functions can only be called as triggers");
     return frame_run(call->context,
@@ -293,8 +293,10 @@ static status read_block(struct sql_context *c, const PgQuery__DoStmt *stmt, str
 status block_run(struct sql_context *c, const PgQuery__DoStmt *stmt, bool may_commit)
 {
     SCOPED(arena) struct arena *a = arena_new(env_heap(c->env), c->account);
-    struct routine_desc         d = {
-                .kind = ROUTINE_PROCEDURE, .volatility = VOLATILITY_VOLATILE, .result_type = OID_VOID};
+    struct routine_desc         d = {.kind = ROUTINE_PROCEDURE,
+                                     .volatility = VOLATILITY_VOLATILE,
+                                     .result_type = OID_VOID,
+                                     .dialect = sql_dialect(c)};
     struct named_desc   n = {.kind = OBJECT_ROUTINE, .name = "inline_code_block", .routine = &d};
     struct invocation   call = {.is_statement = true, .may_commit = may_commit};
     struct frame_result result = {.arena = a};

@@ -542,11 +542,15 @@ status frame_run(struct sql_context *c, const struct invocation *call, struct fr
     c->variables = NULL;
     c->trigger = call->trigger != NULL ? call->trigger : c->trigger;
     uint32_t caller = value_log_set_routine(c, r->oid);
+    bool     reads_older_input = c->reads_older_input;
 
+    c->reads_older_input |=
+        d->volatility == VOLATILITY_IMMUTABLE && !dialect_shows(d->dialect, SINCE_17_NUMBER_INPUT);
     st = sql_maybe_yield(c);
     if (st_ok(st))
         st = run_body(&f, call, &outside);
     (void)value_log_set_routine(c, caller);
+    c->reads_older_input = reads_older_input;
     c->frame = f.outer;
     c->routine_state->batch = batch;
     c->maintenance = outside.maintenance;

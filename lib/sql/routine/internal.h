@@ -77,10 +77,10 @@ struct simple_expr {
     struct planned    *planned; /* bound but not planned; an owned reference, or NULL */
     const struct expr *expr;
     size_t             param_count;
-    uint32_t           from, to;     /* of a conversion: its types ... */
-    int32_t            typmod;       /* ... and the requested typmod */
-    bool               is_immutable; /* including all that it calls */
-    bool               calls_stable; /* a user-defined function that reads in its caller's view */
+    uint32_t           from, to;        /* of a conversion: its types ... */
+    int32_t            typmod;          /* ... and the requested typmod */
+    bool               is_immutable;    /* including all that it calls */
+    bool               calls_stable;    /* a function that reads in its caller's view */
     bool               calls_immutable; /* a user-defined function that should read nothing */
     const bool *is_unread; /* by parameter: the language has replaced all its uses; or NULL */
     const struct integer_code *integers; /* NULL: it has other types too */

@@ -129,7 +129,8 @@ static status read_assignment(struct nested *n, size_t target_names)
     return STATUS_OK;
 }
 
-static status parse(struct sql_context *c, struct nested *n, const struct nested_source *source)
+static status parse(struct sql_context *c, enum grammar grammar, struct nested *n,
+                    const struct nested_source *source)
 {
     struct prepared    *p = n->prepared;
     const char         *prefix = source->form == NESTED_EXPRESSION   ? EXPRESSION_PREFIX
@@ -145,7 +146,7 @@ static status parse(struct sql_context *c, struct nested *n, const struct nested
         n->shown = arena_copy(p->arena, source->text);
         blank_colon(text + strlen(prefix));
     }
-    TRY_RETURN(parse_statements_in(c, p->arena, p->text, &parsed));
+    TRY_RETURN(parse_statements_as(c, grammar, p->arena, p->text, &parsed));
     if (parsed.count > 1)
         return status_new(ST_SYNTAX_ERROR,
                           "cannot insert multiple commands into a prepared statement");
@@ -161,7 +162,7 @@ status nested_prepare(struct sql_context *c, struct routine *r, const struct nes
                       struct nested **out)
 {
     struct nested *n = nested_new(c, source);
-    status         st = parse(c, n, source);
+    status         st = parse(c, routine_grammar(r->desc), n, source);
 
     if (!st_ok(st)) {
         st = status_shift(st, -n->shift);
@@ -221,15 +222,16 @@ static struct nested *dynamic_new(struct sql_context *c, const struct value *par
 }
 
 /* Each of several statements gets its own text, because utility handlers may parse it again. */
-static status split(struct frame *f, const struct parse_result *parsed, const struct value *params,
-                    size_t count, struct nested **last)
+static status split(struct frame *f, enum grammar grammar, const struct parse_result *parsed,
+                    const struct value *params, size_t count, struct nested **last)
 {
     for (size_t i = 0; i < parsed->count; i++) {
         struct nested *n = dynamic_new(f->c, params, count);
 
         n->before = *last;
         *last = n;
-        TRY_RETURN(parse(f->c, n, &(struct nested_source){.text = parsed->statements[i].text}));
+        TRY_RETURN(
+            parse(f->c, grammar, n, &(struct nested_source){.text = parsed->statements[i].text}));
         TRY_RETURN(mem_account_check(f->c->account));
     }
     return STATUS_OK;
@@ -240,18 +242,24 @@ status nested_prepare_dynamic(struct frame *f, slice text, const struct value *p
 {
     struct nested      *whole = dynamic_new(f->c, params, count);
     struct prepared    *p = whole->prepared;
+    enum grammar        grammar = routine_grammar(f->routine->desc);
     struct parse_result parsed;
     status              st;
 
     *out = NULL;
     p->text = whole->shown = slice_cstr(arena_cstr(p->arena, text));
-    st = parse_statements_in(f->c, p->arena, p->text, &parsed);
+    st = parse_statements_as(f->c, grammar, p->arena, p->text, &parsed);
+    if (status_code(st) == ST_SYNTAX_ERROR && grammar < (enum grammar)sql_dialect(f->c)) {
+        st_clear(st); /* the text may come from the caller */
+        grammar = (enum grammar)sql_dialect(f->c);
+        st = parse_statements_as(f->c, grammar, p->arena, p->text, &parsed);
+    }
     if (st_ok(st) && parsed.count <= 1) {
         p->node = parsed.count == 1 ? parsed.statements[0].node : NULL;
         *out = whole;
         return STATUS_OK;
     }
-    st = nested_blame(whole, st_ok(st) ? split(f, &parsed, params, count, out) : st);
+    st = nested_blame(whole, st_ok(st) ? split(f, grammar, &parsed, params, count, out) : st);
     nested_free(whole);
     if (!st_ok(st)) {
         nested_free(*out);

@@ -16,6 +16,8 @@ static bool note_calls(struct expr **e, void *ctx)
     if (f != NULL && f->user != NULL) {
         q->calls_stable |= f->volatility == VOLATILITY_STABLE;
         q->calls_immutable |= f->volatility == VOLATILITY_IMMUTABLE;
+    } else if (f != NULL) {
+        q->calls_stable |= (f->effects & EFFECT_TABLES) != 0;
     }
     return expr_walk_children(*e, note_calls, ctx);
 }

@@ -61,14 +61,15 @@ static status add_statements(struct sql_context *c, struct routine *r, const cha
         .variables = &inputs, .scope = &body->inputs, .conflict = VARIABLE_COLUMN_WINS};
     struct parse_result parsed;
 
-    TRY_RETURN(parse_statements_in(c, r->arena, slice_cstr(text), &parsed));
+    TRY_RETURN(
+        parse_statements_as(c, routine_grammar(r->desc), r->arena, slice_cstr(text), &parsed));
     for (size_t i = 0; i < parsed.count; i++) {
         struct parse_result own = {1, &parsed.statements[i]};
         slice               own_text = slice_cstr(text);
 
         if (!statement_is_plannable(own.statements[0].node)) { /* its handler may parse it again */
             own_text = slice_cstr(arena_cstr(r->arena, own.statements[0].text));
-            TRY_RETURN(parse_statements_in(c, r->arena, own_text, &own));
+            TRY_RETURN(parse_statements_as(c, routine_grammar(r->desc), r->arena, own_text, &own));
         }
         ARENA_GROW(r->arena, body->statements, body->count, *capacity);
         body->statements[body->count++] =

@@ -209,7 +209,10 @@ status ts_analyse(struct ts_analyser *z, struct ts_token token, bool stops_at_fi
                 return STATUS_OK;
             continue;
         }
-        ts_put_lower(token.text, &z->lexeme);
+        if (!sql_has_c_ctype(z->context))
+            ts_put_lower(token.text, &z->lexeme);
+        for (size_t k = 0; sql_has_c_ctype(z->context) && k < token.text.size; k++)
+            buf_put_u8(&z->lexeme, (uint8_t)ascii_to_lower(token.text.data[k]));
         *out = (struct ts_word){d->oid, buf_slice(&z->lexeme)};
         if (d->stop_words != NULL && stop_words_have(d->stop_words, out->lexeme))
             out->lexeme.size = 0;

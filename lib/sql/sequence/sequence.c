@@ -291,6 +291,22 @@ status sequence_next(struct sql_context *c, uint32_t oid, int64_t *out)
     return advance(c, oid, TO_ADVANCE, out);
 }
 
+status sequence_next_internal(struct sql_context *c, uint32_t oid, int64_t last, int64_t *out)
+{
+    if (c->sequences == NULL)
+        return status_new(ST_WRONG_STATE, "sequences cannot be used here");
+    uint32_t user = c->user_oid, last_oid = c->sequences->last_oid;
+
+    c->user_oid = OID_ROLE_BOOTSTRAP;
+    status st = last != 0 ? sequence_set(c, oid, last, true) : STATUS_OK;
+
+    if (st_ok(st))
+        st = advance(c, oid, FOR_IDENTITY, out);
+    c->user_oid = user;
+    c->sequences->last_oid = last_oid;
+    return st;
+}
+
 static status next_identity(struct fn_call *call, const datum *args, const bool *nulls, datum *out,
                             bool *null)
 {

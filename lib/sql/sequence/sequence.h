@@ -89,6 +89,11 @@ status sequence_current(struct sql_context *c, uint32_t oid, int64_t *out) MUST_
 status sequence_last(struct sql_context *c, int64_t *out) MUST_CHECK;
 status sequence_set(struct sql_context *c, uint32_t oid, int64_t value, bool is_called) MUST_CHECK;
 
+/* nextval() for a sequence of the system. It needs no privilege, and does not affect lastval(). If
+ * `last` is not 0, the sequence is first set to it. */
+status MAY_YIELD sequence_next_internal(struct sql_context *c, uint32_t oid, int64_t last,
+                                        int64_t *out) MUST_CHECK;
+
 /* The sequence's columns last_value and is_called. MAY_YIELD. */
 status sequence_read(struct catalog_view *v, const struct table_desc *t, int64_t *last,
                      bool *is_called) MUST_CHECK;

@@ -10,6 +10,7 @@
 #include "env/system_file.h"
 #include "kv/kv.h"
 #include "sql/access/access.h"
+#include "sql/catalog/database_traits.h"
 #include "sql/catalog/catalog.h"
 #include "sql/eval/services.h"
 #include "sql/func/text/collated.h"
@@ -75,7 +76,7 @@ static status context_setting_get(struct sql_context *c, slice name, struct aren
                                   const char **out)
 {
     struct sql_session *s = session_of(c);
-    int                 id = setting_find(name);
+    int                 id = session_find_setting(s, name);
     const char         *value = id >= 0 ? session_setting_text(s, (enum setting_id)id)
                                         : settings_get_custom(s->settings, name);
 
@@ -147,6 +148,23 @@ static status use_sql_ascii(struct sql_session *s)
     return STATUS_OK;
 }
 
+static status use_dialect(struct sql_session *s, const struct database_desc *database)
+{
+    const char *name = dialect_name(database->dialect), *unused;
+
+    TRY_RETURN(dialect_check_build(database->newest_dialect, "the database"));
+    if (database->has_c_ctype)
+        settings_preset(s->settings, SETTING_LC_CTYPE, "C");
+    if (!dialect_shows(database->dialect, SINCE_17_VERSION))
+        return STATUS_OK;
+    settings_preset(s->settings, SETTING_DIALECT, name);
+    settings_preset(s->settings, SETTING_SERVER_VERSION, arena_printf(s->scratch, "%s.0", name));
+    settings_preset(s->settings, SETTING_SERVER_VERSION_NUM,
+                    arena_printf(s->scratch, "%s0000", name));
+    settings_preset(s->settings, SETTING_LC_COLLATE, database_collate_name(database));
+    return session_apply_setting(s, SETTING_DIALECT, name, &unused);
+}
+
 static status enter_database(struct sql_session *s)
 {
     const struct database_desc *database;
@@ -167,6 +185,7 @@ static status enter_database(struct sql_session *s)
         warn_of_other_collator(s, database);
     if (database->is_sql_ascii)
         TRY_RETURN(use_sql_ascii(s));
+    TRY_RETURN(use_dialect(s, database));
     return stored_settings_apply(s, database);
 }
 
@@ -384,6 +403,9 @@ status session_open(struct sql_server *server, const struct session_start *start
     TRY(st, s->is_walsender ? session_check_replication(s) : STATUS_OK, fail);
     limits_join(s);
     TRY(st, enter_database(s), fail);
+    if (start->auth_method != NULL)
+        settings_preset(s->settings, SETTING_SYSTEM_USER,
+                        arena_printf(s->scratch, "%s:%s", start->auth_method, s->user));
     TRY(st, start_settings(s, start), fail);
     TRY(st, transaction_commit(s), fail);
     s->start_us = s->context.statement_start_us;

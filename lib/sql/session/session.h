@@ -103,7 +103,8 @@ struct session_socket {
 
 struct session_start {
     const char                   *user, *database, *client_address;
-    const struct session_setting *settings; /* startup parameters other than user and database */
+    const char                   *auth_method; /* NULL: trust */
+    const struct session_setting *settings;    /* startup parameters other than user and database */
     size_t                        setting_count;
     const struct tls_info        *tls; /* borrowed for the session's lifetime; NULL: no TLS */
     struct session_socket         socket;
@@ -183,6 +184,11 @@ status session_execute(struct sql_session *s, const char *portal, uint32_t rows_
                        bool *suspended) MUST_CHECK;
 void   session_close_statement(struct sql_session *s, const char *name);
 void   session_close_portal(struct sql_session *s, const char *name);
+
+/* FunctionCall: like Bind, Execute and Sync for a SELECT of the function. It leaves the unnamed
+ * statement and portal alone. */
+status session_call_function(struct sql_session *s, uint32_t oid, const struct bind_values *v)
+    MUST_CHECK;
 
 /* Sync: commit the implicit transaction. After an error, call it with failed = true: it then rolls
  * back an implicit transaction, or marks an explicit one as failed. */

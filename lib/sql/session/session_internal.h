@@ -357,6 +357,7 @@ struct sql_session {
 
     bool                   is_walsender;    /* as in struct session_start */
     struct temporary_slot *temporary_slots; /* commands/slots.c */
+    struct lo_descriptors *lo_descriptors;  /* NULL: the transaction has opened no large object */
     struct cache_user     *cache_user;      /* NULL: the result cache has never been on */
 };
 

@@ -16,19 +16,21 @@ struct settings;
 enum setting_kind { SETTING_BOOL, SETTING_INT, SETTING_REAL, SETTING_STRING, SETTING_ENUM };
 
 enum setting_flags {
-    SETTING_REPORT = 1 << 0,    /* a change sends ParameterStatus */
-    SETTING_READ_ONLY = 1 << 1, /* SHOW only */
-    SETTING_NO_EFFECT = 1 << 2, /* accepted for compatibility, with a notice */
-    SETTING_LIST = 1 << 3,      /* a list of names: search_path, DateStyle */
-    SETTING_UNLISTED = 1 << 4,  /* not in SHOW ALL and pg_settings */
-    SETTING_SUPERUSER = 1 << 5, /* SET needs a superuser, or GRANT SET ON PARAMETER */
-    SETTING_IDENTITY = 1 << 6,  /* holds the OID of a role; RESET ALL leaves it alone */
-    SETTING_OF_ROLE = 1 << 7,   /* only ALTER ROLE ... SET changes it, for open sessions too */
-    SETTING_OF_START = 1 << 8,  /* fixed when the node starts */
-    SETTING_OF_SERVER = 1 << 9, /* of the node, not of a session */
-    SETTING_OF_LOGIN = 1 << 10, /* can be set only at session start */
-    SETTING_STAYS = 1 << 11,    /* settings_save() omits it, like SETTING_OF_ROLE */
-    SETTING_SECRET = 1 << 12,   /* only superusers and pg_read_all_settings see it */
+    SETTING_REPORT = 1 << 0,     /* a change sends ParameterStatus */
+    SETTING_READ_ONLY = 1 << 1,  /* SHOW only */
+    SETTING_NO_EFFECT = 1 << 2,  /* accepted for compatibility, with a notice */
+    SETTING_LIST = 1 << 3,       /* a list of names: search_path, DateStyle */
+    SETTING_UNLISTED = 1 << 4,   /* not in SHOW ALL and pg_settings */
+    SETTING_SUPERUSER = 1 << 5,  /* SET needs a superuser, or GRANT SET ON PARAMETER */
+    SETTING_IDENTITY = 1 << 6,   /* holds the OID of a role; RESET ALL leaves it alone */
+    SETTING_OF_ROLE = 1 << 7,    /* only ALTER ROLE ... SET changes it, for open sessions too */
+    SETTING_OF_START = 1 << 8,   /* fixed when the node starts */
+    SETTING_OF_SERVER = 1 << 9,  /* of the node, not of a session */
+    SETTING_OF_LOGIN = 1 << 10,  /* can be set only at session start */
+    SETTING_STAYS = 1 << 11,     /* settings_save() omits it, like SETTING_OF_ROLE */
+    SETTING_SECRET = 1 << 12,    /* only superusers and pg_read_all_settings see it */
+    SETTING_SINCE_17 = 1 << 13,  /* unknown in the dialect 15 */
+    SETTING_BEFORE_17 = 1 << 14, /* unlisted in the dialect 17 */
     SETTING_FIXED = SETTING_READ_ONLY | SETTING_OF_START | SETTING_OF_SERVER,
 };
 

@@ -16,10 +16,20 @@
 
 /* ---- changing settings ---- */
 
+int session_find_setting(const struct sql_session *s, slice name)
+{
+    int id = setting_find(name);
+
+    return id >= 0 && (setting_def_at((size_t)id)->flags & SETTING_SINCE_17) &&
+                   !dialect_has(&s->context, SINCE_17_CATALOGS)
+               ? -1
+               : id;
+}
+
 status session_assign(struct sql_session *s, slice name, const char *value,
                       enum setting_scope scope)
 {
-    int    id = setting_find(name);
+    int    id = session_find_setting(s, name);
     status st;
 
     if (id < 0) {
@@ -37,7 +47,7 @@ status session_assign(struct sql_session *s, slice name, const char *value,
 
 status session_set(struct sql_session *s, slice name, const char *value, enum setting_scope scope)
 {
-    int id = setting_find(name);
+    int id = session_find_setting(s, name);
 
     if (id >= 0)
         TRY_RETURN(setting_check_privilege(s, (enum setting_id)id));
@@ -152,7 +162,7 @@ static status apply_client_encoding(struct sql_session *s, const char *value,
         return status_new(ST_INVALID_PARAMETER_VALUE,
                           "invalid value for parameter \"client_encoding\": \"%s\"", value);
     *canonical = e->name;
-    if (!s->context.settings.is_sql_ascii)
+    if (!s->context.settings.database.is_sql_ascii)
         return recoder_set(&s->recoder, e);
     recoder_keep_bytes(&s->recoder, e);
     return STATUS_OK;
@@ -163,8 +173,18 @@ static status apply_server_encoding(struct sql_session *s, const char *value)
 {
     const char *client;
 
-    s->context.settings.is_sql_ascii = strcmp(value, "SQL_ASCII") == 0;
+    s->context.settings.database.is_sql_ascii = strcmp(value, "SQL_ASCII") == 0;
     return apply_client_encoding(s, settings_get(s->settings, SETTING_CLIENT_ENCODING), &client);
+}
+
+static status apply_dialect(struct sql_context *c, const char *value)
+{
+    struct database_traits *traits = &c->settings.database;
+
+    traits->dialect = (uint8_t)dialect_by_name(value);
+    traits->newest_dialect = MAX(traits->newest_dialect, traits->dialect);
+    c->settings.generation++;
+    return STATUS_OK;
 }
 
 static status apply_time_zone(struct sql_context *c, const char *value, const char **canonical)
@@ -344,6 +364,8 @@ status session_apply_setting(void *ctx, enum setting_id id, const char *value,
     parallel_settings_apply(s, id, value);
     TRY_RETURN(context_apply_setting(&s->context, id, value, canonical));
     switch (id) {
+    case SETTING_DIALECT: /* a forwarded session learns it this way too */
+        return apply_dialect(&s->context, value);
     case SETTING_SERVER_ENCODING:
         return apply_server_encoding(s, value);
     case SETTING_CLIENT_ENCODING:

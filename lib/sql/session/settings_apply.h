@@ -32,4 +32,7 @@ void session_note_setting_changed(void *ctx, const char *name, const char *value
 /* The index of a reported setting in sql_session.reported. */
 size_t session_reported_position(size_t id);
 
+/* Like setting_find(), without the settings that the session's dialect lacks. */
+int session_find_setting(const struct sql_session *s, slice name);
+
 #endif

@@ -210,7 +210,7 @@ status stored_setting_check(struct sql_context *c, struct arena *a,
                             const PgQuery__VariableSetStmt *stmt, struct setting_change *x)
 {
     struct sql_session *s = c->session;
-    int                 id = setting_find(slice_cstr(stmt->name));
+    int                 id = session_find_setting(s, slice_cstr(stmt->name));
 
     if (stmt->kind == PG_QUERY__VARIABLE_SET_KIND__VAR_SET_MULTI)
         return status_new(ST_FEATURE_NOT_SUPPORTED, "SET %s cannot be stored", stmt->name);

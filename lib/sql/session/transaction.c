@@ -4,6 +4,7 @@
 #include "sql/access/access.h"
 #include "sql/catalog/change.h"
 #include "sql/ddl/temporary.h"
+#include "sql/session/large_object/descriptors.h"
 #include "sql/session/retry_locks.h"
 #include "sql/session/tenants/tenants.h"
 #include "sql/write/trigger.h"
@@ -51,6 +52,7 @@ static void set_own_settings(struct sql_session *s, const char *isolation, bool 
 static status follow_database(struct sql_session *s)
 {
     const struct database_desc *database = catalog_own_database(s->view);
+    struct database_traits     *traits = &s->context.settings.database;
 
     if (s->context.database_oid == 0) /* the session is being opened */
         return STATUS_OK;
@@ -58,6 +60,9 @@ static status follow_database(struct sql_session *s)
         return status_detail(status_new(ST_ADMIN_SHUTDOWN, "terminating connection due to "
                                                            "administrator command"),
                              "Database \"%s\" has been dropped.", s->database);
+    traits->has_c_ctype = database->has_c_ctype;
+    traits->newest_dialect = MAX(traits->newest_dialect, (uint8_t)database->newest_dialect);
+    catalog_view_set_dialect(s->view, traits->dialect);
     if (strcmp(database->name, s->database) != 0) {
         heap_free(s->database);
         s->database = heap_strdup(s->heap, database->name);
@@ -326,6 +331,7 @@ static status commit(struct sql_session *s)
     ASSERT(s->pipelined_inserts ==
            NULL); /* or rows of pipelined inserts that have not executed would commit */
     TRY_RETURN(finish_cursors_and_checks(s));
+    lo_descriptors_undo_opens(&s->context, 0);
     TRY_RETURN(ddl_on_commit(&s->context));
     if (!txn_has_writes(s->txn))
         return commit_now(s);

@@ -6,7 +6,7 @@
  *   statement retry, and one that restarts its transaction calls advisory_undo_statement().
  * - Sequence values. They are lost, unless nobody has seen them (sequence/sequence.h).
  * - Prepared statements, and the positions of older cursors. PostgreSQL keeps them too. */
-#include "sql/session/session_internal.h"
+#include "sql/session/large_object/descriptors.h"
 #include "sql/write/write.h"
 
 static size_t mark_portals(struct sql_context *c)
@@ -109,6 +109,10 @@ static const struct undo_part parts[] = {
     {TO_A_MARK, mark_portals, close_portals, release_portals, .precedes_writes = true},
     /* A failed block still knows their names. */
     {UNDO_ERROR, mark_portals, fail_portals, .precedes_writes = true},
+    {UNDO_STATEMENT_RETRY | UNDO_PIPELINED, lo_descriptors_mark_changes,
+     lo_descriptors_undo_changes, .precedes_writes = true},
+    {UNDO_ROLLBACK_TO | UNDO_ERROR | UNDO_END, lo_descriptors_mark_opens, lo_descriptors_undo_opens,
+     .precedes_writes = true},
     {ALWAYS, mark_checks, .undo = undo_checks},
     {ALWAYS, mark_notifications, .undo = undo_notifications},
     {ALWAYS, mark_advisory, .undo = undo_advisory},

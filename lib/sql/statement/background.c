@@ -3,6 +3,7 @@
 #include "base/assert.h"
 #include "env/env.h"
 #include "sql/access/access.h"
+#include "sql/catalog/database_traits.h"
 #include "sql/catalog/catalog.h"
 #include "sql/eval/services.h"
 #include "sql/routine_calls.h"
@@ -168,7 +169,7 @@ static status begin(struct work *w)
         return status_new(ST_UNDEFINED_DATABASE, "database with OID %u does not exist",
                           c->database_oid);
     c->database = arena_strdup(w->arena, database->name);
-    c->settings.is_sql_ascii = database->is_sql_ascii;
+    c->settings.database = database_traits_of(database);
     return STATUS_OK;
 }
 

@@ -28,6 +28,7 @@ status historical_read_open(struct sql_context *c, hlc_ts ts, struct historical_
         fail);
     TRY(st, catalog_view_open(catalog_view_catalog(present), p->txn, c->database_oid, &p->view),
         fail);
+    catalog_view_set_dialect(p->view, sql_dialect(c));
     *out = p;
     return STATUS_OK;
 

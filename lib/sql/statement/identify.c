@@ -55,6 +55,7 @@ static const struct object_class {
         "concat('for role ', quote_ident(pg_get_userbyid(defaclrole)), ' in schema ' || " NSP("defaclnamespace") ", ' on ', "
         "CASE defaclobjtype WHEN 'r' THEN 'tables' WHEN 'S' THEN 'sequences' WHEN 'f' THEN 'functions' "
         "WHEN 'T' THEN 'types' ELSE 'schemas' END)"}},
+    {"pg_event_trigger", "event trigger", {GLOBAL("evtname")}},
     {"pg_extension", "extension", {GLOBAL("extname")}},
     {"pg_language", "language", {GLOBAL("lanname")}},
     {"pg_namespace", "schema", {GLOBAL("nspname")}},

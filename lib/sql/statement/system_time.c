@@ -70,7 +70,7 @@ static status from_interval(struct sql_context *c, struct arena *a, struct inter
                             hlc_ts *out)
 {
     int64_t t;
-    status  st = timestamptz_add_interval(c->settings.time_zone,
+    status  st = timestamptz_add_interval(c, c->settings.time_zone,
                                           c->statement_start_us - c->clock_offset_us, i, &t);
 
     if (!st_ok(st))

@@ -100,8 +100,7 @@ status aclitem_send(struct sql_context *c, const struct type *t, datum v, struct
     return aclitem_output(c, t, v, out);
 }
 
-static status acl_value(const struct catalog_view *v, struct arena *a, const struct acl *acl,
-                        slice *out)
+status acl_value(const struct catalog_view *v, struct arena *a, const struct acl *acl, slice *out)
 {
     datum *items = ARENA_ARRAY(a, datum, acl->count + 1);
 
@@ -110,10 +109,34 @@ static status acl_value(const struct catalog_view *v, struct arena *a, const str
     return array_build(a, type_by_oid(OID_ACLITEM), items, NULL, acl->count, out);
 }
 
+status acl_of_value(struct arena *a, slice value, const struct acl **out)
+{
+    struct array_view view;
+    datum            *values;
+    bool             *nulls;
+
+    TRY_RETURN(array_unpack(a, value, &view, &values, &nulls));
+    struct acl_item *items = ARENA_ARRAY(a, struct acl_item, view.count + 1);
+    struct acl      *acl = ARENA_NEW(a, struct acl);
+
+    for (size_t i = 0; i < view.count; i++)
+        if (!nulls[i] && has_numbers(values[i].s))
+            items[acl->count++] = numbers_of(values[i].s);
+    acl->items = items;
+    *out = acl;
+    return STATUS_OK;
+}
+
 status row_acl(struct rows *r, size_t at, const struct acl *acl)
 {
     r->nulls[at] = acl == NULL;
     return acl == NULL ? STATUS_OK : acl_value(r->v, r->a, acl, &r->values[at].s);
+}
+
+const struct acl *acl_shown(const struct sql_context *c, struct arena *a, const struct acl *acl,
+                            enum acl_kind kind, uint32_t owner)
+{
+    return dialect_has(c, SINCE_17_MAINTAIN) ? acl_with_maintain(a, acl, kind, owner) : acl;
 }
 
 status row_acl_of(struct rows *r, size_t at, enum acl_kind kind, uint32_t oid, int16_t column)
@@ -121,8 +144,9 @@ status row_acl_of(struct rows *r, size_t at, enum acl_kind kind, uint32_t oid, i
     struct acl_target target = {.kind = kind, .oid = oid, .column = column};
     struct securable  s;
 
-    return rows_want_column(r, at) && securable_find(r->v, target, &s) ? row_acl(r, at, s.acl)
-                                                                       : STATUS_OK;
+    return rows_want_column(r, at) && securable_find(r->v, target, &s)
+               ? row_acl(r, at, acl_shown(r->c, r->a, s.acl, s.target.kind, s.owner))
+               : STATUS_OK;
 }
 
 /* ---- reading ---- */
@@ -186,11 +210,13 @@ static status take_grantee(const char **text, char name[ROLE_NAME_SIZE_MAX + 1])
     return *(*text)++ == '=' ? STATUS_OK : status_new(ST_INVALID_TEXT, "missing \"=\" sign");
 }
 
-static status take_letters(const char **text, uint32_t *set)
+static status take_letters(const struct sql_context *c, const char **text, uint32_t *set)
 {
-    static const char letters[] = ACL_LETTERS;
-    uint32_t          last = 0;
+    char     letters[] = ACL_LETTERS;
+    uint32_t last = 0;
 
+    if (!dialect_has(c, SINCE_17_MAINTAIN))
+        *strchr(letters, 'm') = '\0';
     for (*set = 0; isalpha((unsigned char)**text) || **text == '*'; ++*text) {
         const char *letter = strchr(letters, **text);
 
@@ -213,7 +239,7 @@ static status item_parse(struct sql_context *c, struct arena *a, slice text, str
 
     *out = (struct acl_item){.grantor = OID_ROLE_BOOTSTRAP};
     TRY_RETURN(take_grantee(&at, name));
-    TRY_RETURN(take_letters(&at, &out->privileges));
+    TRY_RETURN(take_letters(c, &at, &out->privileges));
     if (name[0] != '\0')
         TRY_RETURN(find_role(c, name, &out->grantee));
     if (*at == '/') {
@@ -377,12 +403,15 @@ status privileges_parse(slice list, uint32_t allowed, uint32_t *out)
 FN(acldefault)
 {
     enum acl_kind kind = (enum acl_kind)(uint8_t)args[0].i;
+    uint32_t      owner = (uint32_t)args[1].i;
 
     if (acl_kind_name(kind) == NULL)
         return status_new(ST_INVALID_PARAMETER_VALUE, "unrecognized objtype abbreviation: %c",
                           isprint(kind) ? (char)kind : '?');
-    return acl_value(call->context->catalog, call->arena,
-                     acl_default(call->arena, kind, (uint32_t)args[1].i), &out->s);
+    return acl_value(
+        call->context->catalog, call->arena,
+        acl_shown(call->context, call->arena, acl_default(call->arena, kind, owner), kind, owner),
+        &out->s);
 }
 
 FN(makeaclitem)

@@ -11,9 +11,16 @@
 #include "sql/access/securable.h"
 #include "sql/system/rows.h"
 
+/* Convert a list to a value of type aclitem[], and back; in `a`. */
+status acl_value(const struct catalog_view *v, struct arena *a, const struct acl *acl, slice *out)
+    MUST_CHECK;
+status            acl_of_value(struct arena *a, slice value, const struct acl **out) MUST_CHECK;
 /* Set a column of type aclitem[]; a NULL list leaves it null. */
-status row_acl(struct rows *r, size_t at, const struct acl *acl) MUST_CHECK;
-/* The same with the list of an object. */
+status            row_acl(struct rows *r, size_t at, const struct acl *acl) MUST_CHECK;
+/* The stored list of an object, as the dialect shows it. */
+const struct acl *acl_shown(const struct sql_context *c, struct arena *a, const struct acl *acl,
+                            enum acl_kind kind, uint32_t owner);
+/* row_acl() with the list of an object. */
 status row_acl_of(struct rows *r, size_t at, enum acl_kind kind, uint32_t oid, int16_t column)
     MUST_CHECK;
 

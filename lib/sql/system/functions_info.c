@@ -1,6 +1,7 @@
 /* SQL functions that look things up in the catalog: visibility, descriptions, privileges, sizes,
  * sequences, names of types and functions. */
 #include "sql/catalog/named/publication.h"
+#include "sql/system/large_object/store.h"
 #include "sql/catalog/named/types.h"
 #include "sql/catalog/temporary.h"
 #include "sql/catalog/trigger.h"
@@ -162,6 +163,11 @@ FN(obj_description)
     *null = true;
     if (call->context->catalog == NULL)
         return STATUS_OK;
+    if (call->arg_count == 2 && slice_eq_cstr(args[1].s, "pg_largeobject")) {
+        TRY_RETURN(large_object_find_comment(call->context, call->arena, oid, &text));
+        out_text(call, out, null, text);
+        return STATUS_OK;
+    }
     if (call->arg_count == 1 || slice_eq_cstr(args[1].s, "pg_class"))
         text = relation_comment(call, oid);
     else if (slice_eq_cstr(args[1].s, "pg_namespace") &&

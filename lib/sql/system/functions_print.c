@@ -44,9 +44,9 @@ static status print_stored(struct fn_call *call, const char *stored, const struc
     return print_bound(call, e, t, pretty, out);
 }
 
-static void put_name(struct buf *out, const char *name)
+static void put_name(const struct fn_call *call, struct buf *out, const char *name)
 {
-    reg_quote_identifier(slice_cstr(name), out);
+    quote_identifier_in(sql_dialect(call->context), slice_cstr(name), out);
 }
 
 static void put_relation(struct fn_call *call, struct buf *out, const struct table_desc *t,
@@ -56,18 +56,18 @@ static void put_relation(struct fn_call *call, struct buf *out, const struct tab
     const struct object *schema = view_peek(v, OBJECT_SCHEMA, t->schema_oid);
 
     if (schema != NULL && (always_qualify || !catalog_table_is_visible(v, t))) {
-        put_name(out, schema->schema->name);
+        put_name(call, out, schema->schema->name);
         buf_append_cstr(out, ".");
     }
-    put_name(out, t->name);
+    put_name(call, out, t->name);
 }
 
-static void put_columns(struct buf *out, const struct table_desc *t, const int16_t *columns,
-                        size_t count)
+static void put_columns(struct fn_call *call, struct buf *out, const struct table_desc *t,
+                        const int16_t *columns, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
         buf_append_cstr(out, i > 0 ? ", " : "");
-        put_name(out, t->columns[columns[i] - 1].name);
+        put_name(call, out, t->columns[columns[i] - 1].name);
     }
 }
 
@@ -162,7 +162,7 @@ static status put_part(struct fn_call *call, struct buf *out, const struct table
     bool                   bare;
 
     if (p->column != 0) {
-        put_name(out, t->columns[p->column - 1].name);
+        put_name(call, out, t->columns[p->column - 1].name);
         return STATUS_OK;
     }
     TRY_RETURN(bind_expression_text(call->context, call->arena, p->expression_text, t, 0, -1, &e));
@@ -223,10 +223,10 @@ static void put_class(struct fn_call *call, struct buf *out, const struct index_
         return;
     buf_append_cstr(out, " ");
     if (schema != NULL) {
-        put_name(out, schema);
+        put_name(call, out, schema);
         buf_append_cstr(out, ".");
     }
-    put_name(out, k->name);
+    put_name(call, out, k->name);
     put_options(out, " (", p->class_options);
 }
 
@@ -240,7 +240,7 @@ static void put_exclusion(struct fn_call *call, struct buf *out, uint32_t oid)
     buf_append_cstr(out, " WITH ");
     if (schema != NULL) {
         buf_append_cstr(out, "OPERATOR(");
-        put_name(out, schema);
+        put_name(call, out, schema);
     }
     buf_printf(out, schema != NULL ? ".%s)" : "%s", op->name);
 }
@@ -260,12 +260,13 @@ static void put_order(struct fn_call *call, struct buf *out, const struct index_
         buf_append_cstr(out, " NULLS FIRST");
 }
 
-static void put_includes(struct buf *out, const struct table_desc *t, const struct index_desc *x)
+static void put_includes(struct fn_call *call, struct buf *out, const struct table_desc *t,
+                         const struct index_desc *x)
 {
     if (x->include_count == 0)
         return;
     buf_append_cstr(out, " INCLUDE (");
-    put_columns(out, t, x->include, x->include_count);
+    put_columns(call, out, t, x->include, x->include_count);
     buf_append_cstr(out, ")");
 }
 
@@ -284,7 +285,7 @@ static status put_using(struct fn_call *call, struct buf *out, const struct tabl
             put_exclusion(call, out, x->parts[i].exclusion_operator);
     }
     buf_append_cstr(out, ")");
-    put_includes(out, t, x);
+    put_includes(call, out, t, x);
     if (x->nulls_not_distinct)
         buf_append_cstr(out, " NULLS NOT DISTINCT");
     put_options(out, " WITH (", x->options_text);
@@ -299,7 +300,7 @@ static status put_index(struct fn_call *call, struct buf *out, const struct tabl
                         const struct index_desc *x, bool pretty)
 {
     buf_printf(out, "CREATE %sINDEX ", index_is_unique_key(x) ? "UNIQUE " : "");
-    put_name(out, x->name);
+    put_name(call, out, x->name);
     buf_append_cstr(out, table_is_partitioned(t) ? " ON ONLY " : " ON ");
     put_relation(call, out, t, !pretty);
     return put_using(call, out, t, x, pretty, false);
@@ -321,7 +322,7 @@ FN(pg_get_indexdef)
     else if (column > 0 && (size_t)column <= x->part_count)
         TRY_RETURN(put_part(call, &text, t, &x->parts[column - 1], pretty));
     else if (column > 0 && (size_t)column <= x->part_count + x->include_count)
-        put_name(&text, t->columns[x->include[(size_t)column - x->part_count - 1] - 1].name);
+        put_name(call, &text, t->columns[x->include[(size_t)column - x->part_count - 1] - 1].name);
     put_text(call, out, null, &text);
     return STATUS_OK;
 }
@@ -404,24 +405,25 @@ static void put_foreign_key(struct fn_call *call, struct buf *out, const struct 
     const struct object *ref = view_peek(call->context->catalog, OBJECT_TABLE, c->ref_table_oid);
 
     buf_append_cstr(out, "FOREIGN KEY (");
-    put_columns(out, t, c->columns, c->column_count);
+    put_columns(call, out, t, c->columns, c->column_count);
     buf_append_cstr(out, ") REFERENCES ");
     if (ref == NULL)
         return;
     put_relation(call, out, ref->table, false);
     buf_append_cstr(out, "(");
-    put_columns(out, ref->table, c->ref_columns, c->column_count);
+    put_columns(call, out, ref->table, c->ref_columns, c->column_count);
     buf_append_cstr(out, c->match_full ? ") MATCH FULL" : ")");
     put_action(out, "UPDATE", c->on_update);
     put_action(out, "DELETE", c->on_delete);
     if (c->on_delete_set_count > 0) {
         buf_append_cstr(out, " (");
-        put_columns(out, t, c->on_delete_set, c->on_delete_set_count);
+        put_columns(call, out, t, c->on_delete_set, c->on_delete_set_count);
         buf_append_cstr(out, ")");
     }
 }
 
-static void put_key(struct buf *out, const struct table_desc *t, const struct constraint_desc *c)
+static void put_key(struct fn_call *call, struct buf *out, const struct table_desc *t,
+                    const struct constraint_desc *c)
 {
     size_t                   position = table_index_position(t, c->index_oid);
     const struct index_desc *x = position < t->index_count ? &t->indexes[position] : NULL;
@@ -430,10 +432,10 @@ static void put_key(struct buf *out, const struct table_desc *t, const struct co
     if (c->kind == CONSTRAINT_UNIQUE && x != NULL && x->nulls_not_distinct)
         buf_append_cstr(out, " NULLS NOT DISTINCT");
     buf_append_cstr(out, " (");
-    put_columns(out, t, c->columns, c->column_count);
+    put_columns(call, out, t, c->columns, c->column_count);
     buf_append_cstr(out, ")");
     if (x != NULL)
-        put_includes(out, t, x);
+        put_includes(call, out, t, x);
     /* PostgreSQL omits storage parameters, but they are needed to recreate the key from this
      * text. */
     if (x != NULL && x->shard_count > 0)
@@ -448,7 +450,7 @@ static status put_constraint(struct fn_call *call, struct buf *out, const struct
     switch (c->kind) {
     case CONSTRAINT_PRIMARY:
     case CONSTRAINT_UNIQUE:
-        put_key(out, t, c);
+        put_key(call, out, t, c);
         break;
     case CONSTRAINT_EXCLUSION:
         buf_append_cstr(out, "EXCLUDE");

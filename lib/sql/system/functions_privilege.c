@@ -3,6 +3,7 @@
 #include <ctype.h>
 
 #include "sql/access/access.h"
+#include "sql/catalog/database_traits.h"
 #include "sql/system/aclitem.h"
 #include "sql/catalog/history/historical_view.h"
 #include "sql/func/implement.h"
@@ -53,8 +54,9 @@ static status begin(struct question *q, struct fn_call *call, const datum *args,
 
 static status take_privileges(struct question *q, enum acl_kind kind, uint32_t *any)
 {
-    uint32_t all = acl_kind_privileges(kind);
+    uint32_t all = acl_kind_grantable(kind);
 
+    all &= catalog_view_has(q->v, SINCE_17_MAINTAIN) ? ~0u : ~(uint32_t)ACL_MAINTAIN;
     return privileges_parse(q->args[q->at++].s, all | acl_options_for(all), any);
 }
 
@@ -84,6 +86,8 @@ static status find_by_name(const struct question *q, slice text, struct acl_targ
         return STATUS_OK;
     case ACL_ON_DATABASE:
         TRY_RETURN(catalog_database_by_name(q->v, name, &database));
+        if (database == NULL && strcmp(name, "template0") == 0)
+            database = catalog_template0(q->v, a);
         if (database == NULL)
             return status_new(ST_UNDEFINED_DATABASE, "database \"%s\" does not exist", name);
         t->oid = database->oid;
@@ -229,12 +233,16 @@ FN(pg_has_role)
         bool  is_option = privileges_take_suffix(&name, " WITH GRANT OPTION") ||
                          privileges_take_suffix(&name, " WITH ADMIN OPTION");
         bool is_usage = privileges_take_suffix(&name, "USAGE");
+        bool is_set = !is_usage && dialect_has(call->context, SINCE_17_MEMBERSHIPS) &&
+                      privileges_take_suffix(&name, "SET");
 
-        if ((!is_usage && !privileges_take_suffix(&name, "MEMBER")) || name.size != 0)
+        if ((!is_usage && !is_set && !privileges_take_suffix(&name, "MEMBER")) || name.size != 0)
             return privileges_unknown(word);
         out->b |= is_option  ? access_is_admin(q.v, q.role, role)
                   : is_usage ? access_has_role(q.v, q.role, role)
-                             : access_may_become(q.v, q.role, role);
+                  : is_set
+                      ? access_may_become(q.v, q.role, role)
+                      : access_is_superuser(q.v, q.role) || access_is_member(q.v, q.role, role);
     }
     return STATUS_OK;
 }

@@ -2,6 +2,7 @@
  * rows in the store; old versions do not count. As in PostgreSQL, they measure committed data. */
 #include "range/keys.h"
 #include "sql/access/access.h"
+#include "sql/catalog/database_traits.h"
 #include "sql/catalog/payer.h"
 #include "sql/system/rows.h"
 #include "sql/func/implement.h"
@@ -146,10 +147,13 @@ FN(pg_database_size_name)
     uint32_t             oid =
         v == NULL ? 0 : view_find_name(v, OBJECT_DATABASE, 0, arena_cstr(call->arena, args[0].s));
 
+    out->i = 0;
+    if (v != NULL && slice_eq_cstr(args[0].s, "template0") &&
+        catalog_template0(v, call->arena) != NULL)
+        return STATUS_OK;
     if (oid == 0)
         return status_new(ST_UNDEFINED_DATABASE, "database \"%.*s\" does not exist",
                           SLICE_FMT(args[0].s));
-    out->i = 0;
     return database_size(call, oid, &out->i);
 }
 
@@ -158,9 +162,11 @@ FN(pg_database_size_oid)
     struct catalog_view *v = call->context->catalog;
     uint32_t             oid = (uint32_t)args[0].i;
 
+    out->i = 0;
+    if (v != NULL && oid == OID_DATABASE_TEMPLATE0 && catalog_template0(v, call->arena) != NULL)
+        return STATUS_OK;
     if (v == NULL || view_peek(v, OBJECT_DATABASE, oid) == NULL)
         return status_new(ST_UNDEFINED_DATABASE, "database with OID %u does not exist", oid);
-    out->i = 0;
     return database_size(call, oid, &out->i);
 }
 

@@ -3,7 +3,8 @@
 #include "sql/access/access.h"
 #include "sql/bind/rewrite/trigger.h"
 #include "sql/bind/rewrite/view_write.h"
-#include "sql/catalog/database_encoding.h"
+#include "sql/catalog/partition.h"
+#include "sql/catalog/database_traits.h"
 #include "sql/catalog/policy.h"
 #include "sql/system/rows.h"
 #include "sql/catalog/search.h"
@@ -267,7 +268,7 @@ static status column_row(struct rows *r, const struct table_desc *t, const struc
     row_text(r, COLUMN_AT(columns, dtd_identifier),
              arena_printf(r->a, "%lld", (long long)position));
     row_text(r, COLUMN_AT(columns, is_self_referencing), "NO");
-    column_identity(r, c);
+    column_identity(r, partition_identity(r->v, t, c));
     row_text(r, COLUMN_AT(columns, is_generated), c->generated_stored ? "ALWAYS" : "NEVER");
     row_text(r, COLUMN_AT(columns, is_updatable), yes_no(is_updatable));
     return row_end(r);
@@ -517,8 +518,7 @@ static status check_constraint(struct rows *r, const struct table_desc *t,
     TRY_RETURN(bind_expression_text(r->c, r->a, c->check_text, t, OID_BOOL, -1, &e));
     TRY_RETURN(deparse_expr(r->c, r->a, e, t, DEPARSE_PLAIN, &text));
     NAME_OF_CONSTRAINT(r, check_constraints, t, c);
-    row_text(r, COLUMN_AT(check_constraints, check_clause),
-             arena_printf(r->a, "(%s)", buf_cstr(&text)));
+    row_text(r, COLUMN_AT(check_constraints, check_clause), check_clause_of(r, buf_cstr(&text)));
     return row_end(r);
 }
 

@@ -217,7 +217,7 @@ static status clause_rows(struct rows *r, const struct named_desc *n)
         TRY_RETURN(domain_text_print(r->c, r->a, n, n->type.checks[i].text, false, &shown));
         row_begin(r);
         put_name(r, "constraint_catalog", n->schema_oid, n->type.checks[i].name);
-        row_text(r, COLUMN_AT(check_constraints, check_clause), arena_printf(r->a, "(%s)", shown));
+        row_text(r, COLUMN_AT(check_constraints, check_clause), check_clause_of(r, shown));
         TRY_RETURN(row_end(r));
     }
     return STATUS_OK;

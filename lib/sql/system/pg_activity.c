@@ -205,6 +205,11 @@ status scan_pg_stat_bgwriter(struct rows *r)
     return row_end(r);
 }
 
+status scan_pg_stat_checkpointer(struct rows *r)
+{
+    return scan_pg_stat_bgwriter(r);
+}
+
 /* ---- pg_locks ---- */
 
 /* The table that a /table key belongs to, or NULL if it no longer exists. */
@@ -376,16 +381,13 @@ FN(pg_blocking_pids)
 
 /* ---- prepared statements and cursors ---- */
 
-static status parameter_types(struct rows *r, const struct prepared_info *p)
+static status row_types(struct rows *r, size_t at, const uint32_t *oids, size_t count)
 {
-    size_t at = COLUMN_AT(pg_prepared_statements, parameter_types);
-    datum *types = ARENA_ARRAY(r->a, datum, p->param_count + 1);
+    datum *types = ARENA_ARRAY(r->a, datum, count + 1);
 
-    for (size_t i = 0; i < p->param_count; i++)
-        types[i].i = p->param_types[i];
-    r->nulls[at] = false;
-    return array_build(r->a, type_by_oid(OID_REGTYPE), types, NULL, p->param_count,
-                       &r->values[at].s);
+    for (size_t i = 0; i < count; i++)
+        types[i].i = oids[i];
+    return row_array(r, at, OID_REGTYPE, types, count);
 }
 
 status scan_pg_prepared_statements(struct rows *r)
@@ -399,7 +401,11 @@ status scan_pg_prepared_statements(struct rows *r)
         row_text(r, COLUMN_AT(pg_prepared_statements, name), list[i].name);
         row_text(r, COLUMN_AT(pg_prepared_statements, statement), list[i].statement);
         row_int(r, COLUMN_AT(pg_prepared_statements, prepare_time), list[i].prepared_us);
-        TRY_RETURN(parameter_types(r, &list[i]));
+        TRY_RETURN(row_types(r, COLUMN_AT(pg_prepared_statements, parameter_types),
+                             list[i].param_types, list[i].param_count));
+        if (list[i].result_types != NULL)
+            TRY_RETURN(row_types(r, COLUMN_AT(pg_prepared_statements, result_types),
+                                 list[i].result_types, list[i].result_count));
         row_bool(r, COLUMN_AT(pg_prepared_statements, from_sql), list[i].from_sql);
         row_int(r, COLUMN_AT(pg_prepared_statements, generic_plans), 0);
         row_int(r, COLUMN_AT(pg_prepared_statements, custom_plans), 0);

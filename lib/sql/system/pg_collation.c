@@ -24,6 +24,7 @@ static status collation_row(struct rows *r, uint32_t oid)
     row_text(r, COLUMN_AT(pg_collation, collctype), c.provider == PROVIDER_LIBC ? c.ctype : NULL);
     row_text(r, COLUMN_AT(pg_collation, colliculocale),
              c.provider == PROVIDER_ICU ? c.locale : NULL);
+    row_text(r, COLUMN_AT(pg_collation, colllocale), c.provider == PROVIDER_ICU ? c.locale : NULL);
     row_text(r, COLUMN_AT(pg_collation, collversion), cstr_or_null(c.version));
     return row_end(r);
 }

@@ -60,6 +60,23 @@ status scan_pg_available_extensions(struct rows *r)
     return STATUS_OK;
 }
 
+FN_SET(pg_available_extensions)
+{
+    size_t *next = *cursor;
+
+    if (next == NULL)
+        *cursor = next = ARENA_NEW(call->call_arena, size_t);
+    const struct extension *e = extension_at((*next)++);
+
+    if (e == NULL)
+        return STATUS_NO_DATA;
+    out[0].s = slice_cstr(e->name);
+    out[1].s = slice_cstr(e->version);
+    out[2].s = slice_cstr(e->comment);
+    memset(out_nulls, 0, call->fn->column_count);
+    return STATUS_OK;
+}
+
 status scan_pg_available_extension_versions(struct rows *r)
 {
 #define AT(column) COLUMN_AT(pg_available_extension_versions, column)
@@ -198,7 +215,7 @@ static status describe_relation(struct fn_call *call, uint32_t oid, struct buf *
 /* Nothing for an object that does not exist. */
 static status describe(struct fn_call *call, int64_t class, uint32_t oid, struct buf *out)
 {
-    for (enum object_kind kind = OBJECT_PUBLICATION; object_kind_is_replication(kind); kind++) {
+    for (enum object_kind kind = OBJECT_PUBLICATION; object_kind_is_global(kind); kind++) {
         if (class != named_class(kind))
             continue;
         const struct named_desc *n = catalog_pin_named(call->context->catalog, oid);

@@ -21,9 +21,10 @@ static status row_words(struct rows *r, size_t at, const struct word_list *list)
     return array_build(r->a, type_by_oid(OID_TEXT), values, NULL, list->count, &r->values[at].s);
 }
 
-static status rule_row(struct rows *r, const struct auth_rule *x)
+static status rule_row(struct rows *r, const struct auth_rule *x, size_t position)
 {
     row_begin(r);
+    row_int(r, COLUMN_AT(pg_hba_file_rules, rule_number), (int64_t)position + 1);
     row_int(r, COLUMN_AT(pg_hba_file_rules, line_number), x->line);
     row_text(r, COLUMN_AT(pg_hba_file_rules, type), x->type);
     TRY_RETURN(row_words(r, COLUMN_AT(pg_hba_file_rules, database), &x->databases));
@@ -47,7 +48,7 @@ status scan_pg_hba_file_rules(struct rows *r)
     TRY_RETURN(cluster_setting_read(r->c->txn, r->a, RULES_SETTING, &text));
     TRY_RETURN(rules_parse(r->a, text, &all));
     for (size_t i = 0; i < all.count; i++)
-        TRY_RETURN(rule_row(r, &all.rules[i]));
+        TRY_RETURN(rule_row(r, &all.rules[i], i));
     return STATUS_OK;
 }
 

@@ -260,7 +260,7 @@ static status depends_of_named(struct rows *r, const struct named_desc *n)
 
     if (n->kind == OBJECT_PUBLISHED_SCHEMA)
         TRY_RETURN(depend(r, self, (struct address){CLASS_PG_NAMESPACE, n->schema_oid, 0}, 'a'));
-    else if (n->kind != OBJECT_CAST && !object_kind_is_replication(n->kind))
+    else if (n->kind != OBJECT_CAST && !object_kind_is_global(n->kind))
         TRY_RETURN(depend(r, self, (struct address){CLASS_PG_NAMESPACE, n->schema_oid, 0}, 'n'));
     if (n->kind == OBJECT_TYPE)
         TRY_RETURN(depend(r, type_address(n->oid + OID_ARRAY_OFFSET), self, 'i'));
@@ -303,18 +303,6 @@ status named_depend_rows(struct rows *r)
 
 /* ---- comments ---- */
 
-static status description_row(struct rows *r, uint32_t class, uint32_t oid, const char *text)
-{
-    if (text == NULL)
-        return STATUS_OK;
-    row_begin(r);
-    row_int(r, COLUMN_AT(pg_description, objoid), oid);
-    row_int(r, COLUMN_AT(pg_description, classoid), class);
-    row_int(r, COLUMN_AT(pg_description, objsubid), 0);
-    row_text(r, COLUMN_AT(pg_description, description), text);
-    return row_end(r);
-}
-
 static const char *composite_comment(const struct table_desc *t)
 {
     return t != NULL && t->kind == RELATION_COMPOSITE ? t->comment : NULL;
@@ -330,14 +318,14 @@ status named_description_rows(struct rows *r)
     for (size_t i = 0; i < count; i++) {
         const struct named_desc *n = named[i];
 
-        TRY_RETURN(description_row(r, named_class(n->kind), n->oid, n->comment));
+        TRY_RETURN(description_row(r, n->oid, named_class(n->kind), 0, n->comment));
         for (size_t k = 0; k < n->type.check_count; k++)
-            TRY_RETURN(description_row(r, CLASS_PG_CONSTRAINT, n->type.checks[k].oid,
+            TRY_RETURN(description_row(r, n->type.checks[k].oid, CLASS_PG_CONSTRAINT, 0,
                                        n->type.checks[k].comment));
     }
     TRY_RETURN(catalog_list_tables(r->v, r->a, &tables, &count));
     for (size_t i = 0; i < count; i++)
-        TRY_RETURN(description_row(r, CLASS_PG_TYPE, relation_row_type(tables[i]),
+        TRY_RETURN(description_row(r, relation_row_type(tables[i]), CLASS_PG_TYPE, 0,
                                    composite_comment(tables[i])));
     return STATUS_OK;
 }

@@ -2,6 +2,7 @@
  * pg_language, and the views over the list of tables. */
 #include "sql/access/securable.h"
 #include "sql/catalog/named/routine.h"
+#include "sql/catalog/database_traits.h"
 #include "sql/system/aclitem.h"
 #include "sql/types/text/encoding.h"
 
@@ -22,37 +23,42 @@ status scan_pg_namespace(struct rows *r)
     return STATUS_OK;
 }
 
+static status database_row(struct rows *r, const struct database_desc *d)
+{
+    row_begin(r);
+    row_int(r, COLUMN_AT(pg_database, oid), d->oid);
+    row_text(r, COLUMN_AT(pg_database, datname), d->name);
+    row_int(r, COLUMN_AT(pg_database, datdba), d->owner_oid);
+    row_int(r, COLUMN_AT(pg_database, encoding),
+            d->is_sql_ascii ? ENCODING_SQL_ASCII : ENCODING_UTF8);
+    row_char(r, COLUMN_AT(pg_database, datlocprovider), d->locale != NULL ? 'i' : 'c');
+    row_bool(r, COLUMN_AT(pg_database, datistemplate), d->is_template);
+    row_bool(r, COLUMN_AT(pg_database, datallowconn), !d->refuses_connections);
+    row_int(r, COLUMN_AT(pg_database, datconnlimit),
+            d->has_connection_limit ? d->connection_limit : -1);
+    TRY_RETURN(row_acl(r, COLUMN_AT(pg_database, datacl), d->acl));
+    row_int(r, COLUMN_AT(pg_database, datfrozenxid), 0);
+    row_int(r, COLUMN_AT(pg_database, datminmxid), 1);
+    row_int(r, COLUMN_AT(pg_database, dattablespace), OID_TABLESPACE_DEFAULT);
+    row_text(r, COLUMN_AT(pg_database, datcollate), database_collate_name(d));
+    row_text(r, COLUMN_AT(pg_database, datctype), database_ctype_name(d));
+    row_text(r, COLUMN_AT(pg_database, daticulocale), d->locale);
+    row_text(r, COLUMN_AT(pg_database, datlocale), d->locale);
+    row_text(r, COLUMN_AT(pg_database, datcollversion), d->collator_version);
+    row_bool(r, COLUMN_AT(pg_database, dathasloginevt), false);
+    return row_end(r);
+}
+
 status scan_pg_database(struct rows *r)
 {
-    const struct database_desc **list;
+    const struct database_desc **list, *template0;
     size_t                       count;
 
     TRY_RETURN(catalog_list_databases(r->v, r->a, &list, &count));
-    for (size_t i = 0; i < count; i++) {
-        const char *locale = list[i]->is_sql_ascii ? "C" : "C.UTF-8";
-
-        row_begin(r);
-        row_int(r, COLUMN_AT(pg_database, oid), list[i]->oid);
-        row_text(r, COLUMN_AT(pg_database, datname), list[i]->name);
-        row_int(r, COLUMN_AT(pg_database, datdba), list[i]->owner_oid);
-        row_int(r, COLUMN_AT(pg_database, encoding),
-                list[i]->is_sql_ascii ? ENCODING_SQL_ASCII : ENCODING_UTF8);
-        row_char(r, COLUMN_AT(pg_database, datlocprovider), list[i]->locale != NULL ? 'i' : 'c');
-        row_bool(r, COLUMN_AT(pg_database, datistemplate), list[i]->is_template);
-        row_bool(r, COLUMN_AT(pg_database, datallowconn), !list[i]->refuses_connections);
-        row_int(r, COLUMN_AT(pg_database, datconnlimit),
-                list[i]->has_connection_limit ? list[i]->connection_limit : -1);
-        TRY_RETURN(row_acl(r, COLUMN_AT(pg_database, datacl), list[i]->acl));
-        row_int(r, COLUMN_AT(pg_database, datfrozenxid), 0);
-        row_int(r, COLUMN_AT(pg_database, datminmxid), 1);
-        row_int(r, COLUMN_AT(pg_database, dattablespace), OID_TABLESPACE_DEFAULT);
-        row_text(r, COLUMN_AT(pg_database, datcollate), locale);
-        row_text(r, COLUMN_AT(pg_database, datctype), locale);
-        row_text(r, COLUMN_AT(pg_database, daticulocale), list[i]->locale);
-        row_text(r, COLUMN_AT(pg_database, datcollversion), list[i]->collator_version);
-        TRY_RETURN(row_end(r));
-    }
-    return STATUS_OK;
+    template0 = catalog_template0(r->v, r->a);
+    for (size_t i = 0; i < count; i++)
+        TRY_RETURN(database_row(r, list[i]));
+    return template0 != NULL ? database_row(r, template0) : STATUS_OK;
 }
 
 status scan_pg_shdescription(struct rows *r)

@@ -54,7 +54,9 @@ status scan_pg_default_acl(struct rows *r)
         row_int(r, COLUMN_AT(pg_default_acl, defaclnamespace), t->oid);
         row_char(r, COLUMN_AT(pg_default_acl, defaclobjtype),
                  t->kind == ACL_ON_SEQUENCE ? (char)RELATION_SEQUENCE : (char)t->kind);
-        TRY_RETURN(row_acl(r, COLUMN_AT(pg_default_acl, defaclacl), list.items[i].acl));
+        TRY_RETURN(row_acl(r, COLUMN_AT(pg_default_acl, defaclacl),
+                           acl_shown(r->c, r->a, list.items[i].acl, list.items[i].target.kind,
+                                     list.items[i].target.creator)));
         TRY_RETURN(row_end(r));
     }
     return STATUS_OK;
@@ -91,7 +93,8 @@ static status initial_row(struct rows *r, enum acl_kind kind, uint32_t oid)
     row_int(r, COLUMN_AT(pg_init_privs, classoid), class_of(r->v, &s.target));
     row_int(r, COLUMN_AT(pg_init_privs, objsubid), 0);
     row_char(r, COLUMN_AT(pg_init_privs, privtype), 'i');
-    TRY_RETURN(row_acl(r, COLUMN_AT(pg_init_privs, initprivs), s.initial));
+    TRY_RETURN(row_acl(r, COLUMN_AT(pg_init_privs, initprivs),
+                       acl_shown(r->c, r->a, s.initial, s.target.kind, s.owner)));
     return row_end(r);
 }
 
@@ -106,10 +109,13 @@ status scan_pg_init_privs(struct rows *r)
     for (size_t i = 0; i < count; i++)
         TRY_RETURN(initial_row(r, ACL_ON_SCHEMA, schemas[i]->oid));
     for (size_t i = 0; (t = virtual_table_at(i)) != NULL; i++)
-        if (view_lists(r->v, view_peek(r->v, OBJECT_TABLE, t->oid)))
+        if (view_lists(r->v, view_peek(r->v, OBJECT_TABLE, t->oid)) &&
+            view_find_name(r->v, OBJECT_TABLE,
+                           view_peek(r->v, OBJECT_TABLE, t->oid)->table->schema_oid, t->name) != 0)
             TRY_RETURN(initial_row(r, ACL_ON_TABLE, t->oid));
     for (size_t i = 0; (f = function_at(i)) != NULL; i++)
-        TRY_RETURN(initial_row(r, ACL_ON_FUNCTION, f->oid));
+        if (catalog_builtin_schema(r->v, f->oid) != 0)
+            TRY_RETURN(initial_row(r, ACL_ON_FUNCTION, f->oid));
     return STATUS_OK;
 }
 

@@ -1,6 +1,7 @@
 /* The system tables derived from table descriptors: pg_class, pg_attribute, pg_attrdef, pg_index,
  * pg_constraint, pg_sequence, pg_depend, pg_rewrite, pg_description. */
 #include "sql/bind/grouped_keys.h"
+#include "sql/catalog/partition.h"
 #include "sql/catalog/policy.h"
 #include "sql/catalog/primary_key.h"
 #include "sql/system/aclitem.h"
@@ -130,7 +131,11 @@ static status class_of_table(struct rows *r, const struct table_desc *t)
     row_char(r, COLUMN_AT(pg_class, relkind), relation_is_materialized(t) ? 'm' : (char)t->kind);
     row_char(r, COLUMN_AT(pg_class, relpersistence), t->is_temporary ? 't' : 'p');
     row_bool(r, COLUMN_AT(pg_class, relispopulated), !t->is_unpopulated);
-    row_int(r, COLUMN_AT(pg_class, relnatts), (int64_t)t->column_count);
+    size_t column_count = t->column_count;
+
+    while (t->oid < OID_FIRST_USER && column_count > 0 && t->columns[column_count - 1].dropped)
+        column_count--; /* those of a newer dialect */
+    row_int(r, COLUMN_AT(pg_class, relnatts), (int64_t)column_count);
     row_int(r, COLUMN_AT(pg_class, relchecks), (int64_t)count_checks(t));
     row_bool(r, COLUMN_AT(pg_class, relhasrules),
              t->rule_count > 0 || t->kind == RELATION_VIEW || relation_is_materialized(t));
@@ -208,7 +213,8 @@ static void attribute_common(struct rows *r, uint32_t relation, int64_t number, 
     row_int(r, COLUMN_AT(pg_attribute, attrelid), relation);
     row_text(r, COLUMN_AT(pg_attribute, attname), name);
     row_int(r, COLUMN_AT(pg_attribute, atttypid), type_oid);
-    row_int(r, COLUMN_AT(pg_attribute, attstattarget), -1);
+    if (!dialect_has(r->c, SINCE_17_CATALOGS))
+        row_int(r, COLUMN_AT(pg_attribute, attstattarget), -1);
     row_int(r, COLUMN_AT(pg_attribute, attlen), type != NULL ? type->size : -1);
     row_int(r, COLUMN_AT(pg_attribute, attnum), number);
     row_int(r, COLUMN_AT(pg_attribute, attndims), type != NULL && type->element_oid != 0 ? 1 : 0);
@@ -240,11 +246,13 @@ static status attributes_of_table(struct rows *r, const struct table_desc *t)
     for (size_t i = 0; i < t->column_count; i++) {
         const struct column_desc *c = &t->columns[i];
 
+        if (c->dropped && t->oid < OID_FIRST_USER) /* it belongs to another dialect */
+            continue;
         attribute_common(r, t->oid, c->number, c->name, c->dropped ? 0 : c->type, c->typmod,
                          c->dropped ? 0 : c->collation);
         row_bool(r, COLUMN_AT(pg_attribute, attnotnull), c->not_null);
         row_bool(r, COLUMN_AT(pg_attribute, atthasdef), has_default(c));
-        row_char(r, COLUMN_AT(pg_attribute, attidentity), c->identity);
+        row_char(r, COLUMN_AT(pg_attribute, attidentity), partition_identity(r->v, t, c)->identity);
         row_char(r, COLUMN_AT(pg_attribute, attgenerated), c->generated_stored ? 's' : 0);
         row_bool(r, COLUMN_AT(pg_attribute, attisdropped), c->dropped);
         row_bool(r, COLUMN_AT(pg_attribute, attislocal), !c->is_only_inherited);
@@ -768,8 +776,8 @@ status scan_pg_depend(struct rows *r)
     return STATUS_OK;
 }
 
-static status description_row(struct rows *r, uint32_t object, uint32_t class, int64_t part,
-                              const char *text)
+status description_row(struct rows *r, uint32_t object, uint32_t class, int64_t part,
+                       const char *text)
 {
     if (text == NULL)
         return STATUS_OK;
@@ -819,5 +827,6 @@ status scan_pg_description(struct rows *r)
     TRY_RETURN(catalog_list_schemas(r->v, r->a, &schemas, &count));
     for (size_t i = 0; i < count; i++)
         TRY_RETURN(description_row(r, schemas[i]->oid, CLASS_PG_NAMESPACE, 0, schemas[i]->comment));
+    TRY_RETURN(large_object_description_rows(r));
     return named_description_rows(r);
 }

@@ -5,6 +5,18 @@
 
 typedef status role_row(struct rows *r, const struct role_desc *role);
 
+/* The dialect 15 lists a newer predefined role only while it has members. */
+static bool is_listed(const struct rows *r, const struct role_desc **all, size_t count,
+                      uint32_t oid)
+{
+    bool found = !role_is_since_17(oid) || dialect_has(r->c, SINCE_17_CATALOGS);
+
+    for (size_t i = 0; !found && i < count; i++)
+        for (size_t k = 0; k < all[i]->membership_count; k++)
+            found |= all[i]->memberships[k].role == oid;
+    return found;
+}
+
 static status each_role(struct rows *r, role_row *make)
 {
     const struct role_desc **list;
@@ -12,7 +24,8 @@ static status each_role(struct rows *r, role_row *make)
 
     TRY_RETURN(catalog_list_roles(r->v, r->a, &list, &count));
     for (size_t i = 0; i < count; i++)
-        TRY_RETURN(make(r, list[i]));
+        if (is_listed(r, list, count, list[i]->oid))
+            TRY_RETURN(make(r, list[i]));
     return STATUS_OK;
 }
 
@@ -110,14 +123,32 @@ ROLE_SCAN(pg_shadow, shadow_row)
 
 /* ---- members ---- */
 
+/* In PostgreSQL 17 a grantor exists and has ADMIN OPTION. pg_dumpall relies on that. */
+static uint32_t shown_grantor(const struct rows *r, const struct membership *m)
+{
+    const struct role_desc *grantor = catalog_peek_role(r->v, m->grantor);
+
+    return !dialect_has(r->c, SINCE_17_MEMBERSHIPS) ||
+                   (grantor != NULL && role_has_admin(grantor, m->role))
+               ? m->grantor
+               : OID_ROLE_BOOTSTRAP;
+}
+
 static status membership_rows(struct rows *r, const struct role_desc *member)
 {
     for (size_t i = 0; i < member->membership_count; i++) {
+        const struct membership *m = &member->memberships[i];
+        const uint32_t           key[] = {member->oid, m->role, m->grantor};
+
         row_begin(r);
-        row_int(r, COLUMN_AT(pg_auth_members, roleid), member->memberships[i].role);
+        row_int(r, COLUMN_AT(pg_auth_members, oid),
+                OID_MADE_UP | (uint32_t)hash_bytes(key, sizeof key, 0));
+        row_bool(r, COLUMN_AT(pg_auth_members, inherit_option), membership_inherits(member, m));
+        row_bool(r, COLUMN_AT(pg_auth_members, set_option), !m->refuses_set);
+        row_int(r, COLUMN_AT(pg_auth_members, roleid), m->role);
         row_int(r, COLUMN_AT(pg_auth_members, member), member->oid);
-        row_int(r, COLUMN_AT(pg_auth_members, grantor), member->memberships[i].grantor);
-        row_bool(r, COLUMN_AT(pg_auth_members, admin_option), member->memberships[i].is_admin);
+        row_int(r, COLUMN_AT(pg_auth_members, grantor), shown_grantor(r, m));
+        row_bool(r, COLUMN_AT(pg_auth_members, admin_option), m->is_admin);
         TRY_RETURN(row_end(r));
     }
     return STATUS_OK;
@@ -136,7 +167,7 @@ status scan_pg_group(struct rows *r)
     for (size_t g = 0; g < count; g++) {
         size_t member_count = 0;
 
-        if (list[g]->can_login)
+        if (list[g]->can_login || !is_listed(r, list, count, list[g]->oid))
             continue;
         for (size_t i = 0; i < count; i++)
             for (size_t k = 0; k < list[i]->membership_count; k++)

@@ -1,4 +1,4 @@
-/* User-defined routines in pg_proc, pg_aggregate and information_schema. */
+/* User-defined routines in pg_proc and pg_aggregate, and all routines in information_schema. */
 #include "sql/access/access.h"
 #include "sql/catalog/builtin/positions.h"
 #include "sql/catalog/named/types.h"
@@ -71,13 +71,13 @@ static status put_all_arguments(struct rows *r, const struct routine_desc *d)
 
 static status put_settings(struct rows *r, const struct routine_desc *d)
 {
-    datum *items = ARENA_ARRAY(r->a, datum, d->setting_count + 1);
+    size_t                       count;
+    const struct stored_setting *list = routine_shown_settings(r->a, d, sql_dialect(r->c), &count);
+    datum                       *items = ARENA_ARRAY(r->a, datum, count + 1);
 
-    for (size_t i = 0; i < d->setting_count; i++)
-        items[i].s =
-            slice_cstr(arena_printf(r->a, "%s=%s", d->settings[i].name, d->settings[i].value));
-    return d->setting_count > 0 ? row_array(r, AT(proconfig), OID_TEXT, items, d->setting_count)
-                                : STATUS_OK;
+    for (size_t i = 0; i < count; i++)
+        items[i].s = slice_cstr(arena_printf(r->a, "%s=%s", list[i].name, list[i].value));
+    return count > 0 ? row_array(r, AT(proconfig), OID_TEXT, items, count) : STATUS_OK;
 }
 
 static status proc_row(struct rows *r, const struct named_desc *n)
@@ -152,6 +152,41 @@ status routine_aggregate_rows(struct rows *r)
 
 /* ---- information_schema ---- */
 
+/* rows_each_routine() with the built-in functions first. */
+static status each_function(struct rows *r, routine_fn *put)
+{
+    const struct function *f;
+
+    for (size_t i = 0; (f = function_at(i)) != NULL; i++) {
+        struct routine_desc d = {.kind = f->kind == FUNCTION_SCALAR ? ROUTINE_FUNCTION
+                                                                    : ROUTINE_AGGREGATE,
+                                 .volatility = f->volatility,
+                                 .is_strict = f->strict,
+                                 .result_type = f->result_type,
+                                 .body = f->source,
+                                 .arg_count = f->arg_count + f->column_count};
+        struct named_desc   n = {.oid = f->oid,
+                                 .name = f->name,
+                                 .schema_oid = catalog_builtin_schema(r->v, f->oid),
+                                 .owner_oid = OID_ROLE_BOOTSTRAP,
+                                 .routine = &d};
+
+        if (n.schema_oid == 0)
+            continue;
+        d.args = ARENA_ARRAY(r->a, struct routine_arg, d.arg_count + 1);
+        for (size_t k = 0; k < f->arg_count; k++)
+            d.args[k] = (struct routine_arg){
+                .name = f->arg_names != NULL ? cstr_or_null(f->arg_names[k]) : NULL,
+                .type = f->arg_types[k],
+                .mode = ARG_IN};
+        for (size_t k = 0; k < f->column_count; k++)
+            d.args[f->arg_count + k] = (struct routine_arg){
+                .name = f->column_names[k], .type = f->column_types[k], .mode = ARG_OUT};
+        TRY_RETURN(put(r, &n));
+    }
+    return rows_each_routine(r, put);
+}
+
 static bool is_shown(const struct rows *r, const struct named_desc *n)
 {
     return rows_user_owns(r, n->owner_oid) ||
@@ -211,6 +246,7 @@ static status routine_row(struct rows *r, const struct named_desc *n)
     row_text(r, AT(external_language),
              is_sql                                ? "SQL"
              : d->language == OID_LANGUAGE_PLPGSQL ? "PLPGSQL"
+             : n->oid >= OID_FIRST_EXTENSION       ? "C"
                                                    : "INTERNAL");
     row_text(r, AT(parameter_style), "GENERAL");
     row_text(r, AT(is_deterministic), d->volatility == VOLATILITY_IMMUTABLE ? "YES" : "NO");
@@ -225,7 +261,7 @@ static status routine_row(struct rows *r, const struct named_desc *n)
 
 status scan_routines(struct rows *r)
 {
-    return rows_each_routine(r, routine_row);
+    return each_function(r, routine_row);
 }
 
 #undef AT
@@ -259,5 +295,5 @@ static status parameter_rows(struct rows *r, const struct named_desc *n)
 
 status scan_parameters(struct rows *r)
 {
-    return rows_each_routine(r, parameter_rows);
+    return each_function(r, parameter_rows);
 }

@@ -7,11 +7,6 @@
 
 enum { LIST_ITEMS_MAX = 256 };
 
-static void put_name(struct buf *out, const char *name)
-{
-    reg_quote_identifier(slice_cstr(name), out);
-}
-
 static void put_literal(struct buf *out, const char *text)
 {
     buf_put_u8(out, '\'');
@@ -51,7 +46,7 @@ static void put_argument(struct sql_context *c, struct arena *a, const struct ro
                          : arg->mode == ARG_IN && d->kind == ROUTINE_PROCEDURE ? "IN "
                                                                                : "");
     if (arg->name != NULL) {
-        put_name(out, arg->name);
+        quote_identifier_in(sql_dialect(c), slice_cstr(arg->name), out);
         buf_put_u8(out, ' ');
     }
     buf_append_cstr(out, routine_type_name(c->catalog, a, arg->type));
@@ -152,7 +147,7 @@ static void put_setting(struct arena *a, const struct stored_setting *s, struct 
     if (count == 0)
         items[count++] = s->value;
     buf_append_cstr(out, " SET ");
-    put_name(out, s->name);
+    reg_quote_identifier(slice_cstr(s->name), out);
     for (size_t i = 0; i < count; i++) {
         buf_append_cstr(out, i == 0 ? " TO " : ", ");
         put_literal(out, items[i]);
@@ -184,8 +179,12 @@ static status put_definition(struct fn_call *call, const struct named_desc *n, s
         buf_printf(out, " RETURNS %s\n", print_routine_result(call->context, call->arena, d));
     buf_printf(out, " LANGUAGE %s\n", routine_language_name(d->language));
     put_attributes(d, out);
-    for (size_t i = 0; i < d->setting_count; i++)
-        put_setting(call->arena, &d->settings[i], out);
+    size_t                       count;
+    const struct stored_setting *settings =
+        routine_shown_settings(call->arena, d, sql_dialect(call->context), &count);
+
+    for (size_t i = 0; i < count; i++)
+        put_setting(call->arena, &settings[i], out);
     if (d->body_form == BODY_STRING)
         put_body(call->arena, d, out);
     else

@@ -49,7 +49,15 @@ status system_scan(struct sql_context *c, struct arena *a, const struct table_de
 
     r.values = ARENA_ARRAY(a, datum, table->column_count + 1);
     r.nulls = ARENA_ARRAY(a, bool, table->column_count + 1);
-    return table->kind == RELATION_SEQUENCE ? scan_sequence(&r) : scan_of(table->name)(&r);
+    if (table->kind == RELATION_SEQUENCE)
+        return scan_sequence(&r);
+    bool did_hide = r.v->hides_internal;
+
+    r.v->hides_internal = table->schema_oid != OID_SCHEMA_LINERA;
+    status st = scan_of(table->name)(&r);
+
+    r.v->hides_internal = did_hide;
+    return st;
 }
 
 enum key_use system_key_use(const struct table_desc *table, int key_column)
@@ -70,6 +78,8 @@ enum key_use system_key_use(const struct table_desc *table, int key_column)
         KEY(pg_constraint, conrelid, KEY_LOOKS_UP),
         KEY(pg_index, indexrelid, KEY_LOOKS_UP),
         KEY(pg_index, indrelid, KEY_LOOKS_UP),
+        KEY(pg_largeobject, loid, KEY_LOOKS_UP),
+        KEY(pg_largeobject_metadata, oid, KEY_LOOKS_UP),
         KEY(pg_rewrite, ev_class, KEY_LOOKS_UP),
         KEY(pg_sequence, seqrelid, KEY_LOOKS_UP),
         KEY(pg_type, oid, KEY_LOOKS_UP),

@@ -114,10 +114,10 @@ static void print_name(const struct catalog_view *v, uint32_t schema_oid, const 
     const struct schema_desc *schema = catalog_peek_schema(v, schema_oid);
 
     if (schema != NULL) {
-        reg_quote_identifier(slice_cstr(schema->name), out);
+        quote_identifier_in(catalog_view_dialect(v), slice_cstr(schema->name), out);
         buf_append_cstr(out, ".");
     }
-    reg_quote_identifier(slice_cstr(name), out);
+    quote_identifier_in(catalog_view_dialect(v), slice_cstr(name), out);
 }
 
 /* *n is NULL if no statistics object has this OID. */
@@ -194,7 +194,8 @@ static status object_row(struct rows *r, const struct named_desc *n)
     row_text(r, COLUMN_AT(pg_statistic_ext, stxname), n->name);
     row_int(r, COLUMN_AT(pg_statistic_ext, stxnamespace), n->schema_oid);
     row_int(r, COLUMN_AT(pg_statistic_ext, stxowner), n->owner_oid);
-    row_int(r, COLUMN_AT(pg_statistic_ext, stxstattarget), s.target);
+    if (s.target >= 0 || !dialect_has(r->c, SINCE_17_CATALOGS))
+        row_int(r, COLUMN_AT(pg_statistic_ext, stxstattarget), s.target);
     TRY_RETURN(row_numbers(r, COLUMN_AT(pg_statistic_ext, stxkeys), keys, s.column_count, true));
     TRY_RETURN(row_input(r, COLUMN_AT(pg_statistic_ext, stxkind),
                          arena_printf(r->a, "{%s", buf_cstr(&letters) + 1)));

@@ -20,6 +20,11 @@ static inline uint32_t default_oid(uint32_t table, size_t column)
     return (table * 1600u + (uint32_t)column) | OID_MADE_UP;
 }
 
+/* A row of pg_description, unless `text` is NULL. */
+status description_row(struct rows *r, uint32_t object, uint32_t class, int64_t part,
+                       const char *text) MUST_CHECK;
+status large_object_description_rows(struct rows *r) MUST_CHECK;
+
 /* ---- pg_named.c ---- */
 
 /* Rows of pg_constraint, pg_depend and pg_description. */
@@ -39,7 +44,11 @@ status domain_text_print(struct sql_context *c, struct arena *a, const struct na
 /* ---- information_schema_types.c ---- */
 
 /* Set data_type, the sizes, udt_... and domain_... of the current row of `columns`. */
-void   row_describe_column_type(struct rows *r, const struct column_desc *c);
+void                      row_describe_column_type(struct rows *r, const struct column_desc *c);
+static inline const char *check_clause_of(struct rows *r, const char *condition)
+{
+    return arena_printf(r->a, dialect_has(r->c, SINCE_17_DEFINITIONS) ? "%s" : "(%s)", condition);
+}
 /* Rows of check_constraints. */
 status domain_check_clause_rows(struct rows *r) MUST_CHECK;
 

@@ -272,10 +272,14 @@ status table_insert_or_find(struct table *t, struct table_row *row,
  * moves and row->key is set to the new key. */
 status table_update(struct table *t, const struct table_row *old, struct table_row *row) MUST_CHECK;
 status table_delete(struct table *t, const struct table_row *old) MUST_CHECK;
+/* Set the row of this primary key, or delete it, as txn_write_covered() does. The table has no
+ * other index. */
+status MAY_YIELD table_write_covered(struct table *t, struct table_row *row, bool deletes)
+    MUST_CHECK;
 /* Between these two calls, only table_delete() may change the table. It may defer the removal of
  * non-unique entries, to write them in sorted order. The second call is allowed without the
  * first. */
-void   table_gather_removals(struct table *t);
+void             table_gather_removals(struct table *t);
 status MAY_YIELD table_finish_removals(struct table *t) MUST_CHECK;
 
 /* ---- schema changes ---- */

@@ -6,7 +6,7 @@
 #include <xxhash.h>
 
 #include "env/env.h"
-#include "sql/catalog/database_encoding.h"
+#include "sql/catalog/database_traits.h"
 #include "sql/eval/services.h"
 #include "sql/routine_calls.h"
 #include "sql/table/table_internal.h"
@@ -23,6 +23,7 @@ struct checker {
     struct table_row    row;
     uint64_t           *buckets;
     bool                catches_up; /* with the rows that were committed after the snapshot */
+    bool                needs_rows; /* decoded, even without an index to check */
     bool                is_second_pass;
     slice               unclaimed; /* the key of an entry, until its row is found to have it */
     uint64_t            version;   /* of the descriptor that was checked */
@@ -271,7 +272,7 @@ static status compare(struct checker *k, const struct table_desc *d)
     k->c->indexes = k->c->rows = k->c->difference_count = 0;
     for (size_t i = 1; d != NULL && i < d->index_count; i++)
         k->c->indexes += is_checked(k, &d->indexes[i]);
-    if (d == NULL || k->c->indexes == 0)
+    if (d == NULL || (k->c->indexes == 0 && !k->needs_rows))
         return STATUS_OK;
     k->version = d->version;
     TRY_RETURN(table_layout_new(k->context, k->arena, d, &l));
@@ -285,6 +286,28 @@ static status compare(struct checker *k, const struct table_desc *d)
     for (size_t i = 0; i < BUCKETS; i++)
         k->is_second_pass |= k->buckets[i] != 0;
     return k->is_second_pass ? run_pass(k) : STATUS_OK;
+}
+
+static void note_effects(const struct checker *k)
+{
+    k->c->reads_settings = (k->context->effects & (EFFECT_SETTINGS | EFFECT_ANY_SETTING)) != 0;
+    k->c->calls_routines = (k->context->effects & EFFECT_ROUTINE) != 0;
+}
+
+status table_check_in(struct sql_context *c, struct arena *a, const struct table_desc *t,
+                      struct table_check *check)
+{
+    struct checker k = {.c = check, .context = c, .results = a, .arena = a, .needs_rows = true};
+    effect_set     before = c->effects;
+
+    check->env = c->env;
+    c->effects = 0;
+    status st = compare(&k, t);
+
+    table_close(k.t);
+    note_effects(&k);
+    c->effects = before | EFFECT_TABLES;
+    return st;
 }
 
 status table_check_index(struct sql_context *c, const struct table_desc *t, size_t position,
@@ -341,7 +364,7 @@ static status with_table(struct checker *k,
     k->t = NULL;
     TRY(st, catalog_view_open(k->c->catalog, holder, k->c->database_oid, &x->catalog), done);
     TRY(st, catalog_lock_by_oid(x->catalog, k->c->table_oid, TABLE_LOCK_READ, &d), done);
-    x->settings.is_sql_ascii = catalog_is_sql_ascii(x->catalog);
+    x->settings.database = catalog_traits(x->catalog);
     options.as_of = txn_read_ts(holder);
     TRY(st, txn_begin(k->c->txns, &options, &x->txn), done);
     x->maintenance =
@@ -393,8 +416,7 @@ status table_check(struct arena *a, struct table_check *c)
         if (st_ok(st) && c->difference_count > 0)
             st = with_table(&k, confirm);
     } while (is_passing(st) && ++attempts < ATTEMPTS_MAX);
-    c->reads_settings = (k.context->effects & (EFFECT_SETTINGS | EFFECT_ANY_SETTING)) != 0;
-    c->calls_routines = (k.context->effects & EFFECT_ROUTINE) != 0;
+    note_effects(&k);
     time_zones_free(k.context->time_zones);
     arena_free(k.arena);
     return st;

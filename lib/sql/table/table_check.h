@@ -42,6 +42,11 @@ struct table_check {
  * reads and of index expressions; the results are then undefined. */
 status MAY_YIELD table_check(struct arena *a, struct table_check *c) MUST_CHECK;
 
+/* The same at the snapshot of the context's transaction, which has locked the table. Of the inputs
+ * in *check, it needs only `index_oid`. It decodes the rows even if that is no secondary index. */
+status MAY_YIELD table_check_in(struct sql_context *c, struct arena *a, const struct table_desc *t,
+                                struct table_check *check) MUST_CHECK;
+
 /* Verify one secondary index in the context's transaction, which must block writers. */
 status MAY_YIELD table_check_index(struct sql_context *c, const struct table_desc *t,
                                    size_t position, bool *is_right) MUST_CHECK;

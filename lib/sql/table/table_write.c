@@ -652,3 +652,17 @@ status table_update(struct table *t, const struct table_row *old, struct table_r
             TRY_RETURN(update_entry(t, i, old, row));
     return keep_others(t, old, row);
 }
+
+status table_write_covered(struct table *t, struct table_row *row, bool deletes)
+{
+    ASSERT(t->layout->index_count == 1 && !t->layout->desc->has_row_id);
+    begin_row(t);
+    assign_key(t, t->scratch, row);
+    buf_reset(&t->key);
+    buf_append_slice(&t->key, t->layout->indexes[0].prefix);
+    buf_append_slice(&t->key, row->key);
+    buf_reset(&t->value);
+    if (!deletes)
+        row_encode_value(t->layout, row, &t->value);
+    return txn_write_covered(t->txn, buf_slice(&t->key), buf_slice(&t->value));
+}

@@ -50,6 +50,7 @@ enum {
     OID_ANYARRAY = 2277,
     OID_VOID = 2278,
     OID_TRIGGER = 2279,
+    OID_EVENT_TRIGGER = 3838,
     OID_INTERNAL = 2281,
     OID_ANYELEMENT = 2283,
     OID_RECORD = 2249,
@@ -62,6 +63,8 @@ enum {
     OID_ANYCOMPATIBLEMULTIRANGE = 4538,
     OID_UUID = 2950,
     OID_JSONB = 3802,
+    OID_JSONPATH = 4072,
+    OID_MONEY = 790,
     OID_REGROLE = 4096,
     OID_REGNAMESPACE = 4089,
     OID_REGCOLLATION = 4191,
@@ -192,6 +195,12 @@ static inline uint32_t type_element_oid(uint32_t type)
 static inline bool is_integer_type(uint32_t type)
 {
     return type == OID_INT2 || type == OID_INT4 || type == OID_INT8;
+}
+
+/* The result types of functions that only a trigger can call. */
+static inline bool type_is_trigger(uint32_t oid)
+{
+    return oid == OID_TRIGGER || oid == OID_EVENT_TRIGGER;
 }
 
 #endif

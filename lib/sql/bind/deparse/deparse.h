@@ -91,6 +91,7 @@ void        deparse_put_sort_order(struct deparse *d, const struct sort_key *k);
 /* ---- deparse_cast.c: constants and casts ---- */
 
 void deparse_put_type(struct deparse *d, uint32_t type, int32_t typmod);
+void deparse_put_literal(struct deparse *d, slice text); /* in quotes */
 /* `labelled`: print its type, even if it would be parsed as that type anyway. */
 void deparse_put_constant(struct deparse *d, const struct expr *e, bool labelled);
 /* `arg`, cast to the type of the cast `e`. */
@@ -112,6 +113,12 @@ void deparse_put_from(struct deparse *d, const char *word);
 void deparse_put_targets(struct deparse *d, const struct target *targets, size_t count,
                          struct deparse_names names);
 
+/* ---- deparse_column.c ---- */
+
+/* Whether `e` prints as a column or a whole row. */
+bool deparse_is_column(const struct deparse *d, const struct expr *e);
+void deparse_put_column(struct deparse *d, const struct expr *e);
+
 /* ---- deparse_rule.c: these print the current query ---- */
 
 void deparse_put_rule(struct deparse *d);
@@ -120,6 +127,9 @@ void deparse_put_modification(struct deparse *d);
 /* ---- deparse_window.c ---- */
 
 void deparse_put_aggregate(struct deparse *d, const struct expr *e);
+void deparse_put_aggregate_order(struct deparse *d, const struct expr *e);
+/* Close the arguments of an aggregate or a window function, and print FILTER and OVER. */
+void deparse_put_call_end(struct deparse *d, const struct expr *e);
 void deparse_put_window(struct deparse *d, const struct expr *e);
 /* Of the current query. Prints nothing if it has no such clause. */
 void deparse_put_group_clause(struct deparse *d);

@@ -19,7 +19,7 @@ void deparse_put_type(struct deparse *d, uint32_t type, int32_t typmod)
 /* ---- constants ---- */
 
 /* For a client, follow its standard_conforming_strings. Stored definitions use standard strings. */
-static void put_literal(struct deparse *d, slice text)
+void deparse_put_literal(struct deparse *d, slice text)
 {
     bool escapes =
         !d->qualify && d->c->session != NULL && !d->c->settings.standard_conforming_strings;
@@ -108,7 +108,7 @@ static bool put_value(struct deparse *d, const struct expr *e)
         return e->type == OID_INT4 || e->typmod < 0;
     }
     if (!d->qualify || !ts_put_stored_constant(d->c, d->a, e->type, e->constant.value.i, d->out))
-        put_literal(d, buf_slice(&text));
+        deparse_put_literal(d, buf_slice(&text));
     if (d->qualify && d->c->catalog != NULL)
         put_dependency(d, e);
     return e->type == OID_UNKNOWN;

@@ -3,6 +3,7 @@
 #include "sql/bind/deparse/stored_form.h"
 #include "sql/bind/system_column.h"
 #include "sql/bind/expressions/user_cast.h"
+#include "sql/bind/expressions/sql_json.h"
 #include "sql/bind/expressions/xml.h"
 #include "sql/catalog/named/operator.h"
 #include "sql/catalog/named/types.h"
@@ -20,7 +21,7 @@ static void put(struct deparse *d, const char *text)
 
 void deparse_put_name(struct deparse *d, const char *name)
 {
-    reg_quote_identifier(slice_cstr(name), d->out);
+    quote_identifier_in(sql_dialect(d->c), slice_cstr(name), d->out);
 }
 
 void deparse_put_list(struct deparse *d, struct expr *const *args, size_t count)
@@ -148,118 +149,6 @@ static void put_close(struct deparse *d)
     put(d, d->pretty ? "" : ")");
 }
 
-/* ---- columns ---- */
-
-static const struct deparse_level *level_up(const struct deparse *d, int levels)
-{
-    const struct deparse_level *l = d->level;
-
-    while (levels-- > 0 && l != NULL)
-        l = l->parent;
-    return l;
-}
-
-/* How many query levels out the inputs of a merged column are. */
-static int levels_of(const struct expr *e)
-{
-    while (e->kind != EXPR_COLUMN)
-        e = e->kind == EXPR_COALESCE ? e->list.args[0]
-            : e->kind == EXPR_CAST   ? e->cast.arg
-                                     : e->call.args[0];
-    return e->column.levels_up;
-}
-
-struct printed_column {
-    const struct printed_table *table; /* NULL: in a standalone expression */
-    const struct table_ref     *ref;
-    const char                 *name; /* NULL: the whole row */
-};
-
-/* A dump must print tableoid, because the restored table has a different OID. */
-static bool find_tableoid(const struct deparse *d, const struct expr *e, struct printed_column *out)
-{
-    if (d->planned || e->constant.oid_of == 0)
-        return false;
-    const struct deparse_level *l = level_up(d, e->constant.levels_up);
-
-    out->name = "tableoid";
-    out->table = l != NULL ? &l->tables[e->constant.oid_of - 1] : NULL;
-    out->ref = l != NULL ? l->q->tables[e->constant.oid_of - 1] : NULL;
-    return true;
-}
-
-/* Whether `e` prints as a column. That is a join's column if it was written as one. */
-static bool find_column(const struct deparse *d, const struct expr *e, struct printed_column *out)
-{
-    bool                        joined = e->join_table != 0 && !d->planned && d->level != NULL;
-    const struct deparse_level *l;
-    int                         table, column;
-
-    *out = (struct printed_column){0};
-    if (e->kind == EXPR_CONST)
-        return find_tableoid(d, e, out);
-    if (!joined && system_column_name(e) != NULL && e->call.args[0]->kind == EXPR_COLUMN) {
-        (void)find_column(d, e->call.args[0], out);
-        out->name = system_column_name(e);
-        return true;
-    }
-    if (!joined && e->kind != EXPR_COLUMN)
-        return false;
-    l = level_up(d, levels_of(e));
-    table = joined ? e->join_table - 1 : e->column.table;
-    column = joined ? e->join_column : e->column.column;
-    out->name = column == TABLE_OID_COLUMN ? "tableoid" : NULL;
-    if (l == NULL) {
-        out->name = d->table != NULL && column > 0 ? d->table->columns[column - 1].name : out->name;
-        return true;
-    }
-    out->table = &l->tables[table];
-    out->ref = l->q->tables[table];
-    out->name = column > 0 ? out->table->columns[column - 1] : out->name;
-    return true;
-}
-
-const char *deparse_column_name(const struct deparse *d, const struct expr *e)
-{
-    struct printed_column c;
-
-    return find_column(d, e, &c) ? c.name : NULL;
-}
-
-static void put_column(struct deparse *d, const struct printed_column *c)
-{
-    bool        is_bare = d->level == d->bare && c->name != NULL;
-    const char *table = is_bare            ? NULL
-                        : c->table != NULL ? c->table->alias
-                        : c->name != NULL  ? NULL
-                        : d->table != NULL ? d->table->name
-                                           : NULL;
-
-    if (table != NULL) {
-        deparse_put_name(d, table);
-        put(d, ".");
-    }
-    if (table_is_domain(d->table))
-        put(d, "VALUE");
-    else if (c->name != NULL)
-        deparse_put_name(d, c->name);
-    else
-        put(d, "*");
-}
-
-void deparse_put_entry(struct deparse *d, const struct expr *e, bool implicit)
-{
-    struct printed_column c;
-
-    if (!find_column(d, e, &c) || c.name != NULL || c.ref == NULL) {
-        deparse_put_shown(d, e, implicit);
-        return;
-    }
-    put_column(d, &c);
-    put(d, "::");
-    deparse_put_type(d, d->qualify ? OID_RECORD : e->type, -1);
-}
-
 /* ---- calls ---- */
 
 /* Functions with standard SQL syntax, such as EXTRACT(... FROM ...). #1 stands for the first
@@ -271,6 +160,8 @@ static const struct {
     const char *form;
 } sql_forms[] = {
     {"timezone", 2, 0, "(@2 AT TIME ZONE @1)"},
+    {"timezone", 1, 0, "(@1 AT LOCAL)"},
+    {"system_user", 0, 0, "SYSTEM_USER"},
     {"overlaps", 4, 0, "((#1, #2) OVERLAPS (#3, #4))"},
     {"extract", 2, 0, "EXTRACT(=1 FROM #2)"},
     {"is_normalized", 1, 0, "(@1 IS NORMALIZED)"},
@@ -481,7 +372,7 @@ static void put_call(struct deparse *d, const struct expr *e)
         deparse_put_cast(d, e, e->call.args[0]);
     } else if ((form = sql_form(e)) != NULL) {
         put_sql_form(d, e, form);
-    } else if (!deparse_put_xml(d, e)) {
+    } else if (!deparse_put_xml(d, e) && !deparse_put_json(d, e)) {
         deparse_put_callee(d, e);
         put(d, "(");
         put_arguments(d, e);
@@ -516,7 +407,6 @@ void deparse_put_order(struct deparse *d, bool descending, bool nulls_first)
 
 void deparse_put_key(struct deparse *d, const struct expr *e)
 {
-    struct printed_column c;
     bool parens = d->pretty || e->kind == EXPR_AGGREGATE || e->kind == EXPR_WINDOW ||
                   ((e->kind == EXPR_CALL || e->kind == EXPR_SET_CALL) && e->call.op == NULL &&
                    e->call.keyword == NULL);
@@ -525,7 +415,7 @@ void deparse_put_key(struct deparse *d, const struct expr *e)
         deparse_put_constant(d, e, true);
         return;
     }
-    parens = parens && !find_column(d, e, &c);
+    parens = parens && !deparse_is_column(d, e);
     put(d, parens ? "(" : "");
     deparse_put(d, e);
     put(d, parens ? ")" : "");
@@ -662,12 +552,12 @@ static void put_assigned(struct deparse *d, const struct expr *value)
 
 static void put_subscript(struct deparse *d, const struct expr *e)
 {
-    const struct expr    *array = e->subscript.array;
-    struct printed_column c;
+    const struct expr *array = e->subscript.array;
 
     if (below_implicit(array) != NULL) /* of a domain */
         array = below_implicit(array);
-    bool bare = array->kind == EXPR_PARAM || array->kind == EXPR_FIELD || find_column(d, array, &c);
+    bool bare =
+        array->kind == EXPR_PARAM || array->kind == EXPR_FIELD || deparse_is_column(d, array);
 
     put(d, bare ? "" : "(");
     deparse_put(d, array);
@@ -944,8 +834,7 @@ static void put_by_kind(struct deparse *d, const struct expr *e)
 
 void deparse_put(struct deparse *d, const struct expr *e)
 {
-    bool                  deep = ++d->depth > 2 * BIND_DEPTH_MAX;
-    struct printed_column c;
+    bool deep = ++d->depth > 2 * BIND_DEPTH_MAX;
 
     if (d->c->env != NULL && env_stack_left(d->c->env) < ENV_STACK_RESERVE)
         deep = true;
@@ -953,8 +842,8 @@ void deparse_put(struct deparse *d, const struct expr *e)
         d->st = status_new(ST_STATEMENT_TOO_COMPLEX, "stack depth limit exceeded");
     if (st_ok(d->st) && d->qualify)
         d->st = user_cast_check_storable(e);
-    if (st_ok(d->st) && find_column(d, e, &c))
-        put_column(d, &c);
+    if (st_ok(d->st) && deparse_is_column(d, e))
+        deparse_put_column(d, e);
     else if (st_ok(d->st))
         put_by_kind(d, e);
     d->depth--;

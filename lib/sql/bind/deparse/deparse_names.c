@@ -1,4 +1,5 @@
 #include "sql/bind/deparse/deparse.h"
+#include "sql/bind/expressions/sql_json.h"
 #include "sql/bind/expressions/xml.h"
 
 /* Chooses the names of tables and columns in a printed query, like PostgreSQL's ruleutils.c. The
@@ -15,6 +16,14 @@ struct naming {
     bool                        merged_unique;
     const struct taken_name    *merged;
 };
+
+/* XMLTABLE and JSON_TABLE. */
+static bool lists_own_columns(const struct table_ref *t)
+{
+    return t->function != NULL && t->function->kind == EXPR_SET_CALL &&
+           (t->function->call.fn == &xml_table ||
+            sql_json_form_of(t->function->call.fn) == SQL_JSON_TABLE);
+}
 
 static bool equal(const char *a, const char *b)
 {
@@ -217,7 +226,7 @@ static void name_columns(struct naming *n, const struct table_ref *ref, struct p
         changed |= !equal(t->columns[i], real);
     }
     t->listed_count = count;
-    t->has_list = changed || (ref->kind == TABLE_REF_FUNCTION && !table_ref_is_xml_table(ref)) ||
+    t->has_list = changed || (ref->kind == TABLE_REF_FUNCTION && !lists_own_columns(ref)) ||
                   (!is_relation(ref) && ref->names_written > 0);
 }
 

@@ -27,6 +27,17 @@ static void put_filter(struct deparse *d, const struct expr *filter)
     put(d, ")");
 }
 
+void deparse_put_aggregate_order(struct deparse *d, const struct expr *e)
+{
+    for (size_t i = 0; i < e->aggregate.order_count; i++) {
+        const struct sort_key *k = &e->aggregate.order[i];
+
+        put(d, i > 0 ? ", " : e->aggregate.fn->ordered_set ? "ORDER BY " : " ORDER BY ");
+        deparse_put_key(d, e->aggregate.args[k->target]);
+        deparse_put_sort_order(d, k);
+    }
+}
+
 void deparse_put_aggregate(struct deparse *d, const struct expr *e)
 {
     bool is_ordered_set = e->aggregate.fn->ordered_set;
@@ -41,14 +52,8 @@ void deparse_put_aggregate(struct deparse *d, const struct expr *e)
                      is_ordered_set ? aggregate_direct_count(e) : e->aggregate.arg_count);
     if (is_ordered_set)
         put(d, ") WITHIN GROUP (");
-    for (size_t i = 0; i < e->aggregate.order_count; i++) {
-        const struct sort_key *k = &e->aggregate.order[i];
-
-        put(d, i > 0 ? ", " : is_ordered_set ? "ORDER BY " : " ORDER BY ");
-        deparse_put_key(d, e->aggregate.args[k->target]);
-        deparse_put_sort_order(d, k);
-    }
-    put_filter(d, e->aggregate.filter);
+    deparse_put_aggregate_order(d, e);
+    deparse_put_call_end(d, e);
 }
 
 /* ---- windows ---- */
@@ -132,7 +137,16 @@ void deparse_put_window(struct deparse *d, const struct expr *e)
     deparse_put_function(d, e->window.fn);
     put(d, e->window.arg_count == 0 && e->window.fn->kind == FUNCTION_AGGREGATE ? "(*" : "(");
     deparse_put_list(d, e->window.args, e->window.arg_count);
-    put_filter(d, e->window.filter);
+    deparse_put_call_end(d, e);
+}
+
+void deparse_put_call_end(struct deparse *d, const struct expr *e)
+{
+    put_filter(d, e->kind == EXPR_WINDOW      ? e->window.filter
+                  : e->kind == EXPR_AGGREGATE ? e->aggregate.filter
+                                              : NULL);
+    if (e->kind != EXPR_WINDOW)
+        return;
     put(d, " OVER ");
     if (e->window.def->name != NULL && !d->planned)
         deparse_put_name(d, e->window.def->name);

@@ -468,7 +468,7 @@ static enum walk_step stop_at_own_view(struct query *q, UNUSED int depth, void *
     return WALK_INTO;
 }
 
-/* ---- release 1.0-alpha ---- */
+/* ---- releases 1.0-alpha and 1.0-beta ---- */
 
 struct third_check {
     const struct catalog_view *v;
@@ -530,7 +530,7 @@ status stored_form_admit_expr(const struct sql_context *c, const struct expr *e)
         TRY_RETURN(admit_pattern_order(c->catalog));
     if (first_release_may_run(c->catalog) && !is_old_expr(&top, &n))
         return first_release_refuse(c->catalog, GATE_STORED_SQL, n.kind, n.name);
-    if (third_release_may_run(c->catalog) &&
+    if (fourth_release_may_run(c->catalog) &&
         !walk_expr(&top, 0, &(struct walker){stop_at_recent, stop_at_recent_view, &third}))
         return third.st;
     if (!second_release_may_run(c->catalog))
@@ -552,7 +552,7 @@ status stored_form_admit_query(const struct sql_context *c, const struct query *
         TRY_RETURN(admit_pattern_order(c->catalog));
     if (first_release_may_run(c->catalog) && !is_old_query(top, NULL, &n))
         return first_release_refuse(c->catalog, GATE_STORED_SQL, n.kind, n.name);
-    if (third_release_may_run(c->catalog) &&
+    if (fourth_release_may_run(c->catalog) &&
         !walk_query(top, 0, &(struct walker){stop_at_recent, stop_at_recent_view, &third}))
         return third.st;
     if (!second_release_may_run(c->catalog))

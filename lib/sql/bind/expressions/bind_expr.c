@@ -2,7 +2,9 @@
 #include "base/ascii.h"
 #include "sql/bind/expressions/indirection.h"
 #include "sql/bind/system_column.h"
+#include "sql/bind/expressions/sql_json.h"
 #include "sql/bind/expressions/xml.h"
+#include "sql/types/number/number_forms.h"
 #include "sql/catalog/named/types.h"
 #include "sql/types/datetime/calendar.h"
 #include "sql/types/text/bits.h"
@@ -58,6 +60,7 @@ static status bind_float(struct binder *b, const char *text, int location, struc
 static status bind_const(struct binder *b, const PgQuery__AConst *c, struct expr **out)
 {
     const struct type *bits;
+    slice              number;
 
     if (c->isnull) {
         *out = expr_null(b->a, OID_UNKNOWN, c->location);
@@ -68,7 +71,9 @@ static status bind_const(struct binder *b, const PgQuery__AConst *c, struct expr
         *out = expr_const(b->a, OID_INT4, (datum){.i = c->ival->ival}, c->location);
         return STATUS_OK;
     case PG_QUERY__A__CONST__VAL_FVAL:
-        return bind_float(b, c->fval->fval, c->location, out);
+        number = slice_cstr(c->fval->fval);
+        (void)number_in_decimal(b->a, number, &number);
+        return bind_float(b, number.data, c->location, out);
     case PG_QUERY__A__CONST__VAL_BOOLVAL:
         *out = expr_const(b->a, OID_BOOL, (datum){.b = c->boolval->boolval}, c->location);
         return STATUS_OK;
@@ -612,7 +617,7 @@ static status bind_node(struct scope *s, const PgQuery__Node *n, struct expr **o
     case NODE(CURRENT_OF_EXPR):
         return bind_current_of(s, n->current_of_expr->cursor_name, out);
     default:
-        return status_new(ST_FEATURE_NOT_SUPPORTED, "this kind of expression is not supported");
+        return bind_newer_expr(s, n, out);
     }
 }
 

@@ -3,7 +3,7 @@
 #include "sql/bind/expressions/collate.h"
 
 #include "sql/bind/expressions/collate_internal.h"
-#include "sql/catalog/database_encoding.h"
+#include "sql/catalog/database_traits.h"
 #include "sql/catalog/first_release.h"
 #include "sql/catalog/named/routine.h"
 #include "sql/func/text/collated.h"
@@ -21,8 +21,9 @@ static bool has_locale_c(const struct collating *g, uint32_t oid)
 {
     struct collation c;
 
-    return oid > OID_COLLATION_DEFAULT && collation_by_oid(g->c->catalog, g->a, oid, &c) &&
-           c.provider == PROVIDER_LIBC &&
+    if (oid <= OID_COLLATION_DEFAULT)
+        return g->c->settings.database.has_c_ctype;
+    return collation_by_oid(g->c->catalog, g->a, oid, &c) && c.provider == PROVIDER_LIBC &&
            (strcmp(c.ctype, "C") == 0 || strcmp(c.ctype, "POSIX") == 0);
 }
 
@@ -33,15 +34,17 @@ static enum walk_step mark_ascii(struct expr **child, UNUSED int depth, void *ct
                                 : e->kind == EXPR_ARRAY_OP                       ? e->binary.op->fn
                                                                                  : NULL;
     struct choice          of_operands = {0};
+    bool                   asks = fn != NULL && asks_locale(fn);
 
-    if (fn != NULL && asks_locale(fn))
+    if (asks)
         expr_walk_children(e, collate_choose, &of_operands);
     if (e->kind == EXPR_SUBQUERY && e->subquery.left_count == 1 &&
         asks_locale(e->subquery.ops[0]->fn)) {
+        asks = true;
         collate_choose(&e->subquery.left[0], &of_operands);
         collate_choose(&e->subquery.query->targets[0].expr, &of_operands);
     }
-    e->is_ascii = has_locale_c(ctx, of_operands.oid);
+    e->is_ascii = asks && has_locale_c(ctx, of_operands.oid);
     if (of_operands.is_weak) /* for table/corrected_exprs.h: 1.0-alpha used the default */
         e->input_collation = of_operands.oid;
     else if (e->is_ascii && fn != NULL && fn->arg_types[0] == TYPE_CITEXT)
@@ -142,7 +145,7 @@ status collate_query(struct sql_context *c, struct arena *a, struct query *q)
     (void)walk_query(q, 0, &(struct walker){.expr = survey, .ctx = &s});
     if (s.has_other)
         (void)walk_query(q, 0, &(struct walker){.expr = mark_inputs});
-    if (s.has_other && heeds_locale_c(c))
+    if ((s.has_other && heeds_locale_c(c)) || c->settings.database.has_c_ctype)
         (void)walk_query(q, 0, &(struct walker){.expr = mark_ascii, .ctx = &g});
     g.names_icu = s.names_icu;
     if (s.has_icu || g.default_locale != NULL)
@@ -157,7 +160,7 @@ static status collate(struct collating g, struct expr *e, bool heeds_c)
     (void)walk_expr(&e, 0, &(struct walker){.expr = survey, .ctx = &s});
     if (s.has_other)
         (void)walk_expr(&e, 0, &(struct walker){.expr = mark_inputs});
-    if (s.has_other && heeds_c)
+    if ((s.has_other && heeds_c) || g.c->settings.database.has_c_ctype)
         (void)walk_expr(&e, 0, &(struct walker){.expr = mark_ascii, .ctx = &g});
     g.names_icu = s.names_icu;
     if (s.has_icu || g.default_locale != NULL)

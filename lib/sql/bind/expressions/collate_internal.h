@@ -7,7 +7,7 @@
 #include "sql/func/text/collated.h"
 #include "sql/types/user.h"
 
-enum { FN_COLLATION_FOR = 3162, TYPE_JSONPATH = 4072 };
+enum { FN_COLLATION_FOR = 3162 };
 
 /* A query and its enclosing queries. */
 struct nesting {

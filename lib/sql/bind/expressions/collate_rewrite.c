@@ -59,7 +59,7 @@ static uint32_t wrapped_type(uint32_t type)
 
 struct expr *collate_wrap(const struct collating *g, struct rule r, struct expr *e)
 {
-    bool         is_single = is_wrapped_whole(e->type) || type_base_oid(e->type) == TYPE_JSONPATH;
+    bool         is_single = is_wrapped_whole(e->type) || type_base_oid(e->type) == OID_JSONPATH;
     struct expr *call;
 
     if (r.is_lowered) {
@@ -185,7 +185,7 @@ static bool takes_pattern(const struct function *fn)
 {
     if (fn->user != NULL || fn->arg_count < 2)
         return false;
-    return fn->arg_types[1] == TYPE_JSONPATH ||
+    return fn->arg_types[1] == OID_JSONPATH ||
            (is_string(fn->arg_types[0]) && is_string(fn->arg_types[1]) &&
             (strstr(fn->name, "regex") != NULL || strcmp(fn->name, "substring") == 0));
 }
@@ -194,7 +194,7 @@ static bool takes_pattern(const struct function *fn)
 static bool may_have_class(const struct function *fn, const struct expr *pattern)
 {
     if (pattern->kind != EXPR_CONST ||
-        (!is_string(pattern->type) && pattern->type != TYPE_JSONPATH) ||
+        (!is_string(pattern->type) && pattern->type != OID_JSONPATH) ||
         (fn->arg_count == 3 && strcmp(fn->name, "substring") == 0))
         return pattern->type != OID_COLLATED && pattern->type != OID_COLLATED_ARRAY;
     slice text = pattern->constant.is_null ? SLICE_EMPTY : pattern->constant.value.s;
@@ -210,7 +210,7 @@ static struct rule rule_of_pattern(struct collating *g, const struct function *f
 {
     if (!takes_pattern(fn) || !may_have_class(fn, operands[1]))
         return by_bytes;
-    return (struct rule){.locale = fn->arg_types[1] == TYPE_JSONPATH
+    return (struct rule){.locale = fn->arg_types[1] == OID_JSONPATH
                                        ? g->default_locale
                                        : collate_rule_for(g, operands, count).locale,
                          .is_pattern = true};

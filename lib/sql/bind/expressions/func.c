@@ -155,16 +155,6 @@ static const char *signature(struct binder *b, const struct call *c)
     return arena_printf(b->a, "%s)", text);
 }
 
-static bool is_large_object_function(const char *name)
-{
-    static const char *const names[] = {
-        "lo_close",  "lo_creat",    "lo_create",     "lo_export", "lo_from_bytea", "lo_get",
-        "lo_import", "lo_lseek",    "lo_lseek64",    "lo_open",   "lo_put",        "lo_tell",
-        "lo_tell64", "lo_truncate", "lo_truncate64", "lo_unlink", "loread",        "lowrite"};
-
-    return cstrs_contain(names, ARRAY_LEN(names), name);
-}
-
 status call_no_such_function(struct binder *b, const struct call *c, bool ambiguous)
 {
     const char *noun = c->is_statement ? "procedure" : "function";
@@ -180,10 +170,6 @@ status call_no_such_function(struct binder *b, const struct call *c, bool ambigu
             status_new(ST_UNDEFINED_FUNCTION, "procedure %s does not exist", signature(b, c)),
             "No procedure matches the given name and argument types. You might need to add "
             "explicit type casts.");
-    else if (is_large_object_function(c->name))
-        st = status_hint(
-            status_new(ST_UNDEFINED_FUNCTION, "function %s does not exist", signature(b, c)),
-            "Large objects are not supported. Use the type bytea.");
     else
         st = status_hint(
             status_new(ST_UNDEFINED_FUNCTION, "function %s does not exist", signature(b, c)),

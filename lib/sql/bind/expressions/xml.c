@@ -1,5 +1,6 @@
 #include "sql/bind/expressions/xml.h"
 
+#include "sql/parse/grammar.h"
 #include "sql/types/container/record.h"
 #include "sql/types/text/sql_ascii.h"
 
@@ -175,6 +176,8 @@ status bind_xml_serialize(struct scope *s, const PgQuery__XmlSerialize *n, struc
     int32_t     typmod;
 
     TRY_RETURN(xml_admit(s->b->c));
+    if (grammar_xml_indents(n))
+        return binder_unsupported(s->b, n->location, "XMLSERIALIZE with INDENT is not supported");
     TRY_RETURN(add_bound(&c, n->expr, OID_XML, "XMLSERIALIZE"));
     add_truth(&c, n->xmloption == PG_QUERY__XML_OPTION_TYPE__XMLOPTION_DOCUMENT);
     TRY_RETURN(bind_type(s->b, n->type_name, &type, &typmod));
@@ -282,25 +285,6 @@ static status add_table_arguments(struct call *c, const PgQuery__RangeTableFunc 
     return STATUS_OK;
 }
 
-static struct table_ref *table_of(struct binder *b, struct expr *call)
-{
-    const struct record_shape *shape = call->call.shape;
-    struct table_ref     *t = table_ref_new(b, TABLE_REF_FUNCTION, xml_table.name, shape->count);
-    struct function_item *item = ARENA_NEW(b->a, struct function_item);
-
-    for (size_t i = 0; i < shape->count; i++) {
-        t->column_names[i] = shape->names[i];
-        t->column_types[i] = shape->types[i];
-        t->column_typmods[i] = shape->typmods[i];
-        t->column_collations[i] = expr_null(b->a, shape->types[i], -1)->collation;
-    }
-    *item = (struct function_item){.column_count = shape->count, .unpacks = true};
-    t->function_items = item;
-    t->function = call;
-    t->lateral = expr_has_columns(call, 0);
-    return t;
-}
-
 status bind_xml_table(struct scope *s, const PgQuery__RangeTableFunc *n, struct from_node **out)
 {
     struct arena        *a = s->b->a;
@@ -323,11 +307,5 @@ status bind_xml_table(struct scope *s, const PgQuery__RangeTableFunc *n, struct 
     s->lateral_active = was_lateral;
     s->clause = clause;
     TRY_RETURN(st);
-    struct expr *call = call_of(&c, &xml_table, n->location);
-
-    call->call.shape = shape;
-    struct table_ref *t = table_of(s->b, call);
-
-    TRY_RETURN(apply_alias(s->b, t, n->alias));
-    return add_to_from(s, t, out);
+    return add_table_function(s, call_of(&c, &xml_table, n->location), shape, n->alias, out);
 }

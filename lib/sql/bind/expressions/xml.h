@@ -16,12 +16,6 @@ status bind_xml_table(struct scope *s, const PgQuery__RangeTableFunc *n, struct 
 /* The name of its result column; NULL: it has none. */
 const char *xml_expr_name(const PgQuery__XmlExpr *n);
 
-static inline bool table_ref_is_xml_table(const struct table_ref *t)
-{
-    return t->kind == TABLE_REF_FUNCTION && t->function != NULL &&
-           t->function->kind == EXPR_SET_CALL && t->function->call.fn == &xml_table;
-}
-
 /* ---- deparse_xml.c ---- */
 
 /* False: the call `e` is not SQL/XML syntax, and nothing was printed. */

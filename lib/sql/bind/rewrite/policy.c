@@ -240,7 +240,9 @@ static status add_merge_policies(const struct policy_use *u)
     if ((t->privileges & ACL_DELETE) != 0)
         TRY_RETURN(add_check(u, ROW_CHECK_MERGE_DELETE, POLICY_DELETE, POLICY_USING));
     if ((t->privileges & ACL_INSERT) != 0)
-        TRY_RETURN(add_check(u, ROW_CHECK_INSERT, POLICY_INSERT, POLICY_CHECK));
+        TRY_RETURN(u->q->returning_count > 0
+                       ? add_new_row_checks(u, ROW_CHECK_INSERT, POLICY_INSERT)
+                       : add_check(u, ROW_CHECK_INSERT, POLICY_INSERT, POLICY_CHECK));
     return STATUS_OK;
 }
 

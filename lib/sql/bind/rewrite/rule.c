@@ -281,7 +281,7 @@ status bind_stored_rule(const struct binder *outer, const struct table_desc *t,
                          .leaves_views = outer->leaves_views,
                          .view = as_view,
                          .rule_passes = view_passes};
-    TRY_RETURN(parse_statements_in(b->c, b->a, b->text, &parsed));
+    TRY_RETURN(parse_statements_as(b->c, GRAMMAR_STORED, b->a, b->text, &parsed));
     if (parsed.count != 1 || parsed.statements[0].node->node_case != NODE(RULE_STMT))
         return status_new(ST_CORRUPT, "the text of rule \"%s\" cannot be read", r->name);
     return bind_rule(b, parsed.statements[0].node->rule_stmt, t, r, out);

@@ -146,7 +146,7 @@ static void assign_old_row(struct scope *s, int source, size_t column_count)
 {
     struct query      *q = s->q;
     struct assignment *all =
-        ARENA_ARRAY(s->b->a, struct assignment, q->assignment_count + column_count);
+        ARENA_ARRAY(s->b->a, struct assignment, q->assignment_count + column_count + 1);
 
     for (size_t i = 0; i < q->assignment_count; i++)
         all[i] = q->assignments[i];
@@ -156,6 +156,7 @@ static void assign_old_row(struct scope *s, int source, size_t column_count)
     q->assignments = all;
 }
 
+/* The assignments end with the old row, and for MERGE with whether the join has found one. */
 static status add_source(struct binder *b, struct query *q)
 {
     const struct table_ref *target = q->tables[q->target_table];
@@ -180,6 +181,11 @@ static status add_source(struct binder *b, struct query *q)
     *from = (struct from_node){.kind = FROM_TABLE, .table = scope_add_table(&s, source)};
     move_columns(q, from->table);
     assign_old_row(&s, from->table, source->column_count);
+    if (q->kind == QUERY_MERGE) {
+        q->from->right = from;
+        q->assignments[q->assignment_count++].value = from_presence(b->a, from);
+        return STATUS_OK;
+    }
     q->from = q->from != NULL ? cross_join(b->a, from, q->from) : from;
     return STATUS_OK;
 }
@@ -191,7 +197,7 @@ status bind_instead_sources(struct binder *b, struct query *q)
             TRY_RETURN(bind_instead_sources(b, q->ctes[i].query));
     for (size_t i = 0; i < q->rule_action_count; i++)
         TRY_RETURN(bind_instead_sources(b, q->rule_actions[i]));
-    if ((q->kind != QUERY_UPDATE && q->kind != QUERY_DELETE) ||
+    if (!query_writes(q) || q->kind == QUERY_INSERT ||
         q->tables[q->target_table]->table->view_text == NULL)
         return STATUS_OK;
     return add_source(b, q);

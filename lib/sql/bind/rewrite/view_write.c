@@ -125,7 +125,10 @@ status relation_writable(struct sql_context *c, struct arena *a, const struct ta
 
 static const char *verb_of(enum query_kind kind)
 {
-    return kind == QUERY_INSERT ? "insert into" : kind == QUERY_UPDATE ? "update" : "delete from";
+    return kind == QUERY_INSERT   ? "insert into"
+           : kind == QUERY_UPDATE ? "update"
+           : kind == QUERY_MERGE  ? "merge into"
+                                  : "delete from";
 }
 
 static status not_updatable(const struct scope *s, const struct table_desc *view,
@@ -137,6 +140,12 @@ static status not_updatable(const struct scope *s, const struct table_desc *view
         "View columns that are not columns of their base relation are not updatable.");
 }
 
+static bool assigns_columns(const struct scope *s)
+{
+    return s->q->kind == QUERY_MERGE ? (s->merge_events & ~TRIGGER_DELETE) != 0
+                                     : s->q->kind != QUERY_DELETE;
+}
+
 static status read_step(struct scope *s, const struct table_desc *view, struct view_step *out)
 {
     struct sql_context *c = s->b->c;
@@ -144,7 +153,7 @@ static status read_step(struct scope *s, const struct table_desc *view, struct v
     struct query       *q;
 
     TRY_RETURN(expand_view(s, view, &q));
-    obstacle = view_write_obstacle(q, s->q->kind != QUERY_DELETE);
+    obstacle = view_write_obstacle(q, assigns_columns(s));
     if (obstacle != NULL)
         return status_hint(status_detail(status_new(ST_WRONG_STATE, "cannot %s view \"%s\"",
                                                     verb_of(s->q->kind), view->name),
@@ -206,11 +215,27 @@ static status check_depth(const struct scope *s)
         "The columns of the views are nested too deeply: write to the table instead.");
 }
 
+/* INSTEAD OF triggers handle all the actions of a MERGE, or none. */
+static status merge_stops_at(const struct scope *s, const struct table_desc *view, bool *out)
+{
+    unsigned handled = 0;
+
+    for (enum query_kind kind = QUERY_INSERT; kind <= QUERY_DELETE; kind++)
+        handled |= triggers_take_over(view, kind) ? trigger_event_of(kind) & s->merge_events : 0;
+    *out = handled != 0 || view->rule_count > 0; /* apply_rules() refuses the latter */
+    if (handled == 0 || handled == s->merge_events)
+        return STATUS_OK;
+    return status_detail(
+        status_new(ST_FEATURE_NOT_SUPPORTED, "cannot merge into view \"%s\"", view->name),
+        "MERGE is not supported for views with INSTEAD OF triggers for some actions but not all.");
+}
+
 status view_chain_find(struct scope *s, const struct table_desc **t)
 {
     size_t capacity = 0;
 
-    if (s->q->kind == QUERY_MERGE && (*t)->view_text != NULL)
+    if (s->q->kind == QUERY_MERGE && (*t)->view_text != NULL &&
+        (relation_is_materialized(*t) || !dialect_has(s->b->c, SINCE_17_MERGE)))
         return status_detail(status_new(ST_FEATURE_NOT_SUPPORTED,
                                         "cannot execute MERGE on relation \"%s\"", (*t)->name),
                              "This operation is not supported for %s.",
@@ -218,8 +243,15 @@ status view_chain_find(struct scope *s, const struct table_desc **t)
     if (relation_is_materialized(*t))
         return status_new(ST_WRONG_OBJECT_TYPE, "cannot change materialized view \"%s\"",
                           (*t)->name);
-    while ((*t)->view_text != NULL && !rules_take_over(s, *t) &&
-           !triggers_take_over(*t, s->q->kind)) {
+    while ((*t)->view_text != NULL) {
+        bool is_last = false;
+
+        if (s->q->kind == QUERY_MERGE)
+            TRY_RETURN(merge_stops_at(s, *t, &is_last));
+        else
+            is_last = rules_take_over(s, *t) || triggers_take_over(*t, s->q->kind);
+        if (is_last)
+            break;
         ARENA_GROW(s->b->a, s->steps, s->step_count, capacity);
         TRY_RETURN(read_step(s, *t, &s->steps[s->step_count]));
         *t = s->steps[s->step_count++].next;
@@ -419,7 +451,8 @@ static void add_to_where(struct query *q, struct expr *e)
     q->where = both;
 }
 
-/* Below a security barrier, every view hides rows from the views above it. */
+/* Below a security barrier, every view hides rows from the views above it. MERGE needs the same,
+ * because a hidden row must not match. */
 static status add_filter(struct scope *s, const struct view_step *step, bool is_barrier)
 {
     struct table_ref *target = s->q->tables[s->q->target_table];
@@ -482,7 +515,7 @@ status view_chain_leave(struct scope *s)
         TRY_RETURN(descend(s, step, step->entry, step->next_entry));
         TRY_RETURN(descend_excluded(s, step, is_barrier));
         if (s->q->kind != QUERY_INSERT)
-            TRY_RETURN(add_filter(s, step, is_barrier));
+            TRY_RETURN(add_filter(s, step, is_barrier || s->q->kind == QUERY_MERGE));
         if (s->q->kind != QUERY_DELETE && (cascades || option != NULL))
             TRY_RETURN(add_check(s, step, ROW_CHECK_VIEW));
         cascades |= option != NULL && strcmp(option, "cascaded") == 0;

@@ -87,7 +87,7 @@ static status bind_body(struct sql_context *c, struct arena *a, const struct exp
     for (size_t i = 0; i < call->call.arg_count; i++)
         actual[i] = call->call.args[i]->type;
     TRY_RETURN(resolve_routine_types(c, a, d, actual, types, &result));
-    TRY_RETURN(parse_statements_in(c, a, slice_cstr(text), &parsed));
+    TRY_RETURN(parse_statements_as(c, routine_grammar(d), a, slice_cstr(text), &parsed));
     node = parsed.count == 1 ? parsed.statements[0].node : NULL;
     if (node == NULL || node->node_case != NODE(SELECT_STMT) ||
         node->select_stmt->n_from_clause > 0 || node->select_stmt->into_clause != NULL ||

@@ -71,7 +71,7 @@ static status bind_body(const struct inlining *w, const struct expr *call, struc
     for (size_t i = 0; i < call->call.arg_count; i++)
         actual[i] = call->call.args[i]->type;
     TRY_RETURN(resolve_routine_types(w->c, w->a, d, actual, types, &result));
-    TRY_RETURN(parse_statements_in(w->c, w->a, slice_cstr(text), &parsed));
+    TRY_RETURN(parse_statements_as(w->c, routine_grammar(d), w->a, slice_cstr(text), &parsed));
     node = parsed.count == 1 ? parsed.statements[0].node : NULL;
     if (node == NULL || node->node_case != NODE(SELECT_STMT) || own_syntax_of(node) != NULL ||
         node->select_stmt->into_clause != NULL)

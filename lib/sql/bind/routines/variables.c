@@ -272,7 +272,7 @@ status bind_atomic_statement(struct sql_context *c, struct arena *a, const PgQue
 
     b.text = slice_cstr(node != NULL ? text : variables->stored->text);
     if (node == NULL) {
-        TRY_RETURN(parse_statements_in(c, a, b.text, &parsed));
+        TRY_RETURN(parse_statements_as(c, GRAMMAR_STORED, a, b.text, &parsed));
         if (parsed.count != 1)
             return status_new(ST_CORRUPT, "the body of a function cannot be read");
         node = parsed.statements[0].node;

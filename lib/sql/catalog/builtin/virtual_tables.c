@@ -32,6 +32,14 @@ static const bool table_is_view[] = {
 #undef COLUMN
 };
 
+enum change_in_17 { UNCHANGED, ADDED, REMOVED, NULLABLE };
+
+static const uint8_t changes[AT_COLUMNS_END] = {
+#define CHANGE(relation, column, change) [AT_##relation##__##column] = (change),
+#include "sql/catalog/builtin/column_changes.def"
+#undef CHANGE
+};
+
 static const struct virtual_column sequence_columns[] = {
     {.name = "last_value", .type = OID_INT8, .not_null = true},
     {.name = "log_cnt", .type = OID_INT8, .not_null = true},
@@ -67,20 +75,26 @@ static uint32_t known_type(uint32_t oid)
     return t != NULL && t->output != NULL ? oid : OID_TEXT;
 }
 
-static void describe_column(const struct virtual_column *from, size_t position,
-                            struct column_desc *to)
+/* A relation has the columns of all dialects, so that their numbers never differ. A column that the
+ * dialect lacks counts as dropped, but scans fill it: a view of another dialect may read it. */
+static void describe_column(struct arena *a, const struct virtual_column *from, size_t position,
+                            bool is_17, struct column_desc *to)
 {
+    enum change_in_17  change = changes[from - columns];
     const struct type *type = type_by_oid(known_type(from->type));
+    const char        *suffix = change == ADDED ? strstr(from->name, "__17") : NULL;
 
     to->number = (int16_t)(position + 1);
-    to->name = from->name;
+    to->name = suffix != NULL ? arena_printf(a, "%.*s", (int)(suffix - from->name), from->name)
+                              : from->name;
     to->type = type->oid;
     to->typmod = -1;
     to->collation = type->collatable ? OID_COLLATION_C : 0;
-    to->not_null = from->not_null;
+    to->not_null = from->not_null && !(is_17 && change == NULLABLE);
+    to->dropped = change == (is_17 ? REMOVED : ADDED);
 }
 
-static void describe_table(struct arena *a, size_t position, struct table_desc *d)
+static void describe_table(struct arena *a, size_t position, bool is_17, struct table_desc *d)
 {
     const struct virtual_table *t = &tables[position];
 
@@ -95,17 +109,43 @@ static void describe_table(struct arena *a, size_t position, struct table_desc *
     d->column_count = column_count_of(position);
     d->columns = ARENA_ARRAY(a, struct column_desc, d->column_count);
     for (size_t i = 0; i < d->column_count; i++)
-        describe_column(&t->columns[i], i, &d->columns[i]);
+        describe_column(a, &t->columns[i], i, is_17, &d->columns[i]);
     d->virtual_table = t;
 }
 
+static bool differs_in_17(size_t position)
+{
+    for (size_t i = 0; i < column_count_of(position); i++)
+        if (changes[tables[position].columns + i - columns] != UNCHANGED)
+            return true;
+    return false;
+}
+
+/* All relations in the dialect 15, followed by those that differ in 17. */
 static const struct table_desc *describe_tables(struct arena *a)
 {
-    struct table_desc *all = ARENA_ARRAY(a, struct table_desc, ARRAY_LEN(tables));
+    size_t             count = ARRAY_LEN(tables);
+    struct table_desc *all;
 
     for (size_t i = 0; i < ARRAY_LEN(tables); i++)
-        describe_table(a, i, &all[i]);
+        count += differs_in_17(i);
+    all = ARENA_ARRAY(a, struct table_desc, count + 1);
+    count = ARRAY_LEN(tables);
+    for (size_t i = 0; i < ARRAY_LEN(tables); i++) {
+        describe_table(a, i, false, &all[i]);
+        if (differs_in_17(i))
+            describe_table(a, i, true, &all[count++]);
+    }
     return all;
+}
+
+struct object *virtual_in_dialect(const struct catalog_view *v, struct object *o, bool is_by_oid)
+{
+    struct object *newer = umap_get(&v->catalog->newer_builtins, o->oid);
+
+    if (newer == NULL || catalog_view_has(v, SINCE_17_CATALOGS))
+        return newer != NULL ? newer : o;
+    return !o->table->columns[0].dropped ? o : is_by_oid ? newer : NULL;
 }
 
 static void retract_type(void *object)
@@ -134,7 +174,7 @@ static void install_schema(struct catalog *c, uint32_t oid, const char *name, co
     install(c, OBJECT_SCHEMA, oid, d);
 }
 
-/* The predefined roles of PostgreSQL 15, which carry privileges and cannot log in. */
+/* The predefined roles of PostgreSQL, which carry privileges and cannot log in. */
 static void install_roles(struct catalog *c)
 {
     static const struct {
@@ -149,13 +189,16 @@ static void install_roles(struct catalog *c)
                  {OID_ROLE_STAT_SCAN_TABLES, "pg_stat_scan_tables"},
                  {OID_ROLE_SIGNAL_BACKEND, "pg_signal_backend"},
                  {OID_ROLE_CHECKPOINT, "pg_checkpoint"},
+                 {OID_ROLE_MAINTAIN, "pg_maintain"},
+                 {OID_ROLE_CREATE_SUBSCRIPTION, "pg_create_subscription"},
+                 {OID_ROLE_USE_RESERVED_CONNECTIONS, "pg_use_reserved_connections"},
                  {OID_ROLE_READ_SERVER_FILES, "pg_read_server_files"},
                  {OID_ROLE_WRITE_SERVER_FILES, "pg_write_server_files"},
                  {OID_ROLE_EXECUTE_SERVER_PROGRAM, "pg_execute_server_program"}};
     static const struct membership of_monitor[] = {
-        {OID_ROLE_READ_ALL_SETTINGS, OID_ROLE_BOOTSTRAP, false},
-        {OID_ROLE_READ_ALL_STATS, OID_ROLE_BOOTSTRAP, false},
-        {OID_ROLE_STAT_SCAN_TABLES, OID_ROLE_BOOTSTRAP, false},
+        {.role = OID_ROLE_READ_ALL_SETTINGS, .grantor = OID_ROLE_BOOTSTRAP},
+        {.role = OID_ROLE_READ_ALL_STATS, .grantor = OID_ROLE_BOOTSTRAP},
+        {.role = OID_ROLE_STAT_SCAN_TABLES, .grantor = OID_ROLE_BOOTSTRAP},
     };
 
     for (size_t i = 0; i < ARRAY_LEN(roles); i++) {
@@ -173,6 +216,11 @@ static void install_roles(struct catalog *c)
     }
 }
 
+static void forget_newer(void *catalog)
+{
+    umap_deinit(&((struct catalog *)catalog)->newer_builtins);
+}
+
 void virtual_install(struct catalog *c)
 {
     c->builtins = arena_new(c->heap, NULL);
@@ -184,4 +232,9 @@ void virtual_install(struct catalog *c)
     install_schema(c, OID_SCHEMA_LINERA, "linera_catalog", "views of the cluster");
     for (size_t i = 0; i < ARRAY_LEN(tables); i++)
         install(c, OBJECT_TABLE, tables[i].oid, &c->builtin_tables[i]);
+    umap_init(&c->newer_builtins, c->heap);
+    arena_on_end(c->builtins, forget_newer, c);
+    for (const struct table_desc *t = c->builtin_tables + ARRAY_LEN(tables); t->oid != 0; t++)
+        umap_put(&c->newer_builtins, t->oid,
+                 object_ref(object_wrap(c->builtins, OBJECT_TABLE, t->oid, t)));
 }

@@ -139,3 +139,26 @@ struct descriptor *catalog_list_stored(struct catalog_view *v, struct arena *a, 
     *count = c.count;
     return c.items;
 }
+
+struct descriptor_change *catalog_changes_since(struct catalog_view *v, struct arena *a,
+                                                size_t mark, size_t *count)
+{
+    struct descriptor_change *list =
+        ARENA_ARRAY(a, struct descriptor_change, v->change_count - mark + 1);
+
+    *count = 0;
+    for (size_t i = mark; i < v->change_count; i++) {
+        const struct change *c = v->changes[i];
+        struct object       *after = view_peek(v, c->kind, c->oid);
+        struct object       *before = c->before != NULL
+                                          ? c->before->object
+                                          : umap_get(&v->catalog->objects, object_key(c->kind, c->oid));
+
+        if ((before == NULL && after == NULL) || (c->before != NULL && c->before->position >= mark))
+            continue;
+        if (before != NULL)
+            view_pin(v, before);
+        list[(*count)++] = (struct descriptor_change){descriptor_of(before), descriptor_of(after)};
+    }
+    return list;
+}

@@ -41,6 +41,15 @@ struct descriptor *catalog_list_contents(struct catalog_view *v, struct arena *a
  * `a`. */
 struct descriptor *catalog_list_stored(struct catalog_view *v, struct arena *a, size_t *count);
 
+/* One descriptor before and after some changes. `any` is NULL where it does not exist. */
+struct descriptor_change {
+    struct descriptor before, after;
+};
+
+/* The net changes since catalog_change_mark() `mark`, in the order of their beginning; in `a`. */
+struct descriptor_change *catalog_changes_since(struct catalog_view *v, struct arena *a,
+                                                size_t mark, size_t *count);
+
 /* ---- writing ---- */
 
 /* Like catalog_new_oid(), for `count` consecutive ids. */

@@ -142,10 +142,7 @@ static bool changes_all_roles(const struct difference *d)
 /* Other kinds are stored under a schema that is not part of their name. */
 static const struct schema_desc *qualifier_of(const struct noting *n, const struct object *o)
 {
-    return object_kind_is_replication(o->kind) || o->kind == OBJECT_EXTENSION ||
-                   o->kind == OBJECT_CAST
-               ? NULL
-               : schema_of(n, o);
+    return object_kind_is_in_schema(o->kind) ? schema_of(n, o) : NULL;
 }
 
 static void name_difference(const struct noting *n, const struct difference *d)

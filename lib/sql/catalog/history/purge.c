@@ -9,21 +9,14 @@ enum { ROWS_UNANALYZED = 500 }; /* larger tables are analyzed automatically */
 const struct descriptor *catalog_list_removed(struct catalog_view *v, struct arena *a, size_t mark,
                                               size_t *count)
 {
-    struct descriptor *list = ARENA_ARRAY(a, struct descriptor, v->change_count - mark + 1);
+    size_t                    total;
+    struct descriptor_change *all = catalog_changes_since(v, a, mark, &total);
+    struct descriptor        *list = ARENA_ARRAY(a, struct descriptor, total + 1);
 
     *count = 0;
-    for (size_t i = mark; i < v->change_count; i++) {
-        const struct change *c = v->changes[i];
-        struct object       *before = c->before != NULL
-                                          ? c->before->object
-                                          : umap_get(&v->catalog->objects, object_key(c->kind, c->oid));
-
-        if (before == NULL || view_peek(v, c->kind, c->oid) != NULL ||
-            (c->before != NULL && c->before->position >= mark))
-            continue;
-        view_pin(v, before);
-        list[(*count)++] = descriptor_of(before);
-    }
+    for (size_t i = 0; i < total; i++)
+        if (all[i].after.any == NULL)
+            list[(*count)++] = all[i].before;
     return list;
 }
 

@@ -1,7 +1,7 @@
 #include "sql/catalog/named/collation.h"
 
 #include "base/hmap.h"
-#include "sql/catalog/database_encoding.h"
+#include "sql/catalog/database_traits.h"
 #include "sql/types/user.h"
 #include "sql/types/text/keywords.h"
 #include "sql/types/type.h"
@@ -130,6 +130,11 @@ status collation_find(struct catalog_view *v, const char *schema, const char *na
     *oid = schema == NULL || strcmp(schema, "pg_catalog") == 0 ? builtin_by_name(name) : 0;
     if (*oid == 0 && v != NULL)
         TRY_RETURN(catalog_find_named(v, OBJECT_COLLATION, schema, name, &n));
+    if (*oid == 0 && n == NULL && (schema == NULL || strcmp(schema, "pg_catalog") == 0) &&
+        traits_have(catalog_traits(v), SINCE_17_COLLATIONS))
+        *oid = builtin_by_name(strcmp(name, "pg_c_utf8") == 0 ? "C.utf8"
+                               : strcmp(name, "unicode") == 0 ? "und" ICU_SUFFIX
+                                                              : name);
     if (*oid - OID_FIRST_ICU < ARRAY_LEN(locales) && catalog_is_sql_ascii(v))
         *oid = 0;
     if (n != NULL)
@@ -168,10 +173,11 @@ void collation_put_name(struct catalog_view *v, struct arena *a, uint32_t oid, b
     if (is_for_storage && oid >= OID_FIRST_USER) {
         c.name = stored_object_name(a, oid);
     } else if (!collation_is_visible(v, &c) && catalog_peek_schema(v, c.schema_oid) != NULL) {
-        reg_quote_identifier(slice_cstr(catalog_peek_schema(v, c.schema_oid)->name), out);
+        quote_identifier_in(catalog_view_dialect(v),
+                            slice_cstr(catalog_peek_schema(v, c.schema_oid)->name), out);
         buf_put_u8(out, '.');
     }
-    reg_quote_identifier(slice_cstr(c.name), out);
+    quote_identifier_in(catalog_view_dialect(v), slice_cstr(c.name), out);
 }
 
 bool collation_put_known_name(struct catalog_view *v, uint32_t oid, struct buf *out)

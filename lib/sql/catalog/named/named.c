@@ -28,14 +28,12 @@ static const struct {
     [OBJECT_PUBLISHED_TABLE] = {"publication of table", 6106},
     [OBJECT_PUBLISHED_SCHEMA] = {"publication of schema", 6237},
     [OBJECT_SUBSCRIPTION] = {"subscription", 6100},
+    [OBJECT_EVENT_TRIGGER] = {"event trigger", 3466},
 };
 
 uint32_t named_parent(const struct named_desc *n)
 {
-    return n->kind == OBJECT_EXTENSION || n->kind == OBJECT_CAST ||
-                   object_kind_is_replication(n->kind)
-               ? n->database_oid
-               : n->schema_oid;
+    return object_kind_is_in_schema(n->kind) ? n->schema_oid : n->database_oid;
 }
 
 const char *named_key(const struct named_desc *n)
@@ -113,7 +111,7 @@ status catalog_find_named(struct catalog_view *v, enum object_kind kind, const c
     size_t                      count = 1;
 
     TRY_RETURN(catalog_view_validate(v));
-    if (kind != OBJECT_EXTENSION && !object_kind_is_replication(kind))
+    if (object_kind_is_in_schema(kind))
         TRY_RETURN(view_schemas_to_search(v, a, schema, &parents, &count));
     for (size_t i = 0; i < count && oid == 0; i++)
         oid = view_find_name(v, kind, parents[i], name);

@@ -122,7 +122,7 @@ const char *operator_name(struct catalog_view *v, struct arena *a, const struct 
     const struct schema_desc *schema = catalog_peek_schema(v, n->schema_oid);
 
     if (needs_schema && schema != NULL) {
-        reg_quote_identifier(slice_cstr(schema->name), &text);
+        quote_identifier_in(catalog_view_dialect(v), slice_cstr(schema->name), &text);
         buf_put_u8(&text, '.');
     }
     buf_append_cstr(&text, n->name);

@@ -10,7 +10,7 @@
 bool table_is_publishable(const struct table_desc *t)
 {
     return t->kind == RELATION_TABLE && t->oid >= OID_FIRST_USER && t->virtual_table == NULL &&
-           !t->is_temporary && !relation_is_materialized(t);
+           !t->is_temporary && !t->is_internal && !relation_is_materialized(t);
 }
 
 const struct index_desc *table_identity_index(const struct table_desc *t)

@@ -230,10 +230,10 @@ const char *routine_name(struct catalog_view *v, struct arena *a, const struct n
     const struct schema_desc *schema = catalog_peek_schema(v, n->schema_oid);
 
     if (needs_schema && schema != NULL) {
-        reg_quote_identifier(slice_cstr(schema->name), &text);
+        quote_identifier_in(catalog_view_dialect(v), slice_cstr(schema->name), &text);
         buf_put_u8(&text, '.');
     }
-    reg_quote_identifier(slice_cstr(n->name), &text);
+    quote_identifier_in(catalog_view_dialect(v), slice_cstr(n->name), &text);
     return arena_cstr(a, buf_slice(&text));
 }
 
@@ -382,4 +382,20 @@ struct function *routine_as_function(struct arena *a, const struct named_desc *n
     list_arguments(a, d, f);
     list_columns(a, d, f);
     return f;
+}
+
+const struct stored_setting *routine_shown_settings(struct arena *a, const struct routine_desc *d,
+                                                    enum dialect dialect, size_t *count)
+{
+    struct stored_setting *list;
+
+    *count = d->setting_count;
+    if (d->dialect == dialect || !parse_has_newer_name(slice_cstr(d->body)))
+        return d->settings;
+    list = ARENA_ARRAY(a, struct stored_setting, d->setting_count + 1);
+    for (size_t i = 0; i < d->setting_count; i++)
+        list[i] = d->settings[i];
+    list[(*count)++] =
+        (struct stored_setting){0, ROUTINE_DIALECT_SETTING, dialect_name(d->dialect)};
+    return list;
 }

@@ -7,6 +7,7 @@
 #include "sql/catalog/named/named.h"
 #include "sql/catalog/policy.h"
 #include "sql/func/function.h"
+#include "sql/parse/parse.h"
 
 enum { OID_LANGUAGE_INTERNAL = 12, OID_LANGUAGE_PLPGSQL = 13540 };
 
@@ -50,6 +51,7 @@ struct routine_desc {
     size_t                 arg_count;   /* of all modes, as they were declared */
     struct routine_arg    *args;
     const char            *body;
+    enum dialect           dialect; /* in which `body` was written */
     /* BEGIN ATOMIC or RETURN: `body` is empty, and the routine depends on what its statements
      * use. */
     enum body_form         body_form;
@@ -62,6 +64,19 @@ struct routine_desc {
     struct stored_setting *settings;
     struct aggregate_desc  aggregate;
 };
+
+static inline enum grammar routine_grammar(const struct routine_desc *d)
+{
+    return d->body_form == BODY_STRING ? (enum grammar)d->dialect : GRAMMAR_STORED;
+}
+
+/* SET with this name chooses the dialect of the body. */
+#define ROUTINE_DIALECT_SETTING "linera.dialect"
+
+/* The SET clauses of its definition in `dialect`, in `a`. They include the routine's own dialect
+ * where the body could mean something else without it. */
+const struct stored_setting *routine_shown_settings(struct arena *a, const struct routine_desc *d,
+                                                    enum dialect dialect, size_t *count);
 
 /* Whether a call passes a value for the argument. CALL passes outputs too. */
 static inline bool routine_takes(const struct routine_desc *d, const struct routine_arg *arg)

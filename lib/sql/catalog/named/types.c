@@ -152,16 +152,17 @@ bool catalog_type_is_visible(struct catalog_view *v, uint32_t oid)
     return is_visible(v, a, oid);
 }
 
-static const char *qualified(struct arena *a, const char *schema, const char *name, bool is_array)
+static const char *qualified(enum dialect dialect, struct arena *a, const char *schema,
+                             const char *name, bool is_array)
 {
     struct buf text SCOPED(buf);
 
     buf_init_in(&text, a);
     if (schema != NULL) {
-        reg_quote_identifier(slice_cstr(schema), &text);
+        quote_identifier_in(dialect, slice_cstr(schema), &text);
         buf_put_u8(&text, '.');
     }
-    reg_quote_identifier(slice_cstr(name), &text);
+    quote_identifier_in(dialect, slice_cstr(name), &text);
     buf_append_cstr(&text, is_array ? "[]" : "");
     return arena_cstr(a, buf_slice(&text));
 }
@@ -180,7 +181,8 @@ const char *catalog_type_format(struct catalog_view *v, struct arena *a, uint32_
     if (!catalog_type_place(v, oid, &place)) /* the internal collation type has no schema */
         return oid == OID_COLLATED || oid == OID_COLLATED_ARRAY ? type_format(a, oid, -1) : "???";
     schema = is_found ? NULL : catalog_peek_schema(v, place.schema_oid);
-    return qualified(a, schema != NULL ? schema->name : NULL, place.name, named_after(oid) != oid);
+    return qualified(catalog_view_dialect(v), a, schema != NULL ? schema->name : NULL, place.name,
+                     named_after(oid) != oid);
 }
 
 const char *catalog_type_format_stored(const struct catalog_view *v, struct arena *a, uint32_t oid,
@@ -190,10 +192,10 @@ const char *catalog_type_format_stored(const struct catalog_view *v, struct aren
     uint32_t                 element = named_after(oid);
 
     if (extension != NULL)
-        return qualified(a, stored_object_name(a, extension->oid), type_by_oid(element)->name,
-                         element != oid);
+        return qualified(DIALECT_15, a, stored_object_name(a, extension->oid),
+                         type_by_oid(element)->name, element != oid);
     if (type_oid_is_user(oid))
-        return qualified(a, NULL, stored_object_name(a, element), element != oid);
+        return qualified(DIALECT_15, a, NULL, stored_object_name(a, element), element != oid);
     return type_format(a, oid, typmod);
 }
 

@@ -125,6 +125,7 @@ struct unknown_fields {
     N(is_temporary)                                                                                \
     N(on_commit)                                                                                   \
     N(is_unpopulated)                                                                              \
+    N(is_internal)                                                                                 \
     N(is_unlogged)                                                                                 \
     N(late_write_count)                                                                            \
     N(truncate_count)                                                                              \
@@ -156,6 +157,10 @@ struct unknown_fields {
     N(survives_region)                                                                             \
     N(is_sql_ascii)                                                                                \
     N(tenant_oid)                                                                                  \
+    N(dialect)                                                                                     \
+    N(newest_dialect)                                                                              \
+    N(has_c_collate)                                                                               \
+    N(has_c_ctype)                                                                                 \
     N(has_slots)                                                                                   \
     N(is_restricted)                                                                               \
     S(locale)                                                                                      \
@@ -174,6 +179,7 @@ struct unknown_fields {
     N(replication)                                                                                 \
     N(bypass_rls)                                                                                  \
     N(tenant_oid)                                                                                  \
+    N(needs_admin)                                                                                 \
     N(original_oid)                                                                                \
     N(connection_limit)                                                                            \
     S(verifier)                                                                                    \

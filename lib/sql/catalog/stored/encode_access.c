@@ -133,6 +133,8 @@ void encode_role_access(struct arena *a, const struct role_desc *d, Linera__Cata
         m->memberships[i]->role = d->memberships[i].role;
         m->memberships[i]->grantor = d->memberships[i].grantor;
         m->memberships[i]->is_admin = d->memberships[i].is_admin;
+        m->memberships[i]->refuses_set = d->memberships[i].refuses_set;
+        m->memberships[i]->inheritance = d->memberships[i].inheritance;
     }
 }
 
@@ -145,7 +147,8 @@ void decode_role_access(struct arena *a, const Linera__Catalog__Role *m, struct 
     d->settings = decode_settings(a, m->settings, m->n_settings);
     for (size_t i = 0; i < m->n_memberships; i++)
         list[i] = (struct membership){m->memberships[i]->role, m->memberships[i]->grantor,
-                                      m->memberships[i]->is_admin};
+                                      m->memberships[i]->is_admin, m->memberships[i]->refuses_set,
+                                      (enum inheritance)m->memberships[i]->inheritance};
     d->memberships = list;
     d->membership_count = m->n_memberships;
 }

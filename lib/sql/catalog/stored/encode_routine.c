@@ -42,6 +42,7 @@ Linera__Catalog__Routine *encode_routine(struct arena *a, const struct routine_d
     m->is_strict = d->is_strict;
     m->is_security_definer = d->is_security_definer;
     m->is_leakproof = d->is_leakproof;
+    m->dialect = d->dialect;
     m->returns_set = d->returns_set;
     m->result_type = d->result_type;
     m->body = borrowed(d->body);
@@ -100,6 +101,7 @@ const struct routine_desc *decode_routine(struct arena *a, const Linera__Catalog
         .is_strict = m->is_strict,
         .is_security_definer = m->is_security_definer,
         .is_leakproof = m->is_leakproof,
+        .dialect = (enum dialect)MIN(m->dialect, (uint32_t)DIALECT_17),
         .returns_set = m->returns_set,
         .result_type = m->result_type,
         .arg_count = m->n_arguments,

@@ -16,6 +16,7 @@ enum alter_pass {
     PASS_DROP,
     PASS_TYPE,
     PASS_ADD_COLUMN,
+    PASS_EXPRESSION, /* SET EXPRESSION */
     PASS_COLUMN_ATTRIBUTES,
     PASS_INDEX_CONSTRAINT, /* ADD ... USING INDEX */
     PASS_KEY,
@@ -49,12 +50,13 @@ struct alteration {
     struct alter_step       *steps;
     size_t                   step_count, step_capacity;
     /* Indexed by column number - 1, with COLUMNS_MAX elements: */
-    struct expr            **computed; /* the new value, over the row of `before`; NULL: copied */
-    bool                    *retyped;  /* changed by ALTER TYPE */
+    struct expr **
+        computed; /* the new value, over the row of `before`; NULL: copied; EXPR_DEFAULT: generated again */
+    bool     *retyped; /* changed by ALTER TYPE */
     /* Work to do if the table is not rewritten: */
-    bool                     null_check;
-    uint32_t                *new_indexes;
-    size_t                   new_index_count, new_index_capacity;
+    bool      null_check;
+    uint32_t *new_indexes;
+    size_t    new_index_count, new_index_capacity;
     /* Constraints to verify after any rewrite. */
     struct alter_check {
         uint32_t table, constraint;

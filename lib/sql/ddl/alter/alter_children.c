@@ -4,6 +4,7 @@
 
 #include "base/hmap.h"
 #include "sql/ddl/view.h"
+#include "sql/parse/grammar.h"
 
 #define AT(name) PG_QUERY__ALTER_TABLE_TYPE__AT_##name
 
@@ -331,6 +332,8 @@ static status before_column(const struct ddl *d, const struct table_desc *t,
 status alter_children_first(const struct ddl *d, const struct table_desc *t,
                             const PgQuery__AlterTableCmd *cmd)
 {
+    if (grammar_is_set_expression(cmd))
+        return before_column(d, t, cmd);
     switch (cmd->subtype) {
     case AT(AddColumn):
         return t->hierarchy.is_partition
@@ -481,6 +484,10 @@ status alter_children_after(const struct ddl *d, const struct table_desc *before
     for (size_t i = before->column_count; i < t->column_count; i++) {
         if (!recurses(d))
             return ddl_invalid_table("column must be added to child tables too");
+        if (t->columns[i].identity != IDENTITY_NONE && table_is_partitioned(t) &&
+            dialect_has(d->c, SINCE_17_HIERARCHIES))
+            return ddl_unsupported(
+                "adding an identity column to a table with partitions is not supported");
         if (t->columns[i].identity != IDENTITY_NONE)
             return ddl_invalid_table(
                 "cannot recursively add identity column to table that has child tables");

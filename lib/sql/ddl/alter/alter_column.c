@@ -3,6 +3,7 @@
 #include "sql/catalog/cache/recovery.h"
 #include "sql/catalog/primary_key.h"
 #include "sql/ddl/alter/alter.h"
+#include "sql/parse/grammar.h"
 #include "sql/ddl/regional_by_row.h"
 
 #include "sql/bind/default.h"
@@ -307,38 +308,41 @@ status alter_drop_identity(const struct ddl *d, struct table_desc *t, int16_t nu
 
 /* ---- settings that are validated but have no effect ---- */
 
-static bool is_one_of(const char *text, const char *const *words, size_t count)
-{
-    for (size_t i = 0; i < count; i++)
-        if (strcasecmp(text, words[i]) == 0)
-            return true;
-    return false;
-}
-
 static status check_setting(const struct ddl *d, const struct column_desc *c,
                             const PgQuery__AlterTableCmd *cmd)
 {
-    static const char *const storages[] = {"plain", "external", "extended", "main"};
-    bool                     is_plain = type_by_oid(c->type)->storage == 'p';
-    const char              *text = ddl_node_string(cmd->def);
+    const char *text = cmd->def != NULL ? ddl_node_string(cmd->def) : "";
 
     if (cmd->subtype == PG_QUERY__ALTER_TABLE_TYPE__AT_SetStatistics) {
-        int target =
-            cmd->def->node_case == PG_QUERY__NODE__NODE_INTEGER ? cmd->def->integer->ival : 0;
+        int target = cmd->def != NULL && cmd->def->node_case == PG_QUERY__NODE__NODE_INTEGER
+                         ? cmd->def->integer->ival
+                         : 0;
 
         return target < -1 ? status_new(ST_INVALID_PARAMETER_VALUE,
                                         "statistics target %d is too low", target)
                            : STATUS_OK;
     }
-    if (cmd->subtype == PG_QUERY__ALTER_TABLE_TYPE__AT_SetStorage) {
-        if (!is_one_of(text, storages, ARRAY_LEN(storages)))
-            return status_new(ST_INVALID_PARAMETER_VALUE, "invalid storage type \"%s\"", text);
-        return is_plain && strcasecmp(text, "plain") != 0
-                   ? ddl_unsupported("column data type %s can only have storage PLAIN",
-                                     type_format(d->a, c->type, -1))
-                   : STATUS_OK;
-    }
-    return column_check_compression(d, c, text);
+    return cmd->subtype == PG_QUERY__ALTER_TABLE_TYPE__AT_SetStorage
+               ? column_check_storage(d, c, text)
+               : column_check_compression(d, c, text);
+}
+
+/* The table is rewritten, and the constraints on the column are checked as after a change of type. */
+static status set_expression(const struct ddl *d, struct table_desc *t, int16_t number,
+                             const PgQuery__Node *expression)
+{
+    const struct column_desc *c = &t->columns[number - 1];
+
+    if (!c->generated_stored)
+        return status_new(ST_WRONG_STATE,
+                          "column \"%s\" of relation \"%s\" is not a generated column", c->name,
+                          t->name);
+    TRY_RETURN(column_finish(d, t, number,
+                             &(struct column_extras){.default_ = expression, .generated = true}));
+    d->alteration->computed[number - 1] = expr_new(d->a, EXPR_DEFAULT, c->type, c->typmod, -1);
+    d->alteration->retyped[number - 1] = true;
+    TRY_RETURN(alter_new_storage(d, t));
+    return catalog_put_table(d->v, t);
 }
 
 static status change_options(const struct ddl *d, struct table_desc *t, struct column_desc *c,
@@ -360,6 +364,8 @@ static status change_column(const struct ddl *d, const struct table_desc *before
 {
     struct table_desc *t = table_desc_copy(d->a, before, 0);
 
+    if (grammar_is_set_expression(cmd))
+        return set_expression(d, t, number, cmd->def);
     switch (cmd->subtype) {
     case PG_QUERY__ALTER_TABLE_TYPE__AT_ColumnDefault:
         return change_default(d, t, number, cmd);

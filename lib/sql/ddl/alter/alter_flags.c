@@ -47,7 +47,8 @@ status ddl_cluster(const struct ddl *d, const PgQuery__ClusterStmt *s)
 
     if (s->relation == NULL)
         return STATUS_OK;
-    TRY_RETURN(ddl_relation(d, s->relation, WANT_TABLE | WANT_MATERIALIZED, false, &before));
+    TRY_RETURN(ddl_lock_to_maintain(d, s->relation, WANT_TABLE | WANT_MATERIALIZED,
+                                    TABLE_LOCK_CHANGE, &before));
     t = table_desc_copy(d->a, before, 0);
     if (table_is_partitioned(t) && given(s->indexname)) /* no rows move, and no flag is set */
         return cluster_on(d, t, s->indexname);
@@ -167,7 +168,7 @@ static status mark(const struct ddl *d, struct table_desc *t, const PgQuery__Alt
     case AT(SetTableSpace):
         return ddl_check_tablespace(cmd->name);
     case AT(SetAccessMethod):
-        return ddl_equal(cmd->name, "heap")
+        return ddl_equal(cmd->name, "heap") || !given(cmd->name)
                    ? STATUS_OK
                    : status_new(ST_UNDEFINED_OBJECT, "access method \"%s\" does not exist",
                                 cmd->name);

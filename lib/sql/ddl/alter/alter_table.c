@@ -1,6 +1,7 @@
 /* ALTER TABLE: runs the subcommands in the order of their passes (alter.h), each on the descriptor
  * that the previous one has left. Column subcommands are in alter_column.c and alter_type.c. */
 #include "sql/ddl/alter/alter.h"
+#include "sql/parse/grammar.h"
 #include "sql/ddl/index.h"
 #include "sql/ddl/privileges/privileges.h"
 #include "sql/ddl/shards.h"
@@ -341,6 +342,8 @@ enum alter_pass constraint_pass(const PgQuery__Constraint *k)
 
 static enum alter_pass command_pass(const PgQuery__AlterTableCmd *cmd)
 {
+    if (grammar_is_set_expression(cmd))
+        return PASS_EXPRESSION;
     switch (cmd->subtype) {
     case PG_QUERY__ALTER_TABLE_TYPE__AT_DropColumn:
     case PG_QUERY__ALTER_TABLE_TYPE__AT_DropConstraint:
@@ -403,13 +406,16 @@ static status run_passes(const struct ddl *d)
     struct alteration *al = d->alteration;
 
     for (int pass = 0; pass < PASS_COUNT; pass++) {
+        bool may_have_retyped = pass == PASS_TYPE;
+
         for (size_t i = 0; i < al->step_count; i++) {
             if ((int)al->steps[i].pass != pass)
                 continue;
+            may_have_retyped |= pass == PASS_EXPRESSION;
             TRY_RETURN(run_step(d, &i));
             txn_step_within_statement(d->c->txn);
         }
-        if (pass == PASS_TYPE && memchr(al->retyped, 1, COLUMNS_MAX) != NULL)
+        if (may_have_retyped && memchr(al->retyped, 1, COLUMNS_MAX) != NULL)
             TRY_RETURN(follow_types(d));
     }
     return STATUS_OK;

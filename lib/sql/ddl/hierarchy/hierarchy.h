@@ -73,7 +73,8 @@ status constraint_add_check(const struct ddl *d, struct table_desc *t, const str
 /* FEATURE_NOT_SUPPORTED: a child cannot have one of the table's triggers. */
 status inherit_refuse_triggers(const struct table_desc *t) MUST_CHECK;
 /* Check that the draft has the parent's columns and checks, and mark them as inherited. */
-status inherit_match(struct table_desc *t, const struct table_desc *parent) MUST_CHECK;
+status inherit_match(const struct ddl *d, struct table_desc *t, const struct table_desc *parent)
+    MUST_CHECK;
 /* Give an existing table a parent, after both of the checks above. */
 status inherit_adopt(const struct ddl *d, struct table_desc *t, const struct table_desc *parent)
     MUST_CHECK;

@@ -270,7 +270,8 @@ status inherit_match_column(const struct table_desc *child, const struct column_
                       has_type ? "collation" : "type", own->name);
 }
 
-static status adopt_column(struct table_desc *t, const struct column_desc *from)
+static status adopt_column(const struct ddl *d, struct table_desc *t,
+                           const struct column_desc *from)
 {
     struct column_desc *c = draft_column(t, from->name);
     const char         *lack = NULL;
@@ -282,7 +283,8 @@ static status adopt_column(struct table_desc *t, const struct column_desc *from)
         lack = "must be marked NOT NULL";
     else if (from->generated_stored && !c->generated_stored)
         lack = "must be a generated column";
-    else if (from->generated_stored && !ddl_equal(c->default_text, from->default_text))
+    else if (from->generated_stored && !ddl_equal(c->default_text, from->default_text) &&
+             !dialect_has(d->c, SINCE_17_HIERARCHIES))
         lack = "has a conflicting generation expression";
     if (lack != NULL)
         return status_new(ST_DATATYPE_MISMATCH, "column \"%s\" in child table %s", c->name, lack);
@@ -329,11 +331,11 @@ status inherit_refuse_triggers(const struct table_desc *t)
     return STATUS_OK;
 }
 
-status inherit_match(struct table_desc *t, const struct table_desc *parent)
+status inherit_match(const struct ddl *d, struct table_desc *t, const struct table_desc *parent)
 {
     for (size_t i = 0; i < parent->column_count; i++)
         if (!parent->columns[i].dropped)
-            TRY_RETURN(adopt_column(t, &parent->columns[i]));
+            TRY_RETURN(adopt_column(d, t, &parent->columns[i]));
     for (size_t i = 0; i < parent->constraint_count; i++)
         if (is_inherited_check(&parent->constraints[i]))
             TRY_RETURN(adopt_check(t, &parent->constraints[i]));
@@ -346,7 +348,7 @@ status inherit_adopt(const struct ddl *d, struct table_desc *t, const struct tab
         return status_detail(status_new(ST_DUPLICATE_TABLE, "circular inheritance not allowed"),
                              "\"%s\" is already a child of \"%s\".", parent->name, t->name);
     TRY_RETURN(inherit_refuse_triggers(t));
-    TRY_RETURN(inherit_match(t, parent));
+    TRY_RETURN(inherit_match(d, t, parent));
     return hierarchy_link(d, parent->oid, t);
 }
 

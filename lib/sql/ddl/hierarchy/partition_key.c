@@ -8,7 +8,7 @@
 #include "sql/copier/copier.h"
 #include "sql/ddl/index.h"
 #include "sql/func/hash.h"
-#include "sql/parse/dialect.h"
+#include "sql/parse/grammar.h"
 
 static status refuse_generated(const struct column_desc *c)
 {
@@ -133,7 +133,7 @@ status partition_key_define(const struct ddl *d, struct table_desc *t,
 {
     struct partitioning *p = &t->hierarchy.partitioning;
     struct index_part   *parts = ARENA_ARRAY(d->a, struct index_part, s->n_part_params);
-    const char          *strategy = dialect_partition_strategy(s);
+    const char          *strategy = grammar_partition_strategy(s);
 
     TRY_RETURN(hierarchy_admit(d, t));
     p->strategy = strcasecmp(strategy, "range") == 0  ? PARTITION_RANGE

@@ -54,7 +54,7 @@ struct old_catalog old_catalog_as_of(struct as_of_catalog *e)
 static bool is_visible_to_expressions(enum object_kind kind)
 {
     return kind != OBJECT_STATISTICS && kind != OBJECT_EXTENDED_STATISTICS &&
-           !object_kind_is_replication(kind);
+           !object_kind_is_global(kind);
 }
 
 static bool is_only_renamed(const struct drift_survey *s, struct descriptor old,

@@ -129,7 +129,7 @@ static status fit_parent(struct table_restore *r, const struct restore_member *m
         return refuse_parent(r, t, p, status_new(ST_WRONG_STATE, "it had children"));
     if (table_is_partitioned(p))
         link_parts_as_current(m->now, t);
-    reason = inherit_match(t, p);
+    reason = inherit_match(r->d, t, p);
     if (st_ok(reason) && table_is_partitioned(p))
         reason = fit_partition(t, p);
     if (st_ok(reason))

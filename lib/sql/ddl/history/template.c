@@ -3,7 +3,7 @@
 #include "env/env.h"
 #include "sql/catalog/history/historical_view.h"
 #include "sql/catalog/history/purge.h"
-#include "sql/catalog/named/collation.h"
+#include "sql/catalog/database_traits.h"
 #include "sql/catalog/named/routine.h"
 #include "sql/catalog/statistics.h"
 #include "sql/ddl/regions.h"
@@ -165,6 +165,11 @@ static status check_relation(const struct copying *k, struct descriptor x,
 
     if (access_is_superuser(d->v, d->c->user_oid) || x.table->kind == RELATION_COMPOSITE)
         return STATUS_OK;
+    if (x.table->is_internal)
+        return status_detail(status_new(ST_INSUFFICIENT_PRIVILEGE,
+                                        "permission denied to copy the history of database \"%s\"",
+                                        catalog_own_database(k->past)->name),
+                             "It has had large objects, whose history only a superuser may copy.");
     TRY_RETURN(
         check_owner(k, x, x.table->owner_oid, last != NULL ? last->owner_oid : OID_ROLE_BOOTSTRAP));
     if (last != NULL && last->forces_row_security && policies_apply(d->v, d->c->user_oid, last))
@@ -278,12 +283,9 @@ static status copy_past(struct copying *k, const struct database_desc *template,
         return status_new(ST_UNDEFINED_DATABASE, "template database \"%s\" did not exist at %s",
                           template->name, system_time_text(d->c, d->a, k->pin.ts));
     TRY_RETURN(template_check_right(d, then));
-    if (!collation_same_locale(then->locale, template->locale) ||
-        then->is_sql_ascii != template->is_sql_ascii) { /* a restore has replaced it */
-        database.is_sql_ascii = then->is_sql_ascii;
-        database.locale = then->locale;
-        database.collator_version = then->collator_version;
-    }
+    if (!database_same_text(then, template)) /* a restore has replaced it */
+        database_copy_text(&database, then);
+    database.newest_dialect = MAX(database.newest_dialect, then->newest_dialect);
     database.oid = template->oid;
     database.entries = is_past ? past_entries(d, then->entries, template->entries) : then->entries;
     regions_inherit(&database, template);

@@ -115,7 +115,7 @@ struct revival *undrop_add(struct undrop *u, struct deletion *from, struct descr
 
 static bool belongs_to(struct descriptor x, struct descriptor whole)
 {
-    if (object_kind_is_replication(x.kind)) /* undrop_dependents() checks the other members */
+    if (object_kind_is_global(x.kind)) /* undrop_dependents() checks the other members */
         return whole.kind == OBJECT_DATABASE && x.kind != OBJECT_SUBSCRIPTION;
     if (whole.kind == OBJECT_DATABASE || whole.kind == OBJECT_SCHEMA)
         return whole.kind == OBJECT_DATABASE || descriptor_schema(x) == whole.oid;

@@ -1,7 +1,7 @@
 /* Restores what a DROP took from other objects: foreign keys, views, and parts of other
  * descriptors. These may have become invalid since. Each is restored if it is still valid.
  * Otherwise a warning names it and the statement still succeeds, because the rows matter most. */
-#include "sql/catalog/database_encoding.h"
+#include "sql/catalog/database_traits.h"
 #include "sql/catalog/rule.h"
 #include "sql/catalog/uses.h"
 #include "sql/ddl/hierarchy/hierarchy.h"
@@ -250,6 +250,8 @@ static status check_fit(const struct undrop *u, struct deletion *from, struct de
 
 static bool may_create(const struct ddl *d, struct descriptor x)
 {
+    if (x.kind == OBJECT_EVENT_TRIGGER)
+        return access_is_superuser(d->v, d->c->user_oid);
     if (x.kind != OBJECT_CAST)
         return access_has(d->v, d->c->user_oid, ACL_ON_SCHEMA, descriptor_schema(x), ACL_CREATE);
     status st = cast_check_owns(d, x.named->cast);
@@ -669,14 +671,14 @@ static status link_tables(struct undrop *u)
     struct descriptor first = u->revivals[0]->was;
     uint32_t          database = catalog_view_enter(
                  u->d->v, first.kind == OBJECT_DATABASE ? first.oid : catalog_view_database(u->d->v));
-    bool   is_sql_ascii = u->d->c->settings.is_sql_ascii;
-    status st = STATUS_OK;
+    struct database_traits traits = u->d->c->settings.database;
+    status                 st = STATUS_OK;
 
-    u->d->c->settings.is_sql_ascii = catalog_is_sql_ascii(u->d->v);
+    u->d->c->settings.database = catalog_traits(u->d->v);
     for (size_t i = 0; i < u->count && st_ok(st); i++)
         if (u->revivals[i]->was.kind == OBJECT_TABLE)
             st = link_all(u, u->revivals[i]);
-    u->d->c->settings.is_sql_ascii = is_sql_ascii;
+    u->d->c->settings.database = traits;
     (void)catalog_view_enter(u->d->v, database);
     return st;
 }

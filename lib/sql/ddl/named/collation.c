@@ -50,7 +50,7 @@ static status check_given(const char *value, const char *option)
 /* The locales of a C library differ from machine to machine. */
 static status check_libc(const char *locale, const char *option)
 {
-    static const char *const known[] = {"C", "POSIX", "C.utf8", "C.UTF-8"};
+    static const char *const known[] = {"C", "POSIX", "C.utf8", "C.UTF-8", "C.UTF8"};
 
     TRY_RETURN(check_given(locale, option));
     for (size_t i = 0; i < ARRAY_LEN(known); i++)
@@ -83,7 +83,9 @@ static status define(const struct ddl *d, const PgQuery__DefElem *const *options
         TRY_RETURN(collator_version(d->a, c->locale, &c->version));
         return read_text(d, options[VERSION], &c->version);
     }
-    if (strcasecmp(provider, "libc") != 0)
+    /* The two locales of the provider builtin equal those of libc here. */
+    if (strcasecmp(provider, "libc") != 0 &&
+        !(strcasecmp(provider, "builtin") == 0 && dialect_has(d->c, SINCE_17_COLLATIONS)))
         return status_new(ST_INVALID_OBJECT_DEFINITION, "unrecognized collation provider: %s",
                           provider);
     c->provider = PROVIDER_LIBC;

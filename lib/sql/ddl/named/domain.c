@@ -412,11 +412,21 @@ static status domain_for_change(const struct ddl *d, struct written_name name,
     return named_lock_by_oid(d, oid, true, out);
 }
 
+static status set_not_null(const struct ddl *d, struct named_desc *n)
+{
+    if (!n->type.not_null)
+        TRY_RETURN(validate(d, n, NULL));
+    n->type.not_null = true;
+    return STATUS_OK;
+}
+
 static status alter_add(const struct ddl *d, struct named_desc *n, const PgQuery__Constraint *k)
 {
     struct domain_check check;
     unsigned            number = 0;
 
+    if (k->contype == CONSTRAINT(NOTNULL) && dialect_has(d->c, SINCE_17_DDL_RULES))
+        return set_not_null(d, n);
     if (k->contype != CONSTRAINT(CHECK))
         return refuse_constraint(k);
     TRY_RETURN(add_check(d, n, k, &number, &check));
@@ -456,9 +466,7 @@ status ddl_alter_domain(const struct ddl *d, const PgQuery__AlterDomainStmt *s)
         n->type.not_null = false;
         break;
     case 'O':
-        if (!n->type.not_null)
-            TRY_RETURN(validate(d, n, NULL));
-        n->type.not_null = true;
+        TRY_RETURN(set_not_null(d, n));
         break;
     case 'C':
         TRY_RETURN(alter_add(d, n, s->def->constraint));

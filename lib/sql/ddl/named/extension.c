@@ -42,18 +42,6 @@ status option_name(const PgQuery__DefElem *option, struct written_name *out)
 
 /* ---- the views of an extension ---- */
 
-static status run_text(const struct ddl *d, const char *text)
-{
-    struct parse_result parsed;
-    struct ddl          nested = *d;
-
-    nested.text = text;
-    TRY_RETURN(parse_statements(d->c->env, d->a, slice_cstr(text), &parsed));
-    for (size_t i = 0; i < parsed.count; i++)
-        TRY_RETURN(ddl_run_nested(&nested, parsed.statements[i].node));
-    return STATUS_OK;
-}
-
 static const char *quoted(const struct ddl *d, const char *name)
 {
     struct buf text SCOPED(buf);
@@ -73,10 +61,10 @@ static status create_views(const struct ddl *d, const struct extension *e, const
     for (const char *const *call = e->views; *call != NULL; call++) {
         const char *name = arena_cstr(d->a, slice_make(*call, strcspn(*call, "(")));
 
-        TRY_RETURN(run_text(d, arena_printf(d->a,
-                                            "CREATE VIEW %s.%s AS SELECT * FROM %s.%s; "
-                                            "GRANT SELECT ON %s.%s TO PUBLIC",
-                                            in, name, in, *call, in, name)));
+        TRY_RETURN(ddl_run_text(d, arena_printf(d->a,
+                                                "CREATE VIEW %s.%s AS SELECT * FROM %s.%s; "
+                                                "GRANT SELECT ON %s.%s TO PUBLIC",
+                                                in, name, in, *call, in, name)));
         buf_put_u32le(&oids, catalog_relation_oid(d->v, schema, name));
     }
     n->data = arena_copy(d->a, buf_slice(&oids));
@@ -104,7 +92,7 @@ static status change_views(const struct ddl *d, const PgQuery__Node *name, const
         if (view != NULL && schema == NULL)
             TRY_RETURN(drop_items(d, &item, 1, cascade));
         else if (view != NULL)
-            TRY_RETURN(run_text(
+            TRY_RETURN(ddl_run_text(
                 d, arena_printf(d->a, "ALTER VIEW %s.%s SET SCHEMA %s",
                                 quoted(d, catalog_peek_schema(d->v, view->schema_oid)->name),
                                 quoted(d, view->name), quoted(d, schema))));
@@ -195,8 +183,8 @@ static status add_required(const struct ddl *d, const char *name, const PgQuery_
             "Use CREATE EXTENSION ... CASCADE to install required extensions too.");
     if (found == NULL) {
         ddl_notice(d, status_new(ST_SUCCESS, "installing required extension \"%s\"", name));
-        TRY_RETURN(run_text(d, arena_printf(d->a, "CREATE EXTENSION IF NOT EXISTS %s SCHEMA %s",
-                                            name, quoted(d, schema))));
+        TRY_RETURN(ddl_run_text(d, arena_printf(d->a, "CREATE EXTENSION IF NOT EXISTS %s SCHEMA %s",
+                                                name, quoted(d, schema))));
         TRY_RETURN(catalog_find_named(d->v, OBJECT_EXTENSION, NULL, name, &found));
     }
     if (found == NULL)
@@ -229,7 +217,9 @@ status ddl_create_extension(const struct ddl *d, const PgQuery__CreateExtensionS
     TRY_RETURN(gate_require(catalog_view_txns(d->v), GATE_EXTENSIONS));
     if ((e->number >= EXTENSION_FIRST_OF_VERSION_3 && second_release_may_run(d->v)) ||
         (e->number >= EXTENSION_FIRST_OF_VERSION_4 &&
-         !gate_is_open(catalog_view_txns(d->v), GATE_FOURTH_QUERIES)))
+         !gate_is_open(catalog_view_txns(d->v), GATE_FOURTH_QUERIES)) ||
+        (e->number >= EXTENSION_FIRST_OF_VERSION_5 &&
+         !gate_is_open(catalog_view_txns(d->v), GATE_FIFTH_EXTENSIONS)))
         return status_hint(
             status_new(ST_WRONG_STATE,
                        "cannot use the extension \"%s\" before the upgrade is finalized", e->name),

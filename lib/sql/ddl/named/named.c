@@ -31,6 +31,7 @@ static const struct kind_of_statement {
     {OBJECT(CAST), OBJECT_CAST, NULL, NULL},
     {OBJECT(PUBLICATION), OBJECT_PUBLICATION, "ALTER PUBLICATION", "DROP PUBLICATION"},
     {OBJECT(SUBSCRIPTION), OBJECT_SUBSCRIPTION, "ALTER SUBSCRIPTION", NULL},
+    {OBJECT(EVENT_TRIGGER), OBJECT_EVENT_TRIGGER, "ALTER EVENT TRIGGER", "DROP EVENT TRIGGER"},
 };
 
 /* NULL: the statement is about something else. */
@@ -87,7 +88,7 @@ const char *named_describe(const struct ddl *d, const struct named_desc *n)
     if (n->kind == OBJECT_CAST)
         return arena_printf(d->a, "cast from %s to %s", ddl_type_name(d, n->cast->source_type),
                             ddl_type_name(d, n->cast->target_type));
-    if (object_kind_is_replication(n->kind))
+    if (object_kind_is_global(n->kind))
         return publication_describe(d->v, d->a, n);
     buf_init_in(&text, d->a);
     buf_printf(&text, "%s ", named_kind_name(n->kind));
@@ -393,7 +394,7 @@ static status rename_subject(const struct ddl *d, const struct kind_of_statement
 
     d->result->tag = k->alter_tag;
     TRY_RETURN(find_subject(d, k, s->object, &x));
-    if (object_kind_is_replication(k->kind)) {
+    if (object_kind_is_global(k->kind)) {
         TRY_RETURN(claim_name(d, k->kind, x.named->database_oid, s->newname));
         x.named->name = s->newname;
         return catalog_put_named(d->v, x.named);
@@ -442,8 +443,8 @@ static status set_owner(const struct ddl *d, const struct kind_of_statement *k,
     if (owner == x.named->owner_oid)
         return STATUS_OK;
     TRY_RETURN(role_check_member(d, owner));
-    if (object_kind_is_replication(k->kind))
-        TRY_RETURN(replication_check_owner(d, x.named, owner));
+    if (object_kind_is_global(k->kind))
+        TRY_RETURN(global_object_check_owner(d, x.named, owner));
     else if (!access_is_superuser(d->v, d->c->user_oid))
         TRY_RETURN(access_check(d->v, owner, ACL_ON_SCHEMA, x.named->schema_oid, ACL_CREATE));
     TRY_RETURN(role_lock(d, owner));

@@ -401,8 +401,8 @@ status publication_check_return(const struct ddl *d, const struct named_desc *me
 
 /* ---- the statements ---- */
 
-status replication_object_begin(const struct ddl *d, enum object_kind kind, const char *name,
-                                struct named_desc **out)
+status global_object_begin(const struct ddl *d, enum object_kind kind, const char *name,
+                           struct named_desc **out)
 {
     uint32_t database = catalog_view_database(d->v), taken;
 
@@ -424,13 +424,13 @@ status replication_object_begin(const struct ddl *d, enum object_kind kind, cons
     return catalog_new_oid(d->v, &(*out)->oid);
 }
 
-status replication_check_owner(const struct ddl *d, const struct named_desc *n, uint32_t owner)
+status global_object_check_owner(const struct ddl *d, const struct named_desc *n, uint32_t owner)
 {
-    const char *what = "subscription";
+    const char *what = named_kind_name(n->kind);
 
     if (access_is_superuser(d->v, owner))
         return STATUS_OK;
-    if (n->kind != OBJECT_SUBSCRIPTION) {
+    if (n->kind == OBJECT_PUBLICATION || n->member != NULL) {
         if (access_is_superuser(d->v, d->c->user_oid))
             return STATUS_OK;
         TRY_RETURN(access_check(d->v, owner, ACL_ON_DATABASE, n->database_oid, ACL_CREATE));
@@ -444,7 +444,8 @@ status replication_check_owner(const struct ddl *d, const struct named_desc *n, 
     return status_hint(status_new(ST_INSUFFICIENT_PRIVILEGE,
                                   "permission denied to change owner of %s \"%s\"",
                                   named_kind_name(n->kind), n->name),
-                       "The owner of a %s must be a superuser.", what);
+                       "The owner of a%s %s must be a superuser.",
+                       n->kind == OBJECT_EVENT_TRIGGER ? "n" : "", what);
 }
 
 status ddl_create_publication(const struct ddl *d, const PgQuery__CreatePublicationStmt *s)
@@ -454,7 +455,7 @@ status ddl_create_publication(const struct ddl *d, const PgQuery__CreatePublicat
     TRY_RETURN(ddl_check(d, ACL_ON_DATABASE, catalog_view_database(d->v), ACL_CREATE));
     if (s->for_all_tables)
         TRY_RETURN(role_need_superuser(d, "create FOR ALL TABLES publication"));
-    TRY_RETURN(replication_object_begin(d, OBJECT_PUBLICATION, s->pubname, &p));
+    TRY_RETURN(global_object_begin(d, OBJECT_PUBLICATION, s->pubname, &p));
     p->number = PUBLICATION_ACTIONS | (s->for_all_tables ? PUBLICATION_ALL_TABLES : 0);
     TRY_RETURN(read_options(d, s->options, s->n_options, p));
     TRY_RETURN(catalog_put_named(d->v, p));

@@ -10,10 +10,10 @@
 
 /* Like named_begin(), for a publication or a subscription. It locks the database against DROP, and
  * checks no privileges. */
-status replication_object_begin(const struct ddl *d, enum object_kind kind, const char *name,
-                                struct named_desc **out) MUST_CHECK;
+status global_object_begin(const struct ddl *d, enum object_kind kind, const char *name,
+                           struct named_desc **out) MUST_CHECK;
 /* INSUFFICIENT_PRIVILEGE: the current user may not give the publication or subscription to `owner`. */
-status replication_check_owner(const struct ddl *d, const struct named_desc *n, uint32_t owner)
+status global_object_check_owner(const struct ddl *d, const struct named_desc *n, uint32_t owner)
     MUST_CHECK;
 /* For UNDROP: lock the publication, and check that the dropped member still fits it. *mismatch is
  * OK, or an error that the caller owns. */

@@ -25,6 +25,28 @@ static void remove_setting(struct routine_desc *r, const char *name)
     r->setting_count = kept;
 }
 
+/* RESET and FROM CURRENT choose the dialect of the session. */
+static status set_dialect(const struct ddl *d, const PgQuery__VariableSetStmt *s,
+                          struct routine_desc *r)
+{
+    const PgQuery__AConst *value = s->n_args == 1 ? s->args[0]->a_const : NULL;
+
+    r->dialect = s->n_args == 0  ? sql_dialect(d->c)
+                 : value == NULL ? DIALECT_COUNT
+                 : value->val_case == PG_QUERY__A__CONST__VAL_SVAL
+                     ? dialect_by_name(value->sval->sval)
+                 : value->val_case == PG_QUERY__A__CONST__VAL_IVAL
+                     ? dialect_by_name(arena_printf(d->a, "%d", value->ival->ival))
+                     : DIALECT_COUNT;
+    if (r->dialect == DIALECT_COUNT)
+        return status_new(ST_INVALID_PARAMETER_VALUE, "%s must be 15 or 17", s->name);
+    if (r->dialect > d->c->settings.database.newest_dialect)
+        return status_hint(status_new(ST_WRONG_STATE, "the database does not have the dialect %s",
+                                      dialect_name(r->dialect)),
+                           "Use ALTER DATABASE ... DIALECT.");
+    return STATUS_OK;
+}
+
 static status set_setting(const struct ddl *d, const PgQuery__VariableSetStmt *s,
                           struct routine_desc *r)
 {
@@ -35,6 +57,8 @@ static status set_setting(const struct ddl *d, const PgQuery__VariableSetStmt *s
         remove_setting(r, NULL);
         return STATUS_OK;
     }
+    if (strcasecmp(s->name, ROUTINE_DIALECT_SETTING) == 0)
+        return set_dialect(d, s, r);
     if (d->c->facts == NULL)
         return ddl_unsupported("a function can get a SET clause only from a client");
     TRY_RETURN(d->c->facts->check_stored_setting(d->c, d->a, s, &x));
@@ -172,6 +196,10 @@ static status check_type(const struct ddl *d, const struct routine_desc *r, uint
 {
     bool is_sql = r->language == OID_LANGUAGE_SQL;
 
+    if (type == OID_EVENT_TRIGGER && is_result && !is_sql)
+        return r->arg_count > 0
+                   ? ddl_invalid_function("event trigger functions cannot have declared arguments")
+                   : gate_require(catalog_view_txns(d->v), GATE_EVENT_TRIGGERS);
     if (type_by_oid(type)->kind != TYPE_PSEUDO || type_is_polymorphic(type) ||
         (is_result && (type == OID_VOID || type == OID_RECORD)) ||
         (!is_sql && (type == OID_RECORD || (is_result && type == OID_TRIGGER))))
@@ -274,7 +302,7 @@ static status read_native_body(const struct ddl *d, const PgQuery__CreateFunctio
     if (inner.text == NULL)
         return status_hint(ddl_unsupported("language \"%s\" is not supported", language_of(d, s)),
                            "Write the function in SQL or PL/pgSQL.");
-    TRY_RETURN(parse_statements_in(d->c, d->a, slice_cstr(inner.text), &parsed));
+    TRY_RETURN(parse_statements_as(d->c, GRAMMAR_15, d->a, slice_cstr(inner.text), &parsed));
     r->body_form = BODY_RETURN;
     r->statements = ARENA_NEW(d->a, struct stored_query);
     return add_statement(&inner, name, parsed.statements[0].node, r);
@@ -378,7 +406,8 @@ status ddl_create_routine(const struct ddl *d, const PgQuery__CreateFunctionStmt
                              .volatility = VOLATILITY_VOLATILE,
                              .parallel = 'u',
                              .cost = COST_DEFAULT,
-                             .body = ""};
+                             .body = "",
+                             .dialect = sql_dialect(d->c)};
     struct named_desc  *n;
     bool                checks;
 

@@ -5,7 +5,7 @@
 #include "sql/catalog/stored/encode_query.h"
 #include "sql/system/statistics_object.h"
 #include "sql/ddl/view.h"
-#include "sql/parse/dialect.h"
+#include "sql/parse/grammar.h"
 
 enum { TARGET_MAX = 10000 };
 
@@ -150,6 +150,39 @@ static status read_kinds(const PgQuery__CreateStatsStmt *stmt, struct statistics
     return STATUS_OK;
 }
 
+static status choose_name(const struct ddl *d, const struct statistics_object *s, const char **out)
+{
+    const struct table_desc *t = s->table;
+    const char              *parts = NULL;
+    uint32_t                 taken = 1;
+
+    for (size_t i = 0; i < s->count; i++) {
+        const char *part =
+            i < s->column_count ? t->columns[s->parts[i]->column.column - 1].name : "expr";
+
+        parts = i == 0 ? part : arena_printf(d->a, "%s_%s", parts, part);
+    }
+    for (unsigned i = 0; taken != 0; i++) {
+        *out = object_name_make(d->a, t->name, parts,
+                                i == 0 ? "stat" : arena_printf(d->a, "stat%u", i));
+        TRY_RETURN(
+            catalog_claim_name(d->v, OBJECT_EXTENDED_STATISTICS, t->schema_oid, *out, &taken));
+    }
+    return STATUS_OK;
+}
+
+static status create_unnamed(const struct ddl *d, const PgQuery__CreateStatsStmt *stmt,
+                             struct statistics_object *s)
+{
+    struct named_desc n = {.schema_oid = s->table->schema_oid};
+
+    TRY_RETURN(ddl_check(d, ACL_ON_SCHEMA, n.schema_oid, ACL_CREATE));
+    TRY_RETURN(bind_parts(d, stmt, s));
+    TRY_RETURN(read_kinds(stmt, s));
+    TRY_RETURN(choose_name(d, s, &n.name));
+    return store(d, s, &n);
+}
+
 status ddl_create_statistics(const struct ddl *d, const PgQuery__CreateStatsStmt *stmt)
 {
     struct statistics_object  s = {.target = -1};
@@ -158,6 +191,8 @@ status ddl_create_statistics(const struct ddl *d, const PgQuery__CreateStatsStmt
     uint32_t                  taken;
 
     TRY_RETURN(find_table(d, stmt, &s.table));
+    if (stmt->n_defnames == 0)
+        return create_unnamed(d, stmt, &s);
     name.relname = stmt->defnames[stmt->n_defnames - 1]->string->sval;
     if (stmt->n_defnames > 1)
         name.schemaname = stmt->defnames[stmt->n_defnames - 2]->string->sval;
@@ -183,27 +218,6 @@ status ddl_create_statistics(const struct ddl *d, const PgQuery__CreateStatsStmt
 }
 
 /* ---- LIKE ---- */
-
-static status choose_name(const struct ddl *d, const struct statistics_object *s, const char **out)
-{
-    const struct table_desc *t = s->table;
-    const char              *parts = NULL;
-    uint32_t                 taken = 1;
-
-    for (size_t i = 0; i < s->count; i++) {
-        const char *part =
-            i < s->column_count ? t->columns[s->parts[i]->column.column - 1].name : "expr";
-
-        parts = i == 0 ? part : arena_printf(d->a, "%s_%s", parts, part);
-    }
-    for (unsigned i = 0; taken != 0; i++) {
-        *out = object_name_make(d->a, t->name, parts,
-                                i == 0 ? "stat" : arena_printf(d->a, "stat%u", i));
-        TRY_RETURN(
-            catalog_claim_name(d->v, OBJECT_EXTENDED_STATISTICS, t->schema_oid, *out, &taken));
-    }
-    return STATUS_OK;
-}
 
 /* LIKE keeps the column names, so the text of a part is valid for the new table too. */
 static status move_to_table(const struct ddl *d, struct statistics_object *s,
@@ -264,7 +278,7 @@ status ddl_alter_statistics(const struct ddl *d, const PgQuery__AlterStatsStmt *
     const struct named_desc *before;
     struct named_desc        after;
     struct statistics_object s;
-    int                      target = dialect_statistics_target(stmt);
+    int                      target = grammar_statistics_target(stmt);
 
     if (target < -1)
         return status_new(ST_INVALID_PARAMETER_VALUE, "statistics target %d is too low", target);

@@ -81,9 +81,10 @@ static status check_needs_job(const struct ddl *d, const PgQuery__Node *n)
     if (t == NULL || t->kind != RELATION_TABLE || t->virtual_table != NULL ||
         table_is_partitioned(t) || t->hierarchy.child_count > 0 || !catalog_allows_jobs(d->v))
         return STATUS_NO_DATA;
-    if (statement_is(n, STATEMENT_CREATE_INDEX_CONCURRENTLY) ||
-        d->hooks->tiny_jobs) /* CONCURRENTLY */
+    if (statement_is(n, STATEMENT_CREATE_INDEX_CONCURRENTLY))
         return STATUS_OK;
+    if (d->hooks->events != NULL || d->hooks->tiny_jobs)
+        return d->hooks->events != NULL ? STATUS_NO_DATA : STATUS_OK;
     prefix = online_prefix(d->a, t->storage_id, 0);
     TRY_RETURN(
         txn_system_span_size(catalog_view_txns(d->v), prefix, key_prefix_end(d->a, prefix), &size));

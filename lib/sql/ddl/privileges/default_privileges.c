@@ -103,7 +103,11 @@ status ddl_alter_default_privileges(const struct ddl                          *d
         target.creator = d->c->user_oid;
         if (roles != NULL)
             TRY_RETURN(ddl_role(d, roles->items[i]->role_spec, &target.creator));
-        TRY_RETURN(role_check_member(d, target.creator));
+        if (!dialect_has(d->c, SINCE_17_MEMBERSHIPS))
+            TRY_RETURN(role_check_member(d, target.creator));
+        else if (!access_has_role(d->v, d->c->user_oid, target.creator))
+            return status_new(ST_INSUFFICIENT_PRIVILEGE,
+                              "permission denied to change default privileges");
         TRY_RETURN(role_lock(d, target.creator));
         TRY_RETURN(change_in_schemas(d, &g, target, schemas));
     }

@@ -1,6 +1,7 @@
 /* DROP ROLE and DROP OWNED. */
 #include "sql/access/dependency.h"
 #include "sql/catalog/tenant.h"
+#include "sql/ddl/large_objects.h"
 #include "sql/ddl/named/named.h"
 #include "sql/ddl/privileges/policy.h"
 #include "sql/ddl/privileges/privileges.h"
@@ -27,6 +28,8 @@ static const char *describe(const struct ddl *d, const struct role_dependency *x
 
     if (x->target.creator != 0)
         return describe_defaults(d, &x->target);
+    if (x->target.kind == ACL_ON_LARGE_OBJECT)
+        return arena_printf(d->a, "large object %u", x->target.oid);
     if (!securable_find(d->v, x->target, &s))
         return acl_kind_name(x->target.kind);
     if (x->target.kind == ACL_ON_COLUMN)
@@ -98,6 +101,8 @@ static status refuse_dependents(const struct ddl *d, const struct role_desc *rol
     buf_init(&lines, NULL);
     catalog_view_see_all(d->v, true);
     st = role_dependencies(d->v, d->a, role->oid, &list);
+    if (st_ok(st))
+        st = large_objects_list_dependents(d, &list);
     catalog_view_see_all(d->v, false);
     TRY_RETURN(st);
     tell_own_database(d, &list, &lines);
@@ -127,7 +132,8 @@ static status check_drop(const struct ddl *d, const struct role_desc *role)
         return status_new(ST_DEPENDENT_OBJECTS,
                           "cannot drop role %s because it is required by the database system",
                           role->name);
-    return role_check_tenant(d, role->oid);
+    TRY_RETURN(role_check_tenant(d, role->oid));
+    return role_need_admin(d, role, "permission denied to drop role");
 }
 
 /* *out is NULL when there is no such role, or it was dropped during the wait. */
@@ -243,6 +249,8 @@ static status strip_role(const struct ddl *d, uint32_t role, struct doomed *doom
 
         if (x->kind == DEPENDS_AS_OWNER)
             TRY_RETURN(doom_owned(d, x, doomed));
+        else if (is_of_large_objects(d, x))
+            TRY_RETURN(large_objects_disown(d, role, 0));
         else if (x->kind == DEPENDS_BY_ACL)
             TRY_RETURN(revoke_all(d, x));
         else

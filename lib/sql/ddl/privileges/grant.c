@@ -1,5 +1,5 @@
 /* GRANT and REVOKE of privileges. */
-#include "sql/ddl/privileges/privileges.h"
+#include "sql/ddl/large_objects.h"
 
 /* ---- parsing the statement ---- */
 
@@ -10,9 +10,10 @@ static status invalid_privilege(uint32_t privileges, const char *noun)
 }
 
 /* RULE is an obsolete privilege that old dumps contain. It is ignored. */
-static status read_privilege(const char *name, uint32_t allowed, const char *noun, uint32_t *out)
+static status read_privilege(const struct ddl *d, const char *name, uint32_t allowed,
+                             const char *noun, uint32_t *out)
 {
-    *out = privilege_by_name(slice_cstr(name));
+    *out = privilege_in_dialect(d->c, slice_cstr(name));
     if (*out == 0 && !ddl_equal(name, "rule"))
         return status_new(ST_SYNTAX_ERROR, "unrecognized privilege type \"%s\"", name);
     return (*out & ~allowed) != 0 ? invalid_privilege(*out, noun) : STATUS_OK;
@@ -24,6 +25,9 @@ status grant_read(const struct ddl *d, const PgQuery__GrantStmt *s, uint32_t all
     enum acl_kind kind = grant_kind(s->objtype);
     uint32_t     *grantees, one;
 
+    /* REVOKE ALL must also remove what another dialect has granted. */
+    if (kind == ACL_ON_TABLE && (dialect_has(d->c, SINCE_17_MAINTAIN) || !s->is_grant))
+        allowed |= ACL_MAINTAIN;
     TRY_RETURN(roles_lock(d, s->grantees, s->n_grantees, true, &grantees));
     *out = (struct grant){.is_grant = s->is_grant,
                           .cascade = s->behavior == PG_QUERY__DROP_BEHAVIOR__DROP_CASCADE,
@@ -45,7 +49,7 @@ status grant_read(const struct ddl *d, const PgQuery__GrantStmt *s, uint32_t all
                               "column privileges are only valid for relations");
         if (p->n_cols > 0)
             continue;
-        TRY_RETURN(read_privilege(p->priv_name, allowed,
+        TRY_RETURN(read_privilege(d, p->priv_name, allowed,
                                   kind == ACL_ON_TABLE ? "relation" : acl_kind_name(kind), &one));
         out->privileges |= one;
     }
@@ -61,12 +65,10 @@ static void warn_of_rest(const struct ddl *d, const struct grant *g, const char 
                               g->is_grant ? "were granted" : "could be revoked", what));
 }
 
-/* `rights` has the ACL that determines what the user may grant. `column` is NULL for a whole
- * object. */
-static status change_list(const struct ddl *d, const struct grant *g, uint32_t privileges,
-                          const struct securable *rights, const char *column, struct securable *s)
+status grant_change_list(const struct ddl *d, const struct grant *g, uint32_t privileges,
+                         const struct securable *rights, const char *column, struct securable *s)
 {
-    uint32_t    all = acl_kind_privileges(s->target.kind), grantable;
+    uint32_t    all = acl_kind_grantable(s->target.kind), grantable;
     uint32_t    grantor = grant_choose_grantor(d, rights, privileges, &grantable);
     bool        is_all = column != NULL ? privileges == all : g->is_all;
     const char *what = column != NULL
@@ -88,7 +90,7 @@ static status change_object(const struct ddl *d, const struct grant *g, uint32_t
 {
     struct securable s = *before;
 
-    TRY_RETURN(change_list(d, g, privileges, before, NULL, &s));
+    TRY_RETURN(grant_change_list(d, g, privileges, before, NULL, &s));
     acl_batch_add(d, batch, &s, s.acl);
     return STATUS_OK;
 }
@@ -108,7 +110,7 @@ static status change_column(const struct ddl *d, const struct grant *g, uint32_t
 
     rights = s;
     rights.acl = acl_merge(d->a, table->acl, s.acl);
-    TRY_RETURN(change_list(d, g, privileges, &rights, column->name, &s));
+    TRY_RETURN(grant_change_list(d, g, privileges, &rights, column->name, &s));
     if (!acl_equal(before, s.acl))
         acl_batch_add(d, batch, &s, s.acl);
     return STATUS_OK;
@@ -125,7 +127,7 @@ static status read_columns(const struct ddl *d, const struct grant *g, const str
         if (p->n_cols == 0)
             continue;
         if (given(p->priv_name))
-            TRY_RETURN(read_privilege(p->priv_name, privileges, "column", &privileges));
+            TRY_RETURN(read_privilege(d, p->priv_name, privileges, "column", &privileges));
         if (t->kind == RELATION_SEQUENCE && (privileges & ~ACL_SELECT) != 0) {
             ddl_warning(d, status_new(ST_INVALID_GRANT_OPERATION,
                                       "sequence \"%s\" only supports SELECT column privileges",
@@ -149,7 +151,7 @@ static status read_columns(const struct ddl *d, const struct grant *g, const str
 static status fit_to_relation(const struct ddl *d, const struct grant *g, const struct securable *s,
                               uint32_t *privileges)
 {
-    uint32_t foreign = g->privileges & ~acl_kind_privileges(s->target.kind);
+    uint32_t foreign = g->privileges & ~acl_kind_grantable(s->target.kind);
 
     *privileges = g->privileges & ~foreign;
     if (g->is_all || foreign == 0)
@@ -237,6 +239,8 @@ status ddl_grant(const struct ddl *d, const PgQuery__GrantStmt *s)
         TRY_RETURN(ddl_role(d, s->grantor, &grantor));
     if (grantor != d->c->user_oid)
         return ddl_unsupported("grantor must be current user");
+    if (kind == ACL_ON_LARGE_OBJECT)
+        return large_objects_grant(d, s);
     TRY_RETURN(grant_objects(d, s, &targets));
     TRY_RETURN(
         grant_read(d, s, acl_kind_privileges(kind) | (kind == ACL_ON_TABLE ? ACL_USAGE : 0), &g));

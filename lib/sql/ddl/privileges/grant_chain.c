@@ -118,6 +118,8 @@ status grant_apply(const struct ddl *d, const struct grant *g, uint32_t privileg
     for (size_t i = 0; i < g->grantee_count; i++) {
         struct acl_item item = {g->grantees[i], grantor, set};
 
+        if (g->is_grant && item.grantee == s->owner)
+            item.privileges &= ~(ACL_MAINTAIN | acl_options_for(ACL_MAINTAIN));
         if (g->is_grant && g->grant_option && item.grantee == OID_ROLE_PUBLIC)
             return status_new(ST_INVALID_GRANT_OPERATION,
                               "grant options can only be granted to roles");

@@ -125,9 +125,6 @@ static status find_object(const struct ddl *d, PgQuery__ObjectType type, const P
         return find_language(name, &out->oid);
     case ACL_ON_PARAMETER:
         return find_parameter(d, name, &out->name);
-    case ACL_ON_LARGE_OBJECT:
-        return status_hint(status_new(ST_UNDEFINED_OBJECT, "the large object does not exist"),
-                           "Large objects are not supported. Use the type bytea.");
     default:
         return securable_fixed_oid(out->kind, name, &out->oid);
     }

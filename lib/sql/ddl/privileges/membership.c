@@ -1,8 +1,11 @@
-/* GRANT and REVOKE of roles. A membership is stored in the member. */
+/* GRANT and REVOKE of roles. A membership is stored in the member. The dialect 15 keeps one for
+ * each role, and 17 one for each role and grantor. */
 #include "base/hmap.h"
+#include "cluster/version.h"
+#include "sql/access/role_set.h"
 #include "sql/catalog/tenant.h"
 #include "sql/ddl/privileges/privileges.h"
-#include "sql/parse/dialect.h"
+#include "sql/parse/grammar.h"
 
 static const char *name_of(const struct ddl *d, uint32_t role)
 {
@@ -11,14 +14,20 @@ static const char *name_of(const struct ddl *d, uint32_t role)
     return r != NULL ? r->name : "?";
 }
 
-/* Returns r->membership_count if `r` is not a member of the role. */
-static size_t position_of(const struct role_desc *r, uint32_t role)
+/* One that the dialect 15 has made matches any grantor, and so does `grantor` 0. Returns
+ * r->membership_count if `r` has no such membership. */
+static size_t position_of(const struct role_desc *r, uint32_t role, uint32_t grantor)
 {
-    size_t at = 0;
+    size_t found = r->membership_count;
 
-    while (at < r->membership_count && r->memberships[at].role != role)
-        at++;
-    return at;
+    for (size_t at = 0; at < r->membership_count; at++) {
+        const struct membership *m = &r->memberships[at];
+
+        if (m->role == role && (grantor == 0 || m->grantor == grantor))
+            return at;
+        found = m->role == role && m->inheritance == INHERITS_BY_MEMBER ? at : found;
+    }
+    return found;
 }
 
 /* A role whose memberships a statement changes. It is stored once, at the end. */
@@ -28,12 +37,11 @@ struct member {
     size_t             capacity;
 };
 
-/* Replace the membership in `role` with `m`, or remove it if `m` is NULL. */
-static void set_membership(const struct ddl *d, struct member *member, uint32_t role,
+/* Replace the membership at that position, if there is one, with `m`, which may be NULL. */
+static void set_membership(const struct ddl *d, struct member *member, size_t at,
                            const struct membership *m)
 {
     struct role_desc *r = &member->role;
-    size_t            at = position_of(r, role);
 
     if (member->capacity <= r->membership_count) {
         member->capacity = 2 * r->membership_count + 1;
@@ -65,22 +73,127 @@ static status put_members(const struct ddl *d, struct umap *members, status st)
     return st;
 }
 
-static status check_admin(const struct ddl *d, const struct membership_change *m)
+/* The role whose ADMIN OPTION on `role` the user can exercise; 0: none. */
+static uint32_t best_admin(const struct ddl *d, uint32_t role)
+{
+    struct role_set own;
+    uint32_t        found = 0;
+
+    role_set_init(&own, d->v, d->c->user_oid, ROLES_INHERITED);
+    for (size_t i = 0; i < own.count && found == 0; i++) {
+        const struct role_desc *r = catalog_peek_role(d->v, own.oids[i]);
+
+        found = r != NULL && role_has_admin(r, role) ? r->oid : 0;
+    }
+    role_set_deinit(&own);
+    return found;
+}
+
+static bool createrole_suffices(const struct ddl *d, uint32_t role)
+{
+    const struct role_desc *r = catalog_peek_role(d->v, role);
+
+    return access_may_create_roles(d->v, d->c->user_oid) && r != NULL && !r->needs_admin &&
+           !role_is_since_17(role) && !role_user_is_confined(d) &&
+           !(role_is_predefined(role) && dialect_has(d->c, SINCE_17_CREATEROLE));
+}
+
+static status check_grantor(const struct ddl *d, const struct membership_change *m)
+{
+    const struct role_desc *grantor = catalog_peek_role(d->v, m->grantor);
+
+    if (!dialect_has(d->c, SINCE_17_MEMBERSHIPS))
+        return m->grantor == d->c->user_oid ? STATUS_OK : role_need_superuser(d, "set grantor");
+    if (access_has_role(d->v, d->c->user_oid, m->grantor) &&
+        (!m->is_grant || m->grantor == OID_ROLE_BOOTSTRAP ||
+         (grantor != NULL && role_has_admin(grantor, m->role))))
+        return STATUS_OK;
+    return status_new(ST_INSUFFICIENT_PRIVILEGE, "permission denied to %s role \"%s\"",
+                      m->is_grant ? "grant privileges as" : "revoke privileges granted by",
+                      name_of(d, m->grantor));
+}
+
+/* Also sets m->grantor. It stays 0 for a REVOKE that covers all grantors. */
+static status check_admin(const struct ddl *d, struct membership_change *m)
 {
     uint32_t user = d->c->user_oid;
+    bool     is_superuser = access_is_superuser(d->v, user);
 
-    if (access_is_superuser(d->v, m->role) && !access_is_superuser(d->v, user))
+    if (access_is_superuser(d->v, m->role) && !is_superuser)
         return status_new(ST_INSUFFICIENT_PRIVILEGE, "must be superuser to alter superusers");
-    if (!access_may_create_roles(d->v, user) && !access_is_admin(d->v, user, m->role))
+    if (!createrole_suffices(d, m->role) && !access_is_admin(d->v, user, m->role))
         return status_new(ST_INSUFFICIENT_PRIVILEGE, "must have admin option on role \"%s\"",
                           name_of(d, m->role));
-    if (!m->is_grant)
-        return STATUS_OK;
-    if (m->role == OID_ROLE_DATABASE_OWNER)
+    if (m->is_grant && m->role == OID_ROLE_DATABASE_OWNER)
         return status_new(ST_INVALID_GRANT_OPERATION, "role \"%s\" cannot have explicit members",
                           name_of(d, m->role));
-    if (m->grantor != user && !access_is_superuser(d->v, user))
-        return status_new(ST_INSUFFICIENT_PRIVILEGE, "must be superuser to set grantor");
+    if (m->grantor != 0)
+        return check_grantor(d, m);
+    if (dialect_has(d->c, SINCE_17_MEMBERSHIPS))
+        m->grantor = is_superuser ? OID_ROLE_BOOTSTRAP : best_admin(d, m->role);
+    if (m->grantor == 0 && m->is_grant)
+        m->grantor = user;
+    return STATUS_OK;
+}
+
+static struct membership with_options(struct membership one, const struct membership_change *m)
+{
+    if (m->admin != OPTION_OMITTED)
+        one.is_admin = m->admin == OPTION_TRUE;
+    if (m->inherit != OPTION_OMITTED)
+        one.inheritance = m->inherit == OPTION_TRUE ? INHERITS_ALWAYS : INHERITS_NEVER;
+    if (m->set != OPTION_OMITTED)
+        one.refuses_set = m->set == OPTION_FALSE;
+    return one;
+}
+
+static bool is_unchanged(const struct role_desc *r, size_t at, const struct membership *now)
+{
+    const struct membership *old = &r->memberships[at];
+
+    return at < r->membership_count && old->is_admin == now->is_admin &&
+           old->refuses_set == now->refuses_set &&
+           membership_inherits(r, old) == membership_inherits(r, now);
+}
+
+static status member_of(const struct ddl *d, struct umap *members, uint32_t oid,
+                        struct member **out)
+{
+    *out = umap_get(members, oid);
+    if (*out != NULL)
+        return STATUS_OK;
+    *out = ARENA_NEW(d->a, struct member);
+    TRY_RETURN(role_for_update(d, oid, &(*out)->role));
+    umap_put(members, oid, *out);
+    return STATUS_OK;
+}
+
+/* `admin` has lost its ADMIN OPTION, so the grants that it has made in the dialect 17 go too. */
+static status revoke_dependents(const struct ddl *d, const struct membership_change *m,
+                                uint32_t admin, struct umap *members)
+{
+    const struct role_desc **all;
+    size_t                   count;
+
+    TRY_RETURN(sql_check_stack(d->c));
+    TRY_RETURN(catalog_list_roles(d->v, d->a, &all, &count));
+    for (size_t i = 0; i < count; i++) {
+        struct member          *other = umap_get(members, all[i]->oid);
+        const struct role_desc *r = other != NULL ? &other->role : all[i];
+        size_t                  at = position_of(r, m->role, admin);
+
+        if (at == r->membership_count || r->memberships[at].inheritance == INHERITS_BY_MEMBER)
+            continue;
+        if (!m->cascade)
+            return status_hint(status_new(ST_DEPENDENT_OBJECTS, "dependent privileges exist"),
+                               "Use CASCADE to revoke them too.");
+        TRY_RETURN(member_of(d, members, r->oid, &other));
+        bool was_admin = role_has_admin(&other->role, m->role);
+
+        set_membership(d, other, position_of(&other->role, m->role, admin), NULL);
+        if (was_admin && !role_has_admin(&other->role, m->role))
+            TRY_RETURN(revoke_dependents(d, m, other->role.oid, members));
+    }
     return STATUS_OK;
 }
 
@@ -89,7 +202,9 @@ static status check_admin(const struct ddl *d, const struct membership_change *m
 static status join(const struct ddl *d, const struct membership_change *m, struct member *changed)
 {
     const struct role_desc *member = &changed->role;
-    size_t                  at = position_of(member, m->role);
+    bool                    has_options = dialect_has(d->c, SINCE_17_MEMBERSHIPS);
+    size_t                  at = position_of(member, m->role, has_options ? m->grantor : 0);
+    struct membership       now = {.role = m->role};
 
     if (member->oid == OID_ROLE_DATABASE_OWNER)
         return status_new(ST_INVALID_GRANT_OPERATION, "role \"%s\" cannot be a member of any role",
@@ -97,29 +212,45 @@ static status join(const struct ddl *d, const struct membership_change *m, struc
     if (access_is_member(d->v, m->role, member->oid))
         return status_new(ST_INVALID_GRANT_OPERATION, "role \"%s\" is a member of role \"%s\"",
                           name_of(d, m->role), member->name);
-    if (at == member->membership_count || (m->admin_option && !member->memberships[at].is_admin))
-        set_membership(d, changed, m->role,
-                       &(struct membership){m->role, m->grantor, m->admin_option});
+    /* In the dialect 15, GRANT always allows SET ROLE. So it adds to a record that does not. */
+    while (!has_options && at < member->membership_count &&
+           (member->memberships[at].role != m->role ||
+            member->memberships[at].inheritance != INHERITS_BY_MEMBER))
+        at++;
+    if (at < member->membership_count)
+        now = member->memberships[at];
+    else if (has_options)
+        now.inheritance = member->inherit ? INHERITS_ALWAYS : INHERITS_NEVER;
+    now = with_options(now, m);
+    now.grantor = m->grantor;
+    if (at == member->membership_count || !is_unchanged(member, at, &now))
+        set_membership(d, changed, at, &now);
     else
         ddl_notice(d, status_new(ST_SUCCESS, "role \"%s\" is already a member of role \"%s\"",
                                  member->name, name_of(d, m->role)));
     return STATUS_OK;
 }
 
-static status leave(const struct ddl *d, const struct membership_change *m, struct member *changed)
+static void leave(const struct ddl *d, const struct membership_change *m, struct member *changed)
 {
     const struct role_desc *member = &changed->role;
-    size_t                  at = position_of(member, m->role);
+    size_t                  first = position_of(member, m->role, m->grantor);
+    bool                    is_whole = m->admin + m->inherit + m->set == OPTION_OMITTED;
 
-    if (at == member->membership_count) {
-        ddl_warning(d, status_new(ST_SUCCESS, "role \"%s\" is not a member of role \"%s\"",
-                                  member->name, name_of(d, m->role)));
-        return STATUS_OK;
+    if (first == member->membership_count)
+        ddl_warning(d, m->grantor == 0
+                           ? status_new(ST_SUCCESS, "role \"%s\" is not a member of role \"%s\"",
+                                        member->name, name_of(d, m->role))
+                           : status_new(ST_SUCCESS,
+                                        "role \"%s\" has not been granted membership in role "
+                                        "\"%s\" by role \"%s\"",
+                                        member->name, name_of(d, m->role), name_of(d, m->grantor)));
+    for (size_t at = member->membership_count; at-- > first;) {
+        struct membership rest = with_options(member->memberships[at], m);
+
+        if (rest.role == m->role && (at == first || m->grantor == 0))
+            set_membership(d, changed, at, is_whole ? NULL : &rest);
     }
-    struct membership plain = {m->role, member->memberships[at].grantor, false};
-
-    set_membership(d, changed, m->role, m->admin_option ? &plain : NULL);
-    return STATUS_OK;
 }
 
 static uint32_t tenant_of(const struct ddl *d, uint32_t role)
@@ -140,10 +271,12 @@ static status lock_against_cycles(const struct ddl *d, uint32_t role, uint32_t m
     return tenant != 0 ? catalog_lock_for_update(d->v, OBJECT_SCHEMA, tenant) : STATUS_OK;
 }
 
-static status change_one(const struct ddl *d, const struct membership_change *m, uint32_t member,
-                         struct umap *members)
+static status change_one(const struct ddl *d, const struct membership_change *asked,
+                         uint32_t member, struct umap *members)
 {
-    struct member *changed = umap_get(members, member);
+    struct membership_change checked = *asked, *m = &checked;
+    struct member           *changed;
+    bool                     was_admin;
 
     TRY_RETURN(sql_maybe_yield(d->c));
     TRY_RETURN(privileges_require(d));
@@ -156,12 +289,17 @@ static status change_one(const struct ddl *d, const struct membership_change *m,
             name_of(d, member));
     if (m->is_grant)
         TRY_RETURN(lock_against_cycles(d, m->role, member));
-    if (changed == NULL) {
-        changed = ARENA_NEW(d->a, struct member);
-        TRY_RETURN(role_for_update(d, member, &changed->role));
-        umap_put(members, member, changed);
-    }
-    return m->is_grant ? join(d, m, changed) : leave(d, m, changed);
+    if (m->is_grant && role_is_since_17(m->role)) /* older nodes lack it */
+        TRY_RETURN(gate_require(catalog_view_txns(d->v), GATE_DIALECTS));
+    TRY_RETURN(member_of(d, members, member, &changed));
+    was_admin = role_has_admin(&changed->role, m->role);
+    if (m->is_grant)
+        TRY_RETURN(join(d, m, changed));
+    else
+        leave(d, m, changed);
+    return was_admin && !role_has_admin(&changed->role, m->role) && member != OID_ROLE_BOOTSTRAP
+               ? revoke_dependents(d, m, member, members)
+               : STATUS_OK;
 }
 
 static status change_all(const struct ddl *d, const struct membership_change *m,
@@ -193,6 +331,19 @@ status membership_change(const struct ddl *d, const struct membership_change *m,
     return put_members(d, &changed, change_all(d, m, members, count, &changed));
 }
 
+status membership_add(const struct ddl *d, uint32_t member, struct membership m)
+{
+    struct member changed = {0};
+
+    TRY_RETURN(privileges_require(d));
+    TRY_RETURN(role_check_tenant(d, m.role));
+    TRY_RETURN(role_lock(d, m.role));
+    TRY_RETURN(lock_against_cycles(d, m.role, member));
+    TRY_RETURN(role_for_update(d, member, &changed.role));
+    set_membership(d, &changed, changed.role.membership_count, &m);
+    return catalog_put_role(d->v, &changed.role);
+}
+
 status membership_forget(const struct ddl *d, uint32_t role)
 {
     const struct role_desc **all;
@@ -202,11 +353,30 @@ status membership_forget(const struct ddl *d, uint32_t role)
     for (size_t i = 0; i < count; i++) {
         struct member m = {0};
 
-        if (position_of(all[i], role) == all[i]->membership_count)
+        if (position_of(all[i], role, 0) == all[i]->membership_count)
             continue;
         TRY_RETURN(role_for_update(d, all[i]->oid, &m.role));
-        set_membership(d, &m, role, NULL);
+        for (size_t at; (at = position_of(&m.role, role, 0)) < m.role.membership_count;)
+            set_membership(d, &m, at, NULL);
         TRY_RETURN(catalog_put_role(d->v, &m.role));
+    }
+    return STATUS_OK;
+}
+
+static status read_options(const PgQuery__GrantRoleStmt *s, struct membership_change *m)
+{
+    const char *name;
+    bool        value;
+
+    for (size_t i = 0; (name = grammar_role_option(s, i, &value)) != NULL; i++) {
+        enum option_value *option = ddl_equal(name, "admin")     ? &m->admin
+                                    : ddl_equal(name, "inherit") ? &m->inherit
+                                    : ddl_equal(name, "set")     ? &m->set
+                                                                 : NULL;
+
+        if (option == NULL)
+            return status_new(ST_SYNTAX_ERROR, "unrecognized role option \"%s\"", name);
+        *option = value ? OPTION_TRUE : OPTION_FALSE;
     }
     return STATUS_OK;
 }
@@ -214,11 +384,12 @@ status membership_forget(const struct ddl *d, uint32_t role)
 static status grant_roles(const struct ddl *d, const PgQuery__GrantRoleStmt *s,
                           struct umap *members)
 {
-    struct membership_change m = {.grantor = d->c->user_oid,
-                                  .is_grant = s->is_grant,
-                                  .admin_option = dialect_has_admin_option(s)};
+    bool                     has_grantors = dialect_has(d->c, SINCE_17_MEMBERSHIPS);
+    struct membership_change m = {.is_grant = s->is_grant,
+                                  .cascade = s->behavior == PG_QUERY__DROP_BEHAVIOR__DROP_CASCADE};
 
-    if (s->is_grant && s->grantor != NULL) /* REVOKE ignores GRANTED BY */
+    TRY_RETURN(read_options(s, &m));
+    if (s->grantor != NULL && (s->is_grant || has_grantors))
         TRY_RETURN(ddl_role(d, s->grantor, &m.grantor));
     for (size_t i = 0; i < s->n_granted_roles; i++) {
         const PgQuery__AccessPriv *p = s->granted_roles[i]->access_priv;

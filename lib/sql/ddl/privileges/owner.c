@@ -1,6 +1,7 @@
 /* OWNER TO and REASSIGN OWNED. The new owner also replaces the old one in the ACLs. */
 #include "cluster/version.h"
 #include "sql/access/dependency.h"
+#include "sql/ddl/large_objects.h"
 #include "sql/ddl/named/named.h"
 #include "sql/ddl/named/publication.h"
 #include "sql/ddl/privileges/privileges.h"
@@ -147,6 +148,9 @@ status ddl_set_owner(const struct ddl *d, const PgQuery__AlterOwnerStmt *s)
     case PG_QUERY__OBJECT_TYPE__OBJECT_LANGUAGE:
         d->result->tag = "ALTER LANGUAGE";
         return language_set_owner(d, ddl_node_string(s->object), owner);
+    case PG_QUERY__OBJECT_TYPE__OBJECT_LARGEOBJECT:
+        d->result->tag = "ALTER LARGE OBJECT";
+        return large_object_set_owner(d, s->object, owner);
     default:
         return ddl_missing_object("OWNER TO", s->object_type);
     }
@@ -171,8 +175,8 @@ static status reassign(const struct ddl *d, const struct role_dependency *x, uin
         struct named_desc *n;
 
         TRY_RETURN(named_lock_any(d, x->target.oid, false, &n));
-        if (n->owner_oid == x->role && object_kind_is_replication(n->kind))
-            TRY_RETURN(replication_check_owner(d, n, owner));
+        if (n->owner_oid == x->role && object_kind_is_global(n->kind))
+            TRY_RETURN(global_object_check_owner(d, n, owner));
         return n->owner_oid == x->role ? named_give(d, n, owner) : STATUS_OK;
     }
     TRY_RETURN(catalog_table_by_oid_for_change(d->v, x->target.oid, &t));
@@ -213,9 +217,13 @@ status ddl_reassign_owned(const struct ddl *d, const PgQuery__ReassignOwnedStmt 
         struct role_dependencies list = {0};
 
         TRY_RETURN(owned_by(d, roles[i], "reassign", "ownership of objects", &list));
+        if (list.count > 0)
+            TRY_RETURN(role_check_member(d, owner));
         for (size_t k = 0; k < list.count; k++)
             if (list.items[k].kind == DEPENDS_AS_OWNER)
                 TRY_RETURN(reassign(d, &list.items[k], owner));
+            else if (is_of_large_objects(d, &list.items[k]))
+                TRY_RETURN(large_objects_disown(d, roles[i], owner));
     }
     return STATUS_OK;
 }

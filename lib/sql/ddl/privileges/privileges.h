@@ -26,6 +26,12 @@ status role_for_update(const struct ddl *d, uint32_t oid, struct role_desc *copy
 status role_to_alter(const struct ddl *d, const PgQuery__RoleSpec *spec, uint32_t *oid) MUST_CHECK;
 /* "must be superuser to ..." */
 status role_need_superuser(const struct ddl *d, const char *to) MUST_CHECK;
+/* To change `role`, the user needs CREATEROLE, and ADMIN OPTION if the role requires that. */
+status role_need_admin(const struct ddl *d, const struct role_desc *role, const char *refusal)
+    MUST_CHECK;
+/* Whether the user was created in the dialect 17. Its CREATEROLE then has only the powers of that
+ * dialect, in every database. */
+bool   role_user_is_confined(const struct ddl *d);
 status role_need_create_role(const struct ddl *d, const char *refusal) MUST_CHECK;
 /* "must be member of role ..." unless the current user is a member. */
 status role_check_member(const struct ddl *d, uint32_t oid) MUST_CHECK;
@@ -65,11 +71,16 @@ status database_need_create(const struct ddl *d, const char *to) MUST_CHECK;
 
 /* ---- membership.c ---- */
 
+enum option_value { OPTION_OMITTED, OPTION_TRUE, OPTION_FALSE };
+
 struct membership_change {
-    uint32_t role, grantor;
-    bool     is_grant;
-    bool     admin_option; /* also grant it, or revoke only it */
+    uint32_t          role, grantor; /* grantor 0: the user, or the role whose option it uses */
+    bool              is_grant, cascade;
+    enum option_value admin, inherit, set; /* a REVOKE with one of these revokes only that */
 };
+
+/* Store a membership of a locked member without checking the user's privileges. */
+status membership_add(const struct ddl *d, uint32_t member, struct membership m) MUST_CHECK;
 
 status membership_change(const struct ddl *d, const struct membership_change *m,
                          PgQuery__Node *const *members, size_t count) MUST_CHECK;
@@ -131,6 +142,12 @@ struct grant {
 /* `allowed`: the privileges that the statement may name. */
 status grant_read(const struct ddl *d, const PgQuery__GrantStmt *s, uint32_t allowed,
                   struct grant *out) MUST_CHECK;
+
+/* Apply it to s->acl, as far as the user may. `rights` has the ACL that determines that. `column`
+ * is NULL for a whole object. */
+status grant_change_list(const struct ddl *d, const struct grant *g, uint32_t privileges,
+                         const struct securable *rights, const char *column, struct securable *s)
+    MUST_CHECK;
 
 /* ---- grant_chain.c ---- */
 

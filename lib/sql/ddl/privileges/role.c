@@ -124,6 +124,30 @@ status role_need_create_role(const struct ddl *d, const char *refusal)
                : status_new(ST_INSUFFICIENT_PRIVILEGE, "%s", refusal);
 }
 
+bool role_user_is_confined(const struct ddl *d)
+{
+    const struct role_desc *own = catalog_peek_role(d->v, d->c->user_oid);
+
+    return own != NULL && own->needs_admin && !access_is_superuser(d->v, own->oid);
+}
+
+static bool has_newer_rules(const struct ddl *d)
+{
+    return dialect_has(d->c, SINCE_17_CREATEROLE) || role_user_is_confined(d);
+}
+
+status role_need_admin(const struct ddl *d, const struct role_desc *role, const char *refusal)
+{
+    TRY_RETURN(role_need_create_role(d, refusal));
+    if ((!role->needs_admin && !role_user_is_confined(d)) ||
+        access_is_admin(d->v, d->c->user_oid, role->oid))
+        return STATUS_OK;
+    return status_detail(status_new(ST_INSUFFICIENT_PRIVILEGE, "%s", refusal),
+                         "Only roles with the CREATEROLE attribute and the ADMIN option on role "
+                         "\"%s\" may do this.",
+                         role->name);
+}
+
 /* ---- options ---- */
 
 struct flag {
@@ -209,7 +233,6 @@ static status apply_password(const struct ddl *d, struct options o, struct role_
 static status apply_members(const struct ddl *d, const PgQuery__DefElem *e,
                             struct membership_change m)
 {
-    m.grantor = d->c->user_oid;
     return e == NULL ? STATUS_OK
                      : membership_change(d, &m, e->arg->list->items, e->arg->list->n_items);
 }
@@ -237,27 +260,57 @@ static void warn_if_unchecked(const struct ddl *d, const struct role_desc *role)
 
 /* ---- CREATE ROLE ---- */
 
+/* The attributes that the user may give to others without being a superuser. */
+static struct role_desc delegable(const struct ddl *d)
+{
+    const struct role_desc *own = catalog_peek_role(d->v, d->c->user_oid);
+
+    return own != NULL && has_newer_rules(d) ? *own : (struct role_desc){.create_db = true};
+}
+
 static status check_create(const struct ddl *d, const struct role_desc *role)
 {
+    struct role_desc own = delegable(d);
+
     if (role->superuser)
         return role_need_superuser(d, "create superusers");
-    if (role->replication)
+    if (role->replication && !own.replication)
         return role_need_superuser(d, "create replication users");
-    if (role->bypass_rls)
+    if (role->bypass_rls && !own.bypass_rls)
         return role_need_superuser(d, "create bypassrls users");
+    if (role->create_db && !own.create_db)
+        return role_need_superuser(d, "give the CREATEDB attribute without having it");
     return role_need_create_role(d, "permission denied to create role");
 }
 
 /* IN ROLE */
 static status join_roles(const struct ddl *d, const PgQuery__DefElem *e, uint32_t member)
 {
-    struct membership_change m = {.grantor = d->c->user_oid, .is_grant = true};
+    struct membership_change m = {.is_grant = true};
 
     for (size_t i = 0; e != NULL && i < e->arg->list->n_items; i++) {
         TRY_RETURN(ddl_role(d, e->arg->list->items[i]->role_spec, &m.role));
         TRY_RETURN(membership_change_one(d, &m, member));
     }
     return STATUS_OK;
+}
+
+/* The creator administers the role, and uses it only if createrole_self_grant says so. */
+static status join_own_creation(const struct ddl *d, uint32_t role)
+{
+    uint32_t    user = d->c->user_oid;
+    const char *own = NULL;
+
+    TRY_RETURN(membership_add(
+        d, user, (struct membership){role, OID_ROLE_BOOTSTRAP, true, true, INHERITS_NEVER}));
+    if (d->c->setting_get != NULL)
+        TRY_RETURN(d->c->setting_get(d->c, SLICE_LIT("createrole_self_grant"), d->a, &own));
+    if (own == NULL || own[0] == '\0')
+        return STATUS_OK;
+    return membership_add(
+        d, user,
+        (struct membership){role, user, false, strstr(own, "set") == NULL,
+                            strstr(own, "inherit") != NULL ? INHERITS_ALWAYS : INHERITS_NEVER});
 }
 
 status ddl_create_role(const struct ddl *d, const PgQuery__CreateRoleStmt *s)
@@ -268,6 +321,7 @@ status ddl_create_role(const struct ddl *d, const PgQuery__CreateRoleStmt *s)
     catalog_join_tenant(d->v, d->a, &role, catalog_view_tenant(d->v));
     role.can_login = s->stmt_type == PG_QUERY__ROLE_STMT_TYPE__ROLESTMT_USER;
     role.is_unchecked = !privileges_are_stored(d);
+    role.needs_admin = has_newer_rules(d);
     TRY_RETURN(apply_attributes(d, o, &role));
     TRY_RETURN(check_create(d, &role));
     TRY_RETURN(claim_name(d, role.name));
@@ -277,10 +331,12 @@ status ddl_create_role(const struct ddl *d, const PgQuery__CreateRoleStmt *s)
     TRY_RETURN(role_check_tenant(d, role.oid)); /* the session's tenant may have been dropped */
     warn_if_unchecked(d, &role);
     TRY_RETURN(join_roles(d, find_option(o, "addroleto"), role.oid));
+    if (role.needs_admin && !access_is_superuser(d->v, d->c->user_oid))
+        TRY_RETURN(join_own_creation(d, role.oid));
 
     struct membership_change plain = {.role = role.oid, .is_grant = true}, admin = plain;
 
-    admin.admin_option = true;
+    admin.admin = OPTION_TRUE;
     TRY_RETURN(apply_members(d, find_option(o, "adminmembers"), admin));
     return apply_members(d, find_option(o, "rolemembers"), plain);
 }
@@ -289,18 +345,24 @@ status ddl_create_role(const struct ddl *d, const PgQuery__CreateRoleStmt *s)
 
 static status check_alter(const struct ddl *d, const struct role_desc *role, struct options o)
 {
+    struct role_desc own = delegable(d);
+
     if (role_is_superuser(role) || find_option(o, "superuser") != NULL)
         return role_need_superuser(d, "alter superuser roles or change superuser attribute");
-    if (role->replication || find_option(o, "isreplication") != NULL)
+    if ((role->replication || find_option(o, "isreplication") != NULL) && !own.replication)
         return role_need_superuser(d, "alter replication roles or change replication attribute");
-    if (find_option(o, "bypassrls") != NULL)
+    if (find_option(o, "bypassrls") != NULL && !own.bypass_rls)
         return role_need_superuser(d, "change bypassrls attribute");
+    if (find_option(o, "createdb") != NULL && !own.create_db)
+        return role_need_superuser(d, "change the CREATEDB attribute without having it");
     if (find_option(o, "connectionlimit") != NULL &&
         (role->oid == d->c->user_oid || role->oid == d->c->session_user_oid))
         return role_need_superuser(d, "change one's own connection limit");
     if (role->oid == d->c->user_oid && o.count == 1 && find_option(o, "password") != NULL)
         return STATUS_OK;
-    return role_need_create_role(d, "permission denied");
+    if (has_newer_rules(d) && find_option(o, "rolemembers") != NULL)
+        return STATUS_OK; /* ALTER GROUP is checked like GRANT */
+    return role_need_admin(d, role, "permission denied");
 }
 
 status ddl_alter_role(const struct ddl *d, const PgQuery__AlterRoleStmt *s)
@@ -340,7 +402,7 @@ static status check_rename(const struct ddl *d, const struct role_desc *role)
         return ddl_unsupported("the owner of a tenant cannot be renamed");
     TRY_RETURN(refuse_reserved(role->name));
     return role_is_superuser(role) ? role_need_superuser(d, "rename superusers")
-                                   : role_need_create_role(d, "permission denied to rename role");
+                                   : role_need_admin(d, role, "permission denied to rename role");
 }
 
 status role_rename(const struct ddl *d, const char *name, const char *new_name)

@@ -116,7 +116,7 @@ status ddl_alter_role_set(const struct ddl *d, const PgQuery__AlterRoleSetStmt *
     if (access_is_superuser(d->v, role))
         TRY_RETURN(role_need_superuser(d, "alter superusers"));
     else if (role != d->c->user_oid)
-        TRY_RETURN(role_need_create_role(d, "permission denied"));
+        TRY_RETURN(role_need_admin(d, catalog_peek_role(d->v, role), "permission denied"));
     if (given(s->database)) {
         TRY_RETURN(ddl_database_oid(d, s->database, &database));
         TRY_RETURN(catalog_lock(d->v, OBJECT_DATABASE, database, false));

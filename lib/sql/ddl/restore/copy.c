@@ -4,7 +4,7 @@
  * everything that its expressions name. So each chunk puts these descriptors in a second
  * transaction, which never commits, and writes the rows through the first. */
 #include "range/keys.h"
-#include "sql/catalog/named/collation.h"
+#include "sql/catalog/database_traits.h"
 #include "sql/catalog/placement/placement.h"
 #include "sql/ddl/restore/internal.h"
 #include "sql/ddl/named/routine_body.h"
@@ -56,14 +56,14 @@ static status stage_open_items(struct stage *s)
         struct descriptor x = s->open[--s->count]->new;
         struct descriptor now = catalog_peek(s->c.catalog, x.kind, x.oid);
 
-        /* An existing database gets the encoding and default collation of the backup. */
+        /* An existing database gets the encoding, locale and dialect of the backup. */
         if (now.any != NULL && (x.kind != OBJECT_DATABASE ||
-                                (collation_same_locale(now.database->locale, x.database->locale) &&
-                                 now.database->is_sql_ascii == x.database->is_sql_ascii)))
+                                (database_same_text(now.database, x.database) &&
+                                 now.database->newest_dialect >= x.database->newest_dialect)))
             continue;
         TRY_RETURN(catalog_adopt(s->c.catalog, x, now.any != NULL ? ADOPT_AGAIN : ADOPT_NEW));
         TRY_RETURN(source_list_ids(s->r, x, false, note, s));
-        if (x.kind == OBJECT_ROUTINE && x.named->routine->result_type != OID_TRIGGER)
+        if (x.kind == OBJECT_ROUTINE && !type_is_trigger(x.named->routine->result_type))
             note_mentioned(s, x.named->routine);
         TRY_RETURN(sql_maybe_yield(&s->c));
     }

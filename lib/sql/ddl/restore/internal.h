@@ -83,10 +83,8 @@ uint32_t     descriptor_database(struct descriptor x); /* 0: it is a role */
 
 static inline enum reference_kind parent_kind(struct descriptor x)
 {
-    return x.kind == OBJECT_SCHEMA || x.kind == OBJECT_EXTENSION || x.kind == OBJECT_CAST ||
-                   object_kind_is_replication(x.kind)
-               ? REFERENCE_DATABASE
-               : REFERENCE_SCHEMA;
+    return x.kind == OBJECT_SCHEMA || !object_kind_is_in_schema(x.kind) ? REFERENCE_DATABASE
+                                                                        : REFERENCE_SCHEMA;
 }
 
 static inline bool has_rows(struct descriptor x)

@@ -1,5 +1,5 @@
 /* The last step of a restore: puts all descriptors in one transaction. */
-#include "sql/catalog/database_encoding.h"
+#include "sql/catalog/database_traits.h"
 #include "sql/catalog/history/journal.h"
 #include "sql/catalog/placement/placement.h"
 #include "sql/catalog/statistics.h"
@@ -235,10 +235,40 @@ static status check_placement(const struct ddl *d, const struct table_desc *t)
                                    "Add a node there, or restore with --without-placement.");
 }
 
+/* The table's definition and rows may need a dialect that its new database has never had. */
+static status admit_dialect_of_table(const struct catalog_restore *r, const struct ddl *d)
+{
+    enum dialect         needed = r->database->old.database->newest_dialect;
+    struct database_desc copy;
+
+    if (needed <= catalog_traits(d->v).newest_dialect)
+        return STATUS_OK;
+    TRY_RETURN(catalog_lock_for_update(d->v, OBJECT_DATABASE, d->c->database_oid));
+    if (catalog_own_database(d->v) == NULL)
+        return status_new(ST_UNDEFINED_DATABASE, "database \"%s\" does not exist", d->c->database);
+    copy = *catalog_own_database(d->v);
+    copy.newest_dialect = needed;
+    return catalog_put_database(d->v, &copy);
+}
+
+/* A dry run leaves the cluster independent of the dialect. */
+static status admit_dialects(const struct catalog_restore *r, const struct ddl *d, bool is_dry_run)
+{
+    for (const struct item *it = r->items; it < r->items + r->item_count; it++) {
+        if (it->old.kind != OBJECT_DATABASE)
+            continue;
+        TRY_RETURN(dialect_check_build(it->old.database->newest_dialect, "the backup"));
+        if (!is_dry_run)
+            TRY_RETURN(catalog_admit_dialect(d->v, it->old.database->newest_dialect));
+    }
+    return STATUS_OK;
+}
+
 static status publish(struct catalog_restore *r, const struct ddl *d,
                       const struct catalog_restore_plan *plan, bool is_dry_run)
 {
     TRY_RETURN(plan_follow(r, d, plan));
+    TRY_RETURN(admit_dialects(r, d, is_dry_run));
     warn_of_orphans(r, d->a, CONTAINER_OF(d->c, struct publishing, c)->warnings);
     TRY_RETURN(roles_publish(r, d));
     if (r->scope == SCOPE_TABLE) {
@@ -246,7 +276,8 @@ static status publish(struct catalog_restore *r, const struct ddl *d,
         d->c->database =
             r->into_database != NULL ? r->into_database : r->database->old.database->name;
         (void)catalog_view_enter(d->v, d->c->database_oid);
-        d->c->settings.is_sql_ascii = catalog_is_sql_ascii(d->v);
+        TRY_RETURN(admit_dialect_of_table(r, d));
+        d->c->settings.database = catalog_traits(d->v);
     }
     TRY_RETURN(r->scope == SCOPE_TABLE ? table_publish(r, d) : publish_databases(r, d));
     for (const struct item *it = r->items; it < r->items + r->item_count; it++) {

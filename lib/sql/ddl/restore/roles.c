@@ -148,10 +148,11 @@ static status compare(const struct catalog_restore *r, const struct ddl *d, stru
     return STATUS_OK;
 }
 
-static bool is_direct_member(const struct role_desc *member, uint32_t role)
+static bool has_membership(const struct role_desc *member, const struct membership *m)
 {
     for (size_t i = 0; i < member->membership_count; i++)
-        if (member->memberships[i].role == role)
+        if (member->memberships[i].role == m->role &&
+            (m->inheritance == INHERITS_BY_MEMBER || member->memberships[i].grantor == m->grantor))
             return true;
     return false;
 }
@@ -164,12 +165,11 @@ static status join(const struct catalog_restore *r, const struct ddl *d, const s
     const struct item *group = item_by_old(r, REFERENCE_ROLE, it->old.role->memberships[at].role);
     const struct role_desc *now = catalog_peek_role(d->v, m.role);
 
-    if (now == NULL || is_direct_member(catalog_peek_role(d->v, it->new.oid), m.role))
+    if (now == NULL || has_membership(catalog_peek_role(d->v, it->new.oid), &m))
         return STATUS_OK;
     if ((group == NULL || !group->is_stronger) && m.role != OID_ROLE_DATABASE_OWNER &&
         !access_is_member(d->v, m.role, it->new.oid))
-        return membership_change_one(
-            d, &(struct membership_change){m.role, m.grantor, true, m.is_admin}, it->new.oid);
+        return membership_add(d, it->new.oid, m);
     ddl_warning(d, status_new(ST_SUCCESS,
                               "role \"%s\" does not become a member of role \"%s\", which is not "
                               "the same here",

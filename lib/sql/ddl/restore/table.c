@@ -1,7 +1,7 @@
 /* Integrates a single restored table into an existing database: names, sequences and foreign keys.
  * Its partitions and children are restored with it. */
 #include "sql/bind/expressions/collate.h"
-#include "sql/catalog/database_encoding.h"
+#include "sql/catalog/database_traits.h"
 #include "sql/catalog/named/collation.h"
 #include "sql/ddl/index.h"
 #include "sql/ddl/restore/internal.h"
@@ -421,7 +421,8 @@ static status warn_of_lost_values(const struct ddl *d, const struct table_desc *
 static bool has_other_collation(const struct catalog_restore *r, const struct ddl *d)
 {
     return !collation_same_locale(r->database->old.database->locale,
-                                  collation_default_locale(d->v, d->a));
+                                  collation_default_locale(d->v, d->a)) ||
+           r->database->old.database->has_c_ctype != catalog_traits(d->v).has_c_ctype;
 }
 
 /* Whether it stores values in the order of the default collation, apart from its indexes. */

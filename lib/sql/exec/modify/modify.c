@@ -301,7 +301,7 @@ static bool is_assigned(const struct modify_op *o, const struct batch *b, size_t
 
     if (o->plan->kind == QUERY_UPDATE)
         return has_key;
-    while (first < o->plan->actions + o->plan->action_count && first->is_matched)
+    while (first < o->plan->actions + o->plan->action_count && first->match != MERGE_ONLY_SOURCE)
         first++;
     return !has_key && first < o->plan->actions + o->plan->action_count && first->condition < 0;
 }
@@ -311,9 +311,11 @@ static status attempt_row(struct modify_op *o, const struct batch *b, size_t at)
     wide_input(o, b, at);
     if (o->plan->kind == QUERY_INSERT)
         return modify_insert_row(o, 0, o->plan->assignment_count);
+    if (o->plan->kind == QUERY_MERGE)
+        return o->is_view ? merge_view_row(o) : merge_row(o, b, at);
     if (o->is_view)
-        return modify_change_view_row(o);
-    return o->plan->kind == QUERY_MERGE ? merge_row(o, b, at) : modify_change_row(o, b, at);
+        return modify_change_view_row(o, o->plan->kind, 0, o->plan->assignment_count - o->columns);
+    return modify_change_row(o, b, at);
 }
 
 /* The weaker lock is released before waiting for the stronger one. Keeping it would stop the other

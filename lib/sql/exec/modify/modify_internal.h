@@ -26,34 +26,35 @@ struct destination {
 };
 
 struct modify_op {
-    struct op                 op;
-    const struct plan_modify *plan;
-    struct destination        named, *at;      /* `at`: that of the current row */
-    struct write_target      *target;          /* its target; `old` and `row` are its rows */
-    struct table_row          converted;       /* a member's row in the named table's layout */
-    size_t                    columns, inputs; /* of the named table; of the input */
-    struct eval             **assignments, **returning, **conflict_sets, **checks;
-    struct eval              *recheck, *conflict_where;
-    datum                    *wide; /* columns + MAX(inputs, columns + 1) */
-    bool                     *wide_nulls;
-    struct table_row          old, row;
-    struct row_shape          shape; /* RETURNING */
-    struct batch              raw;
-    struct kept_row          *kept;
-    size_t                    kept_count, kept_capacity, kept_at;
-    uint64_t                  row_count;
-    struct table_arbiters     arbiters;
-    size_t                    effects; /* among its own expressions: see struct eval_context */
-    size_t                    rows_to_assign; /* left in the batch, with this one; 0: unknown */
-    size_t                    pipelined_row;  /* the next row of a pipelined insert */
-    unsigned                  events;         /* TRIGGER_INSERT ...; 0: it has no triggers */
-    hlc_ts                    snapshot;       /* see modify_note_snapshot() */
+    struct op                  op;
+    const struct plan_modify  *plan;
+    struct destination         named, *at;      /* `at`: that of the current row */
+    struct write_target       *target;          /* its target; `old` and `row` are its rows */
+    struct table_row           converted;       /* a member's row in the named table's layout */
+    size_t                     columns, inputs; /* of the named table; of the input */
+    struct eval              **assignments, **returning, **conflict_sets, **checks;
+    struct eval               *recheck, *conflict_where;
+    datum                     *wide; /* columns + MAX(inputs, columns + 1) */
+    bool                      *wide_nulls;
+    struct table_row           old, row;
+    struct row_shape           shape; /* RETURNING */
+    struct batch               raw;
+    struct kept_row           *kept;
+    size_t                     kept_count, kept_capacity, kept_at;
+    uint64_t                   row_count;
+    const struct merge_action *merge_action; /* the running one; NULL: another statement */
+    struct table_arbiters      arbiters;
+    size_t                     effects; /* among its own expressions: see struct eval_context */
+    size_t                     rows_to_assign; /* left in the batch, with this one; 0: unknown */
+    size_t                     pipelined_row;  /* the next row of a pipelined insert */
+    unsigned                   events;         /* TRIGGER_INSERT ...; 0: it has no triggers */
+    hlc_ts                     snapshot;       /* see modify_note_snapshot() */
     /* The value of execution_calls() for the current row, if the input has run ahead of it; else
      * 0. */
-    uint64_t                  row_calls;
-    struct lines_ahead       *lines; /* modify_speculate.c; NULL: none were read ahead */
-    struct bulk_load         *load;  /* NULL: rows are inserted one by one */
-    bool                      has_tried_load;
+    uint64_t                   row_calls;
+    struct lines_ahead        *lines; /* modify_speculate.c; NULL: none were read ahead */
+    struct bulk_load          *load;  /* NULL: rows are inserted one by one */
+    bool                       has_tried_load;
     bool needs_columns;   /* of the stored row; a plain DELETE needs only its input */
     bool is_large;        /* a DELETE that has begun to write in bulk */
     bool has_seen_rows;   /* the input has read each row, and not only computed its key */
@@ -185,7 +186,8 @@ status modify_update_locked(struct modify_op *o) MUST_CHECK;
 status modify_delete_locked(struct modify_op *o) MUST_CHECK;
 status modify_update_row(struct modify_op *o, size_t first, size_t count) MUST_CHECK;
 /* The last assignments compute the old row: see bind/rewrite/trigger.h. */
-status modify_change_view_row(struct modify_op *o) MUST_CHECK;
+status modify_change_view_row(struct modify_op *o, enum query_kind kind, size_t first, size_t count)
+    MUST_CHECK;
 status modify_change_row(struct modify_op *o, const struct batch *b, size_t at) MUST_CHECK;
 
 /* ---- modify_insert.c ---- */
@@ -202,6 +204,7 @@ status modify_compute_constants(struct modify_op *o) MUST_CHECK;
  * version. */
 status merge_choose_before_lock(struct modify_op *o, slice key, const struct merge_action **out)
     MUST_CHECK;
+status merge_view_row(struct modify_op *o) MUST_CHECK;
 status merge_row(struct modify_op *o, const struct batch *b, size_t at) MUST_CHECK;
 
 /* ---- modify_prefetch.c ---- */

@@ -85,7 +85,7 @@ static status expect_merges(struct modify_op *o, const struct batch *b)
     for (size_t i = 0; i < o->plan->action_count; i++) {
         int condition = o->plan->actions[i].condition;
 
-        if (o->plan->actions[i].is_matched && condition >= 0 &&
+        if (o->plan->actions[i].match != MERGE_ONLY_SOURCE && condition >= 0 &&
             !expr_is_stable(o->plan->assignments[condition].value))
             return STATUS_OK;
     }

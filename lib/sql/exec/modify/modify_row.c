@@ -53,13 +53,30 @@ status modify_check_row(struct modify_op *o, enum row_check_kind kind)
     return write_check_row(o->target, o->op.rows, &o->row, o->plan->given);
 }
 
+static status compute_returned(struct modify_op *o, size_t i, const struct eval_row *wide,
+                               struct kept_row *r)
+{
+    struct sql_context *c = o->op.x->c;
+    const char         *outer = c->merge_action;
+    status              st;
+
+    if (o->merge_action != NULL)
+        c->merge_action = o->merge_action->kind == QUERY_INSERT   ? "INSERT"
+                          : o->merge_action->kind == QUERY_UPDATE ? "UPDATE"
+                                                                  : "DELETE";
+    st = eval_one(o->returning[i], wide, o->op.arena, &r->values[i], &r->nulls[i]);
+    c->merge_action = outer;
+    return st;
+}
+
 status modify_keep_returning(struct modify_op *o, const struct table_row *row)
 {
     size_t          n = o->plan->returning_count;
     struct eval_row wide = wide_row(o);
     struct kept_row r;
 
-    TRY_RETURN(modify_run_checks(o, ROW_CHECK_VIEW, row));
+    if (o->merge_action == NULL || o->merge_action->kind != QUERY_DELETE)
+        TRY_RETURN(modify_run_checks(o, ROW_CHECK_VIEW, row));
     o->row_count++;
     if (n == 0)
         return STATUS_OK;
@@ -67,7 +84,7 @@ status modify_keep_returning(struct modify_op *o, const struct table_row *row)
     r.values = arena_alloc(o->op.arena, n * (sizeof(datum) + sizeof(bool)) + 1);
     r.nulls = (bool *)(r.values + n);
     for (size_t i = 0; i < n; i++) {
-        TRY_RETURN(eval_one(o->returning[i], &wide, o->op.arena, &r.values[i], &r.nulls[i]));
+        TRY_RETURN(compute_returned(o, i, &wide, &r));
         if (!r.nulls[i] && o->shape.is_slice[i])
             r.values[i].s = arena_copy(o->op.arena, r.values[i].s);
     }
@@ -289,18 +306,18 @@ status modify_update_row(struct modify_op *o, size_t first, size_t count)
     return modify_update_locked(o);
 }
 
-status modify_change_view_row(struct modify_op *o)
+status modify_change_view_row(struct modify_op *o, enum query_kind kind, size_t first, size_t count)
 {
     struct eval_row   wide = wide_row(o);
-    size_t            count = o->plan->assignment_count - o->columns;
-    struct table_row *row = o->plan->kind == QUERY_UPDATE ? &o->row : NULL;
+    size_t            old = o->plan->assignment_count - o->columns - (o->plan->kind == QUERY_MERGE);
+    struct table_row *row = kind == QUERY_UPDATE ? &o->row : NULL;
     bool              proceeds;
 
     for (size_t i = 0; i < o->columns; i++)
-        TRY_RETURN(eval_one(o->assignments[count + i], &wide, o->op.rows, &o->old.values[i],
+        TRY_RETURN(eval_one(o->assignments[old + i], &wide, o->op.rows, &o->old.values[i],
                             &o->old.nulls[i]));
     copy_old_row(o);
-    TRY_RETURN(modify_assign(o, 0, count));
+    TRY_RETURN(modify_assign(o, first, count));
     TRY_RETURN(triggers_before_row(o->target, &o->old, row, o->op.rows, &proceeds));
     return proceeds ? modify_keep_returning(o, &o->row) : STATUS_OK;
 }

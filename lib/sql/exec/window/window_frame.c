@@ -5,6 +5,7 @@
 
 #include "sql/exec/window/window_internal.h"
 #include "sql/types/number/numeric.h"
+#include "sql/types/datetime/calendar.h"
 #include "sql/types/datetime/timetz.h"
 
 status frame_open(struct frame *f, struct op *op, const struct expr *call)
@@ -110,7 +111,25 @@ static status shift_by_function(struct sql_context *c, struct arena *a, uint32_t
 
 static bool is_nan(const struct type *t, datum v)
 {
-    return t->oid == OID_NUMERIC ? numeric_class(v.s) == NUMERIC_NAN : isnan(v.f);
+    return t->oid == OID_NUMERIC ? numeric_class(v.s) == NUMERIC_NAN
+                                 : (t->oid == OID_FLOAT4 || t->oid == OID_FLOAT8) && isnan(v.f);
+}
+
+/* Whether an infinite interval moves the opposite infinity. */
+static bool reaches_all(const struct sql_context *c, const struct type *t, datum key, datum offset,
+                        bool down)
+{
+    int sign = t->oid == OID_INTERVAL ? interval_infinity(c, key.iv)
+               : t->oid == OID_DATE   ? (DATE_IS_FINITE(key.i) ? 0
+                                         : key.i > 0           ? 1
+                                                               : -1)
+               : t->oid == OID_TIMESTAMP || t->oid == OID_TIMESTAMPTZ
+                   ? (TIMESTAMP_IS_FINITE(key.i) ? 0
+                      : key.i > 0                ? 1
+                                                 : -1)
+                   : 0;
+
+    return sign == (down ? 1 : -1) && interval_infinity(c, offset.iv) > 0;
 }
 
 /* `l` is the current key; move it `down` or up. Times do not wrap around midnight. */
@@ -119,6 +138,10 @@ static status shift_limit(struct sql_context *c, struct arena *a, datum offset, 
 {
     datum key = l->value;
 
+    if (reaches_all(c, l->type, key, offset, down)) {
+        l->kind = LIMIT_ANY_NUMBER;
+        return STATUS_OK;
+    }
     switch (l->type->oid) {
     case OID_FLOAT4:
     case OID_FLOAT8:

@@ -131,10 +131,29 @@ int64_t century_of(int64_t year, int64_t span);
 
 /* ---- intervals ---- */
 
+/* The time of day `us`, moved by `sign` times the interval. */
+static inline status time_add_interval(const struct sql_context *c, int64_t us, struct interval i,
+                                       int sign, int64_t *out)
+{
+    *out = time_wrap(us + sign * (i.us % US_PER_DAY));
+    return interval_infinity(c, i) == 0
+               ? STATUS_OK
+               : status_new(ST_DATETIME_OVERFLOW, "cannot add infinite interval to time");
+}
+
+/* The sum of two values of which at least one is infinite. Each is given by its sign, or 0. */
+static inline status interval_sum_of_infinities(int a, int b, datum *out)
+{
+    out->iv = interval_infinite(a + b);
+    return a + b != 0 ? STATUS_OK : datetime_overflow("interval");
+}
+
 /* Negate each part. The minimum values have no negation and stay unchanged, so that a sum that uses
  * them goes out of range, as in PostgreSQL. */
-static inline struct interval interval_negated(struct interval i)
+static inline struct interval interval_negated(const struct sql_context *c, struct interval i)
 {
+    if (interval_infinity(c, i) != 0)
+        return interval_infinite(-interval_infinity(c, i));
     return (struct interval){.us = (int64_t)(0 - (uint64_t)i.us),
                              .days = (int32_t)(0 - (uint32_t)i.days),
                              .months = (int32_t)(0 - (uint32_t)i.months)};

@@ -41,7 +41,7 @@ FN(date_pl_interval)
     int64_t us;
 
     TRY_RETURN(date_to_timestamp(args[0].i, &us));
-    return timestamp_add_interval(us, args[1].iv, &out->i);
+    return timestamp_add_interval(call->context, us, args[1].iv, &out->i);
 }
 
 FN(date_mi_interval)
@@ -49,28 +49,30 @@ FN(date_mi_interval)
     int64_t us;
 
     TRY_RETURN(date_to_timestamp(args[0].i, &us));
-    return timestamp_add_interval(us, interval_negated(args[1].iv), &out->i);
+    return timestamp_add_interval(call->context, us, interval_negated(call->context, args[1].iv),
+                                  &out->i);
 }
 
 FN(timestamp_pl_interval)
 {
-    return timestamp_add_interval(args[0].i, args[1].iv, &out->i);
+    return timestamp_add_interval(call->context, args[0].i, args[1].iv, &out->i);
 }
 
 FN(timestamp_mi_interval)
 {
-    return timestamp_add_interval(args[0].i, interval_negated(args[1].iv), &out->i);
+    return timestamp_add_interval(call->context, args[0].i,
+                                  interval_negated(call->context, args[1].iv), &out->i);
 }
 
 FN(timestamptz_pl_interval)
 {
-    return timestamptz_add_interval(zone_of(call), args[0].i, args[1].iv, &out->i);
+    return timestamptz_add_interval(call->context, zone_of(call), args[0].i, args[1].iv, &out->i);
 }
 
 FN(timestamptz_mi_interval)
 {
-    return timestamptz_add_interval(zone_of(call), args[0].i, interval_negated(args[1].iv),
-                                    &out->i);
+    return timestamptz_add_interval(call->context, zone_of(call), args[0].i,
+                                    interval_negated(call->context, args[1].iv), &out->i);
 }
 
 static status add_at_zone(struct fn_call *call, int64_t at, struct interval i, slice zone,
@@ -79,7 +81,7 @@ static status add_at_zone(struct fn_call *call, int64_t at, struct interval i, s
     const struct time_zone *tz;
 
     TRY_RETURN(zone_by_name(call, zone, &tz));
-    return timestamptz_add_interval(tz, at, i, &out->i);
+    return timestamptz_add_interval(call->context, tz, at, i, &out->i);
 }
 
 FN(timestamptz_pl_interval_at_zone)
@@ -89,17 +91,18 @@ FN(timestamptz_pl_interval_at_zone)
 
 FN(timestamptz_mi_interval_at_zone)
 {
-    return add_at_zone(call, args[0].i, interval_negated(args[1].iv), args[2].s, out);
+    return add_at_zone(call, args[0].i, interval_negated(call->context, args[1].iv), args[2].s,
+                       out);
 }
 
 FN(interval_pl_timestamp)
 {
-    return timestamp_add_interval(args[1].i, args[0].iv, &out->i);
+    return timestamp_add_interval(call->context, args[1].i, args[0].iv, &out->i);
 }
 
 FN(interval_pl_timestamptz)
 {
-    return timestamptz_add_interval(zone_of(call), args[1].i, args[0].iv, &out->i);
+    return timestamptz_add_interval(call->context, zone_of(call), args[1].i, args[0].iv, &out->i);
 }
 
 FN(interval_pl_date)
@@ -107,25 +110,22 @@ FN(interval_pl_date)
     int64_t us;
 
     TRY_RETURN(date_to_timestamp(args[1].i, &us));
-    return timestamp_add_interval(us, args[0].iv, &out->i);
+    return timestamp_add_interval(call->context, us, args[0].iv, &out->i);
 }
 
 FN(time_pl_interval)
 {
-    out->i = time_wrap(args[0].i + args[1].iv.us % US_PER_DAY);
-    return STATUS_OK;
+    return time_add_interval(call->context, args[0].i, args[1].iv, 1, &out->i);
 }
 
 FN(time_mi_interval)
 {
-    out->i = time_wrap(args[0].i - args[1].iv.us % US_PER_DAY);
-    return STATUS_OK;
+    return time_add_interval(call->context, args[0].i, args[1].iv, -1, &out->i);
 }
 
 FN(interval_pl_time_1848)
 {
-    out->i = time_wrap(args[1].i + args[0].iv.us % US_PER_DAY);
-    return STATUS_OK;
+    return time_add_interval(call->context, args[1].i, args[0].iv, 1, &out->i);
 }
 
 FN(time_mi_time)
@@ -134,13 +134,25 @@ FN(time_mi_time)
     return STATUS_OK;
 }
 
+static int infinity_of(int64_t us)
+{
+    return TIMESTAMP_IS_FINITE(us) ? 0 : us > 0 ? 1 : -1;
+}
+
+static status subtract_infinite(const struct fn_call *call, int64_t a, int64_t b, datum *out)
+{
+    return dialect_has(call->context, SINCE_17_INFINITE_INTERVALS)
+               ? interval_sum_of_infinities(infinity_of(a), -infinity_of(b), out)
+               : status_new(ST_DATETIME_OVERFLOW, "cannot subtract infinite timestamps");
+}
+
 /* The difference in days and time: days are 24 hours here, as in PostgreSQL. */
 FN(timestamp_mi)
 {
     int64_t us;
 
     if (!TIMESTAMP_IS_FINITE(args[0].i) || !TIMESTAMP_IS_FINITE(args[1].i))
-        return status_new(ST_DATETIME_OVERFLOW, "cannot subtract infinite timestamps");
+        return subtract_infinite(call, args[0].i, args[1].i, out);
     if (!checked_sub(args[0].i, args[1].i, &us))
         return datetime_overflow("interval");
     out->iv = (struct interval){.us = us % US_PER_DAY, .days = (int32_t)(us / US_PER_DAY)};
@@ -148,14 +160,16 @@ FN(timestamp_mi)
 }
 
 /* The difference in calendar years, months, days and time. */
-static status age(int64_t later, int64_t earlier, datum *out)
+static status age(const struct fn_call *call, int64_t later, int64_t earlier, datum *out)
 {
     struct civil a, b;
     bool         negative = later < earlier;
     int64_t      months, days, us, a_time, b_time;
 
     if (!TIMESTAMP_IS_FINITE(later) || !TIMESTAMP_IS_FINITE(earlier))
-        return datetime_overflow("timestamp");
+        return dialect_has(call->context, SINCE_17_INFINITE_INTERVALS)
+                   ? subtract_infinite(call, later, earlier, out)
+                   : datetime_overflow("timestamp");
     timestamp_to_civil(negative ? earlier : later, &a);
     timestamp_to_civil(negative ? later : earlier, &b);
     a_time = a.hour * US_PER_HOUR + a.minute * US_PER_MINUTE + a.second * US_PER_SECOND + a.us;
@@ -173,18 +187,19 @@ static status age(int64_t later, int64_t earlier, datum *out)
     }
     out->iv = (struct interval){.us = us, .days = (int32_t)days, .months = (int32_t)months};
     if (negative)
-        out->iv = interval_negated(out->iv);
+        out->iv = interval_negated(call->context, out->iv);
     return STATUS_OK;
 }
 
 FN(timestamp_age)
 {
-    return age(args[0].i, args[1].i, out);
+    return age(call, args[0].i, args[1].i, out);
 }
 
 FN(timestamptz_age)
 {
-    return age(utc_to_local(zone_of(call), args[0].i), utc_to_local(zone_of(call), args[1].i), out);
+    return age(call, utc_to_local(zone_of(call), args[0].i), utc_to_local(zone_of(call), args[1].i),
+               out);
 }
 
 /* age(x): from today's midnight. */
@@ -192,15 +207,15 @@ FN(age_timestamp)
 {
     int64_t now = utc_to_local(zone_of(call), txn_start(call));
 
-    return age(floor_div(now, US_PER_DAY) * US_PER_DAY, args[0].i, out);
+    return age(call, floor_div(now, US_PER_DAY) * US_PER_DAY, args[0].i, out);
 }
 
 FN(age_timestamptz)
 {
     int64_t now = utc_to_local(zone_of(call), txn_start(call));
 
-    return age(floor_div(now, US_PER_DAY) * US_PER_DAY, utc_to_local(zone_of(call), args[0].i),
-               out);
+    return age(call, floor_div(now, US_PER_DAY) * US_PER_DAY,
+               utc_to_local(zone_of(call), args[0].i), out);
 }
 
 struct series {
@@ -220,11 +235,13 @@ static status series_next(struct fn_call *call, void **cursor, const datum *args
     if (s == NULL) {
         if (step == 0)
             return status_new(ST_INVALID_PARAMETER_VALUE, "step size cannot equal zero");
+        if (interval_infinity(call->context, args[2].iv) != 0)
+            return status_new(ST_INVALID_PARAMETER_VALUE, "step size cannot be infinite");
         s = *cursor = ARENA_NEW(call->call_arena, struct series);
         s->at = args[0].i;
     } else {
-        TRY_RETURN(zone ? timestamptz_add_interval(tz, s->at, args[2].iv, &s->at)
-                        : timestamp_add_interval(s->at, args[2].iv, &s->at));
+        TRY_RETURN(zone ? timestamptz_add_interval(call->context, tz, s->at, args[2].iv, &s->at)
+                        : timestamp_add_interval(call->context, s->at, args[2].iv, &s->at));
     }
     if (step > 0 ? s->at > args[1].i : s->at < args[1].i)
         return STATUS_NO_DATA;

@@ -33,6 +33,6 @@ FN(timestamp_finite)
 
 FN(interval_finite)
 {
-    out->b = true;
+    out->b = interval_infinity(call->context, args[0].iv) == 0;
     return STATUS_OK;
 }

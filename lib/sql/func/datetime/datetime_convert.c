@@ -74,8 +74,7 @@ FN(time_interval)
 
 FN(interval_time)
 {
-    out->i = time_wrap(args[0].iv.us);
-    return STATUS_OK;
+    return time_add_interval(call->context, 0, args[0].iv, 1, &out->i);
 }
 
 FN(timestamp_scale)

@@ -204,7 +204,8 @@ FN(timestamptz_1176)
 
 /* The start of the bin that contains the timestamp. Bins are aligned to `origin`, and timestamps
  * before it round down too. */
-static status bin(struct interval stride, int64_t t, int64_t origin, int64_t *out)
+static status bin(const struct fn_call *call, struct interval stride, int64_t t, int64_t origin,
+                  int64_t *out)
 {
     int64_t width, distance, rest;
 
@@ -213,6 +214,9 @@ static status bin(struct interval stride, int64_t t, int64_t origin, int64_t *ou
         return STATUS_OK;
     if (!TIMESTAMP_IS_FINITE(origin))
         return status_new(ST_DATETIME_OVERFLOW, "origin out of range");
+    if (interval_infinity(call->context, stride) != 0)
+        return status_new(ST_DATETIME_OVERFLOW,
+                          "timestamps cannot be binned into infinite intervals");
     if (stride.months != 0)
         return status_new(ST_FEATURE_NOT_SUPPORTED, "timestamps cannot be binned into intervals "
                                                     "containing months or years");
@@ -234,7 +238,7 @@ static status bin(struct interval stride, int64_t t, int64_t origin, int64_t *ou
 
 FN(timestamp_bin)
 {
-    return bin(args[0].iv, args[1].i, args[2].i, &out->i);
+    return bin(call, args[0].iv, args[1].i, args[2].i, &out->i);
 }
 
 FN(date_larger)
@@ -309,9 +313,10 @@ static status read_period(struct fn_call *call, const datum *args, const bool *n
     if (p->end_null)
         return STATUS_OK;
     if (kind == END_TIMESTAMP_PLUS)
-        return timestamp_add_interval(p->begin, args[1].iv, &p->end);
+        return timestamp_add_interval(call->context, p->begin, args[1].iv, &p->end);
     if (kind == END_TIMESTAMPTZ_PLUS)
-        return timestamptz_add_interval(zone_of(call), p->begin, args[1].iv, &p->end);
+        return timestamptz_add_interval(call->context, zone_of(call), p->begin, args[1].iv,
+                                        &p->end);
     p->end = time_wrap(p->begin + args[1].iv.us % US_PER_DAY);
     return STATUS_OK;
 }

@@ -282,6 +282,11 @@ static status part_of_interval(struct fn_call *call, slice name, struct interval
 {
     enum datetime_unit unit = datetime_unit_find(name);
 
+    if (interval_infinity(call->context, i) != 0 &&
+        (unit <= UNIT_MILLENNIUM || unit == UNIT_EPOCH) && unit != UNIT_WEEK &&
+        infinite_part(unit == UNIT_HOUR || unit == UNIT_DAY ? UNIT_YEAR : unit,
+                      interval_infinity(call->context, i), true, p))
+        return STATUS_OK;
     if (time_part(unit, i.us, p))
         return STATUS_OK;
     switch (unit) {

@@ -126,6 +126,9 @@ FN(interval_trunc)
                              "Months usually have fractional weeks.");
     if (field > UNIT_MILLENNIUM)
         return unit_refused(call, args[0].s, "interval");
+    out->iv = i;
+    if (interval_infinity(call->context, i) != 0)
+        return STATUS_OK;
     if (field < UNIT_DAY)
         i.us = i.us / us_units[field] * us_units[field];
     else

@@ -4,12 +4,16 @@
 #include "base/checked.h"
 #include "sql/func/datetime/datetime.h"
 
-static status interval_add(struct interval a, struct interval b, datum *out)
+static status interval_add(const struct fn_call *call, struct interval a, struct interval b,
+                           datum *out)
 {
     struct interval r;
 
+    if (interval_infinity(call->context, a) != 0 || interval_infinity(call->context, b) != 0)
+        return interval_sum_of_infinities(interval_infinity(call->context, a),
+                                          interval_infinity(call->context, b), out);
     if (!checked_add(a.us, b.us, &r.us) || !checked_add(a.days, b.days, &r.days) ||
-        !checked_add(a.months, b.months, &r.months))
+        !checked_add(a.months, b.months, &r.months) || interval_infinity(call->context, r) != 0)
         return datetime_overflow("interval");
     out->iv = r;
     return STATUS_OK;
@@ -17,15 +21,18 @@ static status interval_add(struct interval a, struct interval b, datum *out)
 
 FN(interval_pl)
 {
-    return interval_add(args[0].iv, args[1].iv, out);
+    return interval_add(call, args[0].iv, args[1].iv, out);
 }
 
 FN(interval_mi)
 {
     struct interval a = args[0].iv, b = args[1].iv;
 
+    if (interval_infinity(call->context, a) != 0 || interval_infinity(call->context, b) != 0)
+        return interval_add(call, a, interval_negated(call->context, b), out);
     if (!checked_sub(a.us, b.us, &out->iv.us) || !checked_sub(a.days, b.days, &out->iv.days) ||
-        !checked_sub(a.months, b.months, &out->iv.months))
+        !checked_sub(a.months, b.months, &out->iv.months) ||
+        interval_infinity(call->context, out->iv) != 0)
         return datetime_overflow("interval");
     return STATUS_OK;
 }
@@ -34,10 +41,14 @@ FN(interval_um)
 {
     struct interval i = args[0].iv;
 
-    if (i.us == INT64_MIN || i.days == INT32_MIN || i.months == INT32_MIN)
+    if (interval_infinity(call->context, i) == 0 &&
+        (i.us == INT64_MIN || i.days == INT32_MIN || i.months == INT32_MIN))
         return datetime_overflow("interval");
-    out->iv = interval_negated(i);
-    return STATUS_OK;
+    out->iv = interval_negated(call->context, i);
+    return interval_infinity(call->context, i) == 0 &&
+                   interval_infinity(call->context, out->iv) != 0
+               ? datetime_overflow("interval")
+               : STATUS_OK;
 }
 
 /* Fractional months become days (30 per month), and fractional days become time. The arguments are
@@ -68,20 +79,25 @@ static status interval_from_parts(double months, double days, double us, datum *
     return STATUS_OK;
 }
 
+static status multiply(const struct fn_call *call, struct interval i, double f, datum *out)
+{
+    int128_t span = interval_span(i);
+
+    if (interval_infinity(call->context, i) == 0 &&
+        !(isinf(f) && dialect_has(call->context, SINCE_17_INFINITE_INTERVALS)))
+        return interval_from_parts(i.months * f, i.days * f, (double)i.us * f, out);
+    out->iv = interval_infinite((span > 0) == (f > 0) ? 1 : -1);
+    return span == 0 || f == 0 || isnan(f) ? datetime_overflow("interval") : STATUS_OK;
+}
+
 FN(interval_mul)
 {
-    struct interval i = args[0].iv;
-    double          f = args[1].f;
-
-    return interval_from_parts(i.months * f, i.days * f, (double)i.us * f, out);
+    return multiply(call, args[0].iv, args[1].f, out);
 }
 
 FN(mul_d_interval)
 {
-    struct interval i = args[1].iv;
-    double          f = args[0].f;
-
-    return interval_from_parts(i.months * f, i.days * f, (double)i.us * f, out);
+    return multiply(call, args[1].iv, args[0].f, out);
 }
 
 FN(interval_div)
@@ -91,12 +107,17 @@ FN(interval_div)
 
     if (f == 0)
         return status_new(ST_DIVISION_BY_ZERO, "division by zero");
+    if (interval_infinity(call->context, i) != 0)
+        return multiply(call, i, 1 / f, out);
     return interval_from_parts(i.months / f, i.days / f, (double)i.us / f, out);
 }
 FN(interval_justify_hours)
 {
     struct interval i = args[0].iv;
 
+    out->iv = i;
+    if (interval_infinity(call->context, i) != 0)
+        return STATUS_OK;
     if (!checked_add(i.days, (int32_t)(i.us / US_PER_DAY), &i.days))
         return datetime_overflow("interval");
     i.us %= US_PER_DAY;
@@ -115,6 +136,9 @@ FN(interval_justify_days)
 {
     struct interval i = args[0].iv;
 
+    out->iv = i;
+    if (interval_infinity(call->context, i) != 0)
+        return STATUS_OK;
     if (!checked_add(i.months, i.days / 30, &i.months))
         return datetime_overflow("interval");
     i.days %= 30;
@@ -135,6 +159,9 @@ FN(interval_justify_interval)
     struct interval i = args[0].iv;
     int64_t         days, months;
 
+    out->iv = i;
+    if (interval_infinity(call->context, i) != 0)
+        return STATUS_OK;
     days = i.days + i.us / US_PER_DAY;
     i.us %= US_PER_DAY;
     months = i.months + days / 30;
@@ -161,7 +188,7 @@ FN(interval_justify_interval)
 
 FN(interval_scale)
 {
-    out->iv = interval_apply_typmod(args[0].iv, (int32_t)args[1].i);
+    out->iv = interval_apply_typmod(call->context, args[0].iv, (int32_t)args[1].i);
     return STATUS_OK;
 }
 
@@ -193,7 +220,7 @@ static status interval_sum_update(UNUSED struct fn_call *call, void *state, cons
     if (nulls[0])
         return STATUS_OK;
     s->count++;
-    return interval_add(s->sum.iv, args[0].iv, &s->sum);
+    return interval_add(call, s->sum.iv, args[0].iv, &s->sum);
 }
 
 static status interval_sum_combine(UNUSED struct fn_call *call, void *state, const void *other)
@@ -202,7 +229,7 @@ static status interval_sum_combine(UNUSED struct fn_call *call, void *state, con
     const struct interval_sum *o = other;
 
     s->count += o->count;
-    return interval_add(s->sum.iv, o->sum.iv, &s->sum);
+    return interval_add(call, s->sum.iv, o->sum.iv, &s->sum);
 }
 
 static status interval_sum_finish(UNUSED struct fn_call *call, void *state, datum *out, bool *null)
@@ -214,12 +241,13 @@ static status interval_sum_finish(UNUSED struct fn_call *call, void *state, datu
     return STATUS_OK;
 }
 
-static status interval_avg_finish(UNUSED struct fn_call *call, void *state, datum *out, bool *null)
+static status interval_avg_finish(struct fn_call *call, void *state, datum *out, bool *null)
 {
     const struct interval_sum *s = state;
 
     *null = s->count == 0;
-    if (s->count == 0)
+    *out = s->sum;
+    if (s->count == 0 || interval_infinity(call->context, s->sum.iv) != 0)
         return STATUS_OK;
     return interval_from_parts((double)s->sum.iv.months / (double)s->count,
                                (double)s->sum.iv.days / (double)s->count,

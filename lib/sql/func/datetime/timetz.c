@@ -4,18 +4,23 @@
 #include "sql/func/datetime/datetime.h"
 #include "sql/types/ops.h"
 
+static status move_by(struct fn_call *call, const datum *args, int sign, datum *out)
+{
+    int64_t us;
+
+    TRY_RETURN(time_add_interval(call->context, timetz_us(args[0]), args[1].iv, sign, &us));
+    *out = timetz_pack(call->arena, us, timetz_west_s(args[0]));
+    return STATUS_OK;
+}
+
 FN(timetz_pl_interval)
 {
-    *out = timetz_pack(call->arena, time_wrap(timetz_us(args[0]) + args[1].iv.us % US_PER_DAY),
-                       timetz_west_s(args[0]));
-    return STATUS_OK;
+    return move_by(call, args, 1, out);
 }
 
 FN(timetz_mi_interval)
 {
-    *out = timetz_pack(call->arena, time_wrap(timetz_us(args[0]) - args[1].iv.us % US_PER_DAY),
-                       timetz_west_s(args[0]));
-    return STATUS_OK;
+    return move_by(call, args, -1, out);
 }
 
 FN(interval_pl_timetz_2547)
@@ -89,6 +94,12 @@ static datum at_offset(struct fn_call *call, datum v, int32_t west_s)
 }
 
 /* For a zone with a varying offset, use the current offset. */
+FN(timetz_at_local)
+{
+    *out = at_offset(call, args[0], -time_zone_offset_at(zone_of(call), txn_start(call), NULL));
+    return STATUS_OK;
+}
+
 FN(timetz_zone)
 {
     const struct time_zone *tz;

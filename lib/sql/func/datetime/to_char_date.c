@@ -409,7 +409,7 @@ FN(interval_to_char)
     struct interval   i = args[0].iv;
     struct date_parts m = {.is_interval = true, .zone_name = ""};
 
-    *null = args[1].s.size == 0;
+    *null = args[1].s.size == 0 || interval_infinity(call->context, i) != 0;
     if (*null)
         return STATUS_OK;
     m.c.year = i.months / 12;

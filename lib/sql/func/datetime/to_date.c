@@ -29,6 +29,7 @@ struct reading {
     size_t                      position;
     const struct template_node *node;
     struct fields               f;
+    const struct time_zone     *zone;  /* of an abbreviation whose offset has changed; else NULL */
     bool                        fixed; /* FX */
     bool is_exact; /* SQL/JSON: separators must match, and text and template must end together */
     int  skipped;  /* characters skipped in addition to the template's */
@@ -268,6 +269,36 @@ static status read_zone_hours(struct reading *r)
     return read_int_of(r, 2, &r->f.zone_hours, NULL);
 }
 
+/* An offset such as -05:30, or the longest abbreviation that the text begins with. */
+static status read_whole_zone(struct reading *r, bool may_be_abbreviated)
+{
+    enum { ABBREVIATION_SIZE_MAX = 10 };
+    struct time_abbreviation found;
+
+    for (size_t size = strnlen(r->at, ABBREVIATION_SIZE_MAX); may_be_abbreviated && size > 0;
+         size--) {
+        if (!time_zone_abbreviation(slice_make(r->at, size), &found))
+            continue;
+        r->at += size;
+        r->f.zone_sign = found.east_s < 0 ? -1 : 1;
+        r->f.zone_hours = abs(found.east_s) / 3600;
+        r->f.zone_minutes = abs(found.east_s) / 60 % 60;
+        return found.changes ? time_zone_find_abbreviated(r->call->context->time_zones,
+                                                          slice_cstr(found.name), &r->zone)
+                             : STATUS_OK;
+    }
+    if (may_be_abbreviated && ascii_is_letter(*r->at))
+        return status_detail(status_new(ST_INVALID_DATETIME_FORMAT,
+                                        "invalid value \"%s\" for \"%s\"", r->at,
+                                        r->node->pattern->text),
+                             "Time zone abbreviation is not recognized.");
+    TRY_RETURN(read_zone_hours(r));
+    if (*r->at != ':')
+        return STATUS_OK;
+    r->at++;
+    return read_int_of(r, 2, &r->f.zone_minutes, NULL);
+}
+
 static status read_iso_weekday(struct reading *r)
 {
     TRY_RETURN(read_int_of(r, 1, &r->f.d, NULL));
@@ -335,7 +366,9 @@ static status read_pattern(struct reading *r)
         return read_int(r, &f->ssss);
     case D_TZ:
     case D_OF:
-        return only_in_to_char(r);
+        return dialect_reads(r->call->context, SINCE_17_DATETIME_INPUT)
+                   ? read_whole_zone(r, p == D_TZ)
+                   : only_in_to_char(r);
     case D_TZH:
         return read_zone_hours(r);
     case D_TZM:
@@ -705,8 +738,10 @@ FN(to_timestamp)
     out->i = civil_to_timestamp(&(struct civil){.year = d.year, .month = d.month, .day = d.day});
     if (out->i < TIMESTAMP_MIN || out->i >= TIMESTAMP_END)
         return datetime_overflow("timestamp");
-    offset_s = r.f.zone_sign != 0 ? r.f.zone_sign * (r.f.zone_hours * 3600 + r.f.zone_minutes * 60)
-                                  : time_zone_offset_local(zone_of(call), out->i + time_us);
+    offset_s = r.zone != NULL ? time_zone_offset_local(r.zone, out->i + time_us)
+               : r.f.zone_sign != 0
+                   ? r.f.zone_sign * (r.f.zone_hours * 3600 + r.f.zone_minutes * 60)
+                   : time_zone_offset_local(zone_of(call), out->i + time_us);
     out->i += time_us - offset_s * US_PER_SECOND;
     if (r.f.fraction_digits != 0)
         out->i = us_round(out->i, r.f.fraction_digits);

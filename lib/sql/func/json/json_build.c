@@ -256,8 +256,8 @@ static status convert(struct fn_call *call, const struct type *t, datum v, bool 
                              : arena_try_copy(a, buf_slice(&text), out);
 }
 
-static status add_value(struct fn_call *call, struct jsonb_list *l, const struct type *t, datum v,
-                        bool null)
+status json_add_value(struct fn_call *call, struct jsonb_list *l, const struct type *t, datum v,
+                      bool null)
 {
     slice part;
 
@@ -266,8 +266,7 @@ static status add_value(struct fn_call *call, struct jsonb_list *l, const struct
     return jsonb_list_add(call->arena, l, part);
 }
 
-/* Keys are kept without quotes for both types. */
-static status add_key(struct fn_call *call, struct jsonb_list *l, const struct type *t, datum v)
+status json_add_key(struct fn_call *call, struct jsonb_list *l, const struct type *t, datum v)
 {
     struct buf text SCOPED(buf);
     slice           key;
@@ -281,9 +280,8 @@ static status add_key(struct fn_call *call, struct jsonb_list *l, const struct t
     return jsonb_list_add(call->arena, l, key);
 }
 
-/* For json, `padding` is written inside the braces. */
-static status return_object(struct fn_call *call, struct jsonb_list *members, const char *padding,
-                            datum *out)
+status json_return_object(struct fn_call *call, struct jsonb_list *members, const char *padding,
+                          datum *out)
 {
     struct buf text SCOPED(buf);
 
@@ -303,9 +301,8 @@ static status return_object(struct fn_call *call, struct jsonb_list *members, co
     return fn_return_text(call, buf_slice(&text), out);
 }
 
-/* For json, `breaks_lines` starts a new line before each non-null element except the first. */
-static status return_array(struct fn_call *call, const struct jsonb_list *elements,
-                           bool breaks_lines, datum *out)
+status json_return_array(struct fn_call *call, const struct jsonb_list *elements, bool breaks_lines,
+                         datum *out)
 {
     struct buf text SCOPED(buf);
 
@@ -385,8 +382,9 @@ FN(json_build_array)
     if (*null)
         return STATUS_OK;
     for (size_t i = 0; i < in.count; i++)
-        TRY_RETURN(add_value(call, &l, type_at_argument(call, &in, i), in.values[i], in.nulls[i]));
-    return return_array(call, &l, false, out);
+        TRY_RETURN(
+            json_add_value(call, &l, type_at_argument(call, &in, i), in.values[i], in.nulls[i]));
+    return json_return_array(call, &l, false, out);
 }
 
 static status null_key_argument(const struct fn_call *call, size_t number)
@@ -413,12 +411,12 @@ FN(json_build_object)
         const struct type *t = type_at_argument(call, &in, i);
 
         if (i % 2 != 0)
-            TRY_RETURN(add_value(call, &l, t, in.values[i], in.nulls[i]));
+            TRY_RETURN(json_add_value(call, &l, t, in.values[i], in.nulls[i]));
         else
             TRY_RETURN(in.nulls[i] ? null_key_argument(call, i + 1)
-                                   : add_key(call, &l, t, in.values[i]));
+                                   : json_add_key(call, &l, t, in.values[i]));
     }
-    return return_object(call, &l, "", out);
+    return json_return_object(call, &l, "", out);
 }
 
 /* Member i has keys[i * step] and values[i * step]. */
@@ -431,9 +429,9 @@ static status object_of_texts(struct fn_call *call, const struct arguments *keys
         if (keys->nulls[i])
             return status_new(ST_NULL_NOT_ALLOWED, "null value not allowed for object key");
         TRY_RETURN(jsonb_list_add(call->arena, &l, keys->values[i].s));
-        TRY_RETURN(add_value(call, &l, values->element, values->values[i], values->nulls[i]));
+        TRY_RETURN(json_add_value(call, &l, values->element, values->values[i], values->nulls[i]));
     }
-    return return_object(call, &l, "", out);
+    return json_return_object(call, &l, "", out);
 }
 
 FN(json_object)
@@ -487,7 +485,7 @@ static status parts_combine(struct fn_call *call, void *state, const void *other
 static status elements_update(struct fn_call *call, void *state, const datum *args,
                               const bool *nulls)
 {
-    return add_value(call, state, arg_type(call, 0), args[0], nulls[0]);
+    return json_add_value(call, state, arg_type(call, 0), args[0], nulls[0]);
 }
 
 static status elements_finish(struct fn_call *call, void *state, datum *out, bool *null)
@@ -495,7 +493,8 @@ static status elements_finish(struct fn_call *call, void *state, datum *out, boo
     const struct jsonb_list *l = state;
 
     *null = l->count == 0;
-    return *null ? STATUS_OK : return_array(call, l, form_of(arg_type(call, 0)) >= FORM_ARRAY, out);
+    return *null ? STATUS_OK
+                 : json_return_array(call, l, form_of(arg_type(call, 0)) >= FORM_ARRAY, out);
 }
 
 AGGREGATE(json_agg) = {
@@ -510,8 +509,8 @@ static status members_update(struct fn_call *call, void *state, const datum *arg
 {
     if (nulls[0])
         return JSON_REFUSE("field name must not be null");
-    TRY_RETURN(add_key(call, state, arg_type(call, 0), args[0]));
-    return add_value(call, state, arg_type(call, 1), args[1], nulls[1]);
+    TRY_RETURN(json_add_key(call, state, arg_type(call, 0), args[0]));
+    return json_add_value(call, state, arg_type(call, 1), args[1], nulls[1]);
 }
 
 static status members_finish(struct fn_call *call, void *state, datum *out, bool *null)
@@ -519,7 +518,7 @@ static status members_finish(struct fn_call *call, void *state, datum *out, bool
     struct jsonb_list *l = state;
 
     *null = l->count == 0;
-    return *null ? STATUS_OK : return_object(call, l, " ", out);
+    return *null ? STATUS_OK : json_return_object(call, l, " ", out);
 }
 
 AGGREGATE(json_object_agg) = {
@@ -561,7 +560,7 @@ static status strict_elements_finish(struct fn_call *call, void *state, datum *o
     *null = all->count == 0;
     TRY_RETURN(without_skipped(call, all, 1, &kept));
     return *null ? STATUS_OK
-                 : return_array(call, &kept, form_of(arg_type(call, 0)) >= FORM_ARRAY, out);
+                 : json_return_array(call, &kept, form_of(arg_type(call, 0)) >= FORM_ARRAY, out);
 }
 
 AGGREGATE(json_agg_strict) = {
@@ -576,7 +575,7 @@ static status strict_members_update(struct fn_call *call, void *state, const dat
 {
     if (nulls[0] || !nulls[1])
         return members_update(call, state, args, nulls);
-    TRY_RETURN(add_key(call, state, arg_type(call, 0), args[0]));
+    TRY_RETURN(json_add_key(call, state, arg_type(call, 0), args[0]));
     return jsonb_list_add(call->arena, state, SLICE_EMPTY);
 }
 
@@ -587,7 +586,7 @@ static status strict_members_finish(struct fn_call *call, void *state, datum *ou
 
     *null = all->count == 0;
     TRY_RETURN(without_skipped(call, all, 2, &kept));
-    return *null ? STATUS_OK : return_object(call, &kept, " ", out);
+    return *null ? STATUS_OK : json_return_object(call, &kept, " ", out);
 }
 
 static status duplicate_key(const struct fn_call *call, slice key)
@@ -604,14 +603,13 @@ static status duplicate_key(const struct fn_call *call, slice key)
         "22030");
 }
 
-static status unique_members_finish(struct fn_call *call, void *state, datum *out, bool *null)
+status json_refuse_duplicates(struct fn_call *call, const slice *items, size_t count, size_t step)
 {
-    const struct jsonb_list *all = state;
-    struct jsonb_list        keys = {0};
+    struct jsonb_list keys = {0};
 
-    for (size_t i = 0; i < all->count; i += 2) {
+    for (size_t i = 0; i < count; i += step) {
         TRY_RETURN(fn_work(call, 1));
-        TRY_RETURN(jsonb_list_add(call->arena, &keys, all->items[i]));
+        TRY_RETURN(jsonb_list_add(call->arena, &keys, items[i]));
     }
     TRY_RETURN(sort_yielding(call->arena, keys.items, keys.count, sizeof *keys.items,
                              sort_compare_slice, NULL));
@@ -620,6 +618,14 @@ static status unique_members_finish(struct fn_call *call, void *state, datum *ou
         if (slice_eq(keys.items[i - 1], keys.items[i]))
             return duplicate_key(call, keys.items[i]);
     }
+    return STATUS_OK;
+}
+
+static status unique_members_finish(struct fn_call *call, void *state, datum *out, bool *null)
+{
+    const struct jsonb_list *all = state;
+
+    TRY_RETURN(json_refuse_duplicates(call, all->items, all->count, 2));
     return strict_members_finish(call, state, out, null);
 }
 

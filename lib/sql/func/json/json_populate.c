@@ -297,6 +297,22 @@ static status populate(struct fn_call *call, struct target to, slice doc, struct
     return domain_check(call->context, declared, f->value, f->is_null);
 }
 
+status json_populate_value(const struct fn_call *call, uint32_t type, int32_t typmod, slice jsonb,
+                           datum *out, bool *null)
+{
+    static const uint32_t        from = OID_JSONB;
+    static const struct function reader = {
+        .name = "json_query", .arg_count = 1, .arg_types = &from};
+    struct fn_call inner = {
+        .context = call->context, .fn = &reader, .arena = call->arena, .call_arena = call->arena};
+    struct field f = {.is_null = true};
+
+    TRY_RETURN(populate(&inner, (struct target){type_by_oid(type), typmod, "value"}, jsonb, &f));
+    *out = f.value;
+    *null = f.is_null;
+    return STATUS_OK;
+}
+
 /* ---- functions ---- */
 
 static status return_row(struct fn_call *call, struct field base, slice doc, datum *out)

@@ -1,4 +1,4 @@
-/* lib/sql/func/json/jsonpath.h: the SQL/JSON path language (PostgreSQL 15, sections 8.14.7 and
+/* lib/sql/func/json/jsonpath.h: the SQL/JSON path language (PostgreSQL 17, sections 8.14.7 and
  * 9.16.2).
  *
  * A jsonpath datum is the path's text as it was written. jsonpath_parse() turns it into a tree.
@@ -33,6 +33,17 @@
     X(FLOOR, "floor", PATH_TIGHTEST)                                                               \
     X(CEILING, "ceiling", PATH_TIGHTEST)                                                           \
     X(DATETIME, "datetime", PATH_TIGHTEST)                                                         \
+    X(BIGINT, "bigint", PATH_TIGHTEST)                                                             \
+    X(BOOLEAN, "boolean", PATH_TIGHTEST)                                                           \
+    X(DECIMAL, "decimal", PATH_TIGHTEST)                                                           \
+    X(INTEGER, "integer", PATH_TIGHTEST)                                                           \
+    X(NUMBER, "number", PATH_TIGHTEST)                                                             \
+    X(STRING, "string", PATH_TIGHTEST)                                                             \
+    X(DATE, "date", PATH_TIGHTEST)                                                                 \
+    X(TIME, "time", PATH_TIGHTEST)                                                                 \
+    X(TIME_TZ, "time_tz", PATH_TIGHTEST)                                                           \
+    X(TIMESTAMP, "timestamp", PATH_TIGHTEST)                                                       \
+    X(TIMESTAMP_TZ, "timestamp_tz", PATH_TIGHTEST)                                                 \
     X(KEYVALUE, "keyvalue", PATH_TIGHTEST)                                                         \
     /* Arithmetic. */                                                                              \
     X(PLUS, "+", 5)                                                                                \
@@ -68,6 +79,11 @@ enum path_kind {
 const char *path_kind_text(enum path_kind kind);
 int         path_kind_precedence(enum path_kind kind);
 
+static inline bool path_converts_datetime(enum path_kind kind)
+{
+    return kind >= PATH_DATE && kind <= PATH_TIMESTAMP_TZ;
+}
+
 #define PATH_LEVEL_LAST  UINT32_MAX /* .**{last} */
 #define PATH_REGEX_FLAGS "ismxq"
 
@@ -87,6 +103,8 @@ struct path_node {
     uint32_t                first_level, last_level; /* DESCENDANTS */
     unsigned                flags; /* LIKE_REGEX: a bit for each of PATH_REGEX_FLAGS */
     struct regex           *regex;
+    int64_t                 numbers[2]; /* the precision and scale of a method */
+    size_t                  number_count;
     bool                    has_template;
     const struct template **templates; /* DATETIME: built on first use */
 };
@@ -94,6 +112,7 @@ struct path_node {
 struct jsonpath {
     struct arena     *arena; /* holds the tree */
     bool              is_strict;
+    bool              is_newer; /* it uses SINCE_17_JSONPATH */
     struct path_node *root;
 };
 
@@ -102,6 +121,9 @@ struct jsonpath {
  * MAY_YIELD. */
 status jsonpath_parse(struct sql_context *c, struct arena *a, slice text, struct jsonpath *out)
     MUST_CHECK;
+
+/* The same for an argument. The call site caches the path of its first row, in call->state. */
+status jsonpath_of_call(struct fn_call *call, slice text, const struct jsonpath **out) MUST_CHECK;
 
 /* ---- dates and times (jsonpath_datetime.c) ---- */
 
@@ -123,5 +145,58 @@ status path_datetime_read(struct fn_call *call, const struct path_node *node, sl
  * has a zone and the function may not use the session's zone. */
 status path_datetime_compare(struct fn_call *call, struct path_datetime a, struct path_datetime b,
                              bool *are_comparable, int *order) MUST_CHECK;
+
+static inline bool path_type_has_zone(uint32_t type)
+{
+    return type == OID_TIMETZ || type == OID_TIMESTAMPTZ;
+}
+
+/* The same error for a conversion. */
+status path_need_session_zone(const struct fn_call *call, uint32_t from, uint32_t to) MUST_CHECK;
+
+/* ---- evaluation (jsonpath_eval.c). Results are in call->arena. MAY_YIELD. ---- */
+
+struct path_item {
+    slice                       json;     /* for a date or time: its text, as a string */
+    const struct path_datetime *datetime; /* NULL: not a date or time */
+};
+
+struct path_items {
+    size_t            count, capacity;
+    struct path_item *overflow; /* all items, once `first_items` is too small */
+    struct path_item  first_items[2];
+    bool              wants_one; /* only existence matters */
+};
+
+static inline struct path_item *path_item_at(struct path_items *l, size_t i)
+{
+    return l->overflow != NULL ? &l->overflow[i] : &l->first_items[i];
+}
+
+struct path_variables {
+    const struct path_variable {
+        slice            name;
+        struct path_item value;
+    } * items;
+    size_t count;
+};
+
+status path_item_of_datetime(struct fn_call *call, struct path_datetime m, struct path_item *out)
+    MUST_CHECK;
+/* Add the items that the path finds to `out`. An error of class 22 means that the document does not
+ * match the path, unless *is_fatal. */
+status jsonpath_query(struct fn_call *call, const struct jsonpath *path, slice document,
+                      struct path_variables variables, struct path_items *out, bool *is_fatal)
+    MUST_CHECK;
+
+/* ---- methods that convert an item (jsonpath_convert.c) ---- */
+
+/* The typmod for the method's numbers; -1 without any. */
+status path_method_typmod(const struct path_node *n, int32_t *out) MUST_CHECK;
+status path_convert_scalar(struct fn_call *call, const struct path_node *n, struct path_item v,
+                           int32_t typmod, slice *out) MUST_CHECK;
+/* *m was read from `text`. */
+status path_convert_datetime(struct fn_call *call, const struct path_node *n, slice text,
+                             int32_t typmod, struct path_datetime *m) MUST_CHECK;
 
 #endif

@@ -161,23 +161,23 @@ status path_datetime_read(struct fn_call *call, const struct path_node *node, sl
 
 /* ---- order ---- */
 
-static bool has_zone(uint32_t type)
+/* Only stable functions, such as jsonb_path_query_tz(), may use the session's zone. */
+status path_need_session_zone(const struct fn_call *call, uint32_t from, uint32_t to)
 {
-    return type == OID_TIMETZ || type == OID_TIMESTAMPTZ;
+    if (call->fn->volatility != VOLATILITY_IMMUTABLE)
+        return STATUS_OK;
+    return status_hint(status_new(ST_FEATURE_NOT_SUPPORTED,
+                                  "cannot convert value from %s to %s without time zone usage",
+                                  type_by_oid(from)->name, type_by_oid(to)->name),
+                       "Use *_tz() function for time zone support.");
 }
 
-/* Interpret a value without a zone in the session's zone. Only the stable *_tz() functions may do
- * this. */
+/* Interpret a value without a zone in the session's zone. */
 static status apply_session_zone(struct fn_call *call, struct path_datetime *m, uint32_t type)
 {
-    const struct time_zone *zone =
-        call->fn->volatility != VOLATILITY_IMMUTABLE ? zone_of(call) : NULL;
+    TRY_RETURN(path_need_session_zone(call, m->type, type));
+    const struct time_zone *zone = zone_of(call);
 
-    if (call->fn->volatility == VOLATILITY_IMMUTABLE)
-        return status_hint(status_new(ST_FEATURE_NOT_SUPPORTED,
-                                      "cannot convert value from %s to %s without time zone usage",
-                                      type_by_oid(m->type)->name, type_by_oid(type)->name),
-                           "Use *_tz() function for time zone support.");
     if (type == OID_TIMETZ) {
         int64_t today = us_to_date(utc_to_local(zone, txn_start(call))) * US_PER_DAY;
 
@@ -200,9 +200,9 @@ status path_datetime_compare(struct fn_call *call, struct path_datetime a, struc
         a.value.i = date_to_us(a.value.i);
     if (b.type == OID_DATE && a.type != OID_DATE)
         b.value.i = date_to_us(b.value.i);
-    if (has_zone(a.type) != has_zone(b.type))
-        TRY_RETURN(has_zone(a.type) ? apply_session_zone(call, &b, a.type)
-                                    : apply_session_zone(call, &a, b.type));
+    if (path_type_has_zone(a.type) != path_type_has_zone(b.type))
+        TRY_RETURN(path_type_has_zone(a.type) ? apply_session_zone(call, &b, a.type)
+                                              : apply_session_zone(call, &a, b.type));
     *order =
         a.type == OID_TIMETZ ? timetz_compare(a.value, b.value) : integer_compare(a.value, b.value);
     return STATUS_OK;

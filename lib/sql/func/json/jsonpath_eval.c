@@ -12,18 +12,6 @@
 #include "sql/types/number/numeric.h"
 #include "sql/types/ops.h"
 
-struct item {
-    slice                       json;     /* for a date or time: its text, as a string */
-    const struct path_datetime *datetime; /* NULL: not a date or time */
-};
-
-struct items {
-    size_t       count, capacity;
-    struct item *overflow; /* all items, once `first_items` is too small */
-    struct item  first_items[2];
-    bool         wants_one; /* only existence matters */
-};
-
 /* The document that contains the current items, for the ids of .keyvalue(). */
 struct origin {
     slice   json;
@@ -34,7 +22,8 @@ struct evaluation {
     struct fn_call        *call;
     const struct jsonpath *path;
     slice                  root, variables;
-    struct item            current;    /* @ */
+    struct path_variables  passed;     /* instead of `variables` */
+    struct path_item       current;    /* @ */
     int64_t                array_size; /* of the array whose subscript is computed */
     bool                   is_lax;
     bool          ignores_missing; /* a missing key or element is skipped without an error */
@@ -45,28 +34,23 @@ struct evaluation {
 
 enum truth { IS_FALSE, IS_TRUE, IS_UNKNOWN };
 
-static struct item *item_at(struct items *l, size_t i)
-{
-    return l->overflow != NULL ? &l->overflow[i] : &l->first_items[i];
-}
-
-static bool is_full(const struct items *l)
+static bool is_full(const struct path_items *l)
 {
     return l->wants_one && l->count > 0;
 }
 
-static status add_item(struct evaluation *e, struct items *l, struct item v)
+static status add_item(struct evaluation *e, struct path_items *l, struct path_item v)
 {
     if (l->count >= MAX(l->capacity, ARRAY_LEN(l->first_items))) {
         struct arena *a = e->call->arena;
         void         *memory;
 
         TRY_RETURN(arena_try_alloc(a, 2 * l->count * sizeof v, &memory));
-        mem_account_copy(arena_account(a), memory, item_at(l, 0), l->count * sizeof v);
+        mem_account_copy(arena_account(a), memory, path_item_at(l, 0), l->count * sizeof v);
         l->overflow = memory;
         l->capacity = 2 * l->count;
     }
-    *item_at(l, l->count++) = v;
+    *path_item_at(l, l->count++) = v;
     return STATUS_OK;
 }
 
@@ -86,29 +70,29 @@ static status catch_data_error(const struct evaluation *e, status st, bool *fail
     return STATUS_OK;
 }
 
-static status apply(struct evaluation *e, struct path_node *n, struct item v, bool unwraps,
-                    struct items *out);
+static status apply(struct evaluation *e, struct path_node *n, struct path_item v, bool unwraps,
+                    struct path_items *out);
 
-static status emit(struct evaluation *e, const struct path_node *n, struct item v,
-                   struct items *out)
+static status emit(struct evaluation *e, const struct path_node *n, struct path_item v,
+                   struct path_items *out)
 {
     return n->next != NULL ? apply(e, n->next, v, e->is_lax, out) : add_item(e, out, v);
 }
 
 static status emit_json(struct evaluation *e, const struct path_node *n, slice json,
-                        struct items *out)
+                        struct path_items *out)
 {
-    return emit(e, n, (struct item){.json = json}, out);
+    return emit(e, n, (struct path_item){.json = json}, out);
 }
 
 static status emit_number(struct evaluation *e, const struct path_node *n, slice numeric,
-                          struct items *out)
+                          struct path_items *out)
 {
     return emit_json(e, n, jsonb_make_number(e->call->arena, numeric), out);
 }
 
 static status emit_origin(struct evaluation *e, const struct path_node *n, struct origin origin,
-                          slice json, struct items *out)
+                          slice json, struct path_items *out)
 {
     struct origin outer = e->origin;
     status        st;
@@ -120,30 +104,31 @@ static status emit_origin(struct evaluation *e, const struct path_node *n, struc
 }
 
 /* Collect the items of an operand. Lax mode unwraps arrays. */
-static status collect(struct evaluation *e, struct path_node *n, struct item v, struct items *out)
+static status collect(struct evaluation *e, struct path_node *n, struct path_item v,
+                      struct path_items *out)
 {
-    struct items found = {0};
+    struct path_items found = {0};
 
     TRY_RETURN(apply(e, n, v, e->is_lax, e->is_lax ? &found : out));
     for (size_t i = 0; i < found.count; i++) {
-        struct item       one = *item_at(&found, i);
+        struct path_item  one = *path_item_at(&found, i);
         struct jsonb_view array = jsonb_open(one.json);
 
         TRY_RETURN(fn_work(e->call, 1 + array.count));
         if (jsonb_kind(one.json) != JSONB_ARRAY)
             TRY_RETURN(add_item(e, out, one));
         for (size_t k = 0; !array.is_object && k < array.count; k++)
-            TRY_RETURN(add_item(e, out, (struct item){.json = jsonb_at(&array, k)}));
+            TRY_RETURN(add_item(e, out, (struct path_item){.json = jsonb_at(&array, k)}));
     }
     return STATUS_OK;
 }
 
-static bool is_one_number(struct items *l)
+static bool is_one_number(struct path_items *l)
 {
-    return l->count == 1 && jsonb_kind(item_at(l, 0)->json) == JSONB_NUMBER;
+    return l->count == 1 && jsonb_kind(path_item_at(l, 0)->json) == JSONB_NUMBER;
 }
 
-static bool is_string(struct item v)
+static bool is_string(struct path_item v)
 {
     return v.datetime == NULL && jsonb_kind(v.json) == JSONB_STRING;
 }
@@ -175,8 +160,8 @@ static bool order_satisfies(enum path_kind kind, int order)
 
 /* Null is unequal to all other values, and neither less nor greater. Other values of different
  * kinds are not comparable. */
-static status compare(struct evaluation *e, enum path_kind kind, struct item a, struct item b,
-                      enum truth *out)
+static status compare(struct evaluation *e, enum path_kind kind, struct path_item a,
+                      struct path_item b, enum truth *out)
 {
     bool are_comparable = jsonb_is_scalar(a.json) && jsonb_kind(a.json) == jsonb_kind(b.json) &&
                           (a.datetime == NULL) == (b.datetime == NULL);
@@ -195,8 +180,8 @@ static status compare(struct evaluation *e, enum path_kind kind, struct item a, 
     return STATUS_OK;
 }
 
-static status test_pair(struct evaluation *e, const struct path_node *n, struct item a,
-                        struct item b, enum truth *out)
+static status test_pair(struct evaluation *e, const struct path_node *n, struct path_item a,
+                        struct path_item b, enum truth *out)
 {
     bool found;
 
@@ -215,8 +200,8 @@ static status test_pair(struct evaluation *e, const struct path_node *n, struct 
     return STATUS_OK;
 }
 
-static status collect_operands(struct evaluation *e, const struct path_node *n, struct item v,
-                               struct items *left, struct items *right)
+static status collect_operands(struct evaluation *e, const struct path_node *n, struct path_item v,
+                               struct path_items *left, struct path_items *right)
 {
     TRY_RETURN(collect(e, n->left, v, left));
     if (n->kind == PATH_LIKE_REGEX)
@@ -226,18 +211,18 @@ static status collect_operands(struct evaluation *e, const struct path_node *n, 
 }
 
 /* True if some pair of items passes. In strict mode one unknown pair makes the answer unknown. */
-static status test_pairs(struct evaluation *e, const struct path_node *n, struct item v,
+static status test_pairs(struct evaluation *e, const struct path_node *n, struct path_item v,
                          enum truth *out)
 {
-    struct items left = {0}, right = {0};
-    enum truth   decisive = e->is_lax ? IS_TRUE : IS_UNKNOWN, one;
-    bool         failed;
+    struct path_items left = {0}, right = {0};
+    enum truth        decisive = e->is_lax ? IS_TRUE : IS_UNKNOWN, one;
+    bool              failed;
 
     TRY_RETURN(catch_data_error(e, collect_operands(e, n, v, &left, &right), &failed));
     *out = failed ? IS_UNKNOWN : IS_FALSE;
     for (size_t i = 0; !failed && i < left.count && *out != decisive; i++) {
         for (size_t k = 0; k < right.count && *out != decisive; k++) {
-            TRY_RETURN(test_pair(e, n, *item_at(&left, i), *item_at(&right, k), &one));
+            TRY_RETURN(test_pair(e, n, *path_item_at(&left, i), *path_item_at(&right, k), &one));
             *out = one != IS_FALSE ? one : *out;
         }
     }
@@ -245,16 +230,18 @@ static status test_pairs(struct evaluation *e, const struct path_node *n, struct
 }
 
 /* Strict mode evaluates all items, because an error may follow the first. */
-static status test_existence(struct evaluation *e, struct path_node *n, struct item v, bool *out)
+static status test_existence(struct evaluation *e, struct path_node *n, struct path_item v,
+                             bool *out)
 {
-    struct items found = {.wants_one = e->is_lax};
+    struct path_items found = {.wants_one = e->is_lax};
 
     TRY_RETURN(apply(e, n, v, e->is_lax, &found));
     *out = found.count > 0;
     return STATUS_OK;
 }
 
-static status test(struct evaluation *e, const struct path_node *n, struct item v, enum truth *out)
+static status test(struct evaluation *e, const struct path_node *n, struct path_item v,
+                   enum truth *out)
 {
     enum truth other, decisive = truth_of(n->kind == PATH_OR);
     bool       exists = false, failed;
@@ -286,8 +273,8 @@ static status test(struct evaluation *e, const struct path_node *n, struct item 
     }
 }
 
-static status apply_predicate(struct evaluation *e, const struct path_node *n, struct item v,
-                              struct items *out)
+static status apply_predicate(struct evaluation *e, const struct path_node *n, struct path_item v,
+                              struct path_items *out)
 {
     enum truth t;
 
@@ -295,12 +282,12 @@ static status apply_predicate(struct evaluation *e, const struct path_node *n, s
     return emit_json(e, n, t == IS_UNKNOWN ? JSONB_NULL_VALUE : jsonb_make_bool(t == IS_TRUE), out);
 }
 
-static status apply_filter(struct evaluation *e, const struct path_node *n, struct item v,
-                           struct items *out)
+static status apply_filter(struct evaluation *e, const struct path_node *n, struct path_item v,
+                           struct path_items *out)
 {
-    struct item outer = e->current;
-    enum truth  t = IS_FALSE;
-    status      st;
+    struct path_item outer = e->current;
+    enum truth       t = IS_FALSE;
+    status           st;
 
     e->current = v;
     st = test(e, n->left, v, &t);
@@ -318,7 +305,8 @@ static status misapplied(const struct evaluation *e, enum status_code code, cons
                : status_new(code, "jsonpath %s can only be applied to an %s", what, kind);
 }
 
-static status apply_key(struct evaluation *e, const struct path_node *n, slice v, struct items *out)
+static status apply_key(struct evaluation *e, const struct path_node *n, slice v,
+                        struct path_items *out)
 {
     slice value;
 
@@ -332,7 +320,7 @@ static status apply_key(struct evaluation *e, const struct path_node *n, slice v
 
 /* Emit the elements or values at positions `from` to `to` that the container has. */
 static status emit_parts(struct evaluation *e, const struct path_node *n, slice container,
-                         int64_t from, int64_t to, struct items *out)
+                         int64_t from, int64_t to, struct path_items *out)
 {
     struct jsonb_view view = jsonb_open(container);
 
@@ -343,15 +331,15 @@ static status emit_parts(struct evaluation *e, const struct path_node *n, slice 
     return STATUS_OK;
 }
 
-static status compute_subscript(struct evaluation *e, struct path_node *n, struct item v,
+static status compute_subscript(struct evaluation *e, struct path_node *n, struct path_item v,
                                 int64_t array_size, int64_t *out)
 {
-    struct items found = {0};
-    int64_t      outer = e->array_size;
-    int128_t     whole;
-    unsigned     scale;
-    slice        number;
-    status       st;
+    struct path_items found = {0};
+    int64_t           outer = e->array_size;
+    int128_t          whole;
+    unsigned          scale;
+    slice             number;
+    status            st;
 
     e->array_size = array_size;
     st = apply(e, n, v, e->is_lax, &found);
@@ -360,7 +348,7 @@ static status compute_subscript(struct evaluation *e, struct path_node *n, struc
     if (!is_one_number(&found))
         return status_new(ST_JSON_SUBSCRIPT,
                           "jsonpath array subscript is not a single numeric value");
-    number = jsonb_number(item_at(&found, 0)->json);
+    number = jsonb_number(path_item_at(&found, 0)->json);
     if (numeric_scale(number) > 0)
         TRY_RETURN(numeric_round_to(e->call->arena, number, 0, NUMERIC_TRUNC, &number));
     if (!numeric_is_small(number, &whole, &scale) || whole < INT32_MIN || whole > INT32_MAX)
@@ -370,8 +358,8 @@ static status compute_subscript(struct evaluation *e, struct path_node *n, struc
 }
 
 /* In lax mode, a non-array counts as a one-element array. */
-static status apply_elements(struct evaluation *e, const struct path_node *n, struct item v,
-                             struct items *out)
+static status apply_elements(struct evaluation *e, const struct path_node *n, struct path_item v,
+                             struct path_items *out)
 {
     bool    is_array = jsonb_kind(v.json) == JSONB_ARRAY;
     int64_t size = is_array ? (int64_t)jsonb_open(v.json).count : 1, from = 0, to;
@@ -397,8 +385,8 @@ static status apply_elements(struct evaluation *e, const struct path_node *n, st
     return STATUS_OK;
 }
 
-static status emit_descendants(struct evaluation *e, const struct path_node *n, struct item v,
-                               struct items *out)
+static status emit_descendants(struct evaluation *e, const struct path_node *n, struct path_item v,
+                               struct path_items *out)
 {
     struct jsonb_walk w SCOPED(jsonb_walk);
     bool wants_leaves = n->first_level == PATH_LEVEL_LAST && n->last_level == PATH_LEVEL_LAST;
@@ -417,8 +405,8 @@ static status emit_descendants(struct evaluation *e, const struct path_node *n, 
 
 /* After .** even strict mode ignores missing items, since few descendants match the rest of the
  * path. */
-static status apply_descendants(struct evaluation *e, const struct path_node *n, struct item v,
-                                struct items *out)
+static status apply_descendants(struct evaluation *e, const struct path_node *n, struct path_item v,
+                                struct path_items *out)
 {
     bool   outer = e->ignores_missing;
     status st;
@@ -429,10 +417,14 @@ static status apply_descendants(struct evaluation *e, const struct path_node *n,
     return st;
 }
 
-static status apply_variable(struct evaluation *e, const struct path_node *n, struct items *out)
+static status apply_variable(struct evaluation *e, const struct path_node *n,
+                             struct path_items *out)
 {
     slice value;
 
+    for (size_t i = 0; i < e->passed.count; i++)
+        if (slice_eq(e->passed.items[i].name, n->text))
+            return emit(e, n, e->passed.items[i].value, out);
     /* The operators have no variables. */
     if (e->variables.size == 0 || !jsonb_get(e->variables, n->text, &value))
         return status_new(ST_UNDEFINED_OBJECT, "could not find jsonpath variable \"%.*s\"",
@@ -448,8 +440,8 @@ static status wrong_item(enum status_code code, const struct path_node *n, const
                       path_kind_text(n->kind), wanted);
 }
 
-static status apply_type(struct evaluation *e, const struct path_node *n, struct item v,
-                         struct items *out)
+static status apply_type(struct evaluation *e, const struct path_node *n, struct path_item v,
+                         struct path_items *out)
 {
     const char *name = v.datetime != NULL ? type_by_oid(v.datetime->type)->sql_name
                                           : jsonb_kind_name(jsonb_kind(v.json));
@@ -460,7 +452,7 @@ static status apply_type(struct evaluation *e, const struct path_node *n, struct
 }
 
 static status apply_size(struct evaluation *e, const struct path_node *n, slice v,
-                         struct items *out)
+                         struct path_items *out)
 {
     bool    is_array = jsonb_kind(v) == JSONB_ARRAY;
     int64_t size = is_array ? (int64_t)jsonb_open(v).count : 1;
@@ -471,7 +463,7 @@ static status apply_size(struct evaluation *e, const struct path_node *n, slice 
 }
 
 static status apply_rounding(struct evaluation *e, const struct path_node *n, slice v,
-                             struct items *out)
+                             struct path_items *out)
 {
     struct arena *a = e->call->arena;
     slice         number = jsonb_number(v);
@@ -486,8 +478,8 @@ static status apply_rounding(struct evaluation *e, const struct path_node *n, sl
     return emit_number(e, n, number, out);
 }
 
-static status apply_double(struct evaluation *e, const struct path_node *n, struct item v,
-                           struct items *out)
+static status apply_double(struct evaluation *e, const struct path_node *n, struct path_item v,
+                           struct path_items *out)
 {
     enum { DOUBLE_DIGITS = 15 };
     struct arena *a = e->call->arena;
@@ -515,33 +507,51 @@ static status apply_double(struct evaluation *e, const struct path_node *n, stru
     return emit_number(e, n, number, out);
 }
 
-static status datetime_as_string(struct arena *a, const struct path_datetime *m, slice *out)
+static status apply_conversion(struct evaluation *e, const struct path_node *n, struct path_item v,
+                               struct path_items *out)
 {
-    struct buf text SCOPED(buf);
+    int32_t typmod;
+    slice   json;
 
-    buf_init_in(&text, a);
-    json_format_datetime(m->type, m->value, m->east_s, &text);
-    return jsonb_make_string(a, buf_slice(&text), out);
+    TRY_RETURN(fatal(e, path_method_typmod(n, &typmod)));
+    TRY_RETURN(fn_work(e->call, 32));
+    TRY_RETURN(path_convert_scalar(e->call, n, v, typmod, &json));
+    return emit_json(e, n, json, out);
 }
 
-static status apply_datetime(struct evaluation *e, struct path_node *n, struct item v,
-                             struct items *out)
+status path_item_of_datetime(struct fn_call *call, struct path_datetime m, struct path_item *out)
 {
-    struct path_datetime *m = ARENA_NEW(e->call->arena, struct path_datetime);
+    struct path_datetime *kept = ARENA_NEW(call->arena, struct path_datetime);
+    struct buf text       SCOPED(buf);
+
+    buf_init_in(&text, call->arena);
+    *kept = m;
+    out->datetime = kept;
+    json_format_datetime(m.type, m.value, m.east_s, &text);
+    return jsonb_make_string(call->arena, buf_slice(&text), &out->json);
+}
+
+static status apply_datetime(struct evaluation *e, struct path_node *n, struct path_item v,
+                             struct path_items *out)
+{
+    struct path_datetime m;
+    int32_t              typmod;
 
     if (!is_string(v))
         return wrong_item(ST_JSON_DATETIME, n, "a string");
     TRY_RETURN(fatal(e, path_datetime_prepare(e->call, e->path, n)));
     TRY_RETURN(fn_work(e->call, 256));
-    TRY_RETURN(path_datetime_read(e->call, n, jsonb_string(v.json), m));
-    v.datetime = m;
-    TRY_RETURN(datetime_as_string(e->call->arena, m, &v.json));
+    TRY_RETURN(path_datetime_read(e->call, n, jsonb_string(v.json), &m));
+    TRY_RETURN(path_method_typmod(n, &typmod));
+    if (path_converts_datetime(n->kind))
+        TRY_RETURN(path_convert_datetime(e->call, n, jsonb_string(v.json), typmod, &m));
+    TRY_RETURN(path_item_of_datetime(e->call, m, &v));
     return emit(e, n, v, out);
 }
 
 /* An object's id is its origin's number, then ten digits for its byte position there. */
 static status apply_keyvalue(struct evaluation *e, const struct path_node *n, slice v,
-                             struct items *out)
+                             struct path_items *out)
 {
     struct arena     *a = e->call->arena;
     struct jsonb_view object = jsonb_open(v);
@@ -571,14 +581,14 @@ static status apply_keyvalue(struct evaluation *e, const struct path_node *n, sl
 
 /* ---- arithmetic ---- */
 
-static status apply_sign(struct evaluation *e, const struct path_node *n, struct item v,
-                         struct items *out)
+static status apply_sign(struct evaluation *e, const struct path_node *n, struct path_item v,
+                         struct path_items *out)
 {
-    struct items operands = {0};
+    struct path_items operands = {0};
 
     TRY_RETURN(collect(e, n->left, v, &operands));
     for (size_t i = 0; i < operands.count && !is_full(out); i++) {
-        slice json = item_at(&operands, i)->json, number = jsonb_number(json);
+        slice json = path_item_at(&operands, i)->json, number = jsonb_number(json);
 
         TRY_RETURN(fn_work(e->call, 16));
         if (jsonb_kind(json) == JSONB_NUMBER)
@@ -593,8 +603,8 @@ static status apply_sign(struct evaluation *e, const struct path_node *n, struct
     return STATUS_OK;
 }
 
-static status apply_arithmetic(struct evaluation *e, const struct path_node *n, struct item v,
-                               struct items *out)
+static status apply_arithmetic(struct evaluation *e, const struct path_node *n, struct path_item v,
+                               struct path_items *out)
 {
     static status (*const compute[])(struct arena *, slice, slice,
                                      slice *) = {[PATH_MULTIPLY] = numeric_mul,
@@ -602,16 +612,16 @@ static status apply_arithmetic(struct evaluation *e, const struct path_node *n, 
                                                  [PATH_MODULO] = numeric_mod,
                                                  [PATH_ADD] = numeric_add,
                                                  [PATH_SUBTRACT] = numeric_sub};
-    struct items left = {0}, right = {0};
-    slice        result;
+    struct path_items left = {0}, right = {0};
+    slice             result;
 
     TRY_RETURN(collect_operands(e, n, v, &left, &right));
     if (!is_one_number(&left) || !is_one_number(&right))
         return status_new(ST_JSON_NOT_SINGLETON,
                           "%s operand of jsonpath operator %s is not a single numeric value",
                           is_one_number(&left) ? "right" : "left", path_kind_text(n->kind));
-    TRY_RETURN(compute[n->kind](e->call->arena, jsonb_number(item_at(&left, 0)->json),
-                                jsonb_number(item_at(&right, 0)->json), &result));
+    TRY_RETURN(compute[n->kind](e->call->arena, jsonb_number(path_item_at(&left, 0)->json),
+                                jsonb_number(path_item_at(&right, 0)->json), &result));
     TRY_RETURN(fn_work(e->call, result.size));
     return emit_number(e, n, result, out);
 }
@@ -626,17 +636,17 @@ static bool looks_into_arrays(enum path_kind kind)
 }
 
 static status apply_to_elements(struct evaluation *e, struct path_node *n, slice v,
-                                struct items *out)
+                                struct path_items *out)
 {
     struct jsonb_view array = jsonb_open(v);
 
     for (size_t i = 0; i < array.count && !is_full(out); i++)
-        TRY_RETURN(apply(e, n, (struct item){.json = jsonb_at(&array, i)}, false, out));
+        TRY_RETURN(apply(e, n, (struct path_item){.json = jsonb_at(&array, i)}, false, out));
     return STATUS_OK;
 }
 
-static status apply(struct evaluation *e, struct path_node *n, struct item v, bool unwraps,
-                    struct items *out)
+static status apply(struct evaluation *e, struct path_node *n, struct path_item v, bool unwraps,
+                    struct path_items *out)
 {
     TRY_RETURN(sql_check_stack(e->call->context));
     TRY_RETURN(fn_work(e->call, 8));
@@ -676,7 +686,19 @@ static status apply(struct evaluation *e, struct path_node *n, struct item v, bo
     case PATH_FLOOR:
     case PATH_CEILING:
         return apply_rounding(e, n, v.json, out);
+    case PATH_BIGINT:
+    case PATH_BOOLEAN:
+    case PATH_DECIMAL:
+    case PATH_INTEGER:
+    case PATH_NUMBER:
+    case PATH_STRING:
+        return apply_conversion(e, n, v, out);
     case PATH_DATETIME:
+    case PATH_DATE:
+    case PATH_TIME:
+    case PATH_TIME_TZ:
+    case PATH_TIMESTAMP:
+    case PATH_TIMESTAMP_TZ:
         return apply_datetime(e, n, v, out);
     case PATH_KEYVALUE:
         return apply_keyvalue(e, n, v.json, out);
@@ -696,8 +718,7 @@ struct kept_path {
     struct jsonpath path;
 };
 
-/* The call site caches the path of its first row, since it is nearly always a constant. */
-static status path_of_call(struct fn_call *call, slice text, const struct jsonpath **out)
+status jsonpath_of_call(struct fn_call *call, slice text, const struct jsonpath **out)
 {
     struct kept_path *k = call->state;
     struct arena     *a = k == NULL ? call->call_arena : call->arena;
@@ -712,13 +733,35 @@ static status path_of_call(struct fn_call *call, slice text, const struct jsonpa
     return STATUS_OK;
 }
 
+static status run(struct evaluation *e, struct path_items *out)
+{
+    e->is_lax = e->ignores_missing = !e->path->is_strict;
+    out->wants_one &= e->is_lax;
+    return apply(e, e->path->root, e->current, e->is_lax, out);
+}
+
+status jsonpath_query(struct fn_call *call, const struct jsonpath *path, slice document,
+                      struct path_variables variables, struct path_items *out, bool *is_fatal)
+{
+    struct evaluation e = {.call = call,
+                           .path = path,
+                           .root = document,
+                           .passed = variables,
+                           .current.json = document};
+    status            st = run(&e, out);
+
+    *is_fatal = e.is_fatal;
+    return st;
+}
+
 static bool is_silent(const struct fn_call *call, const datum *args)
 {
     return call->arg_count == 2 || args[3].b;
 }
 
 /* Sets *failed if a silent call hit an error. `out` then has the items before the error. */
-static status evaluate(struct fn_call *call, const datum *args, struct items *out, bool *failed)
+static status evaluate(struct fn_call *call, const datum *args, struct path_items *out,
+                       bool *failed)
 {
     struct evaluation e = {.call = call, .root = args[0].s, .current.json = args[0].s};
     status            st;
@@ -727,19 +770,17 @@ static status evaluate(struct fn_call *call, const datum *args, struct items *ou
         return status_detail(
             JSON_REFUSE("\"vars\" argument is not an object"),
             "Jsonpath parameters should be encoded as key-value pairs of \"vars\" object.");
-    TRY_RETURN(path_of_call(call, args[1].s, &e.path));
+    TRY_RETURN(jsonpath_of_call(call, args[1].s, &e.path));
     e.variables = call->arg_count > 2 ? args[2].s : SLICE_EMPTY;
     e.origins_made = call->arg_count > 2;
-    e.is_lax = e.ignores_missing = !e.path->is_strict;
-    out->wants_one &= e.is_lax;
-    st = apply(&e, e.path->root, e.current, e.is_lax, out);
+    st = run(&e, out);
     *failed = false;
     return is_silent(call, args) ? catch_data_error(&e, st, failed) : st;
 }
 
 FN(jsonb_path_exists)
 {
-    struct items found = {.wants_one = true};
+    struct path_items found = {.wants_one = true};
 
     TRY_RETURN(evaluate(call, args, &found, null));
     out->b = found.count > 0;
@@ -748,12 +789,12 @@ FN(jsonb_path_exists)
 
 FN(jsonb_path_match)
 {
-    struct items found = {0};
-    slice        json;
-    bool         failed;
+    struct path_items found = {0};
+    slice             json;
+    bool              failed;
 
     TRY_RETURN(evaluate(call, args, &found, &failed));
-    json = found.count == 1 ? item_at(&found, 0)->json : JSONB_EMPTY_ARRAY;
+    json = found.count == 1 ? path_item_at(&found, 0)->json : JSONB_EMPTY_ARRAY;
     out->b = jsonb_is_true(json);
     *null = jsonb_kind(json) != JSONB_BOOL;
     if (!*null || jsonb_kind(json) == JSONB_NULL || is_silent(call, args))
@@ -763,30 +804,30 @@ FN(jsonb_path_match)
 
 FN(jsonb_path_query_first)
 {
-    struct items found = {0};
-    bool         failed;
+    struct path_items found = {0};
+    bool              failed;
 
     TRY_RETURN(evaluate(call, args, &found, &failed));
     *null = found.count == 0;
-    out->s = item_at(&found, 0)->json;
+    out->s = path_item_at(&found, 0)->json;
     return STATUS_OK;
 }
 
 FN(jsonb_path_query_array)
 {
-    struct items      found = {0};
+    struct path_items found = {0};
     struct jsonb_list l = {0};
     bool              failed;
 
     TRY_RETURN(evaluate(call, args, &found, &failed));
     for (size_t i = 0; i < found.count; i++)
-        TRY_RETURN(jsonb_list_add(call->arena, &l, item_at(&found, i)->json));
+        TRY_RETURN(jsonb_list_add(call->arena, &l, path_item_at(&found, i)->json));
     return jsonb_make_array(call->arena, &l, &out->s);
 }
 
 struct items_left {
-    struct items found;
-    size_t       next;
+    struct path_items found;
+    size_t            next;
 };
 
 FN_SET(jsonb_path_query)
@@ -803,6 +844,6 @@ FN_SET(jsonb_path_query)
     }
     if (left->next == left->found.count)
         return STATUS_NO_DATA;
-    out->s = item_at(&left->found, left->next++)->json;
+    out->s = path_item_at(&left->found, left->next++)->json;
     return STATUS_OK;
 }

@@ -76,6 +76,8 @@ static status print_node(struct sql_context *c, const struct path_node *n, struc
         buf_printf(out, ".%s(", text);
         if (n->has_template)
             json_quote(n->text, out);
+        for (size_t i = 0; i < n->number_count; i++)
+            buf_printf(out, "%s%lld", i > 0 ? "," : "", (long long)n->numbers[i]);
         buf_put_u8(out, ')');
         return STATUS_OK;
     }
@@ -143,6 +145,9 @@ status jsonpath_input(struct sql_context *c, struct arena *a, const struct type 
 
     (void)t, (void)typmod;
     TRY_RETURN(jsonpath_parse(c, scratch, text, &path));
+    if (path.is_newer && !dialect_reads(c, SINCE_17_JSONPATH))
+        return status_new(ST_SYNTAX_ERROR,
+                          "the dialect 15 lacks a method or a form of number in this jsonpath");
     return arena_try_copy(a, text, &out->s);
 }
 

@@ -3,6 +3,7 @@
 #include "base/ascii.h"
 #include "base/utf8.h"
 #include "sql/func/json/jsonpath.h"
+#include "sql/types/number/number_forms.h"
 #include "sql/types/number/numeric.h"
 #include "sql/types/ops.h"
 #include "sql/types/text/sql_ascii.h"
@@ -18,7 +19,8 @@ struct parser {
     slice               token;   /* without quotes and escapes */
     struct buf          content;
     unsigned            filters, subscripts; /* that enclose the token */
-    bool                is_icu;              /* like_regex uses the character classes of ICU */
+    bool                is_newer;
+    bool                is_icu; /* like_regex uses the character classes of ICU */
 };
 
 static const struct {
@@ -190,10 +192,35 @@ static void skip_digits(struct parser *p)
         skip(p, 1);
 }
 
+/* Consume a number such as 0x1F or 1_000.5, if one comes next. */
+static bool scan_newer_number(struct parser *p)
+{
+    size_t size = 0;
+    bool   is_decimal =
+        peek(p, 0) != '0' || !ascii_is_letter(peek(p, 1)) || (peek(p, 1) | ' ') == 'e';
+
+    for (bool has_point = !is_decimal;; size++) {
+        char c = peek(p, size);
+        bool is_sign = is_decimal && (c == '+' || c == '-') && (peek(p, size - 1) | ' ') == 'e';
+
+        if (!is_word_byte(c) && !is_sign && (c != '.' || has_point))
+            break;
+        has_point |= c == '.';
+    }
+    if ((is_decimal && peek(p, 0) == '0' && (peek(p, 1) == '_' || ascii_is_digit(peek(p, 1)))) ||
+        (!is_decimal && peek(p, 2) == '_') ||
+        !number_in_decimal(p->arena, slice_make(p->rest.data, size), &p->token))
+        return false;
+    skip(p, size);
+    return p->is_newer = true;
+}
+
 static status scan_number(struct parser *p)
 {
     const char *begin = p->rest.data;
 
+    if (scan_newer_number(p))
+        return STATUS_OK;
     if (peek(p, 0) == '0')
         skip(p, 1);
     else
@@ -365,6 +392,29 @@ static status parse_levels(struct parser *p, struct path_node *n)
 }
 
 /* What follows a dot. A word is a method only if a parenthesis follows. */
+/* The precision and scale of .decimal(), or the precision of a time. */
+static status parse_method_numbers(struct parser *p, struct path_node *n)
+{
+    size_t most =
+        n->kind == PATH_DECIMAL ? 2 : path_converts_datetime(n->kind) && n->kind != PATH_DATE;
+
+    while (n->number_count < most && !is_next(p, ")")) {
+        int64_t *number = &n->numbers[n->number_count++];
+        bool     is_negative, overflow;
+
+        if (n->number_count > 1)
+            TRY_RETURN(expect(p, ","));
+        is_negative = is_next(p, "-");
+        if (n->kind == PATH_DECIMAL && (is_negative || is_next(p, "+")))
+            TRY_RETURN(advance(p));
+        if (p->kind != TOKEN_NUMBER || !type_parse_int64(p->token, number, &overflow))
+            return syntax_error(p);
+        *number = is_negative ? -*number : *number;
+        TRY_RETURN(advance(p));
+    }
+    return STATUS_OK;
+}
+
 static status parse_member(struct parser *p, struct path_node *n)
 {
     enum path_kind method = PATH_TYPE;
@@ -388,6 +438,8 @@ static status parse_member(struct parser *p, struct path_node *n)
     n->has_template = method == PATH_DATETIME && p->kind == TOKEN_STRING;
     if (n->has_template)
         TRY_RETURN(expect_string(p, &n->text));
+    p->is_newer |= method > PATH_DATETIME && method < PATH_KEYVALUE;
+    TRY_RETURN(parse_method_numbers(p, n));
     return expect(p, ")");
 }
 
@@ -533,15 +585,16 @@ static status parse_regex(struct parser *p, struct path_node *n)
     if (has_flag(n, 'x') && !has_flag(n, 'q'))
         return status_new(ST_FEATURE_NOT_SUPPORTED,
                           "XQuery \"x\" flag (expanded regular expressions) is not implemented");
-    return regex_compile(p->arena, n->text,
-                         (struct regex_flags){.ignore_case = has_flag(n, 'i'),
-                                              .icu = p->is_icu,
-                                              .bytes = sql_ascii_is_on(p->context),
-                                              .ascii = sql_ascii_is_on(p->context),
-                                              .newline_stops = !has_flag(n, 's'),
-                                              .newline_ends = has_flag(n, 'm'),
-                                              .literal = has_flag(n, 'q')},
-                         &n->regex);
+    return regex_compile(
+        p->arena, n->text,
+        (struct regex_flags){.ignore_case = has_flag(n, 'i'),
+                             .icu = p->is_icu,
+                             .bytes = sql_ascii_is_on(p->context),
+                             .ascii = sql_ascii_is_on(p->context) || sql_has_c_ctype(p->context),
+                             .newline_stops = !has_flag(n, 's'),
+                             .newline_ends = has_flag(n, 'm'),
+                             .literal = has_flag(n, 'q')},
+        &n->regex);
 }
 
 /* Returns the precedence of the next operator, or -1 if the next token is not an operator. */
@@ -612,6 +665,7 @@ status jsonpath_parse(struct sql_context *c, struct arena *a, slice text, struct
     *out = (struct jsonpath){.arena = a};
     buf_init_in(&p.content, a);
     st = parse_path(&p, out);
+    out->is_newer = p.is_newer;
     buf_deinit(&p.content);
     return st;
 }

@@ -19,12 +19,16 @@ static const char *describe(char category)
 
 FN_SET(pg_get_keywords)
 {
-    size_t                   *next = *cursor;
+    size_t                   *next = *cursor; /* in the older list, and in the newer one */
+    const struct sql_keyword *newer;
     const struct sql_keyword *k;
 
     if (next == NULL)
-        *cursor = next = ARENA_NEW(call->call_arena, size_t);
-    k = sql_keyword_at((*next)++);
+        *cursor = next = ARENA_ARRAY(call->call_arena, size_t, 2);
+    k = sql_keyword_at(next[0]);
+    newer = dialect_has(call->context, SINCE_17_GRAMMAR) ? sql_newer_keyword_at(next[1]) : NULL;
+    k = newer != NULL && strcmp(newer->word, k->word) < 0 ? newer : k;
+    next[k == newer]++;
     if (k == NULL)
         return STATUS_NO_DATA;
     out[0].s = slice_cstr(k->word);

@@ -40,7 +40,8 @@ FN(session_user)
 
 FN(pgsql_version)
 {
-    out->s = SLICE_LIT("PostgreSQL " LINERA_PG_VERSION " (LineraDB " LINERA_VERSION ")");
+    out->s = slice_cstr(arena_printf(call->arena, "PostgreSQL %s.0 (LineraDB " LINERA_VERSION ")",
+                                     dialect_name(sql_dialect(call->context))));
     return STATUS_OK;
 }
 
@@ -289,7 +290,8 @@ FN(pg_size_bytes)
                           SLICE_FMT(args[0].s));
     TRY_RETURN(numeric_parse(call->arena, slice_make(text.data, n), &v));
     unit = ascii_trim(slice_from(text, n));
-    if (unit.size > 0) {
+    if (unit.size > 0 &&
+        !(ascii_eq_any_case(unit, "b") && dialect_reads(call->context, SINCE_17_NUMBER_INPUT))) {
         TRY_RETURN(size_of_unit(args[0].s, unit, &factor));
         TRY_RETURN(numeric_mul(call->arena, v, numeric_from_int64(call->arena, factor), &v));
     }
@@ -310,7 +312,7 @@ FN(pg_sleep_for_3935)
 {
     int64_t until;
 
-    TRY_RETURN(timestamp_add_interval(0, args[0].iv, &until));
+    TRY_RETURN(timestamp_add_interval(call->context, 0, args[0].iv, &until));
     return sleep_us(call, until, out);
 }
 
@@ -352,5 +354,24 @@ FN(timeofday)
 FN(pg_jit_available)
 {
     out->b = false;
+    return STATUS_OK;
+}
+
+FN(system_user)
+{
+    struct sql_context *c = call->context;
+    const char         *name = NULL;
+
+    if (c->setting_get != NULL)
+        TRY_RETURN(c->setting_get(c, SLICE_LIT("linera.system_user"), call->arena, &name));
+    *null = name == NULL || name[0] == '\0';
+    out->s = slice_cstr(*null ? "" : name);
+    return STATUS_OK;
+}
+
+/* No value is stored out of line. */
+FN(pg_column_toast_chunk_id)
+{
+    *null = true;
     return STATUS_OK;
 }

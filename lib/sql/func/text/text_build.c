@@ -23,7 +23,7 @@ FN(quote_ident)
     struct buf b SCOPED(buf);
 
     buf_init_in(&b, call->arena);
-    reg_quote_identifier(args[0].s, &b);
+    quote_identifier_in(sql_dialect(call->context), args[0].s, &b);
     return fn_return_text(call, buf_slice(&b), out);
 }
 
@@ -269,7 +269,7 @@ static status append_value(struct fn_call *call, const struct values *v, size_t 
     if (v->nulls[i] && d->type == 'L')
         buf_append_cstr(&text, "NULL");
     else if (d->type == 'I')
-        reg_quote_identifier(s, &text);
+        quote_identifier_in(sql_dialect(call->context), s, &text);
     else if (d->type == 'L')
         text_quote_literal(s, &text);
     else

@@ -4,34 +4,6 @@
 #include "base/assert.h"
 #include "sql/plan/planner_internal.h"
 
-/* An expression that is true where a table has a row, and null where an outer join has none. It
- * costs a scan nothing. */
-static struct expr *presence(struct arena *a, int table)
-{
-    struct expr *e = expr_new(a, EXPR_COLUMN, OID_BOOL, -1, -1);
-
-    e->column.table = table;
-    e->column.column = ROW_PRESENT_COLUMN;
-    return e;
-}
-
-struct expr *from_presence(struct arena *a, const struct from_node *f)
-{
-    struct expr *either;
-
-    if (f->kind == FROM_TABLE)
-        return presence(a, f->table);
-    if (f->join == JOIN_RIGHT)
-        return from_presence(a, f->right);
-    if (f->join != JOIN_FULL)
-        return from_presence(a, f->left);
-    either = expr_new(a, EXPR_COALESCE, OID_BOOL, -1, -1);
-    either->list.args = ARENA_ARRAY(a, struct expr *, 2);
-    either->list.args[either->list.count++] = from_presence(a, f->left);
-    either->list.args[either->list.count++] = from_presence(a, f->right);
-    return either;
-}
-
 struct expr *row_if_present(struct arena *a, struct expr *row, struct expr *present)
 {
     struct expr *e = expr_new(a, EXPR_CASE, row->type, row->typmod, row->location);
@@ -71,5 +43,7 @@ struct expr *whole_row_expr(struct arena *a, const struct query *q, const struct
     }
     if (!is_nullable(q->from, e->column.table, false))
         return row;
-    return row_if_present(a, row, presence(a, e->column.table));
+    return row_if_present(
+        a, row,
+        from_presence(a, &(struct from_node){.kind = FROM_TABLE, .table = e->column.table}));
 }

@@ -52,8 +52,34 @@ static status format_option(const char *value, enum explain_format *out)
                       "unrecognized value for EXPLAIN option \"format\": \"%s\"", value);
 }
 
-static status explain_options(struct arena *a, const PgQuery__ExplainStmt *stmt,
-                              struct explain_options *out)
+/* MEMORY and SERIALIZE add nothing to the output. NO_DATA: the option is not among these. */
+static status newer_option(struct arena *a, const PgQuery__DefElem *o, struct explain_options *out)
+{
+    const char *value = option_text(a, o);
+    bool        ignored;
+
+    if (strcmp(o->defname, "generic_plan") == 0)
+        return switch_option(o->defname, value, &out->is_generic);
+    if (strcmp(o->defname, "serialize") == 0 && value != NULL &&
+        (strcmp(value, "none") == 0 || strcmp(value, "text") == 0 || strcmp(value, "binary") == 0))
+        return STATUS_OK;
+    return strcmp(o->defname, "serialize") == 0 || strcmp(o->defname, "memory") == 0
+               ? switch_option(o->defname, value, &ignored)
+               : STATUS_NO_DATA;
+}
+
+static status other_option(const struct sql_context *c, struct arena *a, const PgQuery__DefElem *o,
+                           struct explain_options *out)
+{
+    status st = dialect_has(c, SINCE_17_OPTIONS) ? newer_option(a, o, out) : STATUS_NO_DATA;
+
+    return st != STATUS_NO_DATA
+               ? st
+               : status_new(ST_SYNTAX_ERROR, "unrecognized EXPLAIN option \"%s\"", o->defname);
+}
+
+static status explain_options(const struct sql_context *c, struct arena *a,
+                              const PgQuery__ExplainStmt *stmt, struct explain_options *out)
 {
     const struct {
         const char *name;
@@ -76,10 +102,13 @@ static status explain_options(struct arena *a, const PgQuery__ExplainStmt *stmt,
         else if (strcmp(o->defname, "format") == 0)
             TRY_RETURN(format_option(option_text(a, o), &out->format));
         else
-            return status_new(ST_SYNTAX_ERROR, "unrecognized EXPLAIN option \"%s\"", o->defname);
+            TRY_RETURN(other_option(c, a, o, out));
         has_timing |= strcmp(o->defname, "timing") == 0;
         has_summary |= strcmp(o->defname, "summary") == 0;
     }
+    if (out->is_generic && out->analyze)
+        return status_new(ST_INVALID_PARAMETER_VALUE,
+                          "EXPLAIN options ANALYZE and GENERIC_PLAN cannot be used together");
     if (out->wal && !out->analyze)
         return status_new(ST_INVALID_PARAMETER_VALUE, "EXPLAIN option WAL requires ANALYZE");
     if (has_timing && out->timing && !out->analyze)
@@ -91,13 +120,13 @@ static status explain_options(struct arena *a, const PgQuery__ExplainStmt *stmt,
 
 static const char *const explain_names[] = {"QUERY PLAN"};
 
-static const struct result_column *explain_columns(struct arena               *a,
+static const struct result_column *explain_columns(const struct sql_context *c, struct arena *a,
                                                    const PgQuery__ExplainStmt *stmt)
 {
     struct explain_options      options;
     const struct result_column *text = session_text_columns(a, explain_names, 1);
     struct result_column       *typed;
-    status                      st = explain_options(a, stmt, &options);
+    status                      st = explain_options(c, a, stmt, &options);
 
     if (!st_ok(st) || (options.format != EXPLAIN_JSON && options.format != EXPLAIN_XML)) {
         st_clear(st); /* reported at execution */
@@ -112,8 +141,7 @@ static const struct result_column *explain_columns(struct arena               *a
 status columns_of_explain(struct sql_session *s, struct arena *a, const PgQuery__Node *node,
                           struct utility_rows *out)
 {
-    (void)s;
-    *out = (struct utility_rows){true, explain_columns(a, node->explain_stmt), 1};
+    *out = (struct utility_rows){true, explain_columns(&s->context, a, node->explain_stmt), 1};
     return STATUS_OK;
 }
 
@@ -218,7 +246,9 @@ static status explain_plan(struct explaining *e, struct runner *r, const struct 
     if (!e->options.analyze) {
         struct explain_options options = e->options;
 
-        options.values = &(struct plan_values){r->params, r->param_nulls, r->param_count};
+        struct plan_values values = {r->params, r->param_nulls, r->param_count};
+
+        options.values = options.is_generic ? NULL : &values;
         return plan_explain(r->context, planned->plan, NULL, &options, &e->out);
     }
     r->instrument = r->is_lasting = r->may_cache = true;
@@ -240,9 +270,10 @@ static status explain_query(struct explaining *e, const PgQuery__Node *query,
     prepared_inherit_params(s, p);
     runner_init(&r, &s->context, p, &s->account);
     session_inherit_params(s, &r);
+    p->forbids_params &= !e->options.is_generic;
     st = cursor != NULL ? cursor_bind(s, p, cursor->options) : STATUS_OK;
     if (st_ok(st))
-        st = runner_plan(&r);
+        st = e->options.is_generic ? prepared_plan(&s->context, p, NULL) : runner_plan(&r);
     if (st_ok(st))
         st = explain_plan(e, &r, p->planned);
     runner_deinit(&r);
@@ -347,14 +378,14 @@ status utility_explain(struct sql_session *s, struct utility_call *u)
                                      .cross_region_waits = env_cross_region_waits(s->context.env)};
     status                      st;
 
-    TRY_RETURN(explain_options(s->scratch, stmt, &e.options));
+    TRY_RETURN(explain_options(&s->context, s->scratch, stmt, &e.options));
     if (e.options.settings)
         list_changed(s, &e.options);
     buf_init(&e.out, s->heap);
     st = explain(&e, stmt->query);
     if (st_ok(st))
         st = send_plan(s, &e.out, e.options.format != EXPLAIN_TEXT, u->describe,
-                       explain_columns(s->scratch, stmt));
+                       explain_columns(&s->context, s->scratch, stmt));
     buf_deinit(&e.out);
     return st;
 }

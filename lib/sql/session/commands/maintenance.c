@@ -23,6 +23,10 @@ enum vacuum_option {
     OPTION_PROCESS_TOAST,
     OPTION_TRUNCATE,
     OPTION_PARALLEL,
+    OPTION_PROCESS_MAIN, /* from here on: SINCE_17_OPTIONS */
+    OPTION_SKIP_DATABASE_STATS,
+    OPTION_ONLY_DATABASE_STATS,
+    OPTION_BUFFER_USAGE_LIMIT,
     OPTION_COUNT,
 };
 
@@ -54,12 +58,24 @@ static status read_flag(const PgQuery__DefElem *o, bool allows_auto, bool *out)
     return status_new(ST_SYNTAX_ERROR, "%s requires a Boolean value", o->defname);
 }
 
-static status read_options(const PgQuery__VacuumStmt *stmt, bool on[OPTION_COUNT])
+static status read_options(const struct sql_context *c, const PgQuery__VacuumStmt *stmt,
+                           bool on[OPTION_COUNT])
 {
-    static const char *const names[OPTION_COUNT] = {
-        "verbose",       "skip_locked",   "analyze",  "freeze",  "full", "disable_page_skipping",
-        "index_cleanup", "process_toast", "truncate", "parallel"};
-    int count = stmt->is_vacuumcmd ? OPTION_COUNT : OPTION_ANALYZE;
+    static const char *const names[OPTION_COUNT] = {"verbose",
+                                                    "skip_locked",
+                                                    "analyze",
+                                                    "freeze",
+                                                    "full",
+                                                    "disable_page_skipping",
+                                                    "index_cleanup",
+                                                    "process_toast",
+                                                    "truncate",
+                                                    "parallel",
+                                                    "process_main",
+                                                    "skip_database_stats",
+                                                    "only_database_stats",
+                                                    "buffer_usage_limit"};
+    int count = dialect_has(c, SINCE_17_OPTIONS) ? OPTION_COUNT : OPTION_PROCESS_MAIN;
 
     for (size_t i = 0; i < stmt->n_options; i++) {
         const PgQuery__DefElem *o = stmt->options[i]->def_elem;
@@ -67,21 +83,25 @@ static status read_options(const PgQuery__VacuumStmt *stmt, bool on[OPTION_COUNT
 
         while (k < count && strcmp(names[k], o->defname) != 0)
             k++;
-        if (k == count)
+        if (k == count ||
+            (!stmt->is_vacuumcmd && k >= OPTION_ANALYZE && k != OPTION_BUFFER_USAGE_LIMIT))
             return status_new(ST_SYNTAX_ERROR, "unrecognized %s option \"%s\"",
                               stmt->is_vacuumcmd ? "VACUUM" : "ANALYZE", o->defname);
-        TRY_RETURN(k == OPTION_PARALLEL ? read_workers(o->arg, &on[k])
-                                        : read_flag(o, k == OPTION_INDEX_CLEANUP, &on[k]));
+        on[k] = true;
+        if (k != OPTION_BUFFER_USAGE_LIMIT)
+            TRY_RETURN(k == OPTION_PARALLEL ? read_workers(o->arg, &on[k])
+                                            : read_flag(o, k == OPTION_INDEX_CLEANUP, &on[k]));
     }
     return STATUS_OK;
 }
 
-static status check_options(const PgQuery__VacuumStmt *stmt, bool *analyzes)
+static status check_options(const struct sql_context *c, const PgQuery__VacuumStmt *stmt,
+                            bool *analyzes)
 {
     bool on[OPTION_COUNT] = {[OPTION_ANALYZE] = !stmt->is_vacuumcmd, [OPTION_PROCESS_TOAST] = true};
     const char *conflict = NULL;
 
-    TRY_RETURN(read_options(stmt, on));
+    TRY_RETURN(read_options(c, stmt, on));
     *analyzes = on[OPTION_ANALYZE];
     if (on[OPTION_FULL] && on[OPTION_PARALLEL])
         conflict = "VACUUM FULL cannot be performed in parallel";
@@ -89,6 +109,10 @@ static status check_options(const PgQuery__VacuumStmt *stmt, bool *analyzes)
         conflict = "VACUUM option DISABLE_PAGE_SKIPPING cannot be used with FULL";
     else if (on[OPTION_FULL] && !on[OPTION_PROCESS_TOAST])
         conflict = "PROCESS_TOAST required with VACUUM FULL";
+    else if (on[OPTION_FULL] && on[OPTION_BUFFER_USAGE_LIMIT] && !*analyzes)
+        conflict = "BUFFER_USAGE_LIMIT cannot be specified for VACUUM FULL";
+    else if (on[OPTION_ONLY_DATABASE_STATS] && stmt->n_rels > 0)
+        conflict = "ONLY_DATABASE_STATS cannot be specified with a list of tables";
     for (size_t i = 0; i < stmt->n_rels && !*analyzes; i++)
         if (stmt->rels[i]->vacuum_relation->n_va_cols > 0)
             conflict = "ANALYZE option must be specified when a column list is provided";
@@ -110,7 +134,7 @@ static bool may_maintain(struct sql_session *s, const PgQuery__VacuumStmt *stmt,
     uint32_t                    user = s->context.user_oid;
     status                      warning;
 
-    if (access_has_role(s->view, user, t->owner_oid) ||
+    if (access_may_maintain(s->view, user, t) ||
         (database != NULL && access_has_role(s->view, user, database->owner_oid)))
         return true;
     warning = status_new(ST_SUCCESS, "skipping \"%s\" --- only table or database owner can %s it",
@@ -170,7 +194,7 @@ status utility_vacuum(struct sql_session *s, struct utility_call *u)
     const PgQuery__VacuumStmt *stmt = u->node->vacuum_stmt;
     bool                       analyzes = false;
 
-    TRY_RETURN(check_options(stmt, &analyzes));
+    TRY_RETURN(check_options(&s->context, stmt, &analyzes));
     if (stmt->is_vacuumcmd)
         TRY_RETURN(need_no_block(s, "VACUUM"));
     if (stmt->n_rels == 0)
@@ -205,6 +229,10 @@ static status check_lock(const struct catalog_view *v, uint32_t role, const stru
 {
     if (index != NULL)
         return status_new(ST_WRONG_OBJECT_TYPE, "\"%s\" is an index", index);
+    if (catalog_view_has(v, SINCE_17_MAINTAIN)) /* a stronger mode implies the weaker ones */
+        any |= ACL_MAINTAIN | CHANGES_ROWS | (any == CHANGES_ROWS ? 0 : ACL_INSERT);
+    else if (!access_has_role(v, role, t->owner_oid)) /* only an explicit grant counts */
+        any |= ACL_MAINTAIN;
     return access_check_relation(v, role, t, any);
 }
 

@@ -4,6 +4,7 @@
 #include "sql/catalog/statistics.h"
 #include "sql/catalog/versions.h"
 #include "sql/ddl/ddl.h"
+#include "sql/ddl/events/firing.h"
 #include "sql/session/job_settings.h"
 #include "sql/session/tenants/tenants.h"
 #include "sql/write/write.h"
@@ -271,12 +272,23 @@ static status execute_with(struct sql_session *s, const PgQuery__Node *node, sli
                       r->tag);
 }
 
+/* A statement that resumes in a later transaction has fired its triggers in the first. */
+static status execute_with_events(struct sql_session *s, const PgQuery__Node *node, slice text,
+                                  struct ddl_hooks *hooks, struct ddl_result *r)
+{
+    if (hooks->resume == 0 && !txn_is_read_only(s->txn) &&
+        settings_get_int(s->settings, SETTING_EVENT_TRIGGERS) != 0)
+        TRY_RETURN(ddl_events_begin(&s->context, s->scratch, node, &hooks->events));
+    TRY_RETURN(execute_with(s, node, text, hooks, r));
+    return ddl_events_end(hooks->events);
+}
+
 static status execute(struct sql_session *s, const PgQuery__Node *node, slice text,
                       struct ddl_result *r)
 {
     struct ddl_hooks hooks = hooks_of(s, text, false);
 
-    return execute_with(s, node, text, &hooks, r);
+    return execute_with_events(s, node, text, &hooks, r);
 }
 
 status schema_change_measure(struct sql_session *s, const PgQuery__Node *node, slice text,
@@ -296,7 +308,7 @@ static status attempt_alone(struct sql_session *s, const PgQuery__Node *node, sl
     struct ddl_hooks hooks = hooks_of(s, text, true);
 
     hooks.resume = resume;
-    status st = execute_with(s, node, text, &hooks, r);
+    status st = execute_with_events(s, node, text, &hooks, r);
 
     if (st_ok(st))
         return transaction_commit(s);

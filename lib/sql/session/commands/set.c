@@ -1,6 +1,7 @@
 /* SET, RESET and SHOW. */
 #include "sql/session/commands/utility.h"
 
+#include "sql/session/settings_apply.h"
 #include "sql/types/container/quote.h"
 
 static const char *constant_text(struct arena *a, const PgQuery__Node *arg)
@@ -104,7 +105,7 @@ status utility_set(struct sql_session *s, struct utility_call *u)
 static status show_name(struct sql_session *s, const char *name, const char **column,
                         const char **value)
 {
-    int id = setting_find(slice_cstr(name));
+    int id = session_find_setting(s, slice_cstr(name));
 
     if (id >= 0) {
         TRY_RETURN(setting_check_visible(s, (enum setting_id)id));

@@ -67,9 +67,12 @@ static struct setting_info *facts_settings(struct sql_context *c, struct arena *
 {
     struct setting_info *infos = ARENA_ARRAY(a, struct setting_info, SETTING_COUNT);
 
+    unsigned hidden = SETTING_UNLISTED |
+                      (dialect_has(c, SINCE_17_CATALOGS) ? SETTING_BEFORE_17 : SETTING_SINCE_17);
+
     *count = 0;
     for (int id = 0; id < SETTING_COUNT; id++)
-        if (!(setting_def_at((size_t)id)->flags & SETTING_UNLISTED) &&
+        if (!(setting_def_at((size_t)id)->flags & hidden) &&
             setting_is_visible(c->session, (enum setting_id)id))
             infos[(*count)++] = describe_setting(c->session->settings, a, id);
     sort_stable(NULL, infos, *count, sizeof *infos, compare_settings, NULL);
@@ -89,6 +92,18 @@ static int compare_prepared(const void *a, const void *b, void *ctx)
     return strcmp(((const struct prepared_info *)a)->name, ((const struct prepared_info *)b)->name);
 }
 
+static void add_result_types(struct arena *a, const struct prepared *p, struct prepared_info *info)
+{
+    if (p->planned == NULL || !p->has_rows)
+        return;
+    const struct result_column *columns = planned_columns(p->planned, &info->result_count);
+    uint32_t                   *types = ARENA_ARRAY(a, uint32_t, info->result_count + 1);
+
+    for (size_t i = 0; i < info->result_count; i++)
+        types[i] = columns[i].type;
+    info->result_types = types;
+}
+
 static struct prepared_info *facts_prepared(struct sql_context *c, struct arena *a, size_t *count)
 {
     const struct hmap    *m = &c->session->statements;
@@ -101,13 +116,15 @@ static struct prepared_info *facts_prepared(struct sql_context *c, struct arena 
     while (hmap_next(m, &pos, &name, &value)) {
         const struct prepared *p = value;
 
-        if (name.size > 0)
-            infos[(*count)++] = (struct prepared_info){.name = arena_cstr(a, name),
-                                                       .statement = shown_text(a, p),
-                                                       .prepared_us = p->prepared_us,
-                                                       .param_count = p->param_count,
-                                                       .param_types = p->param_types,
-                                                       .from_sql = p->from_sql};
+        if (name.size == 0)
+            continue;
+        infos[*count] = (struct prepared_info){.name = arena_cstr(a, name),
+                                               .statement = shown_text(a, p),
+                                               .prepared_us = p->prepared_us,
+                                               .param_count = p->param_count,
+                                               .param_types = p->param_types,
+                                               .from_sql = p->from_sql};
+        add_result_types(a, p, &infos[(*count)++]);
     }
     sort_stable(NULL, infos, *count, sizeof *infos, compare_prepared, NULL);
     return infos;

@@ -46,10 +46,12 @@ FN(pg_stat_reset_single_table_counters)
 /* The counts of these views are always 0. */
 FN(pg_stat_reset_shared)
 {
-    static const char *const targets[] = {"archiver", "bgwriter", "recovery_prefetch", "wal"};
+    static const char *const targets[] = {
+        "archiver", "bgwriter", "recovery_prefetch", "wal", "checkpointer", "io", "slru"};
+    size_t count = dialect_has(call->context, SINCE_17_CATALOGS) ? ARRAY_LEN(targets) : 4;
 
     out->s = SLICE_EMPTY;
-    for (size_t i = 0; i < ARRAY_LEN(targets); i++)
+    for (size_t i = 0; i < count; i++)
         if (slice_eq(args[0].s, slice_cstr(targets[i])))
             return STATUS_OK;
     return status_hint(

@@ -57,7 +57,7 @@ void parallel_settings_apply(struct sql_session *s, enum setting_id id, const ch
         o->distribution = (uint8_t)use_mode_of(value);
     else if (id == SETTING_VECTORS)
         o->vectors = (uint8_t)use_mode_of(value);
-    else if (id == SETTING_FORCE_PARALLEL_MODE)
+    else if (id == SETTING_FORCE_PARALLEL_MODE || id == SETTING_DEBUG_PARALLEL_QUERY)
         o->forces_parallel = strcmp(value, "off") != 0;
     else if (id == SETTING_MAX_PARALLEL_WORKERS)
         limit_helpers(s, atoi(value), SETTING_MAX_PARALLEL_WORKERS_PER_GATHER);

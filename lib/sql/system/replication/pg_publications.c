@@ -1,5 +1,6 @@
 /* pg_publication and its relatives, and the SQL functions that subscribers call. */
 #include "sql/bind/bind.h"
+#include "sql/types/container/array.h"
 #include "sql/catalog/named/publication.h"
 #include "sql/catalog/search.h"
 #include "sql/func/implement.h"
@@ -86,6 +87,8 @@ struct table_walk {
     const struct named_desc  *publication;
     const struct table_desc **tables;
     size_t                    count, next;
+    datum                     name; /* the argument of pg_get_publication_tables() */
+    struct array_view         names;
 };
 
 /* out->as is NULL after the last table. A filter fits only the table's current column names, so
@@ -152,26 +155,49 @@ status scan_pg_publication_tables(struct rows *r)
     return each_named(r, OBJECT_PUBLICATION, published_rows);
 }
 
+/* Continue with the next name. STATUS_NO_DATA: there is none. */
+static status next_publication(struct fn_call *call, struct table_walk *w)
+{
+    struct catalog_view *v = call->context->catalog;
+    datum                name = w->name;
+    bool                 null = false;
+
+    if (call->arg_types[0] == OID_TEXT ? w->publication != NULL
+                                       : !array_next(&w->names, &name, &null))
+        return STATUS_NO_DATA;
+    w->publication = NULL;
+    w->next = 0;
+    if (v != NULL && !null)
+        TRY_RETURN(catalog_find_named(v, OBJECT_PUBLICATION, NULL, arena_cstr(call->arena, name.s),
+                                      &w->publication));
+    if (w->publication == NULL)
+        return status_new(ST_UNDEFINED_OBJECT, "publication \"%.*s\" does not exist",
+                          SLICE_FMT(null ? SLICE_EMPTY : name.s));
+    return catalog_list_tables(v, call->call_arena, &w->tables, &w->count);
+}
+
+/* The form for several publications has their OID as its first column. */
 FN_SET(pg_get_publication_tables)
 {
-    struct catalog_view     *v = call->context->catalog;
     const struct type       *vector = type_by_oid(OID_INT2VECTOR);
     struct table_walk       *w = *cursor;
-    struct publication_route route;
+    struct publication_route route = {0};
+    bool                     is_list = call->arg_types[0] != OID_TEXT;
 
     if (w == NULL) {
-        const char *name = arena_cstr(call->arena, args[0].s);
-
         *cursor = w = ARENA_NEW(call->call_arena, struct table_walk);
-        if (v != NULL)
-            TRY_RETURN(catalog_find_named(v, OBJECT_PUBLICATION, NULL, name, &w->publication));
-        if (w->publication == NULL)
-            return status_new(ST_UNDEFINED_OBJECT, "publication \"%s\" does not exist", name);
-        TRY_RETURN(catalog_list_tables(v, call->call_arena, &w->tables, &w->count));
+        w->name.s = arena_copy(call->call_arena, args[0].s);
+        if (is_list)
+            TRY_RETURN(array_open(w->name.s, &w->names));
     }
-    TRY_RETURN(next_table(call->context, v, w, &route));
-    if (route.as == NULL)
-        return STATUS_NO_DATA;
+    while (route.as == NULL) {
+        if (w->next == w->count)
+            TRY_RETURN(next_publication(call, w));
+        TRY_RETURN(next_table(call->context, call->context->catalog, w, &route));
+    }
+    out[0].i = w->publication->oid;
+    out += is_list;
+    out_nulls += is_list;
     const struct publication_member *m = route_limits(&route);
 
     out[0].i = route.as->oid;

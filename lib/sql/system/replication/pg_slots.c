@@ -51,6 +51,10 @@ static status slot_row(struct rows *r, const struct slot_info *s, uint64_t curre
     row_lsn(r, AT(confirmed_flush_lsn), confirmed);
     row_text(r, AT(wal_status), s->expires_us != 0 ? "reserved" : "lost");
     row_bool(r, AT(two_phase), s->record->is_two_phase);
+    row_bool(r, AT(conflicting), false);
+    row_bool(r, AT(failover), true); /* every slot survives the loss of a node */
+    row_bool(r, AT(synced), false);
+    row_text(r, AT(invalidation_reason), s->expires_us != 0 ? NULL : "wal_removed");
     return row_end(r);
 }
 

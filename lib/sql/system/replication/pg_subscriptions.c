@@ -60,6 +60,11 @@ static status subscription_row(struct rows *r, const struct subscription_info *s
     row_bool(r, AT(subenabled), is_enabled(s));
     row_bool(r, AT(subbinary), d->is_binary);
     row_bool(r, AT(substream), d->is_streaming);
+    row_char(r, AT(substream__17), d->is_streaming ? 't' : 'f');
+    row_bool(r, AT(subpasswordrequired), true); /* it does not apply to a superuser */
+    row_bool(r, AT(subrunasowner), false);
+    row_bool(r, AT(subfailover), false);
+    row_text(r, AT(suborigin), "any");
     row_char(r, AT(subtwophasestate), 'd');
     row_bool(r, AT(subdisableonerr), d->disables_on_error);
     row_text(r, AT(subconninfo), is_superuser(r) ? d->conninfo : "<insufficient privilege>");

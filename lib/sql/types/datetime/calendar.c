@@ -134,23 +134,31 @@ static status add_months_and_days(int64_t t, struct interval i, int64_t *out)
     return STATUS_OK;
 }
 
-status timestamp_add_interval(int64_t t, struct interval i, int64_t *out)
+/* At least one of the two is infinite. */
+static status add_infinite(int64_t t, int sign, int64_t *out)
 {
-    *out = t;
-    if (!TIMESTAMP_IS_FINITE(t))
-        return STATUS_OK;
+    *out = sign == 0 ? t : sign > 0 ? INT64_MAX : INT64_MIN;
+    return TIMESTAMP_IS_FINITE(t) || t == *out
+               ? STATUS_OK
+               : status_new(ST_DATETIME_OVERFLOW, "timestamp out of range");
+}
+
+status timestamp_add_interval(const struct sql_context *c, int64_t t, struct interval i,
+                              int64_t *out)
+{
+    if (!TIMESTAMP_IS_FINITE(t) || interval_infinity(c, i) != 0)
+        return add_infinite(t, interval_infinity(c, i), out);
     TRY_RETURN(add_months_and_days(t, i, &t));
     if (!checked_add(t, i.us, out))
         return status_new(ST_DATETIME_OVERFLOW, "timestamp out of range");
     return timestamp_check_range(*out);
 }
 
-status timestamptz_add_interval(const struct time_zone *tz, int64_t t, struct interval i,
-                                int64_t *out)
+status timestamptz_add_interval(const struct sql_context *c, const struct time_zone *tz, int64_t t,
+                                struct interval i, int64_t *out)
 {
-    *out = t;
-    if (!TIMESTAMP_IS_FINITE(t))
-        return STATUS_OK;
+    if (!TIMESTAMP_IS_FINITE(t) || interval_infinity(c, i) != 0)
+        return add_infinite(t, interval_infinity(c, i), out);
     if (i.months != 0 || i.days != 0) {
         int64_t local = t + time_zone_offset_at(tz, t, NULL) * US_PER_SECOND;
 

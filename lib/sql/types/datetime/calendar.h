@@ -7,6 +7,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "sql/context.h"
 #include "base/buf.h"
 #include "sql/context.h"
 #include "sql/datum.h"
@@ -57,14 +58,34 @@ void    iso_week(int64_t days, int64_t *year, int *week);
 
 /* Add an interval: months first, then days, then the time. Fails with 22008 if the result is out of
  * range. */
-status timestamp_add_interval(int64_t t, struct interval i, int64_t *out) MUST_CHECK;
+status timestamp_add_interval(const struct sql_context *c, int64_t t, struct interval i,
+                              int64_t *out) MUST_CHECK;
 /* The same for a timestamptz. Days and months are added in the zone's local time. */
-status timestamptz_add_interval(const struct time_zone *tz, int64_t t, struct interval i,
-                                int64_t *out) MUST_CHECK;
+status timestamptz_add_interval(const struct sql_context *c, const struct time_zone *tz, int64_t t,
+                                struct interval i, int64_t *out) MUST_CHECK;
 status timestamp_check_range(int64_t t) MUST_CHECK;
 
 /* The length in us, with 30-day months and 24-hour days. PostgreSQL compares intervals by it. */
 int128_t interval_span(struct interval i);
+
+/* Infinity has the largest value in all three parts, and -infinity the smallest. `sign` is not 0. */
+static inline struct interval interval_infinite(int sign)
+{
+    return sign > 0 ? (struct interval){INT64_MAX, INT32_MAX, INT32_MAX}
+                    : (struct interval){INT64_MIN, INT32_MIN, INT32_MIN};
+}
+
+/* 1 for infinity, -1 for -infinity, and 0 for a finite interval. In the dialect 15, all are finite. */
+static inline int interval_infinity(const struct sql_context *c, struct interval i)
+{
+    int sign = i.us > 0 ? 1 : -1;
+
+    return i.us == interval_infinite(sign).us && i.days == interval_infinite(sign).days &&
+                   i.months == interval_infinite(sign).months &&
+                   dialect_has(c, SINCE_17_INFINITE_INTERVALS)
+               ? sign
+               : 0;
+}
 
 /* ---- text (datetime_parse.c, interval_parse.c, datetime_format.c) ---- */
 
@@ -114,6 +135,7 @@ enum {
 int32_t interval_fields(int32_t typmod); /* INTERVAL_ALL_FIELDS for -1 */
 
 /* Reduce an interval to the fields and precision of a typmod. -1 keeps everything. */
-struct interval interval_apply_typmod(struct interval i, int32_t typmod);
+struct interval interval_apply_typmod(const struct sql_context *c, struct interval i,
+                                      int32_t typmod);
 
 #endif

@@ -1,4 +1,5 @@
 /* date, time, timetz, timestamp, timestamptz, interval as data types. */
+#include "base/ascii.h"
 #include "base/hmap.h"
 #include "base/keyenc.h"
 #include "sql/types/datetime/calendar.h"
@@ -355,10 +356,13 @@ static struct interval interval_cut(struct interval i, int32_t fields)
     return i;
 }
 
-struct interval interval_apply_typmod(struct interval i, int32_t typmod)
+struct interval interval_apply_typmod(const struct sql_context *c, struct interval i,
+                                      int32_t typmod)
 {
     int precision = typmod & 0xffff;
 
+    if (interval_infinity(c, i) != 0)
+        return i;
     i = interval_cut(i, interval_fields(typmod));
     if (typmod >= 0 && precision <= 6)
         i.us = us_round(i.us, precision);
@@ -368,9 +372,17 @@ struct interval interval_apply_typmod(struct interval i, int32_t typmod)
 status interval_input(struct sql_context *c, struct arena *a, const struct type *t, slice text,
                       int32_t typmod, datum *out)
 {
+    slice word = ascii_trim(text);
+    bool  has_sign = word.size > 0 && (word.data[0] == '-' || word.data[0] == '+');
+    bool  allows_infinity = dialect_reads(c, SINCE_17_INFINITE_INTERVALS);
+
     (void)a, (void)t;
+    if (allows_infinity && ascii_eq_any_case(slice_from(word, has_sign), "infinity")) {
+        out->iv = interval_infinite(word.data[0] == '-' ? -1 : 1);
+        return STATUS_OK;
+    }
     TRY_RETURN(interval_parse(c, text, interval_fields(typmod), &out->iv));
-    out->iv = interval_apply_typmod(out->iv, typmod);
+    out->iv = interval_apply_typmod(c, out->iv, typmod);
     return STATUS_OK;
 }
 
@@ -378,7 +390,10 @@ status interval_output(struct sql_context *c, const struct type *t, datum v, str
 {
     (void)t;
     sql_record_effects(c, EFFECT_SETTINGS);
-    interval_format(c, v.iv, out);
+    if (interval_infinity(c, v.iv) != 0)
+        buf_append_cstr(out, v.iv.us > 0 ? "infinity" : "-infinity");
+    else
+        interval_format(c, v.iv, out);
     return STATUS_OK;
 }
 
@@ -388,7 +403,8 @@ status interval_receive(struct sql_context *c, struct arena *a, const struct typ
     (void)c, (void)a, (void)t;
     TRY_RETURN(type_receive_size(bytes, 16));
     out->iv =
-        interval_apply_typmod((struct interval){.us = (int64_t)get_u64be(bytes.data),
+        interval_apply_typmod(c,
+                              (struct interval){.us = (int64_t)get_u64be(bytes.data),
                                                 .days = (int32_t)get_u32be(bytes.data + 8),
                                                 .months = (int32_t)get_u32be(bytes.data + 12)},
                               typmod);

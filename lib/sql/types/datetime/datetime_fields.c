@@ -231,6 +231,7 @@ enum word_kind datetime_word(const char *word, int *value)
         {"isoyear", WORD_LABEL, 'x'},
         {"epoch", WORD_SPECIAL, WORD_EPOCH},
         {"infinity", WORD_SPECIAL, WORD_INFINITY},
+        {"+infinity", WORD_SPECIAL, WORD_INFINITY},
         {"-infinity", WORD_SPECIAL, WORD_NEG_INFINITY},
         {"now", WORD_SPECIAL, WORD_NOW},
         {"today", WORD_SPECIAL, WORD_TODAY},

@@ -495,7 +495,9 @@ static status take_word(struct parser *p, int i, int *fields)
 
     if (take_abbreviation(p, word, fields))
         return STATUS_OK;
-    kind = datetime_word(word, &value);
+    kind = word[0] != '+' || dialect_reads(p->c, SINCE_17_DATETIME_INPUT)
+               ? datetime_word(word, &value)
+               : WORD_UNKNOWN;
     switch (kind) {
     case WORD_IGNORED:
         return STATUS_OK;

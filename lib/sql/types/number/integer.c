@@ -4,6 +4,7 @@
 
 #include "base/keyenc.h"
 #include "base/ascii.h"
+#include "sql/types/number/number_forms.h"
 #include "sql/types/ops.h"
 #include "sql/types/text/sql_ascii.h"
 #include "sql/types/text/string.h"
@@ -101,10 +102,13 @@ static bool fits(int64_t v, const struct type *t)
 status integer_input(struct sql_context *c, struct arena *a, const struct type *t, slice text,
                      int32_t typmod, datum *out)
 {
-    bool overflow;
+    bool  overflow;
+    slice plain;
 
-    (void)c, (void)a, (void)typmod;
-    if (!type_parse_int64(text, &out->i, &overflow))
+    (void)typmod;
+    if (!type_parse_int64(text, &out->i, &overflow) &&
+        !(dialect_reads(c, SINCE_17_NUMBER_INPUT) && number_in_decimal(a, text, &plain) &&
+          type_parse_int64(plain, &out->i, &overflow)))
         return overflow ? type_range_error(t, text) : type_syntax_error(t, text);
     return fits(out->i, t) ? STATUS_OK : type_range_error(t, text);
 }

@@ -9,6 +9,7 @@
 #include "base/keyenc.h"
 #include "sql/types/number/numeric_internal.h"
 #include "sql/types/number/numeric_small.h"
+#include "sql/types/number/number_forms.h"
 #include "sql/types/ops.h"
 #include "sql/types/text/string.h"
 
@@ -362,9 +363,10 @@ static bool parse_plain(struct arena *a, slice text, int32_t typmod, slice *out)
 status numeric_input(struct sql_context *c, struct arena *a, const struct type *t, slice text,
                      int32_t typmod, datum *out)
 {
-    (void)c;
     if (parse_plain(a, text, typmod, &out->s))
         return STATUS_OK;
+    if (dialect_reads(c, SINCE_17_NUMBER_INPUT))
+        (void)number_in_decimal(a, text, &text);
     TRY_RETURN(parse(a, t, text, &out->s));
     return numeric_apply_typmod(a, out->s, typmod, &out->s);
 }

@@ -97,12 +97,26 @@ static const struct sql_keyword keywords[] = {
     X(xmlforest, C, 1) X(xmlnamespaces, C, 1) X(xmlparse, C, 1) X(xmlpi, C, 1) X(xmlroot, C, 1)
     X(xmlserialize, C, 1) X(xmltable, C, 1) X(year, U, 0) X(yes, U, 1) X(zone, U, 1)
 };
+static const struct sql_keyword newer_keywords[] = {
+    X(absent, U, 1) X(conditional, U, 1) X(empty, U, 1) X(error, U, 1) X(format, U, 1)
+    X(indent, U, 1) X(json, C, 1) X(json_array, C, 1) X(json_arrayagg, C, 1) X(json_exists, C, 1)
+    X(json_object, C, 1) X(json_objectagg, C, 1) X(json_query, C, 1) X(json_scalar, C, 1)
+    X(json_serialize, C, 1) X(json_table, C, 1) X(json_value, C, 1) X(keep, U, 1) X(keys, U, 1)
+    X(merge_action, C, 1) X(nested, U, 1) X(omit, U, 1) X(path, U, 1) X(plan, U, 1)
+    X(quotes, U, 1) X(scalar, U, 1) X(source, U, 1) X(string, U, 1) X(system_user, R, 1)
+    X(target, U, 1) X(unconditional, U, 1)
+};
 // clang-format on
 #undef X
 
 const struct sql_keyword *sql_keyword_at(size_t position)
 {
     return position < ARRAY_LEN(keywords) ? &keywords[position] : NULL;
+}
+
+const struct sql_keyword *sql_newer_keyword_at(size_t position)
+{
+    return position < ARRAY_LEN(newer_keywords) ? &newer_keywords[position] : NULL;
 }
 
 /* Like strcmp(), but ignores the case of `word`. `lower` is in lower case. */
@@ -117,16 +131,16 @@ static int compare(slice word, const char *lower)
     return lower[word.size] == '\0' ? 0 : -1;
 }
 
-const struct sql_keyword *sql_keyword_find(slice word)
+static const struct sql_keyword *find(const struct sql_keyword *list, size_t count, slice word)
 {
-    size_t low = 0, high = ARRAY_LEN(keywords);
+    size_t low = 0, high = count;
 
     while (low < high) {
         size_t middle = (low + high) / 2;
-        int    c = compare(word, keywords[middle].word);
+        int    c = compare(word, list[middle].word);
 
         if (c == 0)
-            return &keywords[middle];
+            return &list[middle];
         if (c > 0)
             low = middle + 1;
         else
@@ -135,11 +149,24 @@ const struct sql_keyword *sql_keyword_find(slice word)
     return NULL;
 }
 
+const struct sql_keyword *sql_keyword_find(slice word)
+{
+    return find(keywords, ARRAY_LEN(keywords), word);
+}
+
+const struct sql_keyword *sql_newer_keyword_find(slice word)
+{
+    return find(newer_keywords, ARRAY_LEN(newer_keywords), word);
+}
+
+static bool needs_quotes(const struct sql_keyword *k)
+{
+    return k != NULL && k->category != 'U';
+}
+
 bool sql_is_keyword(slice word)
 {
-    const struct sql_keyword *k = sql_keyword_find(word);
-
-    return k != NULL && k->category != 'U';
+    return needs_quotes(sql_keyword_find(word));
 }
 
 /* ---- quoting ---- */
@@ -159,7 +186,13 @@ static bool is_plain_name(struct mem_account *account, slice name)
 
 void reg_quote_identifier(slice name, struct buf *out)
 {
-    if (is_plain_name(out->account, name)) {
+    quote_identifier_in(DIALECT_15, name, out);
+}
+
+void quote_identifier_in(enum dialect dialect, slice name, struct buf *out)
+{
+    if (is_plain_name(out->account, name) &&
+        !(dialect_shows(dialect, SINCE_17_GRAMMAR) && needs_quotes(sql_newer_keyword_find(name)))) {
         buf_append_slice(out, name);
         return;
     }

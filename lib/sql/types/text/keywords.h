@@ -1,5 +1,4 @@
-/* lib/sql/types/text/keywords.h: the sorted list of PostgreSQL 15's keywords, and identifier
- * quoting. */
+/* lib/sql/types/text/keywords.h: the keywords of the dialects, and identifier quoting. */
 #ifndef LINERA_SQL_TYPES_TEXT_KEYWORDS_H
 #define LINERA_SQL_TYPES_TEXT_KEYWORDS_H
 
@@ -7,6 +6,7 @@
 
 #include "base/buf.h"
 #include "base/slice.h"
+#include "sql/dialect.h"
 
 struct sql_keyword {
     const char *word;
@@ -16,15 +16,20 @@ struct sql_keyword {
     bool        is_bare_label; /* may name a result column without AS */
 };
 
-/* Returns NULL past the end. */
+/* The keywords of the dialect 15, sorted. Returns NULL past the end. */
 const struct sql_keyword *sql_keyword_at(size_t position);
 /* Ignores letter case. Returns NULL if the word is not a keyword. */
 const struct sql_keyword *sql_keyword_find(slice word);
+/* The same two for the keywords that the dialect 17 adds. */
+const struct sql_keyword *sql_newer_keyword_at(size_t position);
+const struct sql_keyword *sql_newer_keyword_find(slice word);
 
 /* Whether the word, in any letter case, is a keyword that must be quoted to be an identifier. */
 bool sql_is_keyword(slice word);
 
-/* Append an identifier, in double quotes if SQL requires them. */
+/* Append an identifier, in double quotes if the dialect requires them. */
+void quote_identifier_in(enum dialect dialect, slice name, struct buf *out);
+/* The same for the dialect 15: for messages, and for SQL that parse_statements() reads. */
 void reg_quote_identifier(slice name, struct buf *out);
 
 #endif

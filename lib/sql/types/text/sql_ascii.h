@@ -19,7 +19,7 @@ enum {
 /* `c` may be NULL. */
 static inline bool sql_ascii_is_on(const struct sql_context *c)
 {
-    return UNLIKELY(c != NULL && c->settings.is_sql_ascii);
+    return UNLIKELY(c != NULL && c->settings.database.is_sql_ascii);
 }
 
 bool sql_ascii_has_high_bytes(slice s);

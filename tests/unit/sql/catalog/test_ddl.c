@@ -516,8 +516,21 @@ DDL_TEST(system_tables)
           "CASCADE); CREATE INDEX ON c (lower('x'), pid DESC) WHERE pid > 0; "
           "CREATE VIEW v AS SELECT id, b FROM p; COMMENT ON TABLE p IS 'parents'; "
           "COMMENT ON COLUMN p.a IS 'amount'; CREATE ROLE r");
-    for (size_t i = 0; (v = virtual_table_at(i)) != NULL; i++)
-        (void)count_rows(d, v->schema, v->name);
+    for (size_t i = 0; (v = virtual_table_at(i)) != NULL; i++) {
+        size_t dialects = 0;
+
+        for (int dialect = DIALECT_COUNT - 1; dialect >= 0; dialect--) {
+            const struct table_desc *t;
+
+            d->x.settings.database.dialect = (uint8_t)dialect;
+            catalog_view_set_dialect(d->a.view, (enum dialect)dialect);
+            assert_st_ok(catalog_table_by_name(d->a.view, v->schema, v->name, &t));
+            if (t != NULL)
+                (void)count_rows(d, v->schema, v->name);
+            dialects += t != NULL;
+        }
+        assert_true(dialects > 0);
+    }
     assert_int_equal(count_rows(d, "pg_catalog", "pg_constraint"), 4);
     assert_int_equal(count_rows(d, "pg_catalog", "pg_index"), 3);
     assert_int_equal(count_rows(d, "pg_catalog", "pg_attrdef"), 3);

@@ -9,7 +9,7 @@
 
 enum { CORPUS_MAX = 40 };
 enum { OID_TSVECTOR = 3614, OID_TSQUERY, OID_CITEXT = 2000004000, OID_HSTORE = 2000007000 };
-enum { OID_MONEY = 790, OID_NUMRANGE = 3906, OID_INT4MULTIRANGE = 4451 };
+enum { OID_NUMRANGE = 3906, OID_INT4MULTIRANGE = 4451 };
 
 /* In PostgreSQL's order; "=" in front: equal to the one before. */
 static const struct corpus {

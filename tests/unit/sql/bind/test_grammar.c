@@ -1,6 +1,5 @@
-/* The language is the same with every libpg_query. */
-#include <pg_query.h>
-
+/* The dialect 15 is the same with every libpg_query. */
+#include "sql/context.h"
 #include "sql/parse/parse.h"
 #include "tests/common/test.h"
 
@@ -50,39 +49,41 @@ static void newer_words(void **state)
 
 static void newer_clauses(void **state)
 {
-    static const struct {
-        int         since;
-        const char *text;
-    } clauses[] = {{16, "select 0x1F"},
-                   {16, "select 1_000"},
-                   {16, "select $1a"},
-                   {16, "select 1 is json"},
-                   {16, "select json_object('a': 1)"},
-                   {17, "select now() at local"},
-                   {17, "merge into t using u on true when matched then delete returning *"},
-                   {17, "merge into t using u on true when not matched by source then delete"},
-                   {17, "merge into t using u on true when not matched by target then do nothing"},
-                   {16, "grant a to b with inherit true"},
-                   {16, "grant a to b with admin false"},
-                   {16, "revoke set option for a from b"},
-                   {16, "create table t (a text storage plain)"},
-                   {16, "alter table t add a text storage plain"},
-                   {17, "alter table t alter a set expression as (1)"},
-                   {17, "alter table t alter a set statistics default"},
-                   {16, "alter table t alter a set storage default"},
-                   {17, "alter table t set access method default"},
-                   {17, "alter statistics s set statistics default"},
-                   {16, "create statistics on a, b from t"},
-                   {16, "reindex database"},
-                   {17, "alter domain d add not null"},
-                   {17, "create view v as select (select now() at local)"}};
+    static const char *const clauses[] = {
+        "select 0x1F",
+        "select 1_000",
+        "select $1a",
+        "select 1 is json",
+        "select json_object('a': 1)",
+        "select now() at local",
+        "merge into t using u on true when matched then delete returning *",
+        "merge into t using u on true when not matched by source then delete",
+        "merge into t using u on true when not matched by target then do nothing",
+        "grant a to b with inherit true",
+        "grant a to b with admin false",
+        "revoke set option for a from b",
+        "create table t (a text storage plain)",
+        "alter table t add a text storage plain",
+        "alter table t alter a set expression as (1)",
+        "alter table t alter a set statistics default",
+        "alter table t alter a set storage default",
+        "alter table t set access method default",
+        "alter statistics s set statistics default",
+        "create statistics on a, b from t",
+        "reindex database",
+        "alter domain d add not null",
+        "create view v as select (select now() at local)"};
 
     (void)state;
-    for (size_t i = 0; i < ARRAY_LEN(clauses); i++)
-        expect_error(clauses[i].text,
-                     PG_VERSION_NUM / 10000 < clauses[i].since ? ST_SYNTAX_ERROR
-                                                               : ST_FEATURE_NOT_SUPPORTED,
-                     "");
+    for (size_t i = 0; i < ARRAY_LEN(clauses); i++) {
+        SCOPED(arena) struct arena *a = arena_new(NULL, NULL);
+        struct parse_result         r;
+
+        expect_error(clauses[i], ST_SYNTAX_ERROR, "");
+        if (parse_newest_dialect() == DIALECT_17 && strchr(clauses[i], '$') == NULL)
+            assert_st_ok(parse_statements_as(&(struct sql_context){0}, GRAMMAR_17, a,
+                                             slice_cstr(clauses[i]), &r));
+    }
 }
 
 static void missing_aliases(void **state)
@@ -126,8 +127,8 @@ int main(void)
         T("a subquery in FROM needs no alias, and locations stay those of the text",
           missing_aliases),
         T("words that only a newer grammar knows are names", newer_words),
-        T("no clause of a newer grammar reaches the binder", newer_clauses),
+        T("only the grammar of 17 has its clauses", newer_clauses),
     };
 
-    return cmocka_run_group_tests_name("dialect", tests, NULL, NULL);
+    return cmocka_run_group_tests_name("grammar", tests, NULL, NULL);
 }

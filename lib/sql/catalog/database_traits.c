@@ -1,0 +1,59 @@
+#include "sql/catalog/database_traits.h"
+
+#include "cluster/upgrade.h"
+#include "sql/catalog/internal.h"
+#include "sql/catalog/named/collation.h"
+#include "sql/parse/parse.h"
+
+bool database_same_text(const struct database_desc *a, const struct database_desc *b)
+{
+    return collation_same_locale(a->locale, b->locale) && a->is_sql_ascii == b->is_sql_ascii &&
+           a->has_c_ctype == b->has_c_ctype;
+}
+
+void database_copy_text(struct database_desc *to, const struct database_desc *from)
+{
+    to->is_sql_ascii = from->is_sql_ascii;
+    to->has_c_collate = from->has_c_collate;
+    to->has_c_ctype = from->has_c_ctype;
+    to->locale = from->locale;
+    to->collator_version = from->collator_version;
+}
+
+const struct database_desc *catalog_template0(const struct catalog_view *v, struct arena *a)
+{
+    const struct database_desc *first = catalog_peek_database(v, OID_DATABASE_TEMPLATE1);
+    struct database_desc       *d;
+
+    if (!catalog_view_has(v, SINCE_17_CATALOGS) ||
+        view_find_name(v, OBJECT_DATABASE, 0, "template0") != 0)
+        return NULL;
+    d = ARENA_NEW(a, struct database_desc);
+    *d =
+        (struct database_desc){.oid = OID_DATABASE_TEMPLATE0,
+                               .name = "template0",
+                               .owner_oid = OID_ROLE_BOOTSTRAP,
+                               .is_template = true,
+                               .refuses_connections = true,
+                               .dialect = first != NULL ? first->dialect : catalog_view_dialect(v)};
+    return d;
+}
+
+status dialect_check_build(enum dialect dialect, const char *user)
+{
+    if (dialect <= parse_newest_dialect())
+        return STATUS_OK;
+    return status_hint(status_new(ST_FEATURE_NOT_SUPPORTED,
+                                  "%s needs the dialect %s, which this build of LineraDB lacks",
+                                  user, dialect_name(dialect)),
+                       "Use a build with libpg_query 17.");
+}
+
+status catalog_admit_dialect(const struct catalog_view *v, enum dialect dialect)
+{
+    if (dialect == DIALECT_15)
+        return STATUS_OK;
+    TRY_RETURN(dialect_check_build(dialect, "the database"));
+    TRY_RETURN(gate_require(catalog_view_txns(v), GATE_DIALECTS));
+    return v->catalog->cluster != NULL ? cluster_need_dialect_17(v->catalog->cluster) : STATUS_OK;
+}

@@ -1,0 +1,385 @@
+#include "sql/parse/grammar.h"
+
+#include <string.h>
+#include <strings.h>
+
+#include "base/ascii.h"
+#include "sql/parse/scan.h"
+#include "sql/types/text/keywords.h"
+
+#define LIBRARY_VERSION (PG_VERSION_NUM / 10000)
+
+enum dialect parse_newest_dialect(void)
+{
+    return GRAMMAR_HAS_17 ? DIALECT_17 : DIALECT_15;
+}
+
+/* ---- words ---- */
+
+/* None is shorter than JSON. PATH is left out: XMLTABLE needs it, and it is valid as a name. */
+static bool is_new_word(const struct token *t)
+{
+    return t->kind == TOKEN_WORD && t->size >= strlen("json") &&
+           sql_newer_keyword_find(slice_make(t->start, t->size)) != NULL &&
+           !token_is_word(t, "path");
+}
+
+bool parse_has_newer_name(slice text)
+{
+    struct sql_scanner scanner;
+    struct token       t;
+
+    /* Not by tokens, because the strings in a routine may be statements too. */
+    for (size_t at = 0; at < text.size; at += MAX(t.size, 1)) {
+        t.size = 0;
+        if (!ascii_is_letter(text.data[at]))
+            continue;
+        sql_scanner_init(&scanner, slice_from(text, at), true);
+        sql_scanner_next(&scanner, &t);
+        if (t.kind != TOKEN_WORD) /* such as E'...' */
+            t.size = 0;
+        else if (is_new_word(&t) && !token_is_word(&t, "json") &&
+                 sql_newer_keyword_find(slice_make(t.start, t.size))->category != 'U')
+            return true;
+    }
+    return false;
+}
+
+#if LIBRARY_VERSION == 15
+
+const char *grammar_mask(UNUSED struct arena *a, UNUSED enum grammar grammar, slice text,
+                         bool *needs_admit)
+{
+    *needs_admit = false;
+    return text.data;
+}
+
+void grammar_unmask(UNUSED char *message)
+{
+}
+
+status grammar_explain(status syntax_error, UNUSED slice text)
+{
+    return syntax_error;
+}
+
+status grammar_admit(UNUSED enum grammar grammar, UNUSED PgQuery__ParseResult *tree,
+                     UNUSED slice text)
+{
+    return STATUS_OK;
+}
+
+#elif LIBRARY_VERSION == 16 || LIBRARY_VERSION == 17
+
+/* Replaces a word's last letter. The scanner treats this byte as a letter, and valid UTF-8 never
+ * contains it. */
+static const char MASK = (char)0xFF;
+
+/* As in 0x1F, 1_000 or $1a. `t` is the scanner's last token. */
+static bool is_newer_number(const struct sql_scanner *scanner, const struct token *t)
+{
+    return (t->kind == TOKEN_INTEGER || t->kind == TOKEN_NUMBER || t->kind == TOKEN_PARAM) &&
+           sql_scanner_at_word(scanner) && t->start[t->size] != '$';
+}
+
+/* Each clause of newer_clause() comes with one of these words. */
+static bool may_begin_newer_clause(const struct token *t)
+{
+    return t->size >= strlen("alter") &&
+           token_is_one_of(t, "alter create grant local merge reindex revoke ");
+}
+
+const char *grammar_mask(struct arena *a, enum grammar grammar, slice text, bool *needs_admit)
+{
+    struct sql_scanner scanner;
+    struct token       t;
+    char              *masked = NULL;
+
+    *needs_admit = false;
+    if (grammar == GRAMMAR_17)
+        return text.data;
+    sql_scanner_init(&scanner, text, true);
+    while (sql_scanner_next(&scanner, &t), t.kind != TOKEN_END && t.kind != TOKEN_BAD) {
+        *needs_admit |=
+            grammar == GRAMMAR_15 && (is_newer_number(&scanner, &t) || may_begin_newer_clause(&t));
+        if (!is_new_word(&t) || (grammar == GRAMMAR_STORED && t.start[0] <= 'Z'))
+            continue;
+        if (masked == NULL)
+            masked = arena_cstr(a, text);
+        masked[(size_t)(t.start - text.data) + t.size - 1] = MASK;
+    }
+    *needs_admit |= masked != NULL;
+    return masked != NULL ? masked : text.data;
+}
+
+/* No two newer keywords differ in their last letter alone. */
+void grammar_unmask(char *message)
+{
+    for (char *mask = strchr(message, MASK); mask != NULL; mask = strchr(mask + 1, MASK)) {
+        const struct sql_keyword *k;
+        size_t                    longest = 0;
+
+        for (size_t i = 0; (k = sql_newer_keyword_at(i)) != NULL; i++) {
+            size_t stem = strlen(k->word) - 1;
+
+            if (stem > longest && stem <= (size_t)(mask - message) &&
+                strncasecmp(mask - stem, k->word, stem) == 0) {
+                *mask = mask[-1] <= 'Z' ? ascii_to_upper(k->word[stem]) : k->word[stem];
+                longest = stem;
+            }
+        }
+    }
+}
+
+static status with_dialect_hint(status st)
+{
+    return GRAMMAR_HAS_17 ? status_hint(st, "This is syntax of PostgreSQL 17. ALTER DATABASE ... "
+                                            "DIALECT 17 enables it for new sessions.")
+                          : st;
+}
+
+static status refuse(const char *what)
+{
+    return with_dialect_hint(status_new(ST_SYNTAX_ERROR, "the dialect 15 lacks %s", what));
+}
+
+status grammar_explain(status syntax_error, slice text)
+{
+    PgQueryProtobufParseResult raw = pg_query_parse_protobuf(text.data);
+    bool                       is_valid = raw.error == NULL;
+
+    pg_query_free_protobuf_parse_result(raw);
+    return is_valid ? with_dialect_hint(syntax_error) : syntax_error;
+}
+
+/* ---- clauses that need no new word ---- */
+
+static const char *newer_alter_table(const PgQuery__AlterTableCmd *cmd)
+{
+    switch (cmd->subtype) {
+#if LIBRARY_VERSION >= 17
+    case PG_QUERY__ALTER_TABLE_TYPE__AT_SetExpression:
+        return "SET EXPRESSION";
+#endif
+    case PG_QUERY__ALTER_TABLE_TYPE__AT_SetStatistics:
+        return cmd->def == NULL ? "SET STATISTICS DEFAULT" : NULL;
+    case PG_QUERY__ALTER_TABLE_TYPE__AT_SetAccessMethod:
+        return cmd->name[0] == '\0' ? "SET ACCESS METHOD DEFAULT" : NULL;
+    case PG_QUERY__ALTER_TABLE_TYPE__AT_SetStorage:
+        return strcmp(cmd->def->string->sval, "default") == 0 ? "SET STORAGE DEFAULT" : NULL;
+    default:
+        return NULL;
+    }
+}
+
+/* The grammar writes WITH ADMIN OPTION as admin = true, and ADMIN OPTION FOR as admin = false. */
+static bool has_newer_option(const PgQuery__GrantRoleStmt *stmt)
+{
+    const PgQuery__DefElem *first = stmt->n_opt > 0 ? stmt->opt[0]->def_elem : NULL;
+
+    return first != NULL && (stmt->n_opt > 1 || strcmp(first->defname, "admin") != 0 ||
+                             first->arg->boolean->boolval != stmt->is_grant);
+}
+
+static bool is_at_local(const PgQuery__FuncCall *call)
+{
+    return call->funcformat == PG_QUERY__COERCION_FORM__COERCE_SQL_SYNTAX && call->n_args == 1 &&
+           strcmp(call->funcname[call->n_funcname - 1]->string->sval, "timezone") == 0;
+}
+
+/* Returns the name of the node's newer clause, or NULL if it has none. */
+static const char *newer_clause(const PgQuery__Node *n)
+{
+    switch (n->node_case) {
+    case PG_QUERY__NODE__NODE_ALTER_TABLE_CMD:
+        return newer_alter_table(n->alter_table_cmd);
+    case PG_QUERY__NODE__NODE_ALTER_DOMAIN_STMT:
+        return n->alter_domain_stmt->subtype[0] == 'C' &&
+                       n->alter_domain_stmt->def->constraint->contype ==
+                           PG_QUERY__CONSTR_TYPE__CONSTR_NOTNULL
+                   ? "ALTER DOMAIN ... ADD NOT NULL"
+                   : NULL;
+#if LIBRARY_VERSION >= 17
+    case PG_QUERY__NODE__NODE_ALTER_STATS_STMT:
+        return n->alter_stats_stmt->stxstattarget == NULL ? "SET STATISTICS DEFAULT" : NULL;
+    case PG_QUERY__NODE__NODE_MERGE_STMT:
+        return n->merge_stmt->n_returning_list > 0 ? "MERGE ... RETURNING" : NULL;
+#endif
+    case PG_QUERY__NODE__NODE_COLUMN_DEF:
+        return n->column_def->storage_name[0] != '\0' ? "STORAGE in a column's definition" : NULL;
+    case PG_QUERY__NODE__NODE_CREATE_STATS_STMT:
+        return n->create_stats_stmt->n_defnames == 0 ? "CREATE STATISTICS without a name" : NULL;
+    case PG_QUERY__NODE__NODE_FUNC_CALL:
+        return is_at_local(n->func_call) ? "AT LOCAL" : NULL;
+    case PG_QUERY__NODE__NODE_GRANT_ROLE_STMT:
+        return has_newer_option(n->grant_role_stmt) ? "this option of a membership" : NULL;
+    case PG_QUERY__NODE__NODE_REINDEX_STMT:
+        return n->reindex_stmt->relation == NULL && n->reindex_stmt->name[0] == '\0'
+                   ? "REINDEX without a name"
+                   : NULL;
+    default:
+        return NULL;
+    }
+}
+
+static status admit_message(enum grammar grammar, ProtobufCMessage *m);
+
+static status admit_field(enum grammar grammar, ProtobufCMessage *m,
+                          const ProtobufCFieldDescriptor *f)
+{
+    void **items = (void **)((char *)m + f->offset);
+    size_t count = 1;
+
+    if (f->type != PROTOBUF_C_TYPE_MESSAGE && f->type != PROTOBUF_C_TYPE_STRING)
+        return STATUS_OK;
+    if ((f->flags & PROTOBUF_C_FIELD_FLAG_ONEOF) != 0 &&
+        *(uint32_t *)((char *)m + f->quantifier_offset) != f->id)
+        return STATUS_OK;
+    if (f->label == PROTOBUF_C_LABEL_REPEATED) {
+        count = *(size_t *)((char *)m + f->quantifier_offset);
+        items = *items;
+    }
+    for (size_t i = 0; i < count && items[i] != NULL; i++) {
+        if (f->type == PROTOBUF_C_TYPE_STRING)
+            grammar_unmask(items[i]);
+        else
+            TRY_RETURN(admit_message(grammar, items[i]));
+    }
+    return STATUS_OK;
+}
+
+static status admit_node(enum grammar grammar, PgQuery__Node *n)
+{
+    const ProtobufCFieldDescriptor *f =
+        protobuf_c_message_descriptor_get_field(n->base.descriptor, n->node_case);
+    const char *clause = grammar == GRAMMAR_15 ? newer_clause(n) : NULL;
+
+    if (clause != NULL)
+        return refuse(clause);
+    return f != NULL ? admit_field(grammar, &n->base, f) : STATUS_OK;
+}
+
+static status admit_message(enum grammar grammar, ProtobufCMessage *m)
+{
+    if (m->descriptor == &pg_query__node__descriptor)
+        return admit_node(grammar, (PgQuery__Node *)m);
+    for (unsigned i = 0; i < m->descriptor->n_fields; i++)
+        TRY_RETURN(admit_field(grammar, m, &m->descriptor->fields[i]));
+    return STATUS_OK;
+}
+
+/* libpg_query has accepted the text, so letters after a number are part of it. */
+static status admit_numbers(slice text)
+{
+    struct sql_scanner scanner;
+    struct token       t;
+
+    sql_scanner_init(&scanner, text, true);
+    while (sql_scanner_next(&scanner, &t), t.kind != TOKEN_END && t.kind != TOKEN_BAD)
+        if (is_newer_number(&scanner, &t))
+            return status_at(refuse("numbers with letters or underscores"),
+                             parse_position(text, (int)(t.start - text.data)));
+    return STATUS_OK;
+}
+
+status grammar_admit(enum grammar grammar, PgQuery__ParseResult *tree, slice text)
+{
+    if (grammar == GRAMMAR_15)
+        TRY_RETURN(admit_numbers(text));
+    return admit_message(grammar, &tree->base);
+}
+
+#elif defined(PG_VERSION_NUM)
+#error "LineraDB needs libpg_query 15, 16 or 17. Another version needs changes in this file."
+#endif
+
+/* ---- fields ---- */
+
+bool grammar_is_when_matched(const PgQuery__MergeWhenClause *when)
+{
+#if LIBRARY_VERSION >= 17
+    return when->match_kind == PG_QUERY__MERGE_MATCH_KIND__MERGE_WHEN_MATCHED;
+#else
+    return when->matched;
+#endif
+}
+
+bool grammar_is_by_source(UNUSED const PgQuery__MergeWhenClause *when)
+{
+#if LIBRARY_VERSION >= 17
+    return when->match_kind == PG_QUERY__MERGE_MATCH_KIND__MERGE_WHEN_NOT_MATCHED_BY_SOURCE;
+#else
+    return false;
+#endif
+}
+
+PgQuery__Node *const *grammar_merge_returning(UNUSED const PgQuery__MergeStmt *stmt, size_t *count)
+{
+#if LIBRARY_VERSION >= 17
+    *count = stmt->n_returning_list;
+    return stmt->returning_list;
+#else
+    *count = 0;
+    return NULL;
+#endif
+}
+
+const char *grammar_role_option(const PgQuery__GrantRoleStmt *stmt, size_t position, bool *value)
+{
+#if LIBRARY_VERSION >= 16
+    if (position >= stmt->n_opt)
+        return NULL;
+    *value = stmt->opt[position]->def_elem->arg->boolean->boolval;
+    return stmt->opt[position]->def_elem->defname;
+#else
+    *value = stmt->is_grant;
+    return position == 0 && stmt->admin_opt ? "admin" : NULL;
+#endif
+}
+
+int grammar_statistics_target(const PgQuery__AlterStatsStmt *stmt)
+{
+#if LIBRARY_VERSION >= 17
+    return stmt->stxstattarget != NULL ? stmt->stxstattarget->integer->ival : -1;
+#else
+    return stmt->stxstattarget;
+#endif
+}
+
+const char *grammar_column_storage(UNUSED const PgQuery__ColumnDef *column)
+{
+#if LIBRARY_VERSION >= 16
+    return cstr_or_null(column->storage_name);
+#else
+    return NULL;
+#endif
+}
+
+bool grammar_is_set_expression(UNUSED const PgQuery__AlterTableCmd *cmd)
+{
+#if LIBRARY_VERSION >= 17
+    return cmd->subtype == PG_QUERY__ALTER_TABLE_TYPE__AT_SetExpression;
+#else
+    return false;
+#endif
+}
+
+bool grammar_xml_indents(UNUSED const PgQuery__XmlSerialize *n)
+{
+#if LIBRARY_VERSION >= 16
+    return n->indent;
+#else
+    return false;
+#endif
+}
+
+const char *grammar_partition_strategy(const PgQuery__PartitionSpec *spec)
+{
+#if LIBRARY_VERSION >= 16
+    return spec->strategy == PG_QUERY__PARTITION_STRATEGY__PARTITION_STRATEGY_RANGE  ? "range"
+           : spec->strategy == PG_QUERY__PARTITION_STRATEGY__PARTITION_STRATEGY_LIST ? "list"
+                                                                                     : "hash";
+#else
+    return spec->strategy;
+#endif
+}
