@@ -161,7 +161,22 @@ status migration_survey(struct migration *m, bool is_starting, struct survey *ou
     TRY_RETURN(findings_add(cluster, STEP("superuser_findings", side_cell(source, 0))));
     if (out->exists)
         TRY_RETURN(findings_add(&m->target, STEP("target_findings", out->collation)));
+
+    struct migration_side *model = out->exists ? &m->target : source;
+    TRY_RETURN(RUN(model, "database_options"));
+    out->options = side_copy_cell(model, 0);
     return check_way_back(m, is_starting);
+}
+
+/* If the cluster lacks the options, the step dialect_findings reports what is lost. */
+status migration_create_database(struct migration *m, const char *name, const struct survey *x)
+{
+    status st = GENERATE(&m->extra, "create_database", name, x->collation, x->encoding, x->options);
+
+    if (st_ok(st) || !has_state(st, "0A000 42601 55000"))
+        return st;
+    st_clear(st);
+    return GENERATE(&m->extra, "create_database", name, x->collation, x->encoding, "");
 }
 
 static status rehearse_in(struct migration *m, const char *scratch, const char *encoding)
@@ -186,7 +201,7 @@ status migration_check(struct migration *m)
     const char *scratch = side_copy_cell(&m->extra, 0);
 
     TRY_RETURN(GENERATE(&m->extra, "drop_database", scratch));
-    TRY_RETURN(GENERATE(&m->extra, "create_database", scratch, x.collation, x.encoding));
+    TRY_RETURN(migration_create_database(m, scratch, &x));
     status st = rehearse_in(m, scratch, x.encoding);
 
     side_close(&m->target);

@@ -2,11 +2,10 @@
 
 --@ source_findings:
 SELECT 'error', name::text, problem FROM ({unpublishable}) u
-UNION ALL SELECT 'error', 'large objects', 'they are not supported; store them as bytea' WHERE EXISTS (SELECT FROM pg_largeobject_metadata)
+UNION ALL SELECT 'error', 'large objects', 'logical replication does not carry them; move this database with pg_dump, or store them as bytea'
+    WHERE EXISTS (SELECT FROM pg_largeobject_metadata)
 UNION ALL SELECT 'warning', 'collation', format('%s of libc becomes an ICU collation, which sorts spaces and punctuation differently', locale)
     FROM {locale} l WHERE provider = 'c' AND NOT is_plain
-UNION ALL SELECT 'warning', 'collation', 'the locale C becomes C.UTF-8, so upper(), lower() and ILIKE also know letters beyond ASCII'
-    FROM {locale} l WHERE provider = 'c' AND datctype IN ('C', 'POSIX') AND getdatabaseencoding() <> 'SQL_ASCII'
 UNION ALL SELECT 'warning', name, format('column %I has the libc collation %I, so its order may change', attname, collname)
     FROM {relations} r JOIN pg_attribute ON attrelid = r.oid JOIN pg_collation c ON c.oid = attcollation
     WHERE relkind = 'r' AND collprovider = 'c' AND collcollate !~ '^(C|POSIX)(\.|$)'
@@ -41,13 +40,22 @@ UNION ALL SELECT 'error', name, format('LineraDB has no NOT NULL that is NOT VAL
 UNION ALL SELECT 'warning', 'custom settings', 'only a superuser can list those of the configuration files, such as app.region; '
         'if the application reads one, set it for the target database'
     WHERE NOT current_setting('is_superuser')::boolean
+
+--@ traits: of the target database; its dialect, and has_c_ctype
+SELECT current_setting('server_version_num')::int / 10000, {has_c_ctype}
+
+--@ dialect_findings: given the target's traits
+SELECT 'warning', 'collation', 'the locale C becomes C.UTF-8, so upper(), lower() and ILIKE also know letters beyond ASCII'
+    FROM {locale} l WHERE provider = 'c' AND datctype IN ('C', 'POSIX') AND getdatabaseencoding() <> 'SQL_ASCII' AND NOT {2}::boolean
+UNION ALL SELECT 'warning', 'dialect', 'the target database has the dialect 15, so it lacks the newer SQL that the application may use'
+    WHERE current_setting('server_version_num')::int >= 160000 AND {1}::int < 17
 UNION ALL SELECT CASE WHEN admin_option THEN 'warning' ELSE 'error' END, 'role ' || m.rolname,
-        format('its membership in %s has an INHERIT or SET option, which LineraDB lacks, so it would %s; grant that role without the option',
+        format('its membership in %s has an INHERIT or SET option, which the dialect 15 lacks, so it would %s; grant that role without the option',
             roleid::regrole, CASE WHEN m.rolinherit THEN 'gain privileges' ELSE 'have other privileges' END)
     FROM (SELECT roleid, member, bool_or(admin_option) AS admin_option, bool_or((j ->> 'inherit_option')::boolean) AS inherits,
             bool_or((j ->> 'set_option')::boolean) AS sets
         FROM pg_auth_members a, to_jsonb(a) j GROUP BY 1, 2) a JOIN pg_roles m ON m.oid = member
-    WHERE m.rolname !~ '^pg_' AND NOT m.rolsuper AND (inherits <> m.rolinherit OR NOT sets)
+    WHERE m.rolname !~ '^pg_' AND NOT m.rolsuper AND (inherits <> m.rolinherit OR NOT sets) AND {1}::int < 17
 
 --@ reverse_obstacles: a subquery, PostgreSQL only; why it may fail to apply changes
 (SELECT name, 'a rollback can fail: ' || problem AS message FROM {relations} r JOIN (
@@ -194,7 +202,7 @@ SELECT {as_owner} FROM (SELECT 0::oid AS relowner) r
 SET xmloption = content; SET standard_conforming_strings = on; SET row_security = off;
 SET search_path = public; SET session_replication_role = replica; SET client_encoding = {1}; SAVEPOINT attempt
 
---@ value_checks: a subquery, given the target's encoding; conditions for rows that LineraDB cannot store
+--@ value_checks: a subquery, given the target's encoding and dialect; conditions for rows that LineraDB cannot store
 (SELECT attrelid, format('pg_catalog.%s(%I) > 67000000', CASE WHEN typcategory = 'S' OR typname = 'bytea' THEN 'octet_length' ELSE 'pg_column_size' END,
         attname) AS condition, format('a value of column %I exceeds the limit of 64 MiB for a row; shorten it', attname) AS problem
     FROM pg_attribute JOIN pg_type t ON t.oid = atttypid JOIN {relations} r ON r.oid = attrelid
@@ -219,12 +227,12 @@ UNION ALL SELECT relid, format($$pg_catalog.convert_to(%I, 'UTF8') <> pg_catalog
     WHERE partstrat = 'h' AND typcategory = 'S' AND getdatabaseencoding() <> {1}
 UNION ALL SELECT attrelid, format('NOT pg_catalog.isfinite(%I)', attname), format('column %I has an infinite interval; replace it', attname)
     FROM pg_attribute JOIN pg_type t ON t.oid = atttypid
-    WHERE 'interval'::regtype IN (t.oid, typbasetype) AND current_setting('server_version_num')::int >= 170000
+    WHERE 'interval'::regtype IN (t.oid, typbasetype) AND current_setting('server_version_num')::int >= 170000 AND {2}::int < 17
 -- The conversion fails for a byte that is no character.
 UNION ALL SELECT oid, format($$pg_catalog.convert_to(ROW(%I.*)::text, 'UTF8') IS NULL$$, relname), ''
     FROM {relations} r WHERE getdatabaseencoding() NOT IN ({1}, 'LATIN1'))
 
---@ trial_queries: given the target's encoding; for each table, two COPY commands for some of its rows, and a query for a row that cannot be stored
+--@ trial_queries: given the target's encoding and dialect; for each table, two COPY commands for some of its rows, and a query for a row that cannot be stored
 -- The plan needs function_path, but a regclass must be printed without a path.
 SELECT name, format($$COPY (SELECT %s FROM ONLY %s WHERE (SELECT pg_catalog.set_config('search_path', '', true)) IS NOT NULL LIMIT 100) TO STDOUT$$,
         columns, name), format('COPY %s (%s) FROM STDIN', name, columns),

@@ -1,4 +1,5 @@
-/* Dumps of PostgreSQL 17 and 18 use a little syntax that LineraDB lacks, but does not need. */
+/* Dumps of PostgreSQL 17 and 18 use a little syntax that a dialect of LineraDB lacks, but does not
+ * need. */
 #include "client/lexer.h"
 #include "migrate/migrate_internal.h"
 
@@ -17,6 +18,25 @@ static const char *without_maintain(struct arena *a, const char *sql)
             return arena_printf(a, "%.*s%s", (int)(at - sql), sql, at + strlen(forms[i]));
     }
     return word + strlen("MAINTAIN") == on ? NULL : sql;
+}
+
+/* linera-dump writes "GRANT a TO b WITH ADMIN OPTION, INHERIT false, SET false GRANTED BY c". */
+static const char *without_membership_options(struct arena *a, const char *sql)
+{
+    struct lexer scan = {0};
+    size_t       size = strlen(sql);
+
+    for (size_t at; (at = lexer_next(&scan, sql, size)) < size;) {
+        const char *rest = sql + at;
+
+        if (begins_with(rest, ", INHERIT ") || begins_with(rest, ", SET ") ||
+            begins_with(rest, " WITH INHERIT ") || begins_with(rest, " WITH SET ")) {
+            const char *grantor = strstr(rest, " GRANTED BY ");
+
+            return arena_printf(a, "%.*s%s", (int)at, sql, grantor != NULL ? grantor : "");
+        }
+    }
+    return sql;
 }
 
 /* A virtual generated column has the same values if it is stored. */
@@ -88,11 +108,11 @@ static const char *with_column_constraints(struct arena *a, const char *sql)
                         buf_cstr(&after));
 }
 
-const char *dialect_adapt(struct arena *a, const char *sql)
+const char *dialect_adapt(struct arena *a, int dialect, const char *sql)
 {
-    if (begins_with(sql, "GRANT ") || begins_with(sql, "REVOKE ") ||
-        begins_with(sql, "ALTER DEFAULT "))
-        return without_maintain(a, sql);
+    if (dialect < 17 && (begins_with(sql, "GRANT ") || begins_with(sql, "REVOKE ") ||
+                         begins_with(sql, "ALTER DEFAULT ")))
+        return without_maintain(a, without_membership_options(a, sql));
     if (begins_with(sql, "CREATE TABLE "))
         return with_column_constraints(a, with_stored_columns(a, sql));
     return sql;

@@ -108,9 +108,9 @@ status schema_generate(struct migration_side *from, struct migration_side *s,
 
 /* ---- other files ---- */
 
-/* dialect.c: a statement of a dump from PostgreSQL 17 or later, as LineraDB accepts it. It may be in
- * `a`. NULL: nothing is left of it. */
-const char *dialect_adapt(struct arena *a, const char *sql);
+/* dialect.c: a statement of a dump from PostgreSQL 17 or later, as that dialect of LineraDB
+ * accepts it. It may be in `a`. NULL: nothing is left of it. */
+const char *dialect_adapt(struct arena *a, int dialect, const char *sql);
 
 /* pg_dump.c: append the source's schema, as its own pg_dump writes it. NO_DATA: there is no such
  * program. */
@@ -123,12 +123,17 @@ status rehearse(struct migration_side *s, const char *encoding) MUST_CHECK;
 
 struct survey {
     const char *database, *collation, *encoding;
-    bool        exists; /* the target database */
+    const char *options; /* the dialect and the locale, as SQL */
+    bool        exists;  /* the target database */
 };
 
 /* Report the obstacles that the catalogs show, unless the migration has started. Connects m->extra
  * to the target cluster. */
 status migration_survey(struct migration *m, bool is_starting, struct survey *out) MUST_CHECK;
+
+/* Create a database for the source's contents, through m->extra. */
+status migration_create_database(struct migration *m, const char *name, const struct survey *x)
+    MUST_CHECK;
 
 struct way_back {
     const char *obstacle; /* NULL: the server can subscribe */

@@ -131,7 +131,8 @@ status rehearse(struct migration_side *s, const char *encoding)
     const char *path = side_copy_cell(source, 0);
 
     TRY_RETURN(check_routines(s, path));
-    TRY_RETURN(RUN(source, "trial_queries", encoding));
+    TRY_RETURN(RUN(s, "traits"));
+    TRY_RETURN(RUN(source, "trial_queries", encoding, side_cell(s, 0)));
     const PGresult *tables = side_keep_result(source);
 
     TRY_RETURN(RUN(source, "begin_trial_at_source", path, encoding));

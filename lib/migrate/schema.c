@@ -63,7 +63,7 @@ static status attempt(struct migration_side *s, const char *sql)
     struct migration *m = s->migration;
     status            st;
 
-    if (s->is_linera && (sql = dialect_adapt(m->arena, sql)) == NULL)
+    if (s->is_linera && (sql = dialect_adapt(m->arena, s->version, sql)) == NULL)
         return STATUS_OK;
     st = side_query(s, sql);
     TRY_RETURN(attempt_end(s, &st));
@@ -260,6 +260,8 @@ status schema_create(struct migration_side *s, const char *encoding)
     struct migration_side *source = &s->migration->source;
     const char            *role = PQuser(source->conn), *password = PQpass(source->conn);
 
+    TRY_RETURN(RUN(s, "traits"));
+    TRY_RETURN(findings_add(source, STEP("dialect_findings", side_cell(s, 0), side_cell(s, 1))));
     TRY_RETURN(try_subscription(s));
     TRY_RETURN(RUN(s, "has_role", role));
     bool lacks_password = !source->is_superuser && !side_is_true(s, 0);

@@ -9,7 +9,7 @@ static status install_target(struct migration *m, const struct survey *x)
 
     TRY_RETURN(findings_need_no_errors(m));
     if (!x->exists)
-        TRY_RETURN(GENERATE(&m->extra, "create_database", x->database, x->collation, x->encoding));
+        TRY_RETURN(migration_create_database(m, x->database, x));
     TRY_RETURN(side_load(s, true));
     fprintf(stderr, "creating the schema\n");
     TRY_RETURN(attempts_begin(s));

@@ -26,6 +26,7 @@ SET idle_in_transaction_session_timeout = 0; SET default_transaction_isolation =
 SET xmloption = content; SET row_security = off; SET array_nulls = on; SET transform_null_equals = off; SET default_transaction_deferrable = off;
 SET tcp_keepalives_idle = 15; SET tcp_keepalives_interval = 5; SET tcp_keepalives_count = 5;
 SELECT set_config(name, '0', false) FROM pg_settings WHERE name IN ('idle_session_timeout', 'transaction_timeout');
+SELECT set_config(name, 'off', false) FROM pg_settings WHERE name = 'event_triggers' AND current_setting('is_superuser')::boolean;
 SELECT {is_linera}, current_setting('is_superuser')::boolean
 
 --@ postgresql_session:
@@ -129,8 +130,15 @@ SELECT format('ALTER ROLE %I PASSWORD %L', rolname, {2}) FROM pg_roles WHERE rol
 --@ has_database:
 SELECT EXISTS (SELECT FROM pg_database WHERE datname = {1})
 
---@ create_database: a generator, given the name, the collation and the encoding
-SELECT concat(format('CREATE DATABASE %I ENCODING %L', {1}, {3}), ' LOCALE_PROVIDER icu ICU_LOCALE ' || quote_literal(nullif({2}, 'C')))
+--@ has_c_ctype: an expression; whether only ASCII has letters, although the encoding has others
+(SELECT provider = 'c' AND is_plain AND datctype IN ('C', 'POSIX') AND getdatabaseencoding() <> 'SQL_ASCII' FROM {locale} l)
+
+--@ database_options: those of a new database that is like this one. An older cluster lacks them.
+SELECT concat(' DIALECT ', CASE WHEN current_setting('server_version_num')::int >= 160000 THEN 17 ELSE 15 END,
+    CASE WHEN {has_c_ctype} THEN ' LOCALE ''C'' EXACT_LOCALE true' END)
+
+--@ create_database: a generator, given the name, the collation, the encoding and further options
+SELECT concat(format('CREATE DATABASE %I ENCODING %L', {1}, {3}), ' LOCALE_PROVIDER icu ICU_LOCALE ' || quote_literal(nullif({2}, 'C')), {4})
 
 --@ of_values: an array of the settings on which the value of an expression may depend
 ARRAY['TimeZone', 'DateStyle', 'IntervalStyle', 'search_path', 'default_text_search_config', 'extra_float_digits', 'bytea_output',

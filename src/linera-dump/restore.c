@@ -22,6 +22,10 @@
 
 #define STEPS "linera_restore.steps"
 #define BEGIN "BEGIN ISOLATION LEVEL READ COMMITTED READ WRITE"
+/* For the program's own DDL, which the dump's event triggers must not see. */
+#define BEGIN_UNSEEN                                                                               \
+    BEGIN "; SELECT pg_catalog.set_config(name, 'off', true) FROM pg_catalog.pg_settings "         \
+          "WHERE name = 'event_triggers' AND pg_catalog.current_setting('is_superuser')::boolean"
 
 /* A run can resume another only if both use the same step boundaries. */
 enum { STEP_SIZE = 4 << 20, STEP_STATEMENTS = 100 };
@@ -336,8 +340,8 @@ static status run_job(void *arg, PGconn *conn)
 
 static status drop_steps(PGconn *conn)
 {
-    return connect_query(conn, BEGIN "; DROP TABLE " STEPS "; DROP SCHEMA linera_restore; COMMIT",
-                         NULL);
+    return connect_query(
+        conn, BEGIN_UNSEEN "; DROP TABLE " STEPS "; DROP SCHEMA linera_restore; COMMIT", NULL);
 }
 
 /* A run that has completed no step leaves nothing behind. */
@@ -375,8 +379,9 @@ static status restore(struct restore *r, const struct transfer_options *o)
     }
     TRY_RETURN(connect_query(
         conns[0],
-        BEGIN "; CREATE SCHEMA IF NOT EXISTS linera_restore; CREATE TABLE IF NOT EXISTS " STEPS
-              " (number bigint PRIMARY KEY, digest text NOT NULL); COMMIT",
+        BEGIN_UNSEEN
+        "; CREATE SCHEMA IF NOT EXISTS linera_restore; CREATE TABLE IF NOT EXISTS " STEPS
+        " (number bigint PRIMARY KEY, digest text NOT NULL); COMMIT",
         NULL));
     status st = jobs_run(&r->jobs, run_job, r);
     if (!st_ok(st))

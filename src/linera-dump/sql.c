@@ -7,6 +7,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <pthread.h>
 #include <stdlib.h>
 #include <sys/stat.h>
@@ -16,7 +17,7 @@
 #include "dump/schema/diff.h"
 #include "dump/schema/script.h"
 
-enum { CHUNK_SIZE = 1 << 20 };
+enum { CHUNK_SIZE = 1 << 20, LARGE_OBJECT_CHUNK_SIZE = 256 << 10 };
 
 /* With an empty search path, the server schema-qualifies all user object names. A restore uses the
  * same path. */
@@ -35,6 +36,7 @@ struct sql_run {
     struct snapshot snapshot;
     struct jobs     jobs;
     struct schema   schema;
+    bool            has_large_objects;
     const char     *row_path;   /* the statement that sets the search path for rows */
     atomic_size_t   next_table; /* needs no memory ordering */
 
@@ -123,6 +125,7 @@ static status read_catalog(struct snapshot *s, PGconn *conn, bool *is_same)
     struct schema                  old = r->schema;
     struct schema_request          request = {.tables = chosen_tables(s),
                                               .with_roles = o->roles,
+                                              .with_large_objects = r->has_large_objects,
                                               .for_postgresql =
                                                   o->target != NULL && strcmp(o->target, "postgresql") == 0};
 
@@ -168,6 +171,21 @@ static status keep_bytes(PGconn *conn)
     return connect_query(conn, "SET client_encoding = 'SQL_ASCII'", NULL);
 }
 
+/* Large objects come and go as rows do, so they are listed only once there is a snapshot. */
+static status add_large_objects(struct sql_run *r)
+{
+    PGconn   *conn = r->jobs.conns[0];
+    PGresult *result;
+
+    if (r->snapshot.needs_no_rows || chosen_tables(&r->snapshot) != NULL)
+        return STATUS_OK;
+    TRY_RETURN(server_query(conn, "SELECT FROM pg_catalog.pg_largeobject_metadata LIMIT 1", NULL,
+                            &result));
+    r->has_large_objects = PQntuples(result) > 0;
+    PQclear(result);
+    return r->has_large_objects ? read_catalog(&r->snapshot, conn, &(bool){false}) : STATUS_OK;
+}
+
 static status begin(struct sql_run *r)
 {
     TRY_RETURN(server_connect(r->snapshot.options, &r->jobs.conns[0]));
@@ -180,6 +198,7 @@ static status begin(struct sql_run *r)
         r->jobs.conns[0], "SET standard_conforming_strings = on; SET quote_all_identifiers = off",
         NULL));
     TRY_RETURN(snapshot_begin(&r->snapshot, r->jobs.conns[0]));
+    TRY_RETURN(add_large_objects(r));
     for (const char *line = buf_cstr(&r->schema.notes); *line != '\0';
          line = strchr(line, '\n') + 1)
         fprintf(stderr, PROGRAM ": %.*s\n", (int)strcspn(line, "\n"), line);
@@ -260,6 +279,32 @@ static status put_value(struct sql_run *r, const char *query, const char **out)
     return put(r, slice_cstr(value));
 }
 
+/* One statement for each chunk, so that a restore can commit after any of them. */
+static status put_large_object(struct sql_run *r, const char *oid)
+{
+    SCOPED(buf) struct buf text = {0};
+    status                 st = STATUS_OK;
+
+    for (uint64_t at = 0, size = LARGE_OBJECT_CHUNK_SIZE;
+         st_ok(st) && size == LARGE_OBJECT_CHUNK_SIZE; at += size) {
+        PGresult *result;
+
+        buf_reset(&text);
+        buf_printf(&text,
+                   "SELECT pg_catalog.encode(pg_catalog.lo_get('%s', %" PRIu64 ", %d), 'hex')", oid,
+                   at, LARGE_OBJECT_CHUNK_SIZE);
+        TRY_RETURN(server_query(r->jobs.conns[0], buf_cstr(&text), NULL, &result));
+        size = (uint64_t)PQgetlength(result, 0, 0) / 2;
+        buf_reset(&text);
+        if (size > 0)
+            buf_printf(&text, SCRIPT_LO_PUT "('%s', %" PRIu64 ", '\\x%s');\n\n", oid, at,
+                       PQgetvalue(result, 0, 0));
+        PQclear(result);
+        st = put(r, buf_slice(&text));
+    }
+    return st;
+}
+
 static status put_data(struct sql_run *r)
 {
     const struct schema_relations *sequences = &r->schema.sequences;
@@ -280,6 +325,11 @@ static status put_data(struct sql_run *r)
     TRY_RETURN(put_rows(r, NULL, &(struct buf){0}));
     if (has_condition)
         TRY_RETURN(put(r, SLICE_LIT(EMPTY_PATH ";\n\n")));
+    for (size_t i = 0; i < r->schema.large_objects.count; i++) {
+        const char *oid = r->schema.large_objects.items[i].oid;
+
+        TRY_RETURN(status_wrap(put_large_object(r, oid), "could not dump large object %s", oid));
+    }
     for (const struct schema_relation *s = sequences->items;
          s < sequences->items + sequences->count; s++)
         TRY_RETURN(put_value(

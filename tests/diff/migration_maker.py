@@ -63,6 +63,8 @@ FEATURES = [
         create function app.outer_f(int) returns int immutable language sql as 'select inner_f($1)'; create table app.wrapped (id int primary key);
         create index on app.wrapped (app.outer_f(id)); insert into app.wrapped values (1)""", "table app.wrapped"),
     ("atomic", 14, "create function app.first() returns text language sql begin atomic select v from app.plain where id = 1; end", "select app.first()"),
+    ("later", 16, "create function app.later() returns boolean language sql as $$ select '1' is json $$", "select app.later()"),
+    ("infinite", 17, "create table app.spans (id int primary key, i interval); insert into app.spans values (1, 'infinity')", "table app.spans"),
     ("odd names", 13, 'create table "odd ""one"."a.b" ("it\'s" int primary key); insert into "odd ""one"."a.b" values (1)', 'table "odd ""one"."a.b"')]
 # The word that the error must have, its first version, and what a superuser does to cause it.
 OBSTACLES = [
@@ -74,10 +76,7 @@ OBSTACLES = [
     ("index app.wide", 13, """create table app.pairs (id int primary key, a text); alter table app.pairs owner to owner@;
         create index wide on app.pairs (a, lower(a)); insert into app.pairs select g, repeat('a', g / 200 * 5000) from generate_series(1, 200) g"""),
     ("no longer satisfies", 13, """create table app.due (id int primary key, at timestamptz check (at >= now())); alter table app.due owner to owner@;
-        insert into app.due select g, case g when 200 then now() end from generate_series(1, 200) g"""),
-    ("app.later", 16, "create function app.later() returns boolean language sql as $$ select '1' is json $$"),
-    ("infinite", 17, """create table app.spans (id int primary key, i interval); alter table app.spans owner to owner@;
-        insert into app.spans select g, case g when 200 then 'infinity'::interval end from generate_series(1, 200) g""")]
+        insert into app.due select g, case g when 200 then now() end from generate_series(1, 200) g""")]
 PROBES = [
     "select '01.02.2003'::date, '2024-03-01 00:30'::timestamptz, make_interval(1, 2, 0, -3, 4), 1 / 3.0::float8, decode('00ff41', 'hex')",
     "select to_tsvector('Hauser running'), current_schemas(false), current_setting('transaction_isolation'), length('a\\tb'), app.mode()",

@@ -49,8 +49,8 @@ NOTES
 @test "each kind of object that the language can create is one that dumps know" {
     # A new kind needs its statements in lib/dump/schema/catalog.sql, and an example in sql/hard-to-dump.sql.
     [ "$(sed -n 's/^### CREATE //p' "$ROOT/docs/reference/sql.md" | paste -sd,)" = \
-        'AGGREGATE,CAST,COLLATION,DATABASE,DOMAIN,EXTENSION,FUNCTION,INDEX,MATERIALIZED VIEW,OPERATOR,POLICY,PROCEDURE,PUBLICATION,ROLE,RULE,SCHEMA,SEQUENCE,'\
-'STATISTICS,SUBSCRIPTION,TABLE,TABLE AS,TEXT SEARCH,TRIGGER,TYPE,VIEW' ]
+        'AGGREGATE,CAST,COLLATION,DATABASE,DOMAIN,EVENT TRIGGER,EXTENSION,FUNCTION,INDEX,MATERIALIZED VIEW,OPERATOR,POLICY,PROCEDURE,PUBLICATION,ROLE,RULE,'\
+'SCHEMA,SEQUENCE,STATISTICS,SUBSCRIPTION,TABLE,TABLE AS,TEXT SEARCH,TRIGGER,TYPE,VIEW' ]
 }
 
 @test "a subscription is omitted with a warning, and pg_dump restores it" {

@@ -327,6 +327,12 @@ static status take_sequences(struct reading *r, const PGresult *result)
     return STATUS_OK;
 }
 
+static status take_large_objects(struct reading *r, const PGresult *result)
+{
+    r->schema->large_objects = relations_of(r->arena, result);
+    return STATUS_OK;
+}
+
 static const struct section_kind {
     const char *name;
     status (*take)(struct reading *r, const PGresult *result);
@@ -334,7 +340,7 @@ static const struct section_kind {
     {"refuse", take_refuse}, {"note", take_note},           {"roles", take_before},
     {"before", take_before}, {"sorted", take_sorted},       {"needs", take_needs},
     {"tables", take_tables}, {"sequences", take_sequences}, {"after", take_after},
-    {"views", take_views},   {"refresh", take_refresh},
+    {"views", take_views},   {"refresh", take_refresh},     {"large_objects", take_large_objects},
 };
 
 /* The request is not in parameters, because a replication connection takes only simple queries. */
@@ -344,9 +350,10 @@ static void put_first_tables(const struct reading *r, int version, struct buf *q
 
     buf_printf(
         query,
-        "WITH request AS (SELECT %s::oid[] AS tables, %s AS roles, '%s'::oid[] AS confined), %s%s",
+        "WITH request AS (SELECT %s::oid[] AS tables, %s AS roles, %s AS with_large_objects, "
+        "'%s'::oid[] AS confined), %s%s",
         request->tables != NULL ? arena_printf(r->arena, "'%s'", request->tables) : "NULL",
-        request->with_roles ? "true" : "false",
+        request->with_roles ? "true" : "false", request->with_large_objects ? "true" : "false",
         request->confined_roles != NULL ? request->confined_roles : "{}",
         r->has_placement ? "" : postgresql_catalog,
         request->without_passwords ? roles_without_passwords : "");

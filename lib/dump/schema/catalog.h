@@ -13,6 +13,7 @@ struct schema_request {
      * objects. */
     const char *tables;
     bool        with_roles, for_postgresql;
+    bool        with_large_objects; /* only of a whole database; they count as data */
     /* The OIDs of roles whose settings are to apply only in this database; 0 is ALL. May be NULL. */
     const char *confined_roles;
     bool        without_passwords; /* which only a superuser can read */
@@ -35,6 +36,7 @@ struct schema {
     struct buf              notes;         /* one line for each omitted object */
     struct buf              refusals;      /* one line for each */
     struct schema_relations tables, sequences;
+    struct schema_relations large_objects; /* only `oid` is set */
 };
 
 /* Read the catalog. This takes many queries, which see a single snapshot only in a historical

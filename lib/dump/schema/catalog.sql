@@ -1,6 +1,6 @@
 -- Catalog queries that generate the DDL for a database's objects. README.md explains the sections and their columns.
 -- This first part is prepended to each query. The search path is empty, so the server schema-qualifies all user object names.
-WITH wanted AS (SELECT tables, tables IS NULL AS everything, roles, confined,
+WITH wanted AS (SELECT tables, tables IS NULL AS everything, roles, with_large_objects, confined,
     -- The target's name is known only when the dump is loaded.
     E'SELECT %L || pg_catalog.quote_ident(pg_catalog.current_database()) || %L\n\\gexec' AS on_database,
     -- An expression that matches may name a type, relation or function that comes later, so it is added after all of them.
@@ -101,6 +101,7 @@ triggers AS (SELECT g.*, r.name AS table_name, r.only_name FROM pg_trigger g JOI
 view_uses AS (
     SELECT DISTINCT ev_class AS id, refclassid, refobjid FROM pg_rewrite w JOIN pg_depend ON classid = 'pg_rewrite'::regclass AND objid = w.oid
     WHERE rulename = '_RETURN' AND refobjid <> ev_class),
+large_objects AS (SELECT m.* FROM pg_largeobject_metadata m, wanted WHERE everything AND with_large_objects),
 -- Objects that are neither relations nor types, and have an owner.
 others AS (
     SELECT classid, o.oid, kind, format('%I.%I', nspname, name) AS name, owner
@@ -114,6 +115,7 @@ others AS (
     WHERE (everything OR kind = 'STATISTICS') AND (classid, o.oid) NOT IN (SELECT classid, objid FROM members)
     UNION ALL SELECT 'pg_proc'::regclass, oid, kind, name, proowner FROM routines
     UNION ALL SELECT 'pg_publication'::regclass, oid, 'PUBLICATION', quote_ident(pubname), pubowner FROM pg_publication, wanted WHERE everything
+    UNION ALL SELECT 'pg_largeobject'::regclass, oid, 'LARGE OBJECT', oid::text, lomowner FROM large_objects
     UNION ALL SELECT 'pg_operator'::regclass, oid, 'OPERATOR', name, oprowner FROM operators)
 
 --@ refuse: objects that no section below can dump
@@ -129,12 +131,12 @@ UNION ALL SELECT format('%s is of a kind that this program does not support', wh
             SELECT classid, objid FROM pg_depend
             UNION SELECT classid, objid FROM pg_shdepend WHERE dbid IN (SELECT oid FROM this_database)
             UNION SELECT classoid, objoid FROM pg_description
-            UNION SELECT 'pg_largeobject'::regclass, oid FROM pg_largeobject_metadata
             UNION SELECT 'pg_foreign_data_wrapper'::regclass, oid FROM pg_foreign_data_wrapper
             EXCEPT SELECT classid, objid FROM pg_depend WHERE deptype IN ('e', 'i')) o
         WHERE everything AND objid >= 16384 AND classid::regclass::text NOT IN ('pg_attrdef', 'pg_class', 'pg_collation', 'pg_constraint',
             'pg_default_acl', 'pg_extension', 'pg_namespace', 'pg_policy', 'pg_proc', 'pg_rewrite', 'pg_statistic_ext', 'pg_ts_config', 'pg_ts_dict',
-            'pg_trigger', 'pg_type', 'pg_operator', 'pg_cast', 'pg_publication', 'pg_publication_rel', 'pg_publication_namespace', 'pg_subscription')
+            'pg_trigger', 'pg_type', 'pg_operator', 'pg_cast', 'pg_publication', 'pg_publication_rel', 'pg_publication_namespace', 'pg_subscription',
+            'pg_largeobject', 'pg_event_trigger')
     UNION ALL SELECT 'function ' || name FROM routines WHERE prokind <> 'a' AND prolang NOT IN (SELECT oid FROM pg_language WHERE lanpltrusted)
     UNION ALL SELECT 'aggregate ' || name FROM routines r JOIN pg_aggregate ON aggfnoid = r.oid WHERE aggkind <> 'n'
     UNION ALL SELECT 'a security label' FROM pg_seclabel) unknown
@@ -149,10 +151,21 @@ UNION SELECT format('partition %s is pending detach, and is dumped as attached: 
 UNION SELECT format('virtual column %I of %s is dumped as a stored one', attname, table_name) FROM columns WHERE attgenerated = 'v'
 UNION SELECT format('subscription %I is omitted: it may contain a password; pg_dump can dump it', subname) FROM pg_subscription
     WHERE subdbid IN (SELECT oid FROM this_database)
+UNION SELECT format('the membership of %s in %s has an option that only a dump of a database with the dialect 17 keeps', member::regrole, roleid::regrole)
+    FROM pg_auth_members a JOIN pg_roles m ON m.oid = member, wanted
+    WHERE roles AND NOT rolsuper AND NOT to_jsonb(a) ? 'inherit_option' AND rolinherit AND NOT pg_has_role(member, roleid, 'USAGE')
 UNION SELECT 'the database has an unfinished restore; its schema linera_restore is omitted' FROM pg_namespace WHERE nspname = 'linera_restore'
 UNION SELECT 'privileges on linera_catalog are omitted: the server does not expose them' FROM pg_shdepend
     WHERE dbid IN (SELECT oid FROM this_database) AND classid = 'pg_class'::regclass AND objid < 16384 AND objid NOT IN (SELECT oid FROM pg_class)
 ORDER BY 1
+
+--@ before placed: a target with an older dialect may lack what the database has
+SELECT 'the dialect of the database' AS name, true AS own, format($d$DO $$ BEGIN
+    IF pg_catalog.current_setting('server_version_num')::integer < %s0000 THEN
+        RAISE 'the dump needs the dialect %1$s' USING ERRCODE = '55000', HINT = 'Run ALTER DATABASE ... DIALECT %1$s, and restore again.';
+    END IF;
+END $$$d$, current_setting('server_version_num')::int / 10000) AS sql
+FROM this_database WHERE current_setting('server_version_num')::int >= 170000
 
 --@ roles: a role that exists in the target keeps its attributes and its password
 SELECT format(E'SELECT %L\nWHERE NOT EXISTS (SELECT FROM pg_catalog.pg_roles WHERE rolname = %L)\n\\gexec',
@@ -163,11 +176,22 @@ SELECT format(E'SELECT %L\nWHERE NOT EXISTS (SELECT FROM pg_catalog.pg_roles WHE
         'VALID UNTIL ' || quote_literal(rolvaliduntil::text)), rolname) AS sql
 FROM pg_authid WHERE rolname !~ '^pg_' AND oid NOT IN (TABLE neighbours) ORDER BY rolname
 
---@ roles: memberships
-SELECT concat(format('GRANT %I TO %I', r.rolname, m.rolname), CASE WHEN admin_option THEN ' WITH ADMIN OPTION' END,
+--@ roles: memberships. Each comes after the one that gives its grantor ADMIN OPTION.
+, depths AS (
+    WITH RECURSIVE d (roleid, member, is_admin, depth) AS (
+        SELECT roleid, member, admin_option, 1 FROM pg_auth_members
+            WHERE (roleid, grantor) NOT IN (SELECT roleid, member FROM pg_auth_members WHERE admin_option) OR grantor = 10
+        UNION SELECT a.roleid, a.member, a.admin_option, depth + 1 FROM d JOIN pg_auth_members a ON (a.roleid, a.grantor) = (d.roleid, d.member)
+            WHERE is_admin AND depth < 100)
+    SELECT roleid, member AS grantor, min(depth) AS depth FROM d WHERE is_admin AND member <> 10 GROUP BY 1, 2)
+SELECT concat(format('GRANT %I TO %I', r.rolname, m.rolname), ' WITH ' || nullif(concat_ws(', ', CASE WHEN admin_option THEN 'ADMIN OPTION' END,
+        -- Since version 16.
+        'INHERIT ' || nullif((to_jsonb(a) ->> 'inherit_option')::boolean, m.rolinherit),
+        'SET ' || nullif((to_jsonb(a) ->> 'set_option')::boolean, true)), ''),
     ' GRANTED BY ' || quote_ident(g.rolname)) AS sql
-FROM pg_auth_members JOIN pg_roles r ON r.oid = roleid JOIN pg_roles m ON m.oid = member LEFT JOIN pg_roles g ON g.oid = grantor
-WHERE m.rolname !~ '^pg_' AND m.oid NOT IN (TABLE neighbours) AND r.oid NOT IN (TABLE neighbours) ORDER BY 1
+FROM pg_auth_members a LEFT JOIN depths USING (roleid, grantor)
+    JOIN pg_roles r ON r.oid = roleid JOIN pg_roles m ON m.oid = member LEFT JOIN pg_roles g ON g.oid = grantor
+WHERE m.rolname !~ '^pg_' AND m.oid NOT IN (TABLE neighbours) AND r.oid NOT IN (TABLE neighbours) ORDER BY depth NULLS FIRST, 1
 
 --@ roles: a tenant's roles are confined before any query runs as them
 SELECT 'linera.tenant of role ' || setrole::regrole AS name, true AS own,
@@ -329,7 +353,12 @@ SELECT sql FROM (
     UNION ALL SELECT format('ALTER TABLE %s ALTER COLUMN %I %s NOT NULL', only_name, attname, CASE WHEN attnotnull THEN 'SET' ELSE 'DROP' END)
         FROM columns WHERE attnotnull <> gets_not_null AND (gets_not_null OR NOT is_written)
     UNION ALL SELECT format('ALTER TABLE %s ALTER COLUMN %I DROP DEFAULT', only_name, attname)
-        FROM columns WHERE gets_default AND expression IS NULL AND attidentity = '') s
+        FROM columns WHERE gets_default AND expression IS NULL AND attidentity = ''
+    -- Since version 16, a child may have its own generation expression. Its descendants were then created with the wrong one too.
+    UNION ALL SELECT format('ALTER TABLE %s ALTER COLUMN %I SET EXPRESSION AS (%s)', only_name, attname, expression)
+        FROM columns WHERE gets_expression AND attname IN (
+            SELECT c.attname FROM columns c JOIN pg_inherits ON inhrelid = c.attrelid JOIN columns p ON (p.attrelid, p.attname) = (inhparent, c.attname)
+            WHERE c.gets_expression AND c.expression <> p.expression)) s
 ORDER BY sql
 
 --@ before placed: table placement, before the rows are loaded. Partitions follow their parents, so these come first.
@@ -345,6 +374,12 @@ FROM places p JOIN placed r USING (oid), LATERAL (
             AND EXISTS (SELECT FROM linera_catalog.placement WHERE database_name = current_database() AND primary_region IS NOT NULL)
     UNION ALL SELECT 'the zone rule', format('CONFIGURE ZONE USING %L', zone) WHERE zone IS NOT NULL) c
 ORDER BY (SELECT greatest(count(*), 1) FROM pg_partition_ancestors(r.oid)), r.name, what
+
+--@ before: large objects, empty
+SELECT format('SELECT pg_catalog.lo_create(%L)', oid) AS sql FROM large_objects ORDER BY oid
+
+--@ large_objects
+SELECT oid AS id FROM large_objects ORDER BY oid
 
 --@ tables: with the columns that COPY takes
 SELECT oid AS id, name, coalesce(sql, '') AS sql FROM relations
@@ -493,6 +528,7 @@ objects AS (
         FROM pg_type WHERE typacl IS NOT NULL AND typnamespace IN (SELECT oid FROM lasting)
     UNION ALL SELECT 5, 'pg_proc'::regclass, oid, 0, 'f', CASE prokind WHEN 'p' THEN 'PROCEDURE ' ELSE 'FUNCTION ' END || oid::regprocedure, NULL,
         proowner, proacl FROM pg_proc, wanted WHERE proacl IS NOT NULL AND pronamespace IN (SELECT oid FROM lasting)
+    UNION ALL SELECT 5, 0, oid, 0, 'L', 'LARGE OBJECT ' || oid, NULL, lomowner, lomacl FROM large_objects
     UNION ALL SELECT 5, 0, oid, 0, 'l', format('LANGUAGE %I', lanname), NULL, lanowner, lanacl FROM pg_language, wanted WHERE everything
     UNION ALL SELECT 5, 0, oid, 0, 't', format('TABLESPACE %I', spcname), NULL, spcowner, spcacl FROM pg_tablespace, wanted WHERE roles
     UNION ALL SELECT 5, 0, oid, 0, 'p', format('PARAMETER %I', parname), NULL, 10, paracl FROM pg_parameter_acl, wanted WHERE roles),
@@ -535,6 +571,21 @@ ORDER BY step, prefix, what, attname, is_grant, n, is_grantable
 SELECT oid AS id, 'REFRESH MATERIALIZED VIEW ' || name AS sql FROM filled
 UNION ALL SELECT NULL, format('REFRESH MATERIALIZED VIEW %s WITH NO DATA', name) FROM filled WHERE NOT relispopulated
 ORDER BY 2
+
+--@ after: event triggers. They come last among the objects, and stay disabled until all are complete, so that the dump fires none.
+, events AS (
+    SELECT e.* FROM pg_event_trigger e, wanted
+    WHERE everything AND oid NOT IN (SELECT objid FROM members WHERE classid = 'pg_event_trigger'::regclass))
+SELECT sql FROM (
+    SELECT 1 AS step, evtname, concat(format('CREATE EVENT TRIGGER %I ON %I', evtname, evtevent),
+        (SELECT ' WHEN TAG IN (' || string_agg(quote_literal(t), ', ') || ')' FROM unnest(evttags) t), ' EXECUTE FUNCTION ', evtfoid::regprocedure,
+        format(E';\nALTER EVENT TRIGGER %I DISABLE', evtname)) AS sql FROM events
+    UNION ALL SELECT 2, evtname, format('ALTER EVENT TRIGGER %I OWNER TO %s', evtname, evtowner::regrole) FROM events
+    UNION ALL SELECT 3, evtname, format('COMMENT ON EVENT TRIGGER %I IS %L', evtname, description)
+        FROM events JOIN pg_description ON classoid = 'pg_event_trigger'::regclass AND objoid = oid
+    UNION ALL SELECT 4, evtname, format('ALTER EVENT TRIGGER %I ENABLE%s', evtname, CASE evtenabled WHEN 'R' THEN ' REPLICA' WHEN 'A' THEN ' ALWAYS' END)
+        FROM events WHERE evtenabled <> 'D') s
+ORDER BY step, evtname
 
 --@ after: settings, last, because they affect new sessions. The elements of a list are quoted one by one.
 , settings AS (

@@ -32,6 +32,11 @@ static status not_a_dump(void)
                        "scripts; a dump must not be in UTF-16, or have CR line ends");
 }
 
+static status refuse_transaction(uint64_t line)
+{
+    return fault(line, "a dump cannot begin or end transactions");
+}
+
 static status cut_short(const struct script *s)
 {
     if (s->line == 0)
@@ -148,6 +153,7 @@ static status classify(struct script *s, struct statement *out)
         {"SET", STATEMENT_SETTING},
         {"SELECT pg_catalog.set_config", STATEMENT_SETTING},
         {"SELECT pg_catalog.setval", STATEMENT_SETVAL},
+        {SCRIPT_LO_PUT, STATEMENT_LARGE_OBJECT},
         {"COPY", STATEMENT_COPY},
         {"CREATE INDEX", STATEMENT_INDEX},
         {"CREATE UNIQUE INDEX", STATEMENT_INDEX},
@@ -158,7 +164,7 @@ static status classify(struct script *s, struct statement *out)
 
     for (size_t i = 0; i < ARRAY_LEN(controls); i++)
         if (begins_with(out->text, controls[i]))
-            return fault(out->line, "a dump cannot begin or end transactions");
+            return refuse_transaction(out->line);
     out->kind = begins_with(out->text, "ALTER TABLE") && strstr(out->text, " ADD CONSTRAINT ")
                     ? STATEMENT_SCAN
                     : STATEMENT_OTHER;
@@ -172,7 +178,53 @@ static status classify(struct script *s, struct statement *out)
     return STATUS_OK;
 }
 
-status script_next(struct script *s, struct statement *out)
+/* ---- pg_dump's large objects ---- */
+
+#define LO_OPEN  "SELECT pg_catalog.lo_open('"
+#define LO_WRITE "SELECT pg_catalog.lowrite(0, '\\x"
+
+static void rewrite_as_put(struct script *s)
+{
+    struct buf call = {0};
+    slice      hex = slice_from(buf_slice(&s->text), strlen(LO_WRITE));
+
+    buf_printf(&call, SCRIPT_LO_PUT "('%" PRIu64 "', %" PRIu64 ", '\\x%.*s", s->large_object,
+               s->large_object_size, SLICE_FMT(hex));
+    s->large_object_size += strcspn(hex.data, "'") / 2;
+    buf_deinit(&s->text);
+    s->text = call;
+}
+
+/* Takes s->text if it belongs to the large objects, and leaves it empty if there is nothing to
+ * run. */
+static status take_large_objects(struct script *s, uint64_t line)
+{
+    const char *text = buf_cstr(&s->text);
+
+    if (!s->in_large_objects && (s->is_ours || strcmp(text, "BEGIN") != 0))
+        return STATUS_OK;
+    if (s->large_object != 0 && slice_starts_with(slice_cstr(text), SLICE_LIT(LO_WRITE))) {
+        rewrite_as_put(s);
+        return STATUS_OK;
+    }
+    if (!s->in_large_objects || strcmp(text, "COMMIT") == 0) {
+        s->in_large_objects = !s->in_large_objects;
+    } else if (slice_starts_with(slice_cstr(text), SLICE_LIT(LO_OPEN))) {
+        s->large_object = strtoull(text + strlen(LO_OPEN), NULL, 10);
+        s->large_object_size = 0;
+    } else if (strcmp(text, "SELECT pg_catalog.lo_close(0)") == 0) {
+        s->large_object = 0;
+    } else {
+        return refuse_transaction(line);
+    }
+    buf_reset(&s->text);
+    return STATUS_OK;
+}
+
+/* ---- the next statement ---- */
+
+/* *is_skipped: the statement has no effect of its own. */
+static status read_next(struct script *s, struct statement *out, bool *is_skipped)
 {
     for (buf_reset(&s->text); s->has_rows; buf_reset(&s->text))
         TRY_RETURN(script_rows(s, 1, &s->text));
@@ -185,11 +237,24 @@ status script_next(struct script *s, struct statement *out)
     out->text = buf_cstr(&s->text);
     if (s->rest.data[0] == ';') {
         s->rest = slice_from(s->rest, 1);
+        bool was_empty = s->text.size == 0;
+        TRY_RETURN(take_large_objects(s, out->line));
+        *is_skipped = s->text.size == 0 && !was_empty;
+        out->text = buf_cstr(&s->text);
         return classify(s, out);
     }
     if (!slice_eq_cstr(ascii_trim(s->rest), SCRIPT_GEXEC) || !begins_with(out->text, "SELECT"))
         return fault(s->line, "psql commands are not supported in a dump");
     s->rest = SLICE_EMPTY;
     out->kind = STATEMENT_GENERATOR;
+    return STATUS_OK;
+}
+
+status script_next(struct script *s, struct statement *out)
+{
+    for (bool is_skipped = true; is_skipped;) {
+        is_skipped = false;
+        TRY_RETURN(read_next(s, out, &is_skipped));
+    }
     return STATUS_OK;
 }

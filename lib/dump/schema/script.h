@@ -2,7 +2,10 @@
  * by statement. Only one statement or row is in memory at a time.
  *
  * A dump begins and ends with a marker comment; input that lacks either is an error. The only psql
- * commands accepted are those that the two programs write, and none of them is executed. */
+ * commands accepted are those that the two programs write, and none of them is executed.
+ *
+ * pg_dump writes large objects through descriptors, in a transaction. The reader returns calls of
+ * lo_put() instead, which depend on neither. */
 #ifndef LINERA_DUMP_SCHEMA_SCRIPT_H
 #define LINERA_DUMP_SCHEMA_SCRIPT_H
 
@@ -15,6 +18,7 @@
 #define SCRIPT_TRAILER SCRIPT_HEADER " complete"
 #define SCRIPT_GUARD   "\\set ON_ERROR_STOP on"
 #define SCRIPT_GEXEC   "\\gexec"
+#define SCRIPT_LO_PUT  "SELECT pg_catalog.lo_put"
 
 enum statement_kind {
     STATEMENT_END, /* of the dump */
@@ -25,6 +29,7 @@ enum statement_kind {
     STATEMENT_RESET_ROLE,
     STATEMENT_COPY,
     STATEMENT_SETVAL,
+    STATEMENT_LARGE_OBJECT, /* some of its contents */
     STATEMENT_INDEX,
     STATEMENT_SCAN, /* any other statement that scans a whole table */
 };
@@ -49,6 +54,9 @@ struct script {
     char      *input;
     size_t     input_capacity;
     slice      rest; /* of `input` */
+    /* Among pg_dump's large objects: the open one, or 0, and its size so far. */
+    bool       in_large_objects;
+    uint64_t   large_object, large_object_size;
 };
 
 void   script_deinit(struct script *s);

@@ -126,3 +126,5 @@ create publication "Odd; feed" for table public.watched (id, "Odd text") where (
 create publication silent for tables in schema public with (publish = '', publish_via_partition_root);
 create publication everything for all tables with (publish = 'insert');
 comment on publication "Odd; feed" is 'has a filter';
+create function refuse_drops() returns event_trigger language plpgsql as $$ begin raise '% is disabled', tg_tag; end $$;
+create event trigger "Odd; guard" on ddl_command_start when tag in ('drop table', 'drop schema') execute function refuse_drops();
