@@ -8,4 +8,5 @@ complete -c linera-cluster -l distances -d 'simulate real round-trip times'
 complete -c linera-cluster -l format -x -a 'table json' -d 'output format'
 complete -c linera-cluster -s h -l help -d help
 complete -c linera-cluster -l version -d version
+complete -c linera-cluster -l default-dialect -x -a '15 17' -d 'PostgreSQL version that a new cluster follows'
 complete -c linera-cluster -l default-isolation -x -a 'serializable repeatable-read read-committed' -d 'default isolation level of a new cluster'

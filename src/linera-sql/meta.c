@@ -336,6 +336,9 @@ static const struct meta {
     {"i", do_include, "FILE", "execute commands from a file; \\ir: relative to the current script", false},
     {"include", do_include, "", NULL, false},
     {"ir", do_include, "", NULL, false},
+    {"lo_import", do_large_object, "FILE [COMMENT]", "store a file as a large object", false},
+    {"lo_export", do_large_object, "OID FILE", "write a large object to a file", false},
+    {"lo_unlink", do_large_object, "OID", "delete a large object", false},
     {"o", do_output, "[FILE]", "send results to a file or |program; without FILE, to standard output", false},
     {"out", do_output, "", NULL, false},
 
@@ -379,6 +382,7 @@ static const struct meta {
     {"dp", do_list, "[PATTERN]", "list privileges and policies of tables, views and sequences; also \\z", false},
     {"z", do_list, "", NULL, false},
     {"dP", do_list, "[PATTERN]", "list partitioned relations; \\dPt: tables, \\dPi: indexes, \\dPn: also nested ones", false},
+    {"drg", do_list, "[PATTERN]", "list role grants", false},
     {"drds", do_list, "[ROLE [DATABASE]]", "list per-role and per-database settings", false},
     {"dRp", do_list, "[PATTERN]", "list publications", false},
     {"dRs", do_list, "[PATTERN]", "list subscriptions", false},

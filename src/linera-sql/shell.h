@@ -274,6 +274,7 @@ meta_fn do_list, do_nodes, do_ranges;                        /* describe.c */
 meta_fn do_show_definition, do_edit_definition;              /* definition.c */
 meta_fn do_go, do_explain, do_watch, do_bind;                /* go.c */
 meta_fn do_copy;                                             /* copy.c */
+meta_fn do_large_object;                                     /* large_object.c */
 meta_fn do_edit, do_print_buffer, do_write_buffer, do_reset; /* edit.c */
 meta_fn do_pset, do_aligned, do_tuples_only, do_separator, do_html, do_expanded, do_format,
     do_title; /* pset.c */
