@@ -184,6 +184,49 @@ class Application(abc.ABC):
             server.wait()
 
 
+class Library(Application):
+    """A Python library. Each user is a process of its own that runs `program`, at one of the nodes.
+
+    The program defines functions, and has its database's URL in `url`."""
+
+    program = ""
+    SERVER = """
+import json, sys
+answers, sys.stdout, url = sys.stdout, sys.stderr, sys.argv[2]
+exec(sys.argv[1])
+for line in sys.stdin:
+    name, *arguments = json.loads(line)
+    print(json.dumps(globals()[name](*arguments)), file=answers, flush=True)
+"""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.processes: dict[int, subprocess.Popen[bytes]] = {}
+
+    def call(self, user: int, *call: object) -> Any:
+        log = Path(f"user{user}.log")
+        if user not in self.processes:
+            with log.open("wb") as errors:
+                self.processes[user] = subprocess.Popen(["python", "-c", self.SERVER, self.program, self.url(user)], bufsize=0,
+                                                        stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=errors, start_new_session=True)
+            self.servers.append(self.processes[user])
+        requests, answers = self.processes[user].stdin, self.processes[user].stdout
+        assert requests and answers
+        requests.write(json.dumps(call).encode() + b"\n")
+        if not (line := answers.readline()):
+            raise RuntimeError(f"{call}: {log.read_text()[-4000:]}")
+        return json.loads(line)
+
+    def migrate(self) -> None:
+        self.call(0, "migrate")
+
+    def start(self) -> None:
+        self.call(0, "start")
+
+    def work(self, user: int, item: int) -> None:
+        self.call(user, "work", item)
+
+
 # ---- a run -------------------------------------------------------------------------------------------------
 
 def create_role(cluster: Cluster, isolation: str | None, creates_database: bool) -> None:
@@ -220,12 +263,13 @@ def failed_statements(cluster: Cluster) -> collections.Counter[str]:
 def main(application: Application) -> None:
     parser = argparse.ArgumentParser(description=sys.modules["__main__"].__doc__)
     parser.add_argument("--isolation", choices=["read-committed", "repeatable-read"], help="the role's default isolation level")
-    isolation = parser.parse_args().isolation
+    parser.add_argument("--dialect", choices=["15", "17"], default="15")
+    options = parser.parse_args()
     print("version", application.install(), flush=True)
     enter_own_network()
-    with running_cluster(3) as cluster:
+    with running_cluster(3, "--default-dialect", options.dialect) as cluster:
         cluster.lead(1)
-        create_role(cluster, isolation, application.creates_database)
+        create_role(cluster, options.isolation, application.creates_database)
         application.ports = [int(node["sql"].rsplit(":", 1)[1]) for node in cluster.nodes.values()]
         os.environ["HOME"] = cluster.directory + "/application"
         os.mkdir(os.environ["HOME"])

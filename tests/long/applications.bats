@@ -9,6 +9,7 @@ setup() {
 
 # passes APPLICATION OPTION...: exit code 77 means that its packages are unavailable.
 passes() {
+    [[ $* != *'--dialect 17'* ]] || needs_dialect_17
     run "$ROOT/tests/applications/$1" "${@:2}" 3>&-
     echo "$output"
     [ "$status" -ne 77 ] || skip "${lines[-1]}"
@@ -23,7 +24,23 @@ passes() {
 
 @test "Tryton's stock is the sum of concurrent moves" { passes tryton; }
 
-# These two have true conflicts at SERIALIZABLE, and do not retry. docs/reference/correctness.md names the conflicts.
+@test "AiiDA finds every result in its graph" { passes aiida --dialect 17; }
+
+@test "JupyterHub keeps its users and groups" { passes jupyterhub --dialect 17; }
+
+@test "Mailman keeps the members of a shared list" { passes mailman --dialect 17; }
+
+@test "Minion runs each job after its parents" { passes minion --dialect 17; }
+
+# These have true conflicts at SERIALIZABLE, and do not retry. docs/reference/correctness.md names the conflicts.
 @test "MediaWiki keeps every edit at READ COMMITTED" { passes mediawiki --isolation read-committed; }
 
 @test "Prefect completes every run at READ COMMITTED" { passes prefect --isolation read-committed; }
+
+@test "DAViCal keeps every event at READ COMMITTED" { passes davical --dialect 17 --isolation read-committed; }
+
+@test "MLflow numbers the versions of a model at READ COMMITTED" { passes mlflow --dialect 17 --isolation read-committed; }
+
+@test "Optuna runs each queued trial once at READ COMMITTED" { passes optuna --dialect 17 --isolation read-committed; }
+
+@test "Wagtail publishes and finds every page at READ COMMITTED" { passes wagtail --dialect 17 --isolation read-committed; }
