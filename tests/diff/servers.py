@@ -8,6 +8,7 @@
 Both keep their data in one temporary folder. They end when the `with` block ends, when the program is interrupted, and
 also when it is killed. The node comes from $LINERA_BIN (default: build/test/bin, else bin), PostgreSQL from $PGBIN
 (default: /usr/lib/postgresql/15/bin); as root it runs as the user postgres, because it refuses to run as root.
+If that is PostgreSQL 17, the node has the dialect 17.
 With $LINERA_FORWARD set, the node forwards its transactions to a second node. With $LINERA_DISTRIBUTE, it runs its queries there as remote tasks.
 
 As a program, it runs a command with PGHOST, PGPORT, PGUSER and PGDATABASE set for one of the two:
@@ -15,6 +16,7 @@ As a program, it runs a command with PGHOST, PGPORT, PGUSER and PGDATABASE set f
     tests/diff/servers.py node|postgres COMMAND [ARGUMENT...]
 """
 import contextlib
+import functools
 import json
 import os
 import re
@@ -37,6 +39,15 @@ START_SECONDS = 60
 def slowdown():
     """The factor for time limits. Some statements take half a minute with a flush at every yield, or with tiny buffers."""
     return 10 if {"LINERA_YIELD_ALWAYS", "LINERA_KNOB_SEED"} & set(os.environ) else 1
+
+
+@functools.cache
+def dialect_flags():
+    """The flags that give a node the dialect of $PGBIN."""
+    if "PGBIN" not in os.environ:
+        return []
+    version = subprocess.run([f"{PG_BIN}/postgres", "--version"], stdout=subprocess.PIPE, encoding="utf-8", check=True).stdout
+    return ["--default-dialect", "17"] if ") 17" in version else []
 
 
 class Server:
@@ -119,7 +130,7 @@ class Node(Server):
         port = f"127.0.0.1:{self.port}"          # 0 the first time; a restarted node keeps its port
         workers = ["--workers", os.environ["LINERA_WORKERS"]] if "LINERA_WORKERS" in os.environ else []
         self.spawn([self.program, "--store", self.folder, "--user", "postgres", "--sql", port, "--http", self.http,
-                    "--rpc", self.rpc, "--log-level", "warn", *workers, *self.flags], stdout=subprocess.PIPE)
+                    "--rpc", self.rpc, "--log-level", "warn", *workers, *dialect_flags(), *self.flags], stdout=subprocess.PIPE)
         if not select.select([self.process.stdout], [], [], START_SECONDS)[0]:
             self.give_up()
         ready = self.process.stdout.readline()

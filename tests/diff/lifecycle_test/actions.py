@@ -29,6 +29,8 @@ CATALOGS = [
         from pg_index join pg_class c on c.oid = indrelid where relnamespace = 'public'::regnamespace""",
     "select pg_get_triggerdef(oid) from pg_trigger where not tgisinternal",
     "select proname, prosrc from pg_proc where pronamespace = 'public'::regnamespace",
+    "select evtname, evtevent, evtfoid::regproc, evtenabled, evttags from pg_event_trigger",
+    "select oid, md5(lo_get(oid)), obj_description(oid, 'pg_largeobject') from pg_largeobject_metadata",
     "select enumtypid::regtype, enumlabel from pg_enum",
     r"select rolname from pg_roles where rolname ~ '\d' union all select nspname from pg_namespace where nspname ~ '^x\d'",
 ]
@@ -153,6 +155,13 @@ class Actions(Replication):
             self.cluster.rows(sql)
         elif table in self.oracle.tables() and (error := self._error_of(sql)):
             raise Finding("tuning fails", error)
+
+    def change_dialect(self, dialect):
+        """The workload means the same in both dialects. Sessions keep theirs until they reconnect."""
+        self.cluster.start_node()                        # every node must agree
+        error = self._error_of(f"alter database {self.cluster.database} dialect {dialect}")
+        if error and not error.startswith("0A000"):      # a build without the newer parser
+            raise Finding("a change of the dialect fails", error)
 
     def reconnect(self):
         self.cluster.disconnect([self.cluster.session])

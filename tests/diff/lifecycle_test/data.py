@@ -36,7 +36,14 @@ PRELUDE = f"""
     create function audit_row() returns trigger language plpgsql as
         'begin insert into audit values (tg_table_name, tg_op, coalesce(new.id, old.id)); return null; end';
     create function audit_statement() returns trigger language plpgsql as
-        'begin insert into audit select tg_table_name, tg_op, sum(id) from changed; return null; end'
+        'begin insert into audit select tg_table_name, tg_op, sum(id) from changed; return null; end';
+    create function audit_ddl() returns event_trigger language plpgsql as $$ begin
+        if tg_event = 'sql_drop' then
+            insert into audit select object_identity, tg_tag from pg_event_trigger_dropped_objects() where original;
+        else
+            insert into audit select object_identity, command_tag from pg_event_trigger_ddl_commands();
+        end if;
+    end $$
 """
 
 

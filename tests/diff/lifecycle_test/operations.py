@@ -132,6 +132,17 @@ def reload(g):
     yield "write", f"insert into {t} {g.new_rows(t, 1, g.rows // 2)}"
 
 
+@operation(3)
+def large_object(g):
+    oid, offset = g.randint(1, 4), g.pick(0, 1, 2047, g.randrange(9000))
+    data = f"repeat('{g.name('b')}', {g.pick(1, 700, 5000)})::bytea"
+    put = f"select lo_put({oid}, {offset}, {data})"
+    yield "write", g.pick(f"select lo_from_bytea({oid}, {data})", f"select lo_create({oid})", put, put, f"select lo_unlink({oid})",
+                          f"select lo_truncate(lo_open({oid}, 131072), {offset})", f"comment on large object {oid} is '{offset}'",
+                          f"begin; savepoint s; {put}; rollback to s; select lo_put({oid}, 3, 'x'); commit")
+    yield "query", f"select md5(lo_get({oid}, {g.randrange(3000)}, 4000))"
+
+
 # ---- schema changes ----
 
 @operation(3, interrupt=1)
@@ -202,6 +213,20 @@ def trigger(g):
         f"create or replace trigger g2 after update or delete on {t} for each row when (old.id % 5 = 0) execute function audit_row()",
         f"create or replace trigger g3 after {g.pick('insert', 'update')} on {t} referencing new table changed execute function audit_statement()",
         f"drop trigger if exists g{g.randint(1, 3)} on {t}")
+
+
+@operation(1.5, interrupt=0.5)
+def event_trigger(g):
+    """The oracle restores tables by DDL, so these fire only for other kinds of objects."""
+    name, event = g.pick(("e1", "ddl_command_end"), ("e2", "sql_drop"))
+    tags = ", ".join(f"'{verb} {kind}'" for verb in ("create", "drop") for kind in ("view", "sequence", "type", "schema"))
+    create = f"create event trigger {name} on {event} when tag in ({tags}) execute function audit_ddl()"
+    yield "ddl", g.pick(create, create, f"drop event trigger {name}", f"alter event trigger {name} {g.pick('enable', 'disable')}")
+
+
+@operation(0.5)
+def change_dialect(g):
+    yield "change_dialect", g.pick(15, 17)
 
 
 def some_partition(g):
