@@ -26,11 +26,17 @@ passes() {
 
 @test "AiiDA finds every result in its graph" { passes aiida --dialect 17; }
 
+@test "Buildbot builds each change once" { passes buildbot --dialect 17; }
+
 @test "JupyterHub keeps its users and groups" { passes jupyterhub --dialect 17; }
 
 @test "Mailman keeps the members of a shared list" { passes mailman --dialect 17; }
 
 @test "Minion runs each job after its parents" { passes minion --dialect 17; }
+
+@test "Parse Server finds every object while its class gains columns" { passes parse-server --dialect 17; }
+
+@test "four Prosody servers share their rosters and archives" { passes prosody --dialect 17; }
 
 # These have true conflicts at SERIALIZABLE, and do not retry. docs/reference/correctness.md names the conflicts.
 @test "MediaWiki keeps every edit at READ COMMITTED" { passes mediawiki --isolation read-committed; }
@@ -40,6 +46,8 @@ passes() {
 @test "DAViCal keeps every event at READ COMMITTED" { passes davical --dialect 17 --isolation read-committed; }
 
 @test "MLflow numbers the versions of a model at READ COMMITTED" { passes mlflow --dialect 17 --isolation read-committed; }
+
+@test "OpenStack Placement counts every claim at READ COMMITTED" { passes placement --dialect 17 --isolation read-committed; }
 
 @test "Optuna runs each queued trial once at READ COMMITTED" { passes optuna --dialect 17 --isolation read-committed; }
 
