@@ -304,13 +304,13 @@ static status copy_chunk(struct stepping *x)
 {
     struct catalog_restore_plan plan = plan_of(x->progress);
     uint64_t                    size;
-    bool                        bypasses_log = false;
+    bool                        writes_files = false;
 
     if (!x->b->tiny_chunks)
-        TRY_RETURN(txn_expect_bulk(x->c->txn, &bypasses_log));
+        TRY_RETURN(txn_expect_bulk(x->c->txn, true, &writes_files));
     TRY_RETURN(catalog_restore_copy(x->source->restorer, x->c, x->a, &plan,
                                     x->b->tiny_chunks ? TINY_CHUNK_SIZE
-                                    : bypasses_log    ? table_chunk_size(x->c)
+                                    : writes_files    ? table_chunk_size(x->c)
                                                       : LOGGED_CHUNK_SIZE,
                                     &size));
     note_plan(x->progress, &plan);
@@ -321,7 +321,7 @@ static status copy_chunk(struct stepping *x)
             : SLICE_EMPTY));
     x->job->done += size;
     x->job->total = plan.has_rows ? x->job->done : MAX(x->job->total, x->job->done);
-    x->step->is_throttled = !bypasses_log && !x->step->is_quiet;
+    x->step->is_throttled = !writes_files && !x->step->is_quiet;
     set_phase(x, plan.has_rows ? "publishing" : "copying rows");
     return STATUS_OK;
 }

@@ -1,7 +1,8 @@
 /* lib/kv/bulk.h: commits and locks of *large transactions*, whose write set exceeds memory, in a
  * replicated cluster (docs/design/06-transactions.md).
  *
- * The writes go through the Raft logs of their ranges in bounded chunks:
+ * The writes go through the Raft logs of their ranges in bounded chunks. A chunk is a sorted file
+ * (storage/sorted_file.h), and the replicas ingest it unless it is small:
  * 1. The gateway stores a *transaction record*.
  * 2. Writes to newly created (*fresh*) storage go directly to their keys. The others are staged in
  *    a separate storage.
@@ -32,24 +33,18 @@ status         bulk_open(struct kv *kv, struct bulk **out) MUST_CHECK;
 /* Accepts NULL. */
 void MAY_YIELD bulk_close(struct bulk *b);
 
-/* Returns the next put or delete in key order, or NO_DATA after the last. The slices of *out are
- * valid until the next call. */
-typedef status MAY_YIELD bulk_next_fn(void *ctx, struct batch_op *out);
-
 /* Spans are sorted, and disjoint or equal. */
 struct bulk_writes {
-    bulk_next_fn         *next;
-    void                 *ctx;
-    const struct kv_span *clears; /* applied before the writes */
-    size_t                clear_count;
+    struct engine_runs              *runs;
+    const struct engine_runs_filter *filter;
+    const struct kv_span            *clears; /* applied before the writes */
+    size_t                           clear_count;
     /* Newly created storage: it has no versions, is read only if the transaction commits, and is
      * never used if it does not. */
-    const struct kv_span *fresh;
-    size_t                fresh_count;
-    size_t                chunk_size; /* bytes per request, at most BULK_CHUNK_SIZE */
+    const struct kv_span            *fresh;
+    size_t                           fresh_count;
+    size_t memory; /* about the bytes that the commit may use; it bounds the chunks */
 };
-
-enum { BULK_CHUNK_SIZE = 1 << 20 };
 
 /* As kv_commit() of these writes; c->latch and c->encode are ignored. Cancellable until the
  * decision is proposed. Versions in fresh storage may be older than c->ts. */
@@ -59,6 +54,8 @@ status MAY_YIELD bulk_commit(struct bulk *b, struct kv_txn *t, struct kv_commit 
 /* Whether this store currently has the only replica of all keys, so that kv_commit() may ingest
  * SSTables. */
 bool bulk_can_ingest(const struct bulk *b);
+/* Whether a large commit reaches the stores as SSTables, in that way or through their logs. */
+bool bulk_writes_files(const struct bulk *b);
 
 /* Whether reads at that node may be waiting for a span latch, which can outlast a request's
  * timeout. Also false if the node does not respond. */

@@ -12,6 +12,7 @@
 #include "range/region_partition.h"
 #include "range/keys.h"
 #include "range/shard.h"
+#include "storage/sorted_file.h"
 
 /* The storage id of transaction records and staged writes: see gateway/bulk_internal.h. */
 #define BULK_STORAGE UINT64_MAX
@@ -36,8 +37,10 @@ static inline slice bulk_group(slice key)
     return group.size > 0 ? group : key_group(key);
 }
 
-/* Remove the operations with keys below `end` from the front of a batch of puts and deletes, and
- * return them. */
-slice batch_take_below(slice *encoded, slice end);
+/* Chunks are limited by weight, so that one that compresses well has not too many rows. */
+static inline size_t bulk_weight(size_t size, size_t batch_size)
+{
+    return MAX(size, batch_size / 8);
+}
 
 #endif

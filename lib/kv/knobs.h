@@ -12,6 +12,8 @@
     X(PARALLEL_COMMIT_SIZE_MAX, 512 << 10, 128, 8192)                                              \
     /* A two-phase commit prepares the writes of one range in parts of this size. */               \
     X(PREPARED_PART_SIZE, 2 << 20, 4096, 64 << 10)                                                 \
+    /* Replicas ingest a chunk of a large transaction if its batch would have this size. */        \
+    X(INGESTED_CHUNK_SIZE_MIN, 2 << 20, 256, 8192)                                                 \
     /* A worker leaves further locks to the store thread, if they form a batch. */                 \
     X(WORKER_LOCKS_MAX, 512, 1, 16)                                                                \
     /* So many requests form such a batch. */                                                      \

@@ -244,9 +244,12 @@ status MAY_YIELD kv_commit(struct kv *kv, struct kv_txn *t, struct kv_commit *c)
 
 /* Open spill runs for a transaction whose writes do not fit in memory. FEATURE_NOT_SUPPORTED: the
  * engine is in-memory, or other nodes have replicas of this store's data. */
-status kv_open_runs(struct kv *kv, struct engine_runs **out) MUST_CHECK;
-/* See lock_table_take_span(). Also returns false once the node has peers. */
-bool   kv_lock_span(struct kv *kv, struct kv_txn *t, slice first, slice last);
+status           kv_open_runs(struct kv *kv, struct engine_runs **out) MUST_CHECK;
+/* Lock the keys [first, last] of one index FOR UPDATE, without waiting for other transactions. If
+ * that is not granted, the keys in the first ranges may stay locked. A cluster grants it from
+ * RPC_VERSION_FILES on. Errors as kv_lock(). */
+status MAY_YIELD kv_lock_span(struct kv *kv, struct kv_txn *t, slice first, slice last,
+                              bool *is_granted) MUST_CHECK;
 
 /* As eval_increment(). If a response is lost, the increment may be applied more than once. */
 status MAY_YIELD kv_increment(struct kv *kv, struct kv_increment *i) MUST_CHECK;

@@ -17,6 +17,7 @@ struct leaseholder_call {
     rpc_call_fn                      *serve;    /* called if the lease is local */
     rpc_call_fn                      *fallback; /* called if the leaseholder lacks the method */
     void                             *ctx;
+    uint64_t                          extra_us; /* for each attempt of a large request */
 };
 
 /* Send the request to the leaseholder; *answer is in `a`. It is retried if the handler returns

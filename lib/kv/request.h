@@ -96,21 +96,28 @@ struct lease_id {
     uint64_t range_id, term, version;
 };
 
+/* Turns a request into one for LOCK_UPDATE on [key, last], which never waits and reads nothing. */
+struct kv_lock_span {
+    slice last;
+    slice end; /* the result, in the request's arena; the lock stops at the end of the range */
+};
+
 struct kv_lock {
-    slice              key;
-    uint64_t           hash;
-    enum lock_strength strength;
-    enum lock_wait     wait;
-    uint64_t           timeout_us;
-    bool               read;      /* also return the newest version */
-    struct arena      *arena;     /* for its value; NULL: omit the value */
-    bool               note;      /* kv_note_read() will follow ... */
-    hlc_ts             read_ts;   /* ... at this time, unless the version is newer; 0: none yet */
-    bool               was_seen;  /* the key has a value at read_ts: see eval_get_newest_seen() */
-    bool               only_here; /* do nothing if another store holds the lease */
-    bool               asks_deletions; /* a remote store should set `has_no_deletions` */
+    slice                key;
+    uint64_t             hash;
+    enum lock_strength   strength;
+    enum lock_wait       wait;
+    uint64_t             timeout_us;
+    bool                 read;      /* also return the newest version */
+    struct arena        *arena;     /* for its value; NULL: omit the value */
+    bool                 note;      /* kv_note_read() will follow ... */
+    hlc_ts               read_ts;   /* ... at this time, unless the version is newer; 0: none yet */
+    bool                 was_seen;  /* the key has a value at read_ts: see eval_get_newest_seen() */
+    bool                 only_here; /* do nothing if another store holds the lease */
+    bool                 asks_deletions; /* a remote store should set `has_no_deletions` */
+    struct kv_lock_span *span;           /* NULL: lock only the key */
     /* Results. */
-    bool               granted, waited;
+    bool                 granted, waited;
     bool has_no_deletions;      /* deletions_of_key() finds none after read_ts; false: unknown */
     bool is_elsewhere;          /* with `only_here`: nothing was done */
     bool is_released;           /* a batch locked, read and released it: see kv_item.keep */

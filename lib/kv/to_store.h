@@ -167,13 +167,11 @@ bool local_note_read(struct kv_store *store, uint64_t txn_id, const struct kv_lo
 status MAY_YIELD local_batch_item(struct kv_store *store, struct lock_owner *o,
                                   const struct kv_read *read, struct kv_item *item, struct arena *a,
                                   struct lease_id *lease) MUST_CHECK;
-/* As kv_lock_span(). */
-bool local_lock_span(struct kv_store *store, struct lock_owner *o, slice first, slice last);
 /* Replace many row locks of `o` by a few span locks, separately in each lease. */
-void MAY_YIELD local_condense(struct kv_store *store, struct lock_owner *o);
+void MAY_YIELD   local_condense(struct kv_store *store, struct lock_owner *o);
 /* As kv_undo_locks() and kv_end(), for the locks at this store. */
-void MAY_YIELD local_undo_locks(struct kv_store *store, struct lock_owner *o, uint32_t stage);
-void           local_release_locks(struct kv_store *store, struct lock_owner *o, bool may_yield);
+void MAY_YIELD   local_undo_locks(struct kv_store *store, struct lock_owner *o, uint32_t stage);
+void             local_release_locks(struct kv_store *store, struct lock_owner *o, bool may_yield);
 
 /* Accept or refuse each claim, and give `o` the locks of the accepted ones. The results are in
  * `a`. */

@@ -1,6 +1,7 @@
 #include "range/intake.h"
 
 #include "base/assert.h"
+#include "storage/sorted_file.h"
 
 /* A cleared span keeps no versions, so the evaluator must know before the engine does. */
 static void tell_clears(const struct replicator_events *events, const struct arrival *a)
@@ -19,11 +20,13 @@ status intake_admit(const struct intake *in, const struct arrival *a)
 {
     const struct write_tables *t = a->tables;
 
-    ASSERT((a->batch == NULL) != (t == NULL));
+    ASSERT((a->batch != NULL) + (t != NULL) + (a->file.size > 0) == 1);
     if (UNLIKELY(in->on_apply != NULL))
         in->on_apply(in->on_apply_ctx, a);
     if (in->events != NULL && in->events->clears != NULL)
         tell_clears(in->events, a);
+    if (a->file.size > 0)
+        return engine_ingest_file(in->engine, a->file, a->ts);
     if (t != NULL)
         return engine_runs_ingest(t->runs, t->clears, t->clear_count, a->ts);
     return a->is_logged ? engine_apply(in->engine, a->batch)

@@ -16,6 +16,8 @@
     X(RAFT_LOG_SIZE_MAX, 64 << 20, 64 << 10, 1 << 20)                                              \
     /* Bytes of the log that are applied between two yields. */                                    \
     X(APPLY_BATCH_SIZE, 256 << 10, 256, 16 << 10)                                                  \
+    /* Sorted files that a store ingests concurrently. */                                          \
+    X(INGESTED_FILES_MAX, 4, 1, 2)                                                                 \
     /* Snapshots that a store receives concurrently. */                                            \
     X(INCOMING_SNAPSHOTS, 8, 1, 2)                                                                 \
     /* A larger snapshot is written to SSTables instead of the log. */                             \

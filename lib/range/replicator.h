@@ -139,6 +139,9 @@ struct replicator_ops {
     status (*propose)(struct replicator *r, const struct range_lease *lease, uint64_t txn_id,
                       const struct engine_batch *batch);
     void (*propose_all)(struct replicator *r, struct replicator_proposal *all, size_t count);
+    /* May be NULL. */
+    status (*propose_file)(struct replicator *r, const struct range_lease *lease, slice file,
+                           hlc_ts ts);
     status (*outcome)(struct replicator *r, const struct range_lease *lease, uint64_t txn_id,
                       struct commit_outcome *out);
     enum peer_health (*health)(struct replicator *r, uint64_t node_id); /* may be NULL */
@@ -200,6 +203,21 @@ static inline void MAY_YIELD replicator_propose_all(struct replicator          *
                                                     struct replicator_proposal *all, size_t count)
 {
     r->ops->propose_all(r, all, count);
+}
+
+static inline bool replicator_takes_files(const struct replicator *r)
+{
+    return r->ops->propose_file != NULL;
+}
+
+/* As replicator_propose(), for a non-empty sorted file (storage/sorted_file.h), which each replica
+ * ingests at `ts`. Nobody may read its keys at that timestamp before the call returns. Needs
+ * RPC_VERSION_FILES. SERIALIZATION also means that the range's bounds have changed. */
+static inline status MAY_YIELD replicator_propose_file(struct replicator        *r,
+                                                       const struct range_lease *lease, slice file,
+                                                       hlc_ts ts)
+{
+    return r->ops->propose_file(r, lease, file, ts);
 }
 
 /* Under a current lease: report whether a batch that commits the transaction, proposed under an

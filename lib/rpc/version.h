@@ -18,6 +18,9 @@ enum { RPC_VERSION_ANY_GATEWAY = 2 };
  * entries. */
 enum { RPC_VERSION_REGIONS = 3 };
 
+/* The first version with sorted files in Raft entries, and requests for span locks. */
+enum { RPC_VERSION_FILES = 5 };
+
 struct rpc_versions {
     uint32_t oldest; /* a peer that cannot speak this one is refused */
     uint32_t newest;

@@ -7,12 +7,14 @@
 #include "range/replica/store.h"
 #include "simulation/backup.h"
 #include "simulation/eager_placement.h"
+#include "range/intake.h"
 #include "simulation/simulation_internal.h"
 #include "txn/txn.h"
 #include "sql/session/commands/slots.h"
 #include "sql/session/session.h"
 #include "sql/statement/background.h"
 #include "sql/statement/result_cache.h"
+#include "storage/sorted_file.h"
 
 enum { WATCH_US = 10 * MS, RESTART_MAX_US = 500 * MS, PROBE_MAX_US = 400 * MS };
 
@@ -89,12 +91,26 @@ static void on_damaged(void *ctx)
     sim_after_us(m->s->sim, 0, kill_now, m);
 }
 
+/* The checkers get a sorted file as a batch. */
 static void on_apply(void *ctx, const struct arrival *a)
 {
-    struct member *m = ctx;
+    struct member      *m = ctx;
+    struct arrival      plain = *a;
+    struct engine_batch entries;
 
-    oracle_on_apply(m->s->oracle, a);
-    placement_on_apply(m, a);
+    engine_batch_init(&entries, NULL);
+    if (a->file.size > 0) {
+        status st = sorted_file_take_batch(&plain.file, SIZE_MAX, a->ts, &entries);
+
+        if (!st_ok(st))
+            simulation_fail(m->s, "%s: %s", member_name(m), status_message(st));
+        st_clear(st);
+        plain.batch = &entries;
+        m->s->result->exercised[EXERCISE_FILE]++;
+    }
+    oracle_on_apply(m->s->oracle, &plain);
+    placement_on_apply(m, &plain);
+    engine_batch_deinit(&entries);
 }
 
 static uint64_t log_time(void *ctx)

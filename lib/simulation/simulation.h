@@ -76,6 +76,7 @@ const char *simulation_fault_name(enum simulation_fault f);
     X(FORGOTTEN, "backups forgotten")                                                              \
     X(PRUNED, "objects pruned")                                                                    \
     X(PAST_ENDED, "PURGE or a short window")                                                       \
+    X(FILE, "sorted files ingested")                                                               \
     X(LOAD, "CREATE TABLE AS or COPY")                                                             \
     X(LOAD_CANCELLED, "CREATE TABLE AS or COPY, cancelled")                                        \
     X(INDEX, "index builds")                                                                       \

@@ -77,7 +77,7 @@ status MAY_YIELD engine_runs_seek_before(struct engine_runs_iter *it, slice key,
 status MAY_YIELD engine_runs_next(struct engine_runs_iter *it, const struct engine_run_entry **out)
     MUST_CHECK;
 
-/* ---- ingestion ---- */
+/* ---- the commit ---- */
 
 /* Selects the entries to commit. */
 struct engine_runs_filter {
@@ -87,6 +87,13 @@ struct engine_runs_filter {
      * selected. */
     bool (*all_count)(void *ctx, slice least, slice greatest, uint64_t from, uint64_t to);
 };
+
+/* engine_runs_export() passes the newest selected entry of each key to `fn`, as consecutive pieces
+ * of a sorted file (sorted_file.h). Without `with_blocks`, that file is a batch. An error of `fn`
+ * ends the call. Only on the engine's thread. */
+typedef status MAY_YIELD engine_export_fn(void *ctx, slice items);
+status MAY_YIELD engine_runs_export(struct engine_runs *r, const struct engine_runs_filter *f,
+                                    bool with_blocks, engine_export_fn *fn, void *ctx) MUST_CHECK;
 
 /* Does all the work that can precede the commit: keeps only the newest selected entry of each key,
  * and syncs the files. Afterwards only engine_runs_span(), engine_runs_ingest() and

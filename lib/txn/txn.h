@@ -388,9 +388,9 @@ bool   txn_is_concurrent_update(status st);
  * skip locks, the timestamp cache and the read set. Slices are copied. */
 status txn_mark_private(struct txn *t, slice start, slice end) MUST_CHECK;
 
-/* Announce a bulk write in key order. *bypasses_log: the writes will be ingested as SSTables,
- * however few they are. */
-status txn_expect_bulk(struct txn *t, bool *bypasses_log) MUST_CHECK;
+/* Announce a bulk write in key order. *writes_files: the writes will be ingested as SSTables. In a
+ * cluster that takes `may_replicate`, because each file delays the other commits of its range. */
+status txn_expect_bulk(struct txn *t, bool may_replicate, bool *writes_files) MUST_CHECK;
 
 /* Charge the transaction for `size` bytes that the caller keeps until it ends. May fail with
  * OUT_OF_MEMORY. */

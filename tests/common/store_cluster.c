@@ -136,6 +136,8 @@ static status open_node(struct cluster_node *n)
     store.node_id = n->id;
     store.nodes = other_nodes;
     store.nodes_ctx = n;
+    if (store.on_apply_ctx == NULL)
+        store.on_apply_ctx = n;
     return store_open(n->env, &store, n->id == 1, &n->store);
 }
 

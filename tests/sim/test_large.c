@@ -4,8 +4,12 @@
  * The *ledger* has ROWS accounts. A raise adds 1 to each of them and to a counter, a transfer moves
  * 1 between two. So their sum is ROWS times the counter in every snapshot. The *sheet* is a table
  * that is repeatedly bulk-loaded, into newly created storage or into its own cleared storage. Its
- * head row records the storage and the edition. In the end no other key may be left, and no latch
- * or lock.
+ * head row records the storage and the edition. The *stock* is loaded under a span lock whenever it
+ * is empty, while others insert and delete its rows, and all of them count their rows. In the end no
+ * other key may be left, and no latch or lock.
+ *
+ * Most seeds send even small chunks as sorted files, and some keep so little log that a restarted
+ * node needs a snapshot.
  *
  * LINERA_SEEDS=FROM..TO selects the seeds. */
 #include "tests/common/store_cluster.h"
@@ -14,9 +18,12 @@
 
 #include "kv/bulk.h"
 #include "kv/bulk_protocol.h"
+#include "kv/knobs.h"
+#include "range/intake.h"
 #include "range/keys.h"
 #include "rpc/message.h"
 #include "rpc/version.h"
+#include "txn/bulk/load.h"
 #include "txn/fresh.h"
 #include "txn/txn_internal.h"
 
@@ -25,6 +32,7 @@ enum {
     CLIENTS = 2, /* on each node */
     ROWS = 24,
     ROW_SIZE = 200,
+    STOCK = 8,   /* its storage; the one before has its count */
     LEDGER = 10, /* its storage; those of the sheet follow */
     MS = 1000,
 };
@@ -38,7 +46,7 @@ enum {
 
 struct tally {
     struct bulk_stats bulk;
-    size_t            committed, lost_locks, changes, merges;
+    size_t            committed, lost_locks, changes, merges, files, claims;
 };
 
 struct world {
@@ -170,6 +178,9 @@ static status audit(const struct work *k)
     expect(k->w, sum == counter * ROWS, "the ledger does not fit its counter");
     expect(k->w, counter >= acknowledged, "a raise that was acknowledged is missing");
     expect(k->w, counter <= k->w->raises_possible, "a raise that has failed is there");
+    TRY_RETURN(sum_up(k, row_key(k->a, STOCK, 0), row_key(k->a, STOCK + 1, 0), &count, &sum));
+    TRY_RETURN(sum_up(k, row_key(k->a, STOCK - 1, 0), row_key(k->a, STOCK, 0), &count, &counter));
+    expect(k->w, sum == counter, "the stock does not fit its count");
     return STATUS_OK;
 }
 
@@ -224,6 +235,46 @@ static status read_sheet(const struct work *k)
 static status read_everything(const struct work *k)
 {
     return check_sheet(k, true);
+}
+
+/* The rows of one index. */
+enum { STOCK_ROWS = ROWS / 2 };
+
+static status load_stock(const struct work *k)
+{
+    char             value[ROW_SIZE] = {1};
+    struct txn_load *load;
+    bool             is_claimed;
+    status           st = STATUS_OK;
+
+    TRY_RETURN(txn_claim_empty_span(k->t, row_key(k->a, STOCK, 1), row_key(k->a, STOCK, STOCK_ROWS),
+                                    &is_claimed));
+    if (!is_claimed)
+        return STATUS_OK;
+    k->w->tally.claims++;
+    TRY_RETURN(txn_load_open(k->t, &load));
+    for (uint64_t row = 1; st_ok(st) && row <= STOCK_ROWS; row++)
+        st = txn_load_add(load, row_key(k->a, STOCK, row), slice_make(value, sizeof value));
+    TRY_RETURN(txn_load_close(load, st));
+    TRY_RETURN(linger(k, 300 * MS));
+    return add(k, row_key(k->a, STOCK - 1, 1), STOCK_ROWS);
+}
+
+/* Insert one row, or delete all. */
+static status change_stock(const struct work *k)
+{
+    bool     inserts = below(k, 3) == 0;
+    uint64_t first = inserts ? 1 + below(k, STOCK_ROWS) : 1;
+    int64_t  added = 0, exists;
+
+    for (uint64_t row = first; row <= (inserts ? first : STOCK_ROWS); row++) {
+        slice key = row_key(k->a, STOCK, row);
+
+        TRY_RETURN(get_locked(k, key, LOCK_UPDATE, &exists));
+        TRY_RETURN(inserts ? put(k, key, 1) : txn_delete(k->t, key));
+        added += inserts - exists;
+    }
+    return add(k, row_key(k->a, STOCK - 1, 1), added);
 }
 
 typedef status work_fn(const struct work *k);
@@ -285,8 +336,8 @@ static bool run(struct cluster_node *n, work_fn *fn)
 
 static void client_main(struct env *env, void *arg)
 {
-    static work_fn *const kinds[] = {raise_all, transfer,   audit,        load_sheet,
-                                     audit,     read_sheet, compare_times};
+    static work_fn *const kinds[] = {raise_all,  transfer,      audit,      load_sheet,  audit,
+                                     read_sheet, compare_times, load_stock, change_stock};
     struct cluster_node  *n = arg;
     struct world         *w = CONTAINER_OF(n->c, struct world, c);
 
@@ -327,6 +378,21 @@ static void on_open(struct cluster_node *n)
         assert_st_ok(env_spawn(n->env, "client", client_main, n, NULL));
 }
 
+static void on_apply(void *node, const struct arrival *a)
+{
+    struct cluster_node  *n = node;
+    struct world         *w = CONTAINER_OF(n->c, struct world, c);
+    struct sorted_summary keys;
+    struct range_info     range;
+
+    if (a->file.size == 0 || n->store == NULL)
+        return;
+    w->tally.files++;
+    assert_true(sorted_file_summarize(a->file, &keys));
+    expect(w, store_range_of(n->store, keys.first, &range) && range_desc_has(range.desc, keys.last),
+           "a file has keys of two ranges");
+}
+
 static void tally_add(struct tally *to, const struct bulk_stats *s)
 {
     to->bulk.commits += s->commits;
@@ -365,7 +431,7 @@ static void change_main(struct env *env, void *arg)
     struct world               *w = CONTAINER_OF(n->c, struct world, c);
     SCOPED(arena) struct arena *a = arena_new(env_heap(env), NULL);
     struct sim                 *s = w->c.sim;
-    uint64_t storages[] = {LEDGER, LEDGER, w->storage_last, w->storage_last + 1, UINT64_MAX};
+    uint64_t storages[] = {STOCK, LEDGER, LEDGER, w->storage_last, w->storage_last + 1, UINT64_MAX};
     slice    key =
         row_key(a, storages[sim_rand_below(s, ARRAY_LEN(storages))], sim_rand_below(s, ROWS + 1));
     uint64_t          to = 1 + sim_rand_below(s, NODES), from = 1 + sim_rand_below(s, NODES);
@@ -495,18 +561,24 @@ static bool is_quiet(void *arg)
     return w->faults_left < 0;
 }
 
-static void run_seed(uint64_t seed, enum bulk_bug bug, struct world *w)
+/* `bug` is an enum bulk_bug, or STORE_BUG_FILE_NO_BOUNDS. */
+static void run_seed(uint64_t seed, uint32_t bug, struct world *w)
 {
     static const size_t buffer_sizes[] = {1, 2000, 5000};
     struct sim_options  o = {.clock_skew_max_us = 20 * MS, .clock_drift_max_ppm = 200};
 
     *w = (struct world){.c.on_open = on_open,
-                        .bug = bug,
+                        .c.options = {.on_apply = on_apply,
+                                      .bugs = bug & STORE_BUG_FILE_NO_BOUNDS,
+                                      .part_size = seed % 2 == 0 ? 1024 : 0,
+                                      .log_size_max = seed % 7 < 2 ? 8192 : 0},
+                        .bug = (enum bulk_bug)(bug & ~(uint32_t)STORE_BUG_FILE_NO_BOUNDS),
                         .buffer_size = buffer_sizes[seed % ARRAY_LEN(buffer_sizes)],
                         .is_calm = bug == BULK_BUG_NONE && seed % 4 == 0,
                         .faults_left = 25,
                         .range_last = 100,
                         .storage_last = LEDGER};
+    KNOB(INGESTED_CHUNK_SIZE_MIN) = seed % 5 == 0 ? SIZE_MAX : ROW_SIZE;
     stores_open(&w->c, NODES, seed, &o);
     stores_await_up(&w->c);
     (void)stores_await_lease(&w->c, SLICE_EMPTY, 10 * (uint64_t)SECOND_US);
@@ -544,6 +616,8 @@ static void seeds(void **state)
         sum.committed += w.tally.committed;
         sum.changes += w.tally.changes;
         sum.merges += w.tally.merges;
+        sum.files += w.tally.files;
+        sum.claims += w.tally.claims;
         sum.lost_locks += w.tally.lost_locks;
     }
     printf("%zu committed, %zu lost their locks, %zu changes of ranges, %zu of them merges\n",
@@ -553,6 +627,7 @@ static void seeds(void **state)
            " rolled back\n",
            sum.bulk.commits, sum.bulk.span_latches, sum.bulk.void_permits, sum.bulk.condensed,
            sum.bulk.completed, sum.bulk.rolled_back);
+    printf("%zu files ingested, %zu spans claimed\n", sum.files, sum.claims);
     assert_true(sum.bulk.commits > 0 && sum.bulk.span_latches > 0);
 }
 
@@ -647,12 +722,15 @@ static void lose_gateway(uint32_t gateway_version, uint32_t store_version, uint6
 
 static void lost_gateways(void **state)
 {
-    /* In the last pair the stores have not yet heard that the upgrade is finalized. */
-    static const uint32_t versions[][2] = {{RPC_VERSION_REGIONS, RPC_VERSION_REGIONS},
+    /* Where the pair differs, the stores have not yet heard that the upgrade is finalized. */
+    static const uint32_t versions[][2] = {{RPC_VERSION_FILES, RPC_VERSION_FILES},
+                                           {RPC_VERSION_FILES, RPC_VERSION_FILES - 1},
+                                           {RPC_VERSION_REGIONS, RPC_VERSION_REGIONS},
                                            {RPC_VERSION_ANY_GATEWAY, RPC_VERSION_ANY_GATEWAY},
                                            {RPC_VERSION_REGIONS, RPC_VERSION_ANY_GATEWAY}};
 
     (void)state;
+    KNOB(INGESTED_CHUNK_SIZE_MIN) = ROW_SIZE;
     for (size_t i = 0; i < ARRAY_LEN(versions); i++) {
         struct tally sum = {0};
 
@@ -677,7 +755,7 @@ static bool is_noticed(uint64_t seed, uint32_t bug)
 {
     struct world w;
 
-    run_seed(seed, (enum bulk_bug)bug, &w);
+    run_seed(seed, bug, &w);
     return w.wrong != NULL;
 }
 
@@ -689,6 +767,7 @@ static void planted(void **state)
     test_notices(is_noticed, BULK_BUG_NO_SWEEP, "nobody finishes for a lost gateway", 500);
     test_notices(is_noticed, BULK_BUG_EARLY_RELEASE, "a span latch released too early", 500);
     test_notices(is_noticed, BULK_BUG_NO_SPAN_CLAIMS, "locks on spans that stay behind", 500);
+    test_notices(is_noticed, STORE_BUG_FILE_NO_BOUNDS, "a file that a split has divided", 500);
     test_notices_from(87, is_noticed, BULK_BUG_NO_PERMITS, "a chunk that arrives after the cleanup",
                       500);
 }

@@ -2,7 +2,7 @@
 #include "kv/gateway/bulk_internal.h"
 #include "kv/leaseholder.h"
 
-enum { PROBE_US = 1000 * 1000 };
+enum { PROBE_US = 1000 * 1000, BYTE_US = 2 };
 
 Bulk__Request bulk_request(Bulk__Request__Kind kind, uint64_t txn_id, struct kv_span span)
 {
@@ -23,7 +23,8 @@ status bulk_call(struct bulk *b, const Bulk__Request *q, struct arena *a, const 
                                     .answer = &bulk__answer__descriptor,
                                     .serve = local_serve_bulk,
                                     .fallback = local_serve_bulk, /* the node is starting: retry */
-                                    .ctx = b->kv->store};
+                                    .ctx = b->kv->store,
+                                    .extra_us = bulk_sends_files(b) ? BYTE_US * q->batch.len : 0};
     ProtobufCMessage       *answer;
 
     TRY_RETURN(env_sleep_us(b->kv->env, 1)); /* a cancellation point: local proposals have none */

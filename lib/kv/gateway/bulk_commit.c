@@ -3,7 +3,7 @@
  * Each write takes one of three paths:
  * - Writes to fresh storage are written in place.
  * - Writes to system keys are kept for the deciding commit, because their readers must be notified.
- * - All others are staged. If they total less than one chunk, they are kept too. */
+ * - All others are staged. If they fit into one batch, they are kept too. */
 #include "base/assert.h"
 #include "base/sort.h"
 #include "kv/gateway/bulk_internal.h"
@@ -12,7 +12,6 @@
 #include "kv/util/hash.h"
 #include "range/keys.h"
 #include "rpc/message.h"
-#include "rpc/version.h"
 
 enum { LATCH_PAUSE_US = 20 * 1000 }; /* while another transaction's span latch conflicts */
 
@@ -21,11 +20,16 @@ struct spans {
     size_t          count, capacity;
 };
 
-/* A stream of writes to consecutive ranges. */
+/* Writes that are not sent yet. */
+struct chunk {
+    struct buf file;
+    size_t     batch_size;
+};
+
+/* A stream of chunks to consecutive ranges. */
 struct stream {
-    struct engine_batch batch;  /* not sent yet */
-    uint64_t            permit; /* 0: there is none */
-    struct buf          end;    /* of the keys that the permit covers */
+    uint64_t   permit; /* 0: there is none */
+    struct buf end;    /* of the keys that the permit covers */
 };
 
 struct large {
@@ -42,7 +46,9 @@ struct large {
     struct spans  latched;
     size_t        fresh_at;
     struct stream in_place, staged;
-    struct engine_batch system, rest, decision;
+    struct chunk  fresh_writes, rest;
+    size_t        chunk_weight; /* at which a chunk is full */
+    struct engine_batch system, decision;
     uint64_t            staged_count;
     slice               key; /* of the record */
     Bulk__Record        record;
@@ -78,71 +84,77 @@ static status admit(struct large *l, struct kv_span span, struct arena *a, uint6
     return kv_confirm_locks(l->kv, l->txn, KV_LOCKS_CURRENT);
 }
 
-/* Send the leading writes that lie in one range, and remove them from *ops. If the permit is void,
- * *ops is unchanged. */
-static status send_some(struct large *l, struct stream *s, slice *ops, slice end, hlc_ts ts)
+/* Send the writes from the key *at on that lie in one range, and advance *at. If the permit is void,
+ * *at is unchanged. */
+static status send_some(struct large *l, struct stream *s, slice file, struct buf *at, slice end,
+                        hlc_ts ts)
 {
     SCOPED(arena) struct arena *a = arena_new(env_heap(l->kv->env), NULL);
-    slice                       rest = *ops;
+    SCOPED(buf) struct buf      clipped = {.heap = env_heap(l->kv->env)};
     const Bulk__Answer         *answer;
-    struct batch_op             first;
     Bulk__Request               q;
 
-    if (!batch_take_op(&rest, &first))
-        return status_new(ST_CORRUPT, "the writes of a transaction are damaged");
-    if (s->permit == 0 || slice_cmp(first.key, buf_slice(&s->end)) >= 0) {
-        TRY_RETURN(admit(l, (struct kv_span){first.key, end}, a, &s->permit, &end));
+    if (s->permit == 0 || slice_cmp(buf_slice(at), buf_slice(&s->end)) >= 0) {
+        TRY_RETURN(admit(l, (struct kv_span){buf_slice(at), end}, a, &s->permit, &end));
         buf_set(&s->end, end);
     }
-    rest = *ops;
+    (void)buf_reserve(&clipped, file.size);
+    TRY_RETURN(sorted_file_clip(file, buf_slice(at), buf_slice(&s->end), &clipped));
     q = bulk_request(BULK__REQUEST__KIND__WRITE, l->txn->owner.id,
-                     (struct kv_span){first.key, buf_slice(&s->end)});
+                     (struct kv_span){buf_slice(at), buf_slice(&s->end)});
     q.permit = s->permit;
     q.ts = ts;
-    q.batch = pb_bytes(batch_take_below(&rest, buf_slice(&s->end)));
+    q.batch = pb_bytes(buf_slice(&clipped));
     TRY_RETURN(bulk_call(l->bulk, &q, a, &answer));
     s->permit = answer->permit;
     if (s == &l->in_place && !bulk_has_bug(l->bulk, BULK_BUG_NOT_CLOSED))
         l->closed = MAX(l->closed, answer->ts);
     if (s->permit != 0)
-        *ops = rest;
+        buf_set(at, pb_slice(answer->resume));
     return STATUS_OK;
 }
 
 /* All keys of the stream must be below `end`. */
-static status send_all(struct large *l, struct stream *s, slice end, hlc_ts ts)
+static status send_all(struct large *l, struct stream *s, slice file, slice end, hlc_ts ts)
 {
-    for (slice ops = engine_batch_encoded(&s->batch); ops.size > 0;)
-        TRY_RETURN(send_some(l, s, &ops, end, ts));
-    engine_batch_reset(&s->batch);
+    SCOPED(buf) struct buf at = {.heap = env_heap(l->kv->env)};
+    struct sorted_item     next;
+
+    for (slice rest = file; sorted_file_take(&rest, &next); rest = file) {
+        if (slice_cmp(buf_slice(&at), next.first) < 0)
+            buf_set(&at, next.first);
+        TRY_RETURN(send_some(l, s, file, &at, end, ts));
+        sorted_file_skip(&file, buf_slice(&at));
+    }
+    ASSERT(file.size == 0);
     return STATUS_OK;
 }
 
-static void stream_init(struct stream *s, struct heap *heap)
+/* Returns whether the chunk is full. */
+static bool chunk_add(const struct large *l, struct chunk *c, const struct sorted_item *item)
 {
-    s->permit = 0;
-    engine_batch_init(&s->batch, heap);
-    buf_init(&s->end, heap);
+    buf_append_slice(&c->file, item->bytes);
+    c->batch_size += item->batch_size;
+    return bulk_weight(c->file.size, c->batch_size) >= l->chunk_weight;
 }
 
-static void stream_deinit(struct stream *s)
+static void chunk_reset(struct chunk *c)
 {
-    buf_deinit(&s->end);
-    engine_batch_deinit(&s->batch);
+    buf_reset(&c->file);
+    c->batch_size = 0;
 }
 
 /* ---- the record ---- */
 
 static status write_record(struct large *l, hlc_ts ts)
 {
-    struct stream s;
-    status        st;
+    SCOPED(buf) struct buf file = {.heap = env_heap(l->kv->env)};
+    struct stream          s = {.end.heap = file.heap};
+    status                 st;
 
-    stream_init(&s, env_heap(l->kv->env));
-    st = engine_batch_put(&s.batch, l->key, 0, message_pack(&l->record.base, l->arena));
-    if (st_ok(st))
-        st = send_all(l, &s, key_next(l->arena, l->key), ts);
-    stream_deinit(&s);
+    TRY_RETURN(sorted_file_put(&file, l->key, false, message_pack(&l->record.base, l->arena)));
+    st = send_all(l, &s, buf_slice(&file), key_next(l->arena, l->key), ts);
+    buf_deinit(&s.end);
     return st;
 }
 
@@ -206,56 +218,59 @@ static bool is_fresh(struct large *l, slice key)
     return l->fresh_at < l->fresh.count && slice_cmp(key, l->fresh.all[l->fresh_at].start) >= 0;
 }
 
-static status append(struct engine_batch *out, const struct batch_op *op)
-{
-    return op->kind == BATCH_PUT ? engine_batch_put(out, op->key, 0, op->value)
-                                 : engine_batch_delete(out, op->key, 0);
-}
-
 static status send_in_place(struct large *l)
 {
-    if (engine_batch_is_empty(&l->in_place.batch))
+    if (l->fresh_writes.file.size == 0)
         return STATUS_OK;
     TRY_RETURN(begin(l));
-    return send_all(l, &l->in_place, l->fresh.all[l->fresh.count - 1].end, l->ts);
+    TRY_RETURN(send_all(l, &l->in_place, buf_slice(&l->fresh_writes.file),
+                        l->fresh.all[l->fresh.count - 1].end, l->ts));
+    chunk_reset(&l->fresh_writes);
+    return STATUS_OK;
 }
 
-/* Remove writes of one group from *ops, and encrypt them into `out`. */
-static slice take_encrypted(const struct large *l, slice *ops, struct buf *out)
+/* Remove the writes of one staged value from *file. They belong to one *group. */
+static slice take_staged(slice *file, slice *group)
 {
-    slice           all = *ops, group = SLICE_EMPTY;
-    struct batch_op op;
+    slice              all = *file, rest = all;
+    size_t             batch_size = 0;
+    struct sorted_item item;
 
-    for (slice rest = all; all.size - ops->size < BULK_ENTRY_SIZE && batch_take_op(&rest, &op);) {
-        if (ops->size == all.size)
-            group = bulk_group(op.key);
-        else if (!slice_eq(bulk_group(op.key), group))
+    while (bulk_weight(all.size - file->size, batch_size) < BULK_ENTRY_SIZE &&
+           sorted_file_take(&rest, &item)) {
+        if (batch_size == 0)
+            *group = bulk_group(item.first);
+        else if (!slice_eq(bulk_group(item.first), *group))
             break;
-        *ops = rest;
+        batch_size += item.batch_size;
+        *file = rest;
     }
-    buf_reset(out);
-    staged_encrypt(secrets_find(buf_slice(&l->secrets), group), l->staged_count,
-                   slice_make(all.data, all.size - ops->size), out);
-    return buf_slice(out);
+    return slice_make(all.data, all.size - file->size);
 }
 
 /* Stage `rest` as values that each fit into a Raft entry. */
 static status stage(struct large *l)
 {
     SCOPED(arena) struct arena *a = arena_new(env_heap(l->kv->env), NULL);
-    SCOPED(buf) struct buf      encrypted = {.heap = env_heap(l->kv->env)};
-    uint64_t                    id = l->txn->owner.id;
+    SCOPED(buf) struct buf encrypted = {.heap = arena_heap(a)}, values = {.heap = arena_heap(a)};
+    uint64_t               id = l->txn->owner.id;
 
     TRY_RETURN(begin(l));
-    for (slice ops = engine_batch_encoded(&l->rest); ops.size > 0;) {
-        slice value = l->record.is_encrypted ? take_encrypted(l, &ops, &encrypted)
-                                             : batch_take_size(&ops, BULK_ENTRY_SIZE);
+    (void)buf_reserve(&values, l->rest.file.size + BULK_ENTRY_SIZE);
+    for (slice file = buf_slice(&l->rest.file); file.size > 0; env_yield(l->kv->env)) {
+        slice group = SLICE_EMPTY, value = take_staged(&file, &group);
 
-        TRY_RETURN(engine_batch_put(&l->staged.batch, bulk_staged_key(a, id, l->staged_count++), 0,
-                                    value));
+        if (l->record.is_encrypted) {
+            buf_reset(&encrypted);
+            staged_encrypt(secrets_find(buf_slice(&l->secrets), group), l->staged_count, value,
+                           &encrypted);
+            value = buf_slice(&encrypted);
+        }
+        TRY_RETURN(
+            sorted_file_put(&values, bulk_staged_key(a, id, l->staged_count++), false, value));
     }
-    engine_batch_reset(&l->rest);
-    return send_all(l, &l->staged, bulk_staged_key(a, id, UINT64_MAX), l->ts);
+    chunk_reset(&l->rest);
+    return send_all(l, &l->staged, buf_slice(&values), bulk_staged_key(a, id, UINT64_MAX), l->ts);
 }
 
 static void end_group(struct large *l)
@@ -277,45 +292,76 @@ static void add_secret(struct large *l, slice group)
     secrets_add(&l->secrets, group, key);
 }
 
-static void note_group(struct large *l, slice key)
+static void note_group(struct large *l, const struct sorted_item *item)
 {
-    if (l->groups.count == 0 || !slice_eq(bulk_group(key), bulk_group(buf_slice(&l->last)))) {
+    slice group = bulk_group(item->first);
+
+    if (l->groups.count == 0 || !slice_eq(group, bulk_group(buf_slice(&l->last)))) {
         end_group(l);
-        spans_add(l->arena, &l->groups, (struct kv_span){.start = arena_copy(l->arena, key)});
+        spans_add(l->arena, &l->groups,
+                  (struct kv_span){.start = arena_copy(l->arena, item->first)});
         if (l->record.is_encrypted)
-            add_secret(l, bulk_group(key));
+            add_secret(l, group);
     }
-    buf_set(&l->last, key);
+    buf_set(&l->last, item->last);
 }
 
-static status take(struct large *l, const struct batch_op *op)
+/* Whether all keys of a block take the same path, and have the same secret. */
+static bool is_uniform(struct large *l, const struct sorted_item *block)
 {
-    size_t chunk_size = l->writes->chunk_size;
-
-    if (key_is_system(op->key))
-        return append(&l->system, op);
-    if (is_fresh(l, op->key)) {
-        if (op->kind == BATCH_PUT)
-            TRY_RETURN(append(&l->in_place.batch, op));
-        return engine_batch_size(&l->in_place.batch) >= chunk_size ? send_in_place(l) : STATUS_OK;
-    }
-    note_group(l, op->key);
-    TRY_RETURN(append(&l->rest, op));
-    return engine_batch_size(&l->rest) >= chunk_size ? stage(l) : STATUS_OK;
+    if (block->first.data[0] != KEY_SPACE_TABLE)
+        return false;
+    if (is_fresh(l, block->first))
+        return span_has(l->fresh.all[l->fresh_at], block->last);
+    return slice_eq(bulk_group(block->first), bulk_group(block->last)) &&
+           (l->fresh_at == l->fresh.count ||
+            slice_cmp(block->last, l->fresh.all[l->fresh_at].start) < 0);
 }
 
+static status take_item(struct large *l, const struct sorted_item *item)
+{
+    if (key_is_system(item->first))
+        return engine_batch_append_encoded(&l->system, item->bytes);
+    if (is_fresh(l, item->first))
+        return !item->is_tombstone && chunk_add(l, &l->fresh_writes, item) ? send_in_place(l)
+                                                                           : STATUS_OK;
+    note_group(l, item);
+    return chunk_add(l, &l->rest, item) ? stage(l) : STATUS_OK;
+}
+
+static status take_items(void *large, slice items)
+{
+    struct large *l = large;
+
+    for (struct sorted_item item; sorted_file_take(&items, &item);) {
+        if (item.raw_size == 0 || is_uniform(l, &item)) {
+            TRY_RETURN(take_item(l, &item));
+        } else {
+            SCOPED(buf) struct buf entries = {.heap = env_heap(l->kv->env)};
+
+            TRY_RETURN(sorted_file_expand(item.bytes, SLICE_EMPTY, SLICE_EMPTY, &entries));
+            TRY_RETURN(take_items(l, buf_slice(&entries)));
+        }
+    }
+    ASSERT(items.size == 0);
+    return STATUS_OK;
+}
+
+/* A chunk is in memory several times: gathered, encrypted, clipped and as a message. */
 static status send_writes(struct large *l)
 {
-    struct batch_op op;
-    status          st;
+    enum { CHUNK_COPIES = 8 };
+    const struct bulk_writes *w = l->writes;
+    bool                      as_files = bulk_sends_files(l->bulk);
+    size_t                    batch_size = MAX(MIN(w->memory, (size_t)BULK_BATCH_SIZE), (size_t)1);
 
-    while (st_ok(st = l->writes->next(l->writes->ctx, &op)))
-        TRY_RETURN(take(l, &op));
-    if (st != STATUS_NO_DATA)
-        return st;
+    l->chunk_weight = batch_size;
+    if (as_files)
+        l->chunk_weight = MAX(batch_size, MIN(w->memory / CHUNK_COPIES, (size_t)BULK_FILE_SIZE));
+    TRY_RETURN(engine_runs_export(w->runs, w->filter, as_files, take_items, l));
     end_group(l);
     TRY_RETURN(send_in_place(l));
-    return l->staged_count > 0 ? stage(l) : STATUS_OK;
+    return l->staged_count > 0 || l->rest.batch_size >= batch_size ? stage(l) : STATUS_OK;
 }
 
 /* ---- span latches ---- */
@@ -459,21 +505,28 @@ static status encode_decision(void *arg, hlc_ts ts, struct engine_batch *out)
     return batch_append_at(l->kv->env, out, engine_batch_encoded(&l->decision), ts);
 }
 
+static status put_kept(struct large *l, slice start, slice end)
+{
+    SCOPED(buf) struct buf ops = {.heap = env_heap(l->kv->env)};
+
+    TRY_RETURN(sorted_file_expand(buf_slice(&l->rest.file), start, end, &ops));
+    return engine_batch_append_encoded(&l->decision, buf_slice(&ops));
+}
+
 static status put_decision(struct large *l)
 {
     Bulk__Record decided = l->record;
-    slice        rest = engine_batch_encoded(&l->rest);
 
     for (size_t i = 0; i < l->clears.count; i++)
         TRY_RETURN(
             engine_batch_clear_range(&l->decision, l->clears.all[i].start, l->clears.all[i].end));
     TRY_RETURN(engine_batch_append_encoded(&l->decision, engine_batch_encoded(&l->system)));
-    TRY_RETURN(engine_batch_append_encoded(&l->decision, batch_take_below(&rest, l->key)));
+    TRY_RETURN(put_kept(l, SLICE_EMPTY, l->key));
     decided.committed = true;
     if (l->ts != 0)
         TRY_RETURN(
             engine_batch_put(&l->decision, l->key, 0, message_pack(&decided.base, l->arena)));
-    return engine_batch_append_encoded(&l->decision, rest);
+    return put_kept(l, l->key, SLICE_EMPTY);
 }
 
 static status decide(struct large *l, struct kv_commit *c)
@@ -540,14 +593,14 @@ static status commit_large(struct bulk *b, struct kv_txn *t, struct kv_commit *c
                                      .record = BULK__RECORD__INIT};
     status                      st;
 
-    ASSERT(w->chunk_size > 0 && w->chunk_size <= BULK_CHUNK_SIZE);
     l.record.is_encrypted = rpc_has_version(kv_rpc(b->kv), RPC_VERSION_REGIONS);
     buf_init(&l.secrets, heap);
     buf_init(&l.last, heap);
-    stream_init(&l.in_place, heap);
-    stream_init(&l.staged, heap);
+    buf_init(&l.in_place.end, heap);
+    buf_init(&l.staged.end, heap);
+    buf_init(&l.fresh_writes.file, heap);
+    buf_init(&l.rest.file, heap);
     engine_batch_init(&l.system, heap);
-    engine_batch_init(&l.rest, heap);
     engine_batch_init(&l.decision, heap);
     st = decide(&l, c);
     l.record.committed = st_ok(st);
@@ -556,10 +609,11 @@ static status commit_large(struct bulk *b, struct kv_txn *t, struct kv_commit *c
     if (l.ts != 0 && status_code(st) != ST_OUTCOME_UNKNOWN)
         st_clear(finish(&l, c));
     engine_batch_deinit(&l.decision);
-    engine_batch_deinit(&l.rest);
     engine_batch_deinit(&l.system);
-    stream_deinit(&l.staged);
-    stream_deinit(&l.in_place);
+    buf_deinit(&l.rest.file);
+    buf_deinit(&l.fresh_writes.file);
+    buf_deinit(&l.staged.end);
+    buf_deinit(&l.in_place.end);
     buf_deinit(&l.last);
     buf_deinit(&l.secrets);
     return st;

@@ -13,7 +13,7 @@
 
 enum {
     SWEEP_US = 500 * 1000,
-    STAGED_ROWS = BULK_CHUNK_SIZE / BULK_ENTRY_SIZE, /* per scan */
+    STAGED_ROWS = BULK_BATCH_SIZE / BULK_ENTRY_SIZE, /* per scan */
 };
 
 /* ---- keys ---- */
@@ -61,10 +61,11 @@ struct finish {
     const Bulk__Record *record;
     hlc_ts              ts; /* 0: it has aborted */
     struct arena       *arena;
-    struct buf          at;     /* the first key that the current step has not processed */
-    struct buf          staged; /* writes that were read ... */
-    slice               ahead;  /* ... and those of them that are not applied yet */
-    struct buf          unread; /* the key of the next staged writes; empty: there are none */
+    struct buf          at;        /* the first key that the current step has not processed */
+    struct buf          staged;    /* writes that were read ... */
+    slice               ahead;     /* ... and those of them that are not applied yet */
+    struct buf          ahead_end; /* the successor of their last key */
+    struct buf          unread;    /* the key of the next staged writes; empty: there are none */
     slice               staged_end;
     struct buf          secrets; /* a missing group has no latch left, so it is applied */
     struct engine_batch batch;
@@ -79,32 +80,54 @@ static status take_staged(struct finish *f, slice key, slice value)
     return STATUS_OK;
 }
 
-/* Fill `ahead` if it is empty. It stays empty when all writes are applied. */
-static status read_staged(struct finish *f)
+/* Append the next staged writes to f->staged, and add their size as a batch. */
+static status scan_staged(struct finish *f, size_t *batch_size)
 {
-    struct kv *kv = f->bulk->kv;
+    struct kv                  *kv = f->bulk->kv;
+    SCOPED(arena) struct arena *a = arena_new(env_heap(kv->env), NULL);
+    size_t                      before = f->staged.size;
+    struct sorted_summary       added;
+    struct kv_read              read = {.untracked = true};
+    struct kv_scan              scan = {.start = buf_slice(&f->unread),
+                                        .end = f->staged_end,
+                                        .rows_max = STAGED_ROWS,
+                                        .bytes_max = BULK_BATCH_SIZE,
+                                        .arena = a};
 
+    /* Read at the current time, because stores refuse old reads. The staged writes are older than
+     * the commit. */
+    TRY_RETURN(hlc_now(kv->options.clock, &read.ts));
+    read.limit = read.ts = MAX(read.ts, f->ts);
+    TRY_RETURN(kv_scan(kv, f->txn, &read, &scan));
+    for (size_t i = 0; i < scan.row_count; i++)
+        TRY_RETURN(take_staged(f, scan.rows[i].key, scan.rows[i].value));
+    if (!sorted_file_summarize(slice_from(buf_slice(&f->staged), before), &added))
+        return status_new(ST_CORRUPT, "the staged writes of a transaction are damaged");
+    if (added.size > 0) {
+        buf_set(&f->ahead_end, added.last);
+        buf_put_u8(&f->ahead_end, 0);
+    }
+    *batch_size += added.batch_size;
+    buf_set(&f->unread, scan.ended == KV_SCAN_LIMIT ? scan.resume : SLICE_EMPTY);
+    env_yield(kv->env);
+    return STATUS_OK;
+}
+
+/* Drop the writes below `key`, and read a chunk if none is left. `ahead` stays empty when all writes
+ * are applied. */
+static status read_staged(struct finish *f, slice key)
+{
+    size_t weight = bulk_sends_files(f->bulk) ? BULK_FILE_SIZE : 1;
+
+    sorted_file_skip(&f->ahead, key);
     while (f->ahead.size == 0 && f->unread.size > 0) {
-        SCOPED(arena) struct arena *a = arena_new(env_heap(kv->env), NULL);
-        struct kv_read              read = {.untracked = true};
-        struct kv_scan              scan = {.start = buf_slice(&f->unread),
-                                            .end = f->staged_end,
-                                            .rows_max = STAGED_ROWS,
-                                            .bytes_max = BULK_CHUNK_SIZE,
-                                            .arena = a};
+        size_t batch_size = 0;
 
-        /* Read at the current time, because stores refuse old reads. The staged writes are older
-         * than the commit. */
-        TRY_RETURN(hlc_now(kv->options.clock, &read.ts));
-        read.limit = read.ts = MAX(read.ts, f->ts);
-        TRY_RETURN(kv_scan(kv, f->txn, &read, &scan));
         buf_reset(&f->staged);
-        for (size_t i = 0; i < scan.row_count; i++)
-            TRY_RETURN(take_staged(f, scan.rows[i].key, scan.rows[i].value));
+        while (f->unread.size > 0 && bulk_weight(f->staged.size, batch_size) < weight)
+            TRY_RETURN(scan_staged(f, &batch_size));
         f->ahead = buf_slice(&f->staged);
-        if (!batch_is_valid(f->ahead))
-            return status_new(ST_CORRUPT, "the staged writes of a transaction are damaged");
-        buf_set(&f->unread, scan.ended == KV_SCAN_LIMIT ? scan.resume : SLICE_EMPTY);
+        sorted_file_skip(&f->ahead, key);
     }
     return STATUS_OK;
 }
@@ -112,16 +135,12 @@ static status read_staged(struct finish *f)
 /* Put the clears and the next writes of the span into the batch, and shorten the span to match. */
 static status gather(struct finish *f, struct kv_span *span, struct arena *a)
 {
-    slice           rest, points;
-    struct batch_op op = {0};
+    struct kv_span range;
 
-    TRY_RETURN(read_staged(f));
-    rest = f->ahead;
-    points = batch_take_below(&rest, span->end);
-    if (rest.size == 0 && points.size > 0) { /* further writes of the span may be unread */
-        for (rest = points; rest.size > 0 && batch_take_op(&rest, &op);)
-            ;
-        span->end = key_next(a, op.key);
+    TRY_RETURN(read_staged(f, span->start));
+    if (f->ahead.size > 0) { /* further writes of the span may be unread */
+        TRY_RETURN(range_bounds(f->bulk->kv, span->start, a, &range));
+        span->end = end_within(key_min(span->end, buf_slice(&f->ahead_end)), range.end);
     }
     for (size_t i = 0; i < f->record->n_clears; i++) {
         struct kv_span clear = span_of(f->record->clears[i]);
@@ -129,7 +148,7 @@ static status gather(struct finish *f, struct kv_span *span, struct arena *a)
         if (slice_cmp(clear.start, span->end) < 0 && slice_cmp(span->start, clear.end) < 0)
             TRY_RETURN(engine_batch_clear_range(&f->batch, clear.start, clear.end));
     }
-    return engine_batch_append_encoded(&f->batch, points);
+    return sorted_file_clip(f->ahead, span->start, span->end, &f->batch.ops);
 }
 
 /* Send requests of one kind until all ranges of the span are processed. */
@@ -149,7 +168,6 @@ static status cover(struct finish *f, Bulk__Request__Kind kind, struct kv_span s
         q.batch = pb_bytes(engine_batch_encoded(&f->batch));
         TRY_RETURN(bulk_call(f->bulk, &q, a, &answer));
         buf_append_slice(&f->secrets, pb_slice(answer->secrets));
-        (void)batch_take_below(&f->ahead, pb_slice(answer->resume));
         buf_set(&f->at, arena_copy(a, pb_slice(answer->resume)));
     }
     return STATUS_OK;
@@ -190,6 +208,7 @@ status bulk_finish(struct bulk *b, struct kv_txn *t, uint64_t txn_id, const Bulk
 
     buf_init(&f.at, heap);
     buf_init(&f.staged, heap);
+    buf_init(&f.ahead_end, heap);
     buf_init(&f.unread, heap);
     buf_init(&f.secrets, heap);
     buf_set(&f.secrets, secrets);
@@ -198,6 +217,7 @@ status bulk_finish(struct bulk *b, struct kv_txn *t, uint64_t txn_id, const Bulk
     engine_batch_deinit(&f.batch);
     buf_deinit(&f.secrets);
     buf_deinit(&f.unread);
+    buf_deinit(&f.ahead_end);
     buf_deinit(&f.staged);
     buf_deinit(&f.at);
     return st;
@@ -298,6 +318,15 @@ bool bulk_can_ingest(const struct bulk *b)
     if (on_worker())
         return bulk_can_ingest_on_store_thread(b);
     return local_may_ingest(b->kv->store);
+}
+
+STORE_THREAD_CALL_SYNC(bool, bulk_writes_files, (const struct bulk *, b));
+
+bool bulk_writes_files(const struct bulk *b)
+{
+    if (on_worker())
+        return bulk_writes_files_on_store_thread(b);
+    return bulk_can_ingest(b) || (!kv_is_alone(b->kv) && bulk_sends_files(b));
 }
 
 void bulk_plant(struct bulk *b, enum bulk_bug bug)

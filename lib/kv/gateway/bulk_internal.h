@@ -4,15 +4,20 @@
  * table:
  *
  *     05 <BULK_STORAGE> <0> <transaction u64>         Bulk__Record
- *     05 <BULK_STORAGE> <transaction> <number u64>    staged writes, as a batch in key order
+ *     05 <BULK_STORAGE> <transaction> <number u64>    staged writes, as a sorted file
  *
- * From cluster version 3 on, the batch is encrypted: see bulk_encrypt.h. */
+ * From cluster version 3 on, the file is encrypted: see bulk_encrypt.h. Before version 5, it has
+ * no blocks. */
 #ifndef LINERA_KV_GATEWAY_BULK_INTERNAL_H
 #define LINERA_KV_GATEWAY_BULK_INTERNAL_H
 
 #include "kv/bulk.h"
 #include "kv/bulk_protocol.h"
 #include "kv/gateway/gateway.h"
+#include "rpc/version.h"
+
+/* The greatest weight of a chunk, before and from RPC_VERSION_FILES. */
+enum { BULK_BATCH_SIZE = 1 << 20, BULK_FILE_SIZE = 8 << 20 };
 
 struct bulk {
     struct kv        *kv;
@@ -24,6 +29,11 @@ struct bulk {
 static inline bool bulk_has_bug(const struct bulk *b, enum bulk_bug bug)
 {
     return PLANTED(b->bug == bug);
+}
+
+static inline bool bulk_sends_files(const struct bulk *b)
+{
+    return rpc_has_version(kv_rpc(b->kv), RPC_VERSION_FILES);
 }
 
 /* ---- bulk_call.c ---- */

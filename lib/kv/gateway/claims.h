@@ -64,6 +64,9 @@ struct claims {
 /* Record a lock of `t`. The caller sets the times of the returned grant. */
 struct grant *claim_add(struct kv *kv, struct kv_txn *t, const struct stamp *stamp, slice key,
                         enum lock_strength strength, uint32_t stage);
+/* The same for LOCK_UPDATE on [start, end), in the current stage. */
+struct grant *claim_add_span(struct kv *kv, struct kv_txn *t, const struct stamp *stamp,
+                             slice start, slice end);
 /* Forget the claims from `stage` on. */
 void          claims_undo(struct kv *kv, struct kv_txn *t, uint32_t stage);
 void          claims_end(struct kv *kv, struct kv_txn *t);

@@ -661,14 +661,15 @@ void dispatch_locks_held_at(struct kv *kv, struct kv_txn *const *txns, size_t co
         call_proxies(kv, &x.txns, count, env_call_store_thread_sync, kv_locks_held_at_run, &x);
 }
 
-THREAD_CALL_ARGS(bool, kv_lock_span, (struct kv *, kv), (struct kv_txn *, t), (slice, first),
-                 (slice, last));
+THREAD_CALL_ARGS(status, kv_lock_span, (struct kv *, kv), (struct kv_txn *, t), (slice, first),
+                 (slice, last), (bool *, is_granted));
 
-bool dispatch_lock_span(struct kv *kv, struct kv_txn *t, slice first, slice last)
+status dispatch_lock_span(struct kv *kv, struct kv_txn *t, slice first, slice last,
+                          bool *is_granted)
 {
-    struct kv_lock_span_args x = {kv, proxy_of(kv, t), first, last, false};
+    struct kv_lock_span_args x = {kv, proxy_of(kv, t), first, last, is_granted, STATUS_OK};
 
-    call_proxy(t, env_call_store_thread_sync, kv_lock_span_run, &x);
+    call_proxy(t, env_call_store_thread, kv_lock_span_run, &x);
     return x.result;
 }
 

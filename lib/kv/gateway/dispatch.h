@@ -53,7 +53,8 @@ hlc_ts dispatch_observed_at(const struct kv_txn *t, uint64_t node);
 void   dispatch_note_observed(struct kv *kv, struct kv_txn *t, uint64_t node, slice key,
                               hlc_ts observed);
 
-bool             dispatch_lock_span(struct kv *kv, struct kv_txn *t, slice first, slice last);
+status MAY_YIELD dispatch_lock_span(struct kv *kv, struct kv_txn *t, slice first, slice last,
+                                    bool *is_granted) MUST_CHECK;
 /* As bulk_condense_locks() and bulk_commit(). The store thread calls w->next. */
 status MAY_YIELD dispatch_condense_locks(struct kv *kv, struct bulk *b, struct kv_txn *t)
     MUST_CHECK;

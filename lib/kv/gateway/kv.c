@@ -4,6 +4,8 @@
 #include "env/store_thread.h"
 #include "kv/gateway/claims.h"
 #include "kv/gateway/dispatch.h"
+#include "kv/util/hash.h"
+#include "rpc/version.h"
 
 enum { LOCK_US = 2 * 1000 * 1000 }; /* per lock attempt; then the leaseholder is looked up again */
 
@@ -185,7 +187,8 @@ static bool claim_lock(struct kv *kv, struct kv_txn *t, const struct kv_lock *l,
     if (announced.term != 0 && !is_same_term(announced, stamp.lease))
         return false;
     stamp.node = q->node;
-    grant_note(claim_add(kv, t, &stamp, l->key, l->strength, t->owner.stage),
+    grant_note(l->span != NULL ? claim_add_span(kv, t, &stamp, l->key, l->span->end)
+                               : claim_add(kv, t, &stamp, l->key, l->strength, t->owner.stage),
                q->sent_us + served_us, true);
     return true;
 }
@@ -213,6 +216,8 @@ static status lock_elsewhere(struct kv *kv, struct kv_txn *t, struct kv_lock *l,
     m.note = l->note;
     m.read_ts = l->read_ts;
     m.asks_deletions = l->asks_deletions;
+    if (l->span != NULL)
+        m.last = pb_bytes(l->span->last);
     m.stage = t->owner.stage;
     q.request.of_case = KV__REQUEST__OF_LOCK;
     q.request.lock = &m;
@@ -233,6 +238,8 @@ static status lock_elsewhere(struct kv *kv, struct kv_txn *t, struct kv_lock *l,
     l->has_no_deletions = got->has_no_deletions;
     take_version(&l->newest, got->newest);
     if (l->granted && l->note && l->noted_ts < MAX(l->read_ts, l->newest.ts))
+        return ask_malformed(&q);
+    if (l->span != NULL && slice_cmp(l->span->end = pb_slice(got->end), l->key) <= 0)
         return ask_malformed(&q);
     *moved = l->granted && got->stamp != NULL && !claim_lock(kv, t, l, &q, lock_request.announced);
     return STATUS_OK;
@@ -263,6 +270,31 @@ status kv_lock(struct kv *kv, struct kv_txn *t, struct kv_lock *l)
             own_lock_note(kv, t, l);
     } while (UNLIKELY(moved));
     return STATUS_OK;
+}
+
+static status lock_span(struct kv *kv, struct kv_txn *t, slice first, slice last, bool *is_granted)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(kv->env), NULL);
+    struct kv_lock_span         span = {.last = last, .end = first};
+
+    *is_granted = rpc_has_version(kv_rpc(kv), RPC_VERSION_FILES) || local_may_ingest(kv->store);
+    while (*is_granted && slice_cmp(span.end, last) <= 0) {
+        struct kv_lock l = {.key = span.end,
+                            .hash = key_hash(span.end),
+                            .strength = LOCK_UPDATE,
+                            .wait = LOCK_SKIP,
+                            .arena = a,
+                            .span = &span};
+
+        TRY_RETURN(kv_lock(kv, t, &l));
+        *is_granted = l.granted;
+    }
+    return STATUS_OK;
+}
+
+status kv_lock_span(struct kv *kv, struct kv_txn *t, slice first, slice last, bool *is_granted)
+{
+    return (on_worker() ? dispatch_lock_span : lock_span)(kv, t, first, last, is_granted);
 }
 
 /* Read the key again at the current leaseholder. A refresh would start at the version's timestamp,

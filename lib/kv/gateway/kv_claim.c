@@ -126,6 +126,13 @@ struct grant *claim_add(struct kv *kv, struct kv_txn *t, const struct stamp *sta
     return append(kv, c, stamp, &(struct span_lock){key, SLICE_EMPTY, strength, stage});
 }
 
+struct grant *claim_add_span(struct kv *kv, struct kv_txn *t, const struct stamp *stamp,
+                             slice start, slice end)
+{
+    return append(kv, claims_of(kv, t), stamp,
+                  &(struct span_lock){start, end, LOCK_UPDATE, t->owner.stage});
+}
+
 /* Replace a span claim by two that meet at `key`, appended to the list. Returns the first. */
 static struct claim *cut_claim(struct kv *kv, struct claims *c, size_t position, slice key)
 {

@@ -806,13 +806,6 @@ status kv_open_runs(struct kv *kv, struct engine_runs **out)
     return local_open_runs(kv->store, out);
 }
 
-bool kv_lock_span(struct kv *kv, struct kv_txn *t, slice first, slice last)
-{
-    if (on_worker())
-        return dispatch_lock_span(kv, t, first, last);
-    return !t->owner.lost && local_lock_span(kv->store, &t->owner, first, last);
-}
-
 /* This node leads all ranges as long as there is no other node. */
 static status commit_tables(struct kv *kv, struct kv_txn *t, struct kv_commit *c)
 {

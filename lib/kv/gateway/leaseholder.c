@@ -40,7 +40,8 @@ static status call_once(struct attempt *t, const struct leaseholder_call *call, 
     if (t->node == 0)
         return call->serve(call->ctx, &self, call->request, a, answer);
     st = rpc_call_watched(kv_rpc(t->kv), t->node, call->method, call->request,
-                          env_deadline(t->kv->env, ATTEMPT_US), &watch, a, call->answer, answer);
+                          env_deadline(t->kv->env, ATTEMPT_US + call->extra_us), &watch, a,
+                          call->answer, answer);
     if (status_code(st) != ST_FEATURE_NOT_SUPPORTED)
         return st;
     st_clear(st);

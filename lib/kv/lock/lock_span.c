@@ -452,19 +452,23 @@ static bool others_may_hold(const struct lock_table *t, const struct lock_owner 
 }
 
 bool lock_table_take_span(struct lock_table *t, struct lock_owner *o, slice first, slice last,
-                          slice (*group)(slice key))
+                          slice start, slice end, slice (*group)(slice key))
 {
-    struct condensing c = {.table = t, .owner = o, .group = group};
+    struct condensing c = {.table = t, .owner = o, .start = start, .end = end, .group = group};
     bool              taken;
 
-    ASSERT(slice_cmp(first, last) <= 0 && slice_starts_with(last, group(first)));
+    ASSERT(slice_cmp(first, last) <= 0 && key_is_within(first, start, end));
+    if (!key_is_below(last, end))
+        last = end; /* make_spans() excludes it */
     notify_watcher(t);
     if (others_may_hold(t, o, first, last))
         return false;
+    cut_spans(t, start);
+    cut_spans(t, end);
     cover(&c, first, last, LOCK_UPDATE, o->stage);
     taken = extend_spans(&c);
-    ASSERT(!taken ||
-           (lock_spans_hold(t, o, first, LOCK_UPDATE) && lock_spans_hold(t, o, last, LOCK_UPDATE)));
+    ASSERT(!taken || lock_spans_hold(t, o, first, LOCK_UPDATE));
+    ASSERT(!taken || slice_eq(last, end) || lock_spans_hold(t, o, last, LOCK_UPDATE));
     heap_free(c.covers);
     heap_free(c.foreign);
     return taken;

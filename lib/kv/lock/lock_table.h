@@ -50,11 +50,11 @@ status MAY_YIELD lock_acquire(struct lock_table *t, struct lock_owner *o, slice 
 bool lock_restore(struct lock_table *t, struct lock_owner *o, slice key, uint64_t hash,
                   enum lock_strength strength, uint32_t stage);
 
-/* Give `o` LOCK_UPDATE on all keys of [first, last], which must be in one group. The span is merged
- * with those from lock_table_condense_some(). False: other owners may hold locks there, and nothing
- * has changed. */
+/* Give `o` LOCK_UPDATE on the keys of [first, last] that are within the lease [start, end), which
+ * has `first`. The span is merged with the owner's other spans of that group and lease. False: other
+ * owners may hold locks there, and nothing has changed. */
 bool lock_table_take_span(struct lock_table *t, struct lock_owner *o, slice first, slice last,
-                          slice (*group)(slice key));
+                          slice start, slice end, slice (*group)(slice key));
 
 /* Whether an owner other than `o` holds a lock that conflicts with `strength`. */
 bool lock_is_held_against(const struct lock_table *t, const struct lock_owner *o, slice key,

@@ -1,11 +1,16 @@
 /* Serves the requests of large transactions at a leaseholder. Any request may arrive twice, or
  * late. */
 #include "base/assert.h"
+#include "kv/knobs.h"
 #include "kv/store/bulk_condense.h"
 #include "kv/store/eval/eval_internal.h"
 #include "kv/store/durable/span_latch.h"
+#include "rpc/version.h"
 
-enum { PROPOSALS_MAX = 12 }; /* concurrent proposals of one request */
+enum {
+    PROPOSALS_MAX = 12, /* concurrent proposals of one request */
+    ROUNDS_MAX = 4,     /* of such proposals; enough for any chunk of an older gateway */
+};
 
 /* This store's state of a large transaction. It serves one request of the transaction at a time. */
 struct bulk_txn {
@@ -111,80 +116,92 @@ static bool use_permit(struct served *s)
 
 /* ---- writing ---- */
 
-/* Split the request's batch into its clears and the puts and deletes that follow. */
-static status take_batch(const struct served *s, slice *clears, slice *points)
+/* Split the request's batch into its clears and the sorted file that follows. */
+static status take_batch(const struct served *s, slice *clears, slice *file)
 {
-    slice           all = pb_slice(s->q->batch), rest = all, last = SLICE_EMPTY;
-    struct batch_op op;
+    slice                 all = pb_slice(s->q->batch), rest = all;
+    struct sorted_summary keys;
+    struct batch_op       op;
 
-    *points = all;
-    while (batch_take_op(&rest, &op)) {
-        if (op.kind == BATCH_CLEAR_RANGE && last.size == 0 && op.end.size > 0) {
-            *points = rest;
-            continue;
-        }
-        if ((op.kind != BATCH_PUT && op.kind != BATCH_DELETE) || slice_cmp(last, op.key) >= 0 ||
-            slice_cmp(op.key, pb_slice(s->q->start)) < 0 ||
-            slice_cmp(op.key, pb_slice(s->q->end)) >= 0)
-            return malformed("a write that is out of place");
-        last = op.key;
-    }
-    *clears = slice_make(all.data, all.size - points->size);
-    return rest.size > 0 || (all.size > 0 && s->q->ts == 0) ? malformed("a damaged batch")
-                                                            : STATUS_OK;
+    for (*file = all; batch_take_op(&rest, &op) && op.kind == BATCH_CLEAR_RANGE && op.end.size > 0;)
+        *file = rest;
+    *clears = slice_make(all.data, all.size - file->size);
+    if (!sorted_file_summarize(*file, &keys) || (all.size > 0 && s->q->ts == 0))
+        return malformed("a damaged batch");
+    if (keys.size > 0 && (slice_cmp(keys.first, pb_slice(s->q->start)) < 0 ||
+                          slice_cmp(keys.last, pb_slice(s->q->end)) >= 0))
+        return malformed("a write that is out of place");
+    return STATUS_OK;
 }
 
 struct proposal {
     const struct served *s;
-    slice                ops;
+    struct engine_batch  batch;
     struct fiber        *fiber;
     status               st;
 };
 
-static void proposal_main(struct env *env, void *arg)
+static void proposal_main(UNUSED struct env *env, void *arg)
 {
-    struct proposal    *p = arg;
-    struct engine_batch batch;
+    struct proposal *p = arg;
 
-    engine_batch_init(&batch, env_heap(env));
-    p->st = batch_append_at(env, &batch, p->ops, p->s->q->ts);
-    if (st_ok(p->st))
-        p->st = replicator_propose(p->s->store->replicator, &p->s->lease, 0, &batch);
-    engine_batch_deinit(&batch);
+    p->st = replicator_propose(p->s->store->replicator, &p->s->lease, 0, &p->batch);
 }
 
-/* Write the puts and deletes as several Raft entries, which share log writes. After an error any of
- * them may be applied. */
-static status write_points(const struct served *s, slice points)
+/* Write the next entries of *file as several batches of `size` bytes, which share log writes. */
+static status write_batches(const struct served *s, slice *file, size_t size)
 {
-    size_t size = MIN(points.size / 2 + 1, (size_t)BULK_ENTRY_SIZE);
-    status st = STATUS_OK;
+    struct proposal each[PROPOSALS_MAX];
+    size_t          count = 0;
+    status          st = STATUS_OK;
 
-    if (s->q->ts > hlc_last(s->store->options.clock))
-        TRY_RETURN(hlc_update(s->store->options.clock, s->q->ts));
-    while (st_ok(st) && points.size > 0) {
-        struct proposal each[PROPOSALS_MAX];
-        size_t          count = 0;
+    while (st_ok(st) && count < PROPOSALS_MAX && file->size > 0) {
+        struct proposal *p = &each[count++];
 
-        for (; count < PROPOSALS_MAX && points.size > 0; count++) {
-            struct proposal *p = &each[count];
-            status           spawned;
-
-            *p = (struct proposal){.s = s, .ops = batch_take_size(&points, size)};
-            spawned = env_spawn(s->store->env, "bulk write", proposal_main, p, &p->fiber);
-            if (!st_ok(spawned))
-                p->st = spawned;
-        }
-        for (size_t i = 0; i < count; i++) {
-            if (each[i].fiber != NULL)
-                fiber_join(each[i].fiber);
-            if (st_ok(st))
-                st = each[i].st;
-            else
-                st_clear(each[i].st);
-        }
+        *p = (struct proposal){.s = s};
+        engine_batch_init(&p->batch, env_heap(s->store->env));
+        st = sorted_file_take_batch(file, size, s->q->ts, &p->batch);
+        if (st_ok(st))
+            st = env_spawn(s->store->env, "bulk write", proposal_main, p, &p->fiber);
+    }
+    for (struct proposal *p = each; p < each + count; p++) {
+        if (p->fiber != NULL)
+            fiber_join(p->fiber);
+        engine_batch_deinit(&p->batch);
+        if (st_ok(st))
+            st = p->st;
+        else
+            st_clear(p->st);
     }
     return st;
+}
+
+/* Write the entries below the response's `resume`, which this may lower. After an error any of them
+ * may be applied. On a full disk, batches may still succeed if they free space. */
+static status write_file(const struct served *s, slice file)
+{
+    struct kv_store      *store = s->store;
+    struct sorted_summary all;
+    struct sorted_item    next;
+
+    if (!sorted_file_summarize(file, &all))
+        return malformed("a damaged batch");
+    if (s->q->ts > hlc_last(store->options.clock))
+        TRY_RETURN(hlc_update(store->options.clock, s->q->ts));
+    if (replicator_takes_files(store->replicator) &&
+        rpc_has_version(store->options.rpc, RPC_VERSION_FILES) &&
+        KNOB_REACHED(all.batch_size, INGESTED_CHUNK_SIZE_MIN)) {
+        status st = replicator_propose_file(store->replicator, &s->lease, file, s->q->ts);
+
+        if (status_code(st) != ST_DISK_FULL)
+            return st;
+        st_clear(st);
+    }
+    for (unsigned round = 0; round < ROUNDS_MAX && file.size > 0; round++)
+        TRY_RETURN(write_batches(s, &file, MIN(all.batch_size / 2 + 1, (size_t)BULK_ENTRY_SIZE)));
+    if (sorted_file_take(&file, &next))
+        s->answer->resume = pb_bytes(arena_copy(s->arena, next.first));
+    return STATUS_OK;
 }
 
 static status clear_span(const struct served *s, slice start, slice end)
@@ -206,14 +223,14 @@ static status clear_span(const struct served *s, slice start, slice end)
 
 static status serve_write(struct served *s)
 {
-    slice clears, points;
+    slice clears, file;
 
-    TRY_RETURN(take_batch(s, &clears, &points));
+    TRY_RETURN(take_batch(s, &clears, &file));
     if (!use_permit(s))
         return STATUS_OK;
     if (clears.size > 0 || !slice_eq(s->span.end, pb_slice(s->q->end)))
         return malformed("writes that its permit does not cover");
-    TRY_RETURN(write_points(s, points));
+    TRY_RETURN(write_file(s, file));
     /* No latch has kept their timestamp from being closed. Later closed-timestamp updates have a
      * Raft index that includes them. */
     s->answer->ts = s->store->closing.highest;
@@ -247,24 +264,27 @@ static void serve_secrets(struct served *s)
 }
 
 /* No other transaction writes under the span latch, so this is idempotent until it is released. */
-static status write_latched(const struct served *s, struct kv_span part, slice clears, slice points)
+static status write_latched(const struct served *s, struct kv_span part, slice clears, slice file)
 {
-    struct batch_op op;
+    SCOPED(buf) struct buf clipped = {.heap = env_heap(s->store->env)};
+    struct batch_op        op;
 
     while (batch_take_op(&clears, &op))
         TRY_RETURN(clear_span(s, key_max(op.key, part.start), key_min(op.end, part.end)));
-    (void)batch_take_below(&points, part.start);
-    return write_points(s, batch_take_below(&points, part.end));
+    if (slice_eq(part.start, pb_slice(s->q->start)) && slice_eq(part.end, pb_slice(s->q->end)))
+        return write_file(s, file);
+    TRY_RETURN(sorted_file_clip(file, part.start, part.end, &clipped));
+    return write_file(s, buf_slice(&clipped));
 }
 
 static status serve_apply(struct served *s)
 {
     struct evaluator *e = s->store->evaluator;
     struct kv_span    part;
-    slice             clears, points;
+    slice             clears, file;
 
     s->txn->permit = 0;
-    TRY_RETURN(take_batch(s, &clears, &points));
+    TRY_RETURN(take_batch(s, &clears, &file));
     if (!span_latch_find(e, s->q->txn_id, s->span, &part))
         return STATUS_OK;
     if (slice_cmp(part.start, s->span.start) < 0)
@@ -274,9 +294,10 @@ static status serve_apply(struct served *s)
     s->answer->resume = pb_bytes(part.end);
     if (PLANTED(s->store->bulk_bug == BULK_BUG_EARLY_RELEASE)) {
         TRY_RETURN(span_latch_release(e, &s->lease, s->q->txn_id, part, s->q->ts));
-        return write_latched(s, part, clears, points);
+        return write_latched(s, part, clears, file);
     }
-    TRY_RETURN(write_latched(s, part, clears, points));
+    TRY_RETURN(write_latched(s, part, clears, file));
+    part.end = pb_slice(s->answer->resume);
     return span_latch_release(e, &s->lease, s->q->txn_id, part, s->q->ts);
 }
 

@@ -238,6 +238,17 @@ static status read_locked(struct kv_store *store, struct kv_lock *l)
     return read_keep_value(&l->newest, l->arena);
 }
 
+/* After a merge, a part of the lease may still be in its grace period. */
+static void lock_span(struct kv_store *store, struct lock_owner *o, struct kv_lock *l)
+{
+    slice last = l->span->last, start = l->lease.start, end = l->lease.end;
+
+    l->span->end = key_is_below(last, end) ? key_next(l->arena, last) : arena_copy(l->arena, end);
+    l->granted =
+        (store->collecting == 0 || !tenures_are_collecting(store, start, end)) &&
+        lock_table_take_span(eval_locks(store->evaluator), o, l->key, last, start, end, key_group);
+}
+
 status local_lock(struct kv_store *store, struct lock_owner *o, struct kv_lock *l, bool *moved)
 {
     struct lock_result got;
@@ -256,6 +267,10 @@ status local_lock(struct kv_store *store, struct lock_owner *o, struct kv_lock *
         TRY_RETURN(env_wait(store->env, &store->tenures_changed, 0));
     }
     load_note_read(store->load, o->id, l->key);
+    if (UNLIKELY(l->span != NULL)) {
+        lock_span(store, o, l);
+        return finish(store, &l->lease, STATUS_OK, moved);
+    }
     st = lock_acquire(eval_locks(store->evaluator), o, l->key, l->hash, l->strength, l->wait,
                       l->timeout_us, &got);
     l->waited |= got.waited;

@@ -256,6 +256,8 @@ static void put_locked(struct served *s, const struct kv_lock *l, uint64_t serve
     out->has_no_deletions = l->has_no_deletions;
     out->stamp = stamp_put(s->arena, &stamp);
     out->served_us = served_us;
+    if (l->span != NULL)
+        out->end = pb_bytes(l->span->end);
     if (l->granted && l->read)
         out->newest = put_version(s->arena, &l->newest, l->arena != NULL);
     s->answer->of_case = KV__ANSWER__OF_LOCKED;
@@ -264,16 +266,18 @@ static void put_locked(struct served *s, const struct kv_lock *l, uint64_t serve
 
 static status lock(struct served *s, struct remote_owner *v, const Kv__Lock *m)
 {
-    struct kv_lock l = {.key = pb_slice(m->key),
-                        .hash = key_hash(pb_slice(m->key)),
-                        .strength = (enum lock_strength)m->strength,
-                        .wait = (enum lock_wait)m->wait,
-                        .timeout_us = m->timeout_us,
-                        .read = m->read,
-                        .read_ts = m->read_ts,
-                        .arena = m->without_value ? NULL : s->arena};
-    uint64_t       from_us = env_mono_us(s->store->env), heard_us;
-    bool           moved;
+    struct kv_lock_span span = {.last = pb_slice(m->last)};
+    struct kv_lock      l = {.key = pb_slice(m->key),
+                             .span = span.last.size > 0 ? &span : NULL,
+                             .hash = key_hash(pb_slice(m->key)),
+                             .strength = (enum lock_strength)m->strength,
+                             .wait = (enum lock_wait)m->wait,
+                             .timeout_us = m->timeout_us,
+                             .read = m->read,
+                             .read_ts = m->read_ts,
+                             .arena = m->without_value ? NULL : s->arena};
+    uint64_t            from_us = env_mono_us(s->store->env), heard_us;
+    bool                moved;
 
     s->answer->owner_serial = v->owner_serial;
     v->owner.stage = MAX(v->owner.stage, m->stage);
@@ -302,6 +306,9 @@ static status serve_lock(struct served *s, const Kv__Lock *m)
 
     if (!is_lock(m->key, m->strength) || m->wait > LOCK_SKIP)
         return malformed("an invalid lock");
+    if (m->last.len > 0 &&
+        (m->read || m->without_value || slice_cmp(pb_slice(m->key), pb_slice(m->last)) > 0))
+        return malformed("an invalid span lock");
     TRY_RETURN(remote_owner_enter(s->store, s->from, s->q, &v));
     st = lock(s, v, m);
     if (v->ended) { /* that cancelled the wait; the gateway's stamps show what it has lost */

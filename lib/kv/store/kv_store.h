@@ -318,6 +318,8 @@ void     tenures_free(struct kv_store *store);
 /* Whether the key is in a grace period, so that lock requests must wait. `tenures_changed` is
  * signalled when it ends. */
 bool tenure_is_collecting(const struct kv_store *store, slice key);
+/* The same for any key of [start, end). */
+bool tenures_are_collecting(const struct kv_store *store, slice start, slice end);
 
 /* Returns the epoch of the key's tenure, and sets its start time. 0: this store does not have the
  * key's locks. */

@@ -186,6 +186,15 @@ bool tenure_is_collecting(const struct kv_store *store, slice key)
     return tenure_at(store, key)->is_collecting;
 }
 
+bool tenures_are_collecting(const struct kv_store *store, slice start, slice end)
+{
+    const struct tenure *t = tenure_at(store, start);
+
+    while (t != NULL && !t->is_collecting)
+        t = next_below(t, end);
+    return t != NULL;
+}
+
 uint64_t tenure_began(const struct kv_store *store, slice key, uint64_t *begun_us)
 {
     const struct tenure *t = tenure_at(store, key);

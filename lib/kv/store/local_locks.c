@@ -13,12 +13,6 @@ bool local_note_read(struct kv_store *store, uint64_t txn_id, const struct kv_lo
     return replicator_holds(store->replicator, &l->lease);
 }
 
-bool local_lock_span(struct kv_store *store, struct lock_owner *o, slice first, slice last)
-{
-    return replicator_may_ingest(store->replicator) &&
-           lock_table_take_span(eval_locks(store->evaluator), o, first, last, key_group);
-}
-
 void local_undo_locks(struct kv_store *store, struct lock_owner *o, uint32_t stage)
 {
     while (lock_undo_some(eval_locks(store->evaluator), o, stage, RELEASE_BATCH))

@@ -433,6 +433,8 @@ static status apply_special(struct replica *r, const struct raft_entry *e)
         return apply_merge(r, e);
     if (e->type == ENTRY_WHOLE)
         return apply_parts(r, e);
+    if (e->type == ENTRY_FILE)
+        return file_apply(r, e);
     if (e->type == RAFT_ENTRY_EMPTY)
         return parts_drop(r, e->index);
     warn_of_entry(r, e);
@@ -482,7 +484,7 @@ static uint64_t next_index(const struct applier *a)
 
 static bool may_apply(const struct replica *r, uint64_t index)
 {
-    return index < r->apply_end &&
+    return index < r->apply_end && !r->is_ingesting &&
            (LIKELY(r->apply_limit == 0) || index <= r->apply_limit || r->role == RAFT_LEADER);
 }
 

@@ -49,7 +49,7 @@ void store_space_watcher(struct env *env, void *store)
         if (looks % POLLS_PER_NOTICE == 0)
             early_clears_tell(s);
         st = raft_log_reserve(s->log, s->reserved + RESERVE_BYTES, false);
-        s->is_low_on_space = status_code(st) == ST_DISK_FULL;
+        s->is_low_on_space = status_code(st) == ST_DISK_FULL || store_lacks_table_space(s);
         st_clear(st);
         st = env_sleep_us(env, POLL_US);
     }

@@ -261,15 +261,30 @@ bool proposals_applied(struct replica *r, uint64_t index, uint64_t term)
     return is_own;
 }
 
-bool proposals_await(const struct replica *r, uint64_t index, uint64_t term)
+static struct proposal *proposal_of(const struct replica *r, uint64_t index, uint64_t term)
 {
     LIST_FOR_EACH (link, &r->waiters) {
-        const struct proposal *p = CONTAINER_OF(link, struct proposal, link);
+        struct proposal *p = CONTAINER_OF(link, struct proposal, link);
 
         if (p->index == index && p->term == term)
-            return true;
+            return p;
     }
-    return false;
+    return NULL;
+}
+
+bool proposals_await(const struct replica *r, uint64_t index, uint64_t term)
+{
+    return proposal_of(r, index, term) != NULL;
+}
+
+void proposals_refuse(struct replica *r, uint64_t index, uint64_t term, status st)
+{
+    struct proposal *p = proposal_of(r, index, term);
+
+    if (p != NULL)
+        settle(r, p, st);
+    else
+        st_clear(st);
 }
 
 void proposals_orphan(struct replica *r)
@@ -475,11 +490,22 @@ static bool serves_batch(const struct replica *r, slice encoded)
     return true;
 }
 
+static bool leads_under(const struct replica *r, const struct range_lease *lease)
+{
+    return r != NULL && r->term == lease->term && r->role == RAFT_LEADER && !replica_is_halted(r);
+}
+
 static bool may_propose(const struct replica *r, const struct range_lease *lease,
                         const struct engine_batch *b)
 {
-    return r != NULL && r->term == lease->term && r->role == RAFT_LEADER && !replica_is_halted(r) &&
+    return leads_under(r, lease) &&
            (r->version == lease->version || serves_batch(r, engine_batch_encoded(b)));
+}
+
+/* Such a change waits for multi-part commands, so none may begin. */
+static bool changes_bounds(const struct replica *r)
+{
+    return r->change == CHANGE_SPLIT || r->change == CHANGE_MERGE;
 }
 
 status lease_is_gone(const struct range_lease *lease)
@@ -503,8 +529,8 @@ static status await_capacity(struct store *s, const struct replicator_proposal *
             return lease_is_gone(lease);
         TRY_RETURN(replica_check_space(r, q->purpose));
         *out = r;
-        if (!raft_is_busy(r->raft) && !((r->change == CHANGE_SPLIT || r->change == CHANGE_MERGE) &&
-                                        parts_wanted(s, engine_batch_encoded(b))))
+        if (!raft_is_busy(r->raft) &&
+            !(changes_bounds(r) && parts_wanted(s, engine_batch_encoded(b))))
             return STATUS_OK;
         TRY_RETURN(env_sleep_us(s->env, 1000));
     }
@@ -529,7 +555,7 @@ static status begin_proposal(struct store *s, struct replicator_proposal *q, str
     TRY_RETURN(await_capacity(s, q, &r));
     r->writes++;
     if (parts_wanted(s, encoded))
-        return parts_propose(r, &q->lease, q->txn_id, encoded);
+        return parts_propose(r, &q->lease, ENTRY_WHOLE, q->txn_id, encoded);
     buf_reset(&s->scratch);
     buf_put_varint(&s->scratch, q->txn_id);
     buf_append_slice(&s->scratch, encoded);
@@ -563,6 +589,37 @@ static status op_propose(struct replicator *base, const struct range_lease *leas
 
     op_propose_all(base, &q, 1);
     return q.st;
+}
+
+static status propose_file(struct store *s, const struct range_lease *lease, slice file, hlc_ts ts)
+{
+    struct replica *r;
+
+    TRY_RETURN(raft_log_reserve(s->log, s->reserved, false));
+    while (leads_under(r = store_replica(s, lease->range_id), lease) && changes_bounds(r))
+        TRY_RETURN(env_sleep_us(s->env, 1000));
+    if (!leads_under(r, lease) || is_withheld(r, r->desc->start) ||
+        (r->version != lease->version && !store_has_bug(s, STORE_BUG_FILE_NO_BOUNDS)))
+        return lease_is_gone(lease);
+    r->writes++;
+    return parts_propose(r, lease, ENTRY_FILE, ts, file);
+}
+
+static status op_propose_file(struct replicator *base, const struct range_lease *lease, slice file,
+                              hlc_ts ts)
+{
+    struct store *s = store_of(base);
+    uint64_t      space = file.size + (file.size / s->o.part_size + 2) * ENTRY_OVERHEAD;
+    status        st;
+
+    if (store_lacks_table_space(s))
+        return status_new(ST_DISK_FULL, "the disk has no space for a sorted file");
+    file_await_compactions(s);
+    pace_proposal(s, lease, file.size);
+    s->reserved += space;
+    st = propose_file(s, lease, file, ts);
+    s->reserved -= space;
+    return st;
 }
 
 static status op_outcome(struct replicator *base, const struct range_lease *lease, uint64_t txn_id,
@@ -608,6 +665,7 @@ const struct replicator_ops store_replicator_ops = {
     .copy = op_copy,
     .propose = op_propose,
     .propose_all = op_propose_all,
+    .propose_file = op_propose_file,
     .outcome = op_outcome,
     .health = op_health,
     .may_ingest = store_may_ingest,

@@ -5,6 +5,7 @@
  *
  *     ENTRY_PART     first, number, bytes         any number, from 0 on
  *     ENTRY_WHOLE    transaction id, first, count
+ *     or ENTRY_FILE  timestamp, first, count      for a sorted file: file_apply.c
  *
  * `first` is the index of the first part, and 0 in that part itself. Applying a part only stores
  * its bytes in a meta key of the range, so crashes and snapshots lose none:
@@ -13,8 +14,8 @@
  *
  * ENTRY_WHOLE turns the parts into a command. It is applied in many small steps, and only the last
  * one advances the applied index and deletes the stored parts. After a crash in between, all steps
- * are repeated, which is safe because a batch is idempotent. This is the only case in which an
- * entry's writes and its index are not one engine batch. No reader sees a partial result: the
+ * are repeated, which is safe because a batch is idempotent. Only here and for files are an
+ * entry's writes and its index not one engine batch. No reader sees a partial result: the
  * leaseholder has latched what it proposes, and a new leaseholder serves only after applying its
  * whole log.
  *
@@ -25,7 +26,7 @@
 #include "range/replica/store_internal.h"
 
 enum {
-    WINDOW = 8,      /* parts of one command that are not applied yet */
+    WINDOW = 8,      /* unapplied entries, beyond which a command sends one part at a time */
     STEP_OPS = 2048, /* per apply step, unless they reach the size of a part first */
     PAUSE_US = 1000,
     LAG = 64,                   /* parts that a follower may be behind */
@@ -126,7 +127,8 @@ static bool propose_one(struct sending *g, slice data, uint64_t *index)
         if (g->is_stuck)
             return false;
         raft_status(r->raft, &now);
-        *index = now.last < r->applied + WINDOW && !awaits_slowest(g, r, g->sent[g->count % LAG])
+        *index = (now.last < r->applied + WINDOW || g->sent[(g->count - 1) % LAG] <= r->applied) &&
+                         !awaits_slowest(g, r, g->sent[g->count % LAG])
                      ? raft_propose(r->raft, g->lease->term, ENTRY_PART, data)
                      : 0;
         if (*index != 0) {
@@ -163,12 +165,12 @@ static bool propose_parts(struct sending *g, slice batch)
     return ok;
 }
 
-static status propose_whole(struct sending *g, uint64_t txn_id)
+static status propose_last(struct sending *g, enum store_entry_type type, uint64_t subject)
 {
     struct store      *s = g->s;
     struct replica    *r;
     char               payload[3 * VARINT_SIZE_MAX];
-    size_t             size = put_varint(payload, txn_id);
+    size_t             size = put_varint(payload, subject);
     struct raft_status now;
 
     size += put_varint(payload + size, g->first);
@@ -179,7 +181,7 @@ static status propose_whole(struct sending *g, uint64_t txn_id)
             break;
         raft_status(r->raft, &now);
         if (!raft_is_busy(r->raft) && now.transferring == 0)
-            return replica_propose(r, g->lease->term, ENTRY_WHOLE, slice_make(payload, size));
+            return replica_propose(r, g->lease->term, (uint8_t)type, slice_make(payload, size));
         st_clear(env_sleep_us(s->env, PAUSE_US));
     }
     return lease_is_gone(g->lease);
@@ -226,8 +228,8 @@ static void end(struct store *s, const struct range_lease *lease, uint64_t repli
         env_broadcast(s->env, &s->changed);
 }
 
-status parts_propose(struct replica *r, const struct range_lease *lease, uint64_t txn_id,
-                     slice batch)
+status parts_propose(struct replica *r, const struct range_lease *lease, enum store_entry_type type,
+                     uint64_t subject, slice bytes)
 {
     struct store  *s = r->s;
     struct sending g = {.s = s, .lease = lease};
@@ -236,7 +238,7 @@ status parts_propose(struct replica *r, const struct range_lease *lease, uint64_
     status         st;
 
     r->multipart_count++;
-    st = propose_parts(&g, batch) ? propose_whole(&g, txn_id) : lease_is_gone(lease);
+    st = propose_parts(&g, bytes) ? propose_last(&g, type, subject) : lease_is_gone(lease);
     if (g.is_stuck) {
         st_clear(st);
         st = take_back(&g);
@@ -327,35 +329,52 @@ status parts_drop(struct replica *r, uint64_t index)
 
 /* ---- applying ---- */
 
+bool parts_take(slice data, struct multipart *out)
+{
+    if (take_varint(&data, &out->subject) && take_varint(&data, &out->first) &&
+        take_varint(&data, &out->count) && data.size == 0)
+        return true;
+    *out = (struct multipart){0};
+    return false;
+}
+
+status parts_read(const struct replica *r, const struct multipart *m, uint64_t number,
+                  struct buf *out, bool *found)
+{
+    SCOPED(buf) struct buf key = {.heap = r->s->heap};
+    struct engine_value    v;
+
+    put_kept_key(&key, r, m->first, number);
+    TRY_RETURN(engine_get_meta(r->s->o.engine, NULL, buf_slice(&key), &v));
+    *found = v.found;
+    if (v.found)
+        buf_append_slice(out, v.value);
+    return STATUS_OK;
+}
+
+status parts_finish(struct replica *r, const struct multipart *m, uint64_t index)
+{
+    SCOPED(buf) struct buf key = {.heap = r->s->heap};
+    struct engine_batch    b;
+    status                 st = STATUS_OK;
+
+    engine_batch_init(&b, r->s->heap);
+    for (uint64_t i = 0; st_ok(st) && i < m->count; i++) {
+        put_kept_key(&key, r, m->first, i);
+        st = engine_batch_delete_meta(&b, buf_slice(&key));
+    }
+    TRY_RETURN(replica_apply_batch(r, index, &b, st));
+    metric_add(&r->s->metrics.applied, 1);
+    return STATUS_OK;
+}
+
 struct whole {
     struct replica     *r;
-    uint64_t            index, term, txn_id, first, count;
+    uint64_t            index, term;
+    struct multipart    parts;
     struct buf          bytes; /* of parts that were read, and not applied yet */
     struct engine_batch step;
 };
-
-static bool take_whole(struct whole *w, slice data)
-{
-    return take_varint(&data, &w->txn_id) && take_varint(&data, &w->first) &&
-           take_varint(&data, &w->count) && data.size == 0;
-}
-
-static status read_part(struct whole *w, uint64_t number, bool *found)
-{
-    struct engine_value v;
-    struct buf          key;
-    status              st;
-
-    buf_init(&key, w->r->s->heap);
-    put_kept_key(&key, w->r, w->first, number);
-    st = engine_get_meta(w->r->s->o.engine, NULL, buf_slice(&key), &v);
-    buf_deinit(&key);
-    TRY_RETURN(st);
-    *found = v.found;
-    if (v.found)
-        buf_append_slice(&w->bytes, v.value);
-    return STATUS_OK;
-}
 
 static status apply_step(struct whole *w, slice ops)
 {
@@ -394,55 +413,32 @@ static status apply_ops(struct whole *w)
     return STATUS_OK;
 }
 
-/* The last step deletes the parts. */
-static status finish(struct whole *w)
-{
-    struct replica *r = w->r;
-    struct buf      key;
-    status          st = STATUS_OK;
-
-    engine_batch_reset(&w->step);
-    buf_init(&key, r->s->heap);
-    for (uint64_t i = 0; st_ok(st) && i < w->count; i++) {
-        put_kept_key(&key, r, w->first, i);
-        st = engine_batch_delete_meta(&w->step, buf_slice(&key));
-    }
-    buf_deinit(&key);
-    if (st_ok(st))
-        st = engine_batch_set_applied(&w->step, r->range_id, w->index);
-    TRY_RETURN(st);
-    TRY_RETURN(engine_apply(r->s->o.engine, &w->step));
-    r->applied = w->index;
-    metric_add(&r->s->metrics.applied, 1);
-    if (!r->is_alone)
-        outcomes_add(r->s->outcomes, env_mono_us(r->s->env), w->txn_id);
-    return STATUS_OK;
-}
-
 static status apply_whole(struct whole *w, bool *is_sound)
 {
     *is_sound = true;
-    for (uint64_t i = 0; i < w->count && *is_sound; i++) {
+    for (uint64_t i = 0; i < w->parts.count && *is_sound; i++) {
         if (w->r->s->is_closing)
             return STATUS_OK; /* the next start applies it again */
-        TRY_RETURN(read_part(w, i, is_sound));
+        TRY_RETURN(parts_read(w->r, &w->parts, i, &w->bytes, is_sound));
         if (*is_sound)
             TRY_RETURN(apply_ops(w));
         else
-            w->count = i; /* delete only the parts that exist */
+            w->parts.count = i; /* delete only the parts that exist */
     }
     *is_sound = *is_sound && w->bytes.size == 0;
-    return finish(w);
+    TRY_RETURN(parts_finish(w->r, &w->parts, w->index));
+    if (!w->r->is_alone)
+        outcomes_add(w->r->s->outcomes, env_mono_us(w->r->s->env), w->parts.subject);
+    return STATUS_OK;
 }
 
 status parts_apply(struct replica *r, const struct raft_entry *e, bool *is_sound)
 {
     struct whole w = {.r = r, .index = e->index, .term = e->term};
 
-    bool   is_whole = take_whole(&w, e->data);
+    bool   is_whole = parts_take(e->data, &w.parts);
     status st;
 
-    w.count = is_whole ? w.count : 0;
     buf_init(&w.bytes, r->s->heap);
     engine_batch_init(&w.step, r->s->heap);
     st = apply_whole(&w, is_sound);

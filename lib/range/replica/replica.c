@@ -178,7 +178,7 @@ void replica_set_desc(struct replica *r, const struct range_desc *desc)
 void replica_free(struct replica *r)
 {
     ASSERT(list_empty(&r->waiters));
-    ASSERT(r->s->applying_now != r);
+    ASSERT(r->s->applying_now != r && !r->is_ingesting);
     list_remove(&r->dirty);
     ticker_remove(r);
     list_remove(&r->applying);

@@ -16,6 +16,7 @@ static void stop_work(struct replica *r)
         lease_end(r);
     proposals_fail(r);
     closed_ts_note(r);
+    r->ingested_index = 0;
     r->version = ++r->s->versions; /* invalidate running reads: its keys may be replaced */
 }
 
@@ -46,7 +47,8 @@ void replica_halt(struct replica *r, enum replica_state to)
 
     replica_move(r, to);
     ASSERT(replica_is_halted(r));
-    while ((s->applying_now == r || r->writes_pending > 0) && !store_is_ending(s))
+    while ((s->applying_now == r || r->is_ingesting || r->writes_pending > 0) &&
+           !store_is_ending(s))
         env_wait_uncancelled(s->env, &s->idle);
 }
 

@@ -52,6 +52,7 @@ enum store_bug {
     STORE_BUG_MERGE_EARLY_REMOVAL = 1 << 23,  /* removes a replica that is yet to be subsumed */
     STORE_BUG_MERGE_EARLY_LOG = 1 << 24,      /* removes the right log before a flush */
     STORE_BUG_MERGE_SAME_TERM = 1 << 25,      /* one term serves a key twice, with a gap */
+    STORE_BUG_FILE_NO_BOUNDS = 1 << 27,       /* ingests a file that a split has divided */
     STORE_BUG_NO_THRESHOLD = 1 << 30,         /* sends snapshots as release 0.1.0 does */
 };
 

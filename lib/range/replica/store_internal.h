@@ -43,6 +43,7 @@ enum store_entry_type {
     ENTRY_PART,                        /* these two: parts.c */
     ENTRY_WHOLE,
     ENTRY_MERGE, /* merge_apply.c */
+    ENTRY_FILE,  /* file_apply.c */
 };
 
 /* MESSAGE_BYTES limits the entries of one message, and roughly the messages of one frame;
@@ -125,8 +126,11 @@ struct replica {
     uint64_t    remembers_us; /* outcomes since then are known, unless is_alone */
     uint64_t    abandoned;    /* the last entry whose proposer gave up waiting; 0: none */
     bool        may_keep_parts;
-    uint64_t    split_index;  /* of the split that set its end, if applied here since startup */
-    uint64_t    bounds_index; /* of the last split or merge applied here since startup */
+    bool        is_ingesting;   /* a fiber of file_apply.c has the next entry */
+    uint64_t    ingested_index; /* of the entry for which that fiber has finished; 0: none */
+    uint64_t    ingested_parts; /* that it has found */
+    uint64_t    split_index;    /* of the split that set its end, if applied here since startup */
+    uint64_t    bounds_index;   /* of the last split or merge applied here since startup */
 
     /* The log. */
     unsigned writes_pending;
@@ -183,6 +187,7 @@ struct log_write {
     X(COUNTER, applied, "raft_applied_total", "Commands applied.")                                 \
     X(HISTOGRAM, commit_us, "raft_commit_us",                                                      \
       "Time from a proposal until it is applied here, microseconds.")                              \
+    X(COUNTER, files, "raft_files_total", "Sorted files of bulk loads applied.")                   \
     X(COUNTER, turns, "raft_turns_total", "Passes that gathered messages and writes.")             \
     X(COUNTER, ticks, "raft_ticks_total", "Ticks given to Raft groups; idle groups get none.")     \
     X(COUNTER, messages, "raft_messages_total", "Messages between replicas, sent.")                \
@@ -256,6 +261,11 @@ struct store {
     struct snapshots *snapshots;
     struct buf        scratch;
     uint64_t          reserved; /* bytes of log space, for proposals in progress */
+
+    /* file_apply.c */
+    unsigned files_open;
+    uint64_t expanded_size; /* of the files that went to the memtable since the last ingestion */
+    uint64_t no_tables_until_us; /* an ingestion has just found the disk full */
 
     /* replica_gc.c */
     struct buf unsettled; /* ids of ranges whose bounds_index may not be flushed, oldest first */
@@ -482,6 +492,8 @@ void                               lease_change_bounds(struct replica *r);
 status MAY_YIELD                   lease_await_known(struct store *s, uint64_t range_id) MUST_CHECK;
 /* The entry is applied: wake its proposer. Returns whether there was one on this store. */
 bool             proposals_applied(struct replica *r, uint64_t index, uint64_t term);
+/* The entry will be applied without effect: fail its proposer with `st`, which this takes. */
+void             proposals_refuse(struct replica *r, uint64_t index, uint64_t term, status st);
 /* This replica no longer leads. Its proposers now wait, for a limited time, for the next leader to
  * commit or replace their entries. */
 void             proposals_orphan(struct replica *r);
@@ -516,10 +528,27 @@ hlc_ts                    closed_ts_known(struct replica *r);
 
 /* ---- parts.c: commands that are too large for one entry */
 
-bool             parts_wanted(const struct store *s, slice batch);
-/* As replicator_propose(), for a replica that may propose the batch and is not splitting. */
-status MAY_YIELD parts_propose(struct replica *r, const struct range_lease *lease, uint64_t txn_id,
-                               slice batch) MUST_CHECK;
+bool parts_wanted(const struct store *s, slice batch);
+
+/* The content of an ENTRY_WHOLE or ENTRY_FILE. */
+struct multipart {
+    uint64_t subject; /* a batch's transaction, or a file's timestamp */
+    uint64_t first, count;
+};
+
+/* As replicator_propose(), for a replica that may propose the bytes and is not splitting. An entry
+ * of `type` follows their parts. */
+status MAY_YIELD parts_propose(struct replica *r, const struct range_lease *lease,
+                               enum store_entry_type type, uint64_t subject, slice bytes)
+    MUST_CHECK;
+/* False: the entry is damaged, and *out has no parts. */
+bool             parts_take(slice data, struct multipart *out);
+/* Append a stored part to `out`, if it is *found. */
+status MAY_YIELD parts_read(const struct replica *r, const struct multipart *m, uint64_t number,
+                            struct buf *out, bool *found) MUST_CHECK;
+/* The last step of the entry at `index`: delete the parts, and advance the applied index. */
+status MAY_YIELD parts_finish(struct replica *r, const struct multipart *m, uint64_t index)
+    MUST_CHECK;
 /* Append to `out` what an ENTRY_PART changes; false: the entry is damaged and changes nothing. */
 bool parts_keep(struct replica *r, const struct raft_entry *e, struct engine_batch *out);
 /* Apply an ENTRY_WHOLE. All replicas skip a damaged one (*is_sound false). While the store is
@@ -528,6 +557,19 @@ status MAY_YIELD parts_apply(struct replica *r, const struct raft_entry *e, bool
     MUST_CHECK;
 /* The entry at `index` begins a new term: drop the parts of unfinished commands. */
 status MAY_YIELD parts_drop(struct replica *r, uint64_t index) MUST_CHECK;
+
+/* ---- file_apply.c: sorted files */
+
+/* Apply an ENTRY_FILE, or begin to. r->applied shows whether it was applied. If not, the replica is
+ * scheduled again when the call can be repeated. */
+status MAY_YIELD file_apply(struct replica *r, const struct raft_entry *e) MUST_CHECK;
+/* Wait, for a limited time, while compactions are behind. */
+void MAY_YIELD   file_await_compactions(struct store *s);
+
+static inline bool store_lacks_table_space(const struct store *s)
+{
+    return env_mono_us(s->env) < s->no_tables_until_us;
+}
 
 /* ---- ingest.c: writes that are too large for the log */
 

@@ -338,8 +338,8 @@ static void make_edit(struct lsm_ingestion *j, struct manifest_edit *e)
     for (size_t i = 0; i < j->table_count; i++) {
         struct table_meta *t = &j->tables[i];
 
-        t->level =
-            picker_ingest_level(v, t->least, lsm_meta_end(t, &scratch), e, l->picks, l->pick_count);
+        t->level = picker_ingest_level(v, t->least, lsm_meta_end(t, &scratch), e, j->passable,
+                                       l->picks, l->pick_count);
         put_above_earlier(t, e);
         if (is_needed(v, t, e))
             manifest_edit_add(e, t);

@@ -230,6 +230,11 @@ status MAY_YIELD lsm_span_middle(struct engine *e, slice start, slice end, struc
 status MAY_YIELD lsm_drop_span(struct engine *e, slice start, slice end) MUST_CHECK;
 status MAY_YIELD lsm_tables(struct engine *e, engine_table_fn *visit, void *ctx) MUST_CHECK;
 
+/* Whether a table of a pinned version has an entry or a range tombstone within the bounds of `other`,
+ * or cannot be read. If not, the order of the two does not matter, even if their bounds overlap. */
+bool MAY_YIELD lsm_table_touches(struct lsm *l, const struct version_table *vt,
+                                 const struct table_meta *other);
+
 /* span_bytes.c */
 status MAY_YIELD lsm_span_bytes(struct engine *e, slice start, slice end, hlc_ts threshold,
                                 struct engine_span_bytes *out) MUST_CHECK;
@@ -265,6 +270,7 @@ struct lsm_ingestion {
     size_t             table_count, table_capacity;
     struct lsm_clear  *clears; /* replaced spans; tables entirely within them are removed */
     size_t             clear_count;
+    const struct umap *passable; /* for a single table, as in picker_ingest_level() */
 };
 
 /* Copies the keys. */

@@ -339,3 +339,29 @@ status lsm_tables(struct engine *e, engine_table_fn *visit, void *ctx)
     version_unref(v);
     return st;
 }
+
+bool lsm_table_touches(struct lsm *l, const struct version_table *vt,
+                       const struct table_meta *other)
+{
+    const struct lsm_clear *clears;
+    struct lsm_table       *t;
+    struct lsm_cursor      *c;
+    size_t                  count;
+    bool                    touches = true;
+    status                  st;
+
+    if (table_meta_is_before(&vt->meta, other) || table_meta_is_before(other, &vt->meta))
+        return false;
+    TRY(st, lsm_table_of(l, vt, &t), out);
+    clears = lsm_table_clears(t, &count);
+    for (size_t i = 0; i < count; i++)
+        if (table_meta_overlaps(other, clears[i].start, clears[i].end))
+            return true;
+    c = lsm_table_cursor(t, false);
+    st = c->ops->seek(c, other->least, HLC_TS_MAX);
+    touches = !st_ok(st) || (c->valid && table_meta_covers(other, c->entry.key));
+    c->ops->close(c);
+out:
+    st_clear(st);
+    return touches;
+}

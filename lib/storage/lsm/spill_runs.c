@@ -14,11 +14,12 @@
 #include "env/store_thread.h"
 #include "storage/lsm/sstable/bloom.h"
 #include "storage/lsm/lsm_internal.h"
-#include "storage/lsm/sstable/table_writer.h"
+#include "storage/lsm/sorted_file_table.h"
 
 enum {
     OUTPUT_SIZE = 1 << 20,
-    LAYERS_MAX = 3, /* overlapping tables left for the engine to compact */
+    EXPORT_SIZE = 64 << 10, /* bytes between two yields */
+    LAYERS_MAX = 3,         /* overlapping tables left for the engine to compact */
     YIELD_EVERY = 1024,
 };
 
@@ -292,7 +293,7 @@ static void add_run(struct engine_runs *r, const struct lsm_ingestion *metas)
         struct table_meta meta = metas->tables[i];
 
         meta.level = picker_ingest_level(r->set.current, meta.least, lsm_meta_end(&meta, &scratch),
-                                         NULL, NULL, 0);
+                                         NULL, NULL, NULL, 0);
         manifest_edit_add(&e, &meta);
         r->size += meta.size;
     }
@@ -608,21 +609,34 @@ static bool next_merged(void *ctx, struct engine_run_entry *out)
     return true;
 }
 
+/* merging_close() must follow, also after an error. */
+static status merging_open(struct merging *m, struct engine_runs *r, const struct overlap_group *p,
+                           const struct engine_runs_filter *f)
+{
+    SCOPED(buf) struct buf end = {.heap = r->lsm->heap};
+    slice                  start = slice_from(p->tables[0]->least, 1);
+
+    *m = (struct merging){.env = r->lsm->base.env, .filter = f, .key.heap = r->lsm->heap};
+    buf_set(&end, slice_from(p->greatest, 1));
+    buf_put_u8(&end, 0);
+    TRY_RETURN(engine_runs_iter_open(r, start, buf_slice(&end), &m->it));
+    return engine_runs_seek(m->it, start, &m->at);
+}
+
+static void merging_close(struct merging *m)
+{
+    engine_runs_iter_close(m->it);
+    buf_deinit(&m->key);
+}
+
 static status merge_group(struct engine_runs *r, const struct overlap_group *p,
                           const struct engine_runs_filter *f)
 {
-    struct merging            m = {.env = r->lsm->base.env, .filter = f};
-    slice                     start = slice_from(p->tables[0]->least, 1);
     struct engine_run_writer *w = engine_run_writer_open(r);
-    struct buf                end;
+    struct merging            m;
     status                    st;
 
-    buf_init(&m.key, r->lsm->heap);
-    buf_init(&end, r->lsm->heap);
-    buf_set(&end, slice_from(p->greatest, 1));
-    buf_put_u8(&end, 0);
-    TRY(st, engine_runs_iter_open(r, start, buf_slice(&end), &m.it), out);
-    TRY(st, engine_runs_seek(m.it, start, &m.at), out);
+    TRY(st, merging_open(&m, r, p, f), out);
     TRY(st, write_entries(w, next_merged, &m, true, false), out);
     TRY(st, m.st, out);
     for (size_t i = 0; i < w->tables.table_count; i++)
@@ -630,9 +644,7 @@ static status merge_group(struct engine_runs *r, const struct overlap_group *p,
     forget_tables(w);
 out:
     engine_run_writer_close(w);
-    engine_runs_iter_close(m.it);
-    buf_deinit(&end);
-    buf_deinit(&m.key);
+    merging_close(&m);
     return st;
 }
 
@@ -718,6 +730,106 @@ bool engine_runs_span(const struct engine_runs *r, size_t *position, slice *leas
     *least = slice_from(t->least, 1);
     *greatest = slice_from(t->greatest, 1);
     return true;
+}
+
+/* ---- exporting ---- */
+
+/* Allocated in the engine's heap, which frees the chunk if the node is destroyed first. */
+struct exporter {
+    struct heap_foreign    foreign;
+    struct lsm_table_chunk chunk;
+    struct engine_runs    *runs;
+    struct buf             items;
+    engine_export_fn      *fn;
+    void                  *ctx;
+};
+
+static void free_chunk(struct heap_foreign *f)
+{
+    lsm_table_chunk_free(&CONTAINER_OF(f, struct exporter, foreign)->chunk);
+}
+
+static status deliver_items(struct exporter *x)
+{
+    TRY_RETURN(x->fn(x->ctx, buf_slice(&x->items)));
+    buf_reset(&x->items);
+    env_yield(x->runs->lsm->base.env);
+    return STATUS_OK;
+}
+
+static status export_blocks(struct exporter *x, struct lsm_table *t)
+{
+    struct lsm_table_scan *scan = lsm_table_scan_open(t, TABLE_NEWEST);
+    status                 st;
+
+    while (st_ok(st = lsm_table_scan_next(scan, EXPORT_SIZE, &x->chunk)) && x->chunk.count > 0) {
+        TRY(st, sorted_file_put_chunk(&x->items, lsm_table_seal(t), &x->chunk), out);
+        lsm_table_chunk_free(&x->chunk);
+        TRY(st, deliver_items(x), out);
+    }
+out:
+    lsm_table_chunk_free(&x->chunk);
+    lsm_table_scan_close(scan);
+    return st;
+}
+
+static status export_entries(struct exporter *x, const struct overlap_group *p,
+                             const struct engine_runs_filter *f)
+{
+    struct engine_run_entry e;
+    struct merging          m;
+    status                  st;
+
+    TRY(st, merging_open(&m, x->runs, p, f), out);
+    while (next_merged(&m, &e)) {
+        TRY(st, sorted_file_put(&x->items, e.key, e.tombstone, e.value), out);
+        if (x->items.size >= EXPORT_SIZE)
+            TRY(st, deliver_items(x), out);
+    }
+    st = st_ok(m.st) ? deliver_items(x) : m.st;
+out:
+    merging_close(&m);
+    return st;
+}
+
+/* A block that points to value blocks is valid only in its own table. */
+static status export_group(struct exporter *x, const struct overlap_group *p,
+                           const struct engine_runs_filter *f, bool with_blocks)
+{
+    const struct table_meta *only = p->tables[0];
+    struct lsm_table        *t;
+
+    if (!with_blocks || p->count > 1 || !is_ready(p, f))
+        return export_entries(x, p, f);
+    TRY_RETURN(lsm_table_of(x->runs->lsm,
+                            version_find(x->runs->set.current, only->level, only->least), &t));
+    return lsm_table_properties(t)->value_blocks > 0 ? export_entries(x, p, f)
+                                                     : export_blocks(x, t);
+}
+
+status engine_runs_export(struct engine_runs *r, const struct engine_runs_filter *f,
+                          bool with_blocks, engine_export_fn *fn, void *ctx)
+{
+    struct exporter          *x = heap_must_alloc(r->lsm->heap, 1, sizeof *x);
+    size_t                    count;
+    const struct table_meta **tables = sorted_tables(r, &count);
+    status                    st = STATUS_OK;
+
+    ASSERT(!r->is_settled);
+    *x = (struct exporter){
+        .foreign.close = free_chunk, .runs = r, .items.heap = r->lsm->heap, .fn = fn, .ctx = ctx};
+    heap_attach(r->lsm->heap, &x->foreign);
+    for (size_t at = 0; st_ok(st) && at < count;) {
+        struct overlap_group group = next_group(tables + at, count - at);
+
+        at += group.count;
+        st = export_group(x, &group, f, with_blocks);
+    }
+    heap_free(tables);
+    heap_foreign_close(&x->foreign);
+    buf_deinit(&x->items);
+    heap_free(x);
+    return st;
 }
 
 /* ---- the ingestion ---- */

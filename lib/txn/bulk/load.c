@@ -25,7 +25,7 @@ STORE_THREAD_CALL_VOID(engine_run_writer_close, (struct engine_run_writer *, w))
 bool txn_may_load(const struct txn *t)
 {
     return t->system->buffer_size != 0 && !t->cannot_spill && !speculates(t) &&
-           t->kv.global.count == 0 && t->pinned == NULL && bulk_can_ingest(t->system->bulk);
+           t->kv.global.count == 0 && t->pinned == NULL && bulk_writes_files(t->system->bulk);
 }
 
 /* ---- claiming a span ---- */

@@ -1,13 +1,12 @@
 /* lib/txn/bulk/load.h: bulk loads, which write sorted keys directly to the SSTables that the commit
- * ingests. They bypass the write buffer, the row locks, the log and the memtable
+ * ingests. They bypass the write buffer, the row locks and the memtable
  * (docs/design/06-transactions.md). */
 #ifndef LINERA_TXN_BULK_LOAD_H
 #define LINERA_TXN_BULK_LOAD_H
 
 #include "txn/txn.h"
 
-/* Whether a load may pay off: this node has the only replica of all keys. May cost a cross-thread
- * call. */
+/* Whether a load may pay off: the stores will ingest it. May cost a cross-thread call. */
 bool txn_may_load(const struct txn *t);
 
 /* Whether more than half of a memory limit of the transaction is in use. */

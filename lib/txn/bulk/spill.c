@@ -7,13 +7,14 @@
  * dead.
  *
  * If the node has the only replicas, the commit ingests the runs and bypasses the log. Otherwise
- * the commit reads them in order and sends them in chunks (kv/bulk.h). Runs belong to the engine,
+ * the commit sends them through the logs as sorted files (kv/bulk.h). Runs belong to the engine,
  * so the store thread writes them (env/store_thread.h). A worker reads them directly. */
 #include "base/assert.h"
 #include "base/sort.h"
 #include "env/store_thread.h"
 #include "kv/util/borrowed_value.h"
 #include "kv/bulk.h"
+#include "kv/revalidate.h"
 #include "range/keys.h"
 #include "txn/batch.h"
 #include "txn/knobs.h"
@@ -26,7 +27,6 @@ enum {
     SPILL_LEAST = 1 << 20, /* the least that a spill must free when memory is short */
     LOCK_SIZE = 1024,      /* one row lock is kept per this many bytes of buffer */
     LOCK_MEMORY = 256,     /* roughly what a row lock takes */
-    YIELD_EVERY = 1024,    /* skipped entries of runs */
 };
 
 /* Statements [from, to], whose writes were rolled back. */
@@ -49,13 +49,10 @@ struct spilled {
 };
 
 STORE_THREAD_CALL_SYNC_VOID(engine_runs_use_ephemeral_key, (struct engine_runs *, r));
-STORE_THREAD_CALL_SYNC_VOID(engine_runs_iter_close, (struct engine_runs_iter *, it));
 STORE_THREAD_CALL(status, engine_runs_write, (struct engine_runs *, r), (engine_run_fn *, next),
                   (void *, ctx));
 STORE_THREAD_CALL(status, engine_runs_finalize, (struct engine_runs *, r),
                   (const struct engine_runs_filter *, f));
-STORE_THREAD_CALL(status, engine_runs_iter_open, (struct engine_runs *, r), (slice, start),
-                  (slice, end), (struct engine_runs_iter **, out));
 
 static uint64_t revision_of(uint32_t seq, uint32_t run)
 {
@@ -331,15 +328,15 @@ static status begin_spilling(struct txn *t)
     return STATUS_OK;
 }
 
-status txn_expect_bulk(struct txn *t, bool *bypasses_log)
+status txn_expect_bulk(struct txn *t, bool may_replicate, bool *writes_files)
 {
-    *bypasses_log = bulk_can_ingest(t->system->bulk);
-    if (*bypasses_log && t->spilled == NULL && !t->cannot_spill && t->system->buffer_size != 0)
+    *writes_files = (may_replicate ? bulk_writes_files : bulk_can_ingest)(t->system->bulk);
+    if (*writes_files && t->spilled == NULL && !t->cannot_spill && t->system->buffer_size != 0)
         TRY_RETURN(begin_spilling(t));
-    *bypasses_log &= t->spilled != NULL && !t->spilled->is_concealed;
-    if (*bypasses_log)
+    *writes_files &= t->spilled != NULL;
+    if (*writes_files)
         t->spilled->has_only_loads = false;
-    if (*bypasses_log && t->buffer.bulk == NULL)
+    if (*writes_files && t->buffer.bulk == NULL)
         buffer_begin_bulk(&t->buffer, env_heap(t->system->env));
     return STATUS_OK;
 }
@@ -488,11 +485,11 @@ status spill_has_entries(struct txn *t, struct kv_span span, bool *has_any)
 /* The buffer must not keep older writes, because they would hide those of the run. */
 status spill_begin_run(struct txn *t, struct engine_runs **runs, uint64_t *revision)
 {
-    bool bypasses_log, has_only_loads = !txn_locks_spans(t);
+    bool writes_files, has_only_loads = !txn_locks_spans(t);
 
     *runs = NULL;
-    TRY_RETURN(txn_expect_bulk(t, &bypasses_log));
-    if (!bypasses_log)
+    TRY_RETURN(txn_expect_bulk(t, true, &writes_files));
+    if (!writes_files)
         return STATUS_OK;
     t->spilled->has_only_loads = has_only_loads;
     t->spilled->locks_max = MAX(t->spilled->locks_max, t->system->buffer_size / LOCK_SIZE);
@@ -511,17 +508,21 @@ bool txn_locks_spans(const struct txn *t)
     return t->spilled != NULL && !t->spilled->has_only_loads;
 }
 
+/* A write from another node may be ahead of this node's clock, so the search has no upper limit. */
 status spill_lock_span(struct txn *t, struct kv_span span, bool *is_claimed)
 {
-    bool   changed;
-    hlc_ts now;
+    struct kv     *kv = t->system->kv;
+    struct kv_read read = {.limit = HLC_TS_MAX, .txn_id = t->id};
+    slice          last = slice_make(span.end.data, span.end.size - 1);
+    bool           is_granted, changed;
 
     *is_claimed = false;
-    if (!kv_lock_span(t->system->kv, &t->kv, span.start,
-                      slice_make(span.end.data, span.end.size - 1)))
+    TRY_RETURN(txn_flush_locks(t));
+    TRY_RETURN(txn_fail(t, kv_lock_span(kv, &t->kv, span.start, last, &is_granted)));
+    if (!is_granted)
         return STATUS_OK;
-    TRY_RETURN(hlc_now(t->system->clock, &now));
-    TRY_RETURN(txn_fail(t, kv_refresh(t->system->kv, t->id, &span, 1, t->read_ts, now, &changed)));
+    TRY_RETURN(hlc_now(t->system->clock, &read.ts));
+    TRY_RETURN(txn_fail(t, kv_revalidate(kv, &read, &span, 1, t->read_ts, &changed)));
     *is_claimed = !changed;
     t->floor_ts = MAX(t->floor_ts, t->read_ts + 1); /* above the span's versions */
     return STATUS_OK;
@@ -534,7 +535,7 @@ status txn_lock_seen_span(struct txn *t, slice first, slice last)
     ASSERT(txn_locks_spans(t));
     TRY_RETURN(txn_enter(t));
     s->has_claim = false;
-    if (t->read_ts == 0 || txn_is_private(t, first))
+    if (t->read_ts == 0 || txn_is_private(t, first) || speculates(t))
         return STATUS_OK;
     buf_set(&s->claim_start, first);
     buf_set(&s->claim_end, last);
@@ -660,36 +661,6 @@ static status ingest_runs(struct txn *t, struct kv_commit *c)
                       "could not serialize access: the range has gained a replica");
 }
 
-/* Iterates over the newest live entry of each key in the runs. */
-struct reading {
-    struct txn              *txn;
-    struct engine_runs_iter *it;
-    struct buf               key; /* returned last */
-    bool                     has_begun;
-};
-
-static status next_write(void *ctx, struct batch_op *out)
-{
-    struct reading                *r = ctx;
-    struct env                    *env = env_or_store_thread(r->txn->system->env);
-    const struct engine_run_entry *e;
-    size_t                         passed = 0;
-
-    do {
-        if (++passed % YIELD_EVERY == 0)
-            env_yield(env);
-        TRY_RETURN(r->has_begun ? engine_runs_next(r->it, &e)
-                                : engine_runs_seek(r->it, SLICE_EMPTY, &e));
-        r->has_begun = true;
-        if (e == NULL)
-            return STATUS_NO_DATA;
-    } while (slice_eq(e->key, buf_slice(&r->key)) || !entry_counts(r->txn, e->key, e->revision));
-    buf_set(&r->key, e->key);
-    *out = (struct batch_op){
-        .kind = e->tombstone ? BATCH_DELETE : BATCH_PUT, .key = e->key, .value = e->value};
-    return STATUS_OK;
-}
-
 static void collect_spans(struct txn *t, struct bulk_writes *out)
 {
     struct write_tables tables = {0};
@@ -711,24 +682,13 @@ static void collect_spans(struct txn *t, struct bulk_writes *out)
     out->fresh = fresh;
 }
 
-static status send_runs(struct txn *t, struct kv_commit *c)
+static status send_runs(struct txn *t, struct kv_commit *c, const struct engine_runs_filter *filter)
 {
-    struct reading     r = {.txn = t};
     struct bulk_writes writes = {
-        .next = next_write,
-        .ctx = &r,
-        .chunk_size = MAX(MIN(t->system->buffer_size, (size_t)BULK_CHUNK_SIZE), (size_t)1)};
-    status st;
+        .runs = t->spilled->runs, .filter = filter, .memory = t->system->buffer_size};
 
     collect_spans(t, &writes);
-    TRY_RETURN(
-        VIA_STORE_THREAD(engine_runs_iter_open)(t->spilled->runs, SLICE_EMPTY, SLICE_EMPTY, &r.it));
-    buf_init(&r.key, env_heap(on_worker() ? env_store_thread(running_worker)
-                                          : t->system->env)); /* next_write() runs there */
-    st = bulk_commit(t->system->bulk, &t->kv, c, &writes);
-    buf_deinit(&r.key);
-    VIA_STORE_THREAD(engine_runs_iter_close)(r.it);
-    return st;
+    return bulk_commit(t->system->bulk, &t->kv, c, &writes);
 }
 
 status spill_commit(struct txn *t, struct kv_commit *c)
@@ -737,7 +697,7 @@ status spill_commit(struct txn *t, struct kv_commit *c)
 
     TRY_RETURN(spill(t));
     if (t->spilled->is_concealed || !bulk_can_ingest(t->system->bulk))
-        return send_runs(t, c);
+        return send_runs(t, c, &filter);
     TRY_RETURN(VIA_STORE_THREAD(engine_runs_finalize)(t->spilled->runs, &filter));
     return ingest_runs(t, c);
 }

@@ -4,6 +4,8 @@
  * down. The seeds of a range share one store, so a replay may need the earlier seeds too. */
 #include "storage/engine.h"
 
+#include "storage/sorted_file.h"
+#include "storage/spill_runs.h"
 #include "tests/common/engine_world.h"
 #include "tests/common/model_reader.h"
 
@@ -17,7 +19,8 @@ struct play {
     struct engine_batch  batch;
     struct model_reader  readers[READERS_MAX];
     size_t               reader_count;
-    uint64_t             ops; /* written, so far */
+    uint64_t             ops;     /* written, so far */
+    hlc_ts               file_ts; /* of the last sorted file */
 };
 
 /* ---- readers ---- */
@@ -158,6 +161,99 @@ static void ingest(struct play *p, unsigned ops)
         buf_deinit(&keys[i]);
 }
 
+/* The newest entry of each key of a model. */
+struct newest {
+    const struct model_space *space;
+    size_t                    at;
+};
+
+static slice key_at(const struct model_space *s, size_t at)
+{
+    return slice_make(s->entries[at].key, s->entries[at].key_size);
+}
+
+static bool next_newest(void *ctx, struct engine_run_entry *out)
+{
+    struct newest            *n = ctx;
+    const struct model_entry *e;
+
+    if (n->at == n->space->count)
+        return false;
+    e = &n->space->entries[n->at];
+    *out = (struct engine_run_entry){.key = key_at(n->space, n->at),
+                                     .revision = 1,
+                                     .tombstone = e->tombstone,
+                                     .value = slice_make(e->value, e->value_size)};
+    while (n->at < n->space->count && slice_eq(key_at(n->space, n->at), out->key))
+        n->at++;
+    return true;
+}
+
+static bool counts(UNUSED void *ctx, UNUSED slice key, UNUSED uint64_t revision)
+{
+    return true;
+}
+
+static bool all_count(UNUSED void *ctx, UNUSED slice least, UNUSED slice greatest,
+                      UNUSED uint64_t from, UNUSED uint64_t to)
+{
+    return true;
+}
+
+static status append_items(void *file, slice items)
+{
+    buf_append_slice(file, items);
+    return STATUS_OK;
+}
+
+static void export_newest(struct play *p, const struct model *content, struct buf *file)
+{
+    struct engine_runs *runs;
+
+    assert_st_ok(engine_runs_open(p->w->e, &runs));
+    assert_st_ok(engine_runs_write(runs, next_newest, &(struct newest){.space = &content->data}));
+    assert_st_ok(engine_runs_export(runs, &(struct engine_runs_filter){NULL, counts, all_count},
+                                    prng_below(&p->prng, 4) > 0, append_items, file));
+    engine_runs_close(runs);
+}
+
+/* Some consecutive keys of a random batch, as a sorted file. A short one fits between the keys of
+ * other tables. */
+static void ingest_file(struct play *p, unsigned ops)
+{
+    SCOPED(buf) struct buf  file = {0}, clipped = {0};
+    struct model            content;
+    struct engine_run_entry e;
+    size_t                  from, to;
+
+    model_init(&content);
+    model_random_batch(&p->prng, &p->shape, ops, &p->batch);
+    model_apply(&content, &p->batch);
+    engine_batch_reset(&p->batch);
+    if (content.data.count > 0) {
+        from = prng_below(&p->prng, content.data.count);
+        to = from + prng_below(&p->prng, prng_below(&p->prng, 2) ? 3 : content.data.count);
+        slice start = key_at(&content.data, from);
+        slice end = to < content.data.count ? key_at(&content.data, to) : SLICE_EMPTY;
+
+        export_newest(p, &content, &file);
+        assert_st_ok(sorted_file_clip(buf_slice(&file), start, end, &clipped));
+        p->file_ts = MAX(p->file_ts, p->shape.ts_min + p->shape.ts_max) + 1;
+        for (struct newest n = {.space = &content.data}; next_newest(&n, &e);)
+            if (key_is_within(e.key, start, end))
+                assert_st_ok(e.tombstone ? engine_batch_delete(&p->batch, e.key, p->file_ts)
+                                         : engine_batch_put(&p->batch, e.key, p->file_ts, e.value));
+    }
+    assert_int_equal(clipped.size == 0, engine_batch_is_empty(&p->batch));
+    for (uint64_t times = 1 + prng_below(&p->prng, 4) / 3; clipped.size > 0 && times > 0; times--) {
+        assert_st_ok(engine_ingest_file(p->w->e, buf_slice(&clipped), p->file_ts));
+        assert_true(engine_has_file(p->w->e, buf_slice(&clipped), p->file_ts));
+    }
+    model_apply(&p->model, &p->batch);
+    engine_batch_reset(&p->batch);
+    model_deinit(&content);
+}
+
 static void check_middle(struct play *p, slice start, slice end)
 {
     struct buf middle;
@@ -253,6 +349,8 @@ static void play_round(struct play *p, unsigned ops, bool late)
         drop_span(p);
     if (prng_below(&p->prng, 12) == 0)
         ingest(p, ops);
+    if (files && prng_below(&p->prng, 6) == 0)
+        ingest_file(p, ops);
     if (files && prng_below(&p->prng, 40) == 0)
         assert_st_ok(engine_checkpoint(p->w->e));
     if (files && prng_below(&p->prng, 60) == 0)

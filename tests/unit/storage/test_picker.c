@@ -816,7 +816,7 @@ static void ingest_levels(void **state)
     t = plain_table(&s, 0, "\001p", "\001q");
     add_plain(&s, &t);
 #define LEVEL(a, b)                                                                                \
-    picker_ingest_level(s.set.current, SLICE_LIT(a), SLICE_LIT(b), &edit, s.running,               \
+    picker_ingest_level(s.set.current, SLICE_LIT(a), SLICE_LIT(b), &edit, NULL, s.running,         \
                         s.running_count)
     assert_int_equal(LEVEL("\001a", "\001c"), 6);
     assert_int_equal(LEVEL("\001a", "\001g"), 5);

@@ -303,14 +303,14 @@ static status copy_chunk(struct table_restore *r, struct job_step *step, uint64_
     uint64_t                 storage = plan->storage_id + plan->position;
     slice                    prefix = online_prefix(d->a, storage, 0);
     const struct table_desc *then;
-    bool                     bypasses_log;
+    bool                     writes_files;
 
     TRY_RETURN(read_table(r, plan->table_oids[plan->position], &then));
     TRY_RETURN(place_copy(r, then, storage));
     TRY_RETURN(txn_mark_private(d->c->txn, prefix, key_prefix_end(d->a, prefix)));
-    TRY_RETURN(txn_expect_bulk(d->c->txn, &bypasses_log));
+    TRY_RETURN(txn_expect_bulk(d->c->txn, step->is_quiet, &writes_files));
     chunk.size_max = plan->has_tiny_chunks ? TINY_CHUNK_SIZE
-                     : bypasses_log        ? table_chunk_size(d->c)
+                     : writes_files        ? table_chunk_size(d->c)
                                            : LOGGED_CHUNK_SIZE;
     TRY_RETURN(copier_copy_chunk(d->c, d->a, &source, then, storage, &chunk));
     plan->key_id = chunk.is_last ? 0 : chunk.key_id;
@@ -318,7 +318,7 @@ static status copy_chunk(struct table_restore *r, struct job_step *step, uint64_
     plan->position += chunk.is_last;
     plan->has_rows = plan->position == plan->n_table_oids;
     step->job->done += chunk.rows;
-    step->is_throttled = !bypasses_log && !step->is_quiet;
+    step->is_throttled = !writes_files && !step->is_quiet;
     *size += chunk.size;
     *has_capacity = chunk.is_last && *size < chunk.size_max;
     return STATUS_OK;

@@ -134,11 +134,11 @@ done:
 
 static status choose_chunk_size(const struct online *o, size_t *size)
 {
-    bool     bypasses_log;
+    bool     writes_files;
     uint64_t logged = 0;
 
-    TRY_RETURN(txn_expect_bulk(o->d.c->txn, &bypasses_log));
-    if (bypasses_log) {
+    TRY_RETURN(txn_expect_bulk(o->d.c->txn, false, &writes_files));
+    if (writes_files) {
         *size = table_chunk_size(o->d.c);
         return STATUS_OK;
     }
@@ -147,8 +147,10 @@ static status choose_chunk_size(const struct online *o, size_t *size)
     if (o->step->is_throttled || !o->step->is_quiet || o->change->has_small_chunks)
         return STATUS_OK;
     TRY_RETURN(count_keys(o, o->table->log_key_id, 1, &logged));
-    if (logged == 0)
-        *size = MAX(*size, MIN((size_t)QUIET_CHUNK_SIZE, table_chunk_size(o->d.c)));
+    if (logged > 0)
+        return STATUS_OK;
+    TRY_RETURN(txn_expect_bulk(o->d.c->txn, true, &writes_files));
+    *size = MAX(*size, MIN(writes_files ? SIZE_MAX : QUIET_CHUNK_SIZE, table_chunk_size(o->d.c)));
     return STATUS_OK;
 }
 

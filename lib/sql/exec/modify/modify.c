@@ -454,7 +454,7 @@ static status take_batch(struct modify_op *o, const struct batch *b, status *res
 static status adapt_to_size(struct modify_op *o)
 {
     enum { GATHER_FROM = 1024, BULK_FROM = 32768 };
-    bool bypasses_log;
+    bool writes_files;
 
     if (o->plan->kind != QUERY_DELETE || o->row_count < GATHER_FROM || o->is_large ||
         write_fires_any(o->target) || write_fires_any(o->named.target) || o->is_view ||
@@ -463,7 +463,7 @@ static status adapt_to_size(struct modify_op *o)
     if (!o->has_writing_cte && !o->op.x->eval.is_order_sensitive && !o->plan->has_members)
         table_gather_removals(write_target_table(o->target));
     o->is_large = o->row_count >= BULK_FROM;
-    return o->is_large ? txn_expect_bulk(o->op.x->c->txn, &bypasses_log) : STATUS_OK;
+    return o->is_large ? txn_expect_bulk(o->op.x->c->txn, true, &writes_files) : STATUS_OK;
 }
 
 static status modify_input(struct modify_op *o)

@@ -10,7 +10,8 @@
 enum {
     RETRY_US = 1000 * 1000,
     IDLE_STEP_US = 250 * 1000,
-    IDLE_TABLES = 2, /* tables in level 0 that an idle store compacts */
+    IDLE_TABLES = 2,   /* tables in level 0 that an idle store compacts */
+    KEPT_DIVISOR = 16, /* a table below this fraction of the usual size is always rewritten */
 };
 
 /* A source of the merge: one part (newest or history) of a series of consecutive tables. */
@@ -37,6 +38,9 @@ struct compaction {
     uint64_t               drops;   /* lsm.drops when the inputs were last verified */
     uint64_t              *outputs; /* numbers of finished files, to delete on failure */
     size_t                 output_count;
+    slice                 *cuts; /* for the merge */
+    size_t                 cut_count;
+    struct buf             loaded_end; /* backs the last of them */
 
     /* results of the step that runs as a job */
     enum merge_state state;
@@ -45,6 +49,41 @@ struct compaction {
 };
 
 /* ---- inputs ---- */
+
+static bool MAY_YIELD must_rewrite(const struct compaction *c, const struct table_meta *below)
+{
+    const struct pick *p = c->pick;
+    bool               must = below->size < p->table_size / KEPT_DIVISOR;
+
+    for (size_t i = 0; i < p->input_count && !must; i++)
+        must = lsm_table_touches(c->lsm, p->inputs[i], below);
+    return must;
+}
+
+/* Tables of the output level stay if the inputs have nothing within their bounds, and the outputs go
+ * around them. An output also ends after an ingested table, so that the next files of that load
+ * overlap nothing. */
+static void MAY_YIELD plan_cuts(struct compaction *c)
+{
+    struct pick             *p = c->pick;
+    const struct table_meta *newest = &p->inputs[0]->meta;
+
+    if (p->below_count == 0 || p->reason == PICK_SPAN || p->reason == PICK_OLD_KEY)
+        return;
+    c->cuts = heap_must_alloc(c->lsm->heap, p->below_count + 1, sizeof *c->cuts);
+    for (size_t i = 0; i < p->below_count;) {
+        if (must_rewrite(c, &p->below[i]->meta)) {
+            i++;
+            continue;
+        }
+        c->cuts[c->cut_count++] = p->below[i]->meta.least; /* the pick's version pins it */
+        p->below_count--;
+        memmove(p->below + i, p->below + i + 1,
+                (p->below_count - i) * sizeof(struct version_table *));
+    }
+    if (p->input_count == 1 && newest->global_ts != 0)
+        c->cuts[c->cut_count++] = lsm_meta_end(newest, &c->loaded_end);
+}
 
 /* The history part comes first, because the range tombstones belong to the newest part and hide
  * only later sources. */
@@ -367,6 +406,8 @@ static status merge_tables(struct compaction *c)
 {
     struct merge_options o = {.pick = c->pick,
                               .table_size = c->pick->table_size,
+                              .cuts = c->cuts,
+                              .cut_count = c->cut_count,
                               .gc_max = lsm_garbage_max(c->lsm, c->pick)};
 
     o.gc_count = gc_map_spans(&c->lsm->set.gc, c->pick->start, c->pick->end, &o.gc);
@@ -416,6 +457,7 @@ static struct compaction *compaction_new(struct lsm *l, struct pick *p, uint64_t
 
     *c = (struct compaction){.foreign.close = free_parts, .lsm = l, .pick = p, .drops = drops};
     heap_attach(l->heap, &c->foreign);
+    buf_init(&c->loaded_end, l->heap);
     manifest_edit_init(&c->edit, l->heap);
     return c;
 }
@@ -426,6 +468,8 @@ static void compaction_free(struct compaction *c)
         lsm_table_scan_close(c->inputs[i].scan);
     heap_foreign_close(&c->foreign);
     manifest_edit_deinit(&c->edit);
+    buf_deinit(&c->loaded_end);
+    heap_free(c->cuts);
     heap_free(c->inputs);
     heap_free(c->outputs);
     heap_free(c);
@@ -437,6 +481,7 @@ static status compact(struct lsm *l, struct pick *p, uint64_t drops)
     uint64_t           damage_changes = l->damage_changes;
     status             st = STATUS_OK;
 
+    plan_cuts(c);
     pick_edit(p, &c->edit);
     if (p->may_use_ballast)
         durable_begin_ballast_use(l->log);

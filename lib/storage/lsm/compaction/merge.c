@@ -56,6 +56,7 @@ struct merge {
 
     struct pick_older_cursor older;
     struct pick_cutter       cutter;
+    size_t                   cut_at; /* the next of options.cuts */
 
     /* the union of all sources' range tombstones, split where outputs end */
     struct lsm_clear *clears;
@@ -533,12 +534,44 @@ static bool is_cut_due(struct merge *m, slice key)
 
 /* ---- the step ---- */
 
+/* Writes the range tombstones before `end` (empty: all), and finishes the output. MERGE_DONE: nothing
+ * was left. */
+static enum merge_state finish_before(struct merge *m, slice end)
+{
+    if (write_clears(m, end)) {
+        if (!open_table(m))
+            return MERGE_NEED_TABLE;
+        (void)write_clears(m, end);
+    }
+    if (m->writer == NULL)
+        return MERGE_DONE;
+    finish_table(m);
+    return MERGE_TABLE_DONE;
+}
+
+/* Ends the outputs at the cuts up to `key` (empty: all). If false, the step must return *state. */
+static bool pass_cuts(struct merge *m, slice key, enum merge_state *state)
+{
+    for (; m->cut_at < m->options.cut_count; m->cut_at++) {
+        slice cut = m->options.cuts[m->cut_at];
+
+        if (key.size > 0 && slice_cmp(key, cut) < 0)
+            break;
+        *state = finish_before(m, cut);
+        if (*state != MERGE_DONE)
+            return false;
+    }
+    return true;
+}
+
 /* Prepares the output for the least entry. Returns false if a table ended before that entry. */
 static bool reach_least(struct merge *m, enum merge_state *state)
 {
     const struct lsm_entry *e = &m->sources[m->order[0]].entry;
 
     if (!m->any_key || !slice_eq(buf_slice(&m->key), e->key)) {
+        if (!pass_cuts(m, e->key, state))
+            return false;
         if (is_cut_due(m, e->key)) {
             (void)write_clears(m, e->key);
             finish_table(m);
@@ -562,20 +595,6 @@ static status step_on(struct merge *m, bool *needs_input)
         memmove(m->order, m->order + 1, m->order_count * sizeof *m->order);
     }
     return STATUS_OK;
-}
-
-/* After the last entry: writes the remaining range tombstones and finishes the last table. */
-static enum merge_state end(struct merge *m)
-{
-    if (write_clears(m, SLICE_EMPTY)) {
-        if (!open_table(m))
-            return MERGE_NEED_TABLE;
-        (void)write_clears(m, SLICE_EMPTY);
-    }
-    if (m->writer == NULL)
-        return MERGE_DONE;
-    finish_table(m);
-    return MERGE_TABLE_DONE;
 }
 
 /* The caller has taken the table that the previous step finished. */
@@ -618,6 +637,9 @@ status merge_step(struct merge *m, enum merge_state *state, size_t *source)
             return STATUS_OK;
         }
     }
-    *state = needs_input ? MERGE_NEED_INPUT : end(m);
+    if (needs_input)
+        *state = MERGE_NEED_INPUT;
+    else if (pass_cuts(m, SLICE_EMPTY, state))
+        *state = finish_before(m, SLICE_EMPTY);
     return STATUS_OK;
 }

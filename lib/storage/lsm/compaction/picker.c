@@ -708,9 +708,9 @@ struct pick *picker_pick_in_place(struct picker *p, struct version *v, struct ve
 
 /* ---- ingestion ---- */
 
-/* Returns whether no table of the level overlaps the span. */
+/* Returns whether no table of the level overlaps the span, except those in `ignored`. */
 static bool is_free(const struct version *v, unsigned level, slice start, slice end,
-                    const struct manifest_edit *edit)
+                    const struct manifest_edit *edit, const struct umap *ignored)
 {
     const struct version_level *l = &v->levels[level];
     size_t                      first, count = version_overlaps(v, level, start, end, &first);
@@ -718,32 +718,39 @@ static bool is_free(const struct version *v, unsigned level, slice start, slice 
     for (size_t i = first; i < first + count; i++) {
         const struct table_meta *t = &l->tables[i]->meta;
 
-        if (table_meta_overlaps(t, start, end) && (edit == NULL || !manifest_edit_removes(edit, t)))
+        if (table_meta_overlaps(t, start, end) &&
+            (edit == NULL || !manifest_edit_removes(edit, t)) &&
+            (ignored == NULL || !umap_has(ignored, t->number)))
             return false;
     }
     return true;
 }
 
-/* Returns whether the pick's outputs may overlap the span in the level. */
-static bool comes_to(const struct pick *pk, unsigned level, slice start, slice end)
+/* Returns whether the outputs of a running pick may overlap the span in the level. */
+static bool is_reserved(struct pick *const *running, size_t count, unsigned level, slice start,
+                        slice end)
 {
-    return pk->output_level == level && slice_cmp(start, pk->end) < 0 &&
-           key_is_below(pk->start, end);
+    for (size_t i = 0; i < count; i++)
+        if (running[i]->output_level == level && slice_cmp(start, running[i]->end) < 0 &&
+            key_is_below(running[i]->start, end))
+            return true;
+    return false;
 }
 
+/* Outputs have only the keys of their inputs, so they can be passed if those can. */
 unsigned picker_ingest_level(const struct version *v, slice start, slice end,
-                             const struct manifest_edit *edit, struct pick *const *running,
-                             size_t running_count)
+                             const struct manifest_edit *edit, const struct umap *passable,
+                             struct pick *const *running, size_t running_count)
 {
-    unsigned level = 0;
+    unsigned deepest = 0;
 
-    if (!is_free(v, 0, start, end, edit))
-        return 0;
-    while (level + 1 < LSM_LEVELS && is_free(v, level + 1, start, end, edit)) {
-        for (size_t i = 0; i < running_count; i++)
-            if (comes_to(running[i], level + 1, start, end))
-                return level;
-        level++;
+    for (unsigned level = 0; level < LSM_LEVELS && is_free(v, level, start, end, edit, passable);
+         level++) {
+        if (level == 0 || (is_free(v, level, start, end, edit, NULL) &&
+                           !is_reserved(running, running_count, level, start, end)))
+            deepest = level;
+        else if (passable == NULL)
+            break;
     }
-    return level;
+    return deepest;
 }

@@ -9,7 +9,8 @@
  *
  * A pick guarantees, as tests/unit/storage/test_picker.c checks against a model:
  * 1. Older data never ends up above newer data. In level 0, a remaining table is newer than any
- *    input that it overlaps. In the output level, all overlapping tables are inputs.
+ *    input that it overlaps. In the output level, all overlapping tables are inputs, until the
+ *    compaction finds that it can keep some.
  * 2. It shares no input with a running pick, and no output span on the same level. */
 #ifndef LINERA_STORAGE_LSM_COMPACTION_PICKER_H
 #define LINERA_STORAGE_LSM_COMPACTION_PICKER_H
@@ -154,10 +155,11 @@ unsigned picker_targets(const struct picker *p, const struct version *v,
 
 /* Returns the deepest level at which a new table of [start, end) is above everything that it
  * overlaps, also after the running picks finish. 0 means level 0, provided that no memtable
- * overlaps. Ignores the tables that `edit` (may be NULL) removes. */
+ * overlaps. Ignores the tables that `edit` (may be NULL) removes. The new table may lie below
+ * those whose numbers are in `passable` (may be NULL), because they have nothing in its span. */
 unsigned picker_ingest_level(const struct version *v, slice start, slice end,
-                             const struct manifest_edit *edit, struct pick *const *running,
-                             size_t running_count);
+                             const struct manifest_edit *edit, const struct umap *passable,
+                             struct pick *const *running, size_t running_count);
 
 /* ---- queries during the merge, from any thread ---- */
 

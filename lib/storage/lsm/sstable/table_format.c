@@ -133,6 +133,21 @@ static void encrypt(const struct table_seal *seal, uint64_t offset, char *stored
     cipher_seal(seal->cipher, nonce, SLICE_EMPTY, stored, size + 1, stored + size + 1);
 }
 
+/* The `size` bytes of content and the compression byte are in the reserved space of `file`. */
+static void end_block(const struct table_seal *seal, uint64_t offset, size_t size,
+                      uint32_t raw_size, struct buf *file, struct block_handle *out)
+{
+    char *stored = file->data + file->size;
+
+    if (seal->cipher != NULL)
+        encrypt(seal, offset, stored, size);
+    else
+        put_u64le(stored + size + 1, block_checksum(seal, offset, stored, size));
+    buf_advance(file, size + trailer_size(seal));
+    *out = (struct block_handle){
+        .offset = offset, .size = (uint32_t)(size + trailer_size(seal)), .raw_size = raw_size};
+}
+
 void block_seal(struct block_codec *c, const struct table_seal *seal,
                 enum block_compression compression, uint64_t offset, slice content,
                 uint32_t raw_size, struct buf *file, struct block_handle *out)
@@ -144,13 +159,16 @@ void block_seal(struct block_codec *c, const struct table_seal *seal,
     ASSERT(raw_size <= TABLE_BLOCK_SIZE_MAX);
     size = write_content(c, content, stored, &compression);
     stored[size] = (char)compression;
-    if (seal->cipher != NULL)
-        encrypt(seal, offset, stored, size);
-    else
-        put_u64le(stored + size + 1, block_checksum(seal, offset, stored, size));
-    buf_advance(file, size + trailer_size(seal));
-    *out = (struct block_handle){
-        .offset = offset, .size = (uint32_t)(size + trailer_size(seal)), .raw_size = raw_size};
+    end_block(seal, offset, size, raw_size, file, out);
+}
+
+void block_reseal(const struct table_seal *seal, uint64_t offset, slice compressed,
+                  uint32_t raw_size, struct buf *file, struct block_handle *out)
+{
+    ASSERT(compressed.size > 1);
+    memcpy(buf_reserve(file, compressed.size + BLOCK_TRAILER_SIZE_ENCRYPTED), compressed.data,
+           compressed.size);
+    end_block(seal, offset, compressed.size - 1, raw_size, file, out);
 }
 
 /* Returns the decompressed size, or SIZE_MAX if the input is invalid or the output too long. */
@@ -168,10 +186,11 @@ static size_t decompress_lz4(slice content, void *raw, uint32_t raw_size)
     return size < 0 ? SIZE_MAX : (size_t)size;
 }
 
-static status open_content(struct block_codec *c, uint8_t compression, slice content,
-                           struct block *b)
+status block_decompress(struct block_codec *c, slice compressed, struct block *b)
 {
-    size_t size;
+    slice   content = slice_make(compressed.data, compressed.size - 1);
+    uint8_t compression = (uint8_t)compressed.data[content.size];
+    size_t  size;
 
     switch (compression) {
     case COMPRESSION_NONE:
@@ -232,20 +251,28 @@ static status check(const struct table_seal *seal, uint64_t offset, slice stored
                : status_new(ST_CORRUPT, "checksum mismatch");
 }
 
+status block_unseal(struct block_codec *c, const struct table_seal *seal,
+                    const struct block_handle *h, slice stored, slice *compressed)
+{
+    size_t size_min = trailer_size(seal);
+
+    *compressed = SLICE_EMPTY;
+    if (stored.size != h->size || stored.size <= size_min ||
+        stored.size > TABLE_BLOCK_SIZE_MAX + size_min)
+        return status_new(ST_CORRUPT, "the block cannot have %zu bytes in the file", stored.size);
+    return seal->cipher != NULL ? decrypt(c, seal, h->offset, stored, compressed)
+                                : check(seal, h->offset, stored, compressed);
+}
+
 status block_open(struct block_codec *c, const struct table_seal *seal,
                   const struct block_handle *h, slice stored, struct block *b)
 {
-    size_t size_min = trailer_size(seal);
-    slice  all = SLICE_EMPTY;
+    slice compressed;
 
-    if (stored.size != h->size || stored.size <= size_min ||
-        stored.size > TABLE_BLOCK_SIZE_MAX + size_min || b->raw_size != h->raw_size)
-        return status_new(ST_CORRUPT, "the block cannot have %zu bytes in the file", stored.size);
-    if (seal->cipher != NULL)
-        TRY_RETURN(decrypt(c, seal, h->offset, stored, &all));
-    else
-        TRY_RETURN(check(seal, h->offset, stored, &all));
-    return open_content(c, (uint8_t)all.data[all.size - 1], slice_make(all.data, all.size - 1), b);
+    if (b->raw_size != h->raw_size)
+        return status_new(ST_CORRUPT, "the block cannot have %u bytes", h->raw_size);
+    TRY_RETURN(block_unseal(c, seal, h, stored, &compressed));
+    return block_decompress(c, compressed, b);
 }
 
 status block_handle_check(const struct block_handle *h, uint64_t file_size, uint32_t raw_size_max)

@@ -84,6 +84,14 @@ void block_seal(struct block_codec *c, const struct table_seal *seal,
  * content is too long; the content of `b` is then unspecified. May also return OUT_OF_MEMORY. */
 status block_open(struct block_codec *c, const struct table_seal *seal,
                   const struct block_handle *h, slice stored, struct block *b) MUST_CHECK;
+/* The two steps of block_open(). *compressed is the content and its compression byte. It is valid
+ * as long as `stored`, and until the codec unseals another block. */
+status block_unseal(struct block_codec *c, const struct table_seal *seal,
+                    const struct block_handle *h, slice stored, slice *compressed) MUST_CHECK;
+status block_decompress(struct block_codec *c, slice compressed, struct block *b) MUST_CHECK;
+/* As block_seal(), for a result of block_unseal(). */
+void   block_reseal(const struct table_seal *seal, uint64_t offset, slice compressed,
+                    uint32_t raw_size, struct buf *file, struct block_handle *out);
 /* For blocks that do not go through block_load(): returns CORRUPT unless the content has the size
  * given by the handle. */
 status block_check_whole(const struct block *b) MUST_CHECK;

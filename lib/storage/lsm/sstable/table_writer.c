@@ -152,7 +152,6 @@ void table_writer_free(struct table_writer *w)
     heap_free(w);
 }
 
-/* Every block of the table is written through this function. */
 static void seal_as(struct table_writer *w, slice content, uint32_t raw_size,
                     struct block_handle *out)
 {
@@ -244,13 +243,14 @@ static hlc_ts separate(struct table_writer *w, slice last, hlc_ts ts, const slic
     return 0;
 }
 
-/* Write the next data block, and put it into the index with the separator of w->key and `ts`. */
-static void write_data_block(struct table_writer *w, struct part *p, slice content, hlc_ts ts)
+/* Put the data block that was just written into the index, with the separator of w->key and
+ * `ts`. */
+static void index_data_block(struct table_writer *w, struct part *p, struct block_handle block,
+                             hlc_ts ts)
 {
-    struct block_child   child = {.filter = {.offset = 0}};
+    struct block_child   child = {.block = block};
     struct block_summary summary = take_summary(p, 0);
 
-    seal_entries(w, content, &child.block);
     summary.size += child.block.size;
     w->properties.data_blocks++;
     if (!child_fits(w, p, 1, buf_slice(&w->key)) ||
@@ -258,6 +258,14 @@ static void write_data_block(struct table_writer *w, struct part *p, slice conte
         finish_partition(w, p);
     add_child(w, p, 1, buf_slice(&w->key), ts, &child, &summary);
     p->hashes_finished = p->hashes_count;
+}
+
+static void write_data_block(struct table_writer *w, struct part *p, slice content, hlc_ts ts)
+{
+    struct block_handle block;
+
+    seal_entries(w, content, &block);
+    index_data_block(w, p, block, ts);
 }
 
 /* Writes the open data block. `next` is the following key, or NULL if it is unknown. */
@@ -537,6 +545,50 @@ static void add(struct table_writer *w, const struct lsm_entry *e, bool may_bury
 void table_writer_add(struct table_writer *w, const struct lsm_entry *e)
 {
     add(w, e, false);
+}
+
+/* Only the first and the last key of a valid block have to be compared with others. */
+static void count_block(struct table_writer *w, struct block_cursor *c)
+{
+    struct table_properties *p = &w->properties;
+    uint64_t                 key_size = p->raw_key_size;
+    bool                     is_new = note_key(w, &c->entry);
+
+    ASSERT(is_new);
+    for (; c->valid; block_cursor_next(c)) {
+        note_entry(&w->parts[TABLE_NEWEST], &c->entry, true, c->entry.ts);
+        count_entry(p, &c->entry);
+    }
+    if (c->block->has_columns) /* its values were not loaded */
+        p->raw_value_size += block_columns(c->block)->entry_bytes - (p->raw_key_size - key_size);
+    p->keys += block_count(c->block) - 1;
+    block_cursor_last(c);
+    buf_set(&w->last_key, c->entry.key);
+    w->last_ts = c->entry.ts;
+}
+
+void table_writer_add_block(struct table_writer *w, struct block_cursor *c, slice compressed)
+{
+    struct part        *p = &w->parts[TABLE_NEWEST];
+    struct block_handle block;
+
+    block_cursor_first(c);
+    if (c->block->has_columns && w->gathered == NULL) {
+        for (; c->valid; block_cursor_next(c)) {
+            block_cursor_load(c);
+            table_writer_add(w, &c->entry);
+        }
+        return;
+    }
+    if (w->gathered != NULL)
+        finish_gathered(w, &c->entry.key);
+    if (p->blocks[0].count > 0)
+        finish_data_block(w, p, &c->entry.key);
+    count_block(w, c);
+    block_reseal(&w->seal, w->offset, compressed, c->block->raw_size, &w->out, &block);
+    w->offset += block.size;
+    buf_set(&w->key, buf_slice(&w->last_key));
+    index_data_block(w, p, block, 0);
 }
 
 void table_writer_bury(struct table_writer *w, const struct lsm_entry *e)

@@ -37,6 +37,9 @@ void                 table_writer_free(struct table_writer *w);
 
 /* Appends an entry, which must sort after all earlier ones (asserted). Copies what it keeps. */
 void table_writer_add(struct table_writer *w, const struct lsm_entry *e);
+/* Appends the cursor's data block, of which `compressed` is the result of block_unseal(). It must
+ * have no out-of-line value, and each of its keys must have no other entry in the table. */
+void table_writer_add_block(struct table_writer *w, struct block_cursor *c, slice compressed);
 /* Appends a buried tombstone, which has nothing to hide in older sources. */
 void table_writer_bury(struct table_writer *w, const struct lsm_entry *e);
 /* Adds a copy of a range tombstone. Range tombstones must come in order and must not touch
