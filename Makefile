@@ -392,6 +392,7 @@ trials: all     ## clusters under load: the leader killed KILLS (100) times, nod
 	@tests/trials/away-node $(MINUTES)
 	@tests/trials/start-and-kill
 	@tests/trials/partition
+	@tests/trials/lose-host
 	@tests/trials/lose-region
 	@tests/trials/disk-pressure $(MINUTES)
 	@tests/trials/undo-later $$((60 * $(MINUTES)))

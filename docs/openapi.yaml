@@ -3472,6 +3472,7 @@ components:
         rpc: {type: [string, "null"], description: "HOST:PORT for other nodes."}
         http: {type: [string, "null"], description: "HOST:PORT of its control plane."}
         locality: {type: [string, "null"]}
+        machine: {type: [string, "null"], description: "The host that the node declares as its failure domain."}
         version: {type: [string, "null"], description: "The node's software version."}
         store: {type: [string, "null"], description: "The node's data directory."}
         silence_ms: {type: [integer, "null"], description: "Time since the last contact; 0 while the node is live."}

@@ -230,6 +230,7 @@ static bool describe_change(struct cluster *c, const Cluster__Node *old, const C
         return strcmp(old->sql_address, now->sql_address) != 0 ||
                strcmp(old->http_address, now->http_address) != 0 ||
                strcmp(old->locality, now->locality) != 0 ||
+               strcmp(old->machine, now->machine) != 0 ||
                old->requests_pause != now->requests_pause || old->has_paused != now->has_paused;
     return true;
 }
@@ -462,6 +463,7 @@ void gossip_put_self(struct cluster *c)
     n.http_address = text(o->http_address);
     n.locality = text(o->locality);
     rpc_set_locality(o->rpc, c->node_id, o->locality);
+    n.machine = text(o->machine);
     n.version = text(o->version);
     n.draining = c->draining;
     n.requests_pause = c->requests_pause;
@@ -765,6 +767,7 @@ static void describe(const struct cluster *c, const struct member *m, struct clu
         .sql_address = r->sql_address,
         .http_address = r->http_address,
         .locality = r->locality,
+        .machine = r->machine,
         .version = release_number(r->version, r->program_version),
         .port = (uint16_t)r->port,
         .state = state_of(m),
@@ -782,7 +785,8 @@ static void describe(const struct cluster *c, const struct member *m, struct clu
 /* The next gossip frees a record's strings, without waiting for workers to yield. */
 static void make_lasting(struct cluster *c, struct cluster_node *n)
 {
-    const char **texts[] = {&n->host, &n->sql_address, &n->http_address, &n->locality, &n->version};
+    const char **texts[] = {&n->host,     &n->sql_address, &n->http_address,
+                            &n->locality, &n->machine,     &n->version};
 
     for (size_t i = 0; i < ARRAY_LEN(texts); i++) {
         char *copy = hmap_get(&c->lasting_texts, slice_cstr(*texts[i]));

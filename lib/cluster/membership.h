@@ -43,6 +43,7 @@ struct cluster_options {
     unsigned         expect;
     const char      *host; /* where others reach this node, at the port of `rpc` */
     const char      *sql_address, *http_address, *locality, *version; /* gossiped; may be NULL */
+    const char      *machine;                                         /* likewise */
     /* The stored clock bound, from cluster_keep_bound(). It shows other nodes that the store is not
      * an old copy. 0 for a store that is not persistent. */
     hlc_ts           clock_bound;
@@ -108,7 +109,7 @@ const char *node_state_name(enum node_state state);
 /* Strings are never NULL, and are valid until the caller yields. */
 struct cluster_node {
     uint64_t            id, incarnation;
-    const char         *host, *sql_address, *http_address, *locality, *version;
+    const char         *host, *sql_address, *http_address, *locality, *machine, *version;
     uint16_t            port;
     enum node_state     state;
     uint64_t            started_us; /* since 1970 */

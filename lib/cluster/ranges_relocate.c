@@ -52,17 +52,34 @@ static bool has_arrived(const struct range_state *s, const struct range_desc *go
            node_in_role(goal, &s->desc, 0, true) == 0;
 }
 
+/* The voter that `to` replaces. One on the same machine comes first, so that no step leaves two
+ * voters there. */
+static uint64_t replaced_by(const struct ranges *r, const struct range_state *s,
+                            const struct range_desc *goal, uint64_t to)
+{
+    uint64_t            from = node_apart(&s->desc, goal, s->leaseholder);
+    struct cluster_node added, n;
+
+    for (size_t i = 0; i < s->desc.replica_count && cluster_node(r->cluster, to, &added); i++) {
+        uint64_t id = s->desc.replicas[i].node_id;
+
+        if (has_role(&s->desc, id, false) && !has_role(goal, id, false) &&
+            cluster_node(r->cluster, id, &n) && is_same_machine(n.machine, added.machine))
+            return id;
+    }
+    return from != 0 ? from : node_apart(&s->desc, goal, 0);
+}
+
 /* Take one step. The future leaseholder gets its replica first and then the lease, so a leaseholder
  * seldom has to remove itself. No step adds a surplus replica or only removes one, because the
  * allocator would concurrently remove another. */
 static status approach(struct ranges *r, const struct range_state *s, const struct range_desc *goal,
                        uint64_t leaseholder)
 {
-    uint64_t from = node_apart(&s->desc, goal, s->leaseholder), to = node_apart(goal, &s->desc, 0);
+    uint64_t to = node_apart(goal, &s->desc, 0), from = replaced_by(r, s, goal, to);
 
     if (!has_role(&s->desc, leaseholder, false))
-        return ranges_move(r, s->desc.id, from != 0 ? from : node_apart(&s->desc, goal, 0),
-                           leaseholder);
+        return ranges_move(r, s->desc.id, replaced_by(r, s, goal, leaseholder), leaseholder);
     if (s->leaseholder != leaseholder)
         return ranges_transfer_lease(r, s->desc.id, leaseholder);
     if (from == 0 && to == 0) {
@@ -212,14 +229,14 @@ static void scatter_main(struct env *env, void *arg)
     heap_free(s);
 }
 
-static size_t staying_nodes(const struct ranges *r, uint64_t *nodes)
+static size_t staying_nodes(const struct ranges *r, struct scatter_node *nodes)
 {
     struct cluster_node n;
     size_t              count = 0;
 
     for (uint64_t id = 0; count < NODES_MAX && cluster_next_node(r->cluster, id, &n); id = n.id)
         if (n.live && n.state == NODE_ACTIVE)
-            nodes[count++] = n.id;
+            nodes[count++] = (struct scatter_node){n.id, n.machine};
     return count;
 }
 
@@ -235,7 +252,7 @@ status ranges_scatter(struct ranges *r, slice start, slice end, uint64_t *change
     SCOPED(arena) struct arena *a = arena_new(env_heap(r->env), NULL);
     struct scattering          *s;
     struct range_state         *states;
-    uint64_t                    nodes[NODES_MAX];
+    struct scatter_node        *nodes = ARENA_ARRAY(a, struct scatter_node, NODES_MAX);
     size_t                      count;
     status                      st;
 

@@ -37,6 +37,7 @@ struct cluster_node *state_list_nodes(const struct control_plane *p, struct aren
         n.sql_address = arena_strdup(a, n.sql_address);
         n.http_address = arena_strdup(a, n.http_address);
         n.locality = arena_strdup(a, n.locality);
+        n.machine = arena_strdup(a, n.machine);
         n.version = arena_strdup(a, n.version);
         if (n.id == cluster_self(p->cluster) && p->store != NULL) { /* newer than its gossip */
             n.load.ranges = store_range_count(p->store);

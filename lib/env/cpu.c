@@ -2,9 +2,11 @@
 
 #include <sched.h>
 #include <sys/resource.h>
+#include <unistd.h>
 
 #include "env/cgroup.h"
 #include "env/env_internal.h"
+#include "env/machine.h"
 #include "env/memory.h"
 #include "env/worker.h"
 
@@ -34,22 +36,18 @@ uint64_t env_cpu_us(const struct env *env)
 static unsigned count_cores(void)
 {
     cpu_set_t set;
-    uint64_t  quota;
+    uint64_t  quota, share = env_share_of((uint64_t)sysconf(_SC_NPROCESSORS_ONLN));
 
     if (sched_getaffinity(0, sizeof set, &set) != 0)
         return 1;
     quota = cgroup_core_limit("");
+    quota = MIN(quota, share);
     return (unsigned)MIN((uint64_t)CPU_COUNT(&set), quota);
-}
-
-static bool is_simulated(const struct env *env)
-{
-    return env->ops->http == NULL;
 }
 
 unsigned env_core_count(const struct env *env)
 {
-    return is_simulated(env) ? 1 : count_cores();
+    return env_is_simulated(env) ? 1 : count_cores();
 }
 
 static uint64_t thread_limit(void)
@@ -71,7 +69,7 @@ static uint64_t descriptor_limit(void)
 
 uint64_t env_descriptor_limit(const struct env *env)
 {
-    return is_simulated(env) ? UINT64_MAX : descriptor_limit();
+    return env_is_simulated(env) ? UINT64_MAX : descriptor_limit();
 }
 
 /* A count of 1 needs no thread other than the store thread. */
@@ -116,7 +114,7 @@ static unsigned count_compactions(void)
 
 unsigned env_compaction_count(const struct env *env)
 {
-    return is_simulated(env) ? COMPACTIONS_MIN : count_compactions();
+    return env_is_simulated(env) ? COMPACTIONS_MIN : count_compactions();
 }
 
 /* One additional thread lets a flush run beside the compactions. */

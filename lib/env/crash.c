@@ -20,6 +20,7 @@
 #include "base/heap_sparse.h"
 #include "base/hmap.h"
 #include "base/version.h"
+#include "env/machine.h"
 #include "env/real/real_internal.h"
 
 enum {
@@ -329,18 +330,6 @@ status crash_read(const char *path, struct crash_record *out)
     return st;
 }
 
-static void read_line(const char *path, char *out, size_t size)
-{
-    FILE *f = fopen(path, "re");
-
-    out[0] = '\0';
-    if (f == NULL)
-        return;
-    if (fgets(out, (int)size, f) != NULL)
-        out[strcspn(out, "\n")] = '\0';
-    fclose(f);
-}
-
 uint64_t crash_oom_kills(void)
 {
     FILE    *f = fopen("/proc/vmstat", "re");
@@ -364,7 +353,7 @@ static void begin_record(struct crash_record *r)
     r->oom_kills = crash_oom_kills();
     r->program = (uint64_t)(uintptr_t)&__executable_start;
     snprintf(r->build, sizeof r->build, "%s", LINERA_VERSION);
-    read_line("/proc/sys/kernel/random/boot_id", r->boot, sizeof r->boot);
+    env_boot_id(r->boot, sizeof r->boot);
     memcpy(r->magic, record_magic, sizeof r->magic);
 }
 

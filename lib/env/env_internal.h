@@ -444,4 +444,9 @@ status errno_status(int error, const char *fmt, ...) PRINTF(2, 3) MUST_CHECK;
 #define POOL_HTTP     ((enum env_pool)(ENV_POOL_COUNT + 2))
 enum { POOL_ALL_COUNT = ENV_POOL_COUNT + 3 };
 
+static inline bool env_is_simulated(const struct env *env)
+{
+    return env->ops->http == NULL;
+}
+
 #endif

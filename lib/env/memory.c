@@ -8,6 +8,7 @@
 
 #include "base/compiler.h"
 #include "env/cgroup.h"
+#include "env/machine.h"
 
 static uint64_t address_space_limit(void)
 {
@@ -38,7 +39,7 @@ uint64_t env_memory_size(void)
     uint64_t size = pages > 0 && page > 0 ? (uint64_t)pages * (uint64_t)page : 4ull << 30;
     uint64_t space = address_space_limit(), group = cgroup_memory_limit("");
 
-    size = MIN(size, space);
+    size = MIN(env_share_of(size), space);
     return MIN(size, group);
 }
 

@@ -51,7 +51,8 @@ struct node_options {
     uint64_t            wanted_id; /* the node id that a new store asks for; 0: any */
     const char         *advertise; /* the name others reach this node by; NULL: rpc.host */
     const char         *locality;  /* "region=a,zone=b"; may be NULL */
-    bool                insecure;  /* plaintext connections without passwords, from any address */
+    const char         *machine;  /* the name of its host, which is a failure domain; may be NULL */
+    bool                insecure; /* plaintext connections without passwords, from any address */
     bool        admin_only; /* admit only administrators' certificates, regardless of the rules */
     bool        needs_tls;  /* even without the next two */
     const char *certs;      /* directory; NULL: STORE/certs */

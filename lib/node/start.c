@@ -298,6 +298,7 @@ static status start_replication(struct node *n)
                                             : o->rpc.host != NULL ? o->rpc.host
                                                                   : "127.0.0.1",
                                     .locality = o->locality,
+                                    .machine = o->machine,
                                     .version = LINERA_VERSION,
                                     .clock_bound = n->clock_bound_found,
                                     .load = tell_load,
@@ -341,6 +342,7 @@ static status start_alone(struct node *n)
     struct cluster_options c = {.engine = n->engine,
                                 .host = "",
                                 .locality = n->options.locality,
+                                .machine = n->options.machine,
                                 .version = LINERA_VERSION,
                                 .load = tell_load,
                                 .ctx = n};

@@ -7,7 +7,9 @@
 #include "cluster/address.h"
 #include "config_file.h"
 #include "env/clock_ahead.h"
+#include "cluster/zones/zone_rule.h"
 #include "env/cpu.h"
+#include "env/machine.h"
 #include "env/worker.h"
 #include "knobs.h"
 #include "sql/parse/parse.h"
@@ -23,6 +25,7 @@ static const struct arguments defaults = {.store = STORE_DEFAULT,
                                           .log_format = "text",
                                           .ready_fd = UINT64_MAX,
                                           .stores = 1,
+                                          .nodes_per_machine = 1,
                                           .connections = 20000};
 
 /* The option table, allocated in `arena`. Its values point into *a. */
@@ -98,6 +101,12 @@ static const struct cli_option *list_options(struct arena *arena, struct argumen
          "host name at which other nodes and clients reach this node", NULL, &a->advertise},
         {"locality", 0, CLI_TEXT, "KEY=VALUE,...",
          "location of the node, such as region=eu-west-1,zone=a", NULL, &a->locality},
+        {"machine", 0, CLI_TEXT, "NAME",
+         "name of this host; nodes with the same name avoid voting in the same range", NULL,
+         &a->machine},
+        {"nodes-per-machine", 0, CLI_NUMBER, "N",
+         "base the default memory sizes and workers on 1/N of this host (default: 1)", NULL,
+         &a->nodes_per_machine},
         {"restart", 0, CLI_FLAG, NULL, "restart in the same process after a crash", NULL,
          &a->restart},
         {"distances", 0, CLI_TEXT, "REGION=MS,...",
@@ -194,6 +203,11 @@ static status check(struct arguments *a)
     if (a->workers > WORKERS_MAX)
         return status_new(ST_CONFIG_ERROR, "--workers is %llu, maximum is %d",
                           (unsigned long long)a->workers, WORKERS_MAX);
+    if (a->machine != NULL && !locality_is_word(slice_cstr(a->machine)))
+        return status_new(ST_CONFIG_ERROR, "--machine must be a name such as db1, not \"%s\"",
+                          a->machine);
+    if (a->nodes_per_machine == 0)
+        return status_new(ST_CONFIG_ERROR, "--nodes-per-machine must be greater than 0");
     if (a->key_timeout_us == 0)
         return status_new(ST_CONFIG_ERROR, "--key-timeout must be greater than 0");
     if (a->otlp_endpoint != NULL)
@@ -257,6 +271,7 @@ bool arguments_read(int argc, char **argv, struct arguments *a, int *exit)
     }
     if (!accept_or_refuse(check(a), exit) || !accept_or_refuse(knobs_read_environment(), exit))
         return false;
+    env_share_machine(a->nodes_per_machine);
     if (a->workers == 0) {
         struct worker_choice choice = env_choose_workers();
 

@@ -13,13 +13,13 @@
 struct arguments {
     const char *store, *sql, *http, *user, *log_level, *log_format, *pid_file;
     const char *store_key, *old_store_key, *password_file;
-    const char *rpc, *join, *advertise, *locality, *certs, *token;
+    const char *rpc, *join, *advertise, *locality, *machine, *certs, *token;
     const char *default_dialect;
     const char *default_isolation; /* as the option spells it */
     const char *isolation_level;   /* the same, as SQL spells it */
     const char *peers;             /* sets `join` and `expect` */
     uint64_t    expect, node_id;
-    uint64_t    sql_memory, cache, stores, ready_fd, connections, workers;
+    uint64_t    sql_memory, cache, stores, ready_fd, connections, workers, nodes_per_machine;
     const char *workers_limit; /* worker_choice.limit; NULL also if --workers is given */
     uint64_t    max_offset_us, clock_ahead_us, key_timeout_us;
     bool        insecure, admin_only, chaos, restart;

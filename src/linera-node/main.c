@@ -393,6 +393,7 @@ static status start(struct server *s)
                                  .certs = a->certs,
                                  .token = a->token,
                                  .locality = a->locality,
+                                 .machine = a->machine,
                                  .engine = {.cache_size = a->cache},
                                  .sql_memory = a->sql_memory,
                                  .max_clock_offset_us = a->max_offset_us,

@@ -25,6 +25,8 @@ setup() { export LINERA_BIN=${LINERA_BIN:-$ROOT/bin}; }
     "$ROOT/tests/programs/three-hosts" 3>&-
 }
 
+@test "six nodes on three hosts survive the loss of any host" { "$ROOT/tests/trials/lose-host" 3>&-; }
+
 @test "under systemd the package installs, serves, backs up, and starts without its share" { passes systemd "$ROOT/build/systemd"; }
 
 @test "a build for arm64 passes the tests of storage, and opens stores that x86-64 wrote" { passes arm64; }

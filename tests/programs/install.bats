@@ -22,6 +22,8 @@ version() { linera-node --version | cut -d' ' -f2; }
     [ -s "$prefix/share/man/man1/linera.1" ]
     [[ -s $prefix/share/man/man7/linera-runbook.7 && -s $prefix/share/man/man7/linera-upgrade.7 && -s $prefix/share/man/man5/linera.conf.5 ]]
     grep -q '^ExecStart="/opt/my linera/bin/linera-node" ' "$prefix/lib/systemd/system/linera-node.service"
+    grep -q '^ExecStart=.* --store /var/lib/linera-node-%i --machine %H ' "$prefix/lib/systemd/system/linera-node@.service"
+    [ "$(grep -cxE 'StateDirectory=linera-node-%i|EnvironmentFile=/etc/default/linera-node-%i' "$prefix/lib/systemd/system/linera-node@.service")" = 2 ]
     grep -q '^u linera ' "$prefix/lib/sysusers.d/linera.conf"
     [[ -f $prefix/share/doc/linera/docs/guides/runbook.md && -x $prefix/share/doc/linera/examples/rolling-restart && -x $prefix/bin/vault-store-key ]]
     diff -r "$ROOT/examples/helm" "$prefix/share/doc/linera/examples/helm"

@@ -12,6 +12,7 @@ enum {
     FULL_PERCENT = 95, /* a disk this full takes no more replicas */
     FEW_NODES = 8,
     BLUR_MIN = 2, /* jitter of a rank, plus a sixteenth of the rank */
+    MACHINE_OVERLAP = 1 << 16,
 };
 
 static int compare_to_id(const void *element, const void *key, void *ctx)
@@ -75,14 +76,18 @@ size_t allocator_locality_overlap(const struct allocator_input *in, const struct
 {
     size_t count = 0;
 
-    if (n->locality == NULL || n->locality[0] == '\0')
+    if ((n->locality == NULL || n->locality[0] == '\0') && !is_same_machine(n->machine, n->machine))
         return 0;
     for (size_t i = 0; i < in->range->replica_count; i++) {
         uint64_t                     id = in->range->replicas[i].node_id;
         const struct allocator_node *other = find_node(in, id);
 
-        if (id != leaving && id != n->id && other != NULL && other->locality != NULL)
+        if (id == leaving || id == n->id || other == NULL)
+            continue;
+        if (n->locality != NULL && other->locality != NULL)
             count += shared_tiers(n->locality, other->locality);
+        if (is_same_machine(n->machine, other->machine) && allocator_votes(in, id))
+            count += MACHINE_OVERLAP;
     }
     return count;
 }
@@ -314,6 +319,23 @@ static bool fit_number(const struct allocator_input *in, struct allocator_decisi
     return true;
 }
 
+static bool separate_voters(const struct allocator_input *in, struct allocator_decision *out)
+{
+    if (allocator_has_absent_replica(in))
+        return false;
+    for (size_t i = 0; i < in->range->replica_count; i++) {
+        const struct allocator_node *n = find_node(in, in->range->replicas[i].node_id), *target;
+        size_t others = allocator_locality_overlap(in, n, n->id) / MACHINE_OVERLAP;
+
+        if (others == 0 || n->id == in->leaseholder ||
+            (target = allocator_best_target(in, n->id, others * MACHINE_OVERLAP)) == NULL)
+            continue;
+        *out = allocator_change_replicas(in, n->id, target->id, ALLOCATOR_SHARED_MACHINE);
+        return true;
+    }
+    return false;
+}
+
 /* Prefer a node with free disk space, then one that the zone rule prefers, then the one with fewer
  * leases. */
 static bool suits_lease_better(const struct allocator_input *in, const struct allocator_node *x,
@@ -388,7 +410,9 @@ static bool repair_replicas(const struct allocator_input *in, struct allocator_d
 {
     if (in->has_border)
         return false;
-    return zone_governs(in) ? zone_decide(in, out) : substitute(in, out) || fit_number(in, out);
+    return zone_governs(in)
+               ? zone_decide(in, out)
+               : substitute(in, out) || fit_number(in, out) || separate_voters(in, out);
 }
 
 struct allocator_decision allocator_decide(const struct allocator_input *in)

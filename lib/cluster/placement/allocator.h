@@ -12,7 +12,8 @@
  *    before its replacement exists.
  * 4. A range has the configured number of voters, as far as there are nodes. The number is odd,
  *    because an even number tolerates no more failures than one less. While a voter is
- *    unresponsive, no voter is added that the quorum would depend on.
+ *    unresponsive, no voter is added that the quorum would depend on. No two voters share a
+ *    machine while another machine could take one.
  *
  * For a range with a zone rule, zone_fit.h replaces rules 3 and 4, and no improvement may take the
  * range further from its rule. The remaining rules are *improvements* (balance.c,
@@ -49,6 +50,7 @@ struct allocator_node {
     uint64_t    bytes_used, bytes_available;
     uint64_t    cpu_us, lasting_cpu_us, writes;
     const char *locality; /* "region=a,zone=b", for spreading replicas; NULL: unknown */
+    const char *machine;  /* likewise */
 };
 
 /* Settings and statistics that apply to all ranges. */

@@ -30,6 +30,8 @@ static inline bool allocator_votes(const struct allocator_input *in, uint64_t id
     return r != NULL && replica_type_votes(r->type);
 }
 
+#define ALLOCATOR_SHARED_MACHINE "another voter is on the same machine"
+
 /* ---- allocator.c ---- */
 
 /* Decisions with MOTIVE_NEED. */
@@ -44,7 +46,7 @@ bool     allocator_can_take(const struct allocator_input *in, const struct alloc
 /* Non-voters do not count. */
 bool     allocator_has_absent_replica(const struct allocator_input *in);
 /* The number of locality tiers that the node shares with the range's other replicas, ignoring the
- * one on `leaving`. */
+ * one on `leaving`. A voter on the same machine outweighs all tiers. */
 size_t allocator_locality_overlap(const struct allocator_input *in, const struct allocator_node *n,
                                   uint64_t leaving);
 /* The number of the range's other replicas that are not the node's neighbors (copysets.h), ignoring

@@ -59,13 +59,21 @@ static struct region *region_of(struct ring *ring, slice name)
     return r;
 }
 
-/* The zone is the tier after the region, whatever its name. */
+/* The zone is the tier after the region, whatever its name, or else the machine. */
+static slice zone_of(const struct copyset_node *n, slice region)
+{
+    const char *zone = n->locality + region.size + (n->locality[region.size] == ',');
+
+    if (*zone == '\0' && n->machine != NULL && n->machine[0] != '\0')
+        return slice_cstr(n->machine);
+    return slice_make(n->locality, (size_t)(zone - n->locality) + locality_tier_size(zone));
+}
+
 static void ring_add(struct ring *ring, const struct copyset_node *n)
 {
     struct region *r = region_of(ring, locality_domain(n->locality, SURVIVE_REGION));
-    const char    *zone = n->locality + r->name.size + (n->locality[r->name.size] == ',');
-    slice name = slice_make(n->locality, (size_t)(zone - n->locality) + locality_tier_size(zone));
-    uint64_t *joined = hmap_get(&ring->counters, name), position;
+    slice          name = zone_of(n, r->name);
+    uint64_t      *joined = hmap_get(&ring->counters, name), position;
 
     if (joined == NULL) {
         joined = &r->joined[r->zones_seen++ % WINDOW_ZONES];

@@ -23,6 +23,7 @@ struct copyset_node {
     uint64_t    id;
     const char *locality;
     bool        is_gone; /* dead, leaving or decommissioned: it only keeps its position unused */
+    const char *machine; /* may be NULL */
 };
 
 struct copysets;

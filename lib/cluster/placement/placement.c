@@ -125,6 +125,7 @@ static void read_node(struct placement *p, const struct cluster_node *n, size_t 
                                                .writes = n->load.writes};
     }
     p->nodes[at].locality = arena_strdup(p->texts, n->locality);
+    p->nodes[at].machine = arena_strdup(p->texts, n->machine);
     note_state(p, n, &p->nodes[at]);
 }
 
@@ -139,7 +140,8 @@ static void update_copysets(struct placement *p)
     for (uint64_t id = 0; cluster_next_node(p->o.cluster, id, &n); id = n.id) {
         const struct allocator_node *x = allocator_find(p->nodes, p->node_count, n.id);
 
-        all[count++] = (struct copyset_node){n.id, n.locality, x == NULL || x->dead || x->leaving};
+        all[count++] =
+            (struct copyset_node){n.id, n.locality, x == NULL || x->dead || x->leaving, n.machine};
     }
     copysets_free(p->copysets);
     /* An older release would move the replicas apart again. */
@@ -158,6 +160,7 @@ static void note_state_changes(struct placement *p)
 
         hash = hash_bytes(states, sizeof states, hash ^ n->id);
         hash = hash_bytes(n->locality, strlen(n->locality), hash);
+        hash = hash_bytes(n->machine, strlen(n->machine), hash);
     }
     if (hash == p->states_hash)
         return;

@@ -4,26 +4,34 @@
 
 /* The number of replicas or leases on each node, under the plans so far. */
 struct tally {
-    const uint64_t *nodes;
-    size_t          count;
-    size_t          of[SCATTER_NODES_MAX];
+    const struct scatter_node *nodes;
+    size_t                     count;
+    size_t                     of[SCATTER_NODES_MAX];
 };
+
+/* t->count: the node is leaving or unresponsive, so anything on it may be moved. */
+static size_t position_of(const struct tally *t, uint64_t node)
+{
+    size_t at = 0;
+
+    while (at < t->count && t->nodes[at].id != node)
+        at++;
+    return at;
+}
 
 static void note(struct tally *t, uint64_t node, int by)
 {
-    for (size_t i = 0; i < t->count; i++) {
-        if (t->nodes[i] == node)
-            t->of[i] = (size_t)((ptrdiff_t)t->of[i] + by);
-    }
+    size_t at = position_of(t, node);
+
+    if (at < t->count)
+        t->of[at] = (size_t)((ptrdiff_t)t->of[at] + by);
 }
 
 static size_t tally_of(const struct tally *t, uint64_t node)
 {
-    for (size_t i = 0; i < t->count; i++) {
-        if (t->nodes[i] == node)
-            return t->of[i];
-    }
-    return SIZE_MAX; /* leaving or unresponsive: anything on it may be moved */
+    size_t at = position_of(t, node);
+
+    return at < t->count ? t->of[at] : SIZE_MAX;
 }
 
 static bool has(const struct scatter_plan *p, uint64_t node)
@@ -45,25 +53,46 @@ static void begin(const struct range_state *r, struct scatter_plan *p)
     }
 }
 
-/* Move one replica from the node with the most to the node with the fewest. Returns false if that
- * would not help. */
+/* The plan's replicas on that machine, other than the one at `except`. */
+static size_t count_on(const struct scatter_plan *p, const char *const *machines, size_t except,
+                       const char *machine)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < p->count; i++)
+        count += i != except && is_same_machine(machines[i], machine);
+    return count;
+}
+
+/* Move one replica from a node with many to a node with few, but not to a machine with more of the
+ * range's replicas. Returns false if no move would help. */
 static bool improve(struct scatter_plan *p, struct tally *t)
 {
-    size_t from = 0, to = t->count;
+    const char *machines[REPLICAS_MAX];
+    size_t      from = 0, to = t->count, best_gap = 1;
 
-    for (size_t i = 1; i < p->count; i++) {
-        if (tally_of(t, p->nodes[i]) > tally_of(t, p->nodes[from]))
+    for (size_t i = 0; i < p->count; i++) {
+        size_t at = position_of(t, p->nodes[i]);
+
+        machines[i] = at < t->count ? t->nodes[at].machine : NULL;
+    }
+    for (size_t i = 0; i < p->count; i++) {
+        size_t many = tally_of(t, p->nodes[i]), sharing = count_on(p, machines, i, machines[i]);
+
+        for (size_t k = 0; k < t->count; k++) {
+            if (many <= t->of[k] || many - t->of[k] <= best_gap || has(p, t->nodes[k].id) ||
+                count_on(p, machines, i, t->nodes[k].machine) > sharing)
+                continue;
             from = i;
+            to = k;
+            best_gap = many - t->of[k];
+        }
     }
-    for (size_t i = 0; i < t->count; i++) {
-        if (!has(p, t->nodes[i]) && (to == t->count || t->of[i] < t->of[to]))
-            to = i;
-    }
-    if (p->count == 0 || to == t->count || tally_of(t, p->nodes[from]) <= t->of[to] + 1)
+    if (to == t->count)
         return false;
     note(t, p->nodes[from], -1);
     t->of[to]++;
-    p->nodes[from] = t->nodes[to];
+    p->nodes[from] = t->nodes[to].id;
     return true;
 }
 
@@ -88,8 +117,9 @@ static size_t count_changes(const struct scatter_plan *p)
     return changes;
 }
 
-size_t scatter_make_plans(const struct range_state *ranges, size_t count, const uint64_t *nodes,
-                          size_t node_count, struct scatter_plan *plans)
+size_t scatter_make_plans(const struct range_state *ranges, size_t count,
+                          const struct scatter_node *nodes, size_t node_count,
+                          struct scatter_plan *plans)
 {
     struct tally replicas = {.nodes = nodes, .count = MIN(node_count, (size_t)SCATTER_NODES_MAX)};
     struct tally leases = replicas;

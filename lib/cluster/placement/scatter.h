@@ -8,6 +8,11 @@
 
 enum { SCATTER_NODES_MAX = 256 };
 
+struct scatter_node {
+    uint64_t    id;
+    const char *machine; /* may be NULL */
+};
+
 /* The target node ids for a range's replicas and lease. */
 struct scatter_plan {
     uint64_t range_id;
@@ -17,10 +22,12 @@ struct scatter_plan {
 };
 
 /* Make plans for ranges in key order, so that all nodes get the same number of their replicas and
- * leases, give or take one, with the fewest moves. Ranges that are being changed, or have more or
+ * leases, give or take one, with the fewest moves. No move brings replicas together on one machine.
+ * Ranges that are being changed, or have more or
  * fewer replicas than the nodes allow, stay in place. This is a pure function. `plans` has space
  * for `count` plans. Returns the number of changes needed. */
-size_t scatter_make_plans(const struct range_state *ranges, size_t count, const uint64_t *nodes,
-                          size_t node_count, struct scatter_plan *plans);
+size_t scatter_make_plans(const struct range_state *ranges, size_t count,
+                          const struct scatter_node *nodes, size_t node_count,
+                          struct scatter_plan *plans);
 
 #endif

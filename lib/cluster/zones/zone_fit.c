@@ -17,6 +17,7 @@ enum term {
     TERM_VOTERS_IN,
     TERM_LEASE,
     TERM_REPLICAS_IN,
+    TERM_MACHINES,
     TERM_FEW_REPLICAS,
     TERM_COUNT
 };
@@ -30,6 +31,7 @@ static const char *const reasons[TERM_COUNT] = {
     [TERM_VOTERS_IN] = "the zone rule wants a voter there",
     [TERM_LEASE] = "the zone rule wants the lease there",
     [TERM_REPLICAS_IN] = "the zone rule wants a replica there",
+    [TERM_MACHINES] = ALLOCATOR_SHARED_MACHINE,
     [TERM_FEW_REPLICAS] = "the range has too few replicas",
 };
 
@@ -229,6 +231,17 @@ static size_t count_in_domain(const struct seats *s, size_t count, const struct 
     return there;
 }
 
+/* The voters before seat `at` that share its machine. */
+static size_t count_on_machine(const struct seats *s, size_t at)
+{
+    size_t there = 0;
+
+    for (const struct seat *y = s->of; y < s->of + at; y++)
+        there +=
+            y->counts && y->votes && is_same_machine(y->node->machine, s->of[at].node->machine);
+    return there;
+}
+
 /* As in allocator.c, a dead voter stays while the others are even in number. Its node may return,
  * and removing it would not make the quorum smaller. */
 static bool is_burden(const struct seat *x, size_t voters)
@@ -257,6 +270,7 @@ static struct misfit measure(const struct fit *f, const struct seats *s)
         if (!x->counts || !x->votes)
             continue;
         m.terms[TERM_SURVIVAL] += f->can_survive && count_in_domain(s, i, x) >= f->voters / 2;
+        m.terms[TERM_MACHINES] += count_on_machine(s, i);
         m.terms[TERM_LEASE] = MIN(m.terms[TERM_LEASE], x->lease_rank);
     }
     return m;

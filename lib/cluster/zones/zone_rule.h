@@ -73,6 +73,12 @@ slice  locality_domain(const char *locality, enum zone_survival failure);
 /* Whether a rule can name a tier with this key or value. */
 bool   locality_is_word(slice word);
 
+/* Whether two nodes declare the same machine. NULL and "" declare none. */
+static inline bool is_same_machine(const char *x, const char *y)
+{
+    return x != NULL && y != NULL && x[0] != '\0' && strcmp(x, y) == 0;
+}
+
 const char *zone_survival_name(enum zone_survival s);
 
 #endif

@@ -51,6 +51,9 @@ node_rule doctor_begins_silent_region, doctor_is_displaced, doctor_was_copied, d
     doctor_is_of_another_version, doctor_was_kept_busy, doctor_stood_still, doctor_has_met_damage,
     doctor_is_drained;
 
+/* machines.c */
+cluster_rule doctor_finds_undeclared_machine, doctor_has_few_machines;
+
 /* catalog.c */
 cluster_rule doctor_has_orphans, doctor_has_mismatches, doctor_has_old_superusers,
     doctor_has_old_tokens;

@@ -5,6 +5,7 @@
 #include "control/monitor/backup_watch.h"
 #include "control/state.h"
 #include "env/cpu.h"
+#include "env/machine.h"
 #include "env/groups.h"
 #include "env/process.h"
 #include "env/time_slices.h"
@@ -151,6 +152,7 @@ static Survey__Answer *describe(const struct control_plane *p, struct arena *a,
     if (p->backups != NULL)
         describe_backup_prefixes(p->backups, a, m);
     m->damage = count_damage(p);
+    m->boot = env_boot_hash(p->env);
     if (q->hot_ranges > 0 && p->placement != NULL)
         describe_ranges(p, a, q->hot_ranges, m);
     if (q->usage && p->placement != NULL)

@@ -117,6 +117,8 @@ static const struct rule {
     {"not-checked", "note", .of_cluster = doctor_has_unread_sequences,
      .of_location = doctor_has_unchecked_backup},
     {"no-backup", "note", .of_cluster = doctor_lacks_backups},
+    {"shared-machine", "note", .of_cluster = doctor_finds_undeclared_machine},
+    {"few-machines", "note", .of_cluster = doctor_has_few_machines},
 };
 
 struct findings {

@@ -41,6 +41,7 @@ static cJSON *describe_node(const struct call *c, const struct cluster_node *n)
     http_add_text(o, "rpc", state_rpc_address(c->arena, n));
     add_known_text(o, "http", n->http_address);
     add_known_text(o, "locality", n->locality);
+    add_known_text(o, "machine", n->machine);
     add_known_text(o, "version", n->version);
     http_add_text(o, "store", store.path);
     add_addresses(o, c, n);

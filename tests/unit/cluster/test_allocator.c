@@ -650,6 +650,46 @@ static void settles(void **state)
     }
 }
 
+/* A letter names the machine of each node. */
+static void on_machines(struct scenario *s, const char *machines, const char *replicas)
+{
+    static const char *const names[] = {"a", "b", "c", "d"};
+
+    scenario_init(s, strlen(machines), replicas);
+    for (size_t i = 0; machines[i] != '\0'; i++)
+        s->nodes[i].machine = names[machines[i] - 'a'];
+}
+
+static void separates_machines(void **state)
+{
+    struct scenario s;
+
+    (void)state;
+    on_machines(&s, "aabbcc", "13");
+    s.nodes[1].ranges = s.nodes[3].ranges = 0;
+    expect(&s, ALLOCATOR_CHANGE_REPLICAS, 0, 5);
+    on_machines(&s, "aabbcc", "123");
+    s.in.is_manual = true;
+    s.in.policy.balance = false;
+    expect(&s, ALLOCATOR_CHANGE_REPLICAS, 2, 5);
+    s.nodes[2].live = false;
+    expect(&s, ALLOCATOR_NOTHING, 0, 0);
+    on_machines(&s, "aabb", "123");
+    expect(&s, ALLOCATOR_NOTHING, 0, 0);
+    on_machines(&s, "aabbcc", "12345");
+    s.in.replicas_wanted = 5;
+    expect(&s, ALLOCATOR_NOTHING, 0, 0);
+    on_machines(&s, "aabc", "134"); /* not for balance, but for a repair */
+    s.nodes[1].ranges = 0;
+    expect(&s, ALLOCATOR_NOTHING, 0, 0);
+    s.nodes[3].live = false;
+    s.nodes[3].dead = true;
+    expect(&s, ALLOCATOR_CHANGE_REPLICAS, 4, 2);
+    on_machines(&s, "aabc", "13"); /* a machine outweighs the tiers that it lacks */
+    s.nodes[0].locality = s.nodes[2].locality = s.nodes[3].locality = "region=r,zone=z";
+    expect(&s, ALLOCATOR_CHANGE_REPLICAS, 0, 4);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -669,6 +709,7 @@ int main(void)
         T("an abandoned learner is removed", takes_up_what_was_left),
         T("the allocator converges", settles),
         T("a replica leaves a failure domain that has another one", leaves_domain),
+        T("voters share a machine only if no other machine can take one", separates_machines),
         T("an overloaded node gives a lease to a node that it does not overload", sheds),
         T("a range that is most of an overload does not wander from node to node", does_not_wander),
         T("a node a little above the mean keeps its only lease", keeps_last_lease),

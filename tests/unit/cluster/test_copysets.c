@@ -19,7 +19,7 @@ static struct copysets *derive(void)
     static struct copyset_node all[NODES_MAX];
 
     for (size_t i = 0; i < model.count; i++)
-        all[i] = (struct copyset_node){i + 1, model.localities[i], model.nodes[i].dead};
+        all[i] = (struct copyset_node){i + 1, model.localities[i], model.nodes[i].dead, NULL};
     return copysets_new(NULL, all, model.count);
 }
 

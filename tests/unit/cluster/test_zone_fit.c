@@ -301,6 +301,21 @@ static void always_rests(UNUSED void **state)
     }
 }
 
+/* Every node has a replica, so only a promotion can help. */
+static void separates_voters(UNUSED void **state)
+{
+    static const char *const         machines[] = {"x", "x", "y", "y", "z"};
+    SCOPED(scenario) struct scenario s;
+
+    scenario_init(&s, "aaaab", "123", "replicas=5 voters=3");
+    assert_string_equal(settle(&s), "a:AAAab");
+    for (size_t i = 0; i < ARRAY_LEN(machines); i++)
+        s.nodes[i].machine = machines[i];
+    assert_string_equal(settle(&s), "a:AABaa");
+    set_rule(&s, "replicas=5 voters=3 voters_in=region=a:3");
+    assert_string_equal(settle(&s), "a:AAAab");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -319,6 +334,7 @@ int main(void)
           waits_for_silent_nodes),
         T("the lease is in the first place that can take it, whatever else draws it",
           lease_follows_order),
+        T("voters leave a shared machine, unless the rule needs them there", separates_voters),
         T("any rule on any cluster converges, and no step violates a constraint", always_rests),
     };
 
