@@ -95,3 +95,24 @@ reads_at_most() {
     reads_at_most 26000 'select count(*) from users u join orders o on o.user_id = u.id and o.shop in (select qty from items where qty = u.org)'
     reads_at_most 10000 'select count(o.id) from users u left join lateral (select id from orders where note = u.name) o on true'
 }
+
+@test "a loop over a view stops early under LIMIT, and hashes the view if a filter rejects its rows" {
+    local query='select u.id from users u left join (select item, buyer, count(*) n from sales group by 1, 2) t on t.item = u.org and t.buyer = u.id'
+    q 'create table sales (item int, ticket int, buyer int, primary key (item, ticket));
+       insert into sales select g % 100, g, g from generate_series(1, 30000) g; analyze sales'
+    [[ "$(q "explain $query where coalesce(t.n, 0) < 5 order by u.id limit 3")" == *'Nested Loop'* ]]
+    reads_at_most 10000 "$query where coalesce(t.n, 0) < 5 order by u.id limit 3"
+    reads_at_most 100000 "$query where coalesce(t.n, 0) > 5 order by u.id limit 3"
+    [ "$(q "$query where coalesce(t.n, 0) > 0 order by u.id limit 3")" = "$(q "set enable_nestloop = off; $query where coalesce(t.n, 0) > 0 order by u.id limit 3")" ]
+}
+
+@test "a correlated subquery computes a view that ignores the outer row only a few times" {
+    reads_at_most 36000 'select count(*) from users u where not exists (
+        select from totals t where t.total = u.id and (u.org = 5 or t.user_id in (select id from users where org = 3)))'
+    reads_at_most 36000 'select (select count(*) from totals t where t.total < u.id * 10) from users u where id < 200'
+}
+
+@test "a function that takes a row uses the index of a column" {
+    q "create function has_id(u users, wanted bigint) returns boolean immutable language sql as 'select u.id = wanted'"
+    reads_at_most 100 'select (select name from users where has_id(users, g)) from generate_series(1, 100) g'
+}

@@ -246,6 +246,8 @@ struct plan_node {
         struct {
             int         table;
             const char *alias;
+            /* Only its filter depends on outer rows, so exec/scan/scan_cache.h may keep its input. */
+            bool        is_cacheable;
         } subquery;
         struct {
             enum join_kind      kind;
@@ -264,7 +266,9 @@ struct plan_node {
              * left input, and returns the loop's raw rows. NULL: none. */
             struct plan_node   *hashed;
             double              loops_max;
-            struct look_up     *look_up; /* planner: the input for `hashed` */
+            struct look_up     *look_up;         /* planner: the input for `hashed` */
+            bool                repeats_query;   /* the inner side is a subquery or a join */
+            double              saved_by_switch; /* planner: of `total`, if all rows are read */
         } join;
         struct {
             enum aggregate_strategy strategy;

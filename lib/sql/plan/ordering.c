@@ -1,5 +1,7 @@
 #include "sql/plan/ordering.h"
 
+#include <math.h>
+
 #include "sql/func/text/collated.h"
 #include "sql/knobs.h"
 
@@ -90,6 +92,26 @@ static void cost_sort_of(struct level *lv, const struct plan_node *input,
     sort->total = input->total + groups * cost_sort(input->rows / groups);
 }
 
+/* No statistics say which rows pass a condition on the result of a subquery. If the path repeats one
+ * below such a condition, this is the cost of finding that none does. Otherwise it is 0. */
+static double cost_at_worst(const struct plan_node *path)
+{
+    double saved = 0;
+    bool   drops_rows = false, is_risky = false;
+
+    for (const struct plan_node *n = path; n != NULL && n->startup < n->total; n = n->left) {
+        bool is_join =
+            n->kind == PLAN_NESTED_LOOP || n->kind == PLAN_HASH_JOIN || n->kind == PLAN_MERGE_JOIN;
+
+        drops_rows |= n->filter != NULL || (is_join && n->join.kind != JOIN_LEFT);
+        if (drops_rows && n->kind == PLAN_NESTED_LOOP && n->join.repeats_query) {
+            is_risky = true;
+            saved += n->join.saved_by_switch;
+        }
+    }
+    return is_risky ? MAX(0, path->total - saved) : 0;
+}
+
 static double cost_of_demand(struct level *lv, const struct plan_node *n, const struct demand *d,
                              size_t presorted)
 {
@@ -115,6 +137,8 @@ struct plan_node *best_ordered(struct level *lv, const struct path_set *paths, s
         /* Only a full sort can run in parallel. */
         presorted = presorted == d.order.count || d.rows > 0 ? presorted : 0;
         cost = cost_of_demand(lv, paths->paths[i], &d, presorted);
+        /* The geometric mean minimizes the factor by which the choice can be wrong. */
+        cost = MAX(cost, sqrt(cost * cost_at_worst(paths->paths[i])));
         if (best == NULL || cost < best_cost) {
             best = paths->paths[i];
             best_cost = cost;

@@ -692,6 +692,7 @@ static struct plan_node *subquery_node(struct level *lv, struct rel *r, struct p
     order_of_outputs(lv, r, n);
     n->subquery.table = r->table;
     n->subquery.alias = r->ref->alias;
+    n->subquery.is_cacheable = r->is_cacheable;
     n->total += n->rows * COST_OPERATOR;
     n->fetch_cost = r->quals.count == 0 ? top->fetch_cost : 0;
     return n;

@@ -89,8 +89,9 @@ struct rel {
     uint64_t                       lateral_rels;
     struct plan_node              *subquery;  /* planned FROM subquery */
     struct query                  *unplanned; /* a copy of it for join/parameterized.c; or NULL */
-    bool                          *needed;    /* by column - 1: more than `quals` reads it */
-    const struct table_desc       *sample;    /* one of its members: inherit.c */
+    bool                           is_cacheable; /* `subquery`: as in plan_node.subquery */
+    bool                          *needed;       /* by column - 1: more than `quals` reads it */
+    const struct table_desc       *sample;       /* one of its members: inherit.c */
     double                         member_count;
 };
 

@@ -405,6 +405,14 @@ static status plan_query_of(struct level *lv, const struct rel *r, struct query 
     return STATUS_OK;
 }
 
+static bool has_correlated_quals(const struct rel *r)
+{
+    for (size_t i = 0; i < r->quals.count; i++)
+        if (expr_has_kind(r->quals.items[i], EXPR_OUTER))
+            return true;
+    return false;
+}
+
 status plan_subquery_in_from(struct level *lv, struct rel *r)
 {
     struct level     *inner;
@@ -417,7 +425,10 @@ status plan_subquery_in_from(struct level *lv, struct rel *r)
     }
     if (may_get_parameters(lv, r))
         r->unplanned = query_copy(lv->p->a, r->ref->query);
+    r->is_cacheable = has_correlated_quals(r) && !lv->p->plan->may_have_effects &&
+                      query_is_repeatable(r->ref->query);
     TRY_RETURN(plan_query_of(lv, r, r->ref->query, &inner, &r->subquery));
+    r->is_cacheable &= inner->used_count == 0 && lv->p->round_scans == inner->round_scans_before;
     for (size_t i = 0; i < inner->used_count; i++) {
         if (lv->p->outer[inner->used[i]].owner == lv)
             add_lateral(lv, r, inner->used[i]);

@@ -88,6 +88,9 @@ static void push_to_output(struct push *p, struct op *op, int position)
         return;
     switch (op->node->kind) {
     case PLAN_SUBQUERY_SCAN:
+        if (!op->node->subquery.is_cacheable) /* else its rows may outlive the filter */
+            push_to_output(p, op->left, column);
+        break;
     case PLAN_SORT: /* a top-N sort is below a limit, so never reached */
         push_to_output(p, op->left, column);
         break;

@@ -38,7 +38,7 @@ struct loop_op {
     bool                in_row, row_has_pair, right_is_kept;
     bool                left_done;
     double              left_rows;      /* since the rewind */
-    double              right_rows_max; /* beyond this right->raw_rows, it switches */
+    double              right_rows_max; /* it switches once the right side has read more */
     struct op          *hashed;         /* for plan_node.join.hashed; NULL: unused or abandoned */
     bool                stays_loop;
 };
@@ -95,6 +95,14 @@ static bool may_switch(const struct loop_op *o)
            !o->op.x->c->settings.no_adaptive_joins;
 }
 
+/* By the operators at the bottom of a subtree, in all their runs. */
+static double rows_read(const struct op *op)
+{
+    if (op->left == NULL)
+        return (double)op->raw_rows;
+    return rows_read(op->left) + (op->right != NULL ? rows_read(op->right) : 0);
+}
+
 /* Few lookups can be expensive too, if each reads far more rows than estimated. The cost of a scan
  * is at least the number of rows that it reads. */
 static void limit_lookups(struct loop_op *o)
@@ -103,7 +111,7 @@ static void limit_lookups(struct loop_op *o)
 
     o->right_rows_max = HUGE_VAL;
     if (may_switch(o) && n->right->kind != PLAN_MATERIALIZE)
-        o->right_rows_max = (double)o->op.right->raw_rows +
+        o->right_rows_max = rows_read(o->op.right) +
                             MAX(n->join.hashed->right->total, (double)KNOB(JOIN_LOOKUP_ROWS_MIN));
 }
 
@@ -159,8 +167,8 @@ static status next_hashed(struct op *op, const struct vector_batch **vectors,
 /* It is true only before a left row. */
 static bool has_read_enough(const struct loop_op *o)
 {
-    return !o->in_row && (double)o->op.right->raw_rows > o->right_rows_max &&
-           o->left_at < batch_live_count(o->left);
+    return !o->in_row && o->right_rows_max < HUGE_VAL &&
+           rows_read(o->op.right) > o->right_rows_max && o->left_at < batch_live_count(o->left);
 }
 
 static bool is_top_of_plan(const struct op *op)
@@ -295,9 +303,12 @@ static status fetch_left(struct loop_op *o)
         return st;
     }
     start_left_batch(o);
-    o->left_rows += (double)batch_live_count(o->left);
-    if (UNLIKELY(may_switch(o)) && o->left_rows > n->join.loops_max)
+    /* A query's runs count once they are done, because a LIMIT may need only the first ones. */
+    if (UNLIKELY(may_switch(o)) &&
+        o->left_rows + (double)(n->join.repeats_query ? 0 : batch_live_count(o->left)) >
+            n->join.loops_max)
         TRY_RETURN(try_hashing(o));
+    o->left_rows += (double)batch_live_count(o->left);
     if (o->op.next_vectors != NULL)
         return STATUS_OK;
     return op_expect_runs(o->op.right,

@@ -44,6 +44,8 @@ static bool repeats_its_rows(const struct op *op)
 
         return !n->cte.working && !cte->uses_outer && !cte->changes_by_round;
     }
+    if (n->kind == PLAN_SUBQUERY_SCAN)
+        return n->subquery.is_cacheable;
     if (n->kind != PLAN_SCAN || n->child_count > 0)
         return false;
     for (size_t i = 0; i < n->scan.bound_count + n->scan.prunes; i++) {
@@ -138,7 +140,7 @@ static status fill(struct scan_cache *c)
 
         TRY_RETURN(sql_check_interrupts(op->x->c));
         arena_reset(op->rows);
-        TRY_RETURN(op->class->next(op, &b));
+        TRY_RETURN(op->left != NULL ? op_next(op->left, &b) : op->class->next(op, &b));
         add_rows(c, &shape, b);
     }
     return STATUS_OK;
@@ -156,7 +158,7 @@ status scan_cache_new(struct op *op, struct scan_cache **out)
     c = ARENA_NEW(x->arena, struct scan_cache);
     c->op = op;
     TRY_RETURN(find_keys(c, op->node->filter));
-    if (c->key_count == 0)
+    if (c->key_count == 0 && op->node->kind != PLAN_SUBQUERY_SCAN)
         return STATUS_OK;
     c->arena = arena_new(arena_heap(x->arena), &x->account);
     st = fill(c);

@@ -3,7 +3,8 @@
  *
  * A correlated subquery scans its relation once per outer row. If the scan reads the same rows each
  * time, and its filter equates columns with outer values, the cache indexes the rows by these
- * columns. It returns candidates in the scan's order. The caller still applies the whole filter. */
+ * columns. It returns candidates in the scan's order. The caller still applies the whole filter.
+ * The rows of a subquery in FROM are cached even without such an equality. */
 #ifndef LINERA_SQL_EXEC_SCAN_SCAN_CACHE_H
 #define LINERA_SQL_EXEC_SCAN_SCAN_CACHE_H
 

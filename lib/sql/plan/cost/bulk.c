@@ -126,12 +126,18 @@ double cost_when_repeated(const struct plan_node *n)
     return n->total + MIN(MAX(lookups, 1), BULK_FROM) * BULK_LOOKUP;
 }
 
+bool hash_table_spills(const struct level *lv, double rows)
+{
+    size_t size_max = hash_memory_max(lv->p->c);
+
+    return size_max > 0 && rows * ROW_BYTES > (double)size_max;
+}
+
 double hash_surcharge(const struct level *lv, double built, double probed)
 {
     double cost = in_bulk(lv, built) * BULK_BUILD;
-    size_t size_max = cost > 0 ? hash_memory_max(lv->p->c) : 0;
 
-    if (size_max > 0 && built * ROW_BYTES > (double)size_max)
+    if (cost > 0 && hash_table_spills(lv, built))
         cost += (built + probed) * BULK_SPILL;
     return cost;
 }

@@ -36,6 +36,7 @@ double cost_of_runs(const struct level *lv, const struct plan_node *scan, double
                     bool wants_one);
 /* The cost of one run of a plan among many runs. */
 double cost_when_repeated(const struct plan_node *n);
+bool   hash_table_spills(const struct level *lv, double rows);
 /* The surcharge of a hash join. `probed`: the rows of the other side that no filter drops. */
 double hash_surcharge(const struct level *lv, double built, double probed);
 /* The cost of the correlated subqueries in the relation's own conditions, for a scan that reads

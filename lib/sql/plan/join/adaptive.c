@@ -182,6 +182,14 @@ static bool all_are_stable(const struct exprs *l)
     return true;
 }
 
+static bool has_stable_quals(const struct level *lv, uint64_t rels)
+{
+    for (; rels != 0; rels &= rels - 1)
+        if (!all_are_stable(&lv->rels[__builtin_ctzll(rels)].quals))
+            return false;
+    return true;
+}
+
 void note_look_up(struct level *lv, const struct join_args *j, struct plan_node *loop)
 {
     struct plan_node *whole = NULL;
@@ -201,6 +209,37 @@ void note_look_up(struct level *lv, const struct join_args *j, struct plan_node 
         return;
     loop->join.look_up = ARENA_NEW(lv->p->a, struct look_up);
     *loop->join.look_up = (struct look_up){lv, j->clauses, j->left->rels, whole, j->right->rows};
+}
+
+static bool contains(const struct plan_node *n, const struct plan_node *part)
+{
+    return n != NULL && (n == part || contains(n->left, part) || contains(n->right, part));
+}
+
+/* Two plans of a side must share no node, and a subquery has only one plan unless it takes keys. */
+static bool shares_subquery(const struct plan_node *n, const struct plan_node *other)
+{
+    if (n == NULL)
+        return false;
+    if (n->kind == PLAN_SUBQUERY_SCAN)
+        return contains(other, n->left);
+    return shares_subquery(n->left, other) || shares_subquery(n->right, other);
+}
+
+void note_keyed_side(struct level *lv, const struct join_args *j, struct plan_node *loop)
+{
+    struct plan_node *whole = path_cheapest(j->right);
+    double            runs_cost = loop->total - loop->left->total;
+
+    loop->join.repeats_query = true;
+    if (level_locks_rows(lv) || lv->p->c->settings.no_adaptive_joins ||
+        lv->p->c->settings.no_hashjoin || whole->total >= COST_AVOIDED ||
+        !all_are_stable(&j->clauses) || shares_subquery(whole, loop->right))
+        return;
+    loop->join.look_up = ARENA_NEW(lv->p->a, struct look_up);
+    *loop->join.look_up = (struct look_up){lv, j->clauses, j->left->rels, whole, j->right->rows};
+    if (!hash_table_spills(lv, whole->rows))
+        loop->join.saved_by_switch = MAX(0, runs_cost - 2 * whole->total);
 }
 
 static bool gives_one_row(const struct plan_node *n)
@@ -261,8 +300,7 @@ status plan_hashed_loop(struct planner *p, struct plan_node *loop, const struct 
         return STATUS_OK;
     if (loop->right->kind == PLAN_MATERIALIZE)
         plan_hashed_rows(p, loop);
-    if (l == NULL || !all_are_stable(&l->clauses) ||
-        !all_are_stable(&l->lv->rels[__builtin_ctzll(loop->right->rels)].quals))
+    if (l == NULL || !all_are_stable(&l->clauses) || !has_stable_quals(l->lv, loop->right->rels))
         return STATUS_OK;
     n = hashed_node(loop);
     if (n->join.key_count == 0)
@@ -271,7 +309,9 @@ status plan_hashed_loop(struct planner *p, struct plan_node *loop, const struct 
     cost = n->right->total + n->right->rows * BULK_BUILD +
            (l->whole == NULL ? n->right->lookups * BULK_LOOKUP : 0);
     loop->join.hashed = n;
-    loop->join.loops_max = MAX(LOOPS_MIN, cost / cost_when_repeated(loop->right));
+    loop->join.loops_max = loop->join.repeats_query
+                               ? MAX(cost, GROUPED_COST_MIN) / cost_when_repeated(loop->right)
+                               : MAX(LOOPS_MIN, cost / cost_when_repeated(loop->right));
     return resolve_hashed_loop(p, n, left, right);
 }
 

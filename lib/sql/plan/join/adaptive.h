@@ -9,6 +9,8 @@
 /* Record what is needed to build a hash join that could replace this lookup join, if one is
  * possible. */
 void   note_look_up(struct level *lv, const struct join_args *j, struct plan_node *loop);
+/* The same for a loop with its costs, whose inner side is a subquery or a join that takes keys. */
+void   note_keyed_side(struct level *lv, const struct join_args *j, struct plan_node *loop);
 /* Build and resolve join.hashed, if the join is a nested loop on an equality. It is resolved, and
  * its inputs return `left` and `right`. */
 status plan_hashed_loop(struct planner *p, struct plan_node *loop, const struct exprs *left,

@@ -4,7 +4,7 @@
  * the key. In a subquery, the condition moves below GROUP BY, windows and UNION like any other. So
  * a few outer rows read only their own groups or partitions, through an index. */
 #include "sql/plan/cost/bulk.h"
-#include "sql/plan/join/joins_internal.h"
+#include "sql/plan/join/adaptive.h"
 
 enum {
     VARIANTS_MAX = 4, /* plans of one side, for different join conditions */
@@ -180,6 +180,7 @@ static status apply_keys(struct level *lv, const struct keyed_rel *k)
     give_to_subquery(a, q, exprs_and(a, &k->keys));
     r->unplanned = NULL; /* a further plan of it would lack these conditions */
     r->request = NULL;   /* and so does its answer */
+    r->is_cacheable = false;
     return plan_subquery_copy(lv, r, q, &r->subquery);
 }
 
@@ -275,6 +276,7 @@ static void add_loop(struct level *lv, const struct join_args *j, struct plan_no
     n->join.param_values = ARENA_ARRAY(a, struct expr *, v->values.count);
     for (size_t i = 0; i < v->values.count; i++)
         n->join.param_values[i] = plan_copy_expr(a, v->values.items[i]);
+    note_keyed_side(lv, j, n);
     path_add(lv, out, n);
 }
 

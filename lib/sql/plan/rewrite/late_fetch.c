@@ -12,7 +12,7 @@
 
 enum {
     PAGE_ROWS_MAX = 1000,  /* each costs a lookup */
-    SAVED_TARGETS_MIN = 2, /* fewer do not repay the lookups */
+    SAVED_TARGETS_MIN = 2, /* of fixed size; fewer do not repay the lookups */
 };
 
 static bool is_plain_page(const struct query *q)
@@ -94,7 +94,8 @@ static bool saves_targets(const struct query *q, const struct exprs *keys)
         if (is_sort_target(q, i) ? !expr_is_stable(e) || expr_has_kind(e, EXPR_SUBQUERY)
                                  : !target_may_be_skipped(e))
             return false;
-        saved += !is_sort_target(q, i) && !exprs_have(keys, e);
+        if (!is_sort_target(q, i) && !exprs_have(keys, e))
+            saved += type_by_oid(e->type)->datum_kind == DATUM_SLICE ? SAVED_TARGETS_MIN : 1;
     }
     return saved >= SAVED_TARGETS_MIN;
 }

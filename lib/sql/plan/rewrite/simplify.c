@@ -253,6 +253,27 @@ static void simplify_null_test(struct level *lv, struct expr **e)
         *e = bool_const(lv->p->a, x->unary.arg->constant.is_null != x->unary.negated);
 }
 
+static bool is_column_or_const(const struct expr *e)
+{
+    return e->kind == EXPR_COLUMN || e->kind == EXPR_OUTER || is_const(e);
+}
+
+/* An inlined function that takes a table's row has (ROW(t.a, t.b)).a, which no index serves. */
+static void simplify_field(struct expr **e)
+{
+    const struct expr *x = *e, *row = x->field.record;
+
+    if (x->field.value != NULL || row->kind != EXPR_ROW ||
+        (size_t)x->field.position >= row->list.count)
+        return;
+    for (size_t i = 0; i < row->list.count; i++)
+        if (!is_column_or_const(row->list.args[i]))
+            return;
+    if (row->list.args[x->field.position]->type == x->type &&
+        row->list.args[x->field.position]->collation == x->collation)
+        *e = row->list.args[x->field.position];
+}
+
 struct simplify_walk {
     struct level *lv;
     status        st;
@@ -306,6 +327,9 @@ static bool simplify_visit(struct expr **e, void *ctx)
         break;
     case EXPR_CAST:
         simplify_cast(w->lv, e);
+        break;
+    case EXPR_FIELD:
+        simplify_field(e);
         break;
     case EXPR_NULL_TEST:
         simplify_null_test(w->lv, e);
