@@ -88,3 +88,38 @@ ingests() { curl -s "http://127.0.0.1:$HTTP_PORT/metrics" | awk '/^storage_inges
     serves() { [ "$(on 3 'select count(*), sum(v - k), max(k) from t')" = "$((rows / 3 * 2))|0|$((rows - 1))" ]; }
     until_true 20 serves
 }
+
+@test "in a cluster a single statement runs again if a stall costs it its locks" {
+    local client signal
+    LINERA_CLUSTER=$BATS_TEST_TMPDIR/cluster
+    linera-cluster start --nodes 3 --dir "$LINERA_CLUSTER" -- --user postgres --log-level warn --sql-memory 64MiB >/dev/null 3>&-
+    await_replicas
+    lead_from 1
+    on 1 'create table t (k int primary key, v int, pad text); alter role postgres set linera.retry_timeout = 1'
+    has_lock() { [ "$(on 1 "select count(*) > 0 from pg_locks where relation = 't'::regclass")" = t ]; }
+    # The gateway stalls until the leaseholder has given its table lock to another transaction.
+    stall_gateway() {
+        until_true 60 has_lock
+        kill -STOP "$(field_of 2 pid)"
+        until_true 60 on 1 'begin; lock table t nowait; commit'
+        kill -CONT "$(field_of 2 pid)"
+    }
+    lines() { seq "$1" "$2" | sed 's/$/\t0\t'"$(printf %0100d 0)/"; }
+
+    signal=$BATS_TEST_TMPDIR/signal
+    { lines 1 $rows && until_true 120 test -e "$signal" && lines $((rows + 1)) $((2 * rows)); } | on 2 'copy t from stdin' 300s 3>&- &
+    client=$!
+    stall_gateway
+    touch "$signal"
+    wait $client
+    [ "$(on 3 'select count(*), sum(k) from t')" = "$((2 * rows))|$((rows * (2 * rows + 1)))" ]
+
+    # The extended protocol, at READ COMMITTED.
+    on 1 'create function slow() returns int language sql as $$ select 0 from pg_sleep(4) $$'
+    echo 'insert into t values (0, slow())' >"$BATS_TEST_TMPDIR/script"
+    PGOPTIONS='-c default_transaction_isolation=read\ committed' client_of 2 pgbench -n -M prepared -t 1 -f "$BATS_TEST_TMPDIR/script" 3>&- &
+    client=$!
+    stall_gateway
+    wait $client
+    [ "$(on 3 'select count(*) from t where k = 0')" = 1 ]
+}

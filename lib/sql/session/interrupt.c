@@ -280,10 +280,12 @@ uint64_t session_retry_deadline(const struct sql_session *s)
 
 bool session_may_retry(struct sql_session *s, const struct retry *retry, status st)
 {
+    enum { UNTIMED_RETRIES = 3 }; /* after lost locks; one attempt of a load may take minutes */
+
     if (!retry_allows(retry, st))
         return false;
     /* Yielding to a schema change replaces PostgreSQL's lock wait, which has no limit. */
-    if (s->context.busy_table != 0)
+    if (s->context.busy_table != 0 || (txn_is_lock_loss(st) && retry->count < UNTIMED_RETRIES))
         s->retry_until_us = 0;
     else if (s->retry_until_us == 0)
         s->retry_until_us = session_retry_deadline(s);

@@ -37,6 +37,7 @@ struct replay {
     bool              off;   /* this transaction cannot be replayed */
     bool              has_opening;
     struct txn_modes  opening;
+    bool              is_single;  /* its only step is a write that Sync follows */
     bool              has_undone; /* a step is ROLLBACK TO */
     bool              running;
     slice             text;     /* of the step that is being replayed */
@@ -86,7 +87,7 @@ void replay_reset(struct sql_session *s)
     s->context.values = s->is_alone ? NULL : r->values;
     r->drawn_in = 0;
     r->retry = (struct retry){0};
-    r->off = r->retrying = r->has_opening = r->has_undone = false;
+    r->off = r->retrying = r->has_opening = r->has_undone = r->is_single = false;
 }
 
 void replay_new_transaction(struct sql_session *s)
@@ -191,7 +192,10 @@ void replay_note(struct sql_session *s, const PgQuery__Node *node, slice text, s
     if (r->off)
         return;
     r->has_undone |= statement_is(node, STATEMENT_ROLLBACK_TO);
-    if (s->block == BLOCK_FAILED || txn_isolation(s->txn) == TXN_READ_COMMITTED ||
+    r->is_single = r->count == 0 && s->block == BLOCK_IMPLICIT && x != NULL &&
+                   txn_has_writes(s->txn) && sink_sync_follows(s->sink);
+    if (s->block == BLOCK_FAILED ||
+        (txn_isolation(s->txn) == TXN_READ_COMMITTED && !r->is_single) ||
         s->context.touched_outside || (node != NULL && !is_repeatable(node)) ||
         !has_capacity(r, x != NULL ? arena_size(x->run.arena) : text.size))
         replay_off(s);
@@ -339,9 +343,9 @@ static bool may_replay(struct sql_session *s, status st, const PgQuery__Node *no
      * the savepoints. */
     if (r->has_undone && s->savepoints != NULL && !is_commit)
         return false;
-    if (r->count > 0 && txn_is_lock_loss(st))
-        return false; /* the client may have relied on the locks of earlier statements */
-    if (r->count == 0 && s->txn == NULL) /* a procedure's first COMMIT may have failed */
+    if (txn_is_lock_loss(st) && (r->count > 0 || s->block == BLOCK_IMPLICIT))
+        return r->count == 0 || r->is_single; /* else the client may have relied on its locks */
+    if (r->count == 0 && s->txn == NULL)      /* a procedure's first COMMIT may have failed */
         return statement_is(node, STATEMENT_CALL) || statement_is(node, STATEMENT_DO);
     return r->count > 0 || txn_isolation(s->txn) != TXN_READ_COMMITTED;
 }

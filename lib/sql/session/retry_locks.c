@@ -68,7 +68,7 @@ void retry_locks_note_loss(struct sql_session *s, status st, bool stays_open)
         readset_init(&l->reads, s->heap);
         l->last_loss_us = now_us;
     }
-    if (status_code(st) == ST_SERIALIZATION && s->context.busy_table == 0)
+    if (status_code(st) == ST_SERIALIZATION && s->context.busy_table == 0 && !txn_is_lock_loss(st))
         l->losses += now_us - l->last_loss_us >= SLOW_US ? SLOW_LOSSES : 1;
     l->last_loss_us = now_us;
     l->stays_open = stays_open;

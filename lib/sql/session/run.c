@@ -6,6 +6,7 @@
 #include "sql/parse/respell.h"
 #include "sql/session/commands/slots.h"
 #include "sql/session/portal_run.h"
+#include "sql/session/copy_input.h"
 #include "sql/session/retry_locks.h"
 #include "sql/session/session_internal.h"
 #include "sql/session/monitor/conflicts.h"
@@ -204,6 +205,7 @@ static inline status run_attempts(struct sql_session *s, struct request *q)
         st = q->attempt(s, q);
         if (st_ok(st))
             return st;
+        s->is_final |= s->copy_input != NULL && !copy_input_may_repeat(s->copy_input, &mark);
         if (UNLIKELY(s->is_final))
             replay_off(s);
         else
@@ -486,10 +488,17 @@ static inline status run_simple(struct sql_session *s, struct request *q)
 static status run_parsed(struct sql_session *s, const struct parse_statement *stmt)
 {
     struct request q = {.attempt = attempt_parsed, .node = stmt->node, .text = stmt->text};
+    bool           is_whole = !s->is_multi && s->block == BLOCK_NONE;
+    status         st;
 
-    q.is_alone = !s->is_multi && s->block == BLOCK_NONE &&
-                 (statement_kind(stmt->node)->flags & KIND_RESTARTS) != 0;
-    return status_shift(run_simple(s, &q), stmt->characters_before);
+    if (is_whole && statement_is(stmt->node, STATEMENT_COPY_FROM))
+        s->copy_input = copy_input_new(s);
+    q.is_alone = s->copy_input != NULL ||
+                 (is_whole && (statement_kind(stmt->node)->flags & KIND_RESTARTS) != 0);
+    st = run_simple(s, &q);
+    copy_input_free(s->copy_input);
+    s->copy_input = NULL;
+    return status_shift(st, stmt->characters_before);
 }
 
 /* ---- statements with a cached shape (normalised text) ---- */

@@ -326,6 +326,7 @@ struct sql_session {
     struct advisory_locks     advisory;
     struct notifier          *notifier;            /* NULL before its first use */
     status                    end_reason;          /* of session_end(); owned */
+    struct copy_input        *copy_input;          /* of the running statement; or NULL */
     bool                      is_final;            /* the running statement must not be retried */
     bool                      is_alone;            /* it is a whole transaction, and can restart */
     bool                      has_lost_savepoints; /* through a failed replay */

@@ -6,6 +6,7 @@
 #include "sql/sequence/sequence.h"
 #include "sql/ddl/temporary.h"
 #include "sql/session/commands/utility.h"
+#include "sql/session/copy_input.h"
 #include "sql/types/type.h"
 
 /* ---- generated rows ---- */
@@ -49,6 +50,8 @@ status utility_copy(struct sql_session *s, struct utility_call *u)
 {
     struct copy_client client = {&s->context, s->sink, s->recoder.encoding, note_copy_plan};
 
+    if (s->copy_input != NULL && u->node->copy_stmt->is_from)
+        client.sink = copy_input_sink(s->copy_input);
     TRY_RETURN(copy_run(&client, u->node->copy_stmt, u->text, &u->rows));
     s->statement_rows = u->rows;
     return STATUS_OK;
