@@ -15,7 +15,7 @@
 enum {
     FLUSH_US = 15 * 1000 * 1000,
     STALLED_US = 3 * 1000 * 1000, /* for an archive whose steps fail */
-    LOOKUP_US = 1000 * 1000,      /* while this node knows of no archive */
+    LOOKUP_US = 5 * 1000 * 1000,  /* while this node knows of no archive; outlasts a failover */
     CONFIRM_US = 3 * 1000 * 1000, /* for all nodes to pause */
     LINGER_US = 1000 * 1000,
     POLL_US = 50 * 1000,

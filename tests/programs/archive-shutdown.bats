@@ -35,6 +35,19 @@ start_archiving_cluster() {
     restored_rows defaultdb 30
 }
 
+@test "nodes that stop while the leaseholder is stalled archive the last commits" {
+    start_archiving_cluster
+    local stalled node
+    stalled=$(field_of 1 pid)
+    kill -STOP "$stalled"
+    kill "$(field_of 2 pid)" "$(field_of 3 pid)"
+    sleep 1.5 # the fault
+    kill -CONT "$stalled"
+    kill "$stalled"
+    for node in 1 2 3; do soon has_stopped "$node"; done
+    restored_rows defaultdb 30
+}
+
 @test "a node that does not run the archive waits for it too" {
     start_archiving_cluster
     owner=$(json '.jobs[] | select(.kind == "archive").node' job list)
