@@ -268,6 +268,9 @@ bool             txn_locks_spans(const struct txn *t);
  * keys of one index. If no other transaction has locked or changed anything there, one span lock
  * and one refresh cover all of them. */
 status MAY_YIELD txn_lock_seen_span(struct txn *t, slice first, slice last) MUST_CHECK;
+/* Only the lock of such a span. It is not granted if another transaction may have a lock there. */
+status MAY_YIELD txn_try_lock_span(struct txn *t, slice first, slice last, bool *is_granted)
+    MUST_CHECK;
 
 /* For a lock that may turn out to be unnecessary: txn_unlock_since() releases all locks taken after
  * the mark. No write or savepoint may come between the two calls. Reads stay in the read set. */

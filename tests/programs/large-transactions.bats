@@ -38,6 +38,17 @@ ingests() { curl -s "http://127.0.0.1:$HTTP_PORT/metrics" | awk '/^storage_inges
     [ "$(q 'select count(*), count(*) filter (where k % 6 in (1, 5)) from t')" = "$((rows / 3))|$((rows / 3))" ]
 }
 
+@test "a large DELETE frees its unique keys, and an insert of one waits for it" {
+    start_node "$BATS_TEST_TMPDIR/store"
+    q "create table t (k int primary key, v int unique); insert into t select i, i * 7919 % $rows from generate_series(1, $rows) i"
+    run psql -X -qAt -c begin -c 'delete from t where k > 100' -c "insert into t values (-1, $((50000 * 7919 % rows)))" \
+        -c "\\! psql -X -c 'set lock_timeout = 100' -c 'insert into t values (0, $((55000 * 7919 % rows)))'" -c commit
+    [[ $output == *'lock timeout'* ]]
+    q "insert into t values (0, $((55000 * 7919 % rows)))"
+    [ "$(q 'set enable_seqscan = off; select count(*) from t where v >= 0')" = 102 ]
+    linera-admin range check --http "127.0.0.1:$HTTP_PORT"
+}
+
 @test "row locks are escalated when memory is short, although the writes are small" {
     start_node "$BATS_TEST_TMPDIR/store" --sql-memory 9MiB
     q "create table t (k int primary key, v int, pad text); $fill"

@@ -277,7 +277,7 @@ status table_delete(struct table *t, const struct table_row *old) MUST_CHECK;
 status MAY_YIELD table_write_covered(struct table *t, struct table_row *row, bool deletes)
     MUST_CHECK;
 /* Between these two calls, only table_delete() may change the table. It may defer the removal of
- * non-unique entries, to write them in sorted order. The second call is allowed without the
+ * index entries, to write them in sorted order. The second call is allowed without the
  * first. */
 void             table_gather_removals(struct table *t);
 status MAY_YIELD table_finish_removals(struct table *t) MUST_CHECK;

@@ -32,6 +32,7 @@ struct table {
     struct buf                   key, value, key_old, value_old; /* being built */
     struct entry_batch           removals; /* its arena is NULL unless removals are batched */
     size_t                       removals_budget; /* bytes that may still be batched */
+    struct entry_batch           unique_removals; /* those that are not locked yet */
     struct region_partitions     local_first;     /* all region partitions; computed on demand */
     /* table_prefetch.c */
     struct txn_duplicate_handler objector;
@@ -93,6 +94,9 @@ status duplicate_in_build(struct table *t, const struct index_layout *ix, const 
 
 /* Remove a non-unique entry. The lock on its row protects it. */
 status MAY_YIELD remove_covered(struct table *t, slice key) MUST_CHECK;
+/* Remove t->key_old, which is the key of `e`. */
+status MAY_YIELD remove_old_entry(struct table *t, const struct index_layout *ix,
+                                  const struct entry *e) MUST_CHECK;
 
 bool is_arbiter(const struct index_desc *ix, const struct table_arbiters *arbiters);
 

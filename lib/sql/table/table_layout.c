@@ -282,6 +282,7 @@ void table_close(struct table *t)
         return;
     arena_free(t->scratch);
     arena_free(t->removals.arena);
+    arena_free(t->unique_removals.arena);
     buf_deinit(&t->key);
     buf_deinit(&t->value);
     buf_deinit(&t->key_old);

@@ -497,61 +497,13 @@ status table_duplicate_error(struct table *t, size_t index, slice key, slice val
 
 /* ---- deleting and updating ---- */
 
-void table_gather_removals(struct table *t)
-{
-    if (t->removals.arena != NULL)
-        return;
-    t->removals = (struct entry_batch){.arena = arena_new(arena_heap(t->arena), t->c->account)};
-    t->removals_budget = table_chunk_size(t->c) / 2;
-}
-
-/* A transaction's write buffer accepts keys several times faster in sorted order. */
-status table_finish_removals(struct table *t)
-{
-    slice key, value;
-
-    if (t->removals.arena == NULL)
-        return STATUS_OK;
-    entry_batch_sort(&t->removals, t->c->env);
-    for (size_t i = 0; i < t->removals.count; i++) {
-        (void)entry_batch_get(&t->removals, i, &key, &value);
-        TRY_RETURN(txn_write_covered(t->txn, key, SLICE_EMPTY));
-        TRY_RETURN(sql_maybe_yield(t->c));
-    }
-    arena_free(t->removals.arena);
-    t->removals.arena = NULL;
-    return STATUS_OK;
-}
-
-status remove_covered(struct table *t, slice key)
-{
-    size_t size;
-
-    if (t->removals.arena == NULL)
-        return txn_write_covered(t->txn, key, SLICE_EMPTY);
-    size = entry_batch_add(&t->removals, key, SLICE_LIT(""), false);
-    t->removals_budget -= MIN(size, t->removals_budget);
-    if (t->removals_budget > 0)
-        return STATUS_OK;
-    TRY_RETURN(table_finish_removals(t));
-    table_gather_removals(t);
-    return STATUS_OK;
-}
-
-/* Remove t->key_old. Only a unique key can be written by transactions that do not write its row. */
-static status remove_entry(struct table *t, const struct index_layout *ix, const struct entry *e)
-{
-    return entry_key_is_unique(ix, e->has_null) ? txn_delete(t->txn, buf_slice(&t->key_old))
-                                                : remove_covered(t, buf_slice(&t->key_old));
-}
-
 static status delete_entry(struct table *t, const struct index_layout *ix, const struct entry *e,
                            const struct table_row *row)
 {
     buf_reset(&t->key_old);
     buf_reset(&t->value_old);
     entry_encode(t->layout, ix, e, row, &t->key_old, &t->value_old);
-    return remove_entry(t, ix, e);
+    return remove_old_entry(t, ix, e);
 }
 
 static status delete_primary(struct table *t, slice row_key)
@@ -596,7 +548,7 @@ static status update_entry(struct table *t, size_t index, const struct table_row
     if (before.exists)
         entry_encode(t->layout, ix, &before, old, &t->key_old, &t->value_old);
     if (!after.exists)
-        return before.exists ? remove_entry(t, ix, &before) : STATUS_OK;
+        return before.exists ? remove_old_entry(t, ix, &before) : STATUS_OK;
     buf_reset(&t->key);
     buf_reset(&t->value);
     entry_encode(t->layout, ix, &after, row, &t->key, &t->value);
@@ -607,7 +559,7 @@ static status update_entry(struct table *t, size_t index, const struct table_row
         return txn_put(t->txn, buf_slice(&t->key), buf_slice(&t->value));
     }
     if (before.exists)
-        TRY_RETURN(remove_entry(t, ix, &before));
+        TRY_RETURN(remove_old_entry(t, ix, &before));
     if (!entry_key_is_unique(ix, after.has_null))
         return txn_put_entry(t->txn, buf_slice(&t->key), buf_slice(&t->value));
     TRY_RETURN(insert_unique(t, ix, &existing));

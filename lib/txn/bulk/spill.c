@@ -508,6 +508,16 @@ bool txn_locks_spans(const struct txn *t)
     return t->spilled != NULL && !t->spilled->has_only_loads;
 }
 
+status txn_try_lock_span(struct txn *t, slice first, slice last, bool *is_granted)
+{
+    *is_granted = false;
+    TRY_RETURN(txn_enter(t));
+    if (txn_is_private(t, first) || speculates(t))
+        return STATUS_OK;
+    TRY_RETURN(txn_flush_locks(t));
+    return txn_fail(t, kv_lock_span(t->system->kv, &t->kv, first, last, is_granted));
+}
+
 /* A write from another node may be ahead of this node's clock, so the search has no upper limit. */
 status spill_lock_span(struct txn *t, struct kv_span span, bool *is_claimed)
 {

@@ -11,6 +11,7 @@
 #include "sql/catalog/statistics.h"
 #include "sql/exec/modify/bulk_load.h"
 #include "sql/exec/modify/modify_internal.h"
+#include "sql/knobs.h"
 #include "sql/sequence/sequence.h"
 #include "sql/value_log.h"
 #include "sql/write/published.h"
@@ -453,12 +454,12 @@ static status take_batch(struct modify_op *o, const struct batch *b, status *res
  * also commits as a large transaction. */
 static status adapt_to_size(struct modify_op *o)
 {
-    enum { GATHER_FROM = 1024, BULK_FROM = 32768 };
+    enum { BULK_FROM = 32768 };
     bool writes_files;
 
-    if (o->plan->kind != QUERY_DELETE || o->row_count < GATHER_FROM || o->is_large ||
-        write_fires_any(o->target) || write_fires_any(o->named.target) || o->is_view ||
-        o->op.x->c->settings.no_bulk_deletes)
+    if (o->plan->kind != QUERY_DELETE || !KNOB_REACHED(o->row_count, GATHERING_DELETE_ROWS_MIN) ||
+        o->is_large || write_fires_any(o->target) || write_fires_any(o->named.target) ||
+        o->is_view || o->op.x->c->settings.no_bulk_deletes)
         return STATUS_OK;
     if (!o->has_writing_cte && !o->op.x->eval.is_order_sensitive && !o->plan->has_members)
         table_gather_removals(write_target_table(o->target));
