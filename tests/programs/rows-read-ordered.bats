@@ -35,6 +35,12 @@ reads_at_most() {
 # blocks_read QUERY [SETUP]: the size of all keys and rows that it reads, in units of 8 kB.
 blocks_read() { q "${2:-}; explain (analyze, buffers, format json) $1" | jq '.[0].Plan."Shared Hit Blocks"'; }
 
+@test "a sort by the results of a set-returning function is incremental after an indexed key" {
+    shop
+    reads_at_most 100 'select id, generate_series(1, total % 3) n from orders order by at, n desc limit 10'
+    reads_at_most 100 'select * from (select at, unnest(array[id, total]) from orders) s order by at desc limit 10'
+}
+
 @test "groups that may all be dropped are not fetched row by row" {
     shop
     q 'create table narrow as select id, user_id, total from orders; create index on narrow (user_id); analyze narrow'

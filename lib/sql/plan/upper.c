@@ -139,6 +139,29 @@ static struct plan_node *plan_grouped_sets(struct level *lv, struct plan_node *n
     return project_sets(&w, n);
 }
 
+/* The sets are expanded before the sort. Under a LIMIT, the sort can be incremental if its leading
+ * keys do not depend on them. */
+static struct path_set expanded_paths(struct level *lv, const struct path_set *paths)
+{
+    struct path_set   out = {0};
+    struct demand     d = {.order.keys = lv->result.order.keys, .rows = lv->result.rows};
+    struct plan_node *n;
+
+    path_offer(lv, &out, plan_set_calls(lv, path_cheapest(paths), false));
+    while (d.order.count < lv->result.order.count && is_plain_key(d.order.keys[d.order.count].expr))
+        d.order.count++;
+    if (d.rows == 0 || d.order.count == 0 || lv->q->distinct || lv->q->distinct_on_count > 0)
+        return out;
+    n = best_ordered(lv, paths, d);
+    if (sorts_all(n))
+        return out;
+    n = plan_set_calls(lv, n, false);
+    n->order = d.order.keys;
+    n->order_count = d.order.count;
+    path_offer(lv, &out, n);
+    return out;
+}
+
 /* Whether sets are expanded after the sort. They are, unless ORDER BY, DISTINCT or GROUP BY uses
  * them. This follows PostgreSQL, and determines which rows DISTINCT ON and LIMIT keep. */
 static bool sets_come_last(const struct query *q)
@@ -601,12 +624,8 @@ status plan_upper(struct level *lv, struct path_set *paths, struct plan_node **o
     }
     if (q->has_windows)
         last = window_paths(lv, &last);
-    if (q->has_set_calls && !sets_come_last(q)) {
-        struct plan_node *n = plan_set_calls(lv, path_cheapest(&last), false);
-
-        last = (struct path_set){0};
-        path_offer(lv, &last, n);
-    }
+    if (q->has_set_calls && !sets_come_last(q))
+        last = expanded_paths(lv, &last);
     if (q->distinct_on_count > 0)
         last = plan_distinct_on(lv, &last);
     else if (q->distinct)

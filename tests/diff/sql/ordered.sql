@@ -218,3 +218,8 @@ fetch 2 from grouped;
 fetch 2 from skipping;
 select * from o order by at, id limit 2 offset 1100;
 rollback;
+-- Sets that are expanded before an incremental sort.
+select at, id, generate_series(1, id % 3) g from o order by at, g desc, id limit 7 offset 2;
+select at, unnest(array[u, id]) x from o order by at desc nulls last, x limit 6;
+select at, count(*), generate_series(1, 2) g from o group by at order by at, g desc limit 5;
+select at from (select at, unnest(array[u, id]) from o) s order by at limit 5;
