@@ -1,8 +1,8 @@
 /* Applies ENTRY_FILE, whose parts (parts.c) form a sorted file (storage/sorted_file.h).
  *
- * A fiber of its own ingests the file, so that only this range waits for the disk. The applier then
- * meets the entry again, deletes the parts, and advances the applied index. After a crash or a halt
- * in between, the file is ingested again, which changes nothing.
+ * A fiber of its own ingests the file, so that only this range waits while the table is written.
+ * The applier then meets the entry again, deletes the parts, and advances the applied index. After a
+ * crash or a halt in between, the file is ingested again, which changes nothing.
  *
  * If no SSTable can be written, the entries go to the memtable. Otherwise a full disk would keep the
  * range from applying the deletion that frees it. */

@@ -722,6 +722,9 @@ static status recover_base(struct engine *e, struct durable *d, uint64_t *sequen
     if (!manifest_exists(e->env, l->path))
         return check_no_tables(l);
     TRY_RETURN(manifest_open(e->env, &o, &l->set, &l->manifest));
+    /* The replay may restore a version that an ingested tombstone hides. Until it has, nothing
+     * would keep a compaction from dropping that tombstone. */
+    gc_map_deinit(&l->set.gc);
     *sequence = MAX(l->set.log_sequence, *sequence);
     return check_tables(l);
 }
