@@ -101,18 +101,19 @@ ingests() { curl -s "http://127.0.0.1:$HTTP_PORT/metrics" | awk '/^storage_inges
 }
 
 @test "in a cluster a single statement runs again if a stall costs it its locks" {
-    local client signal
+    local client signal table=t
     LINERA_CLUSTER=$BATS_TEST_TMPDIR/cluster
     linera-cluster start --nodes 3 --dir "$LINERA_CLUSTER" -- --user postgres --log-level warn --sql-memory 64MiB >/dev/null 3>&-
     await_replicas
     lead_from 1
     on 1 'create table t (k int primary key, v int, pad text); alter role postgres set linera.retry_timeout = 1'
-    has_lock() { [ "$(on 1 "select count(*) > 0 from pg_locks where relation = 't'::regclass")" = t ]; }
-    # The gateway stalls until the leaseholder has given its table lock to another transaction.
+    has_lock() { [ "$(on 1 "select count(*) > 0 from pg_locks where relation = '$table'::regclass")" = t ]; }
+    # The gateway stalls until the leaseholder has given its table lock to another transaction, and the arguments have run.
     stall_gateway() {
         until_true 60 has_lock
         kill -STOP "$(field_of 2 pid)"
-        until_true 60 on 1 'begin; lock table t nowait; commit'
+        until_true 60 on 1 "begin; lock table $table nowait; commit"
+        "$@"
         kill -CONT "$(field_of 2 pid)"
     }
     lines() { seq "$1" "$2" | sed 's/$/\t0\t'"$(printf %0100d 0)/"; }
@@ -124,6 +125,22 @@ ingests() { curl -s "http://127.0.0.1:$HTTP_PORT/metrics" | awk '/^storage_inges
     touch "$signal"
     wait $client
     [ "$(on 3 'select count(*), sum(k) from t')" = "$((2 * rows))|$((rows * (2 * rows + 1)))" ]
+
+    # The client of a COPY ends during the stall.
+    on 1 'create table checked (k int primary key, v int, pad text);
+          create function pass() returns trigger language plpgsql as $$ begin return new; end $$;
+          create trigger pass before insert on checked for each row execute function pass()'
+    mkfifo "$signal.lines"
+    psql -X "postgresql://postgres@$(field_of 2 sql)/defaultdb" -c 'copy checked from stdin' <"$signal.lines" 3>&- &
+    client=$!
+    exec 7>"$signal.lines"
+    lines 1 500 >&7
+    is_copying() { [ "$(on 1 "select count(*) from pg_stat_activity where query like 'copy checked%'")" = "$1" ]; }
+    until_true 60 is_copying 1
+    table=checked stall_gateway kill -KILL $client
+    exec 7>&-
+    until_true 60 is_copying 0
+    [ "$(on 3 'select count(*) from checked')" = 0 ]
 
     # The extended protocol, at READ COMMITTED.
     on 1 'create function slow() returns int language sql as $$ select 0 from pg_sleep(4) $$'

@@ -39,6 +39,12 @@ static bool has_space(const struct copy_input *in)
     return available / FREE_FACTOR > in->size;
 }
 
+static void stop_keeping(struct copy_input *in)
+{
+    cursor_rows_free(in->pieces);
+    in->pieces = NULL;
+}
+
 static void keep_last(struct copy_input *in)
 {
     datum         value = {.s = buf_slice(&in->last)};
@@ -49,10 +55,8 @@ static void keep_last(struct copy_input *in)
     st = cursor_rows_add(in->pieces,
                          &(struct batch){.rows = 1, .column_count = 1, .columns = &column});
     in->position = ++in->count;
-    if (!st_ok(st) || !has_space(in)) {
-        cursor_rows_free(in->pieces);
-        in->pieces = NULL;
-    }
+    if (!st_ok(st) || !has_space(in))
+        stop_keeping(in);
     st_clear(st);
     buf_reset(&in->last);
 }
@@ -86,6 +90,8 @@ static status next_chunk(struct result_sink *k, slice *out)
         return STATUS_NO_DATA;
     st = in->s->sink->copy_in_read(in->s->sink, out);
     in->has_ended = !st_ok(st);
+    if (in->has_ended && st != STATUS_NO_DATA)
+        stop_keeping(in); /* a conflict may replace this error, and a retry would commit a part */
     for (slice rest = st_ok(st) ? *out : SLICE_EMPTY; rest.size > 0 && in->pieces != NULL;) {
         size_t size = MIN(rest.size, PIECE_SIZE - in->last.size);
 
