@@ -143,3 +143,11 @@ select array_agg(1 order by notes) from notes;
 select rank() over (order by v) from notes;
 select j from notes order by row(j::text, j);
 create view of_records as select array[row(1, 2)] as a;
+-- Fields of a row that is a key of GROUP BY.
+create table grouped_rows (a int, b int);
+insert into grouped_rows values (1, 2), (1, 2), (3, null);
+create function first_field(grouped_rows) returns int language sql immutable as 'select $1.a';
+select (r).a, count(*) from (select t as r from grouped_rows t) s group by r order by 1;
+select (row(a, b)).f1 from grouped_rows group by row(a, b) having (row(a, b)).f2 > 0;
+select first_field(t), count(*) from grouped_rows t group by t order by 1;
+select (row(a, b)).f1, a from grouped_rows group by grouping sets (row(a, b), a) order by 1, 2;

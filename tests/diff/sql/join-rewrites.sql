@@ -221,3 +221,16 @@ select x, y, (x, y) not in (values (1, 1), (null, 2), (3, 3), (4, null), (5, 5))
 -- ANY of an empty array is false for a null too.
 select count(*) from (values (1), (2)) l (id) left join pairs r using (id) where not (r.d = any ('{}'));
 select count(*) from (values (1), (2)) l (id) full join pairs r using (id) where (r.d = any (array(select 1 where false))) = false;
+-- A side that takes keys, and contains another such side.
+create table na (id int primary key, x int, k int);
+create table nb (id int primary key, k int, c int, v int);
+create table few (id int, x int);
+insert into na select g, g % 1500, g % 2000 from generate_series(1, 3000) g;
+insert into nb select g, g % 2000, 1 + g % 3000, g from generate_series(1, 8000) g;
+insert into few values (1, 5), (2, 9), (3, -1);
+create index on na (x);
+create index on nb (k);
+analyze na, nb, few;
+select * from few f left join (na left join (select k, sum(v) s from nb group by k) g on g.k = na.k) on na.x = f.x;
+select * from few f left join (na left join (nb join na c on c.id = nb.c) on nb.k = na.k) on na.id = f.id;
+select * from few f left join ((select * from na where id < 200) a left join (nb join na c on c.id = nb.c) on nb.k = a.k) on a.id = f.id;

@@ -216,14 +216,16 @@ static bool contains(const struct plan_node *n, const struct plan_node *part)
     return n != NULL && (n == part || contains(n->left, part) || contains(n->right, part));
 }
 
-/* Two plans of a side must share no node, and a subquery has only one plan unless it takes keys. */
-static bool shares_subquery(const struct plan_node *n, const struct plan_node *other)
+/* Two plans of a side must share no node. A subquery has only one plan unless it takes keys. The
+ * inner side of another such loop is planned once, and has a second plan of its own. */
+static bool may_share_nodes(const struct plan_node *n, const struct plan_node *other)
 {
     if (n == NULL)
         return false;
     if (n->kind == PLAN_SUBQUERY_SCAN)
         return contains(other, n->left);
-    return shares_subquery(n->left, other) || shares_subquery(n->right, other);
+    return (n->kind == PLAN_NESTED_LOOP && n->join.repeats_query) ||
+           may_share_nodes(n->left, other) || may_share_nodes(n->right, other);
 }
 
 void note_keyed_side(struct level *lv, const struct join_args *j, struct plan_node *loop)
@@ -234,7 +236,8 @@ void note_keyed_side(struct level *lv, const struct join_args *j, struct plan_no
     loop->join.repeats_query = true;
     if (level_locks_rows(lv) || lv->p->c->settings.no_adaptive_joins ||
         lv->p->c->settings.no_hashjoin || whole->total >= COST_AVOIDED ||
-        !all_are_stable(&j->clauses) || shares_subquery(whole, loop->right))
+        !all_are_stable(&j->clauses) || may_share_nodes(whole, loop->right) ||
+        may_share_nodes(loop->right, whole))
         return;
     loop->join.look_up = ARENA_NEW(lv->p->a, struct look_up);
     *loop->join.look_up = (struct look_up){lv, j->clauses, j->left->rels, whole, j->right->rows};

@@ -258,12 +258,21 @@ static bool is_column_or_const(const struct expr *e)
     return e->kind == EXPR_COLUMN || e->kind == EXPR_OUTER || is_const(e);
 }
 
+/* Its groups provide the whole row, and not the columns. */
+static bool groups_by_row(const struct query *q)
+{
+    for (size_t i = 0; i < q->group_count; i++)
+        if (type_is_record(q->targets[q->group[i]].expr->type))
+            return true;
+    return false;
+}
+
 /* An inlined function that takes a table's row has (ROW(t.a, t.b)).a, which no index serves. */
-static void simplify_field(struct expr **e)
+static void simplify_field(const struct level *lv, struct expr **e)
 {
     const struct expr *x = *e, *row = x->field.record;
 
-    if (x->field.value != NULL || row->kind != EXPR_ROW ||
+    if (x->field.value != NULL || row->kind != EXPR_ROW || groups_by_row(lv->q) ||
         (size_t)x->field.position >= row->list.count)
         return;
     for (size_t i = 0; i < row->list.count; i++)
@@ -329,7 +338,7 @@ static bool simplify_visit(struct expr **e, void *ctx)
         simplify_cast(w->lv, e);
         break;
     case EXPR_FIELD:
-        simplify_field(e);
+        simplify_field(w->lv, e);
         break;
     case EXPR_NULL_TEST:
         simplify_null_test(w->lv, e);
