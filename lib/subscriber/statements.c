@@ -96,6 +96,12 @@ static status store_options(struct statement *x)
     static const enum option missing[] = {TWO_PHASE, ORIGIN, FAILOVER, RUN_AS_OWNER};
 
     x->is_on[ORIGIN] = x->is_given[ORIGIN] && strcmp(x->texts[ORIGIN], "any") != 0;
+    if (x->is_on[RUN_AS_OWNER] && !x->is_on[CONNECT]) { /* pg_dump 16 adds it for older servers */
+        x->is_on[RUN_AS_OWNER] = false;
+        x->d.c->notice(x->d.c, "WARNING",
+                       status_new(ST_SUCCESS, "run_as_owner has no effect; rows are written as "
+                                              "the table's owner"));
+    }
     for (size_t i = 0; i < ARRAY_LEN(missing); i++)
         if (x->is_on[missing[i]])
             return status_new(ST_FEATURE_NOT_SUPPORTED,

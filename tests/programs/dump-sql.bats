@@ -66,6 +66,11 @@ NOTES
     grep 'CREATE SUBSCRIPTION.*secret' feed.sql
     run_sql -d copy -f feed.sql
     dump copy | diff feed.sql -
+    # This is how pg_dump 16 and later describe a subscription of version 15.
+    run -0 psql -X -d feed -c "create subscription n connection '' publication p with (connect = false, run_as_owner = true)"
+    [[ $output == *'run_as_owner has no effect'* ]]
+    run ! psql -X -d feed -v VERBOSITY=sqlstate -c 'alter subscription n set (run_as_owner = true)'
+    [[ $output == *0A000 ]]
     psql -X -At -d copy -c '\dRs+' | grep secret | diff - <(linera-sql -X -At -d copy -c '\dRs+')
     PGUSER=plain run -0 linera-sql -X -d copy -c '\dRs+'
     [[ $output == *'<insufficient privilege>'* && $output != *secret* ]]
