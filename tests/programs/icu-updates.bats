@@ -91,6 +91,8 @@ old_store() {
     shift_clock $(($(<made) + 60 - EPOCHSECONDS))
     shifted start_node n1
     export PGDATABASE=english
+    psql -X -q -v ON_ERROR_STOP=1 -f "$ROOT/tests/compat/494ce092/icu.sql"
+    psql -X -q -v ON_ERROR_STOP=1 -d coded -f "$ROOT/tests/compat/ef58dbba/icu.sql"
     q "$MAIL; $RANGED; create index by_n on mail (n); create index by_lower on mail (lower(address))"
 }
 is_verified() { [ "$(admin job list -F json | jq -r '.jobs[] | select(.kind == "index verification") | .state' | sort -u)" = succeeded ]; }
