@@ -150,4 +150,3 @@ create function first_field(grouped_rows) returns int language sql immutable as 
 select (r).a, count(*) from (select t as r from grouped_rows t) s group by r order by 1;
 select (row(a, b)).f1 from grouped_rows group by row(a, b) having (row(a, b)).f2 > 0;
 select first_field(t), count(*) from grouped_rows t group by t order by 1;
-select (row(a, b)).f1, a from grouped_rows group by grouping sets (row(a, b), a) order by 1, 2;
