@@ -10,6 +10,7 @@ static FILE *open_input(const char *path, const char *mode);
 #define fopen open_input
 #include "env/cgroup.c"
 #include "env/crash.c"
+#include "env/machine.c"
 #include "env/memory.c"
 #include "env/process.c"
 #undef fopen
@@ -64,7 +65,7 @@ static void read_proc(slice input)
 
     ASSERT(number_behind(slice_cstr(text), "\nVmRSS:") == 0 || strstr(text, "VmRSS") != NULL);
     ASSERT(crash_oom_kills() == 0 || memmem(text, input.size, "oom_kill ", 9) != NULL);
-    read_line("/proc/sys/kernel/random/boot_id", boot, sizeof boot);
+    env_boot_id(boot, sizeof boot);
     ASSERT(strchr(boot, '\n') == NULL && strncmp(boot, text, strlen(boot)) == 0);
 }
 
