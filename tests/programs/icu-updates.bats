@@ -85,6 +85,26 @@ updated() {
     refute uses early2 "select from ranged where w = '@'"
 }
 
+@test "a backup restores under another ICU, and its indexes wait for REINDEX under any ICU" {
+    other_icu MOVED
+    start_node store --backup-to "$PWD/backups"
+    q "create database english $ENGLISH"
+    PGDATABASE=english q "$MAIL; create table tags (t regclass, w text, unique (t, w)); insert into tags values ('mail', '@'), ('mail', 'b')"
+    admin backup create "$PWD/backups/a"
+    stop_node
+    LD_PRELOAD=$PWD/other-icu.so start_node restored --backup-to "$PWD/backups"
+    timeout 120 linera-admin restore "$PWD/backups/a" --http "http://127.0.0.1:$HTTP_PORT"
+    [ "$(outdated)" = 'mail_pkey tags_t_w_key' ]
+    stop_node
+    start_node restored
+    export PGDATABASE=english
+    [ "$(q "set enable_seqscan = off; select count(*) from tags where t = 'mail'::regclass and w = '@'")" = 1 ]
+    [ "$(state_of "insert into tags values ('mail', '@')")" = 55000 ]
+    q 'reindex database english'
+    [ "$(state_of "insert into tags values ('mail', '@')") $(outdated)" = '23505 ' ]
+    admin range check >/dev/null
+}
+
 # A cluster that is not finalized stores its indexes as the older release did.
 old_store() {
     zstd -dqc "$ROOT/tests/compat/1.0-beta/clean.tar.zst" | tar --warning=no-timestamp -xf -

@@ -8,6 +8,7 @@
 #include "sql/catalog/search.h"
 #include "sql/copier/internal.h"
 #include "sql/eval/eval.h"
+#include "sql/table/index_versions.h"
 #include "sql/table/table_feed.h"
 #include "sql/types/user.h"
 #include "txn/bulk/load.h"
@@ -484,7 +485,8 @@ static status copy_with_ids(struct translation *x, const struct table_desc *from
         bool is_computed = i == 0 || is_in_row_key || index_depends_on_ids(x, l, &l->indexes[i]);
         struct table_desc *t = is_computed ? &computed : &plain;
 
-        t->indexes[t->index_count++] = to->indexes[i];
+        if (i == 0 || !index_versions_are_abandoned(&to->indexes[i]))
+            t->indexes[t->index_count++] = to->indexes[i];
     }
     p->rows = p->size = 0;
     if (p->key_id == 0) {

@@ -587,6 +587,17 @@ static bool has_other_default_collator(const struct index_desc *x)
             strcmp(collator_version_or_missing(a, x->locale), x->collator_version) != 0);
 }
 
+void index_versions_abandon_foreign(struct arena *a, struct index_desc *x)
+{
+    if (icu_record_differs(x->versions) || has_other_default_collator(x))
+        set_verdict(a, x, VERIFIED_NO);
+}
+
+bool index_versions_are_abandoned(const struct index_desc *x)
+{
+    return has_line(x->versions, VERIFIED_NO);
+}
+
 bool index_versions_are_pending(const struct index_desc *x)
 {
     return has_line(x->versions, VERIFIED_PENDING) && !icu_record_differs(x->versions);

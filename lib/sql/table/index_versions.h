@@ -37,6 +37,11 @@ status MAY_YIELD index_versions_conclude(struct sql_context *c, struct arena *a,
                                          const struct table_desc *t, struct index_desc *x,
                                          bool has_passed) MUST_CHECK;
 
+/* If `x` was built with another ICU than this node's, record that its verification has failed. */
+void index_versions_abandon_foreign(struct arena *a, struct index_desc *x);
+/* Whether no node reads or writes its entries until REINDEX, whatever ICU it has. */
+bool index_versions_are_abandoned(const struct index_desc *x);
+
 /* Whether REINDEX must not change x->collates_fields, because foreign keys and exclusion
  * constraints search by bytes. */
 bool index_must_keep_bytes(const struct catalog_view *v, const struct table_desc *t,

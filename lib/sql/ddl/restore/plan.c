@@ -7,6 +7,7 @@
 #include "sql/catalog/named/operator.h"
 #include "sql/catalog/named/routine.h"
 #include "sql/ddl/restore/internal.h"
+#include "sql/table/index_versions.h"
 
 enum { FIRST_SCHEMAS = 16 }; /* "public" of a new store's databases, from OID_SCHEMA_PUBLIC on */
 
@@ -187,6 +188,13 @@ static status lock_match(const struct ddl *d, const struct item *it)
                             descriptor_label(d, it->old));
 }
 
+/* Entries that hold ids must be computed again, which needs the ICU that built the index. */
+static void abandon_foreign_indexes(struct arena *a, const struct table_desc *t)
+{
+    for (size_t i = 1; i < t->index_count; i++)
+        index_versions_abandon_foreign(a, &t->indexes[i]);
+}
+
 static status translate_item(struct catalog_restore *r, struct item *it)
 {
     SCOPED(arena) struct arena *a = arena_new(arena_heap(r->a), NULL);
@@ -199,6 +207,8 @@ static status translate_item(struct catalog_restore *r, struct item *it)
     object_encode(it->old.kind, it->old.oid, 1, it->old.any, &stored);
     TRY_RETURN(references_rewrite(&r->references, a, buf_slice(&stored), &rewritten));
     TRY_RETURN(foreign_decode(r->plan_arena, rewritten, &it->new));
+    if (it->use == ITEM_BROUGHT && it->new.kind == OBJECT_TABLE)
+        abandon_foreign_indexes(r->plan_arena, it->new.table);
     umap_put(&r->by_new, reference_key(reference_to(it->new.kind), it->new.oid), it);
     return STATUS_OK;
 }
