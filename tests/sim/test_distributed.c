@@ -595,13 +595,14 @@ static void lost_nodes(void **state)
 }
 
 /* The node dies as soon as its bucket is there. A bucket that is made again adds to the received
- * rows. */
+ * rows. Other allocations can make the kill come too early, so there are several rounds. */
 static void lost_buckets(void **state)
 {
     struct world *w = *state;
     size_t        replaced = 0;
 
-    for (size_t victim = 2; victim <= MACHINES; victim++) {
+    for (size_t i = 0; i < 3 * (MACHINES - 1); i++) {
+        size_t                    victim = 2 + i % (MACHINES - 1);
         const struct mem_account *pool = pool_of(w, victim);
         size_t                    before = pool->used;
         const struct lab_answer  *a;
@@ -834,7 +835,7 @@ static void several_workers(void **state)
          "update t set padding = (select string_agg(md5(k || ' ' || i), '') from "
          "generate_series(1, 30) i)");
     for (size_t machine = 1; machine <= MACHINES; machine++) {
-        const char *plan = explain(*state, machine, SUM);
+        const char *plan = explain(*state, machine, SUM " where k >= 0"); /* not the empty range */
 
         assert_int_equal(total_of(plan, "\"Rows Read\":"), ROWS);
         assert_true(total_of(plan, "\"Pieces\":") > 2 * RANGES);
