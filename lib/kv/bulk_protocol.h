@@ -37,7 +37,7 @@ static inline slice bulk_group(slice key)
     return group.size > 0 ? group : key_group(key);
 }
 
-/* Chunks are limited by weight, so that one that compresses well has not too many rows. */
+/* Limits a chunk by its uncompressed size too, which bounds its number of rows. */
 static inline size_t bulk_weight(size_t size, size_t batch_size)
 {
     return MAX(size, batch_size / 8);

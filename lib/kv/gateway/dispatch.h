@@ -55,7 +55,7 @@ void   dispatch_note_observed(struct kv *kv, struct kv_txn *t, uint64_t node, sl
 
 status MAY_YIELD dispatch_lock_span(struct kv *kv, struct kv_txn *t, slice first, slice last,
                                     bool *is_granted) MUST_CHECK;
-/* As bulk_condense_locks() and bulk_commit(). The store thread calls w->next. */
+/* As bulk_condense_locks() and bulk_commit(). The store thread reads w->runs. */
 status MAY_YIELD dispatch_condense_locks(struct kv *kv, struct bulk *b, struct kv_txn *t)
     MUST_CHECK;
 status MAY_YIELD dispatch_bulk_commit(struct kv *kv, struct bulk *b, struct kv_txn *t,

@@ -23,7 +23,7 @@ struct merge_options {
     const struct pick         *pick;
     size_t                     source_count;
     uint64_t                   table_size; /* target size of an output */
-    /* No output has keys both below one of these and from it on. Sorted; borrowed. */
+    /* Keys at which a new output begins. Sorted; borrowed. */
     const slice               *cuts;
     size_t                     cut_count;
     /* The GC thresholds that overlap the span, sorted and disjoint. Copied. */
