@@ -18,6 +18,8 @@
     X(APPLY_BATCH_SIZE, 256 << 10, 256, 16 << 10)                                                  \
     /* Sorted files that a store ingests concurrently. */                                          \
     X(INGESTED_FILES_MAX, 4, 1, 2)                                                                 \
+    /* The chance that a sorted file waits as if compactions were behind. */                       \
+    X(FILE_PAUSE_CHANCE, 0, 2, 4)                                                                  \
     /* Snapshots that a store receives concurrently. */                                            \
     X(INCOMING_SNAPSHOTS, 8, 1, 2)                                                                 \
     /* A larger snapshot is written to SSTables instead of the log. */                             \

@@ -11,6 +11,7 @@
  * Most seeds send even small chunks as sorted files, and some keep so little log that a restarted
  * node needs a snapshot.
  *
+ * A seed has about 26 simulated seconds of faults, or 5 with LINERA_SHORT or a planted bug.
  * LINERA_SEEDS=FROM..TO selects the seeds. */
 #include "tests/common/store_cluster.h"
 
@@ -21,6 +22,7 @@
 #include "kv/knobs.h"
 #include "range/intake.h"
 #include "range/keys.h"
+#include "range/knobs.h"
 #include "rpc/message.h"
 #include "rpc/version.h"
 #include "txn/bulk/load.h"
@@ -292,6 +294,7 @@ static status compare_times(const struct work *k)
 }
 
 static void freeze_for_good(struct sim *s, void *node);
+static void split_new_storage(struct sim *s, void *world);
 
 /* Whether it has committed. READ COMMITTED relies on its locks alone. */
 static bool run(struct cluster_node *n, work_fn *fn)
@@ -314,6 +317,8 @@ static bool run(struct cluster_node *n, work_fn *fn)
             w->has_frozen_commit = true;
             sim_after_us(w->c.sim, below(&k, 10 * MS), freeze_for_good, n);
         }
+        if (fn == load_sheet && below(&k, 2) == 0)
+            sim_after_us(w->c.sim, below(&k, 20 * MS), split_new_storage, w);
         st = txn_commit(k.t);
         w->raises_acknowledged += fn == raise_all && st_ok(st);
         w->raises_possible -=
@@ -456,6 +461,29 @@ static void change_main(struct env *env, void *arg)
     st_clear(st);
 }
 
+static void split_main(struct env *env, void *arg)
+{
+    struct cluster_node        *n = arg;
+    struct world               *w = CONTAINER_OF(n->c, struct world, c);
+    SCOPED(arena) struct arena *a = arena_new(env_heap(env), NULL);
+    slice             key = row_key(a, w->storage_last, 2 + sim_rand_below(w->c.sim, ROWS - 2));
+    struct range_info info;
+
+    if (stores_leaseholder(&w->c, key) == n && store_range_of(n->store, key, &info))
+        st_clear(store_split(n->store, info.desc->id, key, ++w->range_last));
+}
+
+/* During a commit, so that the split often overtakes a file that is waiting to be proposed. */
+static void split_new_storage(UNUSED struct sim *s, void *world)
+{
+    struct world *w = world;
+
+    for (size_t i = 1; i <= NODES; i++) {
+        if (w->c.nodes[i].store != NULL)
+            assert_st_ok(env_spawn(w->c.nodes[i].env, "split", split_main, &w->c.nodes[i], NULL));
+    }
+}
+
 static void start_again(struct sim *s, void *node)
 {
     (void)s;
@@ -575,10 +603,11 @@ static void run_seed(uint64_t seed, uint32_t bug, struct world *w)
                         .bug = (enum bulk_bug)(bug & ~(uint32_t)STORE_BUG_FILE_NO_BOUNDS),
                         .buffer_size = buffer_sizes[seed % ARRAY_LEN(buffer_sizes)],
                         .is_calm = bug == BULK_BUG_NONE && seed % 4 == 0,
-                        .faults_left = 25,
+                        .faults_left = bug == BULK_BUG_NONE ? (int)short_or_full(25, 130) : 25,
                         .range_last = 100,
                         .storage_last = LEDGER};
     KNOB(INGESTED_CHUNK_SIZE_MIN) = seed % 5 == 0 ? SIZE_MAX : ROW_SIZE;
+    KNOB(FILE_PAUSE_CHANCE) = seed % 3 == 0 ? 0 : 2;
     stores_open(&w->c, NODES, seed, &o);
     stores_await_up(&w->c);
     (void)stores_await_lease(&w->c, SLICE_EMPTY, 10 * (uint64_t)SECOND_US);

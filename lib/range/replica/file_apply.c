@@ -15,6 +15,7 @@ enum {
     BACKLOG_US = 1000 * 1000,     /* the longest wait of one file for compactions */
     FULL_US = 1000 * 1000,        /* how long a full disk is remembered */
     EXPANDED_SIZE_MAX = 64 << 20, /* beyond this, a follower waits for disk space */
+    RESERVED_SIZE_MAX = 16 << 20, /* allocated for a file before its parts are read */
 };
 
 struct ingestion {
@@ -28,8 +29,8 @@ void file_await_compactions(struct store *s)
 {
     uint64_t until_us = env_deadline(s->env, BACKLOG_US);
 
-    while (engine_is_backlogged(s->o.engine) && env_mono_us(s->env) < until_us &&
-           !store_is_ending(s) && !env_cancelled(s->env))
+    while ((engine_is_backlogged(s->o.engine) || KNOB_CHANCE(FILE_PAUSE_CHANCE)) &&
+           env_mono_us(s->env) < until_us && !store_is_ending(s) && !env_cancelled(s->env))
         st_clear(env_sleep_us(s->env, PAUSE_US));
 }
 
@@ -42,6 +43,9 @@ static status read_file(struct ingestion *g, struct buf *file)
 
     for (uint64_t i = 0; i < g->parts.count; i++) {
         TRY_RETURN(parts_read(r, &g->parts, i, file, &is_whole));
+        if (i == 0) /* parts have one size; the count is not validated yet */
+            (void)buf_reserve(file, MIN(file->size * MIN(g->parts.count - 1, (uint64_t)UINT16_MAX),
+                                        (uint64_t)RESERVED_SIZE_MAX));
         if (!is_whole)
             g->parts.count = i; /* delete only the parts that exist */
         env_yield(r->s->env);
