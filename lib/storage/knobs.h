@@ -12,6 +12,8 @@
     X(TABLE_SIZE, 32 << 20, 16 << 10, 512 << 10)                                                   \
     /* A level of this many tables gets tables of twice the size. */                               \
     X(LEVEL_TABLES, 512, 2, 8)                                                                     \
+    /* Tables that a level may have in excess before those of loads are merged. */                 \
+    X(SPARE_TABLES, 256, 1, 8)                                                                     \
     /* Caps the number of open table files. */                                                     \
     X(OPEN_TABLES_MAX, 1 << 20, 1, 4)                                                              \
     /* The default minimum size of the base level. */                                              \

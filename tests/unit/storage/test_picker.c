@@ -845,6 +845,40 @@ static void table_sizes(void **state)
     picker_deinit(&p);
 }
 
+/* Whether the picker merges some of this many adjacent tables of a fifth of the usual size. */
+static bool merges_small(unsigned count, hlc_ts global_ts)
+{
+    struct store s;
+    struct pick *pk;
+    bool         merges;
+
+    store_init(&s, 1, 10);
+    for (unsigned i = 0; i < count; i++) {
+        char              key[16];
+        struct table_meta t;
+
+        snprintf(key, sizeof key, "\001%04u", i);
+        t = plain_table(&s, LSM_LEVELS - 1, key, key);
+        t.size = TABLE_SIZE / 5;
+        t.global_ts = t.ts_min = t.ts_max = global_ts;
+        add_plain(&s, &t);
+    }
+    pk = picker_pick_garbage(&s.picker, s.set.current, NULL, 0);
+    merges = pk != NULL && pk->reason == PICK_SMALL;
+    if (pk != NULL)
+        pick_free(pk);
+    store_deinit(&s);
+    return merges;
+}
+
+static void loaded_tables(void **state)
+{
+    (void)state;
+    assert_true(merges_small(8, 0));
+    assert_false(merges_small(300, 77));
+    assert_true(merges_small(500, 77));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -857,6 +891,7 @@ int main(void)
         T("a store that shrinks keeps the order of sources", shrinking),
         T("level 0 is not kept waiting by the levels below", level0_first),
         T("idle work joins small tables and comes to an end", idle_work),
+        T("the small tables of a load stay until their level is crowded", loaded_tables),
         T("a table of old versions is rewritten once the threshold allows", old_versions),
         T("a clear is brought down to what it hides", clears_go_down),
         T("an ingested table is put above all that it overlaps", ingest_levels),

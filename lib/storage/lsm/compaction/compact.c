@@ -475,6 +475,18 @@ static void compaction_free(struct compaction *c)
     heap_free(c);
 }
 
+static void log_start(const struct lsm *l, const struct pick *p)
+{
+    static const char *const reasons[] = {
+        [PICK_LEVEL0] = "level 0",     [PICK_SIZE] = "size", [PICK_GARBAGE] = "garbage",
+        [PICK_SMALL] = "small tables", [PICK_SPAN] = "span", [PICK_OLD_KEY] = "old key"};
+
+    log_debug(env_log(l->base.env), p->is_move ? "moving tables" : "compacting tables",
+              kv_str("reason", reasons[p->reason]), kv_u64("level", p->level),
+              kv_u64("tables", p->input_count), kv_u64("output_level", p->output_level),
+              kv_u64("output_level_tables", p->below_count));
+}
+
 static status compact(struct lsm *l, struct pick *p, uint64_t drops)
 {
     struct compaction *c = compaction_new(l, p, drops);
@@ -482,6 +494,7 @@ static status compact(struct lsm *l, struct pick *p, uint64_t drops)
     status             st = STATUS_OK;
 
     plan_cuts(c);
+    log_start(l, p);
     pick_edit(p, &c->edit);
     if (p->may_use_ballast)
         durable_begin_ballast_use(l->log);

@@ -604,18 +604,28 @@ static bool is_cut(const struct pick *pk)
     return size > pk->grandparents_max_bytes;
 }
 
+static bool is_crowded(const struct picker *p, const struct version_level *l)
+{
+    uint64_t needed = l->size / picker_table_size(p, l->size);
+
+    return l->count > 2 * needed && KNOB_EXCEEDED(l->count - 2 * needed, SPARE_TABLES);
+}
+
 /* Picks adjacent tables that together do not exceed the target table size. Restarts and small loads
- * produce them. */
+ * produce them. So does every load in a cluster, and merging those would rewrite all its rows on
+ * each replica. So ingested tables wait until their level is crowded. */
 static struct pick *pick_small(const struct pick_context *c, unsigned level)
 {
     const struct version_level *l = &c->version->levels[level];
     struct pick                *pk = NULL;
+    bool                        takes_ingested = is_crowded(c->picker, l);
 
     for (size_t first = 0; first < l->count && pk == NULL;) {
         uint64_t size = 0;
         size_t   next = first;
 
         while (next < l->count && !pick_is_busy(c, l->tables[next]) &&
+               (takes_ingested || l->tables[next]->meta.global_ts == 0) &&
                size + l->tables[next]->meta.size <= c->picker->options.table_size)
             size += l->tables[next++]->meta.size;
         if (next - first >= SMALL_RUN)
