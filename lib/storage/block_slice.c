@@ -15,6 +15,26 @@ struct block_slice block_slice_take_below(struct block_slice *s, slice key)
     return below;
 }
 
+size_t block_slices_common_keys(const struct block_slice *a, const struct block_slice *b)
+{
+    size_t count = MIN(block_slice_count(a), block_slice_count(b));
+    slice  extra; /* of the longer prefix */
+
+    if (count == 0)
+        return 0;
+    if (a->block->prefix_size > b->block->prefix_size)
+        return block_slices_common_keys(b, a);
+    extra = slice_from(column_block_prefix(b->block), a->block->prefix_size);
+    for (size_t i = 1; i < count; i++) {
+        slice x = column_string(a->block, &a->block->keys, a->from + i);
+        slice y = column_string(b->block, &b->block->keys, b->from + i);
+
+        if (!slice_starts_with(x, extra) || !slice_eq(slice_from(x, extra.size), y))
+            return i;
+    }
+    return count;
+}
+
 status engine_iter_take(struct engine_iter *it, const struct block_slice_limits *limits,
                         struct engine_pins *pins, struct block_slice *out)
 {

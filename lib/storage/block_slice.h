@@ -39,6 +39,10 @@ static inline slice block_slice_prefix(const struct column_block *b)
  * are none and the first row has that key, drops that row. */
 struct block_slice block_slice_take_below(struct block_slice *s, slice key);
 
+/* Returns how many leading rows of the slices have the same keys. Unless one of them is empty, their
+ * first keys must be equal. */
+size_t block_slices_common_keys(const struct block_slice *a, const struct block_slice *b);
+
 struct block_slice_limits {
     hlc_ts ts;    /* no row is newer */
     slice  end;   /* exclusive upper bound of the keys; empty: none */

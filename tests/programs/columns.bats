@@ -28,6 +28,18 @@ sums() { [ "$(q "select count(*), sum(v), sum(k), count(distinct w) from $1 wher
     [ "$(q 'select v, right(w, 2) from t where k = 77777')" = '194.25|w2' ]
 }
 
+@test "rows that large updates have replaced are scanned by columns, with the versions of the snapshot" {
+    start_node "$STORE" "$SMALL"
+    load_table t
+    q 'update t set v = v + 1000'
+    between=$(q 'select clock_timestamp()')
+    q 'update t set v = v - 1000 where k % 20000 > 0; update t set v = v - 1000 where k % 20000 = 0'
+    before=$(column_rows)
+    sums t
+    [ "$(column_rows)" -gt $((before + 90000)) ]
+    [ "$(q "select count(*), min(v) from t as of system time '$between'")" = '100000|1000.00' ]
+}
+
 @test "linera-dump shows the version of a table and its column blocks, and doctor reports a damaged one" {
     local table block
     start_node "$STORE" "$SMALL"

@@ -20,9 +20,12 @@ struct block_slice_request {
     slice              end; /* exclusive upper bound of the keys; not empty */
     hlc_ts             ts_min, ts_max;
     size_t             count_max;
+    bool               only_peeks; /* the cursor stays at the first row */
     /* Results, initially zero. */
     struct block_slice block_slice;
     struct cached     *pinned;    /* the slice's block, until the cursor moves */
+    hlc_ts             least_ts;  /* no row of the slice is older */
+    size_t             shadowed;  /* older versions of its rows that were skipped */
     bool               must_stay; /* a writer of column blocks has left this entry in a row block */
 };
 

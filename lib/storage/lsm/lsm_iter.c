@@ -473,7 +473,7 @@ status lsm_iter_take(struct engine_iter *base, const struct block_slice_limits *
     if (r.pinned != NULL && pin(pins, r.pinned)) {
         *out = r.block_slice;
         it->slice_rows += block_slice_count(out);
-        it->moves += block_slice_count(out) - 1;
+        it->moves += block_slice_count(out) - 1 + r.shadowed;
         it->shown += block_slice_count(out) - 1;
     } else {
         it->single_rows += !r.must_stay;

@@ -221,18 +221,59 @@ static status cursor_load(struct lsm_cursor *base)
     return check(m, st);
 }
 
-/* The block slice ends before the next entry of any other source, so the order of sources is
+static struct lsm_cursor *cursor_at(const struct merge_cursor *m, size_t at)
+{
+    return m->sources[m->order[at]].cursor;
+}
+
+/* The first `count` sources are at the same key, as after an UPDATE of many adjacent rows. Take the
+ * rows for which all the others have only an older version, and skip those versions. Each source
+ * stops at the last of these keys, so their order is preserved. */
+static void take_shadowing(const struct merge_cursor *m, size_t count,
+                           struct block_slice_request *r)
+{
+    struct block_slice_request newest = *r, older;
+
+    newest.only_peeks = true;
+    lsm_cursor_take(cursor_at(m, 0), &newest);
+    r->must_stay = newest.must_stay;
+    older = (struct block_slice_request){.end = r->end,
+                                         .ts_max = MAX(newest.least_ts, (hlc_ts)1) - 1,
+                                         .count_max = block_slice_count(&newest.block_slice)};
+    for (size_t i = 1; i < count && older.count_max > 1; i++) {
+        struct block_slice_request peek = older;
+
+        peek.only_peeks = true;
+        lsm_cursor_take(cursor_at(m, i), &peek);
+        older.count_max = block_slices_common_keys(&newest.block_slice, &peek.block_slice);
+    }
+    if (older.count_max < 2)
+        return;
+    r->count_max = older.count_max;
+    lsm_cursor_take(cursor_at(m, 0), r);
+    for (size_t i = 1; i < count; i++) {
+        struct block_slice_request skip = older;
+
+        lsm_cursor_take(cursor_at(m, i), &skip);
+        ASSERT(block_slice_count(&skip.block_slice) == block_slice_count(&r->block_slice));
+        r->shadowed += older.count_max - 1;
+    }
+}
+
+/* The block slice ends before the next key of any other source, so the order of sources is
  * preserved. */
 static void cursor_take(struct lsm_cursor *base, struct block_slice_request *r)
 {
     struct merge_cursor *m = cursor_of(base);
-    size_t               source = m->order[0];
+    size_t               source = m->order[0], at_key = 1;
 
-    ASSERT(!m->is_backward);
+    ASSERT(!m->is_backward && !r->only_peeks);
     if (m->sources[source].cursor->ops->take == NULL)
         return;
-    if (m->order_count > 1)
-        block_slice_request_end_at(r, entry_of(m, m->order[1])->key);
+    while (at_key < m->order_count && slice_eq(cursor_at(m, at_key)->entry.key, base->entry.key))
+        at_key++;
+    if (at_key < m->order_count)
+        block_slice_request_end_at(r, cursor_at(m, at_key)->entry.key);
     for (size_t i = m->clears_before; i < source; i++) {
         const struct merge_source *newer = &m->sources[i];
         size_t at = lsm_clears_find(newer->clears, newer->clear_count, base->entry.key);
@@ -240,7 +281,10 @@ static void cursor_take(struct lsm_cursor *base, struct block_slice_request *r)
         if (at < newer->clear_count)
             block_slice_request_end_at(r, newer->clears[at].start);
     }
-    lsm_cursor_take(m->sources[source].cursor, r);
+    if (at_key > 1)
+        take_shadowing(m, at_key, r);
+    else
+        lsm_cursor_take(m->sources[source].cursor, r);
     base->entry = *entry_of(m, source);
 }
 

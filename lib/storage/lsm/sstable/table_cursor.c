@@ -248,6 +248,10 @@ static void cursor_take(struct lsm_cursor *base, struct block_slice_request *r)
         return;
     r->block_slice = (struct block_slice){b, (uint16_t)from, (uint16_t)to};
     r->pinned = c->path.levels[0].pinned;
+    r->least_ts =
+        c->path.t->seal.global_ts != 0 ? c->path.t->seal.global_ts : (hlc_ts)b->times.least;
+    if (r->only_peeks)
+        return;
     block_cursor_move(at, (unsigned)to - 1);
     st_clear(show(c, STATUS_OK));
 }
