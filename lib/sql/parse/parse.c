@@ -14,6 +14,7 @@
 #include "sql/parse/respell.h"
 #include "sql/parse/scan.h"
 #include "sql/parse/stray_params.h"
+#include "sql/parse/tree_capture.h"
 #include "sql/types/text/sql_ascii.h"
 
 /* Some tokens make several levels of messages (a subquery in an expression makes seven with two),
@@ -23,17 +24,6 @@
 /* One or two thousand tokens, which take a few milliseconds to parse. */
 enum { LARGE_TEXT = 4096 };
 enum { REPEAT_SIZE_MAX = 64 << 10 }; /* a longer statement is always parsed */
-
-static void *arena_protobuf_alloc(void *arena, size_t size)
-{
-    return arena_alloc(arena, size);
-}
-
-static void arena_protobuf_free(void *arena, void *p)
-{
-    (void)arena;
-    (void)p;
-}
 
 enum shape_state { SHAPE_SEEN, SHAPE_FITS, SHAPE_DOES_NOT_FIT };
 
@@ -184,17 +174,11 @@ static slice copy_text(struct arena *a, slice text)
 static status call_library(struct arena *a, enum grammar grammar, slice copy,
                            PgQuery__ParseResult **tree)
 {
-    ProtobufCAllocator allocator = {
-        .alloc = arena_protobuf_alloc, .free = arena_protobuf_free, .allocator_data = a};
     bool                       needs_admit;
     const char                *masked = grammar_mask(a, grammar, copy, &needs_admit);
-    PgQueryProtobufParseResult raw = pg_query_parse_protobuf(masked);
+    PgQueryProtobufParseResult raw = parse_to_tree(masked, a, tree);
     status                     st;
 
-    *tree = raw.error != NULL
-                ? NULL
-                : pg_query__parse_result__unpack(&allocator, raw.parse_tree.len,
-                                                 (const uint8_t *)raw.parse_tree.data);
     if (raw.error != NULL) {
         grammar_unmask(raw.error->message);
         st = error_from_library(raw.error);

@@ -112,6 +112,8 @@ static const char *skip_quoted(const struct sql_scanner *s, const char *p, char 
                                bool backslash, bool *doubled)
 {
     for (; p < s->end; p++) {
+        if (!backslash && (p = memchr(p, quote, (size_t)(s->end - p))) == NULL)
+            return NULL;
         if (backslash && *p == '\\') {
             p++;
         } else if (*p == quote) {

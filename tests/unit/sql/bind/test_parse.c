@@ -1,4 +1,5 @@
 #include "sql/parse/depth_guard.h"
+#include "sql/parse/tree_capture.h"
 #include "tests/unit/sql/bind/fixture.h"
 
 static char *repeat(struct fixture *f, const char *before, const char *part, size_t count,
@@ -130,6 +131,63 @@ static void bound_is_of_the_deepest(void **state)
     assert_true(parse_depth_bound(SLICE_LIT("SELECT '((((((((((((((((((((((((((('"), 20) < 5);
 }
 
+/* Unpacking gives no null strings, so neither may the copy. */
+static void assert_same_message(const ProtobufCMessage *x, const ProtobufCMessage *y)
+{
+    assert_ptr_equal(x->descriptor, y->descriptor);
+    for (unsigned i = 0; i < x->descriptor->n_fields; i++) {
+        const ProtobufCFieldDescriptor *f = &x->descriptor->fields[i];
+        const void *const              *p = (const void *)((const char *)x + f->offset);
+        const void *const              *q = (const void *)((const char *)y + f->offset);
+        const void                     *quantifier = (const char *)x + f->quantifier_offset;
+        size_t                          count = 1;
+
+        if ((f->type != PROTOBUF_C_TYPE_MESSAGE && f->type != PROTOBUF_C_TYPE_STRING) ||
+            ((f->flags & PROTOBUF_C_FIELD_FLAG_ONEOF) && *(const uint32_t *)quantifier != f->id))
+            continue;
+        if (f->label == PROTOBUF_C_LABEL_REPEATED) {
+            count = *(const size_t *)quantifier;
+            p = *p;
+            q = *q;
+        }
+        for (size_t k = 0; k < count; k++) {
+            assert_int_equal(p[k] == NULL, q[k] == NULL);
+            if (f->type == PROTOBUF_C_TYPE_STRING)
+                assert_string_equal(p[k], q[k]);
+            else if (p[k] != NULL)
+                assert_same_message(p[k], q[k]);
+        }
+    }
+}
+
+static void captured_tree(void **state)
+{
+    static const char *const texts[] = {
+        "",
+        "SELECT DISTINCT '', 0, -1.5, false, NULL, b'1', $1::int[], t.*, a[:2] FROM t, f() AS (x "
+        "text)",
+        "WITH x AS (UPDATE t SET (a, b) = (1, DEFAULT) RETURNING *) SELECT count(*) OVER () FROM x",
+        "CREATE TABLE t (a int PRIMARY KEY, b text DEFAULT '' REFERENCES u) PARTITION BY HASH (a)",
+        "CREATE FUNCTION f(OUT a int) LANGUAGE sql BEGIN ATOMIC END; GRANT ALL ON t TO PUBLIC"};
+    struct fixture *f = *state;
+
+    for (size_t i = 0; i < ARRAY_LEN(texts); i++) {
+        PgQueryProtobufParseResult raw = pg_query_parse_protobuf(texts[i]);
+        uint8_t                   *packed = arena_alloc(f->arena, raw.parse_tree.len);
+        PgQuery__ParseResult      *tree, *unpacked;
+
+        assert_null(raw.error);
+        pg_query_free_protobuf_parse_result(parse_to_tree(texts[i], f->arena, &tree));
+        assert_int_equal(protobuf_c_message_get_packed_size(&tree->base), raw.parse_tree.len);
+        protobuf_c_message_pack(&tree->base, packed);
+        assert_memory_equal(packed, raw.parse_tree.data, raw.parse_tree.len);
+        unpacked = pg_query__parse_result__unpack(NULL, raw.parse_tree.len, packed);
+        assert_same_message(&tree->base, &unpacked->base);
+        pg_query__parse_result__free_unpacked(unpacked, NULL);
+        pg_query_free_protobuf_parse_result(raw);
+    }
+}
+
 int main(void)
 {
     static const struct CMUnitTest tests[] = {
@@ -138,6 +196,8 @@ int main(void)
         TF("long lists are not deep", long_lists_pass, fixture_setup, fixture_teardown),
         TF("statements are split at semicolons, empty ones left out", statements_are_split,
            fixture_setup, fixture_teardown),
+        TF("the copied tree equals the one that the library packs", captured_tree, fixture_setup,
+           fixture_teardown),
         T("positions are in characters", positions_count_characters),
         T("the bound is that of the deepest item", bound_is_of_the_deepest),
     };
