@@ -25,7 +25,8 @@ struct block {
 #endif
 };
 
-enum { HUGE_PAGE = 2 << 20 };
+/* Page faults and TLB misses take a fifth of the time of loads and of large hash tables. */
+enum { HUGE_PAGE = 2 << 20, HUGE_BLOCK = 2 * HUGE_PAGE };
 
 _Static_assert(sizeof(struct block) % 16 == 0, "blocks keep malloc's alignment");
 
@@ -291,14 +292,13 @@ void heap_trim(void)
 
 void heap_limit_retention(unsigned threads, size_t budget)
 {
-    enum { RETAINED_PER_THREAD = 48 << 20 };
+    enum { RETAINED_PER_THREAD = 48 << 20, DELAY_MS = 1000 };
+    long delay_ms = budget / RETAINED_PER_THREAD >= threads ? DELAY_MS : 0;
 
-    if (budget / RETAINED_PER_THREAD >= threads)
-        return;
 #if MI_MALLOC_VERSION >= 212
-    mi_option_set(mi_option_purge_delay, 0);
+    mi_option_set(mi_option_purge_delay, delay_ms);
 #else
-    mi_option_set(mi_option_decommit_delay, 0);
+    mi_option_set(mi_option_decommit_delay, delay_ms);
 #endif
 }
 
@@ -311,6 +311,16 @@ static void used_add(struct heap *h, size_t change)
         atomic_store_explicit(&h->used,
                               atomic_load_explicit(&h->used, memory_order_relaxed) + change,
                               memory_order_relaxed);
+}
+
+/* Huge pages must not outlast their block: small allocations would keep them resident. */
+static void advise_block(struct block *b, int advice)
+{
+    uintptr_t from = ((uintptr_t)b + HUGE_PAGE - 1) / HUGE_PAGE * HUGE_PAGE;
+    uintptr_t to = ((uintptr_t)(b + 1) + b->size) / HUGE_PAGE * HUGE_PAGE;
+
+    if (UNLIKELY(b->size >= HUGE_BLOCK))
+        (void)madvise((void *)from, to - from, advice);
 }
 
 void *heap_alloc(struct heap *h, size_t size)
@@ -327,6 +337,7 @@ void *heap_alloc(struct heap *h, size_t size)
         return NULL;
     b->heap = h;
     b->size = size;
+    advise_block(b, MADV_HUGEPAGE);
     used_add(h, size);
     return b + 1;
 }
@@ -350,9 +361,11 @@ void *heap_realloc(struct heap *h, void *p, size_t size)
     b = (struct block *)p - 1;
     ASSERT(b->heap == h);
     before = b->size;
+    advise_block(b, MADV_NOHUGEPAGE);
     if (!checked_add(size, sizeof *b, &total) || (b = block_realloc(h, b, total)) == NULL)
         return NULL;
     b->size = size;
+    advise_block(b, MADV_HUGEPAGE);
     used_add(h, size - before);
     return b + 1;
 }
@@ -374,6 +387,7 @@ void *heap_must_alloc_sparse(struct heap *h, size_t count, size_t size)
 
     if (!checked_mul(count, size, &total) || (p = heap_alloc(h, total)) == NULL)
         out_of_memory(size);
+    advise_block((struct block *)(void *)p - 1, MADV_NOHUGEPAGE);
     head = MIN((page - (uintptr_t)p % page) % page, total);
     whole = (total - head) / page * page;
     /* Pages returned to the system read as zeros. The partial pages at both ends are cleared
@@ -417,6 +431,7 @@ void heap_free(void *p)
         used_add(b->heap, 0 - b->size);
     else if (b->heap != NULL)
         atomic_fetch_add_explicit(&b->heap->freed_by_others, b->size, memory_order_relaxed);
+    advise_block(b, MADV_NOHUGEPAGE);
     block_free(b, by_owner);
 }
 

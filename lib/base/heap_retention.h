@@ -6,8 +6,8 @@
 
 #include "base/heap.h"
 
-/* If this many threads could retain more than `budget` bytes, return freed pages immediately from
- * now on. That costs page faults. Call it before those threads start. */
+/* Keep freed pages for a second, which saves page faults, or return them immediately if this many
+ * threads could retain more than `budget` bytes. Call it before those threads start. */
 void heap_limit_retention(unsigned threads, size_t budget);
 /* heap_free() for a block that belongs to work in `h`. If an offload thread allocated it, its pages
  * are returned to the system now, because that thread may stay idle. */

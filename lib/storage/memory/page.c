@@ -54,8 +54,6 @@ static struct page_chunk *chunk_new(struct page_pool *pool)
     struct page_chunk *c = must_alloc(pool->heap, size);
     uintptr_t          at = (uintptr_t)(c + 1);
 
-    if (count == LARGE_CHUNK_PAGES)
-        heap_advise_huge(c, size);
     *c = (struct page_chunk){.count = count, .size = size};
     c->pages = (char *)(c + 1) + (CACHE_LINE_SIZE - at % CACHE_LINE_SIZE) % CACHE_LINE_SIZE;
     list_push_front(&pool->partial_chunks, &c->link);
