@@ -15,6 +15,7 @@
 #include "sql/catalog/placement/placement.h"
 #include "sql/system/statistics_object.h"
 #include "sql/table/term_sample.h"
+#include "txn/block_slices.h"
 #include "txn/exempt.h"
 
 enum {
@@ -91,34 +92,71 @@ static status throttle(struct sample *s, struct pace *p)
     return STATUS_OK;
 }
 
+struct sampling {
+    struct sample   *sample;
+    struct arena    *scratch;
+    struct table_row row;
+};
+
+static status keep_entry(struct sampling *g, struct table_row *place, slice key, slice value)
+{
+    const struct table_layout *l = g->sample->layout;
+
+    TRY_RETURN(table_decode_entry(l, &l->indexes[0], g->scratch, key, value, NULL, &g->row));
+    keep_row(g->sample, place, &g->row);
+    return STATUS_OK;
+}
+
+/* Only the chosen rows of a column block are assembled. */
+static status sample_block_slice(struct sampling *g, const struct block_slice *rows)
+{
+    const struct column_block *b = rows->block;
+    char                      *value = arena_alloc(g->scratch, b->value_buffer_size);
+    SCOPED(buf) struct buf     key = {.heap = arena_heap(g->scratch)};
+
+    for (size_t pos = rows->from; pos < rows->to; pos++) {
+        struct table_row *place = choose_place(g->sample);
+
+        if (place == NULL)
+            continue;
+        buf_set(&key, block_slice_prefix(b));
+        buf_append_slice(&key, column_string(b, &b->keys, pos));
+        TRY_RETURN(keep_entry(g, place, buf_slice(&key), column_block_value(b, pos, value)));
+    }
+    return STATUS_OK;
+}
+
+static status sample_found(struct sampling *g, const struct txn_found *found)
+{
+    struct table_row *place;
+
+    if (block_slice_count(&found->block_slice) > 0)
+        return sample_block_slice(g, &found->block_slice);
+    place = choose_place(g->sample);
+    return place != NULL ? keep_entry(g, place, found->key, found->value) : STATUS_OK;
+}
+
 static status take_sample(struct sample *s, struct txn_cursor *cursor, struct arena *scratch)
 {
-    struct table_row row;
+    struct sampling  g = {.sample = s, .scratch = scratch};
     struct pace      pace = {.from_us = env_mono_us(s->c->env)};
+    struct txn_found found;
+    uint64_t         yielded_at = 0;
+    status           st;
 
-    table_row_init(s->layout, s->a, &row);
-    for (;;) {
-        struct table_row *place;
-        slice             key, value;
-        status            st = txn_cursor_next(cursor, &key, &value);
-
-        if (st == STATUS_NO_DATA)
-            return STATUS_OK;
-        TRY_RETURN(st);
-        place = choose_place(s);
-        if (place != NULL) {
-            TRY_RETURN(table_decode_entry(s->layout, &s->layout->indexes[0], scratch, key, value,
-                                          NULL, &row));
-            keep_row(s, place, &row);
-        }
-        if (s->seen % ROWS_PER_YIELD == 0) {
-            arena_reset(scratch);
-            env_yield(s->c->env);
-            TRY_RETURN(sql_check_interrupts(s->c));
-            if (s->c->session == NULL)
-                TRY_RETURN(throttle(s, &pace));
-        }
+    table_row_init(s->layout, s->a, &g.row);
+    while (st_ok(st = txn_cursor_next_block_slice(cursor, false, &found))) {
+        TRY_RETURN(sample_found(&g, &found));
+        if (s->seen - yielded_at < ROWS_PER_YIELD)
+            continue;
+        yielded_at = s->seen;
+        arena_reset(scratch);
+        env_yield(s->c->env);
+        TRY_RETURN(sql_check_interrupts(s->c));
+        if (s->c->session == NULL)
+            TRY_RETURN(throttle(s, &pace));
     }
+    return st == STATUS_NO_DATA ? STATUS_OK : st;
 }
 
 static status read_sample(struct sample *s, const struct table_desc *t)
@@ -238,13 +276,14 @@ static void set_bounds(struct column_statistics *s, struct column_sample *c, str
         return;
     }
     datum *rest = ARENA_ARRAY(a, datum, left);
+    bool  *is_common = ARENA_ARRAY(a, bool, c->count);
     size_t n = 0;
 
-    for (size_t i = s->common_count; i < c->run_count; i++) {
-        for (size_t k = 0; k < c->runs[i].count; k++)
-            rest[n++] = c->values[c->runs[i].first + k];
-    }
-    sort_stable(arena_heap(a), rest, n, sizeof *rest, compare_values, (void *)(uintptr_t)c->type);
+    for (size_t i = 0; i < s->common_count; i++)
+        memset(is_common + c->runs[i].first, 1, c->runs[i].count);
+    for (size_t i = 0; i < c->count; i++)
+        if (!is_common[i])
+            rest[n++] = c->values[i];
     s->bounds = ARENA_ARRAY(a, datum, s->bound_count);
     for (size_t i = 0; i < s->bound_count; i++)
         s->bounds[i] = rest[i * (n - 1) / (s->bound_count - 1)];
