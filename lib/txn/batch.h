@@ -14,6 +14,8 @@
 
 /* Whether the transaction has sent a request to another node, and can use batches. Very cheap. */
 bool txn_has_remote_requests(const struct txn *t);
+/* The same, but false without RPC, where a request costs less than the rows it would save. */
+bool txn_should_read_ahead(const struct txn *t);
 /* Whether batches may help for keys that begin with `prefix`. Always false on a single node. */
 bool txn_is_remote_prefix(const struct txn *t, slice prefix);
 

@@ -158,6 +158,11 @@ bool txn_has_remote_requests(const struct txn *t)
     return t->can_batch && (t->kv.round_trips > 0 || t->batches != NULL);
 }
 
+bool txn_should_read_ahead(const struct txn *t)
+{
+    return txn_has_remote_requests(t) && !kv_is_alone(t->system->kv);
+}
+
 bool txn_is_remote_prefix(const struct txn *t, slice prefix)
 {
     return t->can_batch && !kv_leads_prefix(t->system->kv, prefix);

@@ -15,6 +15,17 @@ context_switches() { cat "/proc/$NODE_PID"/task/*/status | awk '/^voluntary/ { s
     ((switches < 50000))
 }
 
+@test "a node in memory inserts rows without a call for each" {
+    start_node mem: --workers 2
+    q 'create table t (a int, b text); create table u (a int primary key, b text unique)'
+    before=$(context_switches)
+    q 'insert into t select i, md5(i::text) from generate_series(1, 100000) i; insert into u select * from t'
+    switches=$(($(context_switches) - before))
+    echo "$switches context switches"
+    ((switches < 50000))
+    [ "$(q 'select count(*), count(distinct b) from u natural join t')" = '100000|100000' ]
+}
+
 @test "a session checks its advisory locks without a call for each" {
     start_node mem: --workers 2
     before=$(context_switches)

@@ -50,15 +50,17 @@ struct kv_batch {
 
 /* ---- capabilities and key locations ---- */
 
+/* Without RPC, batches still save calls between threads. */
 bool kv_can_batch(const struct kv *kv)
 {
-    return !kv_is_alone(kv) && !kv->no_batches &&
-           rpc_has_version(kv->options.rpc, RPC_VERSION_ANY_GATEWAY);
+    return !kv->no_batches &&
+           (kv_is_alone(kv) ? on_worker()
+                            : rpc_has_version(kv->options.rpc, RPC_VERSION_ANY_GATEWAY));
 }
 
 bool kv_can_batch_reverse(const struct kv *kv)
 {
-    return rpc_has_version(kv->options.rpc, VERSION_REVERSE_ITEMS);
+    return kv_is_alone(kv) || rpc_has_version(kv->options.rpc, VERSION_REVERSE_ITEMS);
 }
 
 bool kv_leads_key(struct kv *kv, slice key)

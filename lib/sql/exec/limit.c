@@ -73,7 +73,7 @@ bool op_is_limited(const struct op *op)
 size_t op_next_batch_rows(const struct op *op, size_t rows)
 {
     bool is_slow = rows < op->x->eval.batch_rows && op_is_limited(op) && op->x->c->txn != NULL &&
-                   !txn_has_remote_requests(op->x->c->txn);
+                   !txn_should_read_ahead(op->x->c->txn);
 
     return MIN(is_slow ? rows + rows / 4 + 1 : 4 * rows, op->x->eval.batch_rows);
 }

@@ -293,7 +293,9 @@ static status write_merged(struct load_index *x, const struct merge *m, bool is_
             TRY_RETURN(note_duplicate(&x->on_duplicate, key, value, tag));
         else if (direct != NULL && !l->only_checks)
             TRY_RETURN(txn_load_add(direct, key, value));
-        else if (!(is_claimed && l->only_checks) && precedes_duplicate(x, tag))
+        else if (is_claimed && !l->only_checks)
+            TRY_RETURN(txn_write_covered(l->c->txn, key, value));
+        else if (!is_claimed && precedes_duplicate(x, tag))
             TRY_RETURN(
                 table_write_entry(x->owner->table, x->position, key, value, &x->on_duplicate));
         if (checks)
