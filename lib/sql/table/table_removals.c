@@ -54,7 +54,8 @@ status remove_covered(struct table *t, slice key)
 }
 
 /* The row's lock already keeps a unique entry from changing. The entry's own lock only makes an
- * insert of the same key wait, so one span lock can serve many. */
+ * insert of the same key wait. So it may be taken later, in key order, and one span lock can serve
+ * many. */
 static status remove_unique(struct table *t)
 {
     struct entry_batch *b = &t->unique_removals;
@@ -62,11 +63,12 @@ static status remove_unique(struct table *t)
     entry_batch_sort(b, t->c->env);
     for (size_t at = 0, end = 0; at < b->count;) {
         slice first = key_at(b, at);
-        bool  is_locked;
+        bool  is_locked = false;
 
         while (end < b->count && slice_eq(key_group(key_at(b, end)), key_group(first)))
             end++;
-        TRY_RETURN(txn_try_lock_span(t->txn, first, key_at(b, end - 1), &is_locked));
+        if (txn_locks_spans(t->txn))
+            TRY_RETURN(txn_try_lock_span(t->txn, first, key_at(b, end - 1), &is_locked));
         for (; at < end; at++)
             TRY_RETURN(is_locked ? remove_covered(t, key_at(b, at))
                                  : txn_delete(t->txn, key_at(b, at)));
@@ -83,7 +85,7 @@ status remove_old_entry(struct table *t, const struct index_layout *ix, const st
 
     if (!entry_key_is_unique(ix, e->has_null))
         return remove_covered(t, key);
-    if (t->removals.arena == NULL || !txn_locks_spans(t->txn) || table_has_regions(t->layout))
+    if (t->removals.arena == NULL || table_has_regions(t->layout))
         return txn_delete(t->txn, key);
     if (t->unique_removals.arena == NULL)
         t->unique_removals = new_batch(t);
