@@ -212,3 +212,12 @@ load cluster
     run q 'explain (costs off) select * from r o where exists (select from r where r.a < o.b + 7 limit 3 offset 2) and a <= 42'
     [[ $output == *'(r.a < (o.b + 7))'* && $output == *"LIMIT '3'"* && $output == *'(o.a <= 42)'* ]]
 }
+
+@test "groups by a part of a date, a remainder or a quotient are estimated from their column" {
+    start_node
+    q "create table t as select i, date '2020-01-01' + i % 700 as day from generate_series(1, 5000) i; analyze t"
+    groups() { q "explain select count(*) from t group by $1" | sed -nE '1s/.* rows=([0-9]+) .*/\1/p'; }
+    [ "$(groups 'extract(quarter from day)')" = 4 ]
+    [ "$(groups 'extract(month from day), i % 3')" = 36 ]
+    [ "$(groups "(day - date '2020-01-01') / 7")" = 100 ]
+}

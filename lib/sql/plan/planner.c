@@ -390,6 +390,32 @@ static size_t choose_batch_rows(const struct plan *plan, size_t query_bytes)
     return rows <= 64 ? 64 : BATCH_ROWS_MAX;
 }
 
+/* Whether the plan reads one row by its primary key, which is best for all values. */
+static bool is_key_lookup(const struct plan_node *n)
+{
+    while (n->kind != PLAN_SCAN && n->left != NULL && n->right == NULL)
+        n = n->left;
+    if (n->kind != PLAN_SCAN || !n->scan.unique_point || n->scan.index != n->scan.layout->indexes)
+        return false;
+    for (size_t i = 0; i < n->scan.bound_count; i++)
+        if (n->scan.bounds[i].kind != PART_EQUAL)
+            return false;
+    return true;
+}
+
+/* Each execution would repeat the estimates. What is left are conditions for the plan's validity. */
+static void drop_needless_estimates(struct plan *plan)
+{
+    size_t count = 0;
+
+    if (plan->subplan_count > 0 || !is_key_lookup(plan->root))
+        return;
+    for (size_t i = 0; i < plan->estimate_count; i++)
+        if (plan->estimates[i].order == '!' || plan->estimates[i].order == 'n')
+            plan->estimates[count++] = plan->estimates[i];
+    plan->estimate_count = count;
+}
+
 bool plan_depends_on_values(const struct plan *p)
 {
     return p->estimate_count > 0;
@@ -425,6 +451,7 @@ static status plan_one(struct sql_context *c, struct arena *a, struct query *q,
             TRY_RETURN(resolve_plan(p, grouped, grouped->want, grouped->want_count));
     }
     plan_mark_effects(p->plan);
+    drop_needless_estimates(p->plan);
     p->plan->outer_count = p->outer_count;
     p->plan->outer_exprs = ARENA_ARRAY(a, struct expr *, p->outer_count);
     p->plan->outer_queries = ARENA_ARRAY(a, const struct query *, p->outer_count);

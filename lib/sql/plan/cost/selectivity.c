@@ -10,6 +10,7 @@
 
 #include "base/search.h"
 #include "sql/func/text/collated.h"
+#include "sql/plan/cost/derived_values.h"
 #include "sql/plan/cost/bulk.h"
 #include "sql/plan/cost/column_source.h"
 #include "sql/plan/cost/extended_stats.h"
@@ -937,7 +938,7 @@ double group_estimate(struct level *lv, struct expr *const *groups, size_t count
     bool   has_unknown = count == 0;
 
     for (size_t i = 0; i < count; i++) {
-        double distinct = distinct_values(lv, groups[i]), *own;
+        double distinct = derived_values(lv, groups[i]), *own;
 
         has_unknown |= distinct == 0;
         if (distinct == 0)
