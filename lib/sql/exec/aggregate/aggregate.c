@@ -72,6 +72,8 @@ static status open_call(struct agg_op *o, struct agg_call *g, const struct plan_
     }
     row_shape_from_types(x, types, g->all_count, &g->shape);
     g->buffers_rows = e->aggregate.distinct || e->aggregate.order_count > 0;
+    g->is_quick = e->aggregate.fn->user == NULL && e->aggregate.fn->aggregate->is_compact &&
+                  memchr(g->shape.is_slice, 1, g->all_count) == NULL;
     g->call = (struct fn_call){.context = x->c,
                                .fn = e->aggregate.fn,
                                .call_arena = x->arena,
@@ -333,7 +335,8 @@ static status update(struct agg_call *g, struct arena *a, void *state, const dat
     if (g->call.fn->strict && any_null(nulls, g->arg_count))
         return STATUS_OK;
     g->call.arena = a;
-    TRY_RETURN(sql_maybe_yield(g->call.context));
+    if (!g->is_quick)
+        TRY_RETURN(sql_maybe_yield(g->call.context));
     return CHECKED_CALL(&g->call, g->call.fn->aggregate->update(&g->call, state, values, nulls));
 }
 

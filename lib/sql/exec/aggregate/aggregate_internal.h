@@ -37,6 +37,7 @@ struct agg_call {
     struct plan_key             *order; /* of buffered rows: ORDER BY, then all arguments */
     size_t                       order_count;
     bool                         buffers_rows;
+    bool                         is_quick; /* an update takes constant time, and need not yield */
     /* DISTINCT with a kernel: the (group, value) pairs that were already aggregated. */
     struct row_shape             seen_shape;
     struct group_table          *seen;

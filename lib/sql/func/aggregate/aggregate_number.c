@@ -252,15 +252,31 @@ static status avg_finish(struct fn_call *call, void *state, datum *out, bool *nu
     return numeric_div(call->arena, out->s, numeric_from_int64(call->arena, m->count), &out->s);
 }
 
-/* (n * sum(x^2) - sum(x)^2) / (n * (n - 1)), or / n^2 for the whole population. */
-static status variance(struct arena *a, const struct moments *m, bool sample, bool root, slice *out)
+/* n * sum(x^2) - sum(x)^2 */
+static status spread(struct arena *a, const struct moments *m, slice n, slice *out)
 {
-    slice x, xx, n = numeric_from_int64(a, m->sum.count);
+    int128_t squares, square;
+    slice    x, xx;
 
+    if (m->sum.x.big == NULL && m->xx.big == NULL && m->xx.scale == 2 * m->sum.x.scale &&
+        !__builtin_mul_overflow(m->xx.sum, m->sum.count, &squares) &&
+        !__builtin_mul_overflow(m->sum.x.sum, m->sum.x.sum, &square) &&
+        !__builtin_sub_overflow(squares, square, &squares)) {
+        *out = numeric_from_scaled(a, squares, m->xx.scale);
+        return STATUS_OK;
+    }
     TRY_RETURN(total_value(a, &m->sum.x, &x));
     TRY_RETURN(total_value(a, &m->xx, &xx));
     TRY_RETURN(numeric_add_product(a, numeric_from_int64(a, 0), xx, n, &xx));
-    TRY_RETURN(numeric_add_product(a, xx, numeric_negate(a, x), x, &x));
+    return numeric_add_product(a, xx, numeric_negate(a, x), x, out);
+}
+
+/* spread() / (n * (n - 1)), or / n^2 for the whole population. */
+static status variance(struct arena *a, const struct moments *m, bool sample, bool root, slice *out)
+{
+    slice x, n = numeric_from_int64(a, m->sum.count);
+
+    TRY_RETURN(spread(a, m, n, &x));
     if (numeric_class(x) > NUMERIC_NEGATIVE) {
         *out = numeric_special(a, NUMERIC_NAN);
         return STATUS_OK;

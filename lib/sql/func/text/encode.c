@@ -1,5 +1,6 @@
 /* bytea and its text forms; digests. */
 #include <openssl/evp.h>
+#include <stdatomic.h>
 
 #include "base/utf8.h"
 #include "base/ascii.h"
@@ -11,11 +12,32 @@
 
 /* ---- digests ---- */
 
-static status digest(struct fn_call *call, const char *algorithm, slice s, slice *out)
+struct algorithm {
+    const char       *name;
+    _Atomic(EVP_MD *) fetched; /* kept, because fetching takes longer than hashing a short value */
+};
+
+static struct algorithm md5 = {.name = "MD5"}, sha224 = {.name = "SHA224"},
+                        sha256 = {.name = "SHA256"}, sha384 = {.name = "SHA384"},
+                        sha512 = {.name = "SHA512"};
+
+static const EVP_MD *fetch_algorithm(struct algorithm *a)
+{
+    EVP_MD *kind = atomic_load(&a->fetched), *none = NULL;
+
+    if (kind != NULL)
+        return kind;
+    kind = EVP_MD_fetch(NULL, a->name, NULL);
+    if (!atomic_compare_exchange_strong(&a->fetched, &none, kind))
+        EVP_MD_free(kind);
+    return atomic_load(&a->fetched);
+}
+
+static status digest(struct fn_call *call, struct algorithm *algorithm, slice s, slice *out)
 {
     unsigned char bytes[EVP_MAX_MD_SIZE];
     unsigned      size = 0;
-    const EVP_MD *kind = EVP_get_digestbyname(algorithm);
+    const EVP_MD *kind = fetch_algorithm(algorithm);
     EVP_MD_CTX   *state = EVP_MD_CTX_new();
     bool          ok = kind != NULL && state != NULL && EVP_DigestInit_ex(state, kind, NULL) == 1;
 
@@ -27,7 +49,7 @@ static status digest(struct fn_call *call, const char *algorithm, slice s, slice
     ok = ok && EVP_DigestFinal_ex(state, bytes, &size) == 1;
     EVP_MD_CTX_free(state);
     if (!ok) /* a FIPS build of the library may lack MD5 */
-        return status_new(ST_INTERNAL, "could not compute %s hash: unsupported", algorithm);
+        return status_new(ST_INTERNAL, "could not compute %s hash: unsupported", algorithm->name);
     *out = arena_copy(call->arena, slice_make(bytes, size));
     return STATUS_OK;
 }
@@ -41,7 +63,7 @@ FN(md5_text)
     bytes = args[0].s;
     if (call->fn->arg_types[0] != OID_BYTEA)
         TRY_RETURN(text_to_bytes(call->context, call->arena, bytes, &bytes));
-    TRY_RETURN(digest(call, "MD5", bytes, &bytes));
+    TRY_RETURN(digest(call, &md5, bytes, &bytes));
     hex_encode(bytes, &b);
     return fn_return_text(call, buf_slice(&b), out);
 }
@@ -53,22 +75,22 @@ FN(md5_bytea)
 
 FN(sha224_bytea)
 {
-    return digest(call, "SHA224", args[0].s, &out->s);
+    return digest(call, &sha224, args[0].s, &out->s);
 }
 
 FN(sha256_bytea)
 {
-    return digest(call, "SHA256", args[0].s, &out->s);
+    return digest(call, &sha256, args[0].s, &out->s);
 }
 
 FN(sha384_bytea)
 {
-    return digest(call, "SHA384", args[0].s, &out->s);
+    return digest(call, &sha384, args[0].s, &out->s);
 }
 
 FN(sha512_bytea)
 {
-    return digest(call, "SHA512", args[0].s, &out->s);
+    return digest(call, &sha512, args[0].s, &out->s);
 }
 
 /* ---- base64 ---- */

@@ -744,9 +744,49 @@ static status parse(struct parser *p)
     return STATUS_OK;
 }
 
+/* Whether `text` has the form of the start of "dddd-dd-dd dd:dd:dd". Sets its six numbers. */
+static bool has_iso_form(slice text, int numbers[6])
+{
+    static const char form[] = "dddd-dd-dd dd:dd:dd";
+
+    if (text.size != strlen("dddd-dd-dd") && text.size != strlen(form))
+        return false;
+    for (size_t i = 0; i < text.size; i++) {
+        if (form[i] == 'd' ? text.data[i] < '0' || text.data[i] > '9' : text.data[i] != form[i])
+            return false;
+        if (form[i] == 'd')
+            *numbers = *numbers * 10 + (text.data[i] - '0');
+        else
+            numbers++;
+    }
+    return true;
+}
+
+/* A shortcut for loads. This form means the same in every DateStyle. False: parse() must decide. */
+static bool parse_iso(slice text, struct datetime_text *out)
+{
+    int n[6] = {0};
+
+    if (!has_iso_form(text, n) || n[0] < 1 || n[1] < 1 || n[1] > 12 || n[2] < 1 ||
+        n[2] > days_in_month(n[0], n[1]) || n[3] > 23 || n[4] > 59 || n[5] > 59)
+        return false;
+    *out = (struct datetime_text){.has_date = true,
+                                  .has_time = text.size > strlen("dddd-dd-dd"),
+                                  .civil = {.year = n[0],
+                                            .month = n[1],
+                                            .day = n[2],
+                                            .hour = n[3],
+                                            .minute = n[4],
+                                            .second = n[5]}};
+    return true;
+}
+
 status datetime_parse(struct sql_context *c, const char *type, slice text,
                       struct datetime_text *out)
 {
+    if (parse_iso(text, out))
+        return STATUS_OK;
+
     struct parser p = {.c = c, .type = type, .text = text, .out = out};
 
     *out = (struct datetime_text){.special = SPECIAL_NONE};

@@ -757,8 +757,7 @@ int numeric_compare(datum a, datum b)
     return compare_big(a.s, b.s);
 }
 
-/* The digits of a finite number without trailing zeros. The value is digits * 10^-scale. */
-static void significant_digits(slice v, struct buf *digits, long *scale)
+static void digits_of_text(slice v, struct buf *digits, long *scale)
 {
     struct buf text SCOPED(buf);
 
@@ -780,41 +779,64 @@ static void significant_digits(slice v, struct buf *digits, long *scale)
     }
 }
 
+struct digit_space {
+    char       few[20];
+    struct buf many;
+};
+
+/* The digits of a finite number other than zero, without trailing zeros. The value is digits *
+ * 10^-scale. */
+static slice significant_digits(slice v, struct digit_space *space, long *scale)
+{
+    char    *end = space->few + sizeof space->few, *at = end;
+    int64_t  coefficient;
+    unsigned own_scale;
+
+    if (!numeric_get_small(v, &coefficient, &own_scale) || coefficient == 0) {
+        digits_of_text(v, &space->many, scale);
+        return buf_slice(&space->many);
+    }
+    for (*scale = own_scale; coefficient % 10 == 0; coefficient /= 10)
+        --*scale;
+    for (uint64_t rest = (uint64_t)llabs(coefficient); rest > 0; rest /= 10)
+        *--at = (char)(rest % 10);
+    return slice_make(at, (size_t)(end - at));
+}
+
 uint64_t numeric_hash(datum v)
 {
-    struct buf digits SCOPED(buf);
+    struct digit_space space = {0};
+    uint64_t           hash;
     enum numeric_class class = numeric_class(v.s);
     long scale;
 
-    buf_init(&digits, NULL);
     if (class > NUMERIC_NEGATIVE || numeric_is_zero(v.s))
         return integer_hash((datum){.i = (int64_t) class});
-    significant_digits(v.s, &digits, &scale);
-    return text_hash((datum){.s = buf_slice(&digits)}) +
-           integer_hash((datum){.i = scale * 2 + class});
+    hash = text_hash((datum){.s = significant_digits(v.s, &space, &scale)});
+    buf_deinit(&space.many);
+    return hash + integer_hash((datum){.i = scale * 2 + class});
 }
 
 void numeric_key_encode(datum v, struct buf *out, bool *exact)
 {
     static const enum keyenc_decimal_class classes[] = {
         DECIMAL_POSITIVE, DECIMAL_NEGATIVE, DECIMAL_NAN, DECIMAL_INFINITY, DECIMAL_NEG_INFINITY};
-    struct buf digits SCOPED(buf);
+    struct digit_space space = {0};
     enum numeric_class class = numeric_class(v.s);
     struct keyenc_decimal d = {.class = classes[class]};
     long                  scale = 0;
 
-    buf_init(&digits, NULL);
     if (numeric_is_zero(v.s)) {
         d.class = DECIMAL_ZERO;
     } else if (class <= NUMERIC_NEGATIVE) {
-        significant_digits(v.s, &digits, &scale);
-        d.digits = buf_slice(&digits);
-        d.exponent = (int64_t)digits.size - scale;
+        d.digits = significant_digits(v.s, &space, &scale);
+        d.exponent = (int64_t)d.digits.size - scale;
     }
     /* The key has the value but not the scale, so it decodes with the smallest scale. */
     if (class <= NUMERIC_NEGATIVE && MAX(scale, 0) != (long)numeric_scale(v.s))
         *exact = false;
     keyenc_put_decimal(out, &d, KEY_ASC);
+    buf_deinit(&space.many);
 }
 
 status numeric_key_decode(struct arena *a, slice *key, datum *out)

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "sql/types/number/numeric_internal.h"
+#include "sql/types/number/numeric_small.h"
 
 enum {
     RESULT_SCALE_MAX = 2 * NUMERIC_DISPLAY_SCALE_MAX, /* limits the exponents of exp() */
@@ -66,8 +67,28 @@ status numeric_sqrt(struct arena *a, slice x, slice *out)
     return root(a, &n, clamp_scale(NUMERIC_SIGNIFICANT_DIGITS - weight, n.scale), out);
 }
 
+/* As root(), without GMP. False: the radicand needs more than 126 bits, or has to be truncated. */
+static bool small_root(struct arena *a, slice x, int scale, slice *out)
+{
+    int128_t n, s;
+    unsigned own_scale;
+
+    if (!numeric_get_wide(x, &n, &own_scale) || n <= 0 || 2 * scale < (int)own_scale ||
+        !numeric_scale_up(&n, (unsigned)(2 * scale) - own_scale) || n >> 126 != 0)
+        return false;
+    s = (int128_t)sqrt((double)n);
+    s = (s + n / s) / 2; /* Newton's step never falls below the root */
+    while (s * s > n)
+        s--;
+    *out = numeric_from_scaled(a, s + (n - s * s > s), (unsigned)scale);
+    return true;
+}
+
 status numeric_sqrt_to_scale(struct arena *a, slice x, int scale, slice *out)
 {
+    if (small_root(a, x, scale, out))
+        return STATUS_OK;
+
     struct num n SCOPED(num);
     bool         done;
 
