@@ -271,3 +271,60 @@ select sum(case when air.customer is not null and ground.customer is null then 1
        sum(case when air.customer is null and ground.customer is not null then 1 else 0 end),
        sum(case when air.customer is not null and ground.customer is not null then 1 else 0 end)
 from air full join ground on air.customer = ground.customer and air.item = ground.item;
+
+-- short-stock
+select p_brand, n_name, count(*) filter (where r_regionkey is null) as remote, count(r_regionkey) as near, count(*) as total
+from lineitem
+join orders on o_orderkey = l_orderkey
+join partsupp on ps_partkey = l_partkey
+join supplier on s_suppkey = ps_suppkey
+join nation on n_nationkey = s_nationkey
+join part on p_partkey = l_partkey
+left join region on r_regionkey = n_regionkey and r_name = 'EUROPE'
+where ps_availqty < l_quantity * 100 and l_shipdate > o_orderdate + 5 and o_orderpriority = '1-URGENT' and extract(year from o_orderdate) = 1996
+group by 1, 2 order by total desc, 1, 2 limit 100;
+
+-- bought-again
+select p_brand, p_container, count(*), avg(first.l_quantity), stddev_samp(first.l_quantity), stddev_samp(again.l_quantity) / avg(again.l_quantity)
+from lineitem first, orders o1, lineitem again, orders o2, part
+where first.l_orderkey = o1.o_orderkey and again.l_orderkey = o2.o_orderkey and first.l_partkey = again.l_partkey and p_partkey = first.l_partkey
+  and o1.o_orderdate between date '1995-01-01' and date '1995-03-31' and o2.o_orderdate > o1.o_orderdate and o2.o_orderdate < date '1996-01-01'
+  and again.l_extendedprice < first.l_extendedprice
+group by 1, 2 order by 1, 2 limit 100;
+
+-- repeated-sales
+with profitable as (select l_partkey from lineitem, partsupp where l_partkey = ps_partkey and l_suppkey = ps_suppkey
+                    group by 1 having sum(l_extendedprice) > 2 * sum(ps_supplycost * l_quantity)),
+     sales as (select p_name, s_name, cn.n_name as buyer, extract(year from o_orderdate) as year, count(*) as sold, sum(l_extendedprice) as amount
+               from lineitem l, profitable f, orders, customer, supplier, nation cn, nation sn, part
+               where l.l_partkey = f.l_partkey and l_orderkey = o_orderkey and o_custkey = c_custkey and l_suppkey = s_suppkey
+                 and c_nationkey = cn.n_nationkey and s_nationkey = sn.n_nationkey and cn.n_regionkey <> sn.n_regionkey
+                 and p_partkey = l.l_partkey and p_size between 10 and 14
+               group by 1, 2, 3, 4)
+select x.p_name, x.s_name, x.buyer, y.buyer, x.amount, y.amount
+from sales x, sales y
+where x.p_name = y.p_name and x.s_name = y.s_name and x.year = 1995 and y.year = 1996 and y.sold <= x.sold
+order by 1, 2, 3, 4 limit 100;
+
+-- spread
+with months as (
+    select l_suppkey % 5 as site, l_partkey, extract(quarter from l_shipdate) as quarter, stddev_samp(l_linenumber) as deviation,
+           avg(l_linenumber) as mean
+    from lineitem where l_shipdate >= date '1995-01-01' group by 1, 2, 3)
+select x.site, x.l_partkey, x.mean, x.deviation / x.mean, y.mean, y.deviation / y.mean
+from months x, months y
+where x.site = y.site and x.l_partkey = y.l_partkey and x.quarter = 1 and y.quarter = 2 and x.deviation / x.mean > 0.8 and y.deviation / y.mean > 0.8
+order by 1, 2 limit 100;
+
+-- correlations
+select l_shipmode, l_linenumber, round(corr(l_quantity, l_extendedprice)::numeric, 6), round(regr_slope(l_extendedprice, l_quantity)::numeric, 2),
+       round(stddev_pop(l_discount::float8)::numeric, 6)
+from lineitem group by 1, 2 order by 1, 2;
+
+-- returned-nowhere
+with kept as (select extract(year from l_shipdate) as year, l_partkey, l_suppkey, sum(l_quantity) as quantity, sum(l_extendedprice) as amount
+              from lineitem left join orders on o_orderkey = l_orderkey and o_orderstatus = 'P' where o_orderkey is null group by 1, 2, 3)
+select a.l_partkey, a.l_suppkey, round(a.quantity / b.quantity, 2) as ratio, a.amount, b.amount
+from kept a join kept b on a.l_partkey = b.l_partkey and a.l_suppkey = b.l_suppkey and b.year = a.year - 1
+where a.year = 1997 and b.quantity > 0
+order by a.quantity desc, a.amount desc, 1, 2 limit 100;
