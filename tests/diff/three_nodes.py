@@ -69,13 +69,13 @@ class Member(Node):
 
 
 @contextlib.contextmanager
-def three_nodes(backups):
+def three_nodes(backups, key=None):
     """The started nodes. They may write backups below the directory `backups`. With $LINERA_KEEP their stores and logs are kept."""
     folder, nodes = tempfile.mkdtemp(prefix="linera-cluster-"), []
     try:
         for number in 1, 2, 3:
             nodes.append(Member(f"{folder}/n{number}", "--backup-to", backups, "--subscribe-from", "127.0.0.1",
-                                *(["--join", nodes[0].rpc] if nodes else [])))
+                                *(["--store-key", key] if key else []), *(["--join", nodes[0].rpc] if nodes else [])))
             nodes[-1].start()
         nodes[0].await_replicas()
         yield nodes

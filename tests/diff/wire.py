@@ -13,6 +13,7 @@ import struct
 import time
 
 ESCAPES = {"n": "\n", "t": "\t", "s": " "}
+COPY_MESSAGE_SIZE = 50000
 
 
 class Silent(Exception):
@@ -233,8 +234,8 @@ class Client:
             out += self.answers(1)
         return out if out[-1] == "closed" else out[:-2]
 
-    def query(self, sql):
-        """Run a simple query; a Result for each of its statements. COPY from the client is refused."""
+    def query(self, sql, copied=None):
+        """Run a simple query; a Result for each of its statements. COPY from the client gets the text `copied`, or is refused."""
         self.socket.settimeout(self.seconds)
         body = sql.encode("utf-8", "surrogateescape") + b"\0"
         self.socket.sendall(b"Q" + struct.pack("!I", len(body) + 4) + body)
@@ -255,8 +256,10 @@ class Client:
                 now.rows.append((data.decode("utf-8", "surrogateescape"),))
             elif kind == "N":
                 now.notices.append((fields_of(data)["M"], fields_of(data).get("D")))
-            elif kind == "G":
+            elif kind == "G" and copied is None:
                 self.send("f no data")
+            elif kind == "G":
+                self.send(*(f"d {escape(copied[at:at + COPY_MESSAGE_SIZE])}" for at in range(0, len(copied), COPY_MESSAGE_SIZE)), "c")
             elif kind in "CIE":
                 if kind == "E":
                     f = fields_of(data)

@@ -16,3 +16,5 @@ setup() {
 @test "TPC-H equals PostgreSQL's copy in column blocks, without a node, and after a restore" {
     "$ROOT/tests/trials/sample-databases" --scale 0.01 3>&-
 }
+
+@test "loads by files survive kills, and reach slots and the archive" { "$ROOT/tests/diff/lifecycle" --loads 3 --operations 40 --seed 4001 3>&-; }

@@ -65,21 +65,21 @@ def compare(sql, got, expected):
 class Actions(Replication):
     """Each public method is an action."""
 
-    def __init__(self, cluster, oracle, backups):
+    def __init__(self, cluster, oracle, backups, key):
         super().__init__(cluster)
-        self.oracle, self.backups = oracle, backups
+        self.oracle, self.backups, self.key_option = oracle, backups, ["--key", key] if key else []
         self.restore_points = {}                 # by name
         self.dropped, self.purged = {}, {}       # table -> position in the oracle's log
-        self.kill_after = None
+        self.kill_after, self.has_archive = None, False
 
     def _arm(self):
         """The next request is the one that interrupt() aims at."""
         self.cluster.kill_after, self.kill_after = self.kill_after, None
 
-    def _ddl(self, sql, done=ALREADY_DONE):
+    def _ddl(self, sql, done=ALREADY_DONE, copied=None):
         """The results, or None if an interrupted first attempt has done the work."""
         self._arm()
-        results = self.cluster.query(sql)
+        results = self.cluster.query(sql, copied)
         return None if self.cluster.repeated and results[-1].state in done else results
 
     def _error_of(self, sql):
@@ -110,6 +110,18 @@ class Actions(Replication):
     def ddl(self, sql):
         """One transaction that is safe to repeat."""
         self._compare(sql, self._ddl(sql), self.oracle.change(sql))
+
+    def load(self, table, query, by_copy):
+        """Insert the rows of a query. The table has a primary key, which refuses a repetition."""
+        sql = f"insert into {table} {query}"
+        if by_copy:
+            text = "".join(line for result in self.oracle.client.query(f"copy ({query}) to stdout") for line, in result.rows)
+            got = self._ddl(f"copy {table} from stdin", {"23505"}, text)
+            if got and got[-1].tag:
+                got[-1].tag = got[-1].tag.replace("COPY", "INSERT 0")
+        else:
+            got = self._ddl(sql, {"23505"})
+        self._compare(sql, got, self.oracle.change(sql))
 
     def detach(self, table, partition):
         """DETACH CONCURRENTLY. An interrupted attempt may leave the partition pending."""
@@ -262,7 +274,14 @@ class Actions(Replication):
 
     def backup(self, name, *options):
         self._arm()
-        self.mark(name, self._admin("backup", "create", self.backups, "--database", self.cluster.database, *options)["backup"]["id"])
+        self.mark(name, self._admin("backup", "create", self.backups, "--database", self.cluster.database, *options,
+                                    *self.key_option)["backup"]["id"])
+
+    def archive(self):
+        if not self.has_archive:
+            self._admin("backup", "archive", self.backups + "-log", "--interval", "1s", *self.key_option)
+            wait_until("the archive has begun", lambda: self._admin("backup", "list", self.backups + "-log")["archives"])
+            self.has_archive = True
 
     def _with_history(self, name, tables):
         """The restore point, if it exists and the history of these tables reaches back to it."""
@@ -321,7 +340,8 @@ class Actions(Replication):
     def _restore_backup(self, point, exists, *options):
         """The error, if any. `exists` is a query that finds the restored object."""
         self._arm()
-        done = self.cluster.admin("restore", self.backups, "--backup", point.backup, "--database", self.cluster.database, *options)
+        done = self.cluster.admin("restore", self.backups, "--backup", point.backup, "--database", self.cluster.database, *options,
+                                  *self.key_option)
         if done.returncode != 0 and self.cluster.repeated:
             self.cluster.await_jobs()
             if self.cluster.rows(exists):
@@ -335,6 +355,17 @@ class Actions(Replication):
             if self._restored("restore from backup", table, error, script):
                 self.dropped.pop(table, None)
                 self.purged[table] = len(self.oracle.log) - 1    # the new table has no history
+
+    def restore_table_archive(self, name, table):
+        def is_covered():
+            done.append(self.cluster.admin("restore", self.backups + "-log", "--as-of", point.time, "--database", self.cluster.database,
+                                           "--table", table, *self.key_option))
+            return "no backup or archive" not in done[-1].stderr + done[-1].stdout
+
+        point, done = self.restore_points.get(name), []
+        if point and self.has_archive and not self.oracle.hierarchy(table) and (script := self.oracle.dump_at(point.position, table)):
+            wait_until("the archive covers the restore point", is_covered)
+            self._restored("restore from archive", table, done[-1].returncode != 0 and done[-1].stderr + done[-1].stdout, script)
 
     def restore_database(self, name, database):
         """Continue in a historical copy: from a backup if the restore point has one, otherwise from history."""

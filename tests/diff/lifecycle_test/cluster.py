@@ -10,8 +10,9 @@ from . import Finding
 
 SESSIONS = 12                                    # session N is at node N % 3, which spreads its sessions over its workers
 ATTEMPTS = 10
-OPEN_JOBS = "select id from linera_catalog.jobs where state in ('running', 'reverting') and kind not in ('statistics', 'erasure', 'subscription')"
-COUNTERS = "storage_column_rows_total", "storage_compactions_total"
+OPEN_JOBS = """select id from linera_catalog.jobs
+               where state in ('running', 'reverting') and kind not in ('statistics', 'erasure', 'subscription', 'archive')"""
+COUNTERS = "storage_column_rows_total", "storage_compactions_total", "linera_raft_files_total", "linera_raft_snapshots_sent_total"
 
 
 class Cluster:
@@ -47,10 +48,10 @@ class Cluster:
 
     # ---- requests ----
 
-    def query(self, sql):
+    def query(self, sql, copied=None):
         def send():
             for _ in range(ATTEMPTS):
-                results = self.client().query(sql)
+                results = self.client().query(sql, copied)
                 if results[-1].state is not None and sql.startswith("begin"):
                     self.client().query("rollback")
                 if results[-1].state not in ("40001", "40P01"):

@@ -17,13 +17,13 @@ def operation(weight, interrupt=0):
     return register
 
 
-def workload(g, length, recoveries):
+def workload(g, length, recoveries, loads):
     """The steps of a round. Each round scales the weights differently, so that rare operations are frequent in some rounds."""
     weights = [weight * g.pick(0.3, 1, 1, 3) for weight in WEIGHTS.values()]
     aging = [report, report, idle, report] * g.randrange(3)     # most rounds start with settled data
     operations = g.choices(list(WEIGHTS), weights, k=length)
-    for _ in range(recoveries):
-        operations.insert(g.randrange(length), recover)
+    for requested in [recover] * recoveries + [bulk_load] * loads:
+        operations.insert(g.randrange(length), requested)
     for chosen in [mark, *aging, *operations]:
         while len(g.table_names()) < TABLES:
             yield from create_table(g)
@@ -130,6 +130,31 @@ def reload(g):
     t = g.table()
     yield "ddl", f"truncate {t}"
     yield "write", f"insert into {t} {g.new_rows(t, 1, g.rows // 2)}"
+
+
+def bulk_load(g):
+    """Runs only on request. Rows of 1 kB reach the replicas as files, which a slot and the archive must see."""
+    def rows(remainder):
+        query = f"select i, i % {KINDS}, repeat(md5(i::text), 32) from generate_series({remainder}, {3 * g.rows}, 3) i"
+        return "load", t, query + g.pick("", " order by md5(i::text)"), g.chance(0.5)
+
+    t, point = g.name("bulk"), g.name("m")
+    yield ("archive",)
+    yield "ddl", f"create table {t} (id int primary key, k int not null, pad text)" + g.pick("", f"; create index on {t} (pad)")
+    yield ("read_slot",)
+    for remainder in range(3):
+        yield from [("split", t, g.randrange(3 * g.rows)), ("change_range", "merge", g.randrange(99))] * g.randrange(3)
+        yield from g.pick([], [("stop_node", g.chance(0.5))], [("interrupt", g.pick(0.005, 0.02, 0.05, 0.2))])
+        yield rows(remainder)
+        yield from [("start_node",)] * g.chance(0.5)
+        yield "check_table", t
+    yield from [("interrupt", 1)] * g.chance(0.3)
+    yield "ddl", f"create unique index {t}_a on {t} (left(pad, 500))"
+    yield ("verify",)
+    yield "mark", point
+    yield "ddl", f"drop table {t}"
+    yield "restore_table_archive", point, t
+    yield "ddl", f"drop table {t}"
 
 
 @operation(3)
