@@ -18,6 +18,8 @@
     X(APPLY_BATCH_SIZE, 256 << 10, 256, 16 << 10)                                                  \
     /* Sorted files that a store ingests concurrently. */                                          \
     X(INGESTED_FILES_MAX, 4, 1, 2)                                                                 \
+    /* A follower without disk space waits after files of this size have gone to its memtable. */  \
+    X(EXPANDED_SIZE_MAX, 64 << 20, 4096, 1 << 20)                                                  \
     /* The chance that a sorted file waits as if compactions were behind. */                       \
     X(FILE_PAUSE_CHANCE, 0, 2, 4)                                                                  \
     /* Snapshots that a store receives concurrently. */                                            \

@@ -150,6 +150,8 @@
     X(APPLY_GROUP_SIZE, 2 << 20, 8 << 10, 64 << 10)                                                \
     /* Bytes of the source's transactions that a subscription commits together. */                 \
     X(APPLY_COMMIT_SIZE, 4 << 20, 64, 4096)                                                        \
+    /* The input of a COPY is kept for a retry in pieces of this size. */                          \
+    X(COPY_PIECE_SIZE, 64 << 10, 16, 4096)                                                         \
     /* Unused historical catalogs that stay cached. */                                             \
     X(CATALOG_SNAPSHOTS_MAX, 8, 1, 2)
 

@@ -14,6 +14,10 @@
     X(LEVEL_TABLES, 512, 2, 8)                                                                     \
     /* Tables that a level may have in excess before those of loads are merged. */                 \
     X(SPARE_TABLES, 256, 1, 8)                                                                     \
+    /* A compaction always rewrites a table below this fraction of the usual size. */              \
+    X(KEPT_TABLE_DIVISOR, 16, 1, 1024)                                                             \
+    /* So many tables in level 0 slow down loads. */                                               \
+    X(BACKLOG_TABLES, 14, 2, 6)                                                                    \
     /* Caps the number of open table files. */                                                     \
     X(OPEN_TABLES_MAX, 1 << 20, 1, 4)                                                              \
     /* The default minimum size of the base level. */                                              \

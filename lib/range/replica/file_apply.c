@@ -14,7 +14,6 @@ enum {
     PAUSE_US = 10 * 1000,
     BACKLOG_US = 1000 * 1000,     /* the longest wait of one file for compactions */
     FULL_US = 1000 * 1000,        /* how long a full disk is remembered */
-    EXPANDED_SIZE_MAX = 64 << 20, /* beyond this, a follower waits for disk space */
     RESERVED_SIZE_MAX = 16 << 20, /* allocated for a file before its parts are read */
 };
 
@@ -95,7 +94,7 @@ static status write_file(const struct ingestion *g, slice file)
         return st;
     if (status_code(st) == ST_DISK_FULL) {
         s->no_tables_until_us = env_deadline(s->env, FULL_US);
-        if (may_wait && s->expanded_size >= EXPANDED_SIZE_MAX)
+        if (may_wait && KNOB_REACHED(s->expanded_size, EXPANDED_SIZE_MAX))
             return st;
     }
     log_warn(env_log(s->env), "could not ingest a sorted file; writing it to the memtable",

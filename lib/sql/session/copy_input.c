@@ -3,11 +3,11 @@
 #include "env/file.h"
 #include "kv/kv.h"
 #include "sql/exec/cursor_rows.h"
+#include "sql/knobs.h"
 #include "sql/session/session_internal.h"
 #include "sql/types/type.h"
 
 enum {
-    PIECE_SIZE = 64 << 10,
     UNCHECKED_SIZE = 16 << 20, /* bytes between two checks of the disk */
     FREE_FACTOR = 8,           /* the load itself needs the disk more */
 };
@@ -93,11 +93,11 @@ static status next_chunk(struct result_sink *k, slice *out)
     if (in->has_ended && st != STATUS_NO_DATA)
         stop_keeping(in); /* a conflict may replace this error, and a retry would commit a part */
     for (slice rest = st_ok(st) ? *out : SLICE_EMPTY; rest.size > 0 && in->pieces != NULL;) {
-        size_t size = MIN(rest.size, PIECE_SIZE - in->last.size);
+        size_t size = MIN(rest.size, KNOB(COPY_PIECE_SIZE) - in->last.size);
 
         buf_append(&in->last, rest.data, size);
         rest = slice_from(rest, size);
-        if (in->last.size == PIECE_SIZE)
+        if (KNOB_REACHED(in->last.size, COPY_PIECE_SIZE))
             keep_last(in);
     }
     return st;

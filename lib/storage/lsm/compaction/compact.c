@@ -10,8 +10,7 @@
 enum {
     RETRY_US = 1000 * 1000,
     IDLE_STEP_US = 250 * 1000,
-    IDLE_TABLES = 2,   /* tables in level 0 that an idle store compacts */
-    KEPT_DIVISOR = 16, /* a table below this fraction of the usual size is always rewritten */
+    IDLE_TABLES = 2, /* tables in level 0 that an idle store compacts */
 };
 
 /* A source of the merge: one part (newest or history) of a series of consecutive tables. */
@@ -53,7 +52,8 @@ struct compaction {
 static bool MAY_YIELD must_rewrite(const struct compaction *c, const struct table_meta *below)
 {
     const struct pick *p = c->pick;
-    bool               must = below->size < p->table_size / KEPT_DIVISOR;
+    bool               must =
+        KNOB_HIT(KEPT_TABLE_DIVISOR, below->size < p->table_size / KNOB(KEPT_TABLE_DIVISOR));
 
     for (size_t i = 0; i < p->input_count && !must; i++)
         must = lsm_table_touches(c->lsm, p->inputs[i], below);

@@ -1,12 +1,12 @@
 /* Write stalls and the compaction rate limiter. Commits slow down gradually as the backlog of
  * flushes and compactions grows, so their rate settles where the background work keeps up.
  * Compactions leave disk bandwidth to foreground I/O unless they fall behind. */
+#include "storage/knobs.h"
 #include "storage/lsm/lsm_internal.h"
 #include "storage/sorted_file.h"
 
 enum {
-    LOAD_TABLES = 14, /* tables in level 0 that slow down loads, ... */
-    SLOW_TABLES = 18, /* ... that slow down commits, ... */
+    SLOW_TABLES = 18, /* tables in level 0 that slow down commits, ... */
     STOP_TABLES = 30, /* ... and that stop them */
     SLOW_WAITING = 2, /* immutable memtables */
     STOP_WAITING = 4,
@@ -123,7 +123,7 @@ bool engine_is_backlogged(struct engine *e)
 {
     const struct lsm *l = lsm_of(e);
 
-    return (level0_tables(l) >= LOAD_TABLES || lag(l) > 0) && l->pick_count > 0 &&
+    return (KNOB_REACHED(level0_tables(l), BACKLOG_TABLES) || lag(l) > 0) && l->pick_count > 0 &&
            !l->compact_fails;
 }
 
