@@ -40,6 +40,15 @@ sums() { [ "$(q "select count(*), sum(v), sum(k), count(distinct w) from $1 wher
     [ "$(q "select count(*), min(v) from t as of system time '$between'")" = '100000|1000.00' ]
 }
 
+@test "an automatic ANALYZE converts no table to columns" {
+    start_node "$STORE"
+    q "create table t (k int primary key, w text); insert into t select i, 'row ' || i from generate_series(1, 3000) i"
+    q "delete from t where k % 3 = 0" # one scan by a client is not enough either
+    until [ "$(q "select count(last_autoanalyze) from pg_stat_user_tables")" = 1 ]; do sleep 0.1; done
+    sleep 1.5 # an idle store would convert it by then
+    [ -z "$(find "$STORE" -name '*.sst')" ]
+}
+
 @test "linera-dump shows the version of a table and its column blocks, and doctor reports a damaged one" {
     local table block
     start_node "$STORE" "$SMALL"

@@ -1,6 +1,7 @@
 /* Iterators of the LSM engine: a merging cursor over all sources, filtered by the iterator's mode
  * and timestamps. This corresponds to LevelDB's DBIter. */
 #include "base/assert.h"
+#include "env/request.h"
 #include "storage/knobs.h"
 #include "storage/lsm/lsm_internal.h"
 #include "storage/lsm/merge_cursor.h"
@@ -99,7 +100,9 @@ void lsm_iter_close(struct engine_iter *base)
     if (it->slice_rows > 0)
         metric_add(&lsm_of(parent != NULL ? parent : &it->lsm->base)->metrics.column_rows,
                    it->slice_rows);
-    if (it->single_rows > 0 && reads_present(it))
+    /* A job's scan, such as an automatic ANALYZE, does not show how clients read the table. */
+    if (it->single_rows > 0 && reads_present(it) &&
+        env_request(it->lsm->base.env).priority != REQUEST_LOW)
         lsm_note_single_rows(it->lsm, (struct lsm_span){it->start, it->end}, it->shown,
                              it->single_rows);
     gap_reader_close(&it->gaps);
