@@ -23,7 +23,7 @@
     /* The same for sorts and materialized rows. */                                                \
     X(SPILL_CHANCE, 0, 4, 64)                                                                      \
     /* Unique entries that a large DELETE covers with one span lock. */                            \
-    X(UNIQUE_REMOVALS_MAX, 2048, 1, 16)                                                            \
+    X(UNIQUE_REMOVALS_MAX, 1 << 20, 1, 16)                                                         \
     /* A DELETE gathers its index entries from this many rows on. */                               \
     X(GATHERING_DELETE_ROWS_MIN, 1024, 1, 8)                                                       \
     /* The first batch of a scan. Later ones grow, and read column blocks directly. */             \

@@ -33,7 +33,8 @@ struct table {
     struct entry_batch           removals; /* its arena is NULL unless removals are batched */
     size_t                       removals_budget; /* bytes that may still be batched */
     struct entry_batch           unique_removals; /* those that are not locked yet */
-    struct region_partitions     local_first;     /* all region partitions; computed on demand */
+    size_t                       unique_size;
+    struct region_partitions     local_first; /* all region partitions; computed on demand */
     /* table_prefetch.c */
     struct txn_duplicate_handler objector;
     uint64_t                     duplicate_tag;

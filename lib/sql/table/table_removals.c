@@ -55,7 +55,8 @@ status remove_covered(struct table *t, slice key)
 
 /* The row's lock already keeps a unique entry from changing. The entry's own lock only makes an
  * insert of the same key wait. So it may be taken later, in key order, and one span lock can serve
- * many. */
+ * many. That happens as late as memory allows: while the statement may still wait for a row, the
+ * span would block that row's holder. */
 static status remove_unique(struct table *t)
 {
     struct entry_batch *b = &t->unique_removals;
@@ -87,11 +88,15 @@ status remove_old_entry(struct table *t, const struct index_layout *ix, const st
         return remove_covered(t, key);
     if (t->removals.arena == NULL || table_has_regions(t->layout))
         return txn_delete(t->txn, key);
-    if (t->unique_removals.arena == NULL)
+    if (t->unique_removals.arena == NULL) {
         t->unique_removals = new_batch(t);
-    (void)entry_batch_add(&t->unique_removals, key, SLICE_LIT(""), false);
-    return KNOB_REACHED(t->unique_removals.count, UNIQUE_REMOVALS_MAX) ? remove_unique(t)
-                                                                       : STATUS_OK;
+        t->unique_size = 0;
+    }
+    t->unique_size += entry_batch_add(&t->unique_removals, key, SLICE_LIT(""), false);
+    return KNOB_REACHED(t->unique_removals.count, UNIQUE_REMOVALS_MAX) ||
+                   t->unique_size >= table_chunk_size(t->c) / 2
+               ? remove_unique(t)
+               : STATUS_OK;
 }
 
 status table_finish_removals(struct table *t)
