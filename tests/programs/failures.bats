@@ -161,6 +161,7 @@ EOF
     for n in 1 2 3; do linera-cluster kill "$n" --dir "$LINERA_CLUSTER"; done
     rm -r "$LINERA_CLUSTER"/n[23]
     linera-cluster restart 1 --dir "$LINERA_CLUSTER" 3>&- & # it waits for the others, and can be asked
+    local restart=$!
     until_true 15 curl -sfo /dev/null "$LINERA_HTTP/health"
     until_true 15 finds quorum-lost
     [[ "$(says quorum-lost)" == *'if those are permanently lost: linera-admin recover' ]]
@@ -169,7 +170,7 @@ EOF
     [[ "$output" == *'may still be up; Stop it for good first'* ]]
     recovers() { read -rt 0.5 <> <(:) || linera-admin recover 2 3 --yes; }
     until_true 20 recovers
-    wait $!
+    wait "$restart"
     [ "$(on 1 'select count(*) from t')" = 100 ]
     linera-cluster restart 2 --dir "$LINERA_CLUSTER" 3>&-
     linera-cluster restart 3 --dir "$LINERA_CLUSTER" 3>&-

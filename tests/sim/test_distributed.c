@@ -835,11 +835,15 @@ static void several_workers(void **state)
          "update t set padding = (select string_agg(md5(k || ' ' || i), '') from "
          "generate_series(1, 30) i)");
     for (size_t machine = 1; machine <= MACHINES; machine++) {
-        const char *plan = explain(*state, machine, SUM " where k >= 0"); /* not the empty range */
+        const char *plan;
+        int         attempts = 0;
 
-        assert_int_equal(total_of(plan, "\"Rows Read\":"), ROWS);
-        assert_true(total_of(plan, "\"Pieces\":") > 2 * RANGES);
-        assert_null(strstr(plan, "\"Workers Used\": 1"));
+        do { /* only the workers that are idle at that moment are used */
+            assert_in_range(++attempts, 1, 3);
+            plan = explain(*state, machine, SUM " where k >= 0"); /* not the empty range */
+            assert_int_equal(total_of(plan, "\"Rows Read\":"), ROWS);
+            assert_true(total_of(plan, "\"Pieces\":") > 2 * RANGES);
+        } while (strstr(plan, "\"Workers Used\": 1") != NULL);
     }
     must(*state, 1, "alter table t drop padding");
 }
