@@ -2776,6 +2776,10 @@ paths:
           description: "Sort key, descending; default total_us."
           schema: {type: string, enum: [total_us, mean_us, calls, last_seen]}
         - {name: limit, in: query, description: "Number of statements; default 20.", schema: {type: integer, minimum: 1, maximum: 1000}}
+        - {name: search, in: query, description: "Only statements that contain this text, in any case.", schema: {type: string}}
+        - {name: database, in: query, description: "Only those of this database.", schema: {type: string}}
+        - {name: user, in: query, description: "Only those of this role.", schema: {type: string}}
+        - {name: application, in: query, description: "Only those that this application has run.", schema: {type: string}}
       responses: {"200": {$ref: "#/components/responses/ClusterStatements"}, default: {$ref: "#/components/responses/Problem"}}
   "/api/v1/cluster/statements/{statement}":
     get:
@@ -2798,7 +2802,63 @@ paths:
           schema: {type: string, enum: ["1h", "24h"]}
         - {name: statement, in: query, description: "Only this statement.", schema: {type: string}}
         - {name: limit, in: query, description: "Number of statements; default 10.", schema: {type: integer, minimum: 1, maximum: 100}}
+        - {name: search, in: query, description: "Only statements that contain this text, in any case.", schema: {type: string}}
+        - {name: database, in: query, description: "Only those of this database.", schema: {type: string}}
+        - {name: user, in: query, description: "Only those of this role.", schema: {type: string}}
+        - {name: application, in: query, description: "Only those that this application has run.", schema: {type: string}}
       responses: {"200": {$ref: "#/components/responses/StatementHistory"}, default: {$ref: "#/components/responses/Problem"}}
+  /api/v1/waits:
+    get:
+      summary: "Show where statements spend their time, on all nodes."
+      description: "Each row has a class, such as cpu or lock, its culprit, and a statement. \"Sessions\" is the mean number of sessions that were in
+        that state. Each node samples its statements, and keeps an hour in memory, in steps of 10 s. Requires a superuser or a member of pg_monitor.
+        Command: linera-admin waits."
+      parameters:
+        - {name: window, in: query, description: "The last 1m, 10m or 1h; default 1m.", schema: {type: string, enum: ["1m", "10m", "1h"]}}
+        - {name: class, in: query, description: "Only this class.", schema: {type: string}, example: lock}
+        - {name: statement, in: query, description: "Only this statement.", schema: {type: string}}
+        -
+          name: from
+          in: query
+          description: "Instead of the window: only the steps from this second since 1970."
+          schema: {type: integer, minimum: 0}
+        -
+          name: seconds
+          in: query
+          description: "With from: the length of that period; default 10."
+          schema: {type: integer, minimum: 1, maximum: 3600}
+        - {name: limit, in: query, description: "Number of rows; default 20.", schema: {type: integer, minimum: 1, maximum: 1000}}
+      responses: {"200": {$ref: "#/components/responses/Waits"}, default: {$ref: "#/components/responses/Problem"}}
+  /api/v1/waits/classes:
+    get:
+      summary: "The time of all statements by class, in steps of 10 s."
+      description: "Requires a superuser or a member of pg_monitor."
+      parameters: [{name: window, in: query, description: "Default 1m.", schema: {type: string, enum: ["1m", "10m", "1h"]}}]
+      responses:
+        "200": {description: "Success.", content: {application/json: {schema: {$ref: "#/components/schemas/WaitClasses"}}}}
+        default: {$ref: "#/components/responses/Problem"}
+  /api/v1/errors:
+    get:
+      summary: "Count the errors of statements, sessions, logins, jobs and links by cause."
+      description: "\"Recent\" counts the last two minutes. Causes have names, but no values. Each thread of a node keeps its latest 256 causes in
+        memory. Requires a superuser or a member of pg_monitor. Command: linera-admin errors."
+      parameters: [{name: limit, in: query, description: "Number of causes; default 100.", schema: {type: integer, minimum: 1, maximum: 1000}}]
+      responses: {"200": {$ref: "#/components/responses/Errors"}, default: {$ref: "#/components/responses/Problem"}}
+  /api/v1/budgets:
+    get:
+      summary: "List what can run out or expire, soonest first."
+      description: "The time left of a disk, a quota or a sequence is known once this node has measured it for 40 s, by this command or by the doctor.
+        Only the ten fullest sequences and the twenty fullest disk quotas are listed. Requires a superuser or a member of pg_monitor. Command:
+        linera-admin budgets."
+      parameters: [{name: limit, in: query, description: "Number of budgets; default 100.", schema: {type: integer, minimum: 1, maximum: 1000}}]
+      responses: {"200": {$ref: "#/components/responses/Budgets"}, default: {$ref: "#/components/responses/Problem"}}
+  /api/v1/replication:
+    get:
+      summary: "List the replication slots and the subscriptions."
+      description: "Only superusers see the message of a subscription's error. Requires a superuser or a member of pg_monitor."
+      responses:
+        "200": {description: "Success.", content: {application/json: {schema: {$ref: "#/components/schemas/Replication"}}}}
+        default: {$ref: "#/components/responses/Problem"}
   "/api/v1/hot-ranges":
     get:
       summary: "List the busiest ranges, with their hottest keys and statements."
@@ -2934,7 +2994,7 @@ paths:
         default: {$ref: "#/components/responses/Problem"}
   /api/v1/resources:
     get:
-      summary: "CPU, memory and connections per node, for up to a day."
+      summary: "CPU, memory, connections, disk and round trips per node, for up to a day."
       description: "The samples are kept with those of /api/v1/throughput. Nodes are sorted by id. Requires a superuser or a member of pg_monitor."
       parameters:
         -
@@ -3177,6 +3237,35 @@ components:
               version: {type: integer}
               statements: {type: array, items: {$ref: "#/components/schemas/StatementSum"}}
               missing_nodes: {$ref: "#/components/schemas/MissingNodes"}
+    Waits:
+      description: The largest parts of the time of statements.
+      content:
+        application/json:
+          schema:
+            type: object
+            properties:
+              version: {type: integer}
+              waits: {type: array, items: {$ref: "#/components/schemas/Wait"}}
+              missing_nodes: {$ref: "#/components/schemas/MissingNodes"}
+    Errors:
+      description: Errors by cause, those with the most recent ones first.
+      content:
+        application/json:
+          schema:
+            type: object
+            properties:
+              version: {type: integer}
+              errors: {type: array, items: {$ref: "#/components/schemas/ErrorCount"}}
+              missing_nodes: {$ref: "#/components/schemas/MissingNodes"}
+    Budgets:
+      description: What can run out or expire, soonest first.
+      content:
+        application/json:
+          schema:
+            type: object
+            properties:
+              version: {type: integer}
+              budgets: {type: array, items: {$ref: "#/components/schemas/Budget"}}
     ClusterStatement:
       description: One statement's statistics, summed over all nodes. The field "plan" is the text of the plan that ran last, or null.
         "plans" lists that plan and the former ones, and "sqlstates" counts its errors.
@@ -3393,6 +3482,12 @@ components:
             replication_us: {type: integer}
             disk_us: {type: integer}
             remote_us: {type: integer}
+            queue_us: {type: integer}
+            trigger_us: {type: integer}
+            foreign_key_us: {type: integer}
+            client_us: {type: integer}
+            sleep_us: {type: integer}
+            job_us: {type: integer}
     Span:
       type: object
       required: [id, parent, depth, name, phase, node, peer, range, start_us, duration_us, failed]
@@ -3629,6 +3724,92 @@ components:
         lock: {type: [string, "null"]}
         object: {type: [string, "null"]}
         blocks: {type: integer, description: "The number of transactions it blocks, directly or indirectly."}
+    Wait:
+      type: object
+      properties:
+        class: {type: string, description: '"cpu", or a phase of TracedStatement.'}
+        culprit: {type: [string, "null"], description: "The lock, node, trigger or other object, in words."}
+        time_us: {type: integer}
+        sessions: {type: number, description: The time divided by the length of the period.}
+        node: {type: [integer, "null"], description: Null for a sum of several nodes.}
+        database: {type: [string, "null"]}
+        user: {type: [string, "null"]}
+        application_name: {type: [string, "null"]}
+        id: {type: [string, "null"], description: "The statement's id; null for the sum of a class's small parts."}
+        statement: {type: [string, "null"]}
+    WaitClasses:
+      type: object
+      properties:
+        version: {type: integer}
+        start: {$ref: "#/components/schemas/Time"}
+        step_us: {type: integer}
+        classes:
+          type: array
+          items:
+            type: object
+            properties:
+              class: {type: string}
+              time_us: {type: array, items: {type: integer}, description: For each step from start. The last step is incomplete.}
+        missing_nodes: {$ref: "#/components/schemas/MissingNodes"}
+    ErrorCount:
+      type: object
+      properties:
+        source: {type: string, enum: [statement, session, login, job, link]}
+        sqlstate: {type: string}
+        cause: {type: string}
+        budget: {type: [string, "null"], description: The limit that refused.}
+        object: {type: [string, "null"], description: "The holder of that limit, or the id of the job."}
+        recent: {type: integer, description: In the last two minutes.}
+        total: {type: integer}
+        first_seen: {$ref: "#/components/schemas/Time"}
+        last_seen: {$ref: "#/components/schemas/Time"}
+        node: {type: [integer, "null"], description: Null for a sum of several nodes.}
+        database: {type: [string, "null"]}
+        user: {type: [string, "null"]}
+        application_name: {type: [string, "null"]}
+        statement_id: {type: [string, "null"]}
+    Budget:
+      type: object
+      properties:
+        budget: {type: string}
+        holder: {type: [string, "null"]}
+        unit: {type: [string, "null"], description: '"bytes", "items" or "percent". It and the next three are null for an expiry.'}
+        used: {type: [integer, "null"]}
+        limit: {type: [integer, "null"]}
+        percent: {type: [integer, "null"]}
+        left_us: {type: [integer, "null"], description: "Until it expires, or runs out at its recent rate."}
+        advice: {type: string}
+        command: {type: [string, "null"]}
+    Replication:
+      type: object
+      properties:
+        version: {type: integer}
+        slots:
+          type: array
+          items:
+            type: object
+            properties:
+              name: {type: string}
+              database: {type: [string, "null"]}
+              plugin: {type: string}
+              state: {type: string, enum: [active, inactive, lost]}
+              behind_us: {type: [integer, "null"]}
+              expires: {type: [string, "null"], format: date-time}
+              transactions: {type: integer}
+              bytes: {type: integer}
+        subscriptions:
+          type: array
+          items:
+            type: object
+            properties:
+              name: {type: string}
+              database: {type: [string, "null"]}
+              job: {type: integer}
+              state: {type: string, enum: [starting, copying, streaming, retrying, paused, disabled]}
+              rows_written: {type: integer}
+              lag_us: {type: [integer, "null"]}
+              sqlstate: {type: [string, "null"]}
+              error: {type: [string, "null"]}
     StatementSum:
       type: object
       additionalProperties: true
@@ -3649,6 +3830,7 @@ components:
         p99_us: {type: integer}
         last_seen: {$ref: "#/components/schemas/Time"}
         nodes: {type: array, items: {type: integer}, description: "The nodes whose clients ran the statement."}
+        applications: {type: array, items: {type: string}, description: "Up to four that ran it."}
     HotRange:
       type: object
       properties:
@@ -3746,6 +3928,10 @@ components:
               cpu_us: {type: array, items: {type: [integer, "null"]}, description: "The process's mean CPU time per second; 1000000 is one core."}
               memory_kib: {type: array, items: {type: [integer, "null"]}, description: "The highest reading of resident memory."}
               connections: {type: array, items: {type: [integer, "null"]}, description: "The highest reading of open SQL sessions."}
+              disk_bytes: {type: [integer, "null"], description: The size of the store's file system.}
+              disk_mib: {type: array, items: {type: [integer, "null"]}, description: "The space in use on it, by any files."}
+              sync_us: {type: array, items: {type: [integer, "null"]}, description: "The highest reading of the time of a log sync; 0 if none."}
+              round_trip_us: {type: array, items: {type: [integer, "null"]}, description: "To the farthest connected node; 0 if none."}
         next_cursor: {$ref: "#/components/schemas/NextCursor"}
     RelationPage:
       type: object

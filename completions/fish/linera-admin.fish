@@ -7,7 +7,7 @@ function __linera_admin_words
     for word in (commandline -opc)[2..]
         if test -n "$option"
             set option ''
-        else if contains -- $word --add --advertise-source --advertise-target --after --as-of --at --backup --backup-credentials --by --certs --class --connection-limit --cpu-weight --database --dbname --duration --every --format --from --full-every --host --http --interval --into --keep-daily --keep-hourly --keep-last --keep-monthly --keep-weekly --keep-within --keep-yearly --key --limit --lines --margin --max-connections --max-disk --max-history --max-memory --max-pause --node --note --of --only --out --outcome --password-file --peer --pg-dump --port --public-key --remove --schema --slower-than --sort --source --state --statement --switch --table --target --timeout --to --tolerance --url --user --uses --valid --valid-until --window -F -U -n -t
+        else if contains -- $word --add --advertise-source --advertise-target --after --application --as-of --at --backup --backup-credentials --by --certs --class --connection-limit --cpu-weight --database --dbname --duration --every --format --from --full-every --host --http --in --interval --into --keep-daily --keep-hourly --keep-last --keep-monthly --keep-weekly --keep-within --keep-yearly --key --limit --lines --margin --max-connections --max-disk --max-history --max-memory --max-pause --node --note --of --only --out --outcome --password-file --peer --pg-dump --port --public-key --remove --schema --search --slower-than --sort --source --state --statement --switch --table --target --timeout --to --tolerance --url --user --uses --valid --valid-until --window -F -U -n -t
             set option $word
         else if not string match -q -- '-*' $word
             set place $place(string replace -a -- / . $word)/
@@ -15,7 +15,7 @@ function __linera_admin_words
     end
     test -z "$option"; and string match -q -- '-*' "$current"; and set option -
     switch "$place$option"
-        case ''; set found 'init status doctor recover top events version operations settings node autoscale clock statement range catalog zone job backup restore user role tenant cert join-token token key audit upgrade migrate session locks check debug console trace'
+        case ''; set found 'init status doctor recover top events version operations settings node autoscale clock statement range catalog zone job backup restore user role tenant cert join-token token key audit upgrade migrate session locks waits errors budgets check debug console trace'
         case 'settings/'; set found 'get set reset'
         case 'node/'; set found 'list show latency drain undrain decommission recommission'
         case 'autoscale/'; set found 'status run'
@@ -186,11 +186,11 @@ function __linera_admin_words
         case 'session/cancel/'; set found ':session list'
         case 'session/kill/'; set found ':session list'
         case 'statement/top/*--sort'; set found 'total_us mean_us calls last_seen'
-        case 'statement/top/*-'; set found '--sort --limit --watch --interval'
+        case 'statement/top/*-'; set found '--sort --limit --search --in --of --application --watch --interval'
         case 'statement/show/'; set found ':statement top'
         case 'statement/history/*--window'; set found '1h 24h'
         case 'statement/history/*--statement'; set found ':statement top'
-        case 'statement/history/*-'; set found '--window --statement --limit'
+        case 'statement/history/*-'; set found '--window --statement --limit --search --in --of --application'
         case 'check/disk/*-'; set found '--watch --interval'
         case 'debug/zip/*-'; set found '--watch --interval'
         case 'debug/zip/'; set found ':files'
@@ -205,6 +205,11 @@ function __linera_admin_words
         case 'restore/*--key'; set found ':files'
         case 'restore/*-'; set found '--as-of --backup --database --table --into --isolated --without-placement --key --detach'
         case 'locks/*-'; set found '--watch --interval'
+        case 'waits/*--window'; set found '1m 10m 1h'
+        case 'waits/*--statement'; set found ':statement top'
+        case 'waits/*-'; set found '--window --class --statement --limit --watch --interval'
+        case 'errors/*-'; set found '--limit --watch --interval'
+        case 'budgets/*-'; set found '--limit --watch --interval'
         case 'console/'; set found ':user list'
         case 'trace/'; set found ':trace list'
         case '*--certs'; set found ':files'

@@ -6,6 +6,7 @@
 #include "audit/audit_internal.h"
 #include "auth/hba_words.h"
 #include "base/assert.h"
+#include "base/budget.h"
 #include "cluster/settings.h"
 #include "env/store_thread.h"
 
@@ -137,7 +138,8 @@ status audit_check_space(const struct audit *a)
     if (a == NULL || a->waiting.size < WAITING_SIZE_MAX)
         return STATUS_OK;
     return status_hint(
-        status_new(ST_DISK_FULL, "could not run the statement: the audit log cannot be written"),
+        budget_error(BUDGET_AUDIT_DISK, NULL,
+                     "could not run the statement: the audit log cannot be written"),
         "An administrator must free disk space on this node; its log has the cause.");
 }
 

@@ -1,6 +1,7 @@
 #include "auth/throttle.h"
 
 #include "auth/address.h"
+#include "base/budget.h"
 #include "base/hmap.h"
 
 #define UNDECIDED UINT64_MAX
@@ -106,9 +107,9 @@ status throttle_acquire(struct throttle *t, uint64_t pair, uint64_t deadline_us,
             return STATUS_OK;
         }
         if (now_us >= deadline_us || (r->free_us[next] > deadline_us && !has_undecided))
-            return status_hint(
-                status_new(ST_TOO_MANY_CONNECTIONS, "too many failed attempts from this address"),
-                "Try again in a few seconds.");
+            return status_hint(budget_error(BUDGET_LOGIN_ATTEMPTS, NULL,
+                                            "too many failed attempts from this address"),
+                               "Try again in a few seconds.");
         st = env_wait(t->env, &r->changed, MIN(r->free_us[next], deadline_us));
         if (status_code(st) == ST_CANCELLED)
             return st;

@@ -2,6 +2,7 @@
  * restore. */
 #include "backup/restore.h"
 #include "backup/contents.h"
+#include "base/budget.h"
 #include "cluster/membership.h"
 #include "cluster/settings.h"
 #include "env/worker.h"
@@ -136,11 +137,11 @@ status restore_check_space(struct backups *b, const struct backup_source *s, uin
              MIN(nodes, cluster_setting_number(b->cluster, "range.replicas"));
     if (needed <= available)
         return STATUS_OK;
-    return status_hint(status_new(ST_DISK_FULL,
-                                  "cannot restore %s: it needs at least %llu MiB, the nodes have "
-                                  "%llu MiB",
-                                  catalog_restore_subject(s->restorer),
-                                  (unsigned long long)(needed >> 20),
-                                  (unsigned long long)(available >> 20)),
+    return status_hint(budget_error(BUDGET_DISK, NULL,
+                                    "cannot restore %s: it needs at least %llu MiB, the nodes have "
+                                    "%llu MiB",
+                                    catalog_restore_subject(s->restorer),
+                                    (unsigned long long)(needed >> 20),
+                                    (unsigned long long)(available >> 20)),
                        "Add nodes or disk space.");
 }

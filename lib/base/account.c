@@ -4,6 +4,7 @@
 
 #include "base/account_pool.h"
 #include "base/assert.h"
+#include "base/budget.h"
 #include "base/heap.h"
 #include "base/planted.h"
 
@@ -63,16 +64,16 @@ void mem_account_copy(struct mem_account *a, void *to, const void *from, size_t 
 
 static status past_limit(const struct mem_account *a)
 {
-    return status_hint(status_new(ST_OUT_OF_MEMORY,
-                                  "the memory limit of the %s is reached: %zu bytes", a->name,
-                                  a->limit),
+    return status_hint(budget_error(a->holder != NULL ? BUDGET_ROLE_MEMORY : BUDGET_NODE_MEMORY,
+                                    a->holder, "the memory limit of the %s is reached: %zu bytes",
+                                    a->name, a->limit),
                        "Reduce the amount of data the statement keeps, or raise --sql-memory.");
 }
 
 static status has_failed(void)
 {
     return status_hint(
-        status_new(ST_OUT_OF_MEMORY, "the statement needs more memory than there is"),
+        budget_error(BUDGET_NODE_MEMORY, NULL, "the statement needs more memory than there is"),
         "Reduce the amount of data the statement keeps, or raise --sql-memory.");
 }
 

@@ -28,6 +28,7 @@ enum {
 struct mem_account {
     struct mem_account *parent; /* NULL at the root */
     const char         *name;   /* "query", "session", "node": named in the error */
+    const char         *holder; /* the role whose limit it is; NULL: it is the node's */
     size_t              used;
     size_t              peak;
     size_t              limit; /* bytes; 0 for none */

@@ -5,11 +5,14 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/budget.h"
 #include "base/heap.h"
 
 struct status_object {
     enum status_code     code;
     enum status_cause    cause;
+    enum budget_id       budget;
+    const char          *holder;
     bool                 is_static;
     char                 sqlstate[6]; /* empty: use the code's SQLSTATE */
     const char          *message;
@@ -279,6 +282,8 @@ status status_copy(status st)
     field_copy(&copy->fields.context, st->fields.context);
     field_copy(&copy->fields.routine, st->fields.routine);
     copy->cause = st->cause;
+    copy->budget = st->budget;
+    field_copy(&copy->holder, st->holder);
     copy->fields.position = st->fields.position;
     field_copy(&copy->fields.query, st->fields.query);
     copy->fields.query_position = st->fields.query_position;
@@ -343,6 +348,51 @@ void st_clear(status st)
     field_set(&st->fields.constraint, NULL);
     field_set(&st->fields.routine, NULL);
     field_set(&st->fields.query, NULL);
+    field_set(&st->holder, NULL);
     heap_free(st->evidence);
     heap_free(st);
+}
+
+/* ---- budgets ---- */
+
+const struct budget_kind *budget_kind(enum budget_id id)
+{
+    static const struct budget_kind kinds[BUDGET_COUNT] = {{.name = ""},
+#define X(id, name, code, unit, subject, remedy) {name, ST_##code, BUDGET_##unit, subject, remedy},
+                                                           BUDGETS(X)
+#undef X
+    };
+
+    return &kinds[id];
+}
+
+enum budget_id budget_by_name(const char *name)
+{
+    enum budget_id id = BUDGET_COUNT - 1;
+
+    while (id != BUDGET_NONE && strcmp(budget_kind(id)->name, name) != 0)
+        id--;
+    return id;
+}
+
+status budget_error(enum budget_id id, const char *holder, const char *fmt, ...)
+{
+    va_list args;
+    status  st;
+
+    ASSERT(budget_kind(id)->code != ST_SUCCESS);
+    va_start(args, fmt);
+    st = status_vnew(budget_kind(id)->code, fmt, args);
+    va_end(args);
+    if (has_fields(st)) {
+        st->budget = id;
+        field_copy(&st->holder, holder);
+    }
+    return st;
+}
+
+enum budget_id status_budget(status st, const char **holder)
+{
+    *holder = !st_ok(st) && st->holder != NULL ? st->holder : "";
+    return st_ok(st) ? BUDGET_NONE : st->budget;
 }

@@ -484,6 +484,9 @@ void gossip_put_self(struct cluster *c)
     n.strained = load.strained;
     n.clock_stopped = load.clock_stopped;
     n.sync_us = (uint32_t)MIN(load.sync_us, (uint64_t)UINT32_MAX);
+    n.indicators = load.health.indicators;
+    n.n_indicators = load.health.is_known ? INDICATOR_COUNT : 0;
+    n.is_outlier = load.health.is_outlier;
     n.n_past = MIN(c->past_count, (size_t)GOSSIPED_INCARNATIONS);
     n.past = identity_pack_past(c, n.n_past, a);
     n.clock = hlc_last(rpc_clock(o->rpc));
@@ -777,7 +780,11 @@ static void describe(const struct cluster *c, const struct member *m, struct clu
                 rpc_is_connected(c->options.rpc, m->id),
         .load = {r->capacity, r->used, r->available, r->ranges, r->leases, r->cannot_flush,
                  r->cpu_us, r->lasting_cpu_us, r->work_us, r->writes, r->strained, r->sync_us,
-                 r->clock_stopped, r->disk_size}};
+                 r->clock_stopped, r->disk_size,
+                 .health = {.is_known = r->n_indicators >= INDICATOR_COUNT,
+                            .is_outlier = r->is_outlier}}};
+    if (out->load.health.is_known)
+        memcpy(out->load.health.indicators, r->indicators, sizeof out->load.health.indicators);
     if (out->state == NODE_DECOMMISSIONED) /* its last gossip may predate its last move */
         out->load.ranges = out->load.leases = 0;
 }

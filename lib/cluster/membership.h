@@ -6,6 +6,7 @@
 #define LINERA_CLUSTER_MEMBERSHIP_H
 
 #include "cluster/events.h"
+#include "cluster/health.h"
 #include "hlc/hlc.h"
 #include "rpc/rpc.h"
 #include "storage/engine.h"
@@ -15,16 +16,17 @@ struct bootstrap;
 
 /* The statistics that a node gossips about once a second. */
 struct cluster_load {
-    uint64_t capacity, used, available; /* bytes */
-    uint64_t ranges, leases;
-    bool     cannot_flush; /* the last attempt to write an SSTable failed */
+    uint64_t           capacity, used, available; /* bytes */
+    uint64_t           ranges, leases;
+    bool               cannot_flush; /* the last attempt to write an SSTable failed */
     /* Smoothed rates per second; see struct allocator_node. `work_us` is the estimate of
      * `cpu_us`. */
-    uint64_t cpu_us, lasting_cpu_us, work_us, writes;
-    bool     strained;
-    uint64_t sync_us;       /* recent latency of log syncs; 0: unknown */
-    bool     clock_stopped; /* after a forward jump */
-    uint64_t disk_size;     /* of the whole file system; 0: not known */
+    uint64_t           cpu_us, lasting_cpu_us, work_us, writes;
+    bool               strained;
+    uint64_t           sync_us;       /* recent latency of log syncs; 0: unknown */
+    bool               clock_stopped; /* after a forward jump */
+    uint64_t           disk_size;     /* of the whole file system; 0: not known */
+    struct node_health health;
 };
 typedef void cluster_load_fn(void *ctx, struct cluster_load *out);
 /* Called when this process must stop acting as the node: another process has its identity, or its

@@ -16,6 +16,8 @@
 #define CLUSTER_SETTINGS(X)                                                                        \
     X(BACKUP_RATE_SETTING, "256", 0, 1 << 20,                                                      \
       "MiB a second that a node reads for backups; 0: no limit")                                   \
+    X("doctor.interval_ms", "30000", 0, 86400000,                                                  \
+      "how often scrapes run the doctor for linera_findings; 0: never")                            \
     X("doctor.long_transaction_ms", "600000", 0, 1000000000,                                       \
       "the doctor names transactions that are open for longer; 0: never")                          \
     X(WINDOW_SETTING, "14400000", 0, WINDOW_MS_MAX,                                                \

@@ -1,10 +1,13 @@
 #include "control/plane.h"
 
 #include "audit/audit.h"
+#include "cluster/health.h"
+#include "control/doctor/findings_metric.h"
 #include "control/guard.h"
 #include "control/monitor/replica_lag.h"
 #include "control/monitor/sizes.h"
 #include "control/monitor/throughput.h"
+#include "control/monitor/trends.h"
 #include "env/env.h"
 #include "http/idempotency.h"
 #include "login/login.h"
@@ -15,11 +18,17 @@ void control_plane_init(struct control_plane *p, struct env *env)
                                 .done = idempotency_new(env_heap(env)),
                                 .throughput = throughput_new(env_heap(env)),
                                 .lags = lags_new(env_heap(env)),
-                                .sizes = sizes_new(env)};
+                                .sizes = sizes_new(env),
+                                .health = health_new(env),
+                                .trends = trends_new(env_heap(env)),
+                                .findings = findings_metric_new(env)};
 }
 
 void control_plane_deinit(struct control_plane *p)
 {
+    findings_metric_free(p->findings);
+    trends_free(p->trends);
+    health_free(p->health);
     sizes_free(p->sizes);
     lags_free(p->lags);
     throughput_free(p->throughput);

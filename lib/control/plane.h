@@ -53,11 +53,14 @@ struct control_plane {
     struct bootstrap bootstrap;      /* while the node waits for a cluster */
     uint64_t         ddl_position;   /* of the last DDL record among the events */
     size_t           stream_count;   /* clients that follow the events */
-    struct idempotency *done;        /* owned */
-    struct throughput  *throughput;  /* owned */
-    struct lags        *lags;        /* owned */
-    struct sizes       *sizes;       /* owned */
-    size_t              sql_request_count; /* in progress */
+    struct idempotency     *done;    /* owned */
+    struct throughput      *throughput;        /* owned */
+    struct lags            *lags;              /* owned */
+    struct sizes           *sizes;             /* owned */
+    struct health          *health;            /* owned */
+    struct trends          *trends;            /* owned */
+    struct findings_metric *findings;          /* owned */
+    size_t                  sql_request_count; /* in progress */
 };
 
 void control_plane_init(struct control_plane *p, struct env *env);

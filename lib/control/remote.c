@@ -59,6 +59,9 @@ static status tell_samples(const struct control_plane *p, const slots_message *m
         to->cpu_us = s->cpu_us;
         to->memory_kib = s->memory_kib;
         to->connections = s->connections;
+        to->disk_mib = s->disk_mib;
+        to->sync_us = s->sync_us;
+        to->round_trip_us = s->round_trip_us;
     }
     return STATUS_OK;
 }
@@ -154,9 +157,9 @@ status remote_throughput(struct control_plane *p, uint64_t node_id,
         const sample_message *s = answer->samples[i];
 
         if (s->slot - slots->first < slots->count)
-            out[s->slot - slots->first] =
-                (struct throughput_sample){s->slot,   s->statements, s->errors,     s->p50_us,
-                                           s->p99_us, s->cpu_us,     s->memory_kib, s->connections};
+            out[s->slot - slots->first] = (struct throughput_sample){
+                s->slot,       s->statements,  s->errors,   s->p50_us,  s->p99_us,       s->cpu_us,
+                s->memory_kib, s->connections, s->disk_mib, s->sync_us, s->round_trip_us};
     }
     return STATUS_OK;
 }

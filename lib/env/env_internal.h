@@ -33,9 +33,11 @@ struct recording;
 
 /* spans.h */
 struct fiber_spans {
-    struct recording *recording; /* a reference; NULL: none */
-    uint64_t          serial;    /* must match the recording's for the fiber to write to it */
-    uint64_t          parent;    /* the innermost open span */
+    struct recording *recording;  /* a reference; NULL: none */
+    uint64_t          serial;     /* must match the recording's for the fiber to write to it */
+    uint64_t          parent;     /* the innermost open span */
+    uint64_t          wait;       /* the innermost one with a phase, packed */
+    uint64_t          outer_wait; /* of a lock call */
 };
 
 /* Stored at the top of the fiber's own stack, so an idle fiber needs no other memory. */
@@ -187,17 +189,18 @@ struct env {
     struct fiber **timers; /* binary heap by (deadline, serial) */
     size_t         timer_count, timer_capacity;
 
-    struct fiber       *running;
-    void               *sched_context;
-    const char         *stack_low; /* of the current stack */
-    unsigned            no_yield, big_calls;
-    bool                stopping;
-    uint64_t            slice_start_us; /* start of the current time slice, by coarse_us(); or 0 */
-    struct slices       slices;
-    _Atomic unsigned    task_count; /* fibers with a task (env_set_task()), for crash.c */
-    struct disk_latency pace;
-    struct mailbox      mailbox;
-    struct groups       groups;
+    struct fiber        *running;
+    void                *sched_context;
+    const char          *stack_low; /* of the current stack */
+    unsigned             no_yield, big_calls;
+    bool                 stopping;
+    uint64_t             slice_start_us; /* start of the current time slice, by coarse_us(); or 0 */
+    struct slices        slices;
+    _Atomic unsigned     task_count; /* fibers with a task (env_set_task()), for crash.c */
+    struct disk_latency  pace;
+    struct mailbox       mailbox;
+    struct groups        groups;
+    struct error_counts *errors; /* NULL before the first error */
 
     bool    yields_always; /* forced_yields.h */
     env_fn *disturb[DISTURBERS];
@@ -337,7 +340,7 @@ struct env_io {
     struct env_file *file;
     const char      *path, *path_to;
     unsigned         flags; /* open: the open flags; read: IO_NOWAIT or 0 */
-    void            *data;  /* read: the destination */
+    void            *data;  /* read: the destination; disk free: struct disk_inodes, or NULL */
     const slice     *parts;
     size_t           count;  /* write: number of parts; read: size; disk free: total size */
     uint64_t         offset; /* also the size to set, or the size found */

@@ -571,6 +571,16 @@ status env_disk_space(struct env *env, const char *path, uint64_t *available, ui
     return io_status(result, "stat file system of", path);
 }
 
+struct disk_inodes env_disk_inodes(struct env *env, const char *path)
+{
+    struct disk_inodes inodes = {0};
+    struct env_io      io = {.kind = IO_DISK_FREE, .path = path, .data = &inodes};
+
+    if (!env_is_simulated(env))
+        (void)io_run(env, &io, ENV_INLINE);
+    return inodes;
+}
+
 status env_disk_free(struct env *env, const char *path, uint64_t *size)
 {
     return env_disk_space(env, path, size, &(uint64_t){0});

@@ -121,6 +121,13 @@ status           env_disk_free(struct env *env, const char *path, uint64_t *size
 status env_disk_space(struct env *env, const char *path, uint64_t *available, uint64_t *size)
     MUST_CHECK;
 
+/* Of the file system of `path`. Zeroes: it has no such limit, or that is not known. */
+struct disk_inodes {
+    uint64_t used, limit;
+};
+
+struct disk_inodes env_disk_inodes(struct env *env, const char *path);
+
 /* Injected disk faults, for real workers only. All zero means no faults. */
 struct env_disk_faults {
     uint64_t slow_us; /* extra latency of reads, writes and syncs, on their thread */

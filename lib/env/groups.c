@@ -1,6 +1,8 @@
 #include "env/groups.h"
 
+#include "base/budget.h"
 #include "env/env_internal.h"
+#include "env/spans.h"
 
 enum {
     SLOTS = 8, /* of one group, without calls */
@@ -254,14 +256,17 @@ static void begin_waiting(struct groups *all, struct group *g)
 
 static status wait_in_queue(struct env *env, struct group *g, uint64_t timeout_us)
 {
-    uint64_t  began_us = env_mono_us(env), waited_us;
-    enum wake why;
+    uint64_t          began_us = env_mono_us(env), waited_us;
+    enum wake         why;
+    struct span_timer timer;
 
     if (g->usage.queued == GROUP_QUEUE_MAX)
-        return status_new(ST_INSUFFICIENT_RESOURCES, "the admission queue is full");
+        return budget_error(BUDGET_ADMISSION, NULL, "the admission queue is full");
     if (g->usage.queued++ == 0)
         begin_waiting(&env->groups, g);
+    span_begin_for(env, &timer, SPAN_ADMISSION, g->usage.group);
     why = fiber_wait(env, &g->queue, timeout_us != 0 ? began_us + timeout_us : 0, true);
+    span_end(env, &timer, why != WAKE_SIGNALLED);
     if (--g->usage.queued == 0)
         list_remove(&g->waiting_link);
     waited_us = env_mono_us(env) - began_us;

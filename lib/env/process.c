@@ -76,3 +76,24 @@ struct process_usage env_process_usage(struct env *env)
     u.open_fds = count_descriptors();
     return u;
 }
+
+/* The first line has the ticks of user, nice, system, idle, iowait, irq, softirq and steal time. */
+struct machine_times env_machine_times(struct env *env)
+{
+    enum { FILE_SIZE_MAX = 1 << 20, FIELDS = 8, IDLE = 3, IO_WAIT = 4, TICK_US = 10000 };
+    SCOPED(arena) struct arena *a = arena_new(env->heap, NULL);
+    struct machine_times        t = {0};
+    slice                       text;
+    char                       *at;
+
+    if (env_is_simulated(env) || !system_file_read("/proc/stat", FILE_SIZE_MAX, a, &text) ||
+        (at = strchr(text.data, ' ')) == NULL)
+        return t;
+    for (int field = 0; field < FIELDS; field++) {
+        uint64_t us = strtoull(at, &at, 10) * TICK_US;
+
+        t.total_us += us;
+        t.busy_us += field != IDLE && field != IO_WAIT ? us : 0;
+    }
+    return t;
+}

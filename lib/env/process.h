@@ -18,4 +18,11 @@ struct process_usage env_process_usage(struct env *env);
 /* A cheaper variant that fills in only the CPU time, the memory in use and the threads. */
 struct process_usage env_process_load(struct env *env);
 
+/* The time of all CPUs of the machine since it booted; 0 if it is unknown. */
+struct machine_times {
+    uint64_t busy_us, total_us;
+};
+
+struct machine_times env_machine_times(struct env *env);
+
 #endif

@@ -5,6 +5,7 @@
 #include "base/planted.h"
 #include "base/hmap.h"
 #include "env/env_internal.h"
+#include "env/error_counts.h"
 #include "env/forced_yields.h"
 
 enum { IO_STREAK_MAX = 64 }; /* then one SQL fiber runs, to avoid starvation */
@@ -27,6 +28,7 @@ void env_init(struct env *env, const struct env_ops *ops, struct heap *heap, con
 void env_deinit(struct env *env)
 {
     fibers_drop_all(env);
+    error_counts_free(env);
     stack_unmap(&env->big_stack);
 }
 

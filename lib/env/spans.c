@@ -5,12 +5,12 @@
 enum {
     LONG_US = 1000,
     VERY_LONG_US = 100 * 1000,
-    DISK_LEAST_US = 200, /* shorter operations hit the page cache, and a scan has many */
+    FREQUENT_LEAST_US = 200, /* see is_worth_listing() */
     KEPT_CAPACITY = 16,
 };
 
 /* Far above anything that a healthy node reports, and small enough that sums cannot overflow. */
-#define REPORTED_MAX (UINT64_C(1) << 48)
+#define REPORTED_MAX (UINT64_C(1) << SPAN_SUBJECT_BITS)
 
 static const struct {
     const char *name;
@@ -23,8 +23,11 @@ static const struct {
 
 const char *phase_name(enum phase phase)
 {
-    static const char *const names[PHASE_COUNT + 1] = {"plan", "lock", "replication", "disk",
-                                                       "remote"};
+    static const char *const names[PHASE_COUNT + 1] = {
+#define X(phase, name) name,
+        PHASES(X)
+#undef X
+    };
 
     return names[phase];
 }
@@ -47,6 +50,7 @@ struct recording *recording_new(struct env *env)
 
     r->heap = env->heap;
     r->references = 1;
+    r->shown_wait = &r->wait;
     return r;
 }
 
@@ -71,6 +75,7 @@ void recording_restart(struct recording *r)
     r->is_sampled = false;
     if (r->id_last == 0)
         return;
+    atomic_store_explicit(&r->wait, 0, memory_order_relaxed);
     r->phases = (struct phase_times){0};
     r->total_us = r->dropped = r->id_last = r->waits_since_us = r->count = 0;
     if (r->capacity > KEPT_CAPACITY) {
@@ -89,7 +94,7 @@ void fiber_record(struct fiber *f, struct recording *r)
             r->references++;
     }
     f->spans.serial = r != NULL ? r->serial : 0;
-    f->spans.parent = 0;
+    f->spans.parent = f->spans.wait = 0;
 }
 
 void env_record(struct env *env, struct recording *r)
@@ -115,6 +120,7 @@ void fiber_inherit_recording(struct fiber *f)
         return;
     fiber_record(f, r);
     f->spans.parent = f->env->running->spans.parent;
+    f->spans.wait = f->env->running->spans.wait;
 }
 
 struct phase_times env_phases(const struct env *env)
@@ -137,6 +143,57 @@ uint64_t env_longest_lock_wait_us(struct env *env)
     return earliest_us != UINT64_MAX ? env_mono_us(env) - earliest_us : 0;
 }
 
+/* ---- the current wait: the kind plus one above the subject, or 0 ---- */
+
+static uint64_t pack_wait(enum span_kind kind, uint64_t subject)
+{
+    return ((uint64_t)kind + 1) << SPAN_SUBJECT_BITS | subject % REPORTED_MAX;
+}
+
+static struct culprit unpack_wait(uint64_t wait)
+{
+    return (struct culprit){wait != 0 ? (enum span_kind)(wait / REPORTED_MAX - 1) : SPAN_KIND_COUNT,
+                            .subject = wait % REPORTED_MAX};
+}
+
+static void show_wait(struct recording *r, struct fiber *f, uint64_t wait)
+{
+    f->spans.wait = wait;
+    atomic_store_explicit(r->shown_wait, wait, memory_order_relaxed);
+}
+
+struct culprit recording_wait(const struct recording *r)
+{
+    return unpack_wait(atomic_load_explicit(&r->wait, memory_order_relaxed));
+}
+
+bool span_is_within(const struct env *env, enum phase phase)
+{
+    return env_recording(env) != NULL && env->running->spans.wait != 0 &&
+           kinds[unpack_wait(env->running->spans.wait).kind].phase == phase;
+}
+
+/* A weighted majority vote (Boyer and Moore, 1981). */
+struct culprit recording_culprit(const struct recording *r, enum phase phase)
+{
+    struct culprit best = {.kind = SPAN_KIND_COUNT};
+    uint64_t       lead_us = 0;
+
+    for (const struct span *s = r->spans; s < r->spans + r->count; s++) {
+        if (kinds[s->kind].phase != phase)
+            continue;
+        if (s->kind == best.kind && s->subject == best.subject && s->node == best.node) {
+            lead_us += s->duration_us;
+        } else if (s->duration_us >= lead_us) {
+            best = (struct culprit){s->kind, s->subject, s->node};
+            lead_us = s->duration_us - lead_us;
+        } else {
+            lead_us -= s->duration_us;
+        }
+    }
+    return best;
+}
+
 /* ---- spans ---- */
 
 /* Capacity is reserved for longer spans, so thousands of short calls cannot hide one long wait. */
@@ -154,7 +211,7 @@ static void list_span(struct recording *r, const struct span *s)
     r->spans[r->count++] = *s;
 }
 
-void span_begin(struct env *env, struct span_timer *t, enum span_kind kind)
+void span_begin_for(struct env *env, struct span_timer *t, enum span_kind kind, uint64_t subject)
 {
     struct recording *r = env != NULL ? env_recording(env) : NULL;
     struct fiber     *f;
@@ -163,9 +220,18 @@ void span_begin(struct env *env, struct span_timer *t, enum span_kind kind)
     if (r == NULL)
         return;
     f = env->running;
-    t->span = (struct span){
-        .id = ++r->id_last, .parent = f->spans.parent, .start_us = env_mono_us(env), .kind = kind};
+    t->span = (struct span){.id = ++r->id_last,
+                            .parent = f->spans.parent,
+                            .start_us = env_mono_us(env),
+                            .subject = subject,
+                            .kind = kind};
     t->serial = r->serial;
+    t->outer_wait = f->spans.wait;
+    t->total_before_us = r->total_us;
+    /* A call within a lock wait is the request for that lock. */
+    if (kinds[kind].phase != PHASE_NONE &&
+        (kind != SPAN_CALL || unpack_wait(t->outer_wait).kind != SPAN_LOCK))
+        show_wait(r, f, pack_wait(kind, subject));
     memcpy(t->before_us, r->phases.us, sizeof t->before_us);
     f->spans.parent = t->span.id;
     if (kind == SPAN_LOCK)
@@ -189,11 +255,20 @@ static void count_time(struct recording *r, enum phase phase, uint64_t us)
 /* The part of `us` that no phase has counted since the span began. */
 static uint64_t uncounted_us(const struct recording *r, const struct span_timer *t, uint64_t us)
 {
-    uint64_t counted_us = r->total_us;
+    return us - MIN(us, r->total_us - t->total_before_us);
+}
 
-    for (size_t p = 0; p < PHASE_COUNT; p++)
-        counted_us -= t->before_us[p];
-    return us - MIN(us, counted_us);
+/* A statement may have one for each block or row. A short read has hit the page cache. The first
+ * short trigger or foreign key is listed, so that its phase has a culprit. */
+static bool is_worth_listing(const struct recording *r, const struct span *s)
+{
+    enum phase phase = kinds[s->kind].phase;
+
+    if (s->duration_us >= FREQUENT_LEAST_US)
+        return true;
+    if (phase == PHASE_TRIGGER || phase == PHASE_FOREIGN_KEY)
+        return r->phases.count[phase] == 1;
+    return s->kind != SPAN_DISK && phase != PHASE_CLIENT;
 }
 
 void span_end(struct env *env, struct span_timer *t, bool failed)
@@ -206,33 +281,42 @@ void span_end(struct env *env, struct span_timer *t, bool failed)
     if (s->kind == SPAN_LOCK)
         r->waits_since_us = 0;
     env->running->spans.parent = s->parent;
+    show_wait(r, env->running, t->outer_wait);
     s->duration_us = env_mono_us(env) - s->start_us;
     s->failed = failed;
     if (kinds[s->kind].phase != PHASE_NONE) {
         count_time(r, kinds[s->kind].phase, uncounted_us(r, t, s->duration_us));
         r->phases.count[kinds[s->kind].phase]++;
     }
-    if (s->kind != SPAN_DISK || s->duration_us >= DISK_LEAST_US)
+    if (is_worth_listing(r, s))
         list_span(r, s);
 }
 
-uint64_t lock_call_begin(const struct env *env)
+uint64_t lock_call_begin(struct env *env, uint64_t subject)
 {
-    const struct recording *r = env_recording(env);
+    struct recording *r = env_recording(env);
 
-    return r != NULL ? r->phases.us[PHASE_REMOTE] : 0;
+    if (r == NULL)
+        return 0;
+    env->running->spans.outer_wait = env->running->spans.wait;
+    show_wait(r, env->running, pack_wait(SPAN_LOCK, subject));
+    return r->phases.us[PHASE_REMOTE];
 }
 
 void lock_call_end(struct env *env, uint64_t mark, bool still_waits)
 {
     struct recording *r = env_recording(env);
     struct span      *last = r != NULL && r->count > 0 ? &r->spans[r->count - 1] : NULL;
-    uint64_t          us;
+    uint64_t          us, subject;
 
-    if (r != NULL && !still_waits)
-        r->waits_since_us = 0;
-    if (r == NULL || !still_waits)
+    if (r == NULL)
         return;
+    subject = unpack_wait(env->running->spans.wait).subject;
+    show_wait(r, env->running, env->running->spans.outer_wait);
+    if (!still_waits) {
+        r->waits_since_us = 0;
+        return;
+    }
     us = r->phases.us[PHASE_REMOTE] - MIN(r->phases.us[PHASE_REMOTE], mark);
     r->phases.us[PHASE_REMOTE] -= us;
     r->phases.us[PHASE_LOCK] += us;
@@ -242,6 +326,7 @@ void lock_call_end(struct env *env, uint64_t mark, bool still_waits)
     if (last != NULL && last->kind == SPAN_CALL && last->failed) {
         last->kind = SPAN_LOCK;
         last->node = last->subject;
+        last->subject = subject;
         last->failed = false;
     }
 }
@@ -266,7 +351,7 @@ void recording_merge(struct env *env, struct recording *copy)
 {
     struct recording *r = env_recording(env);
 
-    for (size_t p = 0; r != NULL && p < PHASE_COUNT; p++) {
+    for (size_t p = 0; r != NULL && p < REPORTED_PHASES; p++) {
         count_time(r, (enum phase)p, copy->phases.us[p]);
         r->phases.count[p] += copy->phases.count[p];
     }
@@ -290,7 +375,7 @@ enum {
     HEAD_IDS,
     HEAD_DROPPED,
     HEAD_PHASES,
-    HEAD_SIZE = HEAD_PHASES + 2 * PHASE_COUNT
+    HEAD_SIZE = HEAD_PHASES + 2 * REPORTED_PHASES
 };
 enum {
     AT_KIND,
@@ -344,7 +429,7 @@ void recording_report(const struct recording *r, const struct span *serve, struc
     uint64_t head[HEAD_SIZE] = {
         [HEAD_DURATION] = serve->duration_us, [HEAD_IDS] = r->id_last, [HEAD_DROPPED] = r->dropped};
 
-    for (size_t p = 0; p < PHASE_COUNT; p++) {
+    for (size_t p = 0; p < REPORTED_PHASES; p++) {
         head[HEAD_PHASES + 2 * p] = r->phases.us[p];
         head[HEAD_PHASES + 2 * p + 1] = r->phases.count[p];
     }
@@ -368,7 +453,7 @@ static bool are_spans(slice spans, uint64_t id_last)
 static void adopt_phases(struct recording *r, const struct span_timer *t, const uint64_t *head,
                          uint64_t call_us)
 {
-    for (size_t p = 0; p < PHASE_COUNT; p++) {
+    for (size_t p = 0; p < REPORTED_PHASES; p++) {
         uint64_t wanted_us = t->before_us[p] + head[HEAD_PHASES + 2 * p];
         uint64_t lacking_us = wanted_us - MIN(wanted_us, r->phases.us[p]);
 

@@ -21,8 +21,28 @@
 #include "env/env.h"
 
 /* These values are sent between nodes, so keep the order. */
-enum phase { PHASE_PLAN, PHASE_LOCK, PHASE_REPLICATION, PHASE_DISK, PHASE_REMOTE, PHASE_COUNT };
+#define PHASES(X)                                                                                  \
+    X(PLAN, "plan")                                                                                \
+    X(LOCK, "lock")                                                                                \
+    X(REPLICATION, "replication")                                                                  \
+    X(DISK, "disk")                                                                                \
+    X(REMOTE, "remote")                                                                            \
+    X(QUEUE, "queue")                                                                              \
+    X(TRIGGER, "trigger")                                                                          \
+    X(FOREIGN_KEY, "foreign_key")                                                                  \
+    X(CLIENT, "client")                                                                            \
+    X(SLEEP, "sleep")                                                                              \
+    X(JOB, "job")
+
+enum phase {
+#define X(phase, name) PHASE_##phase,
+    PHASES(X)
+#undef X
+        PHASE_COUNT
+};
 #define PHASE_NONE PHASE_COUNT
+/* The report of a call has only so many. The others occur where the statement runs. */
+enum { REPORTED_PHASES = PHASE_REMOTE + 1 };
 
 /* "plan", "lock" and so on; NULL for PHASE_NONE. */
 const char *phase_name(enum phase phase);
@@ -47,7 +67,16 @@ struct phase_times {
     X(COMMIT, NONE, "commit")                                                                      \
     X(REPLICATION, REPLICATION, "replication")                                                     \
     X(LOG_WRITE, DISK, "log write")                                                                \
-    X(DISK, DISK, "disk")
+    X(DISK, DISK, "disk")                                                                          \
+    X(WRITE_STALL, DISK, "write stall")                                                            \
+    X(ADMISSION, QUEUE, "admission queue")                                                         \
+    X(TRIGGER, TRIGGER, "trigger")                                                                 \
+    X(FOREIGN_KEY, FOREIGN_KEY, "foreign key")                                                     \
+    X(SEND, CLIENT, "send to client")                                                              \
+    X(RECEIVE, CLIENT, "receive from client")                                                      \
+    X(SLEEP, SLEEP, "sleep")                                                                       \
+    X(JOB, JOB, "job")                                                                             \
+    X(LOGIN, NONE, "login")
 
 enum span_kind {
 #define X(kind, phase, name) SPAN_##kind,
@@ -59,14 +88,20 @@ enum span_kind {
 const char *span_kind_name(enum span_kind kind);
 enum phase  span_kind_phase(enum span_kind kind);
 
-enum { SPANS_MAX = 256 };
+enum { SPANS_MAX = 256, SPAN_SUBJECT_BITS = 48 };
+
+/* The subject for a trigger or a constraint. The low bits of its OID identify it within the table. */
+static inline uint64_t span_subject_in(uint32_t table_oid, uint32_t oid)
+{
+    return (uint64_t)table_oid << 16 | (uint16_t)oid;
+}
 
 struct span {
     uint64_t       id, parent; /* from 1; parent 0: the request itself */
     uint64_t       node;       /* 0: this one */
     uint64_t       start_us;   /* by env_mono_us() of this worker */
     uint64_t       duration_us;
-    uint64_t       subject; /* for a call, the other node; for replication, the range */
+    uint64_t       subject; /* the other node, the range, key_summary() of a lock, or the job */
     uint16_t       method;  /* RPC method, for CALL and SERVE spans */
     bool           failed;
     enum span_kind kind;
@@ -74,17 +109,25 @@ struct span {
 
 /* ---- for code that waits ---- */
 
-/* An open span, stored on the stack. Set span.subject and span.method after span_begin(). */
+/* An open span, stored on the stack. Set span.method after span_begin(). */
 struct span_timer {
     struct span span; /* id 0: nothing is recorded */
-    uint64_t    serial;
-    uint64_t    before_us[PHASE_COUNT];
+    uint64_t    serial, outer_wait;
+    uint64_t    total_before_us, before_us[REPORTED_PHASES];
 };
 
 /* A fiber's spans nest: each span_begin() needs a span_end() in the same function. Both do nothing
  * outside fibers or if `env` is NULL. Call them only on the worker's thread. */
-void span_begin(struct env *env, struct span_timer *t, enum span_kind kind);
+void span_begin_for(struct env *env, struct span_timer *t, enum span_kind kind, uint64_t subject);
 void span_end(struct env *env, struct span_timer *t, bool failed);
+
+static inline void span_begin(struct env *env, struct span_timer *t, enum span_kind kind)
+{
+    span_begin_for(env, t, kind, 0);
+}
+
+/* Whether the running fiber's innermost span with a phase has this one. */
+bool span_is_within(const struct env *env, enum phase phase);
 
 /* End the span with the outcome `st`, and return that. */
 static inline status span_end_with(struct env *env, struct span_timer *t, status st)
@@ -101,8 +144,8 @@ uint64_t           env_longest_lock_wait_us(struct env *env);
 /* Bracket an RPC that may wait for a lock on the other node. Such a call is abandoned and retried
  * every few seconds, so it returns no report. lock_call_begin() returns the `mark` for
  * lock_call_end(). `still_waits` means that a healthy node has not responded, so the call counts as
- * a lock wait. */
-uint64_t lock_call_begin(const struct env *env);
+ * a lock wait. `subject` is that of a SPAN_LOCK. */
+uint64_t lock_call_begin(struct env *env, uint64_t subject);
 void     lock_call_end(struct env *env, uint64_t mark, bool still_waits);
 
 /* ---- for the owner of a request ---- */
@@ -118,6 +161,8 @@ struct recording {
     uint64_t           id_last;        /* 0: no span has begun */
     uint64_t           waits_since_us; /* start of the current lock wait, or 0 */
     uint64_t           serial;         /* grows with each restart */
+    _Atomic uint64_t   wait;       /* recording_wait(); the threads that it calls write it too */
+    _Atomic uint64_t  *shown_wait; /* that, or the caller's on another thread */
     size_t             capacity, references;
     struct heap       *heap;
 };
@@ -132,6 +177,17 @@ void              recording_restart(struct recording *r);
 void              env_record(struct env *env, struct recording *r);
 /* The running fiber's recording, or NULL. */
 struct recording *env_recording(const struct env *env);
+
+/* What a request spends its time on. */
+struct culprit {
+    enum span_kind kind; /* SPAN_KIND_COUNT: no span, or none that is listed */
+    uint64_t       subject, node;
+};
+
+/* The innermost open span that has a phase, on any thread of this node. Only a hint. */
+struct culprit recording_wait(const struct recording *r);
+/* The subject that has the most time among the listed spans of that phase. */
+struct culprit recording_culprit(const struct recording *r, enum phase phase);
 
 /* ---- between nodes (docs/reference/formats.md, "Protocol between nodes") ---- */
 

@@ -7,6 +7,9 @@
 enum {
     LONG_US = 5 * 1000,
     TOO_LONG_US = 20 * 1000,
+    /* A shorter slice is logged only for debugging: a busy machine causes many. */
+    WARNED_CPU_US = 50 * 1000,
+    WARNED_US = 400 * 1000,
     MINUTE_US = 60 * 1000 * 1000,
     WARN_INTERVAL_US = 1000 * 1000,
 };
@@ -43,6 +46,8 @@ static void note_long(struct env *env, const struct env_slice *ran, const struct
     if (ran->us < TOO_LONG_US)
         return;
     metric_add(&env->metrics.overlong_slices, 1);
+    if (ran->cpu_us < WARNED_CPU_US && ran->us < WARNED_US && !log_is_on(env->log, LOG_DEBUG))
+        return;
     if (f != NULL && f->describe != NULL)
         f->describe(f->described, &what);
     else if (f != NULL)

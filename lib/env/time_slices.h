@@ -25,7 +25,7 @@ struct env_slice env_longest_slice(const struct env *env);
       "Longest time that a fiber ran without yielding in the last minute, microseconds.")          \
     X(COUNTER, long_slices, "env_long_slices_total", "Time slices of fibers longer than 5 ms.")    \
     X(COUNTER, overlong_slices, "env_overlong_slices_total",                                       \
-      "Time slices of fibers longer than 20 ms; the log describes each fiber.")                    \
+      "Time slices of fibers longer than 20 ms.")                                                  \
     X(HISTOGRAM, slice_us, "env_slice_us",                                                         \
       "Time that a fiber ran without yielding, for slices that crossed a 4 ms tick, "              \
       "microseconds.")                                                                             \

@@ -110,7 +110,9 @@ struct call {
     enum env_priority      priority;
     slice                  task;
     struct crash_shape     shape;
-    bool                   is_uncancellable, is_recorded, is_sampled;
+    bool                   is_uncancellable, is_sampled;
+    _Atomic uint64_t      *shown_wait; /* of the caller's recording; NULL: it has none */
+    uint64_t               wait;
     /* Owned by the caller. */
     unsigned               messages_pending;
     struct env_cond        returned;
@@ -140,11 +142,13 @@ static void handle_cancelled(struct env *env, struct thread_message *l)
 static void call_main(struct env *env, void *arg)
 {
     struct call      *c = arg;
-    struct recording *r = c->is_recorded ? recording_new(env) : NULL;
+    struct recording *r = c->shown_wait != NULL ? recording_new(env) : NULL;
 
     if (r != NULL) {
         r->is_sampled = c->is_sampled;
+        r->shown_wait = c->shown_wait;
         env_record(env, r);
+        c->fiber->spans.wait = c->wait;
     }
     c->fn(env, c->arg);
     c->spans = r != NULL ? recording_copy(r) : NULL;
@@ -204,7 +208,8 @@ void env_call(struct env *to, env_fn *fn, void *arg)
                       .task = f->task,
                       .shape = f->shape,
                       .is_uncancellable = f->uncancellable,
-                      .is_recorded = r != NULL,
+                      .shown_wait = r != NULL ? r->shown_wait : NULL,
+                      .wait = f->spans.wait,
                       .is_sampled = r != NULL && r->is_sampled,
                       .messages_pending = 1,
                       .is_cancelled = f->cancelled};

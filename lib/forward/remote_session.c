@@ -450,6 +450,7 @@ static struct remote_session *remote_session_start(struct remote_sessions *all, 
     env_cond_init(&t->request_came);
     env_cond_init(&t->answer_came);
     wire_init(&t->c.wire, NULL, heap);
+    t->c.wire.env = t->c.env;
     t->c.wire.port = &t->port;
     wire_sink_init(&t->c.sink, &t->c.wire, t->c.scratch);
     buf_set(&t->tentative, pb_slice(q->introduction));

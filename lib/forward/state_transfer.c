@@ -375,11 +375,13 @@ static status take_run(struct sql_session *s, struct peer_state *p, slice body)
     }
     if (*e == NULL)
         return malformed();
-    run = (struct statement_run){.elapsed_us = n[1],
-                                 .rows = n[2],
-                                 .started_us = s->query_start_us,
-                                 .failed = n[3] != 0,
-                                 .plan_reused = n[4] != 0};
+    run =
+        (struct statement_run){.elapsed_us = n[1],
+                               .rows = n[2],
+                               .started_us = s->query_start_us,
+                               .failed = n[3] != 0,
+                               .plan_reused = n[4] != 0,
+                               .application = settings_get(s->settings, SETTING_APPLICATION_NAME)};
     statement_stats_note(server->stats, e, &run);
     metric_observe(&server->statement_us, run.elapsed_us);
     server->statements_total++;

@@ -1,9 +1,12 @@
 #include "jobs/runner.h"
 
+#include <stdio.h>
+
 #include "base/assert.h"
 #include "base/hmap.h"
 #include "base/log.h"
 #include "env/disk_stall.h"
+#include "env/error_counts.h"
 #include "env/fiber_stop.h"
 #include "env/store_thread.h"
 #include "env/request.h"
@@ -115,14 +118,32 @@ done:
     return st;
 }
 
+/* Such an error is the node's, so its message has no value of a row. Conflicts are normal. */
+static void count_retry(const struct job_step *s, status reason)
+{
+    struct error_cause x = error_cause_of("job", reason);
+    char               id[24];
+
+    if (status_code(reason) == ST_SERIALIZATION || status_code(reason) == ST_DEADLOCK ||
+        status_code(reason) == ST_CANCELLED)
+        return;
+    snprintf(id, sizeof id, "%llu", (unsigned long long)s->id);
+    x.cause = status_message(reason);
+    x.hint = status_fields(reason)->hint;
+    x.object = id;
+    env_count_error(s->runner->env, &x);
+}
+
 /* Returns how long to wait before the next step. */
 static uint64_t handle_failure(struct job_step *s, status reason)
 {
     status st;
     bool   is_recorded;
 
-    if (job_error_is_transient(reason))
+    if (job_error_is_transient(reason)) {
+        count_retry(s, reason);
         return RETRY_US;
+    }
     log_warn_limited(env_log(s->runner->env), &s->runner->warnings, "a step of a job failed",
                      kv_u64("job", s->id), kv_str("sqlstate", status_sqlstate(reason)));
     st = record_failure(s, reason);

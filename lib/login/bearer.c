@@ -1,5 +1,6 @@
 #include "login/bearer.h"
 
+#include "base/budget.h"
 #include "login/login_internal.h"
 #include "sql/catalog/catalog.h"
 
@@ -77,8 +78,8 @@ static status purge_expired(struct sql_context *c, struct arena *a)
     TRY_RETURN(scan(c, a, true, &valid, &count));
     if (count < BEARER_TOKENS_MAX)
         return STATUS_OK;
-    return status_hint(status_new(ST_LIMIT_EXCEEDED, "there are %zu tokens, maximum is %d", count,
-                                  BEARER_TOKENS_MAX),
+    return status_hint(budget_error(BUDGET_TOKENS, NULL, "there are %zu tokens, maximum is %d",
+                                    count, BEARER_TOKENS_MAX),
                        "Revoke some.");
 }
 

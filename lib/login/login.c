@@ -6,6 +6,7 @@
 #include "auth/name_map.h"
 #include "base/assert.h"
 #include "cluster/setting_read.h"
+#include "env/error_counts.h"
 #include "env/store_thread.h"
 #include "env/tls/tls.h"
 #include "login/login_internal.h"
@@ -395,6 +396,17 @@ static void record(const struct login *l, const struct login_attempt *t, status 
     audit_record(l->audit, &e);
 }
 
+static void count_refusal(const struct login *l, const struct login_attempt *t, status outcome)
+{
+    struct error_cause x = error_cause_of("login", outcome);
+
+    x.cause = reason_for_logs(t, outcome);
+    x.hint = x.cause == status_message(outcome) ? status_fields(outcome)->hint : NULL;
+    x.role = t->user;
+    x.database = t->database;
+    env_count_error(l->env, &x);
+}
+
 STORE_THREAD_CALL(status, login_end, (struct login *, l), (const struct login_attempt *, t),
                   (status, outcome));
 
@@ -415,6 +427,7 @@ status login_end(struct login *l, const struct login_attempt *t, status outcome)
         return outcome;
     }
     metric_add(&l->metrics.refused, 1);
+    count_refusal(l, t, outcome);
     log_warn_limited(env_log(l->env), &l->refusal_limit, "login refused",
                      kv_str("peer", t->client.peer), kv_str("user", t->user),
                      kv_str("protocol", t->database != NULL ? "sql" : "http"),

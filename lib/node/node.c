@@ -11,6 +11,7 @@
 #include "cluster/zones/zones.h"
 #include "cluster/store_keys.h"
 #include "control/autoscale/autoscaler.h"
+#include "control/doctor/findings_metric.h"
 #include "control/faults.h"
 #include "control/plane.h"
 #include "control/refusals.h"
@@ -192,6 +193,7 @@ void node_stop(struct node *n, uint64_t grace_us)
     forwarder_stop(n->forwarder, deadline_us);
     if (grace_us > 0)
         backups_flush_archives(n->backups);
+    findings_metric_stop(n->control.findings);
     workers_close(n);
     task_server_stop(n->task_server);
     http_server_stop(n->http);

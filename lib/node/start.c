@@ -144,7 +144,8 @@ static void tell_load(void *ctx, struct cluster_load *out)
                                  .disk_size = n->disk_size,
                                  .cannot_flush = stats.cannot_flush,
                                  .clock_stopped = n->clock != NULL && hlc_is_stopped(n->clock),
-                                 .sync_us = env_disk_sync_us(n->env)};
+                                 .sync_us = env_disk_sync_us(n->env),
+                                 .health = health_of_node(n->control.health)};
     if (engine_state(n->engine) == ENGINE_READ_ONLY)
         out->available = 0; /* space that the file system reserves for others is unusable */
     if (n->store != NULL) {

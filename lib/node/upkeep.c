@@ -6,9 +6,11 @@
 #include "env/file.h"
 #include "env/process.h"
 #include "hlc/hlc.h"
+#include "cluster/health.h"
 #include "node/crash_notes.h"
 #include "node/node_internal.h"
 #include "pgwire/server.h"
+#include "rpc/distance.h"
 #include "sql/session/session.h"
 
 enum {
@@ -75,7 +77,10 @@ static void note_throughput(struct node *n)
         return;
     sql_server_counters(n->sql, &counters);
     process = env_process_load(n->env);
-    throughput_note(n->control.throughput, wall_us, &counters, &process);
+    throughput_note(n->control.throughput, wall_us, &counters, &process,
+                    (struct throughput_levels){n->disk_size - MIN(n->disk_size, n->disk_free),
+                                               env_disk_sync_us(n->env),
+                                               rpc_longest_round_trip_us(n->control.rpc)});
 }
 
 void node_upkeep(struct env *env, void *arg)
@@ -83,7 +88,8 @@ void node_upkeep(struct env *env, void *arg)
     struct node *n = arg;
 
     for (unsigned turn = 0;; turn++) {
-        status st;
+        uint64_t deadline_us;
+        status   st;
 
         if (turn % DISK_LOOK_TURNS == 0)
             check_disk(n);
@@ -97,11 +103,14 @@ void node_upkeep(struct env *env, void *arg)
         damage_watch(n);
         leave_descriptors(n);
         note_throughput(n);
-        st = env_wait(env, &n->upkeep_wake, env_deadline(env, CLOCK_UPKEEP_US));
+        deadline_us = env_deadline(env, CLOCK_UPKEEP_US);
+        st = env_wait(env, &n->upkeep_wake, deadline_us);
         if (status_code(st) == ST_CANCELLED) { /* the node is stopping */
             st_clear(st);
             return;
         }
+        if (!st_ok(st))
+            health_note_timer(n->control.health, n->control.cluster, n->control.rpc, deadline_us);
         st_clear(st);
         st = hlc_maintain(n->clock);
         if (!st_ok(st))

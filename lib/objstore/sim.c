@@ -1,5 +1,6 @@
 #include "objstore/sim.h"
 
+#include "base/budget.h"
 #include "base/prng.h"
 #include "base/sort.h"
 #include "objstore/objstore_internal.h"
@@ -172,7 +173,7 @@ static status sim_put(struct objstore *s, const char *name, slice data)
     if (find(m, url) != NULL)
         return status_new(ST_DUPLICATE_FILE, "\"%s\" exists", url);
     if (m->faults.is_full)
-        return status_new(ST_DISK_FULL, "could not write \"%s\": the store is full", url);
+        return budget_error(BUDGET_DISK, NULL, "could not write \"%s\": the store is full", url);
     insert(m, url, data, env_wall_us(s->env));
     m->counts.put_bytes += data.size;
     return acknowledge(s);

@@ -14,6 +14,8 @@ void connection_fatal(struct connection *c, status st)
 {
     status sent;
 
+    if (c->session != NULL && c->wire.port == NULL) /* login_end() counts refused logins */
+        session_count_error(c->session, "session", st);
     wire_abandon(&c->wire);
     wire_put_error(&c->wire, 'E', "FATAL", st);
     sent = wire_flush(&c->wire);
@@ -69,6 +71,7 @@ status connection_report(struct connection *c, status st)
     case ST_ADMIN_SHUTDOWN:
         return st;
     default:
+        session_count_error(c->session, "statement", st);
         wire_abandon(&c->wire);
         wire_put_error(&c->wire, 'E', "ERROR", st);
         st_clear(st);

@@ -4,6 +4,7 @@
 
 #include "base/assert.h"
 #include "env/net.h"
+#include "env/spans.h"
 #include "pgwire/bind.h"
 #include "sql/types/text/encoding.h"
 #include "sql/types/type.h"
@@ -296,6 +297,16 @@ static status copy_failed(slice body)
     return status_new(ST_CANCELLED, "COPY from stdin failed: %s", reason);
 }
 
+static status read_from_client(struct wire *w, char *type, slice *body)
+{
+    struct span_timer timer;
+
+    if (wire_has_input(w))
+        return wire_read_message(w, 0, type, body);
+    span_begin(w->env, &timer, SPAN_RECEIVE);
+    return span_end_with(w->env, &timer, wire_read_message(w, 0, type, body));
+}
+
 static status sink_copy_in_read(struct result_sink *k, slice *out)
 {
     struct wire_sink *sink = sink_of(k);
@@ -303,7 +314,7 @@ static status sink_copy_in_read(struct result_sink *k, slice *out)
     for (;;) {
         char   type;
         slice  body;
-        status st = wire_read_message(sink->wire, 0, &type, &body);
+        status st = read_from_client(sink->wire, &type, &body);
 
         if (status_code(st) == ST_NO_DATA)
             return status_new(ST_CONNECTION_FAILURE,

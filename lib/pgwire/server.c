@@ -1,6 +1,7 @@
 #include "pgwire/server.h"
 
 #include "base/assert.h"
+#include "base/budget.h"
 #include "env/env.h"
 #include "env/fiber_stop.h"
 #include "env/store_thread.h"
@@ -64,6 +65,7 @@ static struct connection *connection_new(struct pgwire_server *s, struct conn *c
     c->tls = s->options.tls;
     c->scratch = arena_new(env_heap(s->env), NULL);
     wire_init(&c->wire, conn, env_heap(s->env));
+    c->wire.env = s->env;
     wire_sink_init(&c->sink, &c->wire, c->scratch);
     list_push_back(&s->connections, &c->link);
     preauth_add(&s->preauth, &c->preauth_entry, conn_peer(conn));
@@ -92,7 +94,7 @@ static void connection_free(struct pgwire_server *s, struct connection *c)
 
 static status too_many(void)
 {
-    return status_new(ST_TOO_MANY_CONNECTIONS, "sorry, too many clients already");
+    return budget_error(BUDGET_NODE_CONNECTIONS, NULL, "sorry, too many clients already");
 }
 
 static size_t superuser_limit(const struct connection *c)

@@ -7,6 +7,8 @@
 #include "env/store_thread.h"
 #include "env/tls/tls.h"
 #include "login/login.h"
+#include "sql/session/monitor/timing.h"
+#include "sql/session/monitor/wait_history.h"
 #include "sql/session/server/workers.h"
 #include "sql/types/text/string.h"
 
@@ -155,6 +157,16 @@ static void negotiate(struct connection *c, const struct startup *s)
     wire_end(w);
 }
 
+static status open_timed(struct connection *c, const struct startup *s)
+{
+    struct work_timer timer = timing_begin_work(c->sql);
+    status            st = session_open(c->sql, &s->start, &c->sink.base, &c->session);
+    struct wait_owner owner = st_ok(st) ? wait_owner_of(c->session) : (struct wait_owner){0};
+
+    timing_end_work(c->sql, timer, st_ok(st) ? &owner : NULL, SPAN_LOGIN);
+    return st;
+}
+
 static status let_in(struct connection *c, struct startup *s, struct login_attempt *t)
 {
     TRY_RETURN(connection_check_limit(c));
@@ -167,7 +179,7 @@ static status let_in(struct connection *c, struct startup *s, struct login_attem
                                                   conn_local_port(c->conn)};
     s->start.tls = conn_tls(c->conn);
     s->start.auth_method = t->method != NULL && strcmp(t->method, "trust") != 0 ? t->method : NULL;
-    TRY_RETURN(session_open(c->sql, &s->start, &c->sink.base, &c->session));
+    TRY_RETURN(open_timed(c, s));
     if (s->start.is_reserved)
         TRY_RETURN(connection_admit_superuser(c));
     t->process_id = session_process_id(c->session);

@@ -4,6 +4,7 @@
 
 #include "base/assert.h"
 #include "env/net.h"
+#include "env/spans.h"
 #include "sql/types/text/encoding.h"
 
 enum {
@@ -432,7 +433,12 @@ status wire_flush(struct wire *w)
 
 status wire_flush_if_full(struct wire *w)
 {
-    return w->out.size >= FLUSH_SIZE ? wire_flush(w) : STATUS_OK;
+    struct span_timer timer;
+
+    if (w->out.size < FLUSH_SIZE)
+        return STATUS_OK;
+    span_begin(w->env, &timer, SPAN_SEND);
+    return span_end_with(w->env, &timer, wire_flush(w));
 }
 
 static void put_field(struct wire *w, char field, const char *text)

@@ -29,6 +29,7 @@ struct wire_port {
 struct wire {
     struct conn          *conn;
     struct wire_port     *port; /* may be NULL */
+    struct env           *env;  /* for spans; may be NULL */
     struct buf            in;   /* in.data[in_at..in.size) has arrived and is not yet consumed */
     size_t                in_at;
     struct buf            out;          /* written and not yet sent */

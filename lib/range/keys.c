@@ -332,3 +332,26 @@ status key_parse(struct arena *a, const char *text, slice *out)
                 : status_hint(status_new(ST_INVALID_PARAMETER_VALUE, "\"%s\" is not a key", text),
                               "Keys read /table/<storage>/<index>/<hex>, /system/<hex> or /<hex>.");
 }
+
+#define SUMMARY_OF_SYSTEM (UINT64_C(1) << 47)
+
+uint64_t key_summary(slice key)
+{
+    uint64_t id, index_id, head;
+    slice    rest = key.size > 3 ? slice_from(key, 3) : SLICE_EMPTY;
+
+    if (!key_is_system(key) || key.size < 2)
+        return key_take_index(&key, &id, &index_id) ? id % SUMMARY_OF_SYSTEM : 0;
+    head = SUMMARY_OF_SYSTEM | (uint64_t)(key.data[1] & 0x7f) << 40;
+    if (!key_take_ordered_u64(&rest, &id) || rest.size > 0 || id > UINT32_MAX)
+        return head;
+    return head | (uint64_t)(uint8_t)key.data[2] << 32 | id;
+}
+
+struct key_summary key_summary_unpack(uint64_t summary)
+{
+    if (summary < SUMMARY_OF_SYSTEM)
+        return (struct key_summary){.storage_id = summary};
+    return (struct key_summary){0, (uint8_t)(summary >> 40 & 0x7f), (uint8_t)(summary >> 32),
+                                (uint32_t)summary};
+}

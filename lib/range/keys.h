@@ -64,6 +64,16 @@ bool  key_take_index(slice *key, uint64_t *storage_id, uint64_t *index_id);
 /* The prefix of the key's group: the index prefix of a table key, otherwise the key-space byte. */
 slice key_group(slice key);
 
+/* What a key belongs to, in 48 bits and without any value of a user. */
+struct key_summary {
+    uint64_t storage_id;     /* of a table key; else 0 */
+    uint8_t  subspace, kind; /* of a system key: its second and third byte, ... */
+    uint32_t number;         /* ... and the ordered number that ends it. Without one, both are 0 */
+};
+
+uint64_t           key_summary(slice key);
+struct key_summary key_summary_unpack(uint64_t summary);
+
 /* Append the first key after all keys that begin with `prefix`. If the prefix is empty or consists
  * of 0xff bytes, there is no such key, and nothing is appended (unbounded). */
 void  key_append_prefix_end(struct buf *b, slice prefix);

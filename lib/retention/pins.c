@@ -4,6 +4,7 @@
  * worker creates a pin for it only when a GC threshold is about to pass it, or another node is
  * short of disk space. The grace period of the thresholds leaves time for that. This node's own
  * disk pressure consults readers_oldest(). */
+#include "base/budget.h"
 #include "cluster/loss.h"
 #include "retention/history_internal.h"
 
@@ -43,8 +44,9 @@ static const struct pin *find_same(const struct rules *r, const struct history_p
 static status broken_pin_error(const struct history_pin *pin)
 {
     return status_hint(
-        status_new(ST_DISK_FULL, "the history that %s has pinned is gone: a node ran low on space",
-                   pin->holder),
+        budget_error(BUDGET_DISK, NULL,
+                     "the history that %s has pinned is gone: a node ran low on space",
+                     pin->holder),
         "Free up space on the node that \"linera-admin events\" names, and try again.");
 }
 

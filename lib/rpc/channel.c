@@ -3,6 +3,7 @@
  * Senders append to `out`. The writer takes all of it in one step, so everything that any fibers
  * sent in one time slice shares a write. A channel without a connection is a loopback to this node:
  * it reads what it writes. */
+#include "base/budget.h"
 #include "env/disk_stall.h"
 #include "env/spans.h"
 #include "rpc/rpc.pb-c.h"
@@ -752,7 +753,7 @@ static status served_start(struct channel *ch, const struct frame *f, struct han
     status         st;
 
     if (umap_count(&ch->served) >= RPC_SERVED_MAX)
-        return status_new(ST_INSUFFICIENT_RESOURCES, "there are too many calls under way");
+        return budget_error(BUDGET_REQUESTS, NULL, "there are too many calls under way");
     s = heap_must_alloc(env_heap(ch->rpc->env), 1, sizeof *s);
     *s = (struct served){.channel = ch,
                          .handler = h,

@@ -29,6 +29,25 @@ void distance_review(struct rpc *r)
     r->farthest_us = farthest_us;
 }
 
+/* TCP retransmits after 200 ms at the earliest. Pings that were in flight together count once, so
+ * one stall is not taken for many losses. */
+static void note_lateness(struct round_trips *t, uint64_t sent_us, uint64_t now_us)
+{
+    enum { LATE_US = 150 * 1000 };
+
+    if (sent_us >= t->answered_us) {
+        t->late = t->late << 1 | (now_us - sent_us > t->least_us + LATE_US);
+        t->late_count++;
+    }
+    t->answered_us = now_us;
+}
+
+static uint32_t late_percent(const struct round_trips *t)
+{
+    return (uint32_t)(100 * (uint64_t)__builtin_popcountll(t->late) /
+                      MIN(MAX(t->late_count, (uint64_t)32), (uint64_t)64));
+}
+
 void distance_note(struct node *n, uint64_t sent_us, uint64_t now_us)
 {
     struct round_trips *t = &n->trips;
@@ -48,6 +67,7 @@ void distance_note(struct node *n, uint64_t sent_us, uint64_t now_us)
     t->least_us = us;
     for (size_t i = 0; i < MIN(t->count, ARRAY_LEN(t->us)); i++)
         t->least_us = MIN(t->least_us, t->us[i]);
+    note_lateness(t, sent_us, now_us);
     if (distance_of(t->least_us) != distance_of(before_us))
         distance_review(n->rpc);
 }
@@ -69,6 +89,17 @@ uint64_t rpc_farthest_us(const struct rpc *r)
     return r != NULL ? r->farthest_us : 0;
 }
 
+uint64_t rpc_longest_round_trip_us(const struct rpc *r)
+{
+    uint64_t id, longest_us = 0;
+    void    *value;
+
+    for (size_t at = 0; r != NULL && umap_next(&r->nodes, &at, &id, &value);)
+        if (rpc_round_trip_us(r, id) > longest_us && rpc_is_connected(r, id))
+            longest_us = rpc_round_trip_us(r, id);
+    return longest_us;
+}
+
 bool rpc_is_distant_and_silent(const struct rpc *r, uint64_t node_id)
 {
     enum { SILENCE_US = 600 * 1000, LOST_ROUND_TRIPS = 3 };
@@ -77,6 +108,27 @@ bool rpc_is_distant_and_silent(const struct rpc *r, uint64_t node_id)
     if (us > 0 && r->lacks_reports)
         return rpc_is_suspected(r, node_id);
     return us > 0 && node_silence_us(node_of(r, node_id)) > SILENCE_US + LOST_ROUND_TRIPS * us;
+}
+
+struct rpc_round_trip rpc_best_links(const struct rpc *r)
+{
+    struct rpc_round_trip best = {.us = UINT64_MAX, .late_percent = UINT32_MAX};
+    const char           *region = rpc_region(r, r->self.node_id);
+    uint64_t              id;
+    void                 *value;
+
+    for (size_t at = 0; umap_next(&r->nodes, &at, &id, &value);) {
+        const struct round_trips *t = &((const struct node *)value)->trips;
+
+        if (id == r->self.node_id || t->count == 0 || !rpc_is_connected(r, id))
+            continue;
+        best.late_percent = MIN(best.late_percent, late_percent(t));
+        if (strcmp(region, rpc_region(r, id)) == 0)
+            best.us = MIN(best.us, t->least_us);
+    }
+    best.us = best.us != UINT64_MAX ? best.us : 0;
+    best.late_percent = best.late_percent != UINT32_MAX ? best.late_percent : 0;
+    return best;
 }
 
 /* ---- what other nodes have measured ---- */
@@ -93,12 +145,14 @@ status distance_serve(void *rpc, const struct rpc_peer *from, const ProtobufCMes
     rpc__round_trips__init(m);
     m->nodes = ARENA_ARRAY(arena, uint64_t, umap_count(&r->nodes) + 1);
     m->us = ARENA_ARRAY(arena, uint64_t, umap_count(&r->nodes) + 1);
+    m->late_percents = ARENA_ARRAY(arena, uint32_t, umap_count(&r->nodes) + 1);
     for (size_t at = 0; umap_next(&r->nodes, &at, &id, &value);) {
         m->nodes[m->n_nodes] = id;
+        m->late_percents[m->n_nodes] = late_percent(&((const struct node *)value)->trips);
         m->us[m->n_nodes] = rpc_round_trip_us(r, id);
         m->n_nodes += m->us[m->n_nodes] > 0;
     }
-    m->n_us = m->n_nodes;
+    m->n_us = m->n_late_percents = m->n_nodes;
     *answer = &m->base;
     return STATUS_OK;
 }
@@ -122,7 +176,8 @@ status rpc_ask_round_trips(struct rpc *r, uint64_t node_id, uint64_t deadline_us
     *count = MIN(m->n_nodes, m->n_us);
     *out = ARENA_ARRAY(a, struct rpc_round_trip, *count + 1);
     for (size_t i = 0; i < *count; i++)
-        (*out)[i] = (struct rpc_round_trip){m->nodes[i], m->us[i]};
+        (*out)[i] = (struct rpc_round_trip){m->nodes[i], m->us[i],
+                                            i < m->n_late_percents ? m->late_percents[i] : 0};
     return STATUS_OK;
 }
 

@@ -26,6 +26,8 @@ uint64_t rpc_round_trip_us(const struct rpc *r, uint64_t node_id);
 uint64_t rpc_distance_us(const struct rpc *r, uint64_t node_id);
 /* The highest distance among the nodes that were not expelled. Takes constant time. */
 uint64_t rpc_farthest_us(const struct rpc *r);
+/* The highest round-trip time to a connected node. Takes linear time. */
+uint64_t rpc_longest_round_trip_us(const struct rpc *r);
 /* Whether a distant node has been silent for longer than packet loss explains. For nodes that
  * exchange no heartbeats with this one. Without rpc_expects_reports(), it must be suspected. */
 bool     rpc_is_distant_and_silent(const struct rpc *r, uint64_t node_id);
@@ -42,11 +44,16 @@ bool        rpc_share_region(const struct rpc *r, uint64_t a, uint64_t b);
  * distant. */
 bool        rpc_is_in_other_region(const struct rpc *r, uint64_t node_id);
 
-/* ---- what other nodes have measured ---- */
-
 struct rpc_round_trip {
     uint64_t node_id, us;
+    uint32_t late_percent; /* of recent pings, which took as long as a retransmission */
 };
+
+/* The shortest round trip within this node's region, and the lowest share of late pings to any
+ * node. If these are bad, the cause is at this node. 0: it has no such connection. */
+struct rpc_round_trip rpc_best_links(const struct rpc *r);
+
+/* ---- what other nodes have measured ---- */
 
 /* Get the round-trip times from that node, which may be this one, to all nodes that it has
  * measured. Errors as rpc_call(); FEATURE_NOT_SUPPORTED until the upgrade is finalized. *count is 0

@@ -1,5 +1,9 @@
 /* Outbound connections: one link for each node and class, from its first use until the node is
  * expelled. Each link has a fiber that dials, reads, and dials again. */
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "env/error_counts.h"
 #include "rpc/rpc_internal.h"
 
 enum {
@@ -145,6 +149,21 @@ static void link_tell(struct link *l, const struct rpc_peer *peer, bool connecte
         rpc_tell_state(l->node->rpc, peer, connected);
 }
 
+static void count_break(const struct link *l, status st)
+{
+    struct rpc        *r = l->node->rpc;
+    struct error_cause x = error_cause_of("link", st);
+    char               peer[24], cause[96];
+
+    snprintf(peer, sizeof peer, "%" PRIu64, l->node->id);
+    snprintf(cause, sizeof cause,
+             "a connection between nodes %" PRIu64 " and %" PRIu64 " has ended",
+             MIN(r->self.node_id, l->node->id), MAX(r->self.node_id, l->node->id));
+    x.cause = cause;
+    x.object = peer;
+    env_count_error(r->env, &x);
+}
+
 static void link_serve(struct link *l, struct channel *ch)
 {
     struct rpc     *r = l->node->rpc;
@@ -160,6 +179,7 @@ static void link_serve(struct link *l, struct channel *ch)
     st = channel_run(ch);
     r->links_up--;
     metric_add(&ch->metrics->broken, 1);
+    count_break(l, st);
     log_warn_limited(env_log(r->env), &r->broken_limit, "connection ended",
                      kv_u64("to", l->node->id), kv_str("class", class_name(l->class)),
                      kv_status(st));

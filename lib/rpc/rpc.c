@@ -402,9 +402,8 @@ status rpc_call_watched(struct rpc *r, uint64_t node_id, enum rpc_method method,
     if (deadline_us != 0 && deadline_us < UINT64_MAX / 2)
         q.deadline_us += CALL_ROUND_TRIPS * rpc_distance_us(r, node_id);
     rpc_enter(r);
-    span_begin(r->env, &timer, SPAN_CALL);
+    span_begin_for(r->env, &timer, SPAN_CALL, node_id);
     timer.span.method = (uint16_t)method;
-    timer.span.subject = node_id;
     st = call_node(r, node_id, &q);
     if (q.spans.size > 0)
         span_adopt(r->env, &timer, buf_slice(&q.spans));

@@ -341,8 +341,9 @@ struct link {
 /* The last measurements of distance.c. */
 struct round_trips {
     uint64_t us[4], least_us;
-    size_t   count;             /* total samples */
-    uint64_t sent_us, taken_us; /* of the ping that began the newest sample */
+    size_t   count;                         /* total samples */
+    uint64_t sent_us, taken_us;             /* of the ping that began the newest sample */
+    uint64_t late, late_count, answered_us; /* a bit for each of the last 64 pings; their total */
 };
 
 struct node {

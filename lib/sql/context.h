@@ -106,7 +106,12 @@ struct sql_context {
     const struct trigger_call *trigger;      /* the innermost running one, or NULL */
     const struct event_call   *event;        /* of the innermost running event trigger, or NULL */
     const char                *merge_action; /* while RETURNING of a MERGE is computed */
-    uint32_t            busy_table; /* set with a 40001: the retry must wait for this table's job */
+    uint32_t busy_table; /* set with a 40001: the retry must wait for this table's job */
+    /* A foreign key whose table the statement has scanned, for lack of an index. */
+    struct {
+        uint32_t table_oid, constraint_oid;
+        uint64_t rows;
+    } unindexed_key;
     struct sql_settings settings;
     struct {
         const char *dir;      /* for temporary files; NULL: nothing spills */

@@ -8,6 +8,7 @@
 #define LINERA_SQL_FACTS_H
 
 #include "base/arena.h"
+#include "env/error_counts.h"
 #include "kv/lock/lock.h"
 #include "sql/context.h"
 #include "sql/datum.h"
@@ -78,7 +79,7 @@ struct group_fact {
 struct tenant_info {
     const char       *name, *kind, *state;
     uint64_t          cpu_weight, max_connections, max_memory, max_disk, max_history;
-    uint64_t          disk_bytes;
+    uint64_t          disk_bytes; /* 0 if it was not measured */
     struct group_fact used;
 };
 
@@ -101,20 +102,61 @@ struct tenant_info {
 struct tenant_query {
     const char *name;          /* NULL: all that the user may see */
     bool        measures_disk; /* this takes a request for each table */
+    size_t      measured_max;  /* only so many, with quotas, that seem fullest; 0: all */
+};
+
+/* The time that statements have spent on one thing (session/monitor/wait_history.h). No text is
+ * NULL. Small parts are summed by class, and have no statement and no role. */
+struct time_fact {
+    uint64_t    start_us;        /* of its step, since 1970; 0: all steps */
+    uint64_t    node, statement; /* `node` is 0 in a sum of several */
+    uint64_t    us;
+    double      calls; /* an estimate of the statement's; only in the class "cpu" */
+    uint32_t    role_oid, database_oid;
+    const char *wait_class, *culprit, *role, *database, *application, *text;
+};
+
+#define TIME_TEXTS(X) X(wait_class) X(culprit) X(role) X(database) X(application) X(text)
+
+/* Two kinds of work have a role, but no statement. */
+#define CULPRIT_LOGIN      "opening a session" /* of the class "cpu" */
+#define APPLICATION_OF_JOB "job %llu"          /* a subscription */
+
+enum { TIME_STEP_US = 10 * 1000 * 1000, TIME_STEPS = 360 };
+
+/* These values are sent between nodes. */
+enum time_detail {
+    TIMES_NONE,
+    TIMES_SUMMED,   /* over all steps and nodes, largest first; with the texts of statements */
+    TIMES_BY_CLASS, /* only the class and the step */
+    TIMES_ALL,
+};
+
+struct time_query {
+    enum time_detail detail;
+    uint64_t         since_us, until_us; /* the steps that begin in between; `until_us` may be 0 */
+};
+
+/* The sum of all nodes. `node` is 0 if several had the error. */
+struct error_fact {
+    struct error_count count;
+    uint64_t           node;
 };
 
 struct activity_query {
-    bool     sessions;
-    uint32_t database_oid;    /* filters the sessions; 0: any */
-    uint32_t user_oid;        /* filters by login role; older nodes ignore it */
-    bool     without_text;    /* omit statement texts, and the quantiles of statements */
-    bool     contended_locks; /* all entries of the keys that have a waiter */
-    bool     all_locks;
-    bool     waits;
-    bool     snapshots;  /* older nodes ignore it */
-    bool     counters;   /* likewise: catalog/counters.h */
-    bool     statements; /* likewise: statement/statement_stats.h */
-    bool     groups;     /* likewise */
+    bool              sessions;
+    uint32_t          database_oid;    /* filters the sessions; 0: any */
+    uint32_t          user_oid;        /* filters by login role; older nodes ignore it */
+    bool              without_text;    /* omit statement texts, and the quantiles of statements */
+    bool              contended_locks; /* all entries of the keys that have a waiter */
+    bool              all_locks;
+    bool              waits;
+    bool              snapshots;  /* older nodes ignore it */
+    bool              counters;   /* likewise: catalog/counters.h */
+    bool              statements; /* likewise: statement/statement_stats.h */
+    bool              groups;     /* likewise */
+    bool              errors;     /* likewise */
+    struct time_query times;      /* likewise */
 
     const uint64_t             *statement_ids;   /* only these, with the texts of their plans */
     size_t                      statement_count; /* 0: all, without those texts */
@@ -134,7 +176,9 @@ struct activity {
     size_t                 counter_count, statement_count, missing_count;
     uint64_t               statements_evicted;
     struct group_fact     *groups; /* not summed */
-    size_t                 group_count;
+    struct time_fact      *times;
+    struct error_fact     *errors; /* those with the most recent errors first */
+    size_t                 group_count, time_count, error_count;
 };
 
 struct prepared_info {

@@ -1,6 +1,7 @@
 /* The parts of erasure that both engines share. lsm/erase.c handles SSTables. */
 #include "storage/erase.h"
 
+#include "base/budget.h"
 #include "storage/wal/durable_internal.h"
 #include "storage/store_files.h"
 
@@ -19,7 +20,7 @@ status erase_check(const struct engine *e)
     if (e->state == ENGINE_STOPPED)
         return status_new(ST_IO_ERROR, "the store has stopped");
     if (e->state == ENGINE_READ_ONLY)
-        return status_new(ST_DISK_FULL, "the disk is full");
+        return budget_error(BUDGET_DISK, NULL, "the disk is full");
     return STATUS_OK;
 }
 

@@ -1,6 +1,10 @@
 /* Applies the stream. Consecutive transactions of the source share one local transaction, a *batch*,
  * which ends when no more have arrived. */
+#include <stdio.h>
+
 #include "sql/knobs.h"
+#include "sql/session/monitor/timing.h"
+#include "sql/session/monitor/wait_history.h"
 #include "subscriber/pgoutput_reader.h"
 #include "subscriber/subscriber_internal.h"
 
@@ -33,8 +37,11 @@ static status read_message(struct follower *x, uint64_t timeout_us)
     char                 type;
     slice                body;
     bool                 is_data;
+    struct span_timer    timer;
 
-    TRY_RETURN(source_read(w->stream, env_deadline(w->env, timeout_us), &type, &body));
+    span_begin_for(w->env, &timer, SPAN_RECEIVE, w->step->id);
+    TRY_RETURN(span_end_with(
+        w->env, &timer, source_read(w->stream, env_deadline(w->env, timeout_us), &type, &body)));
     if (type == 'c' || type == 'C')
         return status_new(ST_CONNECTION_FAILURE, "the publisher has ended the stream");
     is_data = body.size > DATA_HEADER_SIZE && body.data[0] == 'w';
@@ -125,6 +132,20 @@ static status apply_batch(struct sql_context *c, struct arena *a, void *follower
     return worker_checkpoint(w, c, a, p);
 }
 
+static status commit_batch(struct follower *x)
+{
+    struct apply_worker *w = x->w;
+    struct work_timer    timer = timing_begin_work(w->server);
+    status               st = worker_transact(w, apply_batch, x);
+    char                 name[32];
+
+    snprintf(name, sizeof name, APPLICATION_OF_JOB, (unsigned long long)w->step->id);
+    timing_end_work(w->server, timer,
+                    &(struct wait_owner){0, OID_ROLE_BOOTSTRAP, w->step->database_oid, name},
+                    SPAN_KIND_COUNT);
+    return st;
+}
+
 static status follow(struct follower *x)
 {
     struct apply_worker *w = x->w;
@@ -133,7 +154,7 @@ static status follow(struct follower *x)
         status st;
 
         if (x->has_begin) {
-            TRY_RETURN(worker_transact(w, apply_batch, x));
+            TRY_RETURN(commit_batch(x));
             *w->progress = x->committing;
             w->stored_lsn = w->progress->applied_lsn;
             w->rows += x->rows;

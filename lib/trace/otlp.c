@@ -112,7 +112,7 @@ static void put_statement(struct buf *out, const trace_record *r)
     put_text_of_span(out, "linera.reason", r->reason);
     put_number_of_span(out, "linera.gateway", r->gateway);
     put_number_of_span(out, "linera.dropped_spans", r->dropped_spans);
-    for (size_t p = 0; p < PHASE_COUNT; p++) {
+    for (size_t p = 0; p < MIN(r->n_phase_us, (size_t)PHASE_COUNT); p++) {
         char key[40];
 
         snprintf(key, sizeof key, "linera.%s_us", phase_name((enum phase)p));

@@ -186,5 +186,5 @@ trace_record *trace_record_of(struct arena *a, const struct traced_statement *s,
 
 bool trace_record_is_whole(const trace_record *r)
 {
-    return r->trace_id.len == TRACE_ID_SIZE && r->n_phase_us >= PHASE_COUNT;
+    return r->trace_id.len == TRACE_ID_SIZE && r->n_phase_us >= REPORTED_PHASES;
 }

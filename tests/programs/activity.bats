@@ -165,7 +165,7 @@ logged() { jq -rc "select(.message == \"$1\") | $2" node.err; }
     while read -r rule; do
         grep -qF "\`$rule\`" section || { echo "not listed: $rule"; false; }
         count=$((count + 1))
-    done < <(grep -oP '^    \{"\K[a-z-]+' "$BATS_TEST_DIRNAME/../../lib/control/operations/findings.c")
+    done < <(grep -oP '^    \{"\K[a-z-]+' "$BATS_TEST_DIRNAME/../../lib/control/doctor/examination.c")
     [ "$count" -gt 50 ]
 }
 

@@ -20,7 +20,7 @@ load backup-verbs
     soon has succeeded json .job.state job show "$job"
     soon fails 0 "job $job (backup) has succeeded" events
     "$BATS_TEST_DIRNAME/check-openapi" "$ROOT/docs/openapi.yaml" "$LINERA_HTTP" "url=$URL" \
-        archives faults warnings notes findings schedules sessions refusals tenants tokens entries violations
+        archives faults warnings notes findings schedules sessions refusals tenants tokens entries violations errors slots subscriptions waits
 
     new_node
     [ "$(json .job.state restore "$URL")" = succeeded ]

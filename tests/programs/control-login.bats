@@ -154,7 +154,7 @@ sql_as() { PGPASSWORD=$1-secret psql -X -qAtw "postgresql://$1@$(address a sql)/
     root_sql "create table t (k text primary key, v text); insert into t values ('hidden-1', 'hidden'), ('hidden-2', 'hidden')"
     fails 'is duplicated' root_sql "create unique index concurrently on t (v) where k > 'hidden'"
     fails hidden root_sql "select 'hidden'::int"
-    root_sql "comment on table t is 'hidden'; set application_name = 'hidden'"
+    root_sql "comment on table t is 'hidden'; set search_path = 'hidden'"
     as_admin a range split t hidden-2
     as_admin a settings set auth.rules "$STRICT_RULES # hidden"
     root_sql "select 'hidden', pg_sleep(60)" 2>/dev/null 3>&- &

@@ -293,6 +293,8 @@ teardown() {
     linera-admin settings set audit.classes control
     linera-admin token create postgres
     linera-admin tenant create acme
+    refute psql -Xqc 'select pg_sleep(0.1)' -c "select pg_create_logical_replication_slot('s', 'pgoutput')" \
+        -c "create subscription s connection 'host=127.0.0.1' publication p with (connect = false)" -c 'select 1 / 0'
     "$BATS_TEST_DIRNAME/check-openapi" "$ROOT/docs/openapi.yaml" "$LINERA_HTTP" name=acme jobs notes places schedules violations
     kill -INT "$psql"
 }

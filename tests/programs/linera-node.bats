@@ -203,7 +203,7 @@ refused() {
     linera-admin --http "127.0.0.1:$HTTP_PORT" settings set audit.classes control
     linera-admin --http "127.0.0.1:$HTTP_PORT" token create postgres
     "$BATS_TEST_DIRNAME/check-openapi" "$ROOT/docs/openapi.yaml" "http://127.0.0.1:$HTTP_PORT" \
-        findings notes places schedules tenants violations warnings
+        errors findings notes places schedules slots subscriptions tenants violations waits warnings
     kill "$psql"
 }
 

@@ -336,8 +336,8 @@ static bool separate_voters(const struct allocator_input *in, struct allocator_d
     return false;
 }
 
-/* Prefer a node with free disk space, then one that the zone rule prefers, then the one with fewer
- * leases. */
+/* Prefer a node with free disk space, then one that the zone rule prefers, then one that is no
+ * outlier, then the one with fewer leases. */
 static bool suits_lease_better(const struct allocator_input *in, const struct allocator_node *x,
                                const struct allocator_node *y)
 {
@@ -345,7 +345,7 @@ static bool suits_lease_better(const struct allocator_input *in, const struct al
         return is_disk_full(y);
     if (zone_lease_rank(in, x) != zone_lease_rank(in, y))
         return zone_lease_rank(in, x) < zone_lease_rank(in, y);
-    return x->leases < y->leases;
+    return x->outlier != y->outlier ? y->outlier : x->leases < y->leases;
 }
 
 /* A voter's node, other than the leaseholder's. */
@@ -379,6 +379,10 @@ static bool rescue_lease(const struct allocator_input *in, struct allocator_deci
         reason = "the leaseholder is about to stop";
     else if (is_disk_full(holder) && !is_disk_full(next))
         reason = "the leaseholder's disk is full";
+    else if (holder->outlier && !next->outlier && !is_disk_full(next) &&
+             in->policy.pinned != holder->id && !in->is_manual &&
+             zone_lease_rank(in, next) <= zone_lease_rank(in, holder))
+        reason = "the leaseholder is much slower than the other nodes";
     else
         return false;
     *out = allocator_move_lease(in, next->id, reason);

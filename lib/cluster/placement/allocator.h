@@ -18,7 +18,7 @@
  * For a range with a zone rule, zone_fit.h replaces rules 3 and 4, and no improvement may take the
  * range further from its rule. The remaining rules are *improvements* (balance.c,
  * docs/design/08-cluster.md):
- * 5. The lease moves to the node that leases are pinned to.
+ * 5. The lease moves to the node that leases are pinned to, or else away from an outlier.
  * 6. Replicas spread over failure domains, and then gather in one copyset (copysets.h).
  * 7. The lease follows its clients, or else the ranges that it is used with.
  * 8. An overloaded node sheds leases, then replicas.
@@ -44,6 +44,7 @@ struct allocator_node {
     bool        dead;     /* unresponsive for so long that its replicas are replaced */
     bool        draining; /* takes no leases */
     bool        slow;     /* it is draining because of its disk */
+    bool        outlier;  /* takes a lease only for a pin or a zone rule (cluster/health.h) */
     bool        leaving;  /* being decommissioned: takes no replicas, and sheds its own */
     bool        strained; /* allocator_is_above() has been true for long enough */
     uint64_t    ranges, leases;

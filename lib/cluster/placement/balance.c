@@ -28,7 +28,7 @@ void allocator_survey(struct allocator_policy *p, const struct allocator_node *n
 
     p->has_vacancy = false;
     for (const struct allocator_node *n = nodes; n < nodes + count; n++) {
-        if (!is_active(n))
+        if (!is_active(n) || n->outlier)
             continue;
         active++;
         cpu_us += n->cpu_us;
@@ -256,7 +256,8 @@ static bool suits(const struct allocator_input *in, const struct allocator_move 
     if (!is_active(to) || to == from || is_disk_full(to) ||
         !allocator_is_beneficial(&in->policy, m, from, to))
         return false;
-    if (m->lease && zone_lease_rank(in, to) > zone_lease_rank(in, from))
+    if (m->lease && (zone_lease_rank(in, to) > zone_lease_rank(in, from) ||
+                     (to->outlier && m->motive != MOTIVE_PIN)))
         return false;
     if (!m->replica)
         return allocator_votes(in, to->id);

@@ -107,6 +107,7 @@ static void note_state(const struct placement *p, const struct cluster_node *n,
     out->dead = silence != UINT64_MAX && silence > p->settings.dead_after_us;
     out->slow = store_has_slow_disk(p->o.store, n->id);
     out->draining = n->state == NODE_DRAINING || out->slow;
+    out->outlier = n->load.health.is_outlier;
     out->leaving = n->state >= NODE_DECOMMISSIONING;
 }
 
@@ -156,7 +157,7 @@ static void note_state_changes(struct placement *p)
     uint64_t hash = rpc_active_version(p->o.rpc);
 
     for (const struct allocator_node *n = p->nodes; n < p->nodes + p->node_count; n++) {
-        bool states[] = {n->live, n->dead, n->draining, n->leaving, is_disk_full(n)};
+        bool states[] = {n->live, n->dead, n->draining, n->leaving, is_disk_full(n), n->outlier};
 
         hash = hash_bytes(states, sizeof states, hash ^ n->id);
         hash = hash_bytes(n->locality, strlen(n->locality), hash);

@@ -118,6 +118,7 @@ struct question {
         ABOUT_ALL_LOADS,
         ABOUT_ALL_SESSIONS,
         ABOUT_ALL_STATEMENTS,
+        ABOUT_ALL_CAUSES,
         ABOUT_ALL_CERTIFICATES
     } about;
     uint64_t deadline_us;
@@ -208,6 +209,8 @@ static void ask(struct env *env, void *arg)
         ask_about_sessions(s);
     else if (q->about == ABOUT_ALL_STATEMENTS)
         facts_ask_histories(s);
+    else if (q->about == ABOUT_ALL_CAUSES)
+        facts_ask_causes(s);
     else if (q->about == ABOUT_ALL_CERTIFICATES)
         ask_about_certificates(s);
     else if (q->about == ABOUT_ENCRYPTION)
@@ -220,7 +223,7 @@ static void ask(struct env *env, void *arg)
 /* Concurrently, so that a remote or silent node does not use up the others' time. */
 void facts_ask_nodes(struct facts *s)
 {
-    struct question *all = ARENA_ARRAY(s->a, struct question, 2 * s->node_count + 5);
+    struct question *all = ARENA_ARRAY(s->a, struct question, 2 * s->node_count + 6);
     uint64_t         deadline_us;
     size_t           count = 0;
 
@@ -228,6 +231,7 @@ void facts_ask_nodes(struct facts *s)
     all[count++] = (struct question){s, .about = ABOUT_ALL_LOADS};
     all[count++] = (struct question){s, .about = ABOUT_ALL_SESSIONS};
     all[count++] = (struct question){s, .about = ABOUT_ALL_STATEMENTS};
+    all[count++] = (struct question){s, .about = ABOUT_ALL_CAUSES};
     if (s->plane->certs != NULL)
         all[count++] = (struct question){s, .about = ABOUT_ALL_CERTIFICATES};
     deadline_us = env_deadline(s->plane->env, QUESTIONS_US + 4 * rpc_farthest_us(s->plane->rpc));
@@ -291,6 +295,7 @@ void facts_read_ranges(struct facts *s)
     s->tables = tables_open(s->plane->sql != NULL ? s->plane->catalog : NULL, s->a);
     if (s->jobs != NULL)
         facts_read_sequences(s);
+    facts_read_budgets(s);
     facts_name_statements(s);
 }
 

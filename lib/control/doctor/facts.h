@@ -4,6 +4,7 @@
 #ifndef LINERA_CONTROL_DOCTOR_FACTS_H
 #define LINERA_CONTROL_DOCTOR_FACTS_H
 
+#include "base/budget.h"
 #include "certs/certs.h"
 #include "control/monitor/backup_watch.h"
 #include "control/monitor/hot_ranges.h"
@@ -16,11 +17,22 @@
 #include "rpc/vitals.h"
 #include "sql/catalog/replication/slot.h"
 
+#define BUDGET_LASTS INT64_MAX
+
+/* The use of one limit of base/budget.h. */
+struct budget {
+    enum budget_id id;
+    const char    *holder;
+    double         used, limit; /* in its unit; 0 for an expiry */
+    int64_t        left_s; /* until it expires, or runs out at its recent rate; or BUDGET_LASTS */
+};
+
 /* The input of the rules. */
 struct facts {
     struct arena               *a; /* holds the facts and the findings */
     const struct control_plane *plane;
     struct cluster             *cluster;
+    const struct tls_identity  *caller; /* may be NULL */
     uint64_t                    self, replicas_wanted;
     struct cluster_node        *nodes;
     enum rpc_presence          *found;    /* per silent node: what is at its address */
@@ -50,6 +62,10 @@ struct facts {
     struct activity           activity;   /* sessions and contended locks; empty without SQL */
     struct activity           statements; /* empty unless a key is hot */
     struct activity           histories;  /* of all statements, without texts */
+    struct activity           causes; /* the error counts, and the waits of the last `waits_us` */
+    uint64_t                  waits_us;
+    struct budget            *budgets; /* those that end soonest first */
+    size_t                    budget_count, budget_capacity;
     struct activity           named_statements; /* those that findings quote, with texts */
     struct sequence_state    *sequences;        /* sequences.c */
     size_t                    sequence_count;
@@ -72,6 +88,12 @@ void MAY_YIELD   facts_read_catalog(struct facts *s);
 void MAY_YIELD   facts_read_sequences(struct facts *s);
 /* replication.c */
 void MAY_YIELD   facts_read_slots(struct facts *s);
+/* budgets.c: `holder` is copied. The second needs all other facts. */
+void             facts_add_budget(struct facts *s, struct budget b);
+void MAY_YIELD   facts_read_budgets(struct facts *s);
+/* waits.c */
+void MAY_YIELD   facts_ask_causes(struct facts *s);
+/* statements.c */
 void MAY_YIELD   facts_ask_histories(struct facts *s);
 void MAY_YIELD   facts_name_statements(struct facts *s);
 /* Leaves *out empty if the node runs no SQL. */
@@ -97,6 +119,12 @@ static inline const Survey__Answer *survey_of(const struct facts *s, const struc
         if (s->surveys[i].node_id == n->id)
             return s->surveys[i].answer;
     return NULL;
+}
+
+/* `m` may be NULL. */
+static inline bool lacks_inodes(const Survey__Answer *m)
+{
+    return m != NULL && m->max_inodes > 0 && m->used_inodes >= m->max_inodes;
 }
 
 static inline struct outage_nodes facts_nodes(const struct facts *s)

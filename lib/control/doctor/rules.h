@@ -1,6 +1,6 @@
 /* lib/control/doctor/rules.h: the doctor's diagnostic rules. Each examines one subject in the
  * collected facts (facts.h), and returns true if it has put a finding into *out.
- * operations/findings.c has their names and their order. */
+ * examination.c has their names and their order. */
 #ifndef LINERA_CONTROL_DOCTOR_RULES_H
 #define LINERA_CONTROL_DOCTOR_RULES_H
 
@@ -114,8 +114,36 @@ const char        *doctor_shell_word(const struct facts *s, const char *word);
 workload_rule doctor_finds_full_nodes, doctor_finds_leaks;
 
 /* statements.c */
-workload_rule doctor_finds_error_bursts, doctor_finds_missing_retries, doctor_finds_worse_plans,
-    doctor_finds_full_scans;
+workload_rule doctor_finds_missing_retries, doctor_finds_worse_plans, doctor_finds_full_scans;
+/* Its statistics, and its sum for the last minute or two; NULL: it is not known. */
+const struct statement_info *doctor_history_of(const struct facts *s, uint64_t id);
+/* The shape of a statement that a finding has named in `text_of`. */
+const char                  *doctor_statement_text(const struct facts *s, uint64_t id);
+const char                  *doctor_duration(const struct facts *s, double us);
+
+/* errors.c */
+workload_rule doctor_finds_error_bursts, doctor_finds_refused_logins, doctor_finds_ended_sessions,
+    doctor_finds_retrying_jobs, doctor_finds_reached_limits, doctor_finds_broken_links;
+const char *doctor_client_text(const struct facts *s, const char *role, const char *application);
+
+/* waits.c */
+workload_rule doctor_finds_slow_statements, doctor_finds_connection_churn;
+node_rule     doctor_is_saturated;
+/* Extend the finding by the largest part of the job's time, if that is known. */
+void          doctor_add_job_waits(const struct facts *s, uint64_t job, struct finding *out);
+
+/* replication.c */
+workload_rule doctor_finds_replication_lag;
+
+/* budgets.c */
+workload_rule doctor_finds_near_limits, doctor_finds_expiring_credentials;
+uint64_t      budget_percent(const struct budget *b);
+const char   *budget_remedy(struct arena *a, enum budget_id id, const char *holder);
+/* Its subject, followed by its use if that was measured. */
+const char   *doctor_describe_budget(const struct facts *s, enum budget_id id, const char *holder);
+
+/* outliers.c */
+workload_rule doctor_finds_outliers, doctor_finds_slow_links;
 
 /* sequences.c */
 workload_rule doctor_finds_ending_sequences;

@@ -212,6 +212,12 @@ void facts_read_sequences(struct facts *s)
         (void)timeout_run(s->plane->env, read_positions, s);
     sort_stable(arena_heap(s->a), s->sequences, s->sequence_count, sizeof *s->sequences,
                 compare_use, NULL);
+    for (size_t i = 0;
+         i < MIN(s->sequence_count, (size_t)WORKLOAD_SHOWN) && s->sequences[i].used > 0; i++)
+        facts_add_budget(
+            s, (struct budget){BUDGET_SEQUENCE,
+                               tables_full_name(s->tables, s->a, s->sequences[i].sequence),
+                               100 * s->sequences[i].used, .limit = 100});
 }
 
 /* ---- the rules ---- */

@@ -1,4 +1,4 @@
-/* The doctor's rules on the histories of statements: errors, retries and plans. */
+/* The doctor's rules on the histories of statements: retries and plans. */
 #include <inttypes.h>
 
 #include "base/format.h"
@@ -8,9 +8,6 @@
 #include "sql/session/session.h"
 
 enum {
-    BURST_ERRORS = 10,
-    BURST_PERCENT = 5,           /* of a statement's calls */
-    CONFLICT_BURST_PERCENT = 50, /* clients are expected to retry conflicts */
     IN_USE_US = 5 * STATEMENT_FINE_US,
     SLOWER_FACTOR = 3,
     SLOWER_US = 200,
@@ -31,14 +28,22 @@ static const struct statement_info *details_of(const struct facts *s, uint64_t i
     return NULL;
 }
 
-static const char *text_of(const struct facts *s, const struct statement_info *x)
+const struct statement_info *doctor_history_of(const struct facts *s, uint64_t id)
 {
-    const struct statement_info *details = details_of(s, x->id);
+    for (size_t i = 0; i < s->histories.statement_count; i++)
+        if (s->histories.statements[i].id == id)
+            return &s->histories.statements[i];
+    return NULL;
+}
+
+const char *doctor_statement_text(const struct facts *s, uint64_t id)
+{
+    const struct statement_info *details = details_of(s, id);
 
     return details != NULL ? doctor_shape_of(s, details->text) : "(unknown)";
 }
 
-static const char *duration_text(const struct facts *s, double us)
+const char *doctor_duration(const struct facts *s, double us)
 {
     SCOPED(buf) struct buf text = {.heap = arena_heap(s->a)};
 
@@ -113,63 +118,9 @@ static void heaviest_subjects(const struct facts *s, struct suspects *l)
 static const char *statements_text(const struct facts *s, const struct suspect *x)
 {
     if (x->count == 1)
-        return arena_printf(s->a, "the statement: %s", text_of(s, x->statement));
+        return arena_printf(s->a, "the statement: %s", doctor_statement_text(s, x->statement->id));
     return arena_printf(s->a, "the most frequent of %" PRIu64 " statements: %s", x->count,
-                        text_of(s, x->statement));
-}
-
-/* ---- errors ---- */
-
-/* 25P02 only follows from another error. */
-static bool is_burst(const struct statement_error *e, uint64_t calls)
-{
-    if (e->recent == 0 || strcmp(e->sqlstate, "25P02") == 0)
-        return false;
-    if (strcmp(e->sqlstate, "40001") == 0 || strcmp(e->sqlstate, "40P01") == 0)
-        return calls > 0 && e->recent * 100 >= calls * CONFLICT_BURST_PERCENT;
-    return e->recent * 100 >= calls * BURST_PERCENT;
-}
-
-static struct finding describe_burst(const struct facts *s, const struct suspect *x)
-{
-    const struct statement_info *top = x->statement;
-    const char                  *meaning = sqlstate_meaning(x->detail);
-
-    return (struct finding){
-        .statement = top->calls > 0 ? top->id : 0,
-        .text_of = top->id,
-        .what =
-            arena_printf(s->a,
-                         "role %s got %" PRIu64 " errors %s%s%s%s in database %s in the last two "
-                         "minutes; %s",
-                         top->user, x->sum, x->detail, meaning[0] != '\0' ? " (" : "", meaning,
-                         meaning[0] != '\0' ? ")" : "", top->database, statements_text(s, x)),
-        .advice = arena_printf(
-            s->a,
-            "the client has the error messages; " COMMAND(
-                "linera-admin statement history --statement %016" PRIx64) " shows when they began, "
-                                                                          "and linera-admin events "
-                                                                          "lists schema changes",
-            top->id)};
-}
-
-size_t doctor_finds_error_bursts(const struct facts *s, struct finding *out)
-{
-    struct suspects l = {0};
-    size_t          count = 0;
-
-    for (size_t i = 0; i < s->histories.statement_count; i++) {
-        const struct statement_info *x = &s->histories.statements[i];
-
-        for (size_t k = 0; k < x->past.error_count; k++)
-            if (is_burst(&x->past.errors[k], statement_past_total(&x->past).calls))
-                add_suspect(s, &l, x, x->past.errors[k].sqlstate, x->past.errors[k].recent);
-    }
-    heaviest_subjects(s, &l);
-    for (; count < MIN(l.count, (size_t)WORKLOAD_SHOWN) && l.items[count].sum >= BURST_ERRORS;
-         count++)
-        out[count] = describe_burst(s, &l.items[count]);
-    return count;
+                        doctor_statement_text(s, x->statement->id));
 }
 
 /* ---- retries ---- */
@@ -309,10 +260,10 @@ static struct finding describe_regression(const struct facts *s, const struct st
         .what = arena_printf(s->a,
                              "a statement of role %s in database %s takes %s with its new plan%s, "
                              "and took %s with its former plan%s: %s",
-                             x->user, x->database, duration_text(s, statement_plan_mean_us(plan)),
+                             x->user, x->database, doctor_duration(s, statement_plan_mean_us(plan)),
                              own_operator(s, now, former),
-                             duration_text(s, statement_plan_mean_us(earlier)),
-                             own_operator(s, former, now), text_of(s, x)),
+                             doctor_duration(s, statement_plan_mean_us(earlier)),
+                             own_operator(s, former, now), doctor_statement_text(s, x->id)),
         .advice = arena_printf(
             s->a,
             "compare the plans: " COMMAND(
@@ -398,8 +349,9 @@ void facts_ask_histories(struct facts *s)
  * statements whose texts are needed. */
 void facts_name_statements(struct facts *s)
 {
-    static workload_rule *const rules[] = {doctor_finds_error_bursts, doctor_finds_missing_retries,
-                                           doctor_finds_worse_plans, doctor_finds_full_scans};
+    static workload_rule *const rules[] = {doctor_finds_error_bursts, doctor_finds_reached_limits,
+                                           doctor_finds_missing_retries, doctor_finds_worse_plans,
+                                           doctor_finds_full_scans};
     struct history_query        none = {INT64_MAX, STATEMENT_FINE_US, .is_summed = true};
     uint64_t                    ids[ARRAY_LEN(rules) * WORKLOAD_SHOWN];
     struct activity_query       q = {.statements = true, .statement_ids = ids, .history = &none};

@@ -64,11 +64,14 @@ bool doctor_has_stopped(const struct facts *s, const struct cluster_node *n,
 bool doctor_is_read_only(const struct facts *s, const struct cluster_node *n,
                          const struct store_state *x, struct finding *out)
 {
+    bool is_of_inodes = lacks_inodes(survey_of(s, n));
+
     out->what =
-        arena_printf(s->a, "store %" PRIu64 " of node %" PRIu64 " rejects writes: its disk is full",
-                     n->id, n->id);
+        arena_printf(s->a, "store %" PRIu64 " of node %" PRIu64 " rejects writes: its disk %s",
+                     n->id, n->id, is_of_inodes ? "has no free inodes" : "is full");
     out->advice =
-        x->used < n->load.disk_size / 2
+        is_of_inodes ? budget_kind(BUDGET_INODES)->remedy
+        : x->used < n->load.disk_size / 2
             ? arena_printf(s->a,
                            "free up disk space: the store uses only %" PRIu64 " of its %" PRIu64
                            " MiB, so look for other files; writes resume automatically",

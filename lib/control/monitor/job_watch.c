@@ -62,7 +62,7 @@ static bool was_repeated(const struct reading *r, const job_record *j)
     return false;
 }
 
-static bool needs_operator(const struct reading *r, const job_record *j, uint64_t now_us)
+static bool may_need_operator(const struct reading *r, const job_record *j, uint64_t now_us)
 {
     if (strcmp(j->kind, ARCHIVE_JOB_KIND) == 0 && !job_has_ended(j))
         return false;
@@ -70,8 +70,7 @@ static bool needs_operator(const struct reading *r, const job_record *j, uint64_
     case JOB_PAUSED:
         return true;
     case JOB_RUNNING:
-        return j->is_stalled ||
-               (strcmp(j->kind, SUBSCRIPTION_JOB_KIND) == 0 && j->n_warnings > 0) ||
+        return j->is_stalled || strcmp(j->kind, SUBSCRIPTION_JOB_KIND) == 0 ||
                (is_erasure(j) && is_older(j->created_us, SLOW_ERASURE_S, now_us));
     case JOB_FAILED:
         return !is_older(j->updated_us, FAILURE_SHOWN_S, now_us) && !was_repeated(r, j);
@@ -95,7 +94,7 @@ job_record **job_watch_list(struct env *env, struct txn_system *txns, struct are
         return NULL;
     found = ARENA_ARRAY(a, job_record *, r.count + 1);
     for (size_t i = 0; i < r.count; i++) {
-        if (needs_operator(&r, r.jobs[i], now_us))
+        if (may_need_operator(&r, r.jobs[i], now_us))
             found[(*count)++] = r.jobs[i];
     }
     return found;

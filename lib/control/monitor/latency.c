@@ -44,3 +44,10 @@ uint64_t latency_us(const struct latency_row *rows, size_t position, uint64_t no
     }
     return 0;
 }
+
+const struct rpc_round_trip *latency_links(const struct latency_row *rows, size_t position,
+                                           size_t *count)
+{
+    *count = rows[position].count;
+    return rows[position].round_trips;
+}

@@ -7,6 +7,7 @@
 #include "env/cpu.h"
 #include "env/machine.h"
 #include "env/groups.h"
+#include "env/file.h"
 #include "env/process.h"
 #include "env/time_slices.h"
 #include "kv/util/fan_out.h"
@@ -134,6 +135,23 @@ static void describe_backup_prefixes(const struct backups *b, struct arena *a, S
         m->backup_prefixes[i] = arena_strdup(a, access->prefixes[i]);
 }
 
+static void describe_process(const struct control_plane *p, Survey__Answer *m)
+{
+    struct process_usage process = env_process_usage(p->env);
+    struct cpu_rates     cpu = health_cpu(p->health);
+    struct disk_inodes   inodes =
+        p->store != NULL ? env_disk_inodes(p->env, p->path) : (struct disk_inodes){0};
+
+    m->process_cpu_us = cpu.process_us;
+    m->machine_busy_us = cpu.machine_busy_us;
+    m->machine_total_us = cpu.machine_total_us;
+    m->cores = (uint32_t)process.cores;
+    m->open_fds = process.open_fds;
+    m->max_fds = process.max_fds;
+    m->used_inodes = inodes.used;
+    m->max_inodes = inodes.limit;
+}
+
 static Survey__Answer *describe(const struct control_plane *p, struct arena *a,
                                 const Survey__Request *q)
 {
@@ -153,6 +171,7 @@ static Survey__Answer *describe(const struct control_plane *p, struct arena *a,
         describe_backup_prefixes(p->backups, a, m);
     m->damage = count_damage(p);
     m->boot = env_boot_hash(p->env);
+    describe_process(p, m);
     if (q->hot_ranges > 0 && p->placement != NULL)
         describe_ranges(p, a, q->hot_ranges, m);
     if (q->usage && p->placement != NULL)

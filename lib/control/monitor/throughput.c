@@ -19,6 +19,7 @@ struct ring {
     uint64_t                  slot, statements, errors, buckets[METRIC_BUCKETS];
     uint64_t                  wall_us, cpu_us;
     uint64_t                  memory_max, connections_max; /* of the reports since then */
+    struct throughput_levels  levels_max;                  /* likewise */
 };
 
 struct throughput {
@@ -79,6 +80,10 @@ static void take_resources(struct ring *r, uint64_t wall_us, uint64_t cpu_us,
         s->cpu_us = capped((cpu_us - r->cpu_us) * 1000000 / (wall_us - r->wall_us));
     s->memory_kib = capped(r->memory_max / 1024);
     s->connections = capped(r->connections_max);
+    s->disk_mib = capped(r->levels_max.disk_size >> 20);
+    s->sync_us = capped(r->levels_max.sync_us);
+    s->round_trip_us = capped(r->levels_max.round_trip_us);
+    r->levels_max = (struct throughput_levels){0};
     r->wall_us = wall_us;
     r->cpu_us = cpu_us;
     r->memory_max = r->connections_max = 0;
@@ -114,13 +119,16 @@ bool throughput_is_due(const struct throughput *t, uint64_t wall_us)
 }
 
 void throughput_note(struct throughput *t, uint64_t wall_us, const struct sql_counters *totals,
-                     const struct process_usage *process)
+                     const struct process_usage *process, struct throughput_levels levels)
 {
     for (struct ring *r = t->rings; r < t->rings + ARRAY_LEN(t->rings); r++) {
         struct throughput_sample all;
 
         r->memory_max = MAX(r->memory_max, process->resident_bytes);
         r->connections_max = MAX(r->connections_max, totals->sessions);
+        r->levels_max.disk_size = MAX(r->levels_max.disk_size, levels.disk_size);
+        r->levels_max.sync_us = MAX(r->levels_max.sync_us, levels.sync_us);
+        r->levels_max.round_trip_us = MAX(r->levels_max.round_trip_us, levels.round_trip_us);
         if (wall_us / r->step_us == r->slot)
             continue;
         all = take_difference(r, totals);

@@ -28,6 +28,12 @@ struct throughput_sample {
     /* The mean CPU time per second, and the highest readings. If `memory_kib` is 0, all three are
      * unknown: an older release took or copied the sample. */
     uint32_t cpu_us, memory_kib, connections;
+    /* The highest readings of struct throughput_levels; 0: not known. */
+    uint32_t disk_mib, sync_us, round_trip_us;
+};
+
+struct throughput_levels {
+    uint64_t disk_size, sync_us, round_trip_us; /* `disk_size`: in use, by any files */
 };
 
 struct throughput *throughput_new(struct heap *heap);
@@ -37,7 +43,7 @@ void               throughput_free(struct throughput *t);
 bool throughput_is_due(const struct throughput *t, uint64_t wall_us);
 /* Report the totals. Each slot that has ended gets its sample. */
 void throughput_note(struct throughput *t, uint64_t wall_us, const struct sql_counters *totals,
-                     const struct process_usage *process);
+                     const struct process_usage *process, struct throughput_levels levels);
 
 /* Valid until the next throughput_note(). NULL: the node has no such step, or does not know that
  * slot. */

@@ -179,6 +179,10 @@ static cJSON *describe_samples(const struct question *q)
         add_column(o, "cpu_us", q, offsetof(struct throughput_sample, cpu_us));
         add_column(o, "memory_kib", q, offsetof(struct throughput_sample, memory_kib));
         add_column(o, "connections", q, offsetof(struct throughput_sample, connections));
+        add_limit(o, "disk_bytes", q->node->load.disk_size);
+        add_column(o, "disk_mib", q, offsetof(struct throughput_sample, disk_mib));
+        add_column(o, "sync_us", q, offsetof(struct throughput_sample, sync_us));
+        add_column(o, "round_trip_us", q, offsetof(struct throughput_sample, round_trip_us));
         return o;
     }
     add_column(o, "statements", q, offsetof(struct throughput_sample, statements));

@@ -2,6 +2,7 @@
 #include "base/metrics.h"
 #include "cluster/ranges.h"
 #include "control/call.h"
+#include "control/doctor/findings_metric.h"
 #include "control/monitor/gauges.h"
 #include "control/state.h"
 #include "env/file.h"
@@ -199,6 +200,7 @@ static status print_metrics(struct call *c)
         metrics_add(m, sql_descs, ARRAY_LEN(sql_descs), &copy, NULL);
         metrics_add(m, &statement_us_desc, 1, n.statement_us, NULL);
     }
+    findings_metric_show(c->plane);
     c->reply->code = 200;
     c->reply->content_type = "text/plain; version=0.0.4";
     if (call_choice(c, "names") == 0)
@@ -207,6 +209,7 @@ static status print_metrics(struct call *c)
         metrics_print_standard(m, &c->reply->body);
     metrics_remove(m, n.statement_us);
     metrics_remove(m, &copy);
+    findings_metric_hide(c->plane);
     gauges_hide(gauges);
     return STATUS_OK;
 }

@@ -1,6 +1,6 @@
 /* The handlers for jobs. */
 #include "cluster/membership.h"
-#include "control/operations/backup_values.h"
+#include "control/operations/backups/backup_values.h"
 #include "jobs/job.h"
 
 /* An error may quote a row. */

@@ -301,6 +301,33 @@ static cJSON *identify_statement(const struct statement_info *x)
     return o;
 }
 
+static bool has_application(const struct statement_info *x, const char *name)
+{
+    for (size_t i = 0; i < STATEMENT_APPLICATIONS_MAX && x->applications[i] != NULL; i++)
+        if (strcmp(x->applications[i], name) == 0)
+            return true;
+    return false;
+}
+
+/* Apply STATEMENT_FILTERS. */
+static void filter_statements(const struct call *c, struct activity *all)
+{
+    const char *search = call_text(c, "search"), *database = call_text(c, "database");
+    const char *user = call_text(c, "user"), *application = call_text(c, "application");
+    size_t      kept = 0;
+
+    for (size_t i = 0; i < all->statement_count; i++) {
+        const struct statement_info *x = &all->statements[i];
+
+        if ((search == NULL || strcasestr(x->text, search) != NULL) &&
+            (database == NULL || strcmp(database, x->database) == 0) &&
+            (user == NULL || strcmp(user, x->user) == 0) &&
+            (application == NULL || has_application(x, application)))
+            all->statements[kept++] = *x;
+    }
+    all->statement_count = kept;
+}
+
 static cJSON *describe_statement(const struct statement_info *x)
 {
     cJSON *o = identify_statement(x);
@@ -344,7 +371,10 @@ status serve_statements(struct call *c)
 static cJSON *describe_sum(const struct call *c, const struct statement_info *x)
 {
     cJSON *o = describe_statement(x), *nodes = cJSON_AddArrayToObject(o, "nodes");
+    cJSON *applications = cJSON_AddArrayToObject(o, "applications");
 
+    for (size_t i = 0; i < STATEMENT_APPLICATIONS_MAX && x->applications[i] != NULL; i++)
+        cJSON_AddItemToArray(applications, http_valid_text(slice_cstr(x->applications[i])));
     for (size_t i = 0; i < x->node_count; i++)
         cJSON_AddItemToArray(nodes, cJSON_CreateNumber((double)node_or_self(c, x->nodes[i])));
     return o;
@@ -357,6 +387,7 @@ status serve_cluster_statements(struct call *c)
     struct activity all;
 
     TRY_RETURN(survey(c, (struct activity_query){.statements = true}, &all));
+    filter_statements(c, &all);
     statement_infos_sort(arena_heap(c->arena), all.statements, all.statement_count,
                          orders[call_choice(c, "sort")]);
     for (size_t i = 0; i < MIN(all.statement_count, limit); i++)
@@ -454,11 +485,13 @@ static void rank_by_window(struct arena *a, struct activity *all)
 static status choose_statements(struct call *c, struct history_query h, uint64_t *ids,
                                 size_t *count)
 {
-    struct activity_query q = {.statements = true, .without_text = true, .history = &h};
-    struct activity       all;
+    struct activity_query q = {
+        .statements = true, .without_text = call_text(c, "search") == NULL, .history = &h};
+    struct activity all;
 
     h.is_summed = true;
     TRY_RETURN(sql_server_survey(c->plane->sql, c->arena, &q, &all));
+    filter_statements(c, &all);
     rank_by_window(c->arena, &all);
     *count = MIN(*count, all.statement_count);
     for (size_t i = 0; i < *count; i++)

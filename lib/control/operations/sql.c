@@ -126,6 +126,8 @@ static status run_statements(struct call *c, struct sql_session *s, struct resul
 
     if (status_code(st) == ST_ADMIN_SHUTDOWN)
         return session_explain_end(s, st);
+    if (!st_ok(st))
+        session_count_error(s, "statement", st);
     TRY_RETURN(st);
     if (session_transaction_state(s) != 'I')
         return status_hint(

@@ -50,8 +50,8 @@ static status read_all(struct sql_context *s, struct arena *a, void *call)
     size_t              count;
     cJSON              *list;
 
-    TRY_RETURN(
-        sql_server_tenants(c->plane->sql, s, a, &(struct tenant_query){NULL, true}, &all, &count));
+    TRY_RETURN(sql_server_tenants(c->plane->sql, s, a,
+                                  &(struct tenant_query){.measures_disk = true}, &all, &count));
     list = cJSON_AddArrayToObject(c->answer, "tenants");
     for (size_t i = 0; i < count; i++)
         cJSON_AddItemToArray(list, describe(&all[i]));
@@ -61,7 +61,7 @@ static status read_all(struct sql_context *s, struct arena *a, void *call)
 static status read_one(struct sql_context *s, struct arena *a, void *call)
 {
     struct call        *c = call;
-    struct tenant_query q = {call_text(c, "name"), true};
+    struct tenant_query q = {call_text(c, "name"), .measures_disk = true};
     struct tenant_info *t;
     size_t              count;
 

@@ -49,7 +49,7 @@ static void add_statement(struct call *c, cJSON *list, const trace_record *r)
     phases = cJSON_AddObjectToObject(o, "phases");
     for (size_t p = 0; p < PHASE_COUNT; p++)
         http_add_number(phases, arena_printf(c->arena, "%s_us", phase_name((enum phase)p)),
-                        r->phase_us[p]);
+                        p < r->n_phase_us ? r->phase_us[p] : 0);
 }
 
 static void add_span(struct call *c, cJSON *list, const trace_span *s, uint64_t offset_us)

@@ -217,6 +217,9 @@ static ptrdiff_t do_disk_free(struct env_io *io)
         return -errno;
     io->offset = (uint64_t)info.f_bavail * info.f_frsize;
     io->count = (size_t)info.f_blocks * info.f_frsize;
+    if (io->data != NULL)
+        *(struct disk_inodes *)io->data =
+            (struct disk_inodes){info.f_files - MIN(info.f_files, info.f_favail), info.f_files};
     return 0;
 }
 

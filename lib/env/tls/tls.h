@@ -87,6 +87,7 @@ struct tls_identity {
     char          name[TLS_NAME_SIZE];                           /* the common name (CN) */
     char          subject[TLS_NAME_SIZE], issuer[TLS_NAME_SIZE]; /* RFC 2253 */
     char          serial[TLS_SERIAL_SIZE];                       /* upper-case hexadecimal */
+    int64_t       not_after_s;                                   /* since 1970; 0: not known */
 };
 
 struct tls_info {

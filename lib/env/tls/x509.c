@@ -109,6 +109,7 @@ void x509_identify(const X509 *certificate, struct tls_identity *out)
 {
     const X509_NAME *subject = X509_get_subject_name(certificate);
     char             unit[TLS_NAME_SIZE];
+    struct tm        end;
 
     only_entry(subject, NID_organizationalUnitName, unit);
     out->kind = strcmp(unit, TLS_UNIT_NODE) == 0    ? TLS_NODE
@@ -118,6 +119,8 @@ void x509_identify(const X509 *certificate, struct tls_identity *out)
     whole_name(subject, out->subject);
     whole_name(X509_get_issuer_name(certificate), out->issuer);
     x509_serial(certificate, out->serial);
+    out->not_after_s =
+        ASN1_TIME_to_tm(X509_get0_notAfter(certificate), &end) == 1 ? timegm(&end) : 0;
 }
 
 bool x509_has_name(X509 *certificate, const char *host)

@@ -200,7 +200,7 @@ status ask_node(struct kv *kv, struct kv_txn *t, struct ask *q, uint64_t node, u
     struct rpc_watch        by_key = {should_abandon, &e};
     const struct rpc_watch *watch = q->watch == NULL && q->key.size > 0 ? &by_key : q->watch;
     ProtobufCMessage       *answer = NULL;
-    uint64_t                mark = lock_call_begin(kv->env);
+    uint64_t                mark = 0;
     status                  st;
 
     q->node = node;
@@ -211,6 +211,8 @@ status ask_node(struct kv *kv, struct kv_txn *t, struct ask *q, uint64_t node, u
         q->sent_us = env_mono_us(kv->env);
     if (t != NULL)
         ask_add_txn(kv, t, q, node);
+    if (q->waits)
+        mark = lock_call_begin(kv->env, key_summary(q->key));
     st = rpc_call_watched(kv->options.rpc, node, RPC_KV, &q->request.base,
                           env_deadline(kv->env, timeout_us), watch, q->arena,
                           &kv__answer__descriptor, &answer);

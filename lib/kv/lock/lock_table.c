@@ -540,7 +540,7 @@ static status acquire_waiting(struct lock_table *t, struct lock *l, struct lock_
     struct span_timer  timer;
 
     out->waited = true;
-    span_begin(t->env, &timer, SPAN_LOCK);
+    span_begin_for(t->env, &timer, SPAN_LOCK, key_summary(slice_make(l->key, l->key_size)));
     TRY_RETURN(span_end_with(t->env, &timer, wait_for(t, l, &w, timeout_us)));
     out->dropped = w.dropped;
     out->granted = !w.dropped;

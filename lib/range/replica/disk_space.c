@@ -3,6 +3,7 @@
  * A proposed entry cannot be withdrawn: if no quorum has space for it, it waits until one has. So
  * stores report in their heartbeats when their log is out of space. While most of its replicas do,
  * a leader refuses writes that need space. */
+#include "base/budget.h"
 #include "range/keys.h"
 #include "range/replica/store_internal.h"
 
@@ -85,8 +86,9 @@ status replica_check_space(const struct replica *r, slice batch)
 
 status replica_is_full(const struct replica *r)
 {
-    return status_hint(status_new(ST_DISK_FULL, "the disks of most replicas of range %llu are full",
-                                  (unsigned long long)r->range_id),
+    return status_hint(budget_error(BUDGET_DISK, NULL,
+                                    "the disks of most replicas of range %llu are full",
+                                    (unsigned long long)r->range_id),
                        "Free disk space on them, or delete rows; writes resume automatically.");
 }
 

@@ -3,6 +3,7 @@
  * A replica may serve while it leads, has applied an entry of its term, and the stores of a quorum
  * support this store. The expiry is cached, and recomputed only when it has passed. So a request
  * costs one clock reading, and none in a group with a single replica. */
+#include "base/budget.h"
 #include "env/spans.h"
 #include "range/replica/pace.h"
 #include "range/replica/store_internal.h"
@@ -376,8 +377,7 @@ static status conclude(struct store *s, struct proposal *p, uint64_t range_id)
 {
     struct span_timer timer;
 
-    span_begin(s->env, &timer, SPAN_REPLICATION);
-    timer.span.subject = range_id;
+    span_begin_for(s->env, &timer, SPAN_REPLICATION, range_id);
     await(s, p, range_id);
     span_end(s->env, &timer, !st_ok(p->st));
     env_cond_deinit(&p->done);
@@ -613,7 +613,7 @@ static status op_propose_file(struct replicator *base, const struct range_lease 
     status        st;
 
     if (store_lacks_table_space(s))
-        return status_new(ST_DISK_FULL, "the disk has no space for a sorted file");
+        return budget_error(BUDGET_DISK, NULL, "the disk has no space for a sorted file");
     file_await_compactions(s);
     pace_proposal(s, lease, file.size);
     s->reserved += space;

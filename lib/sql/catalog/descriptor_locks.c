@@ -5,6 +5,7 @@
  * locked. They keep the old version, because their snapshot would find the new index empty. A job
  * does not block writers either. It waits for the writers of the old version before it relies on
  * the new one. ATTACH and DETACH CONCURRENTLY block neither: see partition_change.h. */
+#include "env/spans.h"
 #include "kv/global.h"
 #include "kv/holders.h"
 #include "range/keys.h"
@@ -182,6 +183,17 @@ static status keep_holders(struct catalog_view *v, uint32_t oid, uint64_t *ids, 
     return STATUS_OK;
 }
 
+/* Polling for a table is a wait for its lock. */
+static status pause_for_table(struct env *env, uint32_t oid, uint64_t us)
+{
+    SCOPED(buf) struct buf key = {.heap = env_heap(env)};
+    struct span_timer      timer;
+
+    catalog_key_descriptor(&key, OBJECT_TABLE, oid);
+    span_begin_for(env, &timer, SPAN_LOCK, key_summary(buf_slice(&key)));
+    return span_end_with(env, &timer, env_sleep_us(env, us));
+}
+
 status catalog_await_holders(struct catalog_view *v, uint32_t oid)
 {
     SCOPED(arena) struct arena *a = arena_new(v->catalog->heap, NULL);
@@ -196,7 +208,7 @@ status catalog_await_holders(struct catalog_view *v, uint32_t oid)
             return STATUS_OK;
         if (limit_us != 0 && env_mono_us(env) - began_us >= limit_us)
             return status_new(ST_LOCK_NOT_AVAILABLE, "canceling statement due to lock timeout");
-        TRY_RETURN(env_sleep_us(env, pause_us));
+        TRY_RETURN(pause_for_table(env, oid, pause_us));
     }
 }
 
@@ -230,6 +242,7 @@ status catalog_await_job(struct catalog_view *v, uint32_t oid)
     struct env              *env = v->catalog->env;
     uint64_t                 began_us = env_mono_us(env), wait_max_us = wait_limit_us(v);
     const struct object     *o;
+    struct span_timer        timer;
 
     while (has_foreign_job(v, o = view_peek(v, OBJECT_TABLE, oid))) {
         if (h != NULL && h->object != NULL &&
@@ -237,7 +250,8 @@ status catalog_await_job(struct catalog_view *v, uint32_t oid)
             return busy_with_job(o->table); /* the job waits for this transaction */
         if (wait_max_us != 0 && env_mono_us(env) - began_us >= wait_max_us)
             return busy_with_job(o->table);
-        TRY_RETURN(env_sleep_us(env, JOB_POLL_US));
+        span_begin_for(env, &timer, SPAN_JOB, o->table->job);
+        TRY_RETURN(span_end_with(env, &timer, env_sleep_us(env, JOB_POLL_US)));
         TRY_RETURN(catalog_validate(v->catalog));
     }
     return STATUS_OK;

@@ -6,6 +6,7 @@
 #include <sodium.h>
 
 #include "base/assert.h"
+#include "base/budget.h"
 #include "base/codec.h"
 #include "base/list.h"
 #include "env/file.h"
@@ -194,9 +195,9 @@ static status block_new(struct spill_tape *t)
         uint64_t limit = f->c->temp.size_max;
 
         if (limit > 0 && f->c->temp.used + BLOCK_SIZE > limit)
-            return status_new(ST_CONFIGURATION_LIMIT_EXCEEDED,
-                              "temporary file size exceeds temp_file_limit (%llukB)",
-                              (unsigned long long)(limit / 1024));
+            return budget_error(BUDGET_TEMP_FILES, NULL,
+                                "temporary file size exceeds temp_file_limit (%llukB)",
+                                (unsigned long long)(limit / 1024));
         f->block_count++;
         f->c->temp.used += BLOCK_SIZE;
         f->op->stats.disk_bytes = MAX(f->op->stats.disk_bytes, f->block_count * BLOCK_SIZE);

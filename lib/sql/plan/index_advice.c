@@ -474,3 +474,22 @@ status index_advise(struct sql_context *c, struct arena *a, const struct plan *p
         TRY_RETURN(advise_node(&v, p->subplans[i]->node, NULL));
     return advise_node(&v, p->root, NULL);
 }
+
+struct index_advice index_advise_foreign_key(struct sql_context *c, struct arena *a)
+{
+    const struct table_desc      *t = catalog_peek_table(c->catalog, c->unindexed_key.table_oid);
+    const struct constraint_desc *k =
+        t != NULL ? table_constraint_by_oid(t, c->unindexed_key.constraint_oid) : NULL;
+    const struct schema_desc *schema =
+        k != NULL ? catalog_peek_schema(c->catalog, t->schema_oid) : NULL;
+    const char *columns = "";
+
+    if (schema == NULL || c->unindexed_key.rows < TABLE_ROWS_MIN)
+        return (struct index_advice){0};
+    for (size_t i = 0; i < k->column_count; i++)
+        columns = arena_printf(a, "%s%s%s", columns, i > 0 ? ", " : "",
+                               quoted(a, t->columns[k->columns[i] - 1].name));
+    return (struct index_advice){arena_printf(a, "CREATE INDEX ON %s.%s (%s)",
+                                              quoted(a, schema->name), quoted(a, t->name), columns),
+                                 t, .table_rows = (double)c->unindexed_key.rows};
+}

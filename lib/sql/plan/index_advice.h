@@ -20,5 +20,7 @@ struct index_advice {
 status MAY_YIELD index_advise(struct sql_context *c, struct arena *a, const struct plan *p,
                               const struct plan_values *values, struct index_advice *out)
     MUST_CHECK;
+/* Advise an index for c->unindexed_key, if its scan was long. */
+struct index_advice index_advise_foreign_key(struct sql_context *c, struct arena *a);
 
 #endif

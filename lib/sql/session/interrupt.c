@@ -4,6 +4,7 @@
  *
  * One watchdog fiber per server enforces the timeouts, and sleeps until the earliest deadline. A
  * statement that waits for a lock or for COPY data cannot check the clock itself. */
+#include "base/budget.h"
 #include "env/env.h"
 #include "env/groups.h"
 #include "env/request.h"
@@ -46,6 +47,7 @@ static uint64_t check_sessions(struct sql_server *server)
             at_us = now_us + CHECK_US;
         if (timer_us != 0)
             at_us = MIN(at_us, timer_us);
+        timing_watch(s, now_us);
         s->is_long |=
             s->running && s->log.text.data != NULL && s->statement_mono_us + LONG_US <= now_us;
         if (s->running && s->deadline_us != 0 && s->deadline_us <= now_us)
@@ -156,9 +158,9 @@ static status interrupted(const struct sql_session *s, enum interrupt why)
     case INTERRUPT_GONE:
         return status_new(ST_CONNECTION_FAILURE, "connection to client lost");
     case INTERRUPT_MEMORY:
-        return status_hint(status_new(ST_OUT_OF_MEMORY,
-                                      "the node is short of memory, and this statement uses the "
-                                      "most"),
+        return status_hint(budget_error(BUDGET_NODE_MEMORY, NULL,
+                                        "the node is short of memory, and this statement uses the "
+                                        "most"),
                            "Reduce the amount of data the statement keeps, or raise --sql-memory.");
     case INTERRUPT_RETRY_TIME: /* session_limit_replay() clears it */
     case INTERRUPT_NONE:

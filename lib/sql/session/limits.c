@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/assert.h"
+#include "base/budget.h"
 #include "base/crc32c.h"
 #include "env/groups.h"
 #include "env/store_thread.h"
@@ -119,6 +120,7 @@ static void join(struct sql_session *s, uint32_t oid, const char *name)
     snprintf(u->name, sizeof u->name, "%s", name);
     snprintf(u->account_name, sizeof u->account_name, "role \"%s\" (%s)", name,
              setting_def_at(SETTING_MAX_MEMORY)->name);
+    u->account.holder = u->name;
     s->usage = u;
     move_account(&s->account, &u->account);
 }
@@ -298,19 +300,19 @@ status limits_count_statement(struct sql_session *s, const PgQuery__Node *node)
     if (u->root != NULL ? take_token_on_store_thread(u->root, rate, now_us)
                         : take_token(u, rate, now_us))
         return STATUS_OK;
-    return who_can_raise(status_new(ST_CONFIGURATION_LIMIT_EXCEEDED,
-                                    "too many statements for role \"%s\": maximum is %llu per "
-                                    "second",
-                                    s->user, (unsigned long long)rate),
+    return who_can_raise(budget_error(BUDGET_STATEMENT_RATE, u->name,
+                                      "too many statements for role \"%s\": maximum is %llu per "
+                                      "second",
+                                      s->user, (unsigned long long)rate),
                          s, SETTING_MAX_STATEMENTS_PER_SECOND);
 }
 
 status limits_time_is_up(const struct sql_session *s)
 {
-    return who_can_raise(status_new(ST_CANCELLED,
-                                    "canceling statement due to the time limit of role \"%s\": "
-                                    "maximum is %llu ms",
-                                    s->user, (unsigned long long)s->usage->statement_time_ms),
+    return who_can_raise(budget_error(BUDGET_STATEMENT_TIME, s->usage->name,
+                                      "canceling statement due to the time limit of role \"%s\": "
+                                      "maximum is %llu ms",
+                                      s->user, (unsigned long long)s->usage->statement_time_ms),
                          s, SETTING_MAX_STATEMENT_TIME);
 }
 
@@ -318,9 +320,10 @@ status limits_time_is_up(const struct sql_session *s)
 
 /* Other sessions that count against one limit. */
 struct seats {
-    int64_t     limit; /* -1: none */
-    const char *noun, *name, *setting;
-    int64_t     open, opening;
+    int64_t        limit; /* -1: none */
+    const char    *noun, *name, *setting;
+    enum budget_id budget;
+    int64_t        open, opening;
 };
 
 enum { OF_ROLE, OF_DATABASE, OF_GROUP, SEAT_KINDS };
@@ -369,7 +372,7 @@ static bool is_full(const struct seats *x, bool count_opening)
 static status too_many(const struct seats *x)
 {
     return status_detail(
-        status_new(ST_TOO_MANY_CONNECTIONS, "too many connections for %s \"%s\"", x->noun, x->name),
+        budget_error(x->budget, x->name, "too many connections for %s \"%s\"", x->noun, x->name),
         "Its %s is %lld, counted over all nodes.", x->setting, (long long)x->limit);
 }
 
@@ -403,11 +406,13 @@ status limits_admit_connection(struct sql_session *s, const struct database_desc
     int64_t                 of_group = settings_get_int(s->settings, SETTING_GROUP_CONNECTIONS);
     struct seats            seats[] = {
                    [OF_ROLE] = {role != NULL ? role->connection_limit : -1, "role", s->user,
-                                .setting = "CONNECTION LIMIT"},
+                                "CONNECTION LIMIT", .budget = BUDGET_ROLE_CONNECTIONS},
                    [OF_DATABASE] = {database->has_connection_limit ? database->connection_limit : -1,
-                                    "database", s->database, .setting = "CONNECTION LIMIT"},
+                                    "database", s->database, "CONNECTION LIMIT",
+                                    .budget = BUDGET_DATABASE_CONNECTIONS},
                    [OF_GROUP] = {of_group > 0 ? of_group : -1, "tenant", s->usage->name,
-                                 .setting = setting_def_at(SETTING_GROUP_CONNECTIONS)->name},
+                                 setting_def_at(SETTING_GROUP_CONNECTIONS)->name,
+                                 .budget = BUDGET_TENANT_CONNECTIONS},
     };
 
     TRY_RETURN(admission_check(s));

@@ -80,6 +80,7 @@ static void note_statement(struct sql_session *s, struct prepared *p, slice text
     if (e == NULL)
         e = statement_stats_get(stats, s->database, s->user, s->group,
                                 slice_make(text.data, MIN(text.size, (size_t)STATS_TEXT_MAX)));
+    run.application = settings_get(s->settings, SETTING_APPLICATION_NAME);
     statement_stats_note(stats, &e, &run);
     metric_observe(&sql_server_of_node(s->server)->statement_us, run.elapsed_us);
     if (p == NULL) {

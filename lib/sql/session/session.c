@@ -1,4 +1,5 @@
 /* Sessions: opening, closing, and the callbacks of their context. */
+#include "base/budget.h"
 #include "sql/session/commands/slots.h"
 #include "sql/session/session.h"
 
@@ -372,7 +373,7 @@ status session_create(struct sql_server *server, const struct session_start *sta
     if (server->draining)
         return status_new(ST_CANNOT_CONNECT_NOW, "the database system is shutting down");
     if (server->session_count == server->process_ids.count)
-        return status_new(ST_TOO_MANY_CONNECTIONS, "sorry, too many clients already");
+        return budget_error(BUDGET_NODE_CONNECTIONS, NULL, "sorry, too many clients already");
     s = session_new(server, start, sink);
     st = session_apply_setting(s, SETTING_TIME_ZONE, settings_get(s->settings, SETTING_TIME_ZONE),
                                &zone);
@@ -387,7 +388,7 @@ static status check_reserve(const struct sql_session *s, const struct session_st
 {
     if (!start->is_reserved || access_is_superuser(s->view, s->identity.login_oid))
         return STATUS_OK;
-    return status_new(ST_TOO_MANY_CONNECTIONS, "sorry, too many clients already");
+    return budget_error(BUDGET_NODE_CONNECTIONS, NULL, "sorry, too many clients already");
 }
 
 status session_open(struct sql_server *server, const struct session_start *start,

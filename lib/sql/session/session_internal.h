@@ -161,6 +161,8 @@ struct sql_server {
     struct lock_log                *lock_log; /* NULL before its first use */
     struct metric_histogram         statement_us;
     struct server_timing           *timing;       /* timing.h; NULL: there is no tracer */
+    struct wait_history            *waits;        /* NULL before the first sample */
+    uint64_t                        unsampled_us; /* timing.c */
     uint64_t                        log_position; /* monitoring.c */
     hlc_ts                          unlogged_ts;  /* of the latest commit here since; 0: none */
     struct statement_guard          guard;

@@ -41,7 +41,8 @@ struct statement_entry {
     double                   squares_us; /* the sum of the squares of the times */
     struct statement_history history;
     uint32_t                 tables[STATEMENT_TABLES_MAX];
-    struct metric_histogram  times_us; /* its count is the calls, its sum the total */
+    char *applications[STATEMENT_APPLICATIONS_MAX]; /* owned; the last is replaced */
+    struct metric_histogram times_us;               /* its count is the calls, its sum the total */
 };
 
 /* A failed transaction that its client may retry. */
@@ -86,6 +87,8 @@ void statement_entry_unref(struct statement_entry *e)
 {
     if (e == NULL || --e->references > 0)
         return;
+    for (size_t i = 0; i < STATEMENT_APPLICATIONS_MAX; i++)
+        heap_free(e->applications[i]);
     heap_free(e->key);
     statement_history_deinit(&e->history);
     heap_free(e);
@@ -187,6 +190,20 @@ static void note_sample(struct statement_stats *s, struct statement_history *h,
     h->open.max_us = MAX(h->open.max_us, run->elapsed_us);
 }
 
+static void note_application(struct statement_stats *s, struct statement_entry *e, const char *name)
+{
+    char **at = e->applications;
+
+    for (; *at != NULL; at++) {
+        if (strcmp(*at, name) == 0)
+            return;
+        if (at == &e->applications[STATEMENT_APPLICATIONS_MAX - 1])
+            break;
+    }
+    heap_free(*at);
+    *at = heap_strdup(s->heap, name);
+}
+
 void statement_stats_note(struct statement_stats *s, struct statement_entry **held,
                           const struct statement_run *run)
 {
@@ -202,6 +219,8 @@ void statement_stats_note(struct statement_stats *s, struct statement_entry **he
     e->max_us = MAX(e->max_us, run->elapsed_us);
     e->last_seen_us = run->started_us;
     e->squares_us += (double)run->elapsed_us * (double)run->elapsed_us;
+    if (run->application != NULL && run->application[0] != '\0')
+        note_application(s, e, run->application);
     note_sample(s, &e->history, run);
     metric_observe(&e->times_us, run->elapsed_us);
 }
@@ -415,7 +434,16 @@ static struct statement_info describe(const struct statement_entry *e)
     };
 
     memcpy(x.tables, e->tables, sizeof x.tables);
+    memcpy(x.applications, e->applications, sizeof x.applications);
     return x;
+}
+
+const char *statement_stats_text(const struct statement_stats *s, uint64_t id)
+{
+    LIST_FOR_EACH (it, &s->by_use)
+        if (CONTAINER_OF(it, struct statement_entry, link)->id == id)
+            return CONTAINER_OF(it, struct statement_entry, link)->text;
+    return NULL;
 }
 
 static bool is_selected(const struct statement_info *x, const struct statement_page *page)
@@ -443,6 +471,8 @@ static void copy_strings(struct arena *a, const struct statement_page *page,
     x->database = arena_strdup(a, x->database);
     x->user = arena_strdup(a, x->user);
     x->text = arena_strdup(a, x->text);
+    for (size_t i = 0; i < STATEMENT_APPLICATIONS_MAX && x->applications[i] != NULL; i++)
+        x->applications[i] = arena_strdup(a, x->applications[i]);
     x->plan = page->id_count > 0 && x->plan != NULL ? arena_strdup(a, x->plan) : NULL;
 }
 

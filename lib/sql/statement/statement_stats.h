@@ -30,11 +30,12 @@ void                    statement_entry_unref(struct statement_entry *e); /* Acc
 
 /* One run of a statement. */
 struct statement_run {
-    uint64_t elapsed_us, rows;
-    uint64_t remote_calls; /* requests to other nodes */
-    int64_t  started_us;   /* since 2000 */
-    bool     failed;
-    bool     plan_reused; /* an earlier run created its plan */
+    uint64_t    elapsed_us, rows;
+    uint64_t    remote_calls; /* requests to other nodes */
+    int64_t     started_us;   /* since 2000 */
+    bool        failed;
+    bool        plan_reused; /* an earlier run created its plan */
+    const char *application; /* may be NULL */
 };
 
 /* Record a run. If the entry has been evicted, it is added again, so *e may change. This is on the
@@ -42,7 +43,7 @@ struct statement_run {
 void statement_stats_note(struct statement_stats *s, struct statement_entry **e,
                           const struct statement_run *run);
 
-enum { STATEMENT_TABLES_MAX = 4 };
+enum { STATEMENT_TABLES_MAX = 4, STATEMENT_APPLICATIONS_MAX = 4 };
 
 /* ---- plans and errors ----
  *
@@ -69,9 +70,11 @@ void statement_stats_keep_plan(struct statement_stats *s, struct statement_entry
 
 /* Record an error, and return whether to log it: once in ten seconds for each entry and SQLSTATE,
  * and ten times a second in all. *held_back: the errors like it since the last one was logged. */
-bool     statement_stats_note_error(struct statement_stats *s, struct statement_entry *e,
-                                    const char *sqlstate, int64_t now_us, uint64_t *held_back);
-uint64_t statement_entry_id(const struct statement_entry *e);
+bool        statement_stats_note_error(struct statement_stats *s, struct statement_entry *e,
+                                       const char *sqlstate, int64_t now_us, uint64_t *held_back);
+uint64_t    statement_entry_id(const struct statement_entry *e);
+/* The fingerprint of that entry, valid until a yield; NULL: it was evicted. Takes linear time. */
+const char *statement_stats_text(const struct statement_stats *s, uint64_t id);
 
 /* ---- whether clients retry ----
  *
@@ -104,10 +107,11 @@ struct statement_info {
     uint64_t    calls, errors, rows, plans_reused, remote_calls;
     uint64_t    total_us, min_us, max_us, p50_us, p99_us;
     double      deviation_us;
-    int64_t     last_seen_us;                 /* start of the latest run, since 2000 */
-    uint64_t    rank;                         /* the value of the sort key */
-    const char *plan;                         /* NULL: not saved, or not requested */
-    uint32_t    tables[STATEMENT_TABLES_MAX]; /* of that plan; ends at a 0 */
+    int64_t     last_seen_us;                             /* start of the latest run, since 2000 */
+    uint64_t    rank;                                     /* the value of the sort key */
+    const char *plan;                                     /* NULL: not saved, or not requested */
+    uint32_t    tables[STATEMENT_TABLES_MAX];             /* of that plan; ends at a 0 */
+    const char *applications[STATEMENT_APPLICATIONS_MAX]; /* some that ran it; ends at a NULL */
 
     struct statement_past past; /* empty unless it was requested */
 

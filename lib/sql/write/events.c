@@ -5,6 +5,9 @@
  * that they can share requests and scans. As in PostgreSQL, each must still see the work of the
  * earlier ones. So a row that was found is read again under its lock, and a check fails only on a
  * renewed view. */
+#include "env/spans.h"
+#include "sql/catalog/counters.h"
+#include "sql/catalog/statistics.h"
 #include "sql/catalog/tenant.h"
 #include "sql/facts.h"
 #include "sql/table/table_prefetch.h"
@@ -112,9 +115,15 @@ status round_count_search(const struct fk_event *e, int *searches)
 
 static status run_event(struct write_session *s, struct fk_event *e)
 {
+    struct span_timer timer;
+
     if (e->kind == FK_CONFLICT)
         return conflicts_decide(e);
-    return e->kind == FK_CHILD ? fk_run_child(s, e) : fk_run_parent(s, e);
+    if (e->kind == FK_CHILD) /* one lookup, which is too short for a span */
+        return fk_run_child(s, e);
+    span_begin_for(s->c->env, &timer, SPAN_FOREIGN_KEY,
+                   span_subject_in(e->child->oid, e->constraint->oid));
+    return span_end_with(s->c->env, &timer, fk_run_parent(s, e));
 }
 
 /* A check fails only on a current view. That is enough for a child's check after a trigger, so such
@@ -299,6 +308,19 @@ status fk_run_all(struct write_session *s, struct fk_event *events, size_t count
     return st;
 }
 
+static void count_actions(struct write_target *t)
+{
+    struct catalog_view *v = t->session->c->catalog;
+    struct counted       table = counted_relation(v, target_desc(t), 0);
+    int64_t             *n = counters_of(&table);
+
+    n[COUNT_UPDATED] += (int64_t)t->acted.updated;
+    n[COUNT_DELETED] += (int64_t)t->acted.deleted;
+    catalog_note_changes(v, table.oid, t->acted.updated + t->acted.deleted,
+                         -(int64_t)t->acted.deleted);
+    t->acted = (struct action_counts){0};
+}
+
 static status run_round(struct write_session *s)
 {
     struct fk_event *events = s->events;
@@ -306,7 +328,11 @@ static status run_round(struct write_session *s)
     round_renew_view(s);
     s->events = NULL;
     s->events_tail = &s->events;
-    return fk_run_all(s, events, s->event_count + (size_t)s->spool_count);
+    TRY_RETURN(fk_run_all(s, events, s->event_count + (size_t)s->spool_count));
+    for (struct write_target *t = s->targets; t != NULL; t = t->next)
+        if (t->acted.updated + t->acted.deleted > 0)
+            count_actions(t);
+    return STATUS_OK;
 }
 
 static bool has_event_for(const struct fk_event *e, uint32_t child_oid)

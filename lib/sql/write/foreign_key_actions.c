@@ -145,6 +145,7 @@ static status revise_row(struct write_session *s, struct write_target *child,
     TRY_RETURN(write_check_row(child, a, &row, NULL));
     TRY_RETURN(table_get_written(child->table, old->key, a, NULL, &s->moves_own_row));
     st = write_update(child, old, &row);
+    child->acted.updated++;
     s->moves_own_row = false;
     return st_ok(st) && e->next != NULL ? note_revised(child, old, &row, a) : st;
 }
@@ -154,6 +155,7 @@ static status remove_row(struct write_target *child, const struct table_row *old
     bool proceeds;
 
     TRY_RETURN(triggers_before_row(child, old, NULL, a, &proceeds));
+    child->acted.deleted += proceeds;
     return proceeds ? write_delete(child, old) : STATUS_OK;
 }
 

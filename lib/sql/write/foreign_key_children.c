@@ -7,6 +7,7 @@
 #include "base/hmap.h"
 #include "base/keyenc.h"
 #include "sql/catalog/catalog.h"
+#include "sql/catalog/counters.h"
 #include "sql/table/table_prefetch.h"
 #include "sql/write/foreign_key_internal.h"
 #include "sql/table/table_shards.h"
@@ -225,6 +226,7 @@ static status search_entries(struct write_session *s, struct write_target *child
     while (st_ok(st) && !(first_only && out->count > 0)) {
         st = txn_cursor_next(cursor, &key, &value);
         arena_reset(child->scratch);
+        child->rows_searched += st_ok(st);
         if (st_ok(st))
             st = note_found(s, child, q, key, value, out);
         if (st_ok(st))
@@ -292,6 +294,24 @@ static status search_spans(struct write_session *s, struct write_target *child,
     return STATUS_OK;
 }
 
+/* For pg_stat_user_tables and for index advice. */
+static void count_search(struct sql_context *sql, const struct write_target *child,
+                         const struct children *c)
+{
+    struct counted of = counted_relation(sql->catalog, target_desc(child),
+                                         c->has_index ? c->search.index->desc->oid : 0);
+    int64_t       *n = counters_of(&of);
+
+    n[COUNT_SCANS]++;
+    n[COUNT_ROWS_READ] += (int64_t)child->rows_searched;
+    if (!c->has_index &&
+        (sql->unindexed_key.table_oid == 0 || child->rows_searched > sql->unindexed_key.rows)) {
+        sql->unindexed_key.table_oid = of.oid;
+        sql->unindexed_key.constraint_oid = c->search.constraint->oid;
+        sql->unindexed_key.rows = child->rows_searched;
+    }
+}
+
 /* A snapshot misses children that were added later, and the commit would not notice. So the search
  * reads what is committed at a timestamp after the parent was locked. At SNAPSHOT such a child is a
  * conflict. One timestamp serves the whole search, or a child could escape by changing its primary
@@ -303,11 +323,13 @@ static status search_children(struct write_session *s, struct write_target *chil
     status               st = STATUS_OK;
 
     c->scan.scan_time = &scan_time;
+    child->rows_searched = 0;
     do {
         scan_time.has_moved = false;
         st = search_spans(s, child, c, first_only, out);
     } while (st_ok(st) && scan_time.has_moved);
     c->scan.scan_time = NULL;
+    count_search(s->c, child, c);
     return st;
 }
 

@@ -125,8 +125,10 @@ static void undo_items(struct speculative_work *work)
     if (s->spool != NULL)
         s->c->routines->spool_cut(s->spool, s->spool_count);
     trigger_groups_restore(s, before->groups, w->groups);
-    for (struct write_target *t = s->targets; t != NULL; t = t->next)
+    for (struct write_target *t = s->targets; t != NULL; t = t->next) {
         t->case_count = 0;
+        t->acted = t->acted_before;
+    }
     if (w->inner->undo != NULL)
         w->inner->undo(w->inner);
 }
@@ -149,6 +151,8 @@ status speculation_run(struct write_session *s, struct speculative_work *w, size
     all.groups = trigger_groups_save(s, a);
     trips_before = round_trips(s->c);
     s->batching.batch.is_off = true; /* recorded inserts would outlive their attempt */
+    for (struct write_target *t = s->targets; t != NULL; t = t->next)
+        t->acted_before = t->acted;
     st = s->c->routines->speculate(s->c, &all.work, count, done);
     s->batching.batch.is_off = was_off;
     learn(&s->speculating, count, *done, round_trips(s->c) != trips_before);

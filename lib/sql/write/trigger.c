@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "env/env.h"
+#include "env/spans.h"
 #include "sql/access/access.h"
 #include "sql/bind/bind.h"
 #include "sql/bind/expressions/collate.h"
@@ -337,13 +338,17 @@ static status fire(struct write_target *t, const struct trigger_event *e, struct
     struct trigger_call        call = begin_call(t, e, a);
     datum                      result;
     bool                       null;
+    struct span_timer          timer;
+    status                     st;
 
     t->session->has_fired = true;
     t->session->speculating.trigger_calls++;
     TRY_RETURN(sql_maybe_yield(c));
-    TRY_RETURN(builtin != NULL ? call_builtin(c, builtin, &call, a, &result, &null)
-                               : c->routines->call_trigger(c, g->function_oid, g->oid, &call, a,
-                                                           &result, &null));
+    span_begin_for(c->env, &timer, SPAN_TRIGGER, span_subject_in(target_desc(t)->oid, g->oid));
+    st = builtin != NULL
+             ? call_builtin(c, builtin, &call, a, &result, &null)
+             : c->routines->call_trigger(c, g->function_oid, g->oid, &call, a, &result, &null);
+    TRY_RETURN(span_end_with(c->env, &timer, st));
     *out = null ? SLICE_EMPTY : result.s;
     return STATUS_OK;
 }

@@ -1,4 +1,5 @@
 /* Decides when the inserts of row triggers are postponed, and when they must run. */
+#include "env/spans.h"
 #include "sql/knobs.h"
 #include "sql/routine_calls.h"
 #include "sql/write/trigger.h"
@@ -81,6 +82,7 @@ status batch_call(struct write_session *s, const struct trigger_call *call,
 {
     struct batching      *w = &s->batching;
     struct trigger_batch *b = &w->batch;
+    struct span_timer     timer;
 
     series->done = 0;
     s->speculating.trigger_calls++;
@@ -94,7 +96,10 @@ status batch_call(struct write_session *s, const struct trigger_call *call,
                                 w->query);
     if (KNOB_REACHED(b->row_count, TRIGGER_BATCH_ROWS))
         TRY_RETURN(batch_run_inserts(s, STATUS_OK));
-    TRY_RETURN(s->c->routines->call_batched(s->c, call, series, b, a, result));
+    span_begin_for(s->c->env, &timer, SPAN_TRIGGER,
+                   span_subject_in(call->table->oid, call->trigger->oid));
+    TRY_RETURN(span_end_with(s->c->env, &timer,
+                             s->c->routines->call_batched(s->c, call, series, b, a, result)));
     w->calls += series->done;
     if (series->done < series->count) {
         w->misses = w->calls < CALLS_MIN ? w->misses + 1 : 0;

@@ -75,6 +75,11 @@ struct write_target {
     struct exclusion_case   *cases;
     size_t                   case_count, case_capacity, change_count;
     struct arena            *case_arena; /* NULL before the first */
+    /* The rows that actions of foreign keys have changed, and that their last search has read. */
+    struct action_counts {
+        uint64_t updated, deleted;
+    } acted, acted_before; /* acted_before: at the start of a speculation */
+    uint64_t                 rows_searched;
     /* members.c */
     struct write_inherit    *inherit; /* NULL: it can have no members */
     struct write_target     *named;   /* whose member it is; else NULL */

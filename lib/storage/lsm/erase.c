@@ -10,6 +10,7 @@
  * TRUNCATE are. */
 #include "storage/erase.h"
 
+#include "base/budget.h"
 #include "storage/lsm/lsm_internal.h"
 #include "storage/store_files.h"
 
@@ -293,7 +294,7 @@ static status replace_manifest(struct lsm *l)
 
     TRY_RETURN(lsm_replace_manifest(l, bound));
     if (manifest_number(l->manifest) < bound)
-        return status_new(ST_DISK_FULL, "not enough disk space for a new manifest");
+        return budget_error(BUDGET_DISK, NULL, "not enough disk space for a new manifest");
     return STATUS_OK;
 }
 

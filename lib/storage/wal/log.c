@@ -6,6 +6,7 @@
  * in chunks and synced once per segment. Every write runs on the log's thread, because even a fast
  * disk can stall without warning. */
 #include "base/assert.h"
+#include "base/budget.h"
 #include "base/log.h"
 #include "base/search.h"
 
@@ -187,7 +188,7 @@ static status use_reserve(struct durable *d)
     status              st = STATUS_OK;
 
     if (!env_file_exists(d->env, reserve)) {
-        st = status_new(ST_DISK_FULL, "the disk is full");
+        st = budget_error(BUDGET_DISK, NULL, "the disk is full");
         goto out;
     }
     d->number_next++;
@@ -196,7 +197,7 @@ static status use_reserve(struct durable *d)
     TRY(st, open_segment(d, path, ENV_POOL_LOG_SYNC, &s), out);
     TRY(st, env_file_size(s.file, &size), out);
     if (size < SEGMENT_SIZE_LEAST) { /* a power failure took its space */
-        st = status_new(ST_DISK_FULL, "the disk is full");
+        st = budget_error(BUDGET_DISK, NULL, "the disk is full");
         goto out;
     }
     s.size = MIN(size, reserve_size(d) / 2);
@@ -513,7 +514,7 @@ static status reserve_on_full_disk(struct durable *d, uint64_t bytes, bool frees
     }
     if (total_space(d) < bytes) {
         d->ballast.is_starved = true;
-        return st_ok(full) ? status_new(ST_DISK_FULL, "the disk is full") : full;
+        return st_ok(full) ? budget_error(BUDGET_DISK, NULL, "the disk is full") : full;
     }
     st_clear(full);
     return STATUS_OK;

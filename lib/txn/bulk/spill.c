@@ -10,6 +10,7 @@
  * the commit sends them through the logs as sorted files (kv/bulk.h). Runs belong to the engine,
  * so the store thread writes them (env/store_thread.h). A worker reads them directly. */
 #include "base/assert.h"
+#include "base/budget.h"
 #include "base/sort.h"
 #include "env/store_thread.h"
 #include "kv/util/borrowed_value.h"
@@ -384,10 +385,10 @@ static status check_share(const struct txn *t)
 {
     for (const struct mem_account *a = t->account; a != NULL; a = a->parent) {
         if (a->limit > 0 && t->charged > a->limit / 4 * 3)
-            return status_hint(status_new(ST_OUT_OF_MEMORY,
-                                          "the writes of the transaction take %zu bytes, three "
-                                          "quarters of the memory of the %s",
-                                          t->charged, a->name),
+            return status_hint(budget_error(BUDGET_NODE_MEMORY, NULL,
+                                            "the writes of the transaction take %zu bytes, three "
+                                            "quarters of the memory of the %s",
+                                            t->charged, a->name),
                                "Write fewer rows in one transaction, or raise --sql-memory.");
     }
     return STATUS_OK;
@@ -401,8 +402,8 @@ status spill_explain(const struct txn *t, status st)
         !t->cannot_spill || t->charged < t->system->buffer_size)
         return st;
     /* Older nodes match this text: see cause_from_text() in rpc/message.c. */
-    full = status_new(ST_OUT_OF_MEMORY, "%s, and this store cannot spill writes to disk",
-                      status_message(st));
+    full = budget_error(BUDGET_NODE_MEMORY, NULL, "%s, and this store cannot spill writes to disk",
+                        status_message(st));
     st_clear(st);
     full = status_with_cause(full, CAUSE_CANNOT_SPILL);
     full = status_detail(

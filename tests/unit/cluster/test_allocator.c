@@ -147,6 +147,24 @@ static void drains(void **state)
     expect(&s, ALLOCATOR_NOTHING, 0, 0);
 }
 
+static void leaves_outlier(void **state)
+{
+    struct scenario s;
+
+    (void)state;
+    scenario_init(&s, 3, "123");
+    s.nodes[0].outlier = s.nodes[2].outlier = true;
+    s.nodes[1].leases = 9;
+    expect(&s, ALLOCATOR_MOVE_LEASE, 1, 2);
+    s.in.leaseholder = 2;
+    s.nodes[0].leases = s.nodes[2].leases = 0;
+    expect(&s, ALLOCATOR_NOTHING, 0, 0);
+    s.in.policy.pinned = 1;
+    expect(&s, ALLOCATOR_MOVE_LEASE, 2, 1);
+    s.in.leaseholder = 1;
+    expect(&s, ALLOCATOR_NOTHING, 0, 0);
+}
+
 static void needs_disk_space(void **state)
 {
     struct scenario s;
@@ -701,6 +719,7 @@ int main(void)
         T("replicas stay when nobody could take their place", keeps_without_substitute),
         T("a node that is to leave gives up its leases, then its replicas", empties_leaving),
         T("a node that drains gives up its leases and keeps its replicas", drains),
+        T("a lease leaves an outlier, and only a pin brings it back", leaves_outlier),
         T("a lease leaves a full disk, when another one has space", needs_disk_space),
         T("replicas are spread over localities before anything else", spreads),
         T("replicas and leases move to nodes that have fewer", balances),

@@ -184,6 +184,8 @@ static void tokens_expire(void **state)
 
 enum { FINE = THROUGHPUT_FINE_US, COARSE = THROUGHPUT_COARSE_US };
 
+static const struct throughput_levels levels = {3 << 20, .sync_us = 700, .round_trip_us = 90};
+
 static void keeps_a_day(void **state)
 {
     const uint64_t          start_us = 20000 * 24 * 60 * MINUTE_US, day_us = 24 * 60 * MINUTE_US;
@@ -195,7 +197,7 @@ static void keeps_a_day(void **state)
 
     (void)state;
     for (; now_us <= start_us + day_us; now_us += FINE) {
-        throughput_note(t, now_us, &totals, &process);
+        throughput_note(t, now_us, &totals, &process, levels);
         metric_observe(&times, now_us < start_us + COARSE ? 1023 : 7);
         totals.statements++;
     }
@@ -206,13 +208,13 @@ static void keeps_a_day(void **state)
     assert_null(throughput_at(t, COARSE, now_us / COARSE));
 
     totals.statements += 8; /* a stall of two slots */
-    throughput_note(t, now_us + 2 * FINE, &totals, &process);
+    throughput_note(t, now_us + 2 * FINE, &totals, &process, levels);
     for (uint64_t slot = now_us / FINE - 1; slot <= now_us / FINE + 1; slot++)
         assert_int_equal(throughput_at(t, FINE, slot)->statements, 3);
 
-    throughput_note(t, now_us + 1000 * day_us, &totals,
-                    &process); /* the clock jumps, and returns */
-    throughput_note(t, now_us + 3 * FINE, &totals, &process);
+    throughput_note(t, now_us + 1000 * day_us, &totals, &process,
+                    levels); /* the clock jumps, and returns */
+    throughput_note(t, now_us + 3 * FINE, &totals, &process, levels);
     assert_null(throughput_at(t, FINE, now_us / FINE + 2));
     assert_non_null(throughput_at(t, FINE, now_us / FINE));
     throughput_free(t);
@@ -235,7 +237,7 @@ static void keeps_resources(void **state)
         process.resident_bytes = is_peak ? UINT64_C(8) << 30 : 1 << 20;
         totals.sessions = is_peak ? 90 : 3;
         assert_true(throughput_is_due(t, start_us + i * FINE));
-        throughput_note(t, start_us + i * FINE, &totals, &process);
+        throughput_note(t, start_us + i * FINE, &totals, &process, levels);
         assert_false(throughput_is_due(t, start_us + (i + 1) * FINE - 1));
     }
     assert_int_equal(throughput_at(t, FINE, start_us / FINE)->cpu_us, SECOND_US / 2);
@@ -243,6 +245,9 @@ static void keeps_resources(void **state)
     assert_int_equal(s->cpu_us, SECOND_US);
     assert_int_equal(s->memory_kib, 8 << 20);
     assert_int_equal(s->connections, 90);
+    assert_int_equal(s->disk_mib, 3);
+    assert_int_equal(s->sync_us, 700);
+    assert_int_equal(s->round_trip_us, 90);
     s = throughput_at(t, COARSE, start_us / COARSE + 1);
     assert_int_equal(s->memory_kib, 1024);
     assert_int_equal(s->connections, 3);

@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "base/budget.h"
 #include "cluster/setting_read.h"
 #include "cluster/settings.h"
 #include "cluster/version.h"
@@ -444,9 +445,9 @@ static status check_count(struct txn *t, void *lease)
     }
     if (count <= SLOTS_MAX)
         return STATUS_OK;
-    return status_hint(
-        status_new(ST_CONFIGURATION_LIMIT_EXCEEDED, "all replication slots are in use"),
-        "A cluster has at most %d slots. Drop one with pg_drop_replication_slot().", SLOTS_MAX);
+    return status_hint(budget_error(BUDGET_SLOTS, NULL, "all replication slots are in use"),
+                       "A cluster has at most %d slots. Drop one with pg_drop_replication_slot().",
+                       SLOTS_MAX);
 }
 
 static status write_new(struct txn *t, void *lease)

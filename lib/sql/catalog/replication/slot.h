@@ -71,6 +71,11 @@ struct slot_info {
     uint64_t           expires_us; /* since 1970; 0: the slot is lost */
 };
 
+static inline const char *slot_state_name(const struct slot_info *s)
+{
+    return s->expires_us == 0 ? "lost" : s->holder != NULL ? "active" : "inactive";
+}
+
 /* Sorted by name, in `a`. */
 status MAY_YIELD slots_list(struct env *env, struct txn_system *s, struct arena *a,
                             struct slot_info **out, size_t *count) MUST_CHECK;

@@ -91,3 +91,15 @@ status subscription_describe(struct txn_system *s, const struct named_desc *n, s
     TRY_RETURN(progress_decode(out->job, a, &out->progress));
     return replication_transact(s, read_tables, &(struct description){a, out});
 }
+
+const char *subscription_state_name(const struct catalog_view *v, const struct subscription_info *s)
+{
+    if (s->job->state != JOB_RUNNING)
+        return s->progress->error.len > 0 ? "paused" : "disabled";
+    if (s->job->is_stalled)
+        return "retrying";
+    for (size_t i = 0; i < s->table_count; i++)
+        if (!s->tables[i]->is_ready && catalog_peek_table(v, s->tables[i]->oid) != NULL)
+            return "copying";
+    return s->progress->is_streaming ? "streaming" : "starting";
+}

@@ -43,5 +43,8 @@ struct subscription_info {
  * committed yet is described as paused and without tables. */
 status MAY_YIELD subscription_describe(struct txn_system *s, const struct named_desc *n,
                                        struct arena *a, struct subscription_info *out) MUST_CHECK;
+/* "copying", "streaming", "paused" and so on. */
+const char      *subscription_state_name(const struct catalog_view      *v,
+                                         const struct subscription_info *s);
 
 #endif

@@ -4,6 +4,7 @@
  * meanwhile queue, and the first of them sends one request for all. A session never gets a value
  * from a request that was sent before it arrived, because that value could be older than one that
  * another node has already returned. */
+#include "base/budget.h"
 #include "env/store_thread.h"
 #include "kv/batch.h"
 #include "kv/leaseholder.h"
@@ -156,9 +157,10 @@ static status used_up(const struct table_desc *d)
 {
     const struct sequence_desc *q = &d->sequence;
 
-    return status_new(ST_SEQUENCE_LIMIT, "nextval: reached %s value of sequence \"%s\" (%lld)",
-                      q->increment > 0 ? "maximum" : "minimum", d->name,
-                      (long long)(q->increment > 0 ? q->max : q->min));
+    return budget_error(BUDGET_SEQUENCE, d->name,
+                        "nextval: reached %s value of sequence \"%s\" (%lld)",
+                        q->increment > 0 ? "maximum" : "minimum", d->name,
+                        (long long)(q->increment > 0 ? q->max : q->min));
 }
 
 static void move_to(struct list *list, struct list *link)

@@ -1,5 +1,6 @@
 #include "sql/exec/distributed/repartition.h"
 
+#include "base/budget.h"
 #include "base/hmap.h"
 #include "kv/kv.h"
 #include "range/pb.h"
@@ -327,8 +328,8 @@ static status refill_anywhere(struct repartition *d, size_t at)
     st_clear(st); /* an RPC error may say "outcome unknown", but nothing was written */
     TRY_RETURN(sql_check_interrupts(d->join->x->c));
     return status_hint(
-        status_new(ST_OUT_OF_MEMORY,
-                   "could not rebuild a lost join partition: no node has enough memory"),
+        budget_error(BUDGET_NODE_MEMORY, NULL,
+                     "could not rebuild a lost join partition: no node has enough memory"),
         "Run the query again, or set linera.distribution to off.");
 }
 

@@ -1,5 +1,6 @@
 #include "sql/exec/distributed/task_server.h"
 
+#include "base/budget.h"
 #include "base/list.h"
 #include "env/request.h"
 #include "kv/cuts.h"
@@ -242,7 +243,7 @@ static status try_admit(struct serving *v)
     else if (v->group != 0 && own > 0)
         wait_in_queue(v);
     else
-        return status_new(ST_INSUFFICIENT_RESOURCES, "node already runs %zu query tasks", all);
+        return budget_error(BUDGET_REQUESTS, NULL, "node already runs %zu query tasks", all);
     return STATUS_OK;
 }
 

@@ -5,6 +5,7 @@
 #include "base/ascii.h"
 #include "base/version.h"
 #include "env/env.h"
+#include "env/spans.h"
 #include "sql/facts.h"
 #include "sql/func/datetime/datetime.h"
 #include "sql/types/ops.h"
@@ -160,12 +161,18 @@ FN(gen_random_uuid)
     return STATUS_OK;
 }
 
-/* MAY_YIELD. If the statement is cancelled, the wait ends with that status. */
+/* MAY_YIELD. If the statement is cancelled, the wait ends with that status. Within a trigger, the
+ * time is the trigger's. */
 static status pause_us(struct sql_context *c, uint64_t us)
 {
+    struct span_timer timer;
+
     if (c->facts != NULL && c->facts->expect_wait != NULL)
         c->facts->expect_wait(c, us);
-    return env_sleep_us(c->env, us);
+    if (span_is_within(c->env, PHASE_TRIGGER))
+        return env_sleep_us(c->env, us);
+    span_begin(c->env, &timer, SPAN_SLEEP);
+    return span_end_with(c->env, &timer, env_sleep_us(c->env, us));
 }
 
 FN(pg_sleep)

@@ -1,4 +1,5 @@
 /* Schema changes as statements of a session, and as jobs of the server. */
+#include "env/spans.h"
 #include "sql/catalog/partition.h"
 #include "sql/catalog/placement/placement.h"
 #include "sql/catalog/statistics.h"
@@ -88,8 +89,11 @@ static status cancel_job(struct sql_session *s, uint64_t job, status *outcome)
 
 static status await_job(struct sql_session *s, uint64_t job)
 {
-    status outcome = STATUS_OK, st = job_runner_wait(s->server->jobs, job, &outcome);
+    status            outcome = STATUS_OK, st;
+    struct span_timer timer;
 
+    span_begin_for(s->server->env, &timer, SPAN_JOB, job);
+    st = span_end_with(s->server->env, &timer, job_runner_wait(s->server->jobs, job, &outcome));
     if (status_code(st) == ST_CANCELLED) {
         if (s->server->draining || s->interrupt == INTERRUPT_GONE)
             return lost_sight(st, job); /* nobody requested to cancel the change */

@@ -1,6 +1,7 @@
 #include "sql/session/monitor/activity.h"
 
 #include "kv/kv.h"
+#include "sql/session/monitor/activity_causes.h"
 #include "sql/session/session_internal.h"
 #include "sql/session/monitor/activity_stats.h"
 #include "sql/session/tenants/tenants.h"
@@ -155,6 +156,7 @@ Sessions__Answer *activity_describe(struct arena *a, struct sql_server *server,
     if (q->groups)
         usage_describe(a, server, m);
     activity_stats_describe(a, server, q, m);
+    activity_causes_describe(a, server, q, m);
     return m;
 }
 
@@ -266,4 +268,5 @@ void activity_merge(struct arena *a, Sessions__Answer *const *answers, size_t co
     session_infos_sort(arena_heap(a), out->sessions, out->session_count);
     usage_merge(a, answers, count, out);
     activity_stats_merge(a, answers, count, out);
+    activity_causes_merge(a, answers, count, out);
 }

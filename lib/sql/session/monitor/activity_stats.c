@@ -65,6 +65,9 @@ static Sessions__Statement *encode_statement(struct arena *a, const Sessions__Qu
     m->last_seen_us = x->last_seen_us;
     m->tables = memcpy(arena_alloc(a, sizeof x->tables), x->tables, sizeof x->tables);
     m->n_tables = x->tables[0] != 0 ? STATEMENT_TABLES_MAX : 0;
+    m->applications = ARENA_ARRAY(a, char *, STATEMENT_APPLICATIONS_MAX);
+    for (size_t i = 0; i < STATEMENT_APPLICATIONS_MAX && x->applications[i] != NULL; i++)
+        m->applications[m->n_applications++] = arena_strdup(a, x->applications[i]);
     m->history = q->history_since_us != 0 ? activity_history_encode(a, &x->past) : NULL;
     return m;
 }
@@ -180,6 +183,17 @@ static int compare_parts(const void *a, const void *b, void *ctx)
     return (x->node_id > y->node_id) - (x->node_id < y->node_id);
 }
 
+static void add_application(struct statement_info *x, const char *name)
+{
+    for (const char **at = x->applications; at < x->applications + STATEMENT_APPLICATIONS_MAX;
+         at++) {
+        if (*at == NULL)
+            *at = name;
+        if (strcmp(*at, name) == 0)
+            return;
+    }
+}
+
 static void add_part(struct statement_info *x, struct metric_histogram *times,
                      const Sessions__Statement *m)
 {
@@ -199,6 +213,8 @@ static void add_part(struct statement_info *x, struct metric_histogram *times,
                                   memory_order_relaxed);
     for (size_t i = 0; i < MIN(m->n_tables, (size_t)STATEMENT_TABLES_MAX); i++)
         x->tables[i] = m->tables[i];
+    for (size_t i = 0; i < m->n_applications; i++)
+        add_application(x, m->applications[i]);
     if (m->plan[0] != '\0')
         x->plan = m->plan;
 }

@@ -74,7 +74,8 @@ void statement_log_begin(struct sql_session *s, slice text)
 {
     s->log.text = text;
     s->log.has_written = false;
-    s->log.replays = 0;
+    s->log.replays = s->log.id = 0;
+    s->context.unindexed_key.table_oid = 0;
     if (UNLIKELY(s->log.plan != NULL)) {
         heap_free(s->log.plan);
         s->log.plan = NULL;
@@ -115,10 +116,11 @@ static struct statement_advice find_advice(struct arena *a, const struct runner 
     struct plan_values  values = {r->params, r->param_nulls, r->param_count};
     struct index_advice x;
     status              st = index_advise(r->context, a, r->planned->plan, &values, &x);
-    bool                has_advice = st_ok(st) && x.create_index != NULL;
 
+    if (!st_ok(st) || x.create_index == NULL)
+        x = index_advise_foreign_key(r->context, a);
     st_clear(st);
-    if (!has_advice)
+    if (x.create_index == NULL)
         return (struct statement_advice){0};
     return (struct statement_advice){x.create_index, x.table->oid, x.table->next_key_id,
                                      (uint64_t)x.table_rows};
@@ -169,6 +171,7 @@ static void record_plan(struct sql_session *s, const struct runner *r, bool is_l
         *e = statement_stats_get(s->server->stats, s->database, s->user, s->group, s->log.text);
     }
     note_plan(s, r, e, !is_own || planned_depends_on_values(r->planned), is_large_run);
+    s->log.id = statement_entry_id(*e);
     if (!is_own)
         statement_entry_unref(other);
 }
@@ -257,6 +260,7 @@ static void note_failure(struct sql_session *s, slice text, status st)
     struct statement_entry *e = statement_stats_get(stats, s->database, s->user, s->group, text);
     uint64_t                held_back;
 
+    s->log.id = s->log.failed_id = statement_entry_id(e);
     if (statement_stats_note_error(stats, e, sqlstate, now_us, &held_back) && logs_errors(s) &&
         strcmp(sqlstate, "25P02") != 0)
         write_failure(s, e, text, sqlstate, held_back);

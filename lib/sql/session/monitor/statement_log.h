@@ -23,6 +23,7 @@ struct statement_log {
     uint64_t replays;        /* restarts after a conflict, for EXPLAIN ANALYZE */
     uint64_t wait_logged_us; /* when a lock wait was last logged, monotonic */
     uint64_t opening;        /* of the transaction (statement_stats.h); 0: none yet */
+    uint64_t id, failed_id;  /* of its statistics, once it has run a plan or has failed; else 0 */
 };
 
 void           statement_log_begin(struct sql_session *s, slice text);

@@ -6,11 +6,14 @@
 #include "kv/kv.h"
 #include "rpc/distance.h"
 #include "sql/parse/fingerprint.h"
+#include "sql/session/monitor/wait_history.h"
 #include "sql/session/session_internal.h"
 #include "sql/session/server/workers_internal.h"
 #include "trace/tracer.h"
 
 enum { TEXT_SIZE_MAX = 1000, SQLSTATE_SIZE = 6 };
+/* The statement time between two samples. It bounds their rate to 1,000 a second. */
+enum { SAMPLE_US = 10 * 1000, SAMPLE_US_PER_SESSION = 1000 };
 
 enum timed_kind {
     TIMED_SELECT,
@@ -79,6 +82,9 @@ struct session_timing {
     uint64_t                     start_us, end_us;
     uint64_t before_us, until_end_us; /* phase time up to its start, and up to its end */
     char     sqlstate[SQLSTATE_SIZE];
+    /* At the last timing_watch(): the recording's serial, the time, and how much has been sampled
+     * under that serial. */
+    uint64_t watched_serial, watched_us, sampled_us;
 };
 
 /* ---- the server ---- */
@@ -238,6 +244,61 @@ static NOINLINE void keep_trace(struct sql_session *s, struct session_timing *t,
                                                    .recording = t->recording});
 }
 
+/* Divide a sample among the classes, in the proportions of the whole recording. The CPU comes first.
+ * Returns the number of parts. */
+static size_t divide_sample(const struct recording *r, uint64_t elapsed_us, uint64_t weight_us,
+                            struct wait_sample *out)
+{
+    double scale = (double)weight_us / (double)MAX(elapsed_us, r->total_us);
+    size_t count = 0;
+
+    out[count++] = (struct wait_sample){
+        PHASE_NONE,
+        {.kind = SPAN_KIND_COUNT},
+        .us = (uint64_t)(scale * (double)(elapsed_us - MIN(elapsed_us, r->total_us)))};
+    for (enum phase p = 0; p < PHASE_COUNT; p++)
+        if (r->phases.us[p] > 0)
+            out[count++] = (struct wait_sample){p, recording_culprit(r, p),
+                                                .us = (uint64_t)(scale * (double)r->phases.us[p])};
+    return count;
+}
+
+static NOINLINE void sample_statement(struct sql_session *s, uint64_t elapsed_us,
+                                      uint64_t unsampled_us, uint64_t weight_us)
+{
+    uint64_t           gateway = s->place.is_remote ? env_request(s->server->env).client : 0;
+    struct wait_sample all[PHASE_COUNT + 2];
+    size_t             count = divide_sample(s->timing->recording, elapsed_us, weight_us, all);
+
+    all->calls = (double)weight_us / (double)unsampled_us;
+    if (forwarding_us(s, gateway) > 0)
+        all[count++] =
+            (struct wait_sample){PHASE_REMOTE,
+                                 {SPAN_CALL, .subject = kv_node_id(sql_server_kv(s->server))},
+                                 .us = (uint64_t)(all->calls * (double)forwarding_us(s, gateway))};
+    wait_history_add(s->server, wait_owner_of(s), all, count);
+}
+
+/* Systematic sampling: a statement is chosen for each boundary that its time crosses. */
+static void sample_if_due(struct sql_session *s, const struct session_timing *t,
+                          uint64_t elapsed_us)
+{
+    struct sql_server *server = s->server;
+    uint64_t           us = t->watched_serial == t->recording->serial
+                                ? elapsed_us - MIN(elapsed_us - 1, t->sampled_us)
+                                : elapsed_us;
+    uint64_t           period_us, weight_us;
+
+    server->unsampled_us += us;
+    if (LIKELY(server->unsampled_us < SAMPLE_US) || elapsed_us == 0)
+        return;
+    period_us = MAX((uint64_t)SAMPLE_US, SAMPLE_US_PER_SESSION * server->session_count);
+    weight_us = server->unsampled_us / period_us * period_us;
+    server->unsampled_us -= weight_us;
+    if (weight_us > 0)
+        sample_statement(s, elapsed_us, us, weight_us);
+}
+
 /* A client may pause between Bind, Execute and Sync. So outside the run, only the time of phases
  * counts. */
 static void count_statement(struct sql_session *s, struct session_timing *t, const slice *text)
@@ -247,6 +308,8 @@ static void count_statement(struct sql_session *s, struct session_timing *t, con
         t->before_us + (t->end_us - t->start_us) + (t->recording->total_us - t->until_end_us);
 
     metric_observe(&all->kinds[timed_kind_of(t->kind)].us, elapsed_us);
+    if (text == NULL)
+        sample_if_due(s, t, elapsed_us);
     if (UNLIKELY(t->sqlstate[0] != '\0'))
         metric_add(&all->failures[cause_of(t->sqlstate)].total, 1);
     if (UNLIKELY(tracer_is_slow(all->tracer, elapsed_us)))
@@ -297,6 +360,7 @@ void timing_enter(struct sql_session *s)
     if (UNLIKELY(t == NULL)) {
         t = s->timing = heap_must_alloc(s->heap, 1, sizeof *t);
         t->recording = recording_new(server->env);
+        t->watched_serial = UINT64_MAX;
     }
     if (t->state == TIMING_IDLE) {
         t->state = TIMING_PREPARING;
@@ -387,6 +451,59 @@ void timing_end_commit(struct sql_session *s, status st)
 {
     if (is_in(s, TIMING_COMMITTING))
         note_outcome(s->timing, st);
+}
+
+/* A gateway also prepares while another node runs its statement, and that node takes the samples. */
+void timing_watch(struct sql_session *s, uint64_t now_us)
+{
+    struct session_timing *t = s->timing;
+    struct wait_sample     x;
+
+    if (t == NULL || !s->running || s->is_walsender)
+        return;
+    x = (struct wait_sample){.culprit = recording_wait(t->recording), .us = now_us - t->watched_us};
+    x.phase = x.culprit.kind != SPAN_KIND_COUNT ? span_kind_phase(x.culprit.kind) : PHASE_NONE;
+    t->watched_us = now_us;
+    if (t->state == TIMING_PREPARING) /* that is the previous statement's */
+        s->log.id = 0;
+    if (t->watched_serial != t->recording->serial) {
+        t->watched_serial = t->recording->serial;
+        t->sampled_us = 0;
+    } else if (t->state == TIMING_RUNNING || t->state == TIMING_COMMITTING ||
+               x.phase == PHASE_LOCK) {
+        t->sampled_us += x.us;
+        wait_history_add(s->server, wait_owner_of(s), &x, 1);
+    }
+}
+
+struct work_timer timing_begin_work(struct sql_server *server)
+{
+    struct work_timer t = {0};
+
+    if (server->timing != NULL && tracer_is_enabled(server->timing->tracer) &&
+        env_recording(server->env) == NULL) {
+        t = (struct work_timer){recording_new(server->env), env_mono_us(server->env)};
+        env_record(server->env, t.recording);
+    }
+    return t;
+}
+
+void timing_end_work(struct sql_server *server, struct work_timer t, const struct wait_owner *owner,
+                     enum span_kind kind)
+{
+    if (t.recording == NULL)
+        return;
+    if (owner != NULL) {
+        uint64_t           us = env_mono_us(server->env) - t.start_us + 1;
+        struct wait_sample all[PHASE_COUNT + 1];
+        size_t             count = divide_sample(t.recording, us, us, all);
+
+        all->culprit.kind = kind;
+        all->calls = 1;
+        wait_history_add(server, *owner, all, count);
+    }
+    env_record(server->env, NULL);
+    recording_free(t.recording);
 }
 
 void timing_close(struct sql_session *s)

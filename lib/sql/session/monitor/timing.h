@@ -8,10 +8,12 @@
 #define LINERA_SQL_SESSION_MONITOR_TIMING_H
 
 #include "base/metrics.h"
+#include "env/spans.h"
 #include "sql/parse/parse.h"
 #include "trace/parent.h"
 
 struct sql_server;
+struct wait_owner;
 struct sql_session;
 struct tracer;
 
@@ -45,9 +47,25 @@ void timing_end_commit(struct sql_session *s, status st);
 void timing_leave(struct sql_session *s);
 void timing_close(struct sql_session *s);
 
+/* Call this about once a second, so that the wait history shows a long statement before it ends. */
+void timing_watch(struct sql_session *s, uint64_t now_us);
+
 /* The id of the running statement's trace, in `out`. NULL: it is neither sampled nor slow so
  * far. */
 const char *timing_trace_id(struct sql_session *s, char out[TRACE_ID_TEXT_SIZE]);
+
+/* ---- for the wait history of work that is no statement ---- */
+
+struct work_timer {
+    struct recording *recording; /* NULL: nothing is measured */
+    uint64_t          start_us;
+};
+
+/* Call both in one fiber. `kind` is the culprit of the CPU time, or SPAN_KIND_COUNT. Without an
+ * `owner`, the time is discarded. */
+struct work_timer timing_begin_work(struct sql_server *server);
+void timing_end_work(struct sql_server *server, struct work_timer t, const struct wait_owner *owner,
+                     enum span_kind kind);
 
 /* For the setting linera.traceparent. INVALID_PARAMETER_VALUE. */
 status timing_check_parent(const char *value) MUST_CHECK;

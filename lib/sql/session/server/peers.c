@@ -451,6 +451,13 @@ static Sessions__Query encode_query(struct arena *a, const struct activity_query
     m.all_locks = q->all_locks;
     m.waits = q->waits;
     m.groups = q->groups;
+    m.errors = q->errors;
+    if (q->times.detail != TIMES_NONE) {
+        sessions__time_query__init(m.times = ARENA_NEW(a, Sessions__TimeQuery));
+        m.times->detail = q->times.detail;
+        m.times->since_us = q->times.since_us;
+        m.times->until_us = q->times.until_us;
+    }
     m.counters = q->counters;
     m.statements = q->statements;
     m.statement_id = q->statement_count == 1 ? q->statement_ids[0] : 0;

@@ -1,5 +1,6 @@
 /* The server of one thread: creating and freeing it, and listing its sessions and counters. */
 #include "env/fiber_stop.h"
+#include "sql/session/monitor/wait_history.h"
 #include "sql/session/session.h"
 
 #include "base/assert.h"
@@ -220,6 +221,7 @@ void sql_server_free(struct sql_server *s)
     worker_pool_leave(s->background.worker_pool);
     sql_server_stop_timing(s);
     result_cache_free(s->results);
+    wait_history_free(s->waits);
     statement_stats_free(s->stats);
     heap_free(s->workers);
     heap_free(s->temp_dir);

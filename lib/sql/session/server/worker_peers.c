@@ -152,6 +152,8 @@ static void join_answer(struct arena *a, Sessions__Answer *sum, const Sessions__
     APPEND(statements);
     APPEND(suspects);
     APPEND(groups);
+    APPEND(times);
+    APPEND(errors);
 #undef APPEND
     sum->statements_evicted += m->statements_evicted;
     sum->log_position = MAX(sum->log_position, m->log_position);
@@ -169,7 +171,7 @@ static bool concerns(const struct worker_slot *p, const Sessions__Request *q)
         return false;
     if (m != NULL)
         return m->sessions || m->snapshots || m->counters || m->statements || m->groups ||
-               m->log_position != 0;
+               m->errors || m->times != NULL || m->log_position != 0;
     return q->reset != NULL || q->reset_counters != NULL || q->evidence.len > 0 ||
            id - p->server->process_ids.first < p->server->process_ids.count;
 }

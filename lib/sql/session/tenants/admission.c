@@ -1,3 +1,4 @@
+#include "base/budget.h"
 #include "env/groups.h"
 #include "sql/session/tenants/tenants.h"
 
@@ -37,8 +38,8 @@ status admission_enter(struct sql_session *s)
     bool is_full = status_code(st) != ST_TIMED_OUT;
 
     st_clear(st);
-    st = status_new(ST_INSUFFICIENT_RESOURCES,
-                    "the node is too busy for another transaction of \"%s\"", s->usage->name);
+    st = budget_error(BUDGET_ADMISSION, s->usage->name,
+                      "the node is too busy for another transaction of \"%s\"", s->usage->name);
     st = status_detail(
         st, "%s",
         is_full ? "The admission queue is full."

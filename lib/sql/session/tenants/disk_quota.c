@@ -3,6 +3,7 @@
  * does not write costs nothing. */
 #include <stdio.h>
 
+#include "base/budget.h"
 #include "base/format.h"
 #include "range/keys.h"
 #include "sql/catalog/search.h"
@@ -91,7 +92,7 @@ status quota_refresh(struct sql_session *s, const struct quota_charge *q, uint64
 static status refuse(struct sql_session *s, const struct quota_charge *q)
 {
     SCOPED(buf) struct buf text = {.heap = s->heap};
-    status                 st = status_new(ST_DISK_FULL, "disk quota of \"%s\" exceeded", q->name);
+    status st = budget_error(BUDGET_DISK_QUOTA, q->name, "disk quota of \"%s\" exceeded", q->name);
 
     buf_printf(&text, "The quota is ");
     format_size(&text, q->limit);

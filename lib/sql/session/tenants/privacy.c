@@ -31,6 +31,16 @@ static void keep_own_locks(struct activity *all)
     all->lock_count = kept;
 }
 
+/* An administrator's work in the tenant's database is not the tenant's. */
+static bool is_own(struct catalog_view *v, uint32_t database_oid, uint32_t role_oid)
+{
+    const struct role_desc *group =
+        role_oid != 0 ? catalog_group_of_session(v, database_oid, role_oid) : NULL;
+
+    return group != NULL && group->oid == catalog_view_tenant(v) &&
+           !catalog_hides_database(v, database_oid);
+}
+
 /* Waits name only transactions, and are shown through their locks. */
 void activity_confine(struct catalog_view *v, struct activity *all)
 {
@@ -40,5 +50,7 @@ void activity_confine(struct catalog_view *v, struct activity *all)
     KEEP(all->snapshots, all->snapshot_count, activity_session(all, x->process_id) != NULL);
     KEEP(all->counters, all->counter_count, !catalog_hides_database(v, x->of.database_oid));
     KEEP(all->statements, all->statement_count, x->group == catalog_view_tenant(v));
+    KEEP(all->times, all->time_count, is_own(v, x->database_oid, x->role_oid));
+    KEEP(all->errors, all->error_count, is_own(v, x->count.of.database_oid, x->count.of.role_oid));
     keep_own_locks(all);
 }

@@ -148,6 +148,16 @@ static void add_all(struct tenant_info *infos, size_t count, const struct activi
     }
 }
 
+static double seeming_use(const struct tenant_info *t)
+{
+    return t->max_disk != 0 ? (double)t->used.stored_bytes / (double)t->max_disk : -1;
+}
+
+static int compare_uses(const void *a, const void *b, UNUSED void *ctx)
+{
+    return (seeming_use(a) < seeming_use(b)) - (seeming_use(a) > seeming_use(b));
+}
+
 status sql_server_tenants(struct sql_server *server, struct sql_context *c, struct arena *a,
                           const struct tenant_query *q, struct tenant_info **out, size_t *count)
 {
@@ -162,7 +172,11 @@ status sql_server_tenants(struct sql_server *server, struct sql_context *c, stru
     TRY_RETURN(c->session != NULL ? peers_survey(c->session, a, &groups, &all)
                                   : sql_server_survey(server, a, &groups, &all));
     add_all(*out, *count, &all);
+    if (q->measured_max != 0)
+        sort_stable(arena_heap(a), *out, *count, sizeof **out, compare_uses, NULL);
     for (size_t i = 0; q->measures_disk && i < *count; i++) {
+        if (q->measured_max != 0 && (i == q->measured_max || (*out)[i].max_disk == 0))
+            break;
         TRY_RETURN(quota_measure(server, (*out)[i].used.oid, &(*out)[i].disk_bytes));
         TRY_RETURN(sql_check_interrupts(c));
     }

@@ -135,7 +135,7 @@ static status own_row(struct rows *r, const struct slot_info *s, UNUSED uint64_t
     row_begin(r);
     row_text(r, AT(name), s->record->name);
     row_text(r, AT(database_name), database_of(r, s));
-    row_text(r, AT(state), s->expires_us == 0 ? "lost" : s->holder != NULL ? "active" : "inactive");
+    row_text(r, AT(state), slot_state_name(s));
     row_wall_time(r, AT(confirmed), hlc_wall_us(lsn_covers(s->record->resume_lsn)));
     if (s->expires_us != 0)
         row_wall_time(r, AT(expires), s->expires_us);

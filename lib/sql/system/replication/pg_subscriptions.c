@@ -151,15 +151,6 @@ status scan_pg_stat_subscription_stats(struct rows *r)
 #undef AT
 #define AT(column) COLUMN_AT(subscriptions, column)
 
-static const char *state_of(const struct subscription_info *s, bool is_copied)
-{
-    if (!is_enabled(s))
-        return s->progress->error.len > 0 ? "paused" : "disabled";
-    if (s->job->is_stalled)
-        return "retrying";
-    return !is_copied ? "copying" : s->progress->is_streaming ? "streaming" : "starting";
-}
-
 static void row_copied_text(struct rows *r, size_t at, const char *text)
 {
     if (text != NULL)
@@ -198,7 +189,7 @@ static status own_row(struct rows *r, const struct subscription_info *s)
     row_text(r, AT(name), s->desc->name);
     row_copied_text(r, AT(database_name), database != NULL ? database->name : NULL);
     row_int(r, AT(job), (int64_t)s->record->job);
-    row_text(r, AT(state), state_of(s, ready == tables));
+    row_text(r, AT(state), subscription_state_name(r->v, s));
     row_int(r, AT(tables), tables);
     row_int(r, AT(tables_copied), ready);
     row_int(r, AT(rows_written), (int64_t)s->job->done);

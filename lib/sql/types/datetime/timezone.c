@@ -9,6 +9,7 @@
 #include "base/arena.h"
 #include "base/ascii.h"
 #include "base/assert.h"
+#include "base/budget.h"
 #include "base/hmap.h"
 #include "base/search.h"
 #include "env/env.h"
@@ -247,9 +248,9 @@ status time_zone_find_named(struct time_zones *z, slice name, const struct time_
                              "Leap seconds are not supported.");
     }
     if (system_file_lacked_descriptor())
-        return status_hint(status_new(ST_INSUFFICIENT_RESOURCES,
-                                      "could not read time zone \"%.*s\": too many open files",
-                                      SLICE_FMT(name)),
+        return status_hint(budget_error(BUDGET_DESCRIPTORS, NULL,
+                                        "could not read time zone \"%.*s\": too many open files",
+                                        SLICE_FMT(name)),
                            "Close some connections, or raise the node's limit of open files.");
     for (size_t i = 0; i < name.size; i++)
         upper[i] = (char)(name.data[i] >= 'a' && name.data[i] <= 'z' ? name.data[i] & ~0x20

@@ -1,6 +1,7 @@
 /* Write stalls and the compaction rate limiter. Commits slow down gradually as the backlog of
  * flushes and compactions grows, so their rate settles where the background work keeps up.
  * Compactions leave disk bandwidth to foreground I/O unless they fall behind. */
+#include "env/spans.h"
 #include "storage/knobs.h"
 #include "storage/lsm/lsm_internal.h"
 #include "storage/sorted_file.h"
@@ -84,11 +85,14 @@ static bool must_stop(const struct lsm *l)
 
 static void await_start(struct lsm *l)
 {
-    uint64_t from_us = env_mono_us(l->base.env);
+    uint64_t          from_us = env_mono_us(l->base.env);
+    struct span_timer timer;
 
     metric_add(&l->base.metrics.write_stops, 1);
+    span_begin(l->base.env, &timer, SPAN_WRITE_STALL);
     while (must_stop(l) && !l->is_closing && l->base.state == ENGINE_RUNNING)
         env_wait_uncancelled(l->base.env, &l->idle);
+    span_end(l->base.env, &timer, false);
     metric_add(&l->base.metrics.write_delay_us, env_mono_us(l->base.env) - from_us);
 }
 
@@ -99,13 +103,16 @@ static void delay(struct lsm *l, size_t size, unsigned lag)
     uint64_t now_us = env_mono_us(l->base.env);
     uint64_t max_us = DELAY_NEAR_US + (uint64_t)(DELAY_FAR_US - DELAY_NEAR_US) * lag / LAG_MAX;
     uint64_t cost_ns = ((uint64_t)size + COMMIT_SIZE) * 1000 * 1000 * 1000 / write_rate(lag);
+    struct span_timer timer;
 
     l->paced_ns = MAX(l->paced_ns, now_us * 1000) + cost_ns;
     l->paced_ns = MIN(l->paced_ns, (now_us + max_us) * 1000);
     if (l->paced_ns / 1000 < now_us + DELAY_LEAST_US)
         return;
     metric_add(&l->base.metrics.write_delay_us, l->paced_ns / 1000 - now_us);
-    st_clear(env_sleep_us(l->base.env, l->paced_ns / 1000 - now_us));
+    span_begin(l->base.env, &timer, SPAN_WRITE_STALL);
+    st_clear(
+        span_end_with(l->base.env, &timer, env_sleep_us(l->base.env, l->paced_ns / 1000 - now_us)));
 }
 
 void lsm_back_pressure(struct lsm *l, size_t size)

@@ -1,7 +1,7 @@
-/* lib/control/operations/backup_values.h: the parameters and response fields that the backup
+/* lib/control/operations/backups/backup_values.h: the parameters and response fields that the backup
  * operations share. */
-#ifndef LINERA_CONTROL_OPERATIONS_BACKUP_VALUES_H
-#define LINERA_CONTROL_OPERATIONS_BACKUP_VALUES_H
+#ifndef LINERA_CONTROL_OPERATIONS_BACKUPS_BACKUP_VALUES_H
+#define LINERA_CONTROL_OPERATIONS_BACKUPS_BACKUP_VALUES_H
 
 #include "backup/backup.h"
 #include "control/call.h"

@@ -1,4 +1,4 @@
-#include "control/operations/backup_values.h"
+#include "control/operations/backups/backup_values.h"
 
 #include <inttypes.h>
 

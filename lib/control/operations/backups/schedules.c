@@ -5,7 +5,7 @@
 #include "backup/schedule.h"
 #include "base/format.h"
 #include "cluster/membership.h"
-#include "control/operations/backup_values.h"
+#include "control/operations/backups/backup_values.h"
 #include "range/pb.h"
 
 #define MINUTE_US UINT64_C(60000000)

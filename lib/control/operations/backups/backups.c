@@ -6,7 +6,7 @@
 #include "backup/schedule.h"
 #include "cluster/membership.h"
 #include "control/monitor/backup_watch.h"
-#include "control/operations/backup_values.h"
+#include "control/operations/backups/backup_values.h"
 #include "hlc/time_text.h"
 
 enum { ID_DIGITS = 16, ID_DIGITS_MIN = 4 };

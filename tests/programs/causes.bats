@@ -1,0 +1,138 @@
+#!/usr/bin/env bats
+# The doctor's general sources: errors, waits and budgets. tests/sim/test_outliers.c has the outliers.
+# shellcheck disable=SC2016 # $1 is a parameter of SQL
+bats_require_minimum_version 1.5.0
+load common
+
+setup() {
+    cd "$BATS_TEST_TMPDIR" || return
+    start_node
+    export LINERA_HTTP=http://127.0.0.1:$HTTP_PORT
+}
+
+json() { linera-admin "${@:2}" --format json | jq -rc "$1"; }
+found() { json ".workload[] | select(.rule == \"$1\") | ${2:-.what}" doctor; }
+# says RULE PATTERN
+says() { [[ $(found "$1" | tee /dev/stderr | grep -E "$2") ]]; }
+soon_says() { until_true 60 says "$@"; }
+url() { echo "postgresql://$1@127.0.0.1:$SQL_PORT/${2:-postgres}?application_name=shop"; }
+as() { psql -X -q -At "$(url "$1")" "${@:2}"; }
+tenant() { psql -X -q -At "$(url "$1" "$1")" "${@:2}"; }
+# repeat ROLE COUNT STATEMENT: %g stands for the number of the run.
+repeat() { seq -f "$3;" "$2" | as "$1" >/dev/null 2>&1; }
+# keep_running CLIENTS STATEMENT: until the node stops.
+keep_running() { pgbench -n -c "$1" -T 600 -f - "$(url postgres)" <<<"$2" >/dev/null 2>&1 3>&- & }
+follow() { eval "$(found "$1" .command | sed "$2")"; }
+
+@test "a tenant's quota is named when it is near and when it refuses, and the remedy works" {
+    linera-admin tenant create acme --max-disk 1MiB
+    tenant acme -c 'create table t (a text)'
+    grow() { ! tenant acme -c 'insert into t select md5(random()::text) from generate_series(1, 5000)' 2>/dev/null; }
+    until_true 60 grow
+    says limit-reached '^the disk quota of tenant acme \(.* of 1 MiB used\) has refused 1 statement of role acme \(application shop\)'
+    [ "$(json '[.findings[].rule, .workload[].rule]' doctor)" = '["limit-reached"]' ]
+    [ "$(q "select budget, object from linera_catalog.errors")" = 'linera.max_disk|acme' ]
+    linera-admin doctor
+    follow limit-reached s/SIZE/100MiB/
+    until_true 20 refute grow
+
+    linera-admin tenant create near --max-disk 2MiB
+    tenant near -c 'create table t as select md5(i::text) from generate_series(1, 25000) i'
+    nears() { tenant near -c 'insert into t select md5(i::text) from generate_series(1, 1000) i' && says limit-near '^the disk quota of tenant near '; }
+    until_true 60 nears
+    [ "$(json '.budgets[] | select(.budget == "linera.max_disk" and .holder == "near") | .percent < 100' budgets)" = true ]
+}
+
+@test "refused logins, exceeded limits and ended sessions are reported with their causes" {
+    q "create role \"a b\" login connection limit 0; create role locked; create role idle login; create role slow login;
+       alter role idle set idle_in_transaction_session_timeout = 1; alter role slow set linera.max_statement_time = 200"
+    for _ in {1..5}; do
+        refute as a%20b -c select
+        refute as locked -c select
+        refute as idle -c begin -c '\! sleep 0.3' -c select
+    done 2>/dev/null
+    repeat slow 3 'select pg_sleep(60 + %g)'
+    says login-refused '^5 logins were refused .* all of role locked to database postgres: .*not permitted to log in'
+    says limit-reached '^the connection limit of role a b has refused 5 logins'
+    [[ $(found limit-reached .command) == *'ALTER ROLE "a b" CONNECTION LIMIT n'* ]]
+    says limit-reached '^the statement time limit of role slow has refused 3 statements .*select pg_sleep'
+    soon_says sessions-ended '^5 sessions of role idle .* 25P03 .*idle-in-transaction timeout'
+}
+
+@test "a cause names the constraint or the table, but no value; a role sees only its own" {
+    q "create role app login; create role other login; create table t (k int primary key); insert into t values (1234567); grant all on t to app;
+       create function f(v text) returns int language plpgsql as 'begin raise using message = v, errcode = 23505; end'"
+    repeat app 10 'insert into t values (1234567) /* %g */'
+    for statement in "select 'secret%g'::text::regclass" "select 'secret%g'::text::int" "select f('secret%g')" "select 'a' secret 'b%g'" \
+        "select current_setting('secret\" %g')" "set work_mem = 'secret%g'" 'select %g from gone'; do
+        repeat app 1 "$statement"
+    done
+    says error-burst '^role app got 11 errors 23505 \(duplicate key value violates unique constraint "t_pkey"\)'
+    { linera-admin errors -F json; q 'table linera_catalog.errors'; } >seen
+    grep -q 'relation "gone" does not exist' seen
+    grep -q 'in PL/pgSQL function f(text) line 1' seen
+    refute grep 'secret\|1234567' seen
+    [ "$(as app -c 'select sum(total) from linera_catalog.errors')" = 17 ]
+    [ "$(as other -c 'select count(*) from linera_catalog.errors')" = 0 ]
+}
+
+@test "the doctor names the trigger, the lock and the client that statements wait for" {
+    q "create role other login; create table t (k int); create table locked (k int);
+       create function spin() returns trigger language plpgsql as
+           'begin while clock_timestamp() < statement_timestamp() + interval ''0.2 s'' loop end loop; return new; end';
+       create trigger heavy before insert on t for each row execute function spin()"
+    keep_running 4 'insert into t values (1)'
+    as postgres -c 'begin; lock locked; select pg_sleep(600)' >/dev/null 2>&1 3>&- &
+    await_answer "select count(*) from pg_stat_activity where query like 'select pg_sleep%'" 1
+    keep_running 4 'select from locked'
+    as postgres -c "copy (select generate_series(1, 100000000)) to stdout" 2>/dev/null 3>&- | { until has_exited "$NODE_PID"; do sleep 0.5; done; } 3>&- &
+    soon_says slow-statements 'running trigger heavy of postgres.public.t; it is of role postgres \(application shop\) .*insert into t values \(\$1\)'
+    soon_says slow-statements 'waiting for locks: table postgres.public.locked, which session [0-9]+ .* holds; its last statement: select pg_sleep'
+    soon_says slow-statements 'waiting for a client that reads slowly'
+    [ "$(json '[.waits[].culprit] | unique' waits --class lock)" = '["table postgres.public.locked"]' ]
+    q 'create extension pg_stat_statements'
+    [ "$(q "select distinct query from linera_catalog.waits join pg_stat_statements using (queryid) where wait_class = 'trigger'")" = 'insert into t values ($1)' ]
+    [ "$(as other -c "select count(*) from linera_catalog.waits where role_name is distinct from 'other'")" = 0 ]
+    [ "$(json '[.statements[].statement]' statement top --search 'INTO T' --application shop --of postgres --in postgres)" = '["insert into t values ($1)"]' ]
+}
+
+@test "the doctor names a client that does not roll back, and one that has no pool" {
+    { echo 'begin; select 1 / 0;' && seq -f 'select %g;' 20; } | as postgres 2>/dev/null
+    says error-burst '^role postgres got 20 errors 25P02'
+    [[ $(found error-burst .advice) == *'send ROLLBACK'* ]]
+    pgbench -n -C -c 2 -T 600 -f - "$(url postgres)" <<<'select' >/dev/null 2>&1 3>&- &
+    soon_says connection-churn '^role postgres \(application shop\) opens [0-9]+ connections a second to database postgres'
+}
+
+@test "the scans of a foreign key's checks are counted, and the advised index ends them" {
+    q 'create table parent (id int primary key); create table child (id int primary key, parent int references parent on delete cascade);
+       insert into parent select generate_series(1, 500); insert into child select i, i % 500 + 1 from generate_series(1, 10000) i'
+    q analyze
+    scans() { q "select seq_scan from pg_stat_user_tables where relname = 'child'"; }
+    before=$(scans)
+    repeat postgres 20 'delete from parent where id = %g'
+    [ "$(scans)" -eq $((before + 20)) ]
+    [ "$(found full-scans .command)" = 'CREATE INDEX ON public.child (parent)' ]
+    q "$(found full-scans .command)"
+    before=$(scans)
+    repeat postgres 20 'delete from parent where id = 100 + %g'
+    [ "$(scans)" -eq "$before" ]
+}
+
+@test "passwords and tokens are reported weeks before they expire" {
+    q "create role soon login password 'x' valid until '$(date -d '10 days' +%F)'; create role late login password 'x' valid until '$(date -d '60 days' +%F)'"
+    linera-admin token create late --valid 1h >/dev/null
+    linera-admin token create late >/dev/null
+    [ "$(found credential-expires | sed 's/ expires in .*//')" = $'an API token of role late\nthe password of role soon' ]
+    [ "$(json '[.budgets[] | select(.holder == "late") | .budget]' budgets)" = '["token","password","token"]' ]
+}
+
+@test "scrapes run the doctor, and export its findings" {
+    has_metric() { curl -sf "$LINERA_HTTP/metrics" | grep -qx "linera_findings{rule=\"credential-expires\",severity=\"warning\"} $1"; }
+    linera-admin settings set doctor.interval_ms 100
+    has_metric 0
+    q "create role soon login password 'x' valid until '$(date -d '10 days' +%F)'"
+    until_true 20 has_metric 1
+    q 'drop role soon'
+    until_true 20 has_metric 0
+}
