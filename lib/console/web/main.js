@@ -9,6 +9,7 @@ import {login} from './login.js';
 import {map} from './map.js';
 import {nodes} from './nodes.js';
 import {overview} from './overview.js';
+import {replication} from './replication.js';
 import {sessions} from './sessions.js';
 import {closeEditor, forgetDraft, sql} from './sql.js';
 import {statements} from './statements.js';
@@ -16,6 +17,7 @@ import {tables} from './tables.js';
 import {tenants} from './tenants.js';
 import {traces} from './traces.js';
 import {empty, explain, heading, isMember, note, repeat, toast} from './ui.js';
+import {waits} from './waits.js';
 
 // A page is a function of {signal, id, restart} that returns its elements. The signal aborts its requests. "#/traces/ID" gives it the id.
 const PAGES = [
@@ -24,11 +26,13 @@ const PAGES = [
     ['map', 'Map', map],
     ['tables', 'Tables', tables],
     ['statements', 'Statements', statements],
+    ['waits', 'Waits', waits],
     ['sessions', 'Sessions', sessions],
     ['traces', 'Traces', traces],
     ['tenants', 'Tenants', tenants],
     ['jobs', 'Jobs', jobs],
     ['backups', 'Backups', backups],
+    ['replication', 'Replication', replication],
     ['events', 'Events', events],
     ['sql', 'SQL', sql],
 ];

@@ -1,5 +1,5 @@
-// The Nodes page: charts of each node's CPU, memory and connections, for a few nodes at a time.
-import {BINARY, LINEAR, STEPS_MIN, chart} from './chart.js';
+// The Nodes page: charts of each node's CPU, memory, connections, disk and network, for a few nodes at a time.
+import {BINARY, LINEAR, LOGARITHMIC, STEPS_MIN, chart} from './chart.js';
 import {h, update} from './dom.js';
 import * as format from './format.js';
 import {badge, choice, heading, live, pager} from './ui.js';
@@ -34,7 +34,17 @@ const CHARTS = [
         text: format.number,
         limit: node => node.connection_limit && `limit ${format.number(node.connection_limit)}`,
     },
-];
+    {
+        title: 'Disk',
+        column: 'disk_mib',
+        factor: 1 << 20,
+        scale: BINARY,
+        text: format.bytes,
+        limit: node => node.disk_bytes && `limit ${format.bytes(node.disk_bytes)}`,
+    },
+    {title: 'Log sync', column: 'sync_us', isTime: true},
+    {title: 'Round trip', column: 'round_trip_us', isTime: true},
+].map(one => (one.isTime ? {factor: 1, scale: LOGARITHMIC, text: format.duration, label: format.durationPower, limit() {}, ...one} : one));
 
 // The element's close() releases its charts.
 function nodeCard(page, id) {
@@ -42,19 +52,19 @@ function nodeCard(page, id) {
         signal = AbortSignal.any([page.signal, closed.signal]);
     const title = h('div.title'),
         captions = CHARTS.map(() => h('div.title'));
-    const charts = CHARTS.map(({title: name, scale, text}) =>
-        chart({signal}, {name: `${name} of node ${id}`, lines: [{name: 'In use', tone: 'first', isFilled: true}], scale, text}),
+    const charts = CHARTS.map(({title: name, scale, text, label, isTime}) =>
+        chart({signal}, {name: `${name} of node ${id}`, lines: [{name: isTime ? 'Longest' : 'In use', tone: 'first', isFilled: !isTime}], scale, text, label}),
     );
     const element = h('section.card.stack', title, h('div.triple', captions.map((caption, i) => h('div', caption, charts[i]))));
 
     element.close = () => closed.abort();
     element.show = (node, times) => {
         update(title, h('h2', `Node ${id}`), !node.answered && badge('not responding', 'bad'));
-        CHARTS.forEach(({title: name, column, factor, limit}, i) => {
+        CHARTS.forEach(({title: name, column, factor, limit, isTime}, i) => {
             update(captions[i], h('h3', name), h('span.lead', limit(node)));
             charts[i].show(
                 times,
-                node[column].slice(-times.length).map(value => (value === null ? null : value * factor)),
+                node[column].slice(-times.length).map(value => (value === null || (isTime && value === 0) ? null : value * factor)),
             );
         });
     };
@@ -89,7 +99,7 @@ export function nodes(page) {
     const poll = live(page, ask => ask('resources', {window: period.value, limit: NODES_SHOWN, cursor: pages.cursor()}), draw);
 
     return [
-        heading('Nodes', 'The CPU time, resident memory and SQL connections of each node. For CPU, 100\u00a0% is one core.'),
+        heading('Nodes', 'The resources of each node, and its round trip to the farthest other node. For CPU, 100\u00a0% is one core.'),
         h('div.toolbar', period, pages),
         poll,
         list,

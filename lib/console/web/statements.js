@@ -4,8 +4,11 @@ import * as format from './format.js';
 import {drawPlan} from './plan.js';
 import {PERIODS, drawHistoryList, failures, historyCharts, statementLink} from './statement-history.js';
 import {badge, bar, card, choice, empty, heading, live, missing, table, tiles} from './ui.js';
+import {drawWaits} from './waits.js';
 
 const STATEMENTS_SHOWN = 50;
+const TYPING_MS = 300;
+const FILTERS = {search: 'Text', database: 'Database', user: 'Role', application: 'Application'};
 
 // PostgreSQL's names of the most common errors.
 const CONDITIONS = {
@@ -40,7 +43,7 @@ function drawList({statements, missing_nodes}, order) {
     return [
         missing(missing_nodes),
         statements.length === 0
-            ? empty('No statement has run yet.')
+            ? empty(Object.values(chosenFilters).some(Boolean) ? 'No statement matches.' : 'No statement has run yet.')
             : table(
                   'Statements',
                   [
@@ -118,13 +121,34 @@ function drawPlans({plan, plans: [current, ...former] = []}) {
     );
 }
 
-// The period is kept while the user looks at a statement or at another page.
+// These are kept while the user looks at a statement or at another page.
 let chosenPeriod = 'all';
+const chosenFilters = {};
+
+function filterBoxes(onChange) {
+    let timer;
+
+    return Object.entries(FILTERS).map(([name, label]) =>
+        h('input', {
+            'type': 'search',
+            'aria-label': label,
+            'placeholder': label,
+            'size': name === 'search' ? 20 : 11,
+            'value': chosenFilters[name] ?? '',
+            'oninput'(event) {
+                chosenFilters[name] = event.target.value.trim();
+                clearTimeout(timer);
+                timer = setTimeout(onChange, TYPING_MS);
+            },
+        }),
+    );
+}
 
 function oneStatement(page) {
     const [charts, markPlans] = historyCharts(page, chosenPeriod in PERIODS ? chosenPeriod : undefined);
+    const waits = live(page, ask => ask('waits', {window: '10m', statement: page.id}), answer => drawWaits(answer, false), 5000);
     const details = h('div.stack.cards'),
-        below = h('div.stack.cards', {hidden: true}, charts, details);
+        below = h('div.stack.cards', {hidden: true}, charts, card('Waits', 'Where it has spent its time in the last 10 minutes.', waits), details);
 
     function draw(answer) {
         const s = answer.statement;
@@ -150,8 +174,8 @@ export function statements(page) {
         page,
         ask =>
             chosenPeriod === 'all'
-                ? ask('cluster/statements', {sort: order.value, limit: STATEMENTS_SHOWN})
-                : ask('cluster/statement-history', {window: chosenPeriod, limit: STATEMENTS_SHOWN}),
+                ? ask('cluster/statements', {sort: order.value, limit: STATEMENTS_SHOWN, ...chosenFilters})
+                : ask('cluster/statement-history', {window: chosenPeriod, limit: STATEMENTS_SHOWN, ...chosenFilters}),
         answer => (chosenPeriod === 'all' ? drawList(answer, order.value) : drawHistoryList(answer)),
         4000,
     );
@@ -166,6 +190,7 @@ export function statements(page) {
     return [
         heading('Statements', 'Statements that differ only in their literals are grouped. Select one to see its history, errors and plans.'),
         h('div.toolbar', period, order),
+        h('div.buttons', {role: 'search'}, filterBoxes(() => list.refresh())),
         h('div.card', list),
     ];
 }

@@ -2,9 +2,9 @@
 import {h} from './dom.js';
 import * as format from './format.js';
 import {badge, card, choice, code, empty, heading, live, missing, table} from './ui.js';
+import {PHASES} from './waits.js';
 
 const TRACES_SHOWN = 50;
-const PHASES = {plan: 'planning', lock: 'waiting for a lock', replication: 'replication', disk: 'disk', remote: 'another node'};
 const FAILURES = {
     '08006': 'client disconnected',
     '23505': 'duplicate key',
@@ -24,7 +24,7 @@ const legend = () =>
 
 function longestPhase(trace) {
     const [us, text] = Object.entries(PHASES)
-        .map(([phase, words]) => [trace.phases[`${phase}_us`], words])
+        .map(([phase, words]) => [trace.phases[`${phase}_us`] ?? 0, words])
         .sort((a, b) => b[0] - a[0])[0];
 
     return us > trace.duration_us / 3 ? text : 'executing';

@@ -3,7 +3,9 @@ import assert from 'node:assert/strict';
 import {execFileSync} from 'node:child_process';
 import {chromium} from 'playwright-core';
 
-export const PAGES = ['Overview', 'Nodes', 'Map', 'Tables', 'Statements', 'Sessions', 'Traces', 'Tenants', 'Jobs', 'Backups', 'Events', 'SQL'];
+export const PAGES = [
+    'Overview', 'Nodes', 'Map', 'Tables', 'Statements', 'Waits', 'Sessions', 'Traces', 'Tenants', 'Jobs', 'Backups', 'Replication', 'Events', 'SQL',
+];
 
 export function launch() {
     return chromium.launch({

@@ -354,9 +354,10 @@ const scenes = {
         await sql(`SELECT pg_sleep(1.5) FROM ${name}`);
         await client(`SET application_name = '${MARKUP}'; BEGIN; UPDATE ${name} SET v = v`);
         client(`UPDATE ${name} SET v = v`);
+        await sql(`CREATE SUBSCRIPTION ${name} CONNECTION 'host=127.0.0.1' PUBLICATION p WITH (connect = false, slot_name = none)`);
         const tab = await logIn('postgres');
 
-        for (const title of ['Map', 'Tables', 'Statements', 'Sessions', 'Traces', 'Jobs', 'Events']) {
+        for (const title of ['Map', 'Tables', 'Statements', 'Waits', 'Sessions', 'Traces', 'Jobs', 'Replication', 'Events']) {
             await visit(tab, title);
             await tab.getByText(MARKUP).first().waitFor();
             assert.equal(await tab.locator('main script, main img').count(), 0);
