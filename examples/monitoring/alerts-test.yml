@@ -5,6 +5,16 @@ evaluation_interval: 1m
 tests:
   - interval: 1m
     input_series:
+      - {series: 'linera_findings{job="linera",instance="a",rule="slot-behind",severity="warning"}', values: 0x9 1x69 0x39}
+      - {series: 'linera_findings{job="linera",instance="b",rule="slot-behind",severity="warning"}', values: 0x9 1x69 0x39}
+      - {series: 'linera_findings{job="linera",instance="a",rule="no-backup",severity="note"}', values: 1x119}
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertname="LineraFindings"})', eval_time: 9m, exp_samples: []}
+      - {expr: 'count(ALERTS{alertname="LineraFindings",alertstate="firing"})', eval_time: 79m, exp_samples: [{value: 1}]}
+      - {expr: 'count(ALERTS{alertname="LineraFindings"})', eval_time: 110m, exp_samples: []}
+
+  - interval: 1m
+    input_series:
       - {series: 'linera_ranges_unavailable{job="linera",instance="a"}', values: 0x9 3x69 0x39}
     promql_expr_test:
       - {expr: 'count(ALERTS{alertname="LineraQuorumLost"})', eval_time: 9m, exp_samples: []}

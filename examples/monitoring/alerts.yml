@@ -1,6 +1,16 @@
 # Prometheus alerting rules for LineraDB. Each alert's "runbook" annotation links to its section in docs/guides/monitoring.md.
 # Test a change with: promtool test rules alerts-test.yml
 groups:
+  - name: linera-doctor
+    rules:
+      - alert: LineraFindings
+        expr: max by (job, rule) (linera_findings{severity!="note"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "linera-admin doctor reports {{ $labels.rule }} for {{ $labels.job }}."
+          runbook: monitoring.md#linerafindings
+
   - name: linera-nodes
     rules:
       - alert: LineraQuorumLost

@@ -137,6 +137,29 @@ load monitoring
     is_quiet NodeRestarts
 }
 
+@test "an abandoned slot and a full tenant raise the doctor's alert" {
+    three_strict_nodes
+    as_admin a settings set doctor.interval_ms 1000
+    as_admin a settings set replication.slot_max_age_ms 60000
+    watch_nodes a b c
+    is_quiet Findings
+    app a -c "select pg_create_logical_replication_slot('forgotten', 'pgoutput')"
+    fires Findings
+    grep -q '"rule":"slot-behind"' alerts.json
+    app a -c "select pg_drop_replication_slot('forgotten')"
+    is_quiet Findings
+
+    as_admin a tenant create acme --max-disk 1MiB
+    app a -c "alter role acme password 'acme-secret'"
+    overfills() {
+        ! psql -X "postgresql://acme:acme-secret@$(address b sql)/acme?sslmode=require" \
+            -c 'create table if not exists t (a text); insert into t select md5(random()::text) from generate_series(1, 5000)'
+    }
+    soon overfills
+    fires Findings
+    grep -q '"rule":"limit-' alerts.json
+}
+
 @test "a certificate that nobody renews raises its alert" {
     linera-admin cert create-ca --certs authority
     linera-admin cert create-client postgres --admin --certs authority --out a/certs
