@@ -174,6 +174,7 @@ shop() {
     block runbook 'linera-admin locks'
     block tuning 'range list --hot'
     block tuning 'statement top' "s/5f1c9a03be77d210/$(linera-admin statement top | awk '{ print $1; exit }')/"
+    block tuning 'linera-admin waits'
     block monitoring 'ALTER ROLE ALL'
     block runbook 'debug zip'
     block security 'auth.rules' 's/--password$/--password-file - <<<secret/'
