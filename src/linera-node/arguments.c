@@ -206,8 +206,8 @@ static status check(struct arguments *a)
     if (a->machine != NULL && !locality_is_word(slice_cstr(a->machine)))
         return status_new(ST_CONFIG_ERROR, "--machine must be a name such as db1, not \"%s\"",
                           a->machine);
-    if (a->nodes_per_machine == 0)
-        return status_new(ST_CONFIG_ERROR, "--nodes-per-machine must be greater than 0");
+    if (a->nodes_per_machine == 0 || a->nodes_per_machine > 64)
+        return status_new(ST_CONFIG_ERROR, "--nodes-per-machine must be between 1 and 64");
     if (a->key_timeout_us == 0)
         return status_new(ST_CONFIG_ERROR, "--key-timeout must be greater than 0");
     if (a->otlp_endpoint != NULL)

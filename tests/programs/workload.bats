@@ -215,3 +215,15 @@ hold() {
     for query in "${helped[@]}"; do [[ $(as app -c "explain $query") != *'Seq Scan'* ]]; done
     refute is_found full-scans
 }
+
+@test "the doctor notes a machine that must have the majority of a range's voters" {
+    LINERA_CLUSTER=$BATS_TEST_TMPDIR/cluster
+    eval "$(linera-cluster start --nodes 3 --dir "$LINERA_CLUSTER" -- --machine a 3>&-)"
+    is_noted() { [[ $(json '.notes[] | select(.rule == "few-machines") | .what' doctor) == "$1" ]]; }
+    is_noted "the 3 nodes run on 1 machine, so one machine has the majority of a range's 3 voters"
+    linera-cluster add -- --machine b 3>&-
+    linera-cluster add -- --machine c 3>&-
+    until_true 20 is_noted ''
+    linera-admin settings set range.replicas 5
+    until_true 20 is_noted "the 5 nodes run on 3 machines, so one machine has the majority of a range's 5 voters"
+}

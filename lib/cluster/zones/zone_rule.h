@@ -9,6 +9,8 @@
 #ifndef LINERA_CLUSTER_ZONES_ZONE_RULE_H
 #define LINERA_CLUSTER_ZONES_ZONE_RULE_H
 
+#include <strings.h>
+
 #include "base/arena.h"
 
 enum { ZONE_PLACES_MAX = 8, ZONE_REPLICAS_MAX = 7, ZONE_TEXT_SIZE_MAX = 8192 };
@@ -73,10 +75,10 @@ slice  locality_domain(const char *locality, enum zone_survival failure);
 /* Whether a rule can name a tier with this key or value. */
 bool   locality_is_word(slice word);
 
-/* Whether two nodes declare the same machine. NULL and "" declare none. */
+/* Whether two nodes declare the same machine, in any case. NULL and "" declare none. */
 static inline bool is_same_machine(const char *x, const char *y)
 {
-    return x != NULL && y != NULL && x[0] != '\0' && strcmp(x, y) == 0;
+    return x != NULL && y != NULL && x[0] != '\0' && strcasecmp(x, y) == 0;
 }
 
 const char *zone_survival_name(enum zone_survival s);

@@ -4,7 +4,7 @@
 #include "cluster/zones/zone_rule.h"
 #include "control/doctor/rules.h"
 
-enum { MACHINES_WANTED = 3, NODES_SHOWN = 8 };
+enum { VOTERS_MIN = 3, NODES_SHOWN = 8 };
 
 static bool is_member(const struct cluster_node *n)
 {
@@ -48,25 +48,30 @@ bool doctor_finds_undeclared_machine(const struct facts *s, struct finding *out)
     return false;
 }
 
-/* A node without a declared machine counts as one. */
+/* Can a range's voters be spread so that no machine has half of them? A node without a declared
+ * machine counts as one. */
 bool doctor_has_few_machines(const struct facts *s, struct finding *out)
 {
-    const char *names[MACHINES_WANTED];
-    size_t      count = 0, nodes = 0;
+    size_t nodes = 0, machines = 0, places = 0, voters;
 
-    for (size_t i = 0; i < s->node_count && count < MACHINES_WANTED; i++) {
-        bool is_new = is_member(&s->nodes[i]);
+    for (size_t i = 0; i < s->node_count; i++)
+        nodes += is_member(&s->nodes[i]);
+    voters = MIN((size_t)s->replicas_wanted, nodes - (nodes > 0 && nodes % 2 == 0));
+    for (size_t i = 0; i < s->node_count && places < voters; i++) {
+        size_t earlier = 0;
 
-        nodes += is_new;
-        for (size_t k = 0; k < count; k++)
-            is_new &= !is_same_machine(names[k], s->nodes[i].machine);
-        if (is_new)
-            names[count++] = s->nodes[i].machine;
+        if (!is_member(&s->nodes[i]))
+            continue;
+        for (size_t k = 0; k < i; k++)
+            earlier += is_member(&s->nodes[k]) &&
+                       is_same_machine(s->nodes[k].machine, s->nodes[i].machine);
+        machines += earlier == 0;
+        places += earlier < (voters - 1) / 2;
     }
-    if (count == MACHINES_WANTED || nodes < MACHINES_WANTED)
-        return false;
-    out->what = arena_printf(s->a, "the %zu nodes run on %zu machine%s", nodes, count,
-                             count == 1 ? "" : "s");
+    out->what = arena_printf(s->a,
+                             "the %zu nodes run on %zu machine%s, so one machine has the majority "
+                             "of a range's %zu voters",
+                             nodes, machines, machines == 1 ? "" : "s", voters);
     out->advice = "one failure can cost ranges their quorum; add nodes on other machines";
-    return true;
+    return voters >= VOTERS_MIN && places < voters;
 }
