@@ -273,6 +273,12 @@ void engine_stats(struct engine *e, struct engine_stats *out)
     e->ops->stats(e, out);
 }
 
+status engine_check_files(struct engine *e)
+{
+    TRY_RETURN(engine_check_running(e));
+    return e->ops->check_files != NULL ? e->ops->check_files(e) : STATUS_OK;
+}
+
 status engine_checkpoint(struct engine *e)
 {
     TRY_RETURN(engine_check_running(e));

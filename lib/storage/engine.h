@@ -303,6 +303,9 @@ struct engine_stats {
 
 void engine_stats(struct engine *e, struct engine_stats *out);
 
+/* CORRUPT: an SSTable has been deleted. It reads no file. */
+status MAY_YIELD engine_check_files(struct engine *e) MUST_CHECK;
+
 /* Flushes all memtables now and frees the log before them. WRONG_STATE: the engine has no files. */
 status MAY_YIELD engine_checkpoint(struct engine *e) MUST_CHECK;
 

@@ -70,6 +70,7 @@ struct engine_ops {
     void (*stats)(struct engine *e, struct engine_stats *out);
     void (*register_metrics)(struct engine *e, struct metrics *m,
                              const char *labels); /* the implementation's own; or NULL */
+    status (*check_files)(struct engine *e);      /* or NULL */
     status (*checkpoint)(struct engine *e);       /* or NULL */
     status (*erase)(struct engine *e, const struct erased_span *spans, size_t count,
                     const char **step);

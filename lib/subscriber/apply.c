@@ -93,6 +93,8 @@ static status write_pending(struct applier *x)
         ++*(st == STATUS_NO_DATA ? &x->missing_rows : &x->rows);
         if (st != STATUS_NO_DATA)
             TRY_RETURN(st);
+        else if (x->lacks_rows == NULL)
+            x->lacks_rows = arena_strdup(x->arena, target_table_name(x->pending[i].target));
         TRY_RETURN(sql_maybe_yield(x->c));
     }
     return STATUS_OK;

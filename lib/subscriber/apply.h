@@ -14,6 +14,7 @@ struct applier {
     struct target_change *pending;
     size_t                pending_count;
     uint64_t              rows, missing_rows;
+    const char           *lacks_rows; /* the name of a table that had one of those */
 };
 
 /* `c` and `a` are those of background_run(). Use it with SCOPED. */

@@ -2,6 +2,7 @@
  * which ends when no more have arrived. */
 #include <stdio.h>
 
+#include "env/error_counts.h"
 #include "sql/knobs.h"
 #include "sql/session/monitor/timing.h"
 #include "sql/session/monitor/wait_history.h"
@@ -103,6 +104,21 @@ static status linger(struct follower *x, uint64_t until_us)
     return STATUS_OK;
 }
 
+/* As in PostgreSQL, such a change is skipped. */
+static void count_missing_rows(const struct apply_worker *w, struct arena *a, const char *table)
+{
+    env_count_error(
+        w->env,
+        &(struct error_cause){"job", "02000",
+                              arena_printf(a,
+                                           "its subscription has skipped updates or deletes, "
+                                           "because table \"%s\" lacks their rows",
+                                           table),
+                              "the table differs from the source's: find what deletes its rows "
+                              "here, and copy it again",
+                              .object = arena_printf(a, "%llu", (unsigned long long)w->step->id)});
+}
+
 static status apply_batch(struct sql_context *c, struct arena *a, void *follower)
 {
     struct follower               *x = follower;
@@ -125,6 +141,8 @@ static status apply_batch(struct sql_context *c, struct arena *a, void *follower
     p->applied_lsn = x->lsn;
     gaps_note_position(w, p);
     p->missing_rows += applier.missing_rows;
+    if (applier.lacks_rows != NULL)
+        count_missing_rows(w, a, applier.lacks_rows);
     p->lag_us = MAX(env_wall_us(w->env), commit_us) - commit_us;
     p->error.len = 0;
     if (p->skip_lsn < p->applied_lsn)

@@ -164,6 +164,11 @@ status target_new(struct sql_context *c, struct arena *a, const struct table_des
     return STATUS_OK;
 }
 
+const char *target_table_name(const struct apply_target *t)
+{
+    return t->desc->name;
+}
+
 bool target_checks_read_tables(const struct apply_target *t)
 {
     return t->checks_read_tables;

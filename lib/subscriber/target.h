@@ -24,6 +24,7 @@ status target_find_column(const struct table_desc *t, const char *name, size_t *
 /* For the rest of the transaction, in `a`. `t` is locked, and `r` is not kept. */
 status MAY_YIELD target_new(struct sql_context *c, struct arena *a, const struct table_desc *t,
                             const struct stream_relation *r, struct apply_target **out) MUST_CHECK;
+const char      *target_table_name(const struct apply_target *t);
 
 /* A group of changes that are written like one statement. */
 struct change_group {

@@ -6,7 +6,7 @@ load common
 
 setup() {
     cd "$BATS_TEST_TMPDIR" || return
-    start_node
+    start_node store
     export LINERA_HTTP=http://127.0.0.1:$HTTP_PORT
 }
 
@@ -102,6 +102,16 @@ follow() { eval "$(found "$1" .command | sed "$2")"; }
     [[ $(found error-burst .advice) == *'send ROLLBACK'* ]]
     pgbench -n -C -c 2 -T 600 -f - "$(url postgres)" <<<'select' >/dev/null 2>&1 3>&- &
     soon_says connection-churn '^role postgres \(application shop\) opens [0-9]+ connections a second to database postgres'
+}
+
+@test "the doctor names a statement that scans a table because of a cast, and a deleted SSTable" {
+    q 'create table t (k int primary key, v text); insert into t select i, repeat(md5(i::text), 10) from generate_series(1, 200000) i'
+    keep_running 4 "select * from t where k::text = '7'"
+    is_named() { json '(.workload + .notes)[] | .what + .advice' doctor | grep 'computing.*, with a Seq Scan on t;.*a cast or a function'; }
+    until_true 90 is_named
+    refute says file-missing .
+    rm "$(find store -name '*.sst' | head -n 1)"
+    says file-missing '^a file of the store of node 1 has been deleted'
 }
 
 @test "the scans of a foreign key's checks are counted, and the advised index ends them" {

@@ -44,7 +44,7 @@ const HEADLINES = {
     'credential-expires': 'A credential expires soon',
     'login-refused': 'Logins are being refused',
     'sessions-ended': 'Sessions keep being ended',
-    'job-retrying': 'A job makes no progress',
+    'job-errors': 'A job keeps failing',
     'slow-statements': 'A statement is slow',
 };
 const PAGE_OF_RULE = {
@@ -63,7 +63,7 @@ const PAGE_OF_RULE = {
     'slow-statements': 'waits',
     'cpu-saturated': 'waits',
     'node-outlier': 'nodes',
-    'job-retrying': 'jobs',
+    'job-errors': 'jobs',
     'job-paused': 'jobs',
     'schedule-failing': 'backups',
     'connection-leak': 'sessions',

@@ -8,8 +8,9 @@
 
 enum {
     BURST_ERRORS = 10,
-    BURST_PERCENT = 5,           /* of a statement's calls */
-    CONFLICT_BURST_PERCENT = 50, /* clients are expected to retry conflicts */
+    BURST_PERCENT = 1,            /* of a statement's calls */
+    CONSTRAINT_BURST_PERCENT = 5, /* clients use constraints to check their input */
+    CONFLICT_BURST_PERCENT = 50,  /* clients are expected to retry conflicts */
     CONSEQUENCES = 5,
     BROKEN_LINKS = 9, /* one fault ends a connection of each class, in both directions */
     REFUSED_LOGINS = 5,
@@ -125,6 +126,15 @@ static const struct {
     {{"23505"},
      "if the key comes from a sequence, that sequence is behind the table's rows, as after an "
      "import: advance it with setval(); otherwise the client repeats its writes"},
+    {{"23514"},
+     "the client's data fails a check, or fits no partition: correct the data, or create the "
+     "partition"},
+    {{"0A000"},
+     "use another feature; but if a schema change has invalidated a prepared statement, make the "
+     "client prepare it again, or reconnect"},
+    {{"08"},
+     "the client, or a proxy before it, closes connections while their statements run: raise its "
+     "timeout, or speed the statement up"},
     {{"23"}, "the client's data violates the schema: check what has changed in either"},
     {{"22003", "22001"}, "a value has outgrown its column or type: widen that"},
     {{"22"},
@@ -184,7 +194,10 @@ static const char *select_failure(const struct facts *s, const struct error_coun
 
     if (!is_from(x, "statement") || is_of_limit(x) || is_consequence(s, x) ||
         (is_conflict && calls == 0) ||
-        x->recent * 100 < calls * (is_conflict ? CONFLICT_BURST_PERCENT : BURST_PERCENT))
+        x->recent * 100 < calls * (is_conflict ? CONFLICT_BURST_PERCENT
+                                   : strncmp(x->of.sqlstate, "23", 2) == 0
+                                       ? CONSTRAINT_BURST_PERCENT
+                                       : BURST_PERCENT))
         return NULL;
     return arena_printf(s->a, "%s %u %u", x->of.sqlstate, x->of.role_oid, x->of.database_oid);
 }
@@ -314,8 +327,9 @@ static bool describe_job(const struct facts *s, const struct burst *b, struct fi
     const struct error_cause *x = &b->largest->count.of;
 
     out->node = b->largest->node;
-    out->what = arena_printf(s->a, "job %s keeps retrying a step that fails with %s: %s", x->object,
-                             x->sqlstate, x->cause);
+    out->what =
+        arena_printf(s->a, "job %s has had %" PRIu64 " errors %s in the last two minutes: %s",
+                     x->object, b->sum, x->sqlstate, x->cause);
     out->advice = advise(
         s, x,
         arena_printf(s->a,
@@ -324,7 +338,7 @@ static bool describe_job(const struct facts *s, const struct burst *b, struct fi
     return b->sum >= BURST_ERRORS;
 }
 
-size_t doctor_finds_retrying_jobs(const struct facts *s, struct finding *out)
+size_t doctor_finds_job_errors(const struct facts *s, struct finding *out)
 {
     return find_bursts(s, select_job, describe_job, out);
 }

@@ -98,6 +98,7 @@ static const struct rule {
     {"library-mismatch", "warning", .of_node = doctor_has_other_libraries},
     {"index-outdated", "warning", .of_index = doctor_needs_rebuild},
     {"version-mismatch", "warning", .of_node = doctor_is_of_another_version},
+    {"file-missing", "error", .of_workload = doctor_finds_missing_files},
     {"node-outlier", "warning", .of_workload = doctor_finds_outliers},
     {"slow-link", "warning", .of_workload = doctor_finds_slow_links},
     {"link-breaks", "warning", .of_workload = doctor_finds_broken_links},
@@ -106,7 +107,7 @@ static const struct rule {
     {"credential-expires", "warning", .of_workload = doctor_finds_expiring_credentials},
     {"login-refused", "warning", .of_workload = doctor_finds_refused_logins},
     {"sessions-ended", "warning", .of_workload = doctor_finds_ended_sessions},
-    {"job-retrying", "warning", .of_workload = doctor_finds_retrying_jobs},
+    {"job-errors", "warning", .of_workload = doctor_finds_job_errors},
     {"connections-full", "warning", .of_workload = doctor_finds_full_nodes},
     {"backup-vanished", "warning", .of_workload = doctor_finds_vanished_backups},
     {"sequence-near-end", "warning", .of_workload = doctor_finds_ending_sequences},
@@ -118,6 +119,7 @@ static const struct rule {
     {"plan-regressed", "warning", .of_workload = doctor_finds_worse_plans},
     {"full-scans", "warning", .of_workload = doctor_finds_full_scans},
     {"slow-statements", "warning", .of_workload = doctor_finds_slow_statements},
+    {"busy-statement", "note", .of_workload = doctor_finds_busy_statements},
     {"cpu-saturated", "note", .of_node = doctor_is_saturated},
     {"worker-stalled", "note", .of_node = doctor_stood_still},
     {"node-drained", "note", .of_node = doctor_is_drained},
@@ -424,9 +426,9 @@ struct rule_name doctor_rule(size_t rule)
     if (r == NULL)
         return (struct rule_name){0};
     return (struct rule_name){r->name, r->severity,
-                              r->of_workload != NULL             ? "workload"
-                              : strcmp(r->severity, "note") == 0 ? "notes"
-                                                                 : "findings"};
+                              strcmp(r->severity, "note") == 0 ? "notes"
+                              : r->of_workload != NULL         ? "workload"
+                                                               : "findings"};
 }
 
 status doctor_examine(const struct control_plane *p, struct arena *a,

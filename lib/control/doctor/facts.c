@@ -166,6 +166,7 @@ static void ask_about_loads(struct facts *s)
     bool            has_hot_key = false;
 
     q.hot_ranges = BUSY_RANGES_ASKED;
+    q.check_files = true;
     s->surveys = survey_nodes(s->plane, s->a, &q, &s->survey_count);
     s->busy_ranges = hot_ranges_merge(s->a, s->surveys, s->survey_count, &s->busy_range_count);
     for (size_t i = 0; i < s->busy_range_count; i++)

@@ -215,7 +215,8 @@ bool doctor_is_mislabelled(const struct facts *s, const struct cluster_node *n, 
                 ? "no locality puts them in different regions"
                 : arena_printf(s->a, "both claim to be in %.*s", (int)region.size, region.data));
         out->advice = "see " COMMAND(
-            "linera-admin node latency") "; check the network between them, or restart the node "
+            "linera-admin node latency") "; check the network between them for delays and "
+                                         "congestion, or, if they are far apart, restart the node "
                                          "with the right --locality";
         return true;
     }

@@ -14,7 +14,8 @@ static const struct {
                         "check that disk (iostat -x, the kernel log)"},
     [INDICATOR_ROUND_TRIP] =
         {"has a slower network than the others: a round trip to its nearest peer takes",
-         "check its network interface and its switch; if it is far away, restart it with the right "
+         "check the bandwidth and the errors of its network interface and its switch; if it is far "
+         "away, restart it with the right "
          "--locality"},
     [INDICATOR_LOSS] = {"loses packets, or its network stalls: its pings are late in",
                         "check its network interface and its switch (ip -s link, ss -ti)"},

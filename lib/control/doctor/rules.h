@@ -119,18 +119,24 @@ workload_rule doctor_finds_missing_retries, doctor_finds_worse_plans, doctor_fin
 const struct statement_info *doctor_history_of(const struct facts *s, uint64_t id);
 /* The shape of a statement that a finding has named in `text_of`. */
 const char                  *doctor_statement_text(const struct facts *s, uint64_t id);
+/* Of such a statement: "Seq Scan on t"; NULL: its plan has none, or is not known. */
+const char                  *doctor_full_scan_of(const struct facts *s, uint64_t id);
 const char                  *doctor_duration(const struct facts *s, double us);
+
+/* stores.c */
+workload_rule doctor_finds_missing_files;
 
 /* errors.c */
 workload_rule doctor_finds_error_bursts, doctor_finds_refused_logins, doctor_finds_ended_sessions,
-    doctor_finds_retrying_jobs, doctor_finds_reached_limits, doctor_finds_broken_links;
+    doctor_finds_job_errors, doctor_finds_reached_limits, doctor_finds_broken_links;
 const char *doctor_client_text(const struct facts *s, const char *role, const char *application);
 
 /* waits.c */
-workload_rule doctor_finds_slow_statements, doctor_finds_connection_churn;
-node_rule     doctor_is_saturated;
+workload_rule doctor_finds_slow_statements, doctor_finds_busy_statements,
+    doctor_finds_connection_churn;
+node_rule doctor_is_saturated;
 /* Extend the finding by the largest part of the job's time, if that is known. */
-void          doctor_add_job_waits(const struct facts *s, uint64_t job, struct finding *out);
+void      doctor_add_job_waits(const struct facts *s, uint64_t job, struct finding *out);
 
 /* replication.c */
 workload_rule doctor_finds_replication_lag;

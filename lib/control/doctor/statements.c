@@ -43,6 +43,16 @@ const char *doctor_statement_text(const struct facts *s, uint64_t id)
     return details != NULL ? doctor_shape_of(s, details->text) : "(unknown)";
 }
 
+const char *doctor_full_scan_of(const struct facts *s, uint64_t id)
+{
+    const struct statement_info *details = details_of(s, id);
+    const char                  *start =
+        details != NULL && details->plan != NULL ? strstr(details->plan, "Seq Scan on ") : NULL;
+    const char *end = start != NULL ? strstr(start, "  (cost=") : NULL;
+
+    return end != NULL ? arena_cstr(s->a, slice_make(start, (size_t)(end - start))) : NULL;
+}
+
 const char *doctor_duration(const struct facts *s, double us)
 {
     SCOPED(buf) struct buf text = {.heap = arena_heap(s->a)};
@@ -349,12 +359,13 @@ void facts_ask_histories(struct facts *s)
  * statements whose texts are needed. */
 void facts_name_statements(struct facts *s)
 {
-    static workload_rule *const rules[] = {doctor_finds_error_bursts, doctor_finds_reached_limits,
-                                           doctor_finds_missing_retries, doctor_finds_worse_plans,
-                                           doctor_finds_full_scans};
-    struct history_query        none = {INT64_MAX, STATEMENT_FINE_US, .is_summed = true};
-    uint64_t                    ids[ARRAY_LEN(rules) * WORKLOAD_SHOWN];
-    struct activity_query       q = {.statements = true, .statement_ids = ids, .history = &none};
+    static workload_rule *const rules[] = {
+        doctor_finds_error_bursts,   doctor_finds_reached_limits, doctor_finds_missing_retries,
+        doctor_finds_worse_plans,    doctor_finds_full_scans,     doctor_finds_slow_statements,
+        doctor_finds_busy_statements};
+    struct history_query  none = {INT64_MAX, STATEMENT_FINE_US, .is_summed = true};
+    uint64_t              ids[ARRAY_LEN(rules) * WORKLOAD_SHOWN];
+    struct activity_query q = {.statements = true, .statement_ids = ids, .history = &none};
 
     for (size_t i = 0; i < ARRAY_LEN(rules); i++) {
         struct finding found[WORKLOAD_SHOWN];

@@ -135,3 +135,25 @@ bool doctor_is_not_encrypted(const struct facts *s, const struct cluster_node *n
                                n->id);
     return s->is_plain[n - s->nodes] && s->encrypted_count > 0;
 }
+
+size_t doctor_finds_missing_files(const struct facts *s, struct finding *out)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < s->survey_count && count < WORKLOAD_SHOWN; i++) {
+        const struct node_survey *x = &s->surveys[i];
+
+        if (x->answer != NULL && x->answer->missing_file[0] != '\0')
+            out[count++] = (struct finding){
+                .node = x->node_id,
+                .what = arena_printf(s->a,
+                                     "a file of the store of node %" PRIu64
+                                     " has been deleted (%s), so the store will not open again",
+                                     x->node_id, x->answer->missing_file),
+                .advice = s->node_count > 1
+                              ? "find what deletes files there, and replace the node"
+                              : "keep the node running and take a backup, which works if the file "
+                                "is still open; then find what deletes files there"};
+    }
+    return count;
+}

@@ -15,6 +15,8 @@ enum {
     SLOWER_US = 2 * MS,
     SATURATED_PERCENT = 90,
     SATURATED_FACTOR = 2, /* every wait is longer on a busy machine */
+    BUSY_CALL_US = 40 * MS,
+    MANY_ROWS = 1000,
     CHURN_PER_SECOND = 20,
     SYNC_SHARE = 4, /* a commit takes about two syncs, and waits for those in progress */
 };
@@ -25,7 +27,7 @@ static const struct wait_class {
     const char *doing, *advice;
 } classes[] = {
     {"cpu", 1000 * MS, "computing",
-     "read its plan: it may process far more rows than it returns, or lack an index or statistics"},
+     "read its plan: it may process far more rows than it returns, or lack statistics"},
     {"plan", 100 * MS, "being parsed and planned", "prepare it once, or make it smaller"},
     {"lock", 250 * MS, "waiting for locks:",
      "make the transactions that hold the lock shorter; linera-admin locks shows them"},
@@ -223,6 +225,19 @@ static bool is_slow(const struct facts *s, const struct timed *t, double factor)
            mean_us(t, t->class_us) >= factor * (double)t->class->slow_us;
 }
 
+/* It keeps half a session busy, and is either slowish or most of all the work. That may be intended. */
+static bool is_busy(const struct facts *s, const struct timed *t, double factor)
+{
+    uint64_t all_us = 0;
+
+    if (t->class == NULL || t->class->slow_us == 0 || 2 * t->class_us < s->waits_us ||
+        is_slow(s, t, factor))
+        return false;
+    for (size_t i = 0; i < s->causes.time_count; i++)
+        all_us += s->causes.times[i].us;
+    return mean_us(t, t->class_us) >= factor * BUSY_CALL_US || 2 * t->class_us >= all_us;
+}
+
 /* A session that blocks others on that object now. */
 static const char *name_holder(const struct facts *s, const char *object, struct finding *out)
 {
@@ -250,15 +265,45 @@ static const char *name_holder(const struct facts *s, const char *object, struct
     return "";
 }
 
+/* What else explains a statement's computing. */
+static const char *work_text(const struct facts *s, const struct timed *t, struct finding *out)
+{
+    const struct statement_info *history = doctor_history_of(s, t->largest->statement);
+    struct statement_sample      recent =
+        history != NULL ? statement_past_total(&history->past) : (struct statement_sample){0};
+    const char *scan = doctor_full_scan_of(s, t->largest->statement), *text = "";
+
+    if (t->calls >= REPEATED_CALLS && mean_us(t, t->us) < BUSY_CALL_US) {
+        text = arena_printf(s->a, ", %.0f times a second", t->calls * 1e6 / (double)s->waits_us);
+        out->advice = "run it less often: look for a loop in the client that one statement could "
+                      "replace, or for polling and retries without a pause";
+    }
+    if (scan != NULL) {
+        text = arena_printf(s->a, "%s, with a %s", text, scan);
+        out->advice = "add an index, or write the condition so that it can use one: a cast or a "
+                      "function around a column prevents that";
+    }
+    if (recent.calls > 0 && recent.rows >= MANY_ROWS * recent.calls) {
+        text =
+            arena_printf(s->a, "%s, for %" PRIu64 " rows a call", text, recent.rows / recent.calls);
+        out->advice = "have it return or change fewer rows at once: add a LIMIT or a condition, or "
+                      "work in batches";
+    }
+    return text;
+}
+
 static struct finding describe(const struct facts *s, const struct timed *t)
 {
     const struct time_fact      *x = t->largest;
     const struct statement_info *history = doctor_history_of(s, x->statement);
     struct finding               f = {.node = x->node,
                                       .statement = history != NULL && history->calls > 0 ? x->statement : 0,
+                                      .text_of = x->statement,
                                       .advice = t->class->advice};
-    const char *holder = t->class == class_of("lock") ? name_holder(s, x->culprit, &f) : "";
-    const char *cause = arena_printf(s->a, "%s%s", cause_text(s, x), holder);
+    const char *details = t->class == class_of("lock")  ? name_holder(s, x->culprit, &f)
+                          : t->class == class_of("cpu") ? work_text(s, t, &f)
+                                                        : "";
+    const char *cause = arena_printf(s->a, "%s%s", cause_text(s, x), details);
     const char *took = t->calls < 1
                            ? "has not finished"
                            : arena_printf(s->a, "takes %s", doctor_duration(s, mean_us(t, t->us)));
@@ -295,7 +340,9 @@ static bool has_same_cause(const struct timed *a, const struct timed *b)
            strcmp(a->largest->culprit, b->largest->culprit) == 0;
 }
 
-size_t doctor_finds_slow_statements(const struct facts *s, struct finding *out)
+static size_t find_statements(const struct facts *s,
+                              bool is_reported(const struct facts *, const struct timed *, double),
+                              struct finding *out)
 {
     struct timed slow[WORKLOAD_SHOWN];
     double       factor = is_any_saturated(s) ? SATURATED_FACTOR : 1;
@@ -308,7 +355,7 @@ size_t doctor_finds_slow_statements(const struct facts *s, struct finding *out)
         if (!is_first_of_statement(s, &s->causes.times[i]))
             continue;
         t = time_statement(s, &s->causes.times[i]);
-        if (!is_slow(s, &t, factor))
+        if (!is_reported(s, &t, factor))
             continue;
         while (at < count && !has_same_cause(&slow[at], &t))
             at++;
@@ -320,6 +367,16 @@ size_t doctor_finds_slow_statements(const struct facts *s, struct finding *out)
     for (size_t i = 0; i < count; i++)
         out[i] = describe(s, &slow[i]);
     return count;
+}
+
+size_t doctor_finds_slow_statements(const struct facts *s, struct finding *out)
+{
+    return find_statements(s, is_slow, out);
+}
+
+size_t doctor_finds_busy_statements(const struct facts *s, struct finding *out)
+{
+    return find_statements(s, is_busy, out);
 }
 
 /* ---- work that is no statement ---- */

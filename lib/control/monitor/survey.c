@@ -125,6 +125,15 @@ static uint64_t count_damage(const struct control_plane *p)
     return stats.damage;
 }
 
+static char *find_missing_file(const struct control_plane *p, struct arena *a)
+{
+    status st = engine_check_files(p->engine);
+    char  *text = arena_strdup(a, status_code(st) == ST_CORRUPT ? status_message(st) : "");
+
+    st_clear(st);
+    return text;
+}
+
 static void describe_backup_prefixes(const struct backups *b, struct arena *a, Survey__Answer *m)
 {
     const struct objstore_access *access = backups_access(b);
@@ -170,6 +179,8 @@ static Survey__Answer *describe(const struct control_plane *p, struct arena *a,
     if (p->backups != NULL)
         describe_backup_prefixes(p->backups, a, m);
     m->damage = count_damage(p);
+    if (q->check_files)
+        m->missing_file = find_missing_file(p, a);
     m->boot = env_boot_hash(p->env);
     describe_process(p, m);
     if (q->hot_ranges > 0 && p->placement != NULL)

@@ -663,22 +663,26 @@ out:
 }
 
 /* A missing table means data loss, which the manifest alone cannot detect (manifest.h). */
-static status check_tables(struct lsm *l)
+static status check_tables(struct engine *e)
 {
-    const struct version *v = l->set.current;
+    struct lsm     *l = CONTAINER_OF(e, struct lsm, base);
+    struct version *v = version_ref(l->set.current);
+    status          st = STATUS_OK;
 
     for (unsigned level = 0; level < LSM_LEVELS; level++) {
-        for (size_t i = 0; i < v->levels[level].count; i++) {
-            char *path = lsm_table_path(l, v->levels[level].tables[i]->meta.number);
-            bool  is_there = env_file_exists(l->base.env, path);
+        for (size_t i = 0; i < v->levels[level].count && st_ok(st); i++) {
+            uint64_t number = v->levels[level].tables[i]->meta.number;
+            char    *path = lsm_table_path(l, number);
 
+            if (!env_file_exists(e->env, path))
+                st = status_new(ST_CORRUPT, "table %" PRIu64 " is gone", number);
             heap_free(path);
-            if (!is_there)
-                return status_new(ST_CORRUPT, "table %" PRIu64 " is gone",
-                                  v->levels[level].tables[i]->meta.number);
+            if (i % 1024 == 1023)
+                env_yield(e->env);
         }
     }
-    return STATUS_OK;
+    version_unref(v);
+    return st;
 }
 
 static struct manifest_options manifest_options_of(struct lsm *l)
@@ -726,7 +730,7 @@ static status recover_base(struct engine *e, struct durable *d, uint64_t *sequen
      * would keep a compaction from dropping that tombstone. */
     gc_map_deinit(&l->set.gc);
     *sequence = MAX(l->set.log_sequence, *sequence);
-    return check_tables(l);
+    return check_tables(&l->base);
 }
 
 static status recover_end(struct engine *e)
@@ -844,6 +848,7 @@ static const struct engine_ops lsm_ops = {
     .review_damage = lsm_review_damage,
     .stats = lsm_stats,
     .register_metrics = lsm_register_metrics,
+    .check_files = check_tables,
     .checkpoint = lsm_checkpoint,
     .erase = lsm_erase,
     .reader_new = lsm_reader_new,
