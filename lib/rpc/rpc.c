@@ -373,6 +373,12 @@ status call_ended(struct rpc *r, enum rpc_method method, status st, uint64_t sta
     return st;
 }
 
+bool rpc_was_refused(status st)
+{
+    return status_code(st) == ST_CONNECTION_REFUSED || status_code(st) == ST_CANNOT_CONNECT_NOW ||
+           status_code(st) == ST_ADMIN_SHUTDOWN;
+}
+
 status rpc_call(struct rpc *r, uint64_t node_id, enum rpc_method method,
                 const ProtobufCMessage *request, uint64_t deadline_us, struct arena *arena,
                 const ProtobufCMessageDescriptor *answer, ProtobufCMessage **out)

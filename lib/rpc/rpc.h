@@ -140,11 +140,15 @@ void rpc_set_address(struct rpc *r, uint64_t node_id, const char *host, uint16_t
 bool rpc_send(struct rpc *r, uint64_t node_id, enum rpc_method method,
               const ProtobufCMessage *message);
 
+/* Whether a call was not served, because the node is unreachable, starting or stopping. */
+bool rpc_was_refused(status st);
+
 /* Make a call and wait for the response, which is unpacked into `arena`. `deadline_us` is an
  * env_mono_us() time, or 0 for none; a distant node (distance.h) gets three more round trips. The
  * handler's status is returned with its code, message, detail and hint. Other errors:
  * - CONNECTION_REFUSED: the call was not sent. There is no connection, and the attempt that was in
  *   progress has failed.
+ * - CANNOT_CONNECT_NOW, ADMIN_SHUTDOWN: the node has no handler yet, or no longer.
  * - OUTCOME_UNKNOWN: the call may or may not have been served. The connection broke, the deadline
  *   passed, or the fiber was cancelled while it was in flight. A node that sends nothing for 5
  *   seconds counts as gone.

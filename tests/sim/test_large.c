@@ -771,13 +771,18 @@ static void lost_gateways(void **state)
 
 static void found_before(void **state)
 {
-    const uint64_t seed = 1435; /* a node is still starting when the faults have ended */
-    struct world   w;
+    static const uint64_t failed[] = {
+        9,    /* a request reaches a leader that has no handler yet */
+        1435, /* a node is still starting when the faults have ended */
+    };
+    struct world w;
 
     (void)state;
-    run_seed(seed, BULK_BUG_NONE, &w);
-    if (w.wrong != NULL)
-        fail_seed(seed, "%s", w.wrong);
+    for (size_t i = 0; i < ARRAY_LEN(failed); i++) {
+        run_seed(failed[i], BULK_BUG_NONE, &w);
+        if (w.wrong != NULL)
+            fail_seed(failed[i], "%s", w.wrong);
+    }
 }
 
 static bool is_noticed(uint64_t seed, uint32_t bug)
@@ -807,7 +812,7 @@ int main(void)
         T("large transactions are atomic and leave nothing behind", seeds),
         T("others finish for a gateway that is lost while it applies, encrypted or not",
           lost_gateways),
-        T("a seed that once failed passes", found_before),
+        T("seeds that once failed pass", found_before),
         T("planted bugs are noticed", planted),
     };
 

@@ -229,15 +229,7 @@ status ask_node(struct kv *kv, struct kv_txn *t, struct ask *q, uint64_t node, u
 /* Whether the request was not served, or may be served again. */
 static bool may_repeat(const struct ask *q, status st)
 {
-    switch (status_code(st)) {
-    case ST_CONNECTION_REFUSED:
-    case ST_ADMIN_SHUTDOWN:
-        return true;
-    case ST_OUTCOME_UNKNOWN:
-        return !q->once;
-    default:
-        return false;
-    }
+    return rpc_was_refused(st) || (status_code(st) == ST_OUTCOME_UNKNOWN && !q->once);
 }
 
 /* Probes the node only when the retry timeout has expired. */

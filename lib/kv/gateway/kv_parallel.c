@@ -239,7 +239,7 @@ static status stage_elsewhere(struct stage_call *s)
     status               st = ask_node(s->k->kv, s->k->t, &s->ask, s->node, STAGE_US);
 
     writes->result = STAGE_MOVED;
-    if (status_code(st) == ST_CONNECTION_REFUSED || status_code(st) == ST_ADMIN_SHUTDOWN) {
+    if (rpc_was_refused(st)) {
         st_clear(st);
         return STATUS_OK;
     }

@@ -61,7 +61,7 @@ status leaseholder_call(struct kv *kv, const struct leaseholder_call *call, stru
         st = call_once(&t, call, a, answer);
         if (st_ok(st))
             return STATUS_OK;
-        if (status_code(st) == ST_SERIALIZATION || status_code(st) == ST_CANNOT_CONNECT_NOW) {
+        if (status_code(st) == ST_SERIALIZATION) {
             st_clear(st);
             st = status_new(ST_CONNECTION_REFUSED, "the request was not served");
         }

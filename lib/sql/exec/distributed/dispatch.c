@@ -317,9 +317,7 @@ static status run_inline(struct dispatch *d, struct task *p)
  * node has run the task, a retry there would fail in the same way. */
 static void take_failure(const struct dispatch *d, struct task *p, status st)
 {
-    enum status_code code = status_code(st);
-
-    if (code == ST_CONNECTION_REFUSED || code == ST_OUTCOME_UNKNOWN || code == ST_ADMIN_SHUTDOWN) {
+    if (rpc_was_refused(st) || status_code(st) == ST_OUTCOME_UNKNOWN) {
         report_of(d, p->node)->has_failed = true;
         kv_forget_place(d->kv, p->span.start);
     } else {
