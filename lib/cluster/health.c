@@ -171,8 +171,9 @@ void health_note_timer(struct health *h, const struct cluster *c, const struct r
                        health_compare(c, cluster_self(c), &h->shown, &usual) != INDICATOR_COUNT,
                    now_us);
     if (h->state.is_outlier && !h->shown.is_outlier)
-        log_warn(env_log(h->env), "this node is much slower than the others, and gives up its "
-                                  "leases; see \"linera-admin doctor\"");
+        log_warn(env_log(h->env),
+                 "this node is much slower than the others, and gives up the "
+                 "leases that no pin or zone rule keeps here; see \"linera-admin doctor\"");
     else if (!h->state.is_outlier && h->shown.is_outlier)
         log_info(env_log(h->env), "this node takes leases again");
     h->shown.is_outlier = h->state.is_outlier;

@@ -380,7 +380,7 @@ static bool rescue_lease(const struct allocator_input *in, struct allocator_deci
     else if (is_disk_full(holder) && !is_disk_full(next))
         reason = "the leaseholder's disk is full";
     else if (holder->outlier && !next->outlier && !is_disk_full(next) &&
-             in->policy.pinned != holder->id && !in->is_manual &&
+             in->policy.pinned != holder->id &&
              zone_lease_rank(in, next) <= zone_lease_rank(in, holder))
         reason = "the leaseholder is much slower than the other nodes";
     else

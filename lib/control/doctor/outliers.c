@@ -15,8 +15,7 @@ static const struct {
     [INDICATOR_ROUND_TRIP] =
         {"has a slower network than the others: a round trip to its nearest peer takes",
          "check the bandwidth and the errors of its network interface and its switch; if it is far "
-         "away, restart it with the right "
-         "--locality"},
+         "away, restart it with the right --locality"},
     [INDICATOR_LOSS] = {"loses packets, or its network stalls: its pings are late in",
                         "check its network interface and its switch (ip -s link, ss -ti)"},
 };
@@ -52,7 +51,9 @@ size_t doctor_finds_outliers(const struct facts *s, struct finding *out)
                 arena_printf(s->a, "node %" PRIu64 " %s %s, against %s at the other nodes%s", n->id,
                              texts[i].figure, value_text(s, i, n->load.health.indicators[i]),
                              value_text(s, i, usual),
-                             n->load.health.is_outlier ? "; it has given up its leases" : ""),
+                             n->load.health.is_outlier
+                                 ? "; it keeps only leases that a pin or a zone rule demands"
+                                 : ""),
             .advice = texts[i].advice};
     }
     return count;

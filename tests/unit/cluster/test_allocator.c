@@ -155,7 +155,9 @@ static void leaves_outlier(void **state)
     scenario_init(&s, 3, "123");
     s.nodes[0].outlier = s.nodes[2].outlier = true;
     s.nodes[1].leases = 9;
+    s.in.is_manual = true;
     expect(&s, ALLOCATOR_MOVE_LEASE, 1, 2);
+    s.in.is_manual = false;
     s.in.leaseholder = 2;
     s.nodes[0].leases = s.nodes[2].leases = 0;
     expect(&s, ALLOCATOR_NOTHING, 0, 0);
