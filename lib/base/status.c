@@ -15,7 +15,7 @@ struct status_object {
     const char          *holder;
     bool                 is_static;
     char                 sqlstate[6]; /* empty: use the code's SQLSTATE */
-    const char          *message;
+    const char          *message, *format;
     struct status_fields fields;
     void                *evidence;
     size_t               evidence_size;
@@ -101,6 +101,7 @@ PRINTF(2, 0) status status_vnew(enum status_code code, const char *fmt, va_list 
     ASSERT(code < STATUS_CODE_COUNT); /* SUCCESS: notices that report no trouble are statuses too */
     st->code = code;
     st->message = text_vprintf(fmt, args);
+    st->format = fmt;
     return st;
 }
 
@@ -281,6 +282,7 @@ status status_copy(status st)
     field_copy(&copy->fields.hint, st->fields.hint);
     field_copy(&copy->fields.context, st->fields.context);
     field_copy(&copy->fields.routine, st->fields.routine);
+    copy->format = st->format;
     copy->cause = st->cause;
     copy->budget = st->budget;
     field_copy(&copy->holder, st->holder);
@@ -305,6 +307,11 @@ const char *status_sqlstate(status st)
 {
     return has_fields(st) && st->sqlstate[0] != '\0' ? st->sqlstate
                                                      : codes[status_code(st)].sqlstate;
+}
+
+const char *status_format(status st)
+{
+    return has_fields(st) ? st->format : status_message(st);
 }
 
 const char *status_message(status st)

@@ -266,6 +266,8 @@ enum status_code            status_code(status st); /* ST_SUCCESS for STATUS_OK 
 const char                 *status_sqlstate(status st);
 const char                 *status_message(status st); /* lives as long as `st` */
 const struct status_fields *status_fields(status st);
+/* The literal that status_new() got, which has no user data. RPC does not carry it. */
+const char                 *status_format(status st);
 /* The code for a five-letter SQLSTATE; ST_INTERNAL when none has it. */
 enum status_code            status_code_from_sqlstate(const char *sqlstate);
 const char                 *status_code_name(enum status_code code);

@@ -30,6 +30,7 @@ follow() { eval "$(found "$1" .command | sed "$2")"; }
     grow() { ! tenant acme -c 'insert into t select md5(random()::text) from generate_series(1, 5000)' 2>/dev/null; }
     until_true 60 grow
     says limit-reached '^the disk quota of tenant acme \(.* of 1 MiB used\) has refused 1 statement of role acme \(application shop\)'
+    linera-admin settings set range.replicas 1
     [ "$(json '[.findings[].rule, .workload[].rule]' doctor)" = '["limit-reached"]' ]
     [ "$(q "select budget, object from linera_catalog.errors")" = 'linera.max_disk|acme' ]
     linera-admin doctor
@@ -61,19 +62,46 @@ follow() { eval "$(found "$1" .command | sed "$2")"; }
 
 @test "a cause names the constraint or the table, but no value; a role sees only its own" {
     q "create role app login; create role other login; create table t (k int primary key); insert into t values (1234567); grant all on t to app;
-       create function f(v text) returns int language plpgsql as 'begin raise using message = v, errcode = 23505; end'"
+       create function f(v text) returns int language plpgsql as 'begin raise using message = v, errcode = 23505; end';
+       create function g() returns int language plpgsql as 'begin execute ''select from t where k = secret'' || 1; end'"
     repeat app 10 'insert into t values (1234567) /* %g */'
     for statement in "select 'secret%g'::text::regclass" "select 'secret%g'::text::int" "select f('secret%g')" "select 'a' secret 'b%g'" \
-        "select current_setting('secret\" %g')" "set work_mem = 'secret%g'" 'select %g from gone'; do
+        "select current_setting('secret\" %g')" "set work_mem = 'secret%g'" 'select %g from gone' 'select g(), %g' "select current_setting('e\" secret %g')" \
+        "select 'secret%g'::text::regoper" 'select chr(12345670 + %g)' 'select currval(1234567%g::oid::regclass)' 'select t.lost, %g from t' \
+        'select k = %g::text from t'; do
         repeat app 1 "$statement"
     done
-    says error-burst '^role app got 11 errors 23505 \(duplicate key value violates unique constraint "t_pkey"\)'
+    says error-burst '^role app got 11 errors 23505 \(10 of them: duplicate key value violates unique constraint "t_pkey"\)'
     { linera-admin errors -F json; q 'table linera_catalog.errors'; } >seen
     grep -q 'relation "gone" does not exist' seen
+    grep -q 'column t.lost does not exist' seen
+    grep -q 'operator does not exist: integer = text' seen
     grep -q 'in PL/pgSQL function f(text) line 1' seen
     refute grep 'secret\|1234567' seen
-    [ "$(as app -c 'select sum(total) from linera_catalog.errors')" = 17 ]
+    [ "$(as app -c 'select sum(total) from linera_catalog.errors')" = 24 ]
     [ "$(as other -c 'select count(*) from linera_catalog.errors')" = 0 ]
+}
+
+@test "a burst is counted over all applications" {
+    q 'create table t (k int primary key); insert into t values (1)'
+    for n in $(seq 25); do echo "set application_name = 'web-$n'; insert into t values (1); insert into t values (1);"; done | as postgres 2>/dev/null
+    says error-burst '^role postgres got 50 errors 23505 \(duplicate.*; the statement: insert into t'
+}
+
+@test "the doctor names only the session that blocks the slow statement" {
+    local guilty
+    for lock in 11 12; do
+        { echo "select pg_advisory_lock($lock) as holder$lock;" && until has_exited "$NODE_PID"; do sleep 0.5; done; } 3>&- | as postgres >/dev/null 2>&1 3>&- &
+    done
+    await_answer "select count(*) from pg_locks where locktype = 'advisory' and granted" 2
+    guilty=$(q "select pid from pg_locks where locktype = 'advisory' and objid = 12")
+    keep_running 1 'select pg_advisory_lock(11) as standby'
+    await_answer 'select count(*) from pg_locks where not granted' 1
+    keep_running 3 'select pg_advisory_xact_lock(12) as worker'
+    soon_says slow-statements "which session $guilty .*as worker"
+    q "select pg_terminate_backend($guilty)"
+    await_answer "select count(*) from pg_stat_activity where pid = $guilty" 0
+    refute says slow-statements 'holder11.*as worker'
 }
 
 @test "the doctor names the trigger, the lock and the client that statements wait for" {

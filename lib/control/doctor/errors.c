@@ -25,6 +25,7 @@ struct burst {
     const struct error_fact *largest;
     const char              *key;
     uint64_t                 sum, parts;
+    uint64_t                 same_cause, same_statement; /* the errors that share the largest's */
 };
 
 /* Returns the key of the error's burst; NULL: it belongs to none. */
@@ -61,6 +62,10 @@ static size_t find_bursts(const struct facts *s, select_fn *select, describe_fn 
         }
         b->sum += x->count.recent;
         b->parts++;
+        if (strcmp(x->count.of.cause, b->largest->count.of.cause) == 0)
+            b->same_cause += x->count.recent;
+        if (x->count.of.statement == b->largest->count.of.statement)
+            b->same_statement += x->count.recent;
     }
     hmap_deinit(&by_key);
     sort_stable(arena_heap(s->a), all, count, sizeof *all, compare_bursts, NULL);
@@ -112,9 +117,10 @@ static const char *name_statement(const struct facts *s, const struct burst *b, 
     out->statement = history != NULL && history->calls > 0 ? id : 0;
     if (id == 0)
         return "";
-    return b->parts == 1 ? arena_printf(s->a, "; the statement: %s", doctor_statement_text(s, id))
-                         : arena_printf(s->a, "; the most frequent of %" PRIu64 " statements: %s",
-                                        b->parts, doctor_statement_text(s, id));
+    return b->same_statement == b->sum
+               ? arena_printf(s->a, "; the statement: %s", doctor_statement_text(s, id))
+               : arena_printf(s->a, "; the statement of %" PRIu64 " of them: %s", b->same_statement,
+                              doctor_statement_text(s, id));
 }
 
 /* ---- statements ---- */
@@ -174,30 +180,42 @@ static const char *usual_cause(const char *sqlstate)
 /* A few errors 25P02 normally follow each other error of that role. */
 static bool is_consequence(const struct facts *s, const struct error_count *x)
 {
-    uint64_t others = 0;
+    uint64_t own = 0, others = 0;
 
     if (strcmp(x->of.sqlstate, "25P02") != 0)
         return false;
     for (const struct error_fact *y = s->causes.errors;
          y < s->causes.errors + s->causes.error_count; y++)
-        if (y->count.of.role_oid == x->of.role_oid && strcmp(y->count.of.sqlstate, "25P02") != 0)
-            others += y->count.recent;
-    return x->recent <= CONSEQUENCES * others;
+        if (y->count.of.role_oid == x->of.role_oid)
+            *(strcmp(y->count.of.sqlstate, "25P02") == 0 ? &own : &others) += y->count.recent;
+    return own <= CONSEQUENCES * others;
+}
+
+/* Whether enough calls of its statement fail with that SQLSTATE, in whichever application. */
+static bool is_frequent(const struct facts *s, const struct error_count *x)
+{
+    const struct statement_info *history = doctor_history_of(s, x->of.statement);
+    uint64_t calls = history != NULL ? statement_past_total(&history->past).calls : 0, failed = 0;
+    bool     is_conflict = strcmp(x->of.sqlstate, "40001") == 0;
+    uint64_t percent = is_conflict                             ? CONFLICT_BURST_PERCENT
+                       : strncmp(x->of.sqlstate, "23", 2) == 0 ? CONSTRAINT_BURST_PERCENT
+                                                               : BURST_PERCENT;
+
+    if (calls == 0)
+        return !is_conflict;
+    for (const struct error_fact *y = s->causes.errors;
+         y < s->causes.errors + s->causes.error_count && y->count.recent > 0 &&
+         failed * 100 < calls * percent;
+         y++)
+        if (y->count.of.statement == x->of.statement &&
+            strcmp(y->count.of.sqlstate, x->of.sqlstate) == 0)
+            failed += y->count.recent;
+    return failed * 100 >= calls * percent;
 }
 
 static const char *select_failure(const struct facts *s, const struct error_count *x)
 {
-    const struct statement_info *history =
-        is_from(x, "statement") ? doctor_history_of(s, x->of.statement) : NULL;
-    uint64_t calls = history != NULL ? statement_past_total(&history->past).calls : 0;
-    bool     is_conflict = strcmp(x->of.sqlstate, "40001") == 0;
-
-    if (!is_from(x, "statement") || is_of_limit(x) || is_consequence(s, x) ||
-        (is_conflict && calls == 0) ||
-        x->recent * 100 < calls * (is_conflict ? CONFLICT_BURST_PERCENT
-                                   : strncmp(x->of.sqlstate, "23", 2) == 0
-                                       ? CONSTRAINT_BURST_PERCENT
-                                       : BURST_PERCENT))
+    if (!is_from(x, "statement") || is_of_limit(x) || is_consequence(s, x) || !is_frequent(s, x))
         return NULL;
     return arena_printf(s->a, "%s %u %u", x->of.sqlstate, x->of.role_oid, x->of.database_oid);
 }
@@ -205,10 +223,13 @@ static const char *select_failure(const struct facts *s, const struct error_coun
 static bool describe_failures(const struct facts *s, const struct burst *b, struct finding *out)
 {
     const struct error_cause *x = &b->largest->count.of;
+    const char               *cause = b->same_cause == b->sum ? x->cause
+                                                              : arena_printf(s->a, "%" PRIu64 " of them: %s",
+                                                                             b->same_cause, x->cause);
 
     out->what = arena_printf(
         s->a, "role %s got %" PRIu64 " errors %s (%s) in database %s in the last two minutes%s",
-        x->role, b->sum, x->sqlstate, x->cause, x->database, name_statement(s, b, out));
+        x->role, b->sum, x->sqlstate, cause, x->database, name_statement(s, b, out));
     out->advice =
         advise(s, x,
                x->statement == 0

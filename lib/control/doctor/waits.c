@@ -138,9 +138,10 @@ bool doctor_is_saturated(const struct facts *s, const struct cluster_node *n, st
 struct timed {
     const struct time_fact *largest;
     const struct wait_class *class; /* of that part */
-    uint64_t us, class_us;
-    double   calls, usual_us; /* `usual_us` is 0 if it is not known */
-    size_t   others;          /* slow statements with the same culprit */
+    const struct waiter *blocker;
+    uint64_t             us, class_us;
+    double               calls, usual_us; /* `usual_us` is 0 if it is not known */
+    size_t               others;          /* slow statements with the same culprit */
 };
 
 static const struct wait_class *class_of(const char *name)
@@ -238,31 +239,38 @@ static bool is_busy(const struct facts *s, const struct timed *t, double factor)
     return mean_us(t, t->class_us) >= factor * BUSY_CALL_US || 2 * t->class_us >= all_us;
 }
 
-/* A session that blocks others on that object now. */
-static const char *name_holder(const struct facts *s, const char *object, struct finding *out)
+static bool is_waiting_in(const struct facts *s, const struct waiter *w, const struct time_fact *x)
+{
+    return w->wait != NULL && w->session != NULL && w->session->database_oid == x->database_oid &&
+           strcmp(lock_object(s->tables, s->a, w->wait->lock), x->culprit) == 0 &&
+           strcmp(doctor_shape_of(s, w->session->query), doctor_shape_of(s, x->text)) == 0;
+}
+
+/* The session that blocks a call of the statement now, directly or not; or NULL. */
+static const struct waiter *find_blocker(const struct facts *s, const struct timed *t)
 {
     const struct waiter *root = NULL;
 
-    for (size_t i = 0; i < s->waiter_count; i++) {
-        const struct waiter *x = &s->waiters[i];
-
-        root = x->depth == 0 ? x : root;
-        if (root == NULL || root->session == NULL || x->wait == NULL ||
-            strcmp(lock_object(s->tables, s->a, x->wait->lock), object) != 0)
-            continue;
-        out->session = root->process_id;
-        if (strncmp(root->session->state, "idle", strlen("idle")) == 0)
-            out->advice = arena_printf(s->a,
-                                       "make that client release its locks, or: " COMMAND(
-                                           "linera-admin session kill %" PRIu32),
-                                       root->process_id);
-        return arena_printf(
-            s->a, ", which session %" PRIu32 " (%s%s%s; %s) holds; its last statement: %s",
-            root->process_id, root->session->user,
-            root->session->application_name[0] != '\0' ? ", " : "", root->session->application_name,
-            root->session->state, doctor_shape_of(s, root->session->query));
+    for (size_t i = 0; i < s->waiter_count && t->class == class_of("lock"); i++) {
+        root = s->waiters[i].depth == 0 ? &s->waiters[i] : root;
+        if (root != NULL && root->session != NULL && is_waiting_in(s, &s->waiters[i], t->largest))
+            return root;
     }
-    return "";
+    return NULL;
+}
+
+static const char *name_blocker(const struct facts *s, const struct waiter *x, struct finding *out)
+{
+    out->session = x->process_id;
+    if (strncmp(x->session->state, "idle", strlen("idle")) == 0)
+        out->advice = arena_printf(s->a,
+                                   "make that client release its locks, or: " COMMAND(
+                                       "linera-admin session kill %" PRIu32),
+                                   x->process_id);
+    return arena_printf(
+        s->a, ", which session %" PRIu32 " (%s%s%s; %s) holds; its last statement: %s",
+        x->process_id, x->session->user, x->session->application_name[0] != '\0' ? ", " : "",
+        x->session->application_name, x->session->state, doctor_shape_of(s, x->session->query));
 }
 
 /* What else explains a statement's computing. */
@@ -300,13 +308,13 @@ static struct finding describe(const struct facts *s, const struct timed *t)
                                       .statement = history != NULL && history->calls > 0 ? x->statement : 0,
                                       .text_of = x->statement,
                                       .advice = t->class->advice};
-    const char *details = t->class == class_of("lock")  ? name_holder(s, x->culprit, &f)
-                          : t->class == class_of("cpu") ? work_text(s, t, &f)
-                                                        : "";
-    const char *cause = arena_printf(s->a, "%s%s", cause_text(s, x), details);
-    const char *took = t->calls < 1
-                           ? "has not finished"
-                           : arena_printf(s->a, "takes %s", doctor_duration(s, mean_us(t, t->us)));
+    const char                  *details = t->blocker != NULL ? name_blocker(s, t->blocker, &f)
+                                           : t->class == class_of("cpu") ? work_text(s, t, &f)
+                                                                         : "";
+    const char                  *cause = arena_printf(s->a, "%s%s", cause_text(s, x), details);
+    const char                  *took = t->calls < 1
+                                            ? "has not finished"
+                                            : arena_printf(s->a, "takes %s", doctor_duration(s, mean_us(t, t->us)));
 
     if (common_sync_us(s, t) != 0) {
         cause = arena_printf(s->a, "waiting for log syncs, which take at least %s on every node",
@@ -336,7 +344,7 @@ static bool is_first_of_statement(const struct facts *s, const struct time_fact 
 /* Statements that only compute have no common cause. */
 static bool has_same_cause(const struct timed *a, const struct timed *b)
 {
-    return a->class == b->class && a->largest->culprit[0] != '\0' &&
+    return a->class == b->class && a->blocker == b->blocker && a->largest->culprit[0] != '\0' &&
            strcmp(a->largest->culprit, b->largest->culprit) == 0;
 }
 
@@ -357,6 +365,7 @@ static size_t find_statements(const struct facts *s,
         t = time_statement(s, &s->causes.times[i]);
         if (!is_reported(s, &t, factor))
             continue;
+        t.blocker = find_blocker(s, &t);
         while (at < count && !has_same_cause(&slow[at], &t))
             at++;
         if (at < count)

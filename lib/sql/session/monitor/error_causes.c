@@ -2,17 +2,26 @@
  * values. */
 #include <strings.h>
 
+#include "base/ascii.h"
 #include "base/budget.h"
 #include "env/error_counts.h"
 #include "sql/parse/fingerprint.h"
 #include "sql/session/session_internal.h"
+#include "sql/types/type.h"
 
 enum { MESSAGE_SIZE_MAX = 1024 };
 
-static bool is_of_class(const char *sqlstate, const char *classes)
+/* What ends a word of a message. */
+static const char SEPARATORS[] = " \"(),.:";
+/* The words of type names that type_by_name() does not know. */
+static const char TYPE_WORDS[] =
+    "smallint integer bigint real double precision boolean character varying with without zone";
+
+/* `prefixes` are separated by spaces. */
+static bool is_of(status st, const char *prefixes)
 {
-    for (; *classes != '\0'; classes += 2 + (classes[2] == ' '))
-        if (strncmp(sqlstate, classes, 2) == 0)
+    for (size_t size; (size = strcspn(prefixes, " ")) > 0; prefixes += size + (prefixes[size] != 0))
+        if (strncmp(status_sqlstate(st), prefixes, size) == 0)
             return true;
     return false;
 }
@@ -23,51 +32,63 @@ static bool is_raised(status st)
     return status_code(st) == ST_RAISE_EXCEPTION || status_code(st) == ST_ASSERT_FAILURE;
 }
 
-/* Outside of quotes, the messages of these classes have only names and numbers. */
-static bool has_fixed_text(status st)
+static bool has_useful_text(status st)
 {
     return !is_raised(st) && status_code(st) != ST_SYNTAX_ERROR &&
-           is_of_class(status_sqlstate(st),
-                       "08 0A 0L 23 25 26 28 2B 2D 34 3B 3D 3F 40 42 44 53 54 55 57");
+           is_of(st, "08 0A 0L 23 25 26 28 2B 2D 34 3B 3D 3F 40 42 44 53 54 55 57");
 }
 
-/* A quoted name may come from a value, as in 'x'::regclass. Then the statement lacks it once its
- * literals are removed. */
-static bool is_known_name(const struct sql_session *s, const char *shapes, slice name)
+/* Casts, functions and EXECUTE turn values into names, as in 'x'::regclass. Errors about
+ * connections, transactions, privileges and resources have such names only in quotes. */
+static bool may_be_value(status st, slice word, bool is_quoted)
 {
-    if (slice_eq(name, slice_cstr(s->user)) || slice_eq(name, slice_cstr(s->database)) ||
-        slice_eq(name, slice_cstr(s->usage->name)))
-        return true;
-    for (; *shapes != '\0'; shapes++)
-        if (strncasecmp(shapes, name.data, name.size) == 0)
+    if (is_quoted || is_of(st, "08 25 28 2D 40 42501 44 53 55P03 57"))
+        return is_quoted;
+    return !is_of(st, "54") || ascii_is_digit(word.data[0]);
+}
+
+static bool has_word(const char *text, slice word)
+{
+    for (const char *at = text; *at != '\0'; at++)
+        if (strncasecmp(at, word.data, word.size) == 0 &&
+            (at == text || !ascii_is_word(word.data[0]) ||
+             !(ascii_is_word(at[-1]) || at[-1] == '$')) &&
+            !(ascii_is_word(word.data[word.size - 1]) && ascii_is_word(at[word.size])))
             return true;
     return false;
 }
 
-/* A value may contain quotes, so everything up to the last quote is left out with it. */
+/* A word that may be a value is kept only if it is known from elsewhere. The statements of routines
+ * do not count, since EXECUTE builds them from values. Each run of other words becomes "...". */
 static void put_without_values(const struct sql_session *s, status st, struct buf *out)
 {
-    SCOPED(buf) struct buf shapes = {.heap = s->heap};
-    const char            *rest = status_message(st), *open;
+    SCOPED(buf) struct buf known = {.heap = s->heap};
+    const char *at = status_message(st), *first = strchr(at, '"'), *last = strrchr(at, '"');
+    size_t      hidden_end = 0; /* in `out`; 0: the last word was kept */
 
-    fingerprint(slice_cstr(s->query_text), sizeof s->query_text, &shapes);
-    if (status_fields(st)->query != NULL)
-        fingerprint(slice_cstr(status_fields(st)->query), shapes.size + MESSAGE_SIZE_MAX, &shapes);
-    while ((open = strchr(rest, '"')) != NULL) {
-        const char *close = strchr(open + 1, '"');
+    fingerprint(slice_cstr(s->query_text), sizeof s->query_text, &known);
+    buf_printf(&known, " %s %s %s %s %s", status_format(st), s->user, s->database, s->usage->name,
+               TYPE_WORDS);
+    while (*at != '\0') {
+        slice word = slice_make(at, strcspn(at, SEPARATORS));
+        bool  is_quoted = first != NULL && at > first && (at < last || first == last);
 
-        /* A name ends a word. Otherwise that quote is part of a value. */
-        if (close == NULL || strchr(" ,.:)", close[1]) == NULL ||
-            !is_known_name(s, buf_cstr(&shapes),
-                           slice_make(open + 1, (size_t)(close - open - 1)))) {
-            buf_printf(out, "%.*s\"...\"%s", (int)(open - rest), rest,
-                       close != NULL ? strrchr(close, '"') + 1 : "");
-            return;
+        if (word.size == 0) {
+            buf_append(out, at++, 1);
+            continue;
         }
-        buf_append(out, rest, (size_t)(close + 1 - rest));
-        rest = close + 1;
+        at += word.size;
+        if (!may_be_value(st, word, is_quoted) || has_word(buf_cstr(&known), word) ||
+            (!is_quoted && type_by_name(word) != NULL)) {
+            buf_append(out, word.data, word.size);
+            hidden_end = 0;
+        } else if (hidden_end == 0) {
+            buf_append_cstr(out, "...");
+            hidden_end = out->size;
+        } else {
+            out->size = hidden_end;
+        }
     }
-    buf_append_cstr(out, rest);
 }
 
 /* Other lines of a context may quote a statement or a row. */
@@ -84,10 +105,9 @@ static void put_cause(const struct sql_session *s, status st, struct buf *out)
 {
     const char *holder, *message = status_message(st);
 
-    if (status_budget(st, &holder) != BUDGET_NONE ||
-        (has_fixed_text(st) && is_of_class(status_sqlstate(st), "23")))
+    if (status_budget(st, &holder) != BUDGET_NONE || (has_useful_text(st) && is_of(st, "23")))
         buf_append_cstr(out, message);
-    else if (has_fixed_text(st) && strlen(message) <= MESSAGE_SIZE_MAX)
+    else if (has_useful_text(st) && strlen(message) <= MESSAGE_SIZE_MAX)
         put_without_values(s, st, out);
     else
         buf_append_cstr(out, sqlstate_meaning(is_raised(st) ? "P0001" : status_sqlstate(st)));
@@ -101,8 +121,10 @@ void session_count_error(struct sql_session *s, const char *source, status st)
 
     put_cause(s, st, &cause);
     x.cause = buf_cstr(&cause);
-    if (has_fixed_text(st) && is_of_class(x.sqlstate, "08 25 28 53 54 55 57"))
+    if (has_useful_text(st) && is_of(st, "08 25 28 53 54 55 57"))
         x.hint = status_fields(st)->hint;
+    else if (is_raised(st))
+        x.hint = "a routine raises this error itself: read its condition";
     x.role = s->user;
     x.database = s->database;
     x.application = settings_get(s->settings, SETTING_APPLICATION_NAME);
