@@ -77,6 +77,7 @@ follow() { eval "$(found "$1" .command | sed "$2")"; }
     grep -q 'column t.lost does not exist' seen
     grep -q 'operator does not exist: integer = text' seen
     grep -q 'in PL/pgSQL function f(text) line 1' seen
+    grep -q 'invalid input syntax for type integer: "..."' seen
     refute grep 'secret\|1234567' seen
     [ "$(as app -c 'select sum(total) from linera_catalog.errors')" = 24 ]
     [ "$(as other -c 'select count(*) from linera_catalog.errors')" = 0 ]
@@ -86,6 +87,29 @@ follow() { eval "$(found "$1" .command | sed "$2")"; }
     q 'create table t (k int primary key); insert into t values (1)'
     for n in $(seq 25); do echo "set application_name = 'web-$n'; insert into t values (1); insert into t values (1);"; done | as postgres 2>/dev/null
     says error-burst '^role postgres got 50 errors 23505 \(duplicate.*; the statement: insert into t'
+}
+
+@test "findings quote the changes since their statement first ran" {
+    q 'create table t (k int primary key); insert into t values (1)'
+    q 'create database other'
+    repeat postgres 30 "select * from t as of system time '$(q 'select now()')' where k = 1 /* %g */"
+    q 'alter table t add v int'
+    psql -X -q "$(url postgres other)" -c 'create table elsewhere ()'
+    linera-admin settings set range.replicas 1
+    repeat postgres 30 "select * from t as of system time '2020-01-01' where k = 1 /* %g */"
+    says error-burst '22023 \(the cluster has no history yet at that time.*; recent changes: the setting range.replicas is 1 \(.* ago\), ALTER TABLE public.t by postgres \([^)]*\)$'
+}
+
+# bats test_tags=release
+@test "a statement that no longer finds rows is noted with the change" {
+    q 'create role app login; create table t (k int primary key); insert into t values (1); grant select on t to app'
+    repeat app 20000 'select * from t where k = 1 /* %g */'
+    q 'alter table t enable row level security'
+    is_noted() {
+        repeat app 20 'select * from t where k = 1 /* %g */' && sleep 2
+        json '.notes[] | select(.rule == "no-rows") | .what' doctor | grep 'no longer finds rows: select .*; recent changes: ALTER TABLE public.t'
+    }
+    until_true 150 is_noted
 }
 
 @test "the doctor names only the session that blocks the slow statement" {

@@ -18,6 +18,7 @@ enum {
     DISCONNECTIONS = 100, /* killing a client program or a node ends all its sessions */
     LIMIT_ERRORS = 3,     /* one statement may simply be too large */
     RETRYING_US = 20 * 1000 * 1000,
+    ONSET_US = 60 * 1000 * 1000, /* from a change to the first error that it causes */
 };
 
 /* The recent errors that make one finding. */
@@ -143,9 +144,9 @@ static const struct {
      "timeout, or speed the statement up"},
     {{"23"}, "the client's data violates the schema: check what has changed in either"},
     {{"22003", "22001"}, "a value has outgrown its column or type: widen that"},
-    {{"22"},
-     "the client sends or reads values that the statement cannot process: check its data, and its "
-     "settings for dates and encodings"},
+    {{"22007", "22008", "22021", "22P05"},
+     "check the client's data, and its settings for dates and encodings"},
+    {{"22"}, "check the values that the statement gets, and what has changed"},
     {{"25P02"},
      "the client keeps using a transaction that has failed: make it or its pool send ROLLBACK "
      "after an error"},
@@ -228,8 +229,9 @@ static bool describe_failures(const struct facts *s, const struct burst *b, stru
                                                                              b->same_cause, x->cause);
 
     out->what = arena_printf(
-        s->a, "role %s got %" PRIu64 " errors %s (%s) in database %s in the last two minutes%s",
-        x->role, b->sum, x->sqlstate, cause, x->database, name_statement(s, b, out));
+        s->a, "role %s got %" PRIu64 " errors %s (%s) in database %s in the last two minutes%s%s",
+        x->role, b->sum, x->sqlstate, cause, x->database, name_statement(s, b, out),
+        doctor_changes_text(s, x->statement, x->database, b->largest->count.first_us - ONSET_US));
     out->advice =
         advise(s, x,
                x->statement == 0

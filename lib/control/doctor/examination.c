@@ -120,6 +120,7 @@ static const struct rule {
     {"full-scans", "warning", .of_workload = doctor_finds_full_scans},
     {"slow-statements", "warning", .of_workload = doctor_finds_slow_statements},
     {"busy-statement", "note", .of_workload = doctor_finds_busy_statements},
+    {"no-rows", "note", .of_workload = doctor_finds_lost_rows},
     {"cpu-saturated", "note", .of_node = doctor_is_saturated},
     {"worker-stalled", "note", .of_node = doctor_stood_still},
     {"node-drained", "note", .of_node = doctor_is_drained},

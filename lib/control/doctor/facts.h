@@ -6,6 +6,7 @@
 
 #include "base/budget.h"
 #include "certs/certs.h"
+#include "control/monitor/ddl_events.h"
 #include "control/monitor/backup_watch.h"
 #include "control/monitor/hot_ranges.h"
 #include "control/monitor/job_watch.h"
@@ -62,7 +63,9 @@ struct facts {
     struct activity           activity;   /* sessions and contended locks; empty without SQL */
     struct activity           statements; /* empty unless a key is hot */
     struct activity           histories;  /* of all statements, without texts */
-    struct activity           causes; /* the error counts, and the waits of the last `waits_us` */
+    struct activity           causes;  /* the error counts, and the waits of the last `waits_us` */
+    struct ddl_record        *changes; /* with those of cluster settings; the newest first */
+    size_t                    change_count;
     uint64_t                  waits_us;
     struct budget            *budgets; /* those that end soonest first */
     size_t                    budget_count, budget_capacity;
@@ -93,6 +96,7 @@ void             facts_add_budget(struct facts *s, struct budget b);
 void MAY_YIELD   facts_read_budgets(struct facts *s);
 /* waits.c */
 void MAY_YIELD   facts_ask_causes(struct facts *s);
+void MAY_YIELD   facts_ask_changes(struct facts *s);
 /* statements.c */
 void MAY_YIELD   facts_ask_histories(struct facts *s);
 void MAY_YIELD   facts_name_statements(struct facts *s);

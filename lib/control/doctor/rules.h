@@ -59,9 +59,10 @@ cluster_rule doctor_has_orphans, doctor_has_mismatches, doctor_has_old_superuser
     doctor_has_old_tokens;
 
 /* stores.c */
-node_rule    doctor_has_slow_disk, doctor_is_silent_with_slow_disk, doctor_is_not_encrypted;
-store_rule   doctor_has_stopped, doctor_is_read_only, doctor_cannot_flush, doctor_is_nearly_full;
-cluster_rule doctor_has_shrunk_history;
+node_rule     doctor_has_slow_disk, doctor_is_silent_with_slow_disk, doctor_is_not_encrypted;
+store_rule    doctor_has_stopped, doctor_is_read_only, doctor_cannot_flush, doctor_is_nearly_full;
+cluster_rule  doctor_has_shrunk_history;
+workload_rule doctor_finds_missing_files;
 
 /* ranges.c */
 range_rule doctor_has_lost_quorum, doctor_has_no_leader, doctor_lacks_replicas,
@@ -123,8 +124,12 @@ const char                  *doctor_statement_text(const struct facts *s, uint64
 const char                  *doctor_full_scan_of(const struct facts *s, uint64_t id);
 const char                  *doctor_duration(const struct facts *s, double us);
 
-/* stores.c */
-workload_rule doctor_finds_missing_files;
+/* changes.c */
+workload_rule doctor_finds_lost_rows;
+/* "; recent changes: ..." or "": those since the statement's first run, and since `since_us`. If
+ * neither is known (0), there are none. */
+const char   *doctor_changes_text(const struct facts *s, uint64_t statement, const char *database,
+                                  uint64_t since_us);
 
 /* errors.c */
 workload_rule doctor_finds_error_bursts, doctor_finds_refused_logins, doctor_finds_ended_sessions,

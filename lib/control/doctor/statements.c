@@ -269,15 +269,17 @@ static struct finding describe_regression(const struct facts *s, const struct st
         .text_of = x->id,
         .what = arena_printf(s->a,
                              "a statement of role %s in database %s takes %s with its new plan%s, "
-                             "and took %s with its former plan%s: %s",
+                             "and took %s with its former plan%s: %s%s",
                              x->user, x->database, doctor_duration(s, statement_plan_mean_us(plan)),
                              own_operator(s, now, former),
                              doctor_duration(s, statement_plan_mean_us(earlier)),
-                             own_operator(s, former, now), doctor_statement_text(s, x->id)),
+                             own_operator(s, former, now), doctor_statement_text(s, x->id),
+                             doctor_changes_text(s, x->id, x->database, 0)),
         .advice = arena_printf(
             s->a,
             "compare the plans: " COMMAND(
-                "linera-admin statement show %016" PRIx64) "; then recreate a dropped index, or "
+                "linera-admin statement show %016" PRIx64) "; then undo the change that has caused "
+                                                           "it, such as a dropped index, or "
                                                            "ANALYZE the tables",
             x->id)};
 }
@@ -360,9 +362,9 @@ void facts_ask_histories(struct facts *s)
 void facts_name_statements(struct facts *s)
 {
     static workload_rule *const rules[] = {
-        doctor_finds_error_bursts,   doctor_finds_reached_limits, doctor_finds_missing_retries,
-        doctor_finds_worse_plans,    doctor_finds_full_scans,     doctor_finds_slow_statements,
-        doctor_finds_busy_statements};
+        doctor_finds_error_bursts,    doctor_finds_reached_limits, doctor_finds_missing_retries,
+        doctor_finds_worse_plans,     doctor_finds_full_scans,     doctor_finds_slow_statements,
+        doctor_finds_busy_statements, doctor_finds_lost_rows};
     struct history_query  none = {INT64_MAX, STATEMENT_FINE_US, .is_summed = true};
     uint64_t              ids[ARRAY_LEN(rules) * WORKLOAD_SHOWN];
     struct activity_query q = {.statements = true, .statement_ids = ids, .history = &none};

@@ -1,5 +1,6 @@
 /* The doctor's rules on the wait history: why statements are slow, and what uses the CPU. */
 #include <inttypes.h>
+#include <strings.h>
 
 #include "base/sort.h"
 #include "control/doctor/rules.h"
@@ -27,7 +28,7 @@ static const struct wait_class {
     const char *doing, *advice;
 } classes[] = {
     {"cpu", 1000 * MS, "computing",
-     "read its plan: it may process far more rows than it returns, or lack statistics"},
+     "read its plan: it may process far more rows than it returns, or maintain many indexes"},
     {"plan", 100 * MS, "being parsed and planned", "prepare it once, or make it smaller"},
     {"lock", 250 * MS, "waiting for locks:",
      "make the transactions that hold the lock shorter; linera-admin locks shows them"},
@@ -281,6 +282,11 @@ static const char *work_text(const struct facts *s, const struct timed *t, struc
         history != NULL ? statement_past_total(&history->past) : (struct statement_sample){0};
     const char *scan = doctor_full_scan_of(s, t->largest->statement), *text = "";
 
+    if (strcasecmp(t->largest->text, "commit") == 0) {
+        out->advice = "a commit computes for large writes, for deferred constraints, and for each "
+                      "session that listens to its notifications";
+        return "";
+    }
     if (t->calls >= REPEATED_CALLS && mean_us(t, t->us) < BUSY_CALL_US) {
         text = arena_printf(s->a, ", %.0f times a second", t->calls * 1e6 / (double)s->waits_us);
         out->advice = "run it less often: look for a loop in the client that one statement could "
@@ -330,6 +336,8 @@ static struct finding describe(const struct facts *s, const struct timed *t)
         t->others > 0 ? arena_printf(s->a, "; %zu more statement%s the same cause", t->others,
                                      t->others == 1 ? " has" : "s have")
                       : "");
+    f.what =
+        arena_printf(s->a, "%s%s", f.what, doctor_changes_text(s, x->statement, x->database, 0));
     return f;
 }
 

@@ -10,4 +10,13 @@
  * so it times out quickly, without an error. A later call catches up. */
 status MAY_YIELD ddl_events_fetch(struct control_plane *p) MUST_CHECK;
 
+struct ddl_record {
+    uint64_t    position, wall_us;
+    const char *text, *database; /* "": the change is of no database */
+};
+
+/* The newest records since that time, newest first; as many as can be read quickly. */
+struct ddl_record *MAY_YIELD ddl_list(const struct control_plane *p, struct arena *a,
+                                      uint64_t since_us, size_t *count);
+
 #endif

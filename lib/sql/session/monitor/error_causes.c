@@ -32,17 +32,31 @@ static bool is_raised(status st)
     return status_code(st) == ST_RAISE_EXCEPTION || status_code(st) == ST_ASSERT_FAILURE;
 }
 
+/* Errors about connections, transactions, privileges and resources. */
+static bool has_values_only_in_quotes(status st)
+{
+    return is_of(st, "08 25 28 2D 40 42501 44 53 55P03 57");
+}
+
+/* A message that was passed on as a whole has none. */
+static bool has_own_words(status st)
+{
+    for (const char *at = status_format(st); (at = strchr(at, ' ')) != NULL; at++)
+        if (ascii_is_letter(at[1]))
+            return true;
+    return false;
+}
+
 static bool has_useful_text(status st)
 {
     return !is_raised(st) && status_code(st) != ST_SYNTAX_ERROR &&
-           is_of(st, "08 0A 0L 23 25 26 28 2B 2D 34 3B 3D 3F 40 42 44 53 54 55 57");
+           (is_of(st, "23") || has_values_only_in_quotes(st) || has_own_words(st));
 }
 
-/* Casts, functions and EXECUTE turn values into names, as in 'x'::regclass. Errors about
- * connections, transactions, privileges and resources have such names only in quotes. */
+/* Even a name may be one: casts, functions and EXECUTE make names of values, as in 'x'::regclass. */
 static bool may_be_value(status st, slice word, bool is_quoted)
 {
-    if (is_quoted || is_of(st, "08 25 28 2D 40 42501 44 53 55P03 57"))
+    if (is_quoted || has_values_only_in_quotes(st))
         return is_quoted;
     return !is_of(st, "54") || ascii_is_digit(word.data[0]);
 }
@@ -52,7 +66,7 @@ static bool has_word(const char *text, slice word)
     for (const char *at = text; *at != '\0'; at++)
         if (strncasecmp(at, word.data, word.size) == 0 &&
             (at == text || !ascii_is_word(word.data[0]) ||
-             !(ascii_is_word(at[-1]) || at[-1] == '$')) &&
+             !(ascii_is_word(at[-1]) || at[-1] == '$' || at[-1] == '%')) &&
             !(ascii_is_word(word.data[word.size - 1]) && ascii_is_word(at[word.size])))
             return true;
     return false;

@@ -67,8 +67,10 @@ const char *culprit_text(struct catalog_view *v, struct arena *a, struct culprit
         return "a commit in progress";
     case SPAN_BACKOFF:
         return "retries after conflicts";
-    case SPAN_CALL:
-        return arena_printf(a, "node %" PRIu64, x.subject);
+    case SPAN_CALL: /* a forwarded statement is counted where it runs */
+        return arena_printf(a, "%snode %" PRIu64,
+                            x.subject == x.node ? "the round trip from the client's node to " : "",
+                            x.subject);
     case SPAN_REPLICATION:
         return arena_printf(a, "range %" PRIu64 " on node %" PRIu64, x.subject, x.node);
     case SPAN_LOG_WRITE:
