@@ -45,6 +45,14 @@ static void stop_keeping(struct copy_input *in)
     in->pieces = NULL;
 }
 
+/* A single node loses no locks. Asking takes a call between threads, which a small COPY is spared. */
+static bool is_worth_keeping(const struct copy_input *in)
+{
+    uint64_t peer;
+
+    return in->count > 1 || kv_nodes(txn_system_kv(in->s->server->txns), &peer, 1) > 0;
+}
+
 static void keep_last(struct copy_input *in)
 {
     datum         value = {.s = buf_slice(&in->last)};
@@ -55,7 +63,7 @@ static void keep_last(struct copy_input *in)
     st = cursor_rows_add(in->pieces,
                          &(struct batch){.rows = 1, .column_count = 1, .columns = &column});
     in->position = ++in->count;
-    if (!st_ok(st) || !has_space(in))
+    if (!st_ok(st) || !is_worth_keeping(in) || !has_space(in))
         stop_keeping(in);
     st_clear(st);
     buf_reset(&in->last);
@@ -107,10 +115,8 @@ struct copy_input *copy_input_new(struct sql_session *s)
 {
     struct sql_context *c = &s->context;
     struct copy_input  *in;
-    uint64_t            peer;
 
-    if (c->temp.dir == NULL || c->temp.size_max != 0 ||
-        kv_nodes(txn_system_kv(s->server->txns), &peer, 1) == 0)
+    if (c->temp.dir == NULL || c->temp.size_max != 0)
         return NULL;
     in = heap_must_alloc(s->heap, 1, sizeof *in);
     *in = (struct copy_input){

@@ -9,9 +9,9 @@
 struct copy_input;
 
 /* For a COPY that is a whole transaction. NULL: its data should not be kept. */
-struct copy_input *MAY_YIELD copy_input_new(struct sql_session *s);
+struct copy_input *copy_input_new(struct sql_session *s);
 /* Accepts NULL. */
-void                         copy_input_free(struct copy_input *in);
+void               copy_input_free(struct copy_input *in);
 
 /* Has only the two functions for incoming data. Each attempt gets the kept data, and then the rest
  * of the client's. */
