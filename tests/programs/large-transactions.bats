@@ -51,14 +51,16 @@ ingests() { curl -s "http://127.0.0.1:$HTTP_PORT/metrics" | awk '/^storage_inges
 
 @test "a large DELETE that waits for a row lets its holder change the row's unique key" {
     start_node "$BATS_TEST_TMPDIR/store"
-    q "create table t (k int primary key, v text unique); insert into t select i, md5(i::text) from generate_series(1, $rows) i"
+    # The first rows lock their keys at once. Those locks become a span, which must not include the holder's key.
+    q "create table t (k int primary key, v int unique);
+       insert into t select i, case when i < 5000 then -i else i * 7919 % 60013 end from generate_series(1, $rows) i"
     export PGOPTIONS='-c default_transaction_isolation=read\ committed'
     {
         echo "begin; select from t where k = $((rows - 10)) for update;"
         await_answer "select count(*) from pg_stat_activity where state = 'idle in transaction' and query like '%for update%'" 1
         q 'delete from t' &
         await_answer "select count(*) from pg_locks where not granted" 1
-        echo "update t set v = 'a' where k = $((rows - 10)); commit;"
+        echo "update t set v = 30000000 where k = $((rows - 10)); commit;"
         wait $!
     } | psql -Xq -v ON_ERROR_STOP=1
     [ "$(q 'select count(*) from t')" = 0 ]

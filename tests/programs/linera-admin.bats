@@ -295,7 +295,7 @@ teardown() {
     linera-admin tenant create acme
     refute psql -Xqc 'select pg_sleep(0.1)' -c "select pg_create_logical_replication_slot('s', 'pgoutput')" \
         -c "create subscription s connection 'host=127.0.0.1' publication p with (connect = false)" -c 'select 1 / 0'
-    "$BATS_TEST_DIRNAME/check-openapi" "$ROOT/docs/openapi.yaml" "$LINERA_HTTP" name=acme jobs notes places schedules violations
+    "$BATS_TEST_DIRNAME/check-openapi" "$ROOT/docs/openapi.yaml" "$LINERA_HTTP" name=acme notes places schedules violations warnings
     kill -INT "$psql"
 }
 

@@ -77,6 +77,7 @@ as() { PGUSER=$1 q "$2"; }
     [[ $views == *jobs* ]]
     for view in $views; do
         echo "$view"
+        [ "$view" != waits ] || view="waits where role_name is distinct from 'bob'" # these queries may be sampled
         [ "$(as bob "select count(*) from linera_catalog.$view")" = 0 ]
     done
     [ "$(q "select count(*) from pg_class where relname ~ '^linera'")" = 0 ]
