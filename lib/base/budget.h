@@ -88,6 +88,8 @@ enum budget_id            budget_by_name(const char *name);
  * status_wrap() and status_copy(), but not RPC. */
 status budget_error(enum budget_id id, const char *holder, const char *fmt, ...) PRINTF(3, 4) COLD
     MUST_CHECK;
+/* For an error from another node. */
+status         status_with_budget(status st, enum budget_id id, const char *holder) MUST_CHECK;
 /* *holder is "" if there is none, and lives as long as `st`. */
 enum budget_id status_budget(status st, const char **holder);
 

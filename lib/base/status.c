@@ -16,6 +16,7 @@ struct status_object {
     bool                 is_static;
     char                 sqlstate[6]; /* empty: use the code's SQLSTATE */
     const char          *message, *format;
+    const char          *received_format; /* a copy, which `format` then points to */
     struct status_fields fields;
     void                *evidence;
     size_t               evidence_size;
@@ -282,7 +283,8 @@ status status_copy(status st)
     field_copy(&copy->fields.hint, st->fields.hint);
     field_copy(&copy->fields.context, st->fields.context);
     field_copy(&copy->fields.routine, st->fields.routine);
-    copy->format = st->format;
+    field_copy(&copy->received_format, st->received_format);
+    copy->format = st->received_format != NULL ? copy->received_format : st->format;
     copy->cause = st->cause;
     copy->budget = st->budget;
     field_copy(&copy->holder, st->holder);
@@ -307,6 +309,15 @@ const char *status_sqlstate(status st)
 {
     return has_fields(st) && st->sqlstate[0] != '\0' ? st->sqlstate
                                                      : codes[status_code(st)].sqlstate;
+}
+
+status status_with_format(status st, const char *format)
+{
+    if (has_fields(st)) {
+        field_copy(&st->received_format, format);
+        st->format = st->received_format;
+    }
+    return st;
 }
 
 const char *status_format(status st)
@@ -356,6 +367,7 @@ void st_clear(status st)
     field_set(&st->fields.routine, NULL);
     field_set(&st->fields.query, NULL);
     field_set(&st->holder, NULL);
+    field_set(&st->received_format, NULL);
     heap_free(st->evidence);
     heap_free(st);
 }
@@ -391,6 +403,11 @@ status budget_error(enum budget_id id, const char *holder, const char *fmt, ...)
     va_start(args, fmt);
     st = status_vnew(budget_kind(id)->code, fmt, args);
     va_end(args);
+    return status_with_budget(st, id, holder);
+}
+
+status status_with_budget(status st, enum budget_id id, const char *holder)
+{
     if (has_fields(st)) {
         st->budget = id;
         field_copy(&st->holder, holder);

@@ -259,6 +259,8 @@ status status_shift(status st, int characters) MUST_CHECK;
 status status_object_names(status st, const char *schema, const char *table, const char *column,
                            const char *type, const char *constraint) MUST_CHECK;
 status status_routine(status st, const char *routine) MUST_CHECK;
+/* Give an error from another node its status_format(). The string is copied. */
+status status_with_format(status st, const char *format) MUST_CHECK;
 /* Copy the error to the current heap, to pass it to another worker or a second owner. */
 status status_copy(status st) MUST_CHECK;
 
@@ -266,7 +268,7 @@ enum status_code            status_code(status st); /* ST_SUCCESS for STATUS_OK 
 const char                 *status_sqlstate(status st);
 const char                 *status_message(status st); /* lives as long as `st` */
 const struct status_fields *status_fields(status st);
-/* The literal that status_new() got, which has no user data. RPC does not carry it. */
+/* The literal that status_new() got, which has no user data. */
 const char                 *status_format(status st);
 /* The code for a five-letter SQLSTATE; ST_INTERNAL when none has it. */
 enum status_code            status_code_from_sqlstate(const char *sqlstate);

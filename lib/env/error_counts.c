@@ -1,6 +1,5 @@
 #include "env/error_counts.h"
 
-#include "base/budget.h"
 #include "base/utf8.h"
 #include "env/env_internal.h"
 
@@ -23,14 +22,6 @@ struct error_counts {
     struct hmap by_key;
     struct list entries;
 };
-
-struct error_cause error_cause_of(const char *source, status st)
-{
-    struct error_cause x = {source, .sqlstate = status_sqlstate(st)};
-
-    x.budget = budget_kind(status_budget(st, &x.object))->name;
-    return x;
-}
 
 static void put_text(struct buf *key, const char *text)
 {

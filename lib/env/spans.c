@@ -292,6 +292,14 @@ void span_end(struct env *env, struct span_timer *t, bool failed)
         list_span(r, s);
 }
 
+status env_pause_us(struct env *env, enum span_kind kind, uint64_t us)
+{
+    struct span_timer t;
+
+    span_begin(env, &t, kind);
+    return span_end_with(env, &t, env_sleep_us(env, us));
+}
+
 uint64_t lock_call_begin(struct env *env, uint64_t subject)
 {
     struct recording *r = env_recording(env);

@@ -4,8 +4,8 @@
  * A *recording* collects the spans of one request: what it waited for, when, and for how long. It
  * also sums them by *phase*. A fiber writes to at most one recording, which fibers from env_spawn()
  * inherit. Without a recording, a span reads no clock and costs a few instructions. A span holds
- * only numbers, so it cannot leak a key or a value. All state belongs to one worker, and nothing
- * yields.
+ * only numbers, so it cannot leak a key or a value. All state belongs to one worker, and only
+ * env_pause_us() yields.
  *
  * Invariants. tests/unit/env/test_spans.c checks 1, 2 and 4. It checks the links to parents, but
  * not the order of ids in 3.
@@ -76,7 +76,10 @@ struct phase_times {
     X(RECEIVE, CLIENT, "receive from client")                                                      \
     X(SLEEP, SLEEP, "sleep")                                                                       \
     X(JOB, JOB, "job")                                                                             \
-    X(LOGIN, NONE, "login")
+    X(LOGIN, NONE, "login")                                                                        \
+    X(NO_LEASEHOLDER, REPLICATION, "pause for a leaseholder")                                      \
+    X(EXPIRY, SLEEP, "pause for a lease or a clock")                                               \
+    X(THROTTLE, QUEUE, "throttled writes")
 
 enum span_kind {
 #define X(kind, phase, name) SPAN_##kind,
@@ -135,6 +138,9 @@ static inline status span_end_with(struct env *env, struct span_timer *t, status
     span_end(env, t, !st_ok(st));
     return st;
 }
+
+/* env_sleep_us() within a span. A request's time outside of spans counts as CPU time. */
+status MAY_YIELD env_pause_us(struct env *env, enum span_kind kind, uint64_t us) MUST_CHECK;
 
 /* The totals of the running fiber's request so far; zeroes if it has no recording. */
 struct phase_times env_phases(const struct env *env);

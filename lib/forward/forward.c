@@ -15,6 +15,7 @@
 #include "forward/remote_session.h"
 #include "forward/forward_internal.h"
 #include "sql/session/transaction_timer.h"
+#include "env/spans.h"
 
 enum {
     MS = 1000,
@@ -345,7 +346,7 @@ static const Forward__Answer *call(struct exchange *x)
                 VIA_STORE_THREAD(should_abandon)(x) ||
                 env_mono_us(c->env) - heard_us >= timeout_of(x, code == ST_CONNECTION_REFUSED))
                 return NULL;
-            st_clear(env_sleep_us(c->env, REDIAL_US));
+            st_clear(env_pause_us(c->env, SPAN_NO_LEASEHOLDER, REDIAL_US));
         }
     }
 }

@@ -121,15 +121,16 @@ done:
 /* Such an error is the node's, so its message has no value of a row. Conflicts are normal. */
 static void count_retry(const struct job_step *s, status reason)
 {
-    struct error_cause x = error_cause_of("job", reason);
-    char               id[24];
+    SCOPED(buf) struct buf cause = {.heap = env_heap(s->runner->env)};
+    struct error_cause     x = error_cause_of("job", reason);
+    char                   id[24];
 
     if (status_code(reason) == ST_SERIALIZATION || status_code(reason) == ST_DEADLOCK ||
         status_code(reason) == ST_CANCELLED)
         return;
     snprintf(id, sizeof id, "%llu", (unsigned long long)s->id);
-    x.cause = status_message(reason);
-    x.hint = status_fields(reason)->hint;
+    error_put_cause(reason, NULL, &cause);
+    x.cause = buf_cstr(&cause);
     x.object = id;
     env_count_error(s->runner->env, &x);
 }

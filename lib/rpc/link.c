@@ -160,6 +160,7 @@ static void count_break(const struct link *l, status st)
              "a connection between nodes %" PRIu64 " and %" PRIu64 " has ended",
              MIN(r->self.node_id, l->node->id), MAX(r->self.node_id, l->node->id));
     x.cause = cause;
+    x.hint = NULL;
     x.object = peer;
     env_count_error(r->env, &x);
 }

@@ -1,5 +1,6 @@
 #include "rpc/message.h"
 
+#include "base/budget.h"
 #include "base/assert.h"
 #include "rpc/rpc.pb-c.h"
 
@@ -111,15 +112,15 @@ static bool nesting_is_fine(const ProtobufCMessageDescriptor *type, slice packed
 
 enum { UNPACKED_BASE = 16 << 20, UNPACKED_FACTOR = 16 };
 
-struct budget {
+struct allowance {
     struct arena *arena;
     size_t        left;
 };
 
-static void *budget_alloc(void *ctx, size_t size)
+static void *allowance_alloc(void *ctx, size_t size)
 {
-    struct budget *b = ctx;
-    void          *p = NULL;
+    struct allowance *b = ctx;
+    void             *p = NULL;
 
     if (size > b->left)
         return NULL;
@@ -128,7 +129,7 @@ static void *budget_alloc(void *ctx, size_t size)
     return p;
 }
 
-static void budget_free(void *ctx, void *p)
+static void allowance_free(void *ctx, void *p)
 {
     (void)ctx;
     (void)p; /* the arena frees as a whole */
@@ -137,8 +138,8 @@ static void budget_free(void *ctx, void *p)
 status message_unpack(struct message_types *t, const ProtobufCMessageDescriptor *type, slice packed,
                       struct arena *arena, ProtobufCMessage **out)
 {
-    struct budget      budget = {arena, UNPACKED_BASE + UNPACKED_FACTOR * packed.size};
-    ProtobufCAllocator allocator = {budget_alloc, budget_free, &budget};
+    struct allowance   allowance = {arena, UNPACKED_BASE + UNPACKED_FACTOR * packed.size};
+    ProtobufCAllocator allocator = {allowance_alloc, allowance_free, &allowance};
     ProtobufCMessage  *message;
 
     if (is_recursive(t, type) && !nesting_is_fine(type, packed))
@@ -209,9 +210,13 @@ static Rpc__Error error_message(status st)
 
 void error_put(struct buf *out, const struct frame *f, status st)
 {
-    Rpc__Error e = error_message(st);
+    Rpc__Error  e = error_message(st);
+    const char *holder;
 
     ASSERT(f->kind == FRAME_ERROR);
+    e.format = text(status_format(st));
+    e.budget = text(budget_kind(status_budget(st, &holder))->name);
+    e.holder = text(holder);
     e.evidence.data = (uint8_t *)(uintptr_t)status_evidence(st, &e.evidence.len);
     frame_put(out, f, &e.base);
 }
@@ -271,6 +276,10 @@ static status error_status(const Rpc__Error *e)
 
     st = status_with_cause(st, cause_of(e, status_code(st)));
     st = status_with_evidence(st, e->evidence.data, e->evidence.len);
+    if (e->format[0] != '\0')
+        st = status_with_format(st, e->format);
+    if (e->budget[0] != '\0')
+        st = status_with_budget(st, budget_by_name(e->budget), e->holder);
     if (e->detail[0] != '\0')
         st = status_detail(st, "%s", e->detail);
     if (e->hint[0] != '\0')
@@ -290,8 +299,8 @@ static status error_status(const Rpc__Error *e)
 status error_get(struct heap *heap, slice payload)
 {
     SCOPED(arena) struct arena *arena = arena_new(heap, NULL);
-    struct budget               budget = {arena, UNPACKED_BASE};
-    ProtobufCAllocator          allocator = {budget_alloc, budget_free, &budget};
+    struct allowance            allowance = {arena, UNPACKED_BASE};
+    ProtobufCAllocator          allocator = {allowance_alloc, allowance_free, &allowance};
     const Rpc__Error           *e = rpc__error__unpack(
                   &allocator, payload.size, (const uint8_t *)(payload.size > 0 ? payload.data : ""));
 

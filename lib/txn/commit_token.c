@@ -7,6 +7,7 @@
 #include "kv/util/hash.h"
 #include "range/keys.h"
 #include "txn/txn_internal.h"
+#include "env/spans.h"
 
 enum {
     LOCK_PREFIX_MAX = 256,
@@ -217,7 +218,7 @@ static status pass_deadline(struct txn_system *s, hlc_ts deadline)
         TRY_RETURN(hlc_now(s->clock, &now));
         if (now > deadline)
             return STATUS_OK;
-        TRY_RETURN(env_sleep_us(s->env, hlc_wall_us(deadline) - hlc_wall_us(now) + 1));
+        TRY_RETURN(env_pause_us(s->env, SPAN_EXPIRY, hlc_wall_us(deadline) - hlc_wall_us(now) + 1));
     }
 }
 

@@ -2,6 +2,7 @@
 
 #include "env/store_thread.h"
 #include "txn/txn_internal.h"
+#include "env/spans.h"
 
 enum {
     DEBT_MAX_US = 10 * 1000 * 1000,
@@ -29,5 +30,6 @@ void txn_pace(struct txn_system *s, uint64_t size)
     s->paced_us = MIN(MAX(s->paced_us, now_us) + cost_us, now_us + DEBT_MAX_US);
     wait_us = MIN(s->paced_us - now_us, cost_us * WAIT_PER_COST);
     if (wait_us >= WAIT_LEAST_US)
-        st_clear(env_sleep_us(s->env, wait_us)); /* a cancel does not undo the commit */
+        st_clear(
+            env_pause_us(s->env, SPAN_THROTTLE, wait_us)); /* a cancel does not undo the commit */
 }

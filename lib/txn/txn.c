@@ -845,7 +845,7 @@ static status apply_delay(struct txn *t)
 
     TRY_RETURN(hlc_now(t->system->clock, &now));
     if (at_us > hlc_wall_us(now) + LEAD_MAX_US)
-        TRY_RETURN(env_sleep_us(t->system->env, at_us - hlc_wall_us(now)));
+        TRY_RETURN(env_pause_us(t->system->env, SPAN_EXPIRY, at_us - hlc_wall_us(now)));
     t->floor_ts = hlc_make(at_us, 0);
     return hlc_update(t->system->clock, t->floor_ts);
 }

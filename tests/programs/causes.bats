@@ -68,19 +68,42 @@ follow() { eval "$(found "$1" .command | sed "$2")"; }
     for statement in "select 'secret%g'::text::regclass" "select 'secret%g'::text::int" "select f('secret%g')" "select 'a' secret 'b%g'" \
         "select current_setting('secret\" %g')" "set work_mem = 'secret%g'" 'select %g from gone' 'select g(), %g' "select current_setting('e\" secret %g')" \
         "select 'secret%g'::text::regoper" 'select chr(12345670 + %g)' 'select currval(1234567%g::oid::regclass)' 'select t.lost, %g from t' \
-        'select k = %g::text from t'; do
+        'select k = %g::text from t' "create type e as enum ('secret%g', 'secret1')"; do
         repeat app 1 "$statement"
     done
+    /usr/bin/python3 -c 'import psycopg, sys
+with psycopg.connect(sys.argv[1]).cursor().copy("copy t from stdin"): int("secret")' "$(url app)" 2>/dev/null || true
     says error-burst '^role app got 11 errors 23505 \(10 of them: duplicate key value violates unique constraint "t_pkey"\)'
     { linera-admin errors -F json; q 'table linera_catalog.errors'; } >seen
     grep -q 'relation "gone" does not exist' seen
     grep -q 'column t.lost does not exist' seen
     grep -q 'operator does not exist: integer = text' seen
+    grep -q 'COPY from stdin failed' seen
     grep -q 'in PL/pgSQL function f(text) line 1' seen
     grep -q 'invalid input syntax for type integer: "..."' seen
     refute grep 'secret\|1234567' seen
-    [ "$(as app -c 'select sum(total) from linera_catalog.errors')" = 24 ]
+    [ "$(as app -c 'select sum(total) from linera_catalog.errors')" = 26 ]
     [ "$(as other -c 'select count(*) from linera_catalog.errors')" = 0 ]
+}
+
+@test "errors of other nodes keep their names; a wait for a lost range has no key, and is no CPU time" {
+    export LINERA_CLUSTER=$PWD/cluster
+    eval "$(linera-cluster start 3>&-)"
+    linera-sql -c "create table t (k text primary key); insert into t values ('secret')"
+    for node in 1 2 3; do
+        psql -X -c "insert into t values ('secret')" "postgresql://$(jq -r ".nodes[$node - 1].sql" cluster/cluster.json)/defaultdb?user=root" || true
+    done
+    [ "$(json '[.errors[].cause] | unique[]' errors)" = 'duplicate key value violates unique constraint "t_pkey"' ]
+    coproc CLIENT { psql -X -q -At "postgresql://$(jq -r '.nodes[0].sql' cluster/cluster.json)/defaultdb?user=root" 2>&1 3>&-; }
+    echo "select k from t where k = 'secret';" >&"${CLIENT[1]}" && read -r _ <&"${CLIENT[0]}"
+    linera-cluster kill 2
+    linera-cluster kill 3
+    echo "insert into t values ('secret2');" >&"${CLIENT[1]}" && read -r _ <&"${CLIENT[0]}"
+    linera-cluster restart 2 3>&-
+    linera-cluster restart 3 3>&-
+    json '.errors[].cause' errors | tee /dev/stderr | refute grep -i 'secret\|736563726574'
+    [ "$(json '[.waits[] | select(.class == "cpu") | .time_us] | add // 0 | . < 3000000' waits)" = true ]
+    json '.waits[].culprit' waits | grep 'no reachable leaseholder'
 }
 
 @test "a burst is counted over all applications" {

@@ -242,6 +242,7 @@ static const char *fill_in(struct arena *a, const char *template, const char *ho
         } else if (command == NULL) {
             buf_append_cstr(&text, holder);
         } else if (strncmp(command, "linera-", strlen("linera-")) == 0) {
+            buf_append_cstr(&text, holder[0] == '-' && at[1] == '`' ? "-- " : "");
             shell_put_word(&text, holder);
         } else {
             reg_quote_identifier(slice_cstr(holder), &text);

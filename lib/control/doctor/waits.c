@@ -40,13 +40,16 @@ static const struct wait_class {
      "check both nodes and the network between them; a statement with many round trips should run "
      "where its rows are"},
     {"queue", 20 * MS, "waiting in",
-     "have the tenant run fewer transactions at once, raise its --cpu-weight, or add nodes"},
+     "have the tenant run fewer transactions at once, raise its --cpu-weight, or add nodes; or "
+     "lift the pause or limit of its writes"},
     {"trigger", 10 * MS, "running", "speed up the trigger's function, or drop the trigger"},
     {"foreign_key", 10 * MS, "checking",
      "index the referencing columns, or change fewer referencing rows"},
     {"client", 1000 * MS, "waiting for",
      "fix the client or its network; the transaction stays open meanwhile"},
-    {"sleep", 250 * MS, "waiting in", "remove the call of pg_sleep(), unless it is intended"},
+    {"sleep", 250 * MS, "waiting in",
+     "remove pg_sleep(), unless it is intended; other pauses come from GLOBAL tables, schema "
+     "changes and nodes that have failed"},
     {"job", 0, "waiting for", ""},
 };
 

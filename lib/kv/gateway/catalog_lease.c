@@ -14,6 +14,7 @@
 #include "kv/to_fast_path.h"
 #include "rpc/distance.h"
 #include "rpc/version.h"
+#include "env/spans.h"
 
 enum {
     MS = 1000,
@@ -829,7 +830,7 @@ static status await_commits(struct kv *kv)
     }
     for (size_t i = 0; i < count; i++) {
         while (gateway_runs(kv, ids[i]) && env_mono_us(kv->env) < until_us)
-            TRY_RETURN(env_sleep_us(kv->env, MS));
+            TRY_RETURN(env_pause_us(kv->env, SPAN_EXPIRY, MS));
     }
     return STATUS_OK;
 }
@@ -841,7 +842,8 @@ static status await_previous_incarnation(struct kv *kv, uint64_t lease_us)
     size_t   count = kv_nodes(kv, nodes, ARRAY_LEN(nodes));
     bool     is_alone = count == 0 || (count == 1 && nodes[0] == kv->options.node_id);
 
-    return is_alone || age_us >= lease_us ? STATUS_OK : env_sleep_us(kv->env, lease_us - age_us);
+    return is_alone || age_us >= lease_us ? STATUS_OK
+                                          : env_pause_us(kv->env, SPAN_EXPIRY, lease_us - age_us);
 }
 
 status gateway_recall_former(struct kv *kv, uint64_t node, uint64_t epoch, uint64_t lease_us)
@@ -855,7 +857,7 @@ status gateway_recall_former(struct kv *kv, uint64_t node, uint64_t epoch, uint6
     grants_end_guarantees(kv, node, epoch);
     gateway_recall_head(kv);
     if (fast_has_workers(kv->store)) /* workers rely on their last state for this long */
-        TRY_RETURN(env_sleep_us(kv->env, kv->options.grace_us));
+        TRY_RETURN(env_pause_us(kv->env, SPAN_EXPIRY, kv->options.grace_us));
     TRY_RETURN(await_commits(kv));
     return await_previous_incarnation(kv, lease_us);
 }

@@ -9,6 +9,7 @@
 #include "kv/kv_locks.h"
 #include "rpc/reachability.h"
 #include "rpc/version.h"
+#include "env/spans.h"
 
 enum {
     MS = 1000,
@@ -142,7 +143,7 @@ status kv_overtake_clocks(struct kv *kv, bool may_wait)
         TRY_RETURN(hlc_now(clock, &now));
         if (now >= limit)
             return STATUS_OK;
-        TRY_RETURN(env_sleep_us(kv->env, hlc_wall_us(limit) - hlc_wall_us(now) + 1));
+        TRY_RETURN(env_pause_us(kv->env, SPAN_EXPIRY, hlc_wall_us(limit) - hlc_wall_us(now) + 1));
     }
     return STATUS_NO_DATA;
 }

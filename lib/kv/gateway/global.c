@@ -4,6 +4,7 @@
 #include "kv/gateway/kv_route.h"
 #include "kv/gateway/dispatch.h"
 #include "range/keys.h"
+#include "env/spans.h"
 
 void kv_mark_global(struct kv *kv, struct kv_txn *t, uint64_t storage_id, bool is_global)
 {
@@ -37,8 +38,9 @@ status kv_begin_global(struct kv *kv)
 {
     if (on_worker())
         return kv_begin_global_on_store_thread(kv);
-    return kv_is_alone(kv) ? STATUS_OK
-                           : env_sleep_us(kv->env, long_read_lease_max_us(&kv->options));
+    return kv_is_alone(kv)
+               ? STATUS_OK
+               : env_pause_us(kv->env, SPAN_EXPIRY, long_read_lease_max_us(&kv->options));
 }
 
 /* The leaseholders may not know of reads under read leases that their predecessors granted. */

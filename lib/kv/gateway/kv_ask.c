@@ -44,7 +44,8 @@ status attempt_pause(struct kv *kv, struct attempts *t, slice key)
     else if (now_us >= t->give_up_us + 2 * env_commit_delay_us(kv->env))
         return nobody_answers(kv, key);
     t->pause_us = t->pause_us == 0 ? MS / 2 : MIN(2 * t->pause_us, (uint64_t)PAUSE_MAX_US);
-    return env_sleep_us(kv->env, t->pause_us / 2 + env_rand_below(kv->env, t->pause_us));
+    return env_pause_us(kv->env, SPAN_NO_LEASEHOLDER,
+                        t->pause_us / 2 + env_rand_below(kv->env, t->pause_us));
 }
 
 uint64_t attempt_guess(struct kv *kv, slice key, struct attempts *t)

@@ -10,6 +10,7 @@
 #include "kv/gateway/claims.h"
 #include "kv/gateway/dispatch.h"
 #include "rpc/distance.h"
+#include "env/spans.h"
 
 enum { POLL_US = 50 * 1000 }; /* to retry when a confirmation fiber could not start */
 
@@ -349,6 +350,6 @@ void locks_outlast_guarantee(struct kv *kv, const struct kv_txn *t)
     uint64_t now_us;
 
     while ((now_us = env_mono_us(kv->env)) < t->safe_until_us)
-        st_clear(env_sleep_us(kv->env, t->safe_until_us - now_us));
+        st_clear(env_pause_us(kv->env, SPAN_EXPIRY, t->safe_until_us - now_us));
     env_set_cancellable(kv->env, cancellable);
 }

@@ -5,6 +5,7 @@
 #include "kv/util/fan_out.h"
 #include "kv/util/hash.h"
 #include "kv/store/kv_store.h"
+#include "env/spans.h"
 
 enum { POLL_US = 10 * 1000 }; /* for a lock whose gateway does not respond */
 
@@ -290,7 +291,7 @@ static status sleep_until(struct env *env, uint64_t until_us)
     uint64_t now_us;
 
     while ((now_us = env_mono_us(env)) < until_us)
-        TRY_RETURN(env_sleep_us(env, until_us - now_us));
+        TRY_RETURN(env_pause_us(env, SPAN_EXPIRY, until_us - now_us));
     return STATUS_OK;
 }
 

@@ -2,6 +2,7 @@
  * which storage was recently marked as global, so that latches need not carry the mark. */
 #include "kv/global.h"
 #include "kv/store/kv_store.h"
+#include "env/spans.h"
 
 enum { MARK_US = 600 * 1000 * 1000 }; /* longer than any request waits for its timestamp */
 
@@ -70,7 +71,7 @@ status global_outlast_read_leases(struct kv_store *store, const struct latch *la
         return STATUS_OK;
     metric_add(&store->metrics.waits, env_mono_us(store->env) < newest.us + max_us);
     while ((now_us = env_mono_us(store->env)) < newest.us + max_us)
-        TRY_RETURN(env_sleep_us(store->env, newest.us + max_us - now_us));
+        TRY_RETURN(env_pause_us(store->env, SPAN_EXPIRY, newest.us + max_us - now_us));
     *ts = MAX(*ts, hlc_make(hlc_wall_us(newest.ts) + max_us, 1));
     return STATUS_OK;
 }

@@ -16,6 +16,7 @@
 #include "storage/history.h"
 #include "storage/span_cuts.h"
 #include "rpc/reachability.h"
+#include "env/spans.h"
 
 enum {
     SUCCESSOR_US = 2 * 1000 * 1000, /* for an abandoned lease: support_us and an election */
@@ -70,7 +71,7 @@ static void await_successor(struct kv_store *store, const struct range_lease *le
     uint64_t until_us = env_deadline(store->env, timeout_us);
 
     while (replicator_holds(store->replicator, lease) && env_mono_us(store->env) < until_us) {
-        status st = env_sleep_us(store->env, SUCCESSOR_POLL_US);
+        status st = env_pause_us(store->env, SPAN_NO_LEASEHOLDER, SUCCESSOR_POLL_US);
 
         if (!st_ok(st)) {
             st_clear(st);

@@ -5,6 +5,7 @@
 #include "kv/store/eval/eval_internal.h"
 #include "kv/store/kv_store.h"
 #include "rpc/distance.h"
+#include "env/spans.h"
 
 enum {
     LEASES_MAX = 256,
@@ -261,7 +262,7 @@ status read_leases_invalidate(void *ctx, const struct latch *latch, hlc_ts *ts)
         return STATUS_OK;
     metric_add(&store->metrics.waits, 1);
     while ((now_us = env_mono_us(store->env)) < until_us)
-        TRY_RETURN(env_sleep_us(store->env, until_us - now_us));
+        TRY_RETURN(env_pause_us(store->env, SPAN_EXPIRY, until_us - now_us));
     end_expired(store);
     return STATUS_OK;
 }

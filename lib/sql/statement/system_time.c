@@ -8,6 +8,7 @@
 #include "sql/types/datetime/hlc_value.h"
 #include "sql/types/number/numeric.h"
 #include "txn/historical.h"
+#include "env/spans.h"
 
 const char *system_time_text(const struct sql_context *c, struct arena *a, hlc_ts ts)
 {
@@ -48,7 +49,7 @@ static status from_exact(struct sql_context *c, struct arena *a, hlc_ts ts, hlc_
     while (ts > now) {
         if (ts > hlc_uncertainty_limit(clock, now))
             return in_the_future(c, a, ts, now);
-        TRY_RETURN(env_sleep_us(c->env, hlc_wall_us(ts) - hlc_wall_us(now) + 1));
+        TRY_RETURN(env_pause_us(c->env, SPAN_EXPIRY, hlc_wall_us(ts) - hlc_wall_us(now) + 1));
         TRY_RETURN(hlc_now(clock, &now));
     }
     *out = MAX(ts, 1);

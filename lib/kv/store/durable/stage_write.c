@@ -6,6 +6,7 @@
  * unless they are already in the log. */
 #include "base/assert.h"
 #include "kv/store/eval/eval_internal.h"
+#include "env/spans.h"
 
 enum {
     RANGES_MAX = 64,     /* in one call of the replicator */
@@ -189,7 +190,7 @@ status stage_force_apply(void *evaluator, struct latch *latch)
     if (status_code(st) != ST_SERIALIZATION && status_code(st) != ST_OUTCOME_UNKNOWN)
         return st;
     st_clear(st);
-    return env_sleep_us(e->env, RETRY_US);
+    return env_pause_us(e->env, SPAN_NO_LEASEHOLDER, RETRY_US);
 }
 
 /* Write at most RANGES_MAX ranges. Returns whether more may remain. */

@@ -13,6 +13,7 @@
 #include "rpc/reachability.h"
 #include "sql/catalog/cache/head.h"
 #include "sql/catalog/history/catalog_snapshot.h"
+#include "env/spans.h"
 
 enum {
     /* The lease duration of a node that the head lists. Part of the protocol between nodes. */
@@ -85,8 +86,9 @@ static status revoke_all(struct catalog *c, catalog_head *h)
 
     h->n_lease_holders = kv_has_catalog_leases(kv_of(c)) ? 0 : answered;
     now = env_mono_us(c->env);
-    return answered < count && now < deadline_us ? env_sleep_us(c->env, deadline_us - now)
-                                                 : STATUS_OK;
+    return answered < count && now < deadline_us
+               ? env_pause_us(c->env, SPAN_EXPIRY, deadline_us - now)
+               : STATUS_OK;
 }
 
 STORE_THREAD_CALL(status, revoke_all, (struct catalog *, c), (catalog_head *, h));

@@ -12,6 +12,7 @@
 #include "sql/catalog/cache/head.h"
 #include "sql/catalog/history/catalog_snapshot.h"
 #include "txn/versions.h"
+#include "env/spans.h"
 
 enum { RETRY_US = 1000 };
 
@@ -223,7 +224,7 @@ status catalog_refresh(struct catalog *c)
     TRY_RETURN(env_mutex_lock(c->env, &c->refresh_mutex, 0));
     while (status_code(st = refresh(c)) == ST_SERIALIZATION) {
         st_clear(st);
-        TRY(st, env_sleep_us(c->env, RETRY_US), done);
+        TRY(st, env_pause_us(c->env, SPAN_NO_LEASEHOLDER, RETRY_US), done);
     }
 done:
     env_mutex_unlock(c->env, &c->refresh_mutex);

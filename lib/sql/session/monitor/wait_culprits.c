@@ -94,6 +94,12 @@ const char *culprit_text(struct catalog_view *v, struct arena *a, struct culprit
         return CULPRIT_LOGIN;
     case SPAN_SLEEP:
         return "pg_sleep()";
+    case SPAN_NO_LEASEHOLDER:
+        return "a range that has no reachable leaseholder";
+    case SPAN_EXPIRY:
+        return "a pause until a lease expires, or the clocks reach a timestamp";
+    case SPAN_THROTTLE:
+        return "a pause or a rate limit of writes";
     case SPAN_JOB:
         return arena_printf(a, "job %" PRIu64, x.subject);
     default:

@@ -2,6 +2,7 @@
 
 #include "env/env.h"
 #include "sql/session/session_internal.h"
+#include "env/spans.h"
 
 enum { POLL_US = 50 * 1000 };
 
@@ -39,7 +40,7 @@ status write_pause_enter_commit(struct sql_server *s)
 
     for (p->committing++; UNLIKELY(p->is_on); p->committing++) {
         p->committing--;
-        TRY_RETURN(env_sleep_us(s->env, POLL_US));
+        TRY_RETURN(env_pause_us(s->env, SPAN_THROTTLE, POLL_US));
     }
     return STATUS_OK;
 }
