@@ -33,11 +33,12 @@ struct recording;
 
 /* spans.h */
 struct fiber_spans {
-    struct recording *recording;  /* a reference; NULL: none */
-    uint64_t          serial;     /* must match the recording's for the fiber to write to it */
-    uint64_t          parent;     /* the innermost open span */
-    uint64_t          wait;       /* the innermost one with a phase, packed */
-    uint64_t          outer_wait; /* of a lock call */
+    struct recording *recording;    /* a reference; NULL: none */
+    uint64_t          serial;       /* must match the recording's for the fiber to write to it */
+    uint64_t          parent;       /* the innermost open span */
+    uint64_t          wait;         /* the innermost one with a phase, packed */
+    uint64_t          outer_wait;   /* of a lock call */
+    bool              is_inherited; /* the request does not wait for this fiber's pauses */
 };
 
 /* Stored at the top of the fiber's own stack, so an idle fiber needs no other memory. */

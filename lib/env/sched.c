@@ -7,6 +7,7 @@
 #include "env/env_internal.h"
 #include "env/error_counts.h"
 #include "env/forced_yields.h"
+#include "env/spans.h"
 
 enum { IO_STREAK_MAX = 64 }; /* then one SQL fiber runs, to avoid starvation */
 
@@ -332,7 +333,13 @@ status wake_status(enum wake why)
 
 status env_sleep_us(struct env *env, uint64_t us)
 {
-    enum wake why = fiber_wait(env, NULL, env_mono_us(env) + MAX(us, (uint64_t)1), true);
+    enum { PAUSE_MIN_US = 1000 };
+    struct span_timer t;
+    enum wake         why;
+    bool is_pause = us >= PAUSE_MIN_US && env->running != NULL && env->running->spans.wait == 0 &&
+                    !env->running->spans.is_inherited;
 
-    return why == WAKE_CANCELLED ? wake_status(why) : STATUS_OK;
+    span_begin(is_pause ? env : NULL, &t, SPAN_PAUSE);
+    why = fiber_wait(env, NULL, env_mono_us(env) + MAX(us, (uint64_t)1), true);
+    return span_end_with(env, &t, why == WAKE_CANCELLED ? wake_status(why) : STATUS_OK);
 }

@@ -95,6 +95,7 @@ void fiber_record(struct fiber *f, struct recording *r)
     }
     f->spans.serial = r != NULL ? r->serial : 0;
     f->spans.parent = f->spans.wait = 0;
+    f->spans.is_inherited = false;
 }
 
 void env_record(struct env *env, struct recording *r)
@@ -121,6 +122,7 @@ void fiber_inherit_recording(struct fiber *f)
     fiber_record(f, r);
     f->spans.parent = f->env->running->spans.parent;
     f->spans.wait = f->env->running->spans.wait;
+    f->spans.is_inherited = true;
 }
 
 struct phase_times env_phases(const struct env *env)
@@ -300,6 +302,22 @@ status env_pause_us(struct env *env, enum span_kind kind, uint64_t us)
     return span_end_with(env, &t, env_sleep_us(env, us));
 }
 
+status env_wait_as(struct env *env, enum span_kind kind, struct env_cond *c, uint64_t deadline_us)
+{
+    struct span_timer t;
+
+    span_begin(env, &t, kind);
+    return span_end_with(env, &t, env_wait(env, c, deadline_us));
+}
+
+status env_mutex_lock_as(struct env *env, enum span_kind kind, struct env_mutex *m)
+{
+    struct span_timer t;
+
+    span_begin(m->owner != NULL ? env : NULL, &t, kind);
+    return span_end_with(env, &t, env_mutex_lock(env, m, 0));
+}
+
 uint64_t lock_call_begin(struct env *env, uint64_t subject)
 {
     struct recording *r = env_recording(env);
@@ -359,7 +377,7 @@ void recording_merge(struct env *env, struct recording *copy)
 {
     struct recording *r = env_recording(env);
 
-    for (size_t p = 0; r != NULL && p < REPORTED_PHASES; p++) {
+    for (size_t p = 0; r != NULL && p < PHASE_COUNT; p++) {
         count_time(r, (enum phase)p, copy->phases.us[p]);
         r->phases.count[p] += copy->phases.count[p];
     }

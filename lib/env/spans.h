@@ -5,7 +5,7 @@
  * also sums them by *phase*. A fiber writes to at most one recording, which fibers from env_spawn()
  * inherit. Without a recording, a span reads no clock and costs a few instructions. A span holds
  * only numbers, so it cannot leak a key or a value. All state belongs to one worker, and only
- * env_pause_us() yields.
+ * the functions marked MAY_YIELD yield.
  *
  * Invariants. tests/unit/env/test_spans.c checks 1, 2 and 4. It checks the links to parents, but
  * not the order of ids in 3.
@@ -79,7 +79,9 @@ struct phase_times {
     X(LOGIN, NONE, "login")                                                                        \
     X(NO_LEASEHOLDER, REPLICATION, "pause for a leaseholder")                                      \
     X(EXPIRY, SLEEP, "pause for a lease or a clock")                                               \
-    X(THROTTLE, QUEUE, "throttled writes")
+    X(THROTTLE, QUEUE, "throttled writes")                                                         \
+    X(SYSTEM_DATA, REPLICATION, "wait for system data")                                            \
+    X(PAUSE, SLEEP, "pause")
 
 enum span_kind {
 #define X(kind, phase, name) SPAN_##kind,
@@ -92,6 +94,10 @@ const char *span_kind_name(enum span_kind kind);
 enum phase  span_kind_phase(enum span_kind kind);
 
 enum { SPANS_MAX = 256, SPAN_SUBJECT_BITS = 48 };
+
+/* The subject of a SPAN_RECEIVE is 0 for a client. For a subscription's source, it is the job or
+ * this. */
+enum { SUBJECT_SOURCE = 1 };
 
 /* The subject for a trigger or a constraint. The low bits of its OID identify it within the table. */
 static inline uint64_t span_subject_in(uint32_t table_oid, uint32_t oid)
@@ -139,8 +145,13 @@ static inline status span_end_with(struct env *env, struct span_timer *t, status
     return st;
 }
 
-/* env_sleep_us() within a span. A request's time outside of spans counts as CPU time. */
+/* A request's time outside of spans counts as CPU time. So env_sleep_us() opens a SPAN_PAUSE in the
+ * request's own fiber, unless it is within a span. These three wait within a span of their own. */
 status MAY_YIELD env_pause_us(struct env *env, enum span_kind kind, uint64_t us) MUST_CHECK;
+status MAY_YIELD env_wait_as(struct env *env, enum span_kind kind, struct env_cond *c,
+                             uint64_t deadline_us) MUST_CHECK;
+status MAY_YIELD env_mutex_lock_as(struct env *env, enum span_kind kind, struct env_mutex *m)
+    MUST_CHECK;
 
 /* The totals of the running fiber's request so far; zeroes if it has no recording. */
 struct phase_times env_phases(const struct env *env);

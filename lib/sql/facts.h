@@ -118,6 +118,8 @@ struct time_fact {
 
 #define TIME_TEXTS(X) X(wait_class) X(culprit) X(role) X(database) X(application) X(text)
 
+#define CULPRIT_ADVISORY_LOCK "an advisory lock"
+
 /* Two kinds of work have a role, but no statement. */
 #define CULPRIT_LOGIN      "opening a session" /* of the class "cpu" */
 #define APPLICATION_OF_JOB "job %llu"          /* a subscription */

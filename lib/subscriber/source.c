@@ -5,6 +5,7 @@
 #include "env/tls/tls.h"
 #include "sql/types/text/sql_ascii.h"
 #include "sql/types/text/string.h"
+#include "env/spans.h"
 
 enum {
     WRITE_US = 60 * 1000 * 1000,
@@ -151,15 +152,17 @@ status source_open(struct env *env, const struct source_options *o, bool is_repl
     /* clang-format on */
 
     for (size_t i = 0; i < c.host_count; i++) {
-        struct source *s = heap_must_alloc(env_heap(env), 1, sizeof *s);
-        status         st;
+        struct source    *s = heap_must_alloc(env_heap(env), 1, sizeof *s);
+        struct span_timer timer;
+        status            st;
 
         *s = (struct source){env, .opened_us = env_mono_us(env), .silence_us = o->silence_us,
                              .is_sql_ascii = o->is_sql_ascii};
         env_mutex_init(&s->writing);
         wire_init(&s->wire, NULL, env_heap(env));
         s->wire.is_client = true;
-        st = connect_to(s, a, &c, &c.hosts[i], parameters);
+        span_begin_for(env, &timer, SPAN_RECEIVE, SUBJECT_SOURCE);
+        st = span_end_with(env, &timer, connect_to(s, a, &c, &c.hosts[i], parameters));
         if (st_ok(st) && is_replication)
             st = set_up_replication(s, a);
         if (st_ok(st)) {

@@ -103,7 +103,15 @@ with psycopg.connect(sys.argv[1]).cursor().copy("copy t from stdin"): int("secre
     linera-cluster restart 3 3>&-
     json '.errors[].cause' errors | tee /dev/stderr | refute grep -i 'secret\|736563726574'
     [ "$(json '[.waits[] | select(.class == "cpu") | .time_us] | add // 0 | . < 3000000' waits)" = true ]
-    json '.waits[].culprit' waits | grep 'no reachable leaseholder'
+    json '.waits[].culprit' waits | grep 'no reachable leaseholder\|the catalog'
+}
+
+@test "a statement that polls is not reported as computing" {
+    q 'create database busy'
+    psql -X "$(url postgres busy)" -c 'select pg_sleep(600)' >/dev/null 2>&1 3>&- &
+    await_answer "select count(*) from pg_stat_activity where datname = 'busy'" 1
+    refute q 'drop database busy'
+    [ "$(json '[.waits[] | select(.statement == "drop database busy")][0].class' waits)" = sleep ]
 }
 
 @test "a burst is counted over all applications" {
@@ -145,10 +153,12 @@ with psycopg.connect(sys.argv[1]).cursor().copy("copy t from stdin"): int("secre
     keep_running 1 'select pg_advisory_lock(11) as standby'
     await_answer 'select count(*) from pg_locks where not granted' 1
     keep_running 3 'select pg_advisory_xact_lock(12) as worker'
-    soon_says slow-statements "which session $guilty .*as worker"
+    notes() { json '.notes[].what' doctor | grep "$1"; }
+    until_true 60 notes "which session $guilty .*as worker"
+    refute says slow-statements .
     q "select pg_terminate_backend($guilty)"
     await_answer "select count(*) from pg_stat_activity where pid = $guilty" 0
-    refute says slow-statements 'holder11.*as worker'
+    refute notes 'holder11.*as worker'
 }
 
 @test "the doctor names the trigger, the lock and the client that statements wait for" {

@@ -385,7 +385,8 @@ static bool describe_link(const struct facts *s, const struct burst *b, struct f
     out->what = arena_printf(
         s->a, "%s %" PRIu64 " times in the last two minutes, although both nodes are up", b->key,
         b->sum);
-    out->advice = "check the network between them: a firewall or NAT may drop connections, or a "
+    out->advice = "check whether one of them freezes, and the network between them: a firewall or "
+                  "NAT may drop connections, or a "
                   "wrong MTU large packets (ping -M do -s 1472)";
     return b->sum >= BROKEN_LINKS;
 }

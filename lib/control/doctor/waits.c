@@ -31,7 +31,8 @@ static const struct wait_class {
      "read its plan: it may process far more rows than it returns, or maintain many indexes"},
     {"plan", 100 * MS, "being parsed and planned", "prepare it once, or make it smaller"},
     {"lock", 250 * MS, "waiting for locks:",
-     "make the transactions that hold the lock shorter; linera-admin locks shows them"},
+     "unless this is intended, make the holders release the lock sooner; linera-admin locks shows "
+     "them"},
     {"replication", 250 * MS, "waiting for the replication of",
      "check the disks and the network of that range's replicas"},
     {"disk", 50 * MS, "waiting for",
@@ -214,11 +215,18 @@ static uint64_t common_sync_us(const struct facts *s, const struct timed *t)
                : 0;
 }
 
+/* Applications wait for these on purpose, as in an election. */
+static bool waits_for_advisory_lock(const struct timed *t)
+{
+    return strcmp(t->largest->culprit, CULPRIT_ADVISORY_LOCK) == 0;
+}
+
 static bool is_slow(const struct facts *s, const struct timed *t, double factor)
 {
     double call_us = mean_us(t, t->us);
 
-    if (t->class == NULL || t->class->slow_us == 0 || t->class_us < NOTABLE_US)
+    if (t->class == NULL || t->class->slow_us == 0 || t->class_us < NOTABLE_US ||
+        waits_for_advisory_lock(t))
         return false;
     if (t->usual_us > 0 && t->calls >= REPEATED_CALLS &&
         call_us >= factor * factor * SLOWER_FACTOR * t->usual_us &&
@@ -243,9 +251,14 @@ static bool is_busy(const struct facts *s, const struct timed *t, double factor)
     return mean_us(t, t->class_us) >= factor * BUSY_CALL_US || 2 * t->class_us >= all_us;
 }
 
-static bool is_waiting_in(const struct facts *s, const struct waiter *w, const struct time_fact *x)
+/* A short wait does not explain the statement's earlier ones. */
+static bool is_waiting_in(const struct facts *s, const struct waiter *w, const struct timed *t)
 {
+    const struct time_fact *x = t->largest;
+
     return w->wait != NULL && w->session != NULL && w->session->database_oid == x->database_oid &&
+           (double)w->wait->lock->waited_us >=
+               MAX(mean_us(t, t->class_us) / 4, (double)t->class->slow_us) &&
            strcmp(lock_object(s->tables, s->a, w->wait->lock), x->culprit) == 0 &&
            strcmp(doctor_shape_of(s, w->session->query), doctor_shape_of(s, x->text)) == 0;
 }
@@ -257,20 +270,16 @@ static const struct waiter *find_blocker(const struct facts *s, const struct tim
 
     for (size_t i = 0; i < s->waiter_count && t->class == class_of("lock"); i++) {
         root = s->waiters[i].depth == 0 ? &s->waiters[i] : root;
-        if (root != NULL && root->session != NULL && is_waiting_in(s, &s->waiters[i], t->largest))
+        if (root != NULL && root->session != NULL && is_waiting_in(s, &s->waiters[i], t))
             return root;
     }
     return NULL;
 }
 
+/* Only the rule "blocker" advises to end a session. */
 static const char *name_blocker(const struct facts *s, const struct waiter *x, struct finding *out)
 {
     out->session = x->process_id;
-    if (strncmp(x->session->state, "idle", strlen("idle")) == 0)
-        out->advice = arena_printf(s->a,
-                                   "make that client release its locks, or: " COMMAND(
-                                       "linera-admin session kill %" PRIu32),
-                                   x->process_id);
     return arena_printf(
         s->a, ", which session %" PRIu32 " (%s%s%s; %s) holds; its last statement: %s",
         x->process_id, x->session->user, x->session->application_name[0] != '\0' ? ", " : "",

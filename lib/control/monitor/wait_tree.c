@@ -118,7 +118,7 @@ const char *lock_object(const struct tables *t, struct arena *a, const struct lo
     if (name != NULL)
         return arena_printf(a, "a row of %s", name);
     if (lock_is_advisory(l))
-        return "an advisory lock";
+        return CULPRIT_ADVISORY_LOCK;
     if (!catalog_key_is_descriptor(l->key_prefix, &kind, &oid))
         return "a key of no known table";
     name = kind == OBJECT_TABLE ? tables_name_of(t, a, oid) : NULL;

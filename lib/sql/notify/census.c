@@ -8,6 +8,7 @@
 #include "env/worker.h"
 #include "kv/catalog_lease.h"
 #include "kv/kv.h"
+#include "env/spans.h"
 
 enum {
     SECOND_US = 1000 * 1000,
@@ -176,7 +177,7 @@ static status take_census(struct census *c)
     }
     TRY_RETURN(ask_all(c));
     for (uint64_t until_us = env_deadline(c->env, ANSWER_US); umap_count(&c->awaited) > 0;)
-        TRY_RETURN(env_wait(c->env, &c->answered, until_us));
+        TRY_RETURN(env_wait_as(c->env, SPAN_SYSTEM_DATA, &c->answered, until_us));
     c->heard = c->gathered;
     c->leased = generation == c->generation ? c->leased : 0;
     c->generation = generation;

@@ -6,6 +6,7 @@
 #include "env/worker.h"
 #include "kv/kv.h"
 #include "sql/notify/notify_log.h"
+#include "env/spans.h"
 
 enum {
     SECOND_US = 1000 * 1000,
@@ -314,7 +315,7 @@ static status await_read(struct feed *f, uint64_t timeout_us)
 
     note_new_entries(f);
     while (f->last_good_read < number)
-        TRY_RETURN(env_wait(f->env, &f->progress, deadline_us));
+        TRY_RETURN(env_wait_as(f->env, SPAN_SYSTEM_DATA, &f->progress, deadline_us));
     return STATUS_OK;
 }
 

@@ -312,7 +312,7 @@ status catalog_validate_until(struct catalog *c, uint64_t deadline_us)
         return request_check(c, l->ended + 1);
     do {
         TRY_RETURN(request_check(c, l->ended + 1));
-        TRY_RETURN(env_wait(c->env, &l->done, deadline_us));
+        TRY_RETURN(env_wait_as(c->env, SPAN_SYSTEM_DATA, &l->done, deadline_us));
         /* After a wait, report the failure of an earlier check, or the statement would wait for two
          * checks. */
         if (!st_ok(l->result) &&

@@ -221,7 +221,7 @@ status catalog_refresh(struct catalog *c)
 {
     status st;
 
-    TRY_RETURN(env_mutex_lock(c->env, &c->refresh_mutex, 0));
+    TRY_RETURN(env_mutex_lock_as(c->env, SPAN_SYSTEM_DATA, &c->refresh_mutex));
     while (status_code(st = refresh(c)) == ST_SERIALIZATION) {
         st_clear(st);
         TRY(st, env_pause_us(c->env, SPAN_NO_LEASEHOLDER, RETRY_US), done);

@@ -11,6 +11,7 @@
 #include "rpc/reachability.h"
 #include "sql/catalog/internal.h"
 #include "sql/catalog/sequences/sequence.pb-c.h"
+#include "env/spans.h"
 
 struct queue {
     struct env_mutex asking;
@@ -248,7 +249,7 @@ static status ask_next(struct catalog *c, const struct table_desc *d, uint32_t t
 {
     struct waiter w = {.desc = d, .takes = takes};
     struct queue *queue = queue_enter(c, &w);
-    status        st = env_mutex_lock(c->env, &queue->asking, 0);
+    status        st = env_mutex_lock_as(c->env, SPAN_SYSTEM_DATA, &queue->asking);
 
     if (st_ok(st)) {
         if (!list_empty(&w.link))

@@ -470,7 +470,7 @@ void timing_watch(struct sql_session *s, uint64_t now_us)
         t->watched_serial = t->recording->serial;
         t->sampled_us = 0;
     } else if (t->state == TIMING_RUNNING || t->state == TIMING_COMMITTING ||
-               x.phase == PHASE_LOCK) {
+               x.phase == PHASE_LOCK || x.phase == PHASE_REPLICATION) {
         t->sampled_us += x.us;
         wait_history_add(s->server, wait_owner_of(s), &x, 1);
     }

@@ -34,7 +34,7 @@ static const char *lock_text(struct catalog_view *v, struct arena *a, uint64_t s
     key_append_system(&key);
     buf_put_u8(&key, k.subspace);
     if (slice_eq(buf_slice(&key), system_section_span(SECTION_ADVISORY_LOCKS).start))
-        return "an advisory lock";
+        return CULPRIT_ADVISORY_LOCK;
     buf_put_u8(&key, k.kind);
     buf_put_ordered_u64(&key, k.number);
     if (catalog_key_is_descriptor(buf_slice(&key), &kind, &oid) && kind == OBJECT_TABLE)
@@ -100,6 +100,10 @@ const char *culprit_text(struct catalog_view *v, struct arena *a, struct culprit
         return "a pause until a lease expires, or the clocks reach a timestamp";
     case SPAN_THROTTLE:
         return "a pause or a rate limit of writes";
+    case SPAN_SYSTEM_DATA:
+        return "the catalog, a sequence or the notification log";
+    case SPAN_PAUSE:
+        return "a pause while it polls for something";
     case SPAN_JOB:
         return arena_printf(a, "job %" PRIu64, x.subject);
     default:
