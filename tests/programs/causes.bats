@@ -128,7 +128,7 @@ with psycopg.connect(sys.argv[1]).cursor().copy("copy t from stdin"): int("secre
     psql -X -q "$(url postgres other)" -c 'create table elsewhere ()'
     linera-admin settings set range.replicas 1
     repeat postgres 30 "select * from t as of system time '2020-01-01' where k = 1 /* %g */"
-    says error-burst '22023 \(the cluster has no history yet at that time.*; recent changes: the setting range.replicas is 1 \(.* ago\), ALTER TABLE public.t by postgres \([^)]*\)$'
+    says error-burst '22023 \(the cluster has no history yet at that time.*; recent changes: the setting range.replicas is 1 \(.* ago\), ALTER TABLE public.t by postgres \([^)]*\); the statement: select'
 }
 
 # bats test_tags=release
@@ -138,7 +138,7 @@ with psycopg.connect(sys.argv[1]).cursor().copy("copy t from stdin"): int("secre
     q 'alter table t enable row level security'
     is_noted() {
         repeat app 20 'select * from t where k = 1 /* %g */' && sleep 2
-        json '.notes[] | select(.rule == "no-rows") | .what' doctor | grep 'no longer finds rows: select .*; recent changes: ALTER TABLE public.t'
+        json '.notes[] | select(.rule == "no-rows") | .what' doctor | grep 'no longer finds rows; recent changes: ALTER TABLE public.t.*; the statement: select'
     }
     until_true 150 is_noted
 }

@@ -97,9 +97,11 @@ size_t doctor_finds_lost_rows(const struct facts *s, struct finding *out)
             out[count++] = (struct finding){
                 .statement = x->id,
                 .text_of = x->id,
-                .what = arena_printf(
-                    s->a, "a statement of role %s in database %s no longer finds rows: %s%s",
-                    x->user, x->database, doctor_statement_text(s, x->id), changes),
+                .what =
+                    arena_printf(s->a,
+                                 "a statement of role %s in database %s no longer finds rows%s; "
+                                 "the statement: %s",
+                                 x->user, x->database, changes, doctor_statement_text(s, x->id)),
                 .advice = "unless this is intended, check whether a change has emptied or replaced "
                           "its table, or hides its rows behind row security or the search_path"};
     }

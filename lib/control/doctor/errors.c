@@ -230,8 +230,9 @@ static bool describe_failures(const struct facts *s, const struct burst *b, stru
 
     out->what = arena_printf(
         s->a, "role %s got %" PRIu64 " errors %s (%s) in database %s in the last two minutes%s%s",
-        x->role, b->sum, x->sqlstate, cause, x->database, name_statement(s, b, out),
-        doctor_changes_text(s, x->statement, x->database, b->largest->count.first_us - ONSET_US));
+        x->role, b->sum, x->sqlstate, cause, x->database,
+        doctor_changes_text(s, x->statement, x->database, b->largest->count.first_us - ONSET_US),
+        name_statement(s, b, out));
     out->advice =
         advise(s, x,
                x->statement == 0

@@ -263,18 +263,19 @@ static struct finding describe_regression(const struct facts *s, const struct st
 {
     const struct statement_plan *plan = x->past.plans, *earlier = former_plan(x);
     const char                  *now = plan_text(s, x, plan), *former = plan_text(s, x, earlier);
+    const char                  *changes = doctor_changes_text(s, x->id, x->database, 0);
 
     return (struct finding){
         .statement = x->id,
         .text_of = x->id,
-        .what = arena_printf(s->a,
-                             "a statement of role %s in database %s takes %s with its new plan%s, "
-                             "and took %s with its former plan%s: %s%s",
-                             x->user, x->database, doctor_duration(s, statement_plan_mean_us(plan)),
-                             own_operator(s, now, former),
-                             doctor_duration(s, statement_plan_mean_us(earlier)),
-                             own_operator(s, former, now), doctor_statement_text(s, x->id),
-                             doctor_changes_text(s, x->id, x->database, 0)),
+        .what = arena_printf(
+            s->a,
+            "a statement of role %s in database %s takes %s with its new plan%s, "
+            "and took %s with its former plan%s%s%s: %s",
+            x->user, x->database, doctor_duration(s, statement_plan_mean_us(plan)),
+            own_operator(s, now, former), doctor_duration(s, statement_plan_mean_us(earlier)),
+            own_operator(s, former, now), changes, changes[0] != '\0' ? "; the statement" : "",
+            doctor_statement_text(s, x->id)),
         .advice = arena_printf(
             s->a,
             "compare the plans: " COMMAND(

@@ -342,14 +342,13 @@ static struct finding describe(const struct facts *s, const struct timed *t)
     if (t->calls >= 1 && t->usual_us > 0 && mean_us(t, t->us) >= 2 * t->usual_us)
         took = arena_printf(s->a, "%s instead of %s", took, doctor_duration(s, t->usual_us));
     f.what = arena_printf(
-        s->a, "a statement%s %s, and spends %" PRIu64 "%% of its time %s; it is of %s%s",
+        s->a, "a statement%s %s, and spends %" PRIu64 "%% of its time %s%s; it is of %s%s",
         x->node != 0 && s->node_count > 1 ? arena_printf(s->a, " at node %" PRIu64, x->node) : "",
-        took, 100 * t->class_us / t->us, cause, statement_text(s, x),
+        took, 100 * t->class_us / t->us, cause,
+        doctor_changes_text(s, x->statement, x->database, 0), statement_text(s, x),
         t->others > 0 ? arena_printf(s->a, "; %zu more statement%s the same cause", t->others,
                                      t->others == 1 ? " has" : "s have")
                       : "");
-    f.what =
-        arena_printf(s->a, "%s%s", f.what, doctor_changes_text(s, x->statement, x->database, 0));
     return f;
 }
 
