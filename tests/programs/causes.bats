@@ -13,7 +13,7 @@ setup() {
 json() { linera-admin "${@:2}" --format json | jq -rc "$1"; }
 found() { json ".workload[] | select(.rule == \"$1\") | ${2:-.what}" doctor; }
 # says RULE PATTERN
-says() { [[ $(found "$1" | tee /dev/stderr | grep -E "$2") ]]; }
+says() { grep -qE "$2" <<<"$(found "$1" | tee /dev/stderr)"; }
 soon_says() { until_true 60 says "$@"; }
 url() { echo "postgresql://$1@127.0.0.1:$SQL_PORT/${2:-postgres}?application_name=shop"; }
 as() { psql -X -q -At "$(url "$1")" "${@:2}"; }

@@ -19,7 +19,7 @@ static int compare_changes(const void *a, const void *b, UNUSED void *ctx)
     return (x->wall_us < y->wall_us) - (x->wall_us > y->wall_us);
 }
 
-void facts_ask_changes(struct facts *s)
+void facts_read_changes(struct facts *s)
 {
     uint64_t           since_us = env_wall_us(s->plane->env) - RECENT_US;
     size_t             count;

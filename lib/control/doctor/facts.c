@@ -119,7 +119,6 @@ struct question {
         ABOUT_ALL_SESSIONS,
         ABOUT_ALL_STATEMENTS,
         ABOUT_ALL_CAUSES,
-        ABOUT_CHANGES,
         ABOUT_ALL_CERTIFICATES
     } about;
     uint64_t deadline_us;
@@ -213,8 +212,6 @@ static void ask(struct env *env, void *arg)
         facts_ask_histories(s);
     else if (q->about == ABOUT_ALL_CAUSES)
         facts_ask_causes(s);
-    else if (q->about == ABOUT_CHANGES)
-        facts_ask_changes(s);
     else if (q->about == ABOUT_ALL_CERTIFICATES)
         ask_about_certificates(s);
     else if (q->about == ABOUT_ENCRYPTION)
@@ -227,7 +224,7 @@ static void ask(struct env *env, void *arg)
 /* Concurrently, so that a remote or silent node does not use up the others' time. */
 void facts_ask_nodes(struct facts *s)
 {
-    struct question *all = ARENA_ARRAY(s->a, struct question, 2 * s->node_count + 7);
+    struct question *all = ARENA_ARRAY(s->a, struct question, 2 * s->node_count + 6);
     uint64_t         deadline_us;
     size_t           count = 0;
 
@@ -236,7 +233,6 @@ void facts_ask_nodes(struct facts *s)
     all[count++] = (struct question){s, .about = ABOUT_ALL_SESSIONS};
     all[count++] = (struct question){s, .about = ABOUT_ALL_STATEMENTS};
     all[count++] = (struct question){s, .about = ABOUT_ALL_CAUSES};
-    all[count++] = (struct question){s, .about = ABOUT_CHANGES};
     if (s->plane->certs != NULL)
         all[count++] = (struct question){s, .about = ABOUT_ALL_CERTIFICATES};
     deadline_us = env_deadline(s->plane->env, QUESTIONS_US + 4 * rpc_farthest_us(s->plane->rpc));
@@ -300,6 +296,8 @@ void facts_read_ranges(struct facts *s)
     s->tables = tables_open(s->plane->sql != NULL ? s->plane->catalog : NULL, s->a);
     if (s->jobs != NULL)
         facts_read_sequences(s);
+    if (s->jobs != NULL)
+        facts_read_changes(s);
     facts_read_budgets(s);
     facts_name_statements(s);
 }

@@ -96,7 +96,7 @@ void             facts_add_budget(struct facts *s, struct budget b);
 void MAY_YIELD   facts_read_budgets(struct facts *s);
 /* waits.c */
 void MAY_YIELD   facts_ask_causes(struct facts *s);
-void MAY_YIELD   facts_ask_changes(struct facts *s);
+void MAY_YIELD   facts_read_changes(struct facts *s);
 /* statements.c */
 void MAY_YIELD   facts_ask_histories(struct facts *s);
 void MAY_YIELD   facts_name_statements(struct facts *s);

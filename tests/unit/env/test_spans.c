@@ -62,15 +62,23 @@ static void nested_spans(void **state)
     run(nest);
 }
 
+static void poll_once(struct env *env, UNUSED void *arg)
+{
+    assert_st_ok(env_sleep_us(env, 20 * MS));
+}
+
 static void branch(struct env *env, void *arg)
 {
     struct recording *r = begin_request(env);
     struct fiber     *heirs[2], *service;
+    struct env_cond   never;
 
     for (size_t i = 0; i < ARRAY_LEN(heirs); i++)
         assert_st_ok(env_spawn(env, "heir", wait_for_lock, arg, &heirs[i]));
     assert_st_ok(env_spawn_service(env, "service", wait_for_lock, arg, &service));
-    assert_st_ok(env_sleep_us(env, 50 * MS));
+    env_cond_init(&never);
+    st_clear(env_wait(env, &never, env_deadline(env, 50 * MS))); /* a sleep would be a span */
+    env_cond_deinit(&never);
     assert_in_range(env_longest_lock_wait_us(env), 50 * MS - SLACK_US, 50 * MS + SLACK_US);
     fiber_join(heirs[0]);
     fiber_join(heirs[1]);
@@ -78,6 +86,12 @@ static void branch(struct env *env, void *arg)
     assert_about(env_phases(env).us[PHASE_LOCK], 100);
     assert_int_equal(env_phases(env).count[PHASE_LOCK], 2);
     assert_int_equal(env_longest_lock_wait_us(env), 0);
+
+    assert_st_ok(env_spawn(env, "heir", poll_once, arg, &heirs[0]));
+    fiber_join(heirs[0]);
+    assert_int_equal(env_phases(env).count[PHASE_SLEEP], 0);
+    poll_once(env, arg);
+    assert_about(env_phases(env).us[PHASE_SLEEP], 20);
     recording_free(r);
 }
 
