@@ -280,6 +280,8 @@ static void have_short_leases(struct order *o)
     struct evaluator               *evaluator = kv_evaluator(o->n->kv);
 
     assert_true(eval_has_records(evaluator));
+    /* The replicator must deny the lease too, or the recovery of a record could still probe here. */
+    o->n->w->ranges[e.range_id - 1].leader = 0;
     events->lease_ends(events->ctx, &e);
     for (int turns = 0; turns < 8; turns++) {
         events->lease_begins(events->ctx, &e);
