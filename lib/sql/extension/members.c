@@ -30,6 +30,8 @@ static const struct extension extensions[] = {
     {17, "tsm_system_rows", "1.0", true, "a TABLESAMPLE method that takes a number of rows", NULL,
      NULL},
     {18, "amcheck", "1.4", false, "functions that verify indexes and rows", NULL, NULL},
+    {19, "vector", "0.8.1", false, "vector data type and ivfflat and hnsw access methods", NULL,
+     NULL},
 };
 
 const struct extension *extension_at(size_t number)
