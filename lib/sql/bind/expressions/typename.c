@@ -61,6 +61,16 @@ static status typmod_constant(struct binder *b, const PgQuery__TypeName *n,
         *out = node->a_const->ival->ival;
         return STATUS_OK;
     }
+    if (node->node_case == NODE(A_CONST) &&
+        node->a_const->val_case == PG_QUERY__A__CONST__VAL_SVAL) {
+        const struct type *integer = type_by_oid(OID_INT4);
+        datum              value = {0};
+        status             st =
+            integer->input(b->c, b->a, integer, slice_cstr(node->a_const->sval->sval), -1, &value);
+
+        *out = (int32_t)value.i;
+        return binder_at(b, n->location, st);
+    }
     return binder_at(
         b, n->location,
         status_new(ST_SYNTAX_ERROR, "type modifiers must be simple constants or identifiers"));
