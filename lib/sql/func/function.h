@@ -79,6 +79,11 @@ struct aggregate {
     /* The aggregate has combine() and its state does not grow with the rows, so sliding window
      * frames use combine(). In a window, update() may follow finish() for any aggregate. */
     bool is_compact;
+    /* Optional, for two-stage aggregation (aggregate/aggregate_split.h). pack() replaces finish()
+     * in the partial stage, and returns the state as a bytea, or null if it had no rows. merge()
+     * replaces update() in the final stage, and takes such a value. */
+    status (*pack)(struct fn_call *call, void *state, datum *out, bool *null);
+    status (*merge)(struct fn_call *call, void *state, const datum *args, const bool *nulls);
 };
 
 struct named_desc; /* catalog/named/named.h */

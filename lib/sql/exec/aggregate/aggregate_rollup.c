@@ -322,8 +322,8 @@ static status pack_states(struct agg_op *o, struct agg_call *g, size_t rows, str
     column_init(column, o->op.rows, OID_BYTEA, rows);
     g->call.arena = o->op.rows;
     for (size_t i = 0; i < rows; i++)
-        TRY_RETURN(moments_pack(&g->call, o->row_states[i] + g->input.offset, &column->values[i],
-                                &column->nulls[i]));
+        TRY_RETURN(g->call.fn->aggregate->pack(&g->call, o->row_states[i] + g->input.offset,
+                                               &column->values[i], &column->nulls[i]));
     return STATUS_OK;
 }
 
@@ -338,7 +338,7 @@ static status pass_on(struct stage *s, const struct batch *b)
         struct agg_call *g = &o->calls[i];
         struct column    packed;
 
-        if (g->plan->grouping != NULL || !aggregate_has_moments(g->call.fn->aggregate))
+        if (g->plan->grouping != NULL || g->call.fn->aggregate->pack == NULL)
             continue;
         TRY_RETURN(pack_states(o, g, b->rows, &packed));
         partials.columns[o->group_count + i] = vector_of_column(&packed, b->rows);

@@ -170,11 +170,6 @@ static status moments_combine(struct fn_call *call, void *state, const void *oth
                        &((const struct moments *)other)->xx);
 }
 
-bool aggregate_has_moments(const struct aggregate *g)
-{
-    return g->combine == moments_combine;
-}
-
 static char *total_pack(const struct total *t, char *out)
 {
     out += put_varint(out, (uint64_t)t->sum);
@@ -200,7 +195,7 @@ static bool total_take(slice *in, struct total *t)
     return true;
 }
 
-status moments_pack(struct fn_call *call, void *state, datum *out, bool *null)
+static status moments_pack(struct fn_call *call, void *state, datum *out, bool *null)
 {
     enum { NUMBERS_SIZE_MAX = 80 }; /* of the varints */
     const struct exact_sum *m = state;
@@ -217,7 +212,7 @@ status moments_pack(struct fn_call *call, void *state, datum *out, bool *null)
     return STATUS_OK;
 }
 
-status moments_merge(struct fn_call *call, void *state, const datum *args, const bool *nulls)
+static status moments_merge(struct fn_call *call, void *state, const datum *args, const bool *nulls)
 {
     struct moments other = {0};
     slice          in = args[0].s;
@@ -308,6 +303,8 @@ VARIANCE(stddev_pop, false, true)
         .state_size = sizeof(struct state),                                                        \
         .update = update_fn,                                                                       \
         .combine = moments_combine,                                                                \
+        .pack = moments_pack,                                                                      \
+        .merge = moments_merge,                                                                    \
         .is_compact = true,                                                                        \
         .finish = finish_fn,                                                                       \
     };

@@ -22,7 +22,7 @@ uint32_t aggregate_partial_type(const struct function *whole, uint32_t result_ty
 {
     if (whole->user != NULL || whole->aggregate == NULL)
         return 0;
-    if (aggregate_has_moments(whole->aggregate))
+    if (whole->aggregate->pack != NULL)
         return OID_BYTEA;
     return whole->aggregate == &agg_count || is_own_final_stage(whole->aggregate) ? result_type : 0;
 }
@@ -45,10 +45,10 @@ const struct function *aggregate_partial_stage(struct arena *a, const struct fun
 {
     struct stage *h;
 
-    if (!aggregate_has_moments(whole->aggregate))
+    if (whole->aggregate->pack == NULL)
         return whole;
     h = stage_of(a, whole);
-    h->aggregate.finish = moments_pack;
+    h->aggregate.finish = whole->aggregate->pack;
     return &h->fn;
 }
 
@@ -65,7 +65,7 @@ const struct function *aggregate_final_stage(struct arena *a, const struct funct
         h->aggregate = agg_sum_int;
         h->aggregate.finish = agg_count.finish;
     } else {
-        h->aggregate.update = moments_merge;
+        h->aggregate.update = whole->aggregate->merge;
     }
     return &h->fn;
 }

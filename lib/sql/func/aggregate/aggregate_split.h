@@ -19,11 +19,4 @@ uint32_t aggregate_partial_type(const struct function *whole, uint32_t result_ty
 const struct function *aggregate_partial_stage(struct arena *a, const struct function *whole);
 const struct function *aggregate_final_stage(struct arena *a, const struct function *whole);
 
-/* aggregate_number.c: exact sums, averages and variances. Their partial result is the serialized
- * state. */
-bool   aggregate_has_moments(const struct aggregate *g);
-status moments_pack(struct fn_call *call, void *state, datum *out, bool *null) MUST_CHECK;
-status moments_merge(struct fn_call *call, void *state, const datum *args, const bool *nulls)
-    MUST_CHECK;
-
 #endif
