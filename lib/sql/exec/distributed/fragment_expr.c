@@ -9,7 +9,9 @@
 
 #include "cluster/version.h"
 #include "sql/exec/distributed/fragment_internal.h"
+#include "sql/extension/vector/vector.h"
 #include "sql/func/text/collated.h"
+#include "sql/types/text/bits.h"
 #include "txn/historical.h"
 
 enum { DEPTH_MAX = 100, OID_FIRST_NOT_BUILT_IN = 16384 };
@@ -22,7 +24,18 @@ static const enum expr_kind kinds[] = {
 
 /* ---- what is portable ---- */
 
-bool type_is_plain(uint32_t oid)
+/* Fragments can carry these types and their arrays from cluster version 5 on. */
+static bool is_for_vectors(uint32_t oid)
+{
+    static const uint32_t all[] = {OID_VECTOR, OID_HALFVEC, OID_SPARSEVEC, OID_BIT, OID_VARBIT};
+
+    for (size_t i = 0; i < ARRAY_LEN(all); i++)
+        if (oid == all[i] || oid == type_by_oid(all[i])->array_oid)
+            return true;
+    return false;
+}
+
+static bool is_basic(uint32_t oid)
 {
     static const uint32_t plain[] = {
         OID_BOOL,     OID_INT2,   OID_INT4,    OID_INT8,   OID_FLOAT4,    OID_FLOAT8,
@@ -39,6 +52,11 @@ bool type_is_plain(uint32_t oid)
     return false;
 }
 
+bool type_is_plain(uint32_t oid)
+{
+    return is_basic(oid) || is_for_vectors(oid);
+}
+
 static bool is_built_in(const struct function *fn)
 {
     return fn->user == NULL && fn->volatility != VOLATILITY_VOLATILE && fn->scalar != NULL;
@@ -50,11 +68,13 @@ static bool is_of_icu(const struct function *fn)
     return fn->oid >= FN_COLLATED && fn->oid <= FN_COLLATED_CMP;
 }
 
-/* A node of an older release may run the fragment, so recent functions stay at the gateway. */
+/* A node of an older release may run the fragment, so recent functions stay at the gateway. An
+ * extension can be created only when all nodes have it, so its portable functions count too. */
 static bool is_of_core(const struct function *fn)
 {
     return is_built_in(fn) && !fn->is_recent &&
-           (fn->oid < OID_FIRST_NOT_BUILT_IN || is_of_icu(fn)) && function_by_oid(fn->oid) == fn;
+           (fn->oid < OID_FIRST_NOT_BUILT_IN || is_of_icu(fn) || fn->is_portable) &&
+           function_by_oid(fn->oid) == fn;
 }
 
 /* Among the operators on plain types, only text @@ text needs the catalog, for its search
@@ -131,7 +151,9 @@ void put_type(struct writer *w, uint32_t oid)
 {
     if (oid == OID_COLLATED || oid == OID_COLLATED_ARRAY)
         need_icu_gate(w);
-    w->is_refused |= !type_is_plain(oid);
+    if (!is_basic(oid))
+        w->is_refused |= !is_for_vectors(oid) ||
+                         !gate_is_open(txn_system_of(w->eval->c->txn), GATE_FIFTH_EXTENSIONS);
     put_number(w, oid);
 }
 
