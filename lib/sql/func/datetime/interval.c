@@ -254,7 +254,15 @@ static status interval_avg_finish(struct fn_call *call, void *state, datum *out,
                                (double)s->sum.iv.us / (double)s->count, out);
 }
 
-AGGREGATE(sum_interval) = {sizeof(struct interval_sum), interval_sum_update, interval_sum_combine,
-                           interval_sum_finish, false};
-AGGREGATE(avg_interval) = {sizeof(struct interval_sum), interval_sum_update, interval_sum_combine,
-                           interval_avg_finish, false};
+AGGREGATE(sum_interval) = {
+    .state_size = sizeof(struct interval_sum),
+    .update = interval_sum_update,
+    .combine = interval_sum_combine,
+    .finish = interval_sum_finish,
+};
+AGGREGATE(avg_interval) = {
+    .state_size = sizeof(struct interval_sum),
+    .update = interval_sum_update,
+    .combine = interval_sum_combine,
+    .finish = interval_avg_finish,
+};
