@@ -152,10 +152,12 @@ bool catalog_type_is_visible(struct catalog_view *v, uint32_t oid)
     return is_visible(v, a, oid);
 }
 
+/* `name` is that of the type, or of its element if it is an array. */
 static const char *qualified(enum dialect dialect, struct arena *a, const char *schema,
-                             const char *name, bool is_array)
+                             const char *name, uint32_t oid, int32_t typmod)
 {
-    struct buf text SCOPED(buf);
+    const struct type *element = type_by_oid(named_after(oid));
+    struct buf text    SCOPED(buf);
 
     buf_init_in(&text, a);
     if (schema != NULL) {
@@ -163,7 +165,9 @@ static const char *qualified(enum dialect dialect, struct arena *a, const char *
         buf_put_u8(&text, '.');
     }
     quote_identifier_in(dialect, slice_cstr(name), &text);
-    buf_append_cstr(&text, is_array ? "[]" : "");
+    if (typmod >= 0 && element != NULL && element->typmod_output != NULL)
+        element->typmod_output(typmod, &text);
+    buf_append_cstr(&text, named_after(oid) != oid ? "[]" : "");
     return arena_cstr(a, buf_slice(&text));
 }
 
@@ -182,7 +186,7 @@ const char *catalog_type_format(struct catalog_view *v, struct arena *a, uint32_
         return oid == OID_COLLATED || oid == OID_COLLATED_ARRAY ? type_format(a, oid, -1) : "???";
     schema = is_found ? NULL : catalog_peek_schema(v, place.schema_oid);
     return qualified(catalog_view_dialect(v), a, schema != NULL ? schema->name : NULL, place.name,
-                     named_after(oid) != oid);
+                     oid, typmod);
 }
 
 const char *catalog_type_format_stored(const struct catalog_view *v, struct arena *a, uint32_t oid,
@@ -193,9 +197,9 @@ const char *catalog_type_format_stored(const struct catalog_view *v, struct aren
 
     if (extension != NULL)
         return qualified(DIALECT_15, a, stored_object_name(a, extension->oid),
-                         type_by_oid(element)->name, element != oid);
+                         type_by_oid(element)->name, oid, typmod);
     if (type_oid_is_user(oid))
-        return qualified(DIALECT_15, a, NULL, stored_object_name(a, element), element != oid);
+        return qualified(DIALECT_15, a, NULL, stored_object_name(a, element), oid, typmod);
     return type_format(a, oid, typmod);
 }
 
