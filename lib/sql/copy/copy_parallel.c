@@ -10,6 +10,7 @@
 
 #include "base/assert.h"
 #include "sql/exec/parallel/worker_pool.h"
+#include "sql/extension/vector/vector.h"
 #include "sql/table/table_build.h"
 #include "sql/types/datetime/timezone.h"
 #include "sql/types/network.h"
@@ -79,9 +80,10 @@ static const size_t chunk_memory = sizeof(struct chunk) + VALUES_SIZE_MAX;
 bool copy_parallel_parses(const struct type *t)
 {
     static const uint32_t oids[] = {
-        OID_BOOL, OID_INT2,      OID_INT4,        OID_INT8,     OID_FLOAT4, OID_FLOAT8, OID_NUMERIC,
-        OID_TEXT, OID_VARCHAR,   OID_BPCHAR,      OID_BYTEA,    OID_UUID,   OID_INET,   OID_DATE,
-        OID_TIME, OID_TIMESTAMP, OID_TIMESTAMPTZ, OID_INTERVAL, OID_JSON,   OID_JSONB};
+        OID_BOOL,    OID_INT2,  OID_INT4,    OID_INT8,      OID_FLOAT4,      OID_FLOAT8,
+        OID_NUMERIC, OID_TEXT,  OID_VARCHAR, OID_BPCHAR,    OID_BYTEA,       OID_UUID,
+        OID_INET,    OID_DATE,  OID_TIME,    OID_TIMESTAMP, OID_TIMESTAMPTZ, OID_INTERVAL,
+        OID_JSON,    OID_JSONB, OID_VECTOR,  OID_HALFVEC,   OID_SPARSEVEC};
 
     for (size_t i = 0; !type_oid_is_user(t->oid) && t->base_oid == 0 && i < ARRAY_LEN(oids); i++)
         if (t->oid == oids[i] || t->element_oid == oids[i])
