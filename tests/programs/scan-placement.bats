@@ -12,7 +12,10 @@ JOINED='select name, sum(v) from fact join dim using (g) group by name'
 # Tasks can neither add floats nor count distinct values, so they only scan.
 AT_GATEWAY='select sum(v::float8 / 7), count(distinct g) from fact'
 ROWS_ONLY="select md5(string_agg(v::text, ',')) from fact"
-QUERIES=("$GROUPED" "$FILTERED" "$FIRST" "$JOINED" "$AT_GATEWAY" "$ROWS_ONLY")
+NEAREST="select k, e <=> '[1,2,3]' from fact where e::sparsevec <+> '{}/3' > 1 order by e <=> '[1,2,3]', k limit 5"
+HAMMING="select k from fact order by binary_quantize(e) <~> '101', k limit 5"
+CENTROIDS='select g, avg(e), sum(l2_normalize(e)::halfvec) from fact group by g order by g'
+QUERIES=("$NEAREST" "$HAMMING" "$CENTROIDS" "$GROUPED" "$FILTERED" "$FIRST" "$JOINED" "$AT_GATEWAY" "$ROWS_ONLY")
 
 admin() { linera-admin "$@" --http "http://$(field_of 1 http)"; }
 ask() { on 1 "set linera.shipping = off; $1"; }
@@ -22,7 +25,8 @@ setup_file() {
     stable_leases
     LINERA_WORKERS=2 three_nodes
     for name in split_kib split_table_kib split_by_load merge_kib balance balance_by_load follow_clients; do admin settings set "range.$name" 0; done
-    ask "create table fact (k int primary key, g int, v int8); create table dim (g int primary key, name text);
+    ask "create extension vector; create table dim (g int primary key, name text);
+         create table fact (k int primary key, g int, v int8, e vector(3) generated always as (array[g - 3, v::float8 / 7, k % 11]::vector) stored);
          insert into dim select i, 'name ' || i % 3 from generate_series(0, 4) i;
          insert into fact select i, i % 7, i::int8 * 7919 % 10007 from generate_series(0, 3 * $PART - 1) i"
     ask analyze
@@ -60,6 +64,12 @@ check() {
         # The system may keep a thread waiting for the whole of a short scan.
         until_true 30 has_shares "$query" "$expected"
     done
+}
+
+@test "the leaseholders compute distances and partial sums of vectors" {
+    ask "set linera.distribution = forced; explain analyze $NEAREST" | grep 'Distributed: .*first rows'
+    ask "set linera.distribution = forced; explain analyze $HAMMING" | grep 'Distributed: .*first rows'
+    ask "set linera.distribution = forced; explain analyze $CENTROIDS" | grep 'Distributed: partial aggregates'
 }
 
 @test "the gateway leads all ranges" { check 1 1 1; }

@@ -1,5 +1,6 @@
 /* Equal values have equal keys and hashes, and the order of keys is the order of
  * values, for all pairs of a corpus; keys, rows and binary forms give their values back. */
+#include "sql/extension/vector/vector.h"
 #include "sql/types/text/bits.h"
 #include "sql/types/number/counter.h"
 #include "sql/types/network.h"
@@ -73,6 +74,16 @@ static const struct corpus {
     {OID_TSQUERY, {"", "a", "=a:*B", "!a", "a <2> b", "a <-> b", "a | b", "a & b"}},
     {OID_CITEXT, {"", "a", "=A", "B", "ä", "=Ä"}},
     {OID_HSTORE, {"", "a=>NULL", "a=>1", "=a=>1,a=>2", "a=>1,b=>1"}},
+    {OID_VECTOR,
+     {"[-3e38]", "[-1]", "[-1,-1]", "[-1e-45]", "[0]", "=[-0]", "[0,-1]", "[0,0]", "=[-0,0]",
+      "[1e-45]", "[1]", "[1,0]", "[3e38]"}},
+    {OID_HALFVEC,
+     {"[-65504]", "[-1]", "[-1,-1]", "[-6e-8]", "[0]", "=[-0]", "[0,0]", "[6e-8]", "[2048]",
+      "=[2049]", "[65504]"}},
+    {OID_SPARSEVEC,
+     {"{1:-2}/9", "{1:-1}/1", "{1:-1,2:-1}/2", "{1:-1}/2", "{}/1", "={1:0}/1", "{2:-1}/2", "{}/2",
+      "{1000000000:-1}/1000000000", "{}/1000000000", "{1000000000:1}/1000000000", "{2:1}/2",
+      "{1:1}/1", "{1:1,2:1}/2", "={2:1,1:1}/2", "{1:2}/1"}},
     {OID_MONEY, {"-92233720368547758.08", "(1)", "=-$1.00", "0", "0.005", "=0.01", "1,000"}},
     {OID_PG_LSN, {"0/0", "0/FFFFFFFF", "1/0", "80000000/0", "FFFFFFFF/FFFFFFFF"}},
     {OID_NUMRANGE,
