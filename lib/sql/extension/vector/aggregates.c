@@ -131,7 +131,11 @@ static status take_state(struct fn_call *call, slice array, struct array_state *
     bool             *nulls;
 
     TRY_RETURN(array_unpack(call->arena, array, &view, &out->values, &nulls));
-    if (view.dimensions != 1 || view.count == 0 || memchr(nulls, true, view.count) != NULL)
+    bool is_valid = view.dimensions == 1 && view.count > 0;
+
+    for (size_t i = 0; is_valid && view.has_nulls && i < view.count; i++)
+        is_valid = !nulls[i];
+    if (!is_valid)
         return status_new(ST_INTERNAL, "%s: expected state array", call->fn->name);
     out->dimensions = view.count - 1;
     return STATUS_OK;
