@@ -157,7 +157,7 @@ status txn_scan_open(struct txn *t, const struct txn_scan *scan, struct txn_curs
     if (UNLIKELY(t->spilled != NULL))
         spill_from(c, c->reverse ? c->end : c->start);
     /* An empty span has nothing to fetch. */
-    c->done = (c->end.size > 0 && slice_cmp(c->start, c->end) >= 0) ||
+    c->done = scan->only_own || (c->end.size > 0 && slice_cmp(c->start, c->end) >= 0) ||
               (c->untracked && txn_is_unstored(t, c->start, c->end));
     buf_set(&c->from, c->reverse ? c->end : c->start);
     buf_set(&c->read_upto, buf_slice(&c->from));

@@ -25,6 +25,25 @@ bool txn_set_loose(struct txn *t, bool is_loose)
     return was_loose;
 }
 
+/* ---- unvalidated reads ---- */
+
+void txn_begin_unvalidated(struct txn *t, struct txn_unvalidated *u)
+{
+    ASSERT(t->discarded_reads == NULL);
+    readset_init(&u->discarded, t->reads.heap);
+    u->was_loose = txn_set_loose(t, true);
+    t->discarded_reads = &u->discarded;
+}
+
+void txn_end_unvalidated(struct txn *t, struct txn_unvalidated *u)
+{
+    t->discarded_reads = NULL;
+    t->is_loose = u->was_loose;
+    readset_deinit(&u->discarded);
+}
+
+/* ---- the snapshot ---- */
+
 hlc_ts txn_bound_snapshot(const struct txn *t)
 {
     return t->isolation == TXN_READ_COMMITTED && !t->as_of && (t->snapshot_used || t->view != NULL)

@@ -4,6 +4,7 @@
 #ifndef LINERA_TXN_EXEMPT_H
 #define LINERA_TXN_EXEMPT_H
 
+#include "txn/readset.h"
 #include "txn/txn.h"
 
 /* ---- loose reads ---- */
@@ -16,6 +17,20 @@ status MAY_YIELD txn_open_loose(struct txn *t, struct txn_cursor **out) MUST_CHE
 /* Set whether the following non-locking reads are loose, provided that such a cursor is open.
  * Returns the previous setting, for the caller to restore. */
 bool             txn_set_loose(struct txn *t, bool is_loose);
+
+/* ---- unvalidated reads ---- */
+
+/* Between the two calls, non-locking reads use the snapshot, but nothing ever validates them. The
+ * snapshot may even advance past a change of what they have read. For data that only guides a
+ * search. The calls do not nest. */
+struct txn_unvalidated {
+    struct readset discarded;
+    bool           was_loose;
+};
+void txn_begin_unvalidated(struct txn *t, struct txn_unvalidated *u);
+void txn_end_unvalidated(struct txn *t, struct txn_unvalidated *u);
+
+/* ---- the snapshot ---- */
 
 /* If there is no snapshot yet, take a certain one, as TXN_ASK_CLOCKS does, so that a long read
  * never has to advance. */

@@ -316,6 +316,7 @@ struct txn_scan {
      * above its timestamp. The transaction must not write while it is open. */
     bool                  is_current;
     struct txn_scan_time *scan_time; /* with is_current, or NULL; outlives the cursor */
+    bool                  only_own;  /* only the transaction's own writes; nothing is read */
 };
 
 /* Open a cursor; on success the caller owns *out. For as long as it is open, it sees the state

@@ -168,7 +168,8 @@ struct txn {
     size_t               nested_count, nested_capacity;
     uint32_t             nested_stage; /* the lock stage when nested statements last began */
     /* exempt.c */
-    struct readset       loose_reads; /* empty unless a cursor keeps them */
+    struct readset       loose_reads;     /* empty unless a cursor keeps them */
+    struct readset      *discarded_reads; /* txn_begin_unvalidated(); or NULL */
     size_t               loose_cursor_count;
     bool                 is_loose;
     bool                 has_shared_writes;
@@ -266,7 +267,11 @@ void nest_end_command(struct txn *t);
 /* The read set for non-locking reads. */
 static inline struct readset *txn_plain_reads(struct txn *t)
 {
-    return UNLIKELY(t->is_loose) && t->loose_cursor_count > 0 ? &t->loose_reads : &t->reads;
+    if (LIKELY(!t->is_loose))
+        return &t->reads;
+    return t->discarded_reads != NULL  ? t->discarded_reads
+           : t->loose_cursor_count > 0 ? &t->loose_reads
+                                       : &t->reads;
 }
 
 /* ---- adaptive.c ---- */
