@@ -18,6 +18,8 @@ struct bind_variables; /* bind/routines/variables.h */
 struct cache_user;     /* statement/result_cache.h */
 struct catalog;
 struct catalog_view;
+struct centroid_cache;  /* table/vector/cache.h */
+struct leaf_hints;      /* table/vector/hints.h */
 struct pool_member;     /* exec/parallel/worker_pool.h */
 struct deferred_checks; /* write/write.h */
 struct env;
@@ -142,6 +144,10 @@ struct sql_context {
     uint32_t          planner_bugs;       /* planted by tests: plan/rewrite/check.h */
 
     struct cache_user *result_cache; /* NULL: linera.result_cache is off */
+
+    /* This thread's state for vector indexes. Either may be NULL. */
+    struct centroid_cache *centroids;
+    struct leaf_hints     *leaf_hints;
 
     const struct routine_calls *routines;      /* NULL: user-defined functions are unavailable */
     const struct routine_host  *host;          /* NULL: routines can run only queries and DML */

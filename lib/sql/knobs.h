@@ -100,6 +100,14 @@
     X(INDEX_RADIX_ENTRIES_MIN, 64, 2, 8)                                                           \
     /* A union of so many terms of an inverted index is materialized. */                           \
     X(TERM_UNION_MIN, 32, 2, 4)                                                                    \
+    /* The intended size of a leaf of a vector index. It is split at twice the size. */            \
+    X(VECTOR_LEAF_ENTRIES, 100, 4, 16)                                                             \
+    /* Children of an inner node of a vector index, at most. */                                    \
+    X(VECTOR_NODE_CHILDREN, 256, 4, 16)                                                            \
+    /* Entries that one transaction moves out of draining leaves. */                               \
+    X(VECTOR_STEP_MOVES, 1024, 4, 64)                                                              \
+    /* Rows that a vector search returns before the table is scanned instead, at least. */         \
+    X(VECTOR_SEARCH_ROWS, 8192, 16, 128)                                                           \
     /* Rows that batched triggers insert at a time. */                                             \
     X(TRIGGER_BATCH_ROWS, 1024, 2, 16)                                                             \
     /* Bytes of AFTER trigger events that stay in memory. Later ones are spooled. */               \

@@ -136,6 +136,7 @@ static void forget_changes(struct catalog_view *v)
     mentions_deinit(&v->mentions);
     v->change_count = 0;
     v->notes = NULL;
+    v->duties = NULL;
     v->log = NULL;
     inline_log_end(v);
     v->written = NULL;
@@ -162,10 +163,34 @@ static void on_event(void *arg, enum txn_event event, txn_savepoint_id savepoint
     }
 }
 
+struct table_duty {
+    struct table_duty *next;
+    table_duty_fn     *fn;
+    void              *arg;
+    uint32_t           table_oid;
+};
+
+status catalog_before_commit(struct catalog_view *v, uint32_t table_oid, table_duty_fn *fn,
+                             void *arg)
+{
+    struct table_duty *duty = v->duties;
+
+    while (duty != NULL && (duty->table_oid != table_oid || duty->fn != fn))
+        duty = duty->next;
+    if (duty != NULL)
+        return STATUS_OK;
+    duty = ARENA_NEW(v->arena, struct table_duty);
+    *duty = (struct table_duty){v->duties, fn, arg, table_oid};
+    v->duties = duty;
+    return view_hook(v);
+}
+
 static status before_commit(void *arg)
 {
     struct catalog_view *v = arg;
 
+    for (const struct table_duty *duty = v->duties; duty != NULL; duty = duty->next)
+        TRY_RETURN(duty->fn(duty->arg, duty->table_oid));
     TRY_RETURN(partitions_before_commit(v));
     TRY_RETURN(inline_log_finish(v));
     v->sees_all = true;

@@ -87,6 +87,12 @@ status catalog_list_all_tables(struct catalog_view *v, struct arena *a,
 status catalog_list_all_schemas(struct catalog_view *v, struct arena *a,
                                 const struct schema_desc ***out, size_t *count) MUST_CHECK;
 
+/* Have the commit call `fn` for the table, once, after the last statement. It may write rows, but
+ * must not change the catalog. A rollback to a savepoint does not cancel the call. */
+typedef status MAY_YIELD table_duty_fn(void *arg, uint32_t table_oid);
+status catalog_before_commit(struct catalog_view *v, uint32_t table_oid, table_duty_fn *fn,
+                             void *arg) MUST_CHECK;
+
 struct catalog    *catalog_view_catalog(const struct catalog_view *v);
 uint32_t           catalog_view_database(const struct catalog_view *v);
 /* The path that was passed to catalog_view_set_search_path(). */

@@ -149,6 +149,8 @@ enum index_method {
     METHOD_GIN,
     METHOD_BRIN,
     METHOD_SPGIST,
+    METHOD_HNSW,
+    METHOD_IVFFLAT,
     METHOD_COUNT
 };
 
@@ -166,6 +168,11 @@ enum term_kind {
     TERMS_RANGE,
     TERMS_NETWORK,
     TERMS_SHAPE,
+    /* A vector index (table/vector/store.h), by its metric. A row's term is its leaf. */
+    TERMS_VECTOR_L2,
+    TERMS_VECTOR_PRODUCT,
+    TERMS_VECTOR_COSINE,
+    TERMS_VECTOR_L1,
     TERMS_COUNT
 };
 
@@ -234,6 +241,19 @@ struct index_desc {
 static inline bool index_is_inverted(const struct index_desc *x)
 {
     return x->part_count > 0 && x->parts[0].terms != TERMS_ORDERED;
+}
+
+/* Such an index is inverted too: it has no order, and covers no column. */
+static inline bool index_is_vector(const struct index_desc *x)
+{
+    return x->part_count > 0 && x->parts[0].terms >= TERMS_VECTOR_L2 &&
+           x->parts[0].terms <= TERMS_VECTOR_L1;
+}
+
+/* Whether conditions can search it for terms. */
+static inline bool index_has_terms(const struct index_desc *x)
+{
+    return index_is_inverted(x) && !index_is_vector(x);
 }
 
 /* In SQL terms, so the index of a deferrable primary key counts too. */

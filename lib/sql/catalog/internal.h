@@ -130,32 +130,33 @@ struct catalog_view {
     bool                      path_names_pg_catalog;
     struct umap
         locked; /* object_key() of a relation -> struct table_lock *, see descriptor_locks.c */
-    struct umap     pinned;   /* object_key() of anything else -> its pinned struct object * */
-    struct umap     overlay;  /* object_key() -> struct change *, the newest */
-    struct mentions mentions; /* of those */
-    struct change **changes;  /* in order, without those that were undone */
-    size_t          change_count, change_capacity;
+    struct umap        pinned;   /* object_key() of anything else -> its pinned struct object * */
+    struct umap        overlay;  /* object_key() -> struct change *, the newest */
+    struct mentions    mentions; /* of those */
+    struct change    **changes;  /* in order, without those that were undone */
+    size_t             change_count, change_capacity;
     /* For catalog_forget_versions(): */
-    struct change  *undone;        /* linked by `before` */
-    size_t          replaced_size; /* of versions replaced or undone since the last call */
-    size_t          freed_size;    /* that the transaction is still charged for */
-    struct object **pins;          /* references to release when the view closes */
-    size_t          pin_count, pin_capacity;
-    bool            hooked;
-    bool            sees_all;  /* tenant.h */
-    bool            validated; /* the cache was current at some point in this statement */
-    bool            is_first;  /* it creates the descriptors of a new store */
-    uint64_t        job;       /* catalog_view_act_for() */
-    bool            lets_writers_in;
-    bool            lets_maintainers_in;
-    bool            hides_internal;  /* in listings, while a relation of PostgreSQL is scanned */
-    bool            has_fresh_zones; /* storage_ids.c */
-    uint64_t        head_version;    /* the head's version after this commit */
-    bool            head_is_complete;
-    uint64_t        version;           /* 0: the same as the catalog's */
-    uint64_t        version_validated; /* the catalog's, at the statement's first lookup */
-    uint64_t        version_seen; /* the catalog's, when catalog_version() last checked the locks */
-    uint64_t        version_confirmed; /* the same for view_confirm_locks() */
+    struct change     *undone;        /* linked by `before` */
+    size_t             replaced_size; /* of versions replaced or undone since the last call */
+    size_t             freed_size;    /* that the transaction is still charged for */
+    struct object    **pins;          /* references to release when the view closes */
+    size_t             pin_count, pin_capacity;
+    bool               hooked;
+    struct table_duty *duties;    /* catalog_before_commit() */
+    bool               sees_all;  /* tenant.h */
+    bool               validated; /* the cache was current at some point in this statement */
+    bool               is_first;  /* it creates the descriptors of a new store */
+    uint64_t           job;       /* catalog_view_act_for() */
+    bool               lets_writers_in;
+    bool               lets_maintainers_in;
+    bool               hides_internal;  /* in listings, while a relation of PostgreSQL is scanned */
+    bool               has_fresh_zones; /* storage_ids.c */
+    uint64_t           head_version;    /* the head's version after this commit */
+    bool               head_is_complete;
+    uint64_t           version;           /* 0: the same as the catalog's */
+    uint64_t           version_validated; /* the catalog's, at the statement's first lookup */
+    uint64_t version_seen;      /* the catalog's, when catalog_version() last checked the locks */
+    uint64_t version_confirmed; /* the same for view_confirm_locks() */
     struct own_changes   *own_changes; /* statistics.c */
     struct journal_note  *notes;   /* journal.h: to be written at the commit, the newest first */
     struct written_table *written; /* replication/late_writes.h */

@@ -200,7 +200,7 @@ bool catalog_lacks_term_statistics(struct catalog_view *v, const struct table_de
     const struct table_statistics *s = catalog_statistics(v, t->oid);
 
     for (size_t i = 1; s != NULL && s->rows >= CHANGES_MIN && i < t->index_count; i++)
-        if (index_is_inverted(&t->indexes[i]) && term_statistics_of(s, t->indexes[i].oid) == NULL)
+        if (index_has_terms(&t->indexes[i]) && term_statistics_of(s, t->indexes[i].oid) == NULL)
             return true;
     return false;
 }

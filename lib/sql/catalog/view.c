@@ -133,6 +133,7 @@ void catalog_view_close(struct catalog_view *v)
     v->written = NULL;
     v->log = NULL;
     v->inline_log = NULL;
+    v->duties = NULL;
     v->log_position = 0;
     v->has_purged = false;
     v->watches = NULL;

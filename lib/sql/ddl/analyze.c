@@ -426,7 +426,7 @@ static status analyze_terms(struct sample *s, struct table_statistics *out)
     }
     out->indexes = ARENA_ARRAY(s->a, struct term_statistics, l->index_count);
     for (size_t i = 1; st_ok(st) && i < l->index_count; i++)
-        if (index_is_inverted(l->indexes[i].desc))
+        if (index_has_terms(l->indexes[i].desc))
             st = term_sample_take(table, i, keys, MIN(s->count, (size_t)TERM_SAMPLE_ROWS), s->a,
                                   &out->indexes[out->index_count++]);
     table_close(table);

@@ -61,12 +61,10 @@ static status find_class(const struct ddl *d, const struct kind *k, const PgQuer
     struct written_name name = name_of_parts(object->list->items + 1, object->list->n_items - 1);
     bool                is_family = k->type == PG_QUERY__OBJECT_TYPE__OBJECT_OPFAMILY;
     const struct index_class *c;
-    enum index_method         m = METHOD_BTREE;
+    enum index_method         m;
 
     TRY_RETURN(check_schema(d, name));
-    while (m < METHOD_COUNT && !ddl_equal(index_method_def(m)->name, method))
-        m++;
-    if (m == METHOD_COUNT)
+    if (!index_method_find(d->v, method, &m))
         return absent("access method", method);
     for (size_t i = 0; (c = index_class_at(i)) != NULL; i++)
         if (c->method_oid == index_method_def(m)->oid &&

@@ -330,7 +330,7 @@ status ddl_create_index(const struct ddl *d, const PgQuery__IndexStmt *s)
     TRY_RETURN(catalog_new_key_id(d->v, t, &x->key_id));
     TRY_RETURN(index_versions_record(d->c, d->a, t, x));
     *draft_add_index(d, t) = *x;
-    d->result->table_with_new_terms = index_is_inverted(x) ? t->oid : 0;
+    d->result->table_with_new_terms = index_has_terms(x) ? t->oid : 0;
     if (table_is_partitioned(t))
         return add_to_partitioned(d, t, s);
     if (d->job != NULL)

@@ -42,10 +42,7 @@ status index_choose_method(const struct ddl *d, const PgQuery__IndexStmt *s, str
                                              "method \"rtree\""));
         name = "gist";
     }
-    x->method = METHOD_BTREE;
-    while (x->method < METHOD_COUNT && !ddl_equal(index_method_def(x->method)->name, name))
-        x->method++;
-    if (x->method == METHOD_COUNT)
+    if (!index_method_find(d->v, name, &x->method))
         return status_new(ST_UNDEFINED_OBJECT, "access method \"%s\" does not exist", name);
     beyond = beyond_method(index_method_def(x->method), s);
     if (beyond != NULL)
@@ -191,6 +188,20 @@ static status settle_part(const struct ddl *d, enum index_method method, struct 
     return p->terms == TERMS_ARRAY ? index_refuse_unordered(d, t->element_oid) : STATUS_OK;
 }
 
+/* The options have no effect on the index, but pgvector's checks apply. */
+static status settle_vector_index(const struct ddl *d, const struct table_desc *t,
+                                  const struct index_desc *x)
+{
+    enum { M_DEFAULT = 16, EF_CONSTRUCTION_DEFAULT = 64 };
+
+    TRY_RETURN(table_check_vector_part(d->c, d->a, t, x));
+    if (index_option_number(x, "ef_construction", EF_CONSTRUCTION_DEFAULT) <
+        2 * index_option_number(x, "m", M_DEFAULT))
+        return status_new(ST_INVALID_PARAMETER_VALUE,
+                          "ef_construction must be greater than or equal to 2 * m");
+    return STATUS_OK;
+}
+
 status index_settle(const struct ddl *d, const struct table_desc *t, struct index_desc *x)
 {
     /* Ordered keys are best for range scans. But a hash index must accept values of any size, and
@@ -209,5 +220,5 @@ status index_settle(const struct ddl *d, const struct table_desc *t, struct inde
     }
     for (size_t i = 0; is_ordered && i < x->part_count; i++)
         x->parts[i].terms = TERMS_ORDERED;
-    return STATUS_OK;
+    return index_is_vector(x) ? settle_vector_index(d, t, x) : STATUS_OK;
 }

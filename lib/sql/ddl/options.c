@@ -1,6 +1,6 @@
 /* WITH (...) of tables and indexes. PostgreSQL's storage parameters are validated but have no
- * effect, because there are no pages and no vacuum to tune. Only our own "shards" and "gc_window"
- * have an effect. */
+ * effect, because there are no pages and no vacuum to tune. Only our own "shards" and "gc_window",
+ * and the "lists" of ivfflat, have an effect. */
 #include "sql/ddl/internal.h"
 #include "sql/catalog/history/gc_window.h"
 
@@ -30,6 +30,9 @@ static const struct option_def known[] = {
     {"gin_pending_list_limit", OPTION_INT, 64, INT32_MAX, BIT(METHOD_GIN)},
     {"pages_per_range", OPTION_INT, 1, 131072, BIT(METHOD_BRIN)},
     {"autosummarize", OPTION_BOOL, 0, 0, BIT(METHOD_BRIN)},
+    {"m", OPTION_INT, 2, 100, BIT(METHOD_HNSW)},
+    {"ef_construction", OPTION_INT, 4, 1000, BIT(METHOD_HNSW)},
+    {"lists", OPTION_INT, 1, 32768, BIT(METHOD_IVFFLAT)},
     {"n_distinct", OPTION_REAL, -1, DBL_MAX, BIT(OPTIONS_OF_COLUMN)},
     /* PostgreSQL 15.20 gives it to each column, and an older pg_dump writes it. */
     {"pg_attver", OPTION_INT, 0, UINT32_MAX, BIT(OPTIONS_OF_COLUMN)},
@@ -147,7 +150,7 @@ static status check_one(const struct ddl *d, const PgQuery__DefElem *e, enum opt
     if (o == NULL || (given(e->defnamespace) && ddl_equal(o->name, "shards")))
         return status_new(ST_INVALID_PARAMETER_VALUE, "unrecognized parameter \"%s\"", e->defname);
     TRY_RETURN(check_value(o, text == NULL ? "" : text));
-    if (!ddl_equal(o->name, "shards"))
+    if (!ddl_equal(o->name, "shards") && !ddl_equal(o->name, "lists"))
         ddl_notice(d, status_new(ST_SUCCESS, "storage parameter \"%s\" has no effect", e->defname));
     return STATUS_OK;
 }

@@ -89,6 +89,7 @@ struct limit_op {
     uint16_t        *selection;
     int64_t          skip, left;
     bool             unlimited, full;
+    uint64_t         candidates; /* the initial `left` of a candidate limit */
 };
 
 static status limit_open(struct op *op)
@@ -133,6 +134,11 @@ static status limit_rewind(struct op *op)
     TRY_RETURN(count_of(o, o->offset, "OFFSET", ST_INVALID_OFFSET, 0, &o->skip, &no_offset));
     TRY_RETURN(count_of(o, o->limit, "LIMIT", ST_INVALID_LIMIT, 0, &o->left, &o->unlimited));
     o->full = !o->unlimited && o->left == 0;
+    if (UNLIKELY(op->node->limit.takes_candidates)) {
+        o->left += MIN(o->skip, INT64_MAX - o->left);
+        o->skip = 0;
+        o->candidates = (uint64_t)o->left;
+    }
     TRY_RETURN(op_rewind(op->left));
     limit.rows = o->unlimited ? 0 : (uint64_t)o->left + (uint64_t)o->skip;
     if (!op->node->limit.with_ties && o->left < SORT_TOP_MAX && o->skip < SORT_TOP_MAX)
@@ -213,6 +219,31 @@ static status limit_next(struct op *op, const struct batch **out)
     o->cut.selected_count = n;
     *out = &o->cut;
     return STATUS_OK;
+}
+
+/* ---- candidate limits ---- */
+
+static struct limit_op *candidate_limit_above(const struct op *op)
+{
+    for (struct op *above; (above = op->parent) != NULL && op != above->right; op = above)
+        if (above->node->kind == PLAN_LIMIT)
+            return above->node->limit.takes_candidates ? (struct limit_op *)above : NULL;
+    return NULL;
+}
+
+uint64_t candidates_wanted(const struct op *op)
+{
+    const struct limit_op *o = candidate_limit_above(op);
+
+    return o != NULL && !o->unlimited ? o->candidates : 0;
+}
+
+void candidates_take_all(const struct op *op)
+{
+    struct limit_op *o = candidate_limit_above(op);
+
+    if (o != NULL)
+        o->unlimited = true;
 }
 
 const struct op_class op_limit = {.size = sizeof(struct limit_op),

@@ -34,4 +34,9 @@ void inherit_expect_offset(struct op *op, uint64_t skipped, uint64_t rows);
 bool MAY_YIELD row_has_keys_of(struct op *op, const struct plan_key *keys, size_t key_count,
                                const struct kept_row *last, const struct batch *b, size_t row);
 
+/* For a scan of a vector index (plan/nearest.h): the rows that its candidate limit takes. 0: all. */
+uint64_t candidates_wanted(const struct op *op);
+/* The scan's further rows have no order, so the limit must not stop before the last one. */
+void     candidates_take_all(const struct op *op);
+
 #endif

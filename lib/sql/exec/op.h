@@ -53,6 +53,7 @@ struct op_stats {
     uint64_t first_us, total_us, started_us;
     uint64_t memory_bytes, disk_bytes; /* peak of sorts and hash tables; temporary files */
     uint64_t buckets;
+    uint64_t vector_searches, vector_entries, vector_table_scans; /* scan/nearest_scan.h */
     uint64_t usage[USAGE_KINDS];
     uint64_t batches; /* hashing: the number of spill partitions */
     bool     top;     /* a top-N sort */

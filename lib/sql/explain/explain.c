@@ -194,10 +194,16 @@ const char *explain_scan_name(const struct plan_node *n)
     if (n->child_count > 0)
         return n->scan.intersects ? "Key Intersection Scan" : "Key Union Scan";
     if (index_is_inverted(n->scan.index->desc))
-        return "Inverted Index Scan";
+        return n->scan.distance != NULL ? "Vector Index Scan" : "Inverted Index Scan";
     if (primary && n->scan.bound_count == 0 && !n->scan.reverse && !n->scan.merges_shards)
         return explain_sample(n) != NULL ? "Sample Scan" : "Seq Scan";
     return !primary && !n->scan.reads_row ? "Index Only Scan" : "Index Scan";
+}
+
+const struct op_stats *explain_vector_stats(const struct explain *x, const struct plan_node *n)
+{
+    return n->scan.distance != NULL && x->o->analyze && !x->has_secrets ? explain_stats(x, n)
+                                                                        : NULL;
 }
 
 const char *explain_shards(const struct plan_node *n)
@@ -576,12 +582,26 @@ static void put_regions(struct explain *x, const struct plan_node *n, int indent
     buf_printf(x->out, "Regions Read: %s\n", explain_regions(n));
 }
 
+static void put_searches(struct explain *x, const struct plan_node *n, int indent)
+{
+    const struct op_stats *s = explain_vector_stats(x, n);
+
+    if (s == NULL)
+        return;
+    put_indent(x, indent);
+    buf_printf(x->out, "Index Searches: %llu  Entries Read: %llu  Table Scans: %llu\n",
+               (unsigned long long)s->vector_searches, (unsigned long long)s->vector_entries,
+               (unsigned long long)s->vector_table_scans);
+}
+
 static void put_details(struct explain *x, const struct plan_node *n, int indent)
 {
     switch (n->kind) {
     case PLAN_SCAN:
         put_sampling(x, n, indent);
         put_property(x, n, indent, "Index Cond", n->scan.condition);
+        put_property(x, n, indent, "Order By", n->scan.distance);
+        put_searches(x, n, indent);
         put_regions(x, n, indent);
         put_shards(x, n, indent);
         break;

@@ -224,6 +224,12 @@ static void put_details(struct fields *f, const struct plan_node *n)
     case PLAN_SCAN:
         put_sampling(f, n);
         put_expr(f, n, "Index Cond", n->scan.condition);
+        put_expr(f, n, "Order By", n->scan.distance);
+        if (explain_vector_stats(f->x, n) != NULL) {
+            document_number(&f->d, "Index Searches", (double)s->vector_searches, 0);
+            document_number(&f->d, "Entries Read", (double)s->vector_entries, 0);
+            document_number(&f->d, "Table Scans", (double)s->vector_table_scans, 0);
+        }
         break;
     case PLAN_HASH_JOIN:
     case PLAN_MERGE_JOIN:

@@ -80,4 +80,7 @@ size_t             explain_set_keys(const struct plan_node *n, size_t set, struc
 /* The TABLESAMPLE of a scan (func/sample.h); NULL: none. */
 const struct expr *explain_sample(const struct plan_node *n);
 
+/* The counts of a vector index scan; NULL: it is none, or they must not be shown. */
+const struct op_stats *explain_vector_stats(const struct explain *x, const struct plan_node *n);
+
 #endif

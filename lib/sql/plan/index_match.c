@@ -84,6 +84,12 @@ static bool usable_value(struct level *lv, struct expr *e, uint64_t outer_rels)
            !expr_has_kind(e, EXPR_AGGREGATE);
 }
 
+bool part_meets_value(struct level *lv, const struct rel *r, const struct layout_part *p,
+                      struct expr *key, struct expr *value)
+{
+    return matches_part(lv, r, p, key) && usable_value(lv, value, 0);
+}
+
 /* Match `part op value` or its commuted form. The operator's order is that seen from the key
  * part. */
 static bool comparison_with_part(struct level *lv, const struct rel *r, const struct layout_part *p,

@@ -60,4 +60,8 @@ struct expr *table_expr(struct level *lv, const struct rel *r, const struct expr
 /* The selectivity of `e` on its relation. False: no inverted index supports it. */
 bool search_selectivity(struct level *lv, struct expr *e, double *out);
 
+/* Whether `key` is the part, and `value` can be computed once, before the scan. */
+bool part_meets_value(struct level *lv, const struct rel *r, const struct layout_part *p,
+                      struct expr *key, struct expr *value);
+
 #endif

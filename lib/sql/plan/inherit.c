@@ -4,6 +4,7 @@
 #include "sql/plan/inherit.h"
 
 #include "sql/plan/cost/relation_rows.h"
+#include "sql/plan/nearest.h"
 #include "sql/plan/prune.h"
 #include "sql/knobs.h"
 #include "sql/table/partition_key.h"
@@ -214,7 +215,8 @@ static struct path_keys order_of_members(struct level *lv, const struct plan_nod
             continue;
         if (expr_rels(lv, e) != n->rels || !expr_is_stable(e) || expr_has_kind(e, EXPR_AGGREGATE) ||
             expr_has_kind(e, EXPR_WINDOW) || expr_has_kind(e, EXPR_SET_CALL) ||
-            (n->hides_rows && !expr_is_leakproof(e)) || type_by_oid(e->type)->compare == NULL)
+            (n->hides_rows && !expr_is_leakproof(e) && e != lv->nearest) ||
+            type_by_oid(e->type)->compare == NULL)
             break;
         order.keys[order.count++] = lv->wanted.keys[i];
     }
@@ -244,6 +246,7 @@ static void add_ordered_path(struct level *lv, const struct rel *r, const struct
     n->order = order->keys;
     n->order_count = count;
     n->inherit.keys = plan_keys(lv, &(struct path_keys){count, order->keys});
+    n->inherit.is_approximate = order_is_approximate(best);
     n->inherit.wanted_rows = lv->wanted_rows;
     if (n->fetch_cost > 0 && lv->result.may_skip &&
         lv->wanted_rows > 0) /* those that are fetched */
@@ -263,6 +266,8 @@ status inherit_paths(struct level *lv, struct rel *r, struct path_set *out)
 
     request.extremes = lv->extremes;
     request.order = order_of_members(lv, n);
+    request.may_approximate =
+        request.order.count > 0 && request.order.keys[0].expr == lv->nearest && may_approximate(lv);
     TRY_RETURN(estimate(lv, r, n, &request, &e));
     n->inherit.extremes = lv->extremes.items;
     n->inherit.extreme_count = lv->extremes.count;

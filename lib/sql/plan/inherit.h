@@ -24,6 +24,7 @@ struct member_request {
     struct exprs     conditions, columns, extremes;
     struct path_keys order;
     double           wanted_rows;
+    bool             may_approximate; /* the order, with a vector index */
 };
 
 struct member_planner;

@@ -177,6 +177,7 @@ status member_paths(struct member_planner *m, const struct table_desc *t, const 
         exprs_add(w.a, outputs, lv->wanted.keys[i].expr);
     }
     lv->wanted_rows = request->wanted_rows;
+    lv->nearest = request->may_approximate ? lv->wanted.keys[0].expr : NULL;
     lv->sorts_top = true; /* a partial order is useful */
     return rel_paths(lv, r, out);
 }
@@ -203,7 +204,8 @@ static status plan_member(struct members *m, struct relative *r)
                                           .columns = {.items = f->columns, .count = f->column_count},
                                           .extremes = {.items = f->extremes, .count = f->extreme_count},
                                           .order = m->order,
-                                          .wanted_rows = f->wanted_rows};
+                                          .wanted_rows = f->wanted_rows,
+                                          .may_approximate = f->is_approximate};
     struct path_set            paths = {0};
     struct exprs               outputs = {0};
     struct plan_node          *n;

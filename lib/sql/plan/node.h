@@ -82,6 +82,10 @@ struct plan_scan {
      * knows them by their addresses. */
     struct expr       *text_matches;
     struct expr       *exact_filter; /* replaces the filter after an exact search; NULL: never */
+    /* Of a vector index: the operator whose approximate order the rows have, and the estimated rows
+     * of the table. bounds[0] has the value to search for. */
+    struct expr       *distance;
+    double             table_rows;
     bool               reverse;
     bool               merges_shards; /* merges shards or region partitions to keep the order */
     bool               intersects;    /* a row must be found by all children, not by any */
@@ -108,6 +112,7 @@ struct plan_inherit {
     struct plan_key *keys;       /* of the node's order; positions count in a member's outputs */
     double           wanted_rows;
     bool             locked_above, is_for_update; /* as in plan_scan */
+    bool             is_approximate; /* the members may take their order from vector indexes */
 };
 
 /* For a sharded index: whether the bounds fix all key parts, which determines the shards. */
@@ -320,7 +325,8 @@ struct plan_node {
         struct {
             struct expr     *limit, *offset;
             bool             with_ties;
-            size_t           key_count; /* WITH TIES: the sort's keys */
+            bool             takes_candidates; /* nearest.h: returns the rows of the offset too */
+            size_t           key_count;        /* WITH TIES: the sort's keys */
             struct plan_key *keys;
         } limit;
         struct {

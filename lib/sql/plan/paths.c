@@ -8,6 +8,7 @@
 #include "sql/plan/cost/relation_rows.h"
 #include "sql/plan/demand.h"
 #include "sql/plan/inherit.h"
+#include "sql/plan/nearest.h"
 #include "sql/plan/system_paths.h"
 #include "sql/plan/index_match.h"
 #include "sql/plan/join/joins_internal.h"
@@ -527,6 +528,12 @@ static void index_paths(struct level *lv, struct rel *r, const struct index_layo
     if (!index_is_usable(lv, r, ix))
         return;
     match_index(lv, r, ix, &r->quals, 0, &m);
+    if (ix->space != NULL && match_nearest(lv, r, ix, &m)) {
+        n = scan_node(lv, r, ix, &m, &r->quals, false);
+        cost_nearest(lv, r, n);
+        path_add(lv, out, n);
+        return;
+    }
     if (m.bound_count == 0 && index_is_inverted(ix->desc))
         return;
     add_forward_path(lv, r, ix, &m, out);

@@ -9,6 +9,7 @@
 #include "sql/knobs.h"
 #include "sql/plan/rewrite/check.h"
 #include "sql/plan/demand.h"
+#include "sql/plan/nearest.h"
 #include "sql/plan/effects.h"
 #include "sql/plan/expr_set.h"
 #include "sql/plan/historical_policy.h"
@@ -262,6 +263,7 @@ status plan_level_from(struct level *lv, struct path_set *out)
     TRY_RETURN(prepare_targets(lv));
     choose_result(lv);
     choose_wanted(lv);
+    find_nearest(lv);
     find_extremes(lv, tree);
     for (size_t i = 0; i < lv->rel_count; i++)
         TRY_RETURN(rel_setup(lv, &lv->rels[i]));

@@ -7,6 +7,7 @@
 
 #include "sql/plan/demand.h"
 #include "sql/plan/expr_set.h"
+#include "sql/plan/nearest.h"
 #include "sql/plan/ordering.h"
 #include "sql/plan/planner_internal.h"
 #include "sql/bind/grouping_sets.h"
@@ -618,6 +619,8 @@ status plan_upper(struct level *lv, struct path_set *paths, struct plan_node **o
     struct path_set     last = *paths;
 
     note_limit_values(lv, paths);
+    if (lv->nearest != NULL)
+        finish_nearest(lv, paths);
     if (q->has_aggregates || q->has_group || q->having != NULL) {
         last = (struct path_set){0};
         TRY_RETURN(plan_grouping(lv, paths, &last));

@@ -335,6 +335,8 @@ static struct sql_session *session_new(struct sql_server *server, const struct s
                                       .process_id = s->process_id,
                                       .check_interrupts = session_check_interrupts,
                                       .notice = context_notice,
+                                      .centroids = s->server->background.centroids,
+                                      .leaf_hints = s->server->background.leaf_hints,
                                       .deferred = deferred_checks_new(s->heap),
                                       .sequence_next = sequence_next,
                                       .sequence_current = sequence_current,

@@ -134,7 +134,7 @@ struct sql_server {
     struct feed              *feed;
     struct temp_sweeper      *temp_sweeper;
     struct fiber             *index_watcher; /* index_verifier.h */
-    struct fiber             *log_sweeper;
+    struct fiber             *log_sweeper, *vector_maintainer;
     struct fiber             *analyzer; /* auto_analyze.c; NULL: off */
     struct env_cond           analyze_due;
     bool                      analyze_stopping;

@@ -87,6 +87,8 @@ static void attempt_init(struct work *w)
         .env = b->env,
         .account = &w->account,
         .worker_pool = b->worker_pool,
+        .centroids = b->centroids,
+        .leaf_hints = b->leaf_hints,
         .services = &sql_services,
         .routines = b->routines,
         .routine_state = &w->routines,

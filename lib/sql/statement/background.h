@@ -19,6 +19,8 @@ struct background {
     bool                        temp_is_encrypted;
     const struct routine_calls *routines;    /* NULL: user-defined functions are unavailable */
     struct pool_member         *worker_pool; /* NULL: the node has no workers */
+    struct centroid_cache      *centroids;   /* as in sql_context */
+    struct leaf_hints          *leaf_hints;
 };
 
 /* Zeroes are the defaults. */

@@ -15,6 +15,7 @@
 #include "sql/catalog/replication/inline_log.h"
 #include "sql/catalog/replication/statement_log.h"
 #include "sql/parse/own_syntax.h"
+#include "sql/table/vector/maintenance.h"
 
 static void add_storage(struct purge *p, uint64_t storage_id)
 {
@@ -39,6 +40,27 @@ void purge_add_dropped(struct purge *p, uint64_t storage_id, uint32_t table_oid,
         add_oid(p, table_oid);
 }
 
+/* A centroid is not history, but it can reveal the rows that it was computed from. */
+static status replace_centroids(void *context, uint32_t table_oid)
+{
+    struct sql_context         *c = context;
+    SCOPED(arena) struct arena *a = arena_new(env_heap(c->env), c->account);
+    const struct table_desc    *t;
+    const struct table_layout  *l;
+    struct table               *table = NULL;
+    status                      st;
+
+    TRY_RETURN(catalog_lock_by_oid(c->catalog, table_oid, TABLE_LOCK_WRITE, &t));
+    if (t == NULL)
+        return STATUS_OK;
+    TRY_RETURN(table_layout_new(c, a, t, &l));
+    st = table_open(c, a, l, &table);
+    if (st_ok(st))
+        st = vector_forget_deleted(table);
+    table_close(table);
+    return st;
+}
+
 status purge_add_table(struct purge *p, const struct table_desc *t)
 {
     struct catalog_view *v = p->c->catalog;
@@ -52,6 +74,9 @@ status purge_add_table(struct purge *p, const struct table_desc *t)
                            "Wait for the job, or cancel it.");
     purge_add_dropped(p, t->storage_id, t->oid, arena_strdup(p->a, t->name));
     add_storage(p, catalog_committed_storage(v, t->oid));
+    for (size_t i = 1; i < t->index_count; i++)
+        if (index_is_vector(&t->indexes[i]))
+            TRY_RETURN(catalog_before_commit(v, t->oid, replace_centroids, p->c));
     return catalog_peek_table(v, t->oid) != NULL ? catalog_purge_statistics(v, t->oid) : STATUS_OK;
 }
 

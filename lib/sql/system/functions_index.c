@@ -111,8 +111,8 @@ FN(pg_index_has_property)
         return STATUS_OK;
     const struct property list[] = {
         {"clusterable", index_method_def(x->method)->can_cluster},
-        {"index_scan", index_method_def(x->method)->can_exclude},
-        {"bitmap_scan", true},
+        {"index_scan", index_method_def(x->method)->can_exclude || index_is_vector(x)},
+        {"bitmap_scan", !index_is_vector(x)},
         {"backward_scan", x->method == METHOD_BTREE || x->method == METHOD_HASH}};
 
     return answer(list, ARRAY_LEN(list), args[1].s, out, null);
@@ -132,16 +132,17 @@ FN(pg_index_column_has_property)
     bool                     is_key = (size_t)column <= x->part_count;
     bool                     orders = is_key && x->method == METHOD_BTREE;
     const struct index_part *part = &x->parts[is_key ? column - 1 : 0];
-    const struct property    list[] = {
-           {"asc", orders && !part->descending},
-           {"desc", orders && part->descending},
-           {"nulls_first", orders && part->nulls_first},
-           {"nulls_last", orders && !part->nulls_first},
-           {"orderable", orders},
-           {"search_array", orders},
-           {"search_nulls", is_key && x->method != METHOD_HASH && x->method != METHOD_GIN},
-           {"returnable", !index_is_inverted(x)},
-           {"distance_orderable", false}};
+    const struct property    list[] = {{"asc", orders && !part->descending},
+                                       {"desc", orders && part->descending},
+                                       {"nulls_first", orders && part->nulls_first},
+                                       {"nulls_last", orders && !part->nulls_first},
+                                       {"orderable", orders},
+                                       {"search_array", orders},
+                                       {"search_nulls", is_key && x->method != METHOD_HASH &&
+                                                            x->method != METHOD_GIN &&
+                                                            !index_is_vector(x)},
+                                       {"returnable", !index_is_inverted(x)},
+                                       {"distance_orderable", index_is_vector(x)}};
 
     return answer(list, ARRAY_LEN(list), args[2].s, out, null);
 }

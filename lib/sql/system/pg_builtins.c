@@ -260,6 +260,12 @@ status scan_pg_am(struct rows *r)
 #undef OPFAMILY
 #undef OPCLASS
 #undef AMOP
+    for (enum index_method method = METHOD_BTREE; method < METHOD_COUNT; method++) {
+        const struct method_def *m = index_method_def(method);
+
+        if (m->oid >= OID_FIRST_EXTENSION && index_method_exists(r->c->catalog, method))
+            TRY_RETURN(am_row(r, m->oid, m->name, 0, 'i'));
+    }
     return STATUS_OK;
 }
 

@@ -38,6 +38,8 @@
  * A GiST index on scalars and an interval, such as (desk, during), also has the interval's terms
  * prefixed by the byte fe and the scalars' terms.
  *
+ * vector/store.h describes vector indexes.
+ *
  * Invariant, checked by table_check(): a PUBLIC index has exactly the entries of the rows that
  * satisfy its predicate, unless it `may_be_stale`. table_build.h has the rules for indexes in other
  * states. */
@@ -71,17 +73,18 @@ static inline const struct layout_part *part_in_order(const struct layout_part *
 }
 
 struct index_layout {
-    const struct index_desc *desc;
-    size_t                   part_count;
-    struct layout_part      *parts;
-    struct expr             *predicate; /* NULL: not partial */
-    bool                    *covers;    /* [column number - 1]: the index covers the column */
-    slice                    prefix;    /* /table/<storage_id>/<key_id>/ */
+    const struct index_desc   *desc;
+    size_t                     part_count;
+    struct layout_part        *parts;
+    struct expr               *predicate; /* NULL: not partial */
+    bool                      *covers;    /* [column number - 1]: the index covers the column */
+    slice                      prefix;    /* /table/<storage_id>/<key_id>/ */
     /* See index_versions.h. The row of an entry may have been deleted, or may have another key by
      * now. */
-    bool                     may_be_stale;
-    bool                     is_outdated;   /* this node computes other keys, so no query uses it */
-    bool                     has_other_icu; /* outdated, and this node must not write it either */
+    bool                       may_be_stale;
+    bool                       is_outdated; /* this node computes other keys, so no query uses it */
+    bool                       has_other_icu; /* outdated, and this node must not write it either */
+    const struct vector_space *space;         /* of a vector index (vector/space.h); else NULL */
 };
 
 /* Whether an ICU default collation orders any of the first `count` parts. */
@@ -117,6 +120,11 @@ struct table_layout {
  * and predicates. MAY_YIELD. */
 status table_layout_new(struct sql_context *c, struct arena *a, const struct table_desc *desc,
                         const struct table_layout **out) MUST_CHECK;
+
+/* Fail unless the part of a new vector index has a suitable number of dimensions. */
+status MAY_YIELD table_check_vector_part(struct sql_context *c, struct arena *a,
+                                         const struct table_desc *t, const struct index_desc *x)
+    MUST_CHECK;
 
 /* ---- rows ---- */
 

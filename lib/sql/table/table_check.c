@@ -10,6 +10,7 @@
 #include "sql/eval/services.h"
 #include "sql/routine_calls.h"
 #include "sql/table/table_internal.h"
+#include "sql/table/vector/check.h"
 #include "sql/types/datetime/timezone.h"
 
 enum { BUCKETS = 16384, ATTEMPTS_MAX = 10 };
@@ -25,8 +26,10 @@ struct checker {
     bool                catches_up; /* with the rows that were committed after the snapshot */
     bool                needs_rows; /* decoded, even without an index to check */
     bool                is_second_pass;
-    slice               unclaimed; /* the key of an entry, until its row is found to have it */
-    uint64_t            version;   /* of the descriptor that was checked */
+    slice               unclaimed;  /* the key of an entry, until its row is found to have it */
+    uint64_t            version;    /* of the descriptor that was checked */
+    struct hmap         tree_keys;  /* of vector indexes: vector_check_trees() */
+    size_t              tree_index; /* whose trees are being checked */
 };
 
 static bool is_checked(const struct checker *k, const struct index_desc *x)
@@ -93,11 +96,14 @@ static bool decode(struct checker *k, size_t index, slice key, slice value)
 
 /* Omits the column count in the value, because ADD COLUMN changes it only for later entries.
  * `names_row`: the value begins with the row's key. */
-static uint64_t hash_entry(slice key, slice value, bool names_row)
+static uint64_t hash_entry(const struct checker *k, size_t index, slice key, slice value,
+                           bool names_row)
 {
     uint64_t hash = XXH3_64bits(key.data, key.size), column_count;
     slice    row_key = SLICE_EMPTY;
 
+    if (k->t->layout->indexes[index].space != NULL) /* a code has no column count */
+        return XXH3_64bits_withSeed(value.data, value.size, hash);
     if ((names_row && !take_sized(&value, &row_key)) || !take_varint(&value, &column_count))
         return hash;
     hash = XXH3_64bits_withSeed(row_key.data, row_key.size, hash);
@@ -114,7 +120,7 @@ typedef status expected_fn(struct checker *k, size_t index, const struct expecte
 
 static status expect(struct checker *k, size_t index, bool names_row, expected_fn *fn)
 {
-    uint64_t hash = hash_entry(buf_slice(&k->t->key), buf_slice(&k->t->value), names_row);
+    uint64_t hash = hash_entry(k, index, buf_slice(&k->t->key), buf_slice(&k->t->value), names_row);
 
     return fn(k, index, &(struct expected){names_row, hash});
 }
@@ -131,6 +137,19 @@ static status expect_terms(struct checker *k, size_t index, expected_fn *fn)
     return STATUS_OK;
 }
 
+static status expect_vector(struct checker *k, size_t index, expected_fn *fn)
+{
+    struct vector_expected e;
+
+    TRY_RETURN(vector_expected_of(k->t, index, &k->row, &k->tree_keys, &e));
+    for (size_t i = 0; i < e.count; i++) {
+        buf_set(&k->t->key, e.keys[i]);
+        buf_set(&k->t->value, e.values[i]);
+        TRY_RETURN(expect(k, index, false, fn));
+    }
+    return STATUS_OK;
+}
+
 /* Call `fn` for each entry of k->row. */
 static status expect_entries(struct checker *k, size_t index, expected_fn *fn)
 {
@@ -139,7 +158,7 @@ static status expect_entries(struct checker *k, size_t index, expected_fn *fn)
     struct entry               e;
 
     if (index_is_inverted(ix->desc))
-        return expect_terms(k, index, fn);
+        return ix->space != NULL ? expect_vector(k, index, fn) : expect_terms(k, index, fn);
     TRY_RETURN(entry_compute(t, index, &k->row, &e));
     if (!e.exists)
         return STATUS_OK;
@@ -161,7 +180,7 @@ static status visit_expected(struct checker *k, size_t index, const struct expec
     if (!k->is_second_pass || k->buckets[e->hash % BUCKETS] == 0)
         return STATUS_OK;
     TRY_RETURN(txn_get(k->t->txn, key, k->t->scratch, &value, &found));
-    if (!found || hash_entry(key, value, e->names_row) != e->hash)
+    if (!found || hash_entry(k, index, key, value, e->names_row) != e->hash)
         note(k, found ? INDEX_ENTRY_WRONG : INDEX_ENTRY_MISSING, index, key, true);
     return STATUS_OK;
 }
@@ -218,7 +237,7 @@ static status visit_entry(struct checker *k, size_t index, slice key, slice valu
     bool     is_sound = decode(k, index, key, value);
     slice    rest = value, first;
     bool     names_row = is_sound && take_sized(&rest, &first) && first.data == k->row.key.data;
-    uint64_t hash = hash_entry(key, value, names_row);
+    uint64_t hash = hash_entry(k, index, key, value, names_row);
 
     if (!k->is_second_pass)
         k->buckets[hash % BUCKETS] -= hash;
@@ -227,6 +246,41 @@ static status visit_entry(struct checker *k, size_t index, slice key, slice valu
     else if (k->buckets[hash % BUCKETS] != 0)
         return look_up_row(k, index, key);
     return STATUS_OK;
+}
+
+/* ---- the trees of vector indexes ---- */
+
+static void note_defect(void *checker, slice key)
+{
+    struct checker *k = checker;
+
+    note(k, INDEX_ENTRY_WRONG, k->tree_index, key, false);
+}
+
+static status check_trees(struct checker *k)
+{
+    const struct table_layout *l = k->t->layout;
+
+    for (k->tree_index = 1; k->tree_index < l->index_count; k->tree_index++) {
+        const struct index_layout *ix = &l->indexes[k->tree_index];
+
+        if (ix->space != NULL && is_checked(k, ix->desc))
+            TRY_RETURN(vector_check_trees(k->t, k->tree_index, &k->tree_keys, note_defect, k));
+    }
+    return STATUS_OK;
+}
+
+/* False: it is the key of a row's entry. */
+static bool visit_tree_key(struct checker *k, size_t index, slice key)
+{
+    const struct table_layout *l = k->t->layout;
+    const struct index_layout *ix = &l->indexes[index];
+
+    if (ix->space == NULL || !vector_key_is_structure(l, ix, key))
+        return false;
+    if (hmap_get(&k->tree_keys, key) == NULL && !vector_key_is_permanent(l, ix, key))
+        note(k, INDEX_ENTRY_SURPLUS, index, key, false);
+    return true;
 }
 
 /* ---- passes ---- */
@@ -241,7 +295,8 @@ static status visit_all(struct checker *k, size_t index, struct txn_cursor *curs
             return status_new(ST_CANCELLED, "the check was cancelled");
         arena_reset(k->t->scratch);
         TRY_RETURN(txn_cursor_next(cursor, &key, &value));
-        TRY_RETURN(index == 0 ? visit_row(k, key, value) : visit_entry(k, index, key, value));
+        if (!visit_tree_key(k, index, key))
+            TRY_RETURN(index == 0 ? visit_row(k, key, value) : visit_entry(k, index, key, value));
     }
     return STATUS_OK;
 }
@@ -265,6 +320,17 @@ static status run_pass(struct checker *k)
     return STATUS_OK;
 }
 
+static status run_passes(struct checker *k)
+{
+    k->buckets = ARENA_ARRAY(k->arena, uint64_t, BUCKETS);
+    k->is_second_pass = false;
+    TRY_RETURN(check_trees(k));
+    TRY_RETURN(run_pass(k));
+    for (size_t i = 0; i < BUCKETS; i++)
+        k->is_second_pass |= k->buckets[i] != 0;
+    return k->is_second_pass ? run_pass(k) : STATUS_OK;
+}
+
 static status compare(struct checker *k, const struct table_desc *d)
 {
     const struct table_layout *l;
@@ -280,12 +346,11 @@ static status compare(struct checker *k, const struct table_desc *d)
     if (k->catches_up)
         TRY_RETURN(table_catch_up(k->t));
     table_row_init(l, k->arena, &k->row);
-    k->buckets = ARENA_ARRAY(k->arena, uint64_t, BUCKETS);
-    k->is_second_pass = false;
-    TRY_RETURN(run_pass(k));
-    for (size_t i = 0; i < BUCKETS; i++)
-        k->is_second_pass |= k->buckets[i] != 0;
-    return k->is_second_pass ? run_pass(k) : STATUS_OK;
+    hmap_init(&k->tree_keys, arena_heap(k->arena));
+    status st = run_passes(k);
+
+    hmap_deinit(&k->tree_keys);
+    return st;
 }
 
 static void note_effects(const struct checker *k)

@@ -6,6 +6,7 @@
 #include "sql/func/text/collated.h"
 #include "sql/table/table_feed.h"
 #include "sql/table/table_internal.h"
+#include "sql/table/vector/check.h"
 #include "sql/table/table_key_head.h"
 #include "sql/types/tid.h"
 
@@ -542,7 +543,10 @@ status table_decode_entry(const struct table_layout *l, const struct index_layou
         return corrupt(l, "key");
     memset(row->nulls, true, l->column_count);
     if (UNLIKELY(index_is_inverted(ix->desc))) {
-        TRY_RETURN(term_entry_row_key(ix, key, value, &row->key));
+        if (ix->space == NULL)
+            TRY_RETURN(term_entry_row_key(ix, key, value, &row->key));
+        else if (!vector_key_row(l, ix, key, &row->key))
+            return corrupt(l, "index entry");
         key = row->key;
         return decode_parts(l, primary, a, &key, row, &has_null);
     }

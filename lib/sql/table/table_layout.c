@@ -11,6 +11,7 @@
 #include "sql/func/text/collated.h"
 #include "sql/table/index_versions.h"
 #include "sql/table/table_internal.h"
+#include "sql/table/vector/space.h"
 #include "sql/types/stored_input.h"
 
 static status layout_columns(struct sql_context *c, struct arena *a, struct table_layout *l)
@@ -126,10 +127,26 @@ status index_layout_bind(struct sql_context *c, struct arena *a, const struct ta
     ix->parts = ARENA_ARRAY(a, struct layout_part, d->part_count);
     for (size_t i = 0; i < d->part_count; i++)
         TRY_RETURN(layout_part(c, a, t, d, &d->parts[i], &ix->parts[i]));
+    if (index_is_vector(d)) {
+        struct vector_space *space = ARENA_NEW(a, struct vector_space);
+
+        TRY_RETURN(vector_space_of(t, ix, space));
+        ix->space = space;
+    }
     if (d->predicate_text == NULL)
         return STATUS_OK;
     TRY_RETURN(bind_expression_text(c, a, d->predicate_text, t, OID_BOOL, -1, &ix->predicate));
     return collate_in_index(c, a, d, ix->predicate);
+}
+
+status table_check_vector_part(struct sql_context *c, struct arena *a, const struct table_desc *t,
+                               const struct index_desc *x)
+{
+    struct layout_part part = {0};
+
+    TRY_RETURN(layout_part(c, a, t, x, x->parts, &part));
+    return vector_space_of(t, &(struct index_layout){.desc = x, .part_count = 1, .parts = &part},
+                           &(struct vector_space){0});
 }
 
 static status layout_index(struct sql_context *c, struct arena *a, struct table_layout *l,

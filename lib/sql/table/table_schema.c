@@ -11,6 +11,8 @@
 #include "sql/table/table_feed.h"
 #include "sql/table/table_internal.h"
 #include "sql/table/table_shards.h"
+#include "sql/table/vector/entries.h"
+#include "sql/table/vector/training.h"
 
 enum { ROWS_PER_TURN = 64, CHUNK_SIZE_MAX = 64 << 20 };
 
@@ -134,6 +136,8 @@ static status gather_entries(struct filling *f, size_t index, const struct table
             f->size += entry_batch_add(&f->batches[index], e.key, e.value, e.is_unique);
         return STATUS_OK;
     }
+    if (t->layout->indexes[index].space != NULL)
+        return vector_entries_gather(t, index, row, &f->batches[index], &f->size);
     TRY_RETURN(terms_of_row(t, index, row, &terms));
     for (size_t i = 0; i < terms.count; i++) {
         term_entry_encode(t, index, terms.items[i], row->key);
@@ -252,6 +256,8 @@ status table_fill_index(struct table *t, size_t index, size_t size_max, struct t
     struct filling f = {.from = t, .to = t, .first = index, .end = index + 1, .size_max = size_max};
 
     ASSERT(index > 0 && index < t->layout->index_count);
+    if (t->layout->indexes[index].space != NULL && p->from.size == 0)
+        TRY_RETURN(vector_train(t, index));
     return fill(&f, columns_of(t, index), p);
 }
 

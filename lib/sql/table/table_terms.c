@@ -3,6 +3,7 @@
 #include "env/env.h"
 #include "sql/table/table_build.h"
 #include "sql/table/table_internal.h"
+#include "sql/table/vector/entries.h"
 
 enum { OFFLOAD_FROM = 16384 }; /* terms of one row */
 
@@ -145,15 +146,18 @@ status terms_change(struct table *t, size_t index, const struct table_row *old,
 {
     const struct index_layout *ix = &t->layout->indexes[index];
     bool             same_row = old != NULL && row != NULL && slice_eq(old->key, row->key);
+    bool             is_building = by_job || ix->desc->state != INDEX_PUBLIC;
     struct entry     before, after;
     struct term_list gone, kept;
     status           st = entry_compute(t, index, old, &before);
 
     before.exists &= st_ok(st);
-    TRY_RETURN(by_job || ix->desc->state != INDEX_PUBLIC ? table_ignore_old_row_error(st) : st);
+    TRY_RETURN(is_building ? table_ignore_old_row_error(st) : st);
     TRY_RETURN(entry_compute(t, index, row, &after));
     if (same_row && !by_job && entries_are_same(ix, &before, &after))
         return STATUS_OK;
+    if (ix->space != NULL)
+        return vector_change(t, index, old, &before, row, &after, is_building);
     TRY_RETURN(terms_of_entry(t, index, &before, &gone));
     TRY_RETURN(terms_of_entry(t, index, &after, &kept));
     for (size_t i = 0, k = 0; i < gone.count || k < kept.count;) {

@@ -1,5 +1,7 @@
 #include "sql/catalog/builtin/index_class.h"
 
+#include <stdlib.h>
+
 #include "sql/catalog/named/named.h"
 #include "sql/func/function.h"
 #include "sql/types/type.h"
@@ -10,13 +12,18 @@ enum {
     AM_GIST = 783,
     AM_GIN = 2742,
     AM_BRIN = 3580,
-    AM_SPGIST = 4000
+    AM_SPGIST = 4000,
+    AM_HNSW = OID_FIRST_EXTENSION + 19900,
+    AM_IVFFLAT,
 };
 enum {
     TYPE_CITEXT = OID_FIRST_EXTENSION + 4000,
     TYPE_HSTORE = OID_FIRST_EXTENSION + 7000,
     TYPE_LTREE = OID_FIRST_EXTENSION + 10000,
     TYPE_CUBE = OID_FIRST_EXTENSION + 11000,
+    TYPE_VECTOR = OID_FIRST_EXTENSION + 19000,
+    TYPE_HALFVEC = OID_FIRST_EXTENSION + 19002,
+    TYPE_SPARSEVEC = OID_FIRST_EXTENSION + 19004,
 };
 
 /* ---- methods ---- */
@@ -31,9 +38,26 @@ const struct method_def *index_method_def(enum index_method method)
         [METHOD_GIN] = {"gin", AM_GIN, false, true, false, false, false},
         [METHOD_BRIN] = {"brin", AM_BRIN, false, true, false, false, false},
         [METHOD_SPGIST] = {"spgist", AM_SPGIST, false, false, true, true, false},
+        [METHOD_HNSW] = {"hnsw", AM_HNSW, false, false, false, false, false},
+        [METHOD_IVFFLAT] = {"ivfflat", AM_IVFFLAT, false, false, false, false, false},
     };
 
     return &methods[method];
+}
+
+bool index_method_exists(const struct catalog_view *v, enum index_method method)
+{
+    uint32_t oid = index_method_def(method)->oid;
+
+    return oid < OID_FIRST_EXTENSION || catalog_builtin_schema(v, oid) != 0;
+}
+
+bool index_method_find(const struct catalog_view *v, const char *name, enum index_method *out)
+{
+    for (*out = METHOD_BTREE; *out < METHOD_COUNT; ++*out)
+        if (strcmp(index_method_def(*out)->name, name) == 0)
+            return index_method_exists(v, *out);
+    return false;
 }
 
 /* ---- facts ---- */
@@ -200,6 +224,20 @@ enum term_kind index_class_terms(const struct index_class *k, uint32_t type)
         {"circle_ops", TERMS_SHAPE},
         {"gist_cube_ops", TERMS_SHAPE},
         {"gist__ltree_ops", TERMS_NONE},
+        {"vector_l2_ops", TERMS_VECTOR_L2},
+        {"halfvec_l2_ops", TERMS_VECTOR_L2},
+        {"sparsevec_l2_ops", TERMS_VECTOR_L2},
+        {"vector_ip_ops", TERMS_VECTOR_PRODUCT},
+        {"halfvec_ip_ops", TERMS_VECTOR_PRODUCT},
+        {"sparsevec_ip_ops", TERMS_VECTOR_PRODUCT},
+        {"vector_cosine_ops", TERMS_VECTOR_COSINE},
+        {"halfvec_cosine_ops", TERMS_VECTOR_COSINE},
+        {"sparsevec_cosine_ops", TERMS_VECTOR_COSINE},
+        {"vector_l1_ops", TERMS_VECTOR_L1},
+        {"halfvec_l1_ops", TERMS_VECTOR_L1},
+        {"sparsevec_l1_ops", TERMS_VECTOR_L1},
+        {"bit_hamming_ops", TERMS_VECTOR_L2},
+        {"bit_jaccard_ops", TERMS_VECTOR_COSINE},
     };
     /* Hash and btree_gin use some of these names for classes of plain values. */
     bool is_plain = k->method_oid == AM_HASH ||
@@ -209,4 +247,16 @@ enum term_kind index_class_terms(const struct index_class *k, uint32_t type)
         if (strcmp(special[i].name, k->name) == 0)
             return special[i].terms;
     return type_by_oid(type)->key_encode != NULL ? TERMS_SCALAR : TERMS_NONE;
+}
+
+double index_option_number(const struct index_desc *x, const char *name, double absent)
+{
+    size_t size = strlen(name);
+
+    for (const char *at = x->options_text; at != NULL; at = strchr(at, ',')) {
+        at += *at == ',';
+        if (strncmp(at, name, size) == 0 && at[size] == '=')
+            return strtod(at + size + 1, NULL);
+    }
+    return absent;
 }

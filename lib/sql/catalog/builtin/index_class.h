@@ -15,6 +15,9 @@ struct method_def {
 };
 
 const struct method_def *index_method_def(enum index_method method);
+/* A method of an extension exists only where that is installed. */
+bool index_method_exists(const struct catalog_view *v, enum index_method method);
+bool index_method_find(const struct catalog_view *v, const char *name, enum index_method *out);
 
 struct index_class {
     uint32_t    oid, method_oid;
@@ -39,6 +42,9 @@ bool           index_class_has_operator(const struct index_class *k, uint32_t op
 const char    *index_class_family_name(const struct index_class *k);
 /* Which terms an inverted index extracts from a key part of that type. */
 enum term_kind index_class_terms(const struct index_class *k, uint32_t type);
+
+/* The value of a numeric option of WITH (...), or `absent`. */
+double index_option_number(const struct index_desc *x, const char *name, double absent);
 
 /* Takes no lock. False if the index does not exist, or if `v` is NULL. */
 bool catalog_peek_index(struct catalog_view *v, uint32_t oid, const struct table_desc **t,

@@ -91,7 +91,8 @@ static status check_index(const struct table_desc *t, const struct index_desc *i
     if (ix->state != INDEX_PUBLIC && ix->state != INDEX_WRITE_ONLY && ix->state != INDEX_LOGGED)
         return damaged(t, "an index in an unknown state");
     if ((unsigned)ix->method >= METHOD_COUNT || (ix->unique && index_is_inverted(ix)) ||
-        (ix->enforces != 0 && (ix->unique || holds_rows)))
+        (ix->enforces != 0 && (ix->unique || holds_rows)) ||
+        (index_is_vector(ix) && (ix->part_count != 1 || ix->enforces != 0 || holds_rows)))
         return damaged(t, "an index of an unknown kind");
     if (ix->shard_count == 1 || ix->shard_count > SHARDS_MAX ||
         (ix->shard_count > 0 && index_is_inverted(ix)))

@@ -46,6 +46,8 @@ static status scan_open(struct op *op)
         o->finders = ARENA_ARRAY(x->arena, struct op *, op->node->child_count);
     for (size_t i = 0; i < op->node->child_count; i++)
         TRY_RETURN(op_new(x, op->node->children[i], &o->finders[i]));
+    if (UNLIKELY(s->distance != NULL))
+        TRY_RETURN(nearest_scan_new(op, o->table, &o->nearest));
     if (s->exact_filter != NULL)
         TRY_RETURN(eval_compile(&x->eval, s->exact_filter, &o->spare.filter));
     o->values = ARENA_ARRAY(x->arena, struct eval **, s->bound_count + s->prunes);
@@ -70,6 +72,8 @@ static void close_readers(struct op *op)
     o->merge = NULL;
     term_search_close(o->search);
     o->search = NULL;
+    if (UNLIKELY(o->nearest != NULL))
+        nearest_scan_stop(o->nearest);
 }
 
 static void scan_close(struct op *op)
@@ -630,8 +634,22 @@ static status next_searched(struct scan_op *o, size_t *count)
     return st == STATUS_NO_DATA ? STATUS_OK : st;
 }
 
+/* A batch ends with the rows of a search, because the consumer may need no more. */
+static status next_nearest(struct scan_op *o, size_t *count)
+{
+    slice  key, value;
+    status st = STATUS_OK;
+
+    while (*count < o->batch_rows &&
+           st_ok(st = nearest_scan_next(o->nearest, *count == 0, &key, &value)))
+        TRY_RETURN(read_entry(o, key, value, false, count));
+    return st == STATUS_NO_DATA ? STATUS_OK : st;
+}
+
 static status read_rows(struct scan_op *o, size_t *count)
 {
+    if (UNLIKELY(o->nearest != NULL))
+        return next_nearest(o, count);
     if (o->search != NULL)
         return next_searched(o, count);
     if (o->op.node->scan.merges_shards && subspan_count(o->subspans) > 1)

@@ -46,7 +46,7 @@ static bool repeats_its_rows(const struct op *op)
     }
     if (n->kind == PLAN_SUBQUERY_SCAN)
         return n->subquery.is_cacheable;
-    if (n->kind != PLAN_SCAN || n->child_count > 0)
+    if (n->kind != PLAN_SCAN || n->child_count > 0 || n->scan.distance != NULL)
         return false;
     for (size_t i = 0; i < n->scan.bound_count + n->scan.prunes; i++) {
         const struct part_bound *b = &n->scan.bounds[i];

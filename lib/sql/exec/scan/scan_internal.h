@@ -5,6 +5,7 @@
 #include "sql/exec/scan/block_batch.h"
 #include "sql/exec/scan/guard_lock.h"
 #include "sql/exec/scan/key_spans.h"
+#include "sql/exec/scan/nearest_scan.h"
 #include "sql/table/table_shards.h"
 #include "txn/exempt.h"
 #include "txn/block_slices.h"
@@ -28,28 +29,29 @@ struct spare_filter {
 };
 
 struct scan_op {
-    struct op           op;
-    struct table       *table;
-    struct txn         *txn;    /* that `table` reads with */
-    struct eval      ***values; /* of each bound */
-    struct table_row    row;
-    struct batch        raw;
-    bool                copies; /* wanted values point into what is read */
-    bool                has_spans;
-    bool                by_points; /* each span is the key of one entry */
-    struct op         **finders;   /* child operators that find the keys to read */
-    struct span        *spans;
-    size_t              span_count, span_capacity, span_at;
-    struct walk        *walk;     /* of the only span; NULL: all its entries count */
-    struct subspans     subspans; /* the subspans of each span */
-    size_t              subspan;  /* of the next span */
-    size_t              cursor_subspan;
-    size_t              points_missed; /* spans before it were prefetched from other regions */
-    struct txn_cursor  *cursor;
-    struct shard_merge *merge;    /* in place of the cursor */
-    struct term_search *search;   /* of an inverted index; NULL: the spans are read */
-    struct spare_filter spare;    /* the plan's filter or its exact_filter: the one not in use */
-    bool                is_exact; /* exact_filter is in use */
+    struct op            op;
+    struct table        *table;
+    struct txn          *txn;    /* that `table` reads with */
+    struct eval       ***values; /* of each bound */
+    struct table_row     row;
+    struct batch         raw;
+    bool                 copies; /* wanted values point into what is read */
+    bool                 has_spans;
+    bool                 by_points; /* each span is the key of one entry */
+    struct op          **finders;   /* child operators that find the keys to read */
+    struct span         *spans;
+    size_t               span_count, span_capacity, span_at;
+    struct walk         *walk;     /* of the only span; NULL: all its entries count */
+    struct subspans      subspans; /* the subspans of each span */
+    size_t               subspan;  /* of the next span */
+    size_t               cursor_subspan;
+    size_t               points_missed; /* spans before it were prefetched from other regions */
+    struct txn_cursor   *cursor;
+    struct shard_merge  *merge;    /* in place of the cursor */
+    struct term_search  *search;   /* of an inverted index; NULL: the spans are read */
+    struct nearest_scan *nearest;  /* of a vector index; else NULL */
+    struct spare_filter  spare;    /* the plan's filter or its exact_filter: the one not in use */
+    bool                 is_exact; /* exact_filter is in use */
     const struct index_layout *index;       /* that the spans are of */
     size_t                     batch_rows;  /* grows, since a LIMIT above may need few */
     uint64_t                   limit_hint;  /* for the cursor; 0: none */

@@ -298,6 +298,18 @@ static status open_search(struct scan_op *o)
     return STATUS_OK;
 }
 
+static status open_nearest(struct scan_op *o)
+{
+    datum value = {0};
+    bool  is_null;
+
+    TRY_RETURN(key_spans_regions(&o->op, o->values, &o->subspans.region_partitions));
+    TRY_RETURN(eval_one(o->values[0][0], &(struct eval_row){0}, o->op.arena, &value, &is_null));
+    o->index = &o->op.node->scan.layout->indexes[0];
+    nearest_scan_start(o->nearest, o->subspans.region_partitions, value, is_null);
+    return STATUS_OK;
+}
+
 /* The local region comes first, so that a lookup or a LIMIT may end there. But rows are locked in
  * key order. */
 static status choose_regions(struct scan_op *o)
@@ -342,6 +354,8 @@ status scan_find_spans(struct scan_op *o)
     status st;
 
     o->has_spans = true;
+    if (UNLIKELY(o->nearest != NULL))
+        return open_nearest(o);
     st = is_search ? open_search(o) : scan_compute_spans(o);
     if (UNLIKELY(!st_ok(st))) {
         o->span_count = 0;
@@ -368,8 +382,8 @@ status scan_spans(struct op *op, struct arena *a, size_t count_max, struct kv_sp
     subspans = subspan_count(o->subspans);
     *count = o->span_count * subspans;
     *out = NULL;
-    if (o->by_points || o->walk != NULL || o->search != NULL || *count > count_max ||
-        (op->node->scan.merges_shards && subspans > 1))
+    if (o->by_points || o->walk != NULL || o->search != NULL || o->nearest != NULL ||
+        *count > count_max || (op->node->scan.merges_shards && subspans > 1))
         return STATUS_OK;
     *out = ARENA_ARRAY(a, struct kv_span, *count + 1);
     for (size_t i = 0; i < *count; i++) {

@@ -17,6 +17,7 @@
 #include "sql/session/server/parallel.h"
 #include "sql/session/routines.h"
 #include "sql/session/monitor/timing.h"
+#include "sql/session/server/vector_maintainer.h"
 #include "sql/session/server/workers_internal.h"
 #include "sql/parse/fingerprint.h"
 #include "sql/notify/feed.h"
@@ -24,6 +25,8 @@
 #include "sql/session/settings_apply.h"
 #include "sql/session/tenants/tenants.h"
 #include "sql/statement/result_cache.h"
+#include "sql/table/vector/cache.h"
+#include "sql/table/vector/hints.h"
 #include "sql/types/datetime/timezone.h"
 
 /* Entries of statement statistics. Each takes about 2 KiB plus its text. */
@@ -80,6 +83,13 @@ static size_t shared_plans_size(size_t sql_memory)
     return sql_memory == 0 ? SIZE : MIN((size_t)SIZE, sql_memory / MEMORY_DIVISOR);
 }
 
+static size_t centroid_cache_size(size_t sql_memory)
+{
+    enum { SIZE = 256 << 20, MEMORY_DIVISOR = 24 };
+
+    return sql_memory == 0 ? SIZE : MIN((size_t)SIZE, sql_memory / MEMORY_DIVISOR);
+}
+
 static struct sql_server *server_make(struct env *env, struct catalog *c, struct txn_system *txns,
                                       const struct sql_server_options *options,
                                       struct result_cache             *root_results)
@@ -115,6 +125,9 @@ static struct sql_server *server_make(struct env *env, struct catalog *c, struct
                                         .time_zones = s->zones,
                                         .temp_dir = s->temp_dir,
                                         .temp_is_encrypted = s->temp_is_encrypted};
+    s->background.centroids =
+        centroid_cache_new(s->heap, &s->account, centroid_cache_size(options->sql_memory));
+    s->background.leaf_hints = leaf_hints_new(env);
     heap_keep_ballast();
     list_init(&s->sessions);
     list_init(&s->evictable);
@@ -154,6 +167,9 @@ status sql_server_new(struct env *env, struct catalog *c, struct txn_system *txn
     if (st_ok(st))
         st = env_spawn(env, "log sweeper", log_sweeper_main, c, &s->log_sweeper);
     if (st_ok(st))
+        st = env_spawn(env, "vector maintainer", vector_maintainer_main, &s->background,
+                       &s->vector_maintainer);
+    if (st_ok(st))
         st = index_verifier_start(s);
     if (st_ok(st))
         st = temp_sweeper_start(&s->background, &s->temp_sweeper);
@@ -186,6 +202,9 @@ status sql_server_for_worker(struct env *env, struct catalog *c, struct txn_syst
     if (st_ok(st))
         st = env_spawn(env, "log sweeper", log_sweeper_main, c, &s->log_sweeper);
     if (st_ok(st))
+        st = env_spawn(env, "vector maintainer", vector_maintainer_main, &s->background,
+                       &s->vector_maintainer);
+    if (st_ok(st))
         *out = s;
     else
         sql_server_free(s);
@@ -214,12 +233,15 @@ void sql_server_free(struct sql_server *s)
     limits_free(s);
     auto_analyze_stop(s);
     fiber_stop(s->log_sweeper);
+    fiber_stop(s->vector_maintainer);
     fiber_stop(s->index_watcher);
     temp_sweeper_stop(s->temp_sweeper);
     if (s->root == NULL)
         job_runner_stop(s->jobs);
     worker_pool_leave(s->background.worker_pool);
     sql_server_stop_timing(s);
+    leaf_hints_free(s->background.leaf_hints);
+    centroid_cache_free(s->background.centroids);
     result_cache_free(s->results);
     wait_history_free(s->waits);
     statement_stats_free(s->stats);

@@ -1,0 +1,126 @@
+#include "sql/plan/nearest.h"
+
+#include <math.h>
+
+#include "sql/bind/expressions/window.h"
+#include "sql/extension/vector/vector.h"
+#include "sql/plan/ordering.h"
+#include "sql/table/vector/space.h"
+
+#define COST_CODE        0.4 /* scanning one entry */
+#define ENTRIES_PER_ROOT 25  /* that a search scans, per square root of all entries */
+
+/* A returned row costs a few lookups, and more entries. A wide row is expensive for a scan of the
+ * table too, which COST_ROW ignores. */
+static double cost_per_row(const struct vector_space *s)
+{
+    return 20 + 16000 / (double)(s->size + 32);
+}
+
+/* A rank in the order of the distance does not depend on later rows. */
+static bool is_rank_by(struct expr **place, void *distance)
+{
+    const struct expr *e = *place;
+
+    if (e->kind != EXPR_WINDOW)
+        return plan_walk_children(*place, is_rank_by, distance);
+    return e->window.fn->oid >= FN_ROW_NUMBER && e->window.fn->oid <= FN_DENSE_RANK &&
+           e->window.partition_count == 0 && e->window.key_count > 0 &&
+           expr_equal(e->window.keys[0], distance) && !e->window.descending[0] &&
+           !e->window.nulls_first[0];
+}
+
+/* The candidate limit computes it a second time. */
+static bool is_plain_count(struct expr *e)
+{
+    return e == NULL || (expr_is_stable(e) && !expr_has_kind(e, EXPR_SUBQUERY));
+}
+
+/* Each row of the joins must be one row of the result, and LIMIT must take the first of them. */
+void find_nearest(struct level *lv)
+{
+    const struct query *q = lv->q;
+    struct expr        *key;
+
+    if (q->limit == NULL || q->sort_count == 0)
+        return;
+    key = q->targets[q->sort[0].target].expr;
+    if (key->kind != EXPR_CALL || key->call.op == NULL || key->call.arg_count != 2 ||
+        key->call.op->user != NULL || key->call.op->oid / 1000 != OID_VECTOR / 1000 ||
+        q->sort[0].descending || q->sort[0].nulls_first || lv->wanted_rows == 0 ||
+        q->has_aggregates || q->has_group || q->having != NULL || q->distinct ||
+        q->distinct_on_count > 0 || q->has_set_calls || q->lock_count > 0 || q->limit_with_ties ||
+        !is_plain_count(q->limit) || !is_plain_count(q->offset))
+        return;
+    for (size_t i = 0; q->has_windows && i < q->target_count; i++)
+        if (!is_rank_by(&q->targets[i].expr, key))
+            return;
+    lv->nearest = lv->wanted.keys[0].expr; /* with windows, a copy of `key` */
+}
+
+/* A merge join would rely on the order. */
+bool may_approximate(const struct level *lv)
+{
+    return lv->nearest != NULL && !lv->p->c->settings.no_indexscan &&
+           !exprs_have(&lv->merge_exprs, lv->nearest) && !exprs_have(&lv->bound, lv->nearest);
+}
+
+bool match_nearest(struct level *lv, const struct rel *r, const struct index_layout *ix,
+                   struct index_match *m)
+{
+    struct expr *e = lv->nearest;
+
+    if (!may_approximate(lv) || strcmp(e->call.op->name, vector_operator_name(ix->parts)) != 0 ||
+        type_base_oid(e->call.op->left_type) != ix->space->type)
+        return false;
+    for (int side = 0; side < 2; side++) {
+        if (!part_meets_value(lv, r, ix->parts, e->call.args[side], e->call.args[1 - side]))
+            continue;
+        m->bounds[m->bound_count++] = (struct part_bound){.kind = PART_TERMS,
+                                                          .values = &e->call.args[1 - side],
+                                                          .value_count = 1,
+                                                          .operator_name = e->call.op->name};
+        return true;
+    }
+    return false;
+}
+
+void cost_nearest(struct level *lv, const struct rel *r, struct plan_node *n)
+{
+    double entries = MIN(r->raw_rows, ENTRIES_PER_ROOT * sqrt(r->raw_rows));
+
+    n->scan.distance = plan_copy_expr(lv->p->a, lv->nearest);
+    n->scan.table_rows = r->raw_rows;
+    n->order = lv->wanted.keys;
+    n->order_count = 1;
+    n->startup = COST_SEEK + entries * COST_CODE;
+    n->total += n->startup + r->raw_rows * cost_per_row(n->scan.index->space);
+}
+
+bool order_is_approximate(const struct plan_node *n)
+{
+    if (n->order_count == 0 || n->kind == PLAN_SORT || n->kind == PLAN_SUBQUERY_SCAN)
+        return false;
+    if (n->kind == PLAN_SCAN)
+        return n->scan.distance != NULL;
+    if (n->kind == PLAN_INHERIT_SCAN)
+        return n->inherit.is_approximate;
+    return n->left != NULL && order_is_approximate(n->left);
+}
+
+void finish_nearest(struct level *lv, struct path_set *paths)
+{
+    for (size_t i = 0; i < paths->count; i++) {
+        struct plan_node *input = paths->paths[i], *n;
+
+        if (!order_is_approximate(input))
+            continue;
+        n = node_over(lv->p, PLAN_LIMIT, input);
+        n->limit.limit = plan_copy_expr(lv->p->a, lv->q->limit);
+        n->limit.offset = lv->q->offset != NULL ? plan_copy_expr(lv->p->a, lv->q->offset) : NULL;
+        n->limit.takes_candidates = true;
+        n->rows = MIN(input->rows, lv->result.rows);
+        n->total = cost_of_first(input, lv->result.rows);
+        paths->paths[i] = sort_node(lv, n, &lv->wanted);
+    }
+}

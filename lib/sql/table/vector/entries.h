@@ -1,0 +1,38 @@
+/* lib/sql/table/vector/entries.h: adds, removes and moves the entries of rows in a vector index.
+ *
+ * Two locks order writers and maintenance:
+ * - A writer locks the record of the leaf that it inserts into FOR KEY SHARE. A leaf is deleted
+ *   only under a lock FOR UPDATE, and when it is empty.
+ * - The lock on a row's locator covers its existing entry. So maintenance moves entries without
+ *   locking their rows. The row's lock covers a new entry.
+ *
+ * Both read the newest value, whatever the snapshot is, and neither enters the read set. So a split
+ * never makes a writer fail. */
+#ifndef LINERA_SQL_TABLE_VECTOR_ENTRIES_H
+#define LINERA_SQL_TABLE_VECTOR_ENTRIES_H
+
+#include "sql/table/vector/store.h"
+
+/* Replace the entry of `old` with that of `row`; either may be NULL. `before` and `after` are their
+ * values. With `is_building`, the index may have stale entries, or lack some. */
+status MAY_YIELD vector_change(struct table *t, size_t index, const struct table_row *old,
+                               const struct entry *before, const struct table_row *row,
+                               const struct entry *after, bool is_building) MUST_CHECK;
+
+/* Add the entry and the locator of a row to a batch, for storage that nothing else writes. Their
+ * size is added to *size. */
+status MAY_YIELD vector_entries_gather(struct table *t, size_t index, const struct table_row *row,
+                                       struct entry_batch *batch, size_t *size) MUST_CHECK;
+
+/* ---- under the header's lock ---- */
+
+/* The leaf that a point belongs to. */
+status MAY_YIELD nearest_leaf(const struct tree *t, struct arena *a, const float *point,
+                              uint64_t *out) MUST_CHECK;
+
+/* Move the entry of a row to its nearest leaf, if it is still in the leaf `from`. NO_DATA: `wait`
+ * is LOCK_SKIP, and a writer has the entry. Resets the table's scratch. */
+status MAY_YIELD move_entry(const struct tree *t, uint64_t from, slice row_key, enum lock_wait wait)
+    MUST_CHECK;
+
+#endif

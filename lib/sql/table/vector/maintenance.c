@@ -1,0 +1,310 @@
+#include "sql/table/vector/maintenance.h"
+
+#include "sql/knobs.h"
+#include "sql/table/vector/entries.h"
+#include "sql/table/vector/nodes.h"
+#include "sql/table/vector/training.h"
+
+enum {
+    DRAINING_MAX = 64,    /* every search reads them all */
+    NEIGHBOR_LEAVES = 24, /* whose entries may move to the successors of a leaf */
+    SUCCESSORS_MAX = 64,  /* for which that is tried */
+};
+
+struct row_keys {
+    slice *items;
+    size_t count, capacity;
+};
+
+static void add_key(struct row_keys *l, struct arena *a, slice key)
+{
+    ARENA_GROW(a, l->items, l->count, l->capacity);
+    l->items[l->count++] = arena_copy(a, key);
+}
+
+/* Count up to `count_max` entries from the row key `from` on, and add them to `keys` unless that is
+ * NULL. */
+static status list_entries(const struct tree *t, struct arena *a, uint64_t leaf, slice from,
+                           uint64_t count_max, struct row_keys *keys, uint64_t *count)
+{
+    SCOPED(leaf_scan) struct leaf_scan scan = {0};
+    slice                              key;
+    const char                        *code;
+    status                             st = STATUS_OK;
+
+    TRY_RETURN(leaf_scan_open(t, a, leaf, from, NULL, &scan));
+    for (*count = 0; *count < count_max && st_ok(st = leaf_scan_next(&scan, &key, &code));
+         ++*count) {
+        if (keys != NULL)
+            add_key(keys, a, key);
+        TRY_RETURN(sql_maybe_yield(t->table->c));
+    }
+    return st == STATUS_NO_DATA ? STATUS_OK : st;
+}
+
+/* Entries that a writer has locked stay. */
+static status move_entries(const struct tree *t, uint64_t from, const struct row_keys *keys,
+                           enum lock_wait wait)
+{
+    for (size_t i = 0; i < keys->count; i++) {
+        status st = move_entry(t, from, keys->items[i], wait);
+
+        TRY_RETURN(st == STATUS_NO_DATA ? STATUS_OK : st);
+        TRY_RETURN(sql_maybe_yield(t->table->c));
+    }
+    return STATUS_OK;
+}
+
+/* ---- draining ---- */
+
+struct step {
+    struct tree   *tree;
+    struct arena  *arena;
+    enum lock_wait wait;
+    size_t         moves_left;
+};
+
+/* Delete a leaf, if no writer can add to it and it is empty. FIRST_LEAF keeps its record, because
+ * it would be in use without one. */
+static status delete_leaf(const struct step *s, uint64_t leaf, bool *is_deleted)
+{
+    slice    key = tree_key(s->tree, s->arena, KEY_LEAF, leaf, SLICE_EMPTY), value;
+    uint64_t count;
+    status   st = tree_lock(s->tree, s->arena, key, LOCK_UPDATE, s->wait, &value);
+
+    *is_deleted = false;
+    if (!st_ok(st))
+        return st == STATUS_NO_DATA ? STATUS_OK : st;
+    TRY_RETURN(list_entries(s->tree, s->arena, leaf, SLICE_EMPTY, 1, NULL, &count));
+    *is_deleted = count == 0;
+    return *is_deleted && leaf != FIRST_LEAF ? tree_set(s->tree, key, SLICE_EMPTY) : STATUS_OK;
+}
+
+/* Continue one pass over each draining leaf. The position saves rescanning the tombstones. */
+static status drain(struct step *s)
+{
+    struct tree_header *h = &s->tree->header;
+
+    for (size_t i = h->draining_count; i-- > 0 && s->moves_left > 0;) {
+        struct draining *d = &h->draining[i];
+        struct row_keys  keys = {0};
+        uint64_t         count;
+        bool             is_deleted = false;
+
+        TRY_RETURN(list_entries(s->tree, s->arena, d->leaf, d->position, s->moves_left + 1, &keys,
+                                &count));
+        d->position = count > s->moves_left ? keys.items[--keys.count] : SLICE_EMPTY;
+        s->moves_left -= keys.count;
+        TRY_RETURN(move_entries(s->tree, d->leaf, &keys, s->wait));
+        if (d->position.size == 0)
+            TRY_RETURN(delete_leaf(s, d->leaf, &is_deleted));
+        if (is_deleted)
+            *d = h->draining[--h->draining_count];
+    }
+    return STATUS_OK;
+}
+
+/* ---- splits and merges ---- */
+
+/* The entries of a leaf that seem nearer to one of the estimators' points than to its centroid. */
+static status find_misplaced(const struct step *s, uint64_t id, struct estimator *to, size_t count,
+                             struct row_keys *out)
+{
+    SCOPED(leaf_scan) struct leaf_scan scan = {0};
+    struct leaf                        leaf;
+    slice                              key;
+    const char                        *code;
+
+    TRY_RETURN(leaf_scan_open(s->tree, s->arena, id, SLICE_EMPTY, &leaf, &scan));
+    for (size_t i = 0; i < count; i++)
+        estimator_center(&to[i], leaf.centroid);
+    for (size_t left = 4 * KNOB(VECTOR_LEAF_ENTRIES); left > 0; left--) {
+        size_t i = 0;
+
+        TRY_RETURN(leaf_scan_next(&scan, &key, &code));
+        while (i < count && estimator_distance(&to[i], code) >= code_residual(code))
+            i++;
+        if (i < count)
+            add_key(out, s->arena, key);
+    }
+    return STATUS_OK;
+}
+
+/* New centroids also attract entries of the leaves around the old one. */
+static status reassign_neighbors(const struct step *s, const struct leaf *old,
+                                 const struct leaf *successors, size_t count)
+{
+    struct estimator *to = ARENA_ARRAY(s->arena, struct estimator, count);
+    struct leaf_order order;
+
+    for (size_t i = 0; i < count; i++)
+        estimator_init(&to[i], s->arena, entry_format(s->tree), successors[i].centroid, false);
+    TRY_RETURN(leaf_order_open(s->tree, s->arena, old->centroid, false, &order));
+    for (size_t left = NEIGHBOR_LEAVES + count; left > 0; left--) {
+        struct row_keys keys = {0};
+        struct ranked   near;
+        size_t          at = 0;
+        status          st = leaf_order_next(&order, &near);
+
+        if (!st_ok(st))
+            return st == STATUS_NO_DATA ? STATUS_OK : st;
+        while (at < count && successors[at].id != near.id)
+            at++;
+        st = at == count ? find_misplaced(s, near.id, to, count, &keys) : STATUS_OK;
+        TRY_RETURN(st == STATUS_NO_DATA ? STATUS_OK : st);
+        TRY_RETURN(move_entries(s->tree, near.id, &keys, LOCK_SKIP));
+    }
+    return STATUS_OK;
+}
+
+enum need { NEEDS_NOTHING, NEEDS_SPLIT, NEEDS_MERGE };
+
+static status examine(const struct step *s, uint64_t id, struct leaf *leaf, enum need *out)
+{
+    const struct tree_header *h = &s->tree->header;
+    uint64_t                  count;
+    status                    st = leaf_read(s->tree, s->arena, id, leaf);
+
+    *out = NEEDS_NOTHING;
+    if (!st_ok(st) || leaf->is_draining || (id == FIRST_LEAF) != (h->root == 0))
+        return st == STATUS_NO_DATA ? STATUS_OK : st;
+    TRY_RETURN(
+        list_entries(s->tree, s->arena, id, SLICE_EMPTY, leaf_entries_max(leaf) + 1, NULL, &count));
+    if (count > leaf_entries_max(leaf))
+        *out = NEEDS_SPLIT;
+    /* While a leaf drains, its successors are not full yet. */
+    else if (count < leaf_entries_min() && h->leaf_count > 1 && h->draining_count == 0)
+        *out = NEEDS_MERGE;
+    return STATUS_OK;
+}
+
+static status maintain(struct step *s, uint64_t id, enum hint_outcome *out)
+{
+    const struct tree_header *h = &s->tree->header;
+    struct leaf               leaf, *successors;
+    size_t                    count;
+    enum need                 need;
+    status                    st;
+
+    TRY_RETURN(header_read(s->tree, s->arena));
+    TRY_RETURN(examine(s, id, &leaf, &need));
+    *out = need != NEEDS_NOTHING || (leaf.is_draining && h->draining_count > 0) ? HINT_LATER
+                                                                                : HINT_DONE;
+    if (*out == HINT_DONE)
+        return STATUS_OK;
+    st = header_lock(s->tree, s->arena, LOCK_SKIP);
+    if (!st_ok(st))
+        return st == STATUS_NO_DATA ? STATUS_OK : st;
+    TRY_RETURN(examine(s, id, &leaf, &need));
+    if (need != NEEDS_NOTHING && h->draining_count < DRAINING_MAX) {
+        TRY_RETURN(retire_leaf(s->tree, s->arena, &leaf, need == NEEDS_SPLIT, &successors, &count));
+        if (count > 0 && count <= SUCCESSORS_MAX)
+            TRY_RETURN(reassign_neighbors(s, &leaf, successors, count));
+        need = NEEDS_NOTHING;
+    }
+    TRY_RETURN(drain(s));
+    *out = need == NEEDS_NOTHING ? HINT_DONE : HINT_LATER;
+    for (const struct draining *d = h->draining; d < h->draining + h->draining_count; d++)
+        if (d->leaf == id)
+            *out = d->position.size > 0 ? HINT_AGAIN : HINT_LATER;
+    return h->root != 0 ? header_write(s->tree, s->arena) : STATUS_OK;
+}
+
+status vector_maintain(struct table *t, slice leaf_key, enum hint_outcome *out)
+{
+    SCOPED(arena) struct arena *a = arena_new(arena_heap(t->arena), t->c->account);
+    const struct table_layout  *l = t->layout;
+    struct vector_key           key;
+
+    for (size_t i = 1; i < l->index_count; i++) {
+        const struct index_layout *ix = &l->indexes[i];
+
+        if (ix->space == NULL || ix->desc->state != INDEX_PUBLIC ||
+            !vector_key_parse(l, ix, leaf_key, &key))
+            continue;
+        struct tree tree = tree_make(t, i, key.label, true, a);
+
+        return maintain(&(struct step){&tree, a, LOCK_SKIP, KNOB(VECTOR_STEP_MOVES)}, key.id, out);
+    }
+    *out = l->desc->job != 0 ? HINT_LATER : HINT_DONE; /* a job may be building the index */
+    return STATUS_OK;
+}
+
+/* ---- PURGE ---- */
+
+struct unwitnessed {
+    const struct tree *tree;
+    struct arena      *arena;
+    uint64_t          *leaves;
+    size_t             count, capacity;
+};
+
+static status check_witness(void *arg, enum vector_key_kind kind, uint64_t id, bool is_sound)
+{
+    struct unwitnessed         *w = arg;
+    SCOPED(arena) struct arena *a = arena_new(arena_heap(w->arena), NULL);
+    struct leaf                 leaf = {0};
+    float                      *point;
+    status                      st = !is_sound          ? STATUS_NO_DATA
+                                     : kind == KEY_LEAF ? leaf_read(w->tree, a, id, &leaf)
+                                                        : STATUS_OK;
+
+    if (!st_ok(st) || leaf.witness.size == 0)
+        return st == STATUS_NO_DATA ? tree_damaged(w->tree, "a missing node or leaf") : st;
+    TRY_RETURN(point_of_row(w->tree, a, leaf.witness, &point));
+    if (point != NULL && point_hash(w->tree->space, point) == leaf.witness_hash)
+        return STATUS_OK;
+    ARENA_GROW(w->arena, w->leaves, w->count, w->capacity);
+    w->leaves[w->count++] = id;
+    return STATUS_OK;
+}
+
+/* After a pass that waits for all locks, only entries that were committed meanwhile are left. */
+static status drain_all(struct tree *t, struct arena *a)
+{
+    enum { PASSES = 3 };
+
+    for (int pass = 0; pass < PASSES; pass++)
+        TRY_RETURN(drain(&(struct step){t, a, LOCK_WAIT, SIZE_MAX - 1}));
+    return t->header.draining_count == 0 ? STATUS_OK
+                                         : tree_damaged(t, "an entry without a locator");
+}
+
+static status forget_in_tree(struct tree *t, struct arena *a)
+{
+    struct unwitnessed w = {.tree = t, .arena = a};
+
+    TRY_RETURN(header_lock(t, a, LOCK_WAIT));
+    if (t->header.root == 0)
+        return STATUS_OK;
+    TRY_RETURN(drain_all(t, a));
+    TRY_RETURN(tree_walk(t, check_witness, &w));
+    for (size_t i = 0; i < w.count; i++) {
+        SCOPED(arena) struct arena *own = arena_new(arena_heap(a), arena_account(a));
+        struct leaf                 leaf, *successors;
+        size_t                      count;
+
+        TRY_RETURN(leaf_read(t, own, w.leaves[i], &leaf));
+        t->header.draining = NULL; /* the list is empty, and will be in `own` */
+        t->header.draining_capacity = 0;
+        TRY_RETURN(retire_leaf(t, own, &leaf, true, &successors, &count));
+        TRY_RETURN(drain_all(t, own));
+    }
+    TRY_RETURN(tree_recompute(t, a));
+    return header_write(t, a);
+}
+
+status vector_forget_deleted(struct table *t)
+{
+    const struct table_layout *l = t->layout;
+
+    for (size_t i = 1; i < l->index_count; i++) {
+        for (size_t k = 0; l->indexes[i].space != NULL && k < l->region_partitions.count; k++) {
+            SCOPED(arena) struct arena *a = arena_new(arena_heap(t->arena), t->c->account);
+            struct tree tree = tree_make(t, i, l->region_partitions.labels[k], true, a);
+
+            TRY_RETURN(forget_in_tree(&tree, a));
+        }
+    }
+    return STATUS_OK;
+}
