@@ -4,18 +4,18 @@
 
 #include "sql/bind/expressions/window.h"
 #include "sql/extension/vector/vector.h"
+#include "sql/plan/cost/bulk.h"
 #include "sql/plan/ordering.h"
 #include "sql/table/vector/space.h"
 
-#define COST_CODE        0.4 /* scanning one entry */
-#define ENTRIES_PER_ROOT 25  /* that a search scans, per square root of all entries */
+#define COST_CODE 0.4 /* estimating the distance of an entry */
 
-/* A returned row costs a few lookups, and more entries. A wide row is expensive for a scan of the
- * table too, which COST_ROW ignores. */
-static double cost_per_row(const struct vector_space *s)
-{
-    return 20 + 16000 / (double)(s->size + 32);
-}
+enum {
+    ENTRIES_PER_ROOT = 25, /* that a search scans, per square root of all entries */
+    SHORT_POINT = 128,     /* searches for shorter points stop earlier */
+    LOOKUPS_PER_ROW = 4,
+    ROWS_PER_SEARCH = 50, /* further rows that cost as many entries as the first search */
+};
 
 /* A rank in the order of the distance does not depend on later rows. */
 static bool is_rank_by(struct expr **place, void *distance)
@@ -87,14 +87,18 @@ bool match_nearest(struct level *lv, const struct rel *r, const struct index_lay
 
 void cost_nearest(struct level *lv, const struct rel *r, struct plan_node *n)
 {
-    double entries = MIN(r->raw_rows, ENTRIES_PER_ROOT * sqrt(r->raw_rows));
+    double entries = MIN(r->raw_rows, ENTRIES_PER_ROOT * sqrt(r->raw_rows)) *
+                     MIN(1, (double)n->scan.index->space->size / SHORT_POINT);
+    double search = entries * COST_CODE + in_bulk(lv, entries) * BULK_ENTRY;
 
     n->scan.distance = plan_copy_expr(lv->p->a, lv->nearest);
     n->scan.table_rows = r->raw_rows;
     n->order = lv->wanted.keys;
     n->order_count = 1;
-    n->startup = COST_SEEK + entries * COST_CODE;
-    n->total += n->startup + r->raw_rows * cost_per_row(n->scan.index->space);
+    n->startup = COST_SEEK + search;
+    n->total +=
+        n->startup + r->raw_rows * search / ROWS_PER_SEARCH +
+        LOOKUPS_PER_ROW * (r->raw_rows * COST_LOOKUP + in_bulk(lv, r->raw_rows) * BULK_LOOKUP);
 }
 
 bool order_is_approximate(const struct plan_node *n)

@@ -107,8 +107,23 @@ void code_decode(struct code_format f, const char *code, const float *centroid, 
 
 /* ---- kernels ---- */
 
-static int32_t product_portable(const uint8_t *levels, const int8_t *query, size_t blocks,
-                                unsigned bits)
+/* Define a level_product_fn, with a copy of its loop for each width. */
+#define DEFINE_PRODUCT(name, of_blocks)                                                            \
+    static void name(const struct level_run *run, const int8_t *query, int32_t *out)               \
+    {                                                                                              \
+        const uint8_t *levels = run->levels;                                                       \
+        size_t         blocks = run->blocks, count = run->count, stride = run->stride;             \
+        unsigned       bits = run->bits;                                                           \
+                                                                                                   \
+        for (size_t i = 0; i < count; i++, levels += stride)                                       \
+            out[i] = bits == CENTROID_BITS ? of_blocks(levels, query, blocks, CENTROID_BITS)       \
+                     : bits == 4           ? of_blocks(levels, query, blocks, 4)                   \
+                     : bits == 2           ? of_blocks(levels, query, blocks, 2)                   \
+                                           : of_blocks(levels, query, blocks, 1);                            \
+    }
+
+static ALWAYS_INLINE int32_t blocks_portable(const uint8_t *levels, const int8_t *query,
+                                             size_t blocks, unsigned bits)
 {
     int32_t sum = 0;
 
@@ -118,6 +133,8 @@ static int32_t product_portable(const uint8_t *levels, const int8_t *query, size
                 sum += (levels[i] >> shift & ((1 << bits) - 1)) * query[i];
     return sum;
 }
+
+DEFINE_PRODUCT(product_portable, blocks_portable)
 
 #if defined(__x86_64__)
 
@@ -132,6 +149,7 @@ static ALWAYS_INLINE int32_t blocks_avx2(const uint8_t *levels, const int8_t *qu
     for (size_t block = 0; block < blocks; block++, levels += BLOCK) {
         __m256i bytes = _mm256_loadu_si256((const void *)levels), pairs = _mm256_setzero_si256();
 
+#pragma GCC unroll 8
         for (unsigned shift = 0; shift + bits <= 8; shift += bits, query += BLOCK) {
             pairs = _mm256_add_epi16(pairs,
                                      _mm256_maddubs_epi16(_mm256_and_si256(bytes, mask),
@@ -146,14 +164,7 @@ static ALWAYS_INLINE int32_t blocks_avx2(const uint8_t *levels, const int8_t *qu
 }
 
 TARGET("avx2")
-static int32_t product_avx2(const uint8_t *levels, const int8_t *query, size_t blocks,
-                            unsigned bits)
-{
-    return bits == 1   ? blocks_avx2(levels, query, blocks, 1)
-           : bits == 2 ? blocks_avx2(levels, query, blocks, 2)
-           : bits == 4 ? blocks_avx2(levels, query, blocks, 4)
-                       : blocks_avx2(levels, query, blocks, CENTROID_BITS);
-}
+DEFINE_PRODUCT(product_avx2, blocks_avx2)
 
 static level_product_fn *product_accelerated(void)
 {
@@ -162,8 +173,8 @@ static level_product_fn *product_accelerated(void)
 
 #elif defined(__aarch64__)
 
-static int32_t product_neon(const uint8_t *levels, const int8_t *query, size_t blocks,
-                            unsigned bits)
+static ALWAYS_INLINE int32_t blocks_neon(const uint8_t *levels, const int8_t *query, size_t blocks,
+                                         unsigned bits)
 {
     uint8x16_t mask = vdupq_n_u8((uint8_t)((1 << bits) - 1));
     int32x4_t  sums = vdupq_n_s32(0);
@@ -181,6 +192,8 @@ static int32_t product_neon(const uint8_t *levels, const int8_t *query, size_t b
     }
     return vaddvq_s32(sums);
 }
+
+DEFINE_PRODUCT(product_neon, blocks_neon)
 
 static level_product_fn *product_accelerated(void)
 {
@@ -248,12 +261,28 @@ void estimator_center(struct estimator *e, const float *centroid)
     e->bias = middle_level(e->format.bits) * (float)sum;
 }
 
+void estimator_distances(const struct estimator *e, const char *codes, size_t stride, size_t count,
+                         float *out)
+{
+    int32_t products[ESTIMATES_MAX];
+    float   offset = e->offset, scale = e->scale, bias = e->bias, weight = e->is_product ? 0 : 1;
+
+    DASSERT(count <= ESTIMATES_MAX);
+    e->product(&(struct level_run){(const uint8_t *)codes + LEVELS_AT, stride, count, e->blocks,
+                                   e->format.bits},
+               e->levels, products);
+    for (size_t i = 0; i < count; i++, codes += stride) {
+        float distance = offset + weight * code_residual(codes) -
+                         scale * code_factor(codes) * ((float)products[i] - bias);
+
+        out[i] = distance < INFINITY ? distance : INFINITY;
+    }
+}
+
 float estimator_distance(const struct estimator *e, const char *code)
 {
-    int32_t product =
-        e->product((const uint8_t *)code + LEVELS_AT, e->levels, e->blocks, e->format.bits);
-    float distance = e->offset + (e->is_product ? 0 : code_residual(code)) -
-                     e->scale * code_factor(code) * ((float)product - e->bias);
+    float distance;
 
-    return distance < INFINITY ? distance : INFINITY;
+    estimator_distances(e, code, 0, 1, &distance);
+    return distance;
 }

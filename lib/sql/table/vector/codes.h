@@ -27,9 +27,14 @@ void   code_decode(struct code_format f, const char *code, const float *centroid
 /* The squared distance of the point from its centroid. */
 float  code_residual(const char *code);
 
-/* The inner product of levels and a query, over whole blocks. */
-typedef int32_t   level_product_fn(const uint8_t *levels, const int8_t *query, size_t blocks,
-                                   unsigned bits);
+/* The levels of `count` codes, each `stride` bytes after the one before. */
+struct level_run {
+    const uint8_t *levels;
+    size_t         stride, count, blocks;
+    unsigned       bits;
+};
+/* The inner product of each with a query. */
+typedef void      level_product_fn(const struct level_run *run, const int8_t *query, int32_t *out);
 /* The variants that this CPU supports: first the portable one, last the fastest. Returns NULL past
  * the end. */
 level_product_fn *level_product_at(size_t position);
@@ -53,5 +58,9 @@ void  estimator_init(struct estimator *e, struct arena *a, struct code_format f,
 void  estimator_center(struct estimator *e, const float *centroid);
 /* Never NaN, even for a damaged code. */
 float estimator_distance(const struct estimator *e, const char *code);
+/* The same for codes that are `stride` bytes apart. */
+enum { ESTIMATES_MAX = 64 };
+void estimator_distances(const struct estimator *e, const char *codes, size_t stride, size_t count,
+                         float *out);
 
 #endif

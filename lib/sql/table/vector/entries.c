@@ -40,21 +40,9 @@ static status find_root(struct tree *t, slice label, bool is_stale)
     return STATUS_OK;
 }
 
-/* NO_DATA: the tree has changed. */
-static status route(const struct tree *t, struct arena *a, const float *point, uint64_t *out)
-{
-    struct leaf_order order;
-    struct ranked     first;
-
-    TRY_RETURN(leaf_order_open(t, a, point, false, &order));
-    TRY_RETURN(leaf_order_next(&order, &first));
-    *out = first.id;
-    return order.is_stale ? STATUS_NO_DATA : STATUS_OK;
-}
-
 status nearest_leaf(const struct tree *t, struct arena *a, const float *point, uint64_t *out)
 {
-    status st = route(t, a, point, out);
+    status st = leaf_order_first(t, a, point, out);
 
     return st == STATUS_NO_DATA ? tree_damaged(t, "a missing node") : st;
 }
@@ -88,7 +76,7 @@ static status lock_leaf(struct tree *t, slice label, const float *point, struct 
         status   st;
 
         TRY_RETURN(find_root(t, label, attempt > 0));
-        st = route(t, a, point, &id);
+        st = leaf_order_first(t, a, point, &id);
         if (st_ok(st))
             st = tree_lock(t, a, tree_key(t, a, KEY_LEAF, id, SLICE_EMPTY), LOCK_KEY_SHARE,
                            LOCK_WAIT, &value);

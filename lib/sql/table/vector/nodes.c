@@ -85,11 +85,21 @@ static struct arena *tree_arena(const struct tree *t)
 
 static void rank_children(struct leaf_order *o, const struct node *n)
 {
+    struct order_level *l = &o->levels[n->level - 1];
+    bool                keeps_all = !o->wants_one || n->level > 1;
+
     o->height = MAX(o->height, n->level);
+    l->ranked += n->count;
     estimator_center(&o->estimator, n->origin);
-    for (size_t i = 0; i < n->count; i++)
-        ranking_push(&o->levels[n->level - 1].waiting,
-                     estimator_distance(&o->estimator, child_code(n, i)), child_id(n, i));
+    for (size_t at = 0; at < n->count; at += ESTIMATES_MAX) {
+        size_t count = MIN(n->count - at, (size_t)ESTIMATES_MAX);
+        float  distances[ESTIMATES_MAX];
+
+        estimator_distances(&o->estimator, child_code(n, at), n->child_size, count, distances);
+        for (size_t i = 0; i < count; i++)
+            if (keeps_all || l->waiting.count == 0 || distances[i] < l->waiting.items[0].distance)
+                ranking_push(&l->waiting, distances[i], child_id(n, at + i));
+    }
 }
 
 static status expand(struct leaf_order *o, uint64_t id, unsigned level)
@@ -114,10 +124,10 @@ static status expand(struct leaf_order *o, uint64_t id, unsigned level)
     return STATUS_OK;
 }
 
-status leaf_order_open(const struct tree *t, struct arena *a, const float *point, bool is_product,
-                       struct leaf_order *out)
+static status open_order(const struct tree *t, struct arena *a, const float *point, bool is_product,
+                         bool wants_one, struct leaf_order *out)
 {
-    *out = (struct leaf_order){.tree = t};
+    *out = (struct leaf_order){.tree = t, .wants_one = wants_one};
     for (size_t i = 0; i < TREE_HEIGHT_MAX; i++)
         out->levels[i].waiting.arena = a;
     if (t->header.root == 0) {
@@ -134,7 +144,7 @@ static status take(struct leaf_order *o, unsigned level, struct ranked *out)
     size_t              wanted = MAX(RANKED_COORDINATES / o->tree->space->size, (size_t)RANKED_MIN);
 
     wanted = MAX(wanted, RANKED_PER_TAKEN * l->taken);
-    while (level + 1 < o->height && l->taken + l->waiting.count < wanted) {
+    while (level + 1 < o->height && l->ranked < wanted) {
         struct ranked parent;
         status        st = take(o, level + 1, &parent);
 
@@ -148,6 +158,23 @@ static status take(struct leaf_order *o, unsigned level, struct ranked *out)
     l->taken++;
     *out = ranking_pop(&l->waiting);
     return STATUS_OK;
+}
+
+status leaf_order_open(const struct tree *t, struct arena *a, const float *point, bool is_product,
+                       struct leaf_order *out)
+{
+    return open_order(t, a, point, is_product, false, out);
+}
+
+status leaf_order_first(const struct tree *t, struct arena *a, const float *point, uint64_t *out)
+{
+    struct leaf_order order;
+    struct ranked     first;
+
+    TRY_RETURN(open_order(t, a, point, false, true, &order));
+    TRY_RETURN(take(&order, 0, &first));
+    *out = first.id;
+    return order.is_stale ? STATUS_NO_DATA : STATUS_OK;
 }
 
 status leaf_order_next(struct leaf_order *o, struct ranked *out)

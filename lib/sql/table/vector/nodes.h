@@ -21,15 +21,19 @@ struct leaf_order {
     struct estimator   estimator;
     struct order_level {
         struct ranking waiting;
-        size_t         taken;
+        size_t         ranked, taken;
     } levels[TREE_HEIGHT_MAX]; /* [0] has the leaves */
     size_t height;
+    bool   wants_one;
     bool is_stale; /* a node was missing, because the tree has changed since its header was read */
 };
 
 /* Uses t->header.root. `point` is borrowed, and the order's memory is in `a`. */
 status MAY_YIELD leaf_order_open(const struct tree *t, struct arena *a, const float *point,
                                  bool is_product, struct leaf_order *out) MUST_CHECK;
+/* The first leaf by Euclidean distance, found faster. NO_DATA: the tree is stale. */
+status MAY_YIELD leaf_order_first(const struct tree *t, struct arena *a, const float *point,
+                                  uint64_t *out) MUST_CHECK;
 /* NO_DATA after the last leaf. */
 status MAY_YIELD leaf_order_next(struct leaf_order *o, struct ranked *out) MUST_CHECK;
 

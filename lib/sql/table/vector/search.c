@@ -21,7 +21,7 @@ enum {
 };
 
 /* The limit on scanned leaves for 10 rows and the default effort, per square root of all leaves. */
-#define PROBES_PER_ROOT 2.4
+#define PROBES_PER_ROOT 3.5
 
 struct search {
     struct vector_search *request;

@@ -10,7 +10,7 @@
 enum {
     SAMPLE_PER_LEAF = 6, /* at least; a smaller sample gives larger leaves, which are split later */
     NEW_LEAVES_MAX = 8192,
-    TRIAL_POINTS = 128,
+    TRIAL_POINTS = 32,
 };
 
 /* A reservoir sample of rows. */
