@@ -106,6 +106,7 @@ enum member_class {
     IN_PG_TYPE = 1247,
     IN_PG_PROC = 1255,
     IN_PG_CLASS = 1259,
+    IN_PG_AM = 2601,
     IN_PG_CAST = 2605,
     IN_PG_OPCLASS = 2616,
     IN_PG_OPERATOR = 2617,
@@ -147,6 +148,8 @@ status depends_of_extensions(struct rows *r)
         TRY_RETURN(builtin_row(r, IN_PG_OPERATOR, operator_at(i)->oid));
     for (size_t i = 0; cast_at(i) != NULL; i++)
         TRY_RETURN(builtin_row(r, IN_PG_CAST, cast_at(i)->oid));
+    for (enum index_method method = METHOD_BTREE; method < METHOD_COUNT; method++)
+        TRY_RETURN(builtin_row(r, IN_PG_AM, index_method_def(method)->oid));
     for (size_t i = 0; index_class_at(i) != NULL; i++) {
         TRY_RETURN(builtin_row(r, IN_PG_OPCLASS, index_class_at(i)->oid));
         TRY_RETURN(builtin_row(r, IN_PG_OPFAMILY, index_class_at(i)->family));
@@ -182,6 +185,13 @@ static status describe_cast(struct fn_call *call, uint32_t oid, struct buf *out)
         if (cast_at(i)->oid == oid)
             return put_cast(call, cast_at(i)->source_type, cast_at(i)->target_type, out);
     return STATUS_OK;
+}
+
+static void describe_method(const struct catalog_view *v, uint32_t oid, struct buf *out)
+{
+    for (enum index_method method = METHOD_BTREE; method < METHOD_COUNT; method++)
+        if (index_method_def(method)->oid == oid && index_method_exists(v, method))
+            buf_printf(out, "access method %s", index_method_def(method)->name);
 }
 
 static void describe_class(bool is_family, uint32_t oid, struct buf *out)
@@ -241,6 +251,9 @@ static status describe(struct fn_call *call, int64_t class, uint32_t oid, struct
         return describe_relation(call, oid, out);
     case IN_PG_CAST:
         return describe_cast(call, oid, out);
+    case IN_PG_AM:
+        describe_method(call->context->catalog, oid, out);
+        return STATUS_OK;
     case IN_PG_OPCLASS:
     case IN_PG_OPFAMILY:
         describe_class(class == IN_PG_OPFAMILY, oid, out);
