@@ -89,7 +89,7 @@ struct limit_op {
     uint16_t        *selection;
     int64_t          skip, left;
     bool             unlimited, full;
-    uint64_t         candidates; /* the initial `left` of a candidate limit */
+    uint64_t         candidates; /* that a candidate limit reads; one more row ends its ties */
 };
 
 static status limit_open(struct op *op)
@@ -137,7 +137,7 @@ static status limit_rewind(struct op *op)
     if (UNLIKELY(op->node->limit.takes_candidates)) {
         o->left += MIN(o->skip, INT64_MAX - o->left);
         o->skip = 0;
-        o->candidates = (uint64_t)o->left;
+        o->candidates = (uint64_t)o->left + op->node->limit.with_ties;
     }
     TRY_RETURN(op_rewind(op->left));
     limit.rows = o->unlimited ? 0 : (uint64_t)o->left + (uint64_t)o->skip;

@@ -108,6 +108,14 @@ bool order_is_approximate(const struct plan_node *n)
     return n->left != NULL && order_is_approximate(n->left);
 }
 
+/* Further sort keys choose among the rows with the last distance, so all of these are candidates. */
+static void take_ties(struct level *lv, struct plan_node *limit)
+{
+    limit->limit.with_ties = true;
+    limit->limit.key_count = 1;
+    limit->limit.keys = plan_keys(lv, &(struct path_keys){1, lv->wanted.keys});
+}
+
 void finish_nearest(struct level *lv, struct path_set *paths)
 {
     for (size_t i = 0; i < paths->count; i++) {
@@ -119,6 +127,8 @@ void finish_nearest(struct level *lv, struct path_set *paths)
         n->limit.limit = plan_copy_expr(lv->p->a, lv->q->limit);
         n->limit.offset = lv->q->offset != NULL ? plan_copy_expr(lv->p->a, lv->q->offset) : NULL;
         n->limit.takes_candidates = true;
+        if (lv->q->sort_count > 1 || lv->wanted.count > 1)
+            take_ties(lv, n);
         n->rows = MIN(input->rows, lv->result.rows);
         n->total = cost_of_first(input, lv->result.rows);
         paths->paths[i] = sort_node(lv, n, &lv->wanted);
