@@ -49,6 +49,13 @@ survives_dumps() {
     [ "$(q 'table takings order by 1; select count(*) from repairs')" = "$before" ]
 }
 
+@test "the text search example finds misspelled words, filters, and merges two rankings" {
+    start_node
+    run -0 linera-sql -F tsv --no-header -f "$ROOT/examples/search.sql"
+    [ "$(cut -f 1 <<<"$output" | paste -sd ,)" = 'Subscriptions,Refunds,Empty battery,Late fees' ]
+    [[ $(q "set enable_seqscan = off; explain select from articles order by embedding <=> embed('tire') limit 1") == *'Vector Index Scan'* ]]
+}
+
 @test "Chinook loads unmodified, answers as PostgreSQL 15 does, and survives dumps" {
     needs_public_sample chinook
     start_postgres
