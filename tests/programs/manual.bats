@@ -40,9 +40,10 @@ man_page() { "$ROOT/scripts/manual/man-page" "$1"; }
     run -1 "$ROOT/scripts/manual/play" failed.md
 }
 
-@test "the pages on keys and configuration give the answers that they show" {
+@test "the pages on keys, vectors and configuration give the answers that they show" {
     local_cluster --nodes 1
     play docs/guides/keys.md
+    play docs/guides/vectors.md
     play docs/reference/configuration.md
 }
 
