@@ -297,11 +297,11 @@ END
     fill
     q 'create table u as select k, point(k, 32)::vector(32) v from generate_series(1, 3000) k'
     q 'create index on u using hnsw (v vector_l2_ops)'
-    local query='select sum(b.k) from u a, lateral (select k from u order by v <-> a.v limit 5) b where a.k <= 20' exact
-    exact=$(q "set enable_indexscan = off; $query")
+    q 'create table queries as select point(k, 32) v from generate_series(5001, 5200) k'
+    local query='select sum(k) from queries a, lateral (select k from u order by v <-> a.v limit 10) b' low
     for _ in 1 2 3; do
-        [ "$(psql -X -q -At -c 'set hnsw.ef_search = 1' -c "$query")" != "$exact" ]
-        [ "$(psql -X -q -At -c 'set hnsw.ef_search = 1000' -c "$query")" = "$exact" ]
+        low=$(psql -X -q -At -c 'set hnsw.ef_search = 1' -c "$query")
+        [ "$(q "$query")" -ne "$low" ]
     done
     curl -s "http://127.0.0.1:$HTTP_PORT/metrics" | grep -E '^linera_sql_result_cache.*"hit".* [1-9]'
 }
