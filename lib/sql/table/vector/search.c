@@ -14,14 +14,16 @@ enum {
     LISTS_DEFAULT = 100,
     RANKED_MIN = 10, /* fewer rows are too few to tell when a ranking has settled */
     CANDIDATES_PER_ROW = 12,
+    DECIDING_ENTRIES = 70, /* beyond the wanted rows, at the default effort */
     PROBES_MIN = 3,
+    PROBES_MIN_DEFAULT = 8,
     PROBES_LIMIT_MIN = 32,
     BATCH_LEAVES_MAX = 64,
     ATTEMPTS_MAX = 100,
 };
 
 /* The limit on scanned leaves for 10 rows and the default effort, per square root of all leaves. */
-#define PROBES_PER_ROOT 3.5
+#define PROBES_PER_ROOT 3.3
 
 struct search {
     struct vector_search *request;
@@ -126,7 +128,8 @@ static bool should_stop(const struct search *s, const struct tree *t, size_t pro
     double limit = MAX(PROBES_PER_ROOT * sqrt(leaves), PROBES_LIMIT_MIN) * s->effort *
                    pow((double)s->ranked / RANKED_MIN, 0.3);
 
-    if (probes < PROBES_MIN || (double)probes < s->share_min * leaves ||
+    if ((double)probes <
+            MAX(MAX(PROBES_MIN, PROBES_MIN_DEFAULT * s->effort), s->share_min * leaves) ||
         s->entries < 2 * (uint64_t)s->nearest.limit)
         return false;
     return (double)probes >= limit ||
@@ -248,9 +251,9 @@ static status find_candidates(struct search *s)
 {
     const struct vector_search *r = s->request;
     size_t                      position = (size_t)(r->index - s->table->layout->indexes);
-    size_t nearest = s->ranked + (size_t)(s->effort * (EF_DEFAULT - RANKED_MIN));
-    size_t candidates = MAX(s->ranked * CANDIDATES_PER_ROW, 3 * nearest);
-    status st = STATUS_NO_DATA;
+    size_t                      nearest = s->ranked + (size_t)(s->effort * DECIDING_ENTRIES);
+    size_t                      candidates = MAX(s->ranked * CANDIDATES_PER_ROW, 3 * nearest);
+    status                      st = STATUS_NO_DATA;
 
     for (int attempt = 0; st == STATUS_NO_DATA && attempt < ATTEMPTS_MAX; attempt++) {
         s->candidates = shortlist_make(s->arena, candidates * (r->index->space->is_loose ? 4 : 1));
