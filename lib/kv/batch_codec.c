@@ -13,7 +13,8 @@ enum {
     NOTE = 1 << 9,
     WAS_SEEN = 1 << 10,
     IS_REVERSE = 1 << 11,
-    FLAGS_END = 1 << 12,
+    IS_LONG = 1 << 12,
+    FLAGS_END = 1 << 13,
 };
 
 enum { VERSION_NONE, VERSION_TOMBSTONE, VERSION_VALUE };
@@ -25,7 +26,7 @@ void batch_put_item(struct buf *out, const struct kv_item *item, uint32_t *stage
     buf_put_varint(out, item->kind | item->strength << STRENGTH_SHIFT | item->keep << KEEP_SHIFT |
                             (item->with_value ? WITH_VALUE : 0) | (item->may_skip ? MAY_SKIP : 0) |
                             (item->note ? NOTE : 0) | (item->was_seen ? WAS_SEEN : 0) |
-                            (item->is_reverse ? IS_REVERSE : 0));
+                            (item->is_reverse ? IS_REVERSE : 0) | (item->is_long ? IS_LONG : 0));
     buf_put_varint(out, item->stage - *stage);
     *stage = item->stage;
     buf_put_sized(out, item->key);
@@ -50,6 +51,7 @@ bool batch_take_item(slice *in, uint32_t *stage, struct kv_item *out)
         .note = (flags & NOTE) != 0,
         .was_seen = (flags & WAS_SEEN) != 0,
         .is_reverse = (flags & IS_REVERSE) != 0,
+        .is_long = (flags & IS_LONG) != 0,
         .stage = *stage,
     };
     if (!take_sized(in, &out->key) || out->key.size == 0)
@@ -150,13 +152,15 @@ bool batch_take_result(slice *in, struct arena *a, struct kv_item *item, uint64_
 
 struct kv_scan *batch_item_scan(const struct kv_item *item, struct arena *a)
 {
+    enum { LONG_FACTOR = 16 };
     struct kv_scan *scan = ARENA_NEW(a, struct kv_scan);
+    size_t          factor = item->is_long ? LONG_FACTOR : 1;
 
     *scan = (struct kv_scan){.start = item->key,
                              .end = item->end,
                              .reverse = item->is_reverse,
-                             .rows_max = KV_BATCH_SCAN_ROWS,
-                             .bytes_max = KV_BATCH_SCAN_SIZE,
+                             .rows_max = factor * KV_BATCH_SCAN_ROWS,
+                             .bytes_max = factor * KV_BATCH_SCAN_SIZE,
                              .arena = a};
     return scan;
 }

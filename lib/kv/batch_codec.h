@@ -2,8 +2,8 @@
  * (kv.proto). A protobuf message per item would cost more than serving the item.
  *
  *     item    = flags:varint stages:varint key:sized [end:sized]
- *     flags   = kind:2 strength:3 keep:2 with_value:1 may_skip:1 note:1 was_seen:1 is_reverse:1,
- *               lowest bit first
+ *     flags   = kind:2 strength:3 keep:2 with_value:1 may_skip:1 note:1 was_seen:1 is_reverse:1
+ *               is_long:1, lowest bit first
  *     stages  = the item's stage minus that of the previous item, or of the message
  *     result  = version                                                              for a get
  *             | ended:varint uncertain:varint resume:sized count:varint (key:sized value:sized)...

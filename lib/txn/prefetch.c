@@ -235,7 +235,8 @@ void txn_expect_get(struct txn *t, slice key)
     expect_get(t, key, false);
 }
 
-static void expect_scan(struct txn *t, slice start, slice end, const struct txn_scan_time *m)
+static void expect_scan(struct txn *t, slice start, slice end, const struct txn_scan_time *m,
+                        bool is_long)
 {
     uint64_t                     hash = key_hash(start);
     const struct prefetch_entry *known = find_useful(t, start, hash);
@@ -252,13 +253,19 @@ static void expect_scan(struct txn *t, slice start, slice end, const struct txn_
     }
     w = expect(t, KV_ITEM_SCAN, start, hash);
     w->item.end = arena_copy(w->list->arena, end);
+    w->item.is_long = is_long;
     w->current_ts = m->ts;
     w->current_limit = m->limit;
 }
 
 void txn_expect_scan(struct txn *t, slice start, slice end)
 {
-    expect_scan(t, start, end, &(struct txn_scan_time){0});
+    expect_scan(t, start, end, &(struct txn_scan_time){0}, false);
+}
+
+void txn_expect_long_scan(struct txn *t, slice start, slice end)
+{
+    expect_scan(t, start, end, &(struct txn_scan_time){0}, true);
 }
 
 /* If the clock fails, the scan itself reports that. */
@@ -267,7 +274,7 @@ void txn_expect_current_scan(struct txn *t, slice start, slice end, struct txn_s
     status st = txn_scan_time_begin(t, m);
 
     if (st_ok(st))
-        expect_scan(t, start, end, m);
+        expect_scan(t, start, end, m, false);
     st_clear(st);
 }
 

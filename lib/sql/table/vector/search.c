@@ -143,7 +143,7 @@ static void expect_leaves(const struct search *s, const struct tree *t, const st
     for (size_t i = 0; i < count; i++) {
         slice head = tree_key(t, s->leaf_arena, KEY_LEAF, leaves[i].id, SLICE_EMPTY);
 
-        txn_expect_scan(s->table->txn, head, key_prefix_end(s->leaf_arena, head));
+        txn_expect_long_scan(s->table->txn, head, key_prefix_end(s->leaf_arena, head));
     }
 }
 
