@@ -11,6 +11,7 @@
 #include "simulation/simulation_internal.h"
 #include "txn/txn.h"
 #include "sql/session/commands/slots.h"
+#include "sql/session/server/vector_maintainer.h"
 #include "sql/session/session.h"
 #include "sql/statement/background.h"
 #include "sql/statement/result_cache.h"
@@ -155,6 +156,14 @@ static const char *join_list(struct member *m)
     return m->join;
 }
 
+static void plant_vector_bugs(const struct member *m)
+{
+    struct sql_server *server = node_sql(m->node);
+
+    for (unsigned i = 0; server != NULL; server = node_worker_sql(m->node, i++))
+        sql_server_plant_vector_bugs(server, m->s->o.vector_bugs);
+}
+
 static status start(struct member *m, struct env *env)
 {
     struct node_options o = {
@@ -242,6 +251,7 @@ static void node_main(struct env *env, void *arg)
             sql_server_plant_lost_transactions(node_sql(m->node));
         if ((m->s->o.own_bugs & SIMULATION_BUG_STALE_RESULTS) != 0)
             result_cache_plant_bug(sql_server_result_cache(node_sql(m->node)));
+        plant_vector_bugs(m);
         kv_plant_fast_bugs(node_kv(m->node), m->s->o.fast_bugs);
         simulation_spawn(env, "historical reader", read_past, m);
         window_begin(m, env);

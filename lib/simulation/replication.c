@@ -4,9 +4,11 @@
  * a transaction that is lost, repeated, split or out of order breaks the copy's sums or keys. They
  * also truncate, rewrite and restore tables, and disable the subscription. Some transactions change
  * a schema between their writes, so that the stream comes from their statement logs. Others pass a
- * numbered event through an outbox table, of which only inserts are published. */
+ * numbered event through an outbox table, of which only inserts are published.
+ *
+ * With the "vectors" workload, the subscriber copies that workload's table `own` instead. */
 #include "simulation/pg_client.h"
-#include "simulation/simulation_internal.h"
+#include "simulation/schema.h"
 
 enum { WRITERS = 2, ACCOUNTS = 8, PAUSE_MAX_US = 150 * MS, TIMEOUT_US = 8 * SECOND_US };
 /* Less than the simulation waits for its clients, so that a difference is reported as one. */
@@ -22,12 +24,23 @@ enum { CATCH_UP_US = 50 * SECOND_US };
     "(select (count(*), sum(hashtext(l::text))) from r_ledger l), "                                \
     "(select (count(*), sum(hashtext(r::text))) from r_notes r))"
 
+/* It also scans all leaves, which requests their maintenance. */
+#define VECTOR_CONTENTS                                                                            \
+    "set enable_seqscan = off; set hnsw.ef_search = 1000; select (count(*), "                      \
+    "sum(hashtext(o::text))) from own o where exists (select from (select id from own order by v " \
+    "<-> '[1,1,1,1]' limit 1) n where n.id >= 0)"
+
 struct actor {
     struct simulation *s;
     struct env        *env;
     const char        *database;
     struct pg_client  *pg;
 };
+
+static bool has_vectors(const struct simulation *s)
+{
+    return s->workload == &workload_vectors;
+}
 
 static unsigned below(const struct actor *x, uint64_t bound)
 {
@@ -181,7 +194,7 @@ static bool check_copy(struct actor *x, bool *is_copied)
     if (!*is_copied) {
         answer = try_sql(x, "select bool_and(srsubstate = 'r') from pg_subscription_rel", "");
         *is_copied = answer != NULL && strcmp(answer, "t") == 0;
-    } else if ((answer = try_sql(x, WRONG_SUMS, "")) != NULL) {
+    } else if (!has_vectors(x->s) && (answer = try_sql(x, WRONG_SUMS, "")) != NULL) {
         x->s->result->copy_checks++;
         if (strcmp(answer, "0") != 0)
             simulation_fail(x->s, "the subscriber's sums are wrong");
@@ -192,12 +205,13 @@ static bool check_copy(struct actor *x, bool *is_copied)
 static void await_equal(struct actor *copy, bool *is_copied)
 {
     struct actor source = {copy->s, copy->env, "postgres", NULL};
+    const char  *contents = has_vectors(copy->s) ? VECTOR_CONTENTS : CONTENTS;
     uint64_t     deadline_us = env_deadline(copy->env, CATCH_UP_US);
 
     while (check_copy(copy, is_copied)) {
-        const char *expected = must(&source, CONTENTS);
+        const char *expected = must(&source, contents);
 
-        if (strcmp(expected, must(copy, CONTENTS)) == 0) {
+        if (strcmp(expected, must(copy, contents)) == 0) {
             copy->s->result->is_copy_equal = true;
             break;
         }
@@ -205,6 +219,11 @@ static void await_equal(struct actor *copy, bool *is_copied)
             simulation_fail(copy->s, "the subscriber's tables differ; it is %s", must(copy, STATE));
     }
     pg_close(source.pg);
+}
+
+static bool has_writers(const struct simulation *s)
+{
+    return has_vectors(s) ? s->clients_left > 1 : s->replication_writers > 0;
 }
 
 static void subscriber_main(struct env *env, void *simulation)
@@ -215,10 +234,10 @@ static void subscriber_main(struct env *env, void *simulation)
     st_clear(
         env_sleep_us(env, below(&x, x.s->o.load_us / 4))); /* the first copy meets faults too */
     (void)must(&x, "alter subscription s enable");
-    while (x.s->replication_writers > 0 && check_copy(&x, &is_copied))
+    while (has_writers(x.s) && check_copy(&x, &is_copied))
         if (below(&x, 40) == 0)
             (void)must(&x, "alter subscription s disable; alter subscription s enable");
-    while (x.s->replication_writers > 0)
+    while (has_writers(x.s))
         st_clear(env_sleep_us(env, PAUSE_MAX_US));
     await_equal(&x, &is_copied);
     (void)must(&x, "drop subscription if exists s");
@@ -248,17 +267,21 @@ void replication_begin(struct simulation *s, struct env *env)
     struct allowed_sources hosts = replication_sources();
     SCOPED(buf) struct buf sql = {.heap = env_heap(env)};
 
-    buf_printf(&sql,
-               "%s; insert into r_accounts select i, 0, i from generate_series(0, %d) i; "
-               "insert into r_events values (0); "
-               "create publication p for table r_accounts, r_ledger, r_notes, r_events; "
-               "create publication o for table r_outbox with (publish = 'insert')",
-               tables, ACCOUNTS - 1);
+    if (has_vectors(s))
+        buf_printf(&sql, "create publication p for table own; create publication o");
+    else
+        buf_printf(&sql,
+                   "%s; insert into r_accounts select i, 0, i from generate_series(0, %d) i; "
+                   "insert into r_events values (0); "
+                   "create publication p for table r_accounts, r_ledger, r_notes, r_events; "
+                   "create publication o for table r_outbox with (publish = 'insert')",
+                   tables, ACCOUNTS - 1);
     (void)must(&source, buf_cstr(&sql));
     (void)must(&source, "select pg_create_logical_replication_slot('s', 'pgoutput')");
     (void)must(&source, "create database copy");
     buf_reset(&sql);
-    buf_printf(&sql, "%s; create subscription s connection 'connect_timeout=2 host=", tables);
+    buf_printf(&sql, "%s; create subscription s connection 'connect_timeout=2 host=",
+               has_vectors(s) ? VECTOR_OWN_TABLE : tables);
     for (size_t i = 0, first = below(&copy, hosts.count); i < hosts.count; i++)
         buf_printf(&sql, "%s%s", i > 0 ? "," : "", hosts.items[(first + i) % hosts.count]);
     buf_printf(&sql, "' publication p, o with (create_slot = off, enabled = off, binary = %u)",
@@ -266,7 +289,7 @@ void replication_begin(struct simulation *s, struct env *env)
     (void)must(&copy, buf_cstr(&sql));
     pg_close(source.pg);
     pg_close(copy.pg);
-    for (; s->replication_writers < WRITERS; s->replication_writers++)
+    for (; !has_vectors(s) && s->replication_writers < WRITERS; s->replication_writers++)
         simulation_spawn(env, "replication writer", writer_main, s);
     simulation_spawn(env, "replication subscriber", subscriber_main, s);
 }

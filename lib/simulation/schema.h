@@ -1,14 +1,15 @@
 /* lib/simulation/schema.h: the workloads that change schemas. For lib/simulation only.
  *
- * All append to lists and read them, so the "append" model checks their histories, with strict
- * real-time order. They report violations that this model cannot see immediately, through
- * simulation_fail(). */
+ * All but "vectors" append to lists and read them, so the "append" model checks their histories,
+ * with strict real-time order. They report violations that this model cannot see immediately,
+ * through simulation_fail(). */
 #ifndef LINERA_SIMULATION_SCHEMA_H
 #define LINERA_SIMULATION_SCHEMA_H
 
 #include "simulation/simulation_internal.h"
 
-extern const struct workload workload_catalog, workload_online, workload_partitions;
+extern const struct workload workload_catalog, workload_online, workload_partitions,
+    workload_vectors;
 
 /* ---- schema.c ---- */
 
@@ -42,11 +43,29 @@ void schema_copy_database(struct client *c);
  * another node. */
 void schema_work_alone(struct client *c);
 
+/* ---- schema_vectors.c ---- */
+
+#define VECTOR_COLUMNS "(id int primary key, v vector(4), version int)"
+#define VECTOR_OWN_TABLE                                                                           \
+    "create extension if not exists vector; create table if not exists own " VECTOR_COLUMNS        \
+    "; create index if not exists own_v on own using hnsw (v vector_l2_ops)"
+
+/* ---- schema_audit.c ---- */
+
+/* Verify all vector indexes, in a fiber of the node. *is_settled: no leaf is draining or far too
+ * large. */
+status MAY_YIELD vectors_audit_at(struct simulation *s, struct node *n, struct env *env,
+                                  bool *is_settled) MUST_CHECK;
+/* Start that on any node. */
+void             vectors_audit(struct simulation *s);
+
 /* ---- schema_verify.c ---- */
 
 /* After the clients have finished: check that all jobs end, and that the stored keys are exactly
  * those of the tables and their indexes. Runs the simulation. */
 bool verify_schema(struct simulation *s);
+/* After the final reads: check that the maintenance of vector indexes ends. Runs the simulation. */
+bool verify_vectors(struct simulation *s);
 /* Wait until the job that follows stores_lose_two() has succeeded. Runs the simulation. */
 bool verify_recovery(struct simulation *s);
 

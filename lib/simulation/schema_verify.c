@@ -2,6 +2,7 @@
  * one. */
 #include "cluster/loss.h"
 #include "cluster/version.h"
+#include "retention/erasure.h"
 #include "retention/history.h"
 #include "jobs/job.h"
 #include "range/keys.h"
@@ -61,7 +62,7 @@ static void verify_table(struct simulation *s, const struct table_desc *t, struc
         size_t count = (uintptr_t)umap_remove(counts, index_key(t->storage_id, x->key_id));
 
         rows = i == 0 ? count : rows;
-        if (count != rows)
+        if (count != rows && !index_is_vector(x))
             simulation_fail(s, "index %s has %zu entries for %zu rows", x->name, count, rows);
         is_finished &= x->state == INDEX_PUBLIC;
     }
@@ -79,6 +80,12 @@ static bool is_retired(const struct history_retired *all, size_t count, uint64_t
         if (key == index_key(r->storage_id, r->key_id != 0 ? r->key_id : (uint32_t)key))
             return true;
     return false;
+}
+
+/* The records of a failed node stay until the table is written again (log_sweeper.h). */
+static bool is_inline_log(const struct simulation *s, uint64_t key)
+{
+    return s->replicates && (uint32_t)key == 0;
 }
 
 static status verify_storage(struct inspection *x, struct txn *t, struct arena *a)
@@ -107,7 +114,7 @@ static status verify_storage(struct inspection *x, struct txn *t, struct arena *
         if (tables[i]->oid >= OID_FIRST_USER)
             verify_table(x->s, tables[i], &counts);
     for (size_t pos = 0; umap_next(&counts, &pos, &key, &value);)
-        if (!is_retired(retired, retired_count, key))
+        if (!is_retired(retired, retired_count, key) && !is_inline_log(x->s, key))
             simulation_fail(x->s, "%zu keys of /table/%u/%u belong to no table",
                             (size_t)(uintptr_t)value, (unsigned)(key >> 32), (unsigned)key);
 done:
@@ -141,6 +148,12 @@ static bool runs_statements(const struct simulation *s, struct arena *a)
     return false;
 }
 
+/* The "vectors" workload purges in most seeds, and an erasure takes minutes. */
+static bool is_awaited(const struct simulation *s, const job_record *j)
+{
+    return s->workload != &workload_vectors || strcmp(j->kind, ERASURE_JOB_KIND) != 0;
+}
+
 static status inspect(struct env *env, struct inspection *x)
 {
     SCOPED(arena) struct arena *a = arena_new(env_heap(env), NULL);
@@ -152,10 +165,13 @@ static status inspect(struct env *env, struct inspection *x)
     if (runs_statements(x->s, a))
         return status_new(ST_WRONG_STATE, "a statement is still running");
     TRY_RETURN(job_list(node_txns(x->node), true, a, &jobs, &count));
-    if (count > 0 && !job_has_ended(jobs[0]))
-        return status_new(ST_WRONG_STATE, "job \"%s\" is %s: %s", jobs[0]->description,
-                          job_state_name(jobs[0]), jobs[0]->phase);
+    for (size_t i = 0; i < count; i++)
+        if (!job_has_ended(jobs[i]) && is_awaited(x->s, jobs[i]))
+            return status_new(ST_WRONG_STATE, "job \"%s\" is %s: %s", jobs[i]->description,
+                              job_state_name(jobs[i]), jobs[i]->phase);
     x->s->result->jobs = count;
+    if (x->s->workload == &workload_vectors)
+        TRY_RETURN(vectors_audit_at(x->s, x->node, env, &(bool){false}));
     TRY_RETURN(txn_begin(node_txns(x->node), NULL, &t));
     st = verify_storage(x, t, a);
     txn_free(t);
@@ -198,6 +214,19 @@ static bool await_inspection(struct simulation *s, status (*fn)(struct env *, st
 bool verify_schema(struct simulation *s)
 {
     return await_inspection(s, inspect, "schema changes do not end");
+}
+
+static status inspect_vectors(struct env *env, struct inspection *x)
+{
+    bool is_settled;
+
+    TRY_RETURN(vectors_audit_at(x->s, x->node, env, &is_settled));
+    return is_settled ? STATUS_OK : status_new(ST_WRONG_STATE, "a leaf is draining or too large");
+}
+
+bool verify_vectors(struct simulation *s)
+{
+    return await_inspection(s, inspect_vectors, "the maintenance of vector indexes does not end");
 }
 
 /* ---- after a loss-of-quorum recovery ---- */

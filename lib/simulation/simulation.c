@@ -1,5 +1,6 @@
 #include "simulation/simulation.h"
 
+#include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
 
@@ -130,8 +131,8 @@ static bool read_and_verify(struct simulation *s)
         (s->changes_schemas && !verify_schema(s)))
         return false;
     clients_read_all(s);
-    return await_last_reads(s) && verify_idle(s) && (s->changes_schemas || verify_rest(s)) &&
-           verify_replicas(s);
+    return await_last_reads(s) && (s->workload != &workload_vectors || verify_vectors(s)) &&
+           verify_idle(s) && (s->changes_schemas || verify_rest(s)) && verify_replicas(s);
 }
 
 /* All replicas have all rows at this point, so nothing may be missing afterwards. */
@@ -150,6 +151,14 @@ static bool old_copy_was_refused(void *simulation)
     return s->result->old_copies > 0;
 }
 
+static bool leaves_have_changed(void *simulation)
+{
+    struct simulation *s = simulation;
+
+    verify_invariants(s);
+    return s->result->vectors.splits > 0 && s->result->vectors.merges > 0;
+}
+
 static bool run(struct simulation *s)
 {
     if (!await(s, tables_are_made, s->o.topology != NULL ? HEAL_US : FOUND_US,
@@ -158,6 +167,9 @@ static bool run(struct simulation *s)
     simulation_pass(s, s->o.load_us);
     if (s->o.awaits_old_copy && !await(s, old_copy_was_refused, 10 * (uint64_t)HEAL_US,
                                        "no old copy was refused ten times"))
+        return false;
+    if (s->o.awaits_leaf_changes &&
+        !await(s, leaves_have_changed, 10 * (uint64_t)HEAL_US, "no leaves have split and merged"))
         return false;
     simulation_say(s, "all faults are healed");
     nemesis_stop(s);
@@ -223,7 +235,8 @@ static void shelf_main(struct env *env, void *arg)
 static const struct workload *find_schema_workload(const char *name)
 {
     static const struct workload *const all[] = {&workload_catalog, &workload_online,
-                                                 &workload_partitions, &workload_backup};
+                                                 &workload_partitions, &workload_vectors,
+                                                 &workload_backup};
 
     for (size_t i = 0; i < ARRAY_LEN(all); i++)
         if (strcmp(name, all[i]->name) == 0)
@@ -255,10 +268,23 @@ static void set_defaults(struct simulation *s, const struct simulation_options *
         s->o.workload = workloads[sim_rand_below(s->sim, ARRAY_LEN(workloads))];
     s->workload = find_schema_workload(s->o.workload);
     s->changes_schemas = s->workload != NULL;
+    s->replicates |= s->workload == &workload_vectors && o->seed % 3 == 1;
     if (s->workload == NULL)
         s->workload = workload_find(s->o.workload);
     if ((s->o.faults & 1u << SIMULATION_PLACEMENT) != 0 && s->workload->read != NULL)
         s->client_count += o->topology->region_count;
+}
+
+static void sum_up_vectors(const struct simulation *s)
+{
+    const struct simulation_vectors *v = &s->result->vectors;
+
+    buf_printf(s->report,
+               "%zu nodes, vectors: %" PRIu64 " searches, %" PRIu64 " of the past, %" PRIu64
+               " splits, %" PRIu64 " merges, %" PRIu64 " schema changes, %" PRIu64
+               " purges, %" PRIu64 " audits, %" PRIu64 " faults, %.0f s\n",
+               s->o.nodes, v->searches, v->past_searches, v->splits, v->merges, v->schema_changes,
+               v->purges, v->audits, s->result->faults, (double)s->result->us / SECOND_US);
 }
 
 static void sum_up(struct simulation *s)
@@ -272,6 +298,12 @@ static void sum_up(struct simulation *s)
     r->refused = s->work.failed;
     r->unknown = s->work.unknown;
     feeds_report(s);
+    if (s->workload == &workload_vectors) {
+        if (s->replicates)
+            buf_printf(s->report, "subscriber %s, ", r->is_copy_equal ? "equal" : "not compared");
+        sum_up_vectors(s);
+        return;
+    }
     if (s->drill != NULL) {
         buf_printf(s->report, "%zu nodes, backup: %llu restores compared, %llu faults, %.0f s\n",
                    s->o.nodes,
@@ -354,6 +386,8 @@ void simulation_run(const struct simulation_options *options, struct buf *report
     struct simulation         s;
 
     knobs_randomize(o.default_knobs ? 0 : o.seed);
+    if (o.set_knobs != NULL)
+        o.set_knobs(o.seed);
     simulation_init(&s, &o, report, out);
     stores_decommission(&s);
     clients_start(&s);

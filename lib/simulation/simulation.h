@@ -122,8 +122,8 @@ enum {
 struct simulation_options {
     uint64_t    seed;
     size_t      nodes; /* default: 3 or 5, chosen by the seed */
-    /* A workload of check/workload.h, "catalog", "online", "partitions", "replication", or "backup",
-     * which has its own defaults. */
+    /* A workload of check/workload.h, "catalog", "online", "partitions", "vectors", "replication",
+     * or "backup", which has its own defaults. */
     const char *workload;        /* NULL: chosen by the seed */
     uint64_t    clients;         /* default 5 */
     uint64_t    load_us;         /* duration of the load and the faults; default 20 s */
@@ -134,12 +134,17 @@ struct simulation_options {
     uint32_t    read_lease_bugs; /* of kv/options.h */
     uint32_t    fast_bugs;       /* of kv/fast_path.h */
     uint32_t    feed_bugs;       /* of kv/feed.h */
+    uint32_t    vector_bugs;     /* of sql/table/vector/hints.h */
     bool        disaster;        /* finally lose two stores together, and declare them lost */
     /* Receives each line of the nodes' logs and of the injected faults. May be NULL. */
     void (*trace)(void *ctx, const char *line, size_t size);
-    void                  *trace_ctx;
+    void *trace_ctx;
     /* Faults continue beyond load_us until an old copy of a disk has been refused ten times. */
-    bool                   awaits_old_copy;
+    bool  awaits_old_copy;
+    /* The same until a vector index has gained and lost leaves. */
+    bool  awaits_leaf_changes;
+    /* Called after the knobs were randomized. May be NULL. */
+    void (*set_knobs)(uint64_t seed);
     /* Borrowed; determines the number of nodes. NULL: all nodes are close together, and have no
      * locality. */
     const struct topology *topology;
@@ -156,6 +161,14 @@ struct simulation_feeds {
     uint64_t bulk_versions; /* of large transactions and ingested SSTables */
     /* Intervals in which the subscriber's store applied these, and in which a lease was lost. */
     uint64_t splits, merges, snapshots, lease_changes;
+};
+
+/* What the "vectors" workload has done. */
+struct simulation_vectors {
+    uint64_t searches, past_searches;
+    uint64_t self_searches, self_misses; /* for the vector of a row */
+    uint64_t splits, merges;             /* at least: leaves gained and lost between audits */
+    uint64_t schema_changes, purges, audits;
 };
 
 struct simulation_result {
@@ -177,7 +190,8 @@ struct simulation_result {
     bool        is_copy_equal;  /* at the end; false also if a full disk has invalidated the slot */
     uint64_t    exercised[EXERCISE_COUNT];
 
-    struct simulation_feeds feeds;
+    struct simulation_feeds   feeds;
+    struct simulation_vectors vectors;
 };
 
 /* Whether the cluster's retention window may become 0. That starts an erasure, which takes

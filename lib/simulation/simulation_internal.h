@@ -113,6 +113,11 @@ struct simulation {
     struct read_oracle *oracle;
     uint64_t            marked_us; /* of the last oracle_update_marks() */
 
+    struct {
+        hlc_ts   ts;
+        uint64_t leaf_count;
+    } audited; /* the latest of schema_audit.c */
+
     struct window_pin pins[2];
     unsigned          pin_count; /* total ever created */
     bool              had_full_disk, had_disk_error, had_corruption;

@@ -5,6 +5,7 @@
 #include "jobs/runner.h"
 #include "sql/catalog/catalog.h"
 #include "sql/session/job_settings.h"
+#include "sql/session/session_internal.h"
 #include "sql/statement/background.h"
 #include "sql/table/vector/maintenance.h"
 
@@ -62,4 +63,9 @@ void vector_maintainer_main(struct env *env, void *background)
         leaf_hints_finish(hint, s.outcome);
     }
     st_clear(st);
+}
+
+void sql_server_plant_vector_bugs(struct sql_server *s, uint32_t bugs)
+{
+    leaf_hints_plant(s->background.leaf_hints, bugs);
 }

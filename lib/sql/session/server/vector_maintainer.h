@@ -8,4 +8,9 @@
 /* `background` is a struct background with leaf hints. Runs until it is cancelled. */
 void MAY_YIELD vector_maintainer_main(struct env *env, void *background);
 
+struct sql_server;
+
+/* For the simulator: the planted bugs of table/vector/hints.h, on the server's thread. */
+void sql_server_plant_vector_bugs(struct sql_server *s, uint32_t bugs);
+
 #endif

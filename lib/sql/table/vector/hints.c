@@ -1,6 +1,7 @@
 #include "sql/table/vector/hints.h"
 
 #include "base/hmap.h"
+#include "base/planted.h"
 #include "env/env.h"
 
 enum { HINTS_MAX = 1 << 16, DELAY_US = 20000, DOUBLINGS_MAX = 8 };
@@ -10,6 +11,7 @@ struct leaf_hints {
     struct hmap     by_key;
     struct list     due, delayed;
     struct env_cond has_due;
+    uint32_t        bugs;
 };
 
 struct leaf_hints *leaf_hints_new(struct env *env)
@@ -36,6 +38,16 @@ void leaf_hints_free(struct leaf_hints *q)
     hmap_deinit(&q->by_key);
     env_cond_deinit(&q->has_due);
     heap_free(q);
+}
+
+void leaf_hints_plant(struct leaf_hints *q, uint32_t bugs)
+{
+    q->bugs = bugs;
+}
+
+bool leaf_hints_have_bug(const struct leaf_hints *q, uint32_t bug)
+{
+    return PLANTED(q != NULL && (q->bugs & bug) != 0);
 }
 
 static void enqueue(struct leaf_hint *h, struct list *list)

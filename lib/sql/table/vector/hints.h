@@ -29,6 +29,12 @@ struct leaf_hints *leaf_hints_new(struct env *env);
 /* The transactions that have added hints must have ended. */
 void               leaf_hints_free(struct leaf_hints *q);
 
+/* Planted bugs of the transactions that use the queue. */
+enum { VECTOR_BUG_NO_LEAF_LOCK = 1 << 0, VECTOR_BUG_NO_LOCATOR_LOCK = 1 << 1 };
+void leaf_hints_plant(struct leaf_hints *q, uint32_t bugs);
+/* Accepts a NULL queue. */
+bool leaf_hints_have_bug(const struct leaf_hints *q, uint32_t bug);
+
 /* Queue a leaf now, or if `writer` is not NULL, when that commits. Accepts a NULL queue. */
 status leaf_hints_add(struct leaf_hints *q, const struct table_desc *t, slice key,
                       struct txn *writer) MUST_CHECK;

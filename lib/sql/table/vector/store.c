@@ -109,6 +109,15 @@ status tree_get(const struct tree *t, struct arena *a, slice key, slice *value)
     return st == STATUS_NO_DATA ? STATUS_OK : st;
 }
 
+static uint32_t bug_without_lock(const struct tree *t, slice key, enum lock_strength strength,
+                                 enum lock_wait wait)
+{
+    if (strength == LOCK_KEY_SHARE)
+        return VECTOR_BUG_NO_LEAF_LOCK;
+    return key.data[t->prefix.size] == KEY_LOCATOR && wait == LOCK_SKIP ? VECTOR_BUG_NO_LOCATOR_LOCK
+                                                                        : 0;
+}
+
 status tree_lock(const struct tree *t, struct arena *a, slice key, enum lock_strength strength,
                  enum lock_wait wait, slice *value)
 {
@@ -116,6 +125,8 @@ status tree_lock(const struct tree *t, struct arena *a, slice key, enum lock_str
     struct txn_stored stored;
     bool              is_written;
 
+    if (leaf_hints_have_bug(t->table->c->leaf_hints, bug_without_lock(t, key, strength, wait)))
+        return tree_get(t, a, key, value);
     TRY_RETURN(txn_lock_read(txn, key, strength, wait, a, &stored));
     if (stored.skipped)
         return STATUS_NO_DATA;

@@ -1,5 +1,5 @@
 /* lib/sql/table/vector/store.h: the keys and values of a vector index, and how they are read. For
- * this folder only.
+ * this folder and tests only.
  *
  * Each region partition has its own tree. After the index prefix and the region label:
  *
