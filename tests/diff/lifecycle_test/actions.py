@@ -7,7 +7,7 @@ import time
 from three_nodes import wait_until
 from wire import escape
 
-from . import Finding
+from . import Finding, vectors
 from .cluster import ATTEMPTS
 from .replication import Replication
 
@@ -19,14 +19,14 @@ CHOSEN_NAME = r"'(t\d+_p\d+)_\w+_(idx|key)\d*', '\1_\2'"
 CATALOGS = [
     f"""select regexp_replace(relname, {CHOSEN_NAME}), relkind, pg_get_expr(relpartbound, oid),
         (select inhparent::regclass from pg_inherits where inhrelid = c.oid)
-       from pg_class c where relnamespace = 'public'::regnamespace""",
+       from pg_class c where relnamespace = 'public'::regnamespace and not {vectors.IS_VECTOR_INDEX}""",
     """select table_name, column_name, rank() over (partition by table_name order by ordinal_position), udt_name, is_nullable, column_default,
        generation_expression from information_schema.columns where table_schema = 'public'""",
     f"""select conrelid::regclass, regexp_replace(conname, {CHOSEN_NAME}), convalidated,
         regexp_replace(pg_get_constraintdef(oid), '{SHARDS}', '') from pg_constraint
         where connamespace = 'public'::regnamespace""",
     f"""select regexp_replace(regexp_replace(pg_get_indexdef(indexrelid), '{SHARDS}', ''), {CHOSEN_NAME}), indisvalid
-        from pg_index join pg_class c on c.oid = indrelid where relnamespace = 'public'::regnamespace""",
+        from pg_index join pg_class c on c.oid = indexrelid where relnamespace = 'public'::regnamespace and not {vectors.IS_VECTOR_INDEX}""",
     "select pg_get_triggerdef(oid) from pg_trigger where not tgisinternal",
     "select proname, prosrc from pg_proc where pronamespace = 'public'::regnamespace",
     "select evtname, evtevent, evtfoid::regproc, evtenabled, evttags from pg_event_trigger",
@@ -188,6 +188,28 @@ class Actions(Replication):
             order by 1""")
         self.write("; ".join([definition, *repairs]))
 
+    # ---- vector indexes ----
+
+    def change_vector_index(self, table, sql):
+        """`sql` has a place for the name of one of the table's vector indexes."""
+        for (name,) in self.cluster.rows(f"""select min(relname) from pg_class c join pg_index on indexrelid = c.oid
+                                             where indrelid = to_regclass('{table}') and {vectors.IS_VECTOR_INDEX} having count(*) > 0"""):
+            self.tune(sql.format(name), table)
+
+    def search(self, table, target, condition, limit, name=None):
+        """A search for the nearest rows: now, or at the restore point `name`."""
+        point, exact = self._with_history(name, [table]), vectors.distances(table, target, condition)
+        expected = (self.oracle.query_at(point.position, exact) if point else self.oracle.client.query(exact))[-1]
+        if expected.state is not None:
+            return
+        begin, sql = f"begin as of system time '{point.time}'" if point else "begin", vectors.search(table, target, condition, limit)
+        results = self.cluster.query(f"{begin}; {vectors.THOROUGH}; explain {sql}; {sql}; commit")
+        if results[-1].state is not None:
+            raise Finding("a search fails", f"{results[-1].message}: {begin}; {sql}")
+        vectors.check_search(f"{begin}; {sql}", results[-2].rows, expected.rows, limit)
+        if any("Order By" in line for line, in results[-3].rows):
+            self.cluster.counts["searches of a vector index" + " in the past" * bool(point)] += 1
+
     # ---- nodes, ranges and storage ----
 
     def interrupt(self, seconds):
@@ -302,7 +324,7 @@ class Actions(Replication):
         if not error:
             compare_rows(f"{table} after {route}", self.cluster.rows(digest_of(copy or table)), expected.rows)
             if not self.cluster.down:
-                self._check_indexes(copy or table)
+                self.cluster.check_indexes(copy or table)
             if not copy:
                 self.oracle.change(script)
         return not error
@@ -392,17 +414,6 @@ class Actions(Replication):
             self.query(f"table {table}")         # names the rows
             raise
 
-    def _check_indexes(self, table=None):
-        """Compare indexes with their tables, and replicas with each other."""
-        def is_complete():
-            done = self.cluster.admin("range", "check", *(["--table", f"{self.cluster.database}.public.{table}"] if table else []))
-            reasons = {finding["what"] for finding in json.loads(done.stdout or "{}").get("findings", [])}
-            # A replica that catches up by a snapshot skips the entry at which all are compared, and gossip takes a second to report a restart.
-            if done.returncode != 0 and not (reasons and reasons <= {"the replica is behind its leader", "the node is down"}):
-                raise Finding("range check fails", (done.stderr + done.stdout)[:1500])
-            return done.returncode == 0
-        wait_until("all replicas have caught up for the range check", is_complete)
-
     def verify(self):
         """Once the jobs have ended, compare all rows, the catalogs at each node, and all indexes."""
         self.cluster.start_node()
@@ -414,4 +425,4 @@ class Actions(Replication):
         for self.cluster.session in range(3):
             for sql in CATALOGS:
                 self.query(sql)
-        self._check_indexes()
+        self.cluster.check_indexes()

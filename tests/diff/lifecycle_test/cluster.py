@@ -101,6 +101,17 @@ class Cluster:
     def await_jobs(self):
         wait_until("all jobs have ended", lambda: not self.rows(OPEN_JOBS))
 
+    def check_indexes(self, table=None, database=None):
+        """Compare indexes with their tables, and replicas with each other."""
+        def is_complete():
+            done = self.admin("range", "check", *(["--table", f"{database or self.database}.public.{table}"] if table else []))
+            reasons = {finding["what"] for finding in json.loads(done.stdout or "{}").get("findings", [])}
+            # A replica that catches up by a snapshot skips the entry at which all are compared, and gossip takes a second to report a restart.
+            if done.returncode != 0 and not (reasons and reasons <= {"the replica is behind its leader", "the node is down"}):
+                raise Finding("range check fails", (done.stderr + done.stdout)[:1500])
+            return done.returncode == 0
+        wait_until("all replicas have caught up for the range check", is_complete)
+
     # ---- nodes ----
 
     def mark_down(self, node):

@@ -2,6 +2,7 @@
 
 A step runs before the operation resumes, and each step goes to a random session. To cover a new feature, add a function here.
 """
+from . import vectors
 from .data import COMPARABLE, CONTAINERS, FUNCTIONS, KINDS, value
 from .queries import parameterized_query, random_query, summary
 
@@ -44,6 +45,8 @@ def create_table(g):
         sql += f" partition by {method} ({'k' if method == 'list' else 'id'})"
         sql += "".join(f"; create table {g.name(t + '_p')} partition of {t} {bound}" for bound in bounds)
     yield "ddl", sql
+    if g.chance(0.4):                            # its first leaf is split during the next steps
+        yield "tune", vectors.create_index(g.name("v"), t, g.pick("hnsw", "ivfflat")), t
     yield "write", f"insert into {t} {g.new_rows(g.table(t), 1, g.randint(g.rows // 10, g.rows))}"
     g.focus = t
     for _ in range(g.randint(0, g.extras)):
@@ -62,6 +65,16 @@ def prepared(g):
     g.statements = [*g.statements[-5:], parameterized_query(g, g.table())]
     for _ in range(8):
         yield "execute", g.choice(g.statements), g.randrange(12)
+
+
+@operation(12)
+def search(g):
+    """Most targets are the point of a row. In the past, that row may not exist."""
+    t = g.table()
+    rows = g.oracle.rows(f"select {', '.join(vectors.COORDINATES)} from {t} where {g.id_range(t)} order by id, k limit 1")
+    target = [int(at) for at in rows[0]] if rows and g.chance(0.7) else [g.randrange(KINDS) for _ in vectors.COORDINATES]
+    yield ("search", t.name, target, g.pick("true", "true", f"k = {target[1]}", "id % 7 = 0"), g.pick(1, 10, 100),
+           *g.some(g.actions.restore_points) * g.chance(0.3))
 
 
 @operation(1.5)
@@ -205,6 +218,15 @@ def change_index(g):
     for index in g.some(g.oracle.values(f"select indexname from pg_indexes where tablename = '{g.table()}' and indexname ~ '^i'")):
         yield "ddl", g.pick(f"drop index {g.pick('', 'concurrently')} {index}", f"reindex index {g.pick('', 'concurrently')} {index}",
                             f"alter index {index} rename to {g.name('i')}")
+
+
+@operation(2.5, interrupt=2)
+def vector_index(g):
+    t = g.table()
+    how = "" if t.partitions else g.pick("", "concurrently")
+    create = "tune", vectors.create_index(g.name("v"), t, g.pick("hnsw", "ivfflat"), how), t.name
+    yield g.pick(create, create, *(("change_vector_index", t.name, f"{verb} index {how} {{}}") for verb in ("reindex", "drop")))
+    yield from search(g)
 
 
 @operation(1, interrupt=1)
@@ -412,6 +434,7 @@ def failed_migration(g):
     yield from changes()
     yield after
     g.focus = t
+    yield from search(g)
 
 
 @operation(1, interrupt=0.5)

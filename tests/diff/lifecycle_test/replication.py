@@ -15,7 +15,7 @@ class Replication:
     def __init__(self, cluster):
         self.cluster = cluster
         self.slot_database, self.followed = None, {}     # (table, OID) -> its (id, k) at the slot's position
-        self.subscribed = None                           # the query that compares the table
+        self.subscribed, self.mirrored = None, None      # the query that compares the table, and the table
 
     def _contents(self):
         return {(name, oid): collections.Counter(self.cluster.rows(f"select id, k from only {name}")) for name, oid in self.cluster.rows(TABLES)}
@@ -61,6 +61,7 @@ class Replication:
             self._at_mirror(sql)
         hosts = ",".join(f"127.0.0.1:{node.port}" for node in self.cluster.nodes)
         self._at_mirror(f"create subscription s connection 'postgresql://postgres@{hosts}/{self.cluster.database}' publication p")
+        self.mirrored = table
         self.subscribed = f"select count(*), sum(hashtext(({columns})::text)) from {table}"
 
     def unsubscribe(self):
@@ -72,6 +73,8 @@ class Replication:
         if self.subscribed:
             wait_until("the subscriber has caught up", is_equal)
             self._at_mirror("drop subscription s")
+            if not self.cluster.down:
+                self.cluster.check_indexes(self.mirrored, MIRROR)
             self.cluster.rows(f"drop database {MIRROR} with (force)")
             self.cluster.rows("drop publication p")
             self.cluster.counts["subscriptions"] += 1
