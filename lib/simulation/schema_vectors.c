@@ -179,7 +179,8 @@ static bool run_search(struct client *c, const struct query *q)
     client_simulation(c)->result->vectors.searches++;
     client_simulation(c)->result->vectors.past_searches += q->age_ms > 0;
     if (flaw != NULL)
-        simulation_fail(client_simulation(c), "a search returns %s:%s", flaw, client_text(c, 0, 0));
+        simulation_fail(client_simulation(c), "a search returns %s:%s; the rows are%s", flaw,
+                        client_text(c, 0, 0), client_text(c, 0, 1));
     else if (q->is_stored)
         count_self_search(c, client_text(c, 0, 0), client_text(c, 0, 1));
     return true;

@@ -9,6 +9,12 @@
 
 enum { SEEDS = 24, PLANTED_SEEDS = 100, CLIENTS = 5 };
 
+/* No node becomes unavailable, so the clients get several times as much done. */
+enum {
+    MILD_FAULTS = 1u << SIMULATION_LEASE | 1u << SIMULATION_SPLIT | 1u << SIMULATION_MOVE |
+                  1u << SIMULATION_CLOCK | 1u << SIMULATION_RESET
+};
+
 static void shrink_trees(uint64_t seed)
 {
     KNOB(VECTOR_LEAF_ENTRIES) = seed / 4 % 3 == 0 ? 12 : 4; /* with 4, only empty leaves merge */
@@ -42,7 +48,8 @@ static void run_seeds(uint32_t faults, unsigned count)
 
     for (test_seed_range(&seed, &to, count); test_at_seed(seed, to); seed++) {
         SCOPED(buf) struct buf   report = {0};
-        struct simulation_result r = run_vectors(seed, faults, 0, &report);
+        struct simulation_result r =
+            run_vectors(seed, seed % 5 == 2 ? faults & MILD_FAULTS : faults, 0, &report);
 
         printf("seed %llu hash %016llx %s%s", seed, (unsigned long long)r.hash,
                r.failed ? "FAILED\n" : "", buf_cstr(&report));
