@@ -65,6 +65,11 @@ bool batch_take_item(slice *in, uint32_t *stage, struct kv_item *out)
 
 /* ---- results ---- */
 
+static size_t scan_rows_max(const struct kv_item *item)
+{
+    return item->is_long ? KV_BATCH_LONG_SCAN_ROWS : KV_BATCH_SCAN_ROWS;
+}
+
 static void put_version(struct buf *out, const struct engine_value *v, bool with_value)
 {
     buf_put_varint(out, !v->found      ? VERSION_NONE
@@ -106,7 +111,7 @@ static bool take_rows(slice *in, struct arena *a, struct kv_scan *s)
 
     if (!take_varint(in, &ended) || ended > KV_SCAN_UNCERTAIN ||
         !take_varint(in, &s->uncertain_ts) || !take_sized(in, &s->resume) ||
-        !take_varint(in, &count) || count > KV_BATCH_SCAN_ROWS)
+        !take_varint(in, &count) || count > s->rows_max)
         return false;
     s->ended = (enum kv_scan_end)ended;
     s->row_count = count;
@@ -142,7 +147,7 @@ bool batch_take_result(slice *in, struct arena *a, struct kv_item *item, uint64_
          !take_varint(in, stamp) || (item->note && !take_varint(in, &item->noted_ts))))
         return false;
     if (item->kind == KV_ITEM_SCAN)
-        item->scan = ARENA_NEW(a, struct kv_scan);
+        item->scan = batch_item_scan(item, a);
     if (item->kind == KV_ITEM_SCAN ? !take_rows(in, a, item->scan)
                                    : !take_version(in, &item->version))
         return false;
@@ -152,15 +157,13 @@ bool batch_take_result(slice *in, struct arena *a, struct kv_item *item, uint64_
 
 struct kv_scan *batch_item_scan(const struct kv_item *item, struct arena *a)
 {
-    enum { LONG_FACTOR = 16 };
     struct kv_scan *scan = ARENA_NEW(a, struct kv_scan);
-    size_t          factor = item->is_long ? LONG_FACTOR : 1;
 
     *scan = (struct kv_scan){.start = item->key,
                              .end = item->end,
                              .reverse = item->is_reverse,
-                             .rows_max = factor * KV_BATCH_SCAN_ROWS,
-                             .bytes_max = factor * KV_BATCH_SCAN_SIZE,
+                             .rows_max = scan_rows_max(item),
+                             .bytes_max = KV_BATCH_SCAN_SIZE,
                              .arena = a};
     return scan;
 }

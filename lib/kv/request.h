@@ -130,7 +130,12 @@ struct kv_lock {
 
 /* ---- batches of reads and locks: batch.h ---- */
 
-enum { KV_BATCH_ITEMS_MAX = 8192, KV_BATCH_SCAN_ROWS = 32, KV_BATCH_SCAN_SIZE = 256 << 10 };
+enum {
+    KV_BATCH_ITEMS_MAX = 8192,
+    KV_BATCH_SCAN_ROWS = 32,
+    KV_BATCH_LONG_SCAN_ROWS = 512,
+    KV_BATCH_SCAN_SIZE = 256 << 10
+};
 
 enum kv_item_kind { KV_ITEM_GET, KV_ITEM_SCAN, KV_ITEM_LOCK };
 

@@ -341,6 +341,11 @@ uint32_t txn_lock_mark(struct txn *t)
     return ++t->kv.owner.stage;
 }
 
+uint32_t txn_unlock_epoch(const struct txn *t)
+{
+    return t->undone_stage;
+}
+
 static void unlock_from(struct txn *t, uint32_t stage)
 {
     t->undone_stage = ++t->kv.owner.stage;

@@ -276,6 +276,8 @@ status MAY_YIELD txn_try_lock_span(struct txn *t, slice first, slice last, bool 
  * the mark. No write or savepoint may come between the two calls. Reads stay in the read set. */
 uint32_t       txn_lock_mark(struct txn *t);
 void MAY_YIELD txn_unlock_since(struct txn *t, uint32_t mark);
+/* Changes whenever the transaction releases locks. */
+uint32_t       txn_unlock_epoch(const struct txn *t);
 
 /* Lock any key without reading it. Descriptor locks and advisory locks are built on this. *skipped
  * reports that the lock was not granted; it may be NULL unless `wait` is LOCK_SKIP. The lock is

@@ -35,7 +35,7 @@ struct table {
     struct entry_batch           unique_removals; /* those that are not locked yet */
     size_t                       unique_size;
     struct region_partitions     local_first; /* all region partitions; computed on demand */
-    struct known_root           *known_roots; /* vector/entries.c; by index position, or NULL */
+    struct known_tree           *known_trees; /* vector/entries.c; by index and region, or NULL */
     /* table_prefetch.c */
     struct txn_duplicate_handler objector;
     uint64_t                     duplicate_tag;

@@ -1,5 +1,6 @@
 #include "sql/table/vector/entries.h"
 
+#include "base/hmap.h"
 #include "env/env.h"
 #include "sql/table/vector/cache.h"
 #include "sql/table/vector/nodes.h"
@@ -11,32 +12,51 @@ enum {
     REMOVALS_PER_CHECK = 8,
 };
 
-/* The root that a statement last read. A hint: the lock on the leaf validates it. */
-struct known_root {
-    slice    label;
-    uint64_t root;
-    unsigned uses_left;
+/* What a statement remembers of one tree of an index. */
+struct known_tree {
+    uint64_t    root; /* a hint: the lock on the leaf validates it */
+    unsigned    uses_left;
+    struct umap locked; /* ids of leaves, since `epoch`; this saves a round trip per row */
+    uint32_t    epoch;
+    bool        is_open;
 };
 
-static status find_root(struct tree *t, slice label, bool is_stale)
+static void forget_locked(void *known)
 {
-    struct table      *table = t->table;
-    struct known_root *known;
+    umap_deinit(&((struct known_tree *)known)->locked);
+}
 
-    if (table->known_roots == NULL)
-        table->known_roots =
-            ARENA_ARRAY(table->arena, struct known_root, table->layout->index_count);
-    known = &table->known_roots[t->position];
-    if (!is_stale && known->uses_left > 0 && slice_eq(known->label, label)) {
+static struct known_tree *known_tree_of(const struct tree *t, slice row_key)
+{
+    struct table            *table = t->table;
+    struct region_partitions all = table->layout->region_partitions;
+    size_t                   at = 0;
+
+    if (table->known_trees == NULL)
+        table->known_trees =
+            ARENA_ARRAY(table->arena, struct known_tree, table->layout->index_count * all.count);
+    while (at + 1 < all.count && !slice_starts_with(row_key, all.labels[at]))
+        at++;
+    struct known_tree *known = &table->known_trees[t->position * all.count + at];
+
+    if (!known->is_open) {
+        umap_init(&known->locked, arena_heap(table->arena));
+        arena_on_end(table->arena, forget_locked, known);
+        known->is_open = true;
+    }
+    return known;
+}
+
+static status find_root(struct tree *t, struct known_tree *known)
+{
+    if (known->uses_left > 0) {
         known->uses_left--;
         t->header.root = known->root;
         return STATUS_OK;
     }
-    TRY_RETURN(header_read(t, table->scratch));
-    *known = (struct known_root){SLICE_EMPTY, t->header.root, ROOT_USES};
-    for (size_t i = 0; i < table->layout->region_partitions.count; i++)
-        if (slice_eq(table->layout->region_partitions.labels[i], label))
-            known->label = table->layout->region_partitions.labels[i]; /* outlives the row */
+    TRY_RETURN(header_read(t, t->table->scratch));
+    known->root = t->header.root;
+    known->uses_left = ROOT_USES;
     return STATUS_OK;
 }
 
@@ -47,17 +67,14 @@ status nearest_leaf(const struct tree *t, struct arena *a, const float *point, u
     return st == STATUS_NO_DATA ? tree_damaged(t, "a missing node") : st;
 }
 
-/* For a tree that no other transaction can change. Only the leaf's centroid is certain. */
-static status find_leaf(const struct tree *t, struct arena *a, const float *point, struct leaf *out)
+/* For a leaf that cannot be deleted meanwhile. Only its centroid is certain. */
+static status read_cached(const struct tree *t, struct arena *a, uint64_t id, struct leaf *out)
 {
     struct centroid_cache *cache = t->table->c->centroids;
-    uint64_t               id;
-    slice                  key, value;
+    slice                  key = tree_key(t, a, KEY_LEAF, id, SLICE_EMPTY);
+    slice                  value = centroid_cache_get(cache, key);
     status                 st;
 
-    TRY_RETURN(nearest_leaf(t, a, point, &id));
-    key = tree_key(t, a, KEY_LEAF, id, SLICE_EMPTY);
-    value = centroid_cache_get(cache, key);
     if (value.size == 0 && id != FIRST_LEAF) {
         TRY_RETURN(tree_get(t, a, key, &value));
         centroid_cache_put(cache, key, value);
@@ -66,24 +83,52 @@ static status find_leaf(const struct tree *t, struct arena *a, const float *poin
     return st == STATUS_NO_DATA ? tree_damaged(t, "a missing leaf") : st;
 }
 
-static status lock_leaf(struct tree *t, slice label, const float *point, struct leaf *out)
+/* For a tree that no other transaction can change. */
+static status find_leaf(const struct tree *t, struct arena *a, const float *point, struct leaf *out)
 {
-    struct arena *a = t->table->scratch;
+    uint64_t id;
 
+    TRY_RETURN(nearest_leaf(t, a, point, &id));
+    return read_cached(t, a, id, out);
+}
+
+/* NO_DATA: the leaf has left the tree. */
+static status lock_leaf(const struct tree *t, struct known_tree *known, uint64_t id,
+                        struct leaf *out)
+{
+    struct table *table = t->table;
+    struct arena *a = table->scratch;
+    slice         value;
+
+    if (known->epoch != txn_unlock_epoch(table->txn))
+        umap_reset(&known->locked);
+    known->epoch = txn_unlock_epoch(table->txn);
+    if (umap_has(&known->locked, id))
+        return read_cached(t, a, id, out);
+    TRY_RETURN(tree_lock(t, a, tree_key(t, a, KEY_LEAF, id, SLICE_EMPTY), LOCK_KEY_SHARE, LOCK_WAIT,
+                         &value));
+    TRY_RETURN(leaf_decode(t, a, id, value, out));
+    if (out->is_draining)
+        return STATUS_NO_DATA;
+    if (known->uses_left < ROOT_USES) /* most statements have one row */
+        (void)umap_put(&known->locked, id, known);
+    return STATUS_OK;
+}
+
+static status lock_nearest_leaf(struct tree *t, struct known_tree *known, const float *point,
+                                struct leaf *out)
+{
     for (unsigned attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
-        uint64_t id = 0;
-        slice    value = SLICE_EMPTY;
+        uint64_t id;
         status   st;
 
-        TRY_RETURN(find_root(t, label, attempt > 0));
-        st = leaf_order_first(t, a, point, &id);
+        TRY_RETURN(find_root(t, known));
+        st = leaf_order_first(t, t->table->scratch, point, &id);
         if (st_ok(st))
-            st = tree_lock(t, a, tree_key(t, a, KEY_LEAF, id, SLICE_EMPTY), LOCK_KEY_SHARE,
-                           LOCK_WAIT, &value);
-        if (st_ok(st))
-            st = leaf_decode(t, a, id, value, out);
-        if (st_ok(st) ? !out->is_draining : st != STATUS_NO_DATA)
+            st = lock_leaf(t, known, id, out);
+        if (st != STATUS_NO_DATA)
             return st;
+        known->uses_left = 0;
         TRY_RETURN(sql_maybe_yield(t->table->c));
     }
     return tree_damaged(t, "a missing leaf");
@@ -176,7 +221,7 @@ static status add_row(struct table *table, size_t index, slice row_key, const st
 
     if (point == NULL)
         return STATUS_OK;
-    TRY_RETURN(lock_leaf(&t, row_region_label(table->layout, row_key), point, &leaf));
+    TRY_RETURN(lock_nearest_leaf(&t, known_tree_of(&t, row_key), point, &leaf));
     return put_entry(&t, &leaf, row_key, point);
 }
 
@@ -208,7 +253,7 @@ status vector_entries_gather(struct table *table, size_t index, const struct tab
     point = point_of_entry(&t, &e, table->scratch);
     if (point == NULL)
         return STATUS_OK;
-    TRY_RETURN(find_root(&t, row_region_label(table->layout, row->key), false));
+    TRY_RETURN(find_root(&t, known_tree_of(&t, row->key)));
     TRY_RETURN(find_leaf(&t, table->scratch, point, &leaf));
     TRY_RETURN(place(&t, &leaf, row->key, point, &p));
     for (size_t i = 0; i < ARRAY_LEN(p.keys); i++)
