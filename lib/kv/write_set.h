@@ -36,9 +36,10 @@ struct latch {
     size_t                point_count;
     const struct kv_span *spans;
     size_t                span_count;
-    uint64_t              txn_id;   /* the writer; 0: a write that has no reads */
-    hlc_ts                ts;       /* 0: not fixed yet */
-    bool                  may_pass; /* open latches; its writes are applied after theirs */
+    uint64_t              txn_id;      /* the writer; 0: a write that has no reads */
+    hlc_ts                ts;          /* 0: not fixed yet */
+    bool                  may_pass;    /* open latches; its writes are applied after theirs */
+    bool                  is_restored; /* from a record, by a new leaseholder */
     /* Owned by the latch table. */
     uint64_t              serial; /* acquisition order; kept as long as `ts` is kept */
     bool                  has_passed;

@@ -9,6 +9,8 @@
 #include "range/keys.h"
 #include "range/pb.h"
 #include "rpc/version.h"
+#include "txn/txn_internal.h"
+#include "txn/exempt.h"
 #include "tests/common/dialogue.h"
 #include "tests/common/kv_tap.h"
 #include "tests/common/lease_world.h"
@@ -43,7 +45,8 @@ struct play {
     char               lines[LINES_MAX][LINE_SIZE]; /* of the command that runs */
     size_t             line_count;
     struct buf         answer;
-    bool               is_quiet; /* calls are not printed */
+    char               moves_lease_of; /* the key, for move_lease() */
+    bool               is_quiet;       /* calls are not printed */
 };
 
 /* ---- what happens, in words. Lines are sorted, so that they do not depend on the seed. ---- */
@@ -335,6 +338,10 @@ static status step_write(struct actor *a, struct buf *result)
 
     TRY_RETURN(txn_begin(a->n->txns, NULL, &t));
     a->id = txn_id(t);
+    if (strstr(a->title, "linger") != NULL)
+        st = txn_get(t, SLICE_LIT("a"), NULL, &(slice){0}, &(bool){false});
+    if (strstr(a->title, "linger") != NULL && st_ok(st))
+        st = env_sleep_us(a->n->env, 3 * STEP_MS * MS / 2);
     for (const char *key = a->keys; *key != '\0' && st_ok(st); key++)
         st = txn_put(t, slice_make(key, 1), slice_make(a->title, 1));
     if (st_ok(st))
@@ -358,6 +365,43 @@ static status step_read(struct actor *a, struct buf *result)
         st = txn_get(t, slice_make(key, 1), arena, &value, &found);
         buf_printf(result, " %c=%c", *key, found ? value.data[0] : '-');
     }
+    txn_free(t);
+    return st;
+}
+
+static void move_lease(UNUSED struct sim *s, void *play)
+{
+    struct play *p = play;
+
+    kv_tap_hold(p->tap, 3, 2, "probe", false);
+    lease_world_move(&p->w, p->moves_lease_of >= 'm', 3);
+}
+
+/* The read of the first key only pushes its writer, as any other transaction could. */
+static status step_refresh(struct actor *a, struct buf *result)
+{
+    struct txn            *t;
+    struct txn_unvalidated unvalidated;
+    slice                  value;
+    bool                   found = false, has_changed = false;
+    status                 st;
+
+    TRY_RETURN(txn_begin(a->n->txns, NULL, &t));
+    txn_begin_unvalidated(t, &unvalidated);
+    st = txn_get(t, slice_make(a->keys, 1), NULL, &value, &found);
+    txn_end_unvalidated(t, &unvalidated);
+    if (st_ok(st))
+        st = env_sleep_us(a->n->env, 3 * STEP_MS * MS / 4);
+    if (st_ok(st))
+        st = txn_get(t, slice_make(a->keys + 1, 1), NULL, &value, &found);
+    buf_printf(result, " %c %s", a->keys[1], found ? "exists" : "is absent");
+    a->p->moves_lease_of = a->keys[1];
+    sim_after_us(a->p->sim, 0, move_lease, a->p);
+    if (st_ok(st))
+        st = env_sleep_us(a->n->env, STEP_MS * MS / 8);
+    if (st_ok(st))
+        st = txn_advance_if_unchanged(t, &has_changed);
+    buf_printf(result, has_changed ? ", changed" : ", unchanged");
     txn_free(t);
     return st;
 }
@@ -404,9 +448,10 @@ static void do_step(struct play *p, const struct words *w)
     }
     a->p = p;
     a->n = &p->w.nodes[words_number_option(w, "at")];
-    a->step = strcmp(verb, "write") == 0  ? step_write
-              : strcmp(verb, "read") == 0 ? step_read
-                                          : step_span_latch;
+    a->step = strcmp(verb, "write") == 0 || strcmp(verb, "linger") == 0 ? step_write
+              : strcmp(verb, "read") == 0                               ? step_read
+              : strcmp(verb, "refresh") == 0                            ? step_refresh
+                                                                        : step_span_latch;
     snprintf(a->keys, sizeof a->keys, "%s", w->word[2]);
     snprintf(a->title, sizeof a->title, "%s %s %s", w->word[0], verb, w->word[2]);
     assert_st_ok(env_spawn(a->n->env, "step", step_main, a, NULL));
@@ -426,7 +471,8 @@ static const struct {
     {"release", do_release}, {"run", do_run},         {"held", do_held},
     {"stored", do_stored},   {"write", do_step},      {"read", do_step},
     {"latch", do_step},      {"unlatch", do_step},    {"quietly", do_run},
-    {"lapse", do_mishap},    {"abandon", do_mishap},
+    {"lapse", do_mishap},    {"abandon", do_mishap},  {"refresh", do_step},
+    {"linger", do_step},
 };
 
 static bool run_command(void *play, const struct words *w)

@@ -151,7 +151,7 @@ static status restore_latch(struct evaluator *e, const struct restoring *r,
     }
     p->ts = p->latch.ts = m.ts;
     p->made = kind == DURABLE_STAGED ? m.made : MAX(m.made, m.ts); /* the old format has none */
-    p->is_restored = true;
+    p->is_restored = p->latch.is_restored = true;
     durable_latch_add(e, p);
     p->has_latch = p->state == PART_LATCHED ||
                    (p->state == PART_STAGED && !stage_has_bug(e, STAGE_BUG_NO_RESTORE));

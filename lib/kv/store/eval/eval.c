@@ -434,6 +434,8 @@ static ALWAYS_INLINE status refresh_span(struct evaluator *e, const struct kv_re
                                          struct key_change *change)
 {
     TRY_RETURN(eval_await_span(e, s->start, s->end));
+    if (UNLIKELY(e->latches.restored_count > 0))
+        TRY_RETURN(latches_wait_restored(&e->latches, read->txn_id, s->start, s->end, from));
     if (kv_span_is_point(s)) {
         uint64_t hash = key_hash(s->start);
 

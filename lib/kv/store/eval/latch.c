@@ -307,6 +307,7 @@ void latches_force(struct latches *l, struct latch *latch)
         *bucket = p;
     }
     l->point_count += latch->point_count;
+    l->restored_count += latch->is_restored;
     if (l->filter != NULL)
         filter_latch(l->filter, latch);
 }
@@ -334,6 +335,7 @@ void latches_release(struct latches *l, struct latch *latch)
         *at = latch->points[i].bucket_next;
     }
     l->point_count -= latch->point_count;
+    l->restored_count -= latch->is_restored;
     if (l->filter != NULL)
         filter_unlatch(l->filter, latch);
     env_broadcast(l->env, &latch->released);
@@ -422,6 +424,28 @@ status latches_wait_span(struct latches *l, slice start, slice end, hlc_ts ts)
     struct latch *latch;
 
     while ((latch = find_over(l, start, end, ts, true)) != NULL)
+        TRY_RETURN(latches_await(l, latch));
+    return STATUS_OK;
+}
+
+static struct latch *find_restored(const struct latches *l, uint64_t txn_id, slice start, slice end,
+                                   hlc_ts ts)
+{
+    LIST_FOR_EACH (it, &l->held) {
+        struct latch *latch = CONTAINER_OF(it, struct latch, link);
+
+        if (latch->is_restored && latch->state == LATCH_UNDECIDED && latch->ts != 0 &&
+            latch->ts <= ts && latch->txn_id != txn_id && latch_covers(latch, start, end))
+            return latch;
+    }
+    return NULL;
+}
+
+status latches_wait_restored(struct latches *l, uint64_t txn_id, slice start, slice end, hlc_ts ts)
+{
+    struct latch *latch;
+
+    while ((latch = find_restored(l, txn_id, start, end, ts)) != NULL)
         TRY_RETURN(latches_await(l, latch));
     return STATUS_OK;
 }

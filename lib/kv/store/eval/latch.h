@@ -42,7 +42,7 @@ struct latches {
     struct list          queue; /* writers that wait for spans, in order of arrival */
     struct env_cond      dequeued;
     uint64_t             arrivals, next_serial;
-    size_t               open_count;
+    size_t               open_count, restored_count;
     size_t               point_count; /* all held points */
     struct latch_point **buckets;
     size_t               bucket_count;
@@ -101,6 +101,12 @@ void latches_values_in(const struct latches *l, slice start, slice end, hlc_ts t
 status MAY_YIELD latches_wait_point(struct latches *l, slice key, uint64_t hash, hlc_ts ts)
     MUST_CHECK;
 status MAY_YIELD latches_wait_span(struct latches *l, slice start, slice end, hlc_ts ts) MUST_CHECK;
+
+/* Wait for the decisions of other transactions' restored latches in the span, whose timestamps are
+ * at or below `ts`. Such a timestamp is only that of a part. An earlier leaseholder may have known
+ * a higher commit timestamp, and served a read at `ts` without the write. */
+status MAY_YIELD latches_wait_restored(struct latches *l, uint64_t txn_id, slice start, slice end,
+                                       hlc_ts ts) MUST_CHECK;
 
 /* The latch of another transaction's write that is in flight on the key or in the span, with a
  * timestamp in (from, to]. NULL: there is none. */
