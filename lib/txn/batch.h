@@ -74,7 +74,7 @@ status MAY_YIELD txn_get_for_if(struct txn *t, slice key, enum lock_strength str
                                 enum lock_wait wait, enum lock_keep keep, struct arena *a,
                                 struct txn_row *out) MUST_CHECK;
 
-/* txn_lock() with LOCK_UPDATE, for a key that never has a value. The lock is requested from a
+/* txn_lock() with LOCK_UPDATE, for a caller that needs no value. The lock is requested from a
  * remote store only once, and can be prefetched. Does nothing in a private span
  * (txn_mark_private()). */
 status MAY_YIELD txn_lock_mutex(struct txn *t, slice key, enum lock_wait wait, bool *skipped)

@@ -2,7 +2,9 @@
 
 #include "base/hmap.h"
 #include "env/env.h"
+#include "sql/table/table_prefetch.h"
 #include "sql/table/vector/cache.h"
+#include "sql/table/vector/hints.h"
 #include "sql/table/vector/nodes.h"
 
 enum {
@@ -174,16 +176,10 @@ static status put_entry(const struct tree *t, const struct leaf *leaf, slice row
     return tree_set(t, p.keys[1], p.values[1]);
 }
 
-/* *leaf is 0 if the row has no entry. */
-static status lock_locator(const struct tree *t, slice row_key, enum lock_wait wait, uint64_t *leaf)
+/* 0: the row has no entry. */
+static uint64_t located_leaf(slice locator)
 {
-    struct arena *a = t->table->scratch;
-    slice         value;
-
-    TRY_RETURN(
-        tree_lock(t, a, tree_key(t, a, KEY_LOCATOR, 0, row_key), LOCK_NO_KEY_UPDATE, wait, &value));
-    *leaf = value.size == ID_SIZE ? get_u64le(value.data) : 0;
-    return STATUS_OK;
+    return locator.size == ID_SIZE ? get_u64le(locator.data) : 0;
 }
 
 static status delete_entry(const struct tree *t, uint64_t leaf, slice row_key)
@@ -204,9 +200,12 @@ static struct tree tree_of_row(struct table *t, size_t index, slice row_key)
 static status remove_row(struct table *table, size_t index, slice row_key)
 {
     struct tree t = tree_of_row(table, index, row_key);
-    uint64_t    leaf;
+    slice       locator;
 
-    TRY_RETURN(lock_locator(&t, row_key, LOCK_WAIT, &leaf));
+    TRY_RETURN(tree_lock(&t, table->scratch, tree_key(&t, table->scratch, KEY_LOCATOR, 0, row_key),
+                         LOCK_NO_KEY_UPDATE, LOCK_WAIT, &locator));
+    uint64_t leaf = located_leaf(locator);
+
     if (leaf == 0)
         return STATUS_OK;
     TRY_RETURN(delete_entry(&t, leaf, row_key));
@@ -263,16 +262,17 @@ status vector_entries_gather(struct table *table, size_t index, const struct tab
 
 /* ---- maintenance ---- */
 
-status move_entry(const struct tree *t, uint64_t from, slice row_key, enum lock_wait wait)
+/* The locator is locked. */
+static status move_entry(const struct tree *t, uint64_t from, slice row_key)
 {
     struct arena *a = t->table->scratch;
     struct leaf   leaf;
-    uint64_t      located;
+    slice         locator;
     float        *point;
 
     arena_reset(a);
-    TRY_RETURN(lock_locator(t, row_key, wait, &located));
-    if (located != from)
+    TRY_RETURN(tree_get(t, a, tree_key(t, a, KEY_LOCATOR, 0, row_key), &locator));
+    if (located_leaf(locator) != from)
         return STATUS_OK;
     TRY_RETURN(point_of_row(t, a, row_key, &point));
     if (point == NULL)
@@ -282,4 +282,49 @@ status move_entry(const struct tree *t, uint64_t from, slice row_key, enum lock_
         return STATUS_OK;
     TRY_RETURN(tree_set(t, tree_key(t, a, KEY_LEAF, from, row_key), SLICE_EMPTY));
     return put_entry(t, &leaf, row_key, point);
+}
+
+/* All locks are taken first, and all rows are read then, so that each takes one round trip. */
+static status move_batch(const struct tree *tree, uint64_t from, const slice *row_keys,
+                         size_t count, enum lock_wait wait)
+{
+    SCOPED(arena) struct arena *a = arena_new(arena_heap(tree->table->arena), NULL);
+    struct table               *table = tree->table;
+    struct tree                 t = *tree;
+    struct txn_scan_time        after_locks = {0};
+    struct txn_expected_lock    how = {.strength = LOCK_UPDATE, .may_skip = wait == LOCK_SKIP};
+    slice                      *locked = ARENA_ARRAY(a, slice, count);
+    size_t                      locked_count = 0;
+    bool omits_locks = leaf_hints_have_bug(table->c->leaf_hints, VECTOR_BUG_NO_LOCATOR_LOCK);
+
+    if (table_is_remote(table)) {
+        txn_expect_list(table->txn);
+        for (size_t i = 0; i < count; i++)
+            txn_expect_lock(table->txn, tree_key(&t, a, KEY_LOCATOR, 0, row_keys[i]), &how);
+    }
+    for (size_t i = 0; i < count; i++) {
+        bool is_skipped = false;
+
+        if (!omits_locks)
+            TRY_RETURN(txn_lock_mutex(table->txn, tree_key(&t, a, KEY_LOCATOR, 0, row_keys[i]),
+                                      wait, &is_skipped));
+        locked[locked_count] = row_keys[i];
+        locked_count += !is_skipped;
+    }
+    t.time = &after_locks;
+    expect_points(&t, a, locked, locked_count, true);
+    for (size_t i = 0; i < locked_count; i++) {
+        TRY_RETURN(move_entry(&t, from, locked[i]));
+        TRY_RETURN(sql_maybe_yield(table->c));
+    }
+    return STATUS_OK;
+}
+
+status move_entries(const struct tree *t, uint64_t from, const slice *row_keys, size_t count,
+                    enum lock_wait wait)
+{
+    for (size_t at = 0; at < count; at += PREFETCHED_ROWS)
+        TRY_RETURN(
+            move_batch(t, from, row_keys + at, MIN(count - at, (size_t)PREFETCHED_ROWS), wait));
+    return STATUS_OK;
 }

@@ -30,9 +30,9 @@ status MAY_YIELD vector_entries_gather(struct table *t, size_t index, const stru
 status MAY_YIELD nearest_leaf(const struct tree *t, struct arena *a, const float *point,
                               uint64_t *out) MUST_CHECK;
 
-/* Move the entry of a row to its nearest leaf, if it is still in the leaf `from`. NO_DATA: `wait`
- * is LOCK_SKIP, and a writer has the entry. Resets the table's scratch. */
-status MAY_YIELD move_entry(const struct tree *t, uint64_t from, slice row_key, enum lock_wait wait)
-    MUST_CHECK;
+/* Move the entries of these rows to their nearest leaves, if they are still in the leaf `from`.
+ * With LOCK_SKIP, an entry that a writer has locked stays. Resets the table's scratch. */
+status MAY_YIELD move_entries(const struct tree *t, uint64_t from, const slice *row_keys,
+                              size_t count, enum lock_wait wait) MUST_CHECK;
 
 #endif

@@ -42,19 +42,6 @@ static status list_entries(const struct tree *t, struct arena *a, uint64_t leaf,
     return st == STATUS_NO_DATA ? STATUS_OK : st;
 }
 
-/* Entries that a writer has locked stay. */
-static status move_entries(const struct tree *t, uint64_t from, const struct row_keys *keys,
-                           enum lock_wait wait)
-{
-    for (size_t i = 0; i < keys->count; i++) {
-        status st = move_entry(t, from, keys->items[i], wait);
-
-        TRY_RETURN(st == STATUS_NO_DATA ? STATUS_OK : st);
-        TRY_RETURN(sql_maybe_yield(t->table->c));
-    }
-    return STATUS_OK;
-}
-
 /* ---- draining ---- */
 
 struct step {
@@ -95,7 +82,7 @@ static status drain(struct step *s)
                                 &count));
         d->position = count > s->moves_left ? keys.items[--keys.count] : SLICE_EMPTY;
         s->moves_left -= keys.count;
-        TRY_RETURN(move_entries(s->tree, d->leaf, &keys, s->wait));
+        TRY_RETURN(move_entries(s->tree, d->leaf, keys.items, keys.count, s->wait));
         if (d->position.size == 0)
             TRY_RETURN(delete_leaf(s, d->leaf, &is_deleted));
         if (is_deleted)
@@ -152,7 +139,7 @@ static status reassign_neighbors(const struct step *s, const struct leaf *old,
             at++;
         st = at == count ? find_misplaced(s, near.id, to, count, &keys) : STATUS_OK;
         TRY_RETURN(st == STATUS_NO_DATA ? STATUS_OK : st);
-        TRY_RETURN(move_entries(s->tree, near.id, &keys, LOCK_SKIP));
+        TRY_RETURN(move_entries(s->tree, near.id, keys.items, keys.count, LOCK_SKIP));
     }
     return STATUS_OK;
 }

@@ -316,7 +316,7 @@ static status rank_rows(struct search *s, struct hmap *read, struct shortlist *b
 
     for (; at < end; at++) {
         slice  key = s->keys[candidates[at].id];
-        double distance;
+        double distance = 0;
         status st;
 
         if (s->is_remote && at == expected) {

@@ -5,6 +5,7 @@
 #include "env/env.h"
 #include "range/keys.h"
 #include "sql/knobs.h"
+#include "sql/table/table_prefetch.h"
 #include "sql/table/vector/hints.h"
 #include "txn/written.h"
 
@@ -101,21 +102,14 @@ status tree_get(const struct tree *t, struct arena *a, slice key, slice *value)
     if (!t->is_current)
         return txn_get(t->table->txn, key, a, value, &found);
     TRY_RETURN(txn_scan_open(
-        t->table->txn, &(struct txn_scan){key, key_next(a, key), .is_current = true}, &cursor));
+        t->table->txn,
+        &(struct txn_scan){key, key_next(a, key), .is_current = true, .scan_time = t->time},
+        &cursor));
     st = txn_cursor_next(cursor, &key, value);
     if (st_ok(st))
         st = arena_try_copy(a, *value, value);
     txn_cursor_close(cursor);
     return st == STATUS_NO_DATA ? STATUS_OK : st;
-}
-
-static uint32_t bug_without_lock(const struct tree *t, slice key, enum lock_strength strength,
-                                 enum lock_wait wait)
-{
-    if (strength == LOCK_KEY_SHARE)
-        return VECTOR_BUG_NO_LEAF_LOCK;
-    return key.data[t->prefix.size] == KEY_LOCATOR && wait == LOCK_SKIP ? VECTOR_BUG_NO_LOCATOR_LOCK
-                                                                        : 0;
 }
 
 status tree_lock(const struct tree *t, struct arena *a, slice key, enum lock_strength strength,
@@ -125,7 +119,8 @@ status tree_lock(const struct tree *t, struct arena *a, slice key, enum lock_str
     struct txn_stored stored;
     bool              is_written;
 
-    if (leaf_hints_have_bug(t->table->c->leaf_hints, bug_without_lock(t, key, strength, wait)))
+    if (strength == LOCK_KEY_SHARE &&
+        leaf_hints_have_bug(t->table->c->leaf_hints, VECTOR_BUG_NO_LEAF_LOCK))
         return tree_get(t, a, key, value);
     TRY_RETURN(txn_lock_read(txn, key, strength, wait, a, &stored));
     if (stored.skipped)
@@ -312,6 +307,29 @@ float *point_of_entry(const struct tree *t, const struct entry *e, struct arena 
     return vector_to_point(t->space, e->values[0], point) ? point : NULL;
 }
 
+static slice whole_row_key(struct table *t, struct arena *a, slice row_key)
+{
+    buf_set(&t->key, t->layout->indexes->prefix);
+    buf_append_slice(&t->key, row_key);
+    return arena_copy(a, buf_slice(&t->key));
+}
+
+void expect_points(const struct tree *t, struct arena *a, const slice *row_keys, size_t count,
+                   bool with_locators)
+{
+    if (!table_is_remote(t->table))
+        return;
+    txn_expect_list(t->table->txn);
+    for (size_t i = 0; i < count; i++) {
+        slice locator = tree_key(t, a, KEY_LOCATOR, 0, row_keys[i]);
+        slice row = whole_row_key(t->table, a, row_keys[i]);
+
+        if (with_locators)
+            txn_expect_current_scan(t->table->txn, locator, key_next(a, locator), t->time);
+        txn_expect_current_scan(t->table->txn, row, key_next(a, row), t->time);
+    }
+}
+
 status point_of_row(const struct tree *t, struct arena *a, slice row_key, float **out)
 {
     struct table              *table = t->table;
@@ -322,9 +340,7 @@ status point_of_row(const struct tree *t, struct arena *a, slice row_key, float 
 
     *out = NULL;
     arena_reset(table->scratch);
-    buf_set(&table->key, primary->prefix);
-    buf_append_slice(&table->key, row_key);
-    key = arena_copy(table->scratch, buf_slice(&table->key));
+    key = whole_row_key(table, table->scratch, row_key);
     TRY_RETURN(tree_get(t, table->scratch, key, &value));
     if (value.size == 0)
         return STATUS_OK;

@@ -23,7 +23,7 @@
 #include "sql/table/vector/space.h"
 
 enum vector_key_kind { KEY_HEADER, KEY_NODE, KEY_LEAF, KEY_LOCATOR };
-enum { FIRST_LEAF = 1, ID_SIZE = 8 };
+enum { FIRST_LEAF = 1, ID_SIZE = 8, PREFETCHED_ROWS = 256 };
 
 /* A leaf that has left the tree. It is searched until its entries have moved elsewhere. */
 struct draining {
@@ -46,6 +46,7 @@ struct tree {
     slice                      prefix; /* with the region label */
     /* Reads return all committed data and all own writes, instead of the snapshot. */
     bool                       is_current;
+    struct txn_scan_time      *time;   /* of current point reads that were prefetched; else NULL */
     struct tree_header         header; /* after header_read() or header_lock() */
 };
 
@@ -143,8 +144,11 @@ void             leaf_scan_scoped_end(struct leaf_scan *s);
 /* ---- rows ---- */
 
 /* The point of an entry's value, in `a`. NULL: the row is not in the index. */
-float           *point_of_entry(const struct tree *t, const struct entry *e, struct arena *a);
-/* The same for a row that is read by its key, and may not exist. Resets the table's scratch. */
+float *point_of_entry(const struct tree *t, const struct entry *e, struct arena *a);
+/* The current points of these rows will be read, at *t->time. With `with_locators`, these too. */
+void   expect_points(const struct tree *t, struct arena *a, const slice *row_keys, size_t count,
+                     bool with_locators);
+/* As point_of_entry(), for a row that is read by its key, and may not exist. Resets the table's scratch. */
 status MAY_YIELD point_of_row(const struct tree *t, struct arena *a, slice row_key, float **out)
     MUST_CHECK;
 

@@ -150,11 +150,19 @@ static status sample_keys(struct sample *s, uint64_t leaf)
 
 static status sample_leaf(struct sample *s, uint64_t leaf)
 {
-    size_t kept = 0;
+    struct txn_scan_time now = {0};
+    struct tree          t = *s->tree;
+    size_t               kept = 0;
 
     TRY_RETURN(sample_keys(s, leaf));
+    t.time = &now;
     for (size_t i = 0; i < s->count; i++) {
-        TRY_RETURN(point_of_row(s->tree, s->arena, s->keys[i], &s->points[kept]));
+        if (i % PREFETCHED_ROWS == 0) {
+            now = (struct txn_scan_time){0};
+            expect_points(&t, t.table->scratch, s->keys + i,
+                          MIN(s->count - i, (size_t)PREFETCHED_ROWS), false);
+        }
+        TRY_RETURN(point_of_row(&t, s->arena, s->keys[i], &s->points[kept]));
         s->keys[kept] = s->keys[i];
         kept += s->points[kept] != NULL;
         TRY_RETURN(sql_maybe_yield(s->tree->table->c));
