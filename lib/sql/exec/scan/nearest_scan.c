@@ -10,6 +10,7 @@ enum {
     GROWTH = 4,
     FILTER_FACTOR_MAX = 16, /* for the first search, because the estimate may be wrong */
     TABLE_ROWS_PER_SEARCHED = 64,
+    SEARCHED_MAX = 1 << 16, /* their candidates are in memory */
 };
 
 struct nearest_scan {
@@ -67,7 +68,8 @@ static size_t next_size(const struct nearest_scan *s)
     const struct plan_node *n = s->op->node;
     double                  limit = (double)candidates_wanted(s->op), rows = n->scan.table_rows;
     double                  wanted = GROWTH * (double)s->search.wanted;
-    double most = MAX((double)KNOB(VECTOR_SEARCH_ROWS), rows / TABLE_ROWS_PER_SEARCHED);
+    double                  most =
+        MAX((double)KNOB(VECTOR_SEARCH_ROWS), MIN(rows / TABLE_ROWS_PER_SEARCHED, SEARCHED_MAX));
 
     if (wanted == 0)
         wanted = n->filter != NULL ? limit * MIN(1.5 * rows / n->rows, FILTER_FACTOR_MAX) : limit;
