@@ -12,7 +12,7 @@ SCAN='Vector Index Scan'
 
 # fill: the table t, and point(), which returns the vector of a key.
 fill() {
-    q "create extension vector; alter role postgres set hnsw.ef_search = 1000; alter role postgres set ivfflat.probes = 32768;
+    q "create extension vector; alter role postgres set hnsw.ef_search = 1000; alter role postgres set ivfflat.probes = 99;
        create function point(k int, size int = 8) returns vector immutable
            return (select array_agg(sin(k::float8 * k * (j + 0.3)) order by j) from generate_series(1, size) j);
        create table t (k int primary key, v vector(8)); insert into t select k, point(k) from generate_series(1, 500) k"
@@ -123,6 +123,25 @@ END
     agrees "select k from t where not exists (select from owner o where o.k = t.k and name <> 'n7') order by v <-> $Q limit 8" 'set enable_hashjoin = off'
     agrees "$NEAREST" 'set role ann'
     [ "$(forced "set role ann; select count(*) from (select from t order by v <-> $Q limit 100) s")" = 7 ]
+}
+
+@test "a bound on the distance ends the search" {
+    indexed_table
+    local d="(v <-> $Q)" bound
+    for bound in "$d < 1.3" "1.3 >= $d" "1 - $d > -0.3" "$d * -1 > (select -1.3)" "-$d + 1 >= -0.3"; do
+        agrees "select k from t where $bound order by $d limit 100"
+        [[ $(forced "explain analyze select k from t where $bound order by $d limit 10 offset 5") == *'Table Scans: 0'* ]]
+    done
+    for bound in "$d > 3" "1 - $d < -2" "$d * -1 < -3" "$d < k / 100" "$d < 1 or k = 7"; do
+        agrees "select k from t where $bound order by $d limit 5"
+    done
+}
+
+@test "a search finds the nearest rows before their leaf is split, although they are far from zero" {
+    start_node
+    q 'create extension vector; create table t (k int primary key, v vector(2)); create index on t using hnsw (v vector_l2_ops)'
+    [ "$(forced "begin; insert into t select k, array[48000 + k % 50, 2000 + k / 50] from generate_series(0, 2499) k;
+                 select k from t order by v <-> '[48020.1,2030.2]' limit 3; rollback" | paste -sd ' ')" = '1520 1570 1521' ]
 }
 
 @test "rows without a distance come last" {
@@ -282,7 +301,8 @@ entries() { forced "$1; explain (analyze, format json) $NEAREST" | jq -e '.. | .
     [[ $(q "explain select k from t where k < 20 order by v <-> $Q limit 5") != *"$SCAN"* ]]
     (($(entries 'set hnsw.ef_search = 1') < $(entries 'set hnsw.ef_search = 1000')))
     q 'drop index i; create index i on t using ivfflat (v) with (lists = 10)'
-    (($(entries 'set ivfflat.probes = 1') < 6000 && $(entries 'set ivfflat.probes = 10') >= 6000))
+    (($(entries 'set ivfflat.probes = 1') < $(entries 'set ivfflat.probes = 9')))
+    [[ $(forced "set ivfflat.probes = 10; explain analyze $NEAREST") == *'Entries Read: 0  Table Scans: 1'* ]]
     answers <<'END'
 set hnsw.ef_search = 1001 => 22023
 set ivfflat.probes = 0 => 22023
@@ -317,13 +337,13 @@ END
     q 'create index on t using ivfflat (v) with (lists = 10)'
     PGPORT=$(port_of 2)
     local probes counts=()
-    for probes in 1 10; do
+    for probes in 1 9; do
         run -0 psql -X -q -At -c "set linera.shipping = always; set enable_seqscan = off; set ivfflat.probes = $probes" \
             -c "select current_setting('linera.transaction_node') from t limit 1; explain analyze $NEAREST"
         [[ ${lines[0]} == 1 && $output =~ Entries\ Read:\ ([0-9]+) ]]
         counts+=("${BASH_REMATCH[1]}")
     done
-    ((counts[0] < 3000 && counts[1] >= 3000))
+    ((counts[0] < counts[1]))
     agrees "select k from t where k % 10 = 0 order by v <-> $Q limit 20" 'set linera.shipping = off'
 }
 

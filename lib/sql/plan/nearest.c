@@ -85,6 +85,68 @@ bool match_nearest(struct level *lv, const struct rel *r, const struct index_lay
     return false;
 }
 
+/* ---- bounds on the distance ---- */
+
+static bool is_operator(const struct expr *e, const char *name)
+{
+    return e->kind == EXPR_CALL && e->call.op != NULL && e->call.op->user == NULL &&
+           e->type == OID_FLOAT8 && strcmp(e->call.op->name, name) == 0;
+}
+
+static bool ignores_rows(struct level *lv, struct expr *e)
+{
+    return expr_rels(lv, e) == 0 && !expr_calls_volatile(e);
+}
+
+/* Recognize a linear function of the distance, such as the similarity 1 - distance. Returns 1 if it
+ * rises, -1 if it falls, and 0 for anything else. *found is the place of the distance. */
+static int slope(struct level *lv, struct expr **place, struct expr ***found)
+{
+    int sign = 1;
+
+    while (!expr_equal(*place, lv->nearest)) {
+        struct expr *e = *place, *other;
+        size_t       at;
+
+        if (!is_operator(e, "+") && !is_operator(e, "-") && !is_operator(e, "*"))
+            return 0;
+        at = e->call.arg_count == 2 && ignores_rows(lv, e->call.args[0]);
+        other = e->call.arg_count == 2 ? e->call.args[1 - at] : NULL;
+        if (other != NULL && !ignores_rows(lv, other))
+            return 0;
+        if (is_operator(e, "*") &&
+            (other == NULL || other->kind != EXPR_CONST || other->type != OID_FLOAT8))
+            return 0;
+        if (is_operator(e, "*") ? other->constant.value.f < 0
+                                : is_operator(e, "-") && (other == NULL || at == 1))
+            sign = -sign;
+        place = &e->call.args[at];
+    }
+    *found = place;
+    return sign;
+}
+
+/* NULL: the condition is no upper bound on the distance. */
+static struct expr *distance_bound(struct level *lv, const struct expr *condition)
+{
+    const struct operator_def *op = condition->kind == EXPR_CALL ? condition->call.op : NULL;
+    struct expr               *e, **place = NULL;
+
+    if (op == NULL || op->user != NULL || op->order == 0 || strchr("<l>g", op->order) == NULL)
+        return NULL;
+    e = plan_copy_expr(lv->p->a, condition);
+    size_t at = ignores_rows(lv, e->call.args[0]);
+    bool   is_smaller = (op->order == '<' || op->order == 'l') == (at == 0);
+
+    if (!ignores_rows(lv, e->call.args[1 - at]) ||
+        slope(lv, &e->call.args[at], &place) != (is_smaller ? 1 : -1))
+        return NULL;
+    *place = expr_new(lv->p->a, EXPR_SLOT, OID_FLOAT8, -1, -1);
+    return e;
+}
+
+/* ---- paths ---- */
+
 void cost_nearest(struct level *lv, const struct rel *r, struct plan_node *n)
 {
     double entries = MIN(r->raw_rows, ENTRIES_PER_ROOT * sqrt(r->raw_rows)) *
@@ -93,6 +155,8 @@ void cost_nearest(struct level *lv, const struct rel *r, struct plan_node *n)
 
     n->scan.distance = plan_copy_expr(lv->p->a, lv->nearest);
     n->scan.table_rows = r->raw_rows;
+    for (size_t i = 0; i < r->quals.count && n->scan.distance_bound == NULL; i++)
+        n->scan.distance_bound = distance_bound(lv, r->quals.items[i]);
     n->order = lv->wanted.keys;
     n->order_count = 1;
     n->startup = COST_SEEK + search;

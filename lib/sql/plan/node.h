@@ -86,6 +86,8 @@ struct plan_scan {
      * of the table. bounds[0] has the value to search for. */
     struct expr       *distance;
     double             table_rows;
+    /* A conjunct of the filter that fails beyond some distance, with slot 0 for that; or NULL. */
+    struct expr       *distance_bound;
     bool               reverse;
     bool               merges_shards; /* merges shards or region partitions to keep the order */
     bool               intersects;    /* a row must be found by all children, not by any */

@@ -20,6 +20,7 @@ struct nearest_scan {
     size_t               at, expected; /* positions in its rows */
     struct hmap          returned;     /* row keys */
     bool                 is_started, scans_table;
+    struct eval         *bound; /* plan_scan.distance_bound; or NULL */
     struct txn_cursor   *cursor;
 };
 
@@ -38,6 +39,8 @@ status nearest_scan_new(struct op *op, struct table *t, struct nearest_scan **ou
     *s = (struct nearest_scan){.op = op, .table = t, .search.index = op->node->scan.index};
     hmap_init(&s->returned, arena_heap(a));
     *out = s;
+    if (op->node->scan.distance_bound != NULL)
+        TRY_RETURN(eval_compile(&op->x->eval, op->node->scan.distance_bound, &s->bound));
     return eval_compile(&op->x->eval, call, &s->search.distance);
 }
 
@@ -76,17 +79,35 @@ static size_t next_size(const struct nearest_scan *s)
     return limit == 0 || KNOB_HIT(VECTOR_SEARCH_ROWS, wanted > most) ? 0 : (size_t)MAX(wanted, 1);
 }
 
+/* Whether the filter rejects the last row for its distance, and so all later ones too. */
+static status is_past_bound(const struct nearest_scan *s, bool *out)
+{
+    struct eval_row last = {.values = &(datum){.f = s->search.farthest}, .nulls = &(bool){false}};
+    bool            passes = true;
+
+    if (s->bound != NULL && s->search.count > 0)
+        TRY_RETURN(eval_condition(s->bound, &last, s->op->rows, &passes));
+    *out = !passes;
+    return STATUS_OK;
+}
+
 static status search_again(struct nearest_scan *s)
 {
     struct op_stats *stats = &s->op->stats;
+    bool             is_past;
 
+    TRY_RETURN(is_past_bound(s, &is_past));
+    if (is_past)
+        return STATUS_NO_DATA;
     s->search.wanted = s->search.is_complete ? 0 : next_size(s);
     s->search.count = s->at = s->expected = 0;
     if (s->search.wanted > 0) {
-        TRY_RETURN(vector_search_run(s->table, &s->search, s->op->arena));
+        status st = vector_search_run(s->table, &s->search, s->op->arena);
+
         stats->vector_searches++;
         stats->vector_entries += s->search.entries_read;
-        return STATUS_OK;
+        if (st != STATUS_NO_DATA)
+            return st;
     }
     if (!s->search.is_complete) /* otherwise the remaining rows have no distance, and sort last */
         candidates_take_all(s->op);

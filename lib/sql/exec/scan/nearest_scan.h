@@ -3,7 +3,8 @@
  *
  * While the consumer wants more rows, the index is searched again for four times as many. When the
  * index has no more, or a search would cost more than a scan of the table, that scan returns all
- * other rows. So each row is returned exactly once, whatever the index contains. */
+ * other rows. So each row is returned exactly once, whatever the index contains. Only a bound on the
+ * distance ends the scan earlier. */
 #ifndef LINERA_SQL_EXEC_SCAN_NEAREST_SCAN_H
 #define LINERA_SQL_EXEC_SCAN_NEAREST_SCAN_H
 

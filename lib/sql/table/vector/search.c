@@ -14,6 +14,7 @@ enum {
     LISTS_DEFAULT = 100,
     RANKED_MIN = 10, /* fewer rows are too few to tell when a ranking has settled */
     CANDIDATES_PER_ROW = 12,
+    RETRIED_CANDIDATES_MAX = 1 << 14,
     DECIDING_ENTRIES = 70, /* beyond the wanted rows, at the default effort */
     PROBES_MIN = 3,
     PROBES_MIN_DEFAULT = 8,
@@ -247,16 +248,14 @@ static status scan_tree(struct search *s, struct tree *t)
     return st_ok(st) ? STATUS_OK : tree_damaged(t, "a missing node or leaf");
 }
 
-static status find_candidates(struct search *s)
+static status find_candidates(struct search *s, size_t nearest, size_t candidates)
 {
     const struct vector_search *r = s->request;
     size_t                      position = (size_t)(r->index - s->table->layout->indexes);
-    size_t                      nearest = s->ranked + (size_t)(s->effort * DECIDING_ENTRIES);
-    size_t                      candidates = MAX(s->ranked * CANDIDATES_PER_ROW, 3 * nearest);
     status                      st = STATUS_NO_DATA;
 
     for (int attempt = 0; st == STATUS_NO_DATA && attempt < ATTEMPTS_MAX; attempt++) {
-        s->candidates = shortlist_make(s->arena, candidates * (r->index->space->is_loose ? 4 : 1));
+        s->candidates = shortlist_make(s->arena, candidates);
         s->nearest = shortlist_make(s->arena, nearest);
         s->key_count = s->entries = 0;
         s->has_stopped_early = false;
@@ -306,15 +305,16 @@ static void expect_rows(const struct search *s, const struct ranked *candidates,
 }
 
 /* Rows are read in the order of their estimates, until the last half has not changed the result.
- * That adapts to the precision of the codes, and needs no error bound for each metric. */
-static status rank_rows(struct search *s, struct hmap *read, struct shortlist *best, bool *is_all)
+ * That adapts to the precision of the codes, and needs no error bound for each metric. NO_DATA:
+ * it takes more candidates. */
+static status rank_rows(struct search *s, struct hmap *read, struct shortlist *best)
 {
     size_t               count, at = 0, expected = 0;
     size_t               patience = s->request->index->space->is_loose ? 4 : 2;
     const struct ranked *candidates = shortlist_finish(&s->candidates, &count);
-    size_t               end = s->share_min >= 1 ? count : MIN(count, patience * s->ranked);
+    size_t               end = patience * s->ranked;
 
-    for (; at < end; at++) {
+    for (; at < MIN(end, count); at++) {
         slice  key = s->keys[candidates[at].id];
         double distance = 0;
         status st;
@@ -326,12 +326,41 @@ static status rank_rows(struct search *s, struct hmap *read, struct shortlist *b
         st = hmap_put(read, key, s) == NULL ? true_distance(s, key, &distance) : STATUS_NO_DATA;
         if (st == STATUS_NO_DATA ||
             (st_ok(st) && shortlist_offer(best, distance, candidates[at].id)))
-            end = MAX(end, MIN(count, patience * (at + 1)));
+            end = MAX(end, patience * (at + 1));
         TRY_RETURN(st == STATUS_NO_DATA ? STATUS_OK : st);
         TRY_RETURN(sql_maybe_yield(s->table->c));
     }
-    *is_all = !s->has_stopped_early && at == s->entries && !shortlist_is_full(best);
-    return STATUS_OK;
+    s->request->is_complete = !s->has_stopped_early && at == s->entries && !shortlist_is_full(best);
+    return end > count && count < s->entries ? STATUS_NO_DATA : STATUS_OK;
+}
+
+/* The result is in `a`. NO_DATA as for rank_rows(). */
+static status search_with(struct search *s, size_t nearest, size_t candidates, struct arena *a)
+{
+    struct vector_search  *r = s->request;
+    struct shortlist       best = shortlist_make(s->arena, s->ranked);
+    struct txn_unvalidated reads;
+    struct hmap            read;
+    const struct ranked   *rows;
+    status                 st;
+
+    s->is_remote = table_is_remote(s->table);
+    txn_begin_unvalidated(s->table->txn, &reads);
+    st = find_candidates(s, nearest, candidates);
+    txn_end_unvalidated(s->table->txn, &reads);
+    TRY_RETURN(st);
+    s->is_remote = table_is_remote(s->table);
+    hmap_init(&read, arena_heap(a));
+    st = rank_rows(s, &read, &best);
+    hmap_deinit(&read);
+    TRY_RETURN(st);
+    rows = shortlist_finish(&best, &r->count);
+    r->row_keys = ARENA_ARRAY(a, slice, r->count);
+    for (size_t i = 0; i < r->count; i++) {
+        r->row_keys[i] = arena_copy(a, s->keys[rows[i].id]);
+        r->farthest = rows[i].distance;
+    }
+    return arena_check(a);
 }
 
 status vector_search_run(struct table *t, struct vector_search *r, struct arena *a)
@@ -345,30 +374,22 @@ status vector_search_run(struct table *t, struct vector_search *r, struct arena 
                                      .leaf_arena = leaf_arena,
                                      .point = point,
                                      .ranked = MAX(r->wanted, (size_t)RANKED_MIN)};
-    struct shortlist            best = shortlist_make(own, s.ranked);
-    struct txn_unvalidated      reads;
-    struct hmap                 read;
-    const struct ranked        *rows;
-    status                      st;
+    status                      st = STATUS_NO_DATA;
 
     r->count = r->entries_read = 0;
     r->is_complete = !vector_to_point(r->index->space, r->value, point);
     if (r->is_complete)
         return STATUS_OK;
     TRY_RETURN(choose_effort(&s));
-    s.is_remote = table_is_remote(t);
-    txn_begin_unvalidated(t->txn, &reads);
-    st = find_candidates(&s);
-    txn_end_unvalidated(t->txn, &reads);
-    TRY_RETURN(st);
-    s.is_remote = table_is_remote(t);
-    hmap_init(&read, arena_heap(a));
-    st = rank_rows(&s, &read, &best, &r->is_complete);
-    hmap_deinit(&read);
-    TRY_RETURN(st);
-    rows = shortlist_finish(&best, &r->count);
-    r->row_keys = ARENA_ARRAY(a, slice, r->count);
-    for (size_t i = 0; i < r->count; i++)
-        r->row_keys[i] = arena_copy(a, s.keys[rows[i].id]);
-    return arena_check(a);
+    size_t nearest = s.ranked + (size_t)(s.effort * DECIDING_ENTRIES);
+    size_t first =
+        MAX(s.ranked * CANDIDATES_PER_ROW, 3 * nearest) * (r->index->space->is_loose ? 4 : 1);
+
+    /* Codes are imprecise in a leaf whose centroid is far from its rows, as after a bulk load. */
+    for (size_t candidates = first; st == STATUS_NO_DATA && s.share_min < 1 &&
+                                    candidates <= MAX(first, (size_t)RETRIED_CANDIDATES_MAX);
+         candidates *= 8)
+        st = search_with(&s, nearest, candidates, a);
+    r->is_complete &= st_ok(st);
+    return st;
 }

@@ -18,13 +18,16 @@ struct vector_search {
     /* Results. */
     slice                     *row_keys; /* nearest first */
     size_t                     count;    /* may be less than `wanted`, even if there are more */
+    double                     farthest; /* the distance of the last one */
     /* The index has no other rows, or cannot be searched for the value. The table may have others:
      * nulls, and vectors without a cosine. */
     bool                       is_complete;
     uint64_t                   entries_read;
 };
 
-/* The keys are in `a`. The settings hnsw.ef_search and ivfflat.probes determine the effort. */
+/* The keys are in `a`. The settings hnsw.ef_search and ivfflat.probes determine the effort.
+ * NO_DATA: scan the table instead, because the settings ask for exact search, or the codes are too
+ * imprecise. */
 status MAY_YIELD vector_search_run(struct table *t, struct vector_search *s, struct arena *a)
     MUST_CHECK;
 
