@@ -184,6 +184,25 @@ static bool has_value(const struct level *lv, const struct expr *param, const st
     return t != NULL && table_same_image(t, v->values[at], constant->constant.value);
 }
 
+static bool is_integer(const struct expr *e)
+{
+    return e->type == OID_INT2 || e->type == OID_INT4 || e->type == OID_INT8;
+}
+
+/* Drivers choose the width of an integer parameter by its value, and the width selects the operator. */
+static void match_integer_operator(struct expr *e, const struct expr *pattern)
+{
+    if (e->kind != EXPR_CALL || e->call.op == NULL || pattern->call.op == NULL ||
+        e->call.op->order == 0 || e->call.op->order != pattern->call.op->order ||
+        e->call.op->user != NULL || pattern->call.op->user != NULL)
+        return;
+    for (size_t i = 0; i < 2; i++)
+        if (!is_integer(e->call.args[i]) || !is_integer(pattern->call.args[i]))
+            return;
+    e->call.op = pattern->call.op;
+    e->call.fn = pattern->call.fn;
+}
+
 /* If `e` and `pattern` differ only in that some constants are parameters, put the constants into
  * `e`, and what they replace into `params`. False: something else differs. */
 static bool put_constants(struct expr **e, struct expr **pattern, struct value_leaves *own,
@@ -194,7 +213,8 @@ static bool put_constants(struct expr **e, struct expr **pattern, struct value_l
     for (size_t i = 0; i < own->count; i++) {
         struct expr *x = *own->places[i], *y = *theirs->places[i];
 
-        params[i] = x->kind == EXPR_PARAM && y->kind == EXPR_CONST && x->type == y->type &&
+        params[i] = x->kind == EXPR_PARAM && y->kind == EXPR_CONST &&
+                            (x->type == y->type || (is_integer(x) && is_integer(y))) &&
                             type_by_oid(y->type) != NULL && type_by_oid(y->type)->compare != NULL
                         ? x
                         : NULL;
@@ -215,6 +235,7 @@ bool expr_equal_for_values(struct level *lv, struct expr *e, struct expr *patter
     if (e->kind != pattern->kind || !expr_has_kind(e, EXPR_PARAM))
         return false;
     copy = plan_copy_expr(lv->p->a, e);
+    match_integer_operator(copy, pattern);
     if (!put_constants(&copy, &pattern, &own, &theirs, params))
         return false;
     for (size_t i = 0; i < own.count; i++) {
