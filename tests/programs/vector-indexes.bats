@@ -172,6 +172,35 @@ END
     [ "$(forced "select count(*) from (values (0), (3), (null)) l(n), near($Q, n)")" = 503 ]
 }
 
+@test "the vector may come from a row in FROM, and the limit from an outer query" {
+    indexed_table
+    agrees "with q as (select $Q::vector e) select k from t, q order by v <-> q.e limit 5"
+    agrees "select k, d from t, lateral (select v <-> $Q d) x order by d limit 5"
+    agrees "select k from (select k from t order by v <-> $Q) s limit 5 offset 2"
+    [[ $(forced "explain select k from t left join (select $Q::vector e) q on k < 9 order by v <-> q.e limit 5") != *"$SCAN"* ]]
+    [ "$(forced "select count(*) from (select k from (select k from t order by v <-> $Q) s where k % 100 = 0 limit 5) u")" = 5 ]
+}
+
+@test "the planner keeps the index under policies, guessed filters, pruning and parameters of any width" {
+    LINERA_KNOB_SEED=0 start_node
+    fill
+    q "create table w (k int primary key, kind bigint, note text, v vector(100));
+       insert into w select k, k % 2, 'a', point(k, 100) from generate_series(1, 12000) k;
+       create table p (like w) partition by list (kind); create table p0 partition of p for values in (0);
+       create table p1 partition of p for values in (1); insert into p table w;
+       create index on w using hnsw (v vector_l2_ops); create index on p using hnsw (v vector_l2_ops);
+       create index partial on w using hnsw (v vector_cosine_ops) where kind = 1;
+       create role reader; grant select on w to reader; alter table w enable row level security; create policy o on w using (k > 9)"
+    q analyze
+    local near='order by v <-> point(1, 100) limit 10' query
+    for query in "set role reader; explain select k from w $near" "explain select k from w where lower(note) = 'a' $near" \
+        "explain select k from p where kind = 0 $near" "explain select k from p where kind = 1 $near" \
+        'prepare s (int2) as select k from w where kind = $1 order by v <=> point(1, 100) limit 10; explain execute s (1)'; do
+        [[ $(q "$query") == *"$SCAN"* ]] || { echo "$query"; return 1; }
+    done
+    [[ $(q 'prepare s (int2) as select k from w where kind = $1 order by v <=> point(1, 100) limit 10; explain execute s (0)') != *"$SCAN"* ]]
+}
+
 @test "further sort keys order the rows that have the same distance" {
     indexed_table
     agrees "select k, x from t, generate_series(1, 5) x order by v <-> $Q, x desc limit 7"

@@ -5,6 +5,7 @@
 
 #include "sql/plan/cost/relation_rows.h"
 #include "sql/plan/nearest.h"
+#include "sql/plan/ordering.h"
 #include "sql/plan/prune.h"
 #include "sql/knobs.h"
 #include "sql/table/partition_key.h"
@@ -254,6 +255,13 @@ static void add_ordered_path(struct level *lv, const struct rel *r, const struct
     if (!e->is_sequence) {
         n->startup *= MAX(1, e->members);
         n->total += n->rows * COST_OPERATOR;
+    }
+    /* The sample may be unlike the members that are read, and each of these chooses between its
+     * index and an exact search. So this path is never worse than the unordered one. */
+    if (n->inherit.is_approximate &&
+        cost_of_first(n, lv->wanted_rows) > path_cheapest(out)->total) {
+        n->total = path_cheapest(out)->total;
+        n->startup = path_cheapest(out)->startup;
     }
     path_add(lv, out, n);
 }

@@ -8,7 +8,8 @@
 #include "sql/plan/ordering.h"
 #include "sql/table/vector/space.h"
 
-#define COST_CODE 0.4 /* estimating the distance of an entry */
+#define COST_CODE       0.4 /* estimating the distance of an entry */
+#define NARROW_DISCOUNT 0.05
 
 enum {
     ENTRIES_PER_ROOT = 25, /* that a search scans, per square root of all entries */
@@ -16,6 +17,17 @@ enum {
     LOOKUPS_PER_ROW = 4,
     ROWS_PER_SEARCH = 50, /* further rows that cost as many entries as the first search */
 };
+
+/* Estimates that no statistics support are raised to this. If the filter passes fewer rows, the scan
+ * of the table follows a few searches. If it passes more, an exact search would cost far more. */
+#define GUESSED_SELECTIVITY_MIN 0.2
+
+bool expr_is_distance(const struct expr *e)
+{
+    return e->kind == EXPR_CALL && e->call.op != NULL && e->call.arg_count == 2 &&
+           e->type == OID_FLOAT8 && e->call.op->user == NULL &&
+           e->call.op->oid / 1000 == OID_VECTOR / 1000;
+}
 
 /* A rank in the order of the distance does not depend on later rows. */
 static bool is_rank_by(struct expr **place, void *distance)
@@ -45,12 +57,10 @@ void find_nearest(struct level *lv)
     if (q->limit == NULL || q->sort_count == 0)
         return;
     key = q->targets[q->sort[0].target].expr;
-    if (key->kind != EXPR_CALL || key->call.op == NULL || key->call.arg_count != 2 ||
-        key->call.op->user != NULL || key->call.op->oid / 1000 != OID_VECTOR / 1000 ||
-        q->sort[0].descending || q->sort[0].nulls_first || lv->wanted_rows == 0 ||
-        q->has_aggregates || q->has_group || q->having != NULL || q->distinct ||
-        q->distinct_on_count > 0 || q->has_set_calls || q->lock_count > 0 || q->limit_with_ties ||
-        !is_plain_count(q->limit) || !is_plain_count(q->offset))
+    if (!expr_is_distance(key) || q->sort[0].descending || q->sort[0].nulls_first ||
+        lv->wanted_rows == 0 || q->has_aggregates || q->has_group || q->having != NULL ||
+        q->distinct || q->distinct_on_count > 0 || q->has_set_calls || q->lock_count > 0 ||
+        q->limit_with_ties || !is_plain_count(q->limit) || !is_plain_count(q->offset))
         return;
     for (size_t i = 0; q->has_windows && i < q->target_count; i++)
         if (!is_rank_by(&q->targets[i].expr, key))
@@ -147,22 +157,50 @@ static struct expr *distance_bound(struct level *lv, const struct expr *conditio
 
 /* ---- paths ---- */
 
+/* Whether each column that it reads is compared as it is, so that its statistics apply. */
+static bool has_plain_columns(struct expr **place, void *level)
+{
+    struct expr *e = expr_strip(*place);
+    bool is_operation = e->kind == EXPR_CALL && (e->call.op == NULL || e->call.op->order == 0);
+
+    if (e->kind == EXPR_COLUMN || expr_rels(level, e) == 0)
+        return true;
+    return e->type == OID_BOOL && !is_operation && plan_walk_children(e, has_plain_columns, level);
+}
+
+/* The factor by which the filter may well pass more rows than estimated. */
+static double doubt(struct level *lv, const struct rel *r)
+{
+    double factor = 1;
+
+    for (size_t i = 0; i < r->quals.count; i++)
+        if (r->stats == NULL || !has_plain_columns(&r->quals.items[i], lv))
+            factor *=
+                MAX(1, GUESSED_SELECTIVITY_MIN / MAX(selectivity(lv, r->quals.items[i]), 1e-6));
+    return factor;
+}
+
 void cost_nearest(struct level *lv, const struct rel *r, struct plan_node *n)
 {
-    double entries = MIN(r->raw_rows, ENTRIES_PER_ROOT * sqrt(r->raw_rows)) *
+    struct plan_scan whole = {.table = r->table, .layout = r->layout, .index = r->layout->indexes};
+    double           rows = r->raw_rows;
+    double           entries = MIN(rows, ENTRIES_PER_ROOT * sqrt(rows)) *
                      MIN(1, (double)n->scan.index->space->size / SHORT_POINT);
-    double search = entries * COST_CODE + in_bulk(lv, entries) * BULK_ENTRY;
+    /* A scan of narrow rows has no bulk costs, although it computes a distance for each. */
+    double bulk = entries_surcharge(lv, &whole, rows) > 0 ? 1 : NARROW_DISCOUNT;
+    double search = entries * COST_CODE + bulk * in_bulk(lv, entries) * BULK_ENTRY;
+    double all = rows * search / ROWS_PER_SEARCH +
+                 LOOKUPS_PER_ROW * (rows * COST_LOOKUP + bulk * in_bulk(lv, rows) * BULK_LOOKUP);
 
     n->scan.distance = plan_copy_expr(lv->p->a, lv->nearest);
-    n->scan.table_rows = r->raw_rows;
+    n->scan.table_rows = rows;
     for (size_t i = 0; i < r->quals.count && n->scan.distance_bound == NULL; i++)
         n->scan.distance_bound = distance_bound(lv, r->quals.items[i]);
+    n->rows = MIN(rows, n->rows * doubt(lv, r));
     n->order = lv->wanted.keys;
     n->order_count = 1;
     n->startup = COST_SEEK + search;
-    n->total +=
-        n->startup + r->raw_rows * search / ROWS_PER_SEARCH +
-        LOOKUPS_PER_ROW * (r->raw_rows * COST_LOOKUP + in_bulk(lv, r->raw_rows) * BULK_LOOKUP);
+    n->total += n->startup + all;
 }
 
 bool order_is_approximate(const struct plan_node *n)

@@ -10,6 +10,11 @@
 
 #include "sql/plan/index_match.h"
 
+/* Whether it calls an operator of the extension, for which an index may exist. */
+bool   expr_is_distance(const struct expr *e);
+/* rewrite/nearest_shapes.c */
+status expose_nearest(struct level *lv) MUST_CHECK;
+
 /* After choose_wanted(): set lv->nearest. */
 void find_nearest(struct level *lv);
 /* Once the conditions are placed: whether scans may approximate that order. */

@@ -6,6 +6,7 @@
 #include "base/planted.h"
 #include "sql/plan/rewrite/check.h"
 #include "sql/plan/rewrite/cte_filters.h"
+#include "sql/plan/nearest.h"
 #include "sql/plan/planner_internal.h"
 
 enum { PULL_UP_DEPTH_MAX = 1000 };
@@ -464,6 +465,7 @@ status rewrite_query(struct level *lv)
         /* A joined subquery may bring simple ones of its own. */
         {"dropping unread columns", drop_unread_columns},
         {"pulling up subqueries", pull_up_subqueries},
+        {"exposing a nearest-neighbor search", expose_nearest},
         {"dropping unread joins", drop_unread_joins},
         {"filtering WITH queries", filter_ctes},
     };
