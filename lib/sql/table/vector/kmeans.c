@@ -1,13 +1,18 @@
 /* Lloyd's algorithm, seeded by k-means++. Many clusters are first found by dividing the points
  * recursively, and then refined together: each point is compared only with the centroids that are
- * near its own. */
+ * near its own.
+ *
+ * Outliers are clustered separately. Otherwise they would take all seeds, and pull the centroids
+ * away from the other points. */
 #include "sql/table/vector/kmeans.h"
 
+#include "base/sort.h"
 #include "env/env.h"
 #include "sql/extension/vector/kernels.h"
 #include "sql/table/vector/ranking.h"
 
 enum { DIRECT_MAX = 32, BRANCHES = 16, NEIGHBORS = 48, ROUNDS = 6, REFINEMENTS = 3 };
+enum { PIVOTS = 15, OUTLIER_FACTOR = 64 /* of squared distances */, GROUPS_MAX = 4 };
 
 struct problem {
     struct sql_context        *c;
@@ -35,13 +40,14 @@ static void add_block(float *restrict sum, const float *restrict x, float weight
         sum[i] += weight * x[i];
 }
 
-void points_centroid(const struct vector_space *s, const float *const *points,
-                     const size_t *members, size_t count, float *out)
+/* With the length 1 in a spherical space. */
+static void points_centroid(const struct vector_space *s, const float *const *points,
+                            const size_t *members, size_t count, float *out)
 {
     memset(out, 0, s->size * sizeof *out);
     for (size_t i = 0; i < count; i++)
         for (size_t at = 0; at < s->size; at += POINT_BLOCK)
-            add_block(out + at, points[members != NULL ? members[i] : i] + at, 1 / (float)count);
+            add_block(out + at, points[members[i]] + at, 1 / (float)count);
     if (s->is_spherical)
         (void)point_normalize(out, s->size);
 }
@@ -172,19 +178,97 @@ static status divide(const struct problem *p, size_t *members, size_t count, siz
     return STATUS_OK;
 }
 
+/* Add about `wanted` clusters of the members to `out`, whose other clusters stay apart. */
+static status cluster_group(const struct problem *p, size_t *members, size_t count, size_t wanted,
+                            struct division *out)
+{
+    struct division d = {.arena = out->arena, .members = members, .member_count = count};
+
+    TRY_RETURN(divide(p, members, count, wanted, &d));
+    for (size_t round = 0; wanted > DIRECT_MAX && round < REFINEMENTS; round++)
+        TRY_RETURN(lloyd_round(p, &d));
+    for (size_t i = 0; i < d.count; i++) {
+        ARENA_GROW(out->arena, out->clusters, out->count, out->capacity);
+        out->clusters[out->count++] = d.clusters[i];
+    }
+    return STATUS_OK;
+}
+
+/* ---- outliers ---- */
+
+static int compare_floats(const void *a, const void *b, UNUSED void *ctx)
+{
+    float x = *(const float *)a, y = *(const float *)b;
+
+    return (x > y) - (x < y);
+}
+
+static float median(float *values, size_t count)
+{
+    sort_stable(NULL, values, count, sizeof *values, compare_floats, NULL);
+    return values[count / 2];
+}
+
+/* Move the members that are far from most others to the end, and return the number of the rest,
+ * which is not 0. The reference is the most central of a few points. */
+static size_t separate_outliers(const struct problem *p, size_t *members, size_t count)
+{
+    size_t       pivots = MIN(count, (size_t)PIVOTS), kept = 0;
+    const float *center = p->points[members[0]];
+    float        radius = INFINITY, distances[PIVOTS];
+
+    for (size_t i = 0; i < pivots; i++) {
+        const float *pivot = p->points[members[i * count / pivots]];
+
+        for (size_t k = 0; k < pivots; k++)
+            distances[k] = distance(p, pivot, p->points[members[k * count / pivots]]);
+        float own = median(distances, pivots);
+
+        center = own < radius ? pivot : center;
+        radius = MIN(radius, own);
+    }
+    for (size_t i = 0; i < count; i++) {
+        size_t member = members[i];
+
+        if (distance(p, center, p->points[member]) > OUTLIER_FACTOR * radius)
+            continue;
+        members[i] = members[kept];
+        members[kept++] = member;
+    }
+    return kept;
+}
+
+static size_t *all_members(struct arena *a, size_t count)
+{
+    size_t *members = ARENA_ARRAY(a, size_t, count);
+
+    for (size_t i = 0; i < count; i++)
+        members[i] = i;
+    return members;
+}
+
+void points_center(const struct vector_space *s, struct arena *a, const float *const *points,
+                   size_t count, float *out)
+{
+    size_t *members = all_members(a, count);
+
+    count = separate_outliers(&(struct problem){NULL, s, points}, members, count);
+    points_centroid(s, points, members, count, out);
+}
+
 status kmeans(struct sql_context *c, struct arena *a, const struct vector_space *s,
               const float *const *points, size_t count, size_t wanted, struct cluster **out,
               size_t *out_count)
 {
     struct problem  p = {c, s, points};
-    struct division all = {
-        .arena = a, .members = ARENA_ARRAY(a, size_t, count), .member_count = count};
+    struct division all = {.arena = a};
+    size_t         *members = all_members(a, count);
 
-    for (size_t i = 0; i < count; i++)
-        all.members[i] = i;
-    TRY_RETURN(divide(&p, all.members, count, wanted, &all));
-    for (size_t round = 0; wanted > DIRECT_MAX && round < REFINEMENTS; round++)
-        TRY_RETURN(lloyd_round(&p, &all));
+    for (size_t at = 0, group = 1, size; at < count; at += size, group++) {
+        size = group < GROUPS_MAX ? separate_outliers(&p, members + at, count - at) : count - at;
+        TRY_RETURN(cluster_group(&p, members + at, size,
+                                 MAX((wanted * size + count / 2) / count, (size_t)1), &all));
+    }
     *out = all.clusters;
     *out_count = all.count;
     return STATUS_OK;

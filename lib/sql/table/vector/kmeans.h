@@ -17,8 +17,9 @@ status MAY_YIELD kmeans(struct sql_context *c, struct arena *a, const struct vec
                         const float *const *points, size_t count, size_t wanted,
                         struct cluster **out, size_t *out_count) MUST_CHECK;
 
-/* The mean of the points, with the length 1 in a spherical space. */
-void points_centroid(const struct vector_space *s, const float *const *points,
-                     const size_t *members, size_t count, float *out);
+/* The centroid of the points, without their outliers. It depends on nothing random. `a` is scratch
+ * space. */
+void points_center(const struct vector_space *s, struct arena *a, const float *const *points,
+                   size_t count, float *out);
 
 #endif

@@ -213,7 +213,7 @@ static void node_encode(const struct tree *t, unsigned level, const float *origi
     struct code_format f = child_format(t);
 
     *centroid = ARENA_ARRAY(a, float, f.size);
-    points_centroid(t->space, k->centroids, NULL, k->count, *centroid);
+    points_center(t->space, k->arena, k->centroids, k->count, *centroid);
     origin = origin != NULL ? origin : *centroid;
     buf_put_u32le(out, level);
     buf_append(out, origin, f.size * sizeof *origin);
