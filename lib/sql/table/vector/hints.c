@@ -125,20 +125,21 @@ static uint64_t end_delays(struct leaf_hints *q)
     return next;
 }
 
-status leaf_hints_take(struct leaf_hints *q, struct leaf_hint **out)
+struct leaf_hint *leaf_hints_take(struct leaf_hints *q, uint64_t deadline_us)
 {
-    while (list_empty(&q->due)) {
-        uint64_t next = end_delays(q);
+    uint64_t next = list_empty(&q->due) ? end_delays(q) : 0;
 
-        if (list_empty(&q->due))
-            st_clear(env_wait(q->env, &q->has_due, next));
-        if (env_cancelled(q->env))
-            return status_new(ST_CANCELLED, "the maintenance of vector indexes was stopped");
-    }
-    *out = CONTAINER_OF(list_pop_front(&q->due), struct leaf_hint, link);
-    (*out)->is_queued = false;
-    (*out)->users++;
-    return STATUS_OK;
+    if (next != 0 && (deadline_us == 0 || next < deadline_us))
+        deadline_us = next;
+    if (list_empty(&q->due))
+        st_clear(env_wait(q->env, &q->has_due, deadline_us));
+    if (list_empty(&q->due) || env_cancelled(q->env))
+        return NULL;
+    struct leaf_hint *h = CONTAINER_OF(list_pop_front(&q->due), struct leaf_hint, link);
+
+    h->is_queued = false;
+    h->users++;
+    return h;
 }
 
 void leaf_hints_finish(struct leaf_hint *h, enum hint_outcome outcome)

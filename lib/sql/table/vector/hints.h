@@ -42,8 +42,9 @@ status leaf_hints_add(struct leaf_hints *q, const struct table_desc *t, slice ke
 /* What a leaf needs after a step of maintenance. */
 enum hint_outcome { HINT_DONE, HINT_AGAIN, HINT_LATER };
 
-/* Wait for a hint. It stays valid until leaf_hints_finish(). May fail with CANCELLED. */
-status MAY_YIELD leaf_hints_take(struct leaf_hints *q, struct leaf_hint **out) MUST_CHECK;
-void             leaf_hints_finish(struct leaf_hint *h, enum hint_outcome outcome);
+/* Wait for a hint, until `deadline_us` unless that is 0. It stays valid until leaf_hints_finish().
+ * NULL: there is none yet, or the fiber was cancelled. */
+struct leaf_hint *MAY_YIELD leaf_hints_take(struct leaf_hints *q, uint64_t deadline_us);
+void                        leaf_hints_finish(struct leaf_hint *h, enum hint_outcome outcome);
 
 #endif
