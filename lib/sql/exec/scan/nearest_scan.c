@@ -109,8 +109,7 @@ static status search_again(struct nearest_scan *s)
         if (st != STATUS_NO_DATA)
             return st;
     }
-    if (!s->search.is_complete) /* otherwise the remaining rows have no distance, and sort last */
-        candidates_take_all(s->op);
+    candidates_take_all(s->op);
     s->scans_table = true;
     stats->vector_table_scans++;
     return table_scan_open(
