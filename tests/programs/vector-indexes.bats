@@ -144,6 +144,49 @@ END
                  select k from t order by v <-> '[48020.1,2030.2]' limit 3; rollback" | paste -sd ' ')" = '1520 1570 1521' ]
 }
 
+@test "outliers do not lower the recall" {
+    LINERA_KNOB_SEED=0 start_node
+    fill
+    q 'insert into t select k, point(k) from generate_series(501, 6000) k;
+       update t set v = v * array_fill(1e6, array[8])::vector where k % 97 = 0'
+    q 'create index on t using hnsw (v vector_l2_ops)'
+    local found='from generate_series(7001, 7020) i, lateral (select k from t order by v <-> point(i) limit 10) n'
+    q "set enable_indexscan = off; create table exact as select i, k $found"
+    (($(forced "set hnsw.ef_search = 40; select count(*) $found where (i, k) in (table exact)") >= 180))
+}
+
+@test "PURGE does not deadlock with a writer of other rows" {
+    indexed_table
+    q 'delete from t where k <= 400'
+    coproc WRITER { psql -X -q -At -v ON_ERROR_STOP=1 2>&1; }
+    echo 'begin isolation level read committed; delete from t where k > 480; select 1;' >&"${WRITER[1]}"
+    local line purger
+    read -r line <&"${WRITER[0]}"
+    psql -X -q -c 'delete from t where k = 401 purge' 2>"$BATS_TEST_TMPDIR/notice" &
+    purger=$!
+    until_true 60 grep -q 'erases the history' "$BATS_TEST_TMPDIR/notice"
+    echo 'delete from t where k > 401; commit; select 2;' >&"${WRITER[1]}"
+    read -r line <&"${WRITER[0]}"
+    [ "$line" = 2 ]
+    wait "$purger"
+    [ "$(q 'select count(*) from t')" = 0 ]
+}
+
+is_split() { (($(forced "set hnsw.ef_search = 1; explain analyze $NEAREST" | sed -n 's/.*Entries Read: \([0-9]*\).*/\1/p') < 2000)); }
+
+@test "a slow index expression delays neither other tables nor a schema change" {
+    LINERA_KNOB_SEED=0 start_node mem: --workers 1
+    fill
+    q "create function f(v vector) returns vector immutable language plpgsql as
+           'begin perform pg_sleep(case when current_setting(''app.client'', true) is null then 3600 else 0 end); return v; end';
+       create table slow (like t); create index on slow using hnsw ((f(v)::vector(8)) vector_l2_ops);
+       create index on t using hnsw (v vector_l2_ops)"
+    q "set app.client = 1; insert into slow table t"
+    q 'insert into t select k, point(k) from generate_series(501, 4000) k'
+    until_true 60 is_split
+    timeout 60 psql -X -q -c 'drop table slow'
+}
+
 @test "rows without a distance come last" {
     indexed_table
     q "delete from t where k > 3; insert into t values (4, null), (5, '[0,0,0,0,0,0,0,0]'); create index on t using ivfflat (v vector_cosine_ops)"
@@ -154,6 +197,8 @@ END
     agrees 'select v <-> (select v from t where k = 4), 1 from t order by 1 limit 9'
     run ! forced "select k from t order by v <-> '[1,2]' limit 1"
     [[ $output == *'different vector dimensions'* ]]
+    q 'create index on t using hnsw (v vector_cosine_ops)'
+    agrees "select k from t order by v <=> '[0,0,0,0,0,0,0,0]', k desc limit 3"
 }
 
 @test "the vector and the limit may come from parameters, subqueries and outer rows" {
@@ -403,5 +448,8 @@ END
     agrees "select k from r where linera_region = 'us' order by v <-> $Q limit 20"
     q "update r set linera_region = 'ap' where k % 2 = 0"
     PGPORT=$(port_of 2) agrees "select k from r order by v <-> $Q limit 20"
+    q 'reindex table r'
+    q "update r set linera_region = 'eu' where linera_region = 'us'"
+    q 'alter database d drop region us' # with its tree
     is_intact
 }

@@ -7,6 +7,7 @@
 #include "sql/catalog/placement/row_regions.h"
 #include "sql/ddl/alter/alter.h"
 #include "sql/ddl/view.h"
+#include "sql/table/vector/maintenance.h"
 
 #define COLUMN_NAME    "linera_region"
 #define COLUMN_DEFAULT "pg_catalog.default_to_database_primary_region(pg_catalog.gateway_region())"
@@ -131,11 +132,26 @@ static status refuse_rows_in(const struct ddl *d, const struct table_desc *t, co
                        t->columns[t->region_column - 1].name);
 }
 
+/* A vector index keeps the centroids of rows that are gone. */
+static status drop_vector_trees(const struct ddl *d, const struct table_desc *t, const char *region)
+{
+    SCOPED(buf) struct buf label = {0};
+    struct table          *table;
+    status                 st;
+
+    region_label_append(&label, slice_cstr(region));
+    TRY_RETURN(ddl_open_table(d, t, &table));
+    st = vector_drop_region(table, buf_slice(&label));
+    table_close(table);
+    return st;
+}
+
 /* Every writer must know all regions, so the lock is exclusive. The put adds the new region. */
 static status follow(const struct ddl *d, uint32_t oid, const char *dropped)
 {
     const struct table_desc *before;
     struct table_desc       *t;
+    bool                     has_vector_index = false;
 
     TRY_RETURN(catalog_table_by_oid_for_change(d->v, oid, &before));
     if (before == NULL || before->region_column == 0)
@@ -143,6 +159,10 @@ static status follow(const struct ddl *d, uint32_t oid, const char *dropped)
     TRY_RETURN(ddl_refuse_in_use(d, before, "change the regions of"));
     if (dropped != NULL)
         TRY_RETURN(refuse_rows_in(d, before, dropped));
+    for (size_t i = 1; dropped != NULL && i < before->index_count; i++)
+        has_vector_index |= index_is_vector(&before->indexes[i]);
+    if (has_vector_index)
+        TRY_RETURN(drop_vector_trees(d, before, dropped));
     t = table_desc_copy(d->a, before, 0);
     t->regions = regions_merge(d->a, t->regions, NULL, dropped);
     return catalog_put_table(d->v, t);

@@ -1,5 +1,7 @@
 #include "sql/table/vector/maintenance.h"
 
+#include "env/env.h"
+#include "range/keys.h"
 #include "sql/knobs.h"
 #include "sql/table/vector/entries.h"
 #include "sql/table/vector/nodes.h"
@@ -246,25 +248,30 @@ static status check_witness(void *arg, enum vector_key_kind kind, uint64_t id, b
     return STATUS_OK;
 }
 
-/* After a pass that waits for all locks, only entries that were committed meanwhile are left. */
-static status drain_all(struct tree *t, struct arena *a)
+/* NO_DATA: writers keep some entries or leaves locked. After a pass that waits for all locks, only
+ * entries that were committed meanwhile are left. */
+static status drain_all(struct tree *t, struct arena *a, enum lock_wait wait)
 {
-    enum { PASSES = 3 };
+    enum { PASSES = 10, PAUSE_US = 10000 };
 
-    for (int pass = 0; pass < PASSES; pass++)
-        TRY_RETURN(drain(&(struct step){t, a, LOCK_WAIT, SIZE_MAX - 1}));
-    return t->header.draining_count == 0 ? STATUS_OK
-                                         : tree_damaged(t, "an entry without a locator");
+    for (int pass = 0; pass < PASSES && t->header.draining_count > 0; pass++) {
+        if (pass > 0)
+            TRY_RETURN(env_sleep_us(t->table->c->env, PAUSE_US));
+        TRY_RETURN(drain(&(struct step){t, a, wait, SIZE_MAX - 1}));
+    }
+    if (t->header.draining_count == 0)
+        return STATUS_OK;
+    return wait == LOCK_SKIP ? STATUS_NO_DATA : tree_damaged(t, "an entry without a locator");
 }
 
-static status forget_in_tree(struct tree *t, struct arena *a)
+static status forget_in_tree(struct tree *t, struct arena *a, enum lock_wait wait)
 {
     struct unwitnessed w = {.tree = t, .arena = a};
 
     TRY_RETURN(header_lock(t, a, LOCK_WAIT));
     if (t->header.root == 0)
         return STATUS_OK;
-    TRY_RETURN(drain_all(t, a));
+    TRY_RETURN(drain_all(t, a, wait));
     TRY_RETURN(tree_walk(t, check_witness, &w));
     for (size_t i = 0; i < w.count; i++) {
         SCOPED(arena) struct arena *own = arena_new(arena_heap(a), arena_account(a));
@@ -275,13 +282,13 @@ static status forget_in_tree(struct tree *t, struct arena *a)
         t->header.draining = NULL; /* the list is empty, and will be in `own` */
         t->header.draining_capacity = 0;
         TRY_RETURN(retire_leaf(t, own, &leaf, true, &successors, &count));
-        TRY_RETURN(drain_all(t, own));
+        TRY_RETURN(drain_all(t, own, wait));
     }
     TRY_RETURN(tree_recompute(t, a));
     return header_write(t, a);
 }
 
-status vector_forget_deleted(struct table *t)
+static status forget_in_table(struct table *t, enum lock_wait wait)
 {
     const struct table_layout *l = t->layout;
 
@@ -290,8 +297,62 @@ status vector_forget_deleted(struct table *t)
             SCOPED(arena) struct arena *a = arena_new(arena_heap(t->arena), t->c->account);
             struct tree tree = tree_make(t, i, l->region_partitions.labels[k], true, a);
 
-            TRY_RETURN(forget_in_tree(&tree, a));
+            TRY_RETURN(forget_in_tree(&tree, a, wait));
         }
+    }
+    return STATUS_OK;
+}
+
+/* Waiting for one entry while holding others would deadlock with writers of unrelated rows. So an
+ * attempt that meets a lock releases its own, and starts over. Only in the end it waits, because
+ * the lock's holder may itself be waiting for this transaction. */
+status vector_forget_deleted(struct table *t)
+{
+    enum { ATTEMPTS = 20, PAUSE_US = 200000 };
+    txn_savepoint_id start;
+    status           st = STATUS_NO_DATA;
+
+    TRY_RETURN(txn_unseen_savepoint(t->txn, &start));
+    for (int attempt = 1; st == STATUS_NO_DATA; attempt++) {
+        if (attempt > 1) {
+            TRY_RETURN(txn_rollback_to(t->txn, start));
+            TRY_RETURN(env_sleep_us(t->c->env, PAUSE_US));
+            TRY_RETURN(sql_check_interrupts(t->c));
+        }
+        st = forget_in_table(t, attempt < ATTEMPTS ? LOCK_SKIP : LOCK_WAIT);
+    }
+    return st_ok(st) ? txn_release(t->txn, start) : st;
+}
+
+/* ---- DROP REGION ---- */
+
+/* NO_DATA: there is no key from *from on. Otherwise *from is the key that was deleted. */
+static status delete_next_key(struct table *t, struct arena *a, slice *from, slice end)
+{
+    struct txn_cursor *cursor;
+    slice              key, value;
+    status             st;
+
+    TRY_RETURN(txn_scan_open(
+        t->txn, &(struct txn_scan){*from, end, .limit_hint = 1, .is_current = true}, &cursor));
+    st = txn_cursor_next(cursor, &key, &value);
+    if (st_ok(st))
+        *from = arena_copy(a, key);
+    txn_cursor_close(cursor);
+    return st_ok(st) ? txn_write_covered(t->txn, *from, SLICE_EMPTY) : st;
+}
+
+status vector_drop_region(struct table *t, slice label)
+{
+    SCOPED(arena) struct arena *a = arena_new(arena_heap(t->arena), t->c->account);
+
+    for (size_t i = 1; i < t->layout->index_count; i++) {
+        slice  from = tree_make(t, i, label, true, a).prefix, end = key_prefix_end(a, from);
+        status st = t->layout->indexes[i].space != NULL ? STATUS_OK : STATUS_NO_DATA;
+
+        while (st_ok(st) && st_ok(st = delete_next_key(t, a, &from, end)))
+            st = sql_maybe_yield(t->c);
+        TRY_RETURN(st == STATUS_NO_DATA ? STATUS_OK : st);
     }
     return STATUS_OK;
 }

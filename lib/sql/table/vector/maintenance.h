@@ -19,4 +19,7 @@ status MAY_YIELD vector_maintain(struct table *t, slice leaf_key, enum hint_outc
  * the writers of these leaves. */
 status MAY_YIELD vector_forget_deleted(struct table *t) MUST_CHECK;
 
+/* Delete the trees of a region partition that has no rows. The table is locked exclusively. */
+status MAY_YIELD vector_drop_region(struct table *t, slice label) MUST_CHECK;
+
 #endif
