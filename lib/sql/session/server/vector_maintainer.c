@@ -8,11 +8,13 @@
 #include "sql/session/session_internal.h"
 #include "sql/statement/background.h"
 #include "sql/table/vector/maintenance.h"
+#include "txn/usage.h"
 
 enum {
     SLOW_US = 500000, /* a longer step no longer delays those of other tables */
     POLL_US = 100000,
-    BLOCKING_POLLS_MAX = 3,
+    BLOCKING_POLLS_MAX = 5,
+    STUCK_POLLS_MAX = 50,
 };
 
 /* One transaction, in a fiber of its own. It never waits for a lock, so it cannot make a client the
@@ -24,8 +26,9 @@ struct step {
     struct leaf_hint        *hint;
     enum hint_outcome        outcome;
     struct fiber            *fiber;
-    struct txn              *txn; /* NULL: it is not at work */
-    unsigned                 blocking_polls;
+    struct sql_context      *context; /* NULL: it is not at work */
+    unsigned                 blocking_polls, stuck_polls;
+    uint64_t                 read_bytes; /* at the last poll */
     bool                     has_ended;
     struct env_cond          ended;
 };
@@ -46,12 +49,12 @@ static status maintain(struct sql_context *c, struct arena *a, void *arg)
     TRY_RETURN(table_layout_new(c, a, t, &l));
     if (l->has_expressions)
         TRY_RETURN(job_take_settings(c, a, t->owner_oid));
-    s->txn = c->txn;
+    s->context = c;
     st = table_open(c, a, l, &table);
     if (st_ok(st))
         st = vector_maintain(table, s->hint->key, &s->outcome);
     table_close(table);
-    s->txn = NULL;
+    s->context = NULL;
     return st;
 }
 
@@ -107,17 +110,30 @@ static void run_step(const struct background *b, struct leaf_hint *hint, struct 
     st_clear(st);
 }
 
-/* A slow step gives way to a schema change, or any other transaction that waits for it. */
+/* A slow step gives way to any transaction that waits for it. Those on other nodes are not visible,
+ * so it is also cancelled if a user's routine takes seconds for one row. */
+static bool should_cancel(struct step *s)
+{
+    const struct sql_context *c = s->context;
+
+    if (c == NULL)
+        return false;
+    s->blocking_polls = txn_blocks_others(c->txn) ? s->blocking_polls + 1 : 0;
+    s->stuck_polls =
+        c->frame != NULL && txn_usage(c->txn).read_bytes == s->read_bytes ? s->stuck_polls + 1 : 0;
+    s->read_bytes = txn_usage(c->txn).read_bytes;
+    return s->blocking_polls >= BLOCKING_POLLS_MAX || s->stuck_polls >= STUCK_POLLS_MAX;
+}
+
 static void poll_slow_steps(struct list *running)
 {
     for (struct list *it = running->next, *next; it != running; it = next) {
         struct step *s = CONTAINER_OF(it, struct step, link);
 
         next = it->next;
-        s->blocking_polls = s->txn != NULL && txn_blocks_others(s->txn) ? s->blocking_polls + 1 : 0;
         if (s->has_ended)
             step_finish(s);
-        else if (s->blocking_polls >= BLOCKING_POLLS_MAX)
+        else if (should_cancel(s))
             fiber_cancel(s->fiber);
     }
 }

@@ -176,12 +176,6 @@ static status put_entry(const struct tree *t, const struct leaf *leaf, slice row
     return tree_set(t, p.keys[1], p.values[1]);
 }
 
-/* 0: the row has no entry. */
-static uint64_t located_leaf(slice locator)
-{
-    return locator.size == ID_SIZE ? get_u64le(locator.data) : 0;
-}
-
 static status delete_entry(const struct tree *t, uint64_t leaf, slice row_key)
 {
     struct arena *a = t->table->scratch;
@@ -204,7 +198,7 @@ static status remove_row(struct table *table, size_t index, slice row_key)
 
     TRY_RETURN(tree_lock(&t, table->scratch, tree_key(&t, table->scratch, KEY_LOCATOR, 0, row_key),
                          LOCK_NO_KEY_UPDATE, LOCK_WAIT, &locator));
-    uint64_t leaf = located_leaf(locator);
+    uint64_t leaf = locator.size == ID_SIZE ? get_u64le(locator.data) : 0;
 
     if (leaf == 0)
         return STATUS_OK;
@@ -262,17 +256,22 @@ status vector_entries_gather(struct table *table, size_t index, const struct tab
 
 /* ---- maintenance ---- */
 
+bool move_is_late(const struct tree *t, struct move_terms terms)
+{
+    return terms.deadline_us != 0 && env_mono_us(t->table->c->env) > terms.deadline_us;
+}
+
 /* The locator is locked. */
 static status move_entry(const struct tree *t, uint64_t from, slice row_key)
 {
     struct arena *a = t->table->scratch;
     struct leaf   leaf;
-    slice         locator;
+    slice         code;
     float        *point;
 
     arena_reset(a);
-    TRY_RETURN(tree_get(t, a, tree_key(t, a, KEY_LOCATOR, 0, row_key), &locator));
-    if (located_leaf(locator) != from)
+    TRY_RETURN(tree_get(t, a, tree_key(t, a, KEY_LEAF, from, row_key), &code));
+    if (code.size == 0)
         return STATUS_OK;
     TRY_RETURN(point_of_row(t, a, row_key, &point));
     if (point == NULL)
@@ -284,47 +283,47 @@ static status move_entry(const struct tree *t, uint64_t from, slice row_key)
     return put_entry(t, &leaf, row_key, point);
 }
 
-/* All locks are taken first, and all rows are read then, so that each takes one round trip. */
-static status move_batch(const struct tree *tree, uint64_t from, const slice *row_keys,
-                         size_t count, enum lock_wait wait)
+static status lock_locators(const struct tree *t, struct arena *a, const slice *row_keys,
+                            size_t count, enum lock_wait wait, bool *is_skipped)
 {
-    SCOPED(arena) struct arena *a = arena_new(arena_heap(tree->table->arena), NULL);
-    struct table               *table = tree->table;
-    struct tree                 t = *tree;
-    struct txn_scan_time        after_locks = {0};
-    struct txn_expected_lock    how = {.strength = LOCK_UPDATE, .may_skip = wait == LOCK_SKIP};
-    slice                      *locked = ARENA_ARRAY(a, slice, count);
-    size_t                      locked_count = 0;
-    bool omits_locks = leaf_hints_have_bug(table->c->leaf_hints, VECTOR_BUG_NO_LOCATOR_LOCK);
+    struct txn              *txn = t->table->txn;
+    struct txn_expected_lock how = {.strength = LOCK_UPDATE, .may_skip = wait == LOCK_SKIP};
 
-    if (table_is_remote(table)) {
-        txn_expect_list(table->txn);
+    if (leaf_hints_have_bug(t->table->c->leaf_hints, VECTOR_BUG_NO_LOCATOR_LOCK))
+        return STATUS_OK;
+    if (table_is_remote(t->table)) {
+        txn_expect_list(txn);
         for (size_t i = 0; i < count; i++)
-            txn_expect_lock(table->txn, tree_key(&t, a, KEY_LOCATOR, 0, row_keys[i]), &how);
+            txn_expect_lock(txn, tree_key(t, a, KEY_LOCATOR, 0, row_keys[i]), &how);
     }
-    for (size_t i = 0; i < count; i++) {
-        bool is_skipped = false;
-
-        if (!omits_locks)
-            TRY_RETURN(txn_lock_mutex(table->txn, tree_key(&t, a, KEY_LOCATOR, 0, row_keys[i]),
-                                      wait, &is_skipped));
-        locked[locked_count] = row_keys[i];
-        locked_count += !is_skipped;
-    }
-    t.time = &after_locks;
-    expect_points(&t, a, locked, locked_count, true);
-    for (size_t i = 0; i < locked_count; i++) {
-        TRY_RETURN(move_entry(&t, from, locked[i]));
-        TRY_RETURN(sql_maybe_yield(table->c));
-    }
+    for (size_t i = 0; i < count; i++)
+        TRY_RETURN(
+            txn_lock_mutex(txn, tree_key(t, a, KEY_LOCATOR, 0, row_keys[i]), wait, &is_skipped[i]));
     return STATUS_OK;
 }
 
-status move_entries(const struct tree *t, uint64_t from, const slice *row_keys, size_t count,
-                    enum lock_wait wait)
+/* A batch takes all its locks in one round trip, and then reads all its rows in another. */
+status move_entries(const struct tree *tree, uint64_t from, const slice *row_keys, size_t count,
+                    struct move_terms terms, size_t *done)
 {
-    for (size_t at = 0; at < count; at += PREFETCHED_ROWS)
-        TRY_RETURN(
-            move_batch(t, from, row_keys + at, MIN(count - at, (size_t)PREFETCHED_ROWS), wait));
+    SCOPED(arena) struct arena *a = arena_new(arena_heap(tree->table->arena), NULL);
+    struct txn_scan_time        after_locks;
+    struct tree                 t = *tree;
+    bool                        is_skipped[PREFETCHED_ROWS] = {0};
+
+    t.time = &after_locks;
+    for (*done = 0; *done < count && (*done == 0 || !move_is_late(&t, terms)); ++*done) {
+        size_t at = *done % PREFETCHED_ROWS, batch = MIN(count - *done, (size_t)PREFETCHED_ROWS);
+
+        if (at == 0) {
+            arena_reset(a);
+            TRY_RETURN(lock_locators(&t, a, row_keys + *done, batch, terms.wait, is_skipped));
+            after_locks = (struct txn_scan_time){0};
+            expect_points(&t, a, row_keys + *done, batch, from);
+        }
+        if (!is_skipped[at])
+            TRY_RETURN(move_entry(&t, from, row_keys[*done]));
+        TRY_RETURN(sql_maybe_yield(t.table->c));
+    }
     return STATUS_OK;
 }

@@ -30,9 +30,17 @@ status MAY_YIELD vector_entries_gather(struct table *t, size_t index, const stru
 status MAY_YIELD nearest_leaf(const struct tree *t, struct arena *a, const float *point,
                               uint64_t *out) MUST_CHECK;
 
+/* How long a transaction may keep moving entries, and so keep their writers waiting. */
+struct move_terms {
+    enum lock_wait wait;        /* with LOCK_SKIP, an entry that a writer has locked stays */
+    uint64_t       deadline_us; /* 0: none */
+};
+
+bool move_is_late(const struct tree *t, struct move_terms terms);
+
 /* Move the entries of these rows to their nearest leaves, if they are still in the leaf `from`.
- * With LOCK_SKIP, an entry that a writer has locked stays. Resets the table's scratch. */
+ * *done of the rows were handled before the deadline, at least one. Resets the table's scratch. */
 status MAY_YIELD move_entries(const struct tree *t, uint64_t from, const slice *row_keys,
-                              size_t count, enum lock_wait wait) MUST_CHECK;
+                              size_t count, struct move_terms terms, size_t *done) MUST_CHECK;
 
 #endif

@@ -8,6 +8,7 @@
 #include "sql/table/vector/training.h"
 
 enum {
+    MOVING_US = 300000,   /* in one step, while writers may be waiting */
     DRAINING_MAX = 64,    /* every search reads them all */
     NEIGHBOR_LEAVES = 24, /* whose entries may move to the successors of a leaf */
     SUCCESSORS_MAX = 64,  /* for which that is tried */
@@ -47,10 +48,10 @@ static status list_entries(const struct tree *t, struct arena *a, uint64_t leaf,
 /* ---- draining ---- */
 
 struct step {
-    struct tree   *tree;
-    struct arena  *arena;
-    enum lock_wait wait;
-    size_t         moves_left;
+    struct tree      *tree;
+    struct arena     *arena;
+    struct move_terms terms;
+    size_t            moves_left;
 };
 
 /* Delete a leaf, if no writer can add to it and it is empty. FIRST_LEAF keeps its record, because
@@ -59,7 +60,7 @@ static status delete_leaf(const struct step *s, uint64_t leaf, bool *is_deleted)
 {
     slice    key = tree_key(s->tree, s->arena, KEY_LEAF, leaf, SLICE_EMPTY), value;
     uint64_t count;
-    status   st = tree_lock(s->tree, s->arena, key, LOCK_UPDATE, s->wait, &value);
+    status   st = tree_lock(s->tree, s->arena, key, LOCK_UPDATE, s->terms.wait, &value);
 
     *is_deleted = false;
     if (!st_ok(st))
@@ -78,13 +79,15 @@ static status drain(struct step *s)
         struct draining *d = &h->draining[i];
         struct row_keys  keys = {0};
         uint64_t         count;
+        size_t           done;
         bool             is_deleted = false;
 
         TRY_RETURN(list_entries(s->tree, s->arena, d->leaf, d->position, s->moves_left + 1, &keys,
                                 &count));
-        d->position = count > s->moves_left ? keys.items[--keys.count] : SLICE_EMPTY;
-        s->moves_left -= keys.count;
-        TRY_RETURN(move_entries(s->tree, d->leaf, keys.items, keys.count, s->wait));
+        TRY_RETURN(move_entries(s->tree, d->leaf, keys.items, MIN(keys.count, s->moves_left),
+                                s->terms, &done));
+        d->position = done < keys.count ? keys.items[done] : SLICE_EMPTY;
+        s->moves_left = move_is_late(s->tree, s->terms) ? 0 : s->moves_left - done;
         if (d->position.size == 0)
             TRY_RETURN(delete_leaf(s, d->leaf, &is_deleted));
         if (is_deleted)
@@ -129,10 +132,11 @@ static status reassign_neighbors(const struct step *s, const struct leaf *old,
     for (size_t i = 0; i < count; i++)
         estimator_init(&to[i], s->arena, entry_format(s->tree), successors[i].centroid, false);
     TRY_RETURN(leaf_order_open(s->tree, s->arena, old->centroid, false, &order));
-    for (size_t left = NEIGHBOR_LEAVES + count; left > 0; left--) {
+    for (size_t left = NEIGHBOR_LEAVES + count; left > 0 && !move_is_late(s->tree, s->terms);
+         left--) {
         struct row_keys keys = {0};
         struct ranked   near;
-        size_t          at = 0;
+        size_t          at = 0, done;
         status          st = leaf_order_next(&order, &near);
 
         if (!st_ok(st))
@@ -141,7 +145,7 @@ static status reassign_neighbors(const struct step *s, const struct leaf *old,
             at++;
         st = at == count ? find_misplaced(s, near.id, to, count, &keys) : STATUS_OK;
         TRY_RETURN(st == STATUS_NO_DATA ? STATUS_OK : st);
-        TRY_RETURN(move_entries(s->tree, near.id, keys.items, keys.count, LOCK_SKIP));
+        TRY_RETURN(move_entries(s->tree, near.id, keys.items, keys.count, s->terms, &done));
     }
     return STATUS_OK;
 }
@@ -170,8 +174,8 @@ static status examine(const struct step *s, uint64_t id, struct leaf *leaf, enum
 static status maintain(struct step *s, uint64_t id, enum hint_outcome *out)
 {
     const struct tree_header *h = &s->tree->header;
-    struct leaf               leaf, *successors;
-    size_t                    count;
+    struct leaf               leaf, *successors = NULL;
+    size_t                    count = 0;
     enum need                 need;
     status                    st;
 
@@ -187,11 +191,12 @@ static status maintain(struct step *s, uint64_t id, enum hint_outcome *out)
     TRY_RETURN(examine(s, id, &leaf, &need));
     if (need != NEEDS_NOTHING && h->draining_count < DRAINING_MAX) {
         TRY_RETURN(retire_leaf(s->tree, s->arena, &leaf, need == NEEDS_SPLIT, &successors, &count));
-        if (count > 0 && count <= SUCCESSORS_MAX)
-            TRY_RETURN(reassign_neighbors(s, &leaf, successors, count));
         need = NEEDS_NOTHING;
     }
+    s->terms.deadline_us = env_deadline(s->tree->table->c->env, MOVING_US);
     TRY_RETURN(drain(s));
+    if (count > 0 && count <= SUCCESSORS_MAX)
+        TRY_RETURN(reassign_neighbors(s, &leaf, successors, count));
     *out = need == NEEDS_NOTHING ? HINT_DONE : HINT_LATER;
     for (const struct draining *d = h->draining; d < h->draining + h->draining_count; d++)
         if (d->leaf == id)
@@ -213,7 +218,8 @@ status vector_maintain(struct table *t, slice leaf_key, enum hint_outcome *out)
             continue;
         struct tree tree = tree_make(t, i, key.label, true, a);
 
-        return maintain(&(struct step){&tree, a, LOCK_SKIP, KNOB(VECTOR_STEP_MOVES)}, key.id, out);
+        return maintain(&(struct step){&tree, a, {LOCK_SKIP, 0}, KNOB(VECTOR_STEP_MOVES)}, key.id,
+                        out);
     }
     *out = l->desc->job != 0 ? HINT_LATER : HINT_DONE; /* a job may be building the index */
     return STATUS_OK;
@@ -257,11 +263,11 @@ static status drain_all(struct tree *t, struct arena *a, enum lock_wait wait)
     for (int pass = 0; pass < PASSES && t->header.draining_count > 0; pass++) {
         if (pass > 0)
             TRY_RETURN(env_sleep_us(t->table->c->env, PAUSE_US));
-        TRY_RETURN(drain(&(struct step){t, a, wait, SIZE_MAX - 1}));
+        TRY_RETURN(drain(&(struct step){t, a, {wait, 0}, SIZE_MAX - 1}));
     }
     if (t->header.draining_count == 0)
         return STATUS_OK;
-    return wait == LOCK_SKIP ? STATUS_NO_DATA : tree_damaged(t, "an entry without a locator");
+    return wait == LOCK_SKIP ? STATUS_NO_DATA : tree_damaged(t, "a leaf that cannot be emptied");
 }
 
 static status forget_in_tree(struct tree *t, struct arena *a, enum lock_wait wait)

@@ -6,6 +6,7 @@
 #include "range/keys.h"
 #include "sql/knobs.h"
 #include "sql/table/table_prefetch.h"
+#include "sql/table/vector/cache.h"
 #include "sql/table/vector/hints.h"
 #include "txn/written.h"
 
@@ -243,7 +244,11 @@ status leaf_write(const struct tree *t, struct arena *a, const struct leaf *l)
     buf_put_sized(&value, l->witness);
     if (l->witness.size > 0)
         buf_append(&value, l->centroid, t->space->size * sizeof(float));
-    return tree_set(t, tree_key(t, a, KEY_LEAF, l->id, SLICE_EMPTY), buf_slice(&value));
+    slice key = tree_key(t, a, KEY_LEAF, l->id, SLICE_EMPTY);
+
+    if (!l->is_draining) /* its entries are about to arrive */
+        centroid_cache_put(t->table->c->centroids, key, buf_slice(&value));
+    return tree_set(t, key, buf_slice(&value));
 }
 
 status leaf_hint(const struct tree *t, struct arena *a, uint64_t id, bool after_commit)
@@ -315,17 +320,17 @@ static slice whole_row_key(struct table *t, struct arena *a, slice row_key)
 }
 
 void expect_points(const struct tree *t, struct arena *a, const slice *row_keys, size_t count,
-                   bool with_locators)
+                   uint64_t leaf)
 {
     if (!table_is_remote(t->table))
         return;
     txn_expect_list(t->table->txn);
     for (size_t i = 0; i < count; i++) {
-        slice locator = tree_key(t, a, KEY_LOCATOR, 0, row_keys[i]);
+        slice entry = tree_key(t, a, KEY_LEAF, leaf, row_keys[i]);
         slice row = whole_row_key(t->table, a, row_keys[i]);
 
-        if (with_locators)
-            txn_expect_current_scan(t->table->txn, locator, key_next(a, locator), t->time);
+        if (leaf != 0)
+            txn_expect_current_scan(t->table->txn, entry, key_next(a, entry), t->time);
         txn_expect_current_scan(t->table->txn, row, key_next(a, row), t->time);
     }
 }

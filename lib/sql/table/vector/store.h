@@ -145,9 +145,10 @@ void             leaf_scan_scoped_end(struct leaf_scan *s);
 
 /* The point of an entry's value, in `a`. NULL: the row is not in the index. */
 float *point_of_entry(const struct tree *t, const struct entry *e, struct arena *a);
-/* The current points of these rows will be read, at *t->time. With `with_locators`, these too. */
+/* The current points of these rows will be read, at *t->time; and their entries in `leaf`, unless
+ * that is 0. */
 void   expect_points(const struct tree *t, struct arena *a, const slice *row_keys, size_t count,
-                     bool with_locators);
+                     uint64_t leaf);
 /* As point_of_entry(), for a row that is read by its key, and may not exist. Resets the table's scratch. */
 status MAY_YIELD point_of_row(const struct tree *t, struct arena *a, slice row_key, float **out)
     MUST_CHECK;

@@ -160,7 +160,7 @@ static status sample_leaf(struct sample *s, uint64_t leaf)
         if (i % PREFETCHED_ROWS == 0) {
             now = (struct txn_scan_time){0};
             expect_points(&t, t.table->scratch, s->keys + i,
-                          MIN(s->count - i, (size_t)PREFETCHED_ROWS), false);
+                          MIN(s->count - i, (size_t)PREFETCHED_ROWS), 0);
         }
         TRY_RETURN(point_of_row(&t, s->arena, s->keys[i], &s->points[kept]));
         s->keys[kept] = s->keys[i];
