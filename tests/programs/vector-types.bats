@@ -24,6 +24,16 @@ load_vectors() {
     [ "$(q "select float8send('[0]'::vector <=> '[0]')")" = '\x7ff8000000000000' ]
 }
 
+@test "the sums of small groups need little memory, and agree with those of large ones" {
+    start_node
+    q 'create extension vector; create table w (k int primary key, v vector(1536));
+       insert into w select k, array_fill(k::real, array[1536]) from generate_series(1, 999) k'
+    q "create role small login; grant select on w to small; alter role small set linera.max_memory = '48MB'"
+    [ "$(PGUSER=small q 'select count(a) from (select avg(v) a from w group by k) x')" = 999 ]
+    [ "$(q "set force_parallel_mode = on; select bool_and(subvector(s, 1536, 1) = array[n::real]::vector)
+            from (select sum(v) s, sum(k) n from w group by floor(sqrt(k))) x")" = t ]
+}
+
 @test "binary COPY restores vectors, and checks their dimensions" {
     load_vectors
     cd "$BATS_TEST_TMPDIR"

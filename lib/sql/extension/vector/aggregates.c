@@ -8,10 +8,15 @@
 #include "sql/func/implement.h"
 #include "sql/types/container/array.h"
 
+/* A sum is ten times as large as an element. So a group keeps its first rows instead, and never
+ * needs much more memory than its rows. */
+enum { KEPT_ROWS_MAX = 10 };
+
 struct vector_sums {
     uint64_t          count;
     size_t            dimensions;
-    struct float_sum *sums; /* NULL before the first row */
+    slice             rows[KEPT_ROWS_MAX]; /* `count` of them, while `sums` is NULL */
+    struct float_sum *sums;
 };
 
 static bool is_average(const struct fn_call *call)
@@ -20,33 +25,61 @@ static bool is_average(const struct fn_call *call)
 }
 
 /* The first row determines the number of dimensions. */
-static status prepare_sums(struct fn_call *call, struct vector_sums *s, size_t dimensions)
+static status check_dimensions(struct fn_call *call, struct vector_sums *s, size_t dimensions)
+{
+    if (s->count == 0)
+        s->dimensions = dimensions;
+    if (s->dimensions == dimensions)
+        return STATUS_OK;
+    return is_average(call)
+               ? vector_check_typmod((int64_t)s->dimensions, dimensions)
+               : vector_mismatch_error(call->fn->result_type, s->dimensions, dimensions);
+}
+
+static struct float_sum sum_at(uint32_t type, const struct vector_sums *s, size_t dimension)
+{
+    struct float_sum sum = {0};
+
+    if (s->sums != NULL)
+        return s->sums[dimension];
+    for (size_t i = 0; i < s->count; i++)
+        float_sum_add(&sum, dense_get(type, s->rows[i], dimension));
+    return sum;
+}
+
+static status begin_sums(struct fn_call *call, struct vector_sums *s)
 {
     void *memory;
 
-    if (s->sums != NULL && s->dimensions == dimensions)
-        return STATUS_OK;
     if (s->sums != NULL)
-        return is_average(call)
-                   ? vector_check_typmod((int64_t)s->dimensions, dimensions)
-                   : vector_mismatch_error(call->fn->result_type, s->dimensions, dimensions);
-    TRY_RETURN(arena_try_alloc(call->arena, dimensions * sizeof *s->sums, &memory));
-    s->sums = memset(memory, 0, dimensions * sizeof *s->sums);
-    s->dimensions = dimensions;
+        return STATUS_OK;
+    TRY_RETURN(arena_try_alloc(call->arena, s->dimensions * sizeof *s->sums, &memory));
+    for (size_t i = 0; i < s->dimensions; i++)
+        ((struct float_sum *)memory)[i] = sum_at(call->fn->result_type, s, i);
+    s->sums = memory;
     return STATUS_OK;
+}
+
+static status add_row(struct fn_call *call, struct vector_sums *s, slice row)
+{
+    uint32_t type = call->fn->result_type;
+
+    TRY_RETURN(check_dimensions(call, s, dense_dimensions(type, row)));
+    if (s->sums == NULL && s->count < KEPT_ROWS_MAX) {
+        TRY_RETURN(arena_try_copy(call->arena, row, &s->rows[s->count]));
+    } else {
+        TRY_RETURN(begin_sums(call, s));
+        for (size_t i = 0; i < s->dimensions; i++)
+            float_sum_add(&s->sums[i], dense_get(type, row, i));
+    }
+    s->count++;
+    return fn_work(call, s->dimensions);
 }
 
 static status sums_update(struct fn_call *call, void *state, const datum *args,
                           UNUSED const bool *nulls)
 {
-    struct vector_sums *s = state;
-    uint32_t            type = call->fn->result_type;
-
-    TRY_RETURN(prepare_sums(call, s, dense_dimensions(type, args[0].s)));
-    for (size_t i = 0; i < s->dimensions; i++)
-        float_sum_add(&s->sums[i], dense_get(type, args[0].s, i));
-    s->count++;
-    return fn_work(call, s->dimensions);
+    return add_row(call, state, args[0].s);
 }
 
 static status sums_finish(struct fn_call *call, void *state, datum *out, bool *null)
@@ -60,27 +93,35 @@ static status sums_finish(struct fn_call *call, void *state, datum *out, bool *n
     if (*null)
         return STATUS_OK;
     TRY_RETURN(dense_new(call->arena, type, (int64_t)s->dimensions, -1, &bytes, out));
-    for (size_t i = 0; i < s->dimensions; i++)
-        if (isinf(dense_put(type, bytes, i, (float)(float_sum_value(&s->sums[i]) / divisor))))
+    for (size_t i = 0; i < s->dimensions; i++) {
+        struct float_sum sum = sum_at(type, s, i);
+
+        if (isinf(dense_put(type, bytes, i, (float)(float_sum_value(&sum) / divisor))))
             return vector_overflow_error();
+    }
     return fn_work(call, s->dimensions);
 }
 
-/* ---- a partial result: count u64le | per dimension: the words of its sum, u64le each ---- */
+/* ---- a partial result ----
+ *
+ *     count u64le | the rows, up to KEPT_ROWS_MAX; else per dimension the words of its sum, u64le each */
 
 enum { PACKED_SUM_SIZE = 8 * FLOAT_SUM_WORDS };
 
 static status sums_pack(struct fn_call *call, void *state, datum *out, bool *null)
 {
     const struct vector_sums *s = state;
-    size_t                    size = 8 + s->dimensions * PACKED_SUM_SIZE;
-    void                     *memory;
+    size_t                    row_size = s->dimensions * dense_element_size(call->fn->result_type);
+    size_t size = 8 + (s->sums != NULL ? s->dimensions * PACKED_SUM_SIZE : s->count * row_size);
+    void  *memory;
 
     TRY_RETURN(arena_try_alloc(call->arena, size, &memory));
     char *bytes = memory;
 
     put_u64le(bytes, s->count);
-    for (size_t i = 0; i < s->dimensions; i++)
+    for (size_t i = 0; s->sums == NULL && i < s->count; i++)
+        memcpy(bytes + 8 + i * row_size, s->rows[i].data, row_size);
+    for (size_t i = 0; s->sums != NULL && i < s->dimensions; i++)
         for (size_t k = 0; k < FLOAT_SUM_WORDS; k++)
             put_u64le(bytes + 8 + i * PACKED_SUM_SIZE + 8 * k, s->sums[i].words[k]);
     out->s = slice_make(bytes, size);
@@ -93,18 +134,28 @@ static status sums_merge(struct fn_call *call, void *state, const datum *args,
 {
     struct vector_sums *s = state;
     slice               in = args[0].s;
+    uint64_t            count = 0;
+    size_t              unit = PACKED_SUM_SIZE;
 
-    if (in.size < PACKED_SUM_SIZE || in.size % PACKED_SUM_SIZE != 8)
+    if (take_u64le(&in, &count) && count <= KEPT_ROWS_MAX)
+        unit = count * dense_element_size(call->fn->result_type);
+    if (count == 0 || in.size == 0 || in.size % unit != 0)
         return status_new(ST_PROTOCOL_VIOLATION, "a partial sum is malformed");
-    TRY_RETURN(prepare_sums(call, s, in.size / PACKED_SUM_SIZE));
+    if (count <= KEPT_ROWS_MAX) {
+        for (size_t at = 0; at < in.size; at += in.size / count)
+            TRY_RETURN(add_row(call, s, slice_make(in.data + at, in.size / count)));
+        return STATUS_OK;
+    }
+    TRY_RETURN(check_dimensions(call, s, in.size / PACKED_SUM_SIZE));
+    TRY_RETURN(begin_sums(call, s));
     for (size_t i = 0; i < s->dimensions; i++) {
         struct float_sum other;
 
         for (size_t k = 0; k < FLOAT_SUM_WORDS; k++)
-            other.words[k] = get_u64le(in.data + 8 + i * PACKED_SUM_SIZE + 8 * k);
+            other.words[k] = get_u64le(in.data + i * PACKED_SUM_SIZE + 8 * k);
         float_sum_merge(&s->sums[i], &other);
     }
-    s->count += get_u64le(in.data);
+    s->count += count;
     return fn_work(call, s->dimensions);
 }
 
