@@ -220,6 +220,8 @@ is_split() { (($(forced "set hnsw.ef_search = 1; explain analyze $NEAREST" | sed
 @test "the vector may come from a row in FROM, and the limit from an outer query" {
     indexed_table
     agrees "with q as (select $Q::vector e) select k from t, q order by v <-> q.e limit 5"
+    agrees "select (select k from t, (select x::vector w where x <> '') q order by v <-> w limit 1) from unnest(array['', $Q]) x
+            union all ($NEAREST)"
     agrees "select k, d from t, lateral (select v <-> $Q d) x order by d limit 5"
     agrees "select k from (select k from t order by v <-> $Q) s limit 5 offset 2"
     [[ $(forced "explain select k from t left join (select $Q::vector e) q on k < 9 order by v <-> q.e limit 5") != *"$SCAN"* ]]

@@ -39,7 +39,8 @@ static struct expr *column_of_single_row(struct expr *e, int depth, void *level)
         return e;
     ref = lv->q->tables[e->column.table];
     if (ref->kind != TABLE_REF_SUBQUERY || ref->is_barrier || ref->query == NULL ||
-        ref->query->from != NULL || !keeps_rows(ref->query) ||
+        ref->query->from != NULL || ref->query->where != NULL || ref->query->limit != NULL ||
+        ref->query->offset != NULL || !keeps_rows(ref->query) ||
         !is_always_present(lv->q->from, e->column.table))
         return e;
     value = ref->query->targets[e->column.column - 1].expr;
