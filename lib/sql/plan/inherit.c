@@ -174,12 +174,15 @@ static status estimate(struct level *lv, const struct rel *r, const struct plan_
     return member_paths(out->planner, r->sample, columns, request, &outputs, &out->paths);
 }
 
-static void take_costs(struct plan_node *n, const struct rel *r, const struct estimate *e,
-                       const struct plan_node *path)
+static void take_costs(struct level *lv, struct plan_node *n, const struct rel *r,
+                       const struct estimate *e, const struct plan_node *path)
 {
     bool is_unique = path->kind == PLAN_SCAN && path->scan.unique_point && path->rows <= 1;
 
     n->rows = MAX(1, MIN(r->raw_rows, is_unique && e->members < 2 ? 1 : path->rows * e->members));
+    /* If the sample is pruned, its statistics say that no row passes. */
+    if (!is_unique && r->stats != NULL && n->filter != NULL && e->members < r->member_count)
+        n->rows = MAX(n->rows, r->raw_rows * selectivity(lv, n->filter));
     n->total = (path->total + COST_MEMBER) * MAX(1, e->members);
     n->startup = path->startup + COST_MEMBER;
     n->fetch_cost = e->is_sequence ? path->fetch_cost * MAX(1, e->members) : 0;
@@ -243,7 +246,7 @@ static void add_ordered_path(struct level *lv, const struct rel *r, const struct
     if (best == NULL || (!e->is_sequence && KNOB_EXCEEDED((size_t)e->members, MERGED_INPUTS_MAX)))
         return;
     n = inherit_node(lv, r, &(struct exprs){0});
-    take_costs(n, r, e, best);
+    take_costs(lv, n, r, e, best);
     n->order = order->keys;
     n->order_count = count;
     n->inherit.keys = plan_keys(lv, &(struct path_keys){count, order->keys});
@@ -279,7 +282,7 @@ status inherit_paths(struct level *lv, struct rel *r, struct path_set *out)
     TRY_RETURN(estimate(lv, r, n, &request, &e));
     n->inherit.extremes = lv->extremes.items;
     n->inherit.extreme_count = lv->extremes.count;
-    take_costs(n, r, &e, path_cheapest(&e.paths));
+    take_costs(lv, n, r, &e, path_cheapest(&e.paths));
     path_add(lv, out, n);
     if (request.order.count > 0)
         add_ordered_path(lv, r, &e, &request.order, out);
@@ -299,6 +302,6 @@ struct plan_node *inherit_param_path(struct level *lv, struct rel *r, const stru
         st_clear(st);
         return NULL;
     }
-    take_costs(n, r, &e, path_cheapest(&e.paths));
+    take_costs(lv, n, r, &e, path_cheapest(&e.paths));
     return n;
 }
