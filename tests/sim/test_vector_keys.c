@@ -1,5 +1,5 @@
-/* The stored keys of a vector index (lib/sql/table/vector/store.h): what PURGE leaves of them, and
- * which damage table_check() reports. */
+/* The stored keys of a vector index (lib/sql/table/vector/store.h): what PURGE leaves of them,
+ * which damage table_check() reports, and how a distant node moves them. */
 #include "tests/sim/cluster_seeds.h"
 
 #include <math.h>
@@ -340,6 +340,60 @@ static void damage(UNUSED void **state)
     lab_run(w.lab, 1, damage_and_repair, NULL);
 }
 
+/* ---- a distant node ---- */
+
+/* w.prefix is the key of the header. *count stays 0 unless the tree exists, and no leaf is draining. */
+static void count_settled_leaves(struct env *env, void *count)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(env), NULL);
+    struct txn                 *t;
+    slice                       header = SLICE_EMPTY;
+    uint64_t                    root, changes, leaves;
+    bool                        found;
+
+    assert_st_ok(txn_begin(node_txns(lab_node(w.lab, 1)), NULL, &t));
+    assert_st_ok(txn_get(t, buf_slice(&w.prefix), a, &header, &found));
+    txn_free(t);
+    if (take_u64le(&header, &root) && take_varint(&header, &changes) &&
+        take_varint(&header, &leaves) && header.size == 0)
+        *(uint64_t *)count = leaves;
+}
+
+/* A round trip for each moved entry would keep writers waiting for minutes. */
+static void distant_splits(UNUSED void **state)
+{
+    enum { ROUND_TRIP_US = 80000, UPDATES = 30, WAIT_MAX_US = 3 * SECOND_US };
+    static struct topology topology;
+    uint64_t               leaves = 0;
+    char                   sql[128];
+
+    topology = topology_even(3, 1, (struct topology_link){.round_trip_us = ROUND_TRIP_US});
+    KNOB(VECTOR_LEAF_ENTRIES) = 100;
+    w = (struct world){0};
+    w.lab = lab_open(&(struct simulation_options){.seed = 1, .topology = &topology}, &w.report);
+    w.session = lab_session(w.lab, 3);
+    run("set linera.shipping = off");
+    run("set linera.ship_large_statements = off");
+    run("create extension vector; create table t (k int primary key, v vector(3));"
+        "create index on t using hnsw (v vector_l2_ops)");
+    assert_true(lab_gather_leases(w.lab, 1));
+    run("insert into t select i, array[i % 97, i % 13, i % 31] from generate_series(1, 1500) i");
+    for (int i = 1; i <= UPDATES; i++) {
+        (void)snprintf(sql, sizeof sql, "update t set v = '[1,2,%d]' where k = %d", i, 47 * i);
+        struct lab_answer a = lab_sql(w.session, sql);
+
+        assert_string_equal(a.sqlstate, "00000");
+        assert_in_range(a.us, 0, WAIT_MAX_US);
+    }
+    lab_run(w.lab, 1, find_index, NULL);
+    buf_put_u8(&w.prefix, KEY_HEADER);
+    for (int second = 0; leaves == 0 && second < 30; second++) {
+        lab_pass(w.lab, SECOND_US);
+        lab_run(w.lab, 1, count_settled_leaves, &leaves);
+    }
+    assert_in_range(leaves, 5, 100);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -347,6 +401,8 @@ int main(void)
          open_world, close_world, NULL},
         {"PURGE of all rows leaves no centroid", purge_of_all_rows, open_world, close_world, NULL},
         {"each kind of damage is reported with its key", damage, open_world, close_world, NULL},
+        {"splits on a distant node end soon, and hardly delay writers", distant_splits, NULL,
+         close_world, NULL},
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
