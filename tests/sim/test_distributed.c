@@ -834,6 +834,7 @@ static void several_workers(void **state)
     must(*state, 1,
          "update t set padding = (select string_agg(md5(k || ' ' || i), '') from "
          "generate_series(1, 30) i)");
+    must(*state, 1, "select max(padding) from t"); /* resolves the intents, which have no cuts */
     for (size_t machine = 1; machine <= MACHINES; machine++) {
         const char *plan;
         int         attempts = 0;
