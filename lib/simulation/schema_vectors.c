@@ -124,10 +124,12 @@ static bool is_thorough(struct client *c)
     return c->target % 2 == 0 || client_number(c) >= client_simulation(c)->o.clients;
 }
 
+/* With as many probes as lists, a search would read the table instead of the leaves. */
 static bool start(struct client *c)
 {
-    return client_run(c, "set enable_seqscan = off; set hnsw.ef_search = %d",
-                      is_thorough(c) ? 1000 : 10);
+    return client_run(c,
+                      "set enable_seqscan = off; set hnsw.ef_search = %d; set ivfflat.probes = %d",
+                      is_thorough(c) ? 1000 : 10, is_thorough(c) ? 999 : 1);
 }
 
 struct query {
@@ -294,7 +296,7 @@ static bool create_index(struct client *c, const char *how, const char *name)
 
     return client_run(c, "create index %s if not exists %s on item using %s (v %s) %s", how, name,
                       is_hnsw ? "hnsw" : "ivfflat", item_metric(c)->class,
-                      is_hnsw ? "" : "with (lists = 1)");
+                      is_hnsw ? "" : "with (lists = 1000)");
 }
 
 /* Without history, a dropped table cannot come back. */
