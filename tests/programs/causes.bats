@@ -174,7 +174,9 @@ with psycopg.connect(sys.argv[1]).cursor().copy("copy t from stdin"): int("secre
     soon_says slow-statements 'running trigger heavy of postgres.public.t; it is of role postgres \(application shop\) .*insert into t values \(\$1\)'
     soon_says slow-statements 'waiting for locks: table postgres.public.locked, which session [0-9]+ .* holds; its last statement: select pg_sleep'
     soon_says slow-statements 'waiting for a client that reads slowly'
-    [ "$(json '[.waits[].culprit] | unique' waits --class lock)" = '["table postgres.public.locked"]' ]
+    # The class also has the other statements' short waits for latches and retries, which a sample may catch.
+    json .waits waits --class lock | tee /dev/stderr |
+        jq -e 'all(.class == "lock") and max_by(.time_us).culprit == "table postgres.public.locked"'
     q 'create extension pg_stat_statements'
     [ "$(q "select distinct query from linera_catalog.waits join pg_stat_statements using (queryid) where wait_class = 'trigger'")" = 'insert into t values ($1)' ]
     [ "$(as other -c "select count(*) from linera_catalog.waits where role_name is distinct from 'other'")" = 0 ]
