@@ -106,6 +106,16 @@
     X(VECTOR_NODE_CHILDREN, 256, 4, 16)                                                            \
     /* Entries that one transaction moves out of draining leaves. */                               \
     X(VECTOR_STEP_MOVES, 1024, 4, 64)                                                              \
+    /* The time for those moves, during which writers may be waiting. */                           \
+    X(VECTOR_MOVING_US, 300000, 10000, 100000)                                                     \
+    /* A longer maintenance step no longer delays those of other tables. */                        \
+    X(VECTOR_SLOW_STEP_US, 500000, 1000, 100000)                                                   \
+    /* Leaves of one tree that drain at once. Every search reads them all. */                      \
+    X(VECTOR_DRAINING_MAX, 64, 2, 8)                                                               \
+    /* Rows that maintenance locks or fetches in one round trip. */                                \
+    X(VECTOR_PREFETCHED_ROWS, 1024, 2, 32)                                                         \
+    /* A search that needs more candidates scans the table instead of trying again. */             \
+    X(VECTOR_CANDIDATES_MAX, 1 << 14, 256, 8192)                                                   \
     /* Rows that a vector search returns before the table is scanned instead, at least. */         \
     X(VECTOR_SEARCH_ROWS, 8192, 16, 128)                                                           \
     /* Rows that batched triggers insert at a time. */                                             \

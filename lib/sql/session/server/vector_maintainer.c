@@ -4,18 +4,14 @@
 #include "env/request.h"
 #include "jobs/runner.h"
 #include "sql/catalog/catalog.h"
+#include "sql/knobs.h"
 #include "sql/session/job_settings.h"
 #include "sql/session/session_internal.h"
 #include "sql/statement/background.h"
 #include "sql/table/vector/maintenance.h"
 #include "txn/usage.h"
 
-enum {
-    SLOW_US = 500000, /* a longer step no longer delays those of other tables */
-    POLL_US = 100000,
-    BLOCKING_POLLS_MAX = 5,
-    STUCK_POLLS_MAX = 50,
-};
+enum { POLL_US = 100000, BLOCKING_POLLS_MAX = 5, STUCK_POLLS_MAX = 50 };
 
 /* One transaction, in a fiber of its own. It never waits for a lock, so it cannot make a client the
  * victim of a deadlock. But it can be slow: a large leaf takes long to cluster, and the expression
@@ -104,7 +100,7 @@ static void run_step(const struct background *b, struct leaf_hint *hint, struct 
     list_push_back(running, &s->link);
     st = is_busy ? STATUS_NO_DATA : env_spawn(b->env, "vector step", step_main, s, &s->fiber);
     if (st_ok(st))
-        st_clear(env_wait(b->env, &s->ended, env_deadline(b->env, SLOW_US)));
+        st_clear(env_wait(b->env, &s->ended, env_deadline(b->env, KNOB(VECTOR_SLOW_STEP_US))));
     if (!st_ok(st) || s->has_ended)
         step_finish(s);
     st_clear(st);

@@ -2,6 +2,7 @@
 
 #include "base/hmap.h"
 #include "env/env.h"
+#include "sql/knobs.h"
 #include "sql/table/table_prefetch.h"
 #include "sql/table/vector/cache.h"
 #include "sql/table/vector/hints.h"
@@ -309,14 +310,17 @@ status move_entries(const struct tree *tree, uint64_t from, const slice *row_key
     SCOPED(arena) struct arena *a = arena_new(arena_heap(tree->table->arena), NULL);
     struct txn_scan_time        after_locks;
     struct tree                 t = *tree;
-    bool                        is_skipped[PREFETCHED_ROWS] = {0};
+    bool                       *is_skipped = NULL;
 
     t.time = &after_locks;
     for (*done = 0; *done < count && (*done == 0 || !move_is_late(&t, terms)); ++*done) {
-        size_t at = *done % PREFETCHED_ROWS, batch = MIN(count - *done, (size_t)PREFETCHED_ROWS);
+        size_t at = *done % KNOB(VECTOR_PREFETCHED_ROWS);
 
         if (at == 0) {
+            size_t batch = KNOB_CAP(count - *done, VECTOR_PREFETCHED_ROWS);
+
             arena_reset(a);
+            is_skipped = ARENA_ARRAY(a, bool, batch);
             TRY_RETURN(lock_locators(&t, a, row_keys + *done, batch, terms.wait, is_skipped));
             after_locks = (struct txn_scan_time){0};
             expect_points(&t, a, row_keys + *done, batch, from);

@@ -8,8 +8,6 @@
 #include "sql/table/vector/training.h"
 
 enum {
-    MOVING_US = 300000,   /* in one step, while writers may be waiting */
-    DRAINING_MAX = 64,    /* every search reads them all */
     NEIGHBOR_LEAVES = 24, /* whose entries may move to the successors of a leaf */
     SUCCESSORS_MAX = 64,  /* for which that is tried */
 };
@@ -189,11 +187,11 @@ static status maintain(struct step *s, uint64_t id, enum hint_outcome *out)
     if (!st_ok(st))
         return st == STATUS_NO_DATA ? STATUS_OK : st;
     TRY_RETURN(examine(s, id, &leaf, &need));
-    if (need != NEEDS_NOTHING && h->draining_count < DRAINING_MAX) {
+    if (need != NEEDS_NOTHING && !KNOB_REACHED(h->draining_count, VECTOR_DRAINING_MAX)) {
         TRY_RETURN(retire_leaf(s->tree, s->arena, &leaf, need == NEEDS_SPLIT, &successors, &count));
         need = NEEDS_NOTHING;
     }
-    s->terms.deadline_us = env_deadline(s->tree->table->c->env, MOVING_US);
+    s->terms.deadline_us = env_deadline(s->tree->table->c->env, KNOB(VECTOR_MOVING_US));
     TRY_RETURN(drain(s));
     if (count > 0 && count <= SUCCESSORS_MAX)
         TRY_RETURN(reassign_neighbors(s, &leaf, successors, count));

@@ -5,6 +5,7 @@
 #include "base/hmap.h"
 #include "range/keys.h"
 #include "sql/catalog/builtin/index_class.h"
+#include "sql/knobs.h"
 #include "sql/table/table_prefetch.h"
 #include "sql/table/vector/nodes.h"
 #include "txn/exempt.h"
@@ -14,7 +15,6 @@ enum {
     LISTS_DEFAULT = 100,
     RANKED_MIN = 10, /* fewer rows are too few to tell when a ranking has settled */
     CANDIDATES_PER_ROW = 12,
-    RETRIED_CANDIDATES_MAX = 1 << 14,
     DECIDING_ENTRIES = 70, /* beyond the wanted rows, at the default effort */
     PROBES_MIN = 3,
     PROBES_MIN_DEFAULT = 8,
@@ -374,22 +374,24 @@ status vector_search_run(struct table *t, struct vector_search *r, struct arena 
                                      .leaf_arena = leaf_arena,
                                      .point = point,
                                      .ranked = MAX(r->wanted, (size_t)RANKED_MIN)};
-    status                      st = STATUS_NO_DATA;
+    status                      st;
 
     r->count = r->entries_read = 0;
     r->is_complete = !vector_to_point(r->index->space, r->value, point);
     if (r->is_complete)
         return STATUS_OK;
     TRY_RETURN(choose_effort(&s));
+    if (s.share_min >= 1) /* scanning the table is faster than scanning all leaves */
+        return STATUS_NO_DATA;
     size_t nearest = s.ranked + (size_t)(s.effort * DECIDING_ENTRIES);
-    size_t first =
+    size_t candidates =
         MAX(s.ranked * CANDIDATES_PER_ROW, 3 * nearest) * (r->index->space->is_loose ? 4 : 1);
 
     /* Codes are imprecise in a leaf whose centroid is far from its rows, as after a bulk load. */
-    for (size_t candidates = first; st == STATUS_NO_DATA && s.share_min < 1 &&
-                                    candidates <= MAX(first, (size_t)RETRIED_CANDIDATES_MAX);
-         candidates *= 8)
+    do {
         st = search_with(&s, nearest, candidates, a);
+        candidates *= 8;
+    } while (st == STATUS_NO_DATA && !KNOB_EXCEEDED(candidates, VECTOR_CANDIDATES_MAX));
     r->is_complete &= st_ok(st);
     return st;
 }

@@ -23,7 +23,7 @@
 #include "sql/table/vector/space.h"
 
 enum vector_key_kind { KEY_HEADER, KEY_NODE, KEY_LEAF, KEY_LOCATOR };
-enum { FIRST_LEAF = 1, ID_SIZE = 8, PREFETCHED_ROWS = 1024 };
+enum { FIRST_LEAF = 1, ID_SIZE = 8 };
 
 /* A leaf that has left the tree. It is searched until its entries have moved elsewhere. */
 struct draining {

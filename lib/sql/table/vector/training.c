@@ -157,10 +157,10 @@ static status sample_leaf(struct sample *s, uint64_t leaf)
     TRY_RETURN(sample_keys(s, leaf));
     t.time = &now;
     for (size_t i = 0; i < s->count; i++) {
-        if (i % PREFETCHED_ROWS == 0) {
+        if (i % KNOB(VECTOR_PREFETCHED_ROWS) == 0) {
             now = (struct txn_scan_time){0};
             expect_points(&t, t.table->scratch, s->keys + i,
-                          MIN(s->count - i, (size_t)PREFETCHED_ROWS), 0);
+                          KNOB_CAP(s->count - i, VECTOR_PREFETCHED_ROWS), 0);
         }
         TRY_RETURN(point_of_row(&t, s->arena, s->keys[i], &s->points[kept]));
         s->keys[kept] = s->keys[i];
