@@ -385,7 +385,11 @@ set ivfflat.probes = 0 => 22023
 set ivfflat.iterative_scan = strict_order => 22023
 set hnsw.iterative_scan = strict_order; set hnsw.max_scan_tuples = 1; set hnsw.scan_mem_multiplier = 2; set ivfflat.max_probes = 1 =>
 begin; set local hnsw.ef_search = 7; show hnsw.ef_search; commit; show hnsw.ef_search => 7 1000
+select setting, max_val from pg_settings where name = 'hnsw.ef_search' => 1000|1000
+select count(*) from pg_settings where name like 'pg_trgm.%' => 0
 END
+    [[ $(q 'set hnsw.ef_serch = 7' 2>&1) == 'WARNING:  extension "vector" has no parameter "hnsw.ef_serch"'* ]]
+    [ -z "$(q 'set pg_trgm.other = 7; reset hnsw.ef_serch' 2>&1)" ]
 }
 
 @test "the result cache does not mix the results of different efforts" {

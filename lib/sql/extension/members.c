@@ -1,6 +1,7 @@
 #include "sql/extension/members.h"
 
 #include <string.h>
+#include <strings.h>
 
 #include "base/compiler.h"
 
@@ -44,5 +45,20 @@ const struct extension *extension_by_name(const char *name)
     for (size_t i = 0; i < ARRAY_LEN(extensions); i++)
         if (strcmp(extensions[i].name, name) == 0)
             return &extensions[i];
+    return NULL;
+}
+
+const struct extension *extension_of_setting(slice name)
+{
+    static const struct {
+        const char *prefix, *extension;
+    } reserved[] = {{"pg_trgm.", "pg_trgm"}, {"hnsw.", "vector"}, {"ivfflat.", "vector"}};
+
+    for (size_t i = 0; i < ARRAY_LEN(reserved); i++) {
+        size_t size = strlen(reserved[i].prefix);
+
+        if (name.size > size && strncasecmp(name.data, reserved[i].prefix, size) == 0)
+            return extension_by_name(reserved[i].extension);
+    }
     return NULL;
 }

@@ -8,6 +8,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/slice.h"
+
 /* plpgsql has no members and no stored object: every database has it. */
 enum { EXTENSION_PLPGSQL = 0, OID_EXTENSION_PLPGSQL = 13559 };
 /* Binaries of older cluster versions lack the extensions from these numbers on. */
@@ -32,5 +34,7 @@ struct extension {
 /* Look up by number. Returns NULL past the end. */
 const struct extension *extension_at(size_t number);
 const struct extension *extension_by_name(const char *name);
+/* The extension that reserves the prefix of a setting's name, or NULL. */
+const struct extension *extension_of_setting(slice name);
 
 #endif

@@ -1,4 +1,5 @@
 /* SQL functions that report on the node and on the session's transaction. */
+#include "sql/extension/members.h"
 #include "sql/func/implement.h"
 #include "sql/session/session_internal.h"
 #include "sql/types/number/counter.h"
@@ -96,7 +97,7 @@ FN(pg_settings_get_flags)
         flags[count++].s = SLICE_LIT("EXPLAIN");
     if (transaction_owns(id) || (d->flags & SETTING_IDENTITY))
         flags[count++].s = SLICE_LIT("NO_RESET_ALL");
-    if (d->flags & SETTING_UNLISTED)
+    if ((d->flags & SETTING_UNLISTED) && extension_of_setting(slice_cstr(d->name)) == NULL)
         flags[count++].s = SLICE_LIT("NO_SHOW_ALL");
     if (transaction_owns(id) || (d->flags & (SETTING_UNLISTED | SETTING_READ_ONLY)) ||
         strcmp(d->category, "Developer Options") == 0)

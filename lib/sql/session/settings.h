@@ -20,7 +20,7 @@ enum setting_flags {
     SETTING_READ_ONLY = 1 << 1,  /* SHOW only */
     SETTING_NO_EFFECT = 1 << 2,  /* accepted for compatibility, with a notice */
     SETTING_LIST = 1 << 3,       /* a list of names: search_path, DateStyle */
-    SETTING_UNLISTED = 1 << 4,   /* not in SHOW ALL and pg_settings */
+    SETTING_UNLISTED = 1 << 4,   /* in SHOW ALL and pg_settings only with its extension, if any */
     SETTING_SUPERUSER = 1 << 5,  /* SET needs a superuser, or GRANT SET ON PARAMETER */
     SETTING_IDENTITY = 1 << 6,   /* holds the OID of a role; RESET ALL leaves it alone */
     SETTING_OF_ROLE = 1 << 7,    /* only ALTER ROLE ... SET changes it, for open sessions too */

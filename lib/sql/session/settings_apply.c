@@ -7,6 +7,8 @@
 #include "sql/session/session.h"
 #include "base/assert.h"
 #include "sql/catalog/catalog.h"
+#include "sql/catalog/named/named.h"
+#include "sql/extension/members.h"
 #include "sql/parse/identifiers.h"
 #include "sql/session/server/parallel.h"
 #include "sql/session/monitor/timing.h"
@@ -24,6 +26,29 @@ int session_find_setting(const struct sql_session *s, slice name)
                    !dialect_has(&s->context, SINCE_17_CATALOGS)
                ? -1
                : id;
+}
+
+const char *session_setting_extension(const struct sql_session *s, slice name)
+{
+    const struct extension *e = extension_of_setting(name);
+
+    return e != NULL && s->view != NULL && catalog_peek_extension(s->view, e->number) != NULL
+               ? e->name
+               : NULL;
+}
+
+/* PostgreSQL accepts such a name until the session has loaded the extension's library, so it is no
+ * error. */
+static void warn_if_reserved(struct sql_session *s, slice name)
+{
+    const char *extension = session_setting_extension(s, name);
+
+    if (extension != NULL)
+        s->context.notice(
+            &s->context, "WARNING",
+            status_hint(status_new(ST_INVALID_NAME, "extension \"%s\" has no parameter \"%.*s\"",
+                                   extension, SLICE_FMT(name)),
+                        "pg_settings lists its parameters."));
 }
 
 status session_assign(struct sql_session *s, slice name, const char *value,
@@ -54,6 +79,8 @@ status session_set(struct sql_session *s, slice name, const char *value, enum se
     TRY_RETURN(session_assign(s, name, value, scope));
     if (id >= 0 && value != NULL)
         setting_report_no_effect(s, (enum setting_id)id);
+    else if (value != NULL)
+        warn_if_reserved(s, name);
     return STATUS_OK;
 }
 

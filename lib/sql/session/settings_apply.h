@@ -33,6 +33,8 @@ void session_note_setting_changed(void *ctx, const char *name, const char *value
 size_t session_reported_position(size_t id);
 
 /* Like setting_find(), without the settings that the session's dialect lacks. */
-int session_find_setting(const struct sql_session *s, slice name);
+int         session_find_setting(const struct sql_session *s, slice name);
+/* The name of the installed extension that reserves the prefix of this setting, or NULL. */
+const char *session_setting_extension(const struct sql_session *s, slice name);
 
 #endif

@@ -180,15 +180,19 @@ status catalog_list_all_named(struct catalog_view *v, struct arena *a,
 
 /* ---- members of extensions ---- */
 
-const struct named_desc *catalog_builtin_extension(const struct catalog_view *v, uint32_t oid)
+const struct named_desc *catalog_peek_extension(const struct catalog_view *v, uint32_t number)
 {
-    if (oid < OID_FIRST_EXTENSION || v == NULL)
-        return NULL;
-    uint32_t              number = (oid - OID_FIRST_EXTENSION) / MEMBERS_PER_EXTENSION;
     struct mention_cursor c = mentions_open(v, mention_of_extension(v->database_oid, number));
     const struct object  *o = mentions_next(&c);
 
     return o != NULL ? o->named : NULL;
+}
+
+const struct named_desc *catalog_builtin_extension(const struct catalog_view *v, uint32_t oid)
+{
+    if (oid < OID_FIRST_EXTENSION || v == NULL)
+        return NULL;
+    return catalog_peek_extension(v, (oid - OID_FIRST_EXTENSION) / MEMBERS_PER_EXTENSION);
 }
 
 uint32_t catalog_builtin_schema(const struct catalog_view *v, uint32_t oid)

@@ -110,9 +110,10 @@ status MAY_YIELD catalog_put_named(struct catalog_view *v, const struct named_de
 
 /* ---- members of extensions ---- */
 
-/* Like catalog_peek_named(), for the extension that a built-in type, function, operator or cast
- * belongs to. Its number is (oid - OID_FIRST_EXTENSION) / 1000. NULL if the object belongs to no
- * extension, or if that is not installed. */
+/* Like catalog_peek_named(), by the number of an extension. NULL if it is not installed. */
+const struct named_desc *catalog_peek_extension(const struct catalog_view *v, uint32_t number);
+/* The same for the extension that a built-in type, function, operator or cast belongs to. Its
+ * number is (oid - OID_FIRST_EXTENSION) / 1000. NULL also if the object belongs to no extension. */
 const struct named_desc *catalog_builtin_extension(const struct catalog_view *v, uint32_t oid);
 /* The schema of a built-in object: pg_catalog or its extension's schema. 0 if the extension is not
  * installed in this database. `v` may be NULL. */

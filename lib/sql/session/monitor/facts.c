@@ -7,6 +7,7 @@
 #include "sql/exec/running.h"
 #include "sql/session/session_internal.h"
 #include "sql/session/settings.h"
+#include "sql/session/settings_apply.h"
 #include "sql/session/tenants/tenants.h"
 
 static const char *number(struct arena *a, const struct setting_def *d, double v)
@@ -63,16 +64,20 @@ static int compare_settings(const void *a, const void *b, void *ctx)
                       ((const struct setting_info *)b)->name);
 }
 
+static bool is_listed(const struct sql_context *c, const struct setting_def *d)
+{
+    if (d->flags & SETTING_UNLISTED)
+        return session_setting_extension(c->session, slice_cstr(d->name)) != NULL;
+    return !(d->flags & (dialect_has(c, SINCE_17_CATALOGS) ? SETTING_BEFORE_17 : SETTING_SINCE_17));
+}
+
 static struct setting_info *facts_settings(struct sql_context *c, struct arena *a, size_t *count)
 {
     struct setting_info *infos = ARENA_ARRAY(a, struct setting_info, SETTING_COUNT);
 
-    unsigned hidden = SETTING_UNLISTED |
-                      (dialect_has(c, SINCE_17_CATALOGS) ? SETTING_BEFORE_17 : SETTING_SINCE_17);
-
     *count = 0;
     for (int id = 0; id < SETTING_COUNT; id++)
-        if (!(setting_def_at((size_t)id)->flags & hidden) &&
+        if (is_listed(c, setting_def_at((size_t)id)) &&
             setting_is_visible(c->session, (enum setting_id)id))
             infos[(*count)++] = describe_setting(c->session->settings, a, id);
     sort_stable(NULL, infos, *count, sizeof *infos, compare_settings, NULL);
