@@ -125,6 +125,31 @@ END
     [ "$(forced "set role ann; select count(*) from (select from t order by v <-> $Q limit 100) s")" = 7 ]
 }
 
+@test "no expression of a search sees a row that a policy hides" {
+    start_node
+    fill
+    q "create role ann; create schema ann authorization ann; create function no() returns bool language plpgsql as 'begin return false; end';
+       create function g(v vector) returns vector immutable return v;
+       create function f(v vector) returns vector immutable language plpgsql as 'begin return g(v); end';
+       create index on t using hnsw (v vector_l2_ops); create index on t using hnsw ((f(v)::vector(8)) vector_cosine_ops);
+       create view barrier with (security_barrier) as select k from t where k % 1000 = 0 order by f(v)::vector(8) <=> $Q limit 1;
+       create table p (k int, v vector) partition by range (k); create table p0 partition of p for values from (0) to (1000);
+       create table p1 partition of p default; insert into p select k % 1000, point(k) from generate_series(1, 12000) k where k % 1000 <> 7 or k = 7;
+       insert into p values (1000, '[1]');
+       create index on p0 using hnsw ((v::vector(8)) vector_l2_ops); analyze p;
+       alter table t enable row level security; create policy o on t using (k % 1000 = 0);
+       alter table p enable row level security; create policy o on p using (k = 7 or no()); grant select on t, p, barrier to ann"
+    q "set role ann; create function ann.g(v vector) returns vector immutable language plpgsql as 'begin raise ''saw %'', v; end'"
+    answers <<END
+set role ann; set enable_seqscan = off; prepare s as select k from t where (v <-> $Q) * 1e308::float8 * 1e308::float8 < 0 order by v <-> $Q limit 1; execute s =>
+set role ann; set enable_seqscan = off; select k from t order by f(v)::vector(8) <=> $Q limit 1 =>
+set role ann; set enable_seqscan = off; table barrier =>
+set role ann; set enable_seqscan = off; select k from p order by v::vector(8) <-> $Q limit 1 => 7
+END
+    q 'alter policy o on p using (k < 1000)'
+    agrees "select k from p order by v::vector(8) <-> $Q limit 3" 'set role ann'
+}
+
 @test "a bound on the distance ends the search" {
     indexed_table
     local d="(v <-> $Q)" bound

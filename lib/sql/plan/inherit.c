@@ -69,8 +69,9 @@ static bool members_may_ask(struct expr *e)
     return !expr_calls_volatile(e);
 }
 
-/* A condition that can fail must not run before one that hides rows. */
-static void split_conditions(struct arena *a, struct expr *filter, struct exprs *given,
+/* A condition that can fail must not run before one that hides rows. Returns whether the members
+ * return hidden rows, because such a condition is kept. */
+static bool split_conditions(struct arena *a, struct expr *filter, struct exprs *given,
                              struct exprs *kept)
 {
     struct exprs all = {0};
@@ -85,13 +86,14 @@ static void split_conditions(struct arena *a, struct expr *filter, struct exprs 
         exprs_add(a, members_may_ask(e) && (!keeps_guard || expr_is_leakproof(e)) ? given : kept,
                   e);
     }
+    return keeps_guard;
 }
 
 void inherit_take_conditions(struct planner *p, struct plan_node *n)
 {
     struct exprs given = {0}, kept = {0};
 
-    split_conditions(p->a, n->filter, &given, &kept);
+    (void)split_conditions(p->a, n->filter, &given, &kept);
     n->inherit.conditions = given.items;
     n->inherit.condition_count = given.count;
     n->filter = exprs_and(p->a, &kept);
@@ -140,7 +142,7 @@ static struct member_request request_of(struct level *lv, const struct rel *r,
     struct member_request request = {.wanted_rows = lv->wanted_rows};
     struct exprs          kept = {0};
 
-    split_conditions(a, n->filter, &request.conditions, &kept);
+    (void)split_conditions(a, n->filter, &request.conditions, &kept);
     for (size_t i = 0; i < request.conditions.count; i++)
         request.conditions.items[i] =
             condition_for_member(a, request.conditions.items[i], r->table);
@@ -211,6 +213,8 @@ static struct plan_node *inherit_node(struct level *lv, const struct rel *r,
 static struct path_keys order_of_members(struct level *lv, const struct plan_node *n)
 {
     struct path_keys order = {.keys = ARENA_ARRAY(lv->p->a, struct path_key, lv->wanted.count)};
+    bool             has_hidden_rows =
+        split_conditions(lv->p->a, n->filter, &(struct exprs){0}, &(struct exprs){0});
 
     for (size_t i = 0; i < lv->wanted.count; i++) {
         struct expr *e = lv->wanted.keys[i].expr;
@@ -219,8 +223,7 @@ static struct path_keys order_of_members(struct level *lv, const struct plan_nod
             continue;
         if (expr_rels(lv, e) != n->rels || !expr_is_stable(e) || expr_has_kind(e, EXPR_AGGREGATE) ||
             expr_has_kind(e, EXPR_WINDOW) || expr_has_kind(e, EXPR_SET_CALL) ||
-            (n->hides_rows && !expr_is_leakproof(e) && e != lv->nearest) ||
-            type_by_oid(e->type)->compare == NULL)
+            (has_hidden_rows && !expr_is_leakproof(e)) || type_by_oid(e->type)->compare == NULL)
             break;
         order.keys[order.count++] = lv->wanted.keys[i];
     }

@@ -75,13 +75,26 @@ bool may_approximate(const struct level *lv)
            !exprs_have(&lv->merge_exprs, lv->nearest) && !exprs_have(&lv->bound, lv->nearest);
 }
 
+static bool calls_routine(struct expr *e)
+{
+    return e != NULL && expr_effects(e, EFFECT_ROUTINE) != 0;
+}
+
+/* A search computes the entries of its candidates before the filter runs. It does so in the reader's
+ * session, whose search path may choose the functions that a routine calls. */
+static bool may_leak(const struct level *lv, const struct rel *r, const struct index_layout *ix)
+{
+    return (r->guards.count > 0 || lv->p->secret_depth > 0) &&
+           (calls_routine(ix->parts->expression) || calls_routine(ix->predicate));
+}
+
 bool match_nearest(struct level *lv, const struct rel *r, const struct index_layout *ix,
                    struct index_match *m)
 {
     struct expr *e = lv->nearest;
 
     if (!may_approximate(lv) || strcmp(e->call.op->name, vector_operator_name(ix->parts)) != 0 ||
-        type_base_oid(e->call.op->left_type) != ix->space->type)
+        type_base_oid(e->call.op->left_type) != ix->space->type || may_leak(lv, r, ix))
         return false;
     for (int side = 0; side < 2; side++) {
         if (!part_meets_value(lv, r, ix->parts, e->call.args[side], e->call.args[1 - side]))

@@ -79,15 +79,20 @@ static size_t next_size(const struct nearest_scan *s)
     return limit == 0 || KNOB_HIT(VECTOR_SEARCH_ROWS, wanted > most) ? 0 : (size_t)MAX(wanted, 1);
 }
 
-/* Whether the filter rejects the last row for its distance, and so all later ones too. */
+/* Whether the filter rejects the last row for its distance, and so all later ones too. An error is
+ * left to the filter, because it would reveal the distance of a row that a policy hides. */
 static status is_past_bound(const struct nearest_scan *s, bool *out)
 {
     struct eval_row last = {.values = &(datum){.f = s->search.farthest}, .nulls = &(bool){false}};
     bool            passes = true;
+    status          st = STATUS_OK;
 
     if (s->bound != NULL && s->search.count > 0)
-        TRY_RETURN(eval_condition(s->bound, &last, s->op->rows, &passes));
-    *out = !passes;
+        st = eval_condition(s->bound, &last, s->op->rows, &passes);
+    *out = st_ok(st) && !passes;
+    if (!is_row_error(st))
+        return st;
+    st_clear(st);
     return STATUS_OK;
 }
 
