@@ -169,6 +169,15 @@ END
                  select k from t order by v <-> '[48020.1,2030.2]' limit 3; rollback" | paste -sd ' ')" = '1520 1570 1521' ]
 }
 
+@test "rows of tight clusters find themselves, while their leaf drains and afterwards" {
+    LINERA_KNOB_SEED=0 start_node
+    q 'create extension vector; create table t (k int primary key, v vector(2)); create index on t using hnsw (v vector_l2_ops)'
+    q 'insert into t select k, array[k % 5 * 20 + sin(k * 1.1 * k) / 30, k % 5 % 3 * 40 + sin(k * 1.7 * k) / 30] from generate_series(1, 10000) k'
+    for _ in {1..10}; do
+        [ "$(forced 'select count(*) from t a, lateral (select v from t order by v <-> a.v limit 1) b where a.k % 499 = 0 and a.v = b.v')" = 20 ]
+    done
+}
+
 @test "outliers do not lower the recall" {
     LINERA_KNOB_SEED=0 start_node
     fill

@@ -261,6 +261,17 @@ void estimator_center(struct estimator *e, const float *centroid)
     e->bias = middle_level(e->format.bits) * (float)sum;
 }
 
+/* The levels of the query and of a code deviate by about 21 and 25, and each is rounded. Points with
+ * few dimensions repeat their coordinates, so these errors are correlated. */
+void estimator_subtract_error(struct estimator *e)
+{
+    enum { THREE_DEVIATIONS = 28 }; /* of the error of one product of two levels */
+    enum { CORRELATED_SIZE = 256 };
+
+    ASSERT(e->format.bits == CENTROID_BITS);
+    e->bias -= THREE_DEVIATIONS * sqrtf((float)(e->format.size + CORRELATED_SIZE));
+}
+
 void estimator_distances(const struct estimator *e, const char *codes, size_t stride, size_t count,
                          float *out)
 {

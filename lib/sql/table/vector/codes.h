@@ -56,6 +56,8 @@ void  estimator_init(struct estimator *e, struct arena *a, struct code_format f,
                      bool is_product);
 /* Call before the first code of each centroid, which is not kept. */
 void  estimator_center(struct estimator *e, const float *centroid);
+/* For CENTROID_BITS: until the next centroid, the estimates are almost certain lower bounds. */
+void  estimator_subtract_error(struct estimator *e);
 /* Never NaN, even for a damaged code. */
 float estimator_distance(const struct estimator *e, const char *code);
 /* The same for codes that are `stride` bytes apart. */

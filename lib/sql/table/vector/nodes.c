@@ -91,6 +91,8 @@ static void rank_children(struct leaf_order *o, const struct node *n)
     o->height = MAX(o->height, n->level);
     l->ranked += n->count;
     estimator_center(&o->estimator, n->origin);
+    if (!o->wants_one)
+        estimator_subtract_error(&o->estimator);
     for (size_t at = 0; at < n->count; at += ESTIMATES_MAX) {
         size_t count = MIN(n->count - at, (size_t)ESTIMATES_MAX);
         float  distances[ESTIMATES_MAX];
@@ -285,6 +287,31 @@ struct replacement {
     unsigned           height; /* the level of the root */
 };
 
+/* Add the children of a node to `out`, except the one at `omitted`. A split gives the leaves nearer
+ * origins, and so more precise codes, which must not inherit the error of the old ones. */
+static status keep_children(const struct tree *t, const struct node *n, size_t omitted,
+                            struct children *out)
+{
+    bool is_exact = n->level == 1 && out->count + n->count - 1 > children_max(t);
+
+    for (size_t i = 0; i < n->count; i++) {
+        struct leaf leaf;
+        status      st = STATUS_OK;
+
+        if (i == omitted)
+            continue;
+        if (is_exact) {
+            st = leaf_read(t, out->arena, child_id(n, i), &leaf);
+        } else {
+            leaf.centroid = ARENA_ARRAY(out->arena, float, t->space->size);
+            code_decode(child_format(t), child_code(n, i), n->origin, leaf.centroid);
+        }
+        TRY_RETURN(st == STATUS_NO_DATA ? tree_damaged(t, "a missing leaf") : st);
+        add_child(out, child_id(n, i), leaf.centroid);
+    }
+    return STATUS_OK;
+}
+
 /* Add what replaces the subtree to `out`. NO_DATA: it lacks the leaf. The nearest child is tried
  * first, and usually has it. */
 static status replace_below(struct replacement *r, uint64_t id, unsigned level,
@@ -315,13 +342,7 @@ static status replace_below(struct replacement *r, uint64_t id, unsigned level,
     TRY_RETURN(st);
     for (size_t i = 0; n.level == 1 && i < r->leaves.count; i++)
         add_child(&k, r->leaves.ids[i], r->leaves.centroids[i]);
-    for (size_t i = 0; i < n.count; i++) {
-        float *centroid = ARENA_ARRAY(a, float, t->space->size);
-
-        code_decode(child_format(t), child_code(&n, i), n.origin, centroid);
-        if (i != at)
-            add_child(&k, child_id(&n, i), centroid);
-    }
+    TRY_RETURN(keep_children(t, &n, at, &k));
     TRY_RETURN(node_delete(t, a, id));
     return write_nodes(t, n.level, n.origin, &k, out);
 }

@@ -15,7 +15,7 @@ enum { TREE_HEIGHT_MAX = 32 };
 
 /* Returns the leaves in roughly ascending distance from a point. At each level it ranks many more
  * children than it has returned, because a parent's centroid says little about its nearest child.
- * Draining leaves are not returned. */
+ * The distances are lower bounds. Draining leaves are not returned. */
 struct leaf_order {
     const struct tree *tree;
     struct estimator   estimator;

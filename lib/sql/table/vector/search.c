@@ -25,6 +25,9 @@ enum {
 
 /* The limit on scanned leaves for 10 rows and the default effort, per square root of all leaves. */
 #define PROBES_PER_ROOT 3.3
+/* Rounding the query can raise the estimate for an equal point to this share of the centroid's
+ * distance. */
+#define UNRESOLVED_SHARE 0.05F
 
 struct search {
     struct vector_search *request;
@@ -43,6 +46,7 @@ struct search {
     size_t                key_count, key_capacity;
     uint64_t              entries;
     double                lead_max; /* by how much an entry was nearer than its leaf's centroid */
+    double                centroid_min; /* the distance of the nearest centroid of a scanned leaf */
     bool                  has_stopped_early;
 };
 
@@ -76,11 +80,12 @@ static status choose_effort(struct search *s)
 
 /* ---- scanning leaves ---- */
 
-static void add_candidate(struct search *s, slice row_key, float distance)
+/* `rank` is the distance, or -INFINITY if that is *unresolved*: the code cannot tell it from zero. */
+static void add_candidate(struct search *s, slice row_key, float distance, float rank)
 {
     ARENA_GROW(s->arena, s->keys, s->key_count, s->key_capacity);
     s->keys[s->key_count] = arena_copy(s->arena, row_key);
-    (void)shortlist_offer(&s->candidates, distance, s->key_count++);
+    (void)shortlist_offer(&s->candidates, rank, s->key_count++);
     (void)shortlist_offer(&s->nearest, distance, 0);
 }
 
@@ -91,7 +96,7 @@ static status scan_leaf(struct search *s, const struct tree *t, uint64_t id,
     SCOPED(leaf_scan) struct leaf_scan scan = {0};
     struct leaf                        leaf = record != NULL ? *record : (struct leaf){0};
     uint64_t                           count = 0;
-    float                              least = INFINITY;
+    float                              least = INFINITY, resolution;
     slice                              row_key;
     const char                        *code;
     status                             st;
@@ -99,12 +104,14 @@ static status scan_leaf(struct search *s, const struct tree *t, uint64_t id,
     TRY_RETURN(
         leaf_scan_open(t, s->leaf_arena, id, SLICE_EMPTY, record == NULL ? &leaf : NULL, &scan));
     estimator_center(&s->estimator, leaf.centroid);
+    resolution = t->space->is_product ? -INFINITY : UNRESOLVED_SHARE * s->estimator.offset;
     while (st_ok(st = leaf_scan_next(&scan, &row_key, &code))) {
         float distance = estimator_distance(&s->estimator, code);
+        float rank = distance < resolution ? -INFINITY : distance;
 
         least = MIN(least, distance);
-        if (shortlist_admits(&s->candidates, distance))
-            add_candidate(s, row_key, distance);
+        if (shortlist_admits(&s->candidates, rank))
+            add_candidate(s, row_key, distance, rank);
         if (++count % 256 == 0)
             TRY_RETURN(sql_maybe_yield(s->table->c));
     }
@@ -121,7 +128,8 @@ static status scan_leaf(struct search *s, const struct tree *t, uint64_t id,
 
 /* Whether the next leaf is not worth scanning. No entry so far was near enough to its query,
  * relative to its centroid, to count if it were in that leaf. Data of a high intrinsic dimension
- * hardly ever gets there, so there is a limit too. */
+ * hardly ever gets there, so there is a limit too. It does not apply while the next centroid may
+ * be the nearest of all, as in a tight cluster, whose centroids have the same code. */
 static bool should_stop(const struct search *s, const struct tree *t, size_t probes,
                         struct ranked next)
 {
@@ -131,7 +139,7 @@ static bool should_stop(const struct search *s, const struct tree *t, size_t pro
 
     if ((double)probes <
             MAX(MAX(PROBES_MIN, PROBES_MIN_DEFAULT * s->effort), s->share_min * leaves) ||
-        s->entries < 2 * (uint64_t)s->nearest.limit)
+        s->entries < 2 * (uint64_t)s->nearest.limit || next.distance < s->centroid_min)
         return false;
     return (double)probes >= limit ||
            next.distance - s->lead_max >= -s->nearest.negated.items[0].distance;
@@ -173,6 +181,7 @@ static status scan_nearest_leaves(struct search *s, const struct tree *t)
             if (i == 0 && count > 1)
                 expect_leaves(s, t, batch, count);
             TRY_RETURN(scan_leaf(s, t, batch[i].id, NULL));
+            s->centroid_min = MIN(s->centroid_min, (double)s->estimator.offset);
         }
     } while (st_ok(st));
     return STATUS_OK;
@@ -235,6 +244,7 @@ static status scan_tree(struct search *s, struct tree *t)
     for (size_t i = 0; st_ok(st) && i < t->header.draining_count; i++)
         st = scan_leaf(s, t, t->header.draining[i].leaf, NULL);
     s->lead_max = -INFINITY;
+    s->centroid_min = INFINITY;
     if (st_ok(st))
         st = scan_nearest_leaves(s, t);
     if (st_ok(st) && txn_has_writes(txn))
@@ -305,7 +315,8 @@ static void expect_rows(const struct search *s, const struct ranked *candidates,
 }
 
 /* Rows are read in the order of their estimates, until the last half has not changed the result.
- * That adapts to the precision of the codes, and needs no error bound for each metric. NO_DATA:
+ * That adapts to the precision of the codes, and needs no error bound for each metric. Unresolved
+ * candidates have no order, so all are read, unless the result is all at the distance zero. NO_DATA:
  * it takes more candidates. */
 static status rank_rows(struct search *s, struct hmap *read, struct shortlist *best)
 {
@@ -327,6 +338,8 @@ static status rank_rows(struct search *s, struct hmap *read, struct shortlist *b
         if (st == STATUS_NO_DATA ||
             (st_ok(st) && shortlist_offer(best, distance, candidates[at].id)))
             end = MAX(end, patience * (at + 1));
+        if (candidates[at].distance == -INFINITY && shortlist_admits(best, 0))
+            end = MAX(end, at + 1 + patience * s->ranked);
         TRY_RETURN(st == STATUS_NO_DATA ? STATUS_OK : st);
         TRY_RETURN(sql_maybe_yield(s->table->c));
     }
