@@ -38,6 +38,23 @@ notes() {
     [[ $(as_ann "explain select * from (values (1)) v (k) join notes on id = k") == *'Index Scan using notes_pkey'* ]]
 }
 
+@test "the routine of an index is not called for hidden rows" {
+    start_node
+    notes
+    q "create function g(s text) returns text immutable return s; create schema ann authorization ann;
+       create function f(s text) returns text immutable language plpgsql as 'begin return g(s); end';
+       create index whole on notes (f(body)); create index part on notes (tenant) where f(body) < '3'; drop index notes_tenant_body_idx;
+       alter policy own on notes using (id % 100 = (select tenant from app.members where who = current_user))"
+    as_ann "create function ann.g(s text) returns text immutable language plpgsql as
+            'begin assert s::int % 100 = 1, ''saw '' || s; return s; end'"
+    local off='set enable_seqscan = off' query="select id from notes where f(body) < '3' order by f(body) limit 3 offset 1"
+    [[ $(as_ann "$off; explain $query") == *'using whole'* ]]
+    [ "$(as_ann "$off; $query" | xargs)" = '101 201' ]
+    q 'drop index whole'
+    [[ $(as_ann "$off; explain select id from notes where f(body) < '3'") == *'using part'* ]]
+    [ "$(as_ann "$off; select count(*) from notes where f(body) < '3'")" = 3 ]
+}
+
 @test "a large table's estimates choose the better index, and are the same for a common value and an absent one" {
     start_node
     q "create role ann; create table mail (id int primary key, tenant int, address int, subject text);

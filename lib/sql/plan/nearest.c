@@ -75,17 +75,10 @@ bool may_approximate(const struct level *lv)
            !exprs_have(&lv->merge_exprs, lv->nearest) && !exprs_have(&lv->bound, lv->nearest);
 }
 
-static bool calls_routine(struct expr *e)
-{
-    return e != NULL && expr_effects(e, EFFECT_ROUTINE) != 0;
-}
-
-/* A search computes the entries of its candidates before the filter runs. It does so in the reader's
- * session, whose search path may choose the functions that a routine calls. */
+/* A search computes the entries of its candidates before the filter runs. */
 static bool may_leak(const struct level *lv, const struct rel *r, const struct index_layout *ix)
 {
-    return (r->guards.count > 0 || lv->p->secret_depth > 0) &&
-           (calls_routine(ix->parts->expression) || calls_routine(ix->predicate));
+    return ix->calls_routine && (r->guards.count > 0 || lv->p->secret_depth > 0);
 }
 
 bool match_nearest(struct level *lv, const struct rel *r, const struct index_layout *ix,

@@ -82,6 +82,7 @@ struct plan_scan {
      * knows them by their addresses. */
     struct expr       *text_matches;
     struct expr       *exact_filter; /* replaces the filter after an exact search; NULL: never */
+    struct expr       *guards;       /* tested before a routine checks a row's entry; or NULL */
     /* Of a vector index: the operator whose approximate order the rows have, and the estimated rows
      * of the table. bounds[0] has the value to search for. */
     struct expr       *distance;

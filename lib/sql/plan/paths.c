@@ -226,6 +226,8 @@ static struct plan_node *scan_node(struct level *lv, struct rel *r, const struct
     s->merges_shards = has_subspans(r, ix) && !index_is_inverted(ix->desc) && m->wants_order &&
                        !m->has_in && !scan_names_shards(s);
     s->reads_row = ix->may_be_stale && !index_is_inverted(ix->desc);
+    if (s->reads_row && ix->calls_routine && n->hides_rows)
+        s->guards = plan_copy_expr(lv->p->a, exprs_and(lv->p->a, &r->guards));
     s->unique_point = m->all_equal && ix->desc->unique && m->bound_count > 0;
     matched = s->unique_point ? m->keys : clamp_rows(r->raw_rows * m->selectivity);
     n->filter = rest_filter(lv, conds, &m->used);

@@ -96,6 +96,7 @@ static status resolve_scan(struct planner *p, struct plan_node *n, struct expr *
 
     add_leaves_of(&w, want, count);
     add_leaves(&w, n->filter);
+    add_leaves(&w, n->scan.guards);
     sort_columns(&w.list);
     for (size_t i = 0; i < n->child_count; i++) {
         struct expr **key = ARENA_ARRAY(p->a, struct expr *, 1);
@@ -123,6 +124,8 @@ static status resolve_scan(struct planner *p, struct plan_node *n, struct expr *
                          n->scan.index == &n->scan.layout->indexes[0] && n->filter == NULL;
     n->scan.exact_filter = exact_filter(p, n);
     TRY_RETURN(resolve_expr(p, &n->scan.exact_filter, w.list.items, w.list.count));
+    n->scan.guards = conditions_in_order(p, n->scan.guards);
+    TRY_RETURN(resolve_expr(p, &n->scan.guards, w.list.items, w.list.count));
     TRY_RETURN(resolve_outputs(p, n, want, count, w.list.items, w.list.count));
     n->shown_filter = filter_without_sample(p->a, n);
     return STATUS_OK;

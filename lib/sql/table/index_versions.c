@@ -539,7 +539,8 @@ void index_versions_judge(struct sql_context *c, struct arena *a, struct index_l
     ix->has_other_icu = has_other_collator(ix) || icu_record_differs(ix->desc->versions);
     ix->is_outdated = has_older_results(c, ix) || has_lost_collations(ix) || ix->has_other_icu ||
                       has_failed_verification(ix->desc->versions);
-    ix->may_be_stale = ix->is_outdated || calls_routine(ix);
+    ix->calls_routine = calls_routine(ix);
+    ix->may_be_stale = ix->is_outdated || ix->calls_routine;
     if (n.count == 0 || ix->is_outdated)
         return;
     ix->may_be_stale = library_changes(c, a, ix->desc->versions, &ix->is_outdated) != NULL ||

@@ -82,6 +82,9 @@ struct index_layout {
     /* See index_versions.h. The row of an entry may have been deleted, or may have another key by
      * now. */
     bool                       may_be_stale;
+    /* In a part or the predicate. The session's search path may choose what a routine calls, so a
+     * reader must not compute the entries of rows that are hidden from it. */
+    bool                       calls_routine;
     bool                       is_outdated; /* this node computes other keys, so no query uses it */
     bool                       has_other_icu; /* outdated, and this node must not write it either */
     const struct vector_space *space;         /* of a vector index (vector/space.h); else NULL */

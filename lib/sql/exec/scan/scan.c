@@ -48,6 +48,8 @@ static status scan_open(struct op *op)
         TRY_RETURN(op_new(x, op->node->children[i], &o->finders[i]));
     if (UNLIKELY(s->distance != NULL))
         TRY_RETURN(nearest_scan_new(op, o->table, &o->nearest));
+    if (UNLIKELY(s->guards != NULL))
+        TRY_RETURN(eval_compile(&x->eval, s->guards, &o->guards));
     if (s->exact_filter != NULL)
         TRY_RETURN(eval_compile(&x->eval, s->exact_filter, &o->spare.filter));
     o->values = ARENA_ARRAY(x->arena, struct eval **, s->bound_count + s->prunes);
@@ -367,6 +369,21 @@ static status fetch_row(struct scan_op *o, slice row_key, const bool *wanted, bo
                       s->index->desc->name, s->layout->desc->name);
 }
 
+/* Whether the role may see o->row. Uses the batch's position `at`. */
+static status is_visible(struct scan_op *o, size_t at, bool *out)
+{
+    uint16_t     selection = (uint16_t)at;
+    struct batch one = o->raw;
+
+    one.rows = at + 1;
+    one.selected = &selection;
+    one.selected_count = 1;
+    put_row(o, at);
+    TRY_RETURN(eval_filter(o->guards, &one, &selection, o->op.rows));
+    *out = one.selected_count > 0;
+    return STATUS_OK;
+}
+
 /* Put the row of an entry into the batch, unless the entry is stale. `is_kept`: the slices outlive
  * the batch. */
 static status read_entry(struct scan_op *o, slice key, slice value, bool is_kept, size_t *count)
@@ -388,6 +405,8 @@ static status read_entry(struct scan_op *o, slice key, slice value, bool is_kept
     if (UNLIKELY(o->index->may_be_stale)) {
         TRY_RETURN(sql_maybe_yield(o->op.x->c));
         TRY_RETURN(fetch_row(o, o->row.key, NULL, &found));
+        if (found && o->guards != NULL)
+            TRY_RETURN(is_visible(o, *count, &found));
         if (found)
             TRY_RETURN(table_row_has_entry(o->table, o->index, &o->row, key, &found));
     } else if (fetches_rows(o)) {

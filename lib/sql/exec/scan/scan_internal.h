@@ -50,6 +50,7 @@ struct scan_op {
     struct shard_merge  *merge;    /* in place of the cursor */
     struct term_search  *search;   /* of an inverted index; NULL: the spans are read */
     struct nearest_scan *nearest;  /* of a vector index; else NULL */
+    struct eval         *guards;   /* plan_scan.guards; or NULL */
     struct spare_filter  spare;    /* the plan's filter or its exact_filter: the one not in use */
     bool                 is_exact; /* exact_filter is in use */
     const struct index_layout *index;       /* that the spans are of */
