@@ -40,6 +40,14 @@ struct ingested {
     struct ingested *next;
 };
 
+/* Of a table's storage, or of one index. */
+struct retirement {
+    slice              prefix;
+    hlc_ts             ts;
+    bool               is_index;
+    struct retirement *next;
+};
+
 struct delivery {
     struct keymap_node *key;
     struct version      version;
@@ -66,6 +74,7 @@ struct read_oracle {
     struct umap             bulk; /* their commit timestamps, and those of ingested SSTables */
     struct oracle_interval *intervals;
     struct ingested        *ingested;
+    struct retirement      *retirements;
     slice                   bulk_prefix;
     const char             *wrong;
 };
@@ -172,7 +181,14 @@ void oracle_note_recovery(struct read_oracle *p, hlc_ts ts)
     p->recovered = ts;
 }
 
-/* Only the first replica to apply a version shows whether it arrived too late. */
+static void retire(struct key_history *c, const struct retirement *r)
+{
+    c->retired = c->retired != 0 ? MIN(c->retired, r->ts) : r->ts;
+    c->is_index_retired |= r->is_index;
+}
+
+/* Only the first replica to apply a version shows whether it arrived too late. Its range may apply
+ * it after another range has applied a later retirement. */
 static void note_version(struct read_oracle *p, const struct batch_op *op)
 {
     struct keymap_node *n = node_of(p, op->key);
@@ -182,6 +198,9 @@ static void note_version(struct read_oracle *p, const struct batch_op *op)
     if (is_known(c, op->ts))
         return;
     add_version(p, &c->written, op->ts, op->kind == BATCH_PUT ? &op->value : NULL);
+    for (const struct retirement *r = p->retirements; r != NULL; r = r->next)
+        if (op->ts <= r->ts && slice_starts_with(op->key, r->prefix))
+            retire(c, r);
     raise_mark(n, stores, p->stores(p->ctx, stores));
     if (umap_has(&p->early, op->ts) || (p->recovered != 0 && op->ts <= p->recovered))
         c->is_unreliable = true;
@@ -226,13 +245,14 @@ static void note_retirement(struct read_oracle *p, const struct batch_op *op)
         key_append_table(&prefix, storage_id);
     else
         key_append_index(&prefix, storage_id, key_id);
-    for (struct keymap_node *n = keymap_seek(&p->keys, buf_slice(&prefix));
-         n != NULL && slice_starts_with(keymap_key(n), buf_slice(&prefix)); n = keymap_next(n)) {
-        struct key_history *c = n->value.ptr;
+    struct retirement *r = ARENA_NEW(p->arena, struct retirement);
 
-        c->retired = c->retired != 0 ? MIN(c->retired, op->ts) : op->ts;
-        c->is_index_retired |= key_id != 0;
-    }
+    *r = (struct retirement){arena_copy(p->arena, buf_slice(&prefix)), op->ts, key_id != 0,
+                             p->retirements};
+    p->retirements = r;
+    for (struct keymap_node *n = keymap_seek(&p->keys, r->prefix);
+         n != NULL && slice_starts_with(keymap_key(n), r->prefix); n = keymap_next(n))
+        retire(n->value.ptr, r);
 }
 
 /* The record of a large transaction precedes its chunks, and has their timestamp. Its later
