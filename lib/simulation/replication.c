@@ -24,11 +24,11 @@ enum { CATCH_UP_US = 50 * SECOND_US };
     "(select (count(*), sum(hashtext(l::text))) from r_ledger l), "                                \
     "(select (count(*), sum(hashtext(r::text))) from r_notes r))"
 
-/* It also scans all leaves, which requests their maintenance. */
+/* It also scans all leaves, even those of an empty table, which requests their maintenance. */
 #define VECTOR_CONTENTS                                                                            \
     "set enable_seqscan = off; set hnsw.ef_search = 1000; select (count(*), "                      \
-    "sum(hashtext(o::text))) from own o where exists (select from (select id from own order by v " \
-    "<-> '[1,1,1,1]' limit 1) n where n.id >= 0)"
+    "sum(hashtext(o::text)), (select id >= 0 from own order by v <-> '[1,1,1,1]' limit 1)) "       \
+    "from own o"
 
 struct actor {
     struct simulation *s;
