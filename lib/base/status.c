@@ -28,9 +28,9 @@ struct status_object status_no_data_object = {
     .code = ST_NO_DATA, .is_static = true, .message = "there is no more data"};
 
 static const struct {
-    const char *name, *sqlstate;
+    const char *name, *sqlstate, *meaning;
 } codes[] = {
-#define X(name, sqlstate, retry, meaning) {#name, sqlstate},
+#define X(name, sqlstate, retry, meaning) {#name, sqlstate, meaning},
     STATUS_CODES(X)
 #undef X
 };
@@ -344,6 +344,19 @@ enum status_code status_code_from_sqlstate(const char *sqlstate)
             return (enum status_code)code;
     }
     return ST_INTERNAL;
+}
+
+const char *sqlstate_meaning(const char *sqlstate)
+{
+    for (size_t i = 0; i < ARRAY_LEN(codes); i++)
+        if (strcmp(codes[i].sqlstate, sqlstate) == 0)
+            return codes[i].meaning;
+    return "";
+}
+
+const char *status_code_meaning(enum status_code code)
+{
+    return codes[code].meaning;
 }
 
 const char *status_code_name(enum status_code code)

@@ -273,6 +273,9 @@ const char                 *status_format(status st);
 /* The code for a five-letter SQLSTATE; ST_INTERNAL when none has it. */
 enum status_code            status_code_from_sqlstate(const char *sqlstate);
 const char                 *status_code_name(enum status_code code);
+/* A description that, unlike an error message, has no data; "": the SQLSTATE is unknown. */
+const char                 *status_code_meaning(enum status_code code);
+const char                 *sqlstate_meaning(const char *sqlstate);
 
 /* A cause identifies one condition among the errors of a code, so that no caller has to match the
  * message. Clients do not see it. It survives status_wrap(), status_copy() and RPC. The numbers are

@@ -97,11 +97,6 @@ static void put_known_words(status st, const char *known, struct buf *out)
 
 void error_put_cause(status st, const char *known, struct buf *out)
 {
-    static const char *const meanings[] = {
-#define X(name, sqlstate, retry, meaning) meaning,
-        STATUS_CODES(X)
-#undef X
-    };
     const char *holder;
 
     if (status_budget(st, &holder) != BUDGET_NONE)
@@ -110,5 +105,5 @@ void error_put_cause(status st, const char *known, struct buf *out)
              strlen(status_message(st)) <= MESSAGE_SIZE_MAX)
         put_known_words(st, known, out);
     else
-        buf_append_cstr(out, meanings[status_code(st)]);
+        buf_append_cstr(out, status_code_meaning(status_code(st)));
 }

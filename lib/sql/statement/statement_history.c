@@ -58,22 +58,6 @@ void statement_history_advance(struct statement_history *h, struct heap *heap, i
 
 /* ---- errors ---- */
 
-const char *sqlstate_meaning(const char *sqlstate)
-{
-    static const struct {
-        const char *sqlstate, *meaning;
-    } codes[] = {
-#define X(name, state, retry, meaning) {state, meaning},
-        STATUS_CODES(X)
-#undef X
-    };
-
-    for (size_t i = 0; i < ARRAY_LEN(codes); i++)
-        if (strcmp(codes[i].sqlstate, sqlstate) == 0)
-            return codes[i].meaning;
-    return "";
-}
-
 static uint64_t recent_errors(const struct kept_error *e, int64_t now_us)
 {
     int64_t steps = now_us / STATEMENT_FINE_US - e->shown.last_seen_us / STATEMENT_FINE_US;

@@ -86,9 +86,6 @@ static inline double statement_plan_mean_us(const struct statement_plan *p)
     return p->runs > 0 ? (double)p->total_us / (double)p->runs : 0;
 }
 
-/* A description of the SQLSTATE that, unlike an error message, has no data; "": it is unknown. */
-const char *sqlstate_meaning(const char *sqlstate);
-
 /* ---- recording, for statement_stats.c ---- */
 
 struct sample_list {
