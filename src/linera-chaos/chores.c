@@ -14,27 +14,37 @@ enum { JOB_TICK_US = 200000, APPEND_TABLES = 3, KEPT_ROWS = 100 };
 #define DATABASE "defaultdb"
 #define RESTORED "soak_restored"
 
-static bool is_open(const cJSON *job)
+static bool has_text(const cJSON *job, const char *name, const char *text)
 {
-    const char *state = cJSON_GetStringValue(cJSON_GetObjectItem(job, "state"));
+    const char *own = cJSON_GetStringValue(cJSON_GetObjectItem(job, name));
 
-    return state != NULL && (strcmp(state, "running") == 0 || strcmp(state, "reverting") == 0);
+    return own != NULL && strcmp(own, text) == 0;
 }
 
-/* A job continues even if the command that started it has lost its node. Unfinished jobs are listed
- * first. */
+/* An archive never ends. */
+static bool is_open(const cJSON *job)
+{
+    return (has_text(job, "state", "running") || has_text(job, "state", "reverting")) &&
+           !has_text(job, "kind", "archive");
+}
+
+/* A job continues even if the command that started it has lost its node. */
 static status await_jobs(const struct soak_cluster *s)
 {
     SCOPED(buf) struct buf text = {0};
 
     for (uint64_t until_ns = clock_now_ns() + JOBS_NS; clock_now_ns() < until_ns;
          clock_sleep_us(JOB_TICK_US)) {
-        cJSON *document;
-        bool   has_open;
+        cJSON       *document;
+        const cJSON *job;
+        bool         has_open = false;
 
         TRY_RETURN(soak_cluster_admin(s, WORDS("job", "list"), &text));
         document = cJSON_Parse(buf_cstr(&text));
-        has_open = is_open(cJSON_GetArrayItem(cJSON_GetObjectItem(document, "jobs"), 0));
+        cJSON_ArrayForEach(job, cJSON_GetObjectItem(document, "jobs"))
+        {
+            has_open |= is_open(job);
+        }
         cJSON_Delete(document);
         if (!has_open)
             return STATUS_OK;

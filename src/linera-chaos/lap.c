@@ -22,6 +22,10 @@ static const char *const workload_names[] = {"append",    "bank",   "register", 
                                              "set",       "locks",  "ledger",     "routines",
                                              "long-fork", "notify", "write-skew", "monotonic"};
 
+/* In rotation too. Over 36 laps, each pair of workloads meets each level. */
+static const char *const isolations[] = {"serializable", "read-committed", "serializable",
+                                         "repeatable-read"};
+
 struct timing {
     uint32_t ended_ms, latency_us;
     bool     is_ok;
@@ -307,6 +311,7 @@ static status prepare(struct lap *l)
     r->scenario = "mixed";
     r->options = RUN_LOAD_OPTIONS;
     r->options.seed = p->seed * 1000003 + p->number;
+    r->options.isolation = isolations[(p->number - 1) % ARRAY_LEN(isolations)];
     r->options.clients = p->clients;
     r->options.rate = p->rate;
     r->options.observe = observe;
