@@ -72,7 +72,7 @@ doctor_says() { admin "$1" doctor --format json | grep -q "$2"; }
 
 @test "three new nodes bootstrap a cluster with one token from cert init" {
     local at
-    read -ra at < <(python3 -c 'import socket; print(*["127.0.0.1:%d" % s.getsockname()[1] for s in [socket.create_server(("127.0.0.1", 0)) for _ in "abc"]])')
+    read -ra at < <(free_ports | sed -E 's/ [0-9]+$//; s/[0-9]+/127.0.0.1:&/g')
     local flags=(--join "${at[0]},${at[1]},${at[2]}" --expect 3 --token @made/join-token)
     linera-admin cert init --certs made --uses 2
     fails 'has an authority already' linera-admin cert init --certs made

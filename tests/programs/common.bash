@@ -21,7 +21,16 @@ if ((BASH_VERSINFO[0] >= 5 && ${BATS_TRACE_LEVEL:-0} == 0)) && declare -F bats_c
 fi
 
 # Four ports that were free a moment ago, for programs that cannot choose their own.
-free_ports() { python3 -c 'import socket; print(*[s.getsockname()[1] for s in [socket.create_server(("127.0.0.1", 0)) for _ in range(4)]])'; }
+# They are below the ephemeral range and linera-cluster's, so no outgoing connection takes one before its server starts.
+free_ports() {
+    python3 -c 'import itertools, random, socket
+def is_free(port):
+    try:
+        return socket.create_server(("127.0.0.1", port)).close() is None
+    except OSError:
+        return False
+print(*itertools.islice(filter(is_free, random.sample(range(10000, 26000), 100)), 4))'
+}
 
 # on_bad_disk COMMAND...: run the command with bad-disk.c preloaded. The BAD_DISK_* variables select the faults.
 on_bad_disk() {

@@ -50,7 +50,7 @@ s3_export() {
 start_minio() {
     local pid end=$((SECONDS + 60))
     while [ "$SECONDS" -lt "$end" ]; do # another process may take the port first
-        S3_PORT=$(python3 -c 'import socket; s = socket.socket(); s.bind(("127.0.0.1", 0)); print(s.getsockname()[1])')
+        read -r S3_PORT _ < <(free_ports)
         MINIO_UPDATE=off MINIO_BROWSER=off MINIO_CI_CD=on MINIO_ROOT_USER=admin MINIO_ROOT_PASSWORD=admin-secret \
             "$MINIO_BIN/minio" server --certs-dir "$S3_DIR/certs" --address "127.0.0.1:$S3_PORT" "$S3_DIR/data" >"$S3_DIR/minio.log" 2>&1 3>&- &
         pid=$!
