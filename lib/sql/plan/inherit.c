@@ -69,31 +69,37 @@ static bool members_may_ask(struct expr *e)
     return !expr_calls_volatile(e);
 }
 
-/* A condition that can fail must not run before one that hides rows. Returns whether the members
- * return hidden rows, because such a condition is kept. */
-static bool split_conditions(struct arena *a, struct expr *filter, struct exprs *given,
+/* Whether one of the conditions hides rows, but cannot be given to the members. */
+static bool members_return_hidden_rows(const struct exprs *conditions)
+{
+    for (size_t i = 0; i < conditions->count; i++)
+        if (conditions->items[i]->guard != 0 && !members_may_ask(conditions->items[i]))
+            return true;
+    return false;
+}
+
+/* A condition that can fail must not run before one that hides rows. */
+static void split_conditions(struct arena *a, struct expr *filter, struct exprs *given,
                              struct exprs *kept)
 {
     struct exprs all = {0};
-    bool         keeps_guard = false;
+    bool         keeps_guard;
 
     exprs_add_conjuncts(a, &all, filter);
-    for (size_t i = 0; i < all.count; i++)
-        keeps_guard |= all.items[i]->guard != 0 && !members_may_ask(all.items[i]);
+    keeps_guard = members_return_hidden_rows(&all);
     for (size_t i = 0; i < all.count; i++) {
         struct expr *e = all.items[i];
 
         exprs_add(a, members_may_ask(e) && (!keeps_guard || expr_is_leakproof(e)) ? given : kept,
                   e);
     }
-    return keeps_guard;
 }
 
 void inherit_take_conditions(struct planner *p, struct plan_node *n)
 {
     struct exprs given = {0}, kept = {0};
 
-    (void)split_conditions(p->a, n->filter, &given, &kept);
+    split_conditions(p->a, n->filter, &given, &kept);
     n->inherit.conditions = given.items;
     n->inherit.condition_count = given.count;
     n->filter = exprs_and(p->a, &kept);
@@ -142,7 +148,7 @@ static struct member_request request_of(struct level *lv, const struct rel *r,
     struct member_request request = {.wanted_rows = lv->wanted_rows};
     struct exprs          kept = {0};
 
-    (void)split_conditions(a, n->filter, &request.conditions, &kept);
+    split_conditions(a, n->filter, &request.conditions, &kept);
     for (size_t i = 0; i < request.conditions.count; i++)
         request.conditions.items[i] =
             condition_for_member(a, request.conditions.items[i], r->table);
@@ -213,9 +219,11 @@ static struct plan_node *inherit_node(struct level *lv, const struct rel *r,
 static struct path_keys order_of_members(struct level *lv, const struct plan_node *n)
 {
     struct path_keys order = {.keys = ARENA_ARRAY(lv->p->a, struct path_key, lv->wanted.count)};
-    bool             has_hidden_rows =
-        split_conditions(lv->p->a, n->filter, &(struct exprs){0}, &(struct exprs){0});
+    struct exprs     conditions = {0};
+    bool             has_hidden_rows;
 
+    exprs_add_conjuncts(lv->p->a, &conditions, n->filter);
+    has_hidden_rows = members_return_hidden_rows(&conditions);
     for (size_t i = 0; i < lv->wanted.count; i++) {
         struct expr *e = lv->wanted.keys[i].expr;
 
