@@ -261,8 +261,9 @@ void estimator_center(struct estimator *e, const float *centroid)
     e->bias = middle_level(e->format.bits) * (float)sum;
 }
 
-/* The levels of the query and of a code deviate by about 21 and 25, and each is rounded. Points with
- * few dimensions repeat their coordinates, so these errors are correlated. */
+/* The error comes from rounding the levels of the query and of a code, whose standard deviations
+ * are about 21 and 25. It grows with the square root of the size. Points with few dimensions have
+ * correlated errors, so CORRELATED_SIZE adds a margin for them. */
 void estimator_subtract_error(struct estimator *e)
 {
     enum { THREE_DEVIATIONS = 28 }; /* of the error of one product of two levels */

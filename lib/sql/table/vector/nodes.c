@@ -287,8 +287,8 @@ struct replacement {
     unsigned           height; /* the level of the root */
 };
 
-/* Add the children of a node to `out`, except the one at `omitted`. A split gives the leaves nearer
- * origins, and so more precise codes, which must not inherit the error of the old ones. */
+/* Add the children of a node to `out`, except the one at `omitted`. If the node is about to split,
+ * read the leaves' exact centroids: their new codes are more precise than the decoded old ones. */
 static status keep_children(const struct tree *t, const struct node *n, size_t omitted,
                             struct children *out)
 {
