@@ -52,6 +52,23 @@ static int id_of(struct cluster *c, const cJSON *o)
     return now != 0 ? now : id;
 }
 
+/* Nodes on different hosts may all listen on the same loopback address. */
+static bool shares_http(const cJSON *document, const cJSON *node)
+{
+    const cJSON *other;
+
+    if (number_of(node, "id") == number_of(document, "node"))
+        return false;
+    cJSON_ArrayForEach(other, cJSON_GetObjectItem(document, "nodes"))
+    {
+        if (other != node && cJSON_IsTrue(cJSON_GetObjectItem(other, "live")) &&
+            cJSON_Compare(cJSON_GetObjectItem(other, "http"), cJSON_GetObjectItem(node, "http"),
+                          true))
+            return true;
+    }
+    return false;
+}
+
 static status add_nodes(struct cluster *c, const cJSON *document)
 {
     const cJSON *o;
@@ -67,7 +84,8 @@ static status add_nodes(struct cluster *c, const cJSON *document)
                                              .dir = text_of(c, o, "dir"),
                                              .sql = text_of(c, o, "sql"),
                                              .http = text_of(c, o, "http"),
-                                             .locality = text_of(c, o, "locality")};
+                                             .locality = text_of(c, o, "locality"),
+                                             .shares_http = shares_http(document, o)};
     }
     if (c->count == 0)
         return status_new(ST_INVALID_PARAMETER_VALUE, "the cluster has no nodes");

@@ -22,7 +22,8 @@ struct node {
     pid_t       pid; /* 0: not known */
     const char *dir; /* of its store; NULL: not on this machine */
     const char *sql, *http;
-    const char *locality; /* may be NULL */
+    const char *locality;    /* may be NULL */
+    bool        shares_http; /* another node has this address too, and may answer there */
 };
 
 struct cluster {

@@ -268,6 +268,11 @@ static status post(const struct node *n, const struct fault *f, struct buf *body
 {
     status st;
 
+    if (n->shares_http)
+        return status_hint(status_new(ST_WRONG_STATE,
+                                      "node %d shares the address %s with another node", n->id,
+                                      n->http),
+                           "give each node an --http address of its own, or run this on its host");
     if (f->for_us > 0) /* if this program dies, the fault must end soon */
         buf_printf(body, ",\"for_ms\":%" PRIu64, f->for_us / 1000 + LEASE_SLACK_MS);
     buf_append_cstr(body, "}");

@@ -171,6 +171,17 @@ END
     eval "exec ${ENDPOINTS[1]}>&-"
 }
 
+@test "a fault is not sent to an address at which another node would get it" {
+    local log=$BATS_TEST_TMPDIR/log
+    coproc ENDPOINTS { "$BATS_TEST_DIRNAME/fault-endpoints" 3 "$log" shared 3>&-; }
+    read -r -u "${ENDPOINTS[0]}" LINERA_CLUSTER
+    linera-chaos inject disk-error 1
+    run ! linera-chaos inject disk-error 2
+    [[ $output == *'node 2 shares the address'* ]]
+    [ "$(grep -c POST "$log")" -eq 1 ]
+    eval "exec ${ENDPOINTS[1]}>&-"
+}
+
 @test "writes go on without a leader that hears nobody, and it is one of them again when healed" {
     three_nodes
     local leader other said start
