@@ -2,6 +2,7 @@
 
 #include "base/search.h"
 #include "cluster/version.h"
+#include "env/spans.h"
 #include "retention/history.h"
 #include "range/region_partition.h"
 #include "range/keys.h"
@@ -518,12 +519,16 @@ status placement_await(struct env *env, struct txn_system *txns, uint64_t first,
 {
     SCOPED(arena) struct arena *a = arena_new(env_heap(env), NULL);
     struct zones               *z = zones_of(txns);
+    struct span_timer           t;
 
     if (z == NULL)
         return STATUS_OK;
     TRY_RETURN(zones_refresh(z));
-    return zones_await(z, storage_key(a, first, SLICE_EMPTY), storage_key(a, last + 1, SLICE_EMPTY),
-                       env_deadline(env, CHANGE_US), env_deadline(env, PREFERENCES_US));
+    span_begin(env, &t, SPAN_SYSTEM_DATA);
+    return span_end_with(
+        env, &t,
+        zones_await(z, storage_key(a, first, SLICE_EMPTY), storage_key(a, last + 1, SLICE_EMPTY),
+                    env_deadline(env, CHANGE_US), env_deadline(env, PREFERENCES_US)));
 }
 
 /* ---- commits ---- */
