@@ -5,7 +5,7 @@
 #include <stdint.h>
 #include <string.h>
 
-#define LINERA_VERSION "1.0-beta"
+#define LINERA_VERSION "1.0-rc"
 
 /* The PostgreSQL version whose language and protocol are spoken; reported as server_version. */
 #define LINERA_PG_VERSION "15.0"
