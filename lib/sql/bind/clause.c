@@ -380,67 +380,66 @@ static enum row_lock_wait lock_wait_of(PgQuery__LockWaitPolicy policy)
     }
 }
 
-static status check_lockable(struct scope *s, const char *name)
+const char *query_lock_obstacle(const struct query *q)
 {
-    const struct query *q = s->q;
-    const char         *with = NULL;
+    return q->set_op != NULL                         ? "UNION/INTERSECT/EXCEPT"
+           : q->distinct || q->distinct_on_count > 0 ? "DISTINCT clause"
+           : q->has_group                            ? "GROUP BY clause"
+           : q->having != NULL                       ? "HAVING clause"
+           : q->has_aggregates                       ? "aggregate functions"
+           : q->has_windows                          ? "window functions"
+           : q->has_set_calls                        ? "set-returning functions in the target list"
+                                                     : NULL;
+}
 
-    if (q->set_op != NULL)
-        with = "UNION/INTERSECT/EXCEPT";
-    else if (q->distinct || q->distinct_on_count > 0)
-        with = "DISTINCT clause";
-    else if (q->has_group)
-        with = "GROUP BY clause";
-    else if (q->having != NULL)
-        with = "HAVING clause";
-    else if (q->has_aggregates)
-        with = "aggregate functions";
-    else if (q->has_windows)
-        with = "window functions";
-    else if (q->has_set_calls)
-        with = "set-returning functions in the target list";
+static status check_lockable(const struct query *q, const char *name)
+{
+    const char *with = query_lock_obstacle(q);
+
     if (with == NULL)
         return STATUS_OK;
     return status_new(ST_FEATURE_NOT_SUPPORTED, "%s is not allowed with %s", name, with);
 }
 
 /* One lock per table. The stronger strength and the stricter wait policy win. */
-static void add_lock(struct scope *s, int table, enum row_lock strength, enum row_lock_wait wait)
+static void add_lock(struct arena *a, struct query *q, struct locking_clause l)
 {
-    struct query *q = s->q;
-
     for (size_t i = 0; i < q->lock_count; i++)
-        if (q->locks[i].table == table) {
-            q->locks[i].strength = MAX(q->locks[i].strength, strength);
-            q->locks[i].wait = MAX(q->locks[i].wait, wait);
+        if (q->locks[i].table == l.table) {
+            q->locks[i].strength = MAX(q->locks[i].strength, l.strength);
+            q->locks[i].wait = MAX(q->locks[i].wait, l.wait);
             return;
         }
-    q->locks[q->lock_count++] =
-        (struct locking_clause){.table = table, .strength = strength, .wait = wait};
+    if (q->locks == NULL)
+        q->locks = ARENA_ARRAY(a, struct locking_clause, q->table_count + 1);
+    q->locks[q->lock_count++] = l;
 }
 
-/* Views and subqueries pass the lock on to the tables that they read. */
-static void lock_table_ref(struct scope *s, struct query *q, int table, enum row_lock strength,
-                           enum row_lock_wait wait)
+/* Views and subqueries pass the lock on to the tables that they read. Unlike in PostgreSQL, it
+ * passes set operations and DISTINCT ON, as in all releases. */
+static status lock_table_ref(struct scope *s, struct query *q, struct locking_clause l,
+                             const char *name)
 {
-    struct table_ref *t = q->tables[table];
+    struct table_ref *t = q->tables[l.table];
 
     if (t->table != NULL)
         t->privileges |= ACL_UPDATE;
     if (t->kind == TABLE_REF_RELATION && t->table->virtual_table == NULL) {
-        struct scope inner = {.b = s->b, .q = q};
-
-        if (q->locks == NULL)
-            q->locks = ARENA_ARRAY(s->b->a, struct locking_clause, q->table_count + 1);
-        add_lock(&inner, table, strength, wait);
-    } else if (t->kind == TABLE_REF_SUBQUERY && t->query != NULL) {
-        for (size_t i = 0; i < t->query->table_count; i++)
-            lock_table_ref(s, t->query, (int)i, strength, wait);
+        add_lock(s->b->a, q, l);
+        return q->distinct_on_count > 0 ? STATUS_OK : check_lockable(q, name);
     }
+    if (t->kind != TABLE_REF_SUBQUERY || t->query == NULL)
+        return STATUS_OK;
+    if (!l.is_inherited)
+        add_lock(s->b->a, q, l);
+    l.is_inherited = true;
+    for (l.table = 0; l.table < (int)t->query->table_count; l.table++)
+        TRY_RETURN(lock_table_ref(s, t->query, l, name));
+    return STATUS_OK;
 }
 
 static status lock_named(struct scope *s, const PgQuery__RangeVar *r, const char *name,
-                         enum row_lock strength, enum row_lock_wait wait)
+                         struct locking_clause l)
 {
     if (r->schemaname[0] != '\0' || r->catalogname[0] != '\0')
         return binder_at(
@@ -465,8 +464,8 @@ static status lock_named(struct scope *s, const PgQuery__RangeVar *r, const char
             return binder_at(
                 s->b, r->location,
                 status_new(ST_FEATURE_NOT_SUPPORTED, "%s cannot be applied to %s", name, what));
-        lock_table_ref(s, s->q, table, strength, wait);
-        return STATUS_OK;
+        l.table = table;
+        return lock_table_ref(s, s->q, l, name);
     }
     return binder_at(s->b, r->location,
                      status_new(ST_UNDEFINED_TABLE,
@@ -479,14 +478,14 @@ status bind_locking(struct scope *s, PgQuery__Node *const *nodes, size_t count)
     for (size_t i = 0; i < count; i++) {
         const PgQuery__LockingClause *l = nodes[i]->locking_clause;
         const char                   *name = lock_name(l->strength);
-        enum row_lock                 strength = lock_strength(l->strength);
-        enum row_lock_wait            wait = lock_wait_of(l->wait_policy);
+        struct locking_clause         lock = {.strength = lock_strength(l->strength),
+                                              .wait = lock_wait_of(l->wait_policy)};
 
-        TRY_RETURN(check_lockable(s, name));
+        TRY_RETURN(check_lockable(s->q, name));
         for (size_t j = 0; j < l->n_locked_rels; j++)
-            TRY_RETURN(lock_named(s, l->locked_rels[j]->range_var, name, strength, wait));
-        for (size_t j = 0; l->n_locked_rels == 0 && j < s->q->table_count; j++)
-            lock_table_ref(s, s->q, (int)j, strength, wait);
+            TRY_RETURN(lock_named(s, l->locked_rels[j]->range_var, name, lock));
+        for (; l->n_locked_rels == 0 && lock.table < (int)s->q->table_count; lock.table++)
+            TRY_RETURN(lock_table_ref(s, s->q, lock, name));
     }
     return STATUS_OK;
 }

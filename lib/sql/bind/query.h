@@ -163,6 +163,7 @@ struct locking_clause {
     int                table; /* position in query->tables */
     enum row_lock      strength;
     enum row_lock_wait wait;
+    bool               is_inherited; /* only an enclosing query has the clause */
 };
 
 struct cte {
@@ -319,6 +320,9 @@ struct query {
     size_t    param_count;
     uint32_t *param_types;
 };
+
+/* The clause that separates the query's rows from the table rows that it could lock, or NULL. */
+const char *query_lock_obstacle(const struct query *q);
 
 static inline bool query_writes(const struct query *q)
 {

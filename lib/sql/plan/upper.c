@@ -521,6 +521,7 @@ static status plan_locks(struct level *lv, struct plan_node **n)
     if (q->lock_count == 0)
         return STATUS_OK;
     node = node_over(lv->p, PLAN_LOCK_ROWS, *n);
+    node->order_count = 0; /* after a wait, a row has its newest values */
     node->lock.locks = ARENA_ARRAY(lv->p->a, struct plan_lock, q->lock_count);
     for (size_t i = 0; i < q->lock_count; i++) {
         struct plan_lock *l;

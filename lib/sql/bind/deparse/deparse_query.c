@@ -577,6 +577,8 @@ static void put_locks(struct deparse *d)
     const struct query      *q = this_query(d);
 
     for (size_t i = 0; i < q->lock_count; i++) {
+        if (q->locks[i].is_inherited)
+            continue;
         deparse_put_clause(d, names[q->locks[i].strength], 0);
         put(d, " OF ");
         deparse_put_name(d, d->level->tables[q->locks[i].table].alias);

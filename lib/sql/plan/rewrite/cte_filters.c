@@ -198,7 +198,7 @@ static bool may_take_filter(const struct cte *cte)
     return cte->query != NULL && cte->ref_count > 0 &&
            !KNOB_EXCEEDED((size_t)cte->ref_count, CTE_REFERENCES_MAX) &&
            cte->materialize != CTE_MATERIALIZED && cte->recursive == NULL &&
-           query_takes_conditions(cte->query);
+           query_takes_conditions(cte->query) && query_is_repeatable(cte->query);
 }
 
 status filter_ctes(struct level *lv)

@@ -68,8 +68,8 @@ static bool may_have_empty_set(const struct query *q)
 
 bool query_takes_conditions(const struct query *q)
 {
-    return q->limit == NULL && q->offset == NULL && q->lock_count == 0 && !q->has_set_calls &&
-           q->kind == QUERY_SELECT && !may_have_empty_set(q);
+    return q->limit == NULL && q->offset == NULL && !q->has_set_calls && q->kind == QUERY_SELECT &&
+           !may_have_empty_set(q);
 }
 
 static bool may_move_visit(struct expr **place, void *ctx)

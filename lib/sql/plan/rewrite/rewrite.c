@@ -20,12 +20,20 @@ static bool targets_have_set_calls_or_volatile(const struct query *q)
     return false;
 }
 
+static bool has_locking_clause(const struct query *q)
+{
+    for (size_t i = 0; i < q->lock_count; i++)
+        if (!q->locks[i].is_inherited)
+            return true;
+    return false;
+}
+
 bool query_has_simple_clauses(const struct query *q)
 {
     return q->kind == QUERY_SELECT && q->from != NULL && !q->has_aggregates && !q->has_group &&
            q->having == NULL && !q->distinct && q->distinct_on_count == 0 && q->sort_count == 0 &&
            q->limit == NULL && q->offset == NULL && q->set_op == NULL && q->cte_count == 0 &&
-           q->lock_count == 0 && !q->has_set_calls && !q->has_windows;
+           !has_locking_clause(q) && !q->has_set_calls && !q->has_windows;
 }
 
 bool query_is_simple(const struct query *q)
@@ -79,6 +87,20 @@ static void from_shift(struct from_node *f, int offset)
     from_shift(f->right, offset);
 }
 
+static void adopt_locks(struct arena *a, struct query *q, const struct query *sub, int offset)
+{
+    struct locking_clause *locks =
+        ARENA_ARRAY(a, struct locking_clause, q->lock_count + sub->lock_count);
+
+    for (size_t i = 0; i < q->lock_count; i++)
+        locks[i] = q->locks[i];
+    for (size_t i = 0; i < sub->lock_count; i++) {
+        locks[q->lock_count] = sub->locks[i];
+        locks[q->lock_count++].table += offset;
+    }
+    q->locks = locks;
+}
+
 int query_adopt_tables(struct level *lv, struct query *sub)
 {
     struct query      *q = lv->q;
@@ -96,6 +118,8 @@ int query_adopt_tables(struct level *lv, struct query *sub)
     q->tables = tables;
     q->table_count += sub->table_count;
     q->has_subqueries |= sub->has_subqueries;
+    if (sub->lock_count > 0)
+        adopt_locks(lv->p->a, q, sub, offset);
     return offset;
 }
 
@@ -249,22 +273,14 @@ static bool may_move_subqueries(struct query *q, int table)
     for (size_t i = 0; i < sub->target_count; i++)
         if (expr_calls_volatile(sub->targets[i].expr))
             return false;
+    if (sub->lock_count > 0) /* else it would lock the rows that `q` rejects */
+        return true;
     query_map_columns(q, 0, count_unstable_use, &all);
     for (size_t i = 0; i < q->target_count; i++)
         if (!has_keys ||
             (q->targets[i].expr->kind == EXPR_COLUMN && q->targets[i].expr->column.column > 0))
             (void)expr_map_columns(q->targets[i].expr, 0, count_unstable_use, &returned);
     return all.count == returned.count && all.count <= sub->target_count + EXTRA_COPIES_MAX;
-}
-
-/* Whether anything locks this table's rows. If so, it is not pulled up. */
-static bool is_locked(const struct query *q, int table)
-{
-    for (size_t i = 0; i < q->lock_count; i++) {
-        if (q->locks[i].table == table)
-            return true;
-    }
-    return false;
 }
 
 static bool may_pull_up(struct level *lv, int table, bool nullable)
@@ -274,6 +290,8 @@ static bool may_pull_up(struct level *lv, int table, bool nullable)
 
     if (ref->kind != TABLE_REF_SUBQUERY || ref->is_barrier ||
         !(query_is_simple(sub) || may_move_subqueries(lv->q, table)))
+        return false;
+    if (sub->lock_count > 0 && query_lock_obstacle(lv->q) != NULL)
         return false;
     /* Grouping sets make keys null, so a key must not turn into a constant or into another key. */
     if (lv->q->grouping_set_count > 0)
@@ -287,8 +305,7 @@ static bool may_pull_up(struct level *lv, int table, bool nullable)
     if (lv->pulled_depth + targets_depth(sub) > PULL_UP_DEPTH_MAX)
         return false;
     return from_tables(lv->q->from) + from_tables(sub->from) <= RELS_MAX / 2 &&
-           !is_locked(lv->q, table) && !passes_computed_key(lv->q, table) &&
-           afford_copies(lv, table, NULL);
+           !passes_computed_key(lv->q, table) && afford_copies(lv, table, NULL);
 }
 
 static struct from_node *filtered(struct arena *a, struct from_node *f, struct expr *where)
