@@ -46,6 +46,23 @@ create database exact locale 'C' exact_locale true ;; \c exact ;; select upper('
 SQL
 }
 
+@test "pg_dump --create keeps a database's locale and dialect" {
+    needs_dialect_17
+    start_node
+    q "create database exact locale 'C' exact_locale true"
+    PGDATABASE=exact q "create table t (s text, u text generated always as (upper(s)) stored); insert into t values ('é')"
+    pg_dump --create exact >dump.sql
+    q 'drop database exact'
+    psql -X -q -v ON_ERROR_STOP=1 -f dump.sql
+    answers <<'SQL'
+\c exact ;; select u, datctype from t, pg_database where datname = 'exact'                                => é|C
+create table t () ;; alter database postgres set linera.locale = 'C'                                      => 55000
+drop table t ;; alter database postgres set linera.locale = 'C' ;; alter database exact set linera.locale = 'en' => 55000 22023
+alter database exact set "linera.dialect" to '17' ;; select setconfig from pg_db_role_setting ;; \c exact ;; show linera.dialect => {linera.dialect=17,linera.locale=C} 17
+SQL
+    linera-dump schema exact | refute grep 'linera\.locale'
+}
+
 names_work() {
     answers <<'SQL'
 select * from who order by 1 ;; refresh materialized view counted ;; table counted       => 1|ann|a 2|bob|b 2|b

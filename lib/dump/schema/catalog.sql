@@ -595,7 +595,7 @@ ORDER BY step, evtname
             FROM regexp_matches(option_value, '"((?:[^"]|"")*)"|([^,\s"]+)', 'g') WITH ORDINALITY e (m, k))
         ELSE quote_literal(option_value) END) AS clause
     FROM (SELECT setdatabase, setrole, n, split_part(o, '=', 1) AS option_name, substr(o, strpos(o, '=') + 1) AS option_value
-        FROM pg_db_role_setting, unnest(setconfig) WITH ORDINALITY u (o, n) WHERE o NOT LIKE 'linera.tenant=%') s, wanted
+        FROM pg_db_role_setting, unnest(setconfig) WITH ORDINALITY u (o, n) WHERE o !~ '^linera\.(tenant|dialect|locale)=') s, wanted
     WHERE setdatabase IN (SELECT oid FROM this_database) OR (setdatabase = 0 AND roles AND setrole NOT IN (TABLE neighbours)
         AND NOT (setrole = ANY (confined) AND (setrole, option_name) IN (
             SELECT setrole, split_part(o, '=', 1) FROM pg_db_role_setting JOIN this_database d ON d.oid = setdatabase, unnest(setconfig) o))))

@@ -37,6 +37,11 @@ static inline const char *database_ctype_name(const struct database_desc *d)
     return d->is_sql_ascii || d->has_c_ctype ? "C" : "C.UTF-8";
 }
 
+/* pg_dump carries only settings. So pg_db_role_setting shows the dialect 17 and the locale C under
+ * these names, and ALTER DATABASE ... SET accepts them. */
+#define DATABASE_DIALECT_SETTING "linera.dialect"
+#define DATABASE_LOCALE_SETTING  "linera.locale"
+
 /* Whether text has the same encoding, order and letters in both. */
 bool database_same_text(const struct database_desc *a, const struct database_desc *b);
 void database_copy_text(struct database_desc *to, const struct database_desc *from);

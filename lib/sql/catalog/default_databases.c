@@ -21,19 +21,13 @@ static bool has_initial_contents(struct catalog_view *v, struct arena *a, uint32
     return count == 1 && is_initial(v, contents->kind, contents->oid);
 }
 
-status catalog_is_untouched(struct catalog_view *v, struct arena *a, uint32_t database, bool *out)
+status catalog_has_no_drops(struct catalog_view *v, struct arena *a, uint32_t database, bool *out)
 {
-    const struct role_desc **roles;
-    struct drops             drops;
-    size_t                   count;
-    status                   st;
+    struct drops drops;
+    status       st;
 
-    TRY_RETURN(catalog_list_roles(v, a, &roles, &count));
-    *out = is_initial(v, OBJECT_DATABASE, database) && has_initial_contents(v, a, database);
-    for (size_t i = 0; i < count; i++)
-        for (size_t k = 0; k < roles[i]->settings.count; k++)
-            *out &= roles[i]->settings.items[k].database_oid != database;
-    if (!*out || !gate_is_open(catalog_view_txns(v), GATE_HISTORY))
+    *out = true;
+    if (!gate_is_open(catalog_view_txns(v), GATE_HISTORY))
         return STATUS_OK;
     st = drops_read(v, a, &drops);
     for (size_t i = 0; i < drops.count; i++)
@@ -41,4 +35,17 @@ status catalog_is_untouched(struct catalog_view *v, struct arena *a, uint32_t da
                 drops.items[i].entry->record->database_oid != database;
     drops_deinit(&drops);
     return st;
+}
+
+status catalog_is_untouched(struct catalog_view *v, struct arena *a, uint32_t database, bool *out)
+{
+    const struct role_desc **roles;
+    size_t                   count;
+
+    TRY_RETURN(catalog_list_roles(v, a, &roles, &count));
+    *out = is_initial(v, OBJECT_DATABASE, database) && has_initial_contents(v, a, database);
+    for (size_t i = 0; i < count; i++)
+        for (size_t k = 0; k < roles[i]->settings.count; k++)
+            *out &= roles[i]->settings.items[k].database_oid != database;
+    return *out ? catalog_has_no_drops(v, a, database, out) : STATUS_OK;
 }

@@ -9,5 +9,8 @@
  * grants, settings or comments, and nothing that UNDROP could recover. Takes no locks. */
 status MAY_YIELD catalog_is_untouched(struct catalog_view *v, struct arena *a, uint32_t database,
                                       bool *out) MUST_CHECK;
+/* Whether UNDROP could recover nothing in the database. */
+status MAY_YIELD catalog_has_no_drops(struct catalog_view *v, struct arena *a, uint32_t database,
+                                      bool *out) MUST_CHECK;
 
 #endif

@@ -8,6 +8,7 @@
 #include "sql/ddl/database_locale.h"
 #include "sql/facts.h"
 #include "sql/catalog/default_databases.h"
+#include "sql/catalog/history/foreign.h"
 #include "sql/catalog/builtin/virtual.h"
 #include "sql/catalog/named/named.h"
 #include "sql/catalog/statistics.h"
@@ -408,6 +409,51 @@ status database_for_update(const struct ddl *d, const char *name, struct databas
 status database_for_change(const struct ddl *d, const char *name, struct database_desc *copy)
 {
     return lock_database(d, name, true, copy);
+}
+
+/* ---- traits as settings ---- */
+
+/* The lock on "public" waits for all objects that are being created in it. */
+static status apply_locale_c(const struct ddl *d, const char *name, struct database_desc *out)
+{
+    uint32_t schema = catalog_find_name(d->v, OBJECT_SCHEMA, out->oid, "public");
+    bool     may_change = false;
+
+    if (name == NULL || !ddl_equal(name, "C"))
+        return status_new(ST_INVALID_PARAMETER_VALUE, DATABASE_LOCALE_SETTING " must be C");
+    if (out->has_c_ctype || out->is_sql_ascii)
+        return STATUS_OK;
+    TRY_RETURN(gate_require(catalog_view_txns(d->v), GATE_LOCALE_C));
+    if (schema != 0)
+        TRY_RETURN(catalog_lock(d->v, OBJECT_SCHEMA, schema, true));
+    if (out->locale == NULL)
+        TRY_RETURN(is_empty(d, out->oid, &may_change));
+    if (may_change)
+        TRY_RETURN(catalog_has_no_drops(d->v, d->a, out->oid, &may_change));
+    if (!may_change)
+        return status_hint(
+            status_new(ST_WRONG_STATE, "cannot change the locale of database \"%s\"", out->name),
+            "Create a new one with LOCALE 'C' EXACT_LOCALE true.");
+    out->has_c_collate = out->has_c_ctype = true;
+    return STATUS_OK;
+}
+
+bool database_setting_is_trait(const PgQuery__VariableSetStmt *s)
+{
+    return s->kind == PG_QUERY__VARIABLE_SET_KIND__VAR_SET_VALUE &&
+           (ddl_equal(s->name, DATABASE_DIALECT_SETTING) ||
+            ddl_equal(s->name, DATABASE_LOCALE_SETTING));
+}
+
+status database_set_trait(const struct ddl *d, const char *name, const PgQuery__VariableSetStmt *s)
+{
+    struct database_desc copy;
+
+    TRY_RETURN(database_for_change(d, name, &copy));
+    TRY_RETURN(ddl_equal(s->name, DATABASE_DIALECT_SETTING)
+                   ? apply_dialect(d, ddl_setting_text(d, s), &copy)
+                   : apply_locale_c(d, ddl_setting_text(d, s), &copy));
+    return catalog_put_database(d->v, &copy);
 }
 
 /* ---- databases in use ---- */

@@ -1,5 +1,6 @@
 /* Roles, their members and their settings: pg_authid, pg_roles, pg_shadow, pg_user, pg_group,
  * pg_auth_members, pg_db_role_setting. */
+#include "sql/catalog/database_traits.h"
 #include "sql/system/rows.h"
 #include "sql/types/container/array.h"
 
@@ -212,6 +213,21 @@ static status role_setting_rows(struct rows *r, const struct role_desc *role)
     return setting_rows(r, role->settings, role->oid, 0);
 }
 
+static struct stored_settings with_traits(struct arena *a, const struct database_desc *d)
+{
+    struct stored_setting *items = ARENA_ARRAY(a, struct stored_setting, d->settings.count + 2);
+    size_t                 count = 0;
+
+    if (d->dialect != DIALECT_15)
+        items[count++] =
+            (struct stored_setting){0, DATABASE_DIALECT_SETTING, dialect_name(d->dialect)};
+    if (d->has_c_ctype)
+        items[count++] = (struct stored_setting){0, DATABASE_LOCALE_SETTING, "C"};
+    for (size_t i = 0; i < d->settings.count; i++)
+        items[count++] = d->settings.items[i];
+    return (struct stored_settings){.count = count, .items = items};
+}
+
 status scan_pg_db_role_setting(struct rows *r)
 {
     const struct database_desc **list;
@@ -219,6 +235,6 @@ status scan_pg_db_role_setting(struct rows *r)
 
     TRY_RETURN(catalog_list_databases(r->v, r->a, &list, &count));
     for (size_t i = 0; i < count; i++)
-        TRY_RETURN(setting_rows(r, list[i]->settings, 0, list[i]->oid));
+        TRY_RETURN(setting_rows(r, with_traits(r->a, list[i]), 0, list[i]->oid));
     return each_role(r, role_setting_rows);
 }

@@ -3,6 +3,7 @@
 #include <strings.h>
 
 #include "cluster/version.h"
+#include "sql/ddl/privileges/privileges.h"
 
 static status check_text(const struct ddl *d, const char *text)
 {
@@ -68,18 +69,10 @@ bool window_is_setting(const PgQuery__VariableSetStmt *s)
 status window_alter_database(const struct ddl *d, const PgQuery__VariableSetStmt *s,
                              const char **text)
 {
-    const PgQuery__AConst *value =
-        s->n_args == 1 && s->args[0]->node_case == PG_QUERY__NODE__NODE_A_CONST
-            ? s->args[0]->a_const
-            : NULL;
-
     *text = NULL;
     if (s->kind == PG_QUERY__VARIABLE_SET_KIND__VAR_RESET ||
         s->kind == PG_QUERY__VARIABLE_SET_KIND__VAR_SET_DEFAULT)
         return STATUS_OK;
-    if (value != NULL && value->val_case == PG_QUERY__A__CONST__VAL_SVAL)
-        *text = value->sval->sval;
-    else if (value != NULL && value->val_case == PG_QUERY__A__CONST__VAL_IVAL)
-        *text = arena_printf(d->a, "%d", value->ival->ival);
+    *text = ddl_setting_text(d, s);
     return check_text(d, *text);
 }

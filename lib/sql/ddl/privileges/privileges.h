@@ -38,8 +38,10 @@ status role_check_member(const struct ddl *d, uint32_t oid) MUST_CHECK;
 
 /* ---- role_settings.c ---- */
 
-status ddl_alter_role_set(const struct ddl *d, const PgQuery__AlterRoleSetStmt *s) MUST_CHECK;
-status ddl_alter_database_set(const struct ddl *d, const PgQuery__AlterDatabaseSetStmt *s)
+status      ddl_alter_role_set(const struct ddl *d, const PgQuery__AlterRoleSetStmt *s) MUST_CHECK;
+/* The value, if it is one string or integer; else NULL. */
+const char *ddl_setting_text(const struct ddl *d, const PgQuery__VariableSetStmt *s);
+status      ddl_alter_database_set(const struct ddl *d, const PgQuery__AlterDatabaseSetStmt *s)
     MUST_CHECK;
 /* Remove what roles have set for a database that is being dropped. */
 status role_settings_forget(const struct ddl *d, uint32_t database) MUST_CHECK;
@@ -66,6 +68,10 @@ status database_for_update(const struct ddl *d, const char *name, struct databas
 status schema_for_update(const struct ddl *d, const char *name, struct schema_desc *copy)
     MUST_CHECK;
 status schema_put(const struct ddl *d, struct schema_desc *schema) MUST_CHECK;
+/* ALTER DATABASE ... SET for the names in catalog/database_traits.h. */
+bool   database_setting_is_trait(const PgQuery__VariableSetStmt *s);
+status database_set_trait(const struct ddl *d, const char *name, const PgQuery__VariableSetStmt *s)
+    MUST_CHECK;
 /* "permission denied to ... database" without CREATEDB. */
 status database_need_create(const struct ddl *d, const char *to) MUST_CHECK;
 
