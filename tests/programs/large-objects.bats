@@ -106,6 +106,29 @@ SQL
     linera-admin range check
 }
 
+@test "every route to old data gives a missing owner's objects to a placeholder, and omits grants to missing roles" {
+    mkdir backups
+    start_node mem: --backup-to "$PWD/backups"
+    make_app
+    export LINERA_HTTP=127.0.0.1:$HTTP_PORT PGDATABASE=postgres
+    linera-admin backup create "$PWD/backups/a" --database app
+    local before database
+    before=$(now)
+    q 'drop database app'
+    q 'drop role writer, reader'
+    q 'undrop database app'
+    q "create database earlier template app as of system time '$before'"
+    linera-admin restore "$PWD/backups/a" --into restored
+    for database in app earlier restored; do
+        export PGDATABASE=$database
+        answers <<'SQL'
+select oid, lomowner::regrole::text ~ '^lost_owner_', lomacl::text ~ 'reader|[{,]\d' from pg_largeobject_metadata order by 1 => 7|t| 8|f| 9|f|f
+SQL
+        q "reassign owned by $(q 'select lomowner::regrole from pg_largeobject_metadata where oid = 7') to current_user"
+        answers <<<'select count(distinct lomowner), sum(length(lo_get(oid))) from pg_largeobject_metadata => 1|900001'
+    done
+}
+
 @test "they are whole if new tables are sharded" {
     start_node
     LINERA_HTTP=127.0.0.1:$HTTP_PORT linera-admin settings set range.new_table_shards 3

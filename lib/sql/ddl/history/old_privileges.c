@@ -5,6 +5,7 @@
 #include "sql/catalog/named/routine.h"
 #include "sql/catalog/tenant.h"
 #include "sql/ddl/history/undo.h"
+#include "sql/ddl/large_objects.h"
 
 static bool is_gone(const struct ddl *d, uint32_t role)
 {
@@ -125,6 +126,18 @@ static status MAY_YIELD find_placeholder(const struct ddl *d, struct descriptor 
     }
 }
 
+static void warn_of_placeholder(const struct ddl *d, const char *object, uint32_t role,
+                                bool is_foreign)
+{
+    status warning =
+        status_new(ST_SUCCESS, "the owner of %s %s: it belongs to \"%s\", and has no grants",
+                   object, is_foreign ? "does not exist here" : "has been dropped",
+                   catalog_peek_role(d->v, role)->name);
+
+    ddl_warning(d, status_hint(warning, "That role has no rights. If you trust the object, give it "
+                                        "an owner with REASSIGN OWNED."));
+}
+
 /* With a NULL ACL, PUBLIC may use these objects. A routine that runs with its caller's privileges
  * stays public, because the indexes of other owners may need it, even during a copy. */
 static bool needs_closing(struct descriptor x)
@@ -139,19 +152,12 @@ static status MAY_YIELD fix_owned(const struct ddl *d, struct descriptor x, enum
                                   struct heirs *h, uint32_t *owner, const struct acl **acl,
                                   bool is_foreign)
 {
-    status warning;
-
     if (!is_gone(d, *owner)) {
         *acl = fix_acl(d, h, *acl, *owner);
         return STATUS_OK;
     }
     TRY_RETURN(find_placeholder(d, x, *owner, owner));
-    warning =
-        status_new(ST_SUCCESS, "the owner of %s %s: it belongs to \"%s\", and has no grants",
-                   descriptor_label(d, x), is_foreign ? "does not exist here" : "has been dropped",
-                   catalog_peek_role(d->v, *owner)->name);
-    ddl_warning(d, status_hint(warning, "That role has no rights. If you trust the object, give it "
-                                        "an owner with REASSIGN OWNED."));
+    warn_of_placeholder(d, descriptor_label(d, x), *owner, is_foreign);
     *acl = *acl != NULL || needs_closing(x)
                ? acl_add(d->a, NULL, (struct acl_item){*owner, *owner, acl_kind_privileges(kind)})
                : NULL;
@@ -253,6 +259,68 @@ status rights_drop_gone_roles(const struct ddl *d, struct descriptor *x, bool is
                          &n->owner_oid, &n->acl, is_foreign);
     }
     return STATUS_OK;
+}
+
+/* ---- large objects ---- */
+
+bool rights_affect_large_objects(const struct ddl *d, struct descriptor x)
+{
+    return x.kind == OBJECT_SCHEMA && schema_is_internal(x.schema) &&
+           rights_fix_list(d, x.schema->acl) != x.schema->acl;
+}
+
+struct large_fixing {
+    const struct ddl *d;
+    bool              is_foreign;
+    struct umap       placeholders; /* by dropped owner */
+};
+
+static status fix_large_object(void *arg, struct arena *a, const struct table_row *row)
+{
+    struct large_fixing *x = arg;
+    struct ddl           d = *x->d;
+    struct large_store  *s;
+    struct large_object  old, o;
+
+    d.a = a;
+    TRY_RETURN(large_object_of_row(a, row, &old));
+    o = old;
+    o.acl = is_gone(&d, old.owner) ? NULL : fix_acl(&d, &(struct heirs){0}, old.acl, old.owner);
+    if (!is_gone(&d, old.owner) && o.acl == old.acl)
+        return STATUS_OK;
+    TRY_RETURN(large_store_open(d.c, a, catalog_view_database(d.v), TABLE_LOCK_WRITE, &s));
+    if (umap_has(&x->placeholders, old.owner)) {
+        o.owner = (uint32_t)(uintptr_t)umap_get(&x->placeholders, old.owner);
+    } else if (is_gone(&d, old.owner)) {
+        struct schema_desc schema = {.database_oid = catalog_view_database(d.v)};
+
+        TRY_RETURN(find_placeholder(x->d, (struct descriptor){OBJECT_SCHEMA, s->schema, {&schema}},
+                                    old.owner, &o.owner));
+        TRY_RETURN(large_objects_admit(d.c, x->d->a, o.owner));
+        umap_put(&x->placeholders, old.owner, (void *)(uintptr_t)o.owner);
+        warn_of_placeholder(x->d, arena_printf(a, "a large object, such as %u,", o.oid), o.owner,
+                            x->is_foreign);
+    }
+    TRY_RETURN(large_object_get(s, o.oid, LOCK_NO_KEY_UPDATE, &old));
+    return large_object_put(s, &o);
+}
+
+status rights_fix_large_objects(const struct ddl *d, uint32_t database, bool is_foreign)
+{
+    struct large_fixing x = {.d = d, .is_foreign = is_foreign};
+    uint32_t            before = catalog_view_enter(d->v, database);
+    struct large_store *s;
+    status              st = large_store_open(d->c, d->a, database, TABLE_LOCK_WRITE, &s);
+
+    umap_init(&x.placeholders, arena_heap(d->a));
+    txn_step(d->c->txn);
+    if (st_ok(st))
+        st = large_store_scan(
+            s, &(struct large_scan){
+                   .table = LARGE_OBJECTS, .is_current = true, .fn = fix_large_object, .arg = &x});
+    umap_deinit(&x.placeholders);
+    (void)catalog_view_enter(d->v, before);
+    return st;
 }
 
 /* ---- revoked privileges ---- */

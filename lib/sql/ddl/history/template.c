@@ -24,6 +24,7 @@ struct copying {
     struct catalog_view *past;
     struct descriptor   *objects; /* the first is the database */
     size_t               count;
+    bool                 affects_large_objects;
     struct history_pin   pin;
     struct copier_source snapshot;
     /* For the scan in progress. */
@@ -78,11 +79,14 @@ static status copy_pinned(struct copying *k, bool is_past)
     const struct ddl      *d = k->d;
     struct copier_snapshot snapshot = {d->v, k->reader};
     struct copier_source   source = {scan, position, k};
+    uint32_t              *copies;
     status                 st = k->pin.storage_count > 0 ? renew_pin(k) : STATUS_OK;
 
     k->snapshot = copier_source_of(&snapshot);
     if (st_ok(st))
-        st = copier_copy(d->c, d->a, &source, k->objects, k->count, NULL);
+        st = copier_copy(d->c, d->a, &source, k->objects, k->count, &copies);
+    if (st_ok(st) && k->affects_large_objects)
+        st = rights_fix_large_objects(d, copies[0], false);
     if (k->pin.storage_count > 0 && st_ok(st)) {
         catalog_guard_copy(d->v, &k->pin, !is_past);
     } else if (k->pin.storage_count > 0) {
@@ -249,7 +253,7 @@ static void tell_closed(const struct ddl *d, const char *database)
                               buf_cstr(&name)));
 }
 
-static status fix_rights(const struct copying *k, bool is_past)
+static status fix_rights(struct copying *k, bool is_past)
 {
     const struct ddl *d = k->d;
     size_t            narrowed = 0;
@@ -259,6 +263,7 @@ static status fix_rights(const struct copying *k, bool is_past)
             TRY_RETURN(narrow(k, x, &narrowed));
         if (is_past && x->kind == OBJECT_ROUTINE)
             TRY_RETURN(check_routine(k, *x));
+        k->affects_large_objects |= rights_affect_large_objects(d, *x);
         TRY_RETURN(rights_drop_gone_roles(d, x, false));
         TRY_RETURN(sql_maybe_yield(d->c));
     }

@@ -67,6 +67,11 @@ status MAY_YIELD as_of_confirm_extensions(const struct ddl *d, struct descriptor
  * roles. */
 status MAY_YIELD rights_drop_gone_roles(const struct ddl *d, struct descriptor *x, bool is_foreign)
     MUST_CHECK;
+/* Large objects name roles in rows. If this is true of a descriptor before the call above, call
+ * rights_fix_large_objects() for its database once the descriptors and rows are in place. */
+bool             rights_affect_large_objects(const struct ddl *d, struct descriptor x);
+status MAY_YIELD rights_fix_large_objects(const struct ddl *d, uint32_t database, bool is_foreign)
+    MUST_CHECK;
 /* The name of that placeholder role, unless another role has taken it. */
 const char       *rights_placeholder_name(struct arena *a, uint32_t gone);
 /* Like rights_drop_gone_roles(), for one policy of `table`, and for one ACL. */

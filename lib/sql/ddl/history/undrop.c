@@ -295,9 +295,11 @@ static status place_named(struct undrop *u, const struct revival *r, struct name
     if (n->kind == OBJECT_TYPE)
         return type_claim_name(d, n->schema_oid, n->name);
     TRY_RETURN(catalog_claim_name(d->v, n->kind, named_parent(n), named_key(n), &taken));
-    return taken == 0
-               ? STATUS_OK
-               : status_new(ST_DUPLICATE_OBJECT, "%s already exists", descriptor_label(d, r->was));
+    if (taken == 0)
+        return STATUS_OK;
+    return status_hint(
+        status_new(ST_DUPLICATE_OBJECT, "%s already exists", descriptor_label(d, r->was)),
+        "Drop the new one first, or recover the tables one by one with UNDROP TABLE.");
 }
 
 static status place_schema(const struct undrop *u, const struct revival *r, struct schema_desc *s)
@@ -639,6 +641,10 @@ static status bring_back(struct undrop *u)
         if (!is_whole)
             TRY_RETURN(as_of_confirm_extensions(d, u->revivals[i]->was));
     }
+    for (size_t i = 0; i < u->count; i++)
+        if (rights_affect_large_objects(d, u->revivals[i]->was))
+            TRY_RETURN(
+                rights_fix_large_objects(d, u->revivals[i]->was.schema->database_oid, false));
     TRY_RETURN(follow_new_name(u));
     TRY_RETURN(undrop_dependents(u));
     TRY_RETURN(confirm_journal(u));

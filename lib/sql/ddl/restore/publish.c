@@ -290,6 +290,8 @@ static status publish(struct catalog_restore *r, const struct ddl *d,
             copier_warn_of_old_ids(d->c, it->new.table);
         if (it->statistics.size > 0)
             TRY_RETURN(publish_statistics(r, d, it));
+        if (!is_dry_run && rights_affect_large_objects(d, it->new))
+            TRY_RETURN(rights_fix_large_objects(d, it->new.schema->database_oid, true));
         TRY_RETURN(sql_maybe_yield(d->c));
     }
     if (r->scope != SCOPE_TABLE)
