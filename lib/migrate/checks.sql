@@ -13,6 +13,9 @@ UNION ALL SELECT 'warning', 'encoding', format('%s becomes UTF8', getdatabaseenc
 UNION ALL SELECT 'warning', name, 'a materialized view is not streamed; cutover refreshes it' FROM {relations} r WHERE relkind = 'm'
 UNION ALL SELECT 'warning', tgrelid::regclass::text, format('trigger %I also fires for replicated rows', tgname)
     FROM pg_trigger WHERE tgenabled IN ('A', 'R')
+UNION ALL SELECT 'warning', 'event trigger ' || evtname, 'it fires for the migration''s own statements; if it writes, disable it until the finish'
+    FROM pg_event_trigger WHERE CASE WHEN NOT current_setting('is_superuser')::boolean THEN evtenabled IN ('O', 'A')
+        ELSE evtenabled IN ('A', 'R') AND NOT {can_skip_events} END
 UNION ALL SELECT 'warning', name, format('constraint %I is NOT VALID, so the target gets it after the copy', conname)
     FROM {relations} r JOIN pg_constraint ON conrelid = r.oid WHERE contype = 'c' AND NOT convalidated
 UNION ALL SELECT 'warning', 'publication ' || pubname, 'it will include the tables of the schema linera_migrate, which its subscribers may lack'

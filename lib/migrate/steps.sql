@@ -15,6 +15,9 @@ WHERE nspname !~ '^(pg_|(information_schema|linera_catalog|linera_migrate)$)'
 --@ subscription: a subquery. Only a superuser can read all columns.
 (SELECT oid, subenabled FROM pg_subscription WHERE subname = 'linera_migrate' AND subdbid = {this_database})
 
+--@ can_skip_events: an expression. An event trigger that writes would fail at a fenced side, or make the two sides differ.
+EXISTS (SELECT FROM pg_settings WHERE name = 'event_triggers')
+
 --@ process:
 SELECT pg_catalog.pg_backend_pid()
 
@@ -26,7 +29,9 @@ SET idle_in_transaction_session_timeout = 0; SET default_transaction_isolation =
 SET xmloption = content; SET row_security = off; SET array_nulls = on; SET transform_null_equals = off; SET default_transaction_deferrable = off;
 SET tcp_keepalives_idle = 15; SET tcp_keepalives_interval = 5; SET tcp_keepalives_count = 5;
 SELECT set_config(name, '0', false) FROM pg_settings WHERE name IN ('idle_session_timeout', 'transaction_timeout');
-SELECT set_config(name, 'off', false) FROM pg_settings WHERE name = 'event_triggers' AND current_setting('is_superuser')::boolean;
+SELECT CASE WHEN {can_skip_events} THEN set_config('event_triggers', 'off', false)
+    WHEN EXISTS (TABLE pg_event_trigger) THEN set_config('session_replication_role', 'replica', false) END
+WHERE current_setting('is_superuser')::boolean;
 SELECT {is_linera}, current_setting('is_superuser')::boolean
 
 --@ postgresql_session:
@@ -486,8 +491,8 @@ ORDER BY place
 --@ snapshot:
 BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; SELECT FROM pg_catalog.pg_namespace LIMIT 1
 
---@ replica_snapshot:
-{snapshot}; TABLE linera_migrate.marker
+--@ replica_snapshot: the export keeps LineraDB from repeating the transaction with a later one
+{snapshot}; SELECT pg_catalog.pg_export_snapshot() FROM linera_migrate.marker
 
 --@ import_snapshot:
 BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; SET TRANSACTION SNAPSHOT {1}
@@ -516,6 +521,9 @@ SELECT string_agg(quote_ident(nspname), ', ' ORDER BY rank, nspname) FROM (
 
 --@ set_path: given function_path
 SELECT pg_catalog.set_config('search_path', {1}, true)
+
+--@ is_replaced: PostgreSQL only, given a table. If it was truncated or rewritten after the snapshot, it may appear empty.
+SELECT relfilenode <> pg_catalog.pg_relation_filenode(oid) FROM pg_catalog.pg_class WHERE oid = {1}::pg_catalog.regclass
 
 --@ begin_samples:
 SET LOCAL statement_timeout = '1s'; SAVEPOINT sample

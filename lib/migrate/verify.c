@@ -2,7 +2,7 @@
  * they are opened. */
 #include "migrate/migrate_internal.h"
 
-enum { DIFFERENCES_MAX = 100 }; /* for each table */
+enum { DIFFERENCES_MAX = 100, ATTEMPTS_MAX = 5 }; /* for each table */
 /* The columns of the step row_queries. */
 enum { TABLE_NAME, TABLE_ROWS, TABLE_KEY, TABLE_ENDS };
 
@@ -72,6 +72,34 @@ static status open_snapshots(struct migration *m, uint64_t deadline_us, const PG
     TRY_RETURN(resumed);
     TRY_RETURN(RUN(&m->source, "set_path", path));
     return RUN(&m->target, "set_path", path);
+}
+
+static status close_snapshots(struct migration *m)
+{
+    side_close(&m->extra);
+    if (side_is_open(&m->source))
+        TRY_RETURN(side_query(&m->source, "ROLLBACK"));
+    if (side_is_open(&m->target))
+        TRY_RETURN(side_query(&m->target, "ROLLBACK"));
+    return migration_open(m, true);
+}
+
+/* A snapshot does not cover a later TRUNCATE. LineraDB reports that itself, with the same error. */
+static status check_storage(struct migration_side *s, const char *table)
+{
+    if (s->is_linera)
+        return STATUS_OK;
+    TRY_RETURN(RUN(s, "is_replaced", table));
+    return side_is_true(s, 0)
+               ? status_new(ST_SERIALIZATION, "table %s was truncated or rewritten", table)
+               : STATUS_OK;
+}
+
+/* Call after a comparison has found a difference. Its locks keep the answer true. */
+static status confirm_difference(struct migration *m, const char *table)
+{
+    TRY_RETURN(check_storage(&m->source, table));
+    return check_storage(&m->target, table);
 }
 
 /* ---- rows ---- */
@@ -146,6 +174,25 @@ static status compare_sums(struct migration *m, const char *query, bool *differs
     return STATUS_OK;
 }
 
+/* SERIALIZATION: it needs newer snapshots. */
+static status verify_table(struct migration *m, const PGresult *tables, int i, cJSON *list,
+                           double *rows)
+{
+    const char *name = PQgetvalue(tables, i, TABLE_NAME),
+               *query = PQgetvalue(tables, i, TABLE_ROWS);
+    bool differs;
+
+    TRY_RETURN(compare_sums(m, query, &differs));
+    double count = strtod(side_cell(m->primary, 0), NULL);
+
+    if (differs) {
+        TRY_RETURN(confirm_difference(m, name));
+        TRY_RETURN(list_differences(m, name, query, list));
+    }
+    *rows += count;
+    return STATUS_OK;
+}
+
 status migration_verify(struct migration *m)
 {
     cJSON          *list = cJSON_AddArrayToObject(m->report, "differences");
@@ -159,13 +206,20 @@ status migration_verify(struct migration *m)
     TRY_RETURN(migration_drain(m));
     TRY_RETURN(open_snapshots(m, UINT64_MAX, &tables));
     for (int i = 0; i < PQntuples(tables); i++) {
-        const char *query = PQgetvalue(tables, i, TABLE_ROWS);
-        bool        differs;
+        status st = verify_table(m, tables, i, list, &rows);
 
-        TRY_RETURN(compare_sums(m, query, &differs));
-        rows += strtod(side_cell(m->primary, 0), NULL);
-        if (differs)
-            TRY_RETURN(list_differences(m, PQgetvalue(tables, i, TABLE_NAME), query, list));
+        for (int attempts = 1; status_code(st) == ST_SERIALIZATION && attempts < ATTEMPTS_MAX;
+             attempts++) {
+            st_clear(st);
+            TRY_RETURN(close_snapshots(m));
+            TRY_RETURN(open_snapshots(m, UINT64_MAX, &(const PGresult *){NULL}));
+            st = verify_table(m, tables, i, list, &rows);
+        }
+        if (status_code(st) == ST_SERIALIZATION)
+            return status_hint(
+                status_wrap(st, "could not compare table %s", PQgetvalue(tables, i, TABLE_NAME)),
+                "stop the jobs that truncate it");
+        TRY_RETURN(st);
     }
     cJSON_AddNumberToObject(m->report, "tables", PQntuples(tables));
     cJSON_AddNumberToObject(m->report, "rows", rows);
@@ -218,6 +272,8 @@ static status compare_sample(struct migration *m, const PGresult *tables, int i,
         st = recover(m, compare_sums(m, PQgetvalue(tables, i, TABLE_ROWS), differs));
     if (st == STATUS_NO_DATA && elapsed_us < SAMPLES_US && !PQgetisnull(tables, i, TABLE_KEY))
         st = recover(m, compare_ends(m, tables, i, differs));
+    if (st_ok(st) && *differs)
+        st = recover(m, confirm_difference(m, PQgetvalue(tables, i, TABLE_NAME)));
     return st;
 }
 
@@ -238,7 +294,7 @@ static status compare_all_samples(struct migration *m, const PGresult *tables)
             TRY_RETURN(st);
         else if (omitted++ == 0)
             first_omitted = name;
-        if (differs)
+        if (st_ok(st) && differs)
             return status_hint(status_new(ST_WRONG_STATE, "the rows of table %s differ", name),
                                "\"migrate verify\" lists them; repair them, or use --no-compare");
     }
@@ -262,10 +318,5 @@ status migration_compare_samples(struct migration *m)
         TRY_RETURN(st);
         TRY_RETURN(compare_all_samples(m, tables));
     }
-    side_close(&m->extra);
-    if (side_is_open(&m->source))
-        TRY_RETURN(side_query(&m->source, "ROLLBACK"));
-    if (side_is_open(&m->target))
-        TRY_RETURN(side_query(&m->target, "ROLLBACK"));
-    return migration_open(m, true);
+    return close_snapshots(m);
 }

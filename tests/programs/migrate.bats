@@ -85,6 +85,27 @@ there_and_back() {
     answers "$TARGET" 'select v::bytea, größe::bytea from t where k = 1' '\xff|\xc3a9'
 }
 
+@test "a database whose event trigger writes moves from PostgreSQL and back" {
+    postgres_shop
+    at "$SOURCE" "create table audit (k serial primary key, tag text);
+        create function audit() returns event_trigger language plpgsql as 'begin insert into public.audit (tag) values (tg_tag); end';
+        create event trigger audit on ddl_command_end execute function audit()"
+    there_and_back
+}
+
+@test "verify compares a table that is truncated after its snapshot" {
+    postgres_shop
+    migrate start
+    # The lock holds verify at the table t, which comes before word.
+    open_transaction "$TARGET" 'lock t'
+    migrate verify >"$BATS_TEST_TMPDIR/differences" 3>&- 8>&- &
+    until_true 30 answers "$TARGET" "select count(*) from pg_locks where relation = 't'::regclass and not granted" 1
+    at "$SOURCE" "truncate word; insert into word values ('new', 1)"
+    end_transaction commit
+    wait $!
+    [ ! -s "$BATS_TEST_TMPDIR/differences" ]
+}
+
 @test "a database moves from LineraDB and back" {
     shop "$LINERA"
     there_and_back
