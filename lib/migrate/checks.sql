@@ -6,6 +6,9 @@ UNION ALL SELECT 'error', 'large objects', 'logical replication does not carry t
     WHERE EXISTS (SELECT FROM pg_largeobject_metadata)
 UNION ALL SELECT 'warning', 'collation', format('%s of libc becomes an ICU collation, which sorts spaces and punctuation differently', locale)
     FROM {locale} l WHERE provider = 'c' AND NOT is_plain
+UNION ALL SELECT 'warning', 'collation', 'its ICU rules are left out, so the order of text changes' FROM {locale} l WHERE rules IS NOT NULL
+UNION ALL SELECT 'warning', 'collation', 'PG_UNICODE_FAST becomes C.UTF-8, whose upper() and lower() map one character to one'
+    FROM {locale} l WHERE locale = 'PG_UNICODE_FAST'
 UNION ALL SELECT 'warning', name, format('column %I has the libc collation %I, so its order may change', attname, collname)
     FROM {relations} r JOIN pg_attribute ON attrelid = r.oid JOIN pg_collation c ON c.oid = attcollation
     WHERE relkind = 'r' AND collprovider = 'c' AND collcollate !~ '^(C|POSIX)(\.|$)'
@@ -49,7 +52,7 @@ SELECT current_setting('server_version_num')::int / 10000, {has_c_ctype}
 
 --@ dialect_findings: given the target's traits
 SELECT 'warning', 'collation', 'the locale C becomes C.UTF-8, so upper(), lower() and ILIKE also know letters beyond ASCII'
-    FROM {locale} l WHERE provider = 'c' AND datctype IN ('C', 'POSIX') AND getdatabaseencoding() <> 'SQL_ASCII' AND NOT {2}::boolean
+    FROM {locale} l WHERE provider <> 'i' AND ctype IN ('C', 'POSIX') AND getdatabaseencoding() <> 'SQL_ASCII' AND NOT {2}::boolean
 UNION ALL SELECT 'warning', 'dialect', 'the target database has the dialect 15, so it lacks the newer SQL that the application may use'
     WHERE current_setting('server_version_num')::int >= 160000 AND {1}::int < 17
 UNION ALL SELECT CASE WHEN admin_option THEN 'warning' ELSE 'error' END, 'role ' || m.rolname,

@@ -81,7 +81,8 @@ WHERE relkind = 'r' AND attgenerated <> '' AND relreplident = 'f' AND current_se
 
 --@ locale: a subquery. Its columns differ between versions.
 (SELECT *, locale ~* '^(C|POSIX|PG_UNICODE_FAST)(\.|$)' AS is_plain FROM (
-    SELECT datctype, coalesce(j ->> 'datlocprovider', 'c') AS provider, coalesce(j ->> 'datlocale', j ->> 'daticulocale', datcollate) AS locale
+    SELECT CASE j ->> 'datlocprovider' WHEN 'b' THEN j ->> 'datlocale' ELSE datctype END AS ctype, j ->> 'daticurules' AS rules,
+        coalesce(j ->> 'datlocprovider', 'c') AS provider, coalesce(j ->> 'datlocale', j ->> 'daticulocale', datcollate) AS locale
     FROM pg_database d, to_jsonb(d) j WHERE datname = current_database()) d)
 
 --@ collation:
@@ -136,7 +137,7 @@ SELECT format('ALTER ROLE %I PASSWORD %L', rolname, {2}) FROM pg_roles WHERE rol
 SELECT EXISTS (SELECT FROM pg_database WHERE datname = {1})
 
 --@ has_c_ctype: an expression; whether only ASCII has letters, although the encoding has others
-(SELECT provider = 'c' AND is_plain AND datctype IN ('C', 'POSIX') AND getdatabaseencoding() <> 'SQL_ASCII' FROM {locale} l)
+(SELECT provider <> 'i' AND is_plain AND ctype IN ('C', 'POSIX') AND getdatabaseencoding() <> 'SQL_ASCII' FROM {locale} l)
 
 --@ database_options: those of a new database that is like this one. An older cluster lacks them.
 SELECT concat(' DIALECT ', CASE WHEN current_setting('server_version_num')::int >= 160000 THEN 17 ELSE 15 END,

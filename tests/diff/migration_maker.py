@@ -4,7 +4,10 @@ import dataclasses
 # The encoding, the locale, and a word that the encoding has.
 LOCALES = [("UTF8", "C.UTF-8", "Grüße 世界")] * 4 + [
     ("UTF8", "C", "Grüße"), ("LATIN1", "C", "Grüße"), ("WIN1252", "C", "5 € – ü"), ("SQL_ASCII", "C", "Grüße"), ("EUC_JP", "C", "世界"),
-    ("WIN1251", "C", "привет"), ("UTF8", "en_US.UTF-8", "Grüße"), ("LATIN1", "de_DE.ISO-8859-1", "Grüße"), ("UTF8", "icu", "Grüße")]
+    ("WIN1251", "C", "привет"), ("UTF8", "en_US.UTF-8", "Grüße"), ("LATIN1", "de_DE.ISO-8859-1", "Grüße"), ("UTF8", "icu", "Grüße"),
+    ("UTF8", "builtin", "Grüße")]
+# The first version that has the provider, and its options.
+PROVIDERS = {"icu": (15, "icu_locale 'sv-SE' locale 'C'"), "builtin": (17, "builtin_locale 'C' locale 'C.UTF-8'")}
 SETTINGS = {
     "timezone": ["'Europe/Berlin'", "'America/Sao_Paulo'", "'Asia/Kathmandu'"], "datestyle": ["'ISO, DMY'", "'German'", "'SQL, DMY'", "'Postgres, YMD'"],
     "intervalstyle": ["iso_8601", "sql_standard", "postgres_verbose"], "search_path": ["app, public", "public, app", '"$user", "odd ""one", app, public'],
@@ -147,10 +150,10 @@ def add_settings(r, source, version, locales):
 
 def make(r, version, locales):
     """`locales` are those of libc that the server has."""
-    usable = [x for x in LOCALES if x[1].startswith("C") or x[1] in locales or (x[1] == "icu" and version >= 15)]
+    usable = [x for x in LOCALES if x[1].startswith("C") or x[1] in locales or (x[1] in PROVIDERS and version >= PROVIDERS[x[1]][0])]
     encoding, locale, word = r.choice(usable)
     source = Source(encoding, locale, f"template template0 encoding '{encoding}' " + (
-        "locale_provider icu icu_locale 'sv-SE' locale 'C'" if locale == "icu" else f"locale '{locale}'"), schema=[BASE], probes=list(PROBES))
+        f"locale_provider {locale} {PROVIDERS[locale][1]}" if locale in PROVIDERS else f"locale '{locale}'"), schema=[BASE], probes=list(PROBES))
     for number in range(r.randint(1, 4)):
         add_table(r, source, number, word)
     for name, since, sql, probe in FEATURES:

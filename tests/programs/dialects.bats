@@ -154,6 +154,15 @@ SQL
     answers <<<"select pg_has_role('b', 'a', 'usage'), pg_has_role('b', 'a', 'set'), has_table_privilege('b', 't', 'maintain') ;; table v => f|f|t"
 }
 
+@test "a dump of roles loads although its bootstrap superuser has another name" {
+    needs_dialect_17
+    start_node mem: --default-dialect 17
+    answers <<'SQL'
+create role boss superuser ;; create role a ;; create role b ;; grant a to b with inherit true granted by boss ;; grant b to boss granted by a => 42501
+select grantor, json_array(select 1) from pg_auth_members where member = 'b'::regrole ;; select json_array from (select json_array(select 1)) => 10|[1] [1]
+SQL
+}
+
 @test "a dump keeps chains of grantors, and the generation expressions of children" {
     needs_dialect_17
     start_node mem: --default-dialect 17

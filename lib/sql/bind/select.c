@@ -312,7 +312,8 @@ static status bind_one_target(struct scope *s, const PgQuery__ResTarget *r, stru
     t = append_target(s->b->a, l);
     *t = (struct target){.expr = e, .name = r->name};
     if (t->name[0] == '\0') /* (SELECT * ...): only the bound query knows its column */
-        t->name = e->kind == EXPR_SUBQUERY && e->subquery.kind == SUBQUERY_SCALAR
+        t->name = newer_expr_name(r->val) == NULL && e->kind == EXPR_SUBQUERY &&
+                          e->subquery.kind == SUBQUERY_SCALAR
                       ? e->subquery.query->targets[0].name
                       : target_name(r->val);
     set_origin(s->q, e, t);

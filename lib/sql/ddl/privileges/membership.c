@@ -98,12 +98,16 @@ static bool createrole_suffices(const struct ddl *d, uint32_t role)
            !(role_is_predefined(role) && dialect_has(d->c, SINCE_17_CREATEROLE));
 }
 
-static status check_grantor(const struct ddl *d, const struct membership_change *m)
+/* A dump names the bootstrap superuser of its own cluster, which is another superuser here. */
+static status check_grantor(const struct ddl *d, struct membership_change *m)
 {
     const struct role_desc *grantor = catalog_peek_role(d->v, m->grantor);
 
     if (!dialect_has(d->c, SINCE_17_MEMBERSHIPS))
         return m->grantor == d->c->user_oid ? STATUS_OK : role_need_superuser(d, "set grantor");
+    if (access_is_superuser(d->v, d->c->user_oid) && grantor != NULL &&
+        role_is_superuser(grantor) && !role_has_admin(grantor, m->role))
+        m->grantor = OID_ROLE_BOOTSTRAP;
     if (access_has_role(d->v, d->c->user_oid, m->grantor) &&
         (!m->is_grant || m->grantor == OID_ROLE_BOOTSTRAP ||
          (grantor != NULL && role_has_admin(grantor, m->role))))
