@@ -274,7 +274,7 @@ SELECT object FROM (
     UNION ALL SELECT concat(name, ' as a child of ', inhparent::regclass, ' ' || pg_get_expr(relpartbound, oid))
         FROM {relations} r JOIN pg_inherits ON inhrelid = oid WHERE relkind IN ('r', 'p') AND name IN (SELECT unnest({1}::text[]))
     UNION ALL SELECT format('value %L of %s', enumlabel, enumtypid::regtype) FROM pg_enum
-    UNION ALL SELECT 'large objects' WHERE EXISTS (SELECT FROM pg_largeobject_metadata)) o
+    UNION ALL SELECT 'large objects that were created at the ' || side FROM linera_migrate.state WHERE EXISTS (TABLE pg_largeobject_metadata)) o
 ORDER BY convert_to(object, 'UTF8')
 
 --@ new_relations: their OIDs and names, given the replica's relation_names. A sequence that a column owns comes with that column.

@@ -16,7 +16,7 @@ enum {
 
 #define OWN_SCHEMA "linera_migrate"
 
-/* Each row has a schema, a table, and one fact about it: a letter of `enum fact` and a name. */
+/* Each row has a schema, a table, and one fact about it: a letter of `enum fact` and a name. Large objects count as a table that no subscriber has. */
 #define SOURCE_FACTS                                                                               \
     "WITH t AS (SELECT c.oid, nspname, relname FROM pg_class c "                                   \
     "JOIN pg_namespace n ON n.oid = relnamespace "                                                 \
@@ -28,6 +28,8 @@ enum {
     "JOIN pg_attribute ON attrelid = t.oid AND attnum > 0 AND NOT attisdropped "                   \
     "UNION ALL SELECT t.nspname, t.relname, 'p' || p.nspname || '.' || p.relname FROM t "          \
     "JOIN pg_inherits ON inhrelid = t.oid JOIN t p ON p.oid = inhparent "                          \
+    "UNION ALL SELECT 'pg_catalog', 'pg_largeobject', 't' "                                        \
+    "WHERE EXISTS (TABLE pg_largeobject_metadata) "                                                \
     "UNION ALL SELECT schemaname, tablename, 's' FROM pg_publication_tables "                      \
     "WHERE pubname IN (%s); COMMIT"
 

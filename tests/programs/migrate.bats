@@ -155,6 +155,16 @@ there_and_back() {
     [[ $output == *'rows are lost'*public.lost* ]]
 }
 
+@test "large objects stop a cutover even if both sides have some, and a promotion" {
+    postgres_shop
+    migrate start
+    at "$SOURCE" 'select lo_create(7)'
+    at "$TARGET" 'select lo_create(7)'
+    refuses 'only the source has large objects' migrate cutover
+    await_answer 'select differences from linera_catalog.subscriptions' 'only the publisher has table pg_catalog.pg_largeobject'
+    refuses pg_largeobject migrate promote target --yes
+}
+
 @test "a standby reports a table that was replaced or attached at the primary, and is not promoted without it" {
     postgres_shop
     at "$SOURCE" 'create table log2 (a int); alter table log2 replica identity full'
