@@ -190,7 +190,8 @@ SELECT concat(format('GRANT %I TO %I', r.rolname, m.rolname), ' WITH ' || nullif
         'SET ' || nullif((to_jsonb(a) ->> 'set_option')::boolean, true)), ''),
     ' GRANTED BY ' || quote_ident(g.rolname)) AS sql
 FROM pg_auth_members a LEFT JOIN depths USING (roleid, grantor)
-    JOIN pg_roles r ON r.oid = roleid JOIN pg_roles m ON m.oid = member LEFT JOIN pg_roles g ON g.oid = grantor
+    JOIN pg_roles r ON r.oid = roleid JOIN pg_roles m ON m.oid = member
+    LEFT JOIN pg_roles g ON g.oid = grantor AND grantor <> 10 -- the target may have another bootstrap superuser
 WHERE m.rolname !~ '^pg_' AND m.oid NOT IN (TABLE neighbours) AND r.oid NOT IN (TABLE neighbours) ORDER BY depth NULLS FIRST, 1
 
 --@ roles: a tenant's roles are confined before any query runs as them
