@@ -327,9 +327,16 @@ rpc_call_fn      local_serve_bulk;
 /* List the numbers that follow `prefix` in the store's keys, regardless of leases; in `a`. */
 status MAY_YIELD local_list_records(struct kv_store *store, slice prefix, struct arena *a,
                                     uint64_t **ids, size_t *count) MUST_CHECK;
+struct latched_span {
+    uint64_t       txn_id;
+    struct kv_span span;
+};
+/* List the span latches of the store's leases; in `a`. */
+struct latched_span *local_list_span_latches(const struct kv_store *store, struct arena *a,
+                                             size_t *count);
 /* Wait until every proposal to the key's range is applied, including those that their proposer has
  * abandoned. SERIALIZATION: the lease is not here. */
-status MAY_YIELD local_drain_log(struct kv_store *store, slice key) MUST_CHECK;
-void             local_plant_bulk_bug(struct kv_store *store, enum bulk_bug bug);
+status MAY_YIELD     local_drain_log(struct kv_store *store, slice key) MUST_CHECK;
+void                 local_plant_bulk_bug(struct kv_store *store, enum bulk_bug bug);
 
 #endif

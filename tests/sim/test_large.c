@@ -19,10 +19,12 @@
 
 #include "kv/bulk.h"
 #include "kv/bulk_protocol.h"
+#include "kv/gateway/bulk_internal.h"
 #include "kv/knobs.h"
 #include "range/intake.h"
 #include "range/keys.h"
 #include "range/knobs.h"
+#include "rpc/loss.h"
 #include "rpc/message.h"
 #include "rpc/version.h"
 #include "txn/bulk/load.h"
@@ -769,6 +771,66 @@ static void lost_gateways(void **state)
     }
 }
 
+/* ---- ranges that have lost different commits ---- */
+
+static status put_undecided_record(const struct work *k)
+{
+    Kv__Span     span = KV__SPAN__INIT, *fresh = &span;
+    Bulk__Record record = BULK__RECORD__INIT;
+
+    span.start = pb_bytes(row_key(k->a, k->w->storage_last, 0));
+    span.end = pb_bytes(row_key(k->a, k->w->storage_last + 1, 0));
+    record.fresh = &fresh;
+    record.n_fresh = 1;
+    return txn_put(k->t, bulk_record_key(k->a, 3), message_pack(&record.base, k->a));
+}
+
+static status latch_without_record(const struct work *k)
+{
+    struct bulk  *b = k->w->txns[GATEWAY]->bulk;
+    Bulk__Request q =
+        bulk_request(BULK__REQUEST__KIND__ADMIT, 5,
+                     (struct kv_span){row_key(k->a, LEDGER, 1), row_key(k->a, LEDGER, 4)});
+    const Bulk__Answer *answer;
+
+    TRY_RETURN(bulk_call(b, &q, k->a, &answer));
+    q.kind = BULK__REQUEST__KIND__LATCH;
+    q.permit = answer->permit;
+    TRY_RETURN(bulk_call(b, &q, k->a, &answer));
+    assert_int_not_equal(answer->ts, 0);
+    return STATUS_OK;
+}
+
+static void leave_behind(UNUSED struct env *env, void *node)
+{
+    assert_true(run(node, load_sheet) && run(node, put_undecided_record) &&
+                run(node, latch_without_record));
+}
+
+static void lost_commits(UNUSED void **state)
+{
+    struct world w = {.c.on_open = on_open,
+                      .buffer_size = 2000,
+                      .has_started = true,
+                      .is_calm = true,
+                      .faults_left = -1,
+                      .range_last = 100,
+                      .storage_last = LEDGER};
+
+    stores_open(&w.c, NODES, 1, &(struct sim_options){0});
+    stores_await_up(&w.c);
+    (void)stores_await_lease(&w.c, SLICE_EMPTY, 10 * (uint64_t)SECOND_US);
+    for (size_t i = 1; i <= NODES; i++)
+        rpc_note_loss(w.c.nodes[i].rpc, UINT64_MAX);
+    sim_do(w.c.sim, w.c.nodes[GATEWAY].machine, leave_behind, &w.c.nodes[GATEWAY]);
+    (void)sim_run_us(w.c.sim, 5 * (uint64_t)SECOND_US);
+    assert_true(is_quiet(&w));
+    sim_do(w.c.sim, w.c.nodes[1].machine, check_end, &w.c.nodes[1]);
+    if (w.wrong != NULL)
+        fail_msg("%s", w.wrong);
+    sim_free(w.c.sim);
+}
+
 static void found_before(void **state)
 {
     static const uint64_t failed[] = {
@@ -812,6 +874,8 @@ int main(void)
         T("large transactions are atomic and leave nothing behind", seeds),
         T("others finish for a gateway that is lost while it applies, encrypted or not",
           lost_gateways),
+        T("after lost commits, a latch without a record ends, and an old record clears no rows",
+          lost_commits),
         T("seeds that once failed pass", found_before),
         T("planted bugs are noticed", planted),
     };

@@ -9,6 +9,7 @@
 #include "kv/util/hash.h"
 #include "kv/leaseholder.h"
 #include "range/keys.h"
+#include "rpc/loss.h"
 #include "rpc/message.h"
 
 enum {
@@ -225,18 +226,25 @@ status bulk_finish(struct bulk *b, struct kv_txn *t, uint64_t txn_id, const Bulk
 
 /* ---- for failed gateways ---- */
 
+static struct kv_lock record_lock(uint64_t txn_id, struct arena *a)
+{
+    slice key = bulk_record_key(a, txn_id);
+
+    return (struct kv_lock){.key = key,
+                            .hash = key_hash(key),
+                            .strength = LOCK_UPDATE,
+                            .wait = LOCK_SKIP,
+                            .read = true,
+                            .arena = a};
+}
+
 static status finish_if_unlocked(struct bulk *b, struct kv_txn *t, uint64_t txn_id, struct arena *a)
 {
-    struct kv_lock    l = {.key = bulk_record_key(a, txn_id),
-                           .strength = LOCK_UPDATE,
-                           .wait = LOCK_SKIP,
-                           .read = true,
-                           .arena = a};
+    struct kv_lock    l = record_lock(txn_id, a);
     ProtobufCMessage *m;
 
     if (leaseholder_range(b->kv, l.key) == 0)
         return STATUS_OK;
-    l.hash = key_hash(l.key);
     TRY_RETURN(kv_lock(b->kv, t, &l));
     if (!l.granted)
         return STATUS_OK;
@@ -246,12 +254,45 @@ static status finish_if_unlocked(struct bulk *b, struct kv_txn *t, uint64_t txn_
         return STATUS_OK;
     TRY_RETURN(message_from_row(&bulk__record__descriptor, l.newest.value,
                                 "the record of a large transaction", a, &m));
-    TRY_RETURN(bulk_finish(b, t, txn_id, (const Bulk__Record *)m, SLICE_EMPTY, l.newest.ts));
-    if (((const Bulk__Record *)m)->committed)
+    Bulk__Record record = *(const Bulk__Record *)m;
+
+    /* Its decision may be among the lost commits, while the catalog uses the new storage. */
+    if (hlc_wall_us(l.newest.ts) < rpc_last_loss_us(kv_rpc(b->kv)))
+        record.n_fresh = 0;
+    TRY_RETURN(bulk_finish(b, t, txn_id, &record, SLICE_EMPTY, l.newest.ts));
+    if (record.committed)
         b->stats.completed++;
     else
         b->stats.rolled_back++;
     return STATUS_OK;
+}
+
+/* A record exists as long as its span latches, unless one of their ranges has lost commits. */
+static status release_if_orphaned(struct bulk *b, struct kv_txn *t, const struct latched_span *x,
+                                  struct arena *a)
+{
+    struct kv_lock l = record_lock(x->txn_id, a);
+    Kv__Span       span = KV__SPAN__INIT, *latched = &span;
+    Bulk__Record   record = BULK__RECORD__INIT;
+
+    TRY_RETURN(kv_lock(b->kv, t, &l));
+    if (!l.granted || l.newest.found)
+        return STATUS_OK;
+    span.start = pb_bytes(x->span.start);
+    span.end = pb_bytes(x->span.end);
+    record.latched = &latched;
+    record.n_latched = 1;
+    return bulk_finish(b, t, x->txn_id, &record, SLICE_EMPTY, 0);
+}
+
+/* Takes the status. */
+static void end_attempt(struct bulk *b, struct kv_txn *t, uint64_t txn_id, status st)
+{
+    kv_end(b->kv, t, false);
+    if (!st_ok(st) && !env_cancelled(b->kv->env))
+        log_warn(env_log(b->kv->env), "could not finish a large transaction; trying again",
+                 kv_u64("transaction", txn_id), kv_status(st));
+    st_clear(st);
 }
 
 static void sweep(struct bulk *b)
@@ -265,13 +306,17 @@ static void sweep(struct bulk *b)
     st_clear(local_list_records(b->kv->store, prefix_of(a, 0), a, &ids, &count));
     for (size_t i = 0; i < count && !env_cancelled(env); i++) {
         struct kv_txn t = {.owner.id = env_rand64(env) | 1};
-        status        st = finish_if_unlocked(b, &t, ids[i], a);
 
-        kv_end(b->kv, &t, false);
-        if (!st_ok(st) && !env_cancelled(env))
-            log_warn(env_log(env), "could not finish a large transaction; trying again",
-                     kv_u64("transaction", ids[i]), kv_status(st));
-        st_clear(st);
+        end_attempt(b, &t, ids[i], finish_if_unlocked(b, &t, ids[i], a));
+    }
+    if (rpc_last_loss_us(kv_rpc(b->kv)) == 0)
+        return;
+    const struct latched_span *latches = local_list_span_latches(b->kv->store, a, &count);
+
+    for (size_t i = 0; i < count && !env_cancelled(env); i++) {
+        struct kv_txn t = {.owner.id = env_rand64(env) | 1};
+
+        end_attempt(b, &t, latches[i].txn_id, release_if_orphaned(b, &t, &latches[i], a));
     }
 }
 

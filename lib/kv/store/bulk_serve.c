@@ -408,6 +408,26 @@ status local_list_records(struct kv_store *store, slice prefix, struct arena *a,
     return st;
 }
 
+struct latched_span *local_list_span_latches(const struct kv_store *store, struct arena *a,
+                                             size_t *count)
+{
+    const struct durable_latch_table *t = &store->evaluator->durable;
+    struct latched_span              *all = NULL;
+    size_t                            capacity = 0;
+
+    *count = 0;
+    LIST_FOR_EACH (it, &t->all) {
+        const struct durable_latch *p = CONTAINER_OF(it, struct durable_latch, link);
+
+        if (p->kind != DURABLE_SPAN)
+            continue;
+        ARENA_GROW(a, all, *count, capacity);
+        all[(*count)++] = (struct latched_span){
+            p->txn_id, {arena_copy(a, p->span.start), arena_copy(a, p->span.end)}};
+    }
+    return all;
+}
+
 /* A decision that was abandoned because of full disks no longer has a latch, but may still be
  * applied. */
 status local_drain_log(struct kv_store *store, slice key)
