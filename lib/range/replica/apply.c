@@ -543,7 +543,8 @@ static void cut_log(struct replica *r)
 {
     uint64_t index = r->role == RAFT_LEADER ? needed_by_none(r) : MIN(r->compacted, r->applied);
 
-    if (KNOB_HIT(RAFT_LOG_SIZE_MAX, r->log_bytes >= r->s->o.log_size_max && r->snapshots == 0))
+    if (KNOB_HIT(RAFT_LOG_SIZE_MAX,
+                 r->log_bytes >= r->s->o.log_size_max + r->catch_up_bytes && r->snapshots == 0))
         index = r->applied;
     if (index > r->compacted)
         r->compacted = index;
@@ -552,6 +553,8 @@ static void cut_log(struct replica *r)
         r->mark_bytes = r->log_bytes;
         r->mark = r->applied;
     }
+    if (r->log_bytes < r->s->o.log_size_max || index == r->applied)
+        r->catch_up_bytes = 0;
     raft_log_compact(r->s->log, r->range_id, index);
     r->cut_at_index = r->applied + CUT_ENTRIES;
     r->cut_at_bytes = r->log_bytes + MIN((uint64_t)CUT_BYTES, r->s->o.log_size_max);

@@ -395,6 +395,8 @@ static void send_fiber(struct env *env, void *arg)
         r->snapshots--;
         r->resumable_snapshots -= g->is_distant;
         r->snapshot_bytes = 0;
+        if (st_ok(st)) /* else a slow snapshot under steady writes would need another, for ever */
+            r->catch_up_bytes = 2 * r->log_bytes;
         if (g->repairs) {
             r->repairs_id = 0;
         } else if (!replica_is_halted(r)) {

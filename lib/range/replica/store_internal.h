@@ -139,7 +139,8 @@ struct replica {
     uint64_t snapshot_bytes;      /* sent so far by the last outgoing snapshot that made progress */
     uint64_t compacted;           /* the log up to this index is not needed */
     uint64_t log_bytes;           /* approximate size of the entries that are still needed */
-    uint64_t mark, mark_bytes;    /* mark_bytes of log_bytes are up to index `mark` */
+    uint64_t catch_up_bytes;   /* added to its limit while a follower catches up after a snapshot */
+    uint64_t mark, mark_bytes; /* mark_bytes of log_bytes are up to index `mark` */
     uint64_t cut_at_index, cut_at_bytes;
 
     /* replica_repair.h */

@@ -124,6 +124,28 @@ static void sender_restarts(UNUSED void **state)
     stores_close(&x.c);
 }
 
+/* The writes during the snapshot are many times the log's limit. */
+static void steady_writes(UNUSED void **state)
+{
+    struct copy        x = {.c.options.log_size_max = 100, .count = 1};
+    struct store_stats stats;
+    char               value[30000] = {0};
+
+    memset(value, 'x', sizeof value - 1);
+    stores_open(&x.c, 2, test_seed(1), NULL);
+    stores_await_up(&x.c);
+    make_ranges(&x.c, 1, 300);
+    store_set_snapshot_rate(x.c.nodes[1].store, SLOW_RATE);
+    begin_copies(&x);
+    sim_run_us(x.c.sim, SECOND_US / 2);
+    for (int i = 0; i < 5000 && !have_ended(&x); i++)
+        (void)put(&x.c.nodes[1], SLICE_LIT("\005"), value);
+    await_copies(&x);
+    store_stats(x.c.nodes[2].store, &stats);
+    assert_int_equal(stats.snapshots_installed, 1);
+    stores_close(&x.c);
+}
+
 static void slow_but_steady(void **state)
 {
     struct copy x;
@@ -212,6 +234,7 @@ int main(void)
         T("a snapshot continues where an interruption stopped it", interrupted),
         T("a receiver drops the transfers of a sender that has restarted", sender_restarts),
         T("a new replica may take minutes while its snapshot makes progress", slow_but_steady),
+        T("one snapshot is enough under steady writes", steady_writes),
         T("small ranges are copied without an SSTable or a flush each", small_ranges),
         T("an installation survives a power loss at any time", receiver_loses_power),
         T("the rate settles below the one that slows commits down", follows_latency),
