@@ -259,6 +259,7 @@ static status reader_new(struct history_node *h, struct txn *t, struct reader **
     *r = (struct reader){
         .history = h, .txn_id = txn_id(t), .process_id = txn_process_id(t), .ts = txn_as_of(t)};
     umap_init(&r->storages, env_heap(h->env));
+    txn_keep_locks(t);
     st = txn_add_hook(t, on_event, r);
     if (!st_ok(st)) {
         reader_free(r);

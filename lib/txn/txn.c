@@ -731,6 +731,11 @@ status txn_add_hook(struct txn *t, txn_hook_fn *fn, void *arg)
     return STATUS_OK;
 }
 
+void txn_keep_locks(struct txn *t)
+{
+    t->keeps_locks = true;
+}
+
 void txn_set_last_step(struct txn *t, txn_last_step_fn *fn, void *arg)
 {
     ASSERT(t->last_step == NULL);
@@ -783,7 +788,7 @@ static status commit_writes(struct txn *t)
          .encode = encode,
          .encode_arg = t,
          .batch = &t->batch,
-         .keep_locks = t->hook_first != NULL,
+         .keep_locks = t->keeps_locks,
     };
     status st;
 

@@ -248,6 +248,8 @@ struct txn_row {
     bool  own_command;
     /* With own_command: the writer was a nested statement, in a function or trigger (nest.h). */
     bool  by_nested;
+    /* A statement that is later than the view of txn_use_view() has written the key. */
+    bool  is_after_view;
 };
 status MAY_YIELD txn_get_for(struct txn *t, slice key, enum lock_strength strength,
                              enum lock_wait wait, struct arena *a, struct txn_row *out) MUST_CHECK;
@@ -439,7 +441,7 @@ void             txn_rollback(struct txn *t);
 void             txn_free(struct txn *t);
 
 enum txn_event {
-    TXN_EVENT_COMMITTED,      /* durable; locks are held until the hooks have run */
+    TXN_EVENT_COMMITTED,      /* durable; see txn_keep_locks() */
     TXN_EVENT_ROLLED_BACK,    /* also when the outcome is unknown */
     TXN_EVENT_ROLLED_BACK_TO, /* writes after a savepoint are undone */
 };
@@ -448,6 +450,8 @@ enum txn_event {
  * with the transaction. */
 typedef void txn_hook_fn(void *arg, enum txn_event event, txn_savepoint_id savepoint);
 status       txn_add_hook(struct txn *t, txn_hook_fn *fn, void *arg) MUST_CHECK;
+/* Hold the locks until the hooks have run. Otherwise a store may release them with the commit, which saves a message. */
+void         txn_keep_locks(struct txn *t);
 
 /* Have txn_commit() call `fn` first. It may read, lock and write, and its error rolls the
  * transaction back. A transaction has at most one such function. */

@@ -152,6 +152,7 @@ struct txn {
     struct list          cursors; /* open ones */
     struct txn_cursor   *view;    /* of txn_use_view(); or NULL */
     struct hook         *hook_first, *hook_last;
+    bool                 keeps_locks; /* for its hooks */
     txn_last_step_fn    *last_step;
     void                *last_step_arg;
     struct engine_batch  batch;

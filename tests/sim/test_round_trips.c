@@ -290,6 +290,22 @@ static void explain_counts(void **state)
     close_world(&w);
 }
 
+/* A message from the writer's region would arrive after the next statement. */
+static void locks_end_with_commit(UNUSED void **state)
+{
+    struct world w;
+
+    open_world(&w, 1, 1, 0);
+    for (int i = 0; i < WARM; i++) {
+        must(&w, 2, "begin isolation level read committed");
+        must(&w, 2, "savepoint s");
+        must(&w, 2, "update t set v = v + 1 where k = -1");
+        must(&w, 2, "commit");
+        must(&w, 1, "select from t where k = -1 for update nowait");
+    }
+    close_world(&w);
+}
+
 /* ---- GLOBAL tables ---- */
 
 static void open_global(struct world *w, uint64_t seed)
@@ -557,6 +573,7 @@ int main(int argc, char **argv)
         T("writes take no more by the extended protocol, or at READ COMMITTED", other_ways),
         T("a login and a catalog lookup need no round trip", logins),
         T("EXPLAIN ANALYZE counts them", explain_counts),
+        T("a commit in one range leaves no lock behind", locks_end_with_commit),
         T("GLOBAL tables are read without one, and written with one more", global_reads),
         T("a table is not GLOBAL after a rollback to a savepoint", global_undone),
         T("GLOBAL tables show no stale row in a region that is cut off", global_cut_off),

@@ -296,6 +296,7 @@ status zones_write(struct txn *t, const struct storage_zones *rows, size_t count
     Cluster__ZoneHead          *h;
 
     TRY_RETURN(txn_add_hook(t, on_txn_event, z));
+    txn_keep_locks(t);
     TRY_RETURN(lock_head(t, a, &h));
     h->is_complete |= completes;
     return write_rows(t, a, h, rows, count);

@@ -239,6 +239,7 @@ static status note_change(struct catalog_view *v, enum object_kind kind, uint32_
     status           st;
 
     TRY(st, view_hook(v), fail);
+    txn_keep_locks(v->txn); /* until the cache has the change */
     v->freed_size -= paid;
     TRY(st, txn_charge_for(v->txn, size - paid), fail);
     if (env_yield_due(v->catalog->env))
