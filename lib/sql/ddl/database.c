@@ -182,11 +182,42 @@ static status apply_inert(const struct ddl *d, const PgQuery__DefElem *e)
     return STATUS_OK;
 }
 
+static bool quotes_identifiers(const char *stored_text)
+{
+    return stored_text != NULL && strstr(stored_text, "quote_ident(") != NULL;
+}
+
+/* quote_ident() is immutable only within one dialect. */
+static status refuse_quoting_indexes(const struct ddl *d, uint32_t database)
+{
+    const struct table_desc **tables;
+    size_t                    count;
+
+    TRY_RETURN(catalog_list_all_tables(d->v, d->a, &tables, &count));
+    for (size_t i = 0; i < count; i++)
+        for (size_t k = 0; tables[i]->database_oid == database && k < tables[i]->index_count; k++) {
+            const struct index_desc *x = &tables[i]->indexes[k];
+            bool                     quotes = quotes_identifiers(x->predicate_text);
+
+            for (size_t p = 0; p < x->part_count; p++)
+                quotes |= quotes_identifiers(x->parts[p].expression_text);
+            if (quotes)
+                return status_hint(
+                    status_new(ST_WRONG_STATE,
+                               "index \"%s\" calls quote_ident(), which depends on the dialect",
+                               x->name),
+                    "Drop the index, and create it again afterwards.");
+        }
+    return STATUS_OK;
+}
+
 /* Sessions that are connected keep their dialect. */
 static status apply_dialect(const struct ddl *d, const char *name, struct database_desc *out)
 {
     if (name == NULL || dialect_by_name(name) == DIALECT_COUNT)
         return status_new(ST_INVALID_PARAMETER_VALUE, "DIALECT must be 15 or 17");
+    if (out->oid != 0 && out->dialect != dialect_by_name(name))
+        TRY_RETURN(refuse_quoting_indexes(d, out->oid));
     TRY_RETURN(catalog_admit_dialect(d->v, dialect_by_name(name)));
     out->dialect = dialect_by_name(name);
     out->newest_dialect = MAX(out->newest_dialect, out->dialect);

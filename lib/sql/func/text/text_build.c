@@ -18,12 +18,16 @@ void text_quote_literal(slice s, struct buf *out)
     buf_put_u8(out, '\'');
 }
 
+/* Like the input of values: see dialect_reads(). */
 FN(quote_ident)
 {
     struct buf b SCOPED(buf);
 
     buf_init_in(&b, call->arena);
-    quote_identifier_in(sql_dialect(call->context), args[0].s, &b);
+    quote_identifier_in(call->context != NULL && call->context->reads_older_input
+                            ? DIALECT_15
+                            : sql_dialect(call->context),
+                        args[0].s, &b);
     return fn_return_text(call, buf_slice(&b), out);
 }
 
