@@ -252,7 +252,8 @@ static status lock_all(struct lock_op *o, size_t at, bool *take)
             value_log_note_lock(o->op.x->c, PRIOR_EXPLICIT);
         if (m != NULL && row.found)
             row_to_ancestor(m->columns, l->layout->column_count, &m->row, &o->rows[i]);
-        *take = row.found && !row.by_nested; /* by_nested: a called function replaced it */
+        /* As in PostgreSQL, skip what a called function, or a statement after DECLARE, has replaced. */
+        *take = row.found && !row.by_nested && !row.is_after_view;
         has_changed |= row.changed;
     }
     return *take && has_changed ? look_again(o, at, take) : STATUS_OK;

@@ -253,6 +253,7 @@ struct expr *row_if_present(struct arena *a, struct expr *row, struct expr *pres
 
 /* simplify.c */
 status        simplify(struct level *lv, struct expr **e) MUST_CHECK;
+bool          is_const_bool(const struct expr *e, bool value);
 /* subquery.c: outer columns to EXPR_OUTER, inner queries to plans; then simplify. */
 status        prepare_expr(struct level *lv, struct expr **e) MUST_CHECK;
 /* The same for a condition of a policy. */

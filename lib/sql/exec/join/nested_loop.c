@@ -25,10 +25,10 @@ struct loop_op {
     struct row_shape    right_shape;
     struct eval        *condition;
     struct eval       **params;
-    bool                may_repeat;             /* the condition has no effects */
-    size_t              candidates_max;         /* per batch; 1 if anything has side effects */
-    uint16_t           *origin;                 /* left row of each candidate */
-    bool               *is_end;                 /* by candidate */
+    bool                may_repeat;     /* the condition has no effects */
+    size_t              candidates_max; /* per batch; 1 if anything has side effects or locks */
+    uint16_t           *origin;         /* left row of each candidate */
+    bool               *is_end;         /* by candidate */
     uint16_t           *pairs, *holding, *kept; /* selections of candidates */
     const struct batch *left;                   /* being joined; NULL: the next is to be fetched */
     size_t              left_at;                /* position among its live rows */
@@ -56,6 +56,16 @@ static bool wants_one(const struct loop_op *o)
 
 /* ---- opening ---- */
 
+static bool locks_rows(const struct plan_node *n)
+{
+    bool found =
+        n != NULL && (n->kind == PLAN_LOCK_ROWS || locks_rows(n->left) || locks_rows(n->right));
+
+    for (size_t i = 0; n != NULL && i < n->child_count; i++)
+        found |= locks_rows(n->children[i]);
+    return found;
+}
+
 static status loop_open(struct op *op)
 {
     struct loop_op         *o = (struct loop_op *)op;
@@ -77,7 +87,10 @@ static status loop_open(struct op *op)
         TRY_RETURN(eval_compile(&x->eval, n->join.condition, &o->condition));
     o->may_repeat = x->eval.effects == effects;
     /* The condition may have become the inner side's filter. */
-    o->candidates_max = o->may_repeat && !op->right->has_effects ? rows : 1;
+    o->candidates_max = o->may_repeat && !op->right->has_effects &&
+                                (n->right->kind == PLAN_MATERIALIZE || !locks_rows(n->right))
+                            ? rows
+                            : 1;
     o->params = ARENA_ARRAY(x->arena, struct eval *, n->join.param_count);
     for (size_t i = 0; i < n->join.param_count; i++)
         TRY_RETURN(eval_compile(&x->eval, n->join.param_values[i], &o->params[i]));

@@ -28,12 +28,17 @@ static bool has_locking_clause(const struct query *q)
     return false;
 }
 
+static bool only_selects(const struct query *q)
+{
+    return !q->has_aggregates && !q->has_group && q->having == NULL && !q->distinct &&
+           q->distinct_on_count == 0 && q->sort_count == 0 && q->limit == NULL &&
+           q->offset == NULL && q->set_op == NULL && q->cte_count == 0 && !has_locking_clause(q) &&
+           !q->has_set_calls && !q->has_windows;
+}
+
 bool query_has_simple_clauses(const struct query *q)
 {
-    return q->kind == QUERY_SELECT && q->from != NULL && !q->has_aggregates && !q->has_group &&
-           q->having == NULL && !q->distinct && q->distinct_on_count == 0 && q->sort_count == 0 &&
-           q->limit == NULL && q->offset == NULL && q->set_op == NULL && q->cte_count == 0 &&
-           !has_locking_clause(q) && !q->has_set_calls && !q->has_windows;
+    return q->kind == QUERY_SELECT && q->from != NULL && only_selects(q);
 }
 
 bool query_is_simple(const struct query *q)
@@ -131,6 +136,7 @@ struct substitute {
     const struct target    *targets;
     const struct from_node *from; /* whose rows they come from */
     bool                    nullable;
+    bool has_computed_nulls; /* it is nullable, and not all targets are plain columns */
 };
 
 /* A copy of `e` for a place `levels` query levels further in. */
@@ -169,7 +175,11 @@ static struct expr *substitute_column(struct expr *e, int depth, void *ctx)
         return whole_row(s, e, depth);
     if (e->column.column == ROW_PRESENT_COLUMN)
         return copy_raised(s->a, from_presence(s->a, s->from), depth);
-    return copy_raised(s->a, s->targets[e->column.column - 1].expr, depth);
+    struct expr *value = copy_raised(s->a, s->targets[e->column.column - 1].expr, depth);
+
+    if (!s->has_computed_nulls)
+        return value;
+    return row_if_present(s->a, value, copy_raised(s->a, from_presence(s->a, s->from), depth));
 }
 
 /* The targets, ended by one without an expression; hidden ones cannot be named from outside. */
@@ -297,8 +307,8 @@ static bool may_pull_up(struct level *lv, int table, bool nullable)
     if (lv->q->grouping_set_count > 0)
         return false;
     /* On the nullable side of an outer join, an output must be null if the row is missing. Only
-     * plain columns guarantee that. */
-    if (nullable && !targets_are_columns(sub))
+     * plain columns guarantee that. Others need a CASE, which pays only for pull_up_computed()'s reason. */
+    if (nullable && !targets_are_columns(sub) && !(ref->lateral && lv->q->lock_count > 0))
         return false;
     /* In a long chain of subqueries, x + 1 of x + 1 of ..., each expression is shallow. Pulled up,
      * they form one expression as deep as the chain is long. */
@@ -330,6 +340,7 @@ static void pull_up(struct level *lv, struct from_node **place, bool nullable, b
     struct query     *sub = lv->q->tables[table]->query;
     struct substitute s = {.a = lv->p->a, .table = table, .nullable = nullable};
 
+    s.has_computed_nulls = nullable && !targets_are_columns(sub);
     lv->pulled_depth += targets_depth(sub);
     query_adopt_tables(lv, sub);
     s.targets = terminated_targets(lv->p->a, sub);
@@ -400,6 +411,48 @@ static void pull_up_lateral(struct level *lv, struct from_node *f, bool nullable
     f->join = f->join == JOIN_CROSS ? JOIN_INNER : f->join;
 }
 
+/* VALUES with one row becomes a SELECT without FROM. */
+static void flatten_values(struct query *q)
+{
+    if (q->table_count != 1 || q->tables[0]->kind != TABLE_REF_VALUES ||
+        q->tables[0]->value_row_count != 1 || q->where != NULL || !targets_are_columns(q))
+        return;
+    for (size_t i = 0; i < q->target_count; i++)
+        q->targets[i].expr = expr_copy_deep(
+            q->arena, q->tables[0]->values[0][q->targets[i].expr->column.column - 1]);
+    q->kind = QUERY_SELECT;
+    q->from = NULL;
+    q->table_count = 0;
+}
+
+/* A row that has changed during a lock wait is checked again, but its joins do not run again. So
+ * what LATERAL (SELECT expression) computes from it must become a part of this query. */
+static void pull_up_computed(struct level *lv, struct from_node **place)
+{
+    struct from_node *f = *place;
+    struct table_ref *ref = lv->q->tables[f->right->table];
+    struct query     *sub = ref->query;
+    struct substitute s = {.a = lv->p->a, .table = f->right->table, .from = f->left};
+
+    if (ref->kind != TABLE_REF_SUBQUERY || !ref->lateral || ref->is_barrier || !only_selects(sub))
+        return;
+    flatten_values(sub);
+    bool keeps_left = sub->where == NULL && (f->on == NULL || is_const_bool(f->on, true));
+
+    if (sub->from != NULL || targets_have_set_calls_or_volatile(sub) || query_calls_volatile(sub) ||
+        !(f->join == JOIN_INNER || f->join == JOIN_CROSS || (f->join == JOIN_LEFT && keeps_left)) ||
+        lv->pulled_depth + targets_depth(sub) > PULL_UP_DEPTH_MAX ||
+        !afford_copies(lv, s.table, NULL))
+        return;
+    lv->pulled_depth += targets_depth(sub);
+    query_adopt_tables(lv, sub);
+    s.targets = terminated_targets(s.a, sub);
+    *place = filtered(s.a, f->left, expr_and(s.a, sub->where, f->on));
+    ref->query = NULL;
+    ref->lateral = false;
+    query_map_columns(lv->q, 0, substitute_column, &s);
+}
+
 /* `nullable`: an outer join may null-extend this part. `hoist`: conditions on its rows also apply
  * to the query's rows. */
 static void pull_up_from(struct level *lv, struct from_node **place, bool nullable, bool hoist)
@@ -422,6 +475,11 @@ static void pull_up_from(struct level *lv, struct from_node **place, bool nullab
     bool right = f->join == JOIN_LEFT || f->join == JOIN_FULL;
 
     pull_up_from(lv, &f->left, nullable || left, hoist && !left);
+    if (f->right != NULL && f->right->kind == FROM_TABLE && !nullable && lv->q->lock_count > 0 &&
+        query_lock_obstacle(lv->q) == NULL)
+        pull_up_computed(lv, place);
+    if (*place != f)
+        return;
     if (f->right != NULL && f->right->kind == FROM_TABLE)
         pull_up_lateral(lv, f, nullable || right);
     pull_up_from(lv, &f->right, nullable || right,

@@ -20,7 +20,7 @@ static bool is_const_null(const struct expr *e)
     return is_const(e) && e->constant.is_null;
 }
 
-static bool is_const_bool(const struct expr *e, bool value)
+bool is_const_bool(const struct expr *e, bool value)
 {
     return is_const(e) && !e->constant.is_null && e->constant.value.b == value;
 }
