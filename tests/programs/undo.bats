@@ -129,6 +129,14 @@ works() {
     works back
 }
 
+@test "UNDROP warns of a foreign key whose table was dropped later" {
+    start_node
+    q 'create table p (id int primary key); create table c (p int references p)'
+    q 'drop table p cascade'
+    q 'drop table c'
+    [[ $(q 'undrop table p' 2>&1) == *'"c_p_fkey" on table "c" does not come back'* ]]
+}
+
 @test "UNDROP and RESTORE handle a catalog that has changed since" {
     needs_psql_15
     start_node

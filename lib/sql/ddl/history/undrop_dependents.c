@@ -133,9 +133,15 @@ static status link_all(const struct undrop *u, const struct revival *r)
         if (other != NULL && other->deletion == r->deletion)
             continue; /* it has the key among its own */
         TRY_RETURN(as_of_get(u->d, &r->deletion->as_of, OBJECT_TABLE, x->table_oid, &child));
-        if (child.any != NULL && table_constraint_by_oid(child.table, x->constraint_oid) != NULL)
-            TRY_RETURN(
-                link(u->d, x->table_oid, table_constraint_by_oid(child.table, x->constraint_oid)));
+        const struct dropped         *waiting = find_waiting(u, x->table_oid);
+        const struct constraint_desc *key =
+            child.any != NULL ? table_constraint_by_oid(child.table, x->constraint_oid) : NULL;
+
+        if (key != NULL && waiting != NULL && waiting->entry != r->deletion->entry)
+            stays_away(u->d, part_label(u->d, "foreign key", key->name, child.table),
+                       status_new(ST_WRONG_STATE, "that table was dropped later, without it"));
+        else if (key != NULL)
+            TRY_RETURN(link(u->d, x->table_oid, key));
     }
     return STATUS_OK;
 }
