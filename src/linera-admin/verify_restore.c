@@ -263,6 +263,7 @@ static status count_rows(struct restore_test *p, const char *database)
     TRY(st,
         connect_query(
             conn,
+            "SELECT set_config('client_encoding', getdatabaseencoding(), false); " /* for SQL_ASCII names */
             "SELECT format('%I.%I', nspname, relname) FROM pg_class c JOIN pg_namespace n "
             "ON n.oid = relnamespace WHERE relkind IN ('r', 'm') AND relispopulated AND "
             "nspname !~ '^pg_' AND nspname NOT IN ('information_schema', 'linera_catalog') "

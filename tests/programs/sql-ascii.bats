@@ -73,7 +73,9 @@ ascii_node() {
 @test "dumps and backups keep the encoding and the bytes" {
     needs_psql_15
     ascii_node
+    in_db bytes $'create table "caf\xe9" ()'
     admin backup create "$BACKUPS/all"
+    admin backup verify "$BACKUPS/all" --restore
     pg_dump --create bytes >"$BATS_TEST_TMPDIR/created.sql"
     linera-dump sql --database bytes >"$BATS_TEST_TMPDIR/plain.sql"
     q 'drop database bytes'
