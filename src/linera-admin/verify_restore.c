@@ -297,8 +297,13 @@ static status count_all_rows(struct restore_test *p)
     status    st;
 
     TRY_RETURN(scratch_connect(&p->node, "postgres", &conn));
-    st = connect_query(conn, "SELECT datname FROM pg_database WHERE datallowconn ORDER BY 1",
-                       &databases);
+    st = connect_query(
+        conn,
+        "DO $$ DECLARE d name; BEGIN FOR d IN SELECT datname FROM pg_database WHERE NOT "
+        "datallowconn AND oid >= 16384 "
+        "LOOP EXECUTE format('ALTER DATABASE %I ALLOW_CONNECTIONS true', d); END LOOP; END $$; "
+        "SELECT datname FROM pg_database WHERE datallowconn ORDER BY 1",
+        &databases);
     PQfinish(conn);
     for (int i = 0; st_ok(st) && i < PQntuples(databases); i++)
         st = count_rows(p, PQgetvalue(databases, i, 0));

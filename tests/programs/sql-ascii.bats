@@ -74,8 +74,11 @@ ascii_node() {
     needs_psql_15
     ascii_node
     in_db bytes $'create table "caf\xe9" ()'
+    q 'create database closed'
+    in_db closed 'create table inside ()'
+    q 'alter database closed allow_connections false'
     admin backup create "$BACKUPS/all"
-    admin backup verify "$BACKUPS/all" --restore
+    [[ $(admin backup verify "$BACKUPS/all" --restore) == *caf*public.inside* ]]
     pg_dump --create bytes >"$BATS_TEST_TMPDIR/created.sql"
     linera-dump sql --database bytes >"$BATS_TEST_TMPDIR/plain.sql"
     q 'drop database bytes'
