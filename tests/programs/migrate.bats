@@ -111,6 +111,20 @@ there_and_back() {
     there_and_back
 }
 
+@test "roles of the dialect 17 gain nothing when a database of the dialect 15 moves" {
+    needs_dialect_17
+    shop "$LINERA"
+    start_node "$BATS_TEST_TMPDIR/second" --subscribe-from 127.0.0.1
+    TARGET="host=127.0.0.1 port=$SQL_PORT user=postgres dbname=shop"
+    at "$LINERA" 'create database newer dialect 17'
+    at "$LINERA dbname=newer" 'create role boss superuser; create role manager createrole; grant boss to app with set false'
+    run -0 migrate check
+    [[ $output == *'membership of app in boss is omitted'* ]]
+    migrate start
+    answers "$TARGET" "select pg_has_role('app', 'boss', 'member')" f
+    refuses 'must have admin option' at "$TARGET" 'set role manager; grant pg_read_all_data to manager'
+}
+
 @test "a database moves from PostgreSQL without its pg_dump" {
     postgres_shop
     migrate start --pg-dump none

@@ -101,6 +101,9 @@ triggers AS (SELECT g.*, r.name AS table_name, r.only_name FROM pg_trigger g JOI
 view_uses AS (
     SELECT DISTINCT ev_class AS id, refclassid, refobjid FROM pg_rewrite w JOIN pg_depend ON classid = 'pg_rewrite'::regclass AND objid = w.oid
     WHERE rulename = '_RETURN' AND refobjid <> ev_class),
+restricted_memberships AS (SELECT roleid, member FROM pg_auth_members JOIN pg_roles m ON m.oid = member
+    WHERE CASE WHEN current_setting('linera.dialect', true) = '15' AND NOT rolsuper
+        THEN NOT pg_has_role(member, roleid, 'SET') OR rolinherit AND NOT pg_has_role(member, roleid, 'USAGE') END),
 large_objects AS (SELECT m.* FROM pg_largeobject_metadata m, wanted WHERE everything AND with_large_objects),
 -- Objects that are neither relations nor types, and have an owner.
 others AS (
@@ -151,9 +154,8 @@ UNION SELECT format('partition %s is pending detach, and is dumped as attached: 
 UNION SELECT format('virtual column %I of %s is dumped as a stored one', attname, table_name) FROM columns WHERE attgenerated = 'v'
 UNION SELECT format('subscription %I is omitted: it may contain a password; pg_dump can dump it', subname) FROM pg_subscription
     WHERE subdbid IN (SELECT oid FROM this_database)
-UNION SELECT format('the membership of %s in %s has an option that only a dump of a database with the dialect 17 keeps', member::regrole, roleid::regrole)
-    FROM pg_auth_members a JOIN pg_roles m ON m.oid = member, wanted
-    WHERE roles AND NOT rolsuper AND NOT to_jsonb(a) ? 'inherit_option' AND rolinherit AND NOT pg_has_role(member, roleid, 'USAGE')
+UNION SELECT format('the membership of %s in %s is omitted: only the dialect 17 can grant it with its options', member::regrole, roleid::regrole)
+    FROM restricted_memberships, wanted WHERE roles
 UNION SELECT 'the database has an unfinished restore; its schema linera_restore is omitted' FROM pg_namespace WHERE nspname = 'linera_restore'
 UNION SELECT 'privileges on linera_catalog are omitted: the server does not expose them' FROM pg_shdepend
     WHERE dbid IN (SELECT oid FROM this_database) AND classid = 'pg_class'::regclass AND objid < 16384 AND objid NOT IN (SELECT oid FROM pg_class)
@@ -192,7 +194,8 @@ SELECT concat(format('GRANT %I TO %I', r.rolname, m.rolname), ' WITH ' || nullif
 FROM pg_auth_members a LEFT JOIN depths USING (roleid, grantor)
     JOIN pg_roles r ON r.oid = roleid JOIN pg_roles m ON m.oid = member
     LEFT JOIN pg_roles g ON g.oid = grantor AND grantor <> 10 -- the target may have another bootstrap superuser
-WHERE m.rolname !~ '^pg_' AND m.oid NOT IN (TABLE neighbours) AND r.oid NOT IN (TABLE neighbours) ORDER BY depth NULLS FIRST, 1
+WHERE m.rolname !~ '^pg_' AND m.oid NOT IN (TABLE neighbours) AND r.oid NOT IN (TABLE neighbours)
+    AND (roleid, member) NOT IN (TABLE restricted_memberships) ORDER BY depth NULLS FIRST, 1
 
 --@ roles: a tenant's roles are confined before any query runs as them
 SELECT 'linera.tenant of role ' || setrole::regrole AS name, true AS own,
@@ -596,7 +599,8 @@ ORDER BY step, evtname
             FROM regexp_matches(option_value, '"((?:[^"]|"")*)"|([^,\s"]+)', 'g') WITH ORDINALITY e (m, k))
         ELSE quote_literal(option_value) END) AS clause
     FROM (SELECT setdatabase, setrole, n, split_part(o, '=', 1) AS option_name, substr(o, strpos(o, '=') + 1) AS option_value
-        FROM pg_db_role_setting, unnest(setconfig) WITH ORDINALITY u (o, n) WHERE o !~ '^linera\.(tenant|dialect|locale)=') s, wanted
+        FROM pg_db_role_setting, unnest(setconfig) WITH ORDINALITY u (o, n)
+        WHERE o NOT LIKE 'linera.tenant=%' AND (setrole <> 0 OR o !~ '^linera\.(dialect|locale)=')) s, wanted
     WHERE setdatabase IN (SELECT oid FROM this_database) OR (setdatabase = 0 AND roles AND setrole NOT IN (TABLE neighbours)
         AND NOT (setrole = ANY (confined) AND (setrole, option_name) IN (
             SELECT setrole, split_part(o, '=', 1) FROM pg_db_role_setting JOIN this_database d ON d.oid = setdatabase, unnest(setconfig) o))))

@@ -38,7 +38,7 @@ static inline const char *database_ctype_name(const struct database_desc *d)
 }
 
 /* pg_dump carries only settings. So pg_db_role_setting shows the dialect 17 and the locale C under
- * these names, and ALTER DATABASE ... SET accepts them. */
+ * these names, and ALTER DATABASE ... SET accepts them. The first also shows role_desc.needs_admin. */
 #define DATABASE_DIALECT_SETTING "linera.dialect"
 #define DATABASE_LOCALE_SETTING  "linera.locale"
 

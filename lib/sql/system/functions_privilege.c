@@ -233,8 +233,8 @@ FN(pg_has_role)
         bool  is_option = privileges_take_suffix(&name, " WITH GRANT OPTION") ||
                          privileges_take_suffix(&name, " WITH ADMIN OPTION");
         bool is_usage = privileges_take_suffix(&name, "USAGE");
-        bool is_set = !is_usage && dialect_has(call->context, SINCE_17_MEMBERSHIPS) &&
-                      privileges_take_suffix(&name, "SET");
+        /* In both dialects, because a membership applies in every database. */
+        bool is_set = !is_usage && privileges_take_suffix(&name, "SET");
 
         if ((!is_usage && !is_set && !privileges_take_suffix(&name, "MEMBER")) || name.size != 0)
             return privileges_unknown(word);

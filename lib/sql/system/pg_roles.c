@@ -208,24 +208,35 @@ static status setting_rows(struct rows *r, struct stored_settings s, uint32_t ro
     return STATUS_OK;
 }
 
+static struct stored_settings with_trait(struct arena *a, struct stored_settings s,
+                                         const char *name, const char *value)
+{
+    struct stored_setting *items = ARENA_ARRAY(a, struct stored_setting, s.count + 1);
+
+    items[0] = (struct stored_setting){0, name, value};
+    for (size_t i = 0; i < s.count; i++)
+        items[i + 1] = s.items[i];
+    return (struct stored_settings){.count = s.count + 1, .items = items};
+}
+
+/* A dump of the dialect 15 would otherwise give the role that dialect's CREATEROLE. */
 static status role_setting_rows(struct rows *r, const struct role_desc *role)
 {
-    return setting_rows(r, role->settings, role->oid, 0);
+    struct stored_settings s = role->settings;
+
+    if (role->needs_admin && role->create_role && !dialect_has(r->c, SINCE_17_CREATEROLE))
+        s = with_trait(r->a, s, DATABASE_DIALECT_SETTING, dialect_name(DIALECT_17));
+    return setting_rows(r, s, role->oid, 0);
 }
 
 static struct stored_settings with_traits(struct arena *a, const struct database_desc *d)
 {
-    struct stored_setting *items = ARENA_ARRAY(a, struct stored_setting, d->settings.count + 2);
-    size_t                 count = 0;
+    struct stored_settings s =
+        d->has_c_ctype ? with_trait(a, d->settings, DATABASE_LOCALE_SETTING, "C") : d->settings;
 
-    if (d->dialect != DIALECT_15)
-        items[count++] =
-            (struct stored_setting){0, DATABASE_DIALECT_SETTING, dialect_name(d->dialect)};
-    if (d->has_c_ctype)
-        items[count++] = (struct stored_setting){0, DATABASE_LOCALE_SETTING, "C"};
-    for (size_t i = 0; i < d->settings.count; i++)
-        items[count++] = d->settings.items[i];
-    return (struct stored_settings){.count = count, .items = items};
+    return d->dialect != DIALECT_15
+               ? with_trait(a, s, DATABASE_DIALECT_SETTING, dialect_name(d->dialect))
+               : s;
 }
 
 status scan_pg_db_role_setting(struct rows *r)

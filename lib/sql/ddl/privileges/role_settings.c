@@ -1,6 +1,8 @@
 /* ALTER ROLE ... SET and ALTER DATABASE ... SET. The session layer knows which settings exist. */
 #include <strings.h>
 
+#include "cluster/version.h"
+#include "sql/catalog/database_traits.h"
 #include "sql/facts.h"
 #include "sql/ddl/privileges/privileges.h"
 #include "sql/ddl/history/gc_window.h"
@@ -116,6 +118,17 @@ status ddl_alter_database_set(const struct ddl *d, const PgQuery__AlterDatabaseS
     return change_database(d, s->setstmt, s->dbname);
 }
 
+static status confine_role(const struct ddl *d, uint32_t role)
+{
+    struct role_desc copy;
+
+    TRY_RETURN(role_need_superuser(d, "set " DATABASE_DIALECT_SETTING));
+    TRY_RETURN(gate_require(catalog_view_txns(d->v), GATE_DIALECTS));
+    TRY_RETURN(role_for_update(d, role, &copy));
+    copy.needs_admin = true;
+    return catalog_put_role(d->v, &copy);
+}
+
 status ddl_alter_role_set(const struct ddl *d, const PgQuery__AlterRoleSetStmt *s)
 {
     uint32_t role, database = 0;
@@ -127,6 +140,11 @@ status ddl_alter_role_set(const struct ddl *d, const PgQuery__AlterRoleSetStmt *
         return change_role(d, s->setstmt, 0, 0);
     }
     TRY_RETURN(role_to_alter(d, s->role, &role));
+    const char *value = ddl_setting_text(d, s->setstmt);
+
+    if (value != NULL && ddl_equal(s->setstmt->name, DATABASE_DIALECT_SETTING) &&
+        dialect_by_name(value) == DIALECT_17)
+        return confine_role(d, role);
     if (access_is_superuser(d->v, role))
         TRY_RETURN(role_need_superuser(d, "alter superusers"));
     else if (role != d->c->user_oid)
