@@ -55,6 +55,9 @@ SELECT 'warning', 'collation', 'the locale C becomes C.UTF-8, so upper(), lower(
     FROM {locale} l WHERE provider <> 'i' AND ctype IN ('C', 'POSIX') AND getdatabaseencoding() <> 'SQL_ASCII' AND NOT {2}::boolean
 UNION ALL SELECT 'warning', 'dialect', 'the target database has the dialect 15, so it lacks the newer SQL that the application may use'
     WHERE current_setting('server_version_num')::int >= 160000 AND {1}::int < 17
+UNION ALL SELECT 'warning', 'role ' || rolname,
+        format('in the dialect 15, its CREATEROLE can grant any role; after start, run ALTER ROLE %I SET linera.dialect = 17 at the target', rolname)
+    FROM pg_roles WHERE rolcreaterole AND NOT rolsuper AND current_setting('server_version_num')::int >= 160000 AND {1}::int < 17
 UNION ALL SELECT CASE WHEN admin_option THEN 'warning' ELSE 'error' END, 'role ' || m.rolname,
         format('its membership in %s has an INHERIT or SET option, which the dialect 15 lacks, so it would %s; grant that role without the option',
             roleid::regrole, CASE WHEN m.rolinherit THEN 'gain privileges' ELSE 'have other privileges' END)
