@@ -333,7 +333,7 @@ static void give_own(const struct txn *t, const struct own_write *own, struct ar
 {
     out->own_command = txn_is_own_command(t, own->seq);
     out->by_nested = out->own_command && own->seq != t->seq && nest_has_written(t, own->seq);
-    out->is_after_view = t->view != NULL && own->seq >= t->view->seq;
+    out->is_after_view = t->view != NULL && own->seq >= t->view->seq && !out->own_command;
     give_own_value(own, a, &out->value, &out->found);
 }
 
