@@ -34,7 +34,7 @@ start_on_bad_disk() {
 # refused PATH: a node does not start there, and says why in one line.
 # shellcheck disable=SC2154 # `run` sets them
 refused() {
-    run --separate-stderr linera-node --store "$1" --sql 127.0.0.1:0 --http 127.0.0.1:0 --rpc 127.0.0.1:0 --log-level error
+    run --separate-stderr timeout 120 linera-node --store "$1" --sql 127.0.0.1:0 --http 127.0.0.1:0 --rpc 127.0.0.1:0 --log-level error
     [ "$status" -eq 1 ]
     [ "${#stderr_lines[@]}" -eq 1 ]
     [[ "$stderr" == *"$1"* ]]
@@ -120,8 +120,8 @@ state_of() { psql -X -q -At -v VERBOSITY=sqlstate -c "$1" 2>&1; }
     fill
     q 'truncate t'
     [ "$(q 'select count(*) from t')" = 0 ]
-    until q "insert into t select i, repeat('x', 3000) from generate_series(0, 999) i" 2>/dev/null; do
-        [ "$SECONDS" -lt 60 ]
+    until q "insert into t select i, repeat('x', 3000) from generate_series(0, 999) i" 2>"$BATS_TEST_TMPDIR/error"; do
+        [ "$SECONDS" -lt 60 ] || { tail "$BATS_TEST_TMPDIR"/{error,node.err} && ls -l "$STORE" && false; }
         sleep 0.02
     done
     stop_node KILL
@@ -171,6 +171,19 @@ state_of() { psql -X -q -At -v VERBOSITY=sqlstate -c "$1" 2>&1; }
     cp "$BATS_TEST_TMPDIR/whole" "$log"
     start_node "$STORE"
     [ "$(q 'select count(*) from t')" = 300 ]
+}
+
+@test "a manifest that was cut inside a record is damage, and no table is deleted" {
+    start_node "$STORE"
+    q 'create table t (k int primary key, v text)'
+    stop_node
+    start_node "$STORE"
+    q 'insert into t select g, md5(g::text) from generate_series(1, 300000) g'
+    stop_node
+    truncate -s 142 "$STORE"/*.manifest # the header and the initial state take 112 bytes
+    refused "$STORE"
+    [[ $stderr == *'ends inside a record'* ]]
+    ls "$STORE"/*.sst
 }
 
 @test "a log that was cut inside a record is damage after a crash, too" {

@@ -18,7 +18,6 @@
 
 enum {
     REWRITE_RETRY_SIZE = 1 << 20, /* growth before retrying a rewrite on a full disk */
-    AHEAD_SIZE = 64 << 10,        /* preallocated, so that edits succeed on a full disk */
     STATE_EDIT_SIZE = 64 << 10,   /* of one edit of a rewritten manifest */
     CURRENT_READ_SIZE = 4096,
 };
@@ -162,7 +161,7 @@ static status write_file(struct writer *w, const char *path, struct env_file **o
     status           st;
 
     TRY_RETURN(env_file_open(m->env, path, ENV_READ | ENV_WRITE | ENV_CREATE | ENV_TRUNCATE, out));
-    TRY_RETURN(env_file_allocate(*out, 0, w->size + AHEAD_SIZE));
+    TRY_RETURN(env_file_allocate(*out, 0, w->size + MANIFEST_AHEAD_SIZE));
     TRY_RETURN(env_file_write_at(*out, w->bytes.data, w->bytes.size, 0, ENV_POOL_IO));
     st = env_file_sync(*out, ENV_POOL_IO);
     if (st_ok(st))
@@ -226,7 +225,7 @@ static void adopt(struct manifest *m, struct writer *w, struct env_file *file)
     m->number = w->number;
     m->key_id = w->key_id;
     m->size = w->size;
-    m->allocated = w->size + AHEAD_SIZE;
+    m->allocated = w->size + MANIFEST_AHEAD_SIZE;
     m->edit = m->synced = w->edit;
     m->crc = w->crc;
     m->must_rewrite = false;
@@ -273,9 +272,9 @@ static status allocate(struct manifest *m, size_t size)
 
     if (wanted <= m->allocated)
         return STATUS_OK;
-    TRY_RETURN(env_file_allocate_on(m->file, m->allocated, wanted + AHEAD_SIZE - m->allocated,
-                                    ENV_POOL_IO));
-    m->allocated = wanted + AHEAD_SIZE;
+    TRY_RETURN(env_file_allocate_on(m->file, m->allocated,
+                                    wanted + MANIFEST_AHEAD_SIZE - m->allocated, ENV_POOL_IO));
+    m->allocated = wanted + MANIFEST_AHEAD_SIZE;
     return STATUS_OK;
 }
 

@@ -5,6 +5,8 @@
 
 #include "storage/lsm/manifest.h"
 
+enum { MANIFEST_AHEAD_SIZE = 64 << 10 }; /* preallocated, so that edits succeed on a full disk */
+
 /* "<dir>/<number>.manifest", or "<dir>/current" for 0; heap_free() it. */
 char *manifest_path(struct heap *heap, const char *dir, uint64_t number);
 

@@ -98,6 +98,10 @@ static status classify_tail(struct manifest_scan *s, slice rest)
         return damaged(s, s->end, "its initial state is incomplete");
     if (has_later_proof(s, rest))
         return damaged(s, s->end, "a later record says that it was durable");
+    /* The file had its first preallocation before it became active, and a full disk cuts it only
+     * between records. */
+    if (s->bytes.size < s->header.whole_size + MANIFEST_AHEAD_SIZE && !is_zero(rest))
+        return damaged(s, s->end, "the file ends inside a record");
     s->torn = is_zero(rest) ? 0 : rest.size;
     return STATUS_OK;
 }
