@@ -1,7 +1,7 @@
-# The stores n1, n2, ... of the working directory. They remember their ports, so they run in a network namespace of their own.
+# For a release's `make` and `check`: the stores n1, n2, ... of the working directory. They remember their ports, and so need a network namespace.
 set -Eeuo pipefail
-FOURTH=$(realpath "$(dirname "$0")")
-ROOT=$FOURTH/../../.. pids=()
+HERE=$(realpath "$(dirname "$0")")
+ROOT=$HERE/../../.. pids=()
 # shellcheck source=tests/programs/shifted-clock.bash
 . "$ROOT/tests/programs/shifted-clock.bash"
 # shellcheck source=tests/compat/ef58dbba/checks.bash
@@ -19,7 +19,7 @@ soon() {
         sleep 0.1
     done
 }
-answers() { [ "$(ask "$1" "$2")" = "$3" ]; }
+answers() { diff <(echo "$3") <(ask "$1" "$2" 2>&1); }
 with_key() { if [ -e key ]; then "$@" --key key; else "$@"; fi; }
 
 start() {
@@ -34,3 +34,31 @@ start() {
     soon curl -sf "http://$LINERA_HTTP/ready?nodes=${#pids[@]}"
 }
 stop() { [ ${#pids[@]} -eq 0 ] || { kill "-$1" "${pids[@]}" && wait; pids=(); }; }
+
+# create clean|encrypted|three-nodes: start new stores in a new working directory.
+create() {
+    cd "$(mktemp -d)"
+    mkdir n1 backups
+    [ "$1" != three-nodes ] || mkdir n2 n3
+    [ "$1" != encrypted ] || (umask 077 && openssl rand -hex 32 >key)
+    shift_clock 0
+    start
+    linera-admin settings set history.gc_window_ms $((3000 * 86400000))
+}
+load() { for file; do PGOPTIONS='-c client_min_messages=error' psql -Xq -f "$file" >/dev/null; done; }
+
+# pack NAME: move the working directory into that archive.
+pack() {
+    date +%s >made
+    rm -f n?/{addresses.json,ballast,reserve} log? shifted-clock.so clock-shift
+    tar --sparse --owner=0 --group=0 --numeric-owner -cf - . | zstd -q -12 --long=26 -f -o "$HERE/$1.tar.zst"
+    rm -r "$PWD"
+}
+
+# Replace the stores by one that is restored from their backup.
+restore_backup() {
+    rm -r n?
+    mkdir n1
+    start
+    with_key linera-admin restore "$PLACES/main"
+}
