@@ -201,6 +201,7 @@ struct scope *scope_new(struct binder *b, struct scope *parent, enum query_kind 
     return s;
 }
 
+/* bind_insert() and bind_merge() are not inlined, or each nested SELECT would need their stack. */
 static status bind_by_kind(struct scope *s, const PgQuery__Node *node)
 {
     switch (node->node_case) {

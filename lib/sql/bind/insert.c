@@ -464,7 +464,7 @@ status bind_merge_insert(struct scope *s, const PgQuery__MergeWhenClause *n,
     return make_assignments(s, &in, out, out_count);
 }
 
-status bind_insert(struct scope *s, const PgQuery__InsertStmt *n)
+NOINLINE status bind_insert(struct scope *s, const PgQuery__InsertStmt *n)
 {
     struct insert in = {.n = n};
 

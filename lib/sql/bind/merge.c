@@ -180,7 +180,7 @@ status bind_merge_action(struct scope *s, int location, struct expr **out)
     return STATUS_OK;
 }
 
-status bind_merge(struct scope *s, const PgQuery__MergeStmt *n)
+NOINLINE status bind_merge(struct scope *s, const PgQuery__MergeStmt *n)
 {
     struct merge  m = {.s = s};
     struct query *q = s->q;

@@ -90,7 +90,8 @@ static struct expr *exact_filter(struct planner *p, const struct plan_node *n)
                           : expr_const(p->a, OID_BOOL, (datum){.b = true}, -1);
 }
 
-static status resolve_scan(struct planner *p, struct plan_node *n, struct expr **want, size_t count)
+static NOINLINE status resolve_scan(struct planner *p, struct plan_node *n, struct expr **want,
+                                    size_t count)
 {
     struct leaves w = {.p = p};
 
@@ -131,8 +132,8 @@ static status resolve_scan(struct planner *p, struct plan_node *n, struct expr *
     return STATUS_OK;
 }
 
-static status resolve_inherit(struct planner *p, struct plan_node *n, struct expr **want,
-                              size_t count)
+static NOINLINE status resolve_inherit(struct planner *p, struct plan_node *n, struct expr **want,
+                                       size_t count)
 {
     struct leaves w = {.p = p};
 
@@ -147,8 +148,8 @@ static status resolve_inherit(struct planner *p, struct plan_node *n, struct exp
     return resolve_outputs(p, n, want, count, w.list.items, w.list.count);
 }
 
-static status resolve_virtual(struct planner *p, struct plan_node *n, struct expr **want,
-                              size_t count)
+static NOINLINE status resolve_virtual(struct planner *p, struct plan_node *n, struct expr **want,
+                                       size_t count)
 {
     struct leaves w = {.p = p};
 
@@ -206,8 +207,8 @@ static status resolve_named(struct planner *p, struct plan_node *n, struct expr 
     return resolve_outputs(p, n, want, count, provides, columns);
 }
 
-static status resolve_values(struct planner *p, struct plan_node *n, struct expr **want,
-                             size_t count)
+static NOINLINE status resolve_values(struct planner *p, struct plan_node *n, struct expr **want,
+                                      size_t count)
 {
     uint32_t *types = ARENA_ARRAY(p->a, uint32_t, n->values.column_count);
 
@@ -306,7 +307,8 @@ status resolve_hashed_loop(struct planner *p, struct plan_node *n, const struct 
     return resolve_joining(p, n, &s, want.items, want.count);
 }
 
-static status resolve_join(struct planner *p, struct plan_node *n, struct expr **want, size_t count)
+static NOINLINE status resolve_join(struct planner *p, struct plan_node *n, struct expr **want,
+                                    size_t count)
 {
     struct split s = split_inputs(p, n, want, count);
 
@@ -370,8 +372,8 @@ static void add_whole(struct leaves *w, const struct query *q, struct expr **lis
     }
 }
 
-static status resolve_aggregate(struct planner *p, struct plan_node *n, struct expr **want,
-                                size_t count)
+static NOINLINE status resolve_aggregate(struct planner *p, struct plan_node *n, struct expr **want,
+                                         size_t count)
 {
     struct leaves w = {.p = p};
     struct exprs  provides = {0};
@@ -557,8 +559,8 @@ static bool set_free_visit(struct expr **place, void *ctx)
     return true;
 }
 
-static status resolve_project_set(struct planner *p, struct plan_node *n, struct expr **want,
-                                  size_t count)
+static NOINLINE status resolve_project_set(struct planner *p, struct plan_node *n,
+                                           struct expr **want, size_t count)
 {
     struct node_leaves w = {
         .leaves = {.p = p},
@@ -649,8 +651,8 @@ static void ask_window_input(struct node_leaves *w, struct expr **want, size_t c
     }
 }
 
-static status resolve_window(struct planner *p, struct plan_node *n, struct expr **want,
-                             size_t count)
+static NOINLINE status resolve_window(struct planner *p, struct plan_node *n, struct expr **want,
+                                      size_t count)
 {
     struct node_leaves w = {.leaves = {.p = p}, .n = n};
     struct exprs       provides = {0}, *input = &w.leaves.list;
@@ -683,8 +685,8 @@ static status resolve_window(struct planner *p, struct plan_node *n, struct expr
     return resolve_outputs(p, n, want, count, provides.items, provides.count);
 }
 
-static status resolve_children(struct planner *p, struct plan_node *n, struct expr **want,
-                               size_t count)
+static NOINLINE status resolve_children(struct planner *p, struct plan_node *n, struct expr **want,
+                                        size_t count)
 {
     struct expr **provides = column_exprs(p, 0, n->raw_types, NULL, n->raw_count);
 
@@ -767,8 +769,8 @@ static status resolve_recheck(struct planner *p, struct plan_node *n, struct exp
     return resolve_expr(p, &r->condition, wide->items, wide->count);
 }
 
-static status resolve_locks(struct planner *p, struct plan_node *n, struct expr **want,
-                            size_t count)
+static NOINLINE status resolve_locks(struct planner *p, struct plan_node *n, struct expr **want,
+                                     size_t count)
 {
     struct leaves w = {.p = p};
     struct exprs  input, wide;
@@ -791,6 +793,7 @@ static status resolve_locks(struct planner *p, struct plan_node *n, struct expr 
     return resolve_outputs(p, n, want, count, input.items, input.count);
 }
 
+/* The functions for the kinds are not inlined, or each level of a deep plan would need the stack of all. */
 status resolve_plan(struct planner *p, struct plan_node *n, struct expr **want, size_t count)
 {
     TRY_RETURN(sql_check_stack(p->c));
