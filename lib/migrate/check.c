@@ -117,8 +117,10 @@ static status check_source(struct migration *m, bool is_starting, struct survey 
     out->collation = side_copy_cell(source, 0);
     TRY_RETURN(RUN(source, "encoding"));
     out->encoding = side_copy_cell(source, 0);
-    if (!source->is_superuser)
+    if (!source->is_superuser) {
         TRY_RETURN(findings_add(source, STEP("privilege_findings")));
+        m->lacks_privileges = m->has_errors; /* these are the first findings */
+    }
     if (!source->is_linera) {
         TRY_RETURN(findings_add(source, STEP("postgresql_findings")));
         if (!m->has_errors) /* or else they explain a refusal */

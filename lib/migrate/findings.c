@@ -34,8 +34,10 @@ status findings_add(struct migration_side *s, const char *const *step)
 
 status findings_need_no_errors(const struct migration *m)
 {
-    return m->has_errors ? status_new(ST_WRONG_STATE, "cannot start: the checks found errors")
-                         : STATUS_OK;
+    if (!m->has_errors)
+        return STATUS_OK;
+    return status_new(m->lacks_privileges ? ST_INSUFFICIENT_PRIVILEGE : ST_WRONG_STATE,
+                      "cannot start: the checks found errors");
 }
 
 status attempts_begin(struct migration_side *s)

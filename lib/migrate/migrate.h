@@ -40,7 +40,8 @@ struct migration {
     bool                  is_forced;      /* promote accepts the loss of tables */
     uint64_t (*now_us)(void);
     bool (*is_interrupted)(void);
-    bool has_errors; /* output: a finding is an error */
+    bool has_errors;       /* output: a finding is an error */
+    bool lacks_privileges; /* output: one of those errors is a missing privilege at the source */
 
     /* Private. */
     struct migration_side *primary, *replica;

@@ -66,7 +66,7 @@ static status run(struct admin *a, status (*verb)(struct migration *), int *exit
     if (st_ok(st))
         print_answer(a, m.report, exit);
     if (m.has_errors)
-        *exit = CLI_VIOLATION;
+        *exit = m.lacks_privileges ? CLI_NOT_AUTHORISED : CLI_VIOLATION;
     cJSON_Delete(m.report);
     return st;
 }

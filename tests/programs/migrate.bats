@@ -264,8 +264,9 @@ there_and_back() {
     refuses 'no replica identity' migrate start
     answers "$SOURCE" "select to_regnamespace('linera_migrate')" ''
     answers "$LINERA" "select datname from pg_database where datname ~ 'shop|migrate' union select rolname from pg_roles where rolname = 'app'" ''
-    SOURCE="$SOURCE user=app" run -5 migrate check
+    SOURCE="$SOURCE user=app" run -4 migrate check
     [[ $output == *'ALTER ROLE app REPLICATION'*'ALTER TABLE public.t OWNER TO app'*'GRANT CREATE ON DATABASE old TO app'* ]]
+    SOURCE="$SOURCE user=app" run -4 migrate start
     SOURCE="$SOURCE secret" run -2 migrate check
     [[ $output != *secret* ]]
 }
