@@ -110,8 +110,9 @@ struct durable {
     struct env_cond     done;
 
     /* background */
-    bool            is_preparing, is_closing, is_checking_space;
+    bool            is_preparing, is_closing, is_checking_space, is_recording_end;
     struct env_cond idle;
+    uint64_t        recorded_end;      /* the last sequence that was given to log_end_write() */
     uint64_t        log_bytes;         /* that a recovery would read */
     uint64_t        prepare_at_us;     /* earliest time to prepare a segment in the background */
     uint64_t        space_check_at_us; /* ENGINE_READ_ONLY: time of the next check for space */

@@ -17,7 +17,7 @@ status log_end_write(struct env *env, const char *dir, const uint8_t incarnation
     memcpy(end.incarnation, incarnation, sizeof end.incarnation);
     buf_init(&b, env_heap(env));
     log_end_put(&b, &end);
-    st = env_file_replace(env, path, buf_slice(&b));
+    st = env_file_replace_on(env, path, buf_slice(&b), ENV_POOL_WRITE);
     buf_deinit(&b);
     heap_free(path);
     return st;

@@ -1,6 +1,7 @@
-/* lib/storage/wal/log_end.h: the file "end" records how far the log reached at the last clean
- * shutdown. Each log record proves that earlier records were durable, but only this file proves it
- * for the last ones. Without it a truncated log would open silently. Internal to lib/storage. */
+/* lib/storage/wal/log_end.h: the file "end" records how far the log has reached, at a clean
+ * shutdown and early in each segment. Each log record proves that earlier records were durable, but
+ * only this file proves it for the last ones. Without it, a log that is truncated or lacks its
+ * newest segment would open silently. Internal to lib/storage. */
 #ifndef LINERA_STORAGE_WAL_LOG_END_H
 #define LINERA_STORAGE_WAL_LOG_END_H
 

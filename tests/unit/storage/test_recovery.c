@@ -10,6 +10,8 @@ struct scenario {
     const char      *path;
     char             message[400]; /* of the last error */
     char             manifest[100];
+    unsigned         put_count, victim; /* the victim is a position in the directory */
+    bool             empties, has_victim;
 };
 
 static void scenario_init(struct scenario *s)
@@ -37,6 +39,21 @@ static void put(struct engine *e, unsigned n)
     engine_batch_deinit(&b);
 }
 
+static void write_until_killed(struct env *env, void *arg)
+{
+    struct scenario      *s = arg;
+    struct engine_options o = options_of(s);
+    struct engine        *e;
+
+    assert_st_ok(engine_open(env, &o, &e));
+    for (unsigned n = 0; n < s->put_count; n++)
+        put(e, n);
+    assert_st_ok(env_sleep_us(env, 1000 * 1000));
+    sim_crash_at_io(s->node, 1, SIM_POWER_LOSS);
+    put(e, s->put_count);
+    fail_msg("the node has not crashed");
+}
+
 /* Keys [0, 20) in tables, keys [20, 30) in the log alone. */
 static void write_store(struct env *env, void *arg)
 {
@@ -62,19 +79,26 @@ static void write_little(struct env *env, void *arg)
     engine_close(e);
 }
 
+static status check_keys(struct engine *e, unsigned count)
+{
+    struct engine_value v;
+    char                key[16];
+
+    for (unsigned n = 0; n < count; n++) {
+        snprintf(key, sizeof key, "key/%04u", n);
+        TRY_RETURN(engine_get(e, NULL, slice_cstr(key), 1, &v));
+        assert_true(v.found && v.value.size == 600 && v.value.data[599] == (char)n);
+    }
+    return STATUS_OK;
+}
+
 static void check_store(struct env *env, void *arg)
 {
     struct engine_options o = options_of(arg);
     struct engine        *e;
-    struct engine_value   v;
-    char                  key[16];
 
     assert_st_ok(engine_open(env, &o, &e));
-    for (unsigned n = 0; n < 30; n++) {
-        snprintf(key, sizeof key, "key/%04u", n);
-        assert_st_ok(engine_get(e, NULL, slice_cstr(key), 1, &v));
-        assert_true(v.found && v.value.size == 600 && v.value.data[599] == (char)n);
-    }
+    assert_st_ok(check_keys(e, 30));
     engine_close(e);
 }
 
@@ -355,6 +379,63 @@ static void killed_making(void **state)
     }
 }
 
+static void lose_victim(struct env *env, void *arg)
+{
+    struct scenario *s = arg;
+    struct arena    *arena = arena_new(env_heap(env), NULL);
+    const char     **names;
+    size_t           count;
+
+    assert_st_ok(env_list_dir(env, "store", arena, &names, &count));
+    s->has_victim = s->victim < count;
+    if (s->has_victim) {
+        const char *path = arena_printf(arena, "store/%s", names[s->victim]);
+
+        assert_st_ok(s->empties ? env_file_replace(env, path, SLICE_EMPTY) : env_unlink(env, path));
+    }
+    arena_free(arena);
+}
+
+static void read_all_or_fail(struct env *env, void *arg)
+{
+    const struct scenario *s = arg;
+    struct engine_options  o = options_of(s);
+    struct engine         *e;
+    status                 st = engine_open(env, &o, &e);
+
+    if (st_ok(st)) {
+        st = check_keys(e, s->put_count);
+        engine_close(e);
+    }
+    assert_true(st_ok(st) || status_code(st) == ST_CORRUPT || status_code(st) == ST_UNDEFINED_FILE);
+    st_clear(st);
+}
+
+/* Returns false if the store has fewer files. */
+static bool crash_and_lose(unsigned put_count, unsigned victim, bool empties)
+{
+    struct scenario s;
+
+    scenario_init(&s);
+    s.put_count = put_count;
+    s.victim = victim;
+    s.empties = empties;
+    assert_false(sim_try(s.sim, s.node, write_until_killed, &s));
+    sim_restart(s.node);
+    sim_do(s.sim, s.node, lose_victim, &s);
+    sim_do(s.sim, s.node, read_all_or_fail, &s);
+    sim_free(s.sim);
+    return s.has_victim;
+}
+
+static void any_file_after_crash(void **state)
+{
+    (void)state;
+    for (unsigned put_count = 1; put_count < 120; put_count += 1 + put_count / 8)
+        for (unsigned victim = 0; crash_and_lose(put_count, victim, false); victim++)
+            assert_true(crash_and_lose(put_count, victim, true));
+}
+
 static void copy_of_reopened(void **state)
 {
     struct scenario s;
@@ -414,6 +495,8 @@ int main(void)
         T("a log that begins behind the tables is damage", no_segment),
         T("a log that ends before the tables do may have lost Raft entries", lost_raft_entry),
         T("a store that has lost its identity is damaged, and keeps its files", no_identity),
+        T("after a crash, a store that has lost any one file reports that or has all commits",
+          any_file_after_crash),
         T("a store starts repeatedly while another writer takes all space that is freed",
           disk_stays_full),
         T("a kill during the creation of a store does not harm the next start", killed_making),
