@@ -3,6 +3,7 @@
 #include "sql/ddl/salvage/recovery_table.h"
 
 #include "base/codec.h"
+#include "hlc/time_text.h"
 #include "jobs/runner.h"
 #include "range/keys.h"
 #include "sql/catalog/cache/recovery.h"
@@ -186,16 +187,21 @@ static status settle_job(struct table_repair *r)
 
 /* ---- columns and indexes that the descriptor has lost ---- */
 
-static struct kv_span span_of(const struct table_repair *r, uint32_t key_id)
+static struct kv_span span_in(struct arena *a, uint64_t storage_id, uint32_t key_id)
 {
-    slice prefix = online_prefix(r->s->a, r->storage_id, key_id);
+    slice prefix = online_prefix(a, storage_id, key_id);
 
-    return (struct kv_span){prefix, key_prefix_end(r->s->a, prefix)};
+    return (struct kv_span){prefix, key_prefix_end(a, prefix)};
 }
 
-static bool has_lost_keys(const struct table_repair *r)
+static struct kv_span span_of(const struct table_repair *r, uint32_t key_id)
 {
-    struct kv_span all = span_of(r, 0), rest = all, part;
+    return span_in(r->s->a, r->storage_id, key_id);
+}
+
+static bool has_lost_keys(const struct table_repair *r, uint64_t storage_id)
+{
+    struct kv_span all = span_in(r->s->a, storage_id, 0), rest = all, part;
 
     return !lost_keys_take_part(&r->s->lost, &rest, &part) || !slice_eq(part.start, all.start) ||
            !slice_eq(part.end, all.end);
@@ -277,6 +283,84 @@ static status raise_key_ids(struct sql_context *c, struct arena *a, void *arg)
                                : catalog_write_verified(c->txn, r->storage_id, r->s->loss_us);
 }
 
+/* ---- a rewrite whose rows were lost ---- */
+
+/* Counts the rows that `t` sees in a storage, up to `limit`. */
+static status count_rows(struct sql_context *c, struct txn *t, struct kv_span rows, uint64_t limit,
+                         uint64_t *out)
+{
+    struct txn_cursor *cursor;
+    slice              key, value;
+    status             st = STATUS_OK;
+
+    TRY_RETURN(txn_scan_open(t, &(struct txn_scan){.start = rows.start, .end = rows.end}, &cursor));
+    for (*out = 0; *out < limit; ++*out) {
+        TRY(st, sql_maybe_yield(c), done);
+        TRY(st, txn_cursor_next(cursor, &key, &value), done);
+    }
+done:
+    txn_cursor_close(cursor);
+    return st == STATUS_NO_DATA ? STATUS_OK : st;
+}
+
+/* Whether the storage `next` had fewer rows than `old` at the commit that replaced it. */
+static status has_shrunk(const struct table_repair *r, struct sql_context *c,
+                         const struct history_retired *old, uint64_t next, bool *out)
+{
+    const struct txn_options o = {.isolation = TXN_SNAPSHOT, .read_only = true, .as_of = old->ts};
+    struct txn              *t;
+    uint64_t                 before = 0, after = 0;
+    status                   st;
+
+    TRY_RETURN(txn_begin(r->s->b->txns, &o, &t));
+    st = count_rows(c, t, span_in(r->s->a, next, 1), UINT64_MAX, &after);
+    if (st_ok(st))
+        st = count_rows(c, t, span_in(r->s->a, old->storage_id, 1), after + 1, &before);
+    txn_free(t);
+    *out = before > after;
+    return st;
+}
+
+/* The table's last storage that was retired before `ts` and can still be read, or NULL. */
+static const struct history_retired *storage_before(const struct table_repair *r, hlc_ts ts)
+{
+    const struct history_retired *last = NULL;
+
+    for (size_t i = 0; i < r->s->retired_count; i++) {
+        const struct history_retired *x = &r->s->retired[i];
+
+        if (x->table_oid == r->oid && x->key_id == 0 && x->storage_id != r->storage_id &&
+            x->ts < ts && (last == NULL || x->ts > last->ts))
+            last = x;
+    }
+    return last != NULL && history_kept_until(r->s->b->txns, last) != 0 &&
+                   !has_lost_keys(r, last->storage_id)
+               ? last
+               : NULL;
+}
+
+/* The catalog may have kept a rewrite whose rows were lost. The old storage then still has them,
+ * but only the user knows whether the statement was meant to remove rows. */
+static status find_lost_rewrite(struct sql_context *c, UNUSED struct arena *a, void *arg)
+{
+    struct table_repair          *r = arg;
+    const struct history_retired *old = storage_before(r, txn_read_ts(c->txn));
+    bool                          is_lost = false;
+
+    for (uint64_t next = r->storage_id; old != NULL; old = storage_before(r, old->ts)) {
+        TRY_RETURN(has_shrunk(r, c, old, next, &is_lost));
+        if (is_lost)
+            break;
+        next = old->storage_id;
+    }
+    if (is_lost)
+        warn_about(r, arena_printf(r->s->a,
+                                   "a rewrite or TRUNCATE left it with fewer rows; if that was not "
+                                   "intended, run RESTORE TABLE ... TO SYSTEM TIME '%s'",
+                                   hlc_to_text(r->s->a, old->ts - 1)));
+    return STATUS_OK;
+}
+
 /* ---- indexes ---- */
 
 static status rebuild_index(struct sql_context *c, struct arena *a, void *arg)
@@ -351,7 +435,7 @@ static status repair_index(struct table_repair *r)
 
 static status repair_storage(struct table_repair *r)
 {
-    if (has_lost_keys(r)) {
+    if (has_lost_keys(r, r->storage_id)) {
         warn_about(r, "some of its keys are lost; drop it, and restore it from a backup");
         return STATUS_OK;
     }
@@ -364,7 +448,7 @@ static status repair_storage(struct table_repair *r)
     }
     if (r->has_lost_columns)
         warn_about(r, "its rows have values of a column that was lost");
-    return STATUS_OK;
+    return transact(r, find_lost_rewrite);
 }
 
 status recovery_repair_table(struct recovery_step *s, uint32_t database_oid, uint32_t oid)
