@@ -94,6 +94,8 @@ status ddl_refuse_in_use(const struct ddl *d, const struct table_desc *t, const 
 void        node_names(const PgQuery__Node *list, const char **schema, const char **name);
 /* Value of an option: string, number as text, boolean. */
 const char *defelem_text(const struct ddl *d, const PgQuery__DefElem *e);
+/* The value, if it is one string or integer; else NULL. */
+const char *ddl_setting_text(const struct ddl *d, const PgQuery__VariableSetStmt *s);
 status      defelem_bool(const struct ddl *d, const PgQuery__DefElem *e, bool *out) MUST_CHECK;
 status      defelem_int64(const struct ddl *d, const PgQuery__DefElem *e, int64_t *out) MUST_CHECK;
 status      defelem_connection_limit(const struct ddl *d, const PgQuery__DefElem *e, int32_t *out)

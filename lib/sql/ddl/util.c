@@ -97,6 +97,18 @@ status ddl_refuse_in_use(const struct ddl *d, const struct table_desc *t, const 
 
 /* ---- options ---- */
 
+const char *ddl_setting_text(const struct ddl *d, const PgQuery__VariableSetStmt *s)
+{
+    if (s->n_args != 1 || s->args[0]->node_case != PG_QUERY__NODE__NODE_A_CONST)
+        return NULL;
+    const PgQuery__AConst *value = s->args[0]->a_const;
+
+    return value->val_case == PG_QUERY__A__CONST__VAL_SVAL ? value->sval->sval
+           : value->val_case == PG_QUERY__A__CONST__VAL_IVAL
+               ? arena_printf(d->a, "%d", value->ival->ival)
+               : NULL;
+}
+
 const char *defelem_text(const struct ddl *d, const PgQuery__DefElem *e)
 {
     const PgQuery__Node *n = e->arg;

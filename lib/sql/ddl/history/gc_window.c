@@ -3,7 +3,6 @@
 #include <strings.h>
 
 #include "cluster/version.h"
-#include "sql/ddl/privileges/privileges.h"
 
 static status check_text(const struct ddl *d, const char *text)
 {

@@ -78,35 +78,41 @@ static status create_placeholder(const struct ddl *d, const char *name, uint32_t
     return catalog_put_role(d->v, &role);
 }
 
-/* A database stays with its tenant, if that still exists. */
-static uint32_t tenant_of_placeholder(const struct ddl *d, struct descriptor x)
-{
-    uint32_t tenant = catalog_view_tenant(d->v);
+/* Where an object is. */
+struct object_place {
+    uint32_t tenant;   /* that gets a new placeholder */
+    uint32_t database; /* 0: it is not inside one */
+};
 
-    if (tenant == 0 && x.kind == OBJECT_DATABASE &&
+static struct object_place place_of(const struct ddl *d, struct descriptor x)
+{
+    struct object_place p = {.tenant = catalog_view_tenant(d->v)};
+
+    p.database = x.kind == OBJECT_TABLE         ? x.table->database_oid
+                 : x.kind == OBJECT_SCHEMA      ? x.schema->database_oid
+                 : object_kind_is_named(x.kind) ? x.named->database_oid
+                                                : 0;
+    /* A database stays with its tenant, if that still exists. */
+    if (p.tenant == 0 && x.kind == OBJECT_DATABASE &&
         role_owns_tenant(catalog_peek_role(d->v, x.database->tenant_oid)))
-        return x.database->tenant_oid;
-    return tenant;
+        p.tenant = x.database->tenant_oid;
+    return p;
 }
 
-static bool may_own(const struct ddl *d, const struct role_desc *role, struct descriptor x)
+static bool may_own(const struct ddl *d, const struct role_desc *role, struct object_place p)
 {
     uint32_t tenant = catalog_tenant_of_role(d->v, role->oid);
-    uint32_t database = x.kind == OBJECT_TABLE         ? x.table->database_oid
-                        : x.kind == OBJECT_SCHEMA      ? x.schema->database_oid
-                        : object_kind_is_named(x.kind) ? x.named->database_oid
-                                                       : 0;
 
     return is_powerless(role) &&
-           (tenant == tenant_of_placeholder(d, x) ||
-            (database != 0 &&
-             tenant == catalog_tenant_of_database(d->v, catalog_peek_database(d->v, database))));
+           (tenant == p.tenant ||
+            (p.database != 0 &&
+             tenant == catalog_tenant_of_database(d->v, catalog_peek_database(d->v, p.database))));
 }
 
 /* Find and lock the placeholder role that owns the objects of the dropped role `gone`. Only its
  * name ties it to `gone`, and anyone with CREATEROLE can take a name. So a role that has any
- * privileges, or belongs to another tenant than `x`, is skipped. */
-static status MAY_YIELD find_placeholder(const struct ddl *d, struct descriptor x, uint32_t gone,
+ * privileges, or belongs to another tenant than the object, is skipped. */
+static status MAY_YIELD find_placeholder(const struct ddl *d, struct object_place p, uint32_t gone,
                                          uint32_t *out)
 {
     const char *first = rights_placeholder_name(d->a, gone);
@@ -117,10 +123,10 @@ static status MAY_YIELD find_placeholder(const struct ddl *d, struct descriptor 
 
         TRY_RETURN(catalog_claim_name(d->v, OBJECT_ROLE, 0, name, out));
         if (*out == 0)
-            return create_placeholder(d, name, tenant_of_placeholder(d, x), out);
+            return create_placeholder(d, name, p.tenant, out);
         TRY_RETURN(catalog_lock(d->v, OBJECT_ROLE, *out, false));
         TRY_RETURN(catalog_role_by_oid(d->v, *out, &role));
-        if (role != NULL && may_own(d, role, x))
+        if (role != NULL && may_own(d, role, p))
             return STATUS_OK;
         TRY_RETURN(sql_maybe_yield(d->c));
     }
@@ -156,7 +162,7 @@ static status MAY_YIELD fix_owned(const struct ddl *d, struct descriptor x, enum
         *acl = fix_acl(d, h, *acl, *owner);
         return STATUS_OK;
     }
-    TRY_RETURN(find_placeholder(d, x, *owner, owner));
+    TRY_RETURN(find_placeholder(d, place_of(d, x), *owner, owner));
     warn_of_placeholder(d, descriptor_label(d, x), *owner, is_foreign);
     *acl = *acl != NULL || needs_closing(x)
                ? acl_add(d->a, NULL, (struct acl_item){*owner, *owner, acl_kind_privileges(kind)})
@@ -292,10 +298,9 @@ static status fix_large_object(void *arg, struct arena *a, const struct table_ro
     if (umap_has(&x->placeholders, old.owner)) {
         o.owner = (uint32_t)(uintptr_t)umap_get(&x->placeholders, old.owner);
     } else if (is_gone(&d, old.owner)) {
-        struct schema_desc schema = {.database_oid = catalog_view_database(d.v)};
+        struct object_place place = {catalog_view_tenant(d.v), catalog_view_database(d.v)};
 
-        TRY_RETURN(find_placeholder(x->d, (struct descriptor){OBJECT_SCHEMA, s->schema, {&schema}},
-                                    old.owner, &o.owner));
+        TRY_RETURN(find_placeholder(x->d, place, old.owner, &o.owner));
         TRY_RETURN(large_objects_admit(d.c, x->d->a, o.owner));
         umap_put(&x->placeholders, old.owner, (void *)(uintptr_t)o.owner);
         warn_of_placeholder(x->d, arena_printf(a, "a large object, such as %u,", o.oid), o.owner,

@@ -38,10 +38,8 @@ status role_check_member(const struct ddl *d, uint32_t oid) MUST_CHECK;
 
 /* ---- role_settings.c ---- */
 
-status      ddl_alter_role_set(const struct ddl *d, const PgQuery__AlterRoleSetStmt *s) MUST_CHECK;
-/* The value, if it is one string or integer; else NULL. */
-const char *ddl_setting_text(const struct ddl *d, const PgQuery__VariableSetStmt *s);
-status      ddl_alter_database_set(const struct ddl *d, const PgQuery__AlterDatabaseSetStmt *s)
+status ddl_alter_role_set(const struct ddl *d, const PgQuery__AlterRoleSetStmt *s) MUST_CHECK;
+status ddl_alter_database_set(const struct ddl *d, const PgQuery__AlterDatabaseSetStmt *s)
     MUST_CHECK;
 /* Remove what roles have set for a database that is being dropped. */
 status role_settings_forget(const struct ddl *d, uint32_t database) MUST_CHECK;

@@ -81,18 +81,6 @@ status ddl_store_role_setting(struct sql_context *c, struct arena *a, uint32_t r
     return catalog_put_role(d.v, &copy);
 }
 
-const char *ddl_setting_text(const struct ddl *d, const PgQuery__VariableSetStmt *s)
-{
-    if (s->n_args != 1 || s->args[0]->node_case != PG_QUERY__NODE__NODE_A_CONST)
-        return NULL;
-    const PgQuery__AConst *value = s->args[0]->a_const;
-
-    return value->val_case == PG_QUERY__A__CONST__VAL_SVAL ? value->sval->sval
-           : value->val_case == PG_QUERY__A__CONST__VAL_IVAL
-               ? arena_printf(d->a, "%d", value->ival->ival)
-               : NULL;
-}
-
 static status change_database(const struct ddl *d, const PgQuery__VariableSetStmt *s,
                               const char *name)
 {
