@@ -358,6 +358,15 @@ static void split_by_request(UNUSED struct env *env, UNUSED void *arg)
         assert_st_ok(split_at(node_control(lab_node(w.lab, 1)), w.keys[2 * i + 1], &(uint64_t){0}));
 }
 
+/* The balancer would move a random number of the new leases, and each move costs more ticks than
+ * four splits. */
+static void stop_balancing(UNUSED struct env *env, UNUSED void *arg)
+{
+    struct node *n = lab_node(w.lab, 1);
+
+    assert_st_ok(cluster_change_setting(node_cluster(n), node_txns(n), "range.balance", "0"));
+}
+
 static void measure_work(size_t ranges, struct work *idle, struct work *splits)
 {
     open_world(3, 2 * ranges);
@@ -367,6 +376,8 @@ static void measure_work(size_t ranges, struct work *idle, struct work *splits)
     *idle = work_since((struct work){0});
     lab_pass(w.lab, 60 * SECOND);
     *idle = work_since(*idle);
+    lab_run(w.lab, 1, stop_balancing, NULL);
+    lab_pass(w.lab, 10 * SECOND);
     *splits = work_since((struct work){0});
     lab_run(w.lab, 1, split_by_request, NULL);
     lab_pass(w.lab, SECOND);
