@@ -19,9 +19,16 @@ bool do_go(struct shell *s, const char *name, const char **args)
     else if (strcmp(name, "gdesc") == 0)
         s->go.what = GO_DESCRIBE;
     else {
-        s->go.expanded = strcmp(name, "gx") == 0;
         while (**args == ' ')
             ++*args;
+        if (**args == '(') {
+            free(word_rest(args));
+            shell_forget(s);
+            go_reset(s);
+            return shell_failed(s, "\\%s: options in parentheses are not supported; use \\pset",
+                                name);
+        }
+        s->go.expanded = strcmp(name, "gx") == 0;
         s->go.target = **args == '|' ? word_rest(args) : word_next(s, args);
     }
     return shell_go(s);

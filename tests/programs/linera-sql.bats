@@ -173,6 +173,14 @@ SQL
     [ "$output" = $'z\n2\n4\n7 FALSE\n42\na\tinteger\nb\ttext' ]
 }
 
+@test "\\g refuses psql's options instead of taking them for a file name" {
+    start_node
+    mkdir "$BATS_TEST_TMPDIR/empty" && cd "$BATS_TEST_TMPDIR/empty"
+    run -1 linera-sql "$(url)" <<<'select 1 \g (format=csv tuples_only=on) out'
+    [[ $output == *'\g: options in parentheses are not supported; use \pset' ]]
+    [ -z "$(ls)" ]
+}
+
 @test "\\watch runs so often as it is told, with the time above" {
     start_node
     run linera-sql "$(url)" -F table -c '\watch' <<<''
