@@ -91,10 +91,10 @@ with psycopg.connect(sys.argv[1]).cursor().copy("copy t from stdin"): int("secre
     eval "$(linera-cluster start 3>&-)"
     linera-sql -c "create table t (k text primary key); insert into t values ('secret')"
     for node in 1 2 3; do
-        psql -X -c "insert into t values ('secret')" "postgresql://$(jq -r ".nodes[$node - 1].sql" cluster/cluster.json)/defaultdb?user=root" || true
+        psql -X -c "insert into t values ('secret')" "postgresql://$(jq -r ".nodes[$node - 1].sql" cluster/cluster.json)/defaultdb?user=postgres" || true
     done
     [ "$(json '[.errors[].cause] | unique[]' errors)" = 'duplicate key value violates unique constraint "t_pkey"' ]
-    coproc CLIENT { psql -X -q -At "postgresql://$(jq -r '.nodes[0].sql' cluster/cluster.json)/defaultdb?user=root" 2>&1 3>&-; }
+    coproc CLIENT { psql -X -q -At "postgresql://$(jq -r '.nodes[0].sql' cluster/cluster.json)/defaultdb?user=postgres" 2>&1 3>&-; }
     echo "select k from t where k = 'secret';" >&"${CLIENT[1]}" && read -r _ <&"${CLIENT[0]}"
     linera-cluster kill 2
     linera-cluster kill 3
