@@ -16,7 +16,7 @@
 
 struct txn_system;
 
-enum { CLUSTER_VERSION_OLDEST = 1, CLUSTER_VERSION_NEWEST = 5 };
+enum { CLUSTER_VERSION_OLDEST = 1, CLUSTER_VERSION_NEWEST = 6 };
 
 /*  name  version  what waits for it, as in "cannot use ..." */
 #define CLUSTER_GATES(X)                                                                           \
@@ -81,7 +81,12 @@ enum { CLUSTER_VERSION_OLDEST = 1, CLUSTER_VERSION_NEWEST = 5 };
     X(FIFTH_EXTENSIONS, 5, "this extension")                                                       \
     X(LARGE_OBJECTS, 5, "large objects")                                                           \
     X(EVENT_TRIGGERS, 5, "event triggers")                                                         \
-    X(SORT_KEY_HASHES, 5, "indexes that record a hash of ICU's sort keys")
+    X(SORT_KEY_HASHES, 5, "indexes that record a hash of ICU's sort keys")                         \
+    X(WRITER_IDS, 6, "rows that store the id of their writer")                                     \
+    X(LATE_CLAIMS, 6, "locks that are claimed after a stall")                                      \
+    X(OWNER_HISTORY, 6, "the time at which an object has got its owner")                           \
+    X(DATABASE_LOCALES, 6, "a database whose order follows its locale")                            \
+    X(ORDERED_STREAMS, 6, "streams that keep the order of all changes")
 
 enum gate {
 #define X(name, version, what) GATE_##name,

@@ -17,7 +17,7 @@ enum {
     RECORD_HEADER_SIZE = 20,
     RECORD_ALIGN = 4,
     IDENTITY_VERSION_OLDEST = 2,
-    IDENTITY_VERSION = 6, /* also versions the store's format as a whole */
+    IDENTITY_VERSION = 7, /* also versions the store's format as a whole */
     IDENTITY_SIZE = 64,
     LOG_END_VERSION = 1,
     LOG_END_SIZE = 64,
