@@ -127,9 +127,12 @@ there_and_back() {
 
 @test "a database moves from PostgreSQL without its pg_dump" {
     postgres_shop
+    # Newer releases of PostgreSQL keep an internal option in every column.
+    at "$SOURCE" 'create view w as table t; create type pair as (a int, b int); alter table t alter v set (n_distinct = 7)'
     migrate start --pg-dump none
     converges "$SOURCE" "$TARGET"
     migrate cutover
+    answers "$TARGET" "select attoptions from pg_attribute where attrelid = 't'::regclass and attoptions is not null" '{n_distinct=7}'
     answers "$TARGET" 'table a' 2
 }
 

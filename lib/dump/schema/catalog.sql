@@ -436,9 +436,10 @@ SELECT sql FROM (
         WHERE contype IN ('c', 'f') AND NOT is_inline
     UNION ALL SELECT 3, format('ALTER SEQUENCE %s OWNED BY %s.%I', name, table_name, attname)
         FROM sequences s JOIN columns c ON attrelid = relation AND c.attnum = s.attnum WHERE NOT is_identity
+    -- PostgreSQL keeps the internal option pg_attver here.
     UNION ALL SELECT 4, format('ALTER TABLE %s ALTER COLUMN %I SET (%s)', table_name, attname,
-            (SELECT string_agg(format('%s=%L', split_part(o, '=', 1), substr(o, strpos(o, '=') + 1)), ', ') FROM unnest(attoptions) o))
-        FROM columns WHERE attoptions IS NOT NULL
+            string_agg(format('%s=%L', split_part(o, '=', 1), substr(o, strpos(o, '=') + 1)), ', ' ORDER BY n))
+        FROM columns, unnest(attoptions) WITH ORDINALITY u (o, n) WHERE o !~ '^pg_attver=' GROUP BY table_name, attname
     UNION ALL SELECT 4, format('ALTER TABLE %s CLUSTER ON %I', table_name, relname) FROM indexes WHERE indisclustered
     UNION ALL SELECT 4, format('ALTER TABLE %s REPLICA IDENTITY USING INDEX %I', table_name, relname) FROM indexes WHERE indisreplident
     UNION ALL SELECT 4, format('ALTER TABLE %s REPLICA IDENTITY %s', name, CASE relreplident WHEN 'f' THEN 'FULL' ELSE 'NOTHING' END) FROM relations
