@@ -47,6 +47,8 @@ complete -c linera-dump -n '__fish_seen_subcommand_from changes' -l follow -d 'w
 complete -c linera-dump -n '__fish_seen_subcommand_from changes' -l end-lsn -x -d 'end at this position instead of the present'
 complete -c linera-dump -n '__fish_seen_subcommand_from changes' -l ordered -d 'print each change of a row'
 complete -c linera-dump -n '__fish_seen_subcommand_from changes' -l peek -d 'do not advance the slot'
+complete -c linera-dump -n '__fish_seen_subcommand_from changes' -l exec -x -d 'pipe the lines to a command, and advance the slot when it succeeds'
+complete -c linera-dump -n '__fish_seen_subcommand_from changes' -l acknowledge -d 'advance the slot as soon as the lines are read'
 complete -c linera-dump -n '__fish_seen_subcommand_from changes' -l transactions -d 'also print begin and commit lines'
 complete -c linera-dump -l verify -d 'check everything'
 complete -c linera-dump -n '__fish_seen_subcommand_from store' -l rebuild -d 'rebuild damaged metadata files'

@@ -1,17 +1,21 @@
 /* linera-dump changes: copies the lines of a linera_json slot to standard output.
  * docs/guides/changes.md has the format and the guarantees.
  *
- * A line is queued, then written, then delivered: synced to a file, or taken from a pipe by its
- * reader. The slot advances only over transactions whose lines are all delivered. */
+ * A line is queued, then written, then delivered: synced to a file, read by a command of --exec that
+ * has then succeeded, or with --acknowledge taken from a pipe. The slot advances only over
+ * transactions whose lines are all delivered. */
 #include "transfer.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <limits.h>
 #include <poll.h>
 #include <signal.h>
+#include <spawn.h>
 #include <sys/ioctl.h>
 #include <sys/stat.h>
+#include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -19,7 +23,8 @@ enum {
     TICK_MS = 200,          /* between acknowledgements, which are also the heartbeat */
     SILENCE_MS = 10 * 1000, /* a healthy node sends a keepalive every second */
     RECONNECT_MS = 1000,
-    DRAIN_MS = 5, /* no event reports that a pipe is empty */
+    BATCH_MS = 1000, /* with --follow, a command gets further transactions for so long */
+    DRAIN_MS = 5,    /* no event reports that a pipe is empty */
     QUEUE_SIZE = 64 << 10,
     DATA_HEADER_SIZE = 25,
     KEEPALIVE_SIZE = 18,
@@ -33,11 +38,15 @@ struct mark {
 struct changes {
     const struct transfer_options *options;
     PGconn                        *conn;
-    bool                           has_started;
+    bool                           has_started, had_slot;
     uint64_t                       end_lsn;
     uint64_t                       line_lsn, line_seq; /* of the last line received */
 
+    int         output; /* standard output, or the pipe to the command */
     mode_t      output_mode;
+    bool        advances_slot;
+    pid_t       command; /* of --exec; 0: none is running */
+    uint64_t    command_started_ms;
     struct buf  queue;
     uint64_t    written;
     bool        has_lost_reader;
@@ -52,6 +61,12 @@ static void on_signal(int number)
 {
     (void)number;
     is_stopping = 1;
+}
+
+/* A command would inherit SIG_IGN. */
+static void ignore_signal(int number)
+{
+    (void)number;
 }
 
 static uint64_t now_ms(void)
@@ -85,6 +100,8 @@ static bool parse_lsn(const char *text, uint64_t *out)
 
 static status output_failure(struct changes *c, int error)
 {
+    if (c->options->exec != NULL)
+        return status_new(ST_IO_ERROR, "the command of --exec did not read all of its input");
     c->has_lost_reader = error == EPIPE;
     return status_new(ST_IO_ERROR, "could not write to standard output: %s", strerror(error));
 }
@@ -93,16 +110,20 @@ static status update_delivered(struct changes *c)
 {
     int unread = 0;
 
-    if (S_ISFIFO(c->output_mode) && ioctl(STDOUT_FILENO, FIONREAD, &unread) != 0)
-        return output_failure(c, errno);
-    /* A reader that has exited may not have processed what it read last. */
-    if (await_events(STDOUT_FILENO, 0, 0) != 0)
-        return output_failure(c, EPIPE);
+    if (c->command != 0)
+        return STATUS_OK;
+    if (c->options->exec == NULL) {
+        if (S_ISFIFO(c->output_mode) && ioctl(c->output, FIONREAD, &unread) != 0)
+            return output_failure(c, errno);
+        /* A reader that has exited may not have processed what it read last. */
+        if (await_events(c->output, 0, 0) != 0)
+            return output_failure(c, EPIPE);
+    }
     if (c->received.size + unread <= c->written)
         c->awaited = c->received;
     if (c->awaited.size + unread > c->written)
         return STATUS_OK;
-    if (S_ISREG(c->output_mode) && c->awaited.size > c->delivered.size && fsync(STDOUT_FILENO) != 0)
+    if (S_ISREG(c->output_mode) && c->awaited.size > c->delivered.size && fsync(c->output) != 0)
         return output_failure(c, errno);
     c->delivered = c->awaited;
     c->awaited = c->received;
@@ -117,7 +138,7 @@ static status acknowledge(struct changes *c)
     TRY_RETURN(update_delivered(c));
     buf_put_u8(&message, 'r');
     for (int i = 0; i < 3; i++) /* written, flushed, applied */
-        buf_put_u64be(&message, c->options->peek ? 0 : c->delivered.lsn);
+        buf_put_u64be(&message, c->advances_slot ? c->delivered.lsn : 0);
     buf_put_u64be(&message, 0); /* the time */
     buf_put_u8(&message, 0);    /* no reply is requested */
     if (PQputCopyData(c->conn, (const char *)message.data, (int)message.size) == 1)
@@ -129,6 +150,62 @@ static status acknowledge(struct changes *c)
 static status tick(struct changes *c)
 {
     return now_ms() >= c->acknowledged_ms + TICK_MS ? acknowledge(c) : STATUS_OK;
+}
+
+/* Unlike sh, bash can report the failure of any part of a pipeline. */
+static status start_command(struct changes *c)
+{
+    const char                *argv[] = {"bash", "-o", "pipefail", "-c", c->options->exec, NULL};
+    posix_spawn_file_actions_t actions;
+    int                        ends[2], error;
+    pid_t                      pid;
+
+    if (pipe2(ends, O_CLOEXEC) != 0)
+        return status_new(ST_IO_ERROR, "could not create a pipe: %s", strerror(errno));
+    posix_spawn_file_actions_init(&actions);
+    posix_spawn_file_actions_adddup2(&actions, ends[0], STDIN_FILENO);
+    error = posix_spawnp(&pid, argv[0], &actions, NULL, (char **)(uintptr_t)argv, environ);
+    posix_spawn_file_actions_destroy(&actions);
+    close(ends[0]);
+    if (error != 0) {
+        close(ends[1]);
+        return status_new(ST_IO_ERROR, "could not run bash for --exec: %s", strerror(error));
+    }
+    c->command = pid;
+    c->output = ends[1];
+    c->command_started_ms = now_ms();
+    return STATUS_OK;
+}
+
+/* End the input of the command, if one is running, and wait for it. After an error, nothing more
+ * may be acknowledged. */
+static status end_command(struct changes *c)
+{
+    int   unread = 0, code = 0;
+    pid_t ended;
+
+    if (c->command == 0)
+        return STATUS_OK;
+    for (bool has_reader = true;
+         ioctl(c->output, FIONREAD, &unread) == 0 && unread > 0 && has_reader;) {
+        has_reader = await_events(c->output, 0, DRAIN_MS) == 0;
+        st_clear(tick(c)); /* only a heartbeat while the command runs, so it cannot fail */
+    }
+    close(c->output);
+    while ((ended = waitpid(c->command, &code, WNOHANG)) == 0) {
+        poll(NULL, 0, DRAIN_MS);
+        st_clear(tick(c));
+    }
+    c->command = 0;
+    if (ended < 0)
+        return status_new(ST_IO_ERROR, "could not wait for the command of --exec: %s",
+                          strerror(errno));
+    if (code != 0)
+        return status_hint(status_new(ST_IO_ERROR, "the command of --exec %s %d",
+                                      WIFEXITED(code) ? "exited with code" : "was ended by signal",
+                                      WIFEXITED(code) ? WEXITSTATUS(code) : WTERMSIG(code)),
+                           "the next run repeats its changes");
+    return unread > 0 ? output_failure(c, EPIPE) : STATUS_OK;
 }
 
 /* A writable pipe takes PIPE_BUF bytes without blocking. Whole lines are preferred, so that a
@@ -147,14 +224,20 @@ static status write_queue(struct changes *c)
 {
     slice rest = buf_slice(&c->queue);
 
+    if (c->options->exec != NULL && c->command == 0 && rest.size > 0 && !is_stopping)
+        TRY_RETURN(start_command(c));
     for (bool is_in_line = false; rest.size > 0 && (is_in_line || !is_stopping);) {
         TRY_RETURN(tick(c));
-        if (await_events(STDOUT_FILENO, POLLOUT, TICK_MS) == 0)
+        if (await_events(c->output, POLLOUT, TICK_MS) == 0)
             continue;
 
-        ssize_t n = write(STDOUT_FILENO, rest.data, write_size(c, rest));
-        if (n < 0 && errno != EINTR && errno != EAGAIN)
-            return output_failure(c, errno);
+        ssize_t n = write(c->output, rest.data, write_size(c, rest));
+        if (n < 0 && errno != EINTR && errno != EAGAIN) {
+            int error = errno;
+
+            TRY_RETURN(end_command(c)); /* its exit code is the better explanation */
+            return output_failure(c, error);
+        }
         if (n > 0) {
             is_in_line = rest.data[n - 1] != '\n';
             rest = slice_from(rest, (size_t)n);
@@ -237,9 +320,22 @@ static status end_of_stream(PGconn *conn)
     return st;
 }
 
+/* With --follow, end the command between two transactions, so that the slot can advance. */
+static status end_batch_if_due(struct changes *c)
+{
+    if (c->command == 0 || !c->options->follow || c->received.size < c->written + c->queue.size ||
+        now_ms() < c->command_started_ms + BATCH_MS)
+        return STATUS_OK;
+    TRY_RETURN(write_queue(c));
+    TRY_RETURN(end_command(c));
+    return acknowledge(c);
+}
+
 static status receive(struct changes *c)
 {
     for (int silence_ms = 0; !is_stopping && c->received.lsn < c->end_lsn;) {
+        TRY_RETURN(end_batch_if_due(c));
+
         char *data;
         int   size = PQgetCopyData(c->conn, &data, true);
 
@@ -265,6 +361,7 @@ static status finish(struct changes *c)
 {
     char *data;
 
+    TRY_RETURN(end_command(c));
     TRY_RETURN(acknowledge(c));
     while (!is_stopping && c->delivered.size < c->received.size) {
         poll(NULL, 0, DRAIN_MS);
@@ -291,6 +388,22 @@ static const char *quote_text(struct arena *a, const char *text)
     return arena_printf(a, "'%s'", buf_cstr(&quoted));
 }
 
+/* Whether nothing would tell that the reader of the output has processed its lines. */
+static bool is_unconfirmed(const struct changes *c)
+{
+    return c->advances_slot && !S_ISREG(c->output_mode) && c->options->exec == NULL &&
+           !c->options->acknowledge;
+}
+
+static int refuse_output(void)
+{
+    return cli_usage_error(
+        PROGRAM,
+        "standard output is not a regular file, so the changes would be lost if its reader "
+        "failed; use --exec COMMAND to acknowledge them when the command has succeeded, "
+        "--peek to leave them in the slot, or --acknowledge to accept that risk");
+}
+
 /* Check or create the slot, and find the present. */
 static status prepare(struct changes *c, struct arena *a)
 {
@@ -308,6 +421,7 @@ static status prepare(struct changes *c, struct arena *a)
     if (!o->follow && o->end_lsn == NULL)
         parse_lsn(PQgetvalue(result, 0, 0), &c->end_lsn);
     PQclear(result);
+    c->had_slot = *plugin != '\0';
     if (strcmp(plugin, "linera_json") == 0)
         return STATUS_OK;
     if (*plugin != '\0')
@@ -354,6 +468,8 @@ static status start(struct changes *c)
         "SET TimeZone = 'UTC'; SET search_path = ''; SET standard_conforming_strings = on"));
     if (!c->has_started)
         TRY_RETURN(prepare(c, a));
+    if (is_unconfirmed(c)) /* this run may only create the slot */
+        return STATUS_OK;
     buf_printf(&command, "START_REPLICATION SLOT %s LOGICAL %X/%X", quote_name(a, o->slot),
                (unsigned)(c->received.lsn >> 32), (unsigned)c->received.lsn);
     for (size_t i = 0; i < o->publications.count; i++)
@@ -373,6 +489,8 @@ static status stream_once(struct changes *c)
     status st;
 
     TRY(st, start(c), done);
+    if (!c->has_started)
+        goto done;
     TRY(st, receive(c), done);
     st = finish(c);
 done:
@@ -408,7 +526,7 @@ static status stream(struct changes *c)
 
 int transfer_changes(const struct transfer_options *o)
 {
-    struct changes   c = {o, .end_lsn = UINT64_MAX};
+    struct changes   c = {o, .end_lsn = UINT64_MAX, .output = STDOUT_FILENO};
     struct sigaction stop = {.sa_handler = on_signal, .sa_flags = SA_RESETHAND};
     struct stat      output;
 
@@ -419,17 +537,26 @@ int transfer_changes(const struct transfer_options *o)
                                o->end_lsn);
     if (fstat(STDOUT_FILENO, &output) != 0)
         return cli_fail(PROGRAM, output_failure(&c, errno));
-    c.output_mode = output.st_mode;
+    if (o->acknowledge && (o->peek || o->exec != NULL))
+        return cli_usage_error(PROGRAM, "--acknowledge cannot be used with --peek or --exec");
+    c.output_mode = o->exec != NULL ? S_IFIFO : output.st_mode;
+    c.advances_slot = !o->peek && (o->acknowledge || o->exec != NULL || !isatty(STDOUT_FILENO));
+    if (is_unconfirmed(&c) && (!o->create_slot || o->follow))
+        return refuse_output();
     sigaction(SIGINT, &stop, NULL);
     sigaction(SIGTERM, &stop, NULL);
-    signal(SIGPIPE, SIG_IGN);
+    signal(SIGPIPE, ignore_signal);
+    signal(SIGCHLD, SIG_DFL); /* if it is ignored, a command leaves no exit code */
 
     status st = stream(&c);
+    st_clear(end_command(&c)); /* after a failure or a signal; its lines are not acknowledged */
     buf_deinit(&c.queue);
     signal(SIGPIPE, SIG_DFL);
     if (c.has_lost_reader)
         raise(SIGPIPE);
     if (!st_ok(st))
         return cli_fail(PROGRAM, st);
+    if (is_unconfirmed(&c) && c.had_slot)
+        return refuse_output();
     return is_stopping && (!o->follow || o->end_lsn != NULL) ? CLI_INTERRUPTED : CLI_DONE;
 }

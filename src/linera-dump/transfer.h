@@ -29,10 +29,10 @@ struct transfer_options {
     const char *where, *as_of, *output, *jobs, *target;
     bool        roles, diff, with_children;
 
-    const char     *slot, *end_lsn;
+    const char     *slot, *end_lsn, *exec;
     bool            is_ordered;
     struct cli_list publications;
-    bool            create_slot, follow, peek, transactions;
+    bool            create_slot, follow, peek, acknowledge, transactions;
 
     struct backup_options backup;
     const char *prelude; /* set by stage_begin(): statements for the first connection, or NULL */

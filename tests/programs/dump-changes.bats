@@ -11,19 +11,19 @@ teardown() {
     end_all
 }
 
-changes() { linera-dump changes --slot s "$@"; }
+changes() { linera-dump changes --slot s --exec cat "$@"; }
 with_slot() {
     replicating_node
     q 'create table t (k bigint primary key, v text)'
     changes --create-slot
 }
-follow() { # OUTPUT
-    linera-dump changes --slot s --follow >"$1" 2>errors 3>&- &
+follow() { # OUTPUT [OPTION...]
+    linera-dump changes --slot s --follow "${@:2}" >"$1" 2>errors 3>&- &
     follower=$!
 }
 follow_into_pipe() {
     mkfifo pipe
-    follow pipe
+    follow pipe --acknowledge
     exec {pipe}<pipe
 }
 insert() { q "insert into t select i, repeat('x', ${3:-1}) from generate_series($1, $2) i"; } # FIRST LAST [SIZE]
@@ -34,7 +34,7 @@ await_replies() { await_answer "select reply_time > '$(q "select now() + '$1'")'
     with_slot
     at "$LINERA" "insert into t values (1, e'a\n')" 'update t set v = null' 'delete from t' 'truncate t'
     [ "$(changes --peek --transactions | jq -j '.op[:1], .seq')" = b0i1c2b0u1c2b0d1c2b0t1c2 ]
-    changes --create-slot >out
+    linera-dump changes --slot s --create-slot >out
     diff - <(jq -c '[.op, .schema, .table, .key, .old, .new]' out) <<'END'
 ["insert","public","t",{"k":1},null,{"k":1,"v":"a\n"}]
 ["update","public","t",{"k":1},{"k":1,"v":"a\n"},{"k":1,"v":null}]
@@ -72,11 +72,54 @@ END
     fails 2 'requires --slot' changes
     fails 2 'must look like' changes --slot s --end-lsn 5
     fails 2 'cannot be used with' sql --slot s
-    fails 1 'use --create-slot' changes --slot missing --follow
+    fails 1 'use --create-slot' changes --slot missing --follow --peek
     fails 1 'uses the plugin pgoutput' changes --slot other --create-slot
-    fails 1 'publication "p" does not exist' changes --slot s --follow --publication p
-    refuses 'No space left' bash -c 'linera-dump changes --slot s >/dev/full'
+    fails 1 'publication "p" does not exist' changes --slot s --follow --publication p --peek
+    refuses 'No space left' bash -c 'linera-dump changes --slot s --acknowledge >/dev/full'
     [ "$(changes | jq .new.k)" = 1 ]
+}
+
+@test "output that cannot confirm its lines is refused, and a terminal consumes nothing" {
+    replicating_node
+    q 'create table t (k bigint primary key, v text)'
+    run -0 linera-dump changes --slot s --create-slot
+    insert 1 1
+    fails 2 'use --exec COMMAND' changes --slot s
+    fails 2 'use --exec COMMAND' changes --slot s --create-slot
+    fails 2 'use --exec COMMAND' changes --slot new --create-slot --follow
+    fails 2 'cannot be used with --peek' changes --slot s --acknowledge --peek
+    run -2 bash -c 'linera-dump changes --slot s >/dev/null'
+    [[ $(script -qec 'linera-dump changes --slot s' /dev/null </dev/null) == *'"new":{"k":1'* ]]
+    [ "$(linera-dump changes --slot s --acknowledge | jq .new.k)" = 1 ]
+    [ -z "$(changes)" ]
+}
+
+@test "--exec acknowledges only what a successful command has read" {
+    with_slot
+    changes --exec 'touch ran'
+    [ ! -e ran ]
+    for size in 1 300000; do
+        insert $size $((size + 1)) $size
+        fails 1 'exited with code 7' changes --slot s --exec 'cat >/dev/null; sleep 0.5; exit 7'
+        fails 1 'exited with code 5' changes --slot s --exec 'jq error | cat'
+        fails 1 'exited with code 127' changes --slot s --follow --exec no-such-command
+        fails 1 'ended by signal 9' changes --slot s --follow --exec 'cat >/dev/null; kill -9 $$'
+        fails 1 'did not read all' changes --slot s --exec 'read -r line'
+        [ "$(changes | jq .new.k | xargs)" = "$size $((size + 1))" ]
+        [ -z "$(changes)" ]
+    done
+}
+
+@test "--exec with --follow acknowledges each batch, and repeats the one that failed" {
+    with_slot
+    follow out --exec 'jq -e "select(.new.k < 3).new.k"'
+    insert 1 2
+    await_answer "select confirmed_flush_lsn >= '$(q 'select pg_current_wal_lsn()')' from pg_replication_slots" t
+    insert 3 3
+    wait "$follower" || code=$?
+    [[ $code == 1 && $(xargs <out) == '1 2' ]]
+    await_answer 'select active from pg_replication_slots' f
+    [ "$(changes | jq .new.k)" = 3 ]
 }
 
 @test "SIGINT and SIGTERM acknowledge what is in the file" {
