@@ -159,6 +159,7 @@ status cli_store(const struct cli_option *o, const char *value)
         if (list->count == CLI_LIST_MAX)
             return status_new(ST_CONFIG_ERROR, "--%s can be specified at most %d times", o->name,
                               CLI_LIST_MAX);
+        list->letters[list->count] = o->letter;
         list->items[list->count++] = value;
         break;
     case CLI_CHOICE:

@@ -41,6 +41,7 @@ enum { CLI_LIST_MAX = 256 };
 
 struct cli_list {
     const char *items[CLI_LIST_MAX];
+    char        letters[CLI_LIST_MAX]; /* of each item's option, for options that share a list */
     size_t      count;
 };
 

@@ -176,7 +176,7 @@ status stage_begin(struct stage *s, const struct transfer_options *o, bool with_
     s->options.database = NULL;
     s->options.backup_time = x.time;
     if (x.only_table != NULL && o->tables.count == 0) {
-        s->options.tables = (struct cli_list){{x.only_table}, 1};
+        s->options.tables = (struct cli_list){{x.only_table}, .count = 1};
         s->options.with_children = true;
     }
     if (o->roles && x.bootstrap_role != NULL) {

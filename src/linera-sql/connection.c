@@ -1,6 +1,8 @@
 /* Connecting, reconnecting after a lost connection, and \connect. */
 #include <stdlib.h>
 #include <string.h>
+#include <termios.h>
+#include <unistd.h>
 
 #include "client/cli.h"
 #include "shell.h"
@@ -96,29 +98,39 @@ enum cli_exit shell_connect(struct shell *s, const struct connect_target *t)
     return code;
 }
 
-bool shell_reconnect(struct shell *s, bool sent)
+/* The rest of the input was written for a session that the shell does not have. That includes text
+ * that was pasted or typed ahead. */
+static void abandon_input(struct shell *s, enum cli_exit code)
 {
-    shell_message(s, "ERROR", sent ? "08007" : "08006",
-                  sent ? PROGRAM ": connection lost; the statement may or may not have taken effect"
-                       : PROGRAM ": connection lost");
-    /* On a new connection, the rest of a --single-transaction script would commit statement by
-     * statement. */
-    if (!s->single_transaction) {
+    s->quit = true;
+    s->prompts_again = s->interactive;
+    s->exit = code;
+    if (s->interactive)
+        tcflush(STDIN_FILENO, TCIFLUSH);
+}
+
+void shell_lose_connection(struct shell *s, bool sent)
+{
+    if (s->quit)
+        return;
+    shell_message(s, "ERROR", sent ? "08007" : "08006", PROGRAM ": connection lost; %s",
+                  sent ? "the statement may or may not have taken effect"
+                       : "the statement was not run");
+    if (s->interactive)
         PQreset(s->conn);
-        if (PQstatus(s->conn) == CONNECTION_OK) {
-            connected(s);
-            shell_message(s, "NOTICE", "00000", PROGRAM ": reconnected to %s:%s", PQhost(s->conn),
-                          PQport(s->conn));
-            return true;
-        }
+    abandon_input(s, CLI_NO_CONNECTION);
+    if (!s->interactive)
+        return;
+    if (PQstatus(s->conn) != CONNECTION_OK) { /* the next statement retries */
         shell_message(s, "FATAL", "08001", PROGRAM ": could not reconnect: %.*s",
                       (int)strcspn(PQerrorMessage(s->conn), "\n"), PQerrorMessage(s->conn));
+        return;
     }
-    if (!s->interactive) { /* on a terminal, the next statement retries */
-        s->exit = CLI_NO_CONNECTION;
-        s->quit = true;
-    }
-    return false;
+    connected(s);
+    shell_message(s, "NOTICE", "00000",
+                  PROGRAM ": reconnected to %s:%s; this is a new session, without the transaction, "
+                          "role, settings and temporary tables of the lost one",
+                  PQhost(s->conn), PQport(s->conn));
 }
 
 /* ---- \connect ---- */
@@ -203,11 +215,10 @@ bool do_connect(struct shell *s, const char *name, const char **args)
         if (shell_confirms(s))
             fprintf(s->out, "You are now connected to database \"%s\" as user \"%s\".\n",
                     PQdb(s->conn), PQuser(s->conn));
-    } else if (s->interactive) {
-        shell_error(s, "Previous connection kept");
     } else {
-        s->exit = code;
-        s->quit = true;
+        abandon_input(s, code);
+        if (s->interactive)
+            shell_error(s, "Previous connection kept");
     }
     return !s->quit;
 }

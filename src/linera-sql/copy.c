@@ -167,7 +167,11 @@ static bool converse(struct shell *s, const struct copy *c, FILE *f, const char 
         }
         PQclear(r);
         if (PQstatus(s->conn) == CONNECTION_BAD)
-            return shell_reconnect(s, true) && false;
+            break;
+    }
+    if (PQstatus(s->conn) == CONNECTION_BAD) {
+        shell_lose_connection(s, true);
+        return false;
     }
     if (rows_follow)
         copy_skip(s);
@@ -207,8 +211,5 @@ bool do_copy(struct shell *s, const char *name, const char **args)
     variable_set(s, "ERROR", good ? "false" : "true");
     free(text);
     copy_deinit(&c);
-    s->failed = s->failed || !good;
-    if (!good && s->stop_on_error)
-        s->exit = CLI_FAILED;
-    return good || !s->stop_on_error;
+    return good || shell_note_failure(s);
 }

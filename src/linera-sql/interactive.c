@@ -203,6 +203,17 @@ static void run_lines(struct shell *s, const char *text)
             return;
 }
 
+/* Whether to read another line. Clears what is left of input that was abandoned. */
+static bool continues(struct shell *s, struct buf *entry)
+{
+    if (s->prompts_again) {
+        s->prompts_again = s->quit = false;
+        s->exit = CLI_DONE;
+        forget(s, entry);
+    }
+    return !s->quit;
+}
+
 void interactive_loop(struct shell *s)
 {
     SCOPED(buf) struct buf entry = {0};
@@ -211,7 +222,7 @@ void interactive_loop(struct shell *s)
     set_up(s);
     if (shell_confirms(s))
         printf("linera-sql: type \\? for commands, \\h for SQL syntax, \\q to quit.\n");
-    while (!s->quit && (line = read_line(s)) != NULL) {
+    while (continues(s, &entry) && (line = read_line(s)) != NULL) {
         if (gave_up) {
             forget(s, &entry);
         } else if (!take_plain_word(s, line)) {

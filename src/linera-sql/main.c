@@ -9,7 +9,8 @@
 
 struct arguments {
     struct connection_flags connection;
-    struct cli_list         commands, files, variables;
+    struct cli_list         actions; /* -c and -f, in their order */
+    struct cli_list         variables;
     const char             *format, *on_error, *error_format;
     bool                    no_header, no_align, no_rc, expanded, quiet, list;
 };
@@ -31,9 +32,9 @@ static bool parse(int argc, char **argv, struct arguments *a, struct shell *s)
     struct connection_flags *t = &a->connection;
     const struct cli_option  options[] = {
          {"command", 'c', CLI_LIST, "SQL", "run this command, then exit; can be repeated", NULL,
-          &a->commands},
+          &a->actions},
          {"file", 'f', CLI_LIST, "FILE",
-          "run commands from this file (\"-\" for standard input), then exit", NULL, &a->files},
+          "run commands from this file (\"-\" for standard input), then exit", NULL, &a->actions},
          {"list", 'l', CLI_FLAG, NULL, "list the databases, then exit", NULL, &a->list},
          {"single-transaction", '1', CLI_FLAG, NULL, "run all input as a single transaction", NULL,
           &s->single_transaction},
@@ -81,8 +82,8 @@ static bool parse(int argc, char **argv, struct arguments *a, struct shell *s)
     }
     if (count > 0)
         take_url_or_database(t, positional[0]);
-    s->interactive = isatty(STDIN_FILENO) && isatty(STDOUT_FILENO) && a->commands.count == 0 &&
-                     a->files.count == 0 && !a->list;
+    s->interactive =
+        isatty(STDIN_FILENO) && isatty(STDOUT_FILENO) && a->actions.count == 0 && !a->list;
     if (s->interactive && s->single_transaction) {
         s->exit = cli_usage_error(PROGRAM, "--single-transaction requires -c, -f or piped input");
         return false;
@@ -158,11 +159,10 @@ static void run(struct shell *s, const struct arguments *a)
 {
     bool keep_going = !a->list || shell_text(s, "\\l");
 
-    for (size_t i = 0; i < a->commands.count && keep_going && !s->quit; i++)
-        keep_going = shell_text(s, a->commands.items[i]);
-    for (size_t i = 0; i < a->files.count && keep_going && !s->quit; i++)
-        keep_going = shell_file(s, a->files.items[i]);
-    if (a->list || a->commands.count > 0 || a->files.count > 0)
+    for (size_t i = 0; i < a->actions.count && keep_going && !s->quit; i++)
+        keep_going = a->actions.letters[i] == 'c' ? shell_text(s, a->actions.items[i])
+                                                  : shell_file(s, a->actions.items[i]);
+    if (a->list || a->actions.count > 0)
         return;
     if (!s->interactive) {
         shell_file(s, "-");

@@ -143,7 +143,7 @@ bool shell_failed(struct shell *s, const char *fmt, ...)
 bool shell_note_failure(struct shell *s)
 {
     s->failed = true;
-    if (s->stop_on_error)
+    if (s->stop_on_error && s->exit == CLI_DONE)
         s->exit = CLI_FAILED;
     return !s->stop_on_error;
 }

@@ -300,19 +300,15 @@ static bool describe(struct shell *s, const char *sql)
 
 /* ---- running ---- */
 
-/* Check whether the connection was lost while idle. Nothing has been sent yet, so reconnecting is
- * safe. */
+/* Check whether the connection was lost while idle, because then the outcome is known. */
 static bool ensure_connection(struct shell *s)
 {
-    PGTransactionStatusType t = PQtransactionStatus(s->conn);
-
+    if (s->quit)
+        return false;
     if (PQstatus(s->conn) == CONNECTION_OK && PQconsumeInput(s->conn) != 0 &&
         PQstatus(s->conn) == CONNECTION_OK)
         return true;
-    if (t != PQTRANS_INTRANS && t != PQTRANS_INERROR)
-        return shell_reconnect(s, false);
-    shell_reconnect(s, false);
-    shell_failed(s, "linera-sql: the transaction was rolled back");
+    shell_lose_connection(s, false);
     return false;
 }
 
@@ -412,7 +408,7 @@ static bool run_text(struct shell *s, const char *sql)
     if (echo != NULL && strcmp(echo, "queries") == 0)
         fprintf(s->out, "%s\n", sql);
     if (!ensure_connection(s))
-        return !s->stop_on_error && !s->quit;
+        return false;
     if (s->go.what == GO_DESCRIBE)
         return describe(s, sql);
     start = now_ms();
@@ -425,7 +421,8 @@ static bool run_text(struct shell *s, const char *sql)
         s->out_errno = cli_flush(s->out);
     if (PQstatus(s->conn) == CONNECTION_BAD) {
         PQclear(cells);
-        return shell_reconnect(s, true) && !s->stop_on_error;
+        shell_lose_connection(s, true);
+        return false;
     }
     if (good && cells != NULL)
         good = run_cells(s, cells);
@@ -473,6 +470,6 @@ PGresult *shell_query(struct shell *s, const char *sql)
     show(s, r);
     PQclear(r);
     if (PQstatus(s->conn) == CONNECTION_BAD)
-        shell_reconnect(s, true);
+        shell_lose_connection(s, true);
     return NULL;
 }

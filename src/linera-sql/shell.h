@@ -89,9 +89,10 @@ struct shell {
     struct go_options go;
     char             *restricted; /* the \restrict key: only \unrestrict is accepted */
     PGresult         *last_error;
-    bool              failed; /* an error occurred; sets a script's exit code */
-    bool              quit;
-    int               exit; /* the exit code */
+    bool              failed;        /* an error occurred; sets a script's exit code */
+    bool              quit;          /* run no more of the current input */
+    bool              prompts_again; /* on a terminal: `quit` only returns to the prompt */
+    int               exit;          /* the exit code */
 };
 
 /* ---- message.c: errors and notices ---- */
@@ -128,9 +129,10 @@ bool        shell_confirms(const struct shell *s);
 /* The new connection replaces the old one only if it succeeds. Otherwise prints an error and
  * returns the matching exit code. */
 enum cli_exit shell_connect(struct shell *s, const struct connect_target *t);
-/* Reconnect after a lost connection, to any host in the URL that responds. `sent`: a statement was
- * in flight, and its outcome is unknown. */
-bool          shell_reconnect(struct shell *s, bool sent);
+/* Report a lost connection, and drop all remaining input, which may depend on the session's state.
+ * That ends a script. On a terminal, the shell reconnects to any host in the URL that responds.
+ * `sent`: a statement was in flight, and its outcome is unknown. */
+void          shell_lose_connection(struct shell *s, bool sent);
 /* Read a line from the terminal without echo. Returns NULL if standard input is not a terminal, or
  * the user canceled. Free the result with password_free(), which accepts NULL. */
 char         *password_ask(const char *prompt);

@@ -124,7 +124,7 @@ void go_reset(struct shell *s)
 }
 
 /* clang-format off */
-bool shell_reconnect(UNUSED struct shell *s, UNUSED bool sent) { return true; }
+void shell_lose_connection(UNUSED struct shell *s, UNUSED bool sent) {}
 bool edit_text(UNUSED struct shell *s, UNUSED const struct buf *text, UNUSED int line, UNUSED bool needs_change) { return true; }
 FILE *target_open(UNUSED struct shell *s, UNUSED const char *target, UNUSED bool *pipe) { return NULL; }
 void target_close(UNUSED struct shell *s, UNUSED FILE *f, UNUSED bool pipe) {}

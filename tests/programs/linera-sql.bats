@@ -190,32 +190,6 @@ SQL
     [ "$(grep -c '^    5$' <<<"$output")" = 3 ]
 }
 
-@test "a statement that was not sent yet goes to another host of the URL, one under way is not sent again" {
-    start_node
-    local first_port=$SQL_PORT port
-    local -A nodes=([$SQL_PORT]=$NODE_PID)
-    start_node
-    nodes[$SQL_PORT]=$NODE_PID
-    coproc SHELL_ { linera-sql "postgresql://postgres@127.0.0.1:$first_port,127.0.0.1:$SQL_PORT/postgres" \
-        --on-error continue 2>&1; }
-    local shell=$SHELL__PID
-    echo 'select :PORT;' >&"${SHELL_[1]}" # on a busy machine either host may be the nearest
-    read -r port <&"${SHELL_[0]}"
-    kill -9 "${nodes[$port]}"
-    wait "${nodes[$port]}" || true
-    unset "nodes[$port]"
-    NODE_PID=${nodes[*]}
-    echo 'select 2;' >&"${SHELL_[1]}"
-    read -r line <&"${SHELL_[0]}"
-    [[ "$line" == *'connection lost' ]]
-    read -r line <&"${SHELL_[0]}"
-    [[ "$line" == *"reconnected to 127.0.0.1:${!nodes[*]}" ]]
-    read -r line <&"${SHELL_[0]}"
-    [ "$line" = 2 ]
-    echo '\q' >&"${SHELL_[1]}"
-    wait "$shell" 2>/dev/null || true # it may be gone already
-}
-
 @test "\\nodes and \\ranges ask the control plane, the first address that answers" {
     start_node
     q 'create table t (id int)'
