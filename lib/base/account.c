@@ -223,7 +223,7 @@ status mem_account_check_more(struct mem_account *a, size_t more)
     struct mem_account *member = NULL;
 
     for (; a != NULL; member = a->is_member ? a : member, a = a->parent) {
-        if (a->failed)
+        if (a->failed || PLANTED(more > 0 && a->requests_left > 0 && --a->requests_left == 0))
             return has_failed();
         if (a->limit == 0)
             continue;

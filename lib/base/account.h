@@ -47,6 +47,8 @@ struct mem_account {
     /* For a member. */
     struct list link;
     bool        is_member, busy; /* busy: a statement is running, and can be aborted */
+    /* In test builds: each request for more memory counts it down, and the last one is refused. */
+    size_t      requests_left;
 };
 
 void   mem_account_init(struct mem_account *a, struct mem_account *parent, const char *name,

@@ -31,6 +31,12 @@ struct ending {
     void *arg;
 };
 
+/* A large value that was copied although the account had refused it. */
+struct excess_copy {
+    struct excess_copy *next;
+    slice               value;
+};
+
 struct arena {
     struct heap        *heap;
     struct mem_account *account;
@@ -39,6 +45,7 @@ struct arena {
     size_t              chunk_size_next;
     size_t              size;
     struct ending      *endings;
+    struct excess_copy *excess;
 };
 
 struct arena *arena_new(struct heap *heap, struct mem_account *account)
@@ -115,6 +122,7 @@ void arena_reset(struct arena *a)
             chunk_free(a, c);
     }
     a->chunks = kept;
+    a->excess = NULL;
     a->at = a->end = NULL;
     if (kept != NULL) {
         kept->next = NULL;
@@ -275,18 +283,34 @@ void *arena_double(struct arena *a, void *array, size_t *capacity, size_t size)
     return arena_realloc(a, array, was * size, *capacity * size);
 }
 
-slice arena_copy(struct arena *a, slice s)
+static slice copy_large(struct arena *a, slice s)
 {
-    char *p;
+    char *p = arena_alloc(a, s.size + 1);
 
-    if (LIKELY(s.size <= ARENA_VALUE_LARGE))
-        return slice_make(arena_cstr(a, s), s.size);
-    if (!account_allows(a, s.size))
-        return s;
-    p = arena_alloc(a, s.size + 1);
     mem_account_copy(a->account, p, s.data, s.size);
     p[s.size] = '\0';
     return slice_make(p, s.size);
+}
+
+static slice copy_excess(struct arena *a, slice s)
+{
+    struct excess_copy *e;
+
+    for (e = a->excess; e != NULL; e = e->next)
+        if (slice_eq(e->value, s))
+            return e->value;
+    e = arena_alloc(a, sizeof *e);
+    e->value = copy_large(a, s);
+    e->next = a->excess;
+    a->excess = e;
+    return e->value;
+}
+
+slice arena_copy(struct arena *a, slice s)
+{
+    if (LIKELY(s.size <= ARENA_VALUE_LARGE))
+        return slice_make(arena_cstr(a, s), s.size);
+    return account_allows(a, s.size) ? copy_large(a, s) : copy_excess(a, s);
 }
 
 char *arena_cstr(struct arena *a, slice s)

@@ -66,10 +66,9 @@ void  *arena_realloc(struct arena *a, void *p, size_t size_old, size_t size_new)
     } while (0)
 void *arena_double(struct arena *a, void *array, size_t *capacity, size_t size);
 
-/* Make a NUL-terminated copy. If `s` is large and would exceed the account's limit, the account is
- * marked as failed and `s` itself is returned. So callers can copy rows without checking each one,
- * provided that they check the account before `s` becomes invalid. Other callers use
- * arena_try_copy(). */
+/* Make a NUL-terminated copy, which the caller must not change. If `s` is large and exceeds the
+ * account's limit, the account is marked as failed, and equal values share one copy. So callers can
+ * copy rows without checking each one: the overshoot is at most the size of the originals. */
 slice arena_copy(struct arena *a, slice s);
 enum { ARENA_VALUE_LARGE = 64 << 10 };
 char *arena_strdup(struct arena *a, const char *s); /* returns NULL for NULL */

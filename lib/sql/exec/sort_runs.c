@@ -405,7 +405,7 @@ status sort_runs_next(struct sort_runs *r, struct arena *a, struct kept_row *out
     if (s == NULL)
         return STATUS_NO_DATA;
     *out = row_copy(a, r->format.shape, values_of(r, s));
-    if (s->flat.size > ARENA_VALUE_LARGE) /* the copy may have failed */
+    if (s->flat.size > ARENA_VALUE_LARGE) /* the copy may exceed the limit */
         TRY_RETURN(arena_check(a));
     return advance(r, s);
 }

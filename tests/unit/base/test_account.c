@@ -212,7 +212,9 @@ static void arenas_copy_within_limit(void **state)
     assert_st_code(arena_try_copy(a, value, &copy), ST_OUT_OF_MEMORY);
     assert_st_ok(arena_check(a));
     /* Rows are kept without a check for each: the next one tells. */
-    assert_ptr_equal(arena_copy(a, value).data, large);
+    copy = arena_copy(a, value);
+    assert_ptr_not_equal(copy.data, large);
+    assert_ptr_equal(arena_copy(a, value).data, copy.data);
     assert_st_code(arena_check(a), ST_OUT_OF_MEMORY);
     other = arena_new(NULL, NULL);
     assert_string_equal(arena_strdup(other, "tree"), "tree");

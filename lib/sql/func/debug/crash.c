@@ -1,4 +1,4 @@
-/* Ways to crash the process, for testing crash handling. Test builds only. */
+/* Ways to crash the process or to deny it memory, for testing what follows. Test builds only. */
 #include <stdlib.h>
 
 #include "base/assert.h"
@@ -60,6 +60,19 @@ FN(linera_crash)
         return env_sleep_us(env, 10 * 1000 * 1000);
     }
     return status_new(ST_INVALID_PARAMETER_VALUE, "no such crash");
+}
+
+/* Refuse the session's nth request for memory from now on; 0: none. Returns what was left of the
+ * previous number. */
+FN(linera_refuse_memory)
+{
+    struct mem_account *a = call->context->account;
+
+    while (!a->is_member)
+        a = a->parent;
+    out->i = (int64_t)a->requests_left;
+    a->requests_left = (size_t)args[0].i;
+    return STATUS_OK;
 }
 
 #endif
