@@ -61,6 +61,25 @@ static status send_keepalive(struct walsender *x)
     return st;
 }
 
+static status put_message(struct walsender *x, const struct stream_change *c, uint64_t lsn,
+                          slice message)
+{
+    wire_begin(x->wire, 'd');
+    buf_put_u8(&x->wire->out, 'w');
+    buf_put_u64be(&x->wire->out, lsn);
+    buf_put_u64be(&x->wire->out, lsn);
+    buf_put_u64be(&x->wire->out, (uint64_t)sql_now_us(x->env));
+    wire_values_begin(x->wire);
+    buf_append_slice(&x->wire->out, message);
+    TRY_RETURN(wire_values_end(x->wire));
+    wire_end(x->wire);
+    if (c->kind == CHANGE_COMMIT)
+        x->holder->sent_lsn = x->data_lsn = lsn;
+    else if (c->kind == CHANGE_MESSAGE && !c->is_transactional)
+        x->data_lsn = lsn;
+    return x->wire->out.size >= FLUSH_SIZE ? flush(x) : STATUS_OK;
+}
+
 static status send_message(void *walsender, const struct stream_change *c, uint64_t lsn,
                            slice message)
 {
@@ -68,18 +87,7 @@ static status send_message(void *walsender, const struct stream_change *c, uint6
     status            st;
 
     TRY_RETURN(env_mutex_lock(x->env, &x->writing, 0));
-    wire_begin(x->wire, 'd');
-    buf_put_u8(&x->wire->out, 'w');
-    buf_put_u64be(&x->wire->out, lsn);
-    buf_put_u64be(&x->wire->out, lsn);
-    buf_put_u64be(&x->wire->out, (uint64_t)sql_now_us(x->env));
-    buf_append_slice(&x->wire->out, message);
-    wire_end(x->wire);
-    if (c->kind == CHANGE_COMMIT)
-        x->holder->sent_lsn = x->data_lsn = lsn;
-    else if (c->kind == CHANGE_MESSAGE && !c->is_transactional)
-        x->data_lsn = lsn;
-    st = x->wire->out.size >= FLUSH_SIZE ? flush(x) : STATUS_OK;
+    st = put_message(x, c, lsn, message);
     env_mutex_unlock(x->env, &x->writing);
     return st;
 }

@@ -115,6 +115,7 @@ enum { UNPACKED_BASE = 16 << 20, UNPACKED_FACTOR = 16 };
 struct allowance {
     struct arena *arena;
     size_t        left;
+    status        refusal; /* of the arena's account */
 };
 
 static void *allowance_alloc(void *ctx, size_t size)
@@ -122,10 +123,10 @@ static void *allowance_alloc(void *ctx, size_t size)
     struct allowance *b = ctx;
     void             *p = NULL;
 
-    if (size > b->left)
+    if (size > b->left || !st_ok(b->refusal))
         return NULL;
     b->left -= size;
-    st_clear(arena_try_alloc(b->arena, size, &p));
+    b->refusal = arena_try_alloc(b->arena, size, &p);
     return p;
 }
 
@@ -138,7 +139,7 @@ static void allowance_free(void *ctx, void *p)
 status message_unpack(struct message_types *t, const ProtobufCMessageDescriptor *type, slice packed,
                       struct arena *arena, ProtobufCMessage **out)
 {
-    struct allowance   allowance = {arena, UNPACKED_BASE + UNPACKED_FACTOR * packed.size};
+    struct allowance allowance = {arena, UNPACKED_BASE + UNPACKED_FACTOR * packed.size, STATUS_OK};
     ProtobufCAllocator allocator = {allowance_alloc, allowance_free, &allowance};
     ProtobufCMessage  *message;
 
@@ -147,6 +148,7 @@ status message_unpack(struct message_types *t, const ProtobufCMessageDescriptor 
                           type->name);
     message = protobuf_c_message_unpack(type, &allocator, packed.size,
                                         (const uint8_t *)(packed.size > 0 ? packed.data : ""));
+    TRY_RETURN(allowance.refusal);
     if (message == NULL)
         return status_new(ST_PROTOCOL_VIOLATION, "%zu bytes are not a message of type %s",
                           packed.size, type->name);
@@ -299,11 +301,12 @@ static status error_status(const Rpc__Error *e)
 status error_get(struct heap *heap, slice payload)
 {
     SCOPED(arena) struct arena *arena = arena_new(heap, NULL);
-    struct allowance            allowance = {arena, UNPACKED_BASE};
+    struct allowance            allowance = {arena, UNPACKED_BASE, STATUS_OK};
     ProtobufCAllocator          allocator = {allowance_alloc, allowance_free, &allowance};
     const Rpc__Error           *e = rpc__error__unpack(
                   &allocator, payload.size, (const uint8_t *)(payload.size > 0 ? payload.data : ""));
 
+    TRY_RETURN(allowance.refusal);
     if (e == NULL)
         return status_new(ST_PROTOCOL_VIOLATION, "an error cannot be read");
     return error_status(e);

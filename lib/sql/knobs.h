@@ -160,6 +160,8 @@
     X(DECODE_FEED_US, 10000000, 1000, 1000000)                                                     \
     /* If a transaction's updates change more unique keys, all become a delete and an insert. */   \
     X(DECODE_KEYS_MAX, 256 << 10, 8, 64)                                                           \
+    /* Rows of pg_largeobject that a scan keeps in memory. */                                      \
+    X(LARGE_PAGES_PER_PART, 512, 1, 4)                                                             \
     /* Records of inline statement logs that one transaction deletes. */                           \
     X(LOG_SWEEP_KEYS, 4096, 1, 8)                                                                  \
     /* Changes whose locks a subscription requests together. */                                    \

@@ -170,7 +170,10 @@ status txn_keep_view(struct txn *t, struct txn_cursor **out)
 {
     slice key = slice_cstr("-"); /* any: the span is empty */
 
-    return txn_scan_open(t, &(struct txn_scan){.start = key, .end = key}, out);
+    TRY_RETURN(txn_scan_open(t, &(struct txn_scan){.start = key, .end = key}, out));
+    (*out)->charged = sizeof **out + arena_size((*out)->bounds) + arena_size((*out)->rows);
+    mem_account_charge(t->account, (*out)->charged);
+    return STATUS_OK;
 }
 
 void txn_use_view(struct txn *t, struct txn_cursor *view)
@@ -208,6 +211,8 @@ void txn_cursor_close(struct txn_cursor *c)
     if (c->keeps_loose_reads && --c->txn->loose_cursor_count == 0)
         readset_reset(&c->txn->loose_reads);
     forget_spill(c);
+    if (UNLIKELY(c->charged > 0))
+        mem_account_release(c->txn->account, c->charged);
     engine_unpin(c->pins);
     list_remove(&c->link);
     if (s->cursor_count >= POOL_MAX || arena_size(c->rows) > POOL_ARENA_MAX) {

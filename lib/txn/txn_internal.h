@@ -236,6 +236,7 @@ struct txn_cursor {
     struct buf          given;       /* a copy of the last returned row, if the buffer may spill */
     struct buf          read_upto;   /* locking scans: how far the read set extends */
     bool                row_changed, gave_own; /* of the row returned last */
+    size_t              charged; /* to the transaction's account, by txn_keep_view() */
     /* For a view at READ COMMITTED: once its read set is discarded, its snapshot cannot advance. */
     bool                has_read, is_fixed;
     struct buf          observed;          /* kv_save_observed() */

@@ -26,6 +26,29 @@ copy (select a, a, a from (select repeat('x', 20000000) a offset 0) t) to stdout
 END
 }
 
+@test "open large objects count against the limit, and pg_largeobject may exceed it" {
+    start_node "$BATS_TEST_TMPDIR/store" --sql-memory 16MB
+    q "select lo_create(7), lo_from_bytea(6, 'a'), lo_from_bytea(8, 'bc')"
+    [ "$(state_of 'select count(lo_open(7, 262144)) from generate_series(1, 20000)')" = 53200 ]
+    for i in {0..23}; do echo "select from lo_put(7, $i << 20, repeat('x', 1 << 20)::bytea);"; done | psql -Xq -v ON_ERROR_STOP=1
+    [ "$(q 'select count(*), count(distinct (loid, pageno)), sum(length(data)) from pg_largeobject')" = '12290|12290|25165827' ]
+    [ "$(q 'select sum(length(data)) from pg_largeobject where loid in (6, 7, 9)')" = 25165825 ]
+    [ "$(q 'select (select sum(length(data)) from pg_largeobject where pageno = n) from generate_series(0, 1) n' | xargs)" = '2051 2048' ]
+}
+
+@test "a stream that lacks memory fails with 53200, and loses nothing" {
+    local read="select sum(length(data)) > 12e6 from pg_logical_slot_peek_binary_changes('s', null, null)"
+    start_node "$BATS_TEST_TMPDIR/store"
+    q "create table t (v text); create role reader login replication; alter role reader set linera.max_memory = '24MB'"
+    for write in "select from pg_logical_emit_message(true, 'p', repeat('x', 12 << 20))" "insert into t values (repeat('x', 12 << 20))"; do
+        q "select from pg_create_logical_replication_slot('s', 'test_decoding')"
+        q "$write"
+        [ "$(PGUSER=reader state_of "$read")" = 53200 ]
+        [ "$(q "$read")" = t ]
+        q "select pg_drop_replication_slot('s')"
+    done
+}
+
 @test "a message that exceeds free memory fails its statement, not its connection" {
     start_node mem: --sql-memory 32MB
     [ "$("$BATS_TEST_DIRNAME/send-parameter" 127.0.0.1 "$SQL_PORT" 1000000 | paste -sd' ')" = "1000000 1" ]

@@ -596,22 +596,27 @@ const struct op_class op_function_scan = {.size = sizeof(struct function_op),
 /* ---- system tables ---- */
 
 /* The scan keeps its rows between runs. A scan with a key first passes each key to system_scan().
- * Once that has cost as much as reading all rows, it reads them all and hashes them by the key. */
+ * Once that has cost as much as reading all rows, it reads them all and hashes them by the key.
+ * Of a table with parts, it keeps only one part. */
 struct virtual_op {
-    struct kept_op      kept;
-    bool               *reads;             /* by column of the table */
-    uint64_t            sequences_version; /* when the rows were read */
-    struct expr *const *parts; /* of the key: the fields if it is a ROW, else the key itself */
-    struct eval       **keys;  /* one for each part; NULL: there is no key */
-    size_t              part_count;
-    bool                has_list;        /* the parts are OIDs and arrays of OIDs to look up */
-    size_t              key_slot;        /* of the key column in a kept row */
-    size_t              keyed_runs_left; /* before the rows are hashed */
+    struct kept_op       kept;
+    bool                *reads;             /* by column of the table */
+    uint64_t             sequences_version; /* when the rows were read */
+    struct expr *const  *parts; /* of the key: the fields if it is a ROW, else the key itself */
+    struct eval        **keys;  /* one for each part; NULL: there is no key */
+    size_t               part_count;
+    bool                 has_list;        /* the parts are OIDs and arrays of OIDs to look up */
+    size_t               key_slot;        /* of the key column in a kept row */
+    size_t               keyed_runs_left; /* before the rows are hashed */
     /* The hash table. Its links are row positions plus 1, and 0 ends a chain. */
-    uint32_t           *buckets, *chains;
-    size_t              bucket_mask;
-    uint32_t            candidate; /* the next row of this run */
-    bool                has_started;
+    uint32_t            *buckets, *chains;
+    size_t               bucket_mask;
+    uint32_t             candidate; /* the next row of this run */
+    bool                 has_started, has_parts;
+    /* The keys of this run that are left; a NULL array stands for one scan of all rows. */
+    datum               *run_keys, key;
+    size_t               run_key_count;
+    struct scan_position position; /* in the scan of the first of them */
 };
 
 struct virtual_sink {
@@ -651,7 +656,8 @@ static size_t keyed_runs_max(const struct plan_node *n, const struct type *key_t
     enum { FILTERED_RUNS_MAX = 16 };
     enum key_use use = system_key_use(n->virtual_scan.desc, n->virtual_scan.key_column);
 
-    if (use == KEY_LOOKS_UP || key_type->hash == NULL)
+    if (use == KEY_LOOKS_UP || key_type->hash == NULL ||
+        system_scan_has_parts(n->virtual_scan.desc))
         return SIZE_MAX;
     return use == KEY_FILTERS ? FILTERED_RUNS_MAX : 0;
 }
@@ -667,6 +673,7 @@ static status virtual_open(struct op *op)
     const struct plan_node *n = op->node;
 
     TRY_RETURN(kept_open(op));
+    o->has_parts = system_scan_has_parts(n->virtual_scan.desc);
     o->reads = ARENA_ARRAY(op->x->arena, bool, n->virtual_scan.desc->column_count);
     for (size_t i = 0; i < n->virtual_scan.column_count; i++)
         o->reads[n->virtual_scan.columns[i] - 1] = true;
@@ -700,19 +707,37 @@ static uint64_t sequences_version(const struct op *op)
                : 0;
 }
 
-/* `key` NULL: all rows. */
-static status virtual_fill(struct virtual_op *o, const datum *key)
+/* Read the rows of the keys that are left, or their next part. */
+static status virtual_continue(struct virtual_op *o)
 {
     struct op               *op = &o->kept.op;
     const struct table_desc *desc = op->node->virtual_scan.desc;
-    struct virtual_sink      sink = {.sink = {.row = virtual_row, .reads = o->reads},
-                                     .o = &o->kept,
-                                     .oid = o->has_list ? key : NULL};
 
     o->kept.filled = true;
     o->sequences_version = sequences_version(op);
-    return system_scan(execution_context_for(op->x, desc), op->rows, desc,
-                       op->node->virtual_scan.key_column, key, &sink.sink);
+    while (o->run_key_count > 0 && !(o->has_parts && o->kept.count > 0)) {
+        const datum        *key = o->run_keys;
+        struct virtual_sink sink = {.sink = {virtual_row, o->reads, o->position},
+                                    .o = &o->kept,
+                                    .oid = o->has_list ? key : NULL};
+
+        TRY_RETURN(sql_maybe_yield(op->x->c));
+        TRY_RETURN(system_scan(execution_context_for(op->x, desc), op->rows, desc,
+                               op->node->virtual_scan.key_column, key, &sink.sink));
+        o->position = sink.sink.position;
+        if (o->position.oid == 0 && --o->run_key_count > 0)
+            o->run_keys++;
+    }
+    return STATUS_OK;
+}
+
+/* `keys` is borrowed for the run; NULL: all rows. */
+static status virtual_fill(struct virtual_op *o, datum *keys, size_t count)
+{
+    o->run_keys = keys;
+    o->run_key_count = count;
+    o->position = (struct scan_position){0};
+    return virtual_continue(o);
 }
 
 static int compare_oids(const void *x, const void *y, UNUSED void *ctx)
@@ -724,7 +749,7 @@ static int compare_oids(const void *x, const void *y, UNUSED void *ctx)
 static status virtual_fill_list(struct virtual_op *o)
 {
     datum *oids = NULL, oid;
-    size_t count = 0, capacity = 0;
+    size_t count = 0, capacity = 0, distinct = 0;
 
     for (size_t i = 0; i < o->part_count; i++) {
         struct array_view array;
@@ -737,18 +762,16 @@ static status virtual_fill_list(struct virtual_op *o)
             TRY_RETURN(array_open(oid.s, &array));
         for (bool more = !is_array || array_next(&array, &oid, &null); more;
              more = is_array && array_next(&array, &oid, &null)) {
-            ARENA_GROW(o->kept.kept, oids, count, capacity);
+            ARENA_GROW(o->kept.op.arena, oids, count, capacity);
             if (!null)
                 oids[count++] = oid;
         }
     }
     TRY_RETURN(sort_yielding(o->kept.kept, oids, count, sizeof *oids, compare_oids, NULL));
-    for (size_t i = 0; i < count; i++) {
-        TRY_RETURN(sql_maybe_yield(o->kept.op.x->c));
+    for (size_t i = 0; i < count; i++)
         if (i == 0 || oids[i].i != oids[i - 1].i)
-            TRY_RETURN(virtual_fill(o, &oids[i]));
-    }
-    return STATUS_OK;
+            oids[distinct++] = oids[i];
+    return virtual_fill(o, oids, distinct);
 }
 
 static uint32_t *virtual_bucket(const struct virtual_op *o, datum key)
@@ -777,27 +800,28 @@ static void virtual_hash(struct virtual_op *o)
 
 static status virtual_start(struct virtual_op *o)
 {
-    datum key;
-    bool  null;
+    datum *key = &o->key;
+    bool   null;
 
     o->has_started = true;
     o->candidate = 0;
+    o->run_key_count = 0;
     if (o->keys == NULL)
-        return o->kept.filled ? STATUS_OK : virtual_fill(o, NULL);
+        return o->kept.filled ? STATUS_OK : virtual_fill(o, NULL, 1);
     if (o->has_list)
         return virtual_fill_list(o);
-    TRY_RETURN(eval_one(o->keys[0], &(struct eval_row){0}, o->kept.op.arena, &key, &null));
+    TRY_RETURN(eval_one(o->keys[0], &(struct eval_row){0}, o->kept.op.arena, key, &null));
     if (null)
         return STATUS_OK; /* nothing equals null */
     if (o->keyed_runs_left > 0) {
         o->keyed_runs_left--;
-        return virtual_fill(o, &key);
+        return virtual_fill(o, key, 1);
     }
     if (o->buckets == NULL) {
-        TRY_RETURN(virtual_fill(o, NULL));
+        TRY_RETURN(virtual_fill(o, NULL, 1));
         virtual_hash(o);
     }
-    o->candidate = *virtual_bucket(o, key);
+    o->candidate = *virtual_bucket(o, *key);
     return STATUS_OK;
 }
 
@@ -808,7 +832,8 @@ static status virtual_rewind(struct op *op)
     o->kept.at = 0;
     o->has_started = false;
     /* The key may be an outer value. */
-    if ((o->keys != NULL && o->buckets == NULL) || o->sequences_version != sequences_version(op)) {
+    if ((o->keys != NULL && o->buckets == NULL) || o->has_parts ||
+        o->sequences_version != sequences_version(op)) {
         kept_reset(&o->kept);
         o->buckets = NULL;
     }
@@ -826,6 +851,11 @@ static status virtual_next(struct op *op, const struct batch **out)
 
         if (!st_ok(st))
             return o->keys != NULL ? op_guard_error(op, op->node->virtual_scan.key, st) : st;
+    }
+    if (o->run_key_count > 0 && o->kept.at == o->kept.count) {
+        kept_reset(&o->kept);
+        o->kept.at = 0;
+        TRY_RETURN(virtual_continue(o));
     }
     if (o->buckets == NULL)
         return kept_next(&o->kept, out);

@@ -9,7 +9,7 @@
 void collector_init(struct collector *x, struct reorder *r, struct source_table *t)
 {
     struct arena *a = arena_new(arena_heap(t->epoch->arena), t->epoch->c.account);
-    struct buf    empty = {.heap = arena_heap(a)};
+    struct buf    empty = {.heap = arena_heap(a), .account = arena_account(a)};
 
     *x = (struct collector){r, t, a, empty, empty, .keys = empty};
 }
@@ -80,7 +80,7 @@ status source_row_put_tuple(const struct source_table *t, const struct source_ro
                                                            r->row.values[t->positions[i]], out));
         put_u32be(out->data + start - 4, (uint32_t)(out->size - start));
     }
-    return STATUS_OK;
+    return mem_account_check(out->account);
 }
 
 status source_row_filter(struct source_row *r, enum publish_action action, struct arena *a)
@@ -344,6 +344,7 @@ static status take_version(void *scan, const struct kv_version *v)
     s->is_deleted = v->is_tombstone;
     buf_set(&s->key, v->key);
     buf_set(&s->value, v->is_base ? SLICE_EMPTY : v->value);
+    TRY_RETURN(mem_account_check(s->value.account));
     return sql_maybe_yield(&s->x->table->epoch->c);
 }
 
@@ -351,9 +352,9 @@ status collect_versions(struct reorder *r, struct source_table *t, struct txn *r
                         struct kv_span span, hlc_ts to, struct logged_keys *logged)
 {
     SCOPED(collector) struct collector x;
-    struct buf                         empty = {.heap = arena_heap(t->epoch->arena)};
-    struct version_scan                s = {&x, logged, empty, .value = empty};
-    status                             st;
+    struct buf empty = {.heap = arena_heap(t->epoch->arena), .account = t->epoch->c.account};
+    struct version_scan s = {&x, logged, empty, .value = empty};
+    status              st;
 
     collector_init(&x, r, t);
     st = txn_scan_versions(reader, &span, 1, MIN(to, reorder_end(r)), take_version, &s);

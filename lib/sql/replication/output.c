@@ -25,7 +25,7 @@ status output_open(struct output *o, const char *plugin, const struct plugin_opt
                    size_t count)
 {
     o->arena = arena_new(env_heap(o->c->env), o->c->account);
-    buf_init(&o->message, arena_heap(o->arena));
+    buf_init_in(&o->message, o->arena);
     umap_init(&o->described, arena_heap(o->arena));
     TRY_RETURN(plugin_find(plugin, &o->plugin));
     for (size_t i = 0; i < count; i++) {
@@ -95,6 +95,8 @@ status output_send(struct output *o, const struct stream_change *c, uint64_t lsn
 
     if (sql_ascii_is_on(o->c) && !o->plugin->is_binary && !o->makes_text)
         st = narrow_message(o);
+    if (st_ok(st))
+        st = mem_account_check(o->message.account);
     if (st_ok(st))
         st = o->send(o->ctx, c, lsn, buf_slice(&o->message));
     buf_reset(&o->message);

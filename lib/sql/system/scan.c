@@ -60,6 +60,11 @@ status system_scan(struct sql_context *c, struct arena *a, const struct table_de
     return st;
 }
 
+bool system_scan_has_parts(const struct table_desc *table)
+{
+    return table->kind != RELATION_SEQUENCE && strcmp(table->name, "pg_largeobject") == 0;
+}
+
 enum key_use system_key_use(const struct table_desc *table, int key_column)
 {
 #define KEY(relation, column, use)                                                                 \

@@ -6,10 +6,18 @@
 #include "sql/catalog/catalog.h"
 #include "sql/datum.h"
 
+/* Where a scan in parts continues. It is zero before the first part and after the last. */
+struct scan_position {
+    uint32_t oid;
+    int64_t  number;
+};
+
 /* Receives rows. The receiver must copy any values that it needs after the call returns. */
 struct row_sink {
     status (*row)(struct row_sink *sink, const datum *values, const bool *nulls);
     const bool *reads; /* by column: the scan may leave the others null. NULL: it reads all */
+    /* If system_scan_has_parts(), a call emits only the part at this position, and advances it. */
+    struct scan_position position;
 };
 
 /* Emit all rows of `table`, which must have a virtual_table. `key_column` (from 0) and `key` are a
@@ -18,6 +26,9 @@ struct row_sink {
  * ends the scan and is returned. */
 status MAY_YIELD system_scan(struct sql_context *c, struct arena *a, const struct table_desc *table,
                              int key_column, const datum *key, struct row_sink *sink) MUST_CHECK;
+
+/* Whether the table shows stored data, which may exceed the memory. */
+bool system_scan_has_parts(const struct table_desc *table);
 
 /* What a scan does with a key. */
 enum key_use {

@@ -31,7 +31,8 @@ status log_record_unknown(void)
 
 struct log_reader log_reader_make(struct heap *heap, struct mem_account *account)
 {
-    return (struct log_reader){arena_new(heap, account), .packed.heap = heap};
+    return (struct log_reader){arena_new(heap, account),
+                               .packed = {.heap = heap, .account = account}};
 }
 
 void log_reader_scoped_end(struct log_reader *r)
@@ -52,6 +53,7 @@ status log_reader_add(struct log_reader *r, slice suffix, slice piece, uint64_t 
     if (number < 2)
         buf_reset(&r->packed);
     buf_append_slice(&r->packed, piece);
+    TRY_RETURN(mem_account_check(r->packed.account));
     if (number % 2 == 0)
         return STATUS_OK;
     arena_reset(r->arena);

@@ -34,7 +34,7 @@ struct log_reader {
 struct log_reader log_reader_make(struct heap *heap, struct mem_account *account);
 void              log_reader_scoped_end(struct log_reader *r);
 /* Add the next piece, whose key ends with `suffix`. *record is NULL until the last one, and is valid
- * until the next call. CORRUPT. */
+ * until the next call. CORRUPT, OUT_OF_MEMORY. */
 status log_reader_add(struct log_reader *r, slice suffix, slice piece, uint64_t *position,
                       const statement_log_record **record) MUST_CHECK;
 

@@ -1,12 +1,12 @@
 /* Large objects in pg_largeobject, pg_largeobject_metadata and pg_description. */
+#include "sql/knobs.h"
 #include "sql/system/aclitem.h"
 #include "sql/system/large_object/store.h"
 #include "sql/system/type_rows.h"
 
-static status scan_table(struct rows *r, enum large_table table, size_t key_at, large_row_fn *fn)
+static status scan_table(struct rows *r, size_t key_at, struct large_scan scan)
 {
     SCOPED(arena) struct arena *a = arena_new(arena_heap(r->a), r->c->account);
-    struct large_scan           scan = {.table = table, .fn = fn, .arg = r};
     struct large_store         *s;
 
     if (r->key_column == (int)key_at && (scan.oid = (uint32_t)r->key->i) == 0)
@@ -32,26 +32,43 @@ static status metadata_row(void *rows, struct arena *a, const struct table_row *
 
 status scan_pg_largeobject_metadata(struct rows *r)
 {
-    return scan_table(r, LARGE_OBJECTS, COLUMN_AT(pg_largeobject_metadata, oid), metadata_row);
+    return scan_table(r, COLUMN_AT(pg_largeobject_metadata, oid),
+                      (struct large_scan){LARGE_OBJECTS, .fn = metadata_row, .arg = r});
 }
 
-static status page_row(void *rows, UNUSED struct arena *a, const struct table_row *row)
-{
-    struct rows *r = rows;
-    size_t       at = COLUMN_AT(pg_largeobject, data);
+struct page_part {
+    struct rows *r;
+    size_t       count;
+};
 
+static status page_row(void *part, UNUSED struct arena *a, const struct table_row *row)
+{
+    struct page_part    *p = part;
+    struct rows         *r = p->r;
+    struct scan_position page = {(uint32_t)row->values[LARGE_OID].i,
+                                 row->values[LARGE_PAGE_NUMBER].i};
+    size_t               at = COLUMN_AT(pg_largeobject, data);
+
+    if (KNOB_REACHED(p->count++, LARGE_PAGES_PER_PART)) {
+        r->sink->position = page;
+        return STATUS_NO_DATA;
+    }
     row_begin(r);
-    row_int(r, COLUMN_AT(pg_largeobject, loid), row->values[LARGE_OID].i);
-    row_int(r, COLUMN_AT(pg_largeobject, pageno), row->values[LARGE_PAGE_NUMBER].i);
-    r->nulls[at] = !rows_want_column(r, at);
-    if (!r->nulls[at])
-        TRY_RETURN(arena_try_copy(r->a, row->values[LARGE_PAGE_DATA].s, &r->values[at].s));
+    row_int(r, COLUMN_AT(pg_largeobject, loid), page.oid);
+    row_int(r, COLUMN_AT(pg_largeobject, pageno), page.number);
+    r->nulls[at] = false;
+    r->values[at] = row->values[LARGE_PAGE_DATA];
     return row_end(r);
 }
 
 status scan_pg_largeobject(struct rows *r)
 {
-    return scan_table(r, LARGE_PAGES, COLUMN_AT(pg_largeobject, loid), page_row);
+    struct large_scan scan = {LARGE_PAGES, .first_oid = r->sink->position.oid,
+                              .first_page = r->sink->position.number, .fn = page_row,
+                              .arg = &(struct page_part){.r = r}};
+
+    r->sink->position = (struct scan_position){0};
+    return scan_table(r, COLUMN_AT(pg_largeobject, loid), scan);
 }
 
 static status comment_row(void *rows, UNUSED struct arena *a, const struct table_row *row)
@@ -64,5 +81,6 @@ static status comment_row(void *rows, UNUSED struct arena *a, const struct table
 
 status large_object_description_rows(struct rows *r)
 {
-    return scan_table(r, LARGE_COMMENTS, COLUMN_AT(pg_description, objoid), comment_row);
+    return scan_table(r, COLUMN_AT(pg_description, objoid),
+                      (struct large_scan){LARGE_COMMENTS, .fn = comment_row, .arg = r});
 }

@@ -108,6 +108,7 @@ status large_store_scan(struct large_store *s, const struct large_scan *scan)
     struct table_scan  span = {.reverse = scan->reverse,
                                .is_current = scan->is_current,
                                .limit_hint = scan->reverse ? 1 : (uint64_t)scan->pages};
+    uint32_t           first_oid = scan->oid != 0 ? scan->oid : scan->first_oid;
     struct table      *t;
     struct txn_cursor *cursor;
 
@@ -115,8 +116,8 @@ status large_store_scan(struct large_store *s, const struct large_scan *scan)
         return STATUS_OK;
     TRY_RETURN(open_table(s, scan->table, &t));
     span.index = &table_layout_of(t)->indexes[0];
-    if (scan->oid != 0)
-        span.start = key_of(s, t, scan->oid, scan->first_page, scan->table == LARGE_PAGES ? 2 : 1);
+    if (first_oid != 0)
+        span.start = key_of(s, t, first_oid, scan->first_page, scan->table == LARGE_PAGES ? 2 : 1);
     if (scan->pages > 0)
         span.end = key_of(s, t, scan->oid, scan->first_page + scan->pages, 2);
     else if (scan->oid != 0 && scan->oid != UINT32_MAX)

@@ -85,7 +85,8 @@ typedef status large_row_fn(void *arg, struct arena *a, const struct table_row *
 struct large_scan {
     enum large_table table;
     uint32_t         oid;                 /* only the rows of this object; 0: all */
-    int64_t          first_page, pages;   /* with `oid`, of LARGE_PAGES; 0 pages: to the end */
+    uint32_t         first_oid;           /* without `oid`: begin at this object */
+    int64_t          first_page, pages;   /* of that object in LARGE_PAGES; 0 pages: to the end */
     bool             reverse, is_current; /* as in struct table_scan */
     large_row_fn    *fn;
     void            *arg;
