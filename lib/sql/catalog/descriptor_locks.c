@@ -194,16 +194,17 @@ static status pause_for_table(struct env *env, uint32_t oid, uint64_t us)
     return span_end_with(env, &timer, env_sleep_us(env, us));
 }
 
-status catalog_await_holders(struct catalog_view *v, uint32_t oid)
+status catalog_await_holders(struct catalog_view *v, uint32_t oid, enum table_lock_mode lock_mode)
 {
     SCOPED(arena) struct arena *a = arena_new(v->catalog->heap, NULL);
     struct env                 *env = v->catalog->env;
     uint64_t                    began_us = env_mono_us(env), limit_us = wait_limit_us(v), *ids;
     size_t                      count;
 
-    TRY_RETURN(catalog_list_holders(v, oid, TABLE_LOCK_READ, a, &ids, &count));
+    TRY_RETURN(catalog_list_holders(v, oid, lock_mode, a, &ids, &count));
     for (uint64_t pause_us = JOB_POLL_US;; pause_us = MIN(2 * pause_us, HOLDERS_POLL_MAX_US)) {
-        TRY_RETURN(keep_holders(v, oid, ids, &count));
+        if (count > 0)
+            TRY_RETURN(keep_holders(v, oid, ids, &count));
         if (count == 0)
             return STATUS_OK;
         if (limit_us != 0 && env_mono_us(env) - began_us >= limit_us)

@@ -49,7 +49,7 @@ static status sweep_all_tables(struct catalog_view *v, struct arena *a)
 }
 
 /* A new slot's row is stored before this lock is taken, so the last holder has seen all slots. */
-static status follow_slots(struct catalog_view *v)
+static status follow_slots(struct catalog_view *v, UNUSED void *arg)
 {
     SCOPED(arena) struct arena *a = arena_new(v->catalog->heap, NULL);
     const struct database_desc *d;
@@ -57,7 +57,7 @@ static status follow_slots(struct catalog_view *v)
     bool                        found;
 
     TRY_RETURN(catalog_lock_for_update(v, OBJECT_DATABASE, v->database_oid));
-    TRY_RETURN(slots_find_ordered(v->catalog->env, v->catalog->txns, v->database_oid, &found));
+    TRY_RETURN(slots_find_ordered(v->catalog->env, v->catalog->txns, v->database_oid, false, &found));
     d = catalog_peek_database(v, v->database_oid);
     if (d == NULL || d->has_slots == found)
         return STATUS_OK;
@@ -68,7 +68,8 @@ static status follow_slots(struct catalog_view *v)
     return view_put(v, OBJECT_DATABASE, d->oid, &changed);
 }
 
-status inline_log_follow_slots(struct catalog *c, uint32_t database_oid, uint64_t lock_timeout_us)
+static status in_own_transaction(struct catalog *c, uint32_t database_oid, uint64_t lock_timeout_us,
+                                 status (*fn)(struct catalog_view *v, void *arg), void *arg)
 {
     struct txn_options   options = {TXN_READ_COMMITTED, .lock_timeout_us = lock_timeout_us};
     struct catalog_view *v = NULL;
@@ -77,13 +78,43 @@ status inline_log_follow_slots(struct catalog *c, uint32_t database_oid, uint64_
 
     TRY_RETURN(txn_begin(c->txns, &options, &t));
     TRY(st, catalog_view_open(c, t, database_oid, &v), done);
-    TRY(st, follow_slots(v), done);
+    TRY(st, fn(v, arg), done);
     st = txn_commit(t);
 done:
     txn_rollback(t);
     catalog_view_close(v);
     txn_free(t);
     return st;
+}
+
+status inline_log_follow_slots(struct catalog *c, uint32_t database_oid, uint64_t lock_timeout_us)
+{
+    return in_own_transaction(c, database_oid, lock_timeout_us, follow_slots, NULL);
+}
+
+/* A transaction that locks a table later validates its catalog, and so sees the flag. */
+static status await_writers(struct catalog_view *v, void *caller)
+{
+    SCOPED(arena) struct arena *a = arena_new(v->catalog->heap, NULL);
+    const struct table_desc   **tables;
+    size_t                      count;
+
+    TRY_RETURN(catalog_list_tables(v, a, &tables, &count));
+    for (size_t i = 0; i < count; i++)
+        if (table_is_publishable(tables[i]))
+            TRY_RETURN(catalog_await_holders(caller != NULL ? caller : v, tables[i]->oid,
+                                             TABLE_LOCK_WRITE));
+    return STATUS_OK;
+}
+
+status inline_log_prepare_slot(struct catalog *c, uint32_t database_oid,
+                               struct catalog_view *caller)
+{
+    bool has_waited; /* for another slot, and the flag has been set ever since */
+
+    TRY_RETURN(inline_log_follow_slots(c, database_oid, 0));
+    TRY_RETURN(slots_find_ordered(c->env, c->txns, database_oid, true, &has_waited));
+    return has_waited ? STATUS_OK : in_own_transaction(c, database_oid, 0, await_writers, caller);
 }
 
 /* ---- the state in a view ---- */
@@ -211,11 +242,17 @@ static status commit_message(struct catalog_view *v, const statement_log_record 
 status inline_log_add_message(struct catalog_view *v, statement_log_message *m, hlc_ts *ts)
 {
     statement_log_record record = LINERA__STATEMENTS__RECORD__INIT;
+    bool                 is_wanted;
 
     record.message = m;
     TRY_RETURN(catalog_view_validate(v));
     *ts = txn_read_ts(v->txn);
-    if (!has_slots(v))
+    is_wanted = has_slots(v);
+    /* It locks no table, so a new slot would not wait for its commit. */
+    if (!is_wanted && m->is_transactional && !txn_is_read_only(v->txn))
+        TRY_RETURN(slots_find_or_block(v->catalog->env, v->catalog->txns, v->txn, v->database_oid,
+                                       &is_wanted));
+    if (!is_wanted)
         return STATUS_OK;
     if (!m->is_transactional)
         return commit_message(v, &record, ts);

@@ -25,6 +25,10 @@
  * it has returned, all nodes follow the flag. `lock_timeout_us` 0: no limit. */
 status MAY_YIELD inline_log_follow_slots(struct catalog *c, uint32_t database_oid,
                                          uint64_t lock_timeout_us) MUST_CHECK;
+/* For a slot that is stored and has no position yet: set the flag, and wait for the transactions
+ * that have written without it. `caller` may be NULL; its lock timeout applies. */
+status MAY_YIELD inline_log_prepare_slot(struct catalog *c, uint32_t database_oid,
+                                         struct catalog_view *caller) MUST_CHECK;
 /* Whether the table's changes may need records. `v` may be NULL. */
 bool             inline_log_applies(const struct catalog_view *v, const struct table_desc *t);
 

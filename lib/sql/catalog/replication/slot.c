@@ -482,22 +482,14 @@ static status await_unaware(struct txn *t, void *lease)
     return STATUS_OK;
 }
 
-/* The slot counts as temporary until its position is pinned and stored. */
 static status create(struct slot_lease *l, struct txn *t)
 {
-    hlc_ts ts;
-
     TRY_RETURN(slot_check_name(l->record.name));
     TRY_RETURN(gate_require(l->txns, GATE_LOGICAL_REPLICATION));
     TRY_RETURN(extend(l, write_new, l));
     TRY_RETURN(env_spawn(l->env, "slot lease", renewer_main, l, &l->renewer));
     TRY_RETURN(replication_transact(l->txns, check_count, l));
-    TRY_RETURN(t != NULL ? await_unaware(t, l) : replication_transact(l->txns, await_unaware, l));
-    TRY_RETURN(slot_now(l->txns, &ts));
-    TRY_RETURN(move_pin(l, ts));
-    slot_confirm(l, lsn_of_end(ts));
-    l->pin_due_us = 0; /* it gets its full lifetime */
-    return slot_save(l);
+    return t != NULL ? await_unaware(t, l) : replication_transact(l->txns, await_unaware, l);
 }
 
 status slot_create(const struct slot_request *r, const slot_record *model, struct slot_lease **out)
@@ -516,6 +508,18 @@ status slot_create(const struct slot_request *r, const slot_record *model, struc
     else
         st_clear(slot_release(l, true));
     return st;
+}
+
+status slot_start(struct slot_lease *l)
+{
+    hlc_ts ts;
+
+    ASSERT(l->record.confirmed_lsn == 0);
+    TRY_RETURN(slot_now(l->txns, &ts));
+    TRY_RETURN(move_pin(l, ts));
+    slot_confirm(l, lsn_of_end(ts));
+    l->pin_due_us = 0; /* it gets its full lifetime */
+    return slot_save(l);
 }
 
 /* ---- all slots ---- */
@@ -563,7 +567,8 @@ status slots_find_or_block(struct env *env, struct txn_system *s, struct txn *t,
     return *found ? STATUS_OK : find_record(s, a, database_oid, found);
 }
 
-status slots_find_ordered(struct env *env, struct txn_system *s, uint32_t database_oid, bool *found)
+status slots_find_ordered(struct env *env, struct txn_system *s, uint32_t database_oid,
+                          bool is_started, bool *found)
 {
     SCOPED(arena) struct arena *a = arena_new(env_heap(env), NULL);
     struct listing              all = {.a = a};
@@ -573,7 +578,8 @@ status slots_find_ordered(struct env *env, struct txn_system *s, uint32_t databa
     for (size_t i = 0; i < all.count; i++) {
         const slot_record *r = (slot_record *)all.records[i];
 
-        *found |= r->database_oid == database_oid && r->is_ordered && exists(env, r);
+        *found |= r->database_oid == database_oid && r->is_ordered && exists(env, r) &&
+ (!is_started || r->confirmed_lsn != 0);
     }
     return STATUS_OK;
 }

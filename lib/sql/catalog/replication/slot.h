@@ -35,11 +35,13 @@ struct slot_request {
     struct txn        *txn; /* the caller's, so that slot_create() detects deadlocks; may be NULL */
 };
 
-/* Create a slot like `model`. Its position is above all acknowledged commits. Waits for the
+/* Create a slot like `model`, which counts as temporary until slot_start(). Waits for the
  * transactions that slots_find_or_block() has told that there is no slot. DUPLICATE_OBJECT.
  * CONFIGURATION_LIMIT_EXCEEDED: there are SLOTS_MAX slots. */
 status MAY_YIELD slot_create(const struct slot_request *r, const slot_record *model,
                              struct slot_lease **out) MUST_CHECK;
+/* Give a new slot its position, which is above all acknowledged commits. */
+status MAY_YIELD slot_start(struct slot_lease *l) MUST_CHECK;
 /* UNDEFINED_OBJECT. OBJECT_IN_USE: another holder has renewed its lease during the call. If that
  * holder has failed, the call waits a few seconds for its lease to end. */
 status MAY_YIELD slot_acquire(const struct slot_request *r, struct slot_lease **out) MUST_CHECK;
@@ -83,8 +85,9 @@ status MAY_YIELD slots_list(struct env *env, struct txn_system *s, struct arena 
  * an earlier savepoint. Never waits for a lock. */
 status MAY_YIELD slots_find_or_block(struct env *env, struct txn_system *s, struct txn *t,
                                      uint32_t database_oid, bool *found) MUST_CHECK;
-/* Whether the database has a slot with `is_ordered`, or one is being created. */
-status MAY_YIELD slots_find_ordered(struct env *env, struct txn_system *s, uint32_t database_oid,
+/* Whether the database has a slot with `is_ordered`. Without `is_started`, one that is being
+ * created counts too. */
+status MAY_YIELD slots_find_ordered(struct env *env, struct txn_system *s, uint32_t database_oid, bool is_started,
                                     bool *found) MUST_CHECK;
 /* For DROP DATABASE. OBJECT_IN_USE. */
 status MAY_YIELD slots_drop_database(struct env *env, struct txn_system *s, uint32_t database_oid)

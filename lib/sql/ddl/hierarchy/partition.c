@@ -97,7 +97,7 @@ status partition_lock_online(const struct ddl *d, const PgQuery__AlterTableStmt 
         oid = (*out)->oid;
         version = (*out)->version;
         TRY_RETURN(txn_rollback_to(d->c->txn, start));
-        TRY_RETURN(catalog_await_holders(d->v, (uint32_t)oid));
+        TRY_RETURN(catalog_await_holders(d->v, (uint32_t)oid, TABLE_LOCK_READ));
     }
 }
 

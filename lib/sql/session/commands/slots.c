@@ -178,6 +178,16 @@ static status check_snapshot(struct sql_session *s, enum slot_snapshot how)
     return status_new(ST_ACTIVE_TRANSACTION, "CREATE_REPLICATION_SLOT ... (SNAPSHOT %s", fault);
 }
 
+static status start_slot(struct sql_session *s, struct slot_lease *l, enum slot_snapshot how)
+{
+    if (slot_of(l)->is_ordered)
+        TRY_RETURN(inline_log_prepare_slot(s->server->catalog, s->context.database_oid,
+                                           s->txn != NULL ? s->context.catalog : NULL));
+    TRY_RETURN(slot_start(l));
+    /* A subscriber creates such a slot for each table, and reads that table at the position. */
+    return how == SNAPSHOT_USE ? STATUS_OK : seal_position(s, slot_of(l)->confirmed_lsn);
+}
+
 status session_create_slot(struct sql_session *s, const struct slot_definition *d, struct arena *a,
                            uint64_t *lsn, const char **exported)
 {
@@ -196,12 +206,9 @@ status session_create_slot(struct sql_session *s, const struct slot_definition *
     TRY_RETURN(plugin_find(d->plugin, &plugin));
     TRY_RETURN(check_snapshot(s, d->snapshot));
     TRY_RETURN(slot_create(&request, &model, &l));
+    st = start_slot(s, l, d->snapshot);
     *lsn = slot_of(l)->confirmed_lsn;
     *exported = NULL;
-    /* A subscriber creates such a slot for each table, and reads that table at the position. */
-    st = d->snapshot == SNAPSHOT_USE ? STATUS_OK : seal_position(s, *lsn);
-    if (st_ok(st) && slot_of(l)->is_ordered)
-        st = inline_log_follow_slots(s->server->catalog, s->context.database_oid, 0);
     if (!st_ok(st)) {
         st_clear(slot_release(l, true));
         return st;
