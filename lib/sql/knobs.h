@@ -162,6 +162,9 @@
     X(DECODE_KEYS_MAX, 256 << 10, 8, 64)                                                           \
     /* Rows of pg_largeobject that a scan keeps in memory. */                                      \
     X(LARGE_PAGES_PER_PART, 512, 1, 4)                                                             \
+    /* Bytes of a record that lists the order of changes, and of all that wait for the commit. */  \
+    X(ORDER_RECORD_SIZE, 32 << 10, 1, 64)                                                          \
+    X(ORDER_PENDING_SIZE, 4 << 20, 1, 256)                                                         \
     /* Records of inline statement logs that one transaction deletes. */                           \
     X(LOG_SWEEP_KEYS, 4096, 1, 8)                                                                  \
     /* Changes whose locks a subscription requests together. */                                    \

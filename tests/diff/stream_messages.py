@@ -1,6 +1,4 @@
-"""For tests/diff/streams: a node and PostgreSQL run the same random transactions, and pgoutput must send the same changes.
-
-After a transaction's first schema change, each statement must have the same changes. Before it, different rows may come in another order."""
+"""For tests/diff/streams: a node and PostgreSQL run the same random transactions, and pgoutput must send the same changes in the same order."""
 import collections
 import struct
 
@@ -15,7 +13,6 @@ RENAMES = "'e0' to 'e1'", "'e1' to 'e0'"
 # A message has the LSN of the next record, so PostgreSQL may swap the two. The second message is ignored.
 MARK = "select pg_logical_emit_message(true, '{}', ''), pg_logical_emit_message(true, '', '')"
 TAKE_ID = "select pg_logical_emit_message(true, '', '')"
-MEMBERS = "select oid from pg_publication_rel union all select oid from pg_publication_namespace order by 1"
 ALL_ACTIONS = "insert, update, delete, truncate"
 # The columns of a Relation are (is_key, name, type, typmod).
 Relation = collections.namedtuple("Relation", "schema name identity columns")
@@ -107,51 +104,18 @@ def read_slot(c, slot, publications):
     return [m for data, in result.rows if (m := reader.read(bytes.fromhex(data))) is not None]
 
 
-def subjects(change):
-    """What orders a change against others: the keys of its row. Rows of a table without a key may be equal."""
-    if change.kind == "M":
-        return {"messages"}
-    if change.relation.identity == b"f":
-        return set()
-    return {(change.relation[:2], tuple(value for value, column in zip(row, change.relation.columns) if column[0])) for row in change[2:] if row}
-
-
-def is_in_order(ours, theirs):
-    """The same changes, and those of one row in the same order. Nothing overtakes a message."""
-    numbers, number = collections.defaultdict(list), 0
-    for m in theirs:
-        if isinstance(m, Change):
-            numbers[m].append(number)
-        else:
-            number += 1
-    last = {}
-    for m in ours:
-        if not numbers[m]:
-            return False
-        number = numbers[m].pop(0)
-        if any(last.get(subject, 0) > number for subject in subjects(m) | {"messages"}):
-            return False
-        last.update(dict.fromkeys(subjects(m), number))
-    return not any(numbers.values())
-
-
 def difference(ours, theirs):
-    """`theirs` has a text after the changes of each statement. The rows of one statement may come in any order."""
-    first = next((i for i, m in enumerate(theirs) if m == "schema change"), len(theirs))
-    first = max([0] + [i + 1 for i in range(first) if isinstance(theirs[i], str)]) if first < len(theirs) else first
-    at, statement = len(ours) - sum(isinstance(m, Change) for m in theirs[first:]), []
-    if at < 0 or any(m.kind == "T" for m in ours[:at]):
-        return "the number of changes"
-    if not is_in_order(ours[:at], theirs[:first]):
-        return "the changes before the first schema change"
-    for m in theirs[first:]:
+    """`theirs` has a text after the changes of each statement. The rows of one statement may come in any order, unless it lists them."""
+    at, statement = 0, []
+    for m in theirs:
         if isinstance(m, Change):
             statement.append(m)
             continue
-        if sorted(map(repr, statement)) != sorted(map(repr, ours[at:at + len(statement)])):
+        arrange = list if m == "insert" else sorted
+        if arrange(map(repr, statement)) != arrange(map(repr, ours[at:at + len(statement)])):
             return f"change {at} and those after it"
         at, statement = at + len(statement), []
-    return None
+    return "the number of changes" if at != len(ours) else None
 
 
 def transact(r, both, count, has_lists, script, seen):
@@ -172,13 +136,11 @@ def transact(r, both, count, has_lists, script, seen):
         # Unlike PostgreSQL, a node removes the rows of a table that a new one replaces. subscriptions.bats tests that.
         if sql.startswith("create table") and f"drop table {sql.split()[2]}" in script[began:]:
             continue
-        members = theirs.query(MEMBERS)[-1].rows
         # PostgreSQL loses the TRUNCATE of a root without partitions if the subtransaction has no id yet.
         states = [c.query("savepoint one; " + f"{TAKE_ID}; " * (c is theirs) + sql)[-1].state for c in both]
         assert states[0] != "XX000", sql
         if not any(states):
-            changes_nothing = " set table " in sql and theirs.query(MEMBERS)[-1].rows == members
-            theirs.query(MARK.format("write" if changes_nothing else kind))
+            theirs.query(MARK.format(sql.split()[0]))
         for c in both:
             c.query("rollback to one; " * any(states) + "release one")
         seen["failed statements" if any(states) else kind + "s"] += 1

@@ -100,14 +100,12 @@ SQL
         pg_logical_slot_peek_binary_changes('b', null, null, 'proto_version', '1', 'publication_names', 'p', 'messages', mode)" BRIMICMBRIIC
 }
 
-@test "linera_json sends net effects, unless it is asked for the order" {
+@test "linera_json sends each change, in order" {
     replicating_node
     q "create table t (k int primary key, v int unique); insert into t values (1, 1), (2, 2)"
     slot s linera_json
-    q "update t set v = 3 where k = 2; update t set v = 2 where k = 1; insert into t values (3); delete from t where k = 3"
-    operations() { linera-dump changes --url "$LINERA_URL" --slot s --peek "$@" | jq -j '.op[:1], .key.k'; }
-    [ "$(operations)" = d2u1i2 ]
-    [ "$(operations --ordered)" = u2u1i3d3 ]
+    q "insert into t values (9), (8); update t set v = 3 where k = 2; update t set v = 2 where k = 1; insert into t values (3); delete from t where k = 3"
+    [ "$(linera-dump changes --url "$LINERA_URL" --slot s --peek | jq -j '.op[:1], .key.k')" = i9i8u2u1i3d3 ]
 }
 
 @test "the LSNs of a row's changes ascend, also in a large transaction" {

@@ -70,7 +70,8 @@ status MAY_YIELD   catalog_list_holders(struct catalog_view *v, uint32_t oid,
                                         uint64_t **ids, size_t *count) MUST_CHECK;
 /* Wait for those other transactions that hold such a lock now, without blocking later ones.
  * LOCK_NOT_AVAILABLE: after lock_timeout, or after a minute if this transaction holds table locks. */
-status MAY_YIELD   catalog_await_holders(struct catalog_view *v, uint32_t oid, enum table_lock_mode lock_mode) MUST_CHECK;
+status MAY_YIELD   catalog_await_holders(struct catalog_view *v, uint32_t oid,
+                                         enum table_lock_mode lock_mode) MUST_CHECK;
 struct txn_system *catalog_view_txns(const struct catalog_view *v);
 
 /* ---- copies and lists ---- */

@@ -182,12 +182,31 @@ static status note_keys(struct logged_keys *keys, uint32_t oid, hlc_ts ts, uint6
     slice old_key = pb_slice(row->old_key), new_key = pb_slice(row->new_key);
 
     if (old_key.size > 0)
-        TRY_RETURN(logged_keys_add(
-            keys, position,
-            &(struct logged_key){oid, old_key, pb_slice(row->old_value), !row->is_old_own, ts}));
+        TRY_RETURN(logged_keys_add(keys, position,
+                                   &(struct logged_key){oid, old_key, pb_slice(row->old_value),
+                                                        !row->is_old_own, .ts = ts}));
     if (new_key.size == 0 || slice_eq(old_key, new_key))
         return STATUS_OK;
     return logged_keys_add(keys, position, &(struct logged_key){oid, new_key, .ts = ts});
+}
+
+static status note_listed(struct collector *x, hlc_ts ts, slice order)
+{
+    struct logged_key k = {x->table->desc->oid, .ts = ts, .is_listed = true};
+    uint64_t          position;
+    slice             row_key;
+
+    TRY_RETURN(source_table_prepare(x->table));
+    while (order.size > 0) {
+        if (!inline_log_take_listed(&order, &position, &row_key) || position == 0)
+            return log_record_unknown();
+        buf_set(&x->keys, x->table->layout->indexes[0].prefix);
+        buf_append_slice(&x->keys, row_key);
+        k.key = buf_slice(&x->keys);
+        TRY_RETURN(mem_account_check(x->keys.account));
+        TRY_RETURN(logged_keys_add(x->logged, position, &k));
+    }
+    return STATUS_OK;
 }
 
 status collector_add_record(void *collector, hlc_ts ts, uint64_t position,
@@ -197,6 +216,8 @@ status collector_add_record(void *collector, hlc_ts ts, uint64_t position,
     const statement_log_row *row = record->row;
     struct source_row        before = {0}, after = {0};
 
+    if (record->order.len > 0 && x->logged != NULL)
+        return note_listed(x, ts, pb_slice(record->order));
     if (row == NULL)
         return log_record_unknown();
     if (x->logged != NULL)
@@ -261,12 +282,15 @@ static bool changes_primary_key(const struct table_desc *t, const struct source_
     return false;
 }
 
-/* `older` or `newer` is NULL if the key has no value then. */
-static status add_entry(struct collector *x, hlc_ts ts, slice key, const slice *older,
-                        const slice *newer)
+/* `older` or `newer` is NULL if the key has no value then. `position` is 0 unless the change is
+ * listed. */
+static status add_entry(struct collector *x, hlc_ts ts, uint64_t position, slice key,
+                        const slice *older, const slice *newer)
 {
     struct source_row before = {0}, after = {0};
 
+    x->is_in_order = position != 0;
+    reorder_set_part(x->out, x->is_in_order ? PART_LOG : PART_VERSIONS, position);
     arena_reset(x->scratch);
     if (older != NULL)
         TRY_RETURN(source_row_decode(x->table, x->scratch, key, *older, &before));
@@ -280,9 +304,11 @@ static status add_entry(struct collector *x, hlc_ts ts, slice key, const slice *
 }
 
 /* Add the early changes of the logged keys up to the version `upto`, whose key had the value `older`
- * before. NULL: of all keys. Those that it passes have no version, so they had no value. */
+ * before. NULL: of all keys. Those that it passes have no version, so they had no value.
+ * If `upto` is not logged, *position is that of its change. */
 static status add_logged_keys(struct collector *x, struct logged_keys *keys,
-                              const struct kv_version *upto, const slice *older, bool *is_logged)
+                              const struct kv_version *upto, const slice *older, bool *is_logged,
+                              uint64_t *position)
 {
     const struct logged_key *k;
 
@@ -296,9 +322,10 @@ static status add_logged_keys(struct collector *x, struct logged_keys *keys,
             order = (k->ts < upto->ts) - (k->ts > upto->ts);
         if (order > 0)
             return STATUS_OK;
-        *is_logged = order == 0;
-        if (!k->is_unchanged)
-            TRY_RETURN(add_entry(x, k->ts, k->key, *is_logged ? older : NULL,
+        *is_logged = order == 0 && !k->is_listed;
+        *position = order == 0 ? k->position : 0;
+        if (!k->is_unchanged && !k->is_listed)
+            TRY_RETURN(add_entry(x, k->ts, k->position, k->key, *is_logged ? older : NULL,
                                  k->value.size > 0 ? &k->value : NULL));
     }
 }
@@ -308,7 +335,9 @@ status collect_unstored(struct reorder *r, struct source_table *t, struct logged
     SCOPED(collector) struct collector x;
 
     collector_init(&x, r, t);
-    return add_logged_keys(&x, keys, NULL, NULL, &(bool){false});
+    TRY_RETURN(add_logged_keys(&x, keys, NULL, NULL, &(bool){false}, &(uint64_t){0}));
+    reorder_set_part(r, PART_VERSIONS, 0);
+    return STATUS_OK;
 }
 
 struct version_scan {
@@ -322,16 +351,17 @@ struct version_scan {
 
 static status add_newer(struct version_scan *s, const slice *older)
 {
-    slice key = buf_slice(&s->key), value = buf_slice(&s->value);
-    bool  is_logged = false;
+    slice    key = buf_slice(&s->key), value = buf_slice(&s->value);
+    bool     is_logged = false;
+    uint64_t position = 0;
 
     if (s->ts == 0 || s->ts > reorder_end(s->x->out))
         return STATUS_OK;
     if (s->logged != NULL)
         TRY_RETURN(add_logged_keys(s->x, s->logged, &(struct kv_version){key, .ts = s->ts}, older,
-                                   &is_logged));
+                                   &is_logged, &position));
     return is_logged ? STATUS_OK
-                     : add_entry(s->x, s->ts, key, older, s->is_deleted ? NULL : &value);
+                     : add_entry(s->x, s->ts, position, key, older, s->is_deleted ? NULL : &value);
 }
 
 static status take_version(void *scan, const struct kv_version *v)
@@ -360,6 +390,7 @@ status collect_versions(struct reorder *r, struct source_table *t, struct txn *r
     st = txn_scan_versions(reader, &span, 1, MIN(to, reorder_end(r)), take_version, &s);
     if (st_ok(st))
         st = add_newer(&s, NULL);
+    reorder_set_part(r, PART_VERSIONS, 0);
     buf_deinit(&s.key);
     buf_deinit(&s.value);
     return st;

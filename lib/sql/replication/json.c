@@ -9,19 +9,12 @@
 
 static status set_option(struct output *o, const struct plugin_option *option)
 {
-    if (strcmp(option->name, "ordered") == 0)
-        return plugin_option_bool(option, &o->asks_for_order);
     return strcmp(option->name, "publication_names") == 0 ? output_set_publications(o, option)
                                                           : STATUS_NO_DATA;
 }
 
 static status start(struct output *o)
 {
-    if (o->asks_for_order && !o->decoding.is_ordered)
-        return status_hint(
-            status_new(ST_WRONG_STATE, "this slot does not keep the order of changes"),
-            "Create a slot after the upgrade to cluster version 5 is finalized.");
-    o->decoding.is_ordered = o->asks_for_order;
     o->decoding.has_old_rows = true;
     return STATUS_OK;
 }

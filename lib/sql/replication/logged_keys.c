@@ -7,7 +7,7 @@
 #include "sql/types/type.h"
 
 /* ORDER has the inverted timestamp and the position, both big-endian. */
-enum { TABLE, KEY, ORDER, VALUE, IS_UNCHANGED, COLUMN_COUNT };
+enum { TABLE, KEY, ORDER, VALUE, IS_UNCHANGED, IS_LISTED, COLUMN_COUNT };
 
 struct logged_keys {
     struct sql_context *c;
@@ -16,6 +16,7 @@ struct logged_keys {
     struct logged_key   next;
     struct buf          taken; /* the last key; it names its storage, and so its table */
     hlc_ts              taken_ts;
+    uint64_t            taken_position; /* if that entry was a listed one; else 0 */
     bool                has_next, is_at_end;
 };
 
@@ -40,14 +41,15 @@ struct logged_keys *logged_keys_new(struct sql_context *c, struct arena *a)
 
 status logged_keys_add(struct logged_keys *s, uint64_t position, const struct logged_key *k)
 {
-    static const uint32_t types[COLUMN_COUNT] = {OID_INT8, OID_BYTEA, OID_BYTEA, OID_BYTEA,
-                                                 OID_BOOL};
-    char                  order[16];
+    static const uint32_t types[COLUMN_COUNT] = {OID_INT8,  OID_BYTEA, OID_BYTEA,
+                                                 OID_BYTEA, OID_BOOL,  OID_BOOL};
+    char                  order[16] = {0};
     datum                 values[COLUMN_COUNT] = {{.i = k->table_oid},
                                                   {.s = k->key},
                                                   {.s = slice_make(order, sizeof order)},
                                                   {.s = k->is_unchanged ? SLICE_EMPTY : k->value},
-                                                  {.b = k->is_unchanged}};
+                                                  {.b = k->is_unchanged},
+                                                  {.b = k->is_listed}};
 
     ASSERT(!s->has_next && !s->is_at_end);
     put_u64be(order, ~k->ts);
@@ -71,9 +73,19 @@ status logged_keys_peek(struct logged_keys *s, const struct logged_key **out)
         if (s->is_at_end)
             break;
         TRY_RETURN(st);
-        s->next = (struct logged_key){(uint32_t)values[TABLE].i, values[KEY].s, values[VALUE].s,
-                                      values[IS_UNCHANGED].b, ~get_u64be(values[ORDER].s.data)};
+        s->next = (struct logged_key){(uint32_t)values[TABLE].i,
+                                      values[KEY].s,
+                                      values[VALUE].s,
+                                      values[IS_UNCHANGED].b,
+                                      ~get_u64be(values[ORDER].s.data),
+                                      .is_listed = values[IS_LISTED].b};
         s->has_next = s->next.ts != s->taken_ts || !slice_eq(s->next.key, buf_slice(&s->taken));
+        if (!s->has_next) {
+            s->next.position = s->taken_position;
+            s->has_next = s->taken_position != 0;
+        }
+        if (s->next.is_listed)
+            s->next.position = get_u64be(values[ORDER].s.data + 8);
         TRY_RETURN(sql_maybe_yield(s->c));
     }
     *out = s->has_next ? &s->next : NULL;
@@ -85,5 +97,6 @@ void logged_keys_take(struct logged_keys *s)
     ASSERT(s->has_next);
     buf_set(&s->taken, s->next.key);
     s->taken_ts = s->next.ts;
+    s->taken_position = s->next.is_listed ? s->next.position : 0;
     s->has_next = false;
 }

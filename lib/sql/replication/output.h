@@ -40,7 +40,7 @@ struct output {
     struct arena          *arena;
     struct buf             message;
     struct umap            described; /* relation OID -> what pgoutput has last sent */
-    bool                   has_version, omits_xids, has_timestamps, asks_for_order;
+    bool                   has_version, omits_xids, has_timestamps;
     uint64_t               position; /* of the change in its transaction */
 };
 

@@ -91,8 +91,19 @@ static bool changes_key(const struct table_layout *l, const bool *key_columns,
 status row_log_is_needed(struct sql_context *c, struct table *t, const bool *key_columns,
                          const struct table_row *old, const struct table_row *row, bool *out)
 {
-    *out = row != NULL && changes_key(table_layout_of(t), key_columns, old, row);
-    return *out || !txn_has_writes(c->txn) ? STATUS_OK : table_has_written(t, old->key, out);
+    const struct table_layout *l = table_layout_of(t);
+    struct unlogged_change     change = {l->desc, UNLOGGED_INSERT,
+                                         .key = (old != NULL ? old : row)->key};
+
+    *out = false;
+    if (old != NULL) {
+        change.kind = row != NULL ? UNLOGGED_UPDATE : UNLOGGED_DELETE;
+        *out = row != NULL && changes_key(l, key_columns, old, row);
+        if (!*out && txn_has_writes(c->txn))
+            TRY_RETURN(table_has_written(t, old->key, out));
+    }
+    change.label = row_region_label(l, change.key);
+    return *out ? STATUS_OK : inline_log_list(c->catalog, &change, out);
 }
 
 /* ---- records ---- */

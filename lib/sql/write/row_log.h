@@ -11,8 +11,9 @@ void             row_log_mark_columns(struct expr *e, bool *marks, size_t count)
  * inline_log_applies(). */
 const bool      *row_log_key_columns(struct sql_context *c, struct arena *a,
                                      const struct table_layout *l);
-/* Whether the versions alone would misrepresent the update or deletion of `old`: the transaction has
- * written that row, or a key column changes. `row` is NULL for a deletion. */
+/* Whether the change must be logged, mostly because the versions would misrepresent it: the
+ * transaction has written `old`, or a key column changes. If not, its order is recorded. `row` is
+ * NULL for a deletion, and `old` for a row that was just inserted. */
 status MAY_YIELD row_log_is_needed(struct sql_context *c, struct table *t, const bool *key_columns,
                                    const struct table_row *old, const struct table_row *row,
                                    bool *out) MUST_CHECK;

@@ -1,5 +1,6 @@
 /* Decides when the inserts of row triggers are postponed, and when they must run. */
 #include "env/spans.h"
+#include "sql/catalog/replication/inline_log.h"
 #include "sql/knobs.h"
 #include "sql/routine_calls.h"
 #include "sql/write/trigger.h"
@@ -64,12 +65,13 @@ status triggers_end_batch(struct write_target *t, status st)
 
 /* ---- calls ---- */
 
+/* A stream would show that the rows of a batch are inserted in another order. */
 bool batch_takes(const struct write_session *s, const struct trigger_desc *g, unsigned timing)
 {
     return s->batching.takes == timing && !s->batching.batch.is_off &&
            (g->type & TRIGGER_ROW) != 0 && g->old_table == NULL && g->new_table == NULL &&
            s->c->maintenance.table == 0 && s->c->maintenance.owner == 0 &&
-           function_by_oid(g->function_oid) == NULL;
+           function_by_oid(g->function_oid) == NULL && !inline_log_is_on(s->c->catalog);
 }
 
 bool batch_is_untried(const struct write_session *s)

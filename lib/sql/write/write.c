@@ -293,25 +293,25 @@ static bool may_replace_own(const struct write_target *t, bool is_load)
                    : table_inserted_successor(t->table);
 }
 
-static status note_insert(struct write_target *t, const struct table_row *row, bool is_load)
-{
-    if (is_logged(t) || may_replace_own(t, is_load))
-        TRY_RETURN(row_log_insert(t->session->c, t->table, row));
-    return note_change(t, NULL, row);
-}
-
-/* Before an update or a deletion. */
+/* Before an update or a deletion, and after an insert. */
 static status must_log(struct write_target *t, const struct table_row *old,
                        const struct table_row *row, bool *out)
 {
-    struct sql_context *c = t->session->c;
-
     *out = is_logged(t);
     if (*out || t->plan->key_columns == NULL)
         return STATUS_OK;
-    if (row == NULL)
-        inline_log_note_deletion(c->catalog, target_desc(t));
-    return row_log_is_needed(c, t->table, t->plan->key_columns, old, row, out);
+    return row_log_is_needed(t->session->c, t->table, t->plan->key_columns, old, row, out);
+}
+
+static status note_insert(struct write_target *t, const struct table_row *row, bool is_load)
+{
+    bool logs = may_replace_own(t, is_load);
+
+    if (!logs)
+        TRY_RETURN(must_log(t, NULL, row, &logs));
+    if (logs)
+        TRY_RETURN(row_log_insert(t->session->c, t->table, row));
+    return note_change(t, NULL, row);
 }
 
 status write_insert(struct write_target *t, struct table_row *row)

@@ -1,16 +1,30 @@
 #include "sql/catalog/replication/inline_log.h"
 
+#include "cluster/version.h"
 #include "range/keys.h"
+#include "range/pb.h"
 #include "range/region_partition.h"
 #include "sql/catalog/change.h"
 #include "sql/catalog/internal.h"
 #include "sql/catalog/named/publication.h"
 #include "sql/catalog/replication/slot.h"
+#include "sql/knobs.h"
 #include "txn/exempt.h"
 #include "txn/speculate.h"
 #include "txn/versions.h"
 
 enum { RECORDS_KEY_ID = 0 }; /* no index has it, so backups and copies omit the records */
+
+/* The listed changes of one storage and region that are not in a record yet. */
+struct change_list {
+    uint64_t         storage_id;
+    slice            label;
+    struct buf       entries;
+    /* A record must be undone only together with its entries. So the first `older_size` bytes, which
+     * precede `savepoint`, wait for the commit. */
+    txn_savepoint_id savepoint;
+    size_t           older_size;
+};
 
 /* A rollback to a savepoint changes nothing here. At worst, more is logged than is needed. */
 struct inline_log {
@@ -18,12 +32,20 @@ struct inline_log {
     struct umap   logged, purged; /* sets of storage ids */
     struct umap   deleted_from;   /* a set of table OIDs */
     struct buf    key;
-    struct arena *scratch; /* NULL before the first record */
+    struct arena *scratch;      /* NULL before the first record */
+    struct hmap   lists;        /* storage id and label -> struct change_list * */
+    size_t        pending_size; /* of their entries */
+    /* The last change of the first phase. Its kind is 0 if there was none. */
+    struct {
+        int        kind;
+        uint64_t   storage_id;
+        struct buf key;
+    } last;
 };
 
 /* ---- whether a database logs ---- */
 
-static bool has_slots(const struct catalog_view *v)
+bool inline_log_is_on(const struct catalog_view *v)
 {
     const struct database_desc *d = catalog_peek_database(v, v->database_oid);
 
@@ -32,7 +54,7 @@ static bool has_slots(const struct catalog_view *v)
 
 bool inline_log_applies(const struct catalog_view *v, const struct table_desc *t)
 {
-    return v != NULL && has_slots(v) && table_is_publishable(t);
+    return v != NULL && inline_log_is_on(v) && table_is_publishable(t);
 }
 
 /* A node that has failed may have left records in a table that no slot has read. */
@@ -57,7 +79,8 @@ static status follow_slots(struct catalog_view *v, UNUSED void *arg)
     bool                        found;
 
     TRY_RETURN(catalog_lock_for_update(v, OBJECT_DATABASE, v->database_oid));
-    TRY_RETURN(slots_find_ordered(v->catalog->env, v->catalog->txns, v->database_oid, false, &found));
+    TRY_RETURN(
+        slots_find_ordered(v->catalog->env, v->catalog->txns, v->database_oid, false, &found));
     d = catalog_peek_database(v, v->database_oid);
     if (d == NULL || d->has_slots == found)
         return STATUS_OK;
@@ -122,7 +145,12 @@ status inline_log_prepare_slot(struct catalog *c, uint32_t database_oid,
 static void log_deinit(void *log)
 {
     struct inline_log *l = log;
+    void              *list;
 
+    for (size_t at = 0; hmap_next(&l->lists, &at, &(slice){0}, &list);)
+        buf_deinit(&((struct change_list *)list)->entries);
+    hmap_deinit(&l->lists);
+    buf_deinit(&l->last.key);
     umap_deinit(&l->logged);
     umap_deinit(&l->purged);
     umap_deinit(&l->deleted_from);
@@ -141,6 +169,8 @@ static struct inline_log *log_of(struct catalog_view *v)
     umap_init(&l->purged, v->catalog->heap);
     umap_init(&l->deleted_from, v->catalog->heap);
     buf_init(&l->key, v->catalog->heap);
+    hmap_init(&l->lists, v->catalog->heap);
+    buf_init(&l->last.key, v->catalog->heap);
     arena_on_end(v->arena, log_deinit, l);
     return l;
 }
@@ -150,11 +180,6 @@ bool inline_log_has_begun(const struct catalog_view *v)
     return v->inline_log != NULL && v->inline_log->has_begun;
 }
 
-void inline_log_note_deletion(struct catalog_view *v, const struct table_desc *t)
-{
-    umap_put(&log_of(v)->deleted_from, t->oid, v);
-}
-
 bool inline_log_has_deleted(const struct catalog_view *v, const struct table_desc *t)
 {
     return v->inline_log != NULL && umap_has(&v->inline_log->deleted_from, t->oid);
@@ -162,21 +187,11 @@ bool inline_log_has_deleted(const struct catalog_view *v, const struct table_des
 
 status inline_log_note_purge(struct catalog_view *v, const uint64_t *storage_ids, size_t count)
 {
-    if (!has_slots(v))
+    if (!inline_log_is_on(v))
         return STATUS_OK;
     for (size_t i = 0; i < count; i++)
         umap_put(&log_of(v)->purged, storage_ids[i], v);
     return view_hook(v);
-}
-
-status inline_log_finish(struct catalog_view *v)
-{
-    uint64_t id;
-
-    for (size_t at = 0;
-         v->inline_log != NULL && umap_next(&v->inline_log->purged, &at, &id, &(void *){NULL});)
-        TRY_RETURN(log_sweeper_clear(v->catalog, v->txn, id));
-    return STATUS_OK;
 }
 
 /* Also after a rollback, which may stand for an unknown outcome. */
@@ -247,7 +262,7 @@ status inline_log_add_message(struct catalog_view *v, statement_log_message *m, 
     record.message = m;
     TRY_RETURN(catalog_view_validate(v));
     *ts = txn_read_ts(v->txn);
-    is_wanted = has_slots(v);
+    is_wanted = inline_log_is_on(v);
     /* It locks no table, so a new slot would not wait for its commit. */
     if (!is_wanted && m->is_transactional && !txn_is_read_only(v->txn))
         TRY_RETURN(slots_find_or_block(v->catalog->env, v->catalog->txns, v->txn, v->database_oid,
@@ -258,6 +273,96 @@ status inline_log_add_message(struct catalog_view *v, statement_log_message *m, 
         return commit_message(v, &record, ts);
     log_of(v)->has_begun = true;
     return append(v, v->txn, v->database_oid, SLICE_EMPTY, &record);
+}
+
+/* ---- listing ---- */
+
+/* Write the entries from `offset` on as a record. */
+static status write_list(struct catalog_view *v, struct change_list *list, size_t offset)
+{
+    statement_log_record record = LINERA__STATEMENTS__RECORD__INIT;
+
+    record.order = pb_bytes(slice_from(buf_slice(&list->entries), offset));
+    if (record.order.len > 0)
+        TRY_RETURN(append(v, v->txn, list->storage_id, list->label, &record));
+    v->inline_log->pending_size -= record.order.len;
+    buf_cut(&list->entries, offset);
+    return STATUS_OK;
+}
+
+static struct change_list *list_of(struct catalog_view *v, const struct unlogged_change *c)
+{
+    struct inline_log  *l = v->inline_log;
+    struct change_list *list;
+
+    buf_reset(&l->key);
+    buf_put_u64le(&l->key, c->table->storage_id);
+    buf_append_slice(&l->key, c->label);
+    list = hmap_get(&l->lists, buf_slice(&l->key));
+    if (list != NULL)
+        return list;
+    list = ARENA_NEW(v->arena, struct change_list);
+    *list = (struct change_list){c->table->storage_id, arena_copy(v->arena, c->label),
+                                 .entries.heap = v->catalog->heap};
+    hmap_put(&l->lists, arena_copy(v->arena, buf_slice(&l->key)), list);
+    return list;
+}
+
+static status add_to_list(struct catalog_view *v, const struct unlogged_change *c)
+{
+    struct change_list *list = list_of(v, c);
+    size_t              size = list->entries.size;
+
+    if (list->savepoint != txn_innermost_savepoint(v->txn))
+        list->older_size = size;
+    list->savepoint = txn_innermost_savepoint(v->txn);
+    buf_put_varint(&list->entries, ++v->log_position);
+    buf_put_sized(&list->entries, c->key);
+    v->inline_log->pending_size += list->entries.size - size;
+    if (KNOB_REACHED(list->entries.size - list->older_size, ORDER_RECORD_SIZE))
+        return write_list(v, list, list->older_size);
+    return view_hook(v);
+}
+
+/* A decoder sends such changes in the order of their keys. */
+static bool continues_first_phase(const struct inline_log *l, const struct unlogged_change *c)
+{
+    return l->last.kind == 0 || (hmap_count(&l->lists) == 0 && l->last.kind == (int)c->kind &&
+                                 l->last.storage_id == c->table->storage_id &&
+                                 slice_cmp(buf_slice(&l->last.key), c->key) < 0);
+}
+
+status inline_log_list(struct catalog_view *v, const struct unlogged_change *c, bool *must_log)
+{
+    struct inline_log *l = log_of(v);
+
+    *must_log = false;
+    if (c->kind == UNLOGGED_DELETE)
+        umap_put(&l->deleted_from, c->table->oid, v);
+    if (continues_first_phase(l, c)) {
+        l->last.kind = (int)c->kind;
+        l->last.storage_id = c->table->storage_id;
+        buf_set(&l->last.key, c->key);
+        return STATUS_OK;
+    }
+    *must_log = !gate_is_open(v->catalog->txns, GATE_ORDERED_STREAMS) ||
+                KNOB_REACHED(l->pending_size, ORDER_PENDING_SIZE);
+    return *must_log ? STATUS_OK : add_to_list(v, c);
+}
+
+status inline_log_finish(struct catalog_view *v)
+{
+    struct inline_log *l = v->inline_log;
+    uint64_t           id;
+    void              *list;
+
+    if (l == NULL)
+        return STATUS_OK;
+    for (size_t at = 0; hmap_next(&l->lists, &at, &(slice){0}, &list);)
+        TRY_RETURN(write_list(v, list, 0));
+    for (size_t at = 0; umap_next(&l->purged, &at, &id, &(void *){NULL});)
+        TRY_RETURN(log_sweeper_clear(v->catalog, v->txn, id));
+    return STATUS_OK;
 }
 
 /* ---- reading ---- */

@@ -579,7 +579,7 @@ status slots_find_ordered(struct env *env, struct txn_system *s, uint32_t databa
         const slot_record *r = (slot_record *)all.records[i];
 
         *found |= r->database_oid == database_oid && r->is_ordered && exists(env, r) &&
- (!is_started || r->confirmed_lsn != 0);
+                  (!is_started || r->confirmed_lsn != 0);
     }
     return STATUS_OK;
 }

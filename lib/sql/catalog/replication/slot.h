@@ -87,8 +87,8 @@ status MAY_YIELD slots_find_or_block(struct env *env, struct txn_system *s, stru
                                      uint32_t database_oid, bool *found) MUST_CHECK;
 /* Whether the database has a slot with `is_ordered`. Without `is_started`, one that is being
  * created counts too. */
-status MAY_YIELD slots_find_ordered(struct env *env, struct txn_system *s, uint32_t database_oid, bool is_started,
-                                    bool *found) MUST_CHECK;
+status MAY_YIELD slots_find_ordered(struct env *env, struct txn_system *s, uint32_t database_oid,
+                                    bool is_started, bool *found) MUST_CHECK;
 /* For DROP DATABASE. OBJECT_IN_USE. */
 status MAY_YIELD slots_drop_database(struct env *env, struct txn_system *s, uint32_t database_oid)
     MUST_CHECK;

@@ -87,7 +87,8 @@ static status propose(struct sql_context *c, struct arena *a, void *verification
 /* Earlier transactions have not seen the pending record. */
 static status await_writers(struct sql_context *c, UNUSED struct arena *a, void *verification)
 {
-    return catalog_await_holders(c->catalog, ((struct verification *)verification)->table_oid, TABLE_LOCK_READ);
+    return catalog_await_holders(c->catalog, ((struct verification *)verification)->table_oid,
+                                 TABLE_LOCK_READ);
 }
 
 /* Advance v->key_id to the next pending index, or set it to 0. */
