@@ -21,6 +21,8 @@ RUN apt-get update && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-ins
     rm -rf /tmp/linera_*.deb /var/lib/apt/lists/*
 USER 100:101
 VOLUME /var/lib/linera
+# For clients inside the container: a node that listens beyond loopback asks superusers for credentials.
+ENV LINERA_CERTS=/var/lib/linera/certs
 EXPOSE 5432 7432 8432
 ENTRYPOINT ["linera-node", "--store", "/var/lib/linera", "--user", "postgres", \
     "--sql", "0.0.0.0:5432", "--rpc", "0.0.0.0:7432", "--http", "0.0.0.0:8432"]

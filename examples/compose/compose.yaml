@@ -33,19 +33,19 @@ services:
 
   west:
     <<: *node
-    environment: {ADVERTISE: west, REGION: us-west-2, JOIN: "west,east,europe"}
+    environment: {ADVERTISE: west, REGION: us-west-2, JOIN: "west,east,europe", LINERA_CERTS: /var/lib/linera/certs}
     volumes: [west:/var/lib/linera, authority:/authority:ro, backups:/var/lib/linera-backups]
     ports: [127.0.0.1:5432:5432, 127.0.0.1:8432:8432]
 
   east:
     <<: *node
-    environment: {ADVERTISE: east, REGION: us-east-1, JOIN: "west,east,europe"}
+    environment: {ADVERTISE: east, REGION: us-east-1, JOIN: "west,east,europe", LINERA_CERTS: /var/lib/linera/certs}
     volumes: [east:/var/lib/linera, authority:/authority:ro, backups:/var/lib/linera-backups]
     ports: [127.0.0.1:5433:5432, 127.0.0.1:8433:8432]
 
   europe:
     <<: *node
-    environment: {ADVERTISE: europe, REGION: eu-west-1, JOIN: "west,east,europe"}
+    environment: {ADVERTISE: europe, REGION: eu-west-1, JOIN: "west,east,europe", LINERA_CERTS: /var/lib/linera/certs}
     volumes: [europe:/var/lib/linera, authority:/authority:ro, backups:/var/lib/linera-backups]
     ports: [127.0.0.1:5434:5432, 127.0.0.1:8434:8432]
 

@@ -15,6 +15,20 @@ const char *auth_method_name(enum auth_method method)
     return method_names[method];
 }
 
+#define STORED_DEFAULT RULES_WITH_LOOPBACK("trust")
+
+const char *rules_to_stored(const char *text)
+{
+    if (strcmp(text, RULES_DEFAULT) == 0)
+        return STORED_DEFAULT;
+    return strcmp(text, STORED_DEFAULT) == 0 ? STORED_DEFAULT "\n" : text;
+}
+
+const char *rules_from_stored(const char *stored)
+{
+    return strcmp(stored, STORED_DEFAULT) == 0 ? RULES_DEFAULT : stored;
+}
+
 /* ---- parsing: each step takes its fields off the front of the line ---- */
 
 static status take_list(struct word_line *l, const char *what, struct word_list *out)
@@ -283,17 +297,30 @@ const struct auth_rule *rules_match(const struct auth_rules *r, const struct rul
     return NULL;
 }
 
-bool rules_trust_everybody(const struct auth_rules *r, const struct rule_query *q)
+enum trust rules_trust_everybody(const struct auth_rules *r, const struct rule_query *q)
 {
+    enum trust trust = TRUST_ALWAYS;
+
     for (const struct auth_rule *x = r->rules; x < r->rules + r->count; x++) {
         if (!matches_peer(x, q->peer, q->has_tls) ||
             (q->database == NULL && !has_all(&x->databases)))
             continue;
-        if (x->method != AUTH_TRUST || x->client_cert != CLIENT_CERT_OPTIONAL)
-            return false;
+        if ((x->method != AUTH_TRUST && x->method != AUTH_TRUST_OR_PASSWORD) ||
+            x->client_cert != CLIENT_CERT_OPTIONAL)
+            return TRUST_NONE;
+        if (x->method == AUTH_TRUST_OR_PASSWORD)
+            trust = TRUST_WITHOUT_PASSWORDS;
         if (has_all(&x->users) && has_all(&x->databases))
-            return true;
+            return trust;
     }
+    return TRUST_NONE;
+}
+
+bool rules_use_method(const struct auth_rules *r, enum auth_method method)
+{
+    for (size_t i = 0; i < r->count; i++)
+        if (r->rules[i].method == method)
+            return true;
     return false;
 }
 
@@ -309,7 +336,8 @@ const char *rules_withdrawn_trust(struct arena *a, const struct auth_rule *rule,
     }
     for (int tls = 0; tls < 2; tls++) {
         q.has_tls = tls == 1;
-        if (rules_trust_everybody(before, &q) && !rules_trust_everybody(after, &q))
+        if (rules_trust_everybody(before, &q) != TRUST_NONE &&
+            rules_trust_everybody(after, &q) == TRUST_NONE)
             return q.peer;
     }
     return NULL;

@@ -8,11 +8,18 @@
 #include "auth/hba_words.h"
 
 #define RULES_SETTING "auth.rules"
-#define RULES_DEFAULT                                                                              \
-    "local all all trust\n"                                                                        \
-    "host all all 127.0.0.0/8 trust\n"                                                             \
-    "host all all ::1/128 trust\n"                                                                 \
+#define RULES_WITH_LOOPBACK(method)                                                                \
+    "local all all " method "\n"                                                                   \
+    "host all all 127.0.0.0/8 " method "\n"                                                        \
+    "host all all ::1/128 " method "\n"                                                            \
     "hostssl all all all cert-or-scram"
+#define RULES_DEFAULT RULES_WITH_LOOPBACK("trust-or-password")
+
+/* Convert between rules and their stored text. The default is stored as the default of 1.0-rc,
+ * because that release stored its default on a reset, and cannot parse this one. Both return their
+ * argument or a constant. */
+const char *rules_to_stored(const char *text);
+const char *rules_from_stored(const char *stored);
 
 /* How a client is connected; a rule has a set of these. */
 enum transport { TRANSPORT_SOCKET = 1, TRANSPORT_PLAIN = 2, TRANSPORT_TLS = 4 };
@@ -24,7 +31,8 @@ enum transport { TRANSPORT_SOCKET = 1, TRANSPORT_PLAIN = 2, TRANSPORT_TLS = 4 };
     X(MD5, "md5")                                                                                  \
     X(PASSWORD, "password")                                                                        \
     X(CERT, "cert")                                                                                \
-    X(CERT_OR_SCRAM, "cert-or-scram")
+    X(CERT_OR_SCRAM, "cert-or-scram")                                                              \
+    X(TRUST_OR_PASSWORD, "trust-or-password")
 
 enum auth_method {
 #define X(name, word) AUTH_##name,
@@ -73,11 +81,20 @@ struct rule_query {
 /* NULL: no rule matches. */
 const struct auth_rule *rules_match(const struct auth_rules *r, const struct rule_query *q);
 
-/* Whether the peer of `q` could log in as any role without credentials: to the control plane if `q`
- * has no database, else to all databases. */
-bool rules_trust_everybody(const struct auth_rules *r, const struct rule_query *q);
+enum trust {
+    TRUST_NONE,
+    TRUST_WITHOUT_PASSWORDS, /* some rule is trust-or-password, so it depends on the roles */
+    TRUST_ALWAYS,
+};
 
-/* An address in the network of `rule`, from which `before` lets everybody use the control plane and
+/* Whether the rules let the peer of `q` log in as any role without credentials: to the control
+ * plane if `q` has no database, else to all databases. */
+enum trust rules_trust_everybody(const struct auth_rules *r, const struct rule_query *q);
+
+/* Whether any rule has this method. */
+bool rules_use_method(const struct auth_rules *r, enum auth_method method);
+
+/* An address in the network of `rule`, from which `before` lets everybody read the metrics and
  * `after` does not; or NULL. Only the network's first host is tried. */
 const char *rules_withdrawn_trust(struct arena *a, const struct auth_rule *rule,
                                   const struct auth_rules *before, const struct auth_rules *after);

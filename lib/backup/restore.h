@@ -34,8 +34,8 @@ status         restore_check_space(struct backups *b, const struct backup_source
 
 /* ---- restore_extras.c: a cluster's state outside its catalog ---- */
 
-/* Runs in the transaction that publishes the objects. Records the settings in `progress`, in
- * `a`. */
+/* Runs in the transaction that publishes the objects. Stores the settings for logins, and records
+ * all settings in `progress`, in `a`. */
 status MAY_YIELD restore_extras(struct backups *b, struct sql_context *c, struct arena *a,
                                 const struct backup_source *s, restore_progress *progress)
     MUST_CHECK;

@@ -1,7 +1,10 @@
 /* lib/backup/restore_extras.c: restores a cluster's tokens, ended jobs, schedules, archives and
  * settings. */
 #include "backup/restore.h"
+#include "auth/name_map.h"
+#include "auth/rules.h"
 #include "backup/schedule.h"
+#include "cluster/setting_read.h"
 #include "cluster/settings.h"
 #include "cluster/zones/zones.h"
 #include "login/bearer.h"
@@ -26,6 +29,39 @@ static status restore_pair(struct backups *b, struct sql_context *c, struct aren
     return st != STATUS_NO_DATA ? st : STATUS_OK; /* only a newer release knows it */
 }
 
+static const char *value_of(struct arena *a, const char *name, const Linera__Backup__Pair *setting)
+{
+    return cluster_setting_from_stored(name, arena_cstr(a, pb_slice(setting->value)));
+}
+
+/* The data must not appear before the rules that protect it. Rules that the operator has set in
+ * this cluster stay, and so does the name map that they use. */
+static status restore_logins(struct backups *b, struct txn *t, struct arena *a,
+                             const Linera__Backup__Extras *extras)
+{
+    const char *now;
+
+    TRY_RETURN(cluster_setting_read(t, a, RULES_SETTING, &now));
+    if (strcmp(now, RULES_DEFAULT) != 0)
+        return STATUS_OK;
+    for (size_t i = 0; i < extras->n_settings; i++) {
+        const char *name = arena_cstr(a, pb_slice(extras->settings[i]->key));
+        const char *value = value_of(a, name, extras->settings[i]);
+        status      st;
+
+        if (!cluster_setting_is_about_logins(name))
+            continue;
+        TRY_RETURN(cluster_setting_read(t, a, name, &now));
+        if (strcmp(name, NAME_MAP_SETTING) == 0 && now[0] != '\0')
+            continue;
+        if (!st_ok(st = cluster_check_setting(b->txns, name, &value)))
+            return status_hint(status_wrap(st, "cannot restore the setting \"%s\"", name),
+                               "Set " RULES_SETTING " in this cluster, and restore again.");
+        TRY_RETURN(cluster_setting_write(t, name, value));
+    }
+    return STATUS_OK;
+}
+
 status restore_extras(struct backups *b, struct sql_context *c, struct arena *a,
                       const struct backup_source *s, restore_progress *progress)
 {
@@ -43,7 +79,7 @@ status restore_extras(struct backups *b, struct sql_context *c, struct arena *a,
         TRY_RETURN(archive_restore(b, c->txn, a, pb_slice(extras->archives[i])));
     progress->settings = extras->settings;
     progress->n_settings = extras->n_settings;
-    return STATUS_OK;
+    return restore_logins(b, c->txn, a, extras);
 }
 
 /* ---- settings ---- */
@@ -61,8 +97,11 @@ static bool allows_a_node(const struct backups *b, const char *rule)
 static const char *objection(const struct backups *b, const struct cluster_setting_info *s,
                              const char *value)
 {
-    if (cluster_setting_is_about_logins(s->name) || strcmp(s->name, HOST_NAMES_SETTING) == 0)
-        return "it could lock you out";
+    if (cluster_setting_is_about_logins(s->name) &&
+        !cluster_setting_is_default(b->cluster, RULES_SETTING))
+        return "this cluster has rules of its own";
+    if (strcmp(s->name, HOST_NAMES_SETTING) == 0)
+        return "it names hosts of the old cluster";
     if (strcmp(s->name, ZONE_SETTING) == 0 && !allows_a_node(b, value))
         return "it allows no node of this cluster";
     if (strcmp(s->name, "range.pin_leases") == 0)
@@ -95,11 +134,15 @@ static status restore_setting(struct backups *b, struct arena *a,
 status restore_settings(struct backups *b, struct arena *a, const restore_progress *progress,
                         struct catalog_restore_warnings *warnings)
 {
+    if (progress->n_settings > 0) { /* restore_logins() has stored these two */
+        TRY_RETURN(cluster_refresh_setting(b->cluster, b->txns, RULES_SETTING));
+        TRY_RETURN(cluster_refresh_setting(b->cluster, b->txns, NAME_MAP_SETTING));
+    }
     for (const struct cluster_setting_info *s = cluster_settings; s->name != NULL; s++)
         for (size_t i = 0; i < progress->n_settings; i++)
             if (slice_eq(pb_slice(progress->settings[i]->key), slice_cstr(s->name)) &&
                 !(progress->without_placement && strcmp(s->name, ZONE_SETTING) == 0))
-                TRY_RETURN(restore_setting(
-                    b, a, s, arena_cstr(a, pb_slice(progress->settings[i]->value)), warnings));
+                TRY_RETURN(restore_setting(b, a, s, value_of(a, s->name, progress->settings[i]),
+                                           warnings));
     return STATUS_OK;
 }

@@ -357,6 +357,11 @@ static CURLcode perform_at_current(struct control *c, struct exchange *x)
     return code;
 }
 
+void control_use_token(struct control *c, const char *token)
+{
+    buf_set(&c->token, slice_cstr(token));
+}
+
 void control_try_another(struct control *c)
 {
     c->current = (c->current + 1) % c->address_count;

@@ -31,6 +31,9 @@ void   control_close(struct control *c); /* Accepts NULL. */
 status control_call(struct control *c, const char *method, const char *path, const cJSON *body,
                     uint64_t timeout_us, cJSON **out) MUST_CHECK;
 
+/* Present this bearer token from now on, instead of other credentials. It is copied. */
+void control_use_token(struct control *c, const char *token);
+
 /* Start the next request at the next address, because the current node hangs or is shutting
  * down. */
 void control_try_another(struct control *c);

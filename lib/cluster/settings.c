@@ -13,6 +13,7 @@
 #include "cluster/node_state.h"
 #include "cluster/setting_read.h"
 #include "cluster/version.h"
+#include "env/store_thread.h"
 #include "range/keys.h"
 
 static status check_rules(struct arena *a, const char *value)
@@ -96,6 +97,16 @@ static const struct cluster_setting_info *find_setting(const char *name)
     return NULL;
 }
 
+const char *cluster_setting_from_stored(const char *name, const char *stored)
+{
+    return strcmp(name, RULES_SETTING) == 0 ? rules_from_stored(stored) : stored;
+}
+
+static const char *to_stored(const char *name, const char *value)
+{
+    return strcmp(name, RULES_SETTING) == 0 ? rules_to_stored(value) : value;
+}
+
 const char *cluster_setting_text(const struct cluster *c, const char *name)
 {
     const struct cluster_setting_info *s = find_setting(name);
@@ -103,7 +114,7 @@ const char *cluster_setting_text(const struct cluster *c, const char *name)
     const char                        *value = cluster_setting(c, name, &version);
 
     ASSERT(s != NULL);
-    return value != NULL ? value : s->default_value;
+    return value != NULL ? cluster_setting_from_stored(name, value) : s->default_value;
 }
 
 bool cluster_setting_is_default(const struct cluster *c, const char *name)
@@ -152,7 +163,9 @@ static status read_stored(struct txn *t, struct arena *a, const char *name, cons
 
 status cluster_setting_read(struct txn *t, struct arena *a, const char *name, const char **out)
 {
-    return read_stored(t, a, name, out, &(uint64_t){0});
+    TRY_RETURN(read_stored(t, a, name, out, &(uint64_t){0}));
+    *out = cluster_setting_from_stored(name, *out);
+    return STATUS_OK;
 }
 
 status cluster_refresh_setting(struct cluster *c, struct txn_system *txns, const char *name)
@@ -202,6 +215,14 @@ static status put_next(struct txn *t, slice key, const char *value, uint64_t *ve
     buf_append(&bytes, number, sizeof number);
     buf_append_cstr(&bytes, value);
     return txn_put(t, key, buf_slice(&bytes));
+}
+
+status cluster_setting_write(struct txn *t, const char *name, const char *value)
+{
+    SCOPED(buf) struct buf key = {0};
+
+    setting_key(&key, name);
+    return put_next(t, buf_slice(&key), to_stored(name, value), &(uint64_t){0}, &(uint64_t){0});
 }
 
 static status store_setting(struct txn_system *txns, const char *name, const char *value,
@@ -270,9 +291,15 @@ static status check_text(const struct txn_system *txns, const struct cluster_set
                          const char *value)
 {
     SCOPED(arena) struct arena *a = arena_new(NULL, NULL);
+    struct auth_rules           rules;
 
     TRY_RETURN(gate_require(txns, GATE_AUTHENTICATION));
-    return s->check(a, value);
+    TRY_RETURN(s->check(a, value));
+    if (strcmp(s->name, RULES_SETTING) != 0)
+        return STATUS_OK;
+    TRY_RETURN(rules_parse(a, rules_to_stored(value), &rules));
+    return rules_use_method(&rules, AUTH_TRUST_OR_PASSWORD) ? gate_require(txns, GATE_LATE_CLAIMS)
+                                                            : STATUS_OK;
 }
 
 status cluster_check_setting(const struct txn_system *txns, const char *name, const char **value)
@@ -300,7 +327,26 @@ status cluster_change_setting(struct cluster *c, struct txn_system *txns, const 
                               const char *value)
 {
     TRY_RETURN(cluster_check_setting(txns, name, &value));
-    return change(c, txns, name, value);
+    return change(c, txns, name, to_stored(name, value));
+}
+
+/* ---- the first password of a superuser ---- */
+
+#define SUPERUSER_PASSWORD "auth.superuser_password"
+
+STORE_THREAD_CALL_SYNC_VOID(cluster_note_superuser_password, (struct cluster *, c));
+
+void cluster_note_superuser_password(struct cluster *c)
+{
+    if (on_worker())
+        cluster_note_superuser_password_on_store_thread(c);
+    else
+        cluster_put_setting(c, SUPERUSER_PASSWORD, "set", 1);
+}
+
+bool cluster_may_have_superuser_password(const struct cluster *c)
+{
+    return cluster_setting(c, SUPERUSER_PASSWORD, &(uint64_t){0}) != NULL;
 }
 
 /* ---- the states of nodes ---- */

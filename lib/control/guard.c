@@ -104,8 +104,34 @@ struct caller_request guard_credentials(const struct call *c)
     return (struct caller_request){.client = login_client_of(c->request->peer, c->request->tls),
                                    .authorization = c->request->authorization,
                                    .needs_credential = c->operation->needs_credential,
+                                   .is_metrics = strcmp(c->operation->path, "/metrics") == 0,
                                    .takes_link = c->operation->takes_link,
                                    .takes_cached = c->operation->is_own_state};
+}
+
+const char *guard_make_restore_token(struct call *c, uint64_t job)
+{
+    struct digest bits;
+    const char   *token;
+
+    env_random(c->plane->env, &bits, sizeof bits);
+    token = arena_printf(c->arena, "linera_restore_%s", hex_text(c->arena, digest_slice(&bits)));
+    c->plane->restore.job = job;
+    c->plane->restore.token_hash = digest_of(slice_cstr(token));
+    return token;
+}
+
+static bool follows_restore(const struct call *c, const struct caller_request *asked)
+{
+    const struct control_plane *p = c->plane;
+    struct digest               hash;
+
+    if (p->restore.job == 0 || c->request->method != HTTP_GET ||
+        strcmp(c->request->path, arena_printf(c->arena, "/api/v1/jobs/%llu",
+                                              (unsigned long long)p->restore.job)) != 0)
+        return false;
+    hash = digest_of(caller_bearer(asked));
+    return secret_eq(digest_slice(&hash), digest_slice(&p->restore.token_hash));
 }
 
 status guard_caller(struct call *c)
@@ -121,6 +147,10 @@ status guard_caller(struct call *c)
     TRY_RETURN(check_initiator(c->request));
     if (privilege == FOR_NODE && tls != NULL && tls->peer.kind == TLS_NODE)
         return http_admit(c->request);
+    if (follows_restore(c, &asked)) {
+        c->is_admin = true;
+        return http_admit(c->request);
+    }
     caller = ARENA_NEW(c->arena, struct caller);
     TRY_RETURN(login_identify_caller(c->plane->login, c->arena, &asked, caller));
     c->caller = caller;

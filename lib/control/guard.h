@@ -18,4 +18,8 @@ struct caller_request guard_credentials(const struct call *c);
  * page of another site. */
 status MAY_YIELD guard_caller(struct call *c) MUST_CHECK;
 
+/* A bearer token, in the call's arena, with which only this job can be read, and only at this node.
+ * It replaces the previous one. */
+const char *guard_make_restore_token(struct call *c, uint64_t job);
+
 #endif

@@ -4,6 +4,7 @@
 #ifndef LINERA_CONTROL_PLANE_H
 #define LINERA_CONTROL_PLANE_H
 
+#include "auth/digest.h"
 #include "cluster/bootstrap.h"
 #include "http/http.h"
 
@@ -53,7 +54,13 @@ struct control_plane {
     struct bootstrap bootstrap;      /* while the node waits for a cluster */
     uint64_t         ddl_position;   /* of the last DDL record among the events */
     size_t           stream_count;   /* clients that follow the events */
-    struct idempotency     *done;    /* owned */
+    /* The last cluster restore that this node has started. It may replace the credentials of its
+     * caller, who gets a token that can only read the job. */
+    struct {
+        uint64_t      job; /* 0: none */
+        struct digest token_hash;
+    } restore;
+    struct idempotency     *done;              /* owned */
     struct throughput      *throughput;        /* owned */
     struct lags            *lags;              /* owned */
     struct sizes           *sizes;             /* owned */

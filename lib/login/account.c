@@ -35,8 +35,10 @@ static void read_groups(const struct catalog_view *v, struct login_attempt *t, s
     for (size_t i = 0; i < set.count; i++) {
         const struct role_desc *group = catalog_peek_role(v, set.oids[i]);
 
-        if (group != NULL)
-            names[q->group_count++] = arena_strdup(t->arena, group->name);
+        if (group == NULL)
+            continue;
+        names[q->group_count++] = arena_strdup(t->arena, group->name);
+        t->account.can_become_superuser |= access_is_superuser(v, group->oid);
     }
     role_set_deinit(&set);
 }
@@ -70,6 +72,20 @@ status account_read(struct sql_context *c, struct login_attempt *t, struct rule_
                               group_is_suspended(catalog_group_of_role(c->catalog, role->oid));
     read_groups(c->catalog, t, q);
     read_audit_classes(role, t);
+    return STATUS_OK;
+}
+
+status account_find_distrust(struct login *l, struct sql_context *c, struct arena *a,
+                             const char **out)
+{
+    const struct role_desc **roles;
+    size_t                   count;
+
+    *out = l->options.is_exposed ? "this node listens beyond loopback" : NULL;
+    TRY_RETURN(catalog_list_roles(c->catalog, a, &roles, &count));
+    for (size_t i = 0; i < count; i++)
+        if (role_is_superuser(roles[i]) && roles[i]->verifier != NULL)
+            *out = "a superuser has a password";
     return STATUS_OK;
 }
 
@@ -180,7 +196,9 @@ status login_set_first_password(struct login *l, const char *user, const char *p
 {
     struct first_password p = {.txns = l->sql->txns, .user = user, .text = password};
 
-    return status_wrap(
+    TRY_RETURN(status_wrap(
         background_run(l->sql, &(struct background_options){0}, store_first_password, &p),
-        "could not set the first superuser's password");
+        "could not set the first superuser's password"));
+    l->options.awaits_password = false;
+    return STATUS_OK;
 }

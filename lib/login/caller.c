@@ -39,21 +39,39 @@ static status needs_credentials(void)
 
 /* ---- without an account ---- */
 
-static status check_trust(struct sql_context *c, struct arena *a, void *attempt)
+static status check_trust(struct sql_context *c, struct arena *a, void *visit)
 {
-    const char *text;
+    const struct identification *v = visit;
+    const char                  *text, *distrust = NULL;
+    enum trust                   trust;
 
     TRY_RETURN(cluster_setting_read(c->txn, a, RULES_SETTING, &text));
-    return login_rules_trust(attempt, text) ? STATUS_OK : needs_credentials();
+    trust = login_rules_trust(&v->attempt, text);
+    if (trust == TRUST_WITHOUT_PASSWORDS && !v->request->is_metrics)
+        TRY_RETURN(account_find_distrust(v->login, c, a, &distrust));
+    return trust != TRUST_NONE && distrust == NULL ? STATUS_OK : needs_credentials();
 }
 
-/* A peer that is trusted as any role need not name one. */
-static status by_address(struct login *l, struct login_attempt *t)
+/* A peer that is trusted as any superuser need not name one. */
+static status by_address(struct identification *v)
 {
+    struct login         *l = v->login;
+    struct login_attempt *t = &v->attempt;
+    enum trust            trust = login_copy_trusts(l, t);
+    bool                  must_read = l->options.has_certificates;
+
     t->method = auth_method_name(AUTH_TRUST);
-    if (!login_copy_trusts(l, t))
+    if (trust == TRUST_NONE)
         return needs_credentials();
-    return l->options.has_certificates ? login_transact(l, t, check_trust, t) : STATUS_OK;
+    if (trust == TRUST_WITHOUT_PASSWORDS && !v->request->is_metrics) {
+        if (l->options.is_exposed)
+            return needs_credentials();
+        if (l->cluster != NULL && l->options.awaits_password)
+            return status_new(ST_CANNOT_CONNECT_NOW,
+                              "the node has not checked its --password-file yet");
+        must_read |= l->cluster != NULL && cluster_may_have_superuser_password(l->cluster);
+    }
+    return must_read ? login_transact(l, t, check_trust, v) : STATUS_OK;
 }
 
 /* ---- as a role ---- */
@@ -63,6 +81,7 @@ static status begin(struct identification *v)
 {
     const struct login_options *o = &v->login->options;
 
+    v->attempt.has_token = v->proof > PROOF_PASSWORD;
     TRY_RETURN(login_begin(v->login, &v->attempt));
     if (o->is_insecure || (o->is_admin_only && v->request->needs_credential))
         return account_load(v->login, &v->attempt);
@@ -284,7 +303,7 @@ static status identify(struct identification *v)
         v->proof = PROOF_CERTIFICATE;
         return STATUS_OK;
     }
-    return is_anonymous ? by_address(v->login, t) : as_role(v);
+    return is_anonymous ? by_address(v) : as_role(v);
 }
 
 /* ---- falling back to the credential cache ---- */
@@ -360,6 +379,7 @@ status login_enter_database(struct login *l, struct login_attempt *t, const stru
     ASSERT(caller->proof != PROOF_NONE);
     ASSERT(!caller->is_cached);
     t->user = caller->role;
+    t->has_token = caller->proof > PROOF_PASSWORD;
     t->deadline_us = env_deadline(l->env, TIMEOUT_US);
     TRY_RETURN(login_begin(l, t));
     t->method = caller_proof_name(caller->proof);

@@ -34,11 +34,15 @@ struct caller_request {
     const char         *authorization; /* the header; NULL: missing */
 
     bool needs_credential; /* trust does not suffice, and the caller must have a role */
-    bool takes_link;       /* accept a console link, and consume it */
+    bool is_metrics; /* trust-or-password admits it without credentials, whoever has a password */
+    bool takes_link; /* accept a console link, and consume it */
     /* While the accounts cannot be read, accept a token or a session that was verified within the
      * last hour. The caller then has the rights of a monitor at most. */
     bool takes_cached;
 };
+
+/* What follows "Bearer"; empty if the request has no such header. */
+slice caller_bearer(const struct caller_request *r);
 
 /* *out is in `a`, and has no rights after an error. INVALID_AUTHORIZATION, INVALID_PASSWORD: the
  * credentials are missing or refused. TOO_MANY_CONNECTIONS: too many attempts have failed. Other

@@ -4,6 +4,7 @@
 #include "sql/access/access.h"
 
 struct search {
+    struct login              *login;
     const struct login_client *client;
     struct login_proposal      proposal;
     bool                       found;
@@ -40,7 +41,7 @@ static status find_superuser(struct sql_context *c, struct arena *a, void *arg)
 
         if (t.user == NULL)
             continue;
-        st = login_try_rules(c, &t, &s->proposal);
+        st = login_try_rules(s->login, c, &t, &s->proposal);
         if (!st_ok(st) && status_code(st) != ST_INVALID_AUTHORIZATION)
             return st;
         s->found = st_ok(st) && has_proof(&t);
@@ -52,7 +53,7 @@ static status find_superuser(struct sql_context *c, struct arena *a, void *arg)
 status login_check_lockout(struct login *l, const struct login_client *client, const char *setting,
                            const char *value)
 {
-    struct search s = {.client = client, .proposal = {setting, value}};
+    struct search s = {.login = l, .client = client, .proposal = {setting, value}};
 
     if (l->options.is_insecure || client->is_administrator)
         return STATUS_OK;

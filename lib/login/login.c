@@ -6,6 +6,7 @@
 #include "auth/name_map.h"
 #include "base/assert.h"
 #include "cluster/setting_read.h"
+#include "cluster/settings.h"
 #include "env/error_counts.h"
 #include "env/store_thread.h"
 #include "env/tls/tls.h"
@@ -49,6 +50,11 @@ void login_free(struct login *l)
     heap_free(l);
 }
 
+void login_set_cluster(struct login *l, struct cluster *cluster)
+{
+    l->cluster = cluster;
+}
+
 void login_set_sql(struct login *l, const struct background *sql)
 {
     l->sql = sql;
@@ -73,28 +79,37 @@ struct login_client login_client_of(const char *peer, const struct tls_info *tls
 
 /* ---- the rule ---- */
 
-bool login_rules_trust(const struct login_attempt *t, const char *text)
+enum trust login_rules_trust(const struct login_attempt *t, const char *text)
 {
     struct rule_query q = {
         .peer = t->client.peer, .has_tls = t->client.has_tls, .database = t->database};
     struct auth_rules rules;
     status            st = rules_parse(t->arena, text, &rules);
-    bool              trusts = st_ok(st) && rules_trust_everybody(&rules, &q);
+    enum trust        trust = st_ok(st) ? rules_trust_everybody(&rules, &q) : TRUST_NONE;
 
     st_clear(st);
-    return trusts;
+    return trust;
 }
 
-bool login_copy_trusts(const struct login *l, const struct login_attempt *t)
+/* Valid until the caller yields. */
+static const char *rules_copy(const struct login *l)
 {
-    return login_rules_trust(t, l->options.rules_copy(l->options.ctx));
+    return l->cluster != NULL ? cluster_setting_text(l->cluster, RULES_SETTING) : RULES_DEFAULT;
+}
+
+enum trust login_copy_trusts(const struct login *l, const struct login_attempt *t)
+{
+    return login_rules_trust(t, rules_copy(l));
 }
 
 struct finding {
+    struct login                *login;
     struct login_attempt        *attempt;
     const struct login_proposal *proposal; /* NULL: the current settings */
     const struct auth_rule      *rule;     /* NULL: none matches */
     bool                         certificate_fits;
+    const char
+        *distrust; /* why trust-or-password does not trust a role without a password, or NULL */
 };
 
 static status read_setting(struct sql_context *c, struct arena *a, const struct finding *f,
@@ -144,7 +159,13 @@ static status find_rule(struct sql_context *c, struct arena *a, void *arg)
     TRY_RETURN(read_setting(c, a, f, RULES_SETTING, &text));
     TRY_RETURN(rules_parse(t->arena, text, &rules));
     f->rule = rules_match(&rules, &q);
-    return f->rule != NULL && t->client.name != NULL ? compare_certificate(c, a, f) : STATUS_OK;
+    f->distrust = NULL;
+    if (f->rule == NULL)
+        return STATUS_OK;
+    if (f->rule->method == AUTH_TRUST_OR_PASSWORD && t->account.password == NULL &&
+        (t->account.can_become_superuser || t->account.oid == 0))
+        TRY_RETURN(account_find_distrust(f->login, c, a, &f->distrust));
+    return t->client.name != NULL ? compare_certificate(c, a, f) : STATUS_OK;
 }
 
 /* Uses PostgreSQL's wording, which drivers and their users recognise. */
@@ -160,6 +181,27 @@ static status refuse_by_rule(const struct login_attempt *t, const struct auth_ru
 
     return status_hint(st, "%s the cluster setting " RULES_SETTING ".",
                        t->client.has_tls ? "See" : "Connect with TLS, or see");
+}
+
+/* A missing role looks like one with a password, as soon as superusers need credentials. */
+static status choose_trust_or_password(const struct finding *f, enum auth_method *out)
+{
+    const struct login_attempt *t = f->attempt;
+
+    if (t->account.password == NULL && f->distrust == NULL)
+        *out = AUTH_TRUST;
+    else if (f->certificate_fits)
+        *out = AUTH_CERT;
+    else if (t->account.password != NULL || t->account.oid == 0 || t->has_token)
+        *out = AUTH_MD5;
+    else
+        return status_hint(status_new(ST_INVALID_AUTHORIZATION,
+                                      "role \"%s\" has no password, and cannot log in as a "
+                                      "superuser without credentials: %s",
+                                      t->user, f->distrust),
+                           "Log in with a certificate or as a superuser that has a password, and "
+                           "give this role one.");
+    return STATUS_OK;
 }
 
 static status obey_rule(const struct finding *f)
@@ -179,6 +221,8 @@ static status obey_rule(const struct finding *f)
                           "certificate authentication failed for user \"%s\"", t->user);
     }
     method = rule->method;
+    if (method == AUTH_TRUST_OR_PASSWORD)
+        TRY_RETURN(choose_trust_or_password(f, &method));
     if (method == AUTH_CERT_OR_SCRAM)
         method = f->certificate_fits ? AUTH_CERT : AUTH_SCRAM;
     if (method == AUTH_MD5 &&
@@ -189,10 +233,10 @@ static status obey_rule(const struct finding *f)
     return STATUS_OK;
 }
 
-status login_try_rules(struct sql_context *c, struct login_attempt *t,
+status login_try_rules(struct login *l, struct sql_context *c, struct login_attempt *t,
                        const struct login_proposal *p)
 {
-    struct finding f = {.attempt = t, .proposal = p};
+    struct finding f = {.login = l, .attempt = t, .proposal = p};
 
     TRY_RETURN(find_rule(c, t->arena, &f));
     return obey_rule(&f);
@@ -210,7 +254,9 @@ STORE_THREAD_CALL(status, login_begin, (struct login *, l), (struct login_attemp
 
 status login_begin(struct login *l, struct login_attempt *t)
 {
-    struct finding f = {.attempt = t};
+    struct finding        f = {.login = l, .attempt = t};
+    struct login_proposal copy = {.setting = RULES_SETTING};
+    enum trust            trust = TRUST_NONE;
 
     if (on_worker()) {
         UNUSED SCOPED(arena_attachment) struct arena_attachment attachment =
@@ -230,10 +276,16 @@ status login_begin(struct login *l, struct login_attempt *t)
         t->method = "insecure";
         return STATUS_OK;
     }
-    if (t->database != NULL && !l->options.has_certificates && login_copy_trusts(l, t)) {
+    if (t->database != NULL && !l->options.has_certificates)
+        trust = login_copy_trusts(l, t);
+    if (trust == TRUST_ALWAYS) {
         t->asks = AUTH_TRUST;
         t->method = auth_method_name(AUTH_TRUST);
         return STATUS_OK;
+    }
+    if (trust == TRUST_WITHOUT_PASSWORDS) { /* only the roles have to be read */
+        copy.value = arena_strdup(t->arena, rules_copy(l));
+        f.proposal = &copy;
     }
     TRY_RETURN(login_transact(l, t, find_rule, &f));
     TRY_RETURN(obey_rule(&f));

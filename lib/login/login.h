@@ -12,6 +12,7 @@
 
 struct audit;
 struct background;
+struct cluster;
 struct login;
 struct metrics;
 struct tls_info;
@@ -20,16 +21,16 @@ struct login_options {
     bool            is_insecure;      /* trust every client; no rule applies */
     bool            is_admin_only;    /* accept only an administrator's certificate */
     bool            has_certificates; /* so an administrator can log in without the ranges */
+    bool            is_exposed;       /* the node listens beyond loopback */
+    bool            awaits_password;  /* login_set_first_password() is going to set one */
     struct metrics *metrics;          /* borrowed; may be NULL */
-    /* Returns this node's copy of the rules, valid until the caller yields. Optional only with
-     * `is_insecure`. */
-    const char *(*rules_copy)(void *ctx);
-    void *ctx;
 };
 
 struct login *login_new(struct env *env, const struct login_options *options);
 /* No attempt may be in progress. Accepts NULL. MAY_YIELD. */
 void          login_free(struct login *l);
+/* `cluster` is borrowed. Until this call the default rules apply. */
+void          login_set_cluster(struct login *l, struct cluster *cluster);
 /* `sql` is borrowed. Until this call no account can be checked. */
 void          login_set_sql(struct login *l, const struct background *sql);
 /* Record attempts in `audit` from now on; it is borrowed. */
@@ -56,8 +57,9 @@ struct login_client login_client_of(const char *peer, const struct tls_info *tls
 struct login_account {
     uint32_t        oid; /* 0: there is no such role */
     bool            can_login, is_superuser, is_monitor, has_expired, is_suspended;
-    const char     *password; /* as it is stored; NULL: none */
-    struct verifier verifier; /* the role's or a mock one, if a password is required */
+    bool            can_become_superuser; /* by SET ROLE, or it is one */
+    const char     *password;             /* as it is stored; NULL: none */
+    struct verifier verifier;             /* the role's or a mock one, if a password is required */
 };
 
 struct login_attempt {
@@ -67,6 +69,7 @@ struct login_attempt {
     const char         *user;
     const char         *database; /* NULL: the control plane */
     uint64_t            deadline_us;
+    bool                has_token; /* which replaces the role's password */
 
     enum auth_method     asks; /* AUTH_SCRAM, AUTH_MD5, AUTH_PASSWORD; AUTH_TRUST: nothing more */
     struct login_account account;

@@ -39,6 +39,7 @@ struct cached_credential {
 struct login {
     struct env              *env;
     struct login_options     options;
+    struct cluster          *cluster; /* NULL while the node waits for one */
     const struct background *sql;
     struct audit            *audit; /* may be NULL */
     struct throttle         *throttle;
@@ -56,11 +57,6 @@ struct login {
     struct env_cond          outage_began;
     struct fiber            *probe; /* NULL before the first outage */
 };
-
-/* ---- caller.c ---- */
-
-/* What follows "Bearer"; empty if the request has no such header. */
-slice caller_bearer(const struct caller_request *r);
 
 /* ---- console_token.c ---- */
 
@@ -85,11 +81,11 @@ void MAY_YIELD credential_cache_stop(struct login *l);
 /* ---- login.c ---- */
 
 /* Whether these rules trust the client as any role. */
-bool login_rules_trust(const struct login_attempt *t, const char *text);
+enum trust login_rules_trust(const struct login_attempt *t, const char *text);
 /* The same for this node's copy of the rules. That is enough to refuse. It is enough to allow only
  * on a node without certificates, which listens only on loopback: there, an operator who has to
  * recover the ranges has no other way to authenticate. */
-bool login_copy_trusts(const struct login *l, const struct login_attempt *t);
+enum trust login_copy_trusts(const struct login *l, const struct login_attempt *t);
 
 /* A proposed value of a setting. */
 struct login_proposal {
@@ -98,7 +94,7 @@ struct login_proposal {
 
 /* login_begin() in the transaction of `c`, as if the proposal were in force. It loads
  * no verifier. */
-status MAY_YIELD login_try_rules(struct sql_context *c, struct login_attempt *t,
+status MAY_YIELD login_try_rules(struct login *l, struct sql_context *c, struct login_attempt *t,
                                  const struct login_proposal *p) MUST_CHECK;
 
 /* ---- store.c ---- */
@@ -119,6 +115,9 @@ status MAY_YIELD login_load_secret(struct login *l, struct login_attempt *t) MUS
 /* Fill in t->account except for its verifier, and the groups of `q`. */
 status MAY_YIELD account_read(struct sql_context *c, struct login_attempt *t, struct rule_query *q)
     MUST_CHECK;
+/* *out: why trust-or-password does not trust superusers; NULL: it does. */
+status MAY_YIELD account_find_distrust(struct login *l, struct sql_context *c, struct arena *a,
+                                       const char **out) MUST_CHECK;
 /* Fill in t->account.verifier, doing the same work for real and mock accounts. */
 status MAY_YIELD account_load_verifier(struct login *l, struct login_attempt *t) MUST_CHECK;
 /* Fill in t->account, in its own transaction. */

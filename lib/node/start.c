@@ -245,11 +245,14 @@ static void list_names(struct node *n)
     n->control.name_count = count;
 }
 
-static const char *rules_copy(void *ctx)
+static bool is_exposed(const struct node_options *o)
 {
-    const struct node *n = ctx;
+    const char *hosts[] = {o->sql.host, o->http.host, o->rpc.host};
 
-    return n->cluster != NULL ? cluster_setting_text(n->cluster, RULES_SETTING) : RULES_DEFAULT;
+    for (size_t i = 0; i < ARRAY_LEN(hosts); i++)
+        if (hosts[i] != NULL && !host_is_loopback(hosts[i]))
+            return true;
+    return false;
 }
 
 /* Runs once, when the node has joined its cluster or begins to wait for one. */
@@ -264,12 +267,14 @@ static status start_http(void *ctx)
 
     if (n->login != NULL)
         return STATUS_OK;
-    n->login = login_new(n->env, &(struct login_options){.is_insecure = n->options.insecure,
-                                                         .is_admin_only = n->options.admin_only,
-                                                         .has_certificates = n->tls != NULL,
-                                                         .rules_copy = rules_copy,
-                                                         .ctx = n,
-                                                         .metrics = n->metrics});
+    n->login =
+        login_new(n->env, &(struct login_options){.is_insecure = n->options.insecure,
+                                                  .is_admin_only = n->options.admin_only,
+                                                  .has_certificates = n->tls != NULL,
+                                                  .is_exposed = is_exposed(&n->options),
+                                                  .awaits_password = n->options.password != NULL,
+                                                  .metrics = n->metrics});
+    login_set_cluster(n->login, n->cluster);
     n->control.metrics = n->metrics;
     n->control.clock = n->clock;
     n->control.engine = n->engine;
@@ -514,6 +519,7 @@ static status start_control(struct node *n)
         TRY_RETURN(copier_start(&n->control, &n->copier));
     if (!is_in_memory(n))
         n->autoscaler = autoscaler_start(&n->control);
+    login_set_cluster(n->login, n->cluster);
     login_set_audit(n->login, n->audit);
     return STATUS_OK;
 }

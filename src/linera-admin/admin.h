@@ -34,7 +34,8 @@ struct admin {
     struct control         *control; /* connects on first use */
     struct arena           *arena;
     uint64_t                read_timeout_us; /* for api_get(); 0: no limit */
-    bool is_scratch; /* the node is a scratch node that exits with this program */
+    const char             *job_token; /* reads a job that may change the logins; may be NULL */
+    bool is_scratch;                   /* the node is a scratch node that exits with this program */
 };
 
 /* Runs a verb and prints its result. *exit stays 0 unless the verb sets it. */

@@ -126,6 +126,8 @@ static status run_job(struct admin *a, int *exit, void (*complete)(struct admin 
     status st = STATUS_OK;
 
     TRY_RETURN(send_slow_request(a, &document));
+    a->job_token = arena_strdup(a->arena, text_of(cJSON_GetObjectItem(document, "job"), "token"));
+    cJSON_DeleteItemFromObject(cJSON_GetObjectItem(document, "job"), "token");
     if (flag_of(a->values, "detach")) {
         a->operation = operation_of_verb("restore"); /* it prints the job */
         complete = NULL;

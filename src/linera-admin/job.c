@@ -86,7 +86,8 @@ static bool is_transient(status st)
 /* Keep updating the member "job" of `document` until the job ends. */
 static status follow(struct admin *a, cJSON *document, double id)
 {
-    uint64_t began_us = now_us(), heard_us = began_us, pause_us = PAUSE_MIN_US;
+    uint64_t    began_us = now_us(), heard_us = began_us, pause_us = PAUSE_MIN_US;
+    const char *token = a->job_token;
 
     while (!has_ended(cJSON_GetObjectItem(document, "job"))) {
         cJSON *answer;
@@ -106,6 +107,9 @@ static status follow(struct admin *a, cJSON *document, double id)
             cJSON_ReplaceItemInObject(document, "job", cJSON_DetachItemFromObject(answer, "job"));
             cJSON_Delete(answer);
             heard_us = now_us();
+        } else if (status_code(st) == ST_INSUFFICIENT_PRIVILEGE && token != NULL) {
+            control_use_token(a->control, token); /* the restore has changed the logins */
+            token = NULL;
         } else if (!is_transient(st) || a->is_scratch || now_us() - heard_us > SILENCE_US) {
             return status_wrap(st, "could not get the status of job %.0f", id);
         } else {

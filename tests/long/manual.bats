@@ -177,7 +177,7 @@ shop() {
     block tuning 'linera-admin waits'
     block monitoring 'ALTER ROLE ALL'
     block runbook 'debug zip'
-    block security 'auth.rules' 's/--password$/--password-file - <<<secret/'
+    block security 'auth.rules' 's/--password$/--password-file - <<<secret/; s/^(linera-admin --user admin) --prompt/LINERA_PASSWORD=secret \1/'
     all_ran
 }
 

@@ -44,6 +44,7 @@ all_connect() {
 }
 
 @test "the released spellings work, and options that would be ignored are rejected" {
+    export PGPASSWORD=secret
     [ "$(linera-sql -h 127.0.0.1 -p "$SQL_PORT" --username ann -d shop -c 'select current_user')" = ann ]
     linera-dump schema -h 127.0.0.1 -p "$SQL_PORT" --username ann --database shop
     run -2 linera-admin status --dbname shop

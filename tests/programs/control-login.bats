@@ -107,7 +107,7 @@ sql_as() { PGPASSWORD=$1-secret psql -X -qAtw "postgresql://$1@$(address a sql)/
         fails 'no superuser could log in' admin a settings set auth.rules "$rule"
     done
     echo postgres-secret | admin a user alter postgres --password-file -
-    admin a settings set auth.rules 'host all all all scram-sha-256'
+    LINERA_PASSWORD=postgres-secret admin a -U postgres settings set auth.rules 'host all all all scram-sha-256'
     kill -KILL "$(<a.pid)"
     wait "$(<a.pid)" || start a
     run -4 admin a status

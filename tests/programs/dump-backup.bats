@@ -35,6 +35,7 @@ refused() { # CODE TEXT ARGUMENT...
     q 'create database every'
     psql -X -q -v ON_ERROR_STOP=1 -d every -f "$ROOT/tests/programs/sql/every-object.sql" >/dev/null
     q "alter role postgres password 'secret' connection limit 50 valid until '2100-01-01'; comment on role postgres is 'it''s me'"
+    export PGPASSWORD=secret LINERA_USER=postgres LINERA_PASSWORD=secret
     create --key key
     FROM=(--key key)
     same sql every --roles

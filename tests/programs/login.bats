@@ -90,7 +90,7 @@ node_with_key() {
         -addext subjectAltName=IP:127.0.0.1 -keyout own/node.key -out own/node.crt 2>/dev/null
     cp own/ca.crt trusting
     start a --certs own --password-file <(echo first-secret)
-    linera-admin --http "$(address a http)" --certs trusting settings set auth.rules "$STRICT_RULES"
+    LINERA_PASSWORD=first-secret linera-admin --http "$(address a http)" --certs trusting --user postgres settings set auth.rules "$STRICT_RULES"
 }
 
 @test "channel binding works with RSA and ECDSA; with Ed25519 a client that requires it is refused" {

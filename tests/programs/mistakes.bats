@@ -79,7 +79,7 @@ node() { timeout 30 linera-node --sql 127.0.0.1:0 --http 127.0.0.1:0 --rpc 127.0
 }
 
 @test "the password goes only to the role that --user names, and its file may be deleted" {
-    has_password() { sql a "select rolpassword is not null from pg_authid where rolname = 'postgres'"; }
+    has_password() { PGPASSWORD=secret sql a "select rolpassword is not null from pg_authid where rolname = 'postgres'"; }
     echo secret >password
     start a
     join b a --user admin --password-file password

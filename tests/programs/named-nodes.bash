@@ -65,7 +65,7 @@ root_sql() { sql a "$1" 'sslmode=verify-full&sslrootcert=a/certs/ca.crt&sslcert=
 # Node a with TLS and these rules, and the user alice. ./trusting has only the authority's certificate.
 strict_node() {
     start a --certs a/certs "$@"
-    sql a "create user alice password 'alice-secret'"
+    root_sql "create user alice password 'alice-secret'"
     as_admin a settings set auth.rules "$STRICT_RULES"
     install -D -t trusting a/certs/ca.crt
 }

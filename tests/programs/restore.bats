@@ -57,7 +57,7 @@ load restore
     echo '\q' >&"${EARLY[1]}"
     [ "$REPLY" = t ]
     [ "$(q "select string_agg(who::text, ' ' order by id), (select tableowner from pg_tables where tablename = 't') from t")" = 'ann founder boss|founder' ]
-    [ "$(PGUSER=ann q "select current_setting('work_mem'), current_setting('search_path'), current_setting('timezone'), current_setting('lock_timeout'),
+    [ "$(PGUSER=ann PGPASSWORD=secret q "select current_setting('work_mem'), current_setting('search_path'), current_setting('timezone'), current_setting('lock_timeout'),
         pg_has_role('pg_monitor', 'usage'), pg_has_role('boss', 'member'), has_table_privilege('public.t', 'select'),
         has_function_privilege('pg_sleep(float8)', 'execute'), has_parameter_privilege('work_mem', 'set')")" = '7MB|mine|Asia/Tokyo|3s|t|f|t|f|t' ]
     [ "$(q "select rolpassword like 'SCRAM%', (select count(*) from pg_default_acl) from pg_authid where rolname = 'ann'")" = 't|1' ]

@@ -61,10 +61,11 @@ ascii_node() {
 
 @test "shared names, passwords and SQL over HTTP keep their bytes" {
     ascii_node
-    q "create role é; create user web superuser password 'web-secret'"
+    q 'create role é'
     in_db bytes "set password_encryption = md5; create role r password 'é'"
     [ "$(in_db bytes "select rolname from pg_roles where rolname > 'z'")" = é ]
     [ "$(q "select rolpassword = 'md5' || md5('ér') from pg_authid where rolname = 'r'")" = t ]
+    q "create user web superuser password 'web-secret'"
     jq -n '{database: "bytes", sql: "select name, length($1) from files where name = $1 and name = $$é$$", params: ["é"]}' |
         curl -s -u web:web-secret -H 'Content-Type: application/json' -d @- "http://127.0.0.1:$HTTP_PORT/api/v1/sql" | tee /dev/stderr |
         jq -e '.results[0].rows == [["é", "2"]]'

@@ -137,6 +137,7 @@ leaks() { LINERA_BIN=${LINERA_BIN:-bin} "$ROOT/tests/diff/tenant-leaks" "$@" 3>&
     as acme "insert into t $(rows 3000); alter table t add primary key (k); create index i on t (v); create table u (k int)"
     tenant set acme --max-disk 1MiB
     local sql
+    export PGPASSWORD=secret
     for sql in 'reindex table t' 'reindex index concurrently i' 'alter table t purge' 'alter table t drop constraint t_pkey' \
         'revoke all on t from public' "alter role acme password 'secret'" 'alter table t alter k set not null' 'drop index concurrently i'; do
         as acme "$sql"
@@ -338,6 +339,7 @@ has_only_acme() {
 @test "one tenant is backed up, restored and moved alone" {
     two_tenants --cpu-weight 3
     q "create user app password 'secret' in role acme; alter role app set linera.tenant = 'acme'"
+    export PGPASSWORD=secret
     as acme 'alter table t add primary key (k); insert into t values (1); create materialized view seen as select datname from pg_database'
     admin backup create "$BATS_TEST_TMPDIR/backups" --database acme
     local move=(--source "postgresql://postgres@127.0.0.1:$SQL_PORT/acme")

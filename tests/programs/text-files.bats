@@ -67,9 +67,9 @@ END
     LINERA_PASSWORD=secret linera-admin --user postgres node list
     LINERA_PASSWORD_FILE=wide refuses UTF-16 linera-admin --user postgres node list
     refuses UTF-8 linera-admin user create ann --password-file wide
-    PGOPTIONS='-c password_encryption=md5' q "create role ann login superuser password 'secret'"
+    PGPASSWORD=secret PGOPTIONS='-c password_encryption=md5' q "create role ann login superuser password 'secret'"
     LINERA_PASSWORD_FILE=password linera-admin --user ann node list
-    { printf %s "$BOM" && linera-admin token create postgres; } >bearer
+    { printf %s "$BOM" && LINERA_PASSWORD=secret linera-admin --user postgres token create postgres; } >bearer
     LINERA_API_TOKEN_FILE=bearer linera-admin node list
     end_node
     start_node store --store-key <(echo "$key")

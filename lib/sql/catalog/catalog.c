@@ -1,4 +1,5 @@
 #include "cluster/loss.h"
+#include "cluster/setting_read.h"
 #include "sql/catalog/counters.h"
 #include "sql/catalog/database_traits.h"
 #include "sql/catalog/internal.h"
@@ -117,6 +118,10 @@ void catalog_install(struct catalog *c, enum object_kind kind, uint32_t oid, str
         changes_forget(c, before, o);
     if (before != NULL)
         sequence_state_forget(c, before, o);
+    /* catalog_put_role() tells the nodes sooner, but earlier releases did not. */
+    if (kind == OBJECT_ROLE && o != NULL && role_is_superuser(o->role) &&
+        o->role->verifier != NULL && c->cluster != NULL)
+        cluster_note_superuser_password(c->cluster);
     snapshots_keep(c, key, before);
     mentions_set(&c->mentions, key, o);
     object_unref(before);

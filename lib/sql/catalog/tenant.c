@@ -1,6 +1,7 @@
 #include "sql/catalog/tenant.h"
 
 #include "base/search.h"
+#include "cluster/setting_read.h"
 #include "cluster/version.h"
 #include "sql/catalog/internal.h"
 #include "sql/catalog/payer.h"
@@ -176,6 +177,8 @@ status catalog_put_role(struct catalog_view *v, const struct role_desc *r)
     const struct role_desc *before = catalog_peek_role(v, r->oid);
     struct role_desc        copy = *r;
 
+    if (role_is_superuser(r) && r->verifier != NULL && v->catalog->cluster != NULL)
+        cluster_note_superuser_password(v->catalog->cluster);
     TRY_RETURN(choose_tenant(v, before, &copy));
     bool is_moved = before != NULL && before->tenant_oid != copy.tenant_oid;
 

@@ -54,7 +54,7 @@ static void matching(void **state)
     assert_int_equal(line_for(text, FROM("198.51.100.1", true, "+staff", "d")), 6);
 }
 
-static bool trusts_loopback(const char *text, const char *database)
+static enum trust trusts_loopback(const char *text, const char *database)
 {
     SCOPED(arena) struct arena *a = arena_new(NULL, NULL);
     struct auth_rules           rules;
@@ -66,8 +66,14 @@ static bool trusts_loopback(const char *text, const char *database)
 static void everybody(void **state)
 {
     (void)state;
-    assert_true(trusts_loopback(RULES_DEFAULT, NULL));
-    assert_true(trusts_loopback(RULES_DEFAULT, "d"));
+    assert_int_equal(trusts_loopback(RULES_DEFAULT, NULL), TRUST_WITHOUT_PASSWORDS);
+    assert_int_equal(trusts_loopback(RULES_DEFAULT, "d"), TRUST_WITHOUT_PASSWORDS);
+    assert_int_equal(
+        trusts_loopback("host all a all trust-or-password\nhost all all all trust", NULL),
+        TRUST_WITHOUT_PASSWORDS);
+    assert_int_equal(trusts_loopback("host all all all trust", NULL), TRUST_ALWAYS);
+    assert_int_equal(trusts_loopback(rules_to_stored(RULES_DEFAULT), NULL), TRUST_ALWAYS);
+    assert_string_equal(rules_from_stored(rules_to_stored(RULES_DEFAULT)), RULES_DEFAULT);
     assert_false(trusts_loopback("host all a all trust", NULL));
     assert_false(trusts_loopback("host d all all trust", NULL));
     assert_false(trusts_loopback("host d all all trust", "e"));

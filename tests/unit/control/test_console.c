@@ -85,6 +85,7 @@ static struct control_world *three_nodes(void)
         control_world_add(w, "/store");
     /* Simulated nodes run with --insecure, because they have no certificates. */
     node_control(w->nodes[1].node)->login->options.is_insecure = false;
+    node_control(w->nodes[1].node)->login->options.is_exposed = false;
     control_node_insist(&w->nodes[1], "GET /ready?nodes=3");
     control_node_insist(&w->nodes[1], "POST /api/v1/users\n{\"name\":\"alice\"}");
     return w;

@@ -75,6 +75,8 @@ spec:
               value: {{ $name }} {{ $name }}.{{ .Release.Namespace }} {{ $name }}.{{ $domain }} {{ join " " .Values.names }}
             - name: JOIN
               value: {{ join "," $join | quote }}
+            - name: LINERA_CERTS
+              value: /var/lib/linera/certs
             {{- range .Values.env }}
             - {{ toJson . }}
             {{- end }}

@@ -5,6 +5,7 @@
 
 #include "backup/schedule.h"
 #include "cluster/membership.h"
+#include "control/guard.h"
 #include "control/monitor/backup_watch.h"
 #include "control/operations/backups/backup_values.h"
 #include "hlc/time_text.h"
@@ -406,7 +407,11 @@ static status restore(struct visit *v)
     r.point.secret = v->secret;
     TRY_RETURN(find_named(v, &r.point.backup_id));
     TRY_RETURN(backup_restore_start(c->plane->backups, &r, &job_id));
-    return answer_job(c, job_id);
+    TRY_RETURN(answer_job(c, job_id));
+    if (r.point.database == NULL && r.point.table == NULL)
+        http_add_text(cJSON_GetObjectItem(c->answer, "job"), "token",
+                      guard_make_restore_token(c, job_id));
+    return STATUS_OK;
 }
 
 status serve_restore(struct call *c)

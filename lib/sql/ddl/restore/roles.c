@@ -1,5 +1,5 @@
 /* Roles are matched by name. An existing role keeps its password and attributes, so that the
- * operator is not locked out. It only gains the memberships and settings that it lacks. */
+ * operator is not locked out. It only gains the password, memberships and settings that it lacks. */
 #include "cluster/version.h"
 #include "sql/catalog/tenant.h"
 #include "sql/ddl/restore/internal.h"
@@ -115,6 +115,19 @@ static status create(const struct catalog_restore *r, const struct ddl *d, const
     return catalog_put_role(d->v, &role);
 }
 
+/* Otherwise the role would own the restored data, and log in without a password. */
+static status add_password(const struct ddl *d, uint32_t oid, const struct role_desc *old)
+{
+    struct role_desc role;
+
+    TRY_RETURN(role_for_update(d, oid, &role));
+    if (role.verifier != NULL)
+        return STATUS_OK;
+    role.verifier = old->verifier;
+    role.valid_until = old->valid_until;
+    return catalog_put_role(d->v, &role);
+}
+
 static status compare(const struct catalog_restore *r, const struct ddl *d, struct item *it)
 {
     const struct role_desc *old = it->old.role, *now;
@@ -140,6 +153,11 @@ static status compare(const struct catalog_restore *r, const struct ddl *d, stru
                        now->name, role_tenant(now)),
             "Rename or drop that role, or reset its linera.tenant until the restore has ended.");
     it->is_stronger = is_of_other_tenant || is_stronger(now, old);
+    if (r->scope == SCOPE_CLUSTER && !it->is_stronger && now->verifier == NULL &&
+        old->verifier != NULL) {
+        TRY_RETURN(add_password(d, it->match, old));
+        now = catalog_peek_role(d->v, it->match);
+    }
     if (r->scope == SCOPE_CLUSTER &&
         (it->is_stronger || is_stronger(old, now) || !logs_in_alike(old, now)))
         ddl_warning(d, status_new(ST_SUCCESS,
