@@ -362,6 +362,14 @@ static void put_first_tables(const struct reading *r, int version, struct buf *q
             buf_append_cstr(query, catalog_versions[i].text);
 }
 
+static status run_query(const struct reading *r, PGconn *conn, const char *sql, PGresult **out)
+{
+    if (r->request->run != NULL)
+        return r->request->run(r->request->context, sql, out);
+    *out = PQexec(conn, sql);
+    return connect_result(conn, *out);
+}
+
 /* `section` begins with the name of its kind. */
 static status run_section(struct reading *r, PGconn *conn, slice prelude, slice section)
 {
@@ -381,8 +389,8 @@ static status run_section(struct reading *r, PGconn *conn, slice prelude, slice 
         return STATUS_OK;
     put_first_tables(r, PQserverVersion(conn) / 10000, &query);
     buf_printf(&query, "%.*s\n-- %.*s", SLICE_FMT(prelude), SLICE_FMT(section));
-    PGresult *result = PQexec(conn, buf_cstr(&query));
-    status    st = status_wrap(connect_result(conn, result), "could not read the %s",
+    PGresult *result;
+    status st = status_wrap(run_query(r, conn, buf_cstr(&query), &result), "could not read the %s",
                             strcmp(kind->name, "roles") == 0 ? "roles" : "catalog");
 
     /* The server has no definition for what has just been dropped. */
@@ -397,9 +405,10 @@ static status run_section(struct reading *r, PGconn *conn, slice prelude, slice 
 
 static status look_for_placement(struct reading *r, PGconn *conn)
 {
-    PGresult *result = PQexec(
-        conn, "SELECT pg_catalog.to_regclass('linera_catalog.placement')::oid < 16384 AS is_ours");
-    status st = status_wrap(connect_result(conn, result), "could not read the catalog");
+    static const char sql[] =
+        "SELECT pg_catalog.to_regclass('linera_catalog.placement')::oid < 16384 AS is_ours";
+    PGresult *result;
+    status    st = status_wrap(run_query(r, conn, sql, &result), "could not read the catalog");
 
     r->has_placement = st_ok(st) && is_true(cell(result, 0, "is_ours"));
     PQclear(result);

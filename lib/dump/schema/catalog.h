@@ -18,6 +18,9 @@ struct schema_request {
     const char *confined_roles;
     bool        without_passwords; /* which only a superuser can read */
     bool lists_refusals; /* instead of failing at the first; the script may then be invalid */
+    /* Replaces PQexec(), unless it is NULL. *out belongs to the caller, also after an error. */
+    status (*run)(void *context, const char *sql, PGresult **out);
+    void *context;
 };
 
 /* A table or a sequence. Both texts are SQL. */
