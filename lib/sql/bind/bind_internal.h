@@ -93,9 +93,10 @@ struct binder {
 struct scope_item {
     int  table; /* position in query->tables */
     bool name_visible, columns_visible;
-    bool lateral_only; /* in a FROM list that is being bound: visible only to LATERAL */
-    bool lateral_ok;   /* false: on the wrong side of an outer join for LATERAL */
-    bool nullable;     /* an outer join may make its columns null */
+    bool lateral_only;            /* in a FROM list that is being bound: visible only to LATERAL */
+    bool lateral_ok;              /* false: on the wrong side of an outer join for LATERAL */
+    bool nullable;                /* an outer join may make its columns null */
+    const struct from_node *join; /* of a join's own entry; else NULL */
 };
 
 /* One query level while it is being bound. */

@@ -69,7 +69,8 @@ struct expr {
     int32_t        typmod;
     uint32_t       collation;
     int            location; /* byte position in the statement's text, -1: unknown */
-    /* For printing: written as column `join_column` of the join tables[join_table - 1]; 0: not. */
+    /* For printing: written as column `join_column` of the join tables[join_table - 1]; 0: not.
+     * Column 0 is the whole row. */
     int            join_table;
     int16_t        join_column;
     /* Planner: the security level of a condition that hides rows, as in PostgreSQL. 1: from a
@@ -78,7 +79,7 @@ struct expr {
     uint8_t        guard;
     bool           is_ascii : 1; /* for fn_call.is_ascii: bind/expressions/collate.h sets it */
     /* Planner: it runs a routine with side effects that is not in the tree: in the constraint of a
-     * domain, or as a step of an aggregate. */
+     * domain, as a step of an aggregate, or as a cast that a built-in function looks up. */
     bool           hides_effects : 1;
     /* The binder sets it in a call on strings, and bind/expressions/collate.h clears it. */
     bool           awaits_collation : 1;
@@ -259,6 +260,11 @@ bool expr_walk_children(struct expr *e, bool (*visit)(struct expr **child, void 
 
 /* The function that the node itself calls, also as an operator; NULL: none. */
 const struct function *expr_function(const struct expr *e);
+
+static inline bool expr_is_row_of_join(const struct expr *e)
+{
+    return e->join_table != 0 && e->join_column == 0;
+}
 
 /* For fn_call.collation. */
 static inline uint32_t expr_call_collation(const struct expr *e)

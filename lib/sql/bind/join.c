@@ -294,7 +294,7 @@ static status add_using_alias(struct scope *s, const struct join *j)
     return STATUS_OK;
 }
 
-static status add_join_item(struct scope *s, const struct join *j, int *out)
+static status add_join_item(struct scope *s, const struct join *j, struct from_node *f)
 {
     struct table_ref *t = join_table(s, j);
     bool              hides_names = j->n->alias != NULL;
@@ -303,8 +303,10 @@ static status add_join_item(struct scope *s, const struct join *j, int *out)
     hide_side(s, &j->left, hides_names, j->kind == JOIN_RIGHT || j->kind == JOIN_FULL);
     hide_side(s, &j->right, hides_names, j->kind == JOIN_LEFT || j->kind == JOIN_FULL);
     TRY_RETURN(add_using_alias(s, j));
-    *out = scope_add_table(s, t);
-    return scope_add_item(s, *out);
+    f->join_table = scope_add_table(s, t);
+    TRY_RETURN(scope_add_item(s, f->join_table));
+    s->items[s->item_count - 1].join = f;
+    return STATUS_OK;
 }
 
 /* ---- the whole join ---- */
@@ -345,7 +347,7 @@ status bind_join(struct scope *s, const PgQuery__JoinExpr *n, struct from_node *
         TRY_RETURN(bind_using(s, &j, &f->on));
     else if (n->quals != NULL)
         TRY_RETURN(bind_on(s, &j, &f->on));
-    TRY_RETURN(add_join_item(s, &j, &f->join_table));
+    TRY_RETURN(add_join_item(s, &j, f));
     *out = f;
     return STATUS_OK;
 }
@@ -376,4 +378,17 @@ struct expr *from_presence(struct arena *a, const struct from_node *f)
     either->list.args[either->list.count++] = from_presence(a, f->left);
     either->list.args[either->list.count++] = from_presence(a, f->right);
     return either;
+}
+
+struct expr *row_if_present(struct arena *a, struct expr *row, struct expr *present)
+{
+    struct expr *e = expr_new(a, EXPR_CASE, row->type, row->typmod, row->location);
+
+    e->case_when.conditions = ARENA_ARRAY(a, struct expr *, 1);
+    e->case_when.results = ARENA_ARRAY(a, struct expr *, 1);
+    e->case_when.conditions[0] = present;
+    e->case_when.results[0] = row;
+    e->case_when.count = 1;
+    e->case_when.otherwise = expr_null(a, row->type, row->location);
+    return e;
 }

@@ -341,6 +341,8 @@ static inline bool query_is_one_expression(const struct query *q)
 /* An expression that is true for each row of `f`, and null where an outer join has null-extended
  * it. */
 struct expr *from_presence(struct arena *a, const struct from_node *f);
+/* CASE WHEN present THEN row END. */
+struct expr *row_if_present(struct arena *a, struct expr *row, struct expr *present);
 
 /* The error for on_conflict.lacks_arbiter. */
 status conflict_lacks_arbiter(void) MUST_CHECK;

@@ -553,7 +553,8 @@ status scope_missing_table(struct scope *s, const char *schema, const char *name
 
 /* ---- column references ---- */
 
-/* A join has no rows of its own. Its alias means a ROW of its columns, which is never null. */
+/* A join has no rows of its own. Its alias means a ROW of its columns, and is printed as the alias,
+ * because ROW would lose the names of the fields. */
 static struct expr *row_of_join(struct scope *s, const struct scope_item *item,
                                 const struct table_ref *t, int levels, int location)
 {
@@ -564,6 +565,11 @@ static struct expr *row_of_join(struct scope *s, const struct scope_item *item,
     for (size_t i = 0; i < t->column_count; i++)
         e->list.args[i] = scope_item_column(s, item, (int)i + 1, levels, location);
     describe_whole_row(s->b, t, e);
+    if (item->nullable && item->join != NULL && dialect_has(s->b->c, SINCE_17_JOIN_ROWS))
+        e = row_if_present(s->b->a, e,
+                           expr_shift_levels(s->b->a, from_presence(s->b->a, item->join), levels));
+    if (t->column_count > 0)
+        e->join_table = item->table + 1;
     return e;
 }
 
@@ -577,8 +583,8 @@ static status whole_row(struct scope *s, const struct scope_item *item, struct s
         *out = row_of_join(s, item, t, levels, location);
         return STATUS_OK;
     }
-    /* A function in FROM whose one column has the function's name: the name is the value. */
-    if (t->kind == TABLE_REF_FUNCTION && t->column_count == 1) {
+    /* The name of a function that returns no records stands for its value. */
+    if (t->kind == TABLE_REF_FUNCTION && t->column_count == 1 && !t->function_items->unpacks) {
         *out = scope_item_column(s, item, 1, levels, location);
         return STATUS_OK;
     }

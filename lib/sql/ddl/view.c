@@ -88,7 +88,7 @@ static void read_column(const struct walk *w, const struct expr *e)
         return;
     const struct table_ref *ref = s->query->tables[e->column.table];
 
-    if (ref->kind == TABLE_REF_FUNCTION)
+    if (ref->kind == TABLE_REF_FUNCTION && e->column.column >= 0)
         read_field(w->reads, ref, (size_t)e->column.column);
     if (ref->kind != TABLE_REF_RELATION && !(ref->table != NULL && ref->query != NULL))
         return;

@@ -249,7 +249,6 @@ bool afford_join_search(struct planner *p, uint64_t rels);
 /* whole_row.c */
 /* The expression for a whole-row reference (column 0) to one of q's tables. */
 struct expr *whole_row_expr(struct arena *a, const struct query *q, const struct expr *e);
-struct expr *row_if_present(struct arena *a, struct expr *row, struct expr *present);
 
 /* simplify.c */
 status        simplify(struct level *lv, struct expr **e) MUST_CHECK;

@@ -12,13 +12,14 @@ static const struct deparse_level *level_up(const struct deparse *d, int levels)
     return l;
 }
 
-/* How many query levels out the inputs of a merged column are. */
+/* How many query levels out the inputs of a merged column or of a join's row are. */
 static int levels_of(const struct expr *e)
 {
     while (e->kind != EXPR_COLUMN)
-        e = e->kind == EXPR_COALESCE ? e->list.args[0]
-            : e->kind == EXPR_CAST   ? e->cast.arg
-                                     : e->call.args[0];
+        e = e->kind == EXPR_COALESCE || e->kind == EXPR_ROW ? e->list.args[0]
+            : e->kind == EXPR_CASE                          ? e->case_when.conditions[0]
+            : e->kind == EXPR_CAST                          ? e->cast.arg
+                                                            : e->call.args[0];
     return e->column.levels_up;
 }
 
@@ -88,6 +89,8 @@ static void put_column(struct deparse *d, const struct printed_column *c)
                         : d->table != NULL ? d->table->name
                                            : NULL;
 
+    if (c->ref != NULL && c->ref->is_using_alias)
+        table = c->ref->alias;
     if (table != NULL) {
         deparse_put_name(d, table);
         buf_append_cstr(d->out, ".");

@@ -385,6 +385,9 @@ static status coerce_record(struct binder *b, struct expr *e, uint32_t type,
     const struct record_shape *shape;
     struct expr               *row = expr_new(b->a, EXPR_ROW, type, -1, leftmost(location, e));
 
+    if (e->kind == EXPR_CASE &&
+        expr_is_row_of_join(e)) /* as in PostgreSQL, it is then never null */
+        e = e->case_when.results[0];
     if (e->kind == EXPR_COLUMN && e->column.column == 0) {
         *out = cast_expr(b, e, CAST_BY_IO, NULL, type, -1, implicit, location);
         return STATUS_OK;

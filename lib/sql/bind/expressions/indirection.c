@@ -168,6 +168,8 @@ static const struct expr *source_of(struct arena *a, const struct level **level,
 
     if (e->kind == EXPR_SUBQUERY && e->subquery.kind == SUBQUERY_SCALAR)
         return output_of(a, level, e->subquery.query, 1);
+    if (e->kind == EXPR_CASE && expr_is_row_of_join(e))
+        return e->case_when.results[0];
     if (e->kind != EXPR_COLUMN || e->column.column <= 0 ||
         (*level = level_up(*level, e->column.levels_up)) == NULL)
         return NULL;

@@ -4,19 +4,6 @@
 #include "base/assert.h"
 #include "sql/plan/planner_internal.h"
 
-struct expr *row_if_present(struct arena *a, struct expr *row, struct expr *present)
-{
-    struct expr *e = expr_new(a, EXPR_CASE, row->type, row->typmod, row->location);
-
-    e->case_when.conditions = ARENA_ARRAY(a, struct expr *, 1);
-    e->case_when.results = ARENA_ARRAY(a, struct expr *, 1);
-    e->case_when.conditions[0] = present;
-    e->case_when.results[0] = row;
-    e->case_when.count = 1;
-    e->case_when.otherwise = expr_null(a, row->type, row->location);
-    return e;
-}
-
 /* Whether an outer join in `f` may null-extend the table. */
 static bool is_nullable(const struct from_node *f, int table, bool nullable)
 {
