@@ -1,8 +1,10 @@
 #include "sql/plan/effects.h"
 
 #include "sql/bind/walk.h"
+#include "sql/catalog/named/operator.h"
 #include "sql/catalog/named/routine.h"
 #include "sql/catalog/trigger.h"
+#include "sql/types/user.h"
 
 /* ---- the statement ---- */
 
@@ -20,8 +22,40 @@ static bool is_volatile_routine(const struct survey *s, uint32_t oid)
     return n != NULL && n->routine->volatility == VOLATILITY_VOLATILE;
 }
 
+static bool find_user_value(struct expr **child, void *found)
+{
+    uint32_t type = (*child)->type;
+
+    *(bool *)found = type_oid_is_user(type) || type == OID_RECORD || type == OID_RECORD_ARRAY;
+    return !*(bool *)found;
+}
+
+/* to_json(), || and similar look for a cast of each user-defined value inside their arguments. The
+ * fields of a record are unknown here, so any such cast of the database counts. */
+static status find_volatile_cast(const struct survey *s, struct expr *e, bool *out)
+{
+    SCOPED(arena) struct arena *a = NULL;
+    const struct named_desc   **casts;
+    size_t                      count;
+    bool                        has_user_value = false;
+
+    (void)expr_walk_children(e, find_user_value, &has_user_value);
+    if (!has_user_value || s->c->catalog == NULL)
+        return STATUS_OK;
+    a = arena_new(arena_heap(s->plan->query->arena), NULL);
+    TRY_RETURN(catalog_list_named(s->c->catalog, a, OBJECT_CAST, &casts, &count));
+    for (size_t i = 0; i < count && !*out; i++) {
+        const struct cast_desc *cast = casts[i]->cast;
+
+        *out = cast->method == CAST_BY_FUNCTION &&
+               (cast->target_type == OID_JSON || cast->target_type == OID_TEXT) &&
+               is_volatile_routine(s, cast->function);
+    }
+    return STATUS_OK;
+}
+
 /* Casts and some built-in functions check the domains in their result. */
-static status find_hidden_effects(const struct survey *s, const struct expr *e, bool *out)
+static status find_hidden_effects(const struct survey *s, struct expr *e, bool *out)
 {
     const struct function *fn = expr_function(e);
 
@@ -33,6 +67,8 @@ static status find_hidden_effects(const struct survey *s, const struct expr *e, 
         *out = query_effects(e->subquery.query, EFFECT_LOCKS) != 0;
     else if (e->kind == EXPR_CAST || (fn != NULL && (fn->effects & EFFECT_INPUT)))
         TRY_RETURN(domain_checks_have_effects(s->c, e->type, out));
+    if (!*out && fn != NULL && (fn->effects & EFFECT_OUTPUT))
+        TRY_RETURN(find_volatile_cast(s, e, out));
     return STATUS_OK;
 }
 

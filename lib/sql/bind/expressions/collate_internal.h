@@ -163,4 +163,15 @@ void collate_apply_to_query(struct collating *g, struct query *q);
  * wrapped yet. */
 void collate_unwrap_argument(const struct collating *g, struct expr *e, size_t position);
 
+/* ---- collate_subquery.c ---- */
+
+/* Turn `q` into SELECT * FROM (q). A set operation returns the columns of its operands, so only a
+ * query around it can compute something from them. */
+void collate_enclose(struct collating *g, struct query *q);
+/* Compute the targets in a subquery; `q` keeps its WITH, DISTINCT and ORDER BY. A volatile target
+ * must not be copied into a key, and above DISTINCT the copy of a subquery would not be recognised.
+ * With `sorts_first`, the subquery also sorts and has the LIMIT, so that it computes its select list
+ * and locks rows only as far as they are read. */
+void collate_in_subquery(struct collating *g, struct query *q, bool sorts_first);
+
 #endif

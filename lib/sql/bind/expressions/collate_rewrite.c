@@ -565,89 +565,15 @@ static void distinct_on_all(const struct collating *g, struct query *q)
         q->distinct_on[q->distinct_on_count++] = (int)i;
 }
 
-static enum walk_step move_own_ctes_out(struct query *q, int depth, UNUSED void *ctx)
-{
-    for (size_t i = 0; i < q->table_count; i++)
-        if (q->tables[i]->kind == TABLE_REF_CTE && q->tables[i]->cte_levels_up == depth)
-            q->tables[i]->cte_levels_up++;
-    return WALK_INTO;
-}
-
-static struct expr *column_of_target(const struct collating *g, const struct query *q, size_t i)
-{
-    const struct expr *from = q->targets[i].expr;
-    struct expr       *e = expr_new(g->a, EXPR_COLUMN, from->type, from->typmod, from->location);
-
-    e->collation = from->collation;
-    e->column.column = (int16_t)(i + 1);
-    return e;
-}
-
-static void read_from(struct collating *g, struct query *q, struct query *inner)
-{
-    q->tables = ARENA_NEW(g->a, struct table_ref *);
-    q->tables[0] = table_ref_of_query(&(struct binder){.c = g->c, .a = g->a}, inner, "subquery");
-    q->table_count = 1;
-    q->from = ARENA_NEW(g->a, struct from_node);
-}
-
-/* Turn `q` into SELECT * FROM (q). A set operation returns the columns of its operands, so only a
- * query around it can compute something from them. */
-static void enclose(struct collating *g, struct query *q)
-{
-    struct query *inner = ARENA_NEW(g->a, struct query);
-
-    *inner = *q;
-    *q = (struct query){.kind = QUERY_SELECT, .arena = inner->arena, .role = inner->role};
-    query_shift_outer(inner, 1);
-    read_from(g, q, inner);
-    q->target_count = q->target_capacity = q->tables[0]->column_count;
-    q->targets = ARENA_ARRAY(g->a, struct target, q->target_count);
-    for (size_t i = 0; i < q->target_count; i++) {
-        q->targets[i] = inner->targets[i];
-        q->targets[i].expr = column_of_target(g, inner, i);
-    }
-}
-
-/* Compute the targets in a subquery; `q` keeps its WITH, DISTINCT, ORDER BY and LIMIT. A volatile
- * target must not be copied into a key, and above DISTINCT the copy of a subquery would not be
- * recognised. */
-static void compute_in_subquery(struct collating *g, struct query *q)
-{
-    struct query *inner = ARENA_NEW(g->a, struct query), outer = *q;
-
-    *inner = *q;
-    inner->cte_count = inner->sort_count = inner->distinct_on_count = inner->rule_action_count = 0;
-    inner->distinct = inner->limit_with_ties = false;
-    inner->limit = inner->offset = NULL;
-    query_shift_outer(inner, 1);
-    (void)walk_query(inner, 0, &(struct walker){.query = move_own_ctes_out});
-    outer.targets = ARENA_ARRAY(g->a, struct target, q->target_count);
-    outer.target_capacity = q->target_count;
-    for (size_t i = 0; i < q->target_count; i++) {
-        outer.targets[i] = q->targets[i];
-        outer.targets[i].expr = column_of_target(g, q, i);
-        inner->targets[i].hidden = false;
-    }
-    read_from(g, &outer, inner);
-    outer.set_op = NULL;
-    outer.where = outer.having = NULL;
-    outer.has_aggregates = outer.has_set_calls = outer.has_windows = outer.has_group = false;
-    outer.group_count = outer.group_written_count = outer.grouping_set_count = outer.lock_count = 0;
-    outer.grouping = NULL;
-    *q = outer;
-}
-
 /* Make the query return that column wrapped, and keep the original for its own clauses. */
 static void return_wrapped(struct collating *g, struct query *q, size_t column, struct rule r)
 {
     int kept;
 
-    if (q->set_op != NULL)
-        enclose(g, q);
-    if ((q->distinct || q->group_count + q->distinct_on_count + q->sort_count > 0) &&
-        expr_calls_volatile(q->targets[column].expr))
-        compute_in_subquery(g, q);
+    if (q->set_op != NULL ||
+        ((q->distinct || q->group_count + q->distinct_on_count + q->sort_count > 0) &&
+         expr_calls_volatile(q->targets[column].expr)))
+        collate_enclose(g, q);
     if (q->distinct)
         distinct_on_all(g, q);
     if (q->group_count + q->distinct_on_count + q->sort_count > 0) {
@@ -883,7 +809,7 @@ static void combine_by_rules(struct collating *g, struct query *q, const struct 
         if (rules[i].is_deterministic)
             continue;
         if (inner == NULL) {
-            compute_in_subquery(g, q);
+            collate_in_subquery(g, q, false);
             inner = q->tables[0]->query;
             /* OFFSET 0 keeps out conditions on the text, which may tell equal values apart. */
             inner->offset = expr_const(g->a, OID_INT8, (datum){.i = 0}, -1);
@@ -927,6 +853,56 @@ static void apply_to_recursion(struct collating *g, struct cte *cte)
     }
 }
 
+static bool is_grouped_by(const struct query *q, size_t target)
+{
+    for (size_t i = 0; i < q->group_count; i++)
+        if ((size_t)q->group[i] == target)
+            return true;
+    return false;
+}
+
+/* ORDER BY and DISTINCT ON get wrapped copies of the first `count` targets. A volatile target is
+ * wrapped in place instead, and a query around `q` unwraps it if it is returned. */
+static void order_by_rules(struct collating *g, struct query *q, const struct rule *rules,
+                           size_t count)
+{
+    struct expr **plain = ARENA_ARRAY(g->a, struct expr *, count + 1);
+    bool          returns_wrapped = false;
+
+    for (size_t i = 0; i < count; i++)
+        if (rules[i].locale != NULL && is_ordered_by(q, (int)i) &&
+            (((q->distinct || q->distinct_on_count > 0 || is_grouped_by(q, i)) &&
+              expr_calls_volatile(q->targets[i].expr)) ||
+             (q->distinct && expr_contains(q->targets[i].expr, EXPR_SUBQUERY))))
+            collate_in_subquery(g, q, false);
+    for (size_t i = 0; i < count; i++) {
+        if (rules[i].locale == NULL || !is_ordered_by(q, (int)i))
+            continue;
+        struct expr *key =
+            collate_wrap(g, q->distinct_on_count > 0 ? rules[i] : with_ties(rules[i]),
+                         expr_copy_deep(g->a, q->targets[i].expr));
+
+        if (!expr_calls_volatile(key)) {
+            move_order(q, (int)i, add_hidden(g, q, key));
+            continue;
+        }
+        plain[i] = q->targets[i].hidden ? NULL : q->targets[i].expr;
+        returns_wrapped |= plain[i] != NULL;
+        q->targets[i].expr = key;
+        move_order(q, (int)i, (int)i);
+    }
+    if (!returns_wrapped)
+        return;
+    collate_in_subquery(g, q, true);
+    for (size_t i = 0; i < count; i++) {
+        if (plain[i] == NULL)
+            continue;
+        move_order(q, (int)i, add_hidden(g, q, q->targets[i].expr));
+        replace(plain[i], unwrap(g, expr_copy(g->a, q->targets[i].expr)));
+        q->targets[i].expr = plain[i];
+    }
+}
+
 static void apply_to_level(struct collating *g, struct query *q)
 {
     size_t       count = q->target_count;
@@ -949,18 +925,7 @@ static void apply_to_level(struct collating *g, struct query *q)
     for (size_t i = 0; i < count; i++)
         if (!rules[i].is_deterministic && q->distinct && !q->targets[i].hidden)
             distinct_on_all(g, q);
-    for (size_t i = 0; i < count; i++)
-        if (rules[i].locale != NULL && is_ordered_by(q, (int)i) &&
-            (expr_calls_volatile(q->targets[i].expr) ||
-             (q->distinct && expr_contains(q->targets[i].expr, EXPR_SUBQUERY))))
-            compute_in_subquery(g, q);
-    for (size_t i = 0; i < count; i++)
-        if (rules[i].locale != NULL && is_ordered_by(q, (int)i))
-            move_order(q, (int)i,
-                       add_hidden(g, q,
-                                  collate_wrap(
-                                      g, q->distinct_on_count > 0 ? rules[i] : with_ties(rules[i]),
-                                      expr_copy_deep(g->a, q->targets[i].expr))));
+    order_by_rules(g, q, rules, count);
     for (size_t i = 0; i < q->cte_count; i++)
         if (q->ctes[i].recursive != NULL && !q->ctes[i].recursive_all)
             apply_to_recursion(g, &q->ctes[i]);
