@@ -64,4 +64,13 @@ void     execution_close(struct execution *x);
  * run before this one ends. MAY_YIELD. */
 status execution_keep_view(struct execution *x) MUST_CHECK;
 
+/* Receives the result of each SELECT action that rules add to a statement. Both MAY_YIELD. */
+struct rule_reader {
+    status (*begin)(struct sql_context *c, const struct plan *action);
+    status (*rows)(struct sql_context *c, const struct batch *b);
+};
+
+/* Call before the first batch. Otherwise those rows are discarded. `reader` is borrowed. */
+void execution_read_rules(struct execution *x, const struct rule_reader *reader);
+
 #endif

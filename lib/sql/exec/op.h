@@ -130,18 +130,19 @@ struct execution {
     struct op_stats     **stats;                   /* by node id; NULL: not instrumented */
     size_t             node_count, stats_capacity; /* with the nodes of members: inherit_scan.c */
     struct inherit_op *inherit_scans;
-    struct subplan_state **subplans;
-    struct batch           window; /* the part of a batch that a portal fetches */
-    const struct batch    *pending;
-    size_t                 pending_at;
-    uint16_t              *window_rows;
-    uint64_t               row_count;
-    uint64_t               temp_read_bytes, temp_written_bytes;
-    bool                   instrument, done;
-    bool                   is_taken_in_parts;   /* the client may never fetch the last row */
-    bool                   has_expected_values; /* sequence values were announced */
-    bool                   reads_sequences; /* a subquery would see prefetched sequence values */
-    struct row_feed       *feed;            /* NULL: an ordinary run */
+    struct subplan_state    **subplans;
+    struct batch              window; /* the part of a batch that a portal fetches */
+    const struct batch       *pending;
+    size_t                    pending_at;
+    uint16_t                 *window_rows;
+    uint64_t                  row_count;
+    uint64_t                  temp_read_bytes, temp_written_bytes;
+    bool                      instrument, done;
+    bool                      is_taken_in_parts;   /* the client may never fetch the last row */
+    bool                      has_expected_values; /* sequence values were announced */
+    bool                      reads_sequences; /* a subquery would see prefetched sequence values */
+    struct row_feed          *feed;            /* NULL: an ordinary run */
+    const struct rule_reader *rule_reader;     /* NULL: the rows of SELECT actions are discarded */
 };
 
 /* Run the data-modifying WITH queries to completion, then check all writes of the statement. */

@@ -4,17 +4,26 @@
 
 static status run_to_end(struct execution *x, const struct plan *p)
 {
+    const struct rule_reader *reader =
+        query_writes(p->query) || p->query->channel != NULL ? NULL : x->rule_reader;
     struct execution   *own;
     const struct batch *rows;
-    status              st;
+    status              st = STATUS_OK;
 
     TRY_RETURN(execution_open(x->c, p, x->eval.params, x->eval.param_nulls, x->eval.param_count,
                               &x->account, false, &own));
-    do
-        st = execution_next(own, 0, &rows);
-    while (st_ok(st));
+    if (reader != NULL)
+        st = reader->begin(x->c, p);
+    while (st_ok(st) && st_ok(st = execution_next(own, 0, &rows)))
+        if (reader != NULL)
+            st = reader->rows(x->c, rows);
     execution_close(own);
     return st == STATUS_NO_DATA ? STATUS_OK : st;
+}
+
+void execution_read_rules(struct execution *x, const struct rule_reader *reader)
+{
+    x->rule_reader = reader;
 }
 
 status execution_with_rule_actions(struct execution *x, status (*first_batch)(struct execution *x))

@@ -388,6 +388,22 @@ static status leave_portal(struct sql_session *s, const PgQuery__Node *node, sta
     return st;
 }
 
+static status describe_rule_rows(struct sql_context *c, const struct plan *action)
+{
+    size_t                      count;
+    const struct result_column *columns = plan_result_columns(action, &count);
+
+    return c->session->sink->describe(c->session->sink, columns, count, NULL);
+}
+
+static status send_rule_rows(struct sql_context *c, const struct batch *b)
+{
+    return session_send_rows(c->session, b, NULL);
+}
+
+/* As in PostgreSQL, only a simple query without rows of its own returns those of its rules. */
+static const struct rule_reader rule_reader = {describe_rule_rows, send_rule_rows};
+
 static status run_described(struct sql_session *s, struct portal *x, uint32_t rows_max,
                             bool *suspended)
 {
@@ -403,6 +419,8 @@ static status run_described(struct sql_session *s, struct portal *x, uint32_t ro
         const struct result_column *columns = planned_columns(x->run.planned, &count);
 
         st = s->sink->describe(s->sink, columns, count, NULL);
+    } else if (st_ok(st) && UNLIKELY(x->run.planned->query->rule_action_count > 0)) {
+        execution_read_rules(x->run.execution, &rule_reader);
     }
     return st_ok(st) ? portal_run_planned(s, x, rows_max, suspended) : st;
 }

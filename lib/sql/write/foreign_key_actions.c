@@ -5,6 +5,7 @@
 #include "sql/bind/default.h"
 #include "sql/bind/expressions/collate.h"
 #include "sql/catalog/named/publication.h"
+#include "sql/catalog/rule.h"
 #include "sql/facts.h"
 #include "sql/routine_calls.h"
 #include "sql/table/table_prefetch.h"
@@ -213,6 +214,24 @@ static status abort_for_job(struct sql_context *c, const struct fk_event *e)
                        (unsigned long long)e->child->job);
 }
 
+/* An action changes rows directly, so it would skip the rules of the table that has the key. */
+static status refuse_rules(const struct sql_context *c, const struct fk_event *e)
+{
+    const struct fk_event *whole = e->whole != NULL ? e->whole : e;
+    enum rule_event        event =
+        fk_action_of(e) == FK_CASCADE && e->deletes ? RULE_ON_DELETE : RULE_ON_UPDATE;
+
+    for (size_t i = 0; i < whole->child->rule_count; i++)
+        if (rule_fires(c, &whole->child->rules[i], event))
+            return status_hint(
+                status_new(
+                    ST_FEATURE_NOT_SUPPORTED,
+                    "the action of foreign key \"%s\" cannot fire rule \"%s\" of table \"%s\"",
+                    whole->constraint->name, whole->child->rules[i].name, whole->child->name),
+                "Replace the rule with a trigger, or change the referencing rows first.");
+    return STATUS_OK;
+}
+
 static void expect_rows(struct write_session *s, struct write_target *child,
                         const struct fk_event *e, const slice *keys, size_t count)
 {
@@ -246,8 +265,10 @@ static status visit_rows(struct write_session *s, struct write_target *child,
 
     if (fk_changes_children(e) && e->constraint->is_unfinished)
         return abort_for_job(s->c, e);
-    if (fk_changes_children(e))
+    if (fk_changes_children(e)) {
+        TRY_RETURN(refuse_rules(s->c, e));
         facts_note_relation(s->c, e->child->oid, true);
+    }
     for (size_t at = 0, expected = 0, done; at < rows->count; at += done, v.keys += done) {
         size_t           window = fk_changes_children(e) ? speculation_window(s) : 0;
         struct item_cost cost = speculation_before_item(s);

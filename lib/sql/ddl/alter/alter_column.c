@@ -3,6 +3,7 @@
 #include "sql/catalog/cache/recovery.h"
 #include "sql/catalog/primary_key.h"
 #include "sql/ddl/alter/alter.h"
+#include "sql/ddl/events/event_trigger.h"
 #include "sql/parse/grammar.h"
 #include "sql/ddl/regional_by_row.h"
 
@@ -28,6 +29,12 @@ status alter_find_column(const struct table_desc *t, const char *name, int16_t *
 
 /* ---- ADD COLUMN ---- */
 
+static status rewrite_for_default(const struct ddl *d, struct table_desc *t)
+{
+    ddl_events_note_rewrite(d, t, REWRITE_FOR_DEFAULT);
+    return alter_new_storage(d, t);
+}
+
 /* The default for existing rows. If it is the same for all rows, it is stored in the descriptor and
  * needs no rewrite. Otherwise it is an expression to compute for each row. */
 static status default_for_rows(const struct ddl *d, struct table_desc *t, struct column_desc *c)
@@ -42,13 +49,13 @@ static status default_for_rows(const struct ddl *d, struct table_desc *t, struct
     if (c->default_text == NULL && type->kind != TYPE_DOMAIN)
         return STATUS_OK;
     if (c->generated_stored) /* computed after the rest of the row */
-        return alter_new_storage(d, t);
+        return rewrite_for_default(d, t);
     TRY_RETURN(bind_default_value(d->c, d->a, c, &e));
     d->alteration->computed[c->number - 1] = e;
     /* ALTER DOMAIN and ALTER TYPE would make the text of such a value unreadable. */
     if (expr_volatility(e) == VOLATILITY_VOLATILE ||
         (type_oid_is_user(c->type) && type_by_oid(user_type_element(c->type))->kind != TYPE_ENUM))
-        return alter_new_storage(d, t);
+        return rewrite_for_default(d, t);
     TRY_RETURN(collate_expression(d->c, d->a, e));
     TRY_RETURN(eval_constant(d->c, d->a, e, &v, &null));
     if (null)
@@ -341,7 +348,7 @@ static status set_expression(const struct ddl *d, struct table_desc *t, int16_t 
                              &(struct column_extras){.default_ = expression, .generated = true}));
     d->alteration->computed[number - 1] = expr_new(d->a, EXPR_DEFAULT, c->type, c->typmod, -1);
     d->alteration->retyped[number - 1] = true;
-    TRY_RETURN(alter_new_storage(d, t));
+    TRY_RETURN(rewrite_for_default(d, t));
     return catalog_put_table(d->v, t);
 }
 

@@ -2,6 +2,7 @@
  * old row, and updates everything else that is defined in terms of the column. */
 #include "sql/catalog/named/collation.h"
 #include "sql/ddl/alter/alter.h"
+#include "sql/ddl/events/event_trigger.h"
 #include "sql/ddl/regional_by_row.h"
 
 #include "sql/catalog/policy.h"
@@ -200,6 +201,18 @@ static bool is_relabel(const struct ddl *d, const struct column_desc *from,
     return to->typmod < 0 || (from->typmod >= 0 && to->typmod >= from->typmod);
 }
 
+/* Whether USING only names the column, perhaps with casts that keep all its values. Migration tools
+ * write that for every change of a type. */
+static bool is_own_value(const struct expr *e, const struct column_desc *c)
+{
+    for (e = expr_uncast(e, KEEPS_VALUE); e->kind == EXPR_CALL && e->call.is_cast &&
+                                          e->call.fn->user == NULL && c->type == OID_VARCHAR &&
+                                          e->type == OID_VARCHAR && c->typmod >= 0 &&
+                                          e->typmod >= c->typmod;)
+        e = expr_uncast(e->call.args[0], KEEPS_VALUE);
+    return e->kind == EXPR_COLUMN && e->column.column == c->number;
+}
+
 /* ---- defaults ---- */
 
 static status convert_default(const struct ddl *d, const struct table_desc *t,
@@ -278,8 +291,11 @@ status alter_type(const struct ddl *d, const struct table_desc *now, int16_t num
         TRY_RETURN(retype_identity(d, c));
     TRY_RETURN(convert_default(d, now, c));
     d->alteration->retyped[number - 1] = true;
-    if (def->raw_default != NULL || !is_relabel(d, old, c))
+    if (!is_relabel(d, old, c) ||
+        (def->raw_default != NULL && !is_own_value(d->alteration->computed[number - 1], old))) {
+        ddl_events_note_rewrite(d, t, REWRITE_FOR_TYPE);
         TRY_RETURN(alter_new_storage(d, t));
+    }
     return catalog_put_table(d->v, t);
 }
 

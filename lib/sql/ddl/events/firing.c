@@ -1,10 +1,9 @@
 #include "sql/ddl/events/firing.h"
 
 #include "base/sort.h"
+#include "sql/ddl/events/event_trigger.h"
 #include "sql/ddl/events/internal.h"
 #include "sql/routine_calls.h"
-
-enum { REWRITE_FOR_DEFAULT = 2, REWRITE_FOR_TYPE = 4 };
 
 static bool applies(const struct ddl_events *e, const struct named_desc *n)
 {
@@ -29,7 +28,7 @@ static status list_triggers(struct ddl_events *e, const struct named_desc ***out
 {
     size_t total;
 
-    TRY_RETURN(catalog_list_named(e->v, e->a, OBJECT_EVENT_TRIGGER, out, &total));
+    TRY_RETURN(catalog_list_named(e->c->catalog, e->a, OBJECT_EVENT_TRIGGER, out, &total));
     *count = 0;
     for (size_t i = 0; i < total; i++)
         if (applies(e, (*out)[i]))
@@ -99,34 +98,44 @@ status ddl_events_begin(struct sql_context *c, struct arena *a, const PgQuery__N
     return STATUS_OK;
 }
 
-/* The reasons for which PostgreSQL would have rewritten the table too. */
-static uint32_t rewrite_reason(const struct descriptor_change *x)
+void ddl_events_note_rewrite(const struct ddl *d, const struct table_desc *t,
+                             enum rewrite_reason reason)
 {
-    const struct table_desc *before = x->before.table, *t = x->after.table;
-    uint32_t                 reason = 0;
+    struct ddl_events *e = d->hooks != NULL ? d->hooks->events : NULL;
 
-    if (x->before.kind != OBJECT_TABLE || before == NULL || t == NULL ||
-        t->kind != RELATION_TABLE || before->storage_id == t->storage_id || table_is_partitioned(t))
-        return 0;
-    for (size_t i = 0; i < t->column_count; i++) {
-        const struct column_desc *c = &t->columns[i];
-
-        if (i >= before->column_count)
-            reason |=
-                c->missing_text == NULL && (c->default_text != NULL || c->identity != IDENTITY_NONE)
-                    ? REWRITE_FOR_DEFAULT
-                    : 0;
-        else if (!c->dropped &&
-                 (c->type != before->columns[i].type || c->typmod != before->columns[i].typmod))
-            reason |= REWRITE_FOR_TYPE;
-        else if (c->generated_stored &&
-                 !ddl_equal(c->default_text, before->columns[i].default_text))
-            reason |= REWRITE_FOR_DEFAULT;
-    }
-    return reason;
+    if (e == NULL || t->kind != RELATION_TABLE || table_is_partitioned(t))
+        return;
+    for (size_t i = 0; i < e->rewrite_count; i++)
+        if (e->rewrites[i].table == t->oid) {
+            e->rewrites[i].reasons |= reason;
+            return;
+        }
+    ARENA_GROW(e->a, e->rewrites, e->rewrite_count, e->rewrite_capacity);
+    e->rewrites[e->rewrite_count++] = (struct event_rewrite){t->oid, reason};
 }
 
-status ddl_events_end(struct ddl_events *e)
+static void copy_texts(struct arena *a, const char **texts, size_t count)
+{
+    for (size_t i = 0; i < count; i++)
+        if (texts[i] != NULL)
+            texts[i] = arena_strdup(a, texts[i]);
+}
+
+/* The rows borrow names from descriptors, which end with the transaction. */
+static void copy_names(struct arena *a, const struct event_rows *rows)
+{
+    for (size_t i = 0; i < rows->count; i++) {
+        struct address *x = &rows->items[i].address;
+
+        copy_texts(a, &x->schema, 1);
+        copy_texts(a, &x->name, 1);
+        copy_texts(a, &x->identity, 1);
+        copy_texts(a, x->names, ARRAY_LEN(x->names));
+        copy_texts(a, x->args, x->arg_count);
+    }
+}
+
+status ddl_events_collect(struct ddl_events *e)
 {
     if (e == NULL)
         return STATUS_OK;
@@ -136,10 +145,18 @@ status ddl_events_end(struct ddl_events *e)
             umap_put(&e->removed, x->before.oid, &x->before);
     TRY_RETURN(event_list_commands(e));
     TRY_RETURN(event_list_dropped(e));
-    for (size_t i = 0; i < e->change_count; i++) {
-        e->rewritten = e->changes[i].after.oid;
-        if ((e->rewrite_reason = rewrite_reason(&e->changes[i])) != 0)
-            TRY_RETURN(fire(e, EVENT_REWRITE));
+    copy_names(e->a, &e->commands);
+    copy_names(e->a, &e->dropped);
+    return STATUS_OK;
+}
+
+status ddl_events_end(struct ddl_events *e)
+{
+    if (e == NULL)
+        return STATUS_OK;
+    for (size_t i = 0; i < e->rewrite_count; i++) {
+        e->rewrite = &e->rewrites[i];
+        TRY_RETURN(fire(e, EVENT_REWRITE));
     }
     if (e->dropped.count > 0)
         TRY_RETURN(fire(e, EVENT_DROP));

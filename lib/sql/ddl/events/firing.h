@@ -1,4 +1,4 @@
-/* lib/sql/ddl/events/firing.h: fires the event triggers of one DDL statement, in its transaction. */
+/* lib/sql/ddl/events/firing.h: fires the event triggers of one DDL statement. */
 #ifndef LINERA_SQL_DDL_EVENTS_FIRING_H
 #define LINERA_SQL_DDL_EVENTS_FIRING_H
 
@@ -8,7 +8,10 @@
  * event of the statement. Otherwise it is in `a`, and belongs into the statement's hooks. */
 status MAY_YIELD ddl_events_begin(struct sql_context *c, struct arena *a, const PgQuery__Node *node,
                                   struct ddl_events **out) MUST_CHECK;
-/* Call after ddl_execute() has succeeded. It fires the other events. Accepts NULL. */
+/* Call after ddl_execute() has succeeded, to record what it has changed. Accepts NULL. */
+status MAY_YIELD ddl_events_collect(struct ddl_events *e) MUST_CHECK;
+/* Fire the other events once the statement's work is done. If a job has done it, that is in a later
+ * transaction, which may be retried. Accepts NULL. */
 status MAY_YIELD ddl_events_end(struct ddl_events *e) MUST_CHECK;
 
 #endif

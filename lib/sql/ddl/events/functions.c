@@ -100,6 +100,6 @@ FN(pg_event_trigger_table_rewrite)
     const struct ddl_events *e;
 
     TRY_RETURN(find_events(call, EVENT_REWRITE, &e));
-    out->i = call->result_type == OID_OID ? e->rewritten : e->rewrite_reason;
+    out->i = call->result_type == OID_OID ? e->rewrite->table : e->rewrite->reasons;
     return STATUS_OK;
 }

@@ -39,13 +39,17 @@ struct ddl_events {
     size_t               mark;     /* of the catalog, after ddl_command_start */
     uint32_t             relation; /* that the statement names, before it runs; 0: none */
     struct hmap          drops;    /* struct drop_item -> 1: by CASCADE, 2: named */
+    struct event_rewrite {
+        uint32_t table, reasons;
+    } * rewrites;
+    size_t rewrite_count, rewrite_capacity;
 
     /* After the statement. */
-    struct descriptor_change *changes;
-    size_t                    change_count;
-    struct umap               removed; /* OID -> const struct descriptor * */
-    struct event_rows         commands, dropped;
-    uint32_t                  rewritten, rewrite_reason;
+    struct descriptor_change   *changes;
+    size_t                      change_count;
+    struct umap                 removed; /* OID -> const struct descriptor * */
+    struct event_rows           commands, dropped;
+    const struct event_rewrite *rewrite; /* while table_rewrite fires */
 };
 
 static inline void event_rows_add(struct ddl_events *e, struct event_rows *rows,

@@ -276,7 +276,7 @@ static status execute_with(struct sql_session *s, const PgQuery__Node *node, sli
                       r->tag);
 }
 
-/* A statement that resumes in a later transaction has fired its triggers in the first. */
+/* A statement that resumes in a later transaction has begun its events in the first. */
 static status execute_with_events(struct sql_session *s, const PgQuery__Node *node, slice text,
                                   struct ddl_hooks *hooks, struct ddl_result *r)
 {
@@ -284,7 +284,7 @@ static status execute_with_events(struct sql_session *s, const PgQuery__Node *no
         settings_get_int(s->settings, SETTING_EVENT_TRIGGERS) != 0)
         TRY_RETURN(ddl_events_begin(&s->context, s->scratch, node, &hooks->events));
     TRY_RETURN(execute_with(s, node, text, hooks, r));
-    return ddl_events_end(hooks->events);
+    return ddl_events_collect(hooks->events);
 }
 
 static status execute(struct sql_session *s, const PgQuery__Node *node, slice text,
@@ -292,7 +292,8 @@ static status execute(struct sql_session *s, const PgQuery__Node *node, slice te
 {
     struct ddl_hooks hooks = hooks_of(s, text, false);
 
-    return execute_with_events(s, node, text, &hooks, r);
+    TRY_RETURN(execute_with_events(s, node, text, &hooks, r));
+    return ddl_events_end(hooks.events);
 }
 
 status schema_change_measure(struct sql_session *s, const PgQuery__Node *node, slice text,
@@ -306,13 +307,30 @@ status schema_change_measure(struct sql_session *s, const PgQuery__Node *node, s
     return execute_with(s, node, text, &hooks, &(struct ddl_result){0});
 }
 
-static status attempt_alone(struct sql_session *s, const PgQuery__Node *node, slice text,
-                            uint32_t resume, struct ddl_result *r)
-{
-    struct ddl_hooks hooks = hooks_of(s, text, true);
+/* A statement that is alone in its transaction, and so may take several. */
+struct lone_change {
+    const PgQuery__Node *node;
+    slice                text;
+    uint32_t             resume;
+    bool                 is_executed; /* only the events remain */
+    struct ddl_events   *events;      /* of the first transaction; they fire in the last */
+    struct ddl_result   *result;
+};
 
-    hooks.resume = resume;
-    status st = execute_with_events(s, node, text, &hooks, r);
+static status execute_step(struct sql_session *s, struct lone_change *x)
+{
+    struct ddl_hooks hooks = hooks_of(s, x->text, true);
+
+    hooks.resume = x->resume;
+    TRY_RETURN(execute_with_events(s, x->node, x->text, &hooks, x->result));
+    if (x->resume == 0)
+        x->events = hooks.events;
+    return x->result->job == 0 && x->result->resume == 0 ? ddl_events_end(x->events) : STATUS_OK;
+}
+
+static status attempt_alone(struct sql_session *s, struct lone_change *x)
+{
+    status st = x->is_executed ? ddl_events_end(x->events) : execute_step(s, x);
 
     if (st_ok(st))
         return transaction_commit(s);
@@ -320,12 +338,11 @@ static status attempt_alone(struct sql_session *s, const PgQuery__Node *node, sl
     return st;
 }
 
-static status commit_alone(struct sql_session *s, const PgQuery__Node *node, slice text,
-                           uint32_t resume, struct ddl_result *r)
+static status commit_alone(struct sql_session *s, struct lone_change *x)
 {
     struct retry retry = {0};
     size_t       mark = s->sink->mark(s->sink);
-    status       st = attempt_alone(s, node, text, resume, r);
+    status       st = attempt_alone(s, x);
 
     while (retry_allows(&retry, st) && !s->is_final) {
         st_clear(st);
@@ -334,7 +351,7 @@ static status commit_alone(struct sql_session *s, const PgQuery__Node *node, sli
         advisory_undo_statement(s);
         st = transaction_begin_statement(s);
         if (st_ok(st))
-            st = attempt_alone(s, node, text, resume, r);
+            st = attempt_alone(s, x);
     }
     return st;
 }
@@ -342,14 +359,20 @@ static status commit_alone(struct sql_session *s, const PgQuery__Node *node, sli
 static status run_alone(struct sql_session *s, const PgQuery__Node *node, slice text,
                         struct ddl_result *r)
 {
-    for (uint32_t resume = 0;; resume = r->resume) {
-        TRY_RETURN(commit_alone(s, node, text, resume, r));
+    struct lone_change x = {.node = node, .text = text, .result = r};
+
+    for (;;) {
+        TRY_RETURN(commit_alone(s, &x));
+        if (x.is_executed)
+            return STATUS_OK;
         if (r->job != 0) {
             TRY_RETURN(await_job(s, r->job));
             forward_warnings(s, r->job);
         }
-        if (r->resume == 0)
+        if (r->resume == 0 && (r->job == 0 || x.events == NULL))
             return STATUS_OK;
+        x.resume = r->resume;
+        x.is_executed = r->resume == 0;
         TRY_RETURN(transaction_begin_statement(s));
     }
 }
