@@ -4,7 +4,7 @@ import {h, replace} from './dom.js';
 import * as format from './format.js';
 import {loginForms} from './login.js';
 import {drawPlan} from './plan.js';
-import {card, empty, heading, note, table, toast} from './ui.js';
+import {card, empty, heading, note, onePress, table, toast} from './ui.js';
 
 const ROWS_SHOWN = 500,
     VALUE_SHOWN = 2000,
@@ -98,7 +98,9 @@ function editor(signal) {
         save = () => saveDraft(text.value, database.value);
     const text = h('textarea', {'rows': 6, 'spellcheck': 'false', 'autocapitalize': 'off', 'aria-label': 'SQL', 'oninput': save}, draft.text);
     const database = h('input', {value: draft.database, size: 12, spellcheck: 'false', autocapitalize: 'off', oninput: save});
-    const run = h('button.primary', {'onclick': () => send(''), 'title': 'Ctrl+Enter', 'aria-keyshortcuts': 'Control+Enter'}, 'Run');
+    const run = h('button.primary', {...onePress(() => send('')), 'title': 'Ctrl+Enter', 'aria-keyshortcuts': 'Control+Enter'}, 'Run');
+    // With params, the node takes one statement only.
+    const plan = h('button', onePress(() => send('EXPLAIN (FORMAT TEXT) ', {params: []})), 'Show the plan');
     const slider = h('input', {
         type: 'range',
         min: 0,
@@ -128,7 +130,15 @@ function editor(signal) {
         if (run.textContent !== label) run.textContent = label;
     }
 
-    async function send(prefix, more) {
+    // The buttons are not `disabled`, which would take the keyboard focus from them.
+    function showRunning(isRunning) {
+        stop.hidden = !isRunning;
+        for (const button of [run, plan]) button.setAttribute('aria-disabled', isRunning);
+    }
+
+    // A running statement may commit even if its request is aborted, so only the slider's rerun of the same query replaces it.
+    async function send(prefix, more, isRerun = false) {
+        if (!stop.hidden && !isRerun) return;
         if (chosen().trim() === '') return text.focus();
         const typed = chosen(),
             ago = secondsAgo(),
@@ -137,7 +147,8 @@ function editor(signal) {
 
         request.abort();
         request = mine;
-        stop.hidden = false;
+        if (!isRerun && typed !== lastQuery) lastQuery = null;
+        showRunning(true);
         summary.textContent = 'Running…';
         results.classList.add('outdated');
         try {
@@ -157,17 +168,17 @@ function editor(signal) {
             summary.textContent = mine.signal.aborted ? 'Stopped. Anything already committed is kept.' : 'Failed.';
             replace(results, !mine.signal.aborted && drawFailure(problem, typed, prefix, ago > 0));
         }
-        stop.hidden = request === mine;
+        showRunning(request !== mine);
         results.classList.toggle('outdated', request !== mine);
     }
 
     // The slider reruns only queries, and runs them read-only.
     function rerun() {
-        if (lastQuery === chosen()) send(secondsAgo() === 0 ? 'SET TRANSACTION READ ONLY;' : '');
+        if (lastQuery === chosen()) send(secondsAgo() === 0 ? 'SET TRANSACTION READ ONLY;' : '', {}, true);
     }
 
     text.onkeydown = event => {
-        if (event.key === 'Enter' && (event.ctrlKey || event.metaKey)) send('');
+        if (event.key === 'Enter' && (event.ctrlKey || event.metaKey) && !event.repeat) send('');
     };
     text.addEventListener('input', showSelection);
     document.addEventListener('selectionchange', showSelection, {signal});
@@ -179,12 +190,7 @@ function editor(signal) {
             text,
             h(
                 'div.toolbar',
-                h(
-                    'div.buttons',
-                    run,
-                    h('button', {onclick: () => send('EXPLAIN (FORMAT TEXT) ', {params: []})}, 'Show the plan'),
-                    stop,
-                ), // with params the node takes one statement only
+                h('div.buttons', run, plan, stop),
                 h('label.inline', 'Database', database),
                 h('label.inline.past', 'Time', slider, when),
             ),
@@ -206,7 +212,7 @@ function askForAccount(page) {
         card(
             'SQL needs an account',
             'This node trusts your address for the other pages. A statement always runs as a role.',
-            isAdmin() && h('button.primary', {onclick: useLink}, 'Continue as the first superuser'),
+            isAdmin() && h('button.primary', onePress(useLink), 'Continue as the first superuser'),
             h('details', h('summary', 'Log in as another role'), loginForms(page)),
         ),
     );

@@ -229,6 +229,12 @@ export function toast(text, tone = 'plain') {
     toastTimer = setTimeout(() => replace(place), 10000);
 }
 
+// The handlers of a button that must act once for a double-click, or for a key that is held down.
+export const onePress = act => ({
+    onclick: event => event.detail > 1 || act(),
+    onkeydown: event => !(event.repeat && event.key === 'Enter'),
+});
+
 function confirmed(question, consequence, verb) {
     return new Promise(resolve => {
         const dialog = h(
@@ -244,8 +250,8 @@ function confirmed(question, consequence, verb) {
             h('p', consequence),
             h(
                 'div.buttons',
-                h('button', {autofocus: true, onclick: () => dialog.close()}, 'Go back'),
-                h('button.danger', {onclick: () => dialog.close('yes')}, verb),
+                h('button', {autofocus: true, ...onePress(() => dialog.close())}, 'Go back'),
+                h('button.danger', onePress(() => dialog.close('yes')), verb),
             ),
         );
 
@@ -254,17 +260,23 @@ function confirmed(question, consequence, verb) {
     });
 }
 
+// The actions whose dialog is open, or whose request has no response yet.
+const underWay = new Set();
+
 // A button that posts to `path`, for superusers. `what` names the action. With a `consequence` it asks for confirmation first,
 // and `verb` then labels the confirming button.
 export function action(label, {what, consequence, verb = label, path, body, done}) {
-    async function onclick() {
-        if (consequence && !(await confirmed(`${what}?`, consequence, verb))) return;
-        await post(path, body).then(
-            () => toast(done),
-            problem => toast(format.sentence(problem.message), 'bad'),
-        );
+    async function act() {
+        if (underWay.has(what)) return;
+        underWay.add(what);
+        if (!consequence || (await confirmed(`${what}?`, consequence, verb)))
+            await post(path, body).then(
+                () => toast(done),
+                problem => toast(format.sentence(problem.message), 'bad'),
+            );
+        underWay.delete(what);
     }
-    return isAdmin() && h('button.small', {'aria-label': what, 'data-key': what, onclick}, label);
+    return isAdmin() && h('button.small', {'aria-label': what, 'data-key': what, ...onePress(act)}, label);
 }
 
 export const cancelButton = id =>

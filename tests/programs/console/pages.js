@@ -22,6 +22,46 @@ async function browseTables(tab) {
     assert.equal(await tab.locator('tbody tr').count(), 1);
 }
 
+async function pressTwice(tab) {
+    const box = tab.locator('textarea'),
+        run = tab.getByRole('button', {name: 'Run', exact: true}),
+        finished = () => tab.getByText(/^Took /).waitFor();
+    let sent = 0;
+
+    await runSql(tab, 'create table once (k int)');
+    tab.on('request', request => (sent += request.method() === 'POST'));
+    await box.fill('insert into once values (1)');
+    await run.dblclick();
+    await finished();
+    for (const clickCount of [1, 2]) { // a double-click whose first statement has already ended
+        await tab.mouse.down({clickCount});
+        await tab.mouse.up({clickCount});
+        await finished();
+    }
+    for (const element of [run, box]) {
+        await element.focus();
+        if (element === box) await tab.keyboard.down('Control');
+        for (let repeats = 0; repeats < 3; repeats++) {
+            await tab.keyboard.down('Enter');
+            await finished();
+        }
+        await tab.keyboard.up('Enter');
+    }
+    await tab.keyboard.up('Control');
+    await box.fill('select pg_sleep(600)');
+    await box.press('Control+Enter');
+    await box.press('Control+Enter');
+    await visit(tab, 'Sessions');
+    await tab.getByRole('row', {name: /pg_sleep\(600\)/}).getByRole('button', {name: /^Cancel/}).dblclick();
+    await tab.getByRole('dialog').getByRole('button', {name: 'Cancel the statement'}).click();
+    await tab.getByText('was told to cancel').waitFor();
+    await visit(tab, 'SQL');
+    await tab.getByText('Failed.').waitFor();
+    assert.equal(sent, 6);
+    await runSql(tab, 'select count(*) from once');
+    assert.deepEqual(await tab.locator('td').allTextContents(), ['4']);
+}
+
 try {
     const tab = await openTab(browser, process.argv[2]);
 
@@ -34,6 +74,7 @@ try {
     assert.doesNotMatch(tab.url(), /link/);
     await tab.getByRole('button', {name: 'Log out'}).click(); // loopback is trusted, but not with SQL
     await tab.getByRole('button', {name: 'Continue as the first superuser'}).click();
+    await pressTwice(tab);
     await runSql(tab, 'select k, current_user from t');
     assert.deepEqual(await tab.locator('td').allTextContents(), ['1', 'postgres']);
     await tab.getByRole('slider').press('Home');
