@@ -43,6 +43,7 @@ void upgrade_apply(struct cluster *c)
                      (struct rpc_versions){.oldest = version_of(c->upgrade.fence),
                                            .newest = c->options.program_version,
                                            .active = version_of(c->upgrade.active)});
+    engine_allow_field_zero(c->options.engine, c->upgrade.active >= gate_versions[GATE_WRITER_IDS]);
     if (c->upgrade.active >= gate_versions[GATE_TABLE_FORMAT_3]) {
         engine_separate_history(c->options.engine);
         engine_allow_columns(c->options.engine);

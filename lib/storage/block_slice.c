@@ -49,6 +49,11 @@ void engine_allow_columns(struct engine *e)
     e->columns.is_allowed = true;
 }
 
+void engine_allow_field_zero(struct engine *e, bool allows)
+{
+    e->columns.bars_field_zero = !allows;
+}
+
 void engine_write_columns(struct engine *e, bool writes)
 {
     e->columns.is_off = !writes;

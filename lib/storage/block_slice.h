@@ -64,6 +64,10 @@ status MAY_YIELD engine_iter_take(struct engine_iter *it, const struct block_sli
  * compaction reads such a table. */
 void engine_allow_columns(struct engine *e);
 
+/* Sets whether column blocks may have a field 0 (the default), which release 1.0-rc cannot read.
+ * Values that are not rows may appear to have one. */
+void engine_allow_field_zero(struct engine *e, bool allows);
+
 /* Sets whether new SSTables get column blocks where these are allowed (the default). */
 void engine_write_columns(struct engine *e, bool writes);
 

@@ -58,10 +58,8 @@ static bool strings_are_sound(const struct checker *k, const struct stored_colum
 
 static bool encoding_is_sound(const struct stored_column *c)
 {
-    bool is_number = c->syntax == FIELD_VARINT || c->syntax == FIELD_EIGHT;
-
     if (c->syntax >= FIELD_SYNTAXES || c->zero != 0 ||
-        (c->encoding == COLUMN_INTEGERS) != is_number)
+        (c->encoding == COLUMN_INTEGERS) != field_is_number(c->syntax))
         return false;
     if (c->encoding == COLUMN_DECIMALS)
         return c->syntax == FIELD_SIZED && c->scale <= COLUMN_SCALE_MAX && c->least > INT64_MIN;
@@ -164,7 +162,8 @@ status column_block_check(slice raw)
     for (size_t i = 0, last = 0; i < b->field_count; last = b->fields[i++].number) {
         const struct stored_column *c = &b->fields[i];
 
-        if (c->number <= last || c->number > COLUMN_HEAD_MAX || !column_is_sound(&k, c))
+        if ((i > 0 && c->number <= last) || c->number > COLUMN_HEAD_MAX ||
+            (c->number == 0) != (c->syntax == FIELD_FOUR) || !column_is_sound(&k, c))
             return status_new(ST_CORRUPT, "column %zu of the block is damaged", i);
     }
     if (b->value_buffer_size != column_block_buffer_size(b))
@@ -195,6 +194,10 @@ static ALWAYS_INLINE char *put_field(const struct column_block *b, const struct 
     if (c->syntax == FIELD_EIGHT) {
         put_u64le(at, (uint64_t)column_number(b, c, pos));
         return at + 8;
+    }
+    if (c->syntax == FIELD_FOUR) {
+        put_u32le(at, (uint32_t)column_number(b, c, pos));
+        return at + 4;
     }
     if (c->encoding == COLUMN_DECIMALS) {
         s = column_decimal(c, column_number(b, c, pos), at + 1);

@@ -6,7 +6,8 @@
  *
  *     head: varint | { varint step to the next field's number | field } ...
  *
- * No field number exceeds the head. The block records only how each field is delimited. It has no
+ * No field number exceeds the head. A first step of 0 introduces the field 0, which has four bytes.
+ * The block records only how each field is delimited. It has no
  * types, and reproduces the exact bytes of every value. A reader that knows the types must check
  * them against the block before it reads a column directly. */
 #ifndef LINERA_STORAGE_COLUMNS_H
@@ -36,11 +37,17 @@ enum field_syntax {
     FIELD_EIGHT,   /* fixed number of bytes */
     FIELD_SIXTEEN, /* fixed number of bytes */
     FIELD_TRIPLE,  /* three varints */
+    FIELD_FOUR,    /* of the field 0, and of no other */
     FIELD_SYNTAXES
 };
 
+static inline bool field_is_number(enum field_syntax syntax)
+{
+    return syntax == FIELD_VARINT || syntax == FIELD_EIGHT || syntax == FIELD_FOUR;
+}
+
 enum column_encoding {
-    COLUMN_INTEGERS, /* numbers, for FIELD_VARINT and FIELD_EIGHT */
+    COLUMN_INTEGERS, /* numbers, for FIELD_VARINT, FIELD_EIGHT and FIELD_FOUR */
     /* Numbers, for a FIELD_SIZED of the form: is negative u8 | scale u16 | magnitude without
      * leading zeros. */
     COLUMN_DECIMALS,
@@ -51,7 +58,7 @@ enum column_encoding {
 /* Describes one column. Offsets are relative to the start of the block. */
 struct stored_column {
     int64_t  least, greatest; /* bounds of the numbers */
-    uint16_t number;          /* field number, from 1 */
+    uint16_t number;          /* of the field */
     uint8_t  syntax, encoding;
     uint8_t  width; /* bytes per number, stored minus `least`: 0, 1, 2, 4 or 8 */
     uint8_t  scale;
@@ -94,6 +101,12 @@ static inline const char *column_block_at(const struct column_block *b, size_t o
 static inline slice column_block_prefix(const struct column_block *b)
 {
     return slice_make(b->fields + b->field_count, b->prefix_size);
+}
+
+/* Returns NULL if no entry has it. */
+static inline const struct stored_column *column_block_field_zero(const struct column_block *b)
+{
+    return b->field_count > 0 && b->fields[0].number == 0 ? b->fields : NULL;
 }
 
 static inline bool column_has(const struct column_block *b, const struct stored_column *c,

@@ -69,7 +69,8 @@ static bool field_fits(const struct stored_column *f, const struct type *t)
 /* A wrong field boundary shifts all later fields, whether they are requested or not. */
 static bool fields_fit(const struct table_layout *l, const struct column_block *b, int last_wanted)
 {
-    for (size_t i = 0; i < b->field_count && b->fields[i].number <= last_wanted; i++) {
+    for (size_t i = column_block_field_zero(b) != NULL;
+         i < b->field_count && b->fields[i].number <= last_wanted; i++) {
         const struct type *t = l->types[b->fields[i].number - 1];
 
         if (t == NULL || !field_fits(&b->fields[i], t))
@@ -80,7 +81,7 @@ static bool fields_fit(const struct table_layout *l, const struct column_block *
 
 static const struct stored_column *field_of(const struct column_block *b, int number)
 {
-    for (size_t i = MIN((size_t)number, (size_t)b->field_count); i-- > 0;) {
+    for (size_t i = MIN((size_t)number + 1, (size_t)b->field_count); i-- > 0;) {
         if (b->fields[i].number <= number)
             return b->fields[i].number == number ? &b->fields[i] : NULL;
     }

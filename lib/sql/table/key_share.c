@@ -31,6 +31,7 @@ static status return_to_snapshot(struct table *t, slice seen_key, struct arena *
         return STATUS_OK;
     memcpy(row->values, seen.values, l->column_count * sizeof *row->values);
     memcpy(row->nulls, seen.nulls, l->column_count * sizeof *row->nulls);
+    row->writer = seen.writer;
     lock->changed = false;
     return STATUS_OK;
 }

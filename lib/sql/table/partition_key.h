@@ -55,6 +55,7 @@ static inline void row_to_ancestor(const int16_t *columns, size_t count,
             out->values[i] = row->values[columns[i] - 1];
     }
     out->key = row->key;
+    out->writer = row->writer;
 }
 
 /* Columns that the ancestor lacks keep their values. */

@@ -7,7 +7,10 @@
  * Primary index (indexes[0]): the key parts are the primary key's columns without null markers, or
  * the hidden row id as eight big-endian bytes. The value is the row:
  *
- *     varint column count known when written | { varint column number delta | value } ...
+ *     varint column count known when written | [ 00 | writer u32 ] |
+ *     { varint column number delta | value } ...
+ *
+ * The writer is the row's xmin (sql/xid.h). Rows have it from cluster version 6.
  *
  * Values are encoded by type_value_encode(). Nulls and columns that are in the key are omitted. A
  * column beyond the count was added later, and has the value of its missing_text (descriptor.h). If
@@ -133,9 +136,10 @@ status MAY_YIELD table_check_vector_part(struct sql_context *c, struct arena *a,
 
 /* A whole row, by column number - 1. Dropped columns are null. */
 struct table_row {
-    datum *values;
-    bool  *nulls;
-    slice  key; /* the primary key's bytes after the index prefix: the row's identity */
+    datum   *values;
+    bool    *nulls;
+    slice    key;    /* the primary key's bytes after the index prefix: the row's identity */
+    uint32_t writer; /* of this version; 0: not stored. Set by reading or writing the row itself */
 };
 
 /* Allocate an all-null row of the table in `a`. */

@@ -82,6 +82,19 @@ void table_encode_parts(const struct index_layout *ix, const datum *values, cons
 
 /* ---- row values ---- */
 
+enum { WRITER_FIELD_SIZE = 5 };
+
+/* *fields follows the column count. Returns 0 if the row has no writer. */
+static ALWAYS_INLINE uint32_t take_writer(slice *fields)
+{
+    const char *field = fields->data;
+
+    if (fields->size < WRITER_FIELD_SIZE || field[0] != 0)
+        return 0;
+    *fields = slice_make(field + WRITER_FIELD_SIZE, fields->size - WRITER_FIELD_SIZE);
+    return get_u32le(field + 1);
+}
+
 static void put_column(const struct table_layout *l, size_t column, datum value, size_t *last,
                        struct buf *out)
 {
@@ -154,6 +167,13 @@ void row_encode_value(const struct table_layout *l, const struct table_row *row,
     size_t last = 0;
 
     buf_put_varint(out, count);
+    if (row->writer != 0) {
+        char *field = buf_reserve(out, WRITER_FIELD_SIZE);
+
+        field[0] = 0;
+        put_u32le(field + 1, row->writer);
+        buf_advance(out, WRITER_FIELD_SIZE);
+    }
     for (size_t i = 0; i < count; i++) {
         if (row->nulls[i] || l->types[i] == NULL || l->desc->columns[i].dropped ||
             is_dividing(l, i))
@@ -456,7 +476,9 @@ slice table_trim_row(const struct table_desc *t, slice row, struct buf *scratch)
 
     if (!take_varint(&columns, &known) || LIKELY(known <= t->column_count))
         return row;
-    for (rest = next = columns; take_varint(&next, &delta) && delta <= t->column_count - number;
+    rest = columns;
+    (void)take_writer(&rest);
+    for (next = rest; take_varint(&next, &delta) && delta <= t->column_count - number;
          rest = next) {
         const struct type *type =
             delta > 0 ? type_by_oid(t->columns[(number += delta) - 1].type) : NULL;
@@ -487,6 +509,7 @@ static status decode_value(const struct table_layout *l, slice value, const bool
 
     if (!take_varint(&value, &known))
         return corrupt(l, "row");
+    row->writer = is_row ? take_writer(&value) : 0;
     while (value.size > 0 && number < last) {
         datum v;
 

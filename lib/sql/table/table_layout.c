@@ -193,6 +193,7 @@ void table_row_init(const struct table_layout *l, struct arena *a, struct table_
     row->nulls = arena_alloc(a, l->column_count);
     memset(row->nulls, true, l->column_count);
     row->key = SLICE_EMPTY;
+    row->writer = 0;
 }
 
 /* ---- opening ---- */

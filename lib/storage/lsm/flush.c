@@ -67,6 +67,7 @@ struct table_options table_file_options(const struct table_file *f)
                                           ? (uint32_t)MIN(stripe_size, (uint64_t)STRIPE_SIZE_MAX)
                                           : 0,
                                   .column_rows_least = lsm_column_rows_least(f->lsm),
+                                  .bars_field_zero = f->lsm->base.columns.bars_field_zero,
                                   .created_us = env_wall_us(f->lsm->base.env),
                                   .compression = COMPRESSION_LZ4,
                                   .cipher = f->cipher,

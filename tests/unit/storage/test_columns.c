@@ -23,6 +23,7 @@ struct field {
 struct table {
     struct prng            prng;
     size_t                 field_count, count;
+    unsigned               field_zero_percent;
     struct field           fields[FIELDS_MAX];
     struct column_builder *builder;
     struct buf             block;
@@ -62,6 +63,10 @@ static void put_random_value(struct table *t, struct buf *out)
         out->data[0] |= (char)0x80;
         buf_put_u8(out, 0);
     }
+    if (prng_below(&t->prng, 100) < t->field_zero_percent) {
+        buf_put_u8(out, 0);
+        buf_put_u32le(out, (uint32_t)prng_next(&t->prng));
+    }
     for (size_t i = 1; i <= t->field_count; i++) {
         if (prng_below(&t->prng, 100) < t->fields[i - 1].nulls_percent)
             continue;
@@ -81,6 +86,7 @@ static void make_table(struct table *t, uint64_t seed, size_t count_least, unsig
     prng_init(&t->prng, seed);
     t->field_count = prng_below(&t->prng, FIELDS_MAX + 1);
     t->count = count_least + prng_below(&t->prng, 250 + 650 * (t->field_count < 4));
+    t->field_zero_percent = 50 * (unsigned)prng_below(&t->prng, 3);
     step = UINT64_C(1) << prng_below(&t->prng, 40);
     for (size_t i = 0; i < t->field_count; i++)
         t->fields[i] =
@@ -174,12 +180,14 @@ static void exact_bytes(UNUSED void **state)
 
 static bool has_true_fields(const struct table *t, const struct column_block *b)
 {
-    bool is_true = b->field_count == t->field_count;
+    size_t                      first = column_block_field_zero(b) != NULL;
+    const struct stored_column *fields = b->fields + first;
+    bool                        is_true = b->field_count == first + t->field_count;
 
     for (size_t i = 0; i < t->field_count && is_true; i++)
-        is_true = b->fields[i].syntax == syntaxes[t->fields[i].kind] &&
-                  (b->fields[i].encoding == COLUMN_DECIMALS) == (t->fields[i].kind == DECIMAL) &&
-                  (b->fields[i].encoding == COLUMN_DICTIONARY) == (t->fields[i].kind == WORD);
+        is_true = fields[i].syntax == syntaxes[t->fields[i].kind] &&
+                  (fields[i].encoding == COLUMN_DECIMALS) == (t->fields[i].kind == DECIMAL) &&
+                  (fields[i].encoding == COLUMN_DICTIONARY) == (t->fields[i].kind == WORD);
     return is_true;
 }
 

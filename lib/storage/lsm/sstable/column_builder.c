@@ -221,6 +221,8 @@ static void parse_integers(struct writing *w, enum field_syntax syntax)
 
         if (syntax == FIELD_EIGHT && field.size > 0)
             b->numbers[row] = (int64_t)get_u64le(field.data);
+        else if (syntax == FIELD_FOUR && field.size > 0)
+            b->numbers[row] = get_u32le(field.data);
         else
             b->numbers[row] = take_varint(&field, &n) ? unzigzag(n) : 0;
     }
@@ -303,7 +305,7 @@ static struct stored_column write_field(struct writing *w, const struct found_fi
     }
     if (has_gaps)
         write_presence(w, f->places, &c);
-    if (f->syntax == FIELD_VARINT || f->syntax == FIELD_EIGHT) {
+    if (field_is_number(f->syntax)) {
         c.encoding = COLUMN_INTEGERS;
         parse_integers(w, f->syntax);
     } else if (f->syntax == FIELD_SIZED && parse_decimals(w, f->places, &c)) {

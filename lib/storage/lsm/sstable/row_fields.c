@@ -67,7 +67,12 @@ static bool take_head(slice value, uint16_t *head, struct field_place *place)
     size = value.size - rest.size;
     shortest = number < 0x80 ? 1 : 2;
     *head = (uint16_t)(2 * number + (size > shortest));
-    return size <= shortest + 1 && take_step(value, rest, 0, (unsigned)number, place);
+    if (size > shortest + 1)
+        return false;
+    if (rest.size == 0 || rest.data[0] != 0)
+        return take_step(value, rest, 0, (unsigned)number, place);
+    *place = (struct field_place){.at = (uint16_t)(size + 1), .next = 0};
+    return true;
 }
 
 static ALWAYS_INLINE bool take_field(enum field_syntax syntax, slice *rest, slice *field)
@@ -77,6 +82,8 @@ static ALWAYS_INLINE bool take_field(enum field_syntax syntax, slice *rest, slic
 
     if (syntax == FIELD_SIZED)
         return take_shortest_varint(rest, &n) && take_bytes(rest, (size_t)n, field);
+    if (syntax == FIELD_FOUR)
+        return take_bytes(rest, 4, field);
     if (syntax == FIELD_EIGHT || syntax == FIELD_SIXTEEN)
         return take_bytes(rest, syntax == FIELD_EIGHT ? 8 : 16, field);
     for (unsigned i = 0; i < (syntax == FIELD_TRIPLE ? 3 : 1); i++) {
@@ -142,12 +149,19 @@ static bool search_fields(struct search *s, size_t steps_max)
     struct found_field *fields = s->found->fields;
     size_t              depth = 0;
 
-    fields[0].syntax = FIELD_VARINT;
+    if (fields[0].number == 0) {
+        fields[0].syntax = FIELD_FOUR;
+        if (!try_field(s, depth++))
+            return false;
+    }
+    size_t first = depth;
+
+    fields[first].syntax = FIELD_VARINT;
     while (fields[depth].number != NO_FIELD) {
         if (s->steps > steps_max)
             return false;
-        if (depth == COLUMN_BLOCK_FIELDS_MAX || fields[depth].syntax == FIELD_SYNTAXES) {
-            if (depth == 0)
+        if (depth == COLUMN_BLOCK_FIELDS_MAX || fields[depth].syntax > FIELD_TRIPLE) {
+            if (depth == first)
                 return false;
             fields[--depth].syntax++;
         } else if (try_field(s, depth)) {
@@ -174,5 +188,5 @@ bool row_fields_find(struct row_fields *f, const slice *values, size_t count)
         field_count = MAX(field_count, f->heads[row] / 2u);
     }
     field_count = MIN(field_count, (size_t)COLUMN_BLOCK_FIELDS_MAX);
-    return search_fields(&s, PASSES_PER_FIELD * field_count * (count + FIELD_SYNTAXES));
+    return search_fields(&s, (PASSES_PER_FIELD * field_count + 1) * (count + FIELD_SYNTAXES));
 }

@@ -350,6 +350,8 @@ static enum column_outcome write_columns(struct table_writer *w, size_t from, si
     outcome = column_builder_write(w->gathered, from, to, &w->columns);
     if (outcome != COLUMNS_WRITTEN)
         return outcome;
+    if (w->options.bars_field_zero && column_block_field_zero((void *)w->columns.data) != NULL)
+        return COLUMNS_MIXED;
     if (p->blocks[0].count > 0)
         finish_data_block(w, p, &e.key);
     for (size_t pos = from; pos < to; pos++) {

@@ -28,6 +28,7 @@ struct table_options {
     /* If not 0, selects version 4, which requires a stripe size. This is the minimum number of rows
      * in a column block. Such a block has about four times the block size. */
     uint32_t column_rows_least;
+    bool     bars_field_zero; /* see engine_allow_field_zero() */
 };
 
 /* Creates a writer for an empty table. Never returns NULL. */
