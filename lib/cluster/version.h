@@ -82,6 +82,7 @@ enum { CLUSTER_VERSION_OLDEST = 1, CLUSTER_VERSION_NEWEST = 6 };
     X(LARGE_OBJECTS, 5, "large objects")                                                           \
     X(EVENT_TRIGGERS, 5, "event triggers")                                                         \
     X(SORT_KEY_HASHES, 5, "indexes that record a hash of ICU's sort keys")                         \
+    X(CORRECTED_RESULTS, 6, "indexes that record the corrected results of functions")              \
     X(WRITER_IDS, 6, "rows that store the id of their writer")                                     \
     X(LATE_CLAIMS, 6, "locks that are claimed after a stall")                                      \
     X(OWNER_HISTORY, 6, "the time at which an object has got its owner")                           \

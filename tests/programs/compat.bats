@@ -133,7 +133,7 @@ SQL
     [ "$(outdated)" = '' ]
     linera-admin --http "127.0.0.1:$HTTP_PORT" upgrade finalize
     [ "$(outdated)" = 'folded of_name partial' ]
-    [[ $(linera-admin --http "127.0.0.1:$HTTP_PORT" doctor) == *'public.second was built with different library versions: built-in functions (1, not 3)'* ]]
+    [[ $(linera-admin --http "127.0.0.1:$HTTP_PORT" doctor) == *'public.second was built with different library versions: built-in functions (1, not 6)'* ]]
     [ "$(q "set enable_seqscan = off; select w from word where lower(w) = 'Ä'")" = Ä ]
     [[ $(q "$query") != *'Index Cond'* ]]
     q "delete from word where w = 'Ö'"
@@ -247,9 +247,9 @@ uses_index() { [[ $(q "set enable_seqscan = off; explain select from t where $1"
     q 'reindex index changed_part'
     [[ $(linera-admin --http "127.0.0.1:$HTTP_PORT" doctor) == *'upgrade is finalized, in database postgres: REINDEX INDEX public.changed_part'* ]]
     linera-admin --http "127.0.0.1:$HTTP_PORT" upgrade finalize
-    [ "$(outdated)" = "$(grep -o 'changed_[a-z]*' "$COMPAT/1f179565/corrected.sql" | sort | xargs)" ]
+    [ "$(outdated)" = "$(grep -o 'changed_[a-z]*\|kept_digits' "$COMPAT/1f179565/corrected.sql" | sort | xargs)" ] # cluster version 6 corrects \D
     uses_index "lower(s) = 'a'"
-    uses_index "regexp_replace(s, '\D', '', 'g') = '1'"
+    uses_index "id::text = '1'"
     if uses_index "$float"; then false; fi
     [ "$(q "set enable_seqscan = off; select id from t where $float")" = 1 ]
     [ "$(q "set enable_seqscan = off; select id from t where ip::citext = '10.0.0.5/32'")" = 5 ]

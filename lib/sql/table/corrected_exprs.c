@@ -143,7 +143,7 @@ bool expr_corrects_routine_collation(struct expr *e)
     return e != NULL && !lacks_input_collation(&e, NULL);
 }
 
-/* ---- expressions ---- */
+/* ---- corrections of cluster version 3 ---- */
 
 static bool is_corrected_function(const struct function *fn, uint32_t result_type)
 {
@@ -195,18 +195,111 @@ static bool is_corrected_array_op(struct sql_context *c, const struct expr *e)
            pattern_may_have(c, e->binary.right, "$", false);
 }
 
-static bool is_unchanged(struct expr **place, void *c)
+static bool is_corrected_in_3(struct sql_context *c, const struct expr *e)
 {
-    const struct expr *e = *place;
-
-    if ((e->kind == EXPR_CALL && is_corrected_call(c, e)) ||
-        (e->kind == EXPR_CAST && is_corrected_cast(e)) ||
-        (e->kind == EXPR_ARRAY_OP && is_corrected_array_op(c, e)) || has_corrected_collation(e))
-        return false;
-    return expr_walk_children(*place, is_unchanged, c);
+    return (e->kind == EXPR_CALL && is_corrected_call(c, e)) ||
+           (e->kind == EXPR_CAST && is_corrected_cast(e)) ||
+           (e->kind == EXPR_ARRAY_OP && is_corrected_array_op(c, e)) || has_corrected_collation(e);
 }
 
-bool expr_was_corrected(struct sql_context *c, struct expr *e)
+/* ---- corrections of cluster version 6 ---- */
+
+/* Built-in functions of which every call is affected. */
+static const char *const corrected_in_6[] = {
+    "similar_escape", /* brackets within brackets */
+};
+
+/* Whether `e` is not a constant, or its output contains one of `parts`, which ends with NULL. */
+static bool may_contain(struct sql_context *c, const struct expr *e, const char *const *parts)
 {
-    return e != NULL && !is_unchanged(&e, c);
+    SCOPED(buf) struct buf text = {0};
+    const struct type     *t = type_by_oid(e->type);
+    status                 st;
+
+    if (e->kind != EXPR_CONST || e->type == OID_COLLATED || e->type == OID_COLLATED_ARRAY)
+        return true;
+    st = e->constant.is_null ? STATUS_OK : t->output(c, t, e->constant.value, &text);
+    if (!st_ok(st)) {
+        st_clear(st);
+        return true;
+    }
+    while (*parts != NULL && strstr(buf_cstr(&text), *parts) == NULL)
+        parts++;
+    return *parts != NULL;
+}
+
+#define MAY_CONTAIN(c, e, ...) may_contain((c), (e), (const char *const[]){__VA_ARGS__, NULL})
+
+/* Whether there is a match has changed for classes, back references and the flags e and x. Where
+ * it ends and what its groups contain has also changed for parentheses and counts. */
+static bool has_corrected_regex(struct sql_context *c, const struct function *fn,
+                                struct expr *const *args, size_t count)
+{
+    const struct expr *pattern = args[1];
+    size_t             flags_from = strcmp(fn->name, "regexp_replace") == 0 ? 3 : 2;
+
+    for (size_t i = flags_from; i < count; i++)
+        if (args[i]->type == OID_TEXT && MAY_CONTAIN(c, args[i], "e", "x"))
+            return true;
+    return has_options(pattern) ||
+           (fn->result_type != OID_BOOL && MAY_CONTAIN(c, pattern, "(", "{")) ||
+           (MAY_CONTAIN(c, pattern, "^(?:") && MAY_CONTAIN(c, pattern, "[")) || /* of SIMILAR TO */
+           MAY_CONTAIN(c, pattern, "[:", "\\d", "\\D", "\\s", "\\S", "\\w", "\\W", "\\m", "\\M",
+                       "\\y", "\\Y", "\\1", "\\2", "\\3", "\\4", "\\5", "\\6", "\\7", "\\8", "\\9");
+}
+
+static bool is_call_corrected_in_6(struct sql_context *c, const struct function *fn,
+                                   struct expr *const *args, size_t count)
+{
+    if (fn->user != NULL)
+        return false;
+    for (size_t i = 0; i < ARRAY_LEN(corrected_in_6); i++)
+        if (strcmp(fn->name, corrected_in_6[i]) == 0)
+            return true;
+    for (size_t i = 0; i < count; i++)
+        if (args[i]->type == OID_JSONPATH &&
+            MAY_CONTAIN(c, args[i], " like_regex ", ".date", ".time"))
+            return true;
+    if (strcmp(fn->name, "similar_to_escape") == 0)
+        return MAY_CONTAIN(c, args[0], "[");
+    return fn->oid == FN_SUBSTRING_SIMILAR ||
+           (count >= 2 && (strstr(fn->name, "regex") != NULL || fn->oid == FN_SUBSTRING_REGEX) &&
+            has_corrected_regex(c, fn, args, count));
+}
+
+/* Judges one node, without its children. */
+static bool is_corrected_in_6(struct sql_context *c, const struct expr *e)
+{
+    if (e->kind == EXPR_ARRAY_OP)
+        return is_call_corrected_in_6(c, e->binary.op->fn,
+                                      (struct expr *[]){e->binary.left, e->binary.right}, 2);
+    return e->kind == EXPR_CALL &&
+           is_call_corrected_in_6(c, e->call.fn, e->call.args, e->call.arg_count);
+}
+
+/* ---- expressions ---- */
+
+struct corrections {
+    struct sql_context *c;
+    int                 newest;
+};
+
+static bool find_corrections(struct expr **place, void *ctx)
+{
+    struct corrections *found = ctx;
+
+    if (is_corrected_in_6(found->c, *place))
+        found->newest = 6;
+    else if (found->newest == 0 && is_corrected_in_3(found->c, *place))
+        found->newest = 3;
+    return expr_walk_children(*place, find_corrections, found);
+}
+
+int expr_corrected_in(struct sql_context *c, struct expr *e)
+{
+    struct corrections found = {.c = c};
+
+    if (e != NULL)
+        (void)find_corrections(&e, &found);
+    return found.newest;
 }

@@ -1,13 +1,17 @@
 /* lib/sql/table/corrected_exprs.h: detects immutable expressions whose results have been corrected,
- * so that releases of cluster version 2 or below compute other values
- * (docs/design/14-indexes.md). */
+ * so that older releases compute other values (docs/design/14-indexes.md).
+ *
+ * To register a correction, add the function's name to corrected_in_6[] in corrected_exprs.c. If
+ * only some calls are affected, or a cast, add a condition to is_corrected_in_6(). */
 #ifndef LINERA_SQL_TABLE_CORRECTED_EXPRS_H
 #define LINERA_SQL_TABLE_CORRECTED_EXPRS_H
 
 #include "sql/bind/expr.h"
 
-/* False if all releases agree for every row. `e` is bound and has its collations, or is NULL. */
-bool MAY_YIELD expr_was_corrected(struct sql_context *c, struct expr *e);
+/* The newest cluster version whose release may compute other values for `e` than the release before
+ * it: 3 or 6. Returns 0 if all releases agree for every row. `e` is bound and has its collations,
+ * or is NULL. */
+int MAY_YIELD expr_corrected_in(struct sql_context *c, struct expr *e);
 
 /* Whether `e` passes a collation to a routine or built-in function that 1.0-alpha called with
  * another one. */

@@ -95,7 +95,7 @@ static const char *version_of(struct sql_context *c, struct arena *a, slice name
         return arena_printf(a, "%d.%d", v[0], v[1]);
     }
     if (slice_eq_cstr(name, FUNCTIONS))
-        return "3"; /* the cluster version that last corrected a result */
+        return "6"; /* the cluster version that last corrected a result */
     if (slice_eq_cstr(name, ROUTINES))
         return "2";
     if (slice_starts_with(name, SLICE_LIT(COLLATOR)))
@@ -156,6 +156,9 @@ const char *library_changes(struct sql_context *c, struct arena *a, const char *
     while (versions_next(&versions, &name, &then)) {
         const char *here = version_of(c, a, name);
 
+        /* Most such indexes are not affected by later corrections: see older_results(). */
+        if (slice_eq_cstr(name, FUNCTIONS) && slice_eq_cstr(then, "3"))
+            continue;
         if (here == NULL || slice_eq_cstr(then, here))
             continue;
         *matters |= !slice_eq_cstr(name, UNICODE);
@@ -312,20 +315,21 @@ static bool computes(const struct index_desc *x)
     return x->predicate_text != NULL;
 }
 
-/* Whether an older release may have computed the expressions or the predicate for an entry. */
-static bool may_predate(const struct index_desc *x)
+/* If an older release may have computed other values for an entry, the newest cluster version of
+ * such a release. Otherwise 0. */
+static int older_results(struct sql_context *c, const struct index_layout *ix)
 {
-    return computes(x) && (x->versions == NULL || strstr(x->versions, FUNCTIONS "=") == NULL);
-}
+    int corrected;
 
-static bool has_older_results(struct sql_context *c, const struct index_layout *ix)
-{
-    if (!may_predate(ix->desc))
-        return false;
-    for (size_t i = 0; i < ix->part_count; i++)
-        if (expr_was_corrected(c, ix->parts[i].expression))
-            return true;
-    return expr_was_corrected(c, ix->predicate);
+    if (!computes(ix->desc) || has_line(ix->desc->versions, FUNCTIONS "=6"))
+        return 0;
+    corrected = expr_corrected_in(c, ix->predicate);
+    for (size_t i = 0; i < ix->part_count; i++) {
+        int of_part = expr_corrected_in(c, ix->parts[i].expression);
+
+        corrected = MAX(corrected, of_part);
+    }
+    return corrected > (has_line(ix->desc->versions, FUNCTIONS "=3") ? 3 : 0) ? corrected - 1 : 0;
 }
 
 static bool passes_collations(const struct index_layout *ix)
@@ -456,12 +460,15 @@ status index_versions_record(struct sql_context *c, struct arena *a, const struc
     TRY_RETURN(index_layout_bind(c, a, t, x, &ix));
     n = needs_of(a, &ix);
     /* Regardless of what it calls now, because a change of a column's type can change that. */
-    if (computes(x) && !second_release_may_run(c->catalog))
+    if (computes(x) && gate_is_open(catalog_view_txns(c->catalog), GATE_CORRECTED_RESULTS))
         need(&n, FUNCTIONS);
     if ((calls_routine(&ix) || passes_collations(&ix)) &&
         gate_is_open(catalog_view_txns(c->catalog), GATE_ROUTINE_COLLATIONS))
         need(&n, ROUTINES);
     x->versions = list_versions(c, a, n.names, n.count);
+    if (computes(x) && !has_line(x->versions, FUNCTIONS "=") && !second_release_may_run(c->catalog))
+        x->versions =
+            arena_printf(a, "%s" FUNCTIONS "=3\n", x->versions != NULL ? x->versions : "");
     if (records_hashes(c) && may_need_icu(t, x)) {
         (void)record_hashes(c, a, &ix, x);
         set_verdict(a, x, VERIFIED_YES);
@@ -537,7 +544,7 @@ void index_versions_judge(struct sql_context *c, struct arena *a, struct index_l
     struct needs n = needs_of(a, ix);
 
     ix->has_other_icu = has_other_collator(ix) || icu_record_differs(ix->desc->versions);
-    ix->is_outdated = has_older_results(c, ix) || has_lost_collations(ix) || ix->has_other_icu ||
+    ix->is_outdated = older_results(c, ix) != 0 || has_lost_collations(ix) || ix->has_other_icu ||
                       has_failed_verification(ix->desc->versions);
     ix->calls_routine = calls_routine(ix);
     ix->may_be_stale = ix->is_outdated || ix->calls_routine;
@@ -775,6 +782,7 @@ status index_versions_examine(struct sql_context *c, struct arena *a, const stru
     struct index_layout ix = {0};
     struct index_desc  *today = ARENA_NEW(a, struct index_desc);
     bool                folds_all_letters, keeps_bytes;
+    int                 older;
 
     TRY_RETURN(index_layout_bind(c, a, t, x, &ix));
     index_versions_judge(c, a, &ix);
@@ -787,10 +795,10 @@ status index_versions_examine(struct sql_context *c, struct arena *a, const stru
     *today = *x;
     today->heeds_locale_c |= !first_release_may_run(c->catalog);
     TRY_RETURN(compare_with(c, a, t, &ix, today, &folds_all_letters, &out->is_unused));
-    if (folds_all_letters || keeps_bytes || has_older_results(c, &ix))
+    older = folds_all_letters ? 1 : keeps_bytes ? 2 : older_results(c, &ix);
+    if (older != 0)
         out->versions =
-            arena_printf(a, "%s" FUNCTIONS "=%d\n", x->versions != NULL ? x->versions : "",
-                         folds_all_letters ? 1 : 2);
+            arena_printf(a, "%s" FUNCTIONS "=%d\n", x->versions != NULL ? x->versions : "", older);
     if (has_other_collator(&ix))
         out->versions =
             arena_printf(a, "%s" COLLATOR "%s=%s\n", out->versions != NULL ? out->versions : "",

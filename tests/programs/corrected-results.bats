@@ -1,0 +1,37 @@
+#!/usr/bin/env bats
+# Indexes on expressions for which 1.0-rc computed other values (lib/sql/table/corrected_exprs.h).
+load common
+
+admin() { linera-admin --http "127.0.0.1:$HTTP_PORT" "$@"; }
+reported() { admin doctor | grep -oP 'REINDEX INDEX public\.\K\w+' | sort -u | xargs; }
+uses_index() { [[ $(q "set enable_seqscan = off; explain select from t where $1") == *'Index Cond'* ]]; }
+
+@test "an index that 1.0-rc may have written serves no query until REINDEX if its results were corrected, and others stay in use" {
+    local digits="regexp_replace(s, '\D', '', 'g')" index
+    zstd -dqc "$ROOT/tests/compat/1.0-rc/clean.tar.zst" | tar --warning=no-timestamp -C "$BATS_TEST_TMPDIR" -xf -
+    start_node "$BATS_TEST_TMPDIR/n1"
+    psql -X -q -v ON_ERROR_STOP=1 <<SQL
+create table t (s text, p text, doc jsonb);
+create index changed_class on t ($digits);
+create index changed_column on t (s) where s ~ any (array[p]);
+create index changed_flag on t (regexp_count(s, 'a+', 1, 'e'));
+create index changed_group on t (substring(s from '^(http|https)'));
+create index changed_path on t (s) where doc @? '\$ ? (@ LIKE_REGEX "\\\\d")';
+create index changed_similar on t (s) where s similar to '[[:alpha:]_]';
+create index kept_float on t ((length(s)::float8::text));
+create index kept_match on t (s) where s ~ '^(a|b)+\.c';
+create index kept_path on t (jsonb_path_query_first(doc, '\$.timestamp'));
+create index kept_range on t (regexp_replace(s, '[^0-9]', 'x', 'g'));
+SQL
+    if uses_index "$digits = '1'"; then false; fi
+    admin upgrade finalize
+    [ "$(reported)" = 'changed_class changed_column changed_flag changed_group changed_path changed_similar' ]
+    [[ $(admin doctor) == *'built-in functions (5, not 6)'* ]]
+    if uses_index "$digits = '1'"; then false; fi
+    uses_index "regexp_replace(s, '[^0-9]', 'x', 'g') = '1'"
+    uses_index "length(s)::float8::text = '1'"
+
+    for index in $(reported); do q "reindex index $index"; done
+    [ "$(reported)" = '' ]
+    uses_index "$digits = '1'"
+}
