@@ -461,15 +461,17 @@ END
     agrees "select k from t where k % 10 = 0 order by v <-> $Q limit 20" 'set linera.shipping = off'
 }
 
-@test "an index takes 4,096 dimensions, and hashes longer sparse vectors and bit strings" {
+@test "an index takes 4,096 dimensions, and searches of long sparse vectors and bit strings are exact" {
     start_node
     fill
     q "create table w as select k, point(k, 4096)::vector(4096) v, format('{%s:1,%s:2}/1000000', k, 1000 * k)::sparsevec(1000000) s,
            binary_quantize(point(k, 5000))::bit(5000) b from t where k <= 30;
        create index on w using hnsw (v vector_l2_ops); create index on w using hnsw (s sparsevec_ip_ops); create index on w using hnsw (b bit_hamming_ops)"
     agrees 'select k from w order by v <-> (select v from w where k = 7) limit 1'
-    agrees "select k from w order by s <#> '{7000:1}/1000000' limit 1"
-    agrees 'select k from w order by b <~> (select b from w where k = 7) limit 1'
+    for order in "s <#> '{7000:1}/1000000'" 'b <~> (select b from w where k = 7)'; do
+        [[ $(forced "explain select k from w order by $order limit 1") != *"$SCAN"* ]]
+        [ "$(forced "select k from w order by $order limit 1")" = 7 ]
+    done
     answers <<'END'
 create table x (v vector(4097), h halfvec(4097)) =>
 create index on x using hnsw (v vector_l2_ops) => 54000

@@ -7,6 +7,7 @@
 #include "sql/extension/vector/vector.h"
 #include "sql/types/text/bits.h"
 
+enum { SPARSE_SEARCHED_MAX = 256 }; /* dimensions; shorter vectors cluster like dense ones */
 enum { HASHED_SIZE = 2048, ROTATION_ROUNDS = 3, ROTATION_SEED = 0x4c696e65 };
 
 /* Larger elements are clamped, so that no sum of squares overflows. */
@@ -47,8 +48,11 @@ status vector_space_of(const struct table_desc *t, const struct index_layout *ix
                                                         : 1,
                                  .is_product = p->terms == TERMS_VECTOR_PRODUCT,
                                  .is_spherical = p->terms == TERMS_VECTOR_COSINE,
-                                 .is_loose = is_hashed || p->terms == TERMS_VECTOR_L1 ||
-                                             (type == OID_BIT && p->terms == TERMS_VECTOR_COSINE)};
+                                 .is_loose = p->terms == TERMS_VECTOR_L1 ||
+                                             (type == OID_BIT && p->terms == TERMS_VECTOR_COSINE),
+                                 .is_unsearchable =
+                                     is_hashed ||
+                                     (type == OID_SPARSEVEC && dimensions > SPARSE_SEARCHED_MAX)};
     return STATUS_OK;
 }
 

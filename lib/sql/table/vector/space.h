@@ -23,6 +23,9 @@ struct vector_space {
     bool     is_product;   /* the metric is the inner product */
     bool     is_spherical; /* points and centroids have the length 1 */
     bool     is_loose;     /* distances of points only correlate with those of the values */
+    /* The nearest rows are not in the leaves with the nearest centroids, because long sparse vectors
+     * are almost orthogonal, or because the values are hashed. So searches must be exact. */
+    bool     is_unsearchable;
 };
 
 /* The space of the part of a vector index. Fails as CREATE INDEX does, if the part has no declared
