@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# Who may run historical reads: historical and current privileges, current policies, owners, secrets, and the audit log.
+# Who may run historical reads: the privileges, policies and views of then and of now, owners, secrets, and the audit log.
 bats_require_minimum_version 1.5.0
 load common
 load cluster
@@ -26,6 +26,10 @@ notes() {
     LINERA_BIN=${LINERA_BIN:-bin} "$ROOT/tests/diff/access-as-of" 3>&-
 }
 
+@test "after random histories, each way of reading the past returns the rows that the role could read then and may read now" {
+    LINERA_BIN=${LINERA_BIN:-bin} "$ROOT/tests/diff/past-rights" --seed 1 --rounds "$(short_or_full 3 12)" 3>&-
+}
+
 @test "a removed member sees no historical rows, at any node and from any cached plan" {
     three_nodes
     on 1 "$NOTES; $POLICY"
@@ -47,9 +51,9 @@ notes() {
     }
     holds 'delete from notes' 2
     holds 'delete from members' 0
-    holds "insert into members values ('ann', 2)" 1
+    holds "insert into members values ('ann', 2), ('ann', 1)" 2
     holds 'revoke team from ann' 42501
-    holds 'grant team to ann; alter policy own on notes using (true)' 3
+    holds 'grant team to ann; alter policy own on notes using (true)' 2
     holds 'drop role ann; create role ann in role team' 42501
 }
 
@@ -175,12 +179,79 @@ SQL
     PGUSER=ann PGDATABASE=present q 'table mine'
 }
 
-@test "the old definition of a view that is a security barrier is for its owner" {
-    notes 'revoke all on notes from team; create view safe with (security_barrier) as select id from notes; grant select on safe to team'
+@test "a row that was hidden until it was removed stays hidden, whatever is opened afterwards" {
+    notes "$POLICY"
+    local ask="set role ann ;; $PAST ;; select id from notes ;; copy notes (id) to stdout"
     answers <<SQL
-alter table notes rename id to k ;; set role ann ;; $PAST ;; table safe                                   => 1 2 3
+delete from notes where id = 2 ;; insert into members values ('ann', 2) ;; $ask                          => 1 3 1 3
+alter policy own on notes using (case when id = 2 then body::int > 0 else true end) ;; $ask              => 1 3 1 3
+alter table notes disable row level security ;; $ask ;; select row_security_active('notes')              => 1 3 1 3 t
+set role ann ;; set row_security = off ;; $PAST ;; table notes                                           => 42501
+alter role ann bypassrls ;; alter table notes owner to ann ;; $ask                                       => 1 3 1 3
+set role ann ;; select before -> 'id' from linera_changes('notes', $T)                                   =>
+grant create on schema public to ann ;; set role ann ;; restore table notes to system time $T as copied  => 42501
+set role ann ;; restore table notes to system time $T                                                    => 42501
+restore table notes to system time $T as copied ;; select count(*) from copied                           => 3
+SQL
+}
+
+@test "a policy of the past has the clock of its time" {
+    notes "alter table notes add due timestamptz default now(); alter table notes enable row level security;
+           create policy p on notes using (due <= now() or due <= clock_timestamp() or due <= statement_timestamp())"
+    q "update notes set due = now() + '1s' where id = 2"
+    T=$(q "select extract(epoch from due - interval '1 ms') * 1e6 from notes where id = 2")
+    q "select pg_sleep_until(due) from notes"
+    answers <<<"set role ann ;; select count(*) from notes ;; select id from notes as of system time ${T%.*} => 3 1 3"
+}
+
+@test "a new owner, member, role or login gets no earlier history" {
+    notes 'reset role; create user ben createdb; create user cy; grant select on members to public; grant create on schema public to ben;
+           revoke connect on database postgres from public; grant connect on database postgres to ben; alter database postgres owner to boss;
+           set role boss; create table gone as select 1 k; create table given as select 1 k'
+    q 'alter role boss createdb; drop table gone; delete from given; grant boss, team to ben; create user young; alter table given owner to ben;
+       grant connect on database postgres to public'
+    local since
+    since=$(now)
+    q 'insert into given values (2)'
+    PGUSER=young answers <<<"table members ;; $PAST ;; table members ;; select count(*) > 0 from pg_class => ann|1 42501 t"
+    PGUSER=cy answers <<<"table members ;; $PAST ;; table members => ann|1 42501"
+    PGUSER=ben answers <<SQL
+$PAST ;; table members ;; table notes ;; set role team ;; table notes                                    => ann|1 42501 42501
+select from linera_changes('given', $T) ;; select after from linera_changes('given', $since)             => 42501 {"k": 2}
+restore table given to system time $T ;; restore table given to system time $since ;; table given        => 42501
+select from linera_changes('notes', $T) ;; undrop table gone                                             => 42501 42501
+set role boss ;; select from linera_changes('notes', $T) ;; undrop table gone                            => 42501 42501
+set role boss ;; restore table notes to system time $T as copied                                         => 42501
+set role boss ;; create database copied template postgres as of system time $T                           => 42501
+SQL
+    run -1 psql -X -U ben -c "select from linera_changes('given', $T)"
+    [[ $output =~ Start\ at\ \'([0-9.]+)\' ]]
+    PGUSER=ben q "select from linera_changes('given', ${BASH_REMATCH[1]})"
+}
+
+@test "an old row must pass the WHERE clause of a view, as it was and as it is" {
+    notes "revoke all on notes from team; create view safe with (security_barrier) as select id from notes;
+           create view mine as select n.id from notes n join notes m using (id) where n.tenant in (select tenant from members where who = current_user);
+           create view staff as select id from notes where pg_has_role('pg_monitor', 'member'); grant select on safe, mine, staff to team"
+    answers <<SQL
+alter table notes rename id to k ;; set role ann ;; $PAST ;; table safe ;; table mine                     => 1 2 3 1 3
 create or replace view safe with (security_barrier) as select k id from notes where k = 1                 =>
-set role ann ;; table safe ;; $PAST ;; table safe ;; set role boss ;; table safe                          => 1 42501 1 2 3
+set role ann ;; table safe ;; $PAST ;; table safe ;; set role boss ;; table safe                          => 1 1 1 2 3
+update members set tenant = 2 ;; grant pg_monitor to ann ;; set role ann ;; table mine ;; $PAST ;; table mine ;; table staff => 2
+grant select on notes to ann ;; set role ann ;; $PAST ;; table safe                                       => 1
+SQL
+}
+
+@test "the history of a view that may hide data outside its WHERE clause is for roles that can read its tables" {
+    notes "revoke all on notes from team; reset role; create role ben in role team; grant select on notes to ben; set role boss;
+           create view joined as select id from notes join members using (tenant) where who = current_user;
+           create view masked as select case when pg_has_role('pg_monitor', 'member') then body end from notes where id = 1;
+           create view changed as select body from notes where id = 1; create view total as select count(*) from notes, members;
+           grant select on joined, masked, changed, total to team"
+    q "create or replace view changed as select 'hidden' body from notes where id = 1"
+    answers <<SQL
+set role ann ;; $PAST ;; table joined ;; table masked ;; table changed ;; table total    => 42501 42501 42501 3
+set role ben ;; $PAST ;; table joined ;; select count(*) from masked ;; table changed    => 1 a
 SQL
 }
 

@@ -11,8 +11,9 @@
 status access_policies_mismatch(const struct table_desc *today)
 {
     return status_new(ST_INSUFFICIENT_PRIVILEGE,
-                      "current row-level security policies of table \"%s\" cannot be applied to "
-                      "its historical rows",
+                      "current %s \"%s\" cannot be applied to its historical rows",
+                      today->kind == RELATION_VIEW ? "conditions of view"
+                                                   : "row-level security policies of table",
                       today->name);
 }
 
@@ -23,6 +24,102 @@ status access_check_history_owner(const struct catalog_view *v, uint32_t role,
     TRY_RETURN(access_check_owner(v, role, t));
     return shows_rows && policies_apply(v, role, t) ? access_policies_mismatch(t) : STATUS_OK;
 }
+
+/* ---- what a role could do at the time of a historical view ---- */
+
+bool access_skips_past(const struct catalog_view *v, uint32_t user, uint32_t role)
+{
+    return access_is_superuser(v, user) && access_is_superuser(v, role);
+}
+
+bool access_policies_applied(struct catalog_view *past, uint32_t user, uint32_t role,
+                             const struct table_desc *then)
+{
+    if (!then->row_security || access_skips_past(past, user, role))
+        return false;
+    bool before = catalog_view_ignore_present(past, true);
+    bool applied = policies_apply(past, role, then);
+
+    (void)catalog_view_ignore_present(past, before);
+    return applied;
+}
+
+bool access_had_role(struct catalog_view *past, uint32_t member, uint32_t role)
+{
+    bool before = catalog_view_ignore_present(past, true);
+    bool had = access_has_role(past, member, role);
+
+    (void)catalog_view_ignore_present(past, before);
+    return had;
+}
+
+/* NULL: there is no obstacle. A session that cannot take the role today runs a SECURITY DEFINER
+ * routine of that role. */
+static const char *session_obstacle(struct catalog_view *past, const struct sql_context *c)
+{
+    uint32_t    login = c->session_user_oid;
+    bool        checks_login = login != 0 && !access_is_superuser(past, login);
+    bool        has_taken = checks_login && access_may_become(past, login, c->user_oid);
+    bool        before = catalog_view_ignore_present(past, true);
+    const char *obstacle = NULL;
+
+    if (catalog_peek_role(past, c->user_oid) == NULL)
+        obstacle = "The role did not exist then.";
+    else if (has_taken && !access_may_become(past, login, c->user_oid))
+        obstacle = "The session user could not SET ROLE to it then.";
+    else if (checks_login &&
+             (catalog_peek_role(past, login) == NULL ||
+              !access_has(past, login, ACL_ON_DATABASE, catalog_view_database(past), ACL_CONNECT)))
+        obstacle = "The session user could not connect to the database then.";
+    (void)catalog_view_ignore_present(past, before);
+    return obstacle;
+}
+
+status access_check_past_session(struct catalog_view *past, const struct sql_context *c)
+{
+    const char *obstacle =
+        access_is_superuser(past, c->user_oid) ? NULL : session_obstacle(past, c);
+
+    if (obstacle == NULL)
+        return STATUS_OK;
+    return status_detail(status_new(ST_INSUFFICIENT_PRIVILEGE,
+                                    "permission denied for role \"%s\" to read data of that time",
+                                    c->user),
+                         "%s", obstacle);
+}
+
+static bool reads_all_columns(const struct catalog_view *v, uint32_t role,
+                              const struct table_desc *t)
+{
+    for (const struct column_desc *c = t->columns; c < t->columns + t->column_count; c++)
+        if (!c->dropped && !access_has_column(v, role, t, c->number, ACL_SELECT))
+            return false;
+    return access_has_column(v, role, t, 0, ACL_SELECT);
+}
+
+status access_check_past_table(struct catalog_view *past, const struct sql_context *c,
+                               const struct table_desc *then, bool shows_all_rows)
+{
+    uint32_t role = c->user_oid;
+
+    TRY_RETURN(access_check_past_session(past, c));
+    if (access_is_superuser(past, role) || access_had_role(past, role, then->owner_oid))
+        return STATUS_OK;
+    bool before = catalog_view_ignore_present(past, true);
+    bool could = access_has(past, role, ACL_ON_SCHEMA, then->schema_oid, ACL_USAGE) &&
+                 reads_all_columns(past, role, then) &&
+                 !(shows_all_rows && policies_apply(past, role, then));
+
+    (void)catalog_view_ignore_present(past, before);
+    if (could)
+        return STATUS_OK;
+    return status_detail(
+        status_new(ST_INSUFFICIENT_PRIVILEGE, "permission denied for the history of %s %s",
+                   relation_noun(then), then->name),
+        "Role \"%s\" neither owned it at that time, nor could read all of it.", c->user);
+}
+
+/* ---- historical queries ---- */
 
 static bool holds_secrets(const struct table_desc *t)
 {
@@ -35,17 +132,15 @@ static bool holds_secrets(const struct table_desc *t)
     return false;
 }
 
-/* Uses the grants and memberships of that time. A current superuser could grant itself any role. */
+/* Uses the grants and memberships of that time. */
 static bool had_select(struct catalog_view *past, const struct table_desc *t,
                        const struct historical_reader *r)
 {
-    struct catalog_view *present = catalog_view_present(past);
-    bool                 had;
+    bool before = catalog_view_ignore_present(past, true);
+    bool had = access_has_columns(past, r->role_then, t, r->columns, ACL_SELECT);
 
-    catalog_view_follow(past, NULL);
-    had = access_has_columns(past, r->role_then, t, r->columns, ACL_SELECT);
-    catalog_view_follow(past, present);
-    return had || access_is_superuser(present, r->role_then);
+    (void)catalog_view_ignore_present(past, before);
+    return had || access_skips_past(past, r->user, r->role_then);
 }
 
 /* NULL: all columns that are read still exist. */
@@ -58,14 +153,6 @@ static const char *dropped_column(const struct table_desc *t, const struct table
     return NULL;
 }
 
-/* The conditions of a security barrier view act as a policy, and its owner may have narrowed
- * them. */
-static bool is_replaced_barrier(const struct table_desc *t, const struct table_desc *today)
-{
-    return t->kind == RELATION_VIEW && view_option_is_on(today, "security_barrier") &&
-           strcmp(t->view_text, today->view_text) != 0;
-}
-
 static status check_today(const struct catalog_view *present, const struct table_desc *t,
                           const struct table_desc *today, const struct historical_reader *r)
 {
@@ -75,12 +162,7 @@ static status check_today(const struct catalog_view *present, const struct table
         TRY_RETURN(access_check(present, r->role, ACL_ON_SCHEMA, today->schema_oid, ACL_USAGE));
     if (!access_has_columns(present, r->role, t, r->columns, ACL_SELECT))
         return access_denied(t);
-    if (access_has_role(present, r->role, today->owner_oid))
-        return STATUS_OK;
-    if (is_replaced_barrier(t, today))
-        return status_new(ST_INSUFFICIENT_PRIVILEGE,
-                          "must be owner of view %s to use its former definition", t->name);
-    if (dropped == NULL)
+    if (dropped == NULL || access_has_role(present, r->role, today->owner_oid))
         return STATUS_OK;
     return status_new(ST_INSUFFICIENT_PRIVILEGE,
                       "must be owner of %s %s to read its dropped column %s", relation_noun(t),
@@ -98,6 +180,8 @@ status access_check_historical_read(struct catalog_view *past, const struct tabl
                           relation_noun(t), t->name);
     if (!had_select(past, t, r))
         return access_denied(t);
+    if (r->is_only_then)
+        return STATUS_OK;
     if (today != NULL)
         return check_today(present, t, today, r);
     if (access_is_superuser(present, r->role))

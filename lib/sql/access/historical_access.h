@@ -9,6 +9,7 @@
 #define LINERA_SQL_ACCESS_HISTORICAL_ACCESS_H
 
 #include "sql/access/access.h"
+#include "sql/context.h"
 
 /* For the operations on a table's history that only its owner may run: reading its changes, UNDROP,
  * RESTORE and PURGE. `t` is the current descriptor, or the last one of a dropped table. With
@@ -17,14 +18,35 @@
 status access_check_history_owner(const struct catalog_view *v, uint32_t role,
                                   const struct table_desc *t, bool shows_rows) MUST_CHECK;
 
+/* Whether the privileges and policies of the past do not limit `role` in a statement of `user`. A
+ * current superuser can read every file of the cluster, but lends that to no reader of its views. */
+bool access_skips_past(const struct catalog_view *v, uint32_t user, uint32_t role);
+/* Whether the policies of `then` limited `role` at the time of `past`, and limit `user` with it. */
+bool access_policies_applied(struct catalog_view *past, uint32_t user, uint32_t role,
+                             const struct table_desc *then);
+/* access_has_role() at the time of `past`. */
+bool access_had_role(struct catalog_view *past, uint32_t member, uint32_t role);
+
+/* At the time of `past`, the current role of `c` must have existed, and its session user must have
+ * been able to connect and to take that role. The result depends on the session, so no plan may
+ * keep it. */
+status access_check_past_session(struct catalog_view *past, const struct sql_context *c) MUST_CHECK;
+/* The same, and the role must have owned `then`, or have had SELECT on all its columns. With
+ * `shows_all_rows`, the caller applies no policies of that time, so none may have limited a role
+ * that was not the owner. */
+status access_check_past_table(struct catalog_view *past, const struct sql_context *c,
+                               const struct table_desc *then, bool shows_all_rows) MUST_CHECK;
+
 /* How a historical query reads one relation. */
 struct historical_reader {
+    uint32_t       user;            /* of the statement */
     uint32_t       role_then, role; /* they differ inside a view whose owner has changed */
     const uint8_t *columns;         /* as for access_has_columns() */
     bool           is_named;        /* by the statement itself, which needs USAGE on the schema */
+    bool           is_only_then; /* by a condition of that time: current privileges do not count */
 };
 
-/* `t` is the relation in the view `past`. The caller applies the current policies. */
+/* `t` is the relation in the view `past`. The caller applies the policies of both times. */
 status MAY_YIELD access_check_historical_read(struct catalog_view *past, const struct table_desc *t,
                                               const struct historical_reader *reader) MUST_CHECK;
 

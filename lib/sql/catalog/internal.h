@@ -119,11 +119,12 @@ struct catalog_view {
     struct catalog           *catalog;
     struct txn               *txn;
     uint32_t                  database_oid;
-    enum dialect              dialect; /* DIALECT_COUNT: that of the database */
-    const uint32_t           *role;    /* the role for name lookups */
-    const struct name_guards *guards;  /* NULL: it is the bootstrap role */
-    const uint32_t           *tenant;  /* of the session; may be NULL */
-    struct temp_space        *temp;    /* temporary.h; NULL: there is no session */
+    enum dialect              dialect;         /* DIALECT_COUNT: that of the database */
+    const uint32_t           *role;            /* the role for name lookups */
+    const struct name_guards *guards;          /* NULL: it is the bootstrap role */
+    const uint32_t           *tenant;          /* of the session; may be NULL */
+    struct temp_space        *temp;            /* temporary.h; NULL: there is no session */
+    bool                      ignores_present; /* history/historical_view.h */
     struct arena             *arena;
     const char *const        *path; /* the session's */
     size_t                    path_count;

@@ -783,7 +783,7 @@ status catalog_role_by_name(struct catalog_view *v, const char *name, const stru
 {
     uint32_t oid;
 
-    if (v->present != NULL) {
+    if (v->present != NULL && !v->ignores_present) {
         TRY_RETURN(catalog_role_by_name(v->present, name, out));
         if (*out != NULL)
             return STATUS_OK;

@@ -5,6 +5,7 @@
 #include "base/assert.h"
 #include "env/env.h"
 #include "retention/history.h"
+#include "sql/access/historical_access.h"
 #include "sql/bind/rewrite/authorize.h"
 #include "sql/catalog/change.h"
 #include "sql/catalog/history/historical_view.h"
@@ -48,6 +49,13 @@ static status open_present(struct execution *x)
  * read current data. */
 static status begin_historical(struct execution *x, const struct query_access *access)
 {
+    bool reads_data = false; /* the catalog's history is as public as the catalog */
+
+    for (size_t i = 0; i < access->count; i++)
+        reads_data |= access->relations[i].oid >= OID_FIRST_USER ||
+                      strcmp(access->relations[i].name, "pg_largeobject") == 0;
+    if (reads_data)
+        TRY_RETURN(access_check_past_session(x->c->catalog, x->c));
     for (size_t i = 0; i < access->count; i++) {
         const struct relation_access *r = &access->relations[i];
 

@@ -1,14 +1,17 @@
-/* Each function that can read the catalog gets a proxy, which switches the context's catalog view
- * for the call. A cast that is not a function becomes the call of a proxy. */
+/* Each function that can read the catalog or the clock gets a proxy, which switches the context for
+ * the call. A cast that is not a function becomes the call of a proxy. */
 #include "sql/plan/historical_policy.h"
 
 #include <string.h>
 
+#include "sql/bind/rewrite/authorize.h"
 #include "sql/bind/walk.h"
 #include "sql/catalog/history/historical_view.h"
 #include "sql/eval/eval.h"
 #include "sql/search/objects.h"
+#include "sql/types/datetime/hlc_value.h"
 #include "sql/types/user.h"
+#include "txn/historical.h"
 
 struct proxy {
     struct function        fn;
@@ -16,13 +19,15 @@ struct proxy {
     struct operator_def    op;
     const struct function *real; /* NULL: it stands for `cast` */
     struct expr           *cast; /* of the first parameter */
+    enum condition_time    time;
     struct proxy          *next;
 };
 
 /* Equal expressions must stay equal, so they share a proxy. */
 struct proxies {
-    struct arena *a;
-    struct proxy *first;
+    struct arena       *a;
+    enum condition_time time;
+    struct proxy       *first;
 };
 
 /* ---- calls ---- */
@@ -30,6 +35,9 @@ struct proxies {
 struct visit {
     const struct proxy  *proxy;
     struct catalog_view *past;
+    const char          *user, *session_user;
+    int64_t              txn_start_us, statement_start_us, clock_offset_us;
+    bool                 ignored_present;
 };
 
 static const struct proxy *proxy_of(const struct function *fn)
@@ -37,19 +45,51 @@ static const struct proxy *proxy_of(const struct function *fn)
     return (const struct proxy *)fn;
 }
 
-static struct visit enter_present(struct fn_call *call)
+static const char *name_then(const struct catalog_view *past, uint32_t role, const char *today)
 {
-    struct visit v = {proxy_of(call->fn), call->context->catalog};
+    const struct role_desc *r = catalog_peek_role(past, role);
 
-    call->context->catalog = catalog_view_present(v.past);
+    return r != NULL ? r->name : today;
+}
+
+static struct visit enter_time(struct fn_call *call)
+{
+    struct sql_context *c = call->context;
+    struct visit        v = {.proxy = proxy_of(call->fn),
+                             .past = c->catalog,
+                             .user = c->user,
+                             .session_user = c->session_user,
+                             .txn_start_us = c->txn_start_us,
+                             .statement_start_us = c->statement_start_us,
+                             .clock_offset_us = c->clock_offset_us};
+
     if (v.proxy->real != NULL)
         call->fn = v.proxy->real;
+    if (v.proxy->time == CONDITION_TODAY) {
+        c->catalog = catalog_view_present(v.past);
+        return v;
+    }
+    v.ignored_present = catalog_view_ignore_present(v.past, true);
+    c->user = name_then(v.past, c->user_oid, c->user);
+    c->session_user = name_then(v.past, c->session_user_oid, c->session_user);
+    c->txn_start_us = c->statement_start_us =
+        hlc_to_timestamptz(txn_as_of(catalog_view_txn(v.past)));
+    c->clock_offset_us = c->txn_start_us - sql_now_us(c->env);
     return v;
 }
 
-static status leave_present(struct fn_call *call, struct visit v, status st)
+static status leave_time(struct fn_call *call, struct visit v, status st)
 {
-    call->context->catalog = v.past;
+    struct sql_context *c = call->context;
+
+    if (v.proxy->time == CONDITION_THEN)
+        (void)catalog_view_ignore_present(v.past, v.ignored_present);
+    c->catalog = v.past;
+    c->user = v.user;
+    c->session_user = v.session_user;
+    c->txn_start_us = v.txn_start_us;
+    c->statement_start_us = v.statement_start_us;
+    c->clock_offset_us = v.clock_offset_us;
     call->fn = &v.proxy->fn;
     return st;
 }
@@ -57,32 +97,32 @@ static status leave_present(struct fn_call *call, struct visit v, status st)
 static status call_scalar(struct fn_call *call, const datum *args, const bool *nulls, datum *out,
                           bool *null)
 {
-    struct visit v = enter_present(call);
+    struct visit v = enter_time(call);
 
-    return leave_present(call, v, call->fn->scalar(call, args, nulls, out, null));
+    return leave_time(call, v, call->fn->scalar(call, args, nulls, out, null));
 }
 
 static status call_set(struct fn_call *call, void **cursor, const datum *args, const bool *nulls,
                        datum *out, bool *out_nulls)
 {
-    struct visit v = enter_present(call);
+    struct visit v = enter_time(call);
 
-    return leave_present(call, v, call->fn->set(call, cursor, args, nulls, out, out_nulls));
+    return leave_time(call, v, call->fn->set(call, cursor, args, nulls, out, out_nulls));
 }
 
 static status call_update(struct fn_call *call, void *state, const datum *args, const bool *nulls)
 {
-    struct visit v = enter_present(call);
+    struct visit v = enter_time(call);
 
-    return leave_present(call, v, call->fn->aggregate->update(call, state, args, nulls));
+    return leave_time(call, v, call->fn->aggregate->update(call, state, args, nulls));
 }
 
 static status call_cast(struct fn_call *call, const datum *args, const bool *nulls, datum *out,
                         bool *null)
 {
-    struct visit v = enter_present(call);
+    struct visit v = enter_time(call);
 
-    return leave_present(
+    return leave_time(
         call, v,
         eval_for_values(call->context, call->arena, v.proxy->cast, args, nulls, 1, out, null));
 }
@@ -117,13 +157,16 @@ static bool reads_catalog(const struct function *fn, struct expr *const *args, s
 
     for (size_t i = 0; i < count; i++)
         reads |= has_names(args[i]->type);
-    return reads && fn->volatility != VOLATILITY_VOLATILE && !is_proxy(fn);
+    return ((reads && fn->volatility != VOLATILITY_VOLATILE) ||
+            (fn->effects & EFFECT_CLOCK) != 0) &&
+           !is_proxy(fn);
 }
 
 static struct proxy *add_proxy(struct proxies *l)
 {
     struct proxy *p = ARENA_NEW(l->a, struct proxy);
 
+    p->time = l->time;
     p->next = l->first;
     return l->first = p;
 }
@@ -231,16 +274,21 @@ static enum walk_step visit_expr(struct expr **place, UNUSED int depth, void *ct
     return WALK_INTO;
 }
 
-static enum walk_step visit_query(struct query *q, UNUSED int depth, void *ctx)
+/* `ctx` has the proxies of then, and those of today. */
+static enum walk_step visit_condition(struct expr **e, UNUSED int depth, void *ctx)
 {
-    for (size_t i = 0; i < q->table_count; i++)
-        (void)walk_expr(&q->tables[i]->visible, 0,
-                        &(struct walker){.expr = visit_expr, .ctx = ctx});
-    return WALK_INTO;
+    struct proxies *lists = ctx;
+    bool            is_today = (*e)->location == CONDITION_TODAY;
+
+    if ((*e)->kind != EXPR_AND || (!is_today && (*e)->location != CONDITION_THEN))
+        return WALK_INTO;
+    (void)walk_expr(e, 0, &(struct walker){.expr = visit_expr, .ctx = &lists[is_today]});
+    return WALK_PAST;
 }
 
-void policies_use_current_catalog(struct arena *a, struct query *q)
+void conditions_use_their_time(struct arena *a, struct query *q)
 {
-    (void)walk_query(q, 0,
-                     &(struct walker){.query = visit_query, .ctx = &(struct proxies){.a = a}});
+    struct proxies lists[] = {{.a = a, .time = CONDITION_THEN}, {.a = a, .time = CONDITION_TODAY}};
+
+    (void)walk_query(q, 0, &(struct walker){.expr = visit_condition, .ctx = lists});
 }

@@ -481,7 +481,7 @@ status plan_query_for(struct sql_context *c, struct arena *a, struct query *q,
     TRY_RETURN(collate_query(c, a, q));
     TRY_RETURN(tree_check_after(&check, "applying collations"));
     if (q->access != NULL && UNLIKELY(q->access->reads_past))
-        policies_use_current_catalog(a, q);
+        conditions_use_their_time(a, q);
     TRY_RETURN(plan_one(c, a, q, v, out));
     (*out)->rule_actions = rule_actions;
     for (size_t i = 0; i < q->rule_action_count; i++) {

@@ -38,21 +38,22 @@ struct period {
 };
 
 struct changes {
-    struct sql_context *c;
-    struct arena       *arena;
-    struct txn_system  *txns;
-    struct sorted_set  *out;
-    uint32_t            oid;
-    hlc_ts              from, to;
-    hlc_ts             *commits; /* of the descriptor, newest first */
-    size_t              commit_count, commit_capacity;
-    struct row_policy  *policy;
-    struct period      *old, *next; /* `next` is NULL in the last period */
+    struct sql_context   *c;
+    struct arena         *arena;
+    struct txn_system    *txns;
+    struct sorted_set    *out;
+    uint32_t              oid;
+    hlc_ts                from, to;
+    hlc_ts               *commits; /* of the descriptor, newest first */
+    size_t                commit_count, commit_capacity;
+    struct row_policy    *policy;
+    struct past_policies *past_policies;
+    struct period        *old, *next; /* `next` is NULL in the last period */
     /* The version that waits for its predecessor. It has no timestamp if there is none. */
-    struct arena       *newer_arena, *older_arena;
-    slice               newer_key, newer_row;
-    hlc_ts              newer_ts;
-    bool                has_warned; /* about a value that jsonb cannot hold */
+    struct arena         *newer_arena, *older_arena;
+    slice                 newer_key, newer_row;
+    hlc_ts                newer_ts;
+    bool                  has_warned; /* about a value that jsonb cannot hold */
 };
 
 /* ---- periods ---- */
@@ -180,9 +181,9 @@ static status to_jsonb_with_texts(struct changes *x, struct period *e, struct ar
     return to_jsonb(e, a, &shape, row->values, row->nulls, out);
 }
 
-/* As jsonb, in `a`; empty if the policies hide it. */
+/* As jsonb, in `a`; empty if the policies of the time `ts` or of today hide it. */
 static status show_row(struct changes *x, struct period *e, struct arena *a, slice key, slice value,
-                       slice *out)
+                       hlc_ts ts, slice *out)
 {
     struct table_row row;
     bool             is_shown = true;
@@ -192,7 +193,9 @@ static status show_row(struct changes *x, struct period *e, struct arena *a, sli
     TRY_RETURN(sql_maybe_yield(x->c));
     table_row_init(e->layout, a, &row);
     TRY_RETURN(table_decode_entry(e->layout, &e->layout->indexes[0], a, key, value, NULL, &row));
-    if (x->policy != NULL)
+    if (x->past_policies != NULL)
+        TRY_RETURN(past_policies_show(x->past_policies, ts, &row, &is_shown));
+    if (x->policy != NULL && is_shown)
         TRY_RETURN(row_policy_shows(x->policy, e->c.catalog, e->table, &row, &is_shown));
     if (!is_shown)
         return STATUS_OK;
@@ -236,13 +239,18 @@ static status take_version(void *ctx, const struct kv_version *v)
     struct changes *x = ctx;
     struct arena   *a = x->older_arena;
     struct period  *e = x->next != NULL && v->ts == x->next->first ? x->next : x->old;
-    slice           row = SLICE_EMPTY;
+    bool            is_replaced = x->newer_ts != 0 && slice_eq(v->key, x->newer_key);
+    slice           row = SLICE_EMPTY, before = SLICE_EMPTY;
 
     arena_reset(a);
-    if (!v->is_tombstone)
-        TRY_RETURN(show_row(x, e, a, v->key, v->value, &row));
-    TRY_RETURN(
-        emit_newer(x, x->newer_ts != 0 && slice_eq(v->key, x->newer_key) ? row : SLICE_EMPTY));
+    if (!v->is_tombstone && !v->is_base)
+        TRY_RETURN(show_row(x, e, a, v->key, v->value, v->ts, &row));
+    /* A row may have been visible when it was written and hidden when it was replaced. */
+    if (!v->is_tombstone && is_replaced && (v->is_base || x->past_policies != NULL))
+        TRY_RETURN(show_row(x, e, a, v->key, v->value, x->newer_ts - 1, &before));
+    else if (is_replaced)
+        before = row;
+    TRY_RETURN(emit_newer(x, before));
     x->newer_key = arena_copy(a, v->key);
     x->newer_row = row;
     x->newer_ts = v->is_base ? 0 : v->ts;
@@ -264,7 +272,8 @@ static status show_side(void *ctx, bool is_next, struct arena *a, slice key, sli
 {
     struct changes *x = ctx;
 
-    return show_row(x, is_next ? x->next : x->old, a, key, value, &out->image);
+    return show_row(x, is_next ? x->next : x->old, a, key, value,
+                    is_next ? x->next->first : x->old->last, &out->image);
 }
 
 static void identify(void *ctx, bool is_next, slice row, struct buf *out)
@@ -399,6 +408,7 @@ static status list_changes(struct changes *x, hlc_ts now, struct txn **at_from,
     TRY_RETURN(list_commits(x, *at_from, today != NULL ? x->to : now));
     if (today == NULL)
         TRY_RETURN(check_dropped(x, &periods[0]));
+    TRY_RETURN(past_policies_open(x->c, x->arena, x->oid, x->from, x->to, &x->past_policies));
     return list_periods(x, periods);
 }
 
@@ -456,6 +466,7 @@ static status fill(struct fn_call *call, const datum *args)
     st = list_changes(&x, now, &at_from, periods);
     period_close(&periods[0]);
     period_close(&periods[1]);
+    past_policies_close(x.past_policies);
     txn_free(at_from);
     return st;
 }

@@ -2,6 +2,7 @@
  * unknown object OID returns null, and an unknown role OID has the privileges of PUBLIC. */
 #include <ctype.h>
 
+#include "sql/access/historical_access.h"
 #include "sql/access/access.h"
 #include "sql/catalog/database_traits.h"
 #include "sql/system/aclitem.h"
@@ -254,10 +255,11 @@ FN(row_security_active)
 
     TRY_RETURN(begin(&q, call, args, 1, false));
     TRY_RETURN(take_object(&q, ACL_ON_TABLE, &target));
-    const struct catalog_view *present =
-        catalog_view_present(q.v); /* current policies also filter historical reads */
+    struct catalog_view     *v = call->context->catalog, *present = catalog_view_present(v);
+    const struct table_desc *then = v != present ? catalog_peek_table(v, target.oid) : NULL;
     const struct table_desc *t = catalog_peek_table(present, target.oid);
 
-    out->b = t != NULL && policies_apply(present, q.role, t);
+    out->b = (t != NULL && policies_apply(present, q.role, t)) ||
+             (then != NULL && access_policies_applied(v, q.role, q.role, then));
     return STATUS_OK;
 }

@@ -1,10 +1,14 @@
 /* One walk over a bound statement. On entering a query it lists the relations. The query's
  * expressions show which columns are read. On leaving, it adds the policies, and walks their
- * subqueries in turn. */
+ * subqueries in turn.
+ *
+ * In a historical query, a row must pass the policies and the views' conditions of two times. Those
+ * of *then* read only historical data and privileges. Those of *today* read only current ones. */
 #include "sql/bind/rewrite/authorize.h"
 
 #include "sql/access/historical_access.h"
 #include "sql/bind/bind_internal.h"
+#include "sql/bind/rewrite/past_view.h"
 #include "sql/bind/rewrite/policy.h"
 #include "sql/bind/system_column.h"
 #include "sql/catalog/history/historical_view.h"
@@ -15,7 +19,7 @@
 struct listed {
     struct table_ref *ref; /* NULL: it needs no privilege */
     uint32_t          role_today;
-    bool              is_past, is_in_view;
+    bool              is_past, is_only_then, is_in_view;
 };
 
 struct authorizer {
@@ -24,7 +28,7 @@ struct authorizer {
     struct query_access     *access;
     struct catalog_view     *present; /* the current catalog */
     struct catalog_view     *past;    /* the context's view if that is historical; else NULL */
-    /* The current descriptor of the historical table whose policies are being walked; else NULL. */
+    /* The relation whose conditions of then or of today are being walked; else NULL. */
     const struct table_desc *filtered;
     struct listed           *refs; /* parallel to access->relations */
     size_t                   capacity, ref_capacity;
@@ -43,13 +47,15 @@ struct frame {
     bool                is_unread; /* in a WITH query that nothing reads: it needs no privilege */
     bool                is_in_view;
     bool                is_past;
-    uint32_t            role_today; /* `role`, unless a historical view now has another owner */
+    bool                is_only_then; /* in a condition of then; `is_past` is set too */
+    uint32_t            role_today;   /* `role`, unless a historical view now has another owner */
     /* If the query is a clause of a current policy: the historical table that it filters. Else
      * NULL. */
     const struct table_desc *then;
 };
 
 static bool authorize_query(struct frame *f);
+static bool authorize_past_view(struct frame *f, const struct table_ref *view);
 static void note_refusal(struct authorizer *z, status st);
 
 /* ---- required privileges ---- */
@@ -70,9 +76,11 @@ static bool note_column(const struct frame *f, const struct expr *e)
 }
 
 /* The planner takes collations and record fields from the historical catalog. */
-static bool check_value(struct authorizer *z, const struct expr *e)
+static bool check_value(const struct frame *f, const struct expr *e)
 {
-    if (z->filtered != NULL)
+    struct authorizer *z = f->z;
+
+    if (z->filtered != NULL && !f->is_past)
         z->st = access_check_policy_value(z->past, z->present, z->filtered, e->type, e->collation);
     return st_ok(z->st);
 }
@@ -99,7 +107,12 @@ static bool is_unread_cte(const struct query *q, const struct query *inner)
 /* The current descriptor, whose owner, options and policies apply. NULL: it has been dropped. */
 static const struct table_desc *of_today(const struct frame *f, const struct table_desc *t)
 {
-    return f->is_past ? catalog_peek_table(f->z->present, t->oid) : t;
+    return f->is_past && !f->is_only_then ? catalog_peek_table(f->z->present, t->oid) : t;
+}
+
+static uint32_t role_for(const struct frame *f, const struct table_ref *t)
+{
+    return t->role != 0 ? t->role : f->role;
 }
 
 static uint32_t role_today_for(const struct frame *f, const struct table_ref *t)
@@ -117,6 +130,13 @@ static bool has_key_beyond(struct arena *a, const struct table_desc *child,
         if (key->parts[i].column > 0 && in_parent[key->parts[i].column - 1] == 0)
             return true;
     return false;
+}
+
+static bool had_policies(const struct frame *f, const struct table_ref *t,
+                         const struct table_desc *then)
+{
+    return f->is_past &&
+           access_policies_applied(f->z->past, f->z->c->user_oid, role_for(f, t), then);
 }
 
 /* A ctid reveals its row's key. A child table's key may have columns that the parent lacks. */
@@ -139,7 +159,9 @@ static bool note_ctid(const struct frame *f, const struct expr *key)
 
         if (has_key_beyond(z->a, all.items[i], t->table) &&
             (!access_has_relation(z->present, role, child, ACL_SELECT) ||
-             policies_apply(z->present, role, child)))
+             policies_apply(z->present, role, child) || had_policies(f, t, all.items[i]) ||
+             (f->is_past &&
+              !access_has_relation(z->past, role_for(f, t), all.items[i], ACL_SELECT))))
             note_refusal(z,
                          status_new(ST_INSUFFICIENT_PRIVILEGE,
                                     "permission denied for the key of table %s, which ctid shows",
@@ -164,6 +186,7 @@ static bool visit_inner(struct query *q, struct table_ref *t, void *ctx)
     inner.is_unread = f->is_unread || is_unread_cte(f->q, q);
     inner.role_today = q->role != 0 ? q->role : f->role_today;
     inner.is_past = f->is_past;
+    inner.is_only_then = f->is_only_then;
     inner.is_in_view = f->is_in_view;
     if (t != NULL && t->table != NULL) {
         const struct table_desc *today = of_today(f, t->table);
@@ -177,6 +200,8 @@ static bool visit_inner(struct query *q, struct table_ref *t, void *ctx)
                         view_option_is_on(today, "security_barrier");
         t->has_secrets =
             t->is_barrier && !access_has_role(c->catalog, c->user_oid, today->owner_oid);
+        if (f->is_past && !f->is_only_then && !inner.is_unread)
+            return authorize_past_view(&inner, t);
     }
     return authorize_query(&inner);
 }
@@ -187,15 +212,17 @@ static bool visit_child(struct expr **child, void *ctx)
     struct expr           *e = *child;
     const struct function *fn = expr_function(e);
 
-    if ((e->kind == EXPR_COLUMN && !note_column(f, e)) || !check_value(f->z, e))
+    if ((e->kind == EXPR_COLUMN && !note_column(f, e)) || !check_value(f, e))
         return false;
     if (is_ctid(e) && !note_ctid(f, e->call.args[0]))
         return false;
     if (fn != NULL && fn->user != NULL && f->z->filtered != NULL) {
         f->z->st = status_new(ST_FEATURE_NOT_SUPPORTED,
-                              "cannot read the history of table \"%s\", because its policy calls "
+                              "cannot read the history of %s \"%s\", because its %s calls "
                               "function %s",
-                              f->z->filtered->name, fn->user->name);
+                              relation_noun(f->z->filtered), f->z->filtered->name,
+                              f->z->filtered->kind == RELATION_VIEW ? "condition" : "policy",
+                              fn->user->name);
         return false;
     }
     if (fn != NULL && !f->is_unread)
@@ -218,17 +245,12 @@ static bool is_excluded(const struct query *q, size_t table)
     return q->on_conflict != NULL && q->on_conflict->excluded_table == (int)table;
 }
 
-static uint32_t role_for(const struct frame *f, const struct table_ref *t)
-{
-    return t->role != 0 ? t->role : f->role;
-}
-
 static bool has_policies(const struct frame *f, size_t table)
 {
     const struct table_ref  *t = f->q->tables[table];
-    const struct table_desc *today = t->table != NULL ? of_today(f, t->table) : NULL;
+    const struct table_desc *today = of_today(f, t->table);
 
-    return today != NULL && !is_excluded(f->q, table) &&
+    return today != NULL && !f->is_only_then &&
            policies_apply(f->z->present, role_today_for(f, t), today);
 }
 
@@ -272,6 +294,7 @@ static void list_relation(const struct frame *f, size_t table)
     z->refs[access->count] = (struct listed){.ref = f->is_unread ? NULL : t,
                                              .role_today = role_today_for(f, t),
                                              .is_past = f->is_past,
+                                             .is_only_then = f->is_only_then,
                                              .is_in_view = f->is_in_view};
     access->relations[access->count++] =
         (struct relation_access){.oid = t->table->oid,
@@ -282,6 +305,105 @@ static void list_relation(const struct frame *f, size_t table)
                                  .is_written = t->used_for_write};
     if (access->reads_past)
         note_time(f, t, &access->relations[access->count - 1]);
+}
+
+/* ---- the two times of a historical query ---- */
+
+/* What enter_time() has changed. */
+struct time_switch {
+    struct catalog_view     *view;
+    struct txn              *txn;
+    const struct table_desc *filtered;
+    bool                     ignored_present;
+};
+
+/* Turn a historical frame into that of a condition of `filtered`, and switch the context to the
+ * condition's time. The caller calls leave_time(). */
+static struct time_switch enter_time(struct frame *f, enum condition_time time,
+                                     const struct table_desc *filtered)
+{
+    struct authorizer *z = f->z;
+    struct time_switch before = {z->c->catalog, z->c->txn, z->filtered,
+                                 catalog_view_ignore_present(z->past, time == CONDITION_THEN)};
+
+    ASSERT(f->is_past);
+    z->filtered = filtered;
+    if (time == CONDITION_THEN) {
+        f->is_only_then = true;
+        f->role_today = f->role;
+        return before;
+    }
+    f->is_past = false;
+    f->role = f->role_today;
+    z->c->catalog = z->present;
+    z->c->txn = catalog_view_txn(z->present);
+    return before;
+}
+
+static void leave_time(struct authorizer *z, struct time_switch before)
+{
+    z->c->catalog = before.view;
+    z->c->txn = before.txn;
+    z->filtered = before.filtered;
+    (void)catalog_view_ignore_present(z->past, before.ignored_present);
+}
+
+/* NULL stands for true. */
+static struct expr *both(struct arena *a, struct expr *first, struct expr *second)
+{
+    struct expr *e = expr_new(a, EXPR_AND, OID_BOOL, -1, -1);
+
+    e->list.args = ARENA_ARRAY(a, struct expr *, 2);
+    e->list.args[0] = first;
+    e->list.args[1] = second;
+    for (; e->list.count < 2; e->list.count++)
+        if (e->list.args[e->list.count] == NULL)
+            e->list.args[e->list.count] = expr_const(a, OID_BOOL, (datum){.b = true}, -1);
+    return e;
+}
+
+static struct expr *mark_time(struct arena *a, struct expr *condition, enum condition_time time)
+{
+    struct expr *e = both(a, condition, NULL);
+
+    e->location = time;
+    return e;
+}
+
+/* `f` is a copy of the frame of the view's query. */
+static bool authorize_where(struct frame f, struct expr **where, enum condition_time time,
+                            const struct table_desc *view)
+{
+    struct time_switch before = enter_time(&f, time, view);
+    bool               is_ok = *where == NULL || visit_child(where, &f);
+
+    leave_time(f.z, before);
+    *where = mark_time(f.z->a, *where, time);
+    return is_ok;
+}
+
+/* `f` is the frame of the view's query. */
+static bool authorize_past_view(struct frame *f, const struct table_ref *view)
+{
+    struct authorizer *z = f->z;
+    struct expr       *then = f->q->where;
+    struct frame       today = *f;
+    bool               is_filter;
+
+    z->st = past_view_examine(z->c, z->a, view, &is_filter, &today.q);
+    if (!st_ok(z->st) || !is_filter)
+        return st_ok(z->st) && authorize_query(f);
+    f->q->where = NULL;
+    if (!authorize_query(f) || !authorize_where(*f, &then, CONDITION_THEN, view->table))
+        return false;
+    f->q->where = then;
+    if (today.q == NULL)
+        return true;
+    if (!authorize_where(today, &today.q->where, CONDITION_TODAY, view->table))
+        return false;
+    f->q->where = both(z->a, then, today.q->where);
+    f->q->has_subqueries |= today.q->has_subqueries;
+    return true;
 }
 
 /* ---- policies ---- */
@@ -326,40 +448,59 @@ static status refuse_filtering(const struct frame *f, const struct table_desc *t
                            "ROW LEVEL SECURITY.");
 }
 
+/* `f` is a frame for the clauses, with the role that the policies of `t` restrict. */
+static status add_policies_of(struct frame *f, size_t table, const struct table_desc *t)
+{
+    if (!f->z->c->settings.row_security)
+        return refuse_filtering(f, t);
+    return policies_add(&(struct policy_use){.c = f->z->c,
+                                             .a = f->z->a,
+                                             .q = f->q,
+                                             .table = (int)table,
+                                             .desc = t,
+                                             .role = f->role,
+                                             .is_in_own_policy = is_in_policy_of(f, t),
+                                             .authorize = authorize_clause,
+                                             .ctx = f});
+}
+
+/* `f` is a copy. The filter of today may fail with a value in its message, so it becomes a barrier,
+ * which sees only the rows that the filter of then has passed. */
+static status add_past_policies(struct frame f, size_t table, enum condition_time time)
+{
+    struct table_ref        *t = f.q->tables[table];
+    const struct table_desc *desc = time == CONDITION_THEN ? t->table : of_today(&f, t->table);
+    struct expr             *first = t->visible;
+    struct time_switch       before = enter_time(&f, time, desc);
+    status                   st;
+
+    f.then = time == CONDITION_TODAY ? t->table : NULL;
+    st = add_policies_of(&f, table, desc);
+    leave_time(f.z, before);
+    TRY_RETURN(st);
+    t->visible = mark_time(f.z->a, t->visible, time);
+    if (first == NULL)
+        return STATUS_OK;
+    ASSERT(t->barrier_count == 0); /* the query does not write */
+    t->barriers = ARENA_NEW(f.z->a, struct expr *);
+    t->barriers[t->barrier_count++] = t->visible;
+    t->visible = first;
+    return STATUS_OK;
+}
+
 static status add_policies(const struct frame *f, size_t table)
 {
-    struct sql_context      *c = f->z->c;
-    struct catalog_view     *view = c->catalog;
-    struct txn              *txn = c->txn;
-    const struct table_desc *t = f->q->tables[table]->table;
-    struct frame             own = *f;
-    status                   st;
-    struct policy_use        use = {.c = c,
-                                    .a = f->z->a,
-                                    .q = f->q,
-                                    .table = (int)table,
-                                    .desc = of_today(f, t),
-                                    .role = role_today_for(f, f->q->tables[table]),
-                                    .is_in_own_policy = is_in_policy_of(f, t),
-                                    .authorize = authorize_clause,
-                                    .ctx = &own};
+    const struct table_ref *t = f->q->tables[table];
+    struct frame            own = *f;
 
-    own.role = own.role_today = use.role;
-    if (!c->settings.row_security)
-        return refuse_filtering(&own, use.desc);
-    if (f->is_past) {
-        own.is_past = false;
-        own.then = t;
-        f->z->filtered = use.desc;
-        c->catalog = f->z->present;
-        c->txn = catalog_view_txn(c->catalog);
-    }
-    st = policies_add(&use);
-    if (f->is_past)
-        f->z->filtered = NULL;
-    c->catalog = view;
-    c->txn = txn;
-    return st;
+    own.role = role_for(f, t);
+    own.role_today = role_today_for(f, t);
+    if (had_policies(f, t, t->table))
+        TRY_RETURN(add_past_policies(own, table, CONDITION_THEN));
+    if (!has_policies(f, table))
+        return STATUS_OK;
+    return f->is_past ? add_past_policies(own, table, CONDITION_TODAY)
+                      : add_policies_of(&own, table, t->table);
 }
 
 /* False: f->z->st is the error. */
@@ -378,7 +519,7 @@ static bool authorize_query(struct frame *f)
     if (!query_walk_level(f->q, visit_clause, visit_inner, f))
         return false;
     for (size_t i = 0; i < f->q->table_count && st_ok(z->st); i++)
-        if (has_policies(f, i))
+        if (f->q->tables[i]->table != NULL && !is_excluded(f->q, i))
             z->st = add_policies(f, i);
     return st_ok(z->st);
 }
@@ -402,7 +543,12 @@ static status check_privileges(const struct authorizer *z, uint32_t role, const 
     if (l->is_past)
         return access_check_historical_read(
             z->c->catalog, t->table,
-            &(struct historical_reader){role, l->role_today, t->column_privileges, !l->is_in_view});
+            &(struct historical_reader){.user = z->c->user_oid,
+                                        .role_then = role,
+                                        .role = l->role_today,
+                                        .columns = t->column_privileges,
+                                        .is_named = !l->is_in_view,
+                                        .is_only_then = l->is_only_then});
     for (uint32_t left = t->privileges; left != 0; left &= left - 1)
         if (!access_has_columns(z->present, role, t->table, t->column_privileges, left & -left))
             return access_denied(t->table);
@@ -439,6 +585,7 @@ status query_authorize(struct sql_context *c, struct arena *a, struct query *q)
     top.is_past = z.access->reads_past = catalog_view_is_historical(c->catalog);
     z.present = top.is_past ? catalog_view_present(c->catalog) : c->catalog;
     z.past = top.is_past ? c->catalog : NULL;
+    top.is_only_then = z.present == z.past;
     if (!authorize_query(&top))
         return z.st;
     for (size_t i = 0; i < z.access->count; i++)

@@ -34,11 +34,16 @@ struct query_access {
     const char             *refusal; /* the first denial, of a relation or function; NULL: none */
 };
 
+/* In a historical query: the time whose roles, names and clock a condition must use. The condition
+ * is wrapped in an EXPR_AND that has this as its location, for plan/historical_policy.h. */
+enum condition_time { CONDITION_THEN = -2, CONDITION_TODAY = -3 };
+
 /* Set q->access, and add the policies to the query. INSUFFICIENT_PRIVILEGE: policies apply and
  * row_security is off. INVALID_OBJECT_DEFINITION: the policies are recursive.
  *
- * A historical query uses the current policies. INSUFFICIENT_PRIVILEGE: they use a column that the
- * table did not have then. READ_ONLY_TRANSACTION: the query writes or locks. FEATURE_NOT_SUPPORTED:
+ * A historical query gets the policies and the views' conditions of its time and of today, or only
+ * those of its time if the catalog view has no present. INSUFFICIENT_PRIVILEGE: those of today
+ * cannot be applied to the old rows. READ_ONLY_TRANSACTION: the query writes or locks. FEATURE_NOT_SUPPORTED:
  * it reads a temporary table. */
 status MAY_YIELD query_authorize(struct sql_context *c, struct arena *a, struct query *q)
     MUST_CHECK;

@@ -26,7 +26,7 @@ struct policy_use {
     struct arena            *a;
     struct query            *q;
     int                      table;
-    const struct table_desc *desc; /* has the policies; always the current descriptor */
+    const struct table_desc *desc; /* has the policies */
     uint32_t                 role;
     bool                     is_in_own_policy; /* `q` comes from a policy of the same table */
     /* Called for each clause before its condition becomes part of `q`. */

@@ -432,9 +432,19 @@ void catalog_view_follow(struct catalog_view *past, struct catalog_view *present
     catalog_view_set_search_path(past, present->path, present->path_count);
 }
 
+bool catalog_view_ignore_present(struct catalog_view *past, bool ignores)
+{
+    bool before = past->ignores_present;
+
+    ASSERT(past->past != NULL);
+    past->ignores_present = ignores;
+    return before;
+}
+
 struct catalog_view *catalog_view_present(const struct catalog_view *v)
 {
-    return v->present != NULL ? v->present : (struct catalog_view *)(uintptr_t)v;
+    return v->present != NULL && !v->ignores_present ? v->present
+                                                     : (struct catalog_view *)(uintptr_t)v;
 }
 
 struct txn *catalog_view_txn(const struct catalog_view *v)

@@ -18,7 +18,10 @@ bool catalog_view_is_historical(const struct catalog_view *v);
  * `present` does, and sql/access consults both views. `present` is borrowed until the next call;
  * NULL detaches. */
 void                 catalog_view_follow(struct catalog_view *past, struct catalog_view *present);
-/* The view that `v` is attached to, or `v` itself. */
+/* While this is on, `past` answers as the catalog did at its time: with the roles, memberships and
+ * privileges of that time alone. Returns the previous state, which the caller restores. */
+bool                 catalog_view_ignore_present(struct catalog_view *past, bool ignores);
+/* The view that `v` is attached to and does not ignore, or else `v` itself. */
 struct catalog_view *catalog_view_present(const struct catalog_view *v);
 struct txn          *catalog_view_txn(const struct catalog_view *v);
 

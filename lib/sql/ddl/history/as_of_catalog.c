@@ -3,6 +3,7 @@
 #include "cluster/version.h"
 #include "retention/history.h"
 #include "sql/catalog/builtin/index_class.h"
+#include "sql/catalog/history/historical_view.h"
 #include "sql/catalog/named/operator.h"
 #include "sql/catalog/rule.h"
 #include "sql/catalog/trigger.h"
@@ -37,6 +38,14 @@ void as_of_close(struct as_of_catalog *e)
 {
     txn_free(e->reader);
     umap_deinit(&e->known);
+}
+
+status as_of_open_view(const struct ddl *d, const struct as_of_catalog *e, uint32_t database,
+                       struct catalog_view **out)
+{
+    TRY_RETURN(catalog_view_open(catalog_view_catalog(d->v), e->reader, database, out));
+    catalog_view_follow(*out, d->v);
+    return STATUS_OK;
 }
 
 void as_of_override(const struct ddl *d, struct as_of_catalog *e, struct descriptor x)

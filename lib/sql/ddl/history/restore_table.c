@@ -698,9 +698,7 @@ static status check_dropped_member(const struct table_restore *r, const struct t
 
     if (access_is_superuser(d->v, d->c->user_oid))
         return STATUS_OK;
-    TRY_RETURN(
-        catalog_view_open(catalog_view_catalog(d->v), r->as_of.reader, then->database_oid, &past));
-    catalog_view_follow(past, d->v);
+    TRY_RETURN(as_of_open_view(d, &r->as_of, then->database_oid, &past));
     st = catalog_last_version(past, then->oid, &last);
     if (st_ok(st) && (last == NULL || !access_has_role(d->v, d->c->user_oid, then->owner_oid)))
         st = status_new(ST_INSUFFICIENT_PRIVILEGE, "must be owner of dropped table \"%s\"",
@@ -728,6 +726,22 @@ static status lock_member(const struct table_restore *r, struct restore_member *
     return check_dropped_member(r, m->then);
 }
 
+/* A new owner gets no earlier history. The rows of a partition could be read through its root. */
+static status check_past_rights(const struct table_restore *r)
+{
+    struct catalog_view *past;
+    status               st = STATUS_OK;
+
+    if (!r->is_dry_run || access_is_superuser(r->d->v, r->d->c->user_oid))
+        return STATUS_OK;
+    TRY_RETURN(as_of_open_view(r->d, &r->as_of, r->members[0].then->database_oid, &past));
+    for (const struct restore_member *m = r->members; st_ok(st) && m < r->members + r->count; m++)
+        if (restore_is_root(r, m) || !m->then->hierarchy.is_partition)
+            st = access_check_past_table(past, r->d->c, m->then, true);
+    catalog_view_close(past);
+    return st;
+}
+
 status restore_publish(struct table_restore *r)
 {
     const struct ddl *d = r->d;
@@ -735,6 +749,7 @@ status restore_publish(struct table_restore *r)
 
     for (size_t i = 0; i < r->root_count; i++)
         TRY_RETURN(lock_member(r, &r->members[i]));
+    TRY_RETURN(check_past_rights(r));
     TRY_RETURN(restore_guard_check(r));
     if (is_in_place)
         TRY_RETURN(restore_undrop_members(r));

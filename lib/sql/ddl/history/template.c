@@ -1,6 +1,7 @@
 /* CREATE DATABASE ... TEMPLATE: runs the copier on one snapshot. It takes no lock in the
  * template. */
 #include "env/env.h"
+#include "sql/access/historical_access.h"
 #include "sql/catalog/history/historical_view.h"
 #include "sql/catalog/history/purge.h"
 #include "sql/catalog/database_traits.h"
@@ -143,6 +144,15 @@ static status refuse_past(const struct copying *k, struct descriptor x, const ch
                                     "permission denied to copy the history of database \"%s\"",
                                     catalog_own_database(k->past)->name),
                          "It has %s, %s.", descriptor_label(k->d, x), why);
+}
+
+static status check_past_session(const struct copying *k)
+{
+    catalog_view_follow(k->past, k->d->v);
+    status st = access_check_past_session(k->past, k->d->c);
+
+    catalog_view_follow(k->past, NULL);
+    return st;
 }
 
 /* The statement's view would resolve pg_database_owner to the owner of the session's database. */
@@ -288,6 +298,8 @@ static status copy_past(struct copying *k, const struct database_desc *template,
         return status_new(ST_UNDEFINED_DATABASE, "template database \"%s\" did not exist at %s",
                           template->name, system_time_text(d->c, d->a, k->pin.ts));
     TRY_RETURN(template_check_right(d, then));
+    if (is_past)
+        TRY_RETURN(check_past_session(k));
     if (!database_same_text(then, template)) /* a restore has replaced it */
         database_copy_text(&database, then);
     database.newest_dialect = MAX(database.newest_dialect, then->newest_dialect);

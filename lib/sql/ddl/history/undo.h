@@ -43,6 +43,10 @@ void             as_of_override(const struct ddl *d, struct as_of_catalog *e, st
 status MAY_YIELD as_of_get(const struct ddl *d, struct as_of_catalog *e, enum object_kind kind,
                            uint32_t oid, struct descriptor *out) MUST_CHECK;
 
+/* A view of `database` at the time of `e`, attached to the statement's view. The caller closes it. */
+status MAY_YIELD as_of_open_view(const struct ddl *d, const struct as_of_catalog *e,
+                                 uint32_t database, struct catalog_view **out) MUST_CHECK;
+
 /* "table \"t\"", for messages. */
 const char *descriptor_label(const struct ddl *d, struct descriptor x);
 

@@ -5,6 +5,7 @@
 #include "cluster/version.h"
 #include "retention/history.h"
 #include "range/pb.h"
+#include "sql/access/historical_access.h"
 #include "sql/catalog/replication/statement_log.h"
 #include "sql/catalog/statistics.h"
 #include "sql/catalog/placement/storage_ids.h"
@@ -27,9 +28,10 @@ uint32_t descriptor_schema(struct descriptor x)
 
 static uint32_t owner_of(struct descriptor x)
 {
-    return x.kind == OBJECT_TABLE    ? x.table->owner_oid
-           : x.kind == OBJECT_SCHEMA ? x.schema->owner_oid
-                                     : x.named->owner_oid;
+    return x.kind == OBJECT_TABLE      ? x.table->owner_oid
+           : x.kind == OBJECT_SCHEMA   ? x.schema->owner_oid
+           : x.kind == OBJECT_DATABASE ? x.database->owner_oid
+                                       : x.named->owner_oid;
 }
 
 static status too_late(const char *label)
@@ -622,6 +624,29 @@ static status rederive_revivals(const struct undrop *u)
     return STATUS_OK;
 }
 
+/* A role that has joined the owner's role since the DROP gets no earlier data. */
+static status check_past_owner(const struct undrop *u, const struct revival *r)
+{
+    const struct ddl *d = u->d;
+    struct descriptor first = u->revivals[0]->was;
+    struct deletion  *from = r->deletion;
+
+    if (access_is_superuser(d->v, d->c->user_oid) ||
+        (r != u->revivals[0] &&
+         (r->was.kind != OBJECT_TABLE || !access_has_role(d->v, d->c->user_oid, owner_of(r->was)))))
+        return STATUS_OK;
+    if (from->view == NULL) {
+        TRY_RETURN(as_of_open_view(
+            d, &from->as_of,
+            first.kind == OBJECT_DATABASE ? first.oid : catalog_view_database(d->v), &from->view));
+        TRY_RETURN(access_check_past_session(from->view, d->c));
+    }
+    if (access_had_role(from->view, d->c->user_oid, owner_of(r->was)))
+        return STATUS_OK;
+    return status_new(ST_INSUFFICIENT_PRIVILEGE, "must have been owner of %s when it was dropped",
+                      descriptor_label(d, r->was));
+}
+
 static status bring_back(struct undrop *u)
 {
     const struct ddl *d = u->d;
@@ -632,8 +657,10 @@ static status bring_back(struct undrop *u)
         TRY_RETURN(as_of_check_needs(d, &u->revivals[i]->deletion->as_of, u->revivals[i]->was,
                                      provide, u));
     }
-    for (size_t i = 0; i < u->count; i++)
+    for (size_t i = 0; i < u->count; i++) {
+        TRY_RETURN(check_past_owner(u, u->revivals[i]));
         TRY_RETURN(reserve(u, u->revivals[i]));
+    }
     for (size_t i = 0; i < u->count; i++)
         TRY_RETURN(put(u, u->revivals[i]));
     for (size_t i = 0; i < u->count; i++) {
@@ -804,8 +831,10 @@ static void undrop_deinit(struct undrop *u)
     uint64_t position;
     void    *deletion;
 
-    for (size_t at = 0; umap_next(&u->deletions, &at, &position, &deletion);)
+    for (size_t at = 0; umap_next(&u->deletions, &at, &position, &deletion);) {
+        catalog_view_close(((struct deletion *)deletion)->view);
         as_of_close(&((struct deletion *)deletion)->as_of);
+    }
     drops_deinit(&u->drops);
     umap_deinit(&u->deletions);
     umap_deinit(&u->by_key);

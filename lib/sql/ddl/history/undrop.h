@@ -12,6 +12,7 @@ struct deletion {
     const struct journal_entry *entry;
     hlc_ts                      before; /* just below its commit */
     struct as_of_catalog        as_of;
+    struct catalog_view        *view;    /* of the same time; NULL until it is needed */
     struct descriptor          *removed; /* and neither undropped nor removed again since */
     size_t                      removed_count;
 };

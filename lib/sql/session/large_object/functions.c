@@ -1,6 +1,7 @@
 /* The SQL functions of large objects. Each call is a nested statement (txn/nest.h). Most see what
  * the earlier ones have written, but lo_get() has the snapshot of its query. */
 #include "sql/catalog/history/foreign.h"
+#include "sql/access/historical_access.h"
 #include "sql/catalog/history/historical_view.h"
 #include "sql/catalog/tenant.h"
 #include "sql/ddl/large_objects.h"
@@ -130,6 +131,7 @@ static status check(const struct lo_call *x, uint32_t privilege)
     TRY_RETURN(check_object(x, &x->object, privilege));
     if (!catalog_view_is_historical(x->c->catalog))
         return STATUS_OK;
+    TRY_RETURN(access_check_past_session(x->c->catalog, x->c));
     TRY_RETURN(session_of_call(x->call, &s));
     struct historical_read *past = historical_read_ref(s->historical.entered);
 

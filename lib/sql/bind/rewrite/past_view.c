@@ -1,0 +1,219 @@
+#include "sql/bind/rewrite/past_view.h"
+
+#include "sql/access/historical_access.h"
+#include "sql/bind/bind_internal.h"
+#include "sql/catalog/history/historical_view.h"
+#include "sql/catalog/named/routine.h"
+
+enum { OID_GETPGUSERNAME = 710, OID_CURRENT_USER = 745, OID_SESSION_USER = 746 };
+
+/* ---- whether the view limits this role ---- */
+
+static bool reads_directly(const struct sql_context *c, const struct table_desc *t)
+{
+    const struct catalog_view *present = catalog_view_present(c->catalog);
+    const struct table_desc   *today = catalog_peek_table(present, t->oid);
+
+    return today != NULL && access_has_relation(c->catalog, c->user_oid, t, ACL_SELECT) &&
+           access_has(c->catalog, c->user_oid, ACL_ON_SCHEMA, t->schema_oid, ACL_USAGE) &&
+           !policies_apply(present, c->user_oid, today) &&
+           !access_policies_applied(c->catalog, c->user_oid, c->user_oid, t);
+}
+
+static enum walk_step stop_at_hidden_table(struct query *q, UNUSED int depth, void *context)
+{
+    for (size_t i = 0; i < q->table_count; i++)
+        if (q->tables[i]->table != NULL && !reads_directly(context, q->tables[i]->table))
+            return WALK_STOP;
+    return WALK_INTO;
+}
+
+/* A view hides nothing from a role that could run its query at both times. */
+static bool limits_role(struct sql_context *c, const struct table_ref *view,
+                        const struct table_desc *today)
+{
+    const struct table_desc *then = view->table;
+
+    if (then->oid < OID_FIRST_USER || access_is_superuser(c->catalog, c->user_oid))
+        return false;
+    if (access_had_role(c->catalog, c->user_oid, view_reader(then, c->user_oid)) &&
+        access_has_role(c->catalog, c->user_oid, view_reader(today, c->user_oid)))
+        return false;
+    return !walk_query(view->query, 0, &(struct walker){.query = stop_at_hidden_table, .ctx = c});
+}
+
+/* ---- what the definition depends on ---- */
+
+struct search {
+    const struct catalog_view *past;
+    const struct query        *skipped; /* may be NULL */
+    bool                       skips_subqueries;
+};
+
+static bool knows_reader(const struct catalog_view *past, const struct function *fn)
+{
+    const effect_set privileges = EFFECT_CATALOG | EFFECT_SETTINGS;
+
+    if (fn->user != NULL)
+        return fn->volatility != VOLATILITY_IMMUTABLE ||
+               catalog_routine_version(past, fn->oid) !=
+                   catalog_routine_version(catalog_view_present(past), fn->oid);
+    return fn->oid == OID_CURRENT_USER || fn->oid == OID_SESSION_USER ||
+           fn->oid == OID_GETPGUSERNAME || (fn->effects & privileges) == privileges ||
+           (fn->effects & (EFFECT_ANY_SETTING | EFFECT_TABLES)) != 0;
+}
+
+static enum walk_step stop_at_reader(struct expr **e, UNUSED int depth, void *search)
+{
+    const struct search   *s = search;
+    const struct function *fn = expr_function(*e);
+
+    if ((*e)->kind == EXPR_SUBQUERY && s->skips_subqueries)
+        return WALK_PAST;
+    return fn != NULL && knows_reader(s->past, fn) ? WALK_STOP : WALK_INTO;
+}
+
+static enum walk_step pass_skipped(struct query *q, UNUSED int depth, void *search)
+{
+    return q == ((const struct search *)search)->skipped ? WALK_PAST : WALK_INTO;
+}
+
+/* Whether the reader's identity matters anywhere but in a WHERE clause that can be evaluated for
+ * both times. In a join, a table that says who may see a row cannot be told from the data. */
+static bool knows_reader_elsewhere(const struct catalog_view *past, const struct query *q)
+{
+    struct search s = {.past = past};
+    struct walker w = {.expr = stop_at_reader, .query = pass_skipped, .ctx = &s};
+    struct query  rest = *q;
+    struct expr  *where = q->where;
+
+    rest.where = q->cte_count > 0 ? where : NULL;
+    if (q->table_count == 1 && q->tables[0]->table != NULL)
+        s.skipped = q->tables[0]->query; /* a view, which is examined in its turn */
+    if (!walk_query(&rest, 0, &w))
+        return true;
+    s.skips_subqueries = true;
+    return q->table_count > 1 && !walk_expr(&where, 0, &w);
+}
+
+static enum walk_step stop_at_variable(struct expr **e, UNUSED int depth, void *past)
+{
+    const struct function *fn = expr_function(*e);
+
+    return (*e)->kind == EXPR_SUBQUERY || (fn != NULL && (fn->volatility != VOLATILITY_IMMUTABLE ||
+                                                          knows_reader(past, fn)))
+               ? WALK_STOP
+               : WALK_INTO;
+}
+
+/* ---- the definition of today ---- */
+
+static bool has_same_definition(const struct table_desc *then, const struct table_desc *today)
+{
+    bool same =
+        strcmp(then->view_text, today->view_text) == 0 && then->source_count == today->source_count;
+
+    for (size_t i = 0; same && i < then->source_count; i++)
+        same = then->sources[i].oid == today->sources[i].oid;
+    return same;
+}
+
+static bool only_filters(const struct query *q)
+{
+    return q->table_count == 1 && q->tables[0]->table != NULL && q->tables[0]->function == NULL &&
+           q->set_op == NULL && q->cte_count == 0 && !q->has_aggregates && !q->has_group &&
+           q->having == NULL && !q->has_windows && !q->has_set_calls && q->distinct_on_count == 0 &&
+           q->limit == NULL && q->offset == NULL;
+}
+
+static bool differs_only_in_where(const struct query *then, const struct query *today)
+{
+    bool same = only_filters(then) && only_filters(today) &&
+                then->tables[0]->table->oid == today->tables[0]->table->oid &&
+                then->tables[0]->is_only == today->tables[0]->is_only &&
+                then->distinct == today->distinct;
+
+    for (size_t i = 0; same && i < then->target_count && !then->targets[i].hidden; i++)
+        same = i < today->target_count && expr_equal(then->targets[i].expr, today->targets[i].expr);
+    return same;
+}
+
+struct fitting {
+    const struct catalog_view *past;
+    const struct query        *then, *today;
+};
+
+static bool had_column(struct expr **e, void *fitting)
+{
+    const struct fitting   *f = fitting;
+    const struct table_ref *then = f->then->tables[(*e)->column.table];
+    const struct table_ref *today = f->today->tables[(*e)->column.table];
+    int                     column = (*e)->column.column;
+
+    if (column < 0)
+        return true;
+    if (then->table == NULL || today->table == NULL)
+        return column > 0 && (size_t)column <= then->column_count &&
+               then->column_types[column - 1] == today->column_types[column - 1];
+    status st = access_check_policy_column(f->past, catalog_view_present(f->past), then->table,
+                                           today->table, column);
+    bool   had = st_ok(st);
+
+    st_clear(st);
+    return had;
+}
+
+static status bind_today(struct sql_context *c, struct arena *a, const struct table_desc *view,
+                         struct query **out)
+{
+    struct catalog_view *past = c->catalog;
+    struct txn          *txn = c->txn;
+    struct binder        b = {.c = c, .a = a, .text = slice_cstr(view->view_text), .view = view};
+    status               st;
+
+    c->catalog = catalog_view_present(past);
+    c->txn = catalog_view_txn(c->catalog);
+    st = bind_view_query(&b, out);
+    c->catalog = past;
+    c->txn = txn;
+    return status_wrap(st, "view \"%s\"", view->name);
+}
+
+static status refuse(const struct table_desc *view, const char *why)
+{
+    status st = status_new(ST_INSUFFICIENT_PRIVILEGE,
+                           "permission denied for the history of view %s", view->name);
+
+    return status_hint(status_detail(st, "%s", why),
+                       "The view's owner may read it, and so may a role that can read its tables.");
+}
+
+status past_view_examine(struct sql_context *c, struct arena *a, const struct table_ref *view,
+                         bool *is_filter, struct query **today)
+{
+    const struct table_desc *then = view->table;
+    const struct table_desc *now = catalog_peek_table(catalog_view_present(c->catalog), then->oid);
+    struct query            *q = view->query;
+    bool                     is_same = now == NULL || has_same_definition(then, now);
+
+    *is_filter = false;
+    *today = NULL;
+    if (!limits_role(c, view, now != NULL ? now : then))
+        return STATUS_OK;
+    if (knows_reader_elsewhere(c->catalog, q))
+        return refuse(then, "It depends on its reader in a join, or outside its WHERE clause.");
+    *is_filter =
+        !is_same ||
+        (q->cte_count == 0 &&
+         !walk_expr(&q->where, 0, &(struct walker){.expr = stop_at_variable, .ctx = c->catalog}));
+    if (!*is_filter || now == NULL)
+        return STATUS_OK;
+    TRY_RETURN(bind_today(c, a, now, today));
+    if (!is_same && !differs_only_in_where(q, *today))
+        return refuse(then, "More than the WHERE clause on a single table has changed since.");
+    ASSERT(q->table_count == (*today)->table_count);
+    if (!expr_walk_columns(&(*today)->where, had_column, &(struct fitting){c->catalog, q, *today}))
+        return refuse(then, "Its WHERE clause uses a column that was missing then, or had another "
+                            "type.");
+    return STATUS_OK;
+}
