@@ -18,6 +18,7 @@
     X(KEYS, "keys", "keys", 0)                                                                     \
     X(LOCK, "lock", "lock", 0)                                                                     \
     X(END, "log end", "end", 0)                                                                    \
+    X(MANIFEST_END, "manifest end", "manifest-end", 0)                                             \
     X(RESERVE, "reserve", "reserve", 0)                                                            \
     X(BALLAST, "ballast", "ballast", 0)                                                            \
     X(TEMPORARY, "temporary", ".tmp", 0)                                                           \

@@ -139,7 +139,7 @@ status dump_find_manifest(struct dump *d, const char **path)
 
 struct replay {
     struct version_set *set;
-    uint64_t            records;
+    uint64_t            records, next_edit;
 };
 
 static status replay(void *ctx, uint64_t offset, const struct manifest_record *r,
@@ -148,10 +148,10 @@ static status replay(void *ctx, uint64_t offset, const struct manifest_record *r
     struct replay *p = ctx;
 
     (void)offset;
-    (void)r;
     TRY_RETURN(version_set_check_edit(p->set, e));
     version_set_apply(p->set, e);
     p->records++;
+    p->next_edit = r->edit + 1;
     return STATUS_OK;
 }
 
@@ -170,5 +170,7 @@ status dump_read_manifest(struct dump *d, struct version_set *set, const char **
         number != header.number)
         return status_new(ST_CORRUPT, "file \"%s\": the header identifies it as manifest %" PRIu64,
                           *path, header.number);
-    return STATUS_OK;
+    return dump_is_dir(d)
+               ? manifest_check_end(d->env, d->options.path, *path, header.incarnation, p.next_edit)
+               : STATUS_OK;
 }

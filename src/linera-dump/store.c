@@ -76,6 +76,7 @@ static const char *state_of(const struct store *s, const char *name, enum store_
     case STORE_FILE_KEYS:
     case STORE_FILE_LOCK:
     case STORE_FILE_END:
+    case STORE_FILE_MANIFEST_END:
     case STORE_FILE_RESERVE:
     case STORE_FILE_BALLAST:
         return "in use";

@@ -173,7 +173,7 @@ state_of() { psql -X -q -At -v VERBOSITY=sqlstate -c "$1" 2>&1; }
     [ "$(q 'select count(*) from t')" = 300 ]
 }
 
-@test "a manifest that was cut inside a record is damage, and no table is deleted" {
+@test "a manifest that was cut is damage, and no table is deleted" {
     start_node "$STORE"
     q 'create table t (k int primary key, v text)'
     stop_node
@@ -183,6 +183,10 @@ state_of() { psql -X -q -At -v VERBOSITY=sqlstate -c "$1" 2>&1; }
     truncate -s 142 "$STORE"/*.manifest # the header and the initial state take 112 bytes
     refused "$STORE"
     [[ $stderr == *'ends inside a record'* ]]
+    truncate -s 112 "$STORE"/*.manifest
+    refused "$STORE"
+    [[ $stderr == *'its end is missing'* ]]
+    run -5 linera-dump store "$STORE" --verify
     ls "$STORE"/*.sst
 }
 

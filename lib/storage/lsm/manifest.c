@@ -1,12 +1,13 @@
 /* Writes and recovers the manifest. Correctness depends on the order in which things become
  * durable:
  *
- *     append    record -> sync -> apply -> mark (not synced: the next sync covers it)
+ *     append    record -> sync -> `manifest-end` (sync) -> apply -> mark (not synced: the next sync covers it)
  *     rewrite   new file -> sync -> sync dir -> `current` (sync, rename, sync dir) -> delete old
  *     recover   rewrite and sync what is not proved durable -> sync dir, for `current`
  *
- * A mark after an edit states that the edit was durable, so that damage to it is not mistaken for a
- * torn write. It costs one small write to the page cache per edit. */
+ * The file `manifest-end` states that an edit was durable before anything relies on it, so that no
+ * damage is mistaken for a torn write. A mark states the same inside the manifest, for readers that
+ * lack that file. */
 #include "storage/lsm/manifest.h"
 
 #include <inttypes.h>
@@ -15,6 +16,7 @@
 #include "base/assert.h"
 #include "storage/knobs.h"
 #include "storage/lsm/manifest_internal.h"
+#include "storage/wal/log_end.h"
 
 enum {
     REWRITE_RETRY_SIZE = 1 << 20, /* growth before retrying a rewrite on a full disk */
@@ -81,6 +83,20 @@ static status fail(struct manifest *m, status st)
     m->failed = true;
     st_clear(st);
     return final;
+}
+
+/* If the process lacks a resource for this, the mark is the only proof until the next edit. */
+static status record_end(struct manifest *m)
+{
+    struct log_end end = {.sequence = m->synced};
+    status         st;
+
+    memcpy(end.incarnation, m->incarnation, sizeof end.incarnation);
+    st = log_end_write(m->env, m->dir, STORE_FILE_MANIFEST_END, &end, ENV_POOL_IO);
+    if (status_code(st) == ST_IO_ERROR)
+        return fail(m, st);
+    st_clear(st);
+    return STATUS_OK;
 }
 
 /* ---- a new file ---- */
@@ -333,7 +349,7 @@ static status write_edit(struct manifest *m, slice payload)
     if (!st_ok(st))
         return fail(m, st);
     m->synced = m->edit;
-    return STATUS_OK;
+    return record_end(m);
 }
 
 /* Rewrites the manifest if it cannot be appended to, or has grown too large. */
@@ -456,6 +472,8 @@ status manifest_create(struct env *env, const struct manifest_options *o, struct
     m->is_settled = true;
     st = rewrite(m);
     if (st_ok(st))
+        st = record_end(m); /* while the disk has space for that file */
+    if (st_ok(st))
         *out = m;
     else
         manifest_close(m);
@@ -507,6 +525,21 @@ static status replay(void *ctx, uint64_t offset, const struct manifest_record *r
     return STATUS_OK;
 }
 
+status manifest_check_end(struct env *env, const char *dir, const char *path,
+                          const uint8_t incarnation[16], uint64_t next_edit)
+{
+    uint64_t durable = log_end_read(env, dir, STORE_FILE_MANIFEST_END, incarnation).sequence;
+
+    if (next_edit >= durable)
+        return STATUS_OK;
+    return status_hint(
+        status_new(ST_CORRUPT,
+                   "file \"%s\": its end is missing or damaged: it stops before record %" PRIu64
+                   ", but record %" PRIu64 " was durable",
+                   path, next_edit, durable - 1),
+        "Restore the store from a backup.");
+}
+
 static status read_whole(struct manifest *m, const char *path, struct manifest_scan *scan)
 {
     uint64_t size;
@@ -518,6 +551,7 @@ static status read_whole(struct manifest *m, const char *path, struct manifest_s
     if (scan->header.number != m->number ||
         memcmp(scan->header.incarnation, m->incarnation, sizeof m->incarnation) != 0)
         return status_new(ST_CORRUPT, "file \"%s\": it is of another store or number", path);
+    TRY_RETURN(manifest_check_end(m->env, m->dir, path, m->incarnation, scan->edit));
     m->cipher = scan->cipher;
     scan->cipher = NULL;
     m->key_id = scan->header.seal.key_id;
@@ -623,6 +657,11 @@ status manifest_finish_recovery(struct manifest *m)
     ASSERT(!m->is_settled);
     TRY_RETURN(make_durable(m));
     buf_deinit(&m->unproved);
+    /* After a crash or an upgrade, the store relies on edits that are not recorded yet. */
+    if (log_end_read(m->env, m->dir, STORE_FILE_MANIFEST_END, m->incarnation).sequence +
+            m->has_mark <
+        m->edit)
+        TRY_RETURN(record_end(m));
     m->is_settled = true;
     version_set_note_number(m->set, m->number);
     delete_stale(m);

@@ -12,7 +12,8 @@
  * 2. After manifest_finish_recovery(), everything that was read is durable. An edit that might
  *    exist only in the page cache, after a failed sync, is written and synced again.
  * 3. A manifest and its directory entry are durable before `current` names it. The old manifest is
- *    deleted only after `current` is durable too. */
+ *    deleted only after `current` is durable too.
+ * 4. The file `manifest-end` counts an edit after it is durable, and before it is applied. */
 #ifndef LINERA_STORAGE_LSM_MANIFEST_H
 #define LINERA_STORAGE_LSM_MANIFEST_H
 
@@ -42,11 +43,16 @@ status MAY_YIELD manifest_create(struct env *env, const struct manifest_options 
  * offset: durable data is damaged. CONFIG_ERROR: a newer release wrote it. UNDEFINED_FILE: there is
  * no manifest. After an error `set` may only be passed to version_set_deinit().
  *
- * Damage to the last edit looks like a torn write if the machine went down right after that edit.
- * So the engine checks that the log starts at or below set->log_sequence and that every referenced
+ * Without the file `manifest-end`, the loss of the last edits can look like a torn write. So the
+ * engine also checks that the log starts at or below set->log_sequence and that every referenced
  * table exists, before it calls manifest_finish_recovery(). */
 status MAY_YIELD manifest_open(struct env *env, const struct manifest_options *o,
                                struct version_set *set, struct manifest **out) MUST_CHECK;
+
+/* CORRUPT: the store in `dir` had more durable records than its manifest `path`, which ends before
+ * the record `next_edit`. manifest_open() includes this check. */
+status manifest_check_end(struct env *env, const char *dir, const char *path,
+                          const uint8_t incarnation[16], uint64_t next_edit) MUST_CHECK;
 
 /* Call this once after manifest_open(), before relying on what was read. It makes that state
  * durable, removes a torn tail, and deletes obsolete manifests. It works on a full disk. After an

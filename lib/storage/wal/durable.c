@@ -8,7 +8,6 @@
 #include "env/request.h"
 #include "env/spans.h"
 #include "storage/wal/durable_internal.h"
-#include "storage/wal/log_end.h"
 #include "storage/store_files.h"
 
 enum {
@@ -231,38 +230,6 @@ static void start_space_check(struct durable *d)
     }
 }
 
-/* Whether the file "end" does not yet prove that the current segment has durable records. */
-static bool is_segment_unrecorded(const struct durable *d)
-{
-    uint64_t first = d->has_current ? d->old[d->old_count - 1].first_sequence : UINT64_MAX;
-
-    return d->recorded_end <= first && first < d->synced && !d->is_closing &&
-           d->e->state == ENGINE_RUNNING;
-}
-
-static void record_end_fiber(struct env *env, void *arg)
-{
-    struct durable *d = arg;
-
-    while (is_segment_unrecorded(d)) {
-        d->recorded_end = d->synced;
-        /* After an error, the file still has an earlier end, which remains true. */
-        st_clear(log_end_write(env, d->path, d->e->identity.incarnation, d->recorded_end));
-    }
-    d->is_recording_end = false;
-    env_broadcast(env, &d->idle);
-}
-
-static void start_recording_end(struct durable *d)
-{
-    if (d->is_recording_end || !is_segment_unrecorded(d))
-        return;
-    status st = env_spawn_service(d->env, "log end", record_end_fiber, d, NULL);
-
-    d->is_recording_end = st_ok(st);
-    st_clear(st);
-}
-
 static void start_background(struct durable *d)
 {
     if (d->e->state == ENGINE_READ_ONLY) {
@@ -271,7 +238,6 @@ static void start_background(struct durable *d)
     }
     log_prepare_next(d);
     log_write_back(d);
-    start_recording_end(d);
     if (d->current.number != d->noted_segment) {
         d->noted_segment = d->current.number;
         raft_log_note_segment(&d->raft);
@@ -719,17 +685,17 @@ void durable_close(struct durable *d)
     d->is_closing = true;
     while (d->busy || !list_empty(&d->queue))
         env_wait_uncancelled(d->env, &d->done);
-    while (d->is_preparing || d->is_writing_back || d->is_checking_space || d->is_recording_end ||
-           d->raft.is_gc_running)
+    while (d->is_preparing || d->is_writing_back || d->is_checking_space || d->raft.is_gc_running)
         env_wait_uncancelled(d->env, &d->idle);
     if (d->e->state != ENGINE_STOPPED) {
         st = log_write_mark(d);
         if (st_ok(st) && d->has_current)
-            st = log_end_write(d->env, d->path, d->e->identity.incarnation, d->sequence);
-        if (!st_ok(st))
+            st = log_record_end(d, 0); /* the segment is about to shrink */
+        if (st_ok(st))
+            log_trim(d);
+        else
             log_warn(env_log(d->env), "could not mark the end of the log", kv_status(st));
         st_clear(st);
-        log_trim(d);
     }
     durable_free(d);
 }

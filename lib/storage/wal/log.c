@@ -12,6 +12,7 @@
 
 #include "env/request.h"
 #include "storage/wal/durable_internal.h"
+#include "storage/wal/log_end.h"
 #include "storage/store_files.h"
 
 enum {
@@ -259,6 +260,15 @@ status log_make_small_ready(struct durable *d)
     return use_reserve(d);
 }
 
+status log_record_end(struct durable *d, uint64_t segment_size)
+{
+    struct log_end end = {
+        .sequence = d->synced, .segment = d->current.number, .segment_size = segment_size};
+
+    memcpy(end.incarnation, d->e->identity.incarnation, sizeof end.incarnation);
+    return log_end_write(d->env, d->path, STORE_FILE_END, &end, ENV_POOL_LOG_SYNC);
+}
+
 status log_reuse_tail(struct durable *d, uint64_t number, uint64_t used)
 {
     char            *path = durable_segment_path(d, number);
@@ -276,6 +286,8 @@ status log_reuse_tail(struct durable *d, uint64_t number, uint64_t used)
                           ENV_POOL_LOG_SYNC),
         out);
     TRY(st, env_file_sync(file, ENV_POOL_LOG_SYNC), out);
+    if (log_end_read(d->env, d->path, STORE_FILE_END, d->e->identity.incarnation).segment == number)
+        TRY(st, log_record_end(d, 0), out);
     TRY(st, env_file_truncate(file, kept), out);
     TRY(st, env_file_sync(file, ENV_POOL_LOG_SYNC), out);
     st = add_segment(d, &(struct segment_options){.size = MIN(size - kept, d->segment_size),
@@ -800,6 +812,22 @@ static status write_records(struct durable *d, struct log_batch *batches, size_t
     return STATUS_OK;
 }
 
+/* No other segment proves that the newest one exists, so "end" must do so before a commit in it is
+ * acknowledged. If the process lacks a resource for that, the next sync tries again. */
+static status record_segment(struct durable *d)
+{
+    status st;
+
+    if (!d->has_current || d->recorded_segment == d->current.number)
+        return STATUS_OK;
+    st = log_record_end(d, d->current.size);
+    if (status_code(st) == ST_IO_ERROR)
+        return st;
+    d->recorded_segment = st_ok(st) ? d->current.number : 0;
+    st_clear(st);
+    return STATUS_OK;
+}
+
 status log_write_group(struct durable *d, struct log_batch *batches, size_t count, bool sync)
 {
     uint64_t              bytes = bytes_for(batches, count), start_us = env_mono_us(d->env);
@@ -823,7 +851,7 @@ status log_write_group(struct durable *d, struct log_batch *batches, size_t coun
     metric_observe(&d->e->metrics.group_size, count);
     if (sync)
         metric_observe(&d->e->metrics.sync_us, env_mono_us(d->env) - start_us);
-    return STATUS_OK;
+    return sync ? record_segment(d) : STATUS_OK;
 }
 
 status log_write_mark(struct durable *d)

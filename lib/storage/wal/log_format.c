@@ -242,6 +242,8 @@ void log_end_put(struct buf *b, const struct log_end *end)
     char *p = begin_header(b, LOG_END_SIZE, end_magic, LOG_END_VERSION);
 
     put_u64le(p + 16, end->sequence);
+    put_u64le(p + 24, end->segment);
+    put_u64le(p + 32, end->segment_size);
     memcpy(p + 48, end->incarnation, 16);
     end_header(b, p, LOG_END_SIZE);
 }
@@ -253,6 +255,8 @@ bool log_end_take(slice bytes, struct log_end *out)
     if (!header_is(bytes, LOG_END_SIZE, end_magic) || get_u32le(p + 8) != LOG_END_VERSION)
         return false;
     out->sequence = get_u64le(p + 16);
+    out->segment = get_u64le(p + 24);
+    out->segment_size = get_u64le(p + 32);
     memcpy(out->incarnation, p + 48, 16);
     return true;
 }

@@ -121,7 +121,8 @@ struct identity {
 
 /* How far the log reached when the store was closed (log_end.h). */
 struct log_end {
-    uint64_t sequence; /* after its last record */
+    uint64_t sequence;              /* records below it are durable */
+    uint64_t segment, segment_size; /* a segment whose file has at least this size; 0: none */
     uint8_t  incarnation[16];
 };
 

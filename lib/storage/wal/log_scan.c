@@ -333,10 +333,11 @@ static status check_unbegun(struct log_scan *s, const struct log_segment *segmen
 
 status log_scan_read(struct log_scan *s, const struct log_visitor *v)
 {
-    uint64_t last = 0;
+    struct log_end end = log_end_read(s->env, s->dir, STORE_FILE_END, s->incarnation);
+    uint64_t       last = 0;
 
     s->visitor = v;
-    s->proved = MAX(s->proved, log_end_read(s->env, s->dir, s->incarnation));
+    s->proved = MAX(s->proved, end.sequence);
     if (s->chain_count > 0) {
         last = s->chain[s->chain_count - 1]->number;
         TRY_RETURN(read_chain(s));
@@ -348,7 +349,8 @@ status log_scan_read(struct log_scan *s, const struct log_visitor *v)
         if (s->proved > s->end)
             return log_scan_corrupt(
                 s, last, s->rest.size > 0 ? "a record is damaged" : "its end is missing");
-        if (log_record_is_cut(s->rest, s->bytes.size - s->rest.size, s->sequence, s->crc))
+        if (log_record_is_cut(s->rest, s->bytes.size - s->rest.size, s->sequence, s->crc) ||
+            (last == end.segment && s->bytes.size < end.segment_size))
             return log_scan_corrupt(s, last, "its end is missing");
     }
     for (size_t i = 0; i < s->count; i++) {

@@ -191,7 +191,7 @@ static void warn_of_unproved_end(const struct recovery *r)
     const struct log_scan *s = &r->scan;
 
     if (s->rest.size < RECORD_HEADER_SIZE && s->bytes.size < r->d->segment_size &&
-        log_end_read(s->env, s->dir, s->incarnation) < s->end)
+        log_end_read(s->env, s->dir, STORE_FILE_END, s->incarnation).sequence < s->end)
         log_warn(env_log(s->env),
                  "the last log segment is short, and the file \"end\" does not confirm its end; if "
                  "it was cut, commits are missing; this is expected once after an upgrade from "

@@ -280,7 +280,7 @@ static void try_changed(struct attack *a, size_t at, slice bytes, const char *ho
     if (st_ok(st)) {
         if (hash != a->hash)
             fail_msg("%s: %s passed unnoticed", x.names[at], how);
-        a->harmless++;
+        a->harmless += kind_of(&x, at) != STORE_FILE_MANIFEST_END; /* it has no data */
         return;
     }
     if (status_code(st) != ST_CORRUPT && status_code(st) != ST_CONFIG_ERROR &&

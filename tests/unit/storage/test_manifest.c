@@ -740,6 +740,8 @@ static void real_main(struct env *env, void *arg)
     assert_st_ok(env_unlink(env, path));
     snprintf(path, sizeof path, "%s/current", x->dir);
     assert_st_ok(env_unlink(env, path));
+    snprintf(path, sizeof path, "%s/manifest-end", x->dir);
+    assert_st_ok(env_unlink(env, path));
     assert_st_ok(env_rmdir(env, x->dir));
     env_stop(env);
 }

@@ -1,5 +1,6 @@
 /* What recovery makes of a store that lacks a file. */
 #include "env/file.h"
+#include "storage/ingest.h"
 #include "storage/wal/raft_log.h"
 #include "tests/unit/env/sim_crashes.h"
 #include "tests/unit/env/sim_fixture.h"
@@ -12,6 +13,8 @@ struct scenario {
     char             manifest[100];
     unsigned         put_count, victim; /* the victim is a position in the directory */
     bool             empties, has_victim;
+    const char      *suffix; /* of a victim that is cut */
+    size_t           cut_at;
 };
 
 static void scenario_init(struct scenario *s)
@@ -48,7 +51,6 @@ static void write_until_killed(struct env *env, void *arg)
     assert_st_ok(engine_open(env, &o, &e));
     for (unsigned n = 0; n < s->put_count; n++)
         put(e, n);
-    assert_st_ok(env_sleep_us(env, 1000 * 1000));
     sim_crash_at_io(s->node, 1, SIM_POWER_LOSS);
     put(e, s->put_count);
     fail_msg("the node has not crashed");
@@ -436,6 +438,83 @@ static void any_file_after_crash(void **state)
             assert_true(crash_and_lose(put_count, victim, true));
 }
 
+/* Bulk loads leave no log records, so only the manifest knows of their tables. */
+static void load_until_killed(struct env *env, void *arg)
+{
+    struct scenario      *s = arg;
+    struct engine_options o = options_of(s);
+    struct engine        *e;
+
+    assert_st_ok(engine_open(env, &o, &e));
+    for (unsigned n = 0; n < s->put_count; n++) {
+        struct engine_builder *b;
+        char                   key[16], value[600];
+
+        memset(value, (int)n, sizeof value);
+        snprintf(key, sizeof key, "key/%04u", n);
+        assert_st_ok(engine_builder_open(e, &(struct engine_builder_options){0}, &b));
+        assert_st_ok(engine_builder_put(b, slice_cstr(key), 1, slice_make(value, sizeof value)));
+        assert_st_ok(engine_ingest(e, b, 0, 0));
+        engine_builder_close(b);
+    }
+    sim_crash_at_io(s->node, 1, SIM_POWER_LOSS);
+    put(e, s->put_count);
+    fail_msg("the node has not crashed");
+}
+
+/* Cuts or zeroes the newest file with the suffix from s->cut_at on, if it has data there. */
+static void cut_victim(struct env *env, void *arg)
+{
+    struct scenario            *s = arg;
+    SCOPED(arena) struct arena *a = arena_new(env_heap(env), NULL);
+    const char                **names, *path = "";
+    size_t                      count;
+    slice                       bytes;
+
+    assert_st_ok(env_list_dir(env, "store", a, &names, &count));
+    for (size_t i = 0; i < count; i++) {
+        const char *name = arena_printf(a, "store/%s", names[i]);
+
+        if (strstr(name, s->suffix) != NULL && strcmp(name, path) > 0)
+            path = name;
+    }
+    assert_st_ok(env_file_read_all(env, path, 1 << 20, a, &bytes));
+    char *changed = memcpy(arena_zalloc(a, bytes.size, 1), bytes.data, s->cut_at);
+
+    s->has_victim = memcmp(changed, bytes.data, bytes.size) != 0;
+    assert_st_ok(
+        env_file_replace(env, path, slice_make(changed, s->empties ? bytes.size : s->cut_at)));
+}
+
+static void cut_everywhere(env_fn *write, unsigned count, const char *suffix, bool zeroes)
+{
+    struct scenario s;
+    size_t          at = 0;
+
+    do {
+        scenario_init(&s);
+        s.put_count = count;
+        s.suffix = suffix;
+        s.cut_at = at;
+        s.empties = zeroes;
+        assert_false(sim_try(s.sim, s.node, write, &s));
+        sim_restart(s.node);
+        sim_do(s.sim, s.node, cut_victim, &s);
+        sim_do(s.sim, s.node, read_all_or_fail, &s);
+        sim_free(s.sim);
+        at += 8; /* the alignment of records */
+    } while (s.has_victim);
+    assert_true(at > 400);
+}
+
+static void cut_files(void **state)
+{
+    (void)state;
+    cut_everywhere(load_until_killed, 3, ".manifest", false);
+    cut_everywhere(load_until_killed, 3, ".manifest", true);
+    cut_everywhere(write_until_killed, 2, ".log", false);
+}
+
 static void copy_of_reopened(void **state)
 {
     struct scenario s;
@@ -497,6 +576,9 @@ int main(void)
         T("a store that has lost its identity is damaged, and keeps its files", no_identity),
         T("after a crash, a store that has lost any one file reports that or has all commits",
           any_file_after_crash),
+        T("after a crash, a store whose manifest or log was cut anywhere reports that or has all "
+          "commits",
+          cut_files),
         T("a store starts repeatedly while another writer takes all space that is freed",
           disk_stays_full),
         T("a kill during the creation of a store does not harm the next start", killed_making),
