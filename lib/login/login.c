@@ -288,6 +288,12 @@ status login_begin(struct login *l, struct login_attempt *t)
         f.proposal = &copy;
     }
     TRY_RETURN(login_transact(l, t, find_rule, &f));
+    /* A node that is cut off uses its cached roles. A password must not be checked against those,
+     * and reading the stored rules needs a quorum. */
+    if (f.proposal != NULL && (t->account.password != NULL || f.distrust != NULL)) {
+        f.proposal = NULL;
+        TRY_RETURN(login_transact(l, t, find_rule, &f));
+    }
     TRY_RETURN(obey_rule(&f));
     return t->asks == AUTH_SCRAM ? account_load_verifier(l, t) : STATUS_OK;
 }

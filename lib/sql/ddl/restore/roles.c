@@ -1,5 +1,6 @@
 /* Roles are matched by name. An existing role keeps its password and attributes, so that the
- * operator is not locked out. It only gains the password, memberships and settings that it lacks. */
+ * operator is not locked out. It only gains the password, memberships and settings that it
+ * lacks. */
 #include "cluster/version.h"
 #include "sql/catalog/tenant.h"
 #include "sql/ddl/restore/internal.h"
