@@ -8,13 +8,14 @@
 #include "sql/knobs.h"
 #include "sql/parse/parse.h"
 #include "sql/statement/background.h"
-#include "subscriber/source.h"
+#include "subscriber/subscriber_internal.h"
 #include "txn/batch.h"
 
 struct mapping {
     const struct table_desc *desc;
-    const subscribed_table  *state;  /* NULL: not subscribed */
-    struct apply_target     *target; /* NULL before its first change */
+    const subscribed_table  *state;      /* NULL: not subscribed */
+    struct apply_target     *target;     /* NULL before its first change */
+    bool                     is_checked; /* against its pairing */
 };
 
 void applier_init(struct applier *x, struct sql_context *c, struct arena *a,
@@ -71,11 +72,16 @@ static status map(struct applier *x, const struct stream_change *c, const struct
         m = ARENA_NEW(x->arena, struct mapping);
         x->c->user_oid = OID_ROLE_BOOTSTRAP;
         TRY_RETURN(applier_find_table(x->c->catalog, r->schema, r->name, &m->desc));
+        if (x->follower != NULL)
+            TRY_RETURN(pairing_check_table(x->follower, x->c, x->arena, c, r, m->desc));
         m->state = umap_get(x->tables, m->desc->oid);
         umap_put(&x->mappings, r->serial, m);
     }
     *out = m->state != NULL && c->commit_lsn >= m->state->lsn ? m : NULL;
-    return STATUS_OK;
+    if (*out == NULL || m->is_checked || x->follower == NULL)
+        return STATUS_OK;
+    m->is_checked = true;
+    return pairing_check_columns(x->follower, x->arena, c, r, m->desc);
 }
 
 /* ---- rows ---- */
@@ -85,15 +91,27 @@ static status about_table(status st, const char *name)
     return st_ok(st) ? st : status_wrap(st, "could not apply a change of table \"%s\"", name);
 }
 
+/* A skipped update would be a lost write in a database that must equal its source. */
+static status check_missing_row(const struct applier *x, const struct target_change *c)
+{
+    if (c->kind != CHANGE_UPDATE || x->follower == NULL || !x->follower->record->compares_schemas)
+        return STATUS_OK;
+    status st =
+        status_new(ST_WRONG_STATE, "table \"%s\" lacks a row that the publisher has updated",
+                   target_table_name(c->target));
+
+    return status_hint(status_context(st, "applying an UPDATE"),
+                       "Insert the row here, and enable the subscription.");
+}
+
 static status write_pending(struct applier *x)
 {
     for (size_t i = 0; i < x->pending_count; i++) {
         status st = target_write(&x->group, &x->pending[i]);
 
         ++*(st == STATUS_NO_DATA ? &x->missing_rows : &x->rows);
-        if (st != STATUS_NO_DATA)
-            TRY_RETURN(st);
-        else if (x->lacks_rows == NULL)
+        TRY_RETURN(st != STATUS_NO_DATA ? st : check_missing_row(x, &x->pending[i]));
+        if (st == STATUS_NO_DATA && x->lacks_rows == NULL)
             x->lacks_rows = arena_strdup(x->arena, target_table_name(x->pending[i].target));
         TRY_RETURN(sql_maybe_yield(x->c));
     }

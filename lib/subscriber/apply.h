@@ -9,6 +9,7 @@ struct applier {
     struct sql_context   *c;
     struct arena         *arena;
     const struct umap    *tables;   /* OID -> subscribed_table * */
+    struct apply_worker  *follower; /* set by the caller if the changes are those of a stream */
     struct umap           mappings; /* by the serial of the source's relation */
     struct change_group   group;    /* `writes` is NULL between groups */
     struct target_change *pending;

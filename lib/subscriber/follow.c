@@ -129,6 +129,7 @@ static status apply_batch(struct sql_context *c, struct arena *a, void *follower
     size_t   size = 0;
 
     applier_init(&applier, c, a, &w->tables);
+    applier.follower = w;
     do {
         TRY_RETURN(apply_transaction(x, &applier, &size));
         if (!KNOB_REACHED(size, APPLY_COMMIT_SIZE) && w->batch_lsn > w->single_until_lsn)
@@ -147,7 +148,8 @@ static status apply_batch(struct sql_context *c, struct arena *a, void *follower
     p->error.len = 0;
     if (p->skip_lsn < p->applied_lsn)
         p->skip_lsn = 0;
-    return worker_checkpoint(w, c, a, p);
+    TRY_RETURN(worker_checkpoint(w, c, a, p));
+    return pairing_store(w, c, a);
 }
 
 static status commit_batch(struct follower *x)
@@ -216,6 +218,7 @@ status stream_follow(struct apply_worker *w)
 
     TRY_RETURN(source_open(w->env, &w->source_options, true, &w->stream));
     TRY_RETURN(gaps_check_slot(w, &x.lsn));
+    TRY_RETURN(pairing_begin(w, w->stream->version, NULL));
     TRY_RETURN(source_begin(
         w->stream,
         arena_printf(a,

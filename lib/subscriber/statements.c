@@ -318,6 +318,24 @@ static status store_tables(struct statement *x)
     return STATUS_OK;
 }
 
+/* The worker pairs the tables again, by their current names. The job is locked. */
+static status forget_pairings(struct statement *x)
+{
+    struct txn        *t = x->d.c->txn;
+    subscribed_table **tables;
+    size_t             count;
+
+    TRY_RETURN(subscribed_tables_read(t, x->desc->oid, x->d.a, &tables, &count));
+    for (size_t i = 0; i < count; i++) {
+        if (tables[i]->source_oid == 0)
+            continue;
+        tables[i]->source_oid = 0;
+        tables[i]->n_columns = 0;
+        TRY_RETURN(subscribed_table_write(t, x->desc->oid, tables[i]->oid, tables[i], x->d.a));
+    }
+    return STATUS_OK;
+}
+
 /* The worker commits nothing more until this transaction has ended. */
 static status lock_job(struct statement *x)
 {
@@ -460,8 +478,10 @@ static status alter(struct statement *x, const PgQuery__AlterSubscriptionStmt *s
         TRY_RETURN(store_tables(x));
     if (s->kind == ALTER(ENABLED))
         set_enabled(x);
-    if (x->is_given[SLOT_NAME])
+    if (x->is_given[SLOT_NAME]) {
         gaps_accept(x->d.c->env, x->session->server->txns, x->progress);
+        TRY_RETURN(forget_pairings(x));
+    }
     TRY_RETURN(set_lsn(x, LSN, &x->progress->skip_lsn));
     TRY_RETURN(set_lsn(x, STOP_LSN, &x->progress->stop_lsn));
     return store(x);

@@ -28,6 +28,8 @@ struct source_options source_options_of(const struct subscriber_node *s,
 /* A source that is silent for so long has failed: it is asked for replies much earlier. The time
  * doubles with each attempt that ends so. */
 enum { SILENCE_US = 20 * 1000 * 1000 };
+/* The first major version with row filters and column lists. */
+enum { FILTERS_VERSION_MIN = 15 };
 
 /* One attempt to run a subscription, from loading its state until an error. */
 struct apply_worker {
@@ -37,8 +39,9 @@ struct apply_worker {
     struct arena                 *arena;
     struct job_step              *step;
     subscription_record          *record;
-    progress_record      *progress; /* newer than the stored one, but has only committed work */
-    struct umap           tables;   /* OID -> subscribed_table * */
+    progress_record      *progress;     /* newer than the stored one, but has only committed work */
+    struct umap           tables;       /* OID -> subscribed_table * */
+    struct umap           new_pairings; /* those of them that the open transaction must store */
     struct source_options source_options;
     struct source        *stream;           /* NULL: not streaming */
     uint64_t              stored_lsn;       /* an applied_lsn that has committed */
@@ -79,6 +82,25 @@ void             gaps_note_position(const struct apply_worker *w, progress_recor
 status           gaps_check_recovery(const struct apply_worker *w) MUST_CHECK;
 /* Before w->stream starts at *lsn, the applied position. Raises that to the slot's position. */
 status MAY_YIELD gaps_check_slot(struct apply_worker *w, uint64_t *lsn) MUST_CHECK;
+
+/* ---- pairing.c: the errors of the checks are WRONG_STATE too ---- */
+
+/* Pair the tables that are about to be copied from this snapshot. If it is NULL, pair those without
+ * a pairing by the source's current catalog. `version` is the source's. */
+status MAY_YIELD pairing_begin(struct apply_worker *w, int version, const char *snapshot)
+    MUST_CHECK;
+/* `t` has the name of `r`. It must be the table that has received the changes of `r` so far. */
+status pairing_check_table(struct apply_worker *w, struct sql_context *sql, struct arena *a,
+                           const struct stream_change *c, const struct stream_relation *r,
+                           const struct table_desc *t) MUST_CHECK;
+/* Before `c` is applied to the subscribed table `t`. Updates its pairing. */
+status MAY_YIELD pairing_check_columns(struct apply_worker *w, struct arena *a,
+                                       const struct stream_change   *c,
+                                       const struct stream_relation *r, const struct table_desc *t)
+    MUST_CHECK;
+/* Write the updated pairings, after worker_checkpoint(). */
+status MAY_YIELD pairing_store(struct apply_worker *w, struct sql_context *c, struct arena *a)
+    MUST_CHECK;
 
 /* ---- differences.c ---- */
 

@@ -7,7 +7,7 @@
 #include "sql/copy/copy.h"
 #include "subscriber/subscriber_internal.h"
 
-enum { COPIERS = 2, PARSERS_MAX = 2, GENERATED_VERSION_MIN = 12, FILTERS_VERSION_MIN = 15 };
+enum { COPIERS = 2, PARSERS_MAX = 2, GENERATED_VERSION_MIN = 12 };
 
 struct copy_plan {
     struct apply_worker *w;
@@ -349,6 +349,8 @@ status tables_copy(struct apply_worker *w)
     TRY_RETURN(source_open(w->env, &w->source_options, true, &exporter));
     env_cond_init(&plan.ended);
     st = export_snapshot(&plan, exporter);
+    if (st_ok(st))
+        st = pairing_begin(w, exporter->version, plan.snapshot);
     for (size_t i = 0; i < COPIERS && st_ok(st); i++) {
         st = env_spawn(w->env, "subscription copy", copier_main, &plan, &fibers[i]);
         plan.running += st_ok(st);

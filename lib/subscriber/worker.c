@@ -393,12 +393,14 @@ static status run_attempts(struct sql_server *server, void *job_run)
                                  .differences.heap = server->heap};
 
         umap_init(&w.tables, server->heap);
+        umap_init(&w.new_pairings, server->heap);
         env_cond_init(&w.ended);
         st = attempt(&w, run);
         st_clear(w.result);
         differences_set_count(&w, 0);
         buf_deinit(&w.differences);
         env_cond_deinit(&w.ended);
+        umap_deinit(&w.new_pairings);
         umap_deinit(&w.tables);
         arena_free(w.arena);
     }
