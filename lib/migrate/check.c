@@ -161,8 +161,10 @@ status migration_survey(struct migration *m, bool is_starting, struct survey *ou
     TRY_RETURN(findings_add(cluster, STEP("membership_findings", side_cell(source, 0))));
     TRY_RETURN(RUN(source, "plain_roles"));
     TRY_RETURN(findings_add(cluster, STEP("superuser_findings", side_cell(source, 0))));
+    TRY_RETURN(RUN(source, "tenant"));
     if (out->exists)
-        TRY_RETURN(findings_add(&m->target, STEP("target_findings", out->collation)));
+        TRY_RETURN(findings_add(&m->target,
+                                STEP("target_findings", out->collation, side_cell(source, 0))));
 
     struct migration_side *model = out->exists ? &m->target : source;
     TRY_RETURN(RUN(model, "database_options"));
@@ -187,7 +189,7 @@ static status rehearse_in(struct migration *m, const char *scratch, const char *
 
     TRY_RETURN(side_open(s, scratch));
     TRY_RETURN(attempts_begin(s));
-    TRY_RETURN(schema_create(s, encoding));
+    TRY_RETURN(schema_create(m, &(struct difference *){NULL}));
     TRY_RETURN(schema_generate(s, s, STEP("drop_unvalidated", "{}")));
     return rehearse(s, encoding);
 }

@@ -131,8 +131,14 @@ SELECT 'warning', 'role ' || member, format('it becomes a member of %I, and so g
 FROM (SELECT * FROM json_to_recordset(nullif({1}, '')::json) s (member text, role text) EXCEPT {memberships}) m
 WHERE role IN (SELECT rolname FROM pg_roles) ORDER BY 2, 3
 
---@ target_findings: for a database that exists, given the source's collation
+--@ tenant: of this database
+SELECT {role_tenant} FROM pg_roles JOIN pg_database ON datdba = pg_roles.oid WHERE datname = current_database()
+
+--@ target_findings: for a database that exists, given the source's collation and tenant
 SELECT 'error', 'target', format('database %I is not empty', current_database()) WHERE EXISTS {relations}
+UNION ALL SELECT 'error', 'target', format('database %I would leave the tenant %I, because it gets the source''s owner; '
+        'move into a database of no tenant, and then set linera.tenant for its owner and its roles', current_database(), split_part(name, '=', 2))
+    FROM ({tenant}) t (name) WHERE name <> {2}
 UNION ALL SELECT 'warning', 'collation', format('the target database has %s, and the source has %s', name, {1})
     FROM ({collation}) c (name) WHERE name <> {1}
 

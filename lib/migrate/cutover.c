@@ -20,20 +20,6 @@ status migration_refresh_views(struct migration *m)
     return side_generate(&m->target, m->replica, STEP("refresh_views", side_cell(m->primary, 0)));
 }
 
-static status warn_of_roles(struct migration_side *p, struct migration_side *r)
-{
-    TRY_RETURN(RUN(p, "role_states"));
-    const char *states = side_copy_cell(p, 0);
-
-    TRY_RETURN(side_print_warnings(r, STEP("role_warnings", states)));
-    if (!r->is_superuser)
-        return STATUS_OK;
-    if (!p->is_superuser)
-        return side_print_warnings(r, STEP("missing_passwords", states));
-    TRY_RETURN(RUN(p, "passwords"));
-    return side_print_warnings(r, STEP("password_warnings", side_cell(p, 0)));
-}
-
 /* Creating the reverse subscription, still disabled, shows that it can connect. Sets m->is_one_way
  * if there can be none. */
 static status prepare_way_back(struct migration *m)
@@ -57,17 +43,15 @@ static status prepare_way_back(struct migration *m)
 /* Everything that is possible while the application writes. */
 static status prepare(struct migration *m)
 {
-    struct migration_side *p = m->primary, *r = m->replica;
-
     TRY_RETURN(migration_need_stream(m));
     TRY_RETURN(migration_settle(m));
     TRY_RETURN(migration_check_complete(m));
-    TRY_RETURN(side_add_postponed(r));
-    TRY_RETURN(warn_of_roles(p, r));
+    TRY_RETURN(side_add_postponed(m->replica));
+    TRY_RETURN(definitions_need_equal(m));
     TRY_RETURN(prepare_way_back(m));
     TRY_RETURN(migration_drain(m));
     if (!m->skips_sample)
-        TRY_RETURN(migration_compare_samples(m));
+        TRY_RETURN(migration_compare_rows(m, true));
     TRY_RETURN(GENERATE(m->primary, "add_triggers"));
     TRY_RETURN(migration_refresh_views(m));
     TRY_RETURN(migration_copy_sequences(m));
@@ -90,6 +74,22 @@ static status await_writers(struct migration_side *s)
     }
 }
 
+/* A schema change may have committed since prepare(), also in a transaction that the fence has waited
+ * for. */
+static status check_unchanged(struct migration *m)
+{
+    struct difference *altered = NULL;
+
+    TRY_RETURN(migration_check_complete(m));
+    TRY_RETURN(definitions_need_equal(m));
+    if (!m->skips_sample)
+        TRY_RETURN(migration_list_altered(m, &altered));
+    if (altered != NULL)
+        return status_new(ST_WRONG_STATE, "table %s was altered after its rows were compared",
+                          altered->name);
+    return STATUS_OK;
+}
+
 /* The sequences and schemas are handled while the marker is in transit. */
 static status fence_and_drain(struct migration *m)
 {
@@ -99,7 +99,7 @@ static status fence_and_drain(struct migration *m)
     const char *mark = side_copy_cell(m->primary, 0);
 
     TRY_RETURN(migration_copy_sequences(m));
-    TRY_RETURN(migration_check_complete(m));
+    TRY_RETURN(check_unchanged(m));
     TRY_RETURN(
         status_wrap(migration_await(m, STEP("has_mark", mark)), "could not drain the stream"));
     if (m->is_one_way)
@@ -151,6 +151,7 @@ static status reverse_stream(struct migration *m)
     TRY_RETURN(migration_open(m, true));
     fprintf(stderr, "%s the stream\n", m->primary->is_one_way ? "ending" : "reversing");
     TRY_RETURN(migration_settle(m));
+    TRY_RETURN(side_remember_differences(m->replica, ""));
     TRY_RETURN(GENERATE(m->primary, "drop_triggers"));
     if (!m->primary->is_one_way)
         TRY_RETURN(migration_drain(m));
@@ -219,57 +220,4 @@ status migration_finish(struct migration *m)
         TRY_RETURN(RUN(sides[i], "uninstall"));
     }
     return STATUS_OK;
-}
-
-/* The transactions that have not arrived are lost in any case. */
-static status check_losses(struct migration_side *s, bool is_subscribed)
-{
-    SCOPED(buf) struct buf losses = {0};
-    const char            *differences = "";
-
-    if (!is_subscribed) {
-        buf_append_cstr(&losses, "it has not followed the primary");
-    } else {
-        if (s->is_linera) {
-            TRY_RETURN(RUN(s, "differences"));
-            differences = side_copy_cell(s, 0);
-        }
-        TRY_RETURN(RUN(s, "losses", differences));
-        for (int i = 0; i < PQntuples(s->result); i++)
-            buf_printf(&losses, "%s%s", i > 0 ? "; " : "", PQgetvalue(s->result, i, 0));
-    }
-    if (losses.size > 0 && !s->migration->is_forced)
-        return status_hint(status_new(ST_WRONG_STATE,
-                                      "cannot promote the %s: its copy is incomplete: %s", s->name,
-                                      buf_cstr(&losses)),
-                           "use --force to continue without those rows");
-    if (losses.size > 0)
-        fprintf(stderr, "warning: rows are lost: %s\n", buf_cstr(&losses));
-    return STATUS_OK;
-}
-
-status migration_promote(struct migration *m)
-{
-    struct migration_side *s = m->source.url != NULL ? &m->source : &m->target;
-    const char            *state = "";
-
-    TRY_RETURN(side_load(s, true));
-    if (s->id == NULL)
-        return status_new(ST_WRONG_STATE, "the %s is not part of a migration", s->name);
-    if (!s->is_fenced || s->is_finishing)
-        return migration_finish(m);
-    TRY_RETURN(RUN(s, "is_subscribed"));
-    bool is_subscribed = side_is_true(s, 0);
-
-    TRY_RETURN(check_losses(s, is_subscribed));
-    if (is_subscribed) {
-        TRY_RETURN(migration_read_stream(s));
-        state = side_copy_cell(s, 0);
-        TRY_RETURN(RUN(s, "disable"));
-    }
-    TRY_RETURN(side_print_warnings(s, STEP("promote_warnings", state)));
-    TRY_RETURN(GENERATE(s, "advance_sequences"));
-    TRY_RETURN(RUN(s, "populated_views"));
-    TRY_RETURN(GENERATE(s, "refresh_views", side_cell(s, 0)));
-    return migration_finish(m);
 }

@@ -16,14 +16,15 @@ struct migration_side {
     const char *overrides;  /* keyword=value pairs for the other server's connection; may be NULL */
 
     /* Private. */
-    PGconn     *conn;
-    PGresult   *result; /* of the last query */
-    const char *id;     /* of the migration; NULL: the database is in none */
-    const char *slot;
-    long        epoch;
-    int         version; /* the major one */
-    bool        is_linera, is_superuser, is_walsender, is_finishing, is_fenced;
-    bool        is_one_way; /* it has become the primary without a stream back */
+    PGconn             *conn;
+    PGresult           *result; /* of the last query */
+    const char         *id;     /* of the migration; NULL: the database is in none */
+    const char         *slot;
+    long                epoch;
+    int                 version; /* the major one */
+    bool                is_linera, is_superuser, is_walsender, is_finishing, is_fenced;
+    bool                is_one_way;  /* it has become the primary without a stream back */
+    struct named_texts *definitions; /* as this command has last compared them; may be NULL */
 };
 
 /* Zero the private members. Everything else is borrowed. */
@@ -37,7 +38,9 @@ struct migration {
     const char           *pg_dump;        /* the program; NULL: search for it; "none" */
     bool                  is_one_way;     /* a cutover creates no stream back */
     bool                  skips_sample;   /* a cutover compares no rows */
-    bool                  is_forced;      /* promote accepts the loss of tables */
+    bool                  is_forced;      /* promote accepts all losses and differences */
+    const cJSON          *accepted;       /* an array of the names of differences; may be NULL */
+    const char           *lost_url;       /* for promote: of the other side; may be NULL */
     uint64_t (*now_us)(void);
     bool (*is_interrupted)(void);
     bool has_errors;       /* output: a finding is an error */
@@ -53,7 +56,7 @@ struct migration {
 /* Both report "findings". `start` fails if one is an error; otherwise it waits for the copy. */
 status migration_check(struct migration *m) MUST_CHECK;
 status migration_start(struct migration *m) MUST_CHECK;
-/* Reports "migration", as do start, cutover and rollback. Only this compares the schemas. */
+/* Reports "migration", as do start, cutover and rollback. Only this lists the differences. */
 status migration_status(struct migration *m) MUST_CHECK;
 /* Reports "differences". */
 status migration_verify(struct migration *m) MUST_CHECK;

@@ -95,10 +95,54 @@ status attempts_begin(struct migration_side *s) MUST_CHECK;
  * caller, unless no further attempt is possible: then it is returned. */
 status attempt_end(struct migration_side *s, status *st) MUST_CHECK;
 
+/* ---- definitions.c ---- */
+
+struct named_text {
+    const char *name, *text;
+};
+
+struct named_texts {
+    struct named_text *items;
+    size_t             count, capacity;
+};
+
+/* A list, in the arena. A text is empty if that side lacks the object. */
+struct difference {
+    const char        *name, *source, *target;
+    struct difference *next;
+};
+
+/* Add the definitions of the side. `tables` is as in struct schema_request. */
+status definitions_add(struct migration_side *s, const char *tables, struct named_texts *out)
+    MUST_CHECK;
+/* All those of the source, and the settings of its server as the target would store them. */
+status definitions_of_source(struct migration *m, struct named_texts *out) MUST_CHECK;
+/* Compare the new target with the source, which had the definitions `before` when the copy began.
+ * Adds findings. */
+status definitions_check_copy(struct migration *m, struct named_texts *before,
+                              struct difference **out) MUST_CHECK;
+/* The differences that are not recorded. It first records those that the operator accepts. A
+ * command reads the replica only once, which shortens the write pause. */
+status definitions_compare(struct migration *m, struct difference **out) MUST_CHECK;
+/* WRONG_STATE: there are some, which it has printed. */
+status definitions_need_equal(struct migration *m) MUST_CHECK;
+
+/* Sorts both lists. */
+struct difference *differences_between(struct arena *a, struct named_texts *source,
+                                       struct named_texts *target);
+const char        *difference_text(struct arena *a, const struct difference *d);
+/* The record is at the target. */
+status differences_record(struct migration *m, const struct difference *list) MUST_CHECK;
+status differences_remove_recorded(struct migration *m, struct difference **list) MUST_CHECK;
+bool   migration_accepts(const struct migration *m, const char *name);
+
 /* ---- schema.c; `s` has begun attempts ---- */
 
-/* Create the source's roles, settings and objects. `encoding` is that of the database of `s`. */
-status schema_create(struct migration_side *s, const char *encoding) MUST_CHECK;
+/* Create the source's roles, settings and objects at the target. *out is what still differs. */
+status schema_create(struct migration *m, struct difference **out) MUST_CHECK;
+/* The settings of the source's server, for the step carry_settings. `reports`: add findings. */
+status schema_read_server_settings(struct migration_side *source, bool reports, const char **out)
+    MUST_CHECK;
 /* Read objects of `from` in one snapshot, and create them. */
 status schema_copy(struct migration_side *from, const struct schema_request *request,
                    struct migration_side *s) MUST_CHECK;
@@ -148,8 +192,16 @@ status way_back_find(struct migration_side *s, struct way_back *out) MUST_CHECK;
 /* Add all tables to the publication, unless one lacks a replica identity. */
 status migration_publish(struct migration_side *s) MUST_CHECK;
 /* Add a text to the array for each relation, parent, column or enum value that only one side has,
- * and for each table that both have but that is not streamed. */
+ * and for each table that both have but that is not streamed. Without any, do so for each other
+ * definition that differs, and for each altered table. The replica remembers the list. */
 status migration_list_differences(struct migration *m, cJSON *array) MUST_CHECK;
+/* For promote, which cannot ask a lost primary. `lines` may be empty. */
+status side_remember_differences(struct migration_side *s, const char *lines) MUST_CHECK;
+/* The tables whose columns have changed on either side since their rows were last known to be equal.
+ * The stream does not carry the values that a schema change computes. Record a table when it is. */
+status migration_list_altered(struct migration *m, struct difference **out) MUST_CHECK;
+/* Record that the tables which the array `copied` does not name are about to be copied. */
+status migration_record_columns(struct migration *m, const char *copied) MUST_CHECK;
 status migration_compare_schemas(struct migration *m) MUST_CHECK;
 /* The schemas are equal, and all tables are copied and streamed. */
 status migration_check_complete(struct migration *m) MUST_CHECK;
@@ -188,8 +240,9 @@ status migration_describe(struct migration *m) MUST_CHECK;
 
 /* ---- verify.c ---- */
 
-/* Compare some rows of each table, in bounded time. The stream is drained. WRONG_STATE: they differ. */
-status migration_compare_samples(struct migration *m) MUST_CHECK;
+/* Compare all rows of the altered tables. With `samples`, also compare some rows of each other
+ * table. The stream is drained. WRONG_STATE: they differ. */
+status migration_compare_rows(struct migration *m, bool samples) MUST_CHECK;
 
 /* ---- cutover.c ---- */
 

@@ -178,13 +178,11 @@ status schema_copy(struct migration_side *from, const struct schema_request *req
 
 /* ---- the whole database ---- */
 
-/* The settings of the source's server become those of the database. */
-static status carry_settings(struct migration_side *s, const char *encoding)
+status schema_read_server_settings(struct migration_side *source, bool reports, const char **out)
 {
-    struct migration_side *source = &s->migration->source;
-    const char            *names = "";
+    const char *names = "";
     /* A pooler passes the server's own values as if its client had chosen them. */
-    const char            *is_pooled =
+    const char *is_pooled =
         source->is_walsender && !connect_has_settings(source->conn) ? "true" : "false";
 
     if (source->is_superuser && !source->is_linera) {
@@ -194,9 +192,10 @@ static status carry_settings(struct migration_side *s, const char *encoding)
     TRY_RETURN(RUN(source, "custom_names", names));
     names = side_copy_cell(source, 0);
     TRY_RETURN(RUN(source, "begin_defaults"));
-    TRY_RETURN(findings_add(source, STEP("hidden_settings", is_pooled)));
-    TRY_RETURN(RUN(source, "server_settings", is_pooled, names, encoding));
-    TRY_RETURN(schema_generate(s, s, STEP("carry_settings", side_cell(source, 0))));
+    if (reports)
+        TRY_RETURN(findings_add(source, STEP("hidden_settings", is_pooled)));
+    TRY_RETURN(RUN(source, "server_settings", is_pooled, names));
+    *out = side_copy_cell(source, 0);
     return side_query(source, "ROLLBACK");
 }
 
@@ -255,10 +254,11 @@ static status try_subscription(struct migration_side *s)
     return STATUS_OK;
 }
 
-status schema_create(struct migration_side *s, const char *encoding)
+status schema_create(struct migration *m, struct difference **out)
 {
-    struct migration_side *source = &s->migration->source;
-    const char            *role = PQuser(source->conn), *password = PQpass(source->conn);
+    struct migration_side *source = &m->source, *s = &m->target;
+    const char            *role = PQuser(source->conn), *password = PQpass(source->conn), *settings;
+    struct named_texts     before;
 
     TRY_RETURN(RUN(s, "traits"));
     TRY_RETURN(findings_add(source, STEP("dialect_findings", side_cell(s, 0), side_cell(s, 1))));
@@ -266,9 +266,12 @@ status schema_create(struct migration_side *s, const char *encoding)
     TRY_RETURN(RUN(s, "has_role", role));
     bool lacks_password = !source->is_superuser && !side_is_true(s, 0);
 
-    TRY_RETURN(carry_settings(s, encoding));
+    TRY_RETURN(definitions_of_source(m, &before));
+    TRY_RETURN(schema_read_server_settings(source, true, &settings));
+    TRY_RETURN(schema_generate(s, s, STEP("carry_settings", settings)));
     TRY_RETURN(create_objects(s));
     if (lacks_password && password != NULL && password[0] != '\0')
         TRY_RETURN(schema_generate(s, s, STEP("set_password", role, password)));
-    return STATUS_OK;
+    *out = NULL;
+    return m->has_errors ? STATUS_OK : definitions_check_copy(m, &before, out);
 }

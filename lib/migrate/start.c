@@ -6,6 +6,7 @@ static status install_target(struct migration *m, const struct survey *x)
 {
     struct migration_side *s = &m->target;
     const char            *defaults;
+    struct difference     *differences;
 
     TRY_RETURN(findings_need_no_errors(m));
     if (!x->exists)
@@ -13,10 +14,12 @@ static status install_target(struct migration *m, const struct survey *x)
     TRY_RETURN(side_load(s, true));
     fprintf(stderr, "creating the schema\n");
     TRY_RETURN(attempts_begin(s));
-    TRY_RETURN(schema_create(s, x->encoding));
+    TRY_RETURN(schema_create(m, &differences));
     TRY_RETURN(findings_need_no_errors(m));
     TRY_RETURN(side_suspend_defaults(s, &defaults));
     TRY_RETURN(RUN(s, "install", "", s->name, "0"));
+    TRY_RETURN(differences_record(m, differences));
+    TRY_RETURN(migration_record_columns(m, "{}"));
     TRY_RETURN(side_postpone(s, "{}"));
     TRY_RETURN(RUN(s, "fence"));
     TRY_RETURN(GENERATE(s, "add_triggers"));
@@ -76,7 +79,22 @@ static status subscribe(struct migration *m)
     TRY_RETURN(RUN(r, "refresh"));
     TRY_RETURN(need_empty_tables(r));
     TRY_RETURN(migration_publish(p));
-    return RUN(r, "refresh");
+    TRY_RETURN(RUN(r, "refresh"));
+    return migration_resume(r); /* it may have paused at a change of a new table */
+}
+
+/* Running this command again accepts no difference by itself. */
+static status report_differences(struct migration *m)
+{
+    struct difference *list;
+
+    TRY_RETURN(definitions_compare(m, &list));
+    for (const struct difference *d = list; d != NULL; d = d->next)
+        finding_add(
+            m, "warning", "schema",
+            arena_printf(m->arena, "%s; this stops a cutover", difference_text(m->arena, d)));
+    return side_remember_differences(m->replica,
+                                     list != NULL ? difference_text(m->arena, list) : "");
 }
 
 status migration_start(struct migration *m)
@@ -84,7 +102,9 @@ status migration_start(struct migration *m)
     struct survey x = {0};
 
     TRY_RETURN(migration_survey(m, true, &x));
-    if (m->target.id == NULL)
+    bool is_new = m->target.id == NULL;
+
+    if (is_new)
         TRY_RETURN(install_target(m, &x));
     side_close(&m->extra);
     if (m->source.id == NULL)
@@ -103,5 +123,8 @@ status migration_start(struct migration *m)
     TRY_RETURN(side_add_postponed(m->replica));
     TRY_RETURN(migration_refresh_views(m));
     TRY_RETURN(migration_copy_sequences(m));
+    TRY_RETURN(migration_compare_rows(m, false));
+    if (!is_new)
+        TRY_RETURN(report_differences(m));
     return migration_describe(m);
 }

@@ -60,6 +60,18 @@ GRANT SELECT ON linera_migrate.state, linera_migrate.marker TO PUBLIC;
 CREATE PUBLICATION linera_migrate FOR TABLE linera_migrate.marker;
 {lift_fence}
 
+--@ from_state: given a column that is missing until it is needed
+SELECT to_jsonb(s) ->> {1} FROM linera_migrate.state s
+
+--@ add_to_state: a generator, given such a column
+SELECT format('ALTER TABLE linera_migrate.state ADD %I text', {1}) FROM linera_migrate.state s WHERE NOT to_jsonb(s) ? {1}
+
+--@ record: given fingerprints of differences
+UPDATE linera_migrate.state SET recorded = concat(recorded, {1})
+
+--@ remember: given the differences that are not recorded
+UPDATE linera_migrate.state SET differences = {1}
+
 --@ begin_finish:
 UPDATE linera_migrate.state SET is_finishing = true
 
@@ -97,28 +109,15 @@ SELECT setrole FROM pg_db_role_setting, unnest(setconfig) o WHERE o LIKE 'linera
     SELECT own FROM pg_db_role_setting JOIN pg_database ON datdba = setrole, unnest(setconfig) own
     WHERE datname = current_database() AND own LIKE 'linera.tenant=%' LIMIT 1)
 
---@ role_state: an expression over pg_roles
-ROW(rolsuper, rolcanlogin, rolcreaterole, rolbypassrls, rolvaliduntil, ARRAY(
-    SELECT o FROM unnest(rolconfig) o WHERE o LIKE 'linera.%' ORDER BY o COLLATE "C"))::text
-
---@ role_states:
-SELECT coalesce(json_object_agg(rolname, {role_state}), json_build_object()) FROM pg_roles WHERE rolname !~ '^pg_' AND oid <> 10
-    AND oid NOT IN ({neighbours})
-
---@ role_warnings: given the primary's role_states
-SELECT format('role %I is missing at the replica, or has other attributes or other limits', key) FROM json_each_text({1})
-WHERE NOT EXISTS (SELECT FROM pg_roles WHERE rolname = key AND (rolname = current_user OR {role_state} = value)) ORDER BY 1
-
 --@ passwords: for a superuser
-SELECT coalesce(json_object_agg(rolname, md5(rolpassword)), json_build_object()) FROM pg_authid WHERE oid <> 10 AND oid NOT IN ({neighbours})
+SELECT coalesce(json_object_agg(rolname, coalesce(md5(rolpassword), '')), json_build_object()) FROM pg_authid WHERE oid NOT IN ({neighbours})
 
---@ password_warnings: for a superuser, given the primary's passwords
-SELECT format('role %I has another password at the replica', key) FROM json_each_text({1}) JOIN pg_authid ON rolname = key
-WHERE rolname <> current_user AND md5(rolpassword) IS DISTINCT FROM value ORDER BY 1
+--@ unknown_passwords: the same for another role. Each role that logs in may have one.
+SELECT coalesce(json_object_agg(rolname, NULL::text), json_build_object()) FROM pg_roles WHERE rolcanlogin AND oid <> 10 AND oid NOT IN ({neighbours})
 
---@ missing_passwords: for a superuser, given the primary's role_states
-SELECT format('role %I has no password at the replica', key) FROM json_each_text({1}) JOIN pg_authid ON rolname = key
-WHERE rolname <> current_user AND rolcanlogin AND rolpassword IS NULL ORDER BY 1
+--@ other_passwords: for a superuser, given the source's passwords; the names of those that differ
+SELECT format('ALTER ROLE %I PASSWORD', key) FROM json_each_text({1}) JOIN pg_authid ON rolname = key
+WHERE rolname <> current_user AND coalesce(coalesce(md5(rolpassword), '') <> value, rolpassword IS NULL)
 
 --@ role_settings:
 SELECT json_agg(r) FROM (SELECT oid, rolname, rolconfig::text FROM pg_roles WHERE rolconfig IS NOT NULL) r
@@ -199,22 +198,22 @@ SELECT 'warning', 'setting ' || name, 'this role or its connection overrides the
     'if other roles rely on it, set it for the target database'
 FROM {server_values} v WHERE is_hidden ORDER BY 2
 
---@ server_settings: the same, and given custom_names and the target's encoding. A client that names no encoding gets the database's.
+--@ server_settings: the same, and given custom_names. A client that names no encoding gets the database's.
 SELECT pg_catalog.json_object_agg(name, value) FROM (
     SELECT name, CASE WHEN is_hidden THEN boot_val ELSE value END AS value FROM {server_values} v
         WHERE NOT is_hidden OR name = 'default_transaction_isolation'
     UNION ALL SELECT name, pg_catalog.current_setting(name, true) FROM pg_catalog.unnest(pg_catalog.string_to_array({2}, ',')) name
         WHERE pg_catalog.current_setting(name, true) <> '' AND name NOT IN (
-            SELECT name FROM {stored_settings} s WHERE setrole IN (0, (SELECT oid FROM pg_roles WHERE rolname = session_user)))
-    UNION ALL SELECT 'client_encoding', getdatabaseencoding() WHERE getdatabaseencoding() NOT IN ({3}, 'SQL_ASCII')) s
+            SELECT name FROM pg_settings WHERE source = 'default'
+            UNION ALL SELECT name FROM {stored_settings} s WHERE setrole IN (0, (SELECT oid FROM pg_roles WHERE rolname = session_user)))
+    UNION ALL SELECT 'client_encoding', getdatabaseencoding() WHERE getdatabaseencoding() NOT IN ('UTF8', 'SQL_ASCII')) s
 
 --@ carry_settings: a generator, given the source's server_settings. A literal would make one schema of a search path.
-SELECT format('ALTER DATABASE %I SET %s', current_database(), CASE key
+SELECT format('ALTER DATABASE %I %s', current_database(), clause), clause FROM json_each_text({1}) LEFT JOIN pg_settings ON name = key, concat('SET ', CASE key
     WHEN 'search_path' THEN 'search_path TO ' || coalesce((
         SELECT string_agg(quote_literal(coalesce(replace(m[1], '""', '"'), lower(m[2]))), ', ' ORDER BY n)
         FROM regexp_matches(value, '"((?:[^"]|"")*)"|([^,\s"]+)', 'g') WITH ORDINALITY e (m, n)), '''''')
-    ELSE format('%I TO %L', key, value) END)
-FROM json_each_text({1}) LEFT JOIN pg_settings ON name = key
+    ELSE format('%I TO %L', key, value) END) clause
 WHERE value IS DISTINCT FROM boot_val OR key = 'default_transaction_isolation'
     OR key IN (SELECT name FROM {stored_settings} s WHERE setdatabase = 0 AND setrole = 0) ORDER BY 1
 
@@ -277,6 +276,11 @@ SELECT object FROM (
     UNION ALL SELECT 'large objects that were created at the ' || side FROM linera_migrate.state WHERE EXISTS (TABLE pg_largeobject_metadata)) o
 ORDER BY convert_to(object, 'UTF8')
 
+--@ column_versions: given names to omit, and a prefix; for each table, a text that changes when a column is added, replaced or converted
+SELECT name, concat({2}, r.oid, string_agg(concat_ws(' ', '', attnum, atttypid, atttypmod), '' ORDER BY attnum))
+FROM {relations} r LEFT JOIN pg_attribute ON attrelid = r.oid AND attnum > 0 AND NOT attisdropped
+WHERE relkind = 'r' AND name NOT IN (SELECT unnest({1}::text[])) GROUP BY name, r.oid
+
 --@ new_relations: their OIDs and names, given the replica's relation_names. A sequence that a column owns comes with that column.
 SELECT array_agg(oid), string_agg(name, ', ' ORDER BY name) FROM {relations} r
 WHERE relkind IN ('r', 'p', 'S', 'm') AND name NOT IN (SELECT unnest({1}::text[])) AND NOT (relkind = 'S' AND oid IN (
@@ -285,10 +289,6 @@ WHERE relkind IN ('r', 'p', 'S', 'm') AND name NOT IN (SELECT unnest({1}::text[]
 --@ create_schemas: a generator, given new_relations
 SELECT format('DO %L', format('BEGIN CREATE SCHEMA %I; %s EXCEPTION WHEN duplicate_schema THEN END', nspname, {schema_privileges}))
 FROM pg_namespace WHERE oid IN (SELECT relnamespace FROM pg_class WHERE oid = ANY ({1}::oid[])) AND nspname <> 'public'
-
---@ adoption_warnings: given new_relations
-SELECT format('publication %I has table %s only at the primary; add it at the replica too', pubname, prrelid::regclass)
-FROM pg_publication_rel JOIN pg_publication p ON p.oid = prpubid WHERE prrelid = ANY ({1}::oid[]) AND pubname <> 'linera_migrate' ORDER BY 1
 
 --@ attach_children: a generator, given new_relations. A partition gets the triggers of its parent again.
 SELECT concat((SELECT string_agg(format('DROP TRIGGER IF EXISTS %I ON %s; ', tgname, name), '') FROM pg_trigger WHERE tgrelid = r.oid AND tgparentid <> 0),
@@ -308,9 +308,14 @@ SELECT format('table %s is not streamed', name) FROM ({unpublished}) u WHERE nam
 SELECT name FROM {relations} r WHERE relkind = 'r'
     AND oid NOT IN (SELECT srrelid FROM pg_subscription_rel JOIN {subscription} s ON s.oid = srsubid WHERE srsubstate = 'r')
 
---@ find_rows: for each table that the subscription lacks, a query that names it if it has rows
-SELECT format('SELECT %L FROM ONLY %1$s LIMIT 1', name) FROM {relations} r WHERE relkind = 'r'
-    AND oid NOT IN (SELECT srrelid FROM pg_subscription_rel JOIN {subscription} s ON s.oid = srsubid)
+--@ unfollowed: a subquery; the tables that the subscription lacks
+(SELECT name FROM {relations} r WHERE relkind = 'r' AND oid NOT IN (SELECT srrelid FROM pg_subscription_rel JOIN {subscription} s ON s.oid = srsubid))
+
+--@ unsubscribed:
+SELECT format('table %s is not subscribed', name) FROM {unfollowed} u ORDER BY 1
+
+--@ find_rows: for each of those tables, a query that names it if it has rows
+SELECT format('SELECT %L FROM ONLY %1$s LIMIT 1', name) FROM {unfollowed} u
 
 --@ publish: a generator
 SELECT {impatient} || 'ALTER PUBLICATION linera_migrate ADD TABLE ' || string_agg('ONLY ' || name, ', ') FROM ({unpublished}) u
@@ -377,11 +382,14 @@ FROM {subscription} s LEFT JOIN pg_stat_subscription ON subid = oid AND relid IS
 --@ differences: LineraDB only; those that the subscription has last seen
 SELECT to_jsonb(s) ->> 'differences' FROM linera_catalog.subscriptions s WHERE name = 'linera_migrate' AND database_name = current_database()
 
---@ losses: given the differences. The first marker is written after the copy.
-SELECT format('table %s has not been copied', name) FROM ({uncopied}) u
-UNION ALL SELECT regexp_replace(line, '^only the publisher', 'only the primary')
-    FROM regexp_split_to_table({1}, '\n') line WHERE line ~ '^(only the publisher has (table|child) |table .* is not published$)'
-UNION ALL SELECT 'the first copy has not caught up' WHERE NOT EXISTS (TABLE linera_migrate.marker)
+--@ losses: given the differences and the stream's state; a text and a name. The first marker is written after the copy.
+SELECT format('table %s has not been copied', name), NULL FROM ({uncopied}) u
+UNION ALL SELECT regexp_replace(line, '^only the publisher', 'only the primary'), NULL
+    FROM regexp_split_to_table({1}, '\n') line WHERE line ~ '^(only the publisher has |table .* is not published$)'
+UNION ALL SELECT 'the first copy has not caught up', NULL WHERE NOT EXISTS (TABLE linera_migrate.marker)
+UNION ALL SELECT 'the stream has stopped, so many transactions may be missing', NULL WHERE {2} IN ('paused', 'disabled')
+UNION ALL SELECT line, substring(line FROM '^(?:differs|only at the \w+): (.*)')
+    FROM linera_migrate.state s, regexp_split_to_table(to_jsonb(s) ->> 'differences', '\n') line WHERE line <> ''
 
 --@ has_stopped: LineraDB only
 SELECT state = 'disabled' FROM ({stream}) s
@@ -451,8 +459,8 @@ SELECT 'SELECT concat(' || string_agg(format('(SELECT format(%L, %L, last_value,
     'SELECT setval(%L, %L, %L) FROM %1$s WHERE last_value <> %2$L OR is_called <> %3$L;', name), ', ') || ')'
 FROM (SELECT name, row_number() OVER () / 50 AS batch FROM {relations} r WHERE relkind = 'S') s GROUP BY batch
 
---@ advance_sequences: a generator. Without the source, a sequence continues after the values in the columns that use it.
-SELECT format('SELECT setval(%L, n) FROM (SELECT %s(%I)::bigint AS n FROM %s) t, %1$s WHERE n %5$s last_value AND n BETWEEN %s AND %s',
+--@ advance_sequences: a generator. Without the source, a sequence continues after the values within its range in the columns that use it.
+SELECT format('SELECT setval(%L, n) FROM (SELECT %s(%I)::bigint AS n FROM %s WHERE %3$I BETWEEN %6$s AND %7$s) t, %1$s WHERE n %5$s last_value',
     seqrelid::regclass, CASE WHEN seqincrement > 0 THEN 'max' ELSE 'min' END, attname, name, CASE WHEN seqincrement > 0 THEN '>=' ELSE '<=' END,
     seqmin, seqmax)
 FROM {sequence_columns}
@@ -464,17 +472,18 @@ FROM {sequence_columns}
     JOIN pg_type t ON t.oid = atttypid
 WHERE typcategory = 'N'
 
---@ promote_warnings: given the stream's state
-SELECT format('sequence %s is not the default of a numeric column; advance it with setval()', name) FROM {relations} s
+--@ unknown_sequences: those that advance_sequences cannot advance; a text and a name
+SELECT format('sequence %s is not the default of a numeric column, so it needs setval()', name), name FROM {relations} s
     WHERE relkind = 'S' AND s.oid NOT IN (SELECT seqrelid FROM {sequence_columns})
-UNION ALL SELECT format('sequence %s is used by an expression or a domain; check it, and advance it with setval()', name) FROM {relations} s
+UNION ALL SELECT format('sequence %s is used by an expression or a domain, so it needs setval()', name), name FROM {relations} s
     WHERE s.oid IN (SELECT seqrelid FROM {sequence_columns}) AND s.oid IN (
         SELECT refobjid FROM pg_depend LEFT JOIN pg_attrdef d ON classid = 'pg_attrdef'::regclass AND d.oid = objid
         WHERE classid = 'pg_type'::regclass AND deptype = 'n' OR pg_get_expr(adbin, adrelid) !~ '^nextval[(].*::regclass[)]$')
-UNION ALL SELECT 'PostgreSQL cannot tell whether the primary has created or replaced tables since the last "migrate start"; their rows are lost'
+
+--@ promote_warnings: given the stream's state
+SELECT 'PostgreSQL cannot tell whether the primary has created or replaced tables since the last "migrate status"; their rows are lost'
     WHERE NOT {is_linera}
 UNION ALL SELECT 'the primary still seemed reachable, and stays writable' WHERE {1} = 'streaming'
-UNION ALL SELECT 'the stream had stopped, so this database may lack many transactions' WHERE {1} IN ('paused', 'disabled')
 
 --@ populated_views: an array of names. A view comes after those that it names, and otherwise after older ones, which its functions may read.
 WITH RECURSIVE used (oid, depth) AS (
@@ -526,8 +535,8 @@ SELECT pg_catalog.set_config('search_path', {1}, true)
 --@ is_replaced: PostgreSQL only, given a table. If it was truncated or rewritten after the snapshot, it may appear empty.
 SELECT relfilenode <> pg_catalog.pg_relation_filenode(oid) FROM pg_catalog.pg_class WHERE oid = {1}::pg_catalog.regclass
 
---@ begin_samples:
-SET LOCAL statement_timeout = '1s'; SAVEPOINT sample
+--@ begin_sample:
+SAVEPOINT sample; SET LOCAL statement_timeout = '1s'
 
 --@ row_queries: for each table, a query for the key and the hash of its rows; the key; and a query for the keys at both ends of the table
 SELECT name, format('SELECT pg_catalog.left(%s, 500) AS key, pg_catalog.md5(pg_catalog.convert_to(ROW(%s)::text, %L)) AS hash FROM ONLY %s',

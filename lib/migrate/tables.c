@@ -48,14 +48,88 @@ static status compare_shapes(struct migration *m, cJSON *array)
     return STATUS_OK;
 }
 
+static status add_rows(struct migration_side *s, const char *const *step, cJSON *array)
+{
+    TRY_RETURN(side_run(s, step));
+    for (int i = 0; i < PQntuples(s->result); i++)
+        add_text(array, PQgetvalue(s->result, i, 0));
+    return STATUS_OK;
+}
+
+static status add_definitions(struct migration *m, cJSON *array)
+{
+    struct difference *list;
+
+    TRY_RETURN(definitions_compare(m, &list));
+    for (const struct difference *d = list; d != NULL; d = d->next)
+        add_text(array, difference_text(m->arena, d));
+    TRY_RETURN(migration_list_altered(m, &list));
+    for (const struct difference *d = list; d != NULL; d = d->next)
+        add_text(array,
+                 arena_printf(m->arena,
+                              "the rows of table %s have not been compared since its columns "
+                              "changed; run \"migrate start\"",
+                              d->name));
+    return STATUS_OK;
+}
+
+status side_remember_differences(struct migration_side *s, const char *lines)
+{
+    TRY_RETURN(RUN(s, "from_state", "differences"));
+    if (strcmp(side_cell(s, 0), lines) == 0)
+        return STATUS_OK;
+    TRY_RETURN(GENERATE(s, "add_to_state", "differences"));
+    return RUN(s, "remember", lines);
+}
+
 status migration_list_differences(struct migration *m, cJSON *array)
 {
+    SCOPED(buf) struct buf lines = {0};
+    const cJSON           *each;
+
     TRY_RETURN(compare_shapes(m, array));
     TRY_RETURN(RUN(m->replica, "relation_names"));
-    TRY_RETURN(RUN(m->primary, "unstreamed", side_cell(m->replica, 0)));
-    for (int i = 0; i < PQntuples(m->primary->result); i++)
-        add_text(array, PQgetvalue(m->primary->result, i, 0));
+    TRY_RETURN(add_rows(m->primary, STEP("unstreamed", side_cell(m->replica, 0)), array));
+    if (array->child == NULL)
+        TRY_RETURN(add_rows(m->replica, STEP("unsubscribed"), array));
+    if (array->child == NULL)
+        TRY_RETURN(add_definitions(m, array));
+    cJSON_ArrayForEach(each, array)
+        buf_printf(&lines, "%s%s", lines.size > 0 ? "\n" : "", each->valuestring);
+    return side_remember_differences(m->replica, buf_cstr(&lines));
+}
+
+/* Each table that both sides have is a difference, because their texts begin with the side. */
+static status read_columns(struct migration *m, const char *except, struct difference **out)
+{
+    struct migration_side *sides[] = {&m->source, &m->target};
+    struct named_texts     lists[2] = {{0}};
+
+    for (size_t i = 0; i < ARRAY_LEN(sides); i++) {
+        TRY_RETURN(RUN(sides[i], "column_versions", except, sides[i]->name));
+        const PGresult *rows = side_keep_result(sides[i]);
+
+        lists[i].items = ARENA_ARRAY(m->arena, struct named_text, (size_t)PQntuples(rows));
+        for (int k = 0; k < PQntuples(rows); k++)
+            lists[i].items[lists[i].count++] =
+                (struct named_text){PQgetvalue(rows, k, 0), PQgetvalue(rows, k, 1)};
+    }
+    *out = differences_between(m->arena, &lists[0], &lists[1]);
     return STATUS_OK;
+}
+
+status migration_list_altered(struct migration *m, struct difference **out)
+{
+    TRY_RETURN(read_columns(m, "{}", out));
+    return differences_remove_recorded(m, out);
+}
+
+status migration_record_columns(struct migration *m, const char *copied)
+{
+    struct difference *list;
+
+    TRY_RETURN(read_columns(m, copied, &list));
+    return differences_record(m, list);
 }
 
 status migration_compare_schemas(struct migration *m)
@@ -96,6 +170,38 @@ status side_suspend_defaults(struct migration_side *s, const char **restore)
     return side_query(s, side_copy_cell(s, 0));
 }
 
+/* Record how the replica spells the definitions of the new tables, but not what it lacks. */
+static status record_spellings(struct migration *m, struct named_texts *of_primary,
+                               const char *known)
+{
+    struct named_texts of_replica = {0};
+    struct difference *list;
+
+    TRY_RETURN(RUN(m->replica, "new_relations", known));
+    TRY_RETURN(definitions_add(m->replica, side_copy_cell(m->replica, 0), &of_replica));
+    list = m->primary == &m->source ? differences_between(m->arena, of_primary, &of_replica)
+                                    : differences_between(m->arena, &of_replica, of_primary);
+    for (struct difference **at = &list; *at != NULL;)
+        if ((*at)->source[0] == '\0' || (*at)->target[0] == '\0')
+            *at = (*at)->next;
+        else
+            at = &(*at)->next;
+    return differences_record(m, list);
+}
+
+/* A relation that only the replica has may be the old name of a "new" one. */
+static status need_no_leftovers(struct migration *m)
+{
+    TRY_RETURN(RUN(m->primary, "relation_names"));
+    TRY_RETURN(RUN(m->replica, "new_relations", side_cell(m->primary, 0)));
+    if (side_cell(m->replica, 0)[0] == '\0')
+        return STATUS_OK;
+    return status_hint(status_new(ST_WRONG_STATE, "only the %s has %s", m->replica->name,
+                                  side_cell(m->replica, 1)),
+                       "rename or drop it there as at the %s, and run this command again",
+                       m->primary->name);
+}
+
 /* Each is created with all its indexes and constraints, and is then attached to its parent. */
 status migration_adopt(struct migration *m)
 {
@@ -105,18 +211,23 @@ status migration_adopt(struct migration *m)
     const char *known = side_copy_cell(r, 0);
 
     TRY_RETURN(RUN(p, "new_relations", known));
-    const char *oids = side_copy_cell(p, 0), *defaults;
+    const char        *oids = side_copy_cell(p, 0), *names = side_copy_cell(p, 1), *defaults;
+    struct named_texts definitions = {0};
 
     if (oids[0] == '\0')
         return STATUS_OK;
-    fprintf(stderr, "adopting %s\n", side_cell(p, 1));
-    TRY_RETURN(side_print_warnings(p, STEP("adoption_warnings", oids)));
+    TRY_RETURN(need_no_leftovers(m));
+    fprintf(stderr, "adopting %s\n", names);
+    TRY_RETURN(definitions_add(p, oids, &definitions));
     TRY_RETURN(attempts_begin(r));
     TRY_RETURN(side_suspend_defaults(r, &defaults));
     TRY_RETURN(schema_generate(p, r, STEP("create_schemas", oids)));
     TRY_RETURN(schema_copy(p, &(struct schema_request){oids, .for_postgresql = !r->is_linera}, r));
     TRY_RETURN(schema_generate(p, r, STEP("attach_children", oids)));
     TRY_RETURN(findings_need_no_errors(m));
+    TRY_RETURN(migration_compare_schemas(m));
+    TRY_RETURN(record_spellings(m, &definitions, known));
+    TRY_RETURN(migration_record_columns(m, known));
     TRY_RETURN(side_postpone(r, known));
     TRY_RETURN(GENERATE(r, "add_triggers"));
     TRY_RETURN(side_query(r, defaults));

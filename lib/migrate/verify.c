@@ -84,6 +84,26 @@ static status close_snapshots(struct migration *m)
     return migration_open(m, true);
 }
 
+static bool needs_retry(status st, int attempts)
+{
+    return status_code(st) == ST_SERIALIZATION && attempts < ATTEMPTS_MAX;
+}
+
+/* Takes the error that has made it necessary. */
+static status renew_snapshots(struct migration *m, status cause, uint64_t deadline_us)
+{
+    st_clear(cause);
+    TRY_RETURN(close_snapshots(m));
+    return open_snapshots(m, deadline_us, &(const PGresult *){NULL});
+}
+
+static status about_table(status st, const char *table)
+{
+    st = status_wrap(st, "could not compare table %s", table);
+    return status_code(st) == ST_SERIALIZATION ? status_hint(st, "stop the jobs that truncate it")
+                                               : st;
+}
+
 /* A snapshot does not cover a later TRUNCATE. LineraDB reports that itself, with the same error. */
 static status check_storage(struct migration_side *s, const char *table)
 {
@@ -195,32 +215,29 @@ static status verify_table(struct migration *m, const PGresult *tables, int i, c
 
 status migration_verify(struct migration *m)
 {
-    cJSON          *list = cJSON_AddArrayToObject(m->report, "differences");
-    const PGresult *tables;
-    double          rows = 0;
+    cJSON             *list = cJSON_AddArrayToObject(m->report, "differences");
+    const PGresult    *tables;
+    double             rows = 0;
+    struct difference *altered;
 
     TRY_RETURN(migration_open(m, true));
     TRY_RETURN(migration_need_stream(m));
     TRY_RETURN(migration_settle(m));
     TRY_RETURN(migration_check_complete(m));
     TRY_RETURN(migration_drain(m));
+    TRY_RETURN(migration_list_altered(m, &altered));
     TRY_RETURN(open_snapshots(m, UINT64_MAX, &tables));
     for (int i = 0; i < PQntuples(tables); i++) {
-        status st = verify_table(m, tables, i, list, &rows);
+        status st;
 
-        for (int attempts = 1; status_code(st) == ST_SERIALIZATION && attempts < ATTEMPTS_MAX;
-             attempts++) {
-            st_clear(st);
-            TRY_RETURN(close_snapshots(m));
-            TRY_RETURN(open_snapshots(m, UINT64_MAX, &(const PGresult *){NULL}));
-            st = verify_table(m, tables, i, list, &rows);
-        }
-        if (status_code(st) == ST_SERIALIZATION)
-            return status_hint(
-                status_wrap(st, "could not compare table %s", PQgetvalue(tables, i, TABLE_NAME)),
-                "stop the jobs that truncate it");
-        TRY_RETURN(st);
+        for (int attempts = 1; needs_retry(st = verify_table(m, tables, i, list, &rows), attempts);
+             attempts++)
+            TRY_RETURN(renew_snapshots(m, st, UINT64_MAX));
+        TRY_RETURN(about_table(st, PQgetvalue(tables, i, TABLE_NAME)));
     }
+    TRY_RETURN(close_snapshots(m));
+    if (list->child == NULL)
+        TRY_RETURN(differences_record(m, altered));
     cJSON_AddNumberToObject(m->report, "tables", PQntuples(tables));
     cJSON_AddNumberToObject(m->report, "rows", rows);
     fprintf(stderr, "compared %.0f rows in %d tables\n", rows, PQntuples(tables));
@@ -232,7 +249,6 @@ status migration_verify(struct migration *m)
 enum {
     SNAPSHOTS_US = 10 * 1000 * 1000,
     WHOLE_TABLES_US = 10 * 1000 * 1000, /* later tables are only sampled */
-    SAMPLES_US = 30 * 1000 * 1000,
 };
 
 /* The rows at both ends of the key order, on either side. The newest rows are usually among them. */
@@ -251,72 +267,102 @@ static status compare_ends(struct migration *m, const PGresult *tables, int i, b
                         differs);
 }
 
-/* Takes the error. NO_DATA: it was that of a query, such as a time-out, and the snapshots are usable
- * again. */
-static status recover(struct migration *m, status st)
+/* NO_DATA: it takes too long. */
+static status compare_quickly(struct migration *m, const char *query, bool *differs)
 {
-    if (st_ok(st) || !side_is_open(&m->source) || !side_is_open(&m->target))
-        return st;
-    st_clear(st);
-    TRY_RETURN(query_both(m, "ROLLBACK TO sample"));
-    return STATUS_NO_DATA;
-}
+    TRY_RETURN(RUN(&m->source, "begin_sample"));
+    TRY_RETURN(RUN(&m->target, "begin_sample"));
+    status st = compare_sums(m, query, differs);
 
-/* NO_DATA: nothing was compared. */
-static status compare_sample(struct migration *m, const PGresult *tables, int i,
-                             uint64_t elapsed_us, bool *differs)
-{
-    status st = STATUS_NO_DATA;
-
-    if (elapsed_us < WHOLE_TABLES_US)
-        st = recover(m, compare_sums(m, PQgetvalue(tables, i, TABLE_ROWS), differs));
-    if (st == STATUS_NO_DATA && elapsed_us < SAMPLES_US && !PQgetisnull(tables, i, TABLE_KEY))
-        st = recover(m, compare_ends(m, tables, i, differs));
-    if (st_ok(st) && *differs)
-        st = recover(m, confirm_difference(m, PQgetvalue(tables, i, TABLE_NAME)));
+    if (!st_ok(st)) {
+        if (!has_state(st, "57014") || !side_is_open(&m->source) || !side_is_open(&m->target))
+            return st;
+        st_clear(st);
+        st = STATUS_NO_DATA;
+    }
+    TRY_RETURN(query_both(m, "ROLLBACK TO sample; RELEASE sample"));
     return st;
 }
 
-static status compare_all_samples(struct migration *m, const PGresult *tables)
-{
-    uint64_t    began_us = m->now_us();
-    const char *first_omitted = NULL;
-    int         omitted = 0;
+enum extent { ALL_ROWS, ALL_IF_QUICK, BOTH_ENDS };
 
-    TRY_RETURN(RUN(&m->source, "begin_samples"));
-    TRY_RETURN(RUN(&m->target, "begin_samples"));
+/* A table without a key has no ends. */
+static status compare_table(struct migration *m, const PGresult *tables, int i, enum extent extent,
+                            bool *differs)
+{
+    const char *query = PQgetvalue(tables, i, TABLE_ROWS);
+    status      st = STATUS_NO_DATA;
+
+    if (extent == ALL_ROWS || PQgetisnull(tables, i, TABLE_KEY))
+        st = compare_sums(m, query, differs);
+    else if (extent == ALL_IF_QUICK)
+        st = compare_quickly(m, query, differs);
+    if (st == STATUS_NO_DATA)
+        st = compare_ends(m, tables, i, differs);
+    return st_ok(st) && *differs ? confirm_difference(m, PQgetvalue(tables, i, TABLE_NAME)) : st;
+}
+
+static bool is_listed(const struct difference *list, const char *name)
+{
+    while (list != NULL && strcmp(list->name, name) != 0)
+        list = list->next;
+    return list != NULL;
+}
+
+static status refuse_rows(const struct migration *m, const char *table, bool is_altered)
+{
+    if (!is_altered)
+        return status_hint(status_new(ST_WRONG_STATE, "the rows of table %s differ", table),
+                           "\"migrate verify\" lists them; repair them, or use --no-compare");
+    return status_hint(
+        status_new(ST_WRONG_STATE, "the rows of table %s differ after a change of its columns",
+                   table),
+        "the values that a schema change computes are not streamed; \"migrate verify\" lists the "
+        "rows, and UPDATE ... SET c = c at the %s sends them again",
+        m->primary->name);
+}
+
+static status compare_tables(struct migration *m, const PGresult *tables,
+                             const struct difference *altered, bool samples)
+{
+    uint64_t until_us = m->now_us() + WHOLE_TABLES_US;
+
     for (int i = 0; i < PQntuples(tables); i++) {
         const char *name = PQgetvalue(tables, i, TABLE_NAME);
-        bool        differs = false;
-        status      st = compare_sample(m, tables, i, m->now_us() - began_us, &differs);
+        bool        differs = false, is_altered = is_listed(altered, name);
+        enum extent extent = is_altered               ? ALL_ROWS
+                             : m->now_us() < until_us ? ALL_IF_QUICK
+                                                      : BOTH_ENDS;
+        status      st;
 
-        if (st != STATUS_NO_DATA)
-            TRY_RETURN(st);
-        else if (omitted++ == 0)
-            first_omitted = name;
-        if (st_ok(st) && differs)
-            return status_hint(status_new(ST_WRONG_STATE, "the rows of table %s differ", name),
-                               "\"migrate verify\" lists them; repair them, or use --no-compare");
+        if (!is_altered && !samples)
+            continue;
+        for (int attempts = 1;
+             needs_retry(st = compare_table(m, tables, i, extent, &differs), attempts); attempts++)
+            TRY_RETURN(renew_snapshots(m, st, m->now_us() + SNAPSHOTS_US));
+        TRY_RETURN(about_table(st, name));
+        if (differs)
+            return refuse_rows(m, name, is_altered);
     }
-    if (omitted > 0)
-        fprintf(stderr, "warning: %d of %d tables could not be compared in time, such as %s\n",
-                omitted, PQntuples(tables), first_omitted);
     return STATUS_OK;
 }
 
-/* PostgreSQL exports a snapshot only when the write transactions of all its databases have ended. A
- * long one must not prevent a cutover. */
-status migration_compare_samples(struct migration *m)
+status migration_compare_rows(struct migration *m, bool samples)
 {
-    const PGresult *tables;
-    status          st = open_snapshots(m, m->now_us() + SNAPSHOTS_US, &tables);
+    const PGresult    *tables;
+    struct difference *altered;
 
-    if (status_code(st) == ST_TIMED_OUT && m->now_us() < m->deadline_us) {
-        fprintf(stderr, "warning: no rows were compared, because a transaction stays open\n");
-        st_clear(st);
-    } else {
-        TRY_RETURN(st);
-        TRY_RETURN(compare_all_samples(m, tables));
-    }
-    return close_snapshots(m);
+    TRY_RETURN(migration_list_altered(m, &altered));
+    if (altered == NULL && !samples)
+        return STATUS_OK;
+    status st = open_snapshots(m, m->now_us() + SNAPSHOTS_US, &tables);
+
+    if (status_code(st) == ST_TIMED_OUT)
+        return status_hint(status_wrap(st, "could not get snapshots to compare the rows"),
+                           "end the open write transactions in all databases of the %s's server%s",
+                           m->primary->name, samples ? ", or use --no-compare" : "");
+    TRY_RETURN(st);
+    TRY_RETURN(compare_tables(m, tables, altered, samples));
+    TRY_RETURN(close_snapshots(m));
+    return differences_record(m, altered);
 }

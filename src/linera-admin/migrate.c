@@ -12,9 +12,12 @@ static status read_side(struct admin *a, struct migration_side *s, const char *v
 {
     const char *only = text_of(a->values, "only"), *url = text_of(a->values, s->name);
 
-    if (only != NULL && strcmp(only, s->name) != 0)
+    url = url != NULL ? url : getenv(variable);
+    if (only != NULL && strcmp(only, s->name) != 0) {
+        s->migration->lost_url = url;
         return STATUS_OK;
-    s->url = url != NULL ? url : getenv(variable);
+    }
+    s->url = url;
     s->overrides = text_of(a->values, arena_printf(a->arena, "advertise_%s", s->name));
     if (s->url == NULL)
         return status_new(ST_SYNTAX_ERROR, "\"%s\" requires --%s URL or %s", a->operation->verb,
@@ -49,6 +52,7 @@ static status run(struct admin *a, status (*verb)(struct migration *), int *exit
                           .is_one_way = flag_of(a->values, "one_way"),
                           .skips_sample = flag_of(a->values, "no_compare"),
                           .is_forced = flag_of(a->values, "force"),
+                          .accepted = cJSON_GetObjectItem(a->values, "accept"),
                           .now_us = now_us,
                           .is_interrupted = is_interrupted};
 

@@ -2,43 +2,7 @@
 # linera-admin migrate. PGBIN selects another version of PostgreSQL.
 bats_require_minimum_version 1.5.0
 load common
-load replication
-
-setup() {
-    replicating_node
-    TARGET="$LINERA dbname=shop"
-}
-
-migrate() { linera-admin migrate "$@" --source "$SOURCE" --target "$TARGET"; }
-reports() { [ "$(migrate status -F json | jq -r ".migration.$1")" = "$2" ]; }
-is_fenced() { refuses 'read-only during a migration' at "$1" 'begin read write; insert into t default values; commit'; }
-
-# shop SERVER [DATABASE_OPTIONS]
-shop() {
-    at "$1" "create database old ${2:-}" "create role app login password 'secret'"
-    SOURCE="$1 dbname=old password=secret"
-    at "$SOURCE" "create table t (k serial primary key, v text); insert into t (v) values ('a'), ('b'); grant all on t to app;
-        create table \"o'dd\" (a int, twice int generated always as (2 * a) stored, k int generated always as identity primary key);
-        create table log (a int) partition by list (a); create table log1 partition of log default; alter table log1 replica identity full;
-        alter table log owner to app; insert into log values (1), (1); create type span as range (subtype = float8);
-        create materialized view z as select count(*) from t; create materialized view a as table z; create extension pg_trgm;
-        create table word (k text primary key, n int); insert into word values ('a', 1), ('B', 1), ('c', 1)"
-}
-postgres_shop() { replicating_postgres && shop "$POSTGRES" "$@"; }
-
-# open_transaction CONNECTION SQL: it stays open until end_transaction SQL.
-open_transaction() {
-    mkfifo "$BATS_TEST_TMPDIR/in"
-    psql -X -At -v ON_ERROR_STOP=1 -d "$1" <"$BATS_TEST_TMPDIR/in" >"$BATS_TEST_TMPDIR/out" 2>&1 3>&- &
-    SESSION=$!
-    exec 8>"$BATS_TEST_TMPDIR/in"
-    echo "begin isolation level repeatable read; $2; select 'open';" >&8
-    until_true 30 grep -q open "$BATS_TEST_TMPDIR/out"
-}
-end_transaction() {
-    echo "$1; \\q" >&8 # one write: after an error, psql is gone before a second
-    wait "$SESSION"
-}
+load migrate
 
 there_and_back() {
     migrate check
@@ -169,7 +133,7 @@ there_and_back() {
     at "$SOURCE" 'create table lost ()'
     await_answer 'select differences from linera_catalog.subscriptions' 'only the publisher has table public.lost'
     run -0 migrate promote target --yes --force
-    [[ $output == *'rows are lost'*public.lost* ]]
+    [[ $output == *'is incomplete'*public.lost* ]]
 }
 
 @test "large objects stop a cutover even if both sides have some, and a promotion" {
@@ -215,7 +179,7 @@ there_and_back() {
     at "$SOURCE" 'create schema n; grant usage on schema n to app; create table n.s (k int primary key, pay int); revoke all on n.s from app' \
         'grant select (k) on n.s to app; create publication own for table n.s'
     run -0 migrate start
-    [[ $output == *'publication own has table n.s only at the primary'* ]]
+    [[ $output == *'only at the source: ALTER PUBLICATION own ADD TABLE ONLY n.s'* ]]
     for side in "$SOURCE" "$TARGET"; do
         answers "$side" "select has_schema_privilege('app', 'n', 'usage'), has_table_privilege('app', 'n.s', 'select'),
             has_column_privilege('app', 'n.s', 'k', 'select'), has_table_privilege('app', 'linera_migrate.state', 'update')" 't|f|t|f'
@@ -338,14 +302,16 @@ there_and_back() {
     at "$TARGET" 'set session_replication_role = replica; delete from u'
     migrate start
     migrate verify
-    refuses 'role app is missing at the replica, or has other' migrate cutover --advertise-target 'sslmode=require password=hidden'
+    refuses 'differs: CREATE ROLE app' migrate cutover
+    refuses SSL migrate cutover --accept 'CREATE ROLE app' --advertise-target 'sslmode=require password=hidden'
     refute grep hidden "$PG_DIR/log"
     at "$TARGET" 'alter subscription linera_migrate disable'
     until_true 30 at "$SOURCE" 'select pg_drop_replication_slot(slot_name) from pg_replication_slots'
     refuses 'has lost replication slot' migrate cutover
     at "$SOURCE" 'select lo_create(0)'
     refuses 'only the source has large objects' migrate cutover
-    run -0 migrate promote target --yes
+    run -0 migrate promote target --yes --force
+    [[ $output == *'warning: '*'large objects'* ]]
     [[ $output == *'sequence public.s is not'* && $output != *t_k_seq* ]]
 }
 
@@ -394,16 +360,20 @@ old_snapshot() {
 
 @test "promote opens the standby without its source, and advances the sequences" {
     postgres_shop
-    at "$SOURCE" "create sequence shifted; create table s (k int primary key default nextval('shifted') - 1000)"
+    at "$SOURCE" "create sequence shifted; create table s (k int primary key default nextval('shifted') - 1000)" \
+        "create sequence small as int; create table big (k bigint primary key default nextval('small'))"
     migrate start
-    at "$SOURCE" 'insert into t default values' "insert into \"o'dd\" values (1)"
+    at "$SOURCE" 'insert into t default values' "insert into \"o'dd\" values (1)" 'insert into big values (default), (9999999999)'
     converges "$SOURCE" "$TARGET"
     stop_postgres
     run -3 migrate cutover
-    run -0 migrate promote target --yes
-    [[ $(grep 'used by an expression' <<<"$output") == *shifted* && $output != *t_k_seq* ]]
+    refuses 'sequence public.shifted is used by an expression' migrate promote target --yes
+    [[ $output != *t_k_seq* ]]
+    at "$TARGET" "select setval('shifted', 2000)"
+    migrate promote target --yes --accept public.shifted
     answers "$TARGET" 'insert into t default values returning k' 4
     answers "$TARGET" "insert into \"o'dd\" values (1) returning k" 2
+    answers "$TARGET" 'insert into big default values returning k' 2
 }
 
 @test "URLs come from the environment and passwords from a file" {

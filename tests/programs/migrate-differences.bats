@@ -1,0 +1,117 @@
+#!/usr/bin/env bats
+# linera-admin migrate changes the primary only if both databases mean the same.
+bats_require_minimum_version 1.5.0
+load common
+load migrate
+
+# A small database, and its migration. started SERVER [SQL...]
+started() {
+    at "$1" 'create database old' "create role clerk login password 'secret'" 'create role gone login in role pg_read_all_data'
+    SOURCE="$1 dbname=old"
+    at "$SOURCE" "create table t (k serial primary key, v text); insert into t (v) values ('a'); grant select on t to clerk;
+        create function tax() returns int return 16" "${@:2}"
+    migrate start
+}
+
+@test "each later change of the source stops a cutover, also after another start, until it is repeated or accepted" {
+    replicating_postgres
+    started "$POSTGRES"
+    changes=('create unique index one on t (v); alter table t enable row level security; create policy own on t using (k = 1)'
+        'revoke select on t from clerk; create or replace function tax() returns int return 19; drop role gone'
+        'grant pg_monitor to clerk; alter role clerk set search_path = x; alter table t add check (k > 0); create view w as table t')
+    at "$SOURCE" "${changes[@]}" "alter role clerk password 'other'" "alter system set timezone = 'Asia/Tokyo'" 'select pg_reload_conf()'
+    until_true 30 answers "$SOURCE" 'show timezone' Asia/Tokyo
+    migrate start
+    run -1 migrate cutover
+    for text in 'source: CREATE UNIQUE INDEX one ON public.t' 'source: ALTER TABLE public.t ENABLE ROW LEVEL SECURITY' 'source: CREATE POLICY own' \
+        'target: GRANT ON TABLE public.t TO clerk' 'differs: CREATE FUNCTION public.tax' '+RETURN 19' 'target: CREATE ROLE gone' \
+        'source: GRANT pg_monitor TO clerk' 'source: ALTER ROLE clerk SET search_path' 'CONSTRAINT t_k_check' 'source: CREATE VIEW public.w' \
+        'differs: ALTER ROLE clerk PASSWORD' 'ALTER DATABASE SET "TimeZone"'; do
+        [[ $output == *"$text"* ]] || { echo "$output lacks $text"; false; }
+    done
+    [[ $output != *SCRAM* && $output != *linera_migrate* ]]
+    at "$TARGET" "${changes[@]}" "alter database shop set timezone = 'Asia/Tokyo'"
+    reports error 'differs: ALTER ROLE clerk PASSWORD'
+    migrate cutover --accept 'ALTER ROLE clerk PASSWORD'
+    at "$TARGET" 'drop policy own on t'
+    refuses 'only at the source: CREATE POLICY own' migrate rollback
+    at "$SOURCE" 'drop policy own on t'
+    migrate rollback
+}
+
+@test "an accepted difference counts again when either side changes" {
+    started "$LINERA"
+    at "$SOURCE" 'create or replace function tax() returns int return 19'
+    migrate start --accept 'CREATE FUNCTION public.tax'
+    reports error null
+    at "$SOURCE" 'drop function tax'
+    refuses 'only at the target: CREATE FUNCTION public.tax' migrate cutover
+}
+
+@test "a change that commits during the write pause stops the cutover" {
+    replicating_postgres
+    started "$POSTGRES"
+    run -6 migrate cutover --max-pause 1us # installs the triggers
+    open_transaction "$SOURCE" 'insert into t default values; revoke select on t from clerk'
+    migrate cutover --no-compare --max-pause 5min 2>"$BATS_TEST_TMPDIR/errors" 3>&- 8>&- &
+    cutover=$!
+    until_true 60 answers "$SOURCE" 'select is_fenced from linera_migrate.state' t
+    end_transaction commit
+    refute wait "$cutover"
+    grep 'GRANT ON TABLE public.t TO clerk.*the source accepts writes again' "$BATS_TEST_TMPDIR/errors"
+}
+
+@test "a cutover stops if an open transaction prevents the comparison of rows" {
+    replicating_postgres
+    started "$POSTGRES"
+    open_transaction "$POSTGRES" 'select txid_current()'
+    refuses 'could not get snapshots to compare the rows' migrate cutover
+    migrate cutover --no-compare
+    end_transaction commit
+}
+
+@test "promote stops at the differences that the primary shows, or that status has last seen" {
+    replicating_postgres
+    started "$POSTGRES"
+    at "$SOURCE" 'alter table t enable row level security'
+    name='ALTER TABLE public.t ENABLE ROW LEVEL SECURITY'
+    refuses "$name" migrate promote target --yes
+    at "$SOURCE" 'revoke select on t from clerk'
+    migrate status
+    stop_postgres
+    refuses 'GRANT ON TABLE public.t TO clerk' migrate promote target --yes --accept "$name"
+    at "$TARGET" 'alter subscription linera_migrate disable'
+    refuses 'the stream has stopped' migrate promote target --yes --accept "$name" --accept 'GRANT ON TABLE public.t TO clerk'
+    at "$TARGET" 'alter subscription linera_migrate enable'
+    migrate promote target --yes --accept "$name" --accept 'GRANT ON TABLE public.t TO clerk'
+}
+
+@test "rows that a schema change has computed on each side are reported until they are equal" {
+    started "$LINERA"
+    for side in "$TARGET" "$SOURCE"; do at "$side" 'alter table t add created timestamptz default now()'; done
+    reports error 'the rows of table public.t have not been compared since its columns changed; run "migrate start"'
+    refuses 'the rows of table public.t differ after a change of its columns' migrate start
+    at "$SOURCE" 'update t set created = created'
+    migrate start
+    reports error null
+}
+
+@test "start does not take a renamed table for a new one" {
+    started "$LINERA"
+    rename='alter table t rename to u; alter index t_pkey rename to u_pkey'
+    at "$SOURCE" "$rename"
+    refuses 'only the target has public.t' migrate start
+    at "$SOURCE" 'insert into u default values'
+    at "$TARGET" "$rename"
+    migrate start
+    converges "$SOURCE" "$TARGET"
+}
+
+@test "a database does not leave its tenant" {
+    replicating_postgres
+    SOURCE="$POSTGRES dbname=postgres"
+    linera-admin tenant create shop
+    run -5 migrate check
+    [[ $output == *'would leave the tenant shop'* ]]
+    refuses 'would leave the tenant' migrate start
+}
