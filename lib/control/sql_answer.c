@@ -20,6 +20,8 @@ struct sql_answer {
     const struct http_request *request;
     struct arena              *scratch;
     size_t                     rows_max, remaining; /* `remaining` in bytes */
+    bool                       has_overflowed;      /* a result without `rows_max` is incomplete */
+    struct result_sink         encoder;             /* the methods of `sink` that are overridden */
     cJSON                     *results, *notices;
     size_t                     notice_count;
 
@@ -56,6 +58,7 @@ static bool pay(struct sql_answer *x, slice *body, size_t item_size, size_t *cou
     *count = get_u16be(take(body, 2).data);
     size = body->size + (*count + 1) * item_size;
     x->is_truncated |= size > x->remaining;
+    x->has_overflowed |= x->is_truncated && x->rows_max == SIZE_MAX;
     if (!x->is_truncated)
         x->remaining -= size;
     return !x->is_truncated;
@@ -145,13 +148,22 @@ static void on_notice(struct sql_answer *x, slice body)
     cJSON_AddItemToArray(x->notices, o);
 }
 
+static status too_large(void)
+{
+    return status_hint(
+        status_new(ST_LIMIT_EXCEEDED,
+                   "the results are larger than the maximum of %d bytes for SQL over HTTP",
+                   ANSWER_SIZE_MAX),
+        "Ask for fewer rows, use the SQL port, or set \"limit\" to accept the first rows only.");
+}
+
 static status on_bytes(struct wire_port *port, slice bytes)
 {
     struct sql_answer *x = CONTAINER_OF(port, struct sql_answer, port);
     slice              body;
     char               type;
 
-    while (wire_take_message(&bytes, &type, &body)) {
+    while (!x->has_overflowed && wire_take_message(&bytes, &type, &body)) {
         if (type == 'T')
             on_columns(x, body);
         else if (type == 'D')
@@ -161,7 +173,7 @@ static status on_bytes(struct wire_port *port, slice bytes)
         else if (type == 'N')
             on_notice(x, body);
     }
-    return STATUS_OK;
+    return x->has_overflowed ? too_large() : STATUS_OK;
 }
 
 /* ---- the sink ---- */
@@ -171,6 +183,33 @@ static status refuse_copy(struct result_sink *k, enum copy_format format, size_t
     (void)k, (void)format, (void)column_count;
     return status_hint(status_new(ST_FEATURE_NOT_SUPPORTED, "COPY is not supported over HTTP"),
                        "Use the SQL port.");
+}
+
+/* A statement whose result does not fit must fail before its transaction commits. A flush rules out
+ * a retry, so it waits until the output might not fit: no byte of it costs more than ITEM_SIZE. */
+static status check_size(struct sql_answer *x)
+{
+    return x->rows_max == SIZE_MAX && x->wire.out.size > x->remaining / ITEM_SIZE
+               ? wire_flush(&x->wire)
+               : STATUS_OK;
+}
+
+static status describe(struct result_sink *k, const struct result_column *columns, size_t count,
+                       const int16_t *formats)
+{
+    struct sql_answer *x = CONTAINER_OF(k, struct sql_answer, sink.base);
+
+    TRY_RETURN(x->encoder.describe(k, columns, count, formats));
+    return check_size(x);
+}
+
+static status rows(struct result_sink *k, struct sql_context *c, const struct batch *b,
+                   const int16_t *formats)
+{
+    struct sql_answer *x = CONTAINER_OF(k, struct sql_answer, sink.base);
+
+    TRY_RETURN(x->encoder.rows(k, c, b, formats));
+    return check_size(x);
 }
 
 STORE_THREAD_CALL_SYNC(bool, http_is_gone, (const struct http_request *, request));
@@ -195,6 +234,9 @@ struct sql_answer *sql_answer_new(struct call *c, size_t rows_max)
     x->wire.port = &x->port;
     wire_sink_init(&x->sink, &x->wire, x->scratch);
     x->sink.base.copy_in_begin = x->sink.base.copy_out_begin = refuse_copy;
+    x->encoder = x->sink.base;
+    x->sink.base.describe = describe;
+    x->sink.base.rows = rows;
     x->sink.base.is_gone = is_gone;
     begin_result(x);
     return x;

@@ -10,8 +10,9 @@
 
 struct sql_answer;
 
-/* Adds "results" and "notices" to c->answer. Each result keeps at most `rows_max` rows. It is in
- * the call's arena, but sql_answer_end() must follow. */
+/* Adds "results" and "notices" to c->answer. Each result keeps at most `rows_max` rows, and fewer
+ * if the answer is full. With SIZE_MAX, a statement whose rows do not fit fails instead. The answer
+ * is in the call's arena, but sql_answer_end() must follow. */
 struct sql_answer  *sql_answer_new(struct call *c, size_t rows_max);
 struct result_sink *sql_answer_sink(struct sql_answer *x);
 /* Set the memory account for the row that is being written; NULL: none. */

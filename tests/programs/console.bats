@@ -113,7 +113,7 @@ failure() { http_sql "$@" | jq -r '"\(.status) \(.sqlstate)"'; }
     http_sql 'select $1::int is null, $2::text' 'params: [null, ""]' | jq -e '.results[0].rows == [["t", ""]]'
     http_sql "set client_encoding = latin1; select 'ü'" | jq -e '.results[1].rows == [["ü"]]'
     http_sql 'select generate_series(1, 20000)' 'limit: 3' | jq -e '.results[0] | .command == "SELECT 20000" and .truncated and (.rows | length) == 3'
-    http_sql "select repeat('x', 1000000) from generate_series(1, 6)" | jq -e '.results[0] | .truncated and (.rows | length) == 4'
+    http_sql "select repeat('x', 1000000) from generate_series(1, 6)" 'limit: 9' | jq -e '.results[0] | .truncated and (.rows | length) == 4'
     http_sql '' | jq -e '.results == []'
     http_sql 'select nothing' | jq -e '.status == 400 and .sqlstate == "42703" and .position == 8'
     http_sql 'insert into t values (3); insert into t values (1)' | jq -e '.sqlstate == "23505" and (.sql_detail | contains("(k)=(1)"))'
@@ -138,6 +138,18 @@ failure() { http_sql "$@" | jq -r '"\(.status) \(.sqlstate)"'; }
     kill -CONT "$NODE_PID"
     http_sql 'select 1' | jq -e .results
     timeout 30 sh -c "until [ \"\$(psql -XAtc 'select count(*) from pg_stat_activity where usename = \$\$alice\$\$')\" = 0 ]; do sleep 0.1; done"
+}
+
+@test "SQL over HTTP without a limit gives all rows, or fails and rolls back" {
+    one_node
+    q "create table t (k int primary key, v text); grant all on t to alice;
+       insert into t select i, repeat('x', case i when 1 then 5000000 else 1 end) from generate_series(1, 40000) i"
+    [ "$(failure 'delete from t where k > 1 returning *')" = '400 54000' ]
+    [ "$(failure 'delete from t where k = 1 returning v')" = '400 54000' ]
+    [ "$(failure 'delete from t where k = $1 returning v' 'params: ["1"]')" = '400 54000' ]
+    [ "$(failure "select repeat('x', 4190000); delete from t where k between 2 and 99 returning k")" = '400 54000' ]
+    [ "$(q 'select count(*) from t')" = 40000 ]
+    http_sql 'delete from t where k > 38000 returning k' | jq -e '.results[0] | (.rows | length) == 2000 and (.truncated | not)'
 }
 
 @test "SQL over HTTP obeys privileges, the rules for a database, the role's limits and the audit log" {

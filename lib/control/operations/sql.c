@@ -9,7 +9,7 @@
 #include "sql/types/text/sql_ascii.h"
 #include "sql/types/text/string.h"
 
-enum { REQUESTS_MAX = 32, ROWS_DEFAULT = 1000 };
+enum { REQUESTS_MAX = 32 };
 
 /* ---- the session ---- */
 
@@ -139,7 +139,7 @@ static status run_statements(struct call *c, struct sql_session *s, struct resul
 
 static status run_session(struct call *c, struct env *env, struct sql_server *server)
 {
-    struct sql_answer  *answer = sql_answer_new(c, call_number(c, "limit", ROWS_DEFAULT));
+    struct sql_answer  *answer = sql_answer_new(c, call_number(c, "limit", SIZE_MAX));
     struct sql_session *s = NULL;
     status              st = log_in(c, server, sql_answer_sink(answer), &s);
     uint64_t            start_us = env_mono_us(env);
