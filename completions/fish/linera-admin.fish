@@ -215,10 +215,10 @@ function __linera_admin_words
         case '*--certs'; set found ':files'
         case '*-F' '*--format'; set found 'table csv tsv json ndjson markdown vertical unaligned html'
     end
-    test "$option" = -; and set found "--url --host --port --user --dbname --http --certs --prompt --format --no-header --wide --timeout --help --version $found"
+    test "$option" = -; and set found "--url --host --port --user --dbname --http --certs --prompt --format --no-header --raw --wide --timeout --help --version $found"
     switch "$found"
         case :files; __fish_complete_path "$current"
-        case ':*'; linera-admin --format tsv --no-header (string sub -s 2 $found | string split ' ') 2>/dev/null | cut -f 1
+        case ':*'; linera-admin --format tsv --raw --no-header (string sub -s 2 $found | string split ' ') 2>/dev/null | cut -f 1
         case '*'; string split -n -- ' ' $found
     end
 end

@@ -13,6 +13,7 @@
 
 #include "base/format.h"
 #include "base/version.h"
+#include "client/terminal.h"
 
 const char *cli_system_user(void)
 {
@@ -26,8 +27,9 @@ void cli_start(void)
     signal(SIGPIPE, SIG_DFL);
 }
 
-void cli_use_utf8(void)
+void cli_start_output(void)
 {
+    terminal_guard();
     if (setlocale(LC_CTYPE, "") == NULL || strcmp(nl_langinfo(CODESET), "UTF-8") != 0)
         setlocale(LC_CTYPE, "C.UTF-8");
 }

@@ -84,9 +84,9 @@ const char *cli_system_user(void);
 
 /* Make SIGPIPE terminate the program silently. Call this first. */
 void cli_start(void);
-/* Treat text as UTF-8 when computing display widths, even if the locale has another encoding, as in
+/* Prepare the output of a client program: guard the terminal (terminal.h), and treat text as UTF-8 when computing display widths, even if the locale has another encoding, as in
  * cron jobs (LANG=C). */
-void cli_use_utf8(void);
+void cli_start_output(void);
 /* Flush stdout, so that a full disk does not look like success. Returns `code`, or prints an error
  * and returns CLI_FAILED. */
 int  cli_finish(const char *program, int code);

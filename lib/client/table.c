@@ -7,7 +7,6 @@
 #include "base/buf.h"
 #include "base/compiler.h"
 #include "base/hmap.h"
-#include "base/spreadsheet.h"
 #include "client/table_internal.h"
 
 /* In the order of enum table_format. */
@@ -37,37 +36,6 @@ const char *table_cell(const struct table *t, const struct table_style *s, int r
     return text != NULL ? text : s->null != NULL ? s->null : "";
 }
 
-/* ---- control characters ---- */
-
-/* The size of the control character at the start of `text`, or 0. C1 controls take two bytes in
- * UTF-8. */
-static size_t control_size(const char *text, size_t size)
-{
-    unsigned char c = (unsigned char)text[0];
-
-    if ((c < ' ' && c != '\t' && c != '\n') || c == 0x7f)
-        return 1;
-    return c == 0xc2 && size > 1 && (unsigned char)text[1] < 0xa0 ? 2 : 0;
-}
-
-void text_put(FILE *out, const char *text, size_t size, bool safe)
-{
-    size_t done = 0;
-
-    for (size_t i = 0; safe && i < size;) {
-        size_t n = control_size(text + i, size - i);
-
-        if (n > 0) {
-            fwrite(text + done, 1, i - done, out);
-            for (size_t k = 0; k < n; k++)
-                fprintf(out, "\\x%02X", (unsigned char)text[i + k]);
-            done = i + n;
-        }
-        i += MAX(n, (size_t)1);
-    }
-    fwrite(text + done, 1, size - done, out);
-}
-
 static void put_plain(const struct table_style *s, const char *text)
 {
     text_put(s->out, text, strlen(text), s->terminal);
@@ -75,13 +43,10 @@ static void put_plain(const struct table_style *s, const char *text)
 
 /* ---- formats for programs ---- */
 
-/* A spreadsheet strips quotes from a tsv cell too, before it checks for a formula. */
-static bool needs_guard(const struct table_style *s, const char *text, enum table_kind kind)
+static bool needs_guard(const struct table_style *s, const char *text)
 {
-    if (!s->guards_formulas || (kind == TABLE_NUMBER && strcmp(text, "-Infinity") != 0))
-        return false;
-    return spreadsheet_would_run(slice_cstr(text)) ||
-           (s->format == TABLE_FORMAT_TSV && text[0] == '"');
+    return s->guard != GUARD_NONE &&
+           spreadsheet_would_run(slice_cstr(text), s->format == TABLE_FORMAT_TSV);
 }
 
 /* COPY can read this back: values that look like the end-of-data marker or a null are quoted. */
@@ -90,9 +55,9 @@ static void put_csv(const struct table_style *s, const char *text, enum table_ki
 {
     const char *null = s->null != NULL ? s->null : "";
     const char *quote;
-    bool        is_guarded = needs_guard(s, text, kind);
+    bool        is_guarded = needs_guard(s, text);
     bool        is_marked =
-        is_guarded || (s->guards_formulas && kind == TABLE_TEXT &&
+        is_guarded || (s->guard == GUARD_CONVERSIONS && kind == TABLE_TEXT &&
                        (spreadsheet_may_convert(slice_cstr(text)) || strpbrk(text, ";\t") != NULL));
 
     if (is_null || (!is_marked && strpbrk(text, ",\"\r\n") == NULL && strcmp(text, "\\.") != 0 &&
@@ -111,13 +76,13 @@ static void put_csv(const struct table_style *s, const char *text, enum table_ki
 }
 
 /* Escapes tabs, newlines and backslashes as COPY does, and writes nulls as \N. */
-static void put_tsv(const struct table_style *s, const char *text, enum table_kind kind)
+static void put_tsv(const struct table_style *s, const char *text)
 {
-    if (needs_guard(s, text, kind))
+    if (needs_guard(s, text))
         fputc('\'', s->out);
     for (; *text != '\0'; text++) {
         const char *found = strchr("\t\n\r\\", *text);
-        size_t      n = control_size(text, strnlen(text, 2));
+        size_t      n = text_control_size(text, strnlen(text, 2));
 
         if (found != NULL) {
             fprintf(s->out, "\\%c", "tnr\\"[found - "\t\n\r\\"]);
@@ -140,7 +105,7 @@ static void put_markdown(const struct table_style *s, const char *text)
     FILE *out = s->out;
 
     for (const char *at = text; *at != '\0'; at++) {
-        size_t n = control_size(at, strnlen(at, 2));
+        size_t n = text_control_size(at, strnlen(at, 2));
 
         if (n > 0) {
             fputc('\\', out);
@@ -160,7 +125,7 @@ static void put_markdown(const struct table_style *s, const char *text)
 static void put_html(FILE *out, const char *text)
 {
     for (; *text != '\0'; text++) {
-        size_t n = control_size(text, strnlen(text, 2));
+        size_t n = text_control_size(text, strnlen(text, 2));
 
         if (n > 0) { /* HTML cannot represent them */
             text_put(out, text, n, true);
@@ -193,7 +158,7 @@ static void put_cell(const struct table *t, const struct table_style *s, int row
         if (t->cell(t->source, row, column) == NULL)
             fputs(s->null != NULL ? s->null : "\\N", out);
         else
-            put_tsv(s, t->cell(t->source, row, column), t->kind(t->source, column));
+            put_tsv(s, t->cell(t->source, row, column));
         break;
     case TABLE_FORMAT_MARKDOWN:
         put_markdown(s, table_cell(t, s, row, column));
@@ -216,7 +181,7 @@ static void put_name(const struct table_style *s, const char *name)
         put_csv(s, name, TABLE_TEXT, false);
         break;
     case TABLE_FORMAT_TSV:
-        put_tsv(s, name, TABLE_TEXT);
+        put_tsv(s, name);
         break;
     case TABLE_FORMAT_MARKDOWN:
         put_markdown(s, name);
@@ -272,7 +237,7 @@ static void print_lines(const struct table *t, const struct table_style *s)
                 s->rows_before + t->rows == 1 ? "" : "s");
     if (s->footers != NULL &&
         (s->format == TABLE_FORMAT_UNALIGNED || s->format == TABLE_FORMAT_TSV))
-        fputs(s->footers, out);
+        put_plain(s, s->footers);
 }
 
 /* Expanded output (\x) for the line-based formats: one name and value per line, and an empty line

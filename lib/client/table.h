@@ -7,6 +7,9 @@
 #include <stdbool.h>
 #include <stdio.h>
 
+#include "base/spreadsheet.h"
+#include "client/terminal.h"
+
 /* For the `choices` of the option --format; in the order of enum table_format. */
 #define TABLE_FORMATS "table|csv|tsv|json|ndjson|markdown|vertical|unaligned|html"
 
@@ -48,20 +51,20 @@ enum table_frame { TABLE_FRAME_INNER, TABLE_FRAME_NONE, TABLE_FRAME_FULL };
 
 /* Most programs set `format` and `out`, and leave the rest zero. */
 struct table_style {
-    enum table_format format;
-    bool              header;          /* csv, tsv, markdown, unaligned: print a header line */
-    bool              bare;            /* rows only: no header or row count */
-    bool              uncounted;       /* no row count */
-    bool              expanded;        /* one column per line, if the format supports it */
-    bool              guards_formulas; /* csv, tsv: escape what a spreadsheet would evaluate */
-    enum table_frame  frame;
-    const char       *null;      /* printed for nulls; NULL: the format's default */
-    const char       *title;     /* above the rows; NULL: none */
-    const char       *footers;   /* whole lines below the rows; NULL: none */
-    const char       *separator; /* unaligned; NULL: "|" */
-    int               width_max; /* table, vertical: wrap values to this width; 0: no limit */
-    FILE             *out;
-    bool              terminal; /* `out` is a terminal: escape control characters */
+    enum table_format      format;
+    bool                   header;    /* csv, tsv, markdown, unaligned: print a header line */
+    bool                   bare;      /* rows only: no header or row count */
+    bool                   uncounted; /* no row count */
+    bool                   expanded;  /* one column per line, if the format supports it */
+    enum spreadsheet_guard guard;     /* csv, tsv */
+    enum table_frame       frame;
+    const char            *null;      /* printed for nulls; NULL: the format's default */
+    const char            *title;     /* above the rows; NULL: none */
+    const char            *footers;   /* whole lines below the rows; NULL: none */
+    const char            *separator; /* unaligned; NULL: "|" */
+    int                    width_max; /* table, vertical: wrap values to this width; 0: no limit */
+    FILE                  *out;
+    bool                   terminal; /* `out` is a terminal: escape control characters */
 
     /* A long result is printed in several parts. Only the last part may be empty. */
     long long rows_before;
@@ -74,9 +77,5 @@ struct table_style {
 int table_width(const struct table *t, const struct table_style *style);
 
 void table_print(const struct table *t, const struct table_style *style);
-
-/* Write untrusted text. With `safe`, control characters other than tabs and newlines become \\xNN,
- * so that a terminal does not interpret them. */
-void text_put(FILE *out, const char *text, size_t size, bool safe);
 
 #endif

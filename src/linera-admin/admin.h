@@ -22,7 +22,7 @@ struct options {
     const char             *format_name;
     uint64_t                timeout_us;  /* for operations that do work; 0: no limit */
     bool                    has_timeout; /* --timeout was given */
-    bool                    no_header, wide;
+    bool                    no_header, wide, raw;
     enum table_format       format;
     bool                    header;
 };

@@ -88,7 +88,7 @@ static status run_steps(struct admin *a, uint64_t range_id, struct total *t)
                           &step);
         cJSON_Delete(body);
         if (shows_progress)
-            fputs("\r\033[K", stderr);
+            terminal_control(stderr, TERMINAL_CLEAR_LINE);
         if (!st_ok(st))
             return status_wrap(st, "could not finish the check");
         add_step(t, step);

@@ -62,6 +62,8 @@ struct cli_option *list_options(struct admin *a, const struct operation *operati
         {"format", 'F', CLI_CHOICE, "FORMAT", "output format; default: table, or tsv in a pipe",
          TABLE_FORMATS, &o->format_name},
         {"no-header", 0, CLI_FLAG, NULL, "omit the column headers", NULL, &o->no_header},
+        {"raw", 0, CLI_FLAG, NULL, "csv, tsv: do not prefix spreadsheet formulas with '", NULL,
+         &o->raw},
         {"wide", 0, CLI_FLAG, NULL, "show all columns, even if they do not fit the terminal", NULL,
          &o->wide},
         {"timeout", 0, CLI_DURATION, "TIME",

@@ -62,7 +62,8 @@ static void show_progress(const cJSON *job, bool is_heard)
     const char *phase = is_in_state(job, "running") ? text_of(job, "phase") : NULL;
     double      total = number_of(job, "rows_total");
 
-    fprintf(stderr, "\r\033[Kjob %.0f: %.60s", number_of(job, "id"),
+    terminal_control(stderr, TERMINAL_CLEAR_LINE);
+    fprintf(stderr, "job %.0f: %.60s", number_of(job, "id"),
             !is_heard       ? "no node is responding"
             : phase != NULL ? phase
                             : text_of(job, "state"));
@@ -130,7 +131,7 @@ status wait_for_job(struct admin *a, cJSON *document)
     catch_interrupts();
     st = follow(a, document, id);
     if (isatty(STDERR_FILENO))
-        fputs("\r\033[K", stderr);
+        terminal_control(stderr, TERMINAL_CLEAR_LINE);
     if (st_ok(st) || a->is_scratch)
         return st;
     return status_hint(st, "the job continues; use \"job show %.0f\" or \"job cancel %.0f\"", id,

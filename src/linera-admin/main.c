@@ -36,7 +36,7 @@ int main(int argc, char **argv)
     int          exit;
 
     cli_start();
-    cli_use_utf8();
+    cli_start_output();
     if (parse_command(&a, argc, argv, &exit))
         exit = cli_finish(PROGRAM, run(&a));
     cJSON_Delete(a.values);

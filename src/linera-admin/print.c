@@ -108,11 +108,13 @@ static enum table_kind list_kind(const void *source, int column)
 
 static struct table_style style_of(const struct admin *a)
 {
-    return (struct table_style){.format = a->options.format,
-                                .header = a->options.header,
-                                .uncounted = true,
-                                .out = stdout,
-                                .terminal = isatty(STDOUT_FILENO)};
+    return (struct table_style){
+        .format = a->options.format,
+        .header = a->options.header,
+        .uncounted = true,
+        .guard = a->options.format_name != NULL && !a->options.raw ? GUARD_FORMULAS : GUARD_NONE,
+        .out = stdout,
+        .terminal = isatty(STDOUT_FILENO)};
 }
 
 static size_t count_columns(const struct answer_column *columns)

@@ -205,7 +205,8 @@ static status run_screen(struct admin *a, struct samples *s)
     status st = STATUS_OK;
 
     while (st_ok(st) && pause_or_key()) {
-        printf("\033[H\033[J%s top; press q to quit\n\n", PROGRAM);
+        terminal_control(stdout, "\033[H\033[J");
+        printf("%s top; press q to quit\n\n", PROGRAM);
         st = show_interval(a, s);
         fflush(stdout);
         arena_reset(a->arena);
@@ -226,10 +227,10 @@ static status show_screen(struct admin *a, struct samples *s, int *exit)
     signal(SIGINT, on_interrupt);
     signal(SIGTERM, on_interrupt);
     tcsetattr(STDIN_FILENO, TCSANOW, &bare);
-    printf("\033[?1049h");
+    terminal_control(stdout, "\033[?1049h");
     fflush(stdout);
     st = run_screen(a, s);
-    printf("\033[?1049l");
+    terminal_control(stdout, "\033[?1049l");
     fflush(stdout);
     tcsetattr(STDIN_FILENO, TCSANOW, &saved);
     if (interrupted)

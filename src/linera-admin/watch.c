@@ -15,7 +15,8 @@ static void begin_screen(const struct admin *a)
 
     if (localtime_r(&now, &parts) != NULL)
         strftime(text, sizeof text, "%H:%M:%S", &parts);
-    printf("\033[H\033[2J%s %s, %s; press Ctrl-C to quit\n\n", PROGRAM, a->operation->verb, text);
+    terminal_control(stdout, "\033[H\033[2J");
+    printf("%s %s, %s; press Ctrl-C to quit\n\n", PROGRAM, a->operation->verb, text);
 }
 
 /* The timestamp line would break a machine-readable format, so it then goes to standard error. */

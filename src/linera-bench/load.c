@@ -26,9 +26,10 @@ static void progress_show(const struct progress *p, uint64_t done)
 
     if (!p->shown)
         return;
-    fprintf(stderr, "%s%s: %" PRIu64 " of %" PRIu64 " rows, %.0f rows/s%s", p->terminal ? "\r" : "",
-            p->table, done, p->rows, seconds > 0 ? (double)done / seconds : 0.0,
-            p->terminal && done < p->rows ? "\033[K" : "\n");
+    if (p->terminal)
+        terminal_control(stderr, TERMINAL_CLEAR_LINE);
+    fprintf(stderr, "%s: %" PRIu64 " of %" PRIu64 " rows, %.0f rows/s%s", p->table, done, p->rows,
+            seconds > 0 ? (double)done / seconds : 0.0, p->terminal && done < p->rows ? "" : "\n");
 }
 
 /* ---- COPY ---- */

@@ -201,7 +201,7 @@ int main(int argc, char **argv)
     int                         code;
 
     cli_start();
-    cli_use_utf8();
+    cli_start_output();
     if (argc > 1 && strcmp(argv[1], "engine") == 0)
         return engine_main(argc - 1, argv + 1);
     if (!parameters_parse(arena, argc, argv, &parsed, &code))

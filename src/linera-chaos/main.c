@@ -56,7 +56,7 @@ int main(int argc, char **argv)
     int                            code;
 
     cli_start();
-    cli_use_utf8();
+    cli_start_output();
     if (argc < 2)
         return refuse(NULL);
     for (size_t i = 0; i < ARRAY_LEN(verbs); i++) {

@@ -44,7 +44,7 @@ struct changes {
 
     int         output; /* standard output, or the pipe to the command */
     mode_t      output_mode;
-    bool        advances_slot;
+    bool        is_terminal, advances_slot;
     pid_t       command; /* of --exec; 0: none is running */
     uint64_t    command_started_ms;
     struct buf  queue;
@@ -224,6 +224,12 @@ static status write_queue(struct changes *c)
 {
     slice rest = buf_slice(&c->queue);
 
+    if (c->is_terminal) { /* only stdio guards it */
+        if (fwrite(buf_cstr(&c->queue), 1, rest.size, stdout) < rest.size)
+            return output_failure(c, errno);
+        c->written += rest.size;
+        rest = SLICE_EMPTY;
+    }
     if (c->options->exec != NULL && c->command == 0 && rest.size > 0 && !is_stopping)
         TRY_RETURN(start_command(c));
     for (bool is_in_line = false; rest.size > 0 && (is_in_line || !is_stopping);) {
@@ -540,7 +546,8 @@ int transfer_changes(const struct transfer_options *o)
     if (o->acknowledge && (o->peek || o->exec != NULL))
         return cli_usage_error(PROGRAM, "--acknowledge cannot be used with --peek or --exec");
     c.output_mode = o->exec != NULL ? S_IFIFO : output.st_mode;
-    c.advances_slot = !o->peek && (o->acknowledge || o->exec != NULL || !isatty(STDOUT_FILENO));
+    c.is_terminal = o->exec == NULL && isatty(STDOUT_FILENO);
+    c.advances_slot = !o->peek && (o->acknowledge || !c.is_terminal);
     if (is_unconfirmed(&c) && (!o->create_slot || o->follow))
         return refuse_output();
     sigaction(SIGINT, &stop, NULL);

@@ -19,16 +19,17 @@
 #define PROGRAM "linera-dump"
 
 struct dump_options {
-    const char       *path;
-    const char       *show; /* NULL: the verb's default */
-    const char       *key;  /* store key source, as for store_key_read(); may be NULL */
-    bool              verify;
-    bool              rebuild;
-    bool              values;
-    slice             start, end;   /* with the key space prefix byte; empty: unbounded */
-    hlc_ts            since, until; /* [since, until); until 0: no bound */
-    enum table_format format;
-    bool              header;
+    const char            *path;
+    const char            *show; /* NULL: the verb's default */
+    const char            *key;  /* store key source, as for store_key_read(); may be NULL */
+    bool                   verify;
+    bool                   rebuild;
+    bool                   values;
+    slice                  start, end;   /* with the key space prefix byte; empty: unbounded */
+    hlc_ts                 since, until; /* [since, until); until 0: no bound */
+    enum spreadsheet_guard guard;
+    enum table_format      format;
+    bool                   header;
 
     struct backup_options backup;
 };

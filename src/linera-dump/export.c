@@ -42,10 +42,12 @@ static status write_failure(const struct task *t)
                       t->partial != NULL ? t->partial : "to standard output", strerror(errno));
 }
 
-/* Without stdio, which would only add a second buffer. */
+/* Without stdio, which would only add a second buffer, unless it has to guard a terminal. */
 static status flush(const struct task *t, struct buf *text, int fd)
 {
-    if (!write_fully(fd, buf_slice(text)))
+    if (fd == STDOUT_FILENO && isatty(fd))
+        fwrite(buf_cstr(text), 1, text->size, stdout);
+    else if (!write_fully(fd, buf_slice(text)))
         return write_failure(t);
     buf_reset(text);
     return STATUS_OK;
@@ -141,17 +143,20 @@ static const char *path_of(const struct export_run *e, const struct relation *r)
                         e->format == FILE_CSV ? "csv" : "ndjson");
 }
 
-static status warn_of_policies(PGconn *conn, const struct relation *r, const char *name)
+static status refuse_policies(PGconn *conn, const struct relation *r, const char *name)
 {
     PGresult *result;
 
     TRY_RETURN(server_query(conn, "SELECT WHERE pg_catalog.row_security_active($1::pg_catalog.oid)",
                             r->oid, &result));
-    if (PQntuples(result) > 0)
-        fprintf(stderr, PROGRAM ": %s may be incomplete: row-level security applies to this role\n",
-                name);
+    bool applies = PQntuples(result) > 0;
     PQclear(result);
-    return STATUS_OK;
+    if (!applies)
+        return STATUS_OK;
+    return status_hint(
+        status_new(ST_INSUFFICIENT_PRIVILEGE,
+                   "cannot export all rows of %s: row-level security applies to this role", name),
+        "use a role that bypasses it, or export the visible rows with linera-sql --format csv");
 }
 
 static status add_task(struct export_run *e, PGconn *conn, const struct relation *r)
@@ -180,13 +185,13 @@ static status add_task(struct export_run *e, PGconn *conn, const struct relation
     if (o->where != NULL)
         buf_printf(&query, " WHERE (%s\n)", o->where); /* the condition may end in a comment */
     t.query = arena_printf(e->arena, "%s) TO STDOUT", buf_cstr(&query));
-    t.writer = (struct writer){columns.written, columns.count, o->escape_formulas};
+    t.writer = (struct writer){columns.written, columns.count, o->guard};
     if (o->output != NULL) {
         t.path = path_of(e, r);
         t.partial = arena_printf(e->arena, "%s.partial", t.path);
     }
     e->tasks[e->task_count++] = t;
-    return warn_of_policies(conn, r, t.table);
+    return refuse_policies(conn, r, t.table);
 }
 
 static status make_tasks(struct export_run *e, PGconn *conn)

@@ -132,7 +132,8 @@ static const char *take_options(const struct transfer_options *g, const char *pa
         .row_size_max = g->max_row,
         .pads_rows = g->pad_rows,
         .keeps_empty_rows = g->keep_empty_rows,
-        .has_guards = g->escape_formulas,
+        .guard = g->guard,
+        .rounds = g->round,
         .rows_in = g->rows_in,
         .decimal_mark = g->decimal == NULL                 ? 0
                         : strcmp(g->decimal, "point") == 0 ? '.'
@@ -355,7 +356,10 @@ int transfer_import(const struct transfer_options *o, const char *path)
 
     if (wrong != NULL)
         return cli_usage_error(PROGRAM, "%s", wrong);
-    im.load = (struct load){.arena = arena, .table = &im.table, .is_dry = o->dry_run};
+    im.load = (struct load){.arena = arena,
+                            .table = &im.table,
+                            .guard = MIN(o->guard, GUARD_FORMULAS),
+                            .is_dry = o->dry_run};
     status st = run(&im);
     load_deinit(&im.load);
     if (st_ok(st))

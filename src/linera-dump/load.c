@@ -127,8 +127,10 @@ static void forget_entries(struct load *l)
 
 static void count_rows(struct load *l, uint64_t count)
 {
-    if (l->shows_progress && l->rows / PROGRESS_ROWS != (l->rows + count) / PROGRESS_ROWS)
-        fprintf(stderr, "%" PRIu64 " rows\033[K\r", l->rows + count);
+    if (l->shows_progress && l->rows / PROGRESS_ROWS != (l->rows + count) / PROGRESS_ROWS) {
+        fprintf(stderr, "%" PRIu64 " rows", l->rows + count);
+        terminal_control(stderr, "\033[K\r");
+    }
     l->rows += count;
 }
 
@@ -193,12 +195,13 @@ static slice raw_of(const struct load *l, size_t position)
     return slice_from(slice_make(l->raw.data, l->entries[position].raw_end), start);
 }
 
-static void put_reject(uint64_t line, const char *reason, slice raw, struct buf *out)
+static void put_reject(const struct load *l, uint64_t line, const char *reason, slice raw,
+                       struct buf *out)
 {
     buf_printf(out, "%" PRIu64 ",", line);
-    writer_csv_cell(slice_cstr(reason), out);
+    writer_csv_cell(slice_cstr(reason), l->guard, out);
     buf_put_u8(out, ',');
-    writer_csv_cell(raw, out);
+    writer_csv_cell(raw, l->guard, out);
     buf_put_u8(out, '\n');
 }
 
@@ -258,7 +261,7 @@ static status send_batch(struct load *l)
             from = to;
         } else if (to - from == 1) {
             buf_reset(&reject);
-            put_reject(l->entries[from].line, r.reason, raw_of(l, from), &reject);
+            put_reject(l, l->entries[from].line, r.reason, raw_of(l, from), &reject);
             write_reject(l, buf_slice(&reject));
             from = to;
         } else if ((suspect = find_row(l, from, to, r.row)) < to) {
@@ -292,7 +295,7 @@ static status batch_reject(struct import_sink *sink, uint64_t line, const char *
 {
     struct load *l = load_of(sink);
 
-    put_reject(line, reason, raw, &l->raw);
+    put_reject(l, line, reason, raw, &l->raw);
     return add_to_batch(l, line);
 }
 
@@ -364,7 +367,7 @@ void load_init(struct load *l)
 void load_deinit(struct load *l)
 {
     if (l->shows_progress)
-        fputs("\033[K", stderr);
+        terminal_control(stderr, "\033[K");
     buf_deinit(&l->data);
     buf_deinit(&l->raw);
     heap_free(l->entries);

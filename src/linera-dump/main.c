@@ -133,7 +133,7 @@ bool dump_wants_time(const struct dump *d, bool has_ts, hlc_ts ts)
 
 struct texts {
     const char *show, *keys, *since, *until, *format;
-    bool        no_header;
+    bool        no_header, raw, escape_formulas;
 };
 
 static const struct verb *find_verb(const char *name)
@@ -193,6 +193,7 @@ static void choose_format(struct dump_options *o, const struct texts *t)
     o->format = isatty(STDOUT_FILENO) ? TABLE_FORMAT_TABLE : TABLE_FORMAT_TSV;
     if (t->format != NULL)
         table_format_parse(t->format, &o->format);
+    o->guard = t->format != NULL && !t->raw ? GUARD_FORMULAS : GUARD_NONE;
     o->header = !t->no_header && (t->format != NULL || isatty(STDOUT_FILENO));
 }
 
@@ -330,10 +331,6 @@ static const struct verb_option verb_options[] = {
      {"table", 't', CLI_LIST, "TABLE",
       "import: target table (default: the file name); otherwise: tables to dump (default: all)",
       NULL, &given.transfer.tables}},
-    {FOR_SQL | FOR_SCHEMA,
-     {"with-children", 0, CLI_FLAG, NULL,
-      "sql, schema: include the partitions and child tables of --table", NULL,
-      &given.transfer.with_children}},
     {FOR_ROWS,
      {"where", 0, CLI_TEXT, "CONDITION",
       "sql, csv, ndjson: dump only the rows that match this condition", NULL,
@@ -407,10 +404,14 @@ static const struct verb_option verb_options[] = {
     {FOR_CHANGES,
      {"transactions", 0, CLI_FLAG, NULL, "changes: also print begin and commit lines", NULL,
       &given.transfer.transactions}},
+    {FOR_CSV | FOR_IMPORT | FOR_STORE | FOR_BACKUP,
+     {"raw", 0, CLI_FLAG, NULL,
+      "do not prefix spreadsheet formulas with '; import: keep that prefix", NULL,
+      &given.texts.raw}},
     {FOR_CSV | FOR_IMPORT,
      {"escape-formulas", 0, CLI_FLAG, NULL,
-      "csv: prefix spreadsheet formulas with '; import: remove that prefix", NULL,
-      &given.transfer.escape_formulas}},
+      "csv: also quote text that looks like a number or date; import: the file has such quotes",
+      NULL, &given.texts.escape_formulas}},
     {FOR_IMPORT,
      {"rejects", 0, CLI_TEXT, "FILE",
       "import: skip bad rows and write them to this file, with line number and reason", NULL,
@@ -435,8 +436,8 @@ static const struct verb_option verb_options[] = {
      {"date-order", 0, CLI_CHOICE, "ORDER", "import: order of day, month and year", DATE_ORDERS,
       &given.transfer.date_order}},
     {FOR_IMPORT,
-     {"encoding", 0, CLI_TEXT, "NAME", "import: file encoding, as an iconv name", NULL,
-      &given.transfer.encoding}},
+     {"encoding", 0, CLI_TEXT, "NAME", "import: file encoding, as an iconv name (default: UTF-8)",
+      NULL, &given.transfer.encoding}},
     {FOR_IMPORT,
      {"separator", 0, CLI_TEXT, "CHARACTER", "import: field separator: a character, tab or none",
       NULL, &given.transfer.separator}},
@@ -458,6 +459,10 @@ static const struct verb_option verb_options[] = {
     {FOR_IMPORT,
      {"keep-empty-rows", 0, CLI_FLAG, NULL, "import: load rows of empty cells as rows of NULLs",
       NULL, &given.transfer.keep_empty_rows}},
+    {FOR_IMPORT,
+     {"round", 0, CLI_FLAG, NULL,
+      "import: round values that have more digits than their column keeps", NULL,
+      &given.transfer.round}},
     {FOR_IMPORT,
      {"rows-in", 0, CLI_TEXT, "MEMBER", "import: the JSON object member that contains the rows",
       NULL, &given.transfer.rows_in}},
@@ -544,6 +549,9 @@ static bool parse(int argc, char **argv, struct run *run, int *code)
     run->dump.options.backup = given.transfer.backup;
     if ((verb & FOR_SERVER) == 0)
         return take_words(run, &given.texts, words, count, code);
+    given.transfer.guard = given.texts.raw               ? GUARD_NONE
+                           : given.texts.escape_formulas ? GUARD_CONVERSIONS
+                                                         : GUARD_FORMULAS;
     given.transfer.format = given.texts.format;
     given.transfer.no_header = given.texts.no_header;
     *code = take_connection(&given.transfer, &given.connection, count > 1 ? words[1] : NULL);
@@ -615,12 +623,13 @@ int main(int argc, char **argv)
     int        code;
 
     cli_start();
-    cli_use_utf8();
+    cli_start_output();
     if (!parse(argc, argv, &run, &code)) {
         arena_free(run.dump.arena);
         return code;
     }
     rows_init(&run.dump.rows, NULL, run.dump.options.format, run.dump.options.header);
+    run.dump.rows.style.guard = run.dump.options.guard;
     run.failure = env_new(&(struct env_options){.name = "dump"}, &run.dump.env);
     if (st_ok(run.failure))
         run.failure = env_spawn(run.dump.env, "dump", run_fiber, &run, NULL);

@@ -8,7 +8,6 @@
 
 status server_connect(const struct transfer_options *o, PGconn **out)
 {
-    static atomic_flag    has_explained = ATOMIC_FLAG_INIT;
     bool                  differs_from_psql = false;
     bool                  is_url = o->database != NULL && connect_is_url(o->database);
     struct connect_target target = {.program = PROGRAM,
@@ -25,8 +24,12 @@ status server_connect(const struct transfer_options *o, PGconn **out)
         return STATUS_OOM;
     if (PQstatus(*out) != CONNECTION_OK)
         return connect_failure(*out);
-    if (differs_from_psql && !atomic_flag_test_and_set(&has_explained))
-        connect_explain_default(PROGRAM, *out);
+    if (differs_from_psql)
+        return status_hint(status_new(ST_INVALID_PARAMETER_VALUE,
+                                      "the database is ambiguous: the default is \"%s\", but psql "
+                                      "and pg_dump default to \"%s\", which contains tables",
+                                      PQdb(*out), PQuser(*out)),
+                           "use -d to select a database");
     /* With YMD, the server rejects 01/02/2024 within a range or an array instead of guessing. */
     return connect_query(
         *out,

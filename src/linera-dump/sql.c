@@ -69,40 +69,23 @@ static const char *chosen_tables(const struct snapshot *s)
     return arena_printf(s->arena, "{%s}", buf_cstr(&list));
 }
 
-/* The tables in the array $1, and all their descendants. */
-#define WITH_DESCENDANTS                                                                           \
-    "WITH RECURSIVE family (oid) AS (SELECT unnest($1::oid[]) UNION SELECT inhrelid FROM "         \
-    "pg_inherits JOIN family ON oid = inhparent) "
-
-/* Objects that --table omits although the user may expect them. Each query returns their names for
- * the array $1. */
-static const struct omission {
-    const char *query, *what, *advice;
-} omissions[] = {
-    {WITH_DESCENDANTS
-     "SELECT oid::regclass::text FROM family WHERE oid <> ALL ($1::oid[]) ORDER BY 1",
-     "partitions or child tables are omitted, with their rows",
-     "use --with-children to include them"},
-    {"SELECT DISTINCT tgfoid::regprocedure::text FROM pg_trigger WHERE tgrelid = ANY ($1::oid[]) "
-     "AND tgfoid >= 16384 AND NOT tgisinternal ORDER BY 1",
-     "trigger functions are omitted", "the target needs them, and the functions that they call"},
-};
-
-static status note_omission(PGconn *conn, const struct omission *o, const char *tables,
-                            struct buf *notes)
+/* --table omits these although the user may expect them. A restore fails without them. */
+static status note_trigger_functions(PGconn *conn, const char *tables, struct buf *notes)
 {
-    SCOPED(buf) struct buf names = {0};
-    PGresult              *result;
+    PGresult *result;
 
-    TRY_RETURN(server_query(conn, o->query, tables, &result));
-    for (int i = 0; i < PQntuples(result); i++)
-        buf_printf(&names, "%s%s", i > 0 ? ", " : "", PQgetvalue(result, i, 0));
+    TRY_RETURN(
+        server_query(conn,
+                     "SELECT string_agg(DISTINCT translate(tgfoid::regprocedure::text, chr(10), "
+                     "'?'), ', ') FROM pg_trigger "
+                     "WHERE tgrelid = ANY ($1::oid[]) AND tgfoid >= 16384 AND NOT tgisinternal",
+                     tables, &result));
+    if (!PQgetisnull(result, 0, 0))
+        buf_printf(notes,
+                   "these trigger functions are omitted: %s; the target needs them, and the "
+                   "functions that they call\n",
+                   PQgetvalue(result, 0, 0));
     PQclear(result);
-    for (size_t i = 0; i < names.size; i++)
-        if ((uint8_t)names.data[i] < ' ') /* a terminal would interpret it */
-            names.data[i] = '?';
-    if (names.size > 0)
-        buf_printf(notes, "these %s: %s; %s\n", o->what, buf_cstr(&names), o->advice);
     return STATUS_OK;
 }
 
@@ -111,8 +94,11 @@ static status add_children(struct snapshot *s, PGconn *conn, const char **tables
 {
     PGresult *result;
 
-    TRY_RETURN(
-        server_query(conn, WITH_DESCENDANTS "SELECT array_agg(oid) FROM family", *tables, &result));
+    TRY_RETURN(server_query(
+        conn,
+        "WITH RECURSIVE family (oid) AS (SELECT unnest($1::oid[]) UNION SELECT inhrelid FROM "
+        "pg_inherits JOIN family ON oid = inhparent) SELECT array_agg(oid) FROM family",
+        *tables, &result));
     *tables = arena_strdup(s->arena, PQgetvalue(result, 0, 0));
     PQclear(result);
     return STATUS_OK;
@@ -131,15 +117,15 @@ static status read_catalog(struct snapshot *s, PGconn *conn, bool *is_same)
 
     /* Names and times in the options are parsed under the user's own settings. */
     TRY_RETURN(connect_query(conn, "SET TimeZone = 'UTC'; " EMPTY_PATH, NULL));
-    if (o->with_children && request.tables != NULL)
+    if (request.tables != NULL)
         TRY_RETURN(add_children(s, conn, &request.tables));
     status st = schema_read(conn, s->arena, &request, &r->schema);
     *is_same = slice_eq(buf_slice(&old.before), buf_slice(&r->schema.before)) &&
                slice_eq(buf_slice(&old.after), buf_slice(&r->schema.after));
     schema_deinit(&old);
     TRY_RETURN(st);
-    for (size_t i = 0; request.tables != NULL && i < ARRAY_LEN(omissions); i++)
-        TRY_RETURN(note_omission(conn, &omissions[i], request.tables, &r->schema.notes));
+    if (request.tables != NULL)
+        TRY_RETURN(note_trigger_functions(conn, request.tables, &r->schema.notes));
     return connect_query(conn, "RESET TimeZone; RESET search_path", NULL);
 }
 

@@ -175,10 +175,8 @@ status stage_begin(struct stage *s, const struct transfer_options *o, bool with_
     s->options.url = url_of(&s->node, x.database);
     s->options.database = NULL;
     s->options.backup_time = x.time;
-    if (x.only_table != NULL && o->tables.count == 0) {
+    if (x.only_table != NULL && o->tables.count == 0)
         s->options.tables = (struct cli_list){{x.only_table}, .count = 1};
-        s->options.with_children = true;
-    }
     if (o->roles && x.bootstrap_role != NULL) {
         s->options.prelude = bootstrap_role_statements(a, x.bootstrap_role);
         *job_count = x.bootstrap_role->can_login ? *job_count : 1;

@@ -9,6 +9,7 @@
 #include "client/cli.h"
 #include "client/connect.h"
 #include "client/scratch.h"
+#include "client/terminal.h"
 #include "dump/tabular/import.h"
 #include "dump/tabular/writer.h"
 
@@ -16,18 +17,19 @@
 
 /* The command line, as it was given. */
 struct transfer_options {
-    const char     *url, *host, *port, *user, *database;
-    struct cli_list tables;
-    bool            escape_formulas, no_header;
+    const char            *url, *host, *port, *user, *database;
+    struct cli_list        tables;
+    bool                   no_header;
+    enum spreadsheet_guard guard; /* from --raw and --escape-formulas */
 
     const char *format, *rejects, *encoding, *separator, *quoting, *decimal, *date_order, *rows_in,
         *skip;
     struct cli_list nulls, ignored, types;
     uint64_t        last_line, max_row;
-    bool            header, pad_rows, keep_empty_rows, dry_run;
+    bool            header, pad_rows, keep_empty_rows, round, dry_run;
 
     const char *where, *as_of, *output, *jobs, *target;
-    bool        roles, diff, with_children;
+    bool        roles, diff;
 
     const char     *slot, *end_lsn, *exec;
     bool            is_ordered;
@@ -175,6 +177,7 @@ struct load {
     struct arena          *arena;
     const struct relation *table;
     FILE                  *rejects; /* seekable; NULL: a bad row aborts the load */
+    enum spreadsheet_guard guard;   /* of the rejects */
     bool                   is_dry;  /* nothing is sent to the server */
 
     const char *create; /* the CREATE statement; NULL: the table existed */

@@ -101,6 +101,8 @@ static const char *prompt(struct shell *s, char *text, size_t size)
              t == PQTRANS_INTRANS   ? "*>"
              : t == PQTRANS_INERROR ? "!>"
                                     : ">");
+    for (char *c = text; *c != '\0'; c++) /* readline bypasses the guard of the terminal */
+        memset(c, '?', text_control_size(c, strlen(c)));
     return text;
 }
 
@@ -159,6 +161,7 @@ static void set_up(struct shell *s)
 
     the_shell = s;
     sigaction(SIGINT, &action, NULL); /* no SA_RESTART: it must interrupt \watch's sleep */
+    rl_outstream = terminal_unguarded();
     rl_readline_name = "linera-sql";
     rl_attempted_completion_function = complete;
     rl_basic_word_break_characters = " \t\n(),;=<>+*:'";

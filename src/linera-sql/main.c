@@ -12,7 +12,7 @@ struct arguments {
     struct cli_list         actions; /* -c and -f, in their order */
     struct cli_list         variables;
     const char             *format, *on_error, *error_format;
-    bool                    no_header, no_align, no_rc, expanded, quiet, list;
+    bool                    no_header, no_align, no_rc, expanded, quiet, list, raw, escape_formulas;
 };
 
 /* A bare name is a database on the LINERA_URL server, unless the PG* variables specify a server. */
@@ -63,8 +63,12 @@ static bool parse(int argc, char **argv, struct arguments *a, struct shell *s)
          {"nested", 0, CLI_FLAG, NULL,
           "json, ndjson: print json, array and composite values as nested JSON", NULL,
           &s->print.nested},
-         {"escape-formulas", 0, CLI_FLAG, NULL, "csv, tsv: prefix spreadsheet formulas with '", NULL,
-          &s->print.style.guards_formulas},
+         {"escape-formulas", 0, CLI_FLAG, NULL,
+          "guard formulas in a pipe's default format too; csv: quote text that looks like a number "
+           "or date",
+          NULL, &a->escape_formulas},
+         {"raw", 0, CLI_FLAG, NULL, "csv, tsv: do not prefix spreadsheet formulas with '", NULL,
+          &a->raw},
          {"quiet", 'q', CLI_FLAG, NULL, "do not print the welcome message or confirmations", NULL,
           &a->quiet},
          {0},
@@ -112,6 +116,10 @@ static void set_up(struct shell *s, const struct arguments *a)
     if (format != NULL)
         table_format_parse(format, &s->print.style.format);
     s->print.style.header = !a->no_header && (format != NULL || isatty(STDOUT_FILENO));
+    s->print.named_guard = a->raw               ? GUARD_NONE
+                           : a->escape_formulas ? GUARD_CONVERSIONS
+                                                : GUARD_FORMULAS;
+    s->print.style.guard = format != NULL || a->escape_formulas ? s->print.named_guard : GUARD_NONE;
     s->has_json_errors = a->error_format != NULL && strcmp(a->error_format, "json") == 0;
     s->print.expanded = a->expanded ? TOGGLE_ON : TOGGLE_OFF;
     buf_init(&s->buffer, NULL);
@@ -208,11 +216,12 @@ static void tear_down(struct shell *s)
 
 int main(int argc, char **argv)
 {
-    struct shell     s = {.out = stdout, .print = {.pager = TOGGLE_ON}};
+    struct shell     s = {.print = {.pager = TOGGLE_ON}};
     struct arguments a = {0};
 
     cli_start();
-    cli_use_utf8();
+    cli_start_output();
+    s.out = stdout;
     if (!parse(argc, argv, &a, &s))
         return s.exit;
     set_up(&s, &a);

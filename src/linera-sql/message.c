@@ -3,7 +3,6 @@
 #include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "base/buf.h"
 #include "base/utf8.h"
@@ -29,12 +28,6 @@ static const struct {
 };
 
 enum { MEMBERS_ALWAYS = 5 };
-
-/* Parts of the text may come from the server, so control characters are escaped on a terminal. */
-static void put(const char *text)
-{
-    text_put(stderr, text, strlen(text), isatty(STDERR_FILENO));
-}
 
 static bool is_in_file(const struct shell *s)
 {
@@ -105,8 +98,7 @@ static void say(struct shell *s, const char *severity, const char *sqlstate, con
     } else {
         if (is_in_file(s))
             fprintf(stderr, "%s:%d: ", s->input->name, s->input->line);
-        put(text);
-        put("\n");
+        fprintf(stderr, "%s\n", text);
     }
     free(text);
 }
@@ -156,7 +148,7 @@ void shell_report(struct shell *s, const PGresult *r)
     if (!s->has_json_errors) {
         if (is_in_file(s) && PQresultStatus(r) != PGRES_NONFATAL_ERROR)
             fprintf(stderr, "%s:%d: ", s->input->name, s->input->line);
-        put(text);
+        fputs(text, stderr);
     } else if (PQresultErrorField(r, PG_DIAG_MESSAGE_PRIMARY) == NULL) { /* libpq's own error */
         shell_message(s, "ERROR", PQstatus(s->conn) == CONNECTION_BAD ? "08006" : NULL, "%.*s",
                       (int)strcspn(text, "\n"), text);

@@ -127,7 +127,7 @@ void page_text(struct shell *s, const char *text, size_t size)
         return;
     }
     signal(SIGPIPE, SIG_IGN); /* quitting the pager early is not an error */
-    fwrite(text, 1, size, pager);
+    text_put(pager, text, size, true);
     pclose(pager);
     signal(SIGPIPE, SIG_DFL);
 }

@@ -57,7 +57,10 @@ static bool set_format(struct printing *p, const char *value)
         p->wide = strcmp(value, "aligned") == 0; /* psql's names */
         value = "table";
     }
-    return value == NULL || table_format_parse(value, &p->style.format);
+    if (value == NULL || !table_format_parse(value, &p->style.format))
+        return value == NULL;
+    p->style.guard = p->named_guard;
+    return true;
 }
 
 static bool set_border(struct printing *p, const char *value)

@@ -79,10 +79,8 @@ void copy_receive(struct shell *s, FILE *out)
     char *row;
     int   n;
 
-    bool safe = out == stdout && isatty(STDOUT_FILENO);
-
     while ((n = PQgetCopyData(s->conn, &row, 0)) > 0) {
-        text_put(out, row, (size_t)n, safe);
+        fwrite(row, 1, (size_t)n, out);
         PQfreemem(row);
     }
 }

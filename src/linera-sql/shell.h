@@ -22,12 +22,13 @@ enum toggle { TOGGLE_OFF, TOGGLE_ON, TOGGLE_AUTO };
 
 /* The output options of \pset. The strings in `style` are owned. */
 struct printing {
-    struct table_style style; /* `out` and `expanded` are set for each result */
-    enum toggle        expanded;
-    enum toggle        pager;   /* ON: if the result is longer than the terminal; AUTO: always */
-    bool               wide;    /* tables may be wider than the terminal */
-    bool               nested;  /* the JSON formats nest json, arrays and composites */
-    int                columns; /* target width for tables; 0: the terminal's */
+    struct table_style     style; /* `out` and `expanded` are set for each result */
+    enum toggle            expanded;
+    enum toggle            pager;  /* ON: if the result is longer than the terminal; AUTO: always */
+    bool                   wide;   /* tables may be wider than the terminal */
+    bool                   nested; /* the JSON formats nest json, arrays and composites */
+    enum spreadsheet_guard named_guard; /* for a format that was asked for by name */
+    int                    columns;     /* target width for tables; 0: the terminal's */
 };
 
 struct variable {

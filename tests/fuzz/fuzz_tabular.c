@@ -116,7 +116,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         .targets = targets,
         .target_count = data[0] & 1 ? ARRAY_LEN(targets) : 0,
         .pads_rows = data[0] & 2,
-        .has_guards = data[0] & 4,
+        .guard = data[0] & 4 ? GUARD_FORMULAS : GUARD_NONE,
         .rows_in = data[0] & 8 ? "data" : NULL,
         .row_size_max = data[0] & 16 ? 64 : 0,
         .has_skip = data[0] & 128,

@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# A dump warns when it contains less than its user expects.
+# A dump contains the rows that were asked for, or fails.
 # bats file_tags=fast
 bats_require_minimum_version 1.5.0
 load common
@@ -7,28 +7,24 @@ load common
 setup() { unset LINERA_URL; }
 dump() { run -0 --separate-stderr linera-dump "$@"; }
 
-@test "--table names the partitions and children that it leaves out, and --with-children adds them" {
+@test "--table includes partitions and children, and names the trigger functions that it leaves out" {
     start_node
     q "create table p (k int, s text) partition by list (k); create table mid partition of p for values in (1) partition by list (s);
        create table leaf partition of mid default; insert into p values (1, 'in leaf');
        create table base (k int); create table heir () inherits (base);
        create function f() returns trigger language plpgsql as 'begin return new; end'; create trigger f after insert on base execute function f()"
     dump sql -t p -t base
-    [[ $stderr == *'partitions or child tables'*'public.heir, public.leaf, public.mid; use --with-children'*'omitted: public.f();'* ]]
-    dump schema -t p -t mid
-    [[ $stderr == *': public.leaf;'* ]]
-    dump sql -t p -t mid -t leaf
-    [ -z "$stderr" ]
-    dump sql -t p --with-children
+    [[ $stderr == *'omitted: public.f();'* && $output == *'TABLE public.heir'* ]]
+    dump sql -t p -t mid
     [ -z "$stderr" ]
     linera-dump restore -d defaultdb <<<"$output"
     [ "$(PGDATABASE=defaultdb q 'table p')" = '1|in leaf' ]
 }
 
-@test "an export warns when policies hide rows" {
+@test "an export fails when policies hide rows" {
     start_node
     q 'create table t as select 1 a; alter table t enable row level security; create role ann login; grant select on t to ann'
-    dump csv -t t -U ann
+    run -4 --separate-stderr linera-dump csv -t t -U ann
     [[ $stderr == *'"public"."t"'*'row-level security'* ]]
     dump csv -t t
     [ -z "$stderr" ]
@@ -75,8 +71,11 @@ dump() { run -0 --separate-stderr linera-dump "$@"; }
     [ -z "$stderr" ]
     q 'create table t (a int)'
     linera-sql -c 'create table a (a int); create table b (b int)'
-    dump sql --jobs 2
-    [[ ${#stderr_lines[@]} -eq 1 && $stderr == *'"defaultdb"'*'"ann"'* ]]
+    for verb in sql schema 'csv -t a' 'import - -t a'; do
+        # shellcheck disable=SC2086 # several arguments
+        run -1 linera-dump $verb </dev/null
+        [[ $output == *'is ambiguous'*'"defaultdb"'*'"ann"'* ]]
+    done
     run -1 linera-sql -c 'table t'
     [[ $output == *'"defaultdb"'*'"ann"'* ]]
     [ "$(linera-sql -c 'select 1' 2>&1)" = 1 ]

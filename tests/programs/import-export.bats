@@ -17,15 +17,17 @@ tables() { q "select string_agg(relname, ' ' order by 1) from pg_class where rel
 @test "import makes the table of a spreadsheet's file, shows its types, and appends the second time" {
     printf 'Umsatz;;;\r\n\r\nNr;Straße;Preis;Tag\r\n007;"Am ""Hof""";1.234,50;31.01.2024\r\n8;;2;01.02.2024\r\n' |
         iconv -f utf-8 -t windows-1252 | gzip >Sales.CSV.gz
-    dump import --dry-run Sales.CSV.gz
+    dump import Sales.CSV.gz
+    [[ $status -eq 1 && $stderr == *'line 3: byte 0xdf is not valid UTF-8; use --encoding'* ]]
+    dump import --dry-run Sales.CSV.gz --encoding windows-1252
     [ "$output" = $'CREATE TABLE "sales" (\n    "Nr" text,\n    "Straße" text,\n    "Preis" numeric,\n    "Tag" date\n);' ]
     [ -z "$(tables)" ]
-    dump import Sales.CSV.gz
+    dump import Sales.CSV.gz --encoding windows-1252
     [ "$status" -eq 0 ]
     [ -z "$output" ]
     [[ $stderr == *'windows-1252, from gzip'*'line 1 is skipped as a title'*'"Preis" numeric'*'imported 2 rows into "sales"' ]]
     [ "$(q 'table sales')" = $'007|Am "Hof"|1234.50|2024-01-31\n8||2|2024-02-01' ]
-    linera-dump import - --table sales <Sales.CSV.gz
+    linera-dump import - --table sales --encoding windows-1252 <Sales.CSV.gz
     [ "$(q 'select count(*) from sales')" = 4 ]
 }
 
@@ -63,7 +65,8 @@ tables() { q "select string_agg(relname, ' ' order by 1) from pg_class where rel
     dump import - --table t <<<'{"a": ["2024-01-01 10:00 EST"]}'
     [[ $status -eq 1 && $stderr == *'is not in a recognized date format'* ]]
     dump import - --table t <<<'{"a": ["2024-01-01 10:00:00.7", null]}'
-    [[ $status -eq 0 && $stderr == *'is rounded'* ]]
+    [[ $status -eq 1 && $stderr == *'use --round'* ]]
+    linera-dump import - --table t --round <<<'{"a": ["2024-01-01 10:00:00.7", null]}'
 
     q "insert into t values ('[0:1]={infinity,0044-03-15 10:00 BC}', 'empty', '{}', '{24:00,NULL}', '{[2024-01-01,)}',
         array[tsrange('2024-01-01 10:00', null)], '[10:00,11:00)', '{2024-01-01 10:00+05}')"
@@ -148,7 +151,7 @@ SQL
     rows() { PGOPTIONS='-c extra_float_digits=3' q "select x::text from $1 x order by 1"; }
     for table in t one nothing; do
         q "create table copy (like $table including all)"
-        for way in csv 'csv --escape-formulas' ndjson; do
+        for way in csv 'csv --raw' 'csv --escape-formulas' ndjson; do
             read -r verb option <<<"$way"
             PGTZ=Europe/Amsterdam linera-dump "$verb" --table $table ${option:+"$option"} | linera-dump import - --table copy ${option:+"$option"}
             diff <(rows $table) <(rows copy)
@@ -160,12 +163,12 @@ SQL
     [ "$(linera-dump ndjson --table t --where 'i < 0' | jq -c '[.ai, .b]')" = '[[[1,null],[3,4]],true]' ]
 }
 
-@test "--escape-formulas guards texts and names, and leaves numbers" {
-    q "create table t (\"@n\" int, s text); insert into t values (-1, '=A1'), (2, ' +1'), (3, '''-x'), (4, 'a=b')"
-    dump csv --table t --escape-formulas
+@test "csv guards texts and names, and leaves numbers" {
+    q "create table t (\"@n\" int, s text); insert into t values (-1, '=A1'), (2, ' +x'), (3, '''-x'), (4, 'a=b')"
+    dump csv --table t
     [ "$output" = "\"'@n\",\"s\"
 -1,\"'=A1\"
-2,\"' +1\"
+2,\"' +x\"
 3,\"''-x\"
 4,a=b" ]
 }
@@ -178,7 +181,7 @@ SQL
     [ -z "$(q 'table t except table copy')" ]
     linera-dump csv -t t | grep -x 0042
     query="select '=A1' as \"@a\", -1 as n, '0042' as s"
-    [ "$(linera-sql -F csv -c "$query")" = $'@a,n,s\n=A1,-1,0042' ]
+    [ "$(linera-sql -F csv --raw -c "$query")" = $'@a,n,s\n=A1,-1,0042' ]
     [ "$(linera-sql -F csv --escape-formulas -c "$query")" = $'"\'@a",n,s\n"\'=A1",-1,"0042"' ]
     [ "$(linera-sql --escape-formulas -c "$query")" = $'\'=A1\t-1\t0042' ]
 }

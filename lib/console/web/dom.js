@@ -11,11 +11,14 @@ function fill(element, properties, children) {
     return element;
 }
 
+// Control characters are spelled out, because text that is copied from a page is often pasted into a terminal.
+const visible = text => `${text}`.replace(/[^\P{Cc}\t\n\r]/gu, c => `\\x${c.charCodeAt(0).toString(16).toUpperCase().padStart(2, '0')}`);
+
 function nodesOf(children) {
     return [children]
         .flat(Infinity)
         .filter(child => child != null && child !== false && child !== '')
-        .map(child => (child instanceof Node ? child : document.createTextNode(child)));
+        .map(child => (child instanceof Node ? child : document.createTextNode(visible(child))));
 }
 
 // h('td.number', {title: 'Rows'}, 42): a tag with classes, attributes or handlers, and children. The second is optional.

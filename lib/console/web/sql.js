@@ -96,7 +96,7 @@ function drawFailure(problem, text, prefix, isPast) {
 function editor(signal) {
     const draft = loadDraft(),
         save = () => saveDraft(text.value, database.value);
-    const text = h('textarea', {'rows': 6, 'spellcheck': 'false', 'autocapitalize': 'off', 'aria-label': 'SQL', 'oninput': save}, draft.text);
+    const text = h('textarea', {'rows': 6, 'spellcheck': 'false', 'autocapitalize': 'off', 'aria-label': 'SQL', 'oninput': save});
     const database = h('input', {value: draft.database, size: 12, spellcheck: 'false', autocapitalize: 'off', oninput: save});
     const run = h('button.primary', {...onePress(() => send('')), 'title': 'Ctrl+Enter', 'aria-keyshortcuts': 'Control+Enter'}, 'Run');
     // With params, the node takes one statement only.
@@ -177,6 +177,7 @@ function editor(signal) {
         if (lastQuery === chosen()) send(secondsAgo() === 0 ? 'SET TRANSACTION READ ONLY;' : '', {}, true);
     }
 
+    text.value = draft.text;
     text.onkeydown = event => {
         if (event.key === 'Enter' && (event.ctrlKey || event.metaKey) && !event.repeat) send('');
     };

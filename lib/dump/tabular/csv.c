@@ -111,10 +111,11 @@ bool csv_needs_quotes(slice text)
     return false;
 }
 
-bool csv_export_quotes(slice text, bool has_guards)
+bool csv_export_quotes(slice text, enum spreadsheet_guard guard)
 {
     return csv_needs_quotes(text) ||
-           (has_guards && (spreadsheet_would_run(text) || spreadsheet_may_convert(text)));
+           (guard >= GUARD_FORMULAS && spreadsheet_would_run(text, false)) ||
+           (guard >= GUARD_CONVERSIONS && spreadsheet_may_convert(text));
 }
 
 /* ---- COPY's text format ---- */

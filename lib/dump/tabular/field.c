@@ -10,10 +10,11 @@ enum { COUNTED_VALUES = 1000, PHONE_DIGITS = 7, MICROSECOND_DIGITS = 6 };
 /* A spreadsheet displays a number of 12 or more digits with only 6, and saves what it displays. */
 enum { SHORTENED_FROM = 11, SHORTENED_TO = 6 };
 
-#define KIND_FACTS  (BIT(FACT_BOOLEAN) | BIT(FACT_CLOCK) | BIT(FACT_NUMBER) | BIT(FACT_DATE))
-#define EITHER_MARK (BIT(FACT_EITHER_POINT) | BIT(FACT_EITHER_COMMA))
+#define MASK(fact)  (UINT64_C(1) << (fact))
+#define KIND_FACTS  (MASK(FACT_BOOLEAN) | MASK(FACT_CLOCK) | MASK(FACT_NUMBER) | MASK(FACT_DATE))
+#define EITHER_MARK (MASK(FACT_EITHER_POINT) | MASK(FACT_EITHER_COMMA))
 
-_Static_assert(FACT_COUNT <= 32, "facts are the bits of a uint32_t");
+_Static_assert(FACT_COUNT <= 64, "facts are the bits of a uint64_t");
 
 #define GUESS(name, role_, digits_)                                                                \
     {                                                                                              \
@@ -33,7 +34,7 @@ static const struct target as_text = GUESS("text", TYPE_CLASS_TEXT, DIGITS_ANY),
 
 static bool has(const struct field *f, enum fact fact)
 {
-    return (f->facts & BIT(fact)) != 0;
+    return (f->facts & MASK(fact)) != 0;
 }
 
 static bool is_number_class(enum type_class type_class)
@@ -47,15 +48,15 @@ static bool is_date_class(enum type_class type_class)
 }
 
 /* Returns whether any of the facts is new. */
-static bool learn(struct field *f, uint32_t facts)
+static bool learn(struct field *f, uint64_t facts)
 {
-    uint32_t fresh = facts & ~f->facts;
+    uint64_t fresh = facts & ~f->facts;
 
     if (LIKELY(fresh == 0))
         return false;
     struct example example = {f->value.line, text_shown(f->arena, f->value.cell->text)};
     for (int i = 0; i < FACT_COUNT; i++)
-        if (fresh & BIT(i))
+        if (fresh & MASK(i))
             f->examples[i] = example;
     f->facts |= fresh;
     return true;
@@ -73,6 +74,13 @@ static bool is_null_word(slice text)
         if (ascii_eq_any_case(text, words[i]))
             return true;
     return false;
+}
+
+/* Unlike NULL and #N/A, these also occur as codes and categories. */
+static bool is_ambiguous_null_word(slice text)
+{
+    return ascii_eq_any_case(text, "na") || ascii_eq_any_case(text, "n/a") ||
+           ascii_eq_any_case(text, "none");
 }
 
 static bool is_boolean(slice text)
@@ -103,36 +111,52 @@ static bool has_leading_zero(const struct number *n)
     return n->whole_digits > 1 && n->whole.data[0] == '0';
 }
 
-static uint32_t number_facts(const struct number *n)
+static uint64_t number_facts(const struct number *n)
 {
-    bool is_phone = n->sign == '+' && !n->has_mark && n->whole_digits >= PHONE_DIGITS;
+    bool has_plus = n->sign == '+' && !n->has_mark;
+    bool is_phone = has_plus && n->whole_digits >= PHONE_DIGITS;
 
-    return BIT(n->is_code ? FACT_CODE : FACT_NUMBER) |
-           (number_is_bigint(n) ? 0 : BIT(FACT_FRACTION)) |
-           (has_leading_zero(n) || is_phone ? BIT(FACT_ZEROS) : 0);
+    return MASK(n->is_code || has_plus ? FACT_CODE : FACT_NUMBER) |
+           (number_is_bigint(n) ? 0 : MASK(FACT_FRACTION)) |
+           (has_leading_zero(n) || is_phone ? MASK(FACT_ZEROS) : 0);
+}
+
+/* `text` is a number. An element of a list has no leading zero. */
+static uint64_t list_facts(slice text, const struct number *n)
+{
+    if (!n->has_mark && n->group == 0)
+        return 0;
+    for (size_t i = text.data[0] == '-'; i < text.size; i++) {
+        bool starts_element = i > 0 && text.data[i - 1] == ',' && i + 1 < text.size;
+
+        if ((!ascii_is_digit(text.data[i]) && text.data[i] != ',') ||
+            (starts_element && text.data[i] == '0'))
+            return MASK(FACT_NO_LIST);
+    }
+    return MASK(FACT_LIST);
 }
 
 /* These return the facts that the value establishes, or 0 if it is not of their kind. */
 
-static uint32_t parse_number(struct value *v, char mark)
+static uint64_t parse_number(struct value *v, char mark)
 {
     struct number *n = &v->number, other;
 
     if (mark != 0)
         return number_read(v->text, mark, n) ? number_facts(n) : 0;
     if (!number_read(v->text, '.', n))
-        return number_read(v->text, ',', n) ? number_facts(n) | BIT(FACT_COMMA) : 0;
+        return number_read(v->text, ',', n) ? number_facts(n) | MASK(FACT_COMMA) : 0;
     if (!n->has_mark && n->group != ',')
         return number_facts(n);
     v->has_two_marks = (n->has_mark ? n->fraction.size == 3 : n->whole_digits <= 6) &&
                        number_read(v->text, ',', &other);
     if (v->has_two_marks)
-        return BIT(FACT_NUMBER) | BIT(n->has_mark ? FACT_EITHER_POINT : FACT_EITHER_COMMA);
-    return number_facts(n) | BIT(FACT_POINT);
+        return MASK(FACT_NUMBER) | MASK(n->has_mark ? FACT_EITHER_POINT : FACT_EITHER_COMMA);
+    return number_facts(n) | MASK(FACT_POINT);
 }
 
 /* -$1,234.50, as the server writes money. */
-static uint32_t parse_dollars(struct value *v)
+static uint64_t parse_dollars(struct value *v)
 {
     bool is_negative = slice_starts_with(v->text, SLICE_LIT("-$"));
 
@@ -141,14 +165,14 @@ static uint32_t parse_dollars(struct value *v)
         v->number.sign != 0)
         return 0;
     v->number.sign = is_negative ? '-' : 0;
-    return BIT(FACT_NUMBER);
+    return MASK(FACT_NUMBER);
 }
 
-static uint32_t observe_number(struct field *f)
+static uint64_t observe_number(struct field *f)
 {
     struct value *v = &f->value;
     bool          is_json = v->cell->kind == CELL_NUMBER;
-    uint32_t      facts = 0;
+    uint64_t      facts = 0;
 
     v->has_two_marks = false;
     if (f->given != NULL || v->cell->kind != CELL_STRING)
@@ -157,63 +181,68 @@ static uint32_t observe_number(struct field *f)
         facts = parse_dollars(v);
     if (facts != 0) {
         v->kind = VALUE_NUMBER;
+        facts |= f->given == NULL ? list_facts(v->text, &v->number) : 0;
     } else if (number_special(v->text) != NULL) {
         v->kind = VALUE_SPECIAL;
-        facts = BIT(FACT_CODE) | BIT(FACT_FRACTION);
+        facts = MASK(slice_eq_cstr(v->text, number_special(v->text)) ? FACT_SPECIAL : FACT_CODE) |
+                MASK(FACT_FRACTION);
     }
-    return facts | (is_json && facts != 0 ? BIT(FACT_NUMBER) : 0);
+    return is_json && facts != 0 ? (facts & ~MASK(FACT_CODE)) | MASK(FACT_NUMBER) : facts;
 }
 
-static uint32_t find_order(struct value *v, enum part_order given)
+static uint64_t find_order(struct value *v, enum part_order given)
 {
     const struct date *d = &v->date;
 
     v->order = given != ORDER_UNKNOWN ? given : d->fixed;
     if (d->has_short_year && given == ORDER_UNKNOWN)
         return date_fits(d, ORDER_DMY) || date_fits(d, ORDER_MDY) || date_fits(d, ORDER_YMD)
-                   ? BIT(FACT_DATE) | BIT(FACT_SHORT_YEAR)
+                   ? MASK(FACT_DATE) | MASK(FACT_SHORT_YEAR)
                    : 0;
     if (v->order != ORDER_UNKNOWN)
         return date_fits(d, v->order) &&
                        (v->order != ORDER_YMD || d->fixed != ORDER_UNKNOWN || d->has_short_year)
-                   ? BIT(FACT_DATE)
+                   ? MASK(FACT_DATE)
                    : 0;
     bool is_dmy = date_fits(d, ORDER_DMY), is_mdy = date_fits(d, ORDER_MDY);
     if (is_dmy && is_mdy && d->parts[0] != d->parts[1])
-        return BIT(FACT_DATE) | BIT(FACT_EITHER_ORDER);
+        return MASK(FACT_DATE) | MASK(FACT_EITHER_ORDER);
     v->order = is_dmy ? ORDER_DMY : ORDER_MDY;
     if (is_dmy == is_mdy)
-        return is_dmy ? BIT(FACT_DATE) : 0;
-    return BIT(FACT_DATE) | BIT(is_dmy ? FACT_DMY : FACT_MDY);
+        return is_dmy ? MASK(FACT_DATE) : 0;
+    return MASK(FACT_DATE) | MASK(is_dmy ? FACT_DMY : FACT_MDY);
 }
 
-static uint32_t observe_date(struct field *f)
+static uint64_t observe_date(struct field *f)
 {
     struct value *v = &f->value;
 
     if (!date_read(v->text, &v->date) &&
         (f->given == NULL || !date_read_compact(v->text, &v->date)))
         return 0;
-    uint32_t facts = find_order(v, f->options->date_order);
+    if (f->given == NULL && f->options->date_order == ORDER_UNKNOWN && v->date.fixed == ORDER_YMD &&
+        !v->date.has_time && v->text.data[4] == '.')
+        return 0; /* 2023.1.2 may be a version number */
+    uint64_t facts = find_order(v, f->options->date_order);
     if (facts == 0)
         return 0;
     v->kind = VALUE_DATE;
-    return facts | (v->date.has_time ? BIT(FACT_TIME) : 0) |
-           BIT(v->date.zone.size > 0 ? FACT_ZONE : FACT_NO_ZONE);
+    return facts | (v->date.has_time ? MASK(FACT_TIME) : 0) |
+           MASK(v->date.zone.size > 0 ? FACT_ZONE : FACT_NO_ZONE);
 }
 
-static uint32_t observe_any(struct field *f)
+static uint64_t observe_any(struct field *f)
 {
     const struct value *v = &f->value;
     bool                is_date_first = has(f, FACT_DATE);
-    uint32_t            facts = is_date_first ? observe_date(f) : 0;
+    uint64_t            facts = is_date_first ? observe_date(f) : 0;
 
     if (facts != 0 || (facts = observe_number(f)) != 0 ||
         (!is_date_first && (facts = observe_date(f)) != 0))
         return facts;
     if (v->cell->kind != CELL_STRING && is_boolean(v->text))
-        return BIT(FACT_BOOLEAN);
-    return BIT(date_is_clock(v->text) ? FACT_CLOCK : FACT_TEXT);
+        return MASK(FACT_BOOLEAN);
+    return MASK(date_is_clock(v->text) ? FACT_CLOCK : FACT_TEXT);
 }
 
 static bool is_chosen_null(const struct field *f, const struct cell *c)
@@ -248,26 +277,26 @@ static bool is_quantity(slice text)
     return number_read(text, '.', &n) || number_read(text, ',', &n);
 }
 
-static uint32_t observe(struct field *f, const struct cell *c)
+static uint64_t observe(struct field *f, const struct cell *c)
 {
     struct value *v = &f->value;
 
     if (c->kind == CELL_NESTED || c->kind == CELL_JSON_NULL)
-        return BIT(FACT_NESTED);
+        return MASK(FACT_NESTED);
     if (!needs_parsing(f))
         return 0;
     v->text = text_trim(c->text);
     if (v->text.size == 0 || is_null_word(v->text)) {
         v->kind = v->text.size == 0 ? VALUE_EMPTY : VALUE_NULL_WORD;
-        return 0;
+        return f->given == NULL && is_ambiguous_null_word(v->text) ? MASK(FACT_NULL_WORD) : 0;
     }
     if (f->given != NULL)
         return is_number_class(f->given->type_class) ? observe_number(f)
                : is_date_class(f->given->type_class) ? observe_date(f)
                                                      : 0;
-    uint32_t facts = observe_any(f);
+    uint64_t facts = observe_any(f);
     if (f->typed_count + f->text_count < COUNTED_VALUES)
-        ++*(facts == BIT(FACT_TEXT) && (c->kind == CELL_STRING || !is_quantity(v->text))
+        ++*(facts == MASK(FACT_TEXT) && (c->kind == CELL_STRING || !is_quantity(v->text))
                 ? &f->text_count
                 : &f->typed_count);
     return facts;
@@ -281,9 +310,9 @@ bool field_observe(struct field *f, const struct cell *c, uint64_t line)
     f->value.kind = c->kind == CELL_NULL || is_chosen_null(f, c) ? VALUE_NULL : VALUE_TEXT;
     if (f->value.kind == VALUE_NULL)
         return false;
-    uint32_t facts = observe(f, c);
+    uint64_t facts = observe(f, c);
     return learn(
-        f, facts | (has(f, FACT_FILLED) || text_trim(c->text).size > 0 ? BIT(FACT_FILLED) : 0));
+        f, facts | (has(f, FACT_FILLED) || text_trim(c->text).size > 0 ? MASK(FACT_FILLED) : 0));
 }
 
 /* ---- deciding ---- */
@@ -291,17 +320,21 @@ bool field_observe(struct field *f, const struct cell *c, uint64_t line)
 /* The value that forces an inferred field to be text although other values are typed, or NULL. */
 static const struct example *find_mismatch(const struct field *f)
 {
-    uint32_t kinds = f->facts & (KIND_FACTS | (has(f, FACT_NUMBER) ? 0 : BIT(FACT_CODE)));
+    uint64_t kinds = f->facts & (KIND_FACTS | (has(f, FACT_NUMBER) ? 0 : MASK(FACT_SPECIAL)));
     const struct example *latest = NULL;
 
     if (has(f, FACT_TEXT) || has(f, FACT_ZEROS))
         return &f->examples[has(f, FACT_TEXT) ? FACT_TEXT : FACT_ZEROS];
-    if (kinds == BIT(FACT_CODE))
+    if (has(f, FACT_CODE) &&
+        (kinds != MASK(FACT_NUMBER) ||
+         !(has(f, FACT_POINT) || has(f, FACT_COMMA) || f->options->decimal_mark != 0)))
         return &f->examples[FACT_CODE];
-    if (kinds == BIT(FACT_DATE) && has(f, FACT_ZONE))
-        kinds = f->facts & (BIT(FACT_ZONE) | BIT(FACT_NO_ZONE));
+    if (kinds == MASK(FACT_SPECIAL))
+        return &f->examples[FACT_SPECIAL];
+    if (kinds == MASK(FACT_DATE) && has(f, FACT_ZONE))
+        kinds = f->facts & (MASK(FACT_ZONE) | MASK(FACT_NO_ZONE));
     for (int i = 0; (kinds & (kinds - 1)) != 0 && i < FACT_COUNT; i++)
-        if ((kinds & BIT(i)) != 0 && (latest == NULL || f->examples[i].line > latest->line))
+        if ((kinds & MASK(i)) != 0 && (latest == NULL || f->examples[i].line > latest->line))
             latest = &f->examples[i];
     return latest;
 }
@@ -392,9 +425,23 @@ static int answer(const struct question *q, const struct field *f, const struct 
     return others->proofs[1] != NULL;
 }
 
-static status choose_mark(struct field *f, const struct evidence *others, bool point_is_usual,
+/* Commas between digits make a number only if a value of the column or the file's syntax shows it. */
+static bool could_be_lists(const struct field *f, const struct evidence *others, char usual_mark)
+{
+    return has(f, FACT_LIST) && !has(f, FACT_NO_LIST) && f->options->decimal_mark == 0 &&
+           (usual_mark != ',' || others->proofs[0] != NULL);
+}
+
+static status choose_mark(struct field *f, const struct evidence *others, char usual_mark,
                           char *out)
 {
+    bool point_is_usual = usual_mark == '.';
+
+    if (could_be_lists(f, others, usual_mark))
+        return undecided(
+            f, &f->examples[FACT_LIST],
+            "is ambiguous: it could be a list, or contain a decimal mark or a thousands separator",
+            which_mark.options);
     TRY_RETURN(check_agreement(&which_mark, f));
     if ((f->facts & EITHER_MARK) == 0)
         return STATUS_OK;
@@ -437,7 +484,7 @@ static status choose_order(struct field *f, const struct evidence *others, enum 
     return STATUS_OK;
 }
 
-status fields_decide(struct field *const *fields, size_t count, bool point_is_usual, bool *changed)
+status fields_decide(struct field *const *fields, size_t count, char usual_mark, bool *changed)
 {
     struct evidence marks = gather(&which_mark, fields, count),
                     orders = gather(&which_order, fields, count);
@@ -448,8 +495,14 @@ status fields_decide(struct field *const *fields, size_t count, bool point_is_us
         char            mark = 0;
         enum part_order order = ORDER_UNKNOWN;
 
+        if (has(f, FACT_NULL_WORD) && type_class != TYPE_CLASS_TEXT &&
+            type_class != TYPE_CLASS_JSON)
+            return undecided(
+                f, &f->examples[FACT_NULL_WORD],
+                "is ambiguous: it could be a missing value or text",
+                arena_printf(f->arena, "--null %s", f->examples[FACT_NULL_WORD].shown));
         if (is_number_class(type_class))
-            TRY_RETURN(choose_mark(f, &marks, point_is_usual, &mark));
+            TRY_RETURN(choose_mark(f, &marks, usual_mark, &mark));
         if (is_date_class(type_class))
             TRY_RETURN(choose_order(f, &orders, &order));
         const struct target *type = choose_type(f, mark);
@@ -467,7 +520,14 @@ status fields_decide(struct field *const *fields, size_t count, bool point_is_us
 static void remark(struct field *f, enum fact fact, bool is_due)
 {
     if (is_due)
-        learn(f, BIT(fact));
+        learn(f, MASK(fact));
+}
+
+static const char *check_rounding(const struct field *f, bool is_rounded)
+{
+    return is_rounded && !f->options->rounds
+               ? "has more digits than the column's type keeps; use --round to round it"
+               : NULL;
 }
 
 static bool loses_digits(const struct target *type, const struct number *n)
@@ -485,8 +545,6 @@ static const char *write_number(struct field *f, struct buf *out)
     struct number *n = &v->number;
 
     if (v->kind == VALUE_SPECIAL) {
-        remark(f, REMARK_CODE_AS_NUMBER,
-               f->given == NULL && !slice_eq_cstr(v->text, number_special(v->text)));
         buf_append_cstr(out, number_special(v->text));
         return NULL;
     }
@@ -500,15 +558,12 @@ static const char *write_number(struct field *f, struct buf *out)
         return "is not an integer";
     remark(f, REMARK_GROUPS, n->group != 0 && f->type->type_class != TYPE_CLASS_MONEY);
     remark(f, REMARK_ACCOUNTING, n->is_accounting);
-    remark(f, REMARK_CODE_AS_NUMBER,
-           f->given == NULL && v->cell->kind != CELL_NUMBER && (n->has_exponent || n->sign == '+'));
     remark(f, REMARK_ZEROS, has_leading_zero(n));
-    remark(f, REMARK_ROUNDED, loses_digits(f->type, n));
     remark(f, REMARK_SHORTENED,
            n->exponent >= SHORTENED_FROM && f->type->type_class != TYPE_CLASS_FLOAT &&
                v->cell->kind != CELL_NUMBER && number_precision(n) <= SHORTENED_TO);
     (is_whole ? number_put_whole : number_put)(n, out);
-    return NULL;
+    return check_rounding(f, loses_digits(f->type, n));
 }
 
 static bool has_other_digit_than_zero(slice text)
@@ -542,20 +597,8 @@ static const char *check_date(struct field *f, enum type_class type_class, const
     remark(f, REMARK_CENTURY, d->has_short_year && f->type->inner == TYPE_CLASS_TEXT);
     remark(f, REMARK_UTC, type_class == TYPE_CLASS_TIMESTAMP && d->zone.size > 0);
     remark(f, REMARK_NO_ZONE, type_class == TYPE_CLASS_TIMESTAMPTZ && d->zone.size == 0);
-    remark(f, REMARK_ROUNDED,
-           has_other_digit_than_zero(slice_from(d->fraction, (size_t)f->type->digits)));
-    return NULL;
-}
-
-/* 2023.1.2 may be a version number. Other formats need a day/month order, which the user specifies
- * or the notes report. */
-static bool could_be_code(const struct field *f, const struct date *d)
-{
-    bool has_order = f->options->date_order != ORDER_UNKNOWN || f->order != ORDER_UNKNOWN ||
-                     has(f, FACT_DMY) || has(f, FACT_MDY);
-
-    return f->given == NULL && !d->is_iso && !d->has_time && !d->has_month_name &&
-           (d->fixed == ORDER_YMD || !has_order);
+    return check_rounding(
+        f, has_other_digit_than_zero(slice_from(d->fraction, (size_t)f->type->digits)));
 }
 
 static const char *write_date(struct field *f, struct buf *out)
@@ -571,7 +614,6 @@ static const char *write_date(struct field *f, struct buf *out)
     const char *fault = check_date(f, type_class, d);
     if (fault != NULL)
         return fault;
-    remark(f, REMARK_CODE_AS_DATE, could_be_code(f, d));
     if (d->is_iso)
         buf_append_slice(out, v->text);
     else
@@ -599,9 +641,8 @@ static const char *check_time(struct field *f, enum type_class type_class, slice
         return "has a time zone, which type time would discard";
     remark(f, REMARK_UTC, !keeps_zone && d.zone.size > 0);
     remark(f, REMARK_NO_ZONE, keeps_zone && d.zone.size == 0);
-    remark(f, REMARK_ROUNDED,
-           has_other_digit_than_zero(slice_from(d.fraction, (size_t)f->type->digits)));
-    return NULL;
+    return check_rounding(
+        f, has_other_digit_than_zero(slice_from(d.fraction, (size_t)f->type->digits)));
 }
 
 static const char *write_time(struct field *f, struct buf *out)
@@ -719,7 +760,7 @@ const char *field_write(struct field *f, struct arena *scratch, struct buf *out)
 
 void field_clear_remarks(struct field *f)
 {
-    f->facts &= BIT(REMARK_NULL_WORD) - 1;
+    f->facts &= MASK(REMARK_NULL_WORD) - 1;
 }
 
 static void add_note(const struct field *f, const char *what, const struct example *e,
@@ -759,17 +800,12 @@ void field_report(const struct field *f, struct buf *notes)
         [REMARK_GROUPS] = "has thousands separators",
         [REMARK_ACCOUNTING] = "has negative numbers in accounting notation",
         [REMARK_ZEROS] = "loses leading zeros",
-        [REMARK_ROUNDED] = arena_printf(f->arena, "is rounded to %s", f->type->type),
         [REMARK_SHORTENED] = "has numbers that a spreadsheet may have rounded",
         [REMARK_NO_ZONE] = arena_printf(
             f->arena, "has times without a time zone, which are interpreted in %s",
             f->options->time_zone != NULL ? f->options->time_zone : "the session time zone"),
         [REMARK_UTC] = "stores times in UTC, without their time zone",
         [REMARK_CENTURY] = "has two-digit years, which are interpreted as 1969 to 2068",
-        [REMARK_CODE_AS_NUMBER] =
-            "is read as numbers (use --type COLUMN=text to keep the original text)",
-        [REMARK_CODE_AS_DATE] =
-            "is read as dates (use --type COLUMN=text to keep the original text)",
     };
 
     report_reading(f, notes);

@@ -17,10 +17,14 @@ enum fact {
     FACT_CLOCK,
     FACT_NUMBER,
     FACT_DATE,
-    FACT_CODE,     /* numeric only in a numeric column: 1e5, NaN, 123 456 789 */
-    FACT_ZEROS,    /* 007 and +4930123456 would lose characters as numbers */
-    FACT_FRACTION, /* not a bigint */
-    FACT_POINT,    /* 1.5 establishes the decimal mark */
+    FACT_CODE,      /* numeric only among decimal fractions: 12E3, +49, 123 456 789, inf */
+    FACT_SPECIAL,   /* numeric only among numbers: NaN, Infinity */
+    FACT_LIST,      /* 2,2 and 100,200 may be lists */
+    FACT_NO_LIST,   /* 2,05 and 1.5 are not */
+    FACT_NULL_WORD, /* NA may be a missing value, or a code */
+    FACT_ZEROS,     /* 007 and +4930123456 would lose characters as numbers */
+    FACT_FRACTION,  /* not a bigint */
+    FACT_POINT,     /* 1.5 establishes the decimal mark */
     FACT_COMMA,
     FACT_EITHER_POINT, /* 1.234 */
     FACT_EITHER_COMMA,
@@ -36,13 +40,10 @@ enum fact {
     REMARK_GROUPS,
     REMARK_ACCOUNTING,
     REMARK_ZEROS,
-    REMARK_ROUNDED,
     REMARK_SHORTENED,
     REMARK_NO_ZONE,
     REMARK_UTC,
     REMARK_CENTURY,
-    REMARK_CODE_AS_NUMBER,
-    REMARK_CODE_AS_DATE,
     FACT_COUNT,
 };
 
@@ -80,7 +81,7 @@ struct field {
     const char                  *name;  /* for messages */
     const struct target         *given; /* NULL: the type is inferred */
 
-    uint32_t       facts;
+    uint64_t       facts;
     struct example examples[FACT_COUNT];
     uint32_t       typed_count, text_count; /* among the first values */
     struct value   value;
@@ -99,7 +100,7 @@ bool field_observe(struct field *f, const struct cell *c, uint64_t line);
 /* Derive each field's interpretation from the facts. Sets *changed if values that were already
  * written would now be written differently. DATA_EXCEPTION: the values are ambiguous. The hint
  * names the option that resolves this; later facts may resolve it too. */
-status fields_decide(struct field *const *fields, size_t count, bool point_is_usual, bool *changed)
+status fields_decide(struct field *const *fields, size_t count, char usual_mark, bool *changed)
     MUST_CHECK;
 
 /* Append the observed value in COPY's text format. Returns NULL, or the reason why the value is

@@ -62,6 +62,7 @@ static status take_record(struct import *im, const struct record *r)
                          : im->sink->row(im->sink, r->line, buf_slice(&im->data), r->raw);
 }
 
+/* NO_DATA: the file has turned out to have no guards. */
 static status read_rows(struct import *im, uint64_t rows_max, uint64_t size_max)
 {
     const struct record *r;
@@ -72,6 +73,8 @@ static status read_rows(struct import *im, uint64_t rows_max, uint64_t size_max)
         im->at_end = status_code(st) == ST_NO_DATA;
         if (!st_ok(st))
             return im->at_end ? STATUS_OK : st;
+        if (reader_has_mistaken_guards(im->reader))
+            return STATUS_NO_DATA;
         TRY_RETURN(take_record(im, r));
     }
     return STATUS_OK;
@@ -126,13 +129,27 @@ static status run(struct import *im)
     return im->is_loading ? mapping_check_options(im->mapping) : file_has_changed();
 }
 
+/* The apostrophes that were removed so far belong to the text, so all facts are void. */
+static status run_without_guards(struct import *im, struct buf *notes)
+{
+    struct import_options o = *im->options;
+
+    o.guard = GUARD_NONE;
+    if (im->is_loading)
+        TRY_RETURN(im->sink->abandon(im->sink));
+    TRY_RETURN(im->source->rewind(im->source));
+    return import_run(im->source, &o, im->sink, notes);
+}
+
 status import_run(struct byte_source *source, const struct import_options *o,
                   struct import_sink *sink, struct buf *notes)
 {
     struct import im = {.source = source, .options = o, .sink = sink};
     status        st = run(&im);
 
-    if (st_ok(st)) {
+    if (st == STATUS_NO_DATA) /* from read_rows() */
+        st = run_without_guards(&im, notes);
+    else if (st_ok(st)) {
         reader_report(im.reader, notes);
         mapping_report(im.mapping, notes);
     }

@@ -12,8 +12,7 @@
 
 /* The destination of the rows. The arguments of a callback are valid until it returns. */
 struct import_sink {
-    /* Called at most twice, with abandon() in between. If there are no columns, there are no good
-     * rows. */
+    /* May be called again after abandon(). If there are no columns, there are no good rows. */
     status (*begin)(struct import_sink *s, const struct target *columns, size_t count);
     /* `data` is one line of COPY's text format; `raw` is the row as it appears in the file. */
     status (*row)(struct import_sink *s, uint64_t line, slice data, slice raw);

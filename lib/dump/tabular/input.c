@@ -1,24 +1,20 @@
-/* The encoding stays undecided while the text is ASCII. The first non-ASCII byte and the window
- * after it decide the encoding, so that an uninformative start of the file does not. */
 #include "dump/tabular/input.h"
 
 #include <iconv.h>
+#include <unicode/ucnv.h>
 
-#include "base/ascii.h"
-#include "base/utf8.h"
-#include "dump/tabular/charset.h"
 #include "dump/tabular/unpack.h"
 
-enum { WINDOW_SIZE = 256 << 10, CONTEXT_SIZE = 64, EXAMPLE_SIZE = 24, GROWTH_MAX = 4 };
+#define CHARSET_UTF8 "UTF-8"
+
+enum { WINDOW_SIZE = 256 << 10, FLUSH_SIZE = 64, GROWTH_MAX = 4 };
 enum { TAR_MAGIC_AT = 257 };
 
 struct input {
     struct unpacker *unpacker;
-    const char      *encoding; /* NULL: ASCII so far */
-    bool             converts, is_guess;
+    const char      *encoding;
+    bool             converts;
     iconv_t          converter;
-    struct buf       example;
-    struct rivals    rivals;
     bool             at_end; /* the window has the rest of the file */
     size_t           size;
     char             window[WINDOW_SIZE];
@@ -99,16 +95,18 @@ static status refuse_other_formats(slice start)
 
 static status read_start(struct input *in, struct byte_source *source, const char *encoding)
 {
-    size_t mark_size;
+    UErrorCode error = U_ZERO_ERROR;
+    int32_t    mark_size = 0;
 
     TRY_RETURN(unpacker_open(source, &in->unpacker));
     TRY_RETURN(fill(in));
     TRY_RETURN(refuse_other_formats(window_of(in)));
-    const char *found = charset_of_start(window_of(in), &mark_size);
-    consume(in, mark_size);
-    if (mark_size > 0 || encoding == NULL)
-        encoding = found;
-    return encoding != NULL ? use_encoding(in, encoding) : STATUS_OK;
+    const char *marked =
+        ucnv_detectUnicodeSignature(in->window, (int32_t)in->size, &mark_size, &error);
+    if (marked == NULL || strcmp(marked, "UTF-7") == 0) /* whose mark is ordinary ASCII text */
+        return use_encoding(in, encoding != NULL ? encoding : CHARSET_UTF8);
+    consume(in, (size_t)mark_size);
+    return use_encoding(in, marked);
 }
 
 status input_open(struct byte_source *source, const char *encoding, struct input **out)
@@ -130,113 +128,29 @@ void input_close(struct input *in)
     if (in->converts)
         iconv_close(in->converter);
     unpacker_close(in->unpacker);
-    buf_deinit(&in->example);
-    rivals_deinit(&in->rivals);
     heap_free(in);
 }
 
 struct input_form input_form(const struct input *in)
 {
-    const char *telling = rivals_example(&in->rivals);
-
-    return (struct input_form){
-        .compression = unpacker_format(in->unpacker),
-        .encoding = in->encoding != NULL ? in->encoding : CHARSET_UTF8,
-        .guessed_from = telling != NULL        ? telling
-                        : in->example.size > 0 ? in->example.data
-                                               : NULL,
-        .rivals = &in->rivals,
-    };
-}
-
-/* The window without its last word, which may be incomplete. */
-static slice whole_words(const struct input *in)
-{
-    for (size_t size = in->size; !in->at_end && size > in->size / 2; size--)
-        if (ascii_is_space(in->window[size - 1]) || in->window[size - 1] == ',')
-            return slice_make(in->window, size);
-    return window_of(in);
-}
-
-static status choose_encoding(struct input *in)
-{
-    bool is_sure;
-
-    if (charset_is_mostly_utf8(whole_words(in)))
-        return use_encoding(in, CHARSET_UTF8);
-    const char *guess = charset_guess(whole_words(in), &is_sure);
-    in->is_guess = is_sure;
-    if (is_sure) {
-        rivals_init(&in->rivals, guess);
-        return use_encoding(in, guess);
-    }
-    /* The detector reports windows-1252 even for words that make no sense in that encoding. */
-    return status_hint(status_new(ST_CHARACTER_NOT_IN_REPERTOIRE,
-                                  "the text is not UTF-8, and its encoding could not be detected"),
-                       "specify it with --encoding, such as %s",
-                       guess == NULL || strcmp(guess, CHARSET_WESTERN) == 0
-                           ? "windows-1252, windows-1250, windows-1251, CP850, MACINTOSH, GB18030, "
-                             "CP932 or CP949"
-                           : guess);
-}
-
-static void pass_on(struct input *in, size_t size, struct buf *text)
-{
-    buf_append(text, in->window, size);
-    consume(in, size);
-}
-
-/* The first word that is not ASCII. */
-static void keep_example(struct input *in, slice text)
-{
-    size_t from = charset_ascii_size(text), to = from;
-
-    if (from == text.size)
-        return;
-    while (from > 0 && to - from < EXAMPLE_SIZE && ascii_is_letter(text.data[from - 1]))
-        from--;
-    while (to < text.size && (ascii_is_letter(text.data[to]) || (uint8_t)text.data[to] >= 0x80))
-        to++;
-    slice word = slice_make(text.data + from, to - from);
-    buf_append(&in->example, word.data, utf8_offset(word, 2 * EXAMPLE_SIZE));
-    buf_cstr(&in->example);
+    return (struct input_form){unpacker_format(in->unpacker), in->encoding};
 }
 
 static status convert(struct input *in, struct buf *text)
 {
-    bool   is_watched = in->is_guess && strcmp(in->encoding, CHARSET_WESTERN) == 0;
-    size_t size = is_watched ? charset_western_size(whole_words(in)) : in->size;
-    size_t left = size, capacity = GROWTH_MAX * size + CONTEXT_SIZE;
+    size_t left = in->size, capacity = GROWTH_MAX * in->size + FLUSH_SIZE;
     char  *from = in->window, *start = buf_reserve(text, capacity), *to = start;
 
     iconv(in->converter, &from, &left, &to, &capacity);
-    if (in->at_end && left == 0 && size == in->size)
+    if (in->at_end && left == 0)
         iconv(in->converter, NULL, NULL, &to, &capacity); /* flush a letter awaiting its accent */
-    if (left == size)
-        return status_hint(status_new(ST_CHARACTER_NOT_IN_REPERTOIRE, "the text is not %s%s",
-                                      in->encoding,
-                                      in->is_guess ? ", the encoding detected at its start" : ""),
-                           "specify the encoding with --encoding");
+    if (left == in->size)
+        return status_hint(
+            status_new(ST_CHARACTER_NOT_IN_REPERTOIRE, "the text is not %s", in->encoding),
+            "specify the encoding with --encoding");
     buf_advance(text, (size_t)(to - start));
-    rivals_scan(&in->rivals, slice_make(in->window, size - left));
-    consume(in, size - left);
-    if (in->is_guess && in->example.size == 0)
-        keep_example(in, slice_make(start, (size_t)(to - start)));
+    consume(in, in->size - left);
     return STATUS_OK;
-}
-
-/* How much of the leading ASCII text can be delivered before the encoding is chosen. The line of
- * the first non-ASCII byte is held back, as far as it provides context for that byte. */
-static size_t size_before_choice(const struct input *in)
-{
-    size_t ascii = charset_ascii_size(window_of(in)), size = ascii;
-
-    if (ascii == in->size && in->at_end)
-        return size;
-    while (size > 0 && ascii - size < CONTEXT_SIZE && in->window[size - 1] != '\n' &&
-           in->window[size - 1] != '\r')
-        size--;
-    return size;
 }
 
 status input_read(struct input *in, struct buf *text)
@@ -244,17 +158,9 @@ status input_read(struct input *in, struct buf *text)
     TRY_RETURN(fill(in));
     if (in->size == 0)
         return STATUS_NO_DATA;
-    if (in->encoding == NULL) {
-        size_t size = size_before_choice(in);
-
-        if (size > 0) {
-            pass_on(in, size, text);
-            return STATUS_OK;
-        }
-        TRY_RETURN(choose_encoding(in));
-    }
     if (in->converts)
         return convert(in, text);
-    pass_on(in, in->size, text);
+    buf_append_slice(text, window_of(in));
+    in->size = 0;
     return STATUS_OK;
 }

@@ -6,7 +6,6 @@
 
 #include "base/buf.h"
 #include "base/status.h"
-#include "dump/tabular/rivals.h"
 
 /* A rewindable byte stream. */
 struct byte_source {
@@ -17,19 +16,17 @@ struct byte_source {
 
 struct input;
 
-/* What has been detected so far. The strings live as long as the input. */
+/* The strings live as long as the input. */
 struct input_form {
-    const char          *compression; /* NULL: none */
-    const char          *encoding;
-    const char          *guessed_from; /* a sample decoded word; NULL: the encoding is certain */
-    const struct rivals *rivals;
+    const char *compression; /* NULL: none */
+    const char *encoding;
 };
 
 /* Whether input_open() accepts this encoding name. */
 bool input_knows_encoding(const char *name);
 
-/* Start at the source's current position. If `encoding` is NULL, detect it; a byte-order mark
- * overrides both. Known binary formats, such as Excel workbooks, fail with an error that names the
+/* Start at the source's current position. A NULL `encoding` means UTF-8; a byte-order mark
+ * overrides it. Known binary formats, such as Excel workbooks, fail with an error that names the
  * format. */
 status input_open(struct byte_source *source, const char *encoding, struct input **out) MUST_CHECK;
 /* Accepts NULL. */

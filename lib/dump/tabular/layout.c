@@ -1,13 +1,13 @@
 /* Each candidate dialect splits the sample into rows, and the one with the most consistent row
  * width wins. Leading rows that are much emptier than the table are then skipped as titles.
- * Comparing the types of the first row's cells with those below them shows whether it is a
- * header. */
+ * The first row is a header only if its names or the types below it show that. */
 #include "dump/tabular/layout.h"
 
 #include <ctype.h>
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "base/ascii.h"
 #include "dump/tabular/field.h"
 #include "dump/tabular/text.h"
 
@@ -257,18 +257,18 @@ struct vote {
     size_t typed, periods;  /* typed cells; those that are years or dates */
     size_t above_typed;     /* text above numeric or date columns */
     size_t lone_periods;    /* years or dates above other numbers */
-    size_t keys;            /* addresses and UUIDs above more of the same */
-    size_t gaps;            /* missing values above numeric or date columns */
+    size_t unlike_labels;   /* addresses and UUIDs, and gaps above numeric or date columns */
     size_t mismatches;      /* values whose form differs from all below them */
     bool   numbers_columns; /* shop,1,2,3 or 0,1,2 */
-    size_t bare_below, needless_quotes;
-    bool   has_second_header;
+    size_t labels;          /* usual column names, and words above codes or addresses */
+    size_t bare_below, needless_quotes, escaped_quotes;
+    bool   has_second_header, is_quoted_needlessly;
 };
 
 bool names_target(const struct import_options *o, struct arena *scratch, slice name)
 {
-    bool is_guarded =
-        o->has_guards && slice_starts_with(name, SLICE_LIT("'")) && spreadsheet_would_run(name);
+    bool is_guarded = o->guard != GUARD_NONE && slice_starts_with(name, SLICE_LIT("'")) &&
+                      spreadsheet_would_run(name, false);
     const char *key = name_key(scratch, slice_from(name, is_guarded));
 
     for (size_t i = 0; i < o->target_count; i++)
@@ -296,6 +296,31 @@ static bool is_key(slice text)
     const char *at = memchr(text.data + 1, '@', text.size - 1);
     return is_uuid(text) || memmem(text.data, text.size, "://", 3) != NULL ||
            (at != NULL && memchr(at, '.', text.size - (size_t)(at - text.data)) != NULL);
+}
+
+static bool is_code(slice text)
+{
+    for (size_t i = 0; i < text.size; i++)
+        if (ascii_is_digit(text.data[i]))
+            return true;
+    return is_key(text);
+}
+
+/* Whether the last word is one that names columns and is rarely a value: "ID", "last_name". */
+static bool is_usual_name(slice text)
+{
+    static const char *const words[] = {"id",    "name",    "title",   "description", "email",
+                                        "phone", "address", "country", "category",    "url"};
+    size_t                   start;
+
+    text = text_trim(text);
+    for (start = text.size; start > 0 && strchr(" _", text.data[start - 1]) == NULL;)
+        start--;
+    for (size_t i = 0; i < ARRAY_LEN(words) && memchr(text.data, ' ', start - (start > 0)) == NULL;
+         i++)
+        if (ascii_eq_any_case(slice_from(text, start), words[i]))
+            return true;
+    return false;
 }
 
 enum form { FORM_TEXT = 1, FORM_INTEGER = 2, FORM_FRACTION = 4, FORM_DATE = 8, FORM_OTHER = 16 };
@@ -335,7 +360,7 @@ static bool numbers_columns(const struct record *r)
 
 struct tally {
     unsigned        forms; /* a set of enum form */
-    unsigned        typed, periods, texts, keys;
+    unsigned        typed, periods, texts, codes;
     enum text_class first; /* of the row after the candidate */
 };
 
@@ -352,13 +377,15 @@ static void tally_rows(struct sniffer *s, size_t from, struct tally *columns, st
             v->bare_below += s->record.cells[c].kind != CELL_QUOTED && t->rows[i].filled > 0;
             v->needless_quotes +=
                 s->record.cells[c].kind == CELL_QUOTED &&
-                !csv_export_quotes(s->record.cells[c].text, s->options->has_guards) &&
-                !spreadsheet_would_run(s->record.cells[c].text);
+                !csv_export_quotes(s->record.cells[c].text, MAX(s->options->guard, GUARD_FORMULAS));
+            v->escaped_quotes +=
+                s->record.cells[c].kind == CELL_QUOTED &&
+                memchr(s->record.cells[c].text.data, '"', s->record.cells[c].text.size) != NULL;
             columns[c].forms |= form_of(s->record.cells[c].text, text_class);
             columns[c].typed += text_class >= LOOKS_TYPED;
             columns[c].periods += text_class == LOOKS_PERIOD;
             columns[c].texts += text_class == LOOKS_TEXT;
-            columns[c].keys += is_key(s->record.cells[c].text);
+            columns[c].codes += text_class == LOOKS_TEXT && is_code(s->record.cells[c].text);
             if (i == from)
                 columns[c].first = text_class;
         }
@@ -394,6 +421,7 @@ static struct vote vote_on(struct sniffer *s, size_t position)
     for (size_t c = 0; c < s->record.count; c++) {
         enum text_class text_class = classify_text(s->record.cells[c].text);
 
+        v.is_quoted_needlessly |= !csv_export_quotes(s->record.cells[c].text, GUARD_CONVERSIONS);
         v.typed += text_class >= LOOKS_TYPED;
         v.mismatches += text_class >= LOOKS_TYPED && columns[c].forms != 0 &&
                         (columns[c].forms & form_of(s->record.cells[c].text, text_class)) == 0;
@@ -401,10 +429,13 @@ static struct vote vote_on(struct sniffer *s, size_t position)
         v.lone_periods +=
             text_class == LOOKS_PERIOD && columns[c].typed > 0 && columns[c].periods == 0;
         v.above_typed += text_class == LOOKS_TEXT && columns[c].typed > columns[c].texts;
-        v.keys += columns[c].keys > 0 && is_key(s->record.cells[c].text);
+        v.unlike_labels += is_key(s->record.cells[c].text);
+        v.labels += is_usual_name(s->record.cells[c].text) ||
+                    (text_class == LOOKS_TEXT && !is_code(s->record.cells[c].text) &&
+                     columns[c].codes > 1 && columns[c].codes == columns[c].texts);
         /* R and pandas leave the column of row numbers unnamed. */
-        v.gaps += text_class == LOOKS_EMPTY && columns[c].typed > columns[c].texts &&
-                  (c > 0 || !cell_is_blank(&s->record.cells[c]));
+        v.unlike_labels += text_class == LOOKS_EMPTY && columns[c].typed > columns[c].texts &&
+                           (c > 0 || !cell_is_blank(&s->record.cells[c]));
         arena_reset(keys);
         v.known += names_target(s->options, keys, s->record.cells[c].text);
     }
@@ -417,13 +448,15 @@ static enum header_choice decide_header(const struct sniffer *s, const struct sh
 {
     bool could_be_periods = v->periods == v->typed && v->lone_periods > 0;
 
-    if (s->options->header != HEADER_FIND)
-        return s->options->header;
-    if (2 * v->known > row->filled || (row->quoted == row->count && v->bare_below > 0))
+    /* Exports quote every name, but a value only if necessary. */
+    if (2 * v->known > row->filled ||
+        (row->quoted == row->count &&
+         (v->bare_below > 0 || (v->needless_quotes == 0 && v->is_quoted_needlessly))))
         return HEADER_PRESENT;
     if (v->typed == 0)
-        return v->known + v->above_typed == 0 && v->keys + v->gaps > 0 ? HEADER_FIND
-                                                                       : HEADER_PRESENT;
+        return v->known + v->above_typed > 0 || (v->labels > 0 && v->unlike_labels == 0)
+                   ? HEADER_PRESENT
+                   : HEADER_FIND;
     if (v->above_typed > 0)
         return v->periods == v->typed ? HEADER_PRESENT : HEADER_FIND;
     /* The header of an existing table would name one of its columns. */
@@ -464,14 +497,6 @@ static bool is_padded(struct sniffer *s, const struct shape *row)
     return row->extent > row->quoted + 1;
 }
 
-static bool is_all_quoted(const struct trial *t, size_t from)
-{
-    for (size_t i = from; i < t->count; i++)
-        if (t->rows[i].quoted != t->rows[i].count && (t->rows[i].filled > 0 || t->width == 1))
-            return false;
-    return true;
-}
-
 /* "name" above "Lee, Ann": the row without a separator may be the header of a single column. */
 static bool could_be_one_column(const struct sniffer *s, size_t top, const struct vote *v)
 {
@@ -486,12 +511,28 @@ static bool could_be_one_column(const struct sniffer *s, size_t top, const struc
     return !is_remark(t, &t->rows[top - 1]);
 }
 
+static bool has_comment_before(const struct trial *t, size_t position)
+{
+    while (position > 0)
+        if (t->rows[--position].filled > 0)
+            return true;
+    return false;
+}
+
+static uint64_t lines_before(const struct sniffer *s, size_t position)
+{
+    return text_count_line_ends(slice_make(s->sample.data, s->best.rows[position].start));
+}
+
 static status find_table(struct sniffer *s, struct layout *out)
 {
     const struct trial *t = &s->best;
     size_t              first = 0;
 
-    while (first < t->count && is_remark(t, &t->rows[first]))
+    /* A row of a file without a header may begin with anything. */
+    while (first < t->count && (s->options->header == HEADER_ABSENT
+                                    ? t->rows[first].filled == 0 && t->rows[first].count != t->width
+                                    : is_remark(t, &t->rows[first])))
         first++;
     *out = (struct layout){.dialect = t->dialect, .start = 0, .width = s->at_end ? 0 : 1};
     if (first == t->count)
@@ -499,35 +540,48 @@ static status find_table(struct sniffer *s, struct layout *out)
 
     /* Only a header shows that the rows before it are titles rather than data. */
     size_t top = first;
-    while (!s->options->has_skip && top < MIN(t->count, (size_t)TITLE_ROWS_MAX) && is_title(t, top))
+    while (!s->options->has_skip && s->options->header != HEADER_ABSENT &&
+           top < MIN(t->count, (size_t)TITLE_ROWS_MAX) && is_title(t, top))
         top++;
     if (top == t->count || top == TITLE_ROWS_MAX)
         top = first;
-    struct vote v = vote_on(s, top);
-    if (top != first && decide_header(s, &t->rows[top], &v) != HEADER_PRESENT)
+    struct vote        v = vote_on(s, top);
+    enum header_choice choice = decide_header(s, &t->rows[top], &v);
+    if (choice != HEADER_ABSENT && could_be_one_column(s, top, &v))
+        return status_hint(
+            status_new(ST_BAD_COPY_FILE,
+                       "the first row could be either a title or the header of a single column"),
+            "specify --skip %" PRIu64 " or --separator none", lines_before(s, top));
+    if (top != first && choice == HEADER_FIND)
+        return status_hint(
+            status_new(ST_BAD_COPY_FILE, "the first row could be a title, a header or data"),
+            "specify --skip %" PRIu64 " or --skip 0, and --header or --no-header",
+            lines_before(s, top));
+    if (top != first && choice == HEADER_ABSENT) {
         v = vote_on(s, top = first);
-
-    const struct shape *row = &t->rows[top];
-    enum header_choice  choice = decide_header(s, row, &v);
+        choice = decide_header(s, &t->rows[top], &v);
+    }
+    if (s->options->header != HEADER_FIND)
+        choice = s->options->header;
+    else if (choice == HEADER_ABSENT && has_comment_before(t, top))
+        choice = HEADER_FIND;
     if (choice == HEADER_FIND)
         return status_hint(
             status_new(ST_BAD_COPY_FILE, "the first row could be either a header or data"),
             "specify --header or --no-header");
-    if (could_be_one_column(s, top, &v))
-        return status_hint(
-            status_new(ST_BAD_COPY_FILE,
-                       "the first row could be either a title or the header of a single column"),
-            "specify --skip %" PRIu64 " or --separator none",
-            text_count_line_ends(slice_make(s->sample.data, row->start)));
+
+    const struct shape *row = &t->rows[top];
     out->start = row->start;
     out->has_header = choice == HEADER_PRESENT;
     out->width = out->has_header ? width_under(t, top) : row->count;
-    out->quotes_all = !s->options->has_quoting && v.needless_quotes > 0 && is_all_quoted(t, top);
+    out->has_proven_quotes = (out->has_header && row->quoted > 0) || v.escaped_quotes > 0;
     out->is_exact = out->has_header && v.needless_quotes == 0 && row->start == 0 &&
                     row->quoted == row->count && t->dialect.separator == ',' &&
                     t->dialect.quoting == QUOTING_DOUBLE;
     out->has_second_header = out->has_header && v.has_second_header && !out->is_exact &&
                              s->options->header == HEADER_FIND;
+    out->has_telling_header =
+        out->has_header && v.above_typed > 0 && row->count > 1 && !out->is_exact;
     out->dialect.trims = is_padded(s, row);
     return STATUS_OK;
 }

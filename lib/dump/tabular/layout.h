@@ -10,8 +10,9 @@ struct layout {
     size_t             start; /* offset of the header or first row, after any titles */
     size_t             width; /* cells per row; 0: the file has no rows */
     bool               has_header;
-    bool               has_second_header; /* the first row has units, or more names */
-    bool               quotes_all;        /* every cell is quoted, so "" means NULL */
+    bool               has_second_header;  /* the first row has units, or more names */
+    bool               has_telling_header; /* its text does not fit the types of the rows */
+    bool               has_proven_quotes;  /* the header has quotes, or a cell has escaped ones */
     /* The file looks like our own export: it is comma-separated, all names in the first line are
      * quoted, and values are quoted only if necessary. It was not formatted by hand, so empty rows
      * and totals are data. */

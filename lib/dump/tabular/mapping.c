@@ -255,10 +255,10 @@ static status check_source(const struct mapping *m, const struct source *s)
                                           "column name %s appears twice in the file, or is reserved",
                                           text_shown(m->scratch, s->written))
                              : status_new(ST_UNDEFINED_COLUMN, "the table has no column %s", name);
-    return status_hint(st, "use --ignore %s to skip it%s", name,
-                       s == m->sources[0] && !m->heading.is_json
-                           ? ", or --no-header to read the first row as data"
-                           : "");
+    return status_hint(
+        st, "use --ignore %s to skip it%s", text_as_argument(m->scratch, slice_cstr(s->name)),
+        s == m->sources[0] && !m->heading.is_json ? ", or --no-header to read the first row as data"
+                                                  : "");
 }
 
 static status add_column(struct mapping *m, struct source *s)
@@ -300,7 +300,7 @@ status mapping_decide(struct mapping *m, bool *changed)
     }
     if (m->column_count == 0 && (m->row > 0 || !m->options->table_exists))
         return status_new(ST_DATA_EXCEPTION, "the file has no columns to import");
-    TRY_RETURN(fields_decide(m->used, m->used_count, m->heading.point_is_usual, changed));
+    TRY_RETURN(fields_decide(m->used, m->used_count, m->heading.usual_mark, changed));
     *changed |= m->column_count != count_before;
     for (size_t i = 0; i < m->column_count; i++) {
         m->columns[i] = *m->firsts[i]->field.type;

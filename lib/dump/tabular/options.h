@@ -48,20 +48,23 @@ struct words {
 
 struct import_options {
     /* The file. */
-    enum file_format   format;
-    const char        *encoding;
-    char               separator;
-    bool               has_quoting, has_skip;
-    enum csv_quoting   quoting;
-    enum header_choice header;
-    uint64_t           skip, last_line, row_size_max;
-    bool               pads_rows, keeps_empty_rows, has_guards;
-    const char        *rows_in; /* the JSON member that contains the rows */
+    enum file_format       format;
+    const char            *encoding;
+    char                   separator;
+    bool                   has_quoting, has_skip;
+    enum csv_quoting       quoting;
+    enum header_choice     header;
+    uint64_t               skip, last_line, row_size_max;
+    bool                   pads_rows, keeps_empty_rows;
+    /* That the file may have. Its apostrophes are removed unless a formula lacks one. */
+    enum spreadsheet_guard guard;
+    const char            *rows_in; /* the JSON member that contains the rows */
 
     /* Its values. */
     char            decimal_mark;
     enum part_order date_order;
     struct words    nulls, ignored;
+    bool            rounds; /* a value may lose digits that its column cannot hold */
 
     /* The table: all its columns if it exists, or else those whose types the user has specified. */
     bool                 table_exists;

@@ -33,10 +33,10 @@ struct reader {
     struct record                record;
 
     struct layout layout;
-    slice         header; /* as written; empty: an identical row may be data */
+    slice         header; /* as written; empty: an identical row is data */
     struct buf    titles; /* notes */
-    struct tally  empty, comments, headers, padded, nulls, multiline, unquoted;
-    bool          has_escapes;
+    struct tally  empty, headers, padded, guarded;
+    bool          has_escapes, has_bare_formula;
 
     enum json_state place;
     bool            has_rows_member, has_top_rows;
@@ -138,11 +138,13 @@ static const char *check_characters(struct reader *r, slice raw)
     size_t bad;
 
     if (memchr(raw.data, '\0', raw.size) != NULL)
-        return "the row contains a zero byte, which cannot be stored as text";
+        return "the row contains a zero byte, which cannot be stored as text; for UTF-16 without a "
+               "byte-order mark, use --encoding UTF-16LE or UTF-16BE";
     if (utf8_is_valid(raw, &bad))
         return NULL;
     return arena_printf(
-        r->row_arena, "byte 0x%02x is not valid UTF-8; use --encoding to specify another encoding",
+        r->row_arena,
+        "byte 0x%02x is not valid UTF-8; use --encoding to name the encoding, such as windows-1252",
         (uint8_t)raw.data[bad]);
 }
 
@@ -179,18 +181,28 @@ static status split_csv(struct reader *r)
     return STATUS_OK;
 }
 
-static void remove_guards(struct record *row)
-{
-    for (struct cell *c = row->cells; c < row->cells + row->count; c++)
-        if (slice_starts_with(c->text, SLICE_LIT("'")) && spreadsheet_would_run(c->text))
-            c->text = slice_from(c->text, 1);
-}
-
 static bool count_in(struct tally *t, const struct record *row)
 {
     if (t->count++ == 0)
         t->first_line = row->line;
     return true;
+}
+
+/* An export guards every formula. So once a formula has no apostrophe, no apostrophe is a guard. */
+static void remove_guards(struct reader *r, struct record *row)
+{
+    bool is_tsv = r->layout.dialect.separator == '\t', has_guard = false;
+
+    if (r->options->guard == GUARD_NONE || r->has_bare_formula || row->fault != NULL)
+        return;
+    for (const struct cell *c = row->cells; c < row->cells + row->count; c++)
+        if (spreadsheet_would_run(c->text, is_tsv))
+            *(c->text.data[0] == '\'' ? &has_guard : &r->has_bare_formula) = true;
+    if (!has_guard || r->has_bare_formula)
+        return;
+    count_in(&r->guarded, row);
+    for (struct cell *c = row->cells; c < row->cells + row->count; c++)
+        c->text = slice_from(c->text, spreadsheet_would_run(c->text, is_tsv));
 }
 
 static const struct cell *first_filled(const struct record *row)
@@ -208,21 +220,29 @@ static bool repeats_header(const struct reader *r, slice raw)
     return r->header.size > 0 && slice_eq(raw, r->header);
 }
 
+/* In a file with one column, this may be a NULL. */
+static bool is_empty_line(const struct reader *r, const struct record *row)
+{
+    return row->raw.size == 0 && !r->layout.is_exact && !r->options->keeps_empty_rows;
+}
+
+/* Only rows that cannot be data, or that have no value at all, are skipped. */
 static bool is_skipped(struct reader *r, const struct record *row)
 {
     bool is_whole = row->count == r->layout.width;
 
-    if (repeats_header(r, row->raw))
+    if (r->layout.has_telling_header && repeats_header(r, row->raw))
         return count_in(&r->headers, row);
     if (row->fault != NULL || (is_whole && (r->layout.is_exact || r->options->keeps_empty_rows)))
         return false;
-    if (first_filled(row) == NULL ||
-        slice_eq(row->raw, SLICE_LIT("\x1a"))) /* DOS end-of-file marker */
+    if (slice_eq(row->raw, SLICE_LIT("\x1a"))) /* DOS end-of-file marker */
         return count_in(&r->empty, row);
-    if (!is_whole && r->layout.width > 1 && row->raw.data[0] == '#' &&
-        (row->count == 1 || slice_starts_with(row->raw, SLICE_LIT("# "))))
-        return count_in(&r->comments, row);
-    return false;
+    if (first_filled(row) != NULL || memchr(row->raw.data, '\\', row->raw.size) != NULL) /* \N */
+        return false;
+    if (is_whole && row->count == 1 &&
+        (row->cells[0].kind == CELL_QUOTED || !r->at_end || ascii_skip_space(pending(r)).size > 0))
+        return false;
+    return count_in(&r->empty, row);
 }
 
 static bool is_total(const struct reader *r, const struct record *row)
@@ -252,7 +272,9 @@ static const char *check_width(struct reader *r, struct record *row)
     }
     if (row->count == width)
         return NULL;
-    if (width == 1)
+    if (row->raw.data[0] == '#')
+        hint = "; it may be a comment";
+    else if (width == 1)
         hint = "; use --skip to skip title lines, or --separator none to read a single column";
     else if (row->count < width)
         hint = "; use --pad-rows to fill short rows with NULL";
@@ -274,8 +296,50 @@ static bool is_rule(const struct reader *r, slice raw)
     return true;
 }
 
+/* Whether each line of the row would be a whole row if quotes were text. */
+static bool could_be_several_rows(const struct reader *r, slice raw)
+{
+    for (size_t size; raw.size > 0; raw = slice_from(raw, size)) {
+        size_t cells = 1;
+
+        size = line_size(raw);
+        for (size_t i = 0; i < size; i++)
+            cells += raw.data[i] == r->layout.dialect.separator && raw.data[i] != '\n';
+        if (cells != r->layout.width && ascii_trim(slice_make(raw.data, size)).size > 0)
+            return false;
+    }
+    return true;
+}
+
+/* The quotes may have been meant as text. Two stray quotes would merge all rows between them. */
+static const char *check_quotes(const struct reader *r, const struct record *row)
+{
+    const struct csv_dialect *d = &r->layout.dialect;
+
+    if (r->options->has_quoting || r->layout.has_proven_quotes || d->quoting != QUOTING_DOUBLE)
+        return NULL;
+    if (r->line - row->line > (row->size > row->raw.size ? 1u : 0u))
+        return could_be_several_rows(r, row->raw)
+                   ? "the quotes span lines that could each be a row; use --quoting double to read "
+                     "them as one row, or --quoting none to read the quotes as text"
+                   : NULL;
+    for (size_t i = 0; d->separator == '\t' && i < row->count; i++)
+        if (row->cells[i].kind == CELL_QUOTED)
+            return "the quotes could be part of the text; use --quoting double to remove them, or "
+                   "--quoting none to keep them";
+    return NULL;
+}
+
 static const char *check_row(struct reader *r, struct record *row)
 {
+    const char *fault = check_quotes(r, row);
+
+    if (fault != NULL)
+        return fault;
+    if (repeats_header(r, row->raw))
+        return "the row repeats the header; use --header to read it as data";
+    if (is_empty_line(r, row))
+        return "the line is empty; use --keep-empty-rows to read it as NULL";
     if (is_rule(r, row->raw))
         return "the row is the header rule of a formatted table; export the table as CSV, or use "
                "--header to read the row as data";
@@ -289,32 +353,6 @@ static const char *check_row(struct reader *r, struct record *row)
     return check_width(r, row);
 }
 
-static void read_empty_as_null(struct reader *r, struct record *row)
-{
-    for (struct cell *c = row->cells; c < row->cells + row->count; c++) {
-        if (c->kind == CELL_QUOTED && c->text.size == 0) {
-            c->kind = CELL_NULL;
-            count_in(&r->nulls, row);
-        }
-    }
-}
-
-/* The quotes may have been meant as text. Two stray quotes merge all rows between them. */
-static void count_guessed_quotes(struct reader *r, const struct record *row)
-{
-    const struct csv_dialect *d = &r->layout.dialect;
-    bool                      has_quotes = false;
-
-    if (r->options->has_quoting || r->layout.is_exact || d->quoting == QUOTING_COPY)
-        return;
-    for (size_t i = 0; d->separator == '\t' && i < row->count; i++)
-        has_quotes |= row->cells[i].kind == CELL_QUOTED;
-    if (r->line - row->line > (row->size > row->raw.size ? 1u : 0u))
-        count_in(&r->multiline, row);
-    else if (has_quotes)
-        count_in(&r->unquoted, row);
-}
-
 static status next_csv(struct reader *r)
 {
     do
@@ -322,11 +360,7 @@ static status next_csv(struct reader *r)
     while (is_skipped(r, &r->record));
     if (r->record.fault == NULL)
         r->record.fault = check_row(r, &r->record);
-    count_guessed_quotes(r, &r->record);
-    if (r->layout.quotes_all)
-        read_empty_as_null(r, &r->record);
-    if (r->options->has_guards)
-        remove_guards(&r->record);
+    remove_guards(r, &r->record);
     return STATUS_OK;
 }
 
@@ -351,20 +385,21 @@ static void skip_titles(struct reader *r, size_t size)
 static status take_header(struct reader *r, slice *names)
 {
     const struct record *row = &r->record;
-    bool                 is_telling = row->count > 1 && !r->layout.is_exact;
+    bool                 is_telling = r->layout.has_telling_header;
 
     if (row->fault != NULL)
         return at_line(row->line, status_new(ST_BAD_COPY_FILE, "%s", row->fault));
-    if (r->options->has_guards)
-        remove_guards(&r->record);
+    remove_guards(r, &r->record);
     for (size_t i = 0; i < MIN(row->count, r->layout.width); i++) {
         slice name = row->cells[i].text;
 
         names[i] = arena_copy(r->arena, r->layout.is_exact ? name : text_trim(name));
         /* An export would have written this text without quotes, if it were a value. */
-        is_telling |= r->layout.is_exact && !csv_export_quotes(name, r->options->has_guards);
+        is_telling |=
+            r->layout.is_exact && !csv_export_quotes(row->cells[i].text, r->options->guard);
     }
-    if (is_telling)
+    r->layout.has_telling_header = is_telling;
+    if (is_telling || (row->count > 1 && !r->layout.is_exact && r->options->header == HEADER_FIND))
         r->header = arena_copy(r->arena, row->raw);
     return STATUS_OK;
 }
@@ -389,6 +424,30 @@ static bool has_escapes(slice sample)
            memmem(sample.data, sample.size, "\\n", 2) != NULL;
 }
 
+/* Where the comma is the decimal mark, spreadsheets separate cells with semicolons. */
+static char usual_mark(const struct layout *l)
+{
+    if (l->is_exact || (l->dialect.separator == ',' && l->width > 1))
+        return '.';
+    return l->dialect.separator == ';' ? ',' : 0;
+}
+
+/* In the wrong encoding, the layout is unlikely to make sense. So that is the better error. */
+static status find_layout(struct reader *r, const struct import_options *o)
+{
+    status st = layout_find(o, pending(r), r->at_end, &r->layout);
+
+    for (size_t at = 0, size; !st_ok(st) && at < pending(r).size; at += size) {
+        size = line_size(slice_from(pending(r), at));
+        const char *fault = check_characters(r, slice_make(pending(r).data + at, size));
+        if (fault != NULL && (r->at_end || at + size < pending(r).size)) {
+            st_clear(st);
+            return broken_at(r, at, fault);
+        }
+    }
+    return st;
+}
+
 static status open_csv(struct reader *r)
 {
     struct import_options o = *r->options;
@@ -399,7 +458,7 @@ static status open_csv(struct reader *r)
     while (!r->at_end && pending(r).size <= row_size_max(r) &&
            text_count_line_ends(pending(r)) < SAMPLE_LINES)
         TRY_RETURN(fill_more(r));
-    TRY_RETURN(layout_find(&o, pending(r), r->at_end, &r->layout));
+    TRY_RETURN(find_layout(r, &o));
     r->has_escapes = !o.has_quoting && r->layout.dialect.separator == '\t' &&
                      r->layout.dialect.quoting != QUOTING_COPY && has_escapes(pending(r));
     if (r->layout.width == 0 && o.format == FILE_CSV && o.header != HEADER_ABSENT)
@@ -413,8 +472,7 @@ static status open_csv(struct reader *r)
     slice *names = ARENA_ARRAY(r->arena, slice, r->layout.width);
     r->heading = (struct heading){
         .has_names = r->layout.has_header,
-        .point_is_usual =
-            r->layout.is_exact || (r->layout.dialect.separator == ',' && r->layout.width > 1),
+        .usual_mark = usual_mark(&r->layout),
         .width = r->layout.width,
         .names = names,
     };
@@ -578,7 +636,7 @@ static status refuse_wrapper(struct reader *r)
             status_new(ST_BAD_COPY_FILE,
                        "the file is a single object whose member %s may contain the rows", name),
             "use --rows-in %s to read those rows, or --format ndjson to read the object as one row",
-            name);
+            text_as_argument(r->row_arena, c->name));
     }
     return STATUS_OK;
 }
@@ -641,7 +699,7 @@ static status start(struct reader *r, struct byte_source *source)
     TRY_RETURN(refuse_markup(pending(r)));
     if (o->format == FILE_CSV || (o->format == FILE_UNKNOWN && !looks_like_json(pending(r))))
         return open_csv(r);
-    r->heading = (struct heading){.is_json = true, .has_names = true, .point_is_usual = true};
+    r->heading = (struct heading){.is_json = true, .has_names = true, .usual_mark = '.'};
     return STATUS_OK;
 }
 
@@ -686,6 +744,11 @@ status reader_next(struct reader *r, const struct record **out)
     return STATUS_OK;
 }
 
+bool reader_has_mistaken_guards(const struct reader *r)
+{
+    return r->has_bare_formula && r->guarded.count > 0;
+}
+
 static void report_layout(const struct layout *l, struct buf *notes)
 {
     static const char *const quotings[] = {
@@ -728,23 +791,13 @@ void reader_report(const struct reader *r, struct buf *notes)
         report_layout(&r->layout, notes);
     buf_printf(notes, ", in %s%s%s\n", form.encoding, form.compression != NULL ? ", from " : "",
                form.compression != NULL ? form.compression : "");
-    if (form.guessed_from != NULL)
-        buf_printf(notes, "the encoding was guessed and yields %s; use --encoding to override it\n",
-                   text_shown(r->arena, slice_cstr(form.guessed_from)));
-    rivals_report(form.rivals, r->arena, notes);
     if (r->has_escapes)
         buf_append_cstr(notes, "\\t and \\n"
                                " are kept literally; use --quoting copy to read them as escapes\n");
     buf_append_slice(notes, buf_slice(&r->titles));
     report_tally(&r->empty, "empty rows skipped", notes);
-    report_tally(&r->comments, "comments skipped", notes);
     report_tally(&r->headers, "repeated headers skipped", notes);
-    report_tally(&r->nulls,
-                 "\"\" read as NULL, because all cells are quoted (--quoting double keeps them)",
-                 notes);
-    report_tally(&r->multiline,
-                 "rows whose quotes span several lines (--quoting none reads quotes as text)",
-                 notes);
-    report_tally(&r->unquoted, "rows whose quotes are removed (--quoting none keeps them)", notes);
+    report_tally(&r->guarded,
+                 "rows whose apostrophes before formulas are removed (--raw keeps them)", notes);
     report_tally(&r->padded, "short rows filled with NULL", notes);
 }

@@ -76,8 +76,8 @@ enum split csv_split(const struct csv_dialect *d, slice text, bool at_end, struc
 /* Whether this text would be misread unless it is quoted. */
 bool csv_needs_quotes(slice text);
 
-/* Whether an export, with or without --escape-formulas, quotes this text. */
-bool csv_export_quotes(slice text, bool has_guards);
+/* Whether an export with this guard quotes this text. */
+bool csv_export_quotes(slice text, enum spreadsheet_guard guard);
 
 /* Append one value in COPY's text format. */
 void copy_text_put(struct buf *out, slice value);

@@ -5,6 +5,7 @@
 
 #include "base/ascii.h"
 #include "base/buf.h"
+#include "base/shell.h"
 #include "base/utf8.h"
 
 const char *text_shown(struct arena *a, slice text)
@@ -24,6 +25,14 @@ const char *text_shown(struct arena *a, slice text)
         }
     }
     return arena_printf(a, "\"%s%s\"", buf_cstr(&out), text.size > 0 ? "..." : "");
+}
+
+const char *text_as_argument(struct arena *a, slice text)
+{
+    SCOPED(buf) struct buf word = {0};
+
+    shell_put_word(&word, arena_cstr(a, text));
+    return arena_strdup(a, buf_cstr(&word));
 }
 
 slice text_trim(slice text)

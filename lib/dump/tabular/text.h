@@ -10,6 +10,9 @@ enum { NAME_SIZE_MAX = 63, SHOWN_SIZE_MAX = 64 };
  * bytes escaped, so that a file cannot send commands to the terminal. */
 const char *text_shown(struct arena *a, slice text);
 
+/* Quote text as an argument of a suggested shell command. */
+const char *text_as_argument(struct arena *a, slice text);
+
 /* Strip leading and trailing white space, including no-break spaces. */
 slice text_trim(slice text);
 

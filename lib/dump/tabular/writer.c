@@ -25,10 +25,15 @@ static void put_quoted(slice text, bool is_guarded, struct buf *out)
     buf_put_u8(out, '"');
 }
 
-void writer_csv_cell(slice text, struct buf *out)
+static bool needs_guard(slice text, enum spreadsheet_guard guard)
 {
-    if (csv_needs_quotes(text))
-        put_quoted(text, false, out);
+    return guard >= GUARD_FORMULAS && spreadsheet_would_run(text, false);
+}
+
+void writer_csv_cell(slice text, enum spreadsheet_guard guard, struct buf *out)
+{
+    if (csv_export_quotes(text, guard))
+        put_quoted(text, needs_guard(text, guard), out);
     else
         buf_append_slice(out, text);
 }
@@ -38,7 +43,7 @@ void writer_csv_header(const struct writer *w, struct buf *out)
     for (size_t i = 0; i < w->count; i++) {
         slice name = slice_cstr(w->columns[i].name);
 
-        put_quoted(name, w->guards_formulas && spreadsheet_would_run(name), out);
+        put_quoted(name, needs_guard(name, w->guard), out);
         buf_put_u8(out, i + 1 < w->count ? ',' : '\n');
     }
 }
@@ -46,17 +51,10 @@ void writer_csv_header(const struct writer *w, struct buf *out)
 static void put_csv_value(const struct writer *w, const struct written_column *c, slice text,
                           struct buf *out)
 {
-    enum written_as kind = c->is_array ? AS_STRING : c->kind;
-    bool            is_finite = kind == AS_NUMBER && ascii_is_digit(text.data[text.size - 1]);
-
-    if (kind == AS_BOOLEAN)
+    if (c->kind == AS_BOOLEAN && !c->is_array)
         buf_append_slice(out, boolean_word(text));
-    else if (w->guards_formulas && !is_finite && spreadsheet_would_run(text))
-        put_quoted(text, true, out);
-    else if (w->guards_formulas && c->is_text && spreadsheet_may_convert(text))
-        put_quoted(text, false, out);
     else
-        writer_csv_cell(text, out);
+        writer_csv_cell(text, c->is_text ? w->guard : MIN(w->guard, GUARD_FORMULAS), out);
 }
 
 void writer_csv_row(const struct writer *w, const struct cell *cells, struct buf *out)

@@ -17,7 +17,7 @@ struct written_column {
 struct writer {
     const struct written_column *columns;
     size_t                       count;
-    bool                         guards_formulas; /* CSV: put an apostrophe before =, +, - and @ */
+    enum spreadsheet_guard       guard; /* for CSV */
 };
 
 /* Each appends one line. The header quotes every name: see is_exact in layout.h. */
@@ -25,7 +25,7 @@ void writer_csv_header(const struct writer *w, struct buf *out);
 void writer_csv_row(const struct writer *w, const struct cell *cells, struct buf *out);
 void writer_json_row(const struct writer *w, const struct cell *cells, struct buf *out);
 
-/* Append one CSV cell, quoted if necessary. */
-void writer_csv_cell(slice text, struct buf *out);
+/* Append one CSV cell, guarded and quoted if necessary. */
+void writer_csv_cell(slice text, enum spreadsheet_guard guard, struct buf *out);
 
 #endif

@@ -12,6 +12,7 @@
 #include "sql/session/monitor/cluster_activity.h"
 #include "sql/session/server/workers_internal.h"
 #include "sql/session/tenants/tenants.h"
+#include "sql/types/text/keywords.h"
 
 enum { SECOND_US = 1000 * 1000 };
 
@@ -268,8 +269,11 @@ void limits_follow_time(struct sql_session *s)
 
 static status who_can_raise(status st, const struct sql_session *s, enum setting_id id)
 {
+    SCOPED(buf) struct buf role = {0};
+
+    reg_quote_identifier(slice_cstr(s->usage->name), &role);
     return status_hint(st, "An administrator can raise the limit: ALTER ROLE %s SET %s.",
-                       s->usage->name, setting_def_at(id)->name);
+                       buf_cstr(&role), setting_def_at(id)->name);
 }
 
 /* A token bucket that holds one second's worth. */

@@ -75,6 +75,8 @@ try {
     await tab.getByRole('button', {name: 'Log out'}).click(); // loopback is trusted, but not with SQL
     await tab.getByRole('button', {name: 'Continue as the first superuser'}).click();
     await pressTwice(tab);
+    await runSql(tab, 'select chr(27) || chr(155)');
+    assert.deepEqual(await tab.locator('td').allTextContents(), ['\\x1B\\x9B']);
     await runSql(tab, 'select k, current_user from t');
     assert.deepEqual(await tab.locator('td').allTextContents(), ['1', 'postgres']);
     await tab.getByRole('slider').press('Home');

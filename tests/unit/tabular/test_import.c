@@ -82,6 +82,7 @@ struct example {
         .file = (file_), .says = (says_), __VA_ARGS__                                              \
     }
 #define WITH(...)       .options = {__VA_ARGS__}
+#define HEADED          WITH(.header = HEADER_PRESENT)
 #define AS_IS           WITH(0)
 #define INTO(table)     .table_exists = true, .targets = (table), .target_count = ARRAY_LEN(table)
 #define CHECK(examples) check((examples), ARRAY_LEN(examples))
@@ -121,7 +122,7 @@ static void layouts(void **state)
         READ("sep=:\nid:name:price\n1:Ann:1.5\n2:Bo:22.25\n", CLEAN, AS_IS),
         READ("Sales, March\nBy Ann, 2024\n\nid;name;price\n1;Ann;1,5\n2;Bo;22,25\n", CLEAN,
              .says = "line 2 is skipped as a title"),
-        READ("Sales,,\nFrom,2024-01-01,\n,,\nid,name,price\n1,Ann,1.5\n,,\n  \n# x\n2,Bo,22.25\n\n",
+        READ("Sales,,\nFrom,2024-01-01,\n,,\nid,name,price\n1,Ann,1.5\n,,\n  \n2,Bo,22.25\n\n",
              CLEAN, .says = "empty rows skipped: 3"),
         READ("id,name,price\n1,Ann,1.5\nid,name,price\n2,Bo,22.25\n", CLEAN,
              .says = "repeated headers"),
@@ -141,24 +142,26 @@ static void layouts(void **state)
         REFUSED("name\nLee, Ann\nDoe, Bo\n", "--skip 1 or --separator none", AS_IS),
         REFUSED("name\nCher\nLee, Ann\nDoe, Bo\n", "--skip 2 or --separator none", AS_IS),
         READ("name\nLee, Ann\n", "name text/Lee, Ann/", WITH(.separator = CSV_NO_SEPARATOR)),
-        READ("People\n\na,b\nx,y\nz,w\n", "a text,b text/x|y/z|w/", .says = "as a title"),
+        READ("People\n\nname,b\nx,y\nz,w\n", "name text,b text/x|y/z|w/", .says = "as a title"),
         READ("Sales\nid,name,price\n1,Ann,1.5\n2,Bo,22.25\n", CLEAN, .says = "as a title"),
         REFUSED("a@example.org\nb@example.org\n", "--header or --no-header", AS_IS),
         REFUSED("x,https://example.org/a\ny,https://example.org/b\n", "--no-header", AS_IS),
         REFUSED("a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11\nB0EEBC99-9C0B-4EF8-BB6D-6BB9BD380A11\n",
                 "--header or --no-header", AS_IS),
-        READ("mail\nb@example.org\n", "mail text/b@example.org/", AS_IS),
+        READ("to\na@example.org\nb@example.org\n", "to text/a@example.org/b@example.org/", AS_IS),
         REFUSED("Ann,NA\nBo,2\n", "--header or --no-header", AS_IS),
         REFUSED("Ann,x,\nBo,y,2\n", "--header or --no-header", AS_IS),
-        READ(",a\n0,x\n", "column1 bigint,a text/0|x/", AS_IS),
-        REFUSED("| a | b |\n|---|--:|\n| 1 | 2 |\n", "line 2: the row is the header rule", AS_IS),
+        READ(",name\n0,x\n", "column1 bigint,name text/0|x/", AS_IS),
+        REFUSED("| a | b |\n|---|--:|\n| 1 | 2 |\n| 3 | 4 |\n",
+                "line 2: the row is the header rule", AS_IS),
         REFUSED(" a | b\n---+---\n 1 | x\n 2 | y\n", "line 2: the row is the header rule", AS_IS),
         READ("a,b\n---,---\n", "a text,b text/---|---/", WITH(.header = HEADER_PRESENT)),
         REFUSED("Sales\n1,2\n3,4\n", "--skip", AS_IS),
         READ(",a\n0,5\n1,6\n", "column1 bigint,a bigint/0|5/1|6/", AS_IS),
         READ("name\nAnn\nBo;Cy\nDi\n", "name text/Ann/Bo;Cy/Di/", .says = "one column"),
-        READ("p\n1,5\n", "p numeric/1.5/", WITH(.separator = CSV_NO_SEPARATOR)),
-        READ("Name:,Town:\nAnn,Rome\n", "Name: text,Town: text/Ann|Rome/", AS_IS),
+        READ("p\n1,5\n", "p numeric/1.5/",
+             WITH(.separator = CSV_NO_SEPARATOR, .decimal_mark = ',')),
+        READ("Name:,Town:\nAnn,Rome\n", "Name: text,Town: text/Ann|Rome/", HEADED),
         READ("[id],[n]\n1,2\n", "[id] bigint,[n] bigint/1|2/", AS_IS),
         REFUSED("<!DOCTYPE html>\n<p>404</p>\n", "HTML", AS_IS),
         REFUSED("PK\x03\x04", "workbook", AS_IS),
@@ -173,9 +176,9 @@ static void cells(void **state)
 {
     static const struct example examples[] = {
         READ("a,b\n\"x\r\n\"\"y\"\",\",5\" disk\n\"\",\n", "a text,b text/x\\r\\n\"y\",|5\" disk/",
-             AS_IS),
-        READ("a,b,c\n\"\",, x \\N\n", "a text,b text,c text/|\\N| x \\\\N/", AS_IS),
-        READ("\"a\",\"b\"\n\"x\",\"\"\n", "a text,b text/x|\\N/", .says = "all cells are quoted"),
+             HEADED),
+        READ("a,b,c\n\"\",, x \\N\n", "a text,b text,c text/|\\N| x \\\\N/", HEADED),
+        READ("\"a\",\"b\"\n\"x\",\"\"\n", "a text,b text/x|/", HEADED),
         READ("a,b\n\"x \\\"y\\\" C:\\d\",1\n", "a text,b bigint/x \"y\" C:\\\\d|1/",
              .says = "backslashes"),
         READ("a\tb\n\"big\" one\t1\n", "a text,b bigint/\"big\" one|1/", .says = "no quoting"),
@@ -236,9 +239,10 @@ static void numbers(void **state)
         READ("n;x\n1.234;a\n", "n bigint,x text/1234|a/", WITH(.decimal_mark = ',')),
         READ("n;x\n1.234;a\n", "n numeric,x text/1.234|a/", WITH(.decimal_mark = '.')),
         READ("n;m\n1,234;1,5\n", "n numeric,m numeric/1.234|1.5/", .says = "like another column"),
-        READ("n;x\n1,234;a\n12,34,5;b\n", "n text,x text/1,234|a/12,34,5|b/", .says = "is text"),
-        READ("n,x\n1,NA\nNA,b\n", "n bigint,x text/1|NA/\\N|b/", .says = "read as NULL"),
-        READ("n\n$1.50\n", "n text/$1.50/", .says = "is text"),
+        READ("n;x\n1,234;a\n12,34,5;b\n", "n text,x text/1,234|a/12,34,5|b/", HEADED,
+             .says = "is text"),
+        READ("n,x\n1,NA\nNULL,b\n", "n bigint,x text/1|NA/\\N|b/", .says = "read as NULL"),
+        READ("n\n$1.50\n", "n text/$1.50/", HEADED, .says = "is text"),
         READ("n\n1.23457E+15\n", "n numeric/1.23457e15/", .says = "may have rounded"),
         READ("b,t\nTRUE,10:00:00\nfalse,23:59:59.5\n",
              "b boolean,t time/TRUE|10:00:00/false|23:59:59.5/", AS_IS),
@@ -272,10 +276,10 @@ static void dates(void **state)
         READ("d\n2024-02-29\n2023-02-29\n", "d text/2024-02-29/2023-02-29/", .says = "line 3"),
         READ("d\n2024-01-01T10:00Z\n2024-01-01 10:00:00.1234567 +0530\n",
              "d timestamptz/2024-01-01T10:00Z/2024-01-01 10:00:00.1234567 +0530/",
-             .says = "rounded"),
+             WITH(.rounds = true)),
         READ("d\n2024-01-01T10:00Z\n2024-01-01 10:00\n",
              "d text/2024-01-01T10:00Z/2024-01-01 10:00/", .says = "is text"),
-        READ("v\n1.2.10\n", "v text/1.2.10/", AS_IS),
+        READ("v\n1.2.10\n", "v text/1.2.10/", HEADED),
     };
 
     (void)state;
@@ -292,23 +296,65 @@ static void guesses(void **state)
         REFUSED("0,1,2\n8,2,6\n", "--header or --no-header", AS_IS),
         READ("1,2,3\n4,5,6.5\n", "column1 bigint,column2 bigint,column3 numeric/1|2|3/4|5|6.5/",
              .says = "line 1 is read as data"),
-        READ("a,b\n1,\"x\n2,y\"", "a bigint,b text/1|x\\n2,y/", .says = "span several lines"),
-        READ("a\tb\n1\t\"x\n2\ty\"\n", "a bigint,b text/1|x\\n2\\ty/",
-             .says = "starting at line 2"),
-        READ("a\tb\n1\t\"x\"\n", "a bigint,b text/1|x/", .says = "quotes are removed"),
-        READ("n\n77\n4E2\n", "n numeric/77/4e2/", .says = "keep the original text): line 3"),
-        READ("n\n+49\n", "n bigint/49/", .says = "keep the original text): line 2"),
-        READ("n\n1\nNan\n", "n numeric/1/NaN/", .says = "keep the original text): line 3"),
-        READ("v\n2021.3.4\n", "v date/2021-03-04/", .says = "is read as dates"),
-        READ("v\n1.1.2000\n", "v date/2000-01-01/", .says = "is read as dates"),
+        REFUSED("Ann\nBo\n", "--header or --no-header", AS_IS),
+        REFUSED("Ann,Rome\nBo,Oslo\n", "--header or --no-header", AS_IS),
+        REFUSED("Ann,,\nBo,Oslo,x\nCy,Rome,y\n", "--skip 1 or --skip 0", HEADED),
+        REFUSED("#7\n1,2\n3,4\n", "--header or --no-header", AS_IS),
+        REFUSED("#7\n1,2\n3,4\n", "line 2", WITH(.header = HEADER_ABSENT)),
+        READ("\"a\"\n\"x,y\"\n", "a text/x,y/", AS_IS),
+        READ("First Name,town\nAnn,Rome\n", "First Name text,town text/Ann|Rome/", AS_IS),
+        REFUSED("tag,n\nred,1\n#blue\ngreen,3\n",
+                "line 3: the row has 1 cell, expected 2; it may be a comment", AS_IS),
+        READ("tag,n\nred,1\n#blue\nx,2\n", "tag text,n bigint/red|1/#blue|\\N/x|2/",
+             WITH(.pads_rows = true)),
+        REFUSED("id,name\nx,y\nid,name\n", "line 3: the row repeats the header", AS_IS),
+        READ("a,b\nx,y\na,b\n", "a text,b text/x|y/a|b/", HEADED),
+        REFUSED("n\n1\n\n2\n", "line 3: the line is empty; use --keep-empty-rows", AS_IS),
+        READ("name\n\"\"\n \nx\n\n\n", "name text// /x/", AS_IS),
+        READ("a\tb\n1\t2\n\\N\t\\N\n", "a bigint,b bigint/1|2/\\N|\\N/", AS_IS),
+        REFUSED("a,b\n1,\"x\n2,y\"", "line 2: the quotes span lines", AS_IS),
+        READ("a,b\n1,\"x\n2,y\"", "a bigint,b text/1|x\\n2,y/", WITH(.has_quoting = true)),
+        READ("a,b\n1,\"x\ny\"", "a bigint,b text/1|x\\ny/", AS_IS),
+        REFUSED("a\tb\n1\t\"x\"\n", "the quotes could be part of the text", AS_IS),
+        READ("a\tb\n1\t\"x\"\n2\t\"5\"\"\"\n", "a bigint,b text/1|x/2|5\"/", AS_IS),
+        READ("n\n77\n4E2\n", "n text/77/4E2/", .says = "is text: line 3"),
+        READ("n\n7.5\n4E2\n+3\n", "n numeric/7.5/4e2/3/", AS_IS),
+        READ("n\n+49\n1\n", "n text/+49/1/", AS_IS),
+        READ("n\n1\nNan\n", "n text/1/Nan/", HEADED),
+        REFUSED("n\n1\nNA\n", "specify --null \"NA\", or --type", AS_IS),
+        READ("v\n2021.3.4\n", "v text/2021.3.4/", AS_IS),
+        READ("v\n2021.3.4\n", "v date/2021-03-04/", WITH(.date_order = ORDER_YMD)),
+        REFUSED("a,b\n\"2,2\",1\n7,2\n", "\"2,2\" is ambiguous: it could be a list", AS_IS),
+        REFUSED("a\tb\n100,200,300\t1.5\n", "it could be a list", AS_IS),
+        REFUSED("a;b\n2,2;1.5\n", "it could be a list", AS_IS),
+        READ("a\tb\n2,2\t1\n2,05\t2\n", "a numeric,b bigint/2.2|1/2.05|2/", AS_IS),
         READ("d\n24/12/48\n", "d date/2048-12-24/", WITH(.date_order = ORDER_DMY),
              .says = "1969 to 2068"),
         REFUSED("lat;fee\n52.520;3,75\n",
                 "\"52.520\" is ambiguous: it could contain a decimal mark", AS_IS),
-        REFUSED("lat\tfee\n52,520\t3.75\n",
-                "\"52,520\" is ambiguous: it could contain a decimal mark", AS_IS),
-        READ("n,fee\n\"52,520\",3.75\n", "n bigint,fee numeric/52520|3.75/",
+        REFUSED("lat\tfee\n52,020\t3.75\n",
+                "\"52,020\" is ambiguous: it could contain a decimal mark", AS_IS),
+        READ("n,fee\n\"52,020\",3.75\n", "n bigint,fee numeric/52020|3.75/",
              .says = "like another column"),
+    };
+
+    (void)state;
+    CHECK(examples);
+}
+
+#define GUARDED WITH(.guard = GUARD_FORMULAS, .header = HEADER_PRESENT)
+
+static void guards(void **state)
+{
+    static const struct example examples[] = {
+        READ("'@a,b\n'=1,''-x\n'tis,'+49 30\n", "@a text,b text/=1|'-x/'tis|'+49 30/", GUARDED,
+             .says = "--raw keeps them"),
+        READ("a,b\n'=1,-2.5\n'@x,+1 (555) 010-99\n", "a text,b text/=1|-2.5/@x|+1 (555) 010-99/",
+             GUARDED),
+        READ("a,b\n'=1,=2\n", "a text,b text/'=1|=2/", GUARDED),
+        READ("'=a\n'=1\n-x\n", "'=a text/'=1/-x/", GUARDED),
+        READ("a\tb\n'\"x\"\t1\n", "a text,b bigint/\"x\"|1/", GUARDED),
+        READ("a\n'=1\n", "a text/'=1/", HEADED),
     };
 
     (void)state;
@@ -337,7 +383,7 @@ static void existing_table(void **state)
     static const char *const    extra[] = {"EXTRA"};
     static const struct example examples[] = {
         READ("GRÖSSE CM,ID\n1.25,12.0\n\"\",1.2E+3\n", "größe_cm num,id int/1.25|12/\\N|1200/",
-             WITH(INTO(people)), .says = "is rounded"),
+             WITH(INTO(people), .rounds = true)),
         READ("id,twice,extra\n007,2,x\n", "id int/007/", WITH(INTO(people), .ignored = {extra, 1}),
              .says = "leading zeros"),
         READ("1,2.5,20240131,\n", "id int,größe_cm num,born date,seen ts/1|2.5|2024-01-31|\\N/",
@@ -351,9 +397,13 @@ static void existing_table(void **state)
         REFUSED("id,id\n1,2\n", "twice", WITH(INTO(people))),
         REFUSED("id,born,\n1,,x\n", "has values, but no name", WITH(INTO(people))),
         REFUSED("1,2\n", "2 columns and no header", WITH(INTO(people))),
+        REFUSED("größe_cm\n1.25\n", "use --round", WITH(INTO(people))),
+        REFUSED("t\n10:00:00.7\n", "use --round", WITH(INTO(clocks))),
+        READ("größe_cm\n\"2,2\"\nNA\n", "größe_cm num/2.2/\\N/", WITH(INTO(people))),
+        REFUSED("id,\"$(x)\"\n1,x\n", "--ignore '$(x)'", WITH(INTO(people))),
         REFUSED("id\n1.5\n", "is not an integer", WITH(INTO(people))),
         READ("t\n2:30 PM\n24:00:00\n10:00:00.7\n", "t time(0)/2:30 PM/24:00:00/10:00:00.7/",
-             WITH(INTO(clocks)), .says = "is rounded"),
+             WITH(INTO(clocks), .rounds = true)),
         READ("z\n10:00+02\n10:00 EST\n", "z timetz/10:00+02/10:00 EST/", WITH(INTO(clocks))),
         REFUSED("t\n10:00+02\n", "zone, which type time would discard", WITH(INTO(clocks))),
         REFUSED("t\n10:00 EST\n", "is not in a recognized time format", WITH(INTO(clocks))),
@@ -381,7 +431,7 @@ static void json(void **state)
         READ("{\"n\":[2],\"data\":[{\"id\":1,\"name\":\"Ann\",\"price\":1.5},{\"id\":2,\"name\":"
              "\"Bo\",\"price\":22.25}],\"z\":1}",
              CLEAN, WITH(.rows_in = "data")),
-        REFUSED("{\"data\":[{\"id\":1}]}", "--rows-in \"data\"", AS_IS),
+        REFUSED("{\"data\":[{\"id\":1}]}", "--rows-in data", AS_IS),
         REFUSED("{\"rows\":[{\"id\":1}]}", "does not have the member", WITH(.rows_in = "data")),
         READ("{\"n\":12345678901234567890.10,\"s\":\"12\",\"d\":\"2024-01-31\"}",
              "n numeric,s text,d date/12345678901234567890.10|12|2024-01-31/", AS_IS),
@@ -423,10 +473,10 @@ static void encodings(void **state)
         bool        is_found;
     } cases[] = {
         {"UTF-16", "Иван", true},
-        {"UTF-16LE", "Müller", true},
-        {"UTF-16BE", "Müller", true},
+        {"UTF-16LE", "Müller", false},
+        {"UTF-16BE", "Müller", false},
         {"UTF-32", "Müller", true},
-        {"windows-1252", "Müller’s Straße à São João: 5 € «été»", true},
+        {"windows-1252", "Müller’s Straße à São João: 5 € «été»", false},
         {"windows-1251", "Иван", false},
         {"windows-1250", "Wałęsa", false},
         {"CP850", "Müller", false},
@@ -444,41 +494,15 @@ static void encodings(void **state)
         slice file = recode(text, cases[i].encoding, bytes, sizeof bytes);
         check_bytes(file,
                     &(struct example)READ(text, expected, WITH(.encoding = cases[i].encoding)));
-        check_bytes(file, cases[i].is_found ? &(struct example)READ(text, expected, AS_IS)
-                                            : &(struct example)REFUSED(
-                                                  text, "line 2: the text is not UTF-8", AS_IS));
+        check_bytes(file, cases[i].is_found
+                              ? &(struct example)READ(text, expected, AS_IS)
+                              : &(struct example)REFUSED(text, "use --encoding", AS_IS));
     }
-    check_bytes(
-        SLICE_LIT("a\ncaf\xe9\n"),
-        &(struct example)READ("guess", "a text/café/", .says = "was guessed and yields \"café\""));
-    check_bytes(SLICE_LIT("name,n\nM\x81ller,1\nK\x94ln,2\n"),
-                &(struct example)REFUSED("DOS", "CP850", AS_IS));
     check_bytes(SLICE_LIT("a\näöü\ncaf\xe9\n"),
                 &(struct example)REFUSED("mixed", "line 3: byte 0xe9", AS_IS));
     check_bytes(SLICE_LIT("\xff\xfe"
                           "a\0\n\0b"),
                 &(struct example)REFUSED("cut", "not UTF-16LE", AS_IS));
-}
-
-static void similar_code_pages(void **state)
-{
-    static const char *const cases[][3] = {
-        {"windows-1250", "Košice\nTrenčín", "yields \"Trenèín\""},
-        {"windows-1250", "Pécs\nGyőr", "\"Gyõr\" would be \"Győr\" in windows-1250"},
-        {"windows-1254", "Çorum\nmahkûm\nEskişehir",
-         "\"Eskiþehir\" would be \"Eskişehir\" in windows-1254"},
-        {"windows-1257", "Pärnu\nPanevėžys", "would be \"Panevėžys\" in windows-1257"},
-        {"ISO-8859-15", "café\n5 €", "\"¤\" would be \"€\" in ISO-8859-15"},
-    };
-    char text[200], expected[200], bytes[200];
-
-    (void)state;
-    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
-        snprintf(text, sizeof text, "name\n%s\n", cases[i][1]);
-        slice file = recode(text, cases[i][0], bytes, sizeof bytes);
-        snprintf(expected, sizeof expected, "%s", import(file, &(struct import_options){0}, false));
-        check_bytes(file, &(struct example)READ(text, expected, .says = cases[i][2]));
-    }
 }
 
 /* More rows than the sample has, and more bytes than a window; then `end`. */
@@ -490,7 +514,7 @@ static const char *import_long(const char *header, const char *row, const char *
     for (int i = 0; i < 30000; i++)
         buf_append_cstr(&file, row);
     buf_append_cstr(&file, end);
-    return import(buf_slice(&file), &(struct import_options){0}, false);
+    return import(buf_slice(&file), &(struct import_options){.guard = GUARD_FORMULAS}, false);
 }
 
 #define assert_begins(text, start) assert_memory_equal((text), (start), strlen(start))
@@ -510,9 +534,10 @@ static void late_rows(void **state)
     assert_begins(
         import_long("a,b\r\n", "\"p\r\nq\",0123456789012345678901234567890123456789\r\n", "x\r\n"),
         "error: line 60002: ");
-    assert_non_null(strstr(import_long("a\n", "plain ASCII text\n", "caf\xe9\n"), "/café/"));
-    assert_begins(import_long("a\ncaf\xe9\n", "plain ASCII text\n", "café\n"),
-                  "error: line 30003: the text is not windows-1252");
+    assert_begins(import_long("name\n", "plain ASCII text\n", "caf\xe9\n"),
+                  "error: line 30002: byte 0xe9");
+    assert_begins(import_long("name\n", "'=1\n", "x\n"), "name text/=1/");
+    assert_begins(import_long("name\n", "'=1\n", "=2\n"), "name text/'=1/");
 }
 
 static size_t gzip(slice text, char *out, size_t capacity)
@@ -589,13 +614,11 @@ static void export_random_table(struct prng *p, struct arena *a, bool is_csv,
     size_t                 count = 1 + prng_below(p, 3);
     struct target         *targets = ARENA_ARRAY(a, struct target, count);
     struct written_column *columns = ARENA_ARRAY(a, struct written_column, count);
-    struct writer          w = {columns, count, is_csv && prng_below(p, 2) == 0};
+    struct writer          w = {columns, count, is_csv ? prng_below(p, 3) : GUARD_NONE};
     struct cell            row[3];
 
-    *o = (struct import_options){.table_exists = true,
-                                 .targets = targets,
-                                 .target_count = count,
-                                 .has_guards = w.guards_formulas};
+    *o = (struct import_options){
+        .table_exists = true, .targets = targets, .target_count = count, .guard = w.guard};
     for (size_t i = 0; i < count; i++) {
         columns[i].name = arena_printf(a, "%s%c%s", random_text(p, a), "xyz"[i], random_text(p, a));
         if (prng_below(p, 8) == 0)
@@ -683,11 +706,11 @@ int main(void)
         T("quotes, ragged rows and odd names lose nothing in silence", cells),
         T("numbers keep their digits, and one with two readings is refused", numbers),
         T("dates are read in the order that the file proves, or refused", dates),
-        T("a guess that changes a value is reported, and an ambiguous file is refused", guesses),
+        T("no row is dropped and no value is changed by a guess", guesses),
+        T("apostrophes are guards only if no formula lacks one", guards),
         T("columns of a table are found by name, and refuse what they would lose", existing_table),
         T("JSON and JSON Lines are read exactly", json),
-        T("an encoding is found or asked for, never mistaken", encodings),
-        T("the report shows a word that a wrong guess has garbled", similar_code_pages),
+        T("text is UTF-8, unless a byte-order mark or the option says otherwise", encodings),
         T("a row behind the sample counts as one within it", late_rows),
         T("a compressed stream that is cut anywhere is refused", compression),
         T("any texts that are exported come back unchanged", round_trips),
