@@ -481,10 +481,7 @@ static status start(struct changes *c)
     for (size_t i = 0; i < o->publications.count; i++)
         buf_printf(&names, "%s%s", i > 0 ? "," : "", quote_name(a, o->publications.items[i]));
     if (names.size > 0)
-        buf_printf(&command, " (publication_names %s%s)", quote_text(a, buf_cstr(&names)),
-                   o->is_ordered ? ", ordered" : "");
-    else if (o->is_ordered)
-        buf_append_cstr(&command, " (ordered)");
+        buf_printf(&command, " (publication_names %s)", quote_text(a, buf_cstr(&names)));
     TRY_RETURN(run_command(c->conn, buf_cstr(&command)));
     c->has_started = true;
     return STATUS_OK;

@@ -32,7 +32,6 @@ struct transfer_options {
     bool        roles, diff;
 
     const char     *slot, *end_lsn, *exec;
-    bool            is_ordered;
     struct cli_list publications;
     bool            create_slot, follow, peek, acknowledge, transactions;
 
