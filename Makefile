@@ -387,6 +387,7 @@ KILLS ?= 100
 MINUTES ?= 10
 trials: all     ## clusters under load: the leader killed KILLS (100) times, nodes changed, one away for MINUTES (10)
 	@tests/trials/kill-leader $(KILLS)
+	@tests/trials/stalls
 	@tests/trials/grow-and-shrink
 	@tests/trials/autoscale
 	@tests/trials/away-node $(MINUTES)

@@ -11,6 +11,10 @@
  * presenting the claims. A *tenure* is the time during which one store's lock table has the locks
  * of a key.
  *
+ * A gateway that was stalled presents its claims *late*, after the grace period. So for LATE_US a
+ * tenure keeps a *lock history*, and accepts a claim that conflicts with no lock in it. A tenure that
+ * has ended does so too. A claim that has missed several leases thus passes through each in turn.
+ *
  * Before a commit, the stamps are *confirmed*. A confirmation guarantees the locks for another
  * `grace_us`, because no successor grants a lock earlier.
  *
@@ -25,9 +29,11 @@
  * Invariants. claims_check() asserts the local state that they rely on:
  * 1. Each lock of a transaction is in the local lock table or among its claims, or the transaction
  *    is marked as lost. Stores of release 0.1.0 issue no stamps, so their locks have no claims.
- * 2. Only the next lease accepts a claim, and only before it has granted any lock.
+ * 2. Only the next lease accepts a claim, and only if it has never granted a conflicting lock.
  * 3. A lease grants no lock in its first `grace_us`.
- * 4. A store keeps the locks of a gateway for KEEP_US after it last heard from the gateway. */
+ * 4. A store keeps the locks of a gateway for KEEP_US after it last heard from the gateway.
+ *
+ * tests/models/late_claim.pml is a model of the protocol. */
 #ifndef LINERA_KV_KV_LOCKS_H
 #define LINERA_KV_KV_LOCKS_H
 
@@ -42,7 +48,8 @@ void claims_check(const struct kv *kv);
 
 enum {
     KEEP_US = 2 * 1000 * 1000,
-    REPORT_US = 500 * 1000, /* interval of a gateway's reports, and of their review */
+    REPORT_US = 500 * 1000,    /* interval of a gateway's reports, and of their review */
+    LATE_US = 5 * 1000 * 1000, /* a stall below KEEP_US, and ample time to reclaim after it */
     /* From this cluster version on, announcements, deadlock searches and reports go only to the
      * nodes involved. */
     VERSION_TARGETED = 4,

@@ -23,6 +23,8 @@ enum kv_bug {
     KV_BUG_BATCH_STALE = 1 << 28,     /* prefetched results outlive their snapshot */
     KV_BUG_BATCH_UNSETTLED = 1 << 29, /* deferred writes get no locks */
     KV_BUG_FORMER_LEASES = 1 << 9,    /* a new leaseholder ignores earlier catalog leases */
+    KV_BUG_NO_HISTORY = 1 << 8,       /* a late claim ignores the locks that were released */
+    KV_BUG_ANY_STAMP = 1 << 22,       /* a late claim may skip a lease */
 };
 
 /* The same for read leases (kv/read_lease.h). */

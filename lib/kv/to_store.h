@@ -179,6 +179,8 @@ Kv__Reclaimed *local_reclaim(struct kv_store *store, struct lock_owner *o, const
                              struct arena *a);
 /* Whether the lock table has the locks of `key`: a lease has begun and not ended. */
 bool           local_keeps_locks_of(const struct kv_store *store, slice key);
+/* Whether the key's lease is so new that a stalled gateway may still claim a lock under it. */
+bool           local_awaits_claims(const struct kv_store *store, slice key);
 /* Call `fn`, which must not yield, for the lease of each lock of `o`; leases may repeat. False:
  * some lock has no lease at the moment. */
 typedef void   lease_id_fn(void *ctx, struct lease_id lease);

@@ -16,3 +16,10 @@ load common
     [ "$status" -eq 0 ] || { echo "$output"; return 1; }
     [[ "$output" == *"nothing lost, none twice"* ]]
 }
+
+@test "nodes are paused again and again: no transaction on separate rows fails, and shared locks still exclude" {
+    cd "$ROOT"
+    run tests/trials/stalls 4
+    [ "$status" -eq 0 ] || { echo "$output"; return 1; }
+    [[ "$output" == *"none failed, no advisory lock lost"* ]]
+}

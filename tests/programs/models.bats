@@ -8,4 +8,6 @@ setup() { command -v spin >/dev/null || skip 'spin is not installed'; }
 
 @test "the models of leases and follower read leases keep their invariants, and each planted bug breaks one" { "$ROOT/tests/models/check" lease read_lease; }
 
+@test "the model of late claims keeps its invariants, and each planted bug breaks one" { "$ROOT/tests/models/check" late_claim; }
+
 @test "the model of closed timestamps keeps its invariants, and each planted bug breaks one" { "$ROOT/tests/models/check" closed; }

@@ -295,12 +295,10 @@ static bool commits_without_lock(uint64_t seed, uint32_t bugs)
     assert_true(is_free(&w, 2));
     change(&w, 2, transfer, RIGHT, 1);
     change(&w, 1, merge, RANGE_FIRST, RIGHT);
-    sim_run_us(w.c.sim, 250 * MS);
+    change(&w, 1, transfer, RANGE_FIRST, 3);
     for (size_t i = 1; i < GATEWAY; i++)
         sim_reset_conns(holder.n->machine, w.c.nodes[i].machine);
     sim_heal(w.c.sim);
-    sim_run_us(w.c.sim, 400 * MS);
-    change(&w, 1, transfer, RANGE_FIRST, 3);
     (void)run(&holder, write_and_commit);
     sim_free(w.c.sim);
     assert_true(holder.code == ST_SUCCESS || holder.code == ST_SERIALIZATION);

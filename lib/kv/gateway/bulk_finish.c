@@ -243,7 +243,8 @@ static status finish_if_unlocked(struct bulk *b, struct kv_txn *t, uint64_t txn_
     struct kv_lock    l = record_lock(txn_id, a);
     ProtobufCMessage *m;
 
-    if (leaseholder_range(b->kv, l.key) == 0)
+    /* A gateway that has only stalled could not claim its lock after this one. */
+    if (leaseholder_range(b->kv, l.key) == 0 || local_awaits_claims(b->kv->store, l.key))
         return STATUS_OK;
     TRY_RETURN(kv_lock(b->kv, t, &l));
     if (!l.granted)

@@ -83,6 +83,8 @@ status MAY_YIELD claims_follow(struct kv *kv, struct claims *c, uint64_t node,
 status MAY_YIELD claims_renew(struct kv *kv, struct claims *c) MUST_CHECK;
 /* The same in the background, for a transaction that is idle. An error is not reported. */
 void             claims_renew_soon(struct kv *kv, struct claims *c);
+/* The same for all transactions with doubted claims, which may have missed an announcement. */
+void             claims_upkeep(struct kv *kv);
 
 /* The key of some claim in the group, borrowed until the caller yields. */
 slice claims_key_of(const struct claims *c, const struct claim_group *s);

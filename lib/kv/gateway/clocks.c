@@ -15,7 +15,7 @@ enum {
     MS = 1000,
     POLLED_MAX = 32,        /* nodes; in a larger cluster the messages cost more than they save */
     BACKOFF_US = 2000 * MS, /* after a node has not responded */
-    /* Plus twice the clock offset. By then a silent node has lost its locks. */
+    /* Plus twice the clock offset. By then a silent node cannot confirm its locks. */
     SILENCE_US = KEEP_US + 500 * MS,
     /* By then, polls succeed without a node that has failed: it counts as silent, and the last poll
      * that included it has backed off. The margin covers the clock offsets and that poll. */

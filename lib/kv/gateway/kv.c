@@ -167,8 +167,10 @@ status locks_were_lost(void)
     status st = status_new(ST_SERIALIZATION,
                            "could not serialize access: the transaction has lost its locks");
 
-    return status_detail(status_with_cause(st, CAUSE_LOCK_LOSS),
-                         "This node and the node that kept the locks were out of contact.");
+    st = status_detail(status_with_cause(st, CAUSE_LOCK_LOSS),
+                       "This node and the node that kept the locks were out of contact.");
+    return status_hint(st, "Retry the transaction. If this repeats, look for stalled or overloaded "
+                           "nodes with \"linera-admin doctor\".");
 }
 
 bool kv_is_lock_loss(status st)

@@ -15,6 +15,7 @@ enum {
     BATCH_LOOKS = 8192, /* claims examined between two yields */
     RECENT = 8,         /* latest claims that are searched for a duplicate */
     FEW = 64,
+    GAP_LEASES_MAX = 4, /* that a claim may have missed */
 };
 
 struct claim {
@@ -342,6 +343,8 @@ struct batch {
     uint64_t       node, sent_us;
     bool           is_served; /* the store holds the lease of some claim */
     bool has_conflict; /* a concurrent reclaim has given some claim the stamp of another lease */
+    bool is_undecided; /* some claim has become doubted */
+    const Kv__Reclaimed *gap; /* the response, if the first claim has a gap */
 };
 
 /* How long the store may have been free to release the locks. */
@@ -392,7 +395,8 @@ static void accept_stamp(const struct batch *b, struct claim *m, const Kv__Claim
     struct stamp stamp = stamp_take(v->stamp);
 
     stamp.node = b->node;
-    if (b->node == b->kv->options.node_id &&
+    /* A stamp without an epoch is of an earlier tenure. */
+    if (b->node == b->kv->options.node_id && stamp.epoch != 0 &&
         local_keeps_locks_of(b->kv->store, key_of(b->claims, m))) {
         claim_move(b->kv, m, NULL);
         own_lease_note(b->kv, b->claims->txn, stamp.lease);
@@ -409,8 +413,8 @@ static void take_results(struct batch *b, const Kv__Reclaimed *reclaimed)
         struct claim          *m = &b->claims->all[b->positions[i]];
         struct stamp           sent = stamp_take(b->message.claims[i]->stamp);
 
-        b->is_served |= v->serves;
         if (!has_stamp(m->group, &sent)) {
+            b->is_served |= v->serves;
             b->has_conflict |=
                 m->group != NULL && v->stamp != NULL &&
                 !is_same_term(m->group->grant->stamp.lease, stamp_take(v->stamp).lease);
@@ -419,10 +423,17 @@ static void take_results(struct batch *b, const Kv__Reclaimed *reclaimed)
         if (v->stamp != NULL && is_across(b->claims, m, pb_slice(v->end)))
             m = cut_claim(b->kv, b->claims, b->positions[i], pb_slice(v->end));
         /* Compare the times again: the request may have been delayed. */
-        if (v->stamp != NULL && (v->kept || overdue_us(b->kv, m->group->grant) <= v->age_us))
+        if (v->stamp != NULL && (v->kept || overdue_us(b->kv, m->group->grant) <= v->age_us)) {
             accept_stamp(b, m, v);
-        else if (v->serves)
+        } else if (v->stamp != NULL || v->has_gap) {
+            b->is_undecided = m->group->grant->is_doubted = true;
+            if (i == 0 && v->has_gap)
+                b->gap = reclaimed;
+            continue;
+        } else if (v->serves) {
             lose(b, m);
+        }
+        b->is_served |= v->serves;
     }
     env_broadcast(b->kv->env, &b->kv->grants_changed);
 }
@@ -510,7 +521,9 @@ status claims_follow(struct kv *kv, struct claims *c, uint64_t node, const Kv__A
                 batch_add(&b, at);
         }
         TRY_RETURN(present(&b, SLICE_EMPTY));
-        if (b.has_conflict) /* after the announcement, an older stamp would be refused */
+        if (b.is_undecided && c->txn != NULL)
+            claims_renew_soon(kv, c);
+        if (b.has_conflict) /* after the announcement, an older stamp may be refused */
             at = first;
     }
     return STATUS_OK;
@@ -527,23 +540,69 @@ static size_t next_doubted(const struct claims *c, size_t at)
     return at;
 }
 
-/* Reclaim some doubted claims from `at` on, at the leaseholder of the first. */
-static status renew_from(struct kv *kv, struct claims *c, size_t at, struct attempts *tries)
+static void batch_add_doubted(struct batch *b, size_t at)
 {
+    while (b->message.n_claims < BATCH_CLAIMS &&
+           (at = next_doubted(b->claims, at)) < b->claims->count)
+        batch_add(b, at++);
+}
+
+/* The first claim of the batch has missed a lease. Whichever witness had that lease may give the
+ * claim its stamp. */
+static void ask_witnesses(const struct batch *refused)
+{
+    struct kv *kv = refused->kv;
+
+    for (size_t i = 0; i < refused->gap->n_witnesses; i++) {
+        SCOPED(arena) struct arena *a = arena_new(env_heap(kv->env), NULL);
+        uint64_t                    node = refused->gap->witnesses[i];
+        struct batch                b;
+
+        if (node == refused->node ||
+            (node != kv->options.node_id && kv_health(kv, node) == PEER_SILENT))
+            continue;
+        batch_init(&b, kv, refused->claims, node, a);
+        batch_add_doubted(&b, refused->positions[0]);
+        st_clear(present(&b, SLICE_EMPTY));
+    }
+}
+
+struct renewal {
+    struct attempts tries;
+    uint64_t        patience_us;  /* for a leaseholder */
+    size_t          gap_position; /* the last claim that had a gap ... */
+    int             gap_count;    /* ... and how often */
+};
+
+static void handle_gap(const struct batch *b, struct renewal *r)
+{
+    r->gap_count = r->gap_position == b->positions[0] ? r->gap_count + 1 : 1;
+    r->gap_position = b->positions[0];
+    if (r->gap_count <= GAP_LEASES_MAX)
+        ask_witnesses(b);
+    else
+        lose(b, &b->claims->all[b->positions[0]]);
+}
+
+/* Reclaim some doubted claims from `at` on, at the leaseholder of the first. */
+static status renew_from(struct kv *kv, struct claims *c, size_t at, struct renewal *r)
+{
+    struct attempts            *tries = &r->tries;
     SCOPED(arena) struct arena *a = arena_new(env_heap(kv->env), NULL);
     slice                       key = arena_copy(a, key_of(c, &c->all[at]));
     struct batch                b;
     uint64_t                    node;
     status                      st;
 
-    if (tries->give_up_us == 0) /* later no successor would accept the claims */
-        tries->give_up_us = env_deadline(kv->env, KEEP_US);
+    if (tries->give_up_us == 0)
+        tries->give_up_us = env_deadline(kv->env, r->patience_us);
     TRY_RETURN(attempt_next(kv, key, tries, &node));
     batch_init(&b, kv, c, node != 0 ? node : kv->options.node_id, a);
-    while (b.message.n_claims < BATCH_CLAIMS && (at = next_doubted(c, at)) < c->count)
-        batch_add(&b, at++);
+    batch_add_doubted(&b, at);
     st = present(&b, key);
-    if (b.is_served || b.message.n_claims == 0) {
+    if (b.gap != NULL)
+        handle_gap(&b, r);
+    if (b.is_served || b.gap != NULL || b.message.n_claims == 0) {
         *tries = (struct attempts){0};
         env_yield(kv->env);
         return st;
@@ -555,17 +614,24 @@ static status renew_from(struct kv *kv, struct claims *c, size_t at, struct atte
     return attempt_pause(kv, tries, key);
 }
 
-status claims_renew(struct kv *kv, struct claims *c)
+static status renew(struct kv *kv, struct claims *c, uint64_t patience_us)
 {
-    struct attempts tries = {0};
-    status          st = STATUS_OK;
-    size_t          at = 0;
+    struct renewal r = {.patience_us = patience_us};
+    status         st = STATUS_OK;
+    size_t         at = 0;
 
     claims_pin(c);
     while (st_ok(st) && (at = next_doubted(c, at)) < c->count && !c->txn->owner.lost)
-        st = renew_from(kv, c, at, &tries);
+        st = renew_from(kv, c, at, &r);
     claims_unpin(c);
     return st;
+}
+
+/* After KEEP_US without a leaseholder, a successor seldom accepts the claims. But this node may
+ * itself stall for as long. */
+status claims_renew(struct kv *kv, struct claims *c)
+{
+    return renew(kv, c, 2 * (uint64_t)KEEP_US);
 }
 
 static void renewer_main(UNUSED struct env *env, void *arg)
@@ -575,7 +641,7 @@ static void renewer_main(UNUSED struct env *env, void *arg)
 
     while ((c = kv->doubted) != NULL) {
         kv->doubted = c->next_doubted;
-        st_clear(claims_renew(kv, c));
+        st_clear(renew(kv, c, REPORT_US)); /* claims_upkeep() repeats it */
         c->is_renewing = false;
         claims_unpin(c);
     }
@@ -595,6 +661,19 @@ void claims_renew_soon(struct kv *kv, struct claims *c)
     c->is_renewing = true;
     c->next_doubted = kv->doubted;
     kv->doubted = c;
+}
+
+void claims_upkeep(struct kv *kv)
+{
+    LIST_FOR_EACH (link, &kv->claimants) {
+        struct claims *c = CONTAINER_OF(link, struct claims, link);
+
+        LIST_FOR_EACH (it, &c->groups) {
+            if (CONTAINER_OF(it, struct claim_group, link)->grant->is_doubted &&
+                !c->txn->owner.lost)
+                claims_renew_soon(kv, c);
+        }
+    }
 }
 
 /* ---- the invariants of kv_locks.h ---- */

@@ -24,6 +24,7 @@ static void upkeep_main(struct env *env, void *arg)
     while (!kv->background.is_stopping) {
         participants_report(kv);
         grants_upkeep(kv);
+        claims_upkeep(kv);
         DCHECK(claims_check(kv));
         DCHECK(read_lease_check(kv));
         background_pause(&kv->background, REPORT_US);

@@ -56,6 +56,8 @@ struct lock_table {
     uint64_t                   mark;           /* of the latest search for a cycle */
     const struct lock_watcher *watcher;        /* may be NULL */
     uint64_t                   unwatched_last; /* the last wait before the watcher was set */
+    lock_grant_fn             *on_grant;       /* may be NULL */
+    void                      *on_grant_ctx;
 };
 
 static inline slice lock_key(const struct lock *l)

@@ -104,6 +104,8 @@ static void span_add(struct lock_table *t, struct lock_owner *o, const struct bo
     s->start = slice_make(at, start_size);
     s->end = slice_make(at + start_size, end_size);
     list_push_front(&t->spans, &s->link);
+    if (t->on_grant != NULL)
+        t->on_grant(t->on_grant_ctx, o, &(struct span_lock){s->start, s->end, strength, stage});
 }
 
 /* ---- at lease boundaries ---- */

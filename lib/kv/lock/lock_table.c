@@ -37,6 +37,12 @@ void lock_table_free(struct lock_table *t)
     heap_free(t);
 }
 
+void lock_table_on_grant(struct lock_table *t, lock_grant_fn *fn, void *ctx)
+{
+    t->on_grant = fn;
+    t->on_grant_ctx = ctx;
+}
+
 size_t lock_table_count(const struct lock_table *t)
 {
     return t->count;
@@ -317,6 +323,9 @@ static struct lock_hold *grant(struct lock_table *t, struct lock *l, struct lock
     for (; h->strength < strength; h->strength++)
         h->stages[h->strength] = stage;
     watch(t, l, strength);
+    if (t->on_grant != NULL)
+        t->on_grant(t->on_grant_ctx, o,
+                    &(struct span_lock){lock_key(l), SLICE_EMPTY, strength, stage});
     return h;
 }
 

@@ -32,6 +32,11 @@ struct lock_table *lock_table_new(struct env *env);
 /* No lock may be held. Accepts NULL. */
 void               lock_table_free(struct lock_table *t);
 
+/* Called for each lock that an owner gets, in any way. A row lock has an empty end. Must not yield
+ * or use the table. */
+typedef void lock_grant_fn(void *ctx, const struct lock_owner *o, const struct span_lock *lock);
+void         lock_table_on_grant(struct lock_table *t, lock_grant_fn *fn, void *ctx);
+
 /* Take `strength` on `key` for `o`. Succeeds if `o` already holds that much.
  *
  * On a conflict, LOCK_SKIP returns OK without `granted`, and LOCK_NOWAIT returns
@@ -45,8 +50,8 @@ status MAY_YIELD lock_acquire(struct lock_table *t, struct lock_owner *o, slice 
                               enum lock_strength strength, enum lock_wait wait, uint64_t timeout_us,
                               struct lock_result *out) MUST_CHECK;
 
-/* Give `o` a lock that it has held since `stage` in another table. The key must have no waiters.
- * False: another owner holds a conflicting lock, or memory is short. */
+/* Give `o` a lock that it has held since `stage` in another table. It passes any waiters, and
+ * searches for no deadlock. False: another owner holds a conflicting lock, or memory is short. */
 bool lock_restore(struct lock_table *t, struct lock_owner *o, slice key, uint64_t hash,
                   enum lock_strength strength, uint32_t stage);
 

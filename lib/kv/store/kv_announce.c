@@ -12,7 +12,7 @@
  * all nodes are called. After a split or a merge, this store knows the claimants itself.
  *
  * Leases that begin together share a round. It is always safe to omit a gateway, or to stop waiting
- * for one: its claims are refused later, and its transactions fail. */
+ * for one: its claims are late, and fail if a conflicting lock was granted before them. */
 #include "base/assert.h"
 #include "base/sort.h"
 #include "kv/lock/lock_span.h"

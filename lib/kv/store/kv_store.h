@@ -143,7 +143,9 @@ struct kv_store {
     uint64_t            epoch;
     struct keymap       tenures; /* struct tenure, by start key */
     struct tenure      *newest_tenure;
-    size_t              collecting; /* leases that are in their grace period */
+    size_t              collecting;   /* leases that are in their grace period */
+    struct umap         late_periods; /* struct late_period, by the epoch of its tenure */
+    size_t              history_size; /* bytes of their lock histories */
     struct env_cond     tenures_changed;
     struct log_limit    refusals;    /* of claims */
     struct round       *next_round;  /* leases that are not announced yet */
@@ -280,17 +282,17 @@ void MAY_YIELD   remote_owner_leave(struct kv_store *store, struct remote_owner 
 status MAY_YIELD remote_owner_remove(struct kv_store *store, uint64_t txn_id) MUST_CHECK;
 
 /* The handler of RPC_KV_END; `ctx` is the store. */
-rpc_message_fn remote_owners_on_message;
-/* Release the locks of silent gateways. If one is still alive, it learns this from the new
- * epoch. */
-void MAY_YIELD review_gateways(struct kv_store *store);
+rpc_message_fn     remote_owners_on_message;
+/* Release the locks of silent gateways. If one is still alive, it learns this from the new epoch.
+ * Returns the time until the next review. */
+uint64_t MAY_YIELD review_gateways(struct kv_store *store);
 /* Invariant 4 of kv_locks.h. */
-void           remote_owners_check(const struct kv_store *store);
+void               remote_owners_check(const struct kv_store *store);
 /* Remove all remote owners. */
-void MAY_YIELD remote_owners_stop(struct kv_store *store);
-void           remote_owners_free(struct kv_store *store);
+void MAY_YIELD     remote_owners_stop(struct kv_store *store);
+void               remote_owners_free(struct kv_store *store);
 /* The oldest read timestamp of other nodes' transactions, according to their reports. */
-hlc_ts         remote_owners_oldest_read(const struct kv_store *store);
+hlc_ts             remote_owners_oldest_read(const struct kv_store *store);
 
 /* ---- kv_tenure.c ---- */
 
@@ -337,6 +339,12 @@ void tenure_note_start(const struct kv_store *store, slice start, slice end,
 /* Find the start key of the newest tenure, if that began less than `us` ago. False: there is
  * none. */
 bool tenure_find_newest(const struct kv_store *store, uint64_t us, slice *start);
+
+/* Add a lock to the lock history of its tenure; `ctx` is the store. Everything that acts on the
+ * absence of a lock must call it, so that no late claim contradicts that. */
+lock_grant_fn tenures_note_grant;
+/* Free the lock histories that are older than LATE_US. */
+void          tenures_upkeep(struct kv_store *store);
 
 /* Accept or refuse each claim of a transaction, and give `owner` the locks of the accepted ones.
  * `kept_from` is the epoch since which the store has kept all locks of that gateway. */

@@ -2,9 +2,17 @@
  * start of a lease to its end, through all splits. The tenures form a sorted map that covers the
  * key space. Each extends to the start of the next. */
 #include "base/assert.h"
+#include "base/search.h"
 #include "kv/util/hash.h"
+#include "kv/lock/lock_history.h"
 #include "kv/lock/lock_span.h"
 #include "kv/store/kv_store.h"
+#include "range/replica/closed_ts.h"
+
+enum {
+    HISTORY_SIZE_MAX = 32 << 20, /* of all lock histories; then they become coarse */
+    WITNESSES_MAX = 16,
+};
 
 struct tenure {
     struct tenure  *next; /* in key order */
@@ -18,6 +26,17 @@ struct tenure {
     struct lease_id previous, parent; /* the previous lease, which has two ids after a split */
     bool            is_held;          /* it has not ended */
     bool            is_collecting;    /* in its grace period: it has granted no lock yet */
+    /* The tenure of these keys before this one. Valid only during its own late period. */
+    const struct tenure *earlier;
+    uint64_t             earlier_epoch;
+};
+
+/* The first LATE_US of a tenure, in which it accepts late claims. */
+struct late_period {
+    uint64_t             begun_us;
+    struct arena        *arena;   /* NULL until it is needed: thousands of idle leases may begin */
+    struct lock_history *history; /* NULL: no lock was granted */
+    size_t               size;    /* its share of kv_store.history_size */
 };
 
 uint64_t next_epoch(struct kv_store *store)
@@ -41,13 +60,9 @@ static struct tenure *tenure_add(struct kv_store *store, slice key, const struct
 
 void tenures_init(struct kv_store *store)
 {
+    umap_init(&store->late_periods, env_heap(store->env));
     keymap_init(&store->tenures, arena_new(env_heap(store->env), NULL));
     store->newest_tenure = tenure_add(store, SLICE_EMPTY, &(struct tenure){0});
-}
-
-void tenures_free(struct kv_store *store)
-{
-    arena_free(store->tenures.arena);
 }
 
 static struct tenure *tenure_at(const struct kv_store *store, slice key)
@@ -82,6 +97,106 @@ static struct tenure *cut_out(struct kv_store *store, slice start, slice end)
     return cut_at(store, start);
 }
 
+/* ---- late periods ---- */
+
+static struct arena *arena_of(struct kv_store *store, struct late_period *p)
+{
+    if (p->arena == NULL)
+        p->arena = arena_new(env_heap(store->env), NULL);
+    return p->arena;
+}
+
+static void begin_late_period(struct kv_store *store, const struct tenure *t)
+{
+    struct late_period *p = heap_must_alloc(env_heap(store->env), 1, sizeof *p);
+
+    p->begun_us = t->begun_us;
+    umap_put(&store->late_periods, t->epoch, p);
+}
+
+static void end_late_period(struct kv_store *store, uint64_t epoch)
+{
+    struct late_period *p = umap_remove(&store->late_periods, epoch);
+
+    if (p == NULL)
+        return;
+    store->history_size -= p->size;
+    arena_free(p->arena);
+    heap_free(p);
+}
+
+static void end_late_periods(struct kv_store *store, uint64_t age_us)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(store->env), NULL);
+    uint64_t *over = ARENA_ARRAY(a, uint64_t, umap_count(&store->late_periods) + 1);
+    uint64_t  now_us = env_mono_us(store->env), epoch;
+    size_t    count = 0;
+    void     *p;
+
+    for (size_t at = 0; umap_next(&store->late_periods, &at, &epoch, &p);) {
+        if (now_us - ((const struct late_period *)p)->begun_us >= age_us)
+            over[count++] = epoch;
+    }
+    for (size_t i = 0; i < count; i++)
+        end_late_period(store, over[i]);
+}
+
+void tenures_upkeep(struct kv_store *store)
+{
+    if (umap_count(&store->late_periods) > 0)
+        end_late_periods(store, LATE_US);
+}
+
+void tenures_free(struct kv_store *store)
+{
+    end_late_periods(store, 0);
+    umap_deinit(&store->late_periods);
+    arena_free(store->tenures.arena);
+}
+
+void tenures_note_grant(void *ctx, const struct lock_owner *o, const struct span_lock *lock)
+{
+    struct kv_store *store = ctx;
+
+    if (LIKELY(umap_count(&store->late_periods) == 0))
+        return;
+    for (const struct tenure *t = tenure_at(store, lock->start); t != NULL;
+         t = lock->end.size > 0 ? next_below(t, lock->end) : NULL) {
+        struct late_period *p = umap_get(&store->late_periods, t->epoch);
+
+        if (p == NULL)
+            continue;
+        if (p->history == NULL)
+            p->history = lock_history_new(arena_of(store, p));
+        lock_history_add(p->history, o, lock, store->history_size >= HISTORY_SIZE_MAX);
+        store->history_size += arena_size(p->arena) - p->size;
+        p->size = arena_size(p->arena);
+    }
+}
+
+bool local_awaits_claims(const struct kv_store *store, slice key)
+{
+    const struct late_period *p = umap_get(&store->late_periods, tenure_at(store, key)->epoch);
+
+    return p != NULL && env_mono_us(store->env) - p->begun_us < KEEP_US + REPORT_US;
+}
+
+/* A copy of a tenure that is being replaced; NULL if its late period is over. */
+static const struct tenure *keep_earlier(struct kv_store *store, const struct tenure *t)
+{
+    struct late_period *p = umap_get(&store->late_periods, t->epoch);
+    struct tenure      *copy = p != NULL ? ARENA_NEW(arena_of(store, p), struct tenure) : NULL;
+
+    if (copy != NULL)
+        *copy = *t;
+    return copy;
+}
+
+static const struct tenure *earlier_of(const struct kv_store *store, const struct tenure *t)
+{
+    return umap_has(&store->late_periods, t->earlier_epoch) ? t->earlier : NULL;
+}
+
 /* ---- events ---- */
 
 uint64_t tenure_begin(struct kv_store *store, const struct lease_event *e)
@@ -101,8 +216,11 @@ uint64_t tenure_begin(struct kv_store *store, const struct lease_event *e)
         begun.next = t->next;
         begun.start = t->start;
         begun.announcements = t->announcements;
+        begun.earlier = keep_earlier(store, t);
+        begun.earlier_epoch = t->epoch;
         *t = begun;
     }
+    begin_late_period(store, &begun);
     store->collecting++;
     return begun.epoch;
 }
@@ -128,6 +246,8 @@ void tenure_end_announcement(struct kv_store *store, slice start, slice end, uin
     }
     if (epoch == 0)
         return;
+    if (!has_peers)
+        end_late_period(store, epoch);
     ASSERT(store->collecting > 0);
     store->collecting--;
     env_broadcast(store->env, &store->tenures_changed);
@@ -224,33 +344,86 @@ bool tenure_find_newest(const struct kv_store *store, uint64_t us, slice *start)
 
 /* ---- claims ---- */
 
-/* Whether the lock was granted in this tenure, and the store has not released it. */
-static bool has_kept(const struct kv_store *store, const struct tenure *t, const struct stamp *s,
-                     uint64_t kept_from)
+/* A claim that is being decided. */
+struct presented {
+    struct kv_store   *store;
+    struct lock_owner *owner;
+    struct span_lock   lock; /* a row lock has an empty end */
+    struct stamp       stamp;
+    uint64_t           overdue_us, kept_from;
+};
+
+static uint64_t age_of(const struct kv_store *store, const struct tenure *t)
 {
-    return s->node == store->options.node_id && t->epoch != 0 &&
-           s->epoch >= MAX(t->epoch, kept_from);
+    return on_any_clock(env_mono_us(store->env) - t->begun_us);
 }
 
-/* Take the lock over from the previous lease. A tenure that has ended within its grace period
- * accepts claims too, because the next lease accepts only claims with its stamp. */
-static bool take_over(struct kv_store *store, const struct tenure *t, struct lock_owner *owner,
-                      const Kv__Claim *m, const Kv__ClaimResult *v)
+static bool has_stamp_of(const struct presented *c, const struct tenure *t)
 {
-    slice           key = pb_slice(m->key);
-    struct lease_id from = stamp_take(m->stamp).lease;
+    return c->stamp.node == c->store->options.node_id && t->epoch != 0 &&
+           c->stamp.epoch >= t->epoch;
+}
 
-    if (!t->is_collecting || !(is_same_term(from, t->previous) || is_same_term(from, t->parent)) ||
-        m->overdue_us > v->age_us)
+/* Whether the lock was granted in this tenure, and the store has not released it. */
+static bool has_kept(const struct presented *c, const struct tenure *t)
+{
+    return has_stamp_of(c, t) && c->stamp.epoch >= c->kept_from;
+}
+
+/* Whether the previous lease had the lock until this tenure began. */
+static bool was_held_until(const struct presented *c, const struct tenure *t)
+{
+    return (is_same_term(c->stamp.lease, t->previous) || is_same_term(c->stamp.lease, t->parent) ||
+            (!t->is_collecting && kv_has_bug(&c->store->options, KV_BUG_ANY_STAMP))) &&
+           c->overdue_us <= age_of(c->store, t);
+}
+
+/* Whether the tenure is known to have granted no conflicting lock. */
+static bool was_free_in(const struct presented *c, const struct tenure *t)
+{
+    const struct late_period *p = umap_get(&c->store->late_periods, t->epoch);
+
+    if (t->is_collecting)
+        return true;
+    return p != NULL && (p->history == NULL || kv_has_bug(&c->store->options, KV_BUG_NO_HISTORY) ||
+                         !lock_history_conflicts(p->history, c->owner, &c->lock));
+}
+
+/* Take the lock over from the previous lease. A tenure that has ended accepts claims too, because
+ * the next lease accepts only claims with its stamp. */
+static bool take_over(const struct presented *c, const struct tenure *t)
+{
+    struct lock_table *locks = eval_locks(c->store->evaluator);
+    slice              key = c->lock.start;
+
+    if (!was_held_until(c, t))
         return false;
-    if (t->is_held && m->end.len > 0) {
-        struct span_lock span = {key, pb_slice(v->end), (enum lock_strength)m->strength, m->stage};
-
-        lock_span_restore(eval_locks(store->evaluator), owner, &span);
+    if (!t->is_collecting) /* the history lacks the latest locks of workers */
+        fast_note_lease(c->store->fast);
+    if (!was_free_in(c, t))
+        return false;
+    if (t->is_held && c->lock.end.size > 0) {
+        lock_span_restore(locks, c->owner, &c->lock);
         return true;
     }
-    return !t->is_held || lock_restore(eval_locks(store->evaluator), owner, key, key_hash(key),
-                                       (enum lock_strength)m->strength, m->stage);
+    return !t->is_held ||
+           lock_restore(locks, c->owner, key, key_hash(key), c->lock.strength, c->lock.stage);
+}
+
+/* Let an earlier tenure of this store accept the claim. Its stamp has no epoch, so that the current
+ * tenure never takes it for its own. */
+static bool pass_earlier(const struct presented *c, const struct tenure *t, struct arena *a,
+                         Kv__ClaimResult *out)
+{
+    while ((t = earlier_of(c->store, t)) != NULL) {
+        if (!was_held_until(c, t) || is_same_term(c->stamp.lease, t->lease) || !was_free_in(c, t))
+            continue;
+        out->stamp = stamp_put(a, &(struct stamp){c->store->options.node_id, 0, t->lease});
+        out->age_us = age_of(c->store, t);
+        out->serves = false;
+        return true;
+    }
+    return false;
 }
 
 /* The result for a span claim extends only to the end of its first key's tenure and lease. */
@@ -262,41 +435,74 @@ static slice reclaimed_end(const struct tenure *t, const Kv__Claim *m, slice lea
     return lease_end.size > 0 && slice_cmp(lease_end, end) < 0 ? lease_end : end;
 }
 
-static void log_refusal(struct kv_store *store, const struct tenure *t, const struct stamp *old)
+static void log_refusal(const struct presented *c, const struct tenure *t)
 {
+    struct kv_store *store = c->store;
+
     store->refusals.interval_us = 1000 * 1000;
     log_warn_limited(
         env_log(store->env), &store->refusals, "a transaction has lost a lock in a change of lease",
         kv_u64("range", t->lease.range_id), kv_u64("term", t->lease.term),
-        kv_u64("lock_range", old->lease.range_id), kv_u64("lock_term", old->lease.term),
-        kv_str("claim", t->is_collecting ? "invalid" : "late"));
+        kv_u64("lock_range", c->stamp.lease.range_id), kv_u64("lock_term", c->stamp.lease.term),
+        kv_str("claim", has_stamp_of(c, t)                          ? "released"
+                        : !umap_has(&store->late_periods, t->epoch) ? "late"
+                                                                    : "contested"));
 }
 
 static Kv__ClaimResult *reclaim(struct kv_store *store, struct lock_owner *owner,
                                 uint64_t kept_from, const Kv__Claim *m, struct arena *a)
 {
     const struct tenure *t = tenure_at(store, pb_slice(m->key));
-    struct stamp         old = stamp_take(m->stamp);
-    struct stamp         next = {store->options.node_id, store->epoch, t->lease};
-    Kv__ClaimResult     *out = ARENA_NEW(a, Kv__ClaimResult);
-    struct range_lease   lease;
-    uint64_t             leader;
+    struct presented     c = {
+            .store = store,
+            .owner = owner,
+            .lock = {pb_slice(m->key), SLICE_EMPTY, (enum lock_strength)m->strength, m->stage},
+            .stamp = stamp_take(m->stamp),
+            .overdue_us = m->overdue_us,
+            .kept_from = kept_from};
+    struct stamp       next = {store->options.node_id, store->epoch, t->lease};
+    Kv__ClaimResult   *out = ARENA_NEW(a, Kv__ClaimResult);
+    struct range_lease lease;
+    uint64_t           leader;
 
     kv__claim_result__init(out);
     out->serves =
         replicator_find(store->replicator, pb_slice(m->key), &lease, &leader) == RANGE_HERE;
-    out->kept = has_kept(store, t, &old, kept_from);
-    out->age_us = on_any_clock(env_mono_us(store->env) - t->begun_us);
+    out->kept = has_kept(&c, t);
+    out->age_us = age_of(store, t);
     if (out->serves)
         next.lease = lease_id_of(&lease);
-    if (m->end.len > 0)
-        out->end =
-            pb_bytes(arena_copy(a, reclaimed_end(t, m, out->serves ? lease.end : SLICE_EMPTY)));
-    if (out->kept || take_over(store, t, owner, m, out))
+    if (m->end.len > 0) {
+        c.lock.end = arena_copy(a, reclaimed_end(t, m, out->serves ? lease.end : SLICE_EMPTY));
+        out->end = pb_bytes(c.lock.end);
+    }
+    if (out->kept || take_over(&c, t))
         out->stamp = stamp_put(a, &next);
-    else if (out->serves)
-        log_refusal(store, t, &old);
+    if (out->stamp != NULL || pass_earlier(&c, t, a, out) || !out->serves)
+        return out;
+    out->has_gap = !has_stamp_of(&c, t) && !was_held_until(&c, t) && was_free_in(&c, t);
+    if (!out->has_gap)
+        log_refusal(&c, t);
     return out;
+}
+
+static void add_witness(Kv__Reclaimed *out, uint64_t node)
+{
+    if (out->n_witnesses < WITNESSES_MAX && !u64s_contain(out->witnesses, out->n_witnesses, node))
+        out->witnesses[out->n_witnesses++] = node;
+}
+
+/* The leases in a gap were at the store of the stamp, or at the range's replicas. */
+static void add_witnesses(struct kv_store *store, const Kv__Claim *m, Kv__Reclaimed *out)
+{
+    struct closed_ts_tracker *tracker = store->replicator->closed_ts;
+    uint64_t                  nodes[REPLICAS_MAX];
+    size_t count = tracker != NULL ? closed_ts_replicas(tracker, pb_slice(m->key), nodes)
+                                   : options_nodes(&store->options, nodes, REPLICAS_MAX);
+
+    add_witness(out, m->stamp->node);
+    for (size_t i = 0; i < count; i++)
+        add_witness(out, nodes[i]);
 }
 
 Kv__Reclaimed *tenure_reclaim(struct kv_store *store, struct lock_owner *owner, uint64_t kept_from,
@@ -307,8 +513,12 @@ Kv__Reclaimed *tenure_reclaim(struct kv_store *store, struct lock_owner *owner, 
     kv__reclaimed__init(out);
     out->n_each = m->n_claims;
     out->each = ARENA_ARRAY(a, Kv__ClaimResult *, m->n_claims + 1);
-    for (size_t i = 0; i < m->n_claims; i++)
+    out->witnesses = ARENA_ARRAY(a, uint64_t, WITNESSES_MAX);
+    for (size_t i = 0; i < m->n_claims; i++) {
         out->each[i] = reclaim(store, owner, kept_from, m->claims[i], a);
+        if (out->each[i]->has_gap)
+            add_witnesses(store, m->claims[i], out);
+    }
     return out;
 }
 
@@ -337,8 +547,8 @@ static void check_tenures(const struct kv_store *store, const struct tenure *t)
     for (size_t i = 0; i < CHECKED_MAX && t != NULL; i++, t = t->next) {
         ASSERT(t->next == NULL || slice_cmp(t->start, t->next->start) < 0);
         ASSERT(t->epoch <= store->epoch);
-        /* Invariant 2: a lease accepts claims only during its announcement, and grants nothing
-         * then. */
+        /* Invariant 2: only during its announcement, a lease accepts claims without consulting its
+         * lock history. It grants nothing then. */
         ASSERT(!t->is_collecting || (store->collecting > 0 && t->announcements > 0));
         ASSERT(t->announcements == 0 || store->open_rounds > 0);
     }

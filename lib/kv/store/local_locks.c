@@ -172,13 +172,16 @@ status local_serve_holders(void *ctx, const struct rpc_peer *from, const Protobu
     const Linera__Holders__Request *q = (const Linera__Holders__Request *)request;
     Linera__Holders__Answer        *out = ARENA_NEW(a, Linera__Holders__Answer);
     struct lock_owner               owner = {.id = env_rand64(store->env) | 1};
-    struct kv_lock l = {.key = pb_slice(q->key), .strength = LOCK_KEY_SHARE, .wait = LOCK_SKIP};
-    bool           moved = false;
-    status         st;
+    struct kv_lock     l = {.key = pb_slice(q->key), .strength = LOCK_KEY_SHARE, .wait = LOCK_SKIP};
+    struct span_lock   seen = {.start = l.key, .strength = LOCK_KEY_SHARE};
+    enum lock_strength listed;
+    bool               moved = false;
+    status             st;
 
     (void)from;
-    if (l.key.size == 0)
-        return status_new(ST_PROTOCOL_VIOLATION, "a request for the holders of a lock has no key");
+    if (l.key.size == 0 || q->strength >= LOCK_STRENGTH_COUNT)
+        return status_new(ST_PROTOCOL_VIOLATION,
+                          "a request for the holders of a lock is malformed");
     /* A lock request waits until the grace period of a new lease has ended. */
     l.hash = key_hash(l.key);
     st = local_lock(store, &owner, &l, &moved);
@@ -189,9 +192,14 @@ status local_serve_holders(void *ctx, const struct rpc_peer *from, const Protobu
     if (moved || !replicator_holds(store->replicator, &l.lease))
         return status_new(ST_SERIALIZATION, "the lease has moved");
     fast_drain(store->fast);
+    /* The caller will not wait for a holder that claims its lock later. So count as granted the
+     * weakest lock that conflicts with all that it has asked for. */
+    listed = (enum lock_strength)MAX(q->strength, (uint32_t)LOCK_KEY_SHARE);
+    while (!lock_conflicts(seen.strength, listed))
+        seen.strength++;
+    tenures_note_grant(store, &owner, &seen);
     linera__holders__answer__init(out);
-    out->ids = lock_holders(eval_locks(store->evaluator), l.key, l.hash,
-                            (enum lock_strength)q->strength, a, &out->n_ids);
+    out->ids = lock_holders(eval_locks(store->evaluator), l.key, l.hash, listed, a, &out->n_ids);
     *answer = &out->base;
     return STATUS_OK;
 }

@@ -113,14 +113,16 @@ static void upkeep_main(struct env *env, void *arg)
 
     (void)env;
     while (!store->background.is_stopping) {
-        review_gateways(store);
+        uint64_t pause_us = review_gateways(store);
+
+        tenures_upkeep(store);
         announce_upkeep(store);
         recover_leftovers(store);
         search_deadlocks(store);
         bulk_expire_permits(store, PERMIT_US);
         subscriptions_upkeep(store);
         global_forget(store, env_mono_us(store->env));
-        background_pause(&store->background, REPORT_US);
+        background_pause(&store->background, pause_us);
     }
 }
 
@@ -174,6 +176,8 @@ status local_open(struct env *env, const struct kv_options *options, struct kv *
 
     TRY(st, open_meta_index(store), fail);
     TRY(st, eval_open(env, options, &listener, &store->evaluator), fail);
+    if (options->rpc != NULL)
+        lock_table_on_grant(eval_locks(store->evaluator), tenures_note_grant, store);
     (void)next_epoch(store);
     store->opened_us = env_mono_us(env);
     TRY(st, closing_start(store), fail);

@@ -285,9 +285,11 @@ static bool has_silent_gateway(const struct remote_owner *v, const void *arg)
     return g == NULL || g->is_dismissed;
 }
 
-void review_gateways(struct kv_store *store)
+/* A gateway may stall just before its next report. */
+uint64_t review_gateways(struct kv_store *store)
 {
-    uint64_t node;
+    uint64_t patience_us = KEEP_US + REPORT_US + read_delay_us(store), pause_us = REPORT_US;
+    uint64_t now_us = env_mono_us(store->env), node;
     void    *value;
 
     store->has_old_peers = false;
@@ -295,12 +297,17 @@ void review_gateways(struct kv_store *store)
         struct remote_gateway *g = value;
 
         store->has_old_peers |= g->is_old && !is_silent(store, g, SILENCE_US);
-        if (g->is_dismissed || !is_silent(store, g, KEEP_US + read_delay_us(store)))
+        if (g->is_dismissed)
             continue;
+        if (now_us < g->heard_us + patience_us) {
+            pause_us = MIN(pause_us, g->heard_us + patience_us - now_us);
+            continue;
+        }
         g->is_dismissed = true;
         g->kept_from = next_epoch(store);
     }
     remote_owners_end(store, has_silent_gateway, store);
+    return pause_us;
 }
 
 void remote_owners_check(const struct kv_store *store)

@@ -14,6 +14,7 @@ enum {
     UNLOCK_FACTOR = 0x10001,      /* tells an unlock from a lock in a step's digest */
     WATCH_US = 100 * 1000,        /* also detects a client that disconnected mid-statement */
     UNCONFIRMED_US = 1800 * 1000, /* a store keeps an unresponsive node's locks for two seconds */
+    RECLAIM_US = 1000 * 1000,     /* to confirm the locks after this node has stalled */
 };
 
 struct advisory_lock {
@@ -287,6 +288,15 @@ status advisory_before_commit(struct sql_session *s)
     return confirm_all(s, KV_LOCKS_CURRENT);
 }
 
+/* A node that has just stalled could neither confirm a lock nor tell its client. Its statements
+ * wait for the confirmation anyway. */
+static bool is_overdue(const struct sql_session *s, const struct advisory_lock *l, uint64_t now_us)
+{
+    return l->held_us + UNCONFIRMED_US < now_us &&
+           (s->advisory.resumed_us + RECLAIM_US < now_us ||
+            l->held_us + 2 * (uint64_t)UNCONFIRMED_US + RECLAIM_US < now_us);
+}
+
 /* Whether one of the session-level locks is or may be lost. */
 static bool may_be_lost(struct sql_session *s, struct kv_txn *const *holders, size_t count)
 {
@@ -298,7 +308,7 @@ static bool may_be_lost(struct sql_session *s, struct kv_txn *const *holders, si
 
         charge(s, l); /* the lease may have moved */
         l->held_us = MAX(l->held_us, held_us[i]);
-        if (l->count > 0 && (l->holder.owner.lost || l->held_us + UNCONFIRMED_US < now_us))
+        if (l->count > 0 && (l->holder.owner.lost || is_overdue(s, l, now_us)))
             return true;
     }
     return false;
@@ -307,9 +317,14 @@ static bool may_be_lost(struct sql_session *s, struct kv_txn *const *holders, si
 uint64_t advisory_watch(struct sql_session *s)
 {
     struct kv_txn *holders[BATCH_LOCKS];
+    uint64_t       now_us;
 
     if (LIKELY(hmap_count(&s->advisory.by_key) == 0) || s->terminated)
         return 0;
+    now_us = env_mono_us(s->server->env);
+    if (now_us - s->advisory.watched_us > 4 * (uint64_t)WATCH_US)
+        s->advisory.resumed_us = now_us;
+    s->advisory.watched_us = now_us;
     for (size_t at = 0, count; (count = next_holders(s, &at, holders)) > 0;) {
         if (may_be_lost(s, holders, count)) {
             st_clear(end_session(s));

@@ -14,6 +14,8 @@ struct sql_session;
 struct advisory_locks {
     struct hmap by_key;
     uint64_t    digest;       /* of a step's session-level locks and unlocks; replay.c resets it */
+    uint64_t    watched_us;   /* the last advisory_watch() that found locks */
+    uint64_t    resumed_us;   /* when that was last long overdue, because this node had stalled */
     bool        has_unused;   /* advisory_sweep() may have work */
     bool        has_new;      /* the running statement took a session-level lock */
     bool        has_acquired; /* the snapshot may be older than a lock */

@@ -168,6 +168,7 @@ static void put_reclaim(struct buf *out, const Kv__Reclaim *q, const Kv__Reclaim
         put_stamp(out, q->claims[i]->stamp);
         buf_printf(out, ": %s",
                    v->stamp != NULL ? v->kept ? "kept" : "taken"
+                   : v->has_gap     ? "gap"
                    : v->serves      ? "refused"
                                     : "not here");
         if (v->stamp != NULL && !slice_eq(pb_slice(v->end), pb_slice(q->claims[i]->end)))
@@ -737,6 +738,8 @@ static const struct {
     struct bugs bugs;
 } plants[] = {
     {"a transaction continues without a lost lock", PATH("gaps"), {.kv = KV_BUG_SILENT_LOSS}},
+    {"a late claim ignores released locks", PATH("stalls"), {.kv = KV_BUG_NO_HISTORY}},
+    {"a late claim skips a lease", PATH("stalls"), {.kv = KV_BUG_ANY_STAMP}},
     {"the locks of a batch are not claimed", PATH("transfer"), {.kv = KV_BUG_BATCH_UNCLAIMED}},
     {"locks on spans are not claimed", PATH("spans"), {.bulk = BULK_BUG_NO_SPAN_CLAIMS}},
     {"a merge keeps the term", PATH("ranges"), {.store = STORE_BUG_MERGE_SAME_TERM}},
@@ -769,7 +772,8 @@ int main(void)
         SCRIPT("transfer", "locks follow a lease that moves, wherever their gateway is"),
         SCRIPT("failure", "locks outlive their leaseholder, unless no lease begins in time"),
         SCRIPT("collecting", "a new lease grants no lock before it has collected the claims"),
-        SCRIPT("gaps", "a claim passes only to the next lease, before that grants a lock"),
+        SCRIPT("gaps", "a claim passes only to the next lease, unless that has granted the lock"),
+        SCRIPT("stalls", "a late claim succeeds if no lease since has granted a conflicting lock"),
         SCRIPT("waiters", "waiters ask the new leaseholder, and still wait for the holder"),
         SCRIPT("gateways", "a store keeps the locks of a silent gateway for two seconds"),
         SCRIPT("late", "late and repeated messages neither lose a lock nor keep one"),

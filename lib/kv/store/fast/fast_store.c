@@ -108,6 +108,10 @@ static void take_lock(struct fast_path *f, const struct fast_worker *worker,
                                (enum lock_strength)n->strength, k->holder.stage);
         return;
     }
+    /* The table never sees the lock if its transaction has ended already. */
+    tenures_note_grant(
+        f->store, &(struct lock_owner){.id = k->holder.id, .process_id = k->holder.process_id},
+        &(struct span_lock){.start = key, .strength = (enum lock_strength)n->strength});
     if (is_leased_descriptor(key)) {
         adopt(f, n, k, key);
     } else if (lock_word_settle(word, k->word, worker->number)) {
