@@ -11,13 +11,14 @@ limited() {
     export PGUSER=app
 }
 
-@test "the backtracking stack of a regular expression is charged, and released" {
-    local text="repeat('ab', 100000) || 'c'"
+@test "the iterations of a regular expression are charged, and released" {
+    local text="repeat('ab', 600000) || 'c'"
     limited 8MB
-    [ "$(state_of "select $text ~ '^(a|b)*\\1?c'")" = 53200 ]
-    [ "$(state_of "select regexp_replace($text, '^(a|b)*c', '')")" = 53200 ]
-    [ "$(state_of "select to_jsonb($text) @@ '\$ like_regex \"^(a|b)*c\"'")" = 53200 ]
-    [ "$(q "select count(*) from generate_series(1, 50) n where repeat('ab', 2000 + n) || 'c' ~ '^(a|b)*\\1?c'")" = 50 ]
+    [ "$(q "select $text ~ '^(a|bb?)*c'")" = t ]
+    [ "$(state_of "select $text ~ '^(?:(a|b)\\1?)*c'")" = 53200 ]
+    [ "$(state_of "select regexp_match($text, '^(a|bb?)*c')")" = 53200 ]
+    [ "$(state_of "select to_jsonb($text) @@ '\$ like_regex \"^(?:(a|b)\\\\1?)*c\"'")" = 53200 ]
+    [ "$(q "select count(regexp_match(repeat('ab', 20000 + n) || 'c', '^(a|bb?)*c')) from generate_series(1, 30) n")" = 30 ]
 }
 
 @test "ICU's memory for a sort key, a comparison with a bound or the words of a text is charged" {

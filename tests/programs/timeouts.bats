@@ -17,6 +17,7 @@ select count(*) from t x, t y where x.a < y.a;
 select count(*) from t x join t y using (b) join t z using (b);
 select max(x) from (select c || repeat('x', 1000) as x from t, generate_series(1, 1000)) q;
 select count(*) from generate_series(1, 100) g, regexp_matches(repeat('ab', 5000000 + g), 'ab', 'g');
+select repeat('a', 300) || 'b' ~ '^(a*)(a*)(a*)(a*)(a*)(.)\6$';
 select count(*) from (select unnest(array_agg(a)) from t, generate_series(1, 100)) q;
 select sum(g::numeric / 7) from generate_series(1, 100000000) g;
 select a, b from t union select g, g from generate_series(1, 100000000) g;
@@ -34,7 +35,7 @@ SQL
     run timeout 120 env PGOPTIONS='-c statement_timeout=200ms' psql -X -q -At -v VERBOSITY=verbose \
         -o /dev/null -f "$BATS_TEST_TMPDIR/long.sql"
     [ "$status" -eq 0 ]
-    [ "$(grep -c 'ERROR:  57014: canceling statement due to statement timeout' <<<"$output")" -eq 20 ]
+    [ "$(grep -c 'ERROR:  57014: canceling statement due to statement timeout' <<<"$output")" -eq 21 ]
     [ "$(q 'select count(*) from t')" = 100000 ]
     [ "$(q 'select count(*) from big')" = 0 ]
 }

@@ -183,7 +183,7 @@ static status compare(struct evaluation *e, enum path_kind kind, struct path_ite
 static status test_pair(struct evaluation *e, const struct path_node *n, struct path_item a,
                         struct path_item b, enum truth *out)
 {
-    bool found;
+    const struct regex_span *found;
 
     TRY_RETURN(fn_work(e->call, 8 + a.json.size / 8));
     if (n->kind < PATH_STARTS_WITH)
@@ -191,12 +191,13 @@ static status test_pair(struct evaluation *e, const struct path_node *n, struct 
     *out = IS_UNKNOWN;
     if (!is_string(a) || (n->kind == PATH_STARTS_WITH && !is_string(b)))
         return STATUS_OK;
-    if (n->kind == PATH_STARTS_WITH)
-        found = slice_starts_with(jsonb_string(a.json), jsonb_string(b.json));
-    else
-        TRY_RETURN(
-            fatal(e, regex_search(n->regex, e->call, jsonb_string(a.json), 0, &found, NULL)));
-    *out = truth_of(found);
+    if (n->kind == PATH_STARTS_WITH) {
+        *out = truth_of(slice_starts_with(jsonb_string(a.json), jsonb_string(b.json)));
+        return STATUS_OK;
+    }
+    TRY_RETURN(
+        fatal(e, regex_search(n->regex, e->call, jsonb_string(a.json), 0, REGEX_ANY, &found)));
+    *out = truth_of(found != NULL);
     return STATUS_OK;
 }
 

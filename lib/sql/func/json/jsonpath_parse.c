@@ -586,14 +586,14 @@ static status parse_regex(struct parser *p, struct path_node *n)
         return status_new(ST_FEATURE_NOT_SUPPORTED,
                           "XQuery \"x\" flag (expanded regular expressions) is not implemented");
     return regex_compile(
-        p->arena, n->text,
+        p->context, p->arena, n->text,
         (struct regex_flags){.ignore_case = has_flag(n, 'i'),
                              .icu = p->is_icu,
                              .bytes = sql_ascii_is_on(p->context),
                              .ascii = sql_ascii_is_on(p->context) || sql_has_c_ctype(p->context),
-                             .newline_stops = !has_flag(n, 's'),
-                             .newline_ends = has_flag(n, 'm'),
-                             .literal = has_flag(n, 'q')},
+                             .newline_stops = !has_flag(n, 's') && !has_flag(n, 'q'),
+                             .newline_ends = has_flag(n, 'm') && !has_flag(n, 'q'),
+                             .language = has_flag(n, 'q') ? REGEX_LITERAL : REGEX_ADVANCED},
         &n->regex);
 }
 

@@ -6,47 +6,70 @@
 #include "sql/types/container/array.h"
 #include "sql/types/text/sql_ascii.h"
 
-/* The first pattern of a call site, compiled. It is nearly always the only one. Others are compiled
- * per row, so that a column of patterns does not fill the call site's memory. */
-struct cached_pattern {
+struct compiled {
     slice              pattern;
     struct regex_flags flags;
-    struct regex      *regex;
+    struct regex      *regex; /* NULL: none */
 };
 
-static bool flags_equal(struct regex_flags a, struct regex_flags b)
+/* A call site keeps its first pattern, which is nearly always the only one, and its latest. */
+struct patterns {
+    struct compiled first, latest;
+    struct arena   *of_latest;
+};
+
+static bool is_compiled(const struct compiled *c, slice pattern, struct regex_flags flags)
 {
-    return a.ignore_case == b.ignore_case && a.expanded == b.expanded &&
-           a.newline_stops == b.newline_stops && a.newline_ends == b.newline_ends &&
-           a.literal == b.literal;
+    return c->regex != NULL && slice_eq(c->pattern, pattern) &&
+           c->flags.language == flags.language && c->flags.ignore_case == flags.ignore_case &&
+           c->flags.expanded == flags.expanded && c->flags.newline_stops == flags.newline_stops &&
+           c->flags.newline_ends == flags.newline_ends;
 }
 
+static status compile(struct fn_call *call, struct arena *a, slice pattern,
+                      struct regex_flags flags, struct compiled *out)
+{
+    struct regex *r;
+
+    out->regex = NULL;
+    flags.bytes = sql_ascii_is_on(call->context);
+    flags.ascii = call->is_ascii || flags.bytes;
+    TRY_RETURN(regex_compile(call->context, a, pattern, flags, &r));
+    TRY_RETURN(arena_try_copy(a, pattern, &out->pattern));
+    out->flags = flags;
+    out->regex = r;
+    return STATUS_OK;
+}
+
+static void free_arena(void *a)
+{
+    arena_free(a);
+}
+
+/* *out is valid until the next call for the same call site. */
 static status compiled(struct fn_call *call, slice pattern, struct regex_flags flags,
                        struct regex **out)
 {
-    struct cached_pattern *c = call->state;
+    struct patterns *p = call->state;
 
-    flags.bytes = sql_ascii_is_on(call->context);
-    flags.ascii = call->is_ascii || flags.bytes;
     flags.icu |= regex_take_icu_mark(&pattern);
-    if (c == NULL) {
-        c = ARENA_NEW(call->call_arena, struct cached_pattern);
-        TRY_RETURN(regex_compile(call->call_arena, pattern, flags, &c->regex));
-        c->pattern = arena_copy(call->call_arena, pattern);
-        c->flags = flags;
-        call->state = c;
-    }
-    if (slice_eq(c->pattern, pattern) && flags_equal(c->flags, flags)) {
-        *out = c->regex;
+    if (p == NULL)
+        p = call->state = ARENA_NEW(call->call_arena, struct patterns);
+    if (p->first.regex == NULL)
+        TRY_RETURN(compile(call, call->call_arena, pattern, flags, &p->first));
+    *out = p->first.regex;
+    if (is_compiled(&p->first, pattern, flags))
         return STATUS_OK;
+    if (p->of_latest == NULL) {
+        p->of_latest = arena_new(arena_heap(call->call_arena), arena_account(call->call_arena));
+        arena_on_end(call->call_arena, free_arena, p->of_latest);
     }
-    TRY_RETURN(arena_check(call->arena));
-    return regex_compile(call->arena, pattern, flags, out);
-}
-
-static status check_cancelled(struct fn_call *call)
-{
-    return call->context != NULL ? sql_check_interrupts(call->context) : STATUS_OK;
+    if (!is_compiled(&p->latest, pattern, flags)) {
+        arena_reset(p->of_latest);
+        TRY_RETURN(compile(call, p->of_latest, pattern, flags, &p->latest));
+    }
+    *out = p->latest.regex;
+    return STATUS_OK;
 }
 
 /* ---- ~ and related operators ---- */
@@ -54,10 +77,13 @@ static status check_cancelled(struct fn_call *call)
 static status matches(struct fn_call *call, slice text, slice pattern, struct regex_flags flags,
                       bool *out)
 {
-    struct regex *r;
+    struct regex            *r;
+    const struct regex_span *spans;
 
     TRY_RETURN(compiled(call, pattern, flags, &r));
-    return regex_search(r, call, text, 0, out, NULL);
+    TRY_RETURN(regex_search(r, call, text, 0, REGEX_ANY, &spans));
+    *out = spans != NULL;
+    return STATUS_OK;
 }
 
 #define MATCH(name, ...)                                                                           \
@@ -82,23 +108,22 @@ MATCH(nameicregex, .ignore_case = true)
 
 /* An iterator over the matches in one text. */
 struct scan {
-    struct fn_call    *call;
-    struct regex      *regex;
-    slice              text;
-    bool               global;
-    bool               skip_empty; /* for the splitting functions */
-    bool               done;
-    size_t             from, end_before;
-    struct regex_span *spans;
+    struct fn_call          *call;
+    struct regex            *regex;
+    slice                    text;
+    bool                     global;
+    bool                     skip_empty; /* for the splitting functions */
+    bool                     done;
+    size_t                   from, end_before;
+    enum regex_goal          goal;
+    const struct regex_span *spans;
 };
 
-static status scan_open(struct scan *s, struct fn_call *call, struct arena *a, slice text,
-                        slice pattern, struct regex_flags flags)
+static status scan_open(struct scan *s, struct fn_call *call, slice text, slice pattern,
+                        struct regex_flags flags)
 {
-    *s = (struct scan){.call = call, .text = text, .global = flags.global};
-    TRY_RETURN(compiled(call, pattern, flags, &s->regex));
-    s->spans = ARENA_ARRAY(a, struct regex_span, regex_group_count(s->regex) + 1);
-    return STATUS_OK;
+    *s = (struct scan){.call = call, .text = text, .global = flags.global, .goal = REGEX_GROUPS};
+    return compiled(call, pattern, flags, &s->regex);
 }
 
 /* After an empty match, the search resumes one character later, or it would find the same match
@@ -117,8 +142,8 @@ static status scan_next(struct scan *s, bool *found)
     while (!s->done && s->from <= s->text.size && !*found) {
         struct regex_span m;
 
-        TRY_RETURN(check_cancelled(s->call));
-        TRY_RETURN(regex_search(s->regex, s->call, s->text, s->from, found, s->spans));
+        TRY_RETURN(regex_search(s->regex, s->call, s->text, s->from, s->goal, &s->spans));
+        *found = s->spans != NULL;
         s->done = !*found || !s->global;
         if (!*found)
             break;
@@ -145,7 +170,7 @@ static status substring(struct fn_call *call, slice text, slice pattern, bool ic
     bool        found;
     size_t      take;
 
-    TRY_RETURN(scan_open(&s, call, call->arena, text, pattern, (struct regex_flags){.icu = icu}));
+    TRY_RETURN(scan_open(&s, call, text, pattern, (struct regex_flags){.icu = icu}));
     TRY_RETURN(scan_next(&s, &found));
     take = regex_group_count(s.regex) > 0 ? 1 : 0;
     *null = !found || s.spans[take].begin == REGEX_UNSET;
@@ -195,7 +220,7 @@ FN(regexp_match)
     if (call->fn->arg_count > 2)
         TRY_RETURN(regex_flags_parse(args[2].s, &flags));
     TRY_RETURN(refuse_global(flags, "regexp_match", "regexp_matches"));
-    TRY_RETURN(scan_open(&s, call, call->arena, args[0].s, args[1].s, flags));
+    TRY_RETURN(scan_open(&s, call, args[0].s, args[1].s, flags));
     TRY_RETURN(scan_next(&s, &found));
     *null = !found;
     return found ? groups_array(&s, call->arena, &out->s) : STATUS_OK;
@@ -208,8 +233,7 @@ static status set_scan(struct fn_call *call, void **cursor, const datum *args,
     if (*cursor == NULL) {
         struct scan *s = ARENA_NEW(call->call_arena, struct scan);
 
-        TRY_RETURN(scan_open(s, call, call->call_arena, arena_copy(call->call_arena, args[0].s),
-                             args[1].s, flags));
+        TRY_RETURN(scan_open(s, call, arena_copy(call->call_arena, args[0].s), args[1].s, flags));
         *cursor = s;
     }
     *out = *cursor;
@@ -253,6 +277,7 @@ static status next_part(struct scan *s, slice *out, bool *more)
     if (!*more)
         return STATUS_OK;
     s->skip_empty = true;
+    s->goal = REGEX_MATCH;
     TRY_RETURN(scan_next(s, &found));
     *out = slice_make(s->text.data + begin, (found ? s->spans[0].begin : s->text.size) - begin);
     if (!found)
@@ -280,7 +305,7 @@ FN(regexp_split_to_array)
     size_t             count = 0, capacity = 0;
 
     TRY_RETURN(split_flags(call, args, "regexp_split_to_array", &flags));
-    TRY_RETURN(scan_open(&s, call, call->arena, args[0].s, args[1].s, flags));
+    TRY_RETURN(scan_open(&s, call, args[0].s, args[1].s, flags));
     for (;;) {
         bool more;
 
@@ -329,6 +354,8 @@ static status replace(struct fn_call *call, struct scan *s, slice replacement, i
     bool       found;
 
     s->global = true;
+    if (replacement.size == 0 || memchr(replacement.data, '\\', replacement.size) == NULL)
+        s->goal = REGEX_MATCH;
     buf_init_in(&b, call->arena);
     for (int64_t i = 1; nth == 0 || i <= nth; i++) {
         TRY(st, scan_next(s, &found), out);
@@ -364,7 +391,7 @@ static status check_parameter(const char *name, int64_t v, int64_t low, int64_t 
  * shorter. */
 static size_t start_byte(slice text, int64_t start)
 {
-    size_t n = utf8_length(text);
+    size_t n = start > 1 ? utf8_length(text) : 0;
 
     return (uint64_t)start - 1 > n ? text.size + 1 : utf8_offset(text, (size_t)start - 1);
 }
@@ -374,7 +401,7 @@ static status replace_from(struct fn_call *call, const datum *args, struct regex
 {
     struct scan s;
 
-    TRY_RETURN(scan_open(&s, call, call->arena, args[0].s, args[1].s, flags));
+    TRY_RETURN(scan_open(&s, call, args[0].s, args[1].s, flags));
     s.from = start_byte(s.text, start);
     return replace(call, &s, args[2].s, nth, &out->s);
 }
@@ -433,8 +460,9 @@ static status scan_from(struct scan *s, struct fn_call *call, const datum *args,
     TRY_RETURN(regex_flags_parse(letters, &flags));
     TRY_RETURN(refuse_global(flags, name, NULL));
     flags.global = true;
-    TRY_RETURN(scan_open(s, call, call->arena, args[0].s, args[1].s, flags));
+    TRY_RETURN(scan_open(s, call, args[0].s, args[1].s, flags));
     s->from = start_byte(s->text, start);
+    s->goal = REGEX_MATCH;
     return STATUS_OK;
 }
 
@@ -458,6 +486,7 @@ static status nth_span(struct scan *s, int64_t nth, int64_t group, struct regex_
 {
     if (group == 1 && regex_group_count(s->regex) == 0)
         group = 0;
+    s->goal = group > 0 ? REGEX_GROUPS : REGEX_MATCH;
     *found = group <= (int64_t)regex_group_count(s->regex);
     for (int64_t i = 0; i < nth && *found; i++)
         TRY_RETURN(scan_next(s, found));
@@ -510,27 +539,24 @@ FN(regexp_substr)
 
 /* ---- SIMILAR TO ---- */
 
-static void put_similar_bracket(struct buf *b, slice *pattern, slice escape)
+/* The nesting of brackets, as PostgreSQL estimates it. */
+struct brackets {
+    size_t depth;
+    int    opening; /* how many more characters may belong to "[^" or be a plain "]" */
+};
+
+/* Within brackets, only the escape character and the backslash are special. */
+static void put_bracketed(struct buf *b, struct brackets *in, char c)
 {
-    bool first = true;
-
-    buf_put_u8(b, '[');
-    *pattern = slice_from(*pattern, 1);
-    for (; pattern->size > 0; *pattern = slice_from(*pattern, 1)) {
-        char c = pattern->data[0];
-
-        if (escape.size > 0 && slice_starts_with(*pattern, escape) && pattern->size > escape.size) {
-            *pattern = slice_from(*pattern, escape.size);
-            buf_put_u8(b, '\\');
-            c = pattern->data[0];
-        } else if (c == '\\') {
-            buf_put_u8(b, '\\');
-        } else if (c == ']' && !first) {
-            return;
-        }
-        first = first && c == '^';
-        buf_put_u8(b, (uint8_t)c);
-    }
+    if (c == '\\')
+        buf_put_u8(b, '\\');
+    buf_put_u8(b, (uint8_t)c);
+    if (c == '[')
+        in->opening = in->depth++ == 0 ? 2 : 0;
+    else if (c == ']' && in->opening == 0)
+        in->depth--;
+    else
+        in->opening = c == '^' && in->opening > 0 ? in->opening - 1 : 0;
 }
 
 /* escape" delimits the part that substring() returns. It must occur twice or not at all. */
@@ -558,7 +584,8 @@ static void put_similar_character(struct buf *b, char c)
 
 static status put_similar(struct buf *b, slice pattern, slice escape)
 {
-    int separators = 0;
+    struct brackets in = {0};
+    int             separators = 0;
 
     buf_append_cstr(b, "^(?:");
     for (size_t i = 0; pattern.size > 0; i++) {
@@ -567,7 +594,7 @@ static status put_similar(struct buf *b, slice pattern, slice escape)
             pattern = slice_from(pattern, escape.size);
             if (pattern.size == 0)
                 break;
-            if (pattern.data[0] == '"') {
+            if (pattern.data[0] == '"' && in.depth == 0) {
                 TRY_RETURN(put_separator(b, &separators));
             } else {
                 /* Any character may be escaped, which makes \d and similar escapes available. */
@@ -576,12 +603,10 @@ static status put_similar(struct buf *b, slice pattern, slice escape)
                 buf_put_u8(b, '\\');
                 buf_append(b, pattern.data, n);
                 pattern = slice_from(pattern, n - 1);
+                in.opening = 0;
             }
-        } else if (pattern.data[0] == '[') {
-            put_similar_bracket(b, &pattern, escape);
-            if (pattern.size == 0)
-                break;
-            buf_put_u8(b, ']');
+        } else if (pattern.data[0] == '[' || in.depth > 0) {
+            put_bracketed(b, &in, pattern.data[0]);
         } else {
             put_similar_character(b, pattern.data[0]);
         }
