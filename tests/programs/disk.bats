@@ -171,6 +171,7 @@ state_of() { psql -X -q -At -v VERBOSITY=sqlstate -c "$1" 2>&1; }
     cp "$BATS_TEST_TMPDIR/whole" "$log"
     start_node "$STORE"
     [ "$(q 'select count(*) from t')" = 300 ]
+    refute grep 'segment is short' "$BATS_TEST_TMPDIR/node.err"
 }
 
 @test "a manifest that was cut is damage, and no table is deleted" {

@@ -867,7 +867,9 @@ status log_write_mark(struct durable *d)
         TRY_RETURN(begin_next(d));
     }
     put_record(d, RECORD_MARK, LOG_BATCH, SLICE_EMPTY);
-    return flush(d, true);
+    TRY_RETURN(flush(d, true));
+    d->synced = d->sequence;
+    return STATUS_OK;
 }
 
 /* Recovery creates a new segment and deletes unstarted ones, so their space is better released
