@@ -3565,6 +3565,7 @@ components:
         id: {type: integer}
         state: {type: string, enum: [active, draining, decommissioning, lost, decommissioned]}
         live: {type: boolean, description: "Whether the node responds."}
+        connected: {type: boolean, description: "Whether the responding node is connected to it. A node that has ended stays live for seconds."}
         sql: {type: [string, "null"], description: "HOST:PORT for SQL clients."}
         rpc: {type: [string, "null"], description: "HOST:PORT for other nodes."}
         http: {type: [string, "null"], description: "HOST:PORT of its control plane."}

@@ -18,12 +18,14 @@ static const struct answer_column loss_columns[] = {
 /* ---- what is lost ---- */
 
 struct losses {
-    cJSON *nodes;      /* the unresponsive nodes */
-    cJSON *ranges;     /* a document with the unavailable ranges */
-    int    count;      /* unavailable ranges with a surviving replica */
-    int    leaderless; /* those among them whose descriptors have a quorum */
-    int    gaps;       /* spans with no surviving replica */
-    bool   was_down;   /* a node has been unresponsive since the command started */
+    cJSON *nodes;       /* the unresponsive nodes */
+    cJSON *ranges;      /* a document with the unavailable ranges */
+    int    count;       /* unavailable ranges with a surviving replica */
+    int    leaderless;  /* those among them whose descriptors have a quorum */
+    int    gaps;        /* spans with no surviving replica */
+    bool   was_down;    /* a node has been unresponsive since the command started */
+    bool   may_be_down; /* a node still counts as live, but its connection has closed */
+    double named_live;  /* a node that the operator has named, and that counts as live; 0: none */
 };
 
 static void losses_free(struct losses *l)
@@ -39,17 +41,36 @@ static bool is_gone(const cJSON *node)
     return state != NULL && (strcmp(state, "lost") == 0 || strcmp(state, "decommissioned") == 0);
 }
 
-static status find_nodes(struct admin *a, cJSON **out)
+static bool is_named(const struct admin *a, double node_id)
+{
+    const cJSON *id;
+
+    cJSON_ArrayForEach(id, cJSON_GetObjectItem(a->values, "node"))
+    {
+        if (id->valuedouble == node_id)
+            return true;
+    }
+    return false;
+}
+
+static status find_nodes(struct admin *a, struct losses *l)
 {
     cJSON       *document;
     const cJSON *node;
 
     TRY_RETURN(api_get(a, &document, "/api/v1/nodes"));
-    *out = cJSON_CreateArray();
+    l->nodes = cJSON_CreateArray();
     cJSON_ArrayForEach(node, cJSON_GetObjectItem(document, "nodes"))
     {
-        if (!cJSON_IsTrue(cJSON_GetObjectItem(node, "live")) && !is_gone(node))
-            cJSON_AddItemToArray(*out, cJSON_CreateNumber(number_of(node, "id")));
+        if (is_gone(node))
+            continue;
+        if (!flag_of(node, "live")) {
+            cJSON_AddItemToArray(l->nodes, cJSON_CreateNumber(number_of(node, "id")));
+            continue;
+        }
+        l->may_be_down |= cJSON_IsFalse(cJSON_GetObjectItem(node, "connected"));
+        if (is_named(a, number_of(node, "id")))
+            l->named_live = number_of(node, "id");
     }
     cJSON_Delete(document);
     return STATUS_OK;
@@ -96,7 +117,7 @@ static status find_losses(struct admin *a, struct losses *l)
     bool         is_first = true;
 
     *l = (struct losses){.was_down = l->was_down};
-    TRY_RETURN(find_nodes(a, &l->nodes));
+    TRY_RETURN(find_nodes(a, l));
     l->was_down |= cJSON_GetArraySize(l->nodes) > 0;
     TRY_RETURN(api_get_all(a, "/api/v1/ranges", "", "ranges", &document));
     l->ranges = cJSON_CreateObject();
@@ -128,14 +149,15 @@ static status refresh_losses(struct admin *a, struct losses *l)
     return find_losses(a, l);
 }
 
-/* A survivor that has missed replica moves lists live nodes, but they never elect a leader. */
+/* A survivor that has missed replica moves lists live nodes, but they never elect a leader.
+ * And a node counts as live for some seconds after it has ended. */
 static status await_elections(struct admin *a, struct losses *l)
 {
     enum { ELECTIONS_US = 5 * 1000 * 1000 };
 
     for (uint64_t deadline = now_us() + ELECTIONS_US;; usleep(PAUSE_US)) {
         TRY_RETURN(refresh_losses(a, l));
-        if (l->leaderless == 0 || now_us() > deadline)
+        if ((l->leaderless == 0 && !l->may_be_down && l->named_live == 0) || now_us() > deadline)
             return STATUS_OK;
     }
 }
@@ -338,13 +360,7 @@ static status check_numbers(struct admin *a, const cJSON *nodes, int *exit)
         TRY_RETURN(is_declared_lost(a, id->valuedouble, &is_done));
         before += is_done;
     }
-    cJSON_ArrayForEach(node, nodes)
-    {
-        bool is_named = false;
-
-        cJSON_ArrayForEach(id, given) is_named |= id->valuedouble == node->valuedouble;
-        named += is_named;
-    }
+    cJSON_ArrayForEach(node, nodes) named += is_named(a, node->valuedouble);
     if (named == cJSON_GetArraySize(nodes) && named + before == cJSON_GetArraySize(given))
         return STATUS_OK;
     fprintf(stderr, "\n%s: %s: %s recover", PROGRAM,
@@ -463,6 +479,10 @@ status verb_recover(struct admin *a, int *exit)
 
     if (st_ok(st) && (l.count > 0 || gives_up_gaps))
         st = recover(a, &l, exit);
+    else if (st_ok(st) && l.named_live != 0)
+        st = status_hint(
+            status_new(ST_WRONG_STATE, "node %.0f still counts as running", l.named_live),
+            "stop it for good, wait 10 s, and run this command again");
     else if (st_ok(st) && l.gaps == 0)
         fprintf(stderr, "%s: every range has a quorum\n", PROGRAM);
     if (st_ok(st) && l.count == 0 && !gives_up_gaps)

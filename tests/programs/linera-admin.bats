@@ -119,9 +119,10 @@ teardown() {
     start_cluster
     run -0 linera-admin recover
     [ "$output" = 'linera-admin: every range has a quorum' ]
+    run -1 linera-admin recover 2 3 --yes
+    [[ $output == *'still counts as running'* ]]
     kill_node 2
     kill_node 3
-    until_true 20 finds quorum-lost
     run -0 --separate-stderr linera-admin recover --dry-run
     [ "$output" = $'1\t\\N\t\\N\t\\N\t1' ]
     [[ "$stderr" == *'1 range has no quorum without nodes 2, 3. Make sure that they are shut down'*'recent commits'*'may be missing'* ]]
