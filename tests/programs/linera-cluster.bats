@@ -152,11 +152,14 @@ END
     LINERA_HTTP=http://$(jq -r .nodes[0].http "$LINERA_CLUSTER/cluster.json")
     run linera-admin doctor --format ndjson
     [ "$status" -eq 5 ]
-    [ "$(jq -r .rule <<<"$output")" = under-replicated ]
+    [ "$(jq -r '"\(.rule) \(.command)"' <<<"$output")" = 'under-replicated null' ]
     run linera-admin settings set range.replicas 4
     [ "$status" -eq 1 ]
-    linera-admin settings set range.replicas 1
+    [[ $(linera-admin settings set range.replicas 1 2>&1) == *'only one copy'* ]]
     linera-admin doctor
+    [[ $(linera-cluster start --nodes 3 2>&1 3>&-) == *'the data has one copy'* ]]
+    run -5 linera-admin doctor --format ndjson
+    [ "$(jq -r 'select(.rule == "under-replicated").command' <<<"$output")" = 'linera-admin settings reset range.replicas' ]
 }
 
 @test "a node has the same number for linera-cluster and linera-admin, whatever its directory is called" {

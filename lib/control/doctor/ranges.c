@@ -80,17 +80,27 @@ bool doctor_has_few_nodes(const struct facts *s, struct finding *out)
 {
     size_t copies = voters_wanted(s), nodes = member_nodes(s);
 
+    if (s->replicas_wanted == 1 && nodes >= 3) {
+        out->what = arena_printf(
+            s->a, "the data has 1 copy although there are %zu nodes: range.replicas is 1", nodes);
+        out->advice =
+            "one failure loses data; run: " COMMAND("linera-admin settings reset range.replicas");
+        return true;
+    }
     if (copies >= s->replicas_wanted)
         return false;
     out->what =
         arena_printf(s->a, "the data has %zu cop%s instead of %" PRIu64 ": there %s %zu node%s",
                      copies, copies == 1 ? "y" : "ies", s->replicas_wanted,
                      nodes == 1 ? "is" : "are", nodes, nodes == 1 ? "" : "s");
-    out->advice = arena_printf(
-        s->a,
-        "add %" PRIu64 " with linera-node --join%s; if this is intended: " COMMAND(
-            "linera-admin settings set range.replicas %zu"),
-        s->replicas_wanted - nodes, s->plane->certs != NULL ? " and --token" : "", copies);
+    out->advice =
+        arena_printf(s->a, "add %" PRIu64 " with linera-node --join%s", s->replicas_wanted - nodes,
+                     s->plane->certs != NULL ? " and --token" : "");
+    if (copies > 1) /* the setting would stay at one copy when the cluster grows */
+        out->advice = arena_printf(
+            s->a,
+            "%s; if this is intended: " COMMAND("linera-admin settings set range.replicas %zu"),
+            out->advice, copies);
     return true;
 }
 

@@ -94,6 +94,10 @@ static status change(struct call *c, const char *value)
     TRY_RETURN(serve_setting(c));
     if (strcmp(name, RULES_SETTING) == 0)
         warn_of_withdrawn_trust(c, rules_before, value);
+    if (strcmp(name, "range.replicas") == 0 && cluster_setting_number(c->plane->cluster, name) == 1)
+        http_add_text(cJSON_GetObjectItem(c->answer, "setting"), "warning",
+                      "each range keeps only one copy, however many nodes there are, so one "
+                      "failure loses data");
     return STATUS_OK;
 }
 
