@@ -57,8 +57,10 @@ struct cluster {
     uint16_t               former_port;
     char    *refused;     /* why the cluster has permanently refused this store; or NULL */
     bool     is_given_up; /* the reason is that the node was declared lost */
-    uint64_t view;        /* hash of the new stores that it sees; 0: not all are visible (join.c) */
-    bool     is_node;     /* rpc has the identity */
+    uint64_t claimed_by;  /* see cluster_claimant() */
+    bool     is_claim_unsaved;
+    uint64_t view;    /* hash of the new stores that it sees; 0: not all are visible (join.c) */
+    bool     is_node; /* rpc has the identity */
     char    *own_sql_address, *own_http_address; /* from cluster_set_addresses(), or NULL */
 
     struct upgrade upgrade;
@@ -107,6 +109,8 @@ status MAY_YIELD       knowledge_save(struct cluster *c, bool sync) MUST_CHECK;
 /* Begin the next incarnation, unless a reachable node objects. OBJECT_IN_USE: the store is
  * permanently refused. */
 status MAY_YIELD incarnation_begin(struct cluster *c) MUST_CHECK;
+/* Save a claim that cluster_claimant() has found. */
+void MAY_YIELD   incarnation_keep_claim(struct cluster *c);
 /* For rpc_on_refused(). */
 rpc_refused_fn   incarnation_refused;
 

@@ -687,6 +687,7 @@ static status gossip_until(struct cluster *c, uint64_t due_us)
             c->member_count > 1 ? MIN(due_us, env_deadline(c->env, CLOCKS_US)) : due_us;
         status st;
 
+        incarnation_keep_claim(c);
         save_if_changed(c);
         save_clocks(c);
         if (c->has_news) {

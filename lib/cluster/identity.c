@@ -111,6 +111,7 @@ status identity_load(struct cluster *c)
     }
     c->former_host = i->host[0] != '\0' ? heap_strdup(env_heap(c->env), i->host) : NULL;
     c->is_given_up = i->given_up;
+    c->claimed_by = i->claimed_by;
     c->former_port = (uint16_t)i->port;
     c->refused = i->refused[0] != '\0' ? heap_strdup(env_heap(c->env), i->refused) : NULL;
     protobuf_c_message_free_unpacked(m, &c->allocator);
@@ -147,6 +148,7 @@ status identity_save(struct cluster *c)
     i.host = arena_strdup(a, c->former_host != NULL ? c->former_host : c->options.host);
     i.port = c->former_host != NULL ? c->former_port : rpc_port(c->options.rpc);
     i.given_up = c->is_given_up;
+    i.claimed_by = c->claimed_by;
     if (c->refused != NULL)
         i.refused = c->refused;
     return save(c, IDENTITY_KEY, &i.base, true);

@@ -3,11 +3,16 @@
  * Before a store takes part, it requests admission from the nodes that it knows, and from the
  * address where it last listened. No response is required, or a whole cluster could never start.
  * But the store is refused if a single node has seen a newer incarnation of it, or sees it still
- * running. The refusal is saved, and applies to all future starts. */
+ * running. The refusal is saved, and applies to all future starts.
+ *
+ * A store whose files were copied does need a response from every node, because any of them may be
+ * the only one that has seen its original later. */
+#include "cluster/claim.h"
 #include "cluster/cluster_internal.h"
 #include "env/request.h"
+#include "storage/store_copy.h"
 
-enum { ADMISSION_US = 1000 * 1000, ASKED_MAX = 300 };
+enum { ADMISSION_US = 1000 * 1000, ASKED_MAX = 300, ASK_AGAIN_US = 200 * 1000 };
 
 /* An address that may object. */
 struct witness {
@@ -15,6 +20,7 @@ struct witness {
     const char     *host; /* in the arena */
     uint16_t        port;
     bool            is_of_join; /* listed in --join */
+    uint64_t        node_id;    /* of the other node that was last known there; 0: none */
     uint64_t        deadline_us;
     struct fiber   *fiber;
     status          answer;
@@ -41,7 +47,7 @@ static bool is_own_address(const struct cluster *c, const char *host, uint16_t p
 }
 
 static void add(struct cluster *c, struct witnesses *all, const char *host, uint16_t port,
-                bool is_of_join)
+                uint64_t node_id, bool is_of_join)
 {
     struct witness *w = &all->list[all->count];
 
@@ -50,12 +56,14 @@ static void add(struct cluster *c, struct witnesses *all, const char *host, uint
     for (size_t i = 0; i < all->count; i++) {
         if (all->list[i].port == port && strcmp(all->list[i].host, host) == 0) {
             all->list[i].is_of_join |= is_of_join;
+            all->list[i].node_id = MAX(all->list[i].node_id, node_id);
             return;
         }
     }
     *w = (struct witness){.c = c,
                           .host = arena_strdup(all->arena, host),
                           .port = port,
+                          .node_id = node_id,
                           .is_of_join = is_of_join,
                           .deadline_us = env_deadline(c->env, ADMISSION_US)};
     all->count++;
@@ -67,7 +75,7 @@ static void add_addresses(struct cluster *c, struct witnesses *all)
     status            st = parse_addresses(c->options.join, join);
 
     for (size_t i = 0; st_ok(st) && i < join->count; i++)
-        add(c, all, join->list[i].host, join->list[i].port, true);
+        add(c, all, join->list[i].host, join->list[i].port, 0, true);
     st_clear(st);
 }
 
@@ -77,10 +85,10 @@ static void find_witnesses(struct cluster *c, struct witnesses *all)
 
     all->list = ARENA_ARRAY(all->arena, struct witness, ASKED_MAX + 1);
     if (c->former_host != NULL)
-        add(c, all, c->former_host, c->former_port, false);
+        add(c, all, c->former_host, c->former_port, 0, false);
     for (uint64_t id = 0; cluster_next_node(c, id, &n); id = n.id) {
         if (n.id != c->node_id && n.state < NODE_LOST)
-            add(c, all, n.host, n.port, false);
+            add(c, all, n.host, n.port, n.id, false);
     }
     if (c->options.join != NULL)
         add_addresses(c, all);
@@ -153,7 +161,8 @@ static bool knows_others(const struct cluster *c)
     return false;
 }
 
-static status ask_for_admission(struct cluster *c)
+/* *silent is a node that has not admitted this store, or 0. */
+static status ask_once(struct cluster *c, uint64_t *silent)
 {
     SCOPED(arena) struct arena *a = arena_new(env_heap(c->env), NULL);
     struct witnesses            all = {.arena = a};
@@ -162,8 +171,39 @@ static status ask_for_admission(struct cluster *c)
     find_witnesses(c, &all);
     ask_all(c, &all);
     st = judge(&all);
-    for (size_t i = 0; i < all.count; i++)
+    *silent = 0;
+    for (size_t i = 0; i < all.count; i++) {
+        if (!st_ok(all.list[i].answer) && *silent == 0)
+            *silent = all.list[i].node_id;
         st_clear(all.list[i].answer);
+    }
+    return st;
+}
+
+static status ask_enough(struct cluster *c)
+{
+    uint64_t silent;
+
+    TRY_RETURN(ask_once(c, &silent));
+    if (!engine_is_copy(c->options.engine))
+        return STATUS_OK;
+    while (silent != 0 && !c->options.trusts_copy) {
+        log_warn_limited(
+            env_log(c->env), &c->waiting_limit,
+            "the store is a copy, and waits until all nodes have confirmed that it is current; "
+            "start them, or see --trust-copy in linera-node(1)",
+            kv_u64("silent_node", silent));
+        TRY_RETURN(env_sleep_us(c->env, ASK_AGAIN_US));
+        TRY_RETURN(ask_once(c, &silent));
+    }
+    engine_adopt_copy(c->options.engine);
+    return identity_save(c);
+}
+
+static status ask_for_admission(struct cluster *c)
+{
+    status st = ask_enough(c);
+
     /* A copy of a single node is its backup, and may start once the original is gone. */
     if (!knows_others(c) && c->options.join == NULL)
         return st;
@@ -184,6 +224,7 @@ static status move_in(struct cluster *c)
     TRY_RETURN(ask_for_admission(c));
     heap_free(c->former_host);
     c->former_host = NULL;
+    c->claimed_by = 0;
     return identity_save(c);
 }
 
@@ -215,6 +256,43 @@ status incarnation_begin(struct cluster *c)
     if (c->former_host != NULL && !is_own_address(c, c->former_host, c->former_port))
         return move_in(c);
     return is_first ? STATUS_OK : ask_for_admission(c);
+}
+
+/* ---- another cluster's claim of the address ---- */
+
+uint64_t cluster_claimant(struct cluster *c)
+{
+    if (c->claimed_by == 0 && c->incarnations == 1 && c->node_id == 1 && c->member_count <= 1 &&
+        (c->claimed_by = rpc_foreign_caller(c->options.rpc)) != 0) {
+        c->is_claim_unsaved = true;
+        env_signal(c->env, &c->news);
+    }
+    return c->claimed_by;
+}
+
+status cluster_check_claim(struct cluster *c)
+{
+    if (cluster_claimant(c) == 0)
+        return STATUS_OK;
+    return status_hint(
+        status_new(
+            ST_CANNOT_CONNECT_NOW,
+            "this node has bootstrapped a new cluster at the address of a node of another cluster"),
+        "Start it with its own directory, or with a new one and --join. To keep the new cluster, "
+        "start it with another --rpc address.");
+}
+
+void incarnation_keep_claim(struct cluster *c)
+{
+    status st;
+
+    if (!c->is_claim_unsaved)
+        return;
+    c->is_claim_unsaved = false;
+    st = identity_save(c);
+    if (!st_ok(st))
+        log_warn(env_log(c->env), "could not record the claim of another cluster", kv_status(st));
+    st_clear(st);
 }
 
 /* ---- refusal while running ---- */

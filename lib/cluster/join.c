@@ -23,6 +23,7 @@
 
 #include "cluster/cluster_internal.h"
 #include "cluster/bootstrap.h"
+#include "cluster/claim.h"
 #include "storage/store_format.h"
 
 enum {
@@ -298,6 +299,7 @@ static status admit(struct cluster *c, uint64_t wanted_id, Cluster__JoinAnswer *
 {
     struct cluster_node previous;
 
+    TRY_RETURN(cluster_check_claim(c));
     if (wanted_id > 2 && !cluster_next_node(c, wanted_id - 2, &previous))
         return status_new(ST_CANNOT_CONNECT_NOW, "node %llu can join only after node %llu",
                           (unsigned long long)wanted_id, (unsigned long long)wanted_id - 1);

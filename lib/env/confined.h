@@ -18,6 +18,8 @@ void env_confine_files(struct env *env, size_t trusted_size);
 struct env_file_info {
     enum { ENV_REGULAR, ENV_DIRECTORY, ENV_OTHER } kind; /* a symbolic link is ENV_OTHER */
     uint64_t size, written_us;                           /* 0 on a simulated disk */
+    /* Stays when the file is written or renamed, and differs in a copy. 0 on a simulated disk. */
+    uint64_t id;
 };
 
 status env_file_info(struct env *env, const char *path, struct env_file_info *out) MUST_CHECK;

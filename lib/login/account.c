@@ -163,6 +163,28 @@ struct first_password {
     const char        *user, *text;
 };
 
+/* An operator who has edited the file may believe that the password has changed. */
+static status report_other_password(struct sql_context *c, struct arena *a,
+                                    const struct first_password *p, const char *stored)
+{
+    struct verifier v;
+    const char     *hash;
+    bool            fits = false;
+
+    if (password_is_md5(stored)) {
+        TRY_RETURN(password_to_md5(a, slice_cstr(p->text), slice_cstr(p->user), &hash));
+        fits = strcmp(hash, stored) == 0;
+    } else if (is_usable(a, stored, &v)) {
+        TRY_RETURN(password_fits(c->env, &v, slice_cstr(p->text), &fits));
+    }
+    if (!fits)
+        log_warn(env_log(c->env),
+                 "--password-file is ignored: the superuser has another password; use ALTER ROLE "
+                 "to change it",
+                 kv_str("user", p->user));
+    return STATUS_OK;
+}
+
 static status store_first_password(struct sql_context *c, struct arena *a, void *arg)
 {
     const struct first_password *p = arg;
@@ -180,8 +202,10 @@ static status store_first_password(struct sql_context *c, struct arena *a, void 
             kv_str("user", p->user), kv_str("superuser", role->name));
         return STATUS_OK;
     }
-    if (p->text == NULL || role->verifier != NULL)
+    if (p->text == NULL)
         return STATUS_OK;
+    if (role->verifier != NULL)
+        return report_other_password(c, a, p, arena_strdup(a, role->verifier));
     TRY_RETURN(gate_require(p->txns, GATE_AUTHENTICATION));
     TRY_RETURN(catalog_lock(c->catalog, OBJECT_ROLE, OID_ROLE_BOOTSTRAP, true));
     TRY_RETURN(catalog_role_by_oid(c->catalog, OID_ROLE_BOOTSTRAP, &role));

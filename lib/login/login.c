@@ -5,6 +5,7 @@
 #include "audit/audit.h"
 #include "auth/name_map.h"
 #include "base/assert.h"
+#include "cluster/claim.h"
 #include "cluster/setting_read.h"
 #include "cluster/settings.h"
 #include "env/error_counts.h"
@@ -265,6 +266,8 @@ status login_begin(struct login *l, struct login_attempt *t)
         return login_begin_on_store_thread(l, t);
     }
     ASSERT(t->asks == AUTH_REJECT);
+    if (t->database != NULL && l->cluster != NULL)
+        TRY_RETURN(cluster_check_claim(l->cluster));
     if (l->options.is_admin_only) {
         TRY_RETURN(login_check_admin_only(l, t));
         t->asks = AUTH_TRUST;

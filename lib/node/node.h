@@ -7,7 +7,6 @@
 
 #include "base/status.h"
 #include "objstore/objstore.h"
-#include "sql/dialect.h"
 #include "storage/engine.h"
 #include "subscriber/subscriber.h"
 
@@ -38,11 +37,11 @@ struct node_options {
     const char *store;    /* directory, or "mem:" */
     const char *user;     /* first superuser of a new store */
     const char *password; /* for that user if it has none; may be NULL. Used only by node_start() */
-    bool        user_is_given; /* by the operator: warn if the first superuser has another name */
-    enum dialect default_dialect;   /* of the databases of a new cluster */
-    const char  *default_isolation; /* of a new cluster, such as "read committed"; may be NULL */
-    const char  *temp_dir;          /* for temporary files of an in-memory store; NULL: "/tmp" */
-    struct node_address sql, http;  /* http.host NULL: no HTTP server */
+    bool        user_is_given;   /* by the operator: warn if the first superuser has another name */
+    const char *default_dialect; /* of the databases of a new cluster, such as "17"; may be NULL */
+    const char *default_isolation; /* of a new cluster, such as "read committed"; may be NULL */
+    const char *temp_dir;          /* for temporary files of an in-memory store; NULL: "/tmp" */
+    struct node_address sql, http; /* http.host NULL: no HTTP server */
     /* For a store on disk. An in-memory store is always a standalone database. */
     struct node_address rpc;          /* where other nodes reach this one; host NULL: 127.0.0.1 */
     bool                rpc_may_move; /* use a free port if its own is taken */
@@ -53,10 +52,11 @@ struct node_options {
     const char         *locality;  /* "region=a,zone=b"; may be NULL */
     const char         *machine;  /* the name of its host, which is a failure domain; may be NULL */
     bool                insecure; /* plaintext connections without passwords, from any address */
-    bool        admin_only; /* admit only administrators' certificates, regardless of the rules */
-    bool        needs_tls;  /* even without the next two */
-    const char *certs;      /* directory; NULL: STORE/certs */
-    const char *token;      /* a join token or "@FILE"; may be NULL */
+    bool        admin_only;  /* admit only administrators' certificates, regardless of the rules */
+    bool        trusts_copy; /* see cluster_options */
+    bool        needs_tls;   /* even without the next two */
+    const char *certs;       /* directory; NULL: STORE/certs */
+    const char *token;       /* a join token or "@FILE"; may be NULL */
     const char *const    *machine_names; /* further names for the node's certificate */
     size_t                machine_name_count;
     /* only its sizes are used; cache_size 0: an eighth of the machine's memory */

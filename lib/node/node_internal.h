@@ -34,6 +34,7 @@ struct node {
     uint64_t             passed_range, passed_us; /* the last lease transferred because of damage */
     unsigned             passes;                  /* of that lease in quick succession */
     bool                 is_repairing;            /* and this was reported */
+    bool                 is_claimed;              /* it has ended its sessions: cluster/claim.h */
     struct former        former;                  /* the node that it replaces; in `texts` */
     struct arena        *texts;
     struct fiber        *successor;           /* announces the replacement */
@@ -138,6 +139,11 @@ bool damage_on_read(void *ctx, uint64_t range_id);
 void damage_on_expelled(void *ctx, status reason);
 void damage_on_removed(struct node *n, status reason);
 void damage_retire_former(struct env *env, void *arg);
+
+/* ---- first_start.c ---- */
+
+/* Log the options for a new cluster that differ from what this cluster has. */
+status first_start_report_options(const struct node *n) MUST_CHECK;
 
 /* ---- lost_nodes.c ---- */
 

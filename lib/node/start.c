@@ -309,6 +309,7 @@ static status start_replication(struct node *n)
                                     .clock_bound = n->clock_bound_found,
                                     .load = tell_load,
                                     .expelled = damage_on_expelled,
+                                    .trusts_copy = o->trusts_copy,
                                     .lacks_dialect_17 = parse_newest_dialect() < DIALECT_17,
                                     .ctx = n};
     struct store_options       s = {.clock = n->clock,
@@ -549,7 +550,9 @@ status node_open_catalog(const struct node *n, struct env *env, struct txn_syste
     struct log_limit     limit = {.interval_us = LOG_INTERVAL_US};
     struct first_choices first = {.superuser = n->options.user,
                                   .isolation = n->options.default_isolation,
-                                  .dialect = n->options.default_dialect};
+                                  .dialect = n->options.default_dialect != NULL
+                                                 ? dialect_by_name(n->options.default_dialect)
+                                                 : DIALECT_15};
 
     for (;;) {
         status st = env == n->env ? catalog_open_in_cluster(env, txns, n->cluster, &first, out)
@@ -750,6 +753,7 @@ status node_start_layers(struct node *n)
     TRY_RETURN(start_tracer(n));
     TRY_RETURN(start_control(n));
     TRY_RETURN(start_catalog(n));
+    TRY_RETURN(first_start_report_options(n));
     refresh_rules(n);
     if (engine_identity(n->engine)->is_new) /* so that the first statement already has history */
         st_clear(history_settle(n->txns));

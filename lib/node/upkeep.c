@@ -6,6 +6,7 @@
 #include "env/file.h"
 #include "env/process.h"
 #include "hlc/hlc.h"
+#include "cluster/claim.h"
 #include "cluster/health.h"
 #include "node/crash_notes.h"
 #include "node/node_internal.h"
@@ -63,6 +64,21 @@ static void leave_descriptors(struct node *n)
                          kv_u64("connections", ended));
 }
 
+/* New sessions are refused at their login. This ends those that were faster than the claim. */
+static void obey_claim(struct node *n)
+{
+    status st;
+
+    if (n->is_claimed || !n->is_started || n->sql == NULL ||
+        st_ok(st = cluster_check_claim(n->cluster)))
+        return;
+    n->is_claimed = true;
+    log_error(env_log(n->env), "the node refuses clients", kv_status(st),
+              kv_str("hint", status_fields(st)->hint));
+    st_clear(st);
+    sql_server_drain(n->sql);
+}
+
 /* Only the control plane reports this. */
 static void note_throughput(struct node *n)
 {
@@ -101,6 +117,7 @@ void node_upkeep(struct env *env, void *arg)
             crashes_note_nodes(n->cluster);
         }
         damage_watch(n);
+        obey_claim(n);
         leave_descriptors(n);
         note_throughput(n);
         deadline_us = env_deadline(env, CLOCK_UPKEEP_US);

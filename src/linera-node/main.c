@@ -379,9 +379,7 @@ static status start(struct server *s)
                                  .user = a->user != NULL ? a->user : system_user(),
                                  .user_is_given = a->user != NULL,
                                  .default_isolation = a->isolation_level,
-                                 .default_dialect = a->default_dialect != NULL
-                                                        ? dialect_by_name(a->default_dialect)
-                                                        : DIALECT_15,
+                                 .default_dialect = a->default_dialect,
                                  .temp_dir = temp_dir != NULL && temp_dir[0] == '/' ? temp_dir : NULL,
                                  .rpc_may_move = a->rpc == NULL && a->join == NULL,
                                  .join = a->join,
@@ -390,6 +388,7 @@ static status start(struct server *s)
                                  .advertise = a->advertise,
                                  .insecure = a->insecure,
                                  .admin_only = a->admin_only,
+                                 .trusts_copy = a->trusts_copy,
                                  .certs = a->certs,
                                  .token = a->token,
                                  .locality = a->locality,

@@ -83,6 +83,7 @@ is_refused() {
     linera-cluster pause 3
     rm -r "$LINERA_CLUSTER/n2"
     mv "$BATS_TEST_TMPDIR/copy" "$LINERA_CLUSTER/n2"
+    echo --trust-copy >>"$LINERA_CLUSTER/n2.command"
     linera-cluster restart 1 3>&- &
     linera-cluster restart 2 3>&-
     wait $!

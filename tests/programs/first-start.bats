@@ -20,6 +20,23 @@ isolation() { q 'show transaction_isolation'; }
     [ "$(isolation)" = serializable ]
 }
 
+@test "a later start reports each option of a first start that differs from the cluster" {
+    local store=$BATS_TEST_TMPDIR/store
+    ignored() { grep -oE -e '--[a-z-]+ is ignored' "$BATS_TEST_TMPDIR/node.err" | cut -d ' ' -f 1 | sort | xargs; }
+    for _ in first later; do
+        start_node "$store" --default-isolation read-committed --default-dialect 15 --password-file <(echo right) --node-id 1
+        [ -z "$(ignored)" ]
+        stop_node
+    done
+    start_node "$store" --default-isolation serializable --password-file <(echo other)
+    [ "$(ignored)" = '--default-isolation --password-file' ]
+    [ "$(PGPASSWORD=right isolation)" = 'read committed' ]
+    stop_node
+    needs_dialect_17
+    start_node "$store" --default-dialect 17
+    [ "$(ignored)" = --default-dialect ]
+}
+
 @test "--default-isolation takes SQL's spelling, and rejects other words" {
     start_node mem: --default-isolation 'REPEATABLE READ'
     [ "$(isolation)" = 'repeatable read' ]

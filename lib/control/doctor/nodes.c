@@ -2,6 +2,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "cluster/claim.h"
 #include "cluster/upgrade.h"
 #include "control/doctor/rules.h"
 #include "env/clock_ahead.h"
@@ -45,15 +46,22 @@ bool doctor_is_displaced(const struct facts *s, const struct cluster_node *n, st
 /* The same, seen from the other side. */
 bool doctor_is_expected_elsewhere(const struct facts *s, struct finding *out)
 {
+    uint64_t claimant = s->cluster != NULL ? cluster_claimant(s->cluster) : 0;
+    uint64_t caller = claimant != 0 ? claimant : rpc_foreign_caller(s->plane->rpc);
+
     out->what =
         arena_printf(s->a,
                      "node %" PRIu64
                      " of another cluster expects one of its nodes at the address of node %" PRIu64,
-                     rpc_foreign_caller(s->plane->rpc), s->self);
+                     caller, s->self);
     out->advice =
         "if this node has bootstrapped a cluster by mistake, start it with a new directory and "
         "--join; otherwise stop the other cluster's node; keep all directories";
-    return rpc_foreign_caller(s->plane->rpc) != 0;
+    if (claimant != 0)
+        out->advice = "this node refuses clients; start it with its own directory, or with a new "
+                      "one and --join; to keep its cluster, start it with another --rpc address; "
+                      "keep all directories";
+    return caller != 0;
 }
 
 bool doctor_has_gap(const struct facts *s, struct finding *out)

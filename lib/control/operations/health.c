@@ -1,5 +1,6 @@
 /* The endpoints for load balancers and monitoring systems. */
 #include "base/metrics.h"
+#include "cluster/claim.h"
 #include "cluster/ranges.h"
 #include "control/call.h"
 #include "control/doctor/findings_metric.h"
@@ -92,6 +93,7 @@ static status check_ready(struct control_plane *p, uint64_t nodes)
         return status_new(ST_ADMIN_SHUTDOWN, "the node is stopping");
     if (p->sql == NULL)
         return status_new(ST_CANNOT_CONNECT_NOW, "the node waits for its cluster");
+    TRY_RETURN(cluster_check_claim(p->cluster));
     TRY_RETURN(check_able(p));
     if (p->had_copies && nodes == 0)
         return STATUS_OK;

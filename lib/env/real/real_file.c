@@ -148,19 +148,27 @@ static ptrdiff_t do_size(struct env_io *io)
     return 0;
 }
 
+static uint64_t time_us(struct statx_timestamp t)
+{
+    return (uint64_t)t.tv_sec * 1000000 + t.tv_nsec / 1000;
+}
+
 static ptrdiff_t do_info(struct env_io *io)
 {
     struct env_file_info *out = io->data;
-    struct stat           info;
+    struct statx          info;
 
-    if (fstatat(io->dir_fd, io->path, &info, AT_SYMLINK_NOFOLLOW) != 0)
+    if (statx(io->dir_fd, io->path, AT_SYMLINK_NOFOLLOW, STATX_BASIC_STATS | STATX_BTIME, &info) !=
+        0)
         return -errno;
-    out->kind = S_ISREG(info.st_mode)   ? ENV_REGULAR
-                : S_ISDIR(info.st_mode) ? ENV_DIRECTORY
-                                        : ENV_OTHER;
-    out->size = (uint64_t)info.st_size;
-    out->written_us =
-        (uint64_t)info.st_mtim.tv_sec * 1000000 + (uint64_t)info.st_mtim.tv_nsec / 1000;
+    out->kind = S_ISREG(info.stx_mode)   ? ENV_REGULAR
+                : S_ISDIR(info.stx_mode) ? ENV_DIRECTORY
+                                         : ENV_OTHER;
+    out->size = info.stx_size;
+    out->written_us = time_us(info.stx_mtime);
+    /* A copy often reuses the inode number of the file that it replaces. */
+    out->id =
+        info.stx_ino + ((info.stx_mask & STATX_BTIME) != 0 ? time_us(info.stx_btime) << 20 : 0);
     return 0;
 }
 

@@ -662,6 +662,7 @@ status durable_open(struct engine *e, const struct log_owner *owner,
     d->sequence = d->applied = d->synced = 1;
     TRY(st, open_directory(d, options), fail);
     TRY(st, open_identity(d, options), fail);
+    log_detect_copy(d);
     if (!e->identity.is_new)
         TRY(st, durable_recover(d), fail);
     TRY(st, durable_make_ready(d), fail);

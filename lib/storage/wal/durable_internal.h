@@ -113,6 +113,7 @@ struct durable {
     bool            is_preparing, is_closing, is_checking_space;
     struct env_cond idle;
     uint64_t        recorded_segment;  /* the file "end" proves that it exists */
+    bool            is_copy;           /* engine_is_copy() */
     uint64_t        log_bytes;         /* that a recovery would read */
     uint64_t        prepare_at_us;     /* earliest time to prepare a segment in the background */
     uint64_t        space_check_at_us; /* ENGINE_READ_ONLY: time of the next check for space */
@@ -186,7 +187,9 @@ bool                      log_drop_one_recycled(struct durable *d);
 /* Makes the next record start a new segment. No other fiber may write or create segments
  * meanwhile. */
 status MAY_YIELD          log_end_segment(struct durable *d) MUST_CHECK;
-/* Write the file "end": what is synced, and that the current segment keeps `segment_size` bytes. */
+/* Set d->is_copy. Call before recovery changes any file. */
+void                      log_detect_copy(struct durable *d);
+/* Write the file "end": what is synced, and that the newest segment keeps `segment_size` bytes. */
 status MAY_YIELD          log_record_end(struct durable *d, uint64_t segment_size) MUST_CHECK;
 /* Before closing: deletes the segments that a closed store does not need. */
 void                      log_trim(struct durable *d);

@@ -10,6 +10,7 @@
 #include "base/log.h"
 #include "base/search.h"
 
+#include "env/confined.h"
 #include "env/request.h"
 #include "storage/wal/durable_internal.h"
 #include "storage/wal/log_end.h"
@@ -260,12 +261,49 @@ status log_make_small_ready(struct durable *d)
     return use_reserve(d);
 }
 
+/* No files have these ids, so a copy stays one when it has written files of its own. */
+#define IDS_OF_COPY UINT64_MAX
+
+static uint64_t file_id(struct durable *d, enum store_file_kind kind, uint64_t number)
+{
+    char                *path = store_file_path(env_heap(d->env), d->path, kind, number);
+    struct env_file_info info = {.id = 0};
+
+    st_clear(env_file_info(d->env, path, &info));
+    heap_free(path);
+    return info.id;
+}
+
+/* A tool that replaces only the files that differ from their copies replaces one of these two. 0:
+ * unknown. */
+static uint64_t file_ids(struct durable *d, uint64_t segment)
+{
+    uint64_t of_end = file_id(d, STORE_FILE_END, 0),
+             of_segment = file_id(d, STORE_FILE_LOG, segment);
+
+    return of_end != 0 && of_segment != 0 ? 3 * of_end + of_segment : 0;
+}
+
+void log_detect_copy(struct durable *d)
+{
+    struct log_end end = log_end_read(d->env, d->path, STORE_FILE_END, d->e->identity.incarnation);
+    uint64_t       ids = end.file_ids != 0 ? file_ids(d, end.segment) : 0;
+
+    d->is_copy = end.file_ids == IDS_OF_COPY || (ids != 0 && ids != end.file_ids);
+}
+
 status log_record_end(struct durable *d, uint64_t segment_size)
 {
-    struct log_end end = {
-        .sequence = d->synced, .segment = d->current.number, .segment_size = segment_size};
+    struct log_end end = {.sequence = d->synced,
+                          .segment = d->old_count > 0 ? d->old[d->old_count - 1].number : 0,
+                          .segment_size = segment_size};
 
     memcpy(end.incarnation, d->e->identity.incarnation, sizeof end.incarnation);
+    end.file_ids = d->is_copy ? IDS_OF_COPY : file_ids(d, end.segment);
+    TRY_RETURN(log_end_write(d->env, d->path, STORE_FILE_END, &end, ENV_POOL_LOG_SYNC));
+    if (end.file_ids != 0 || (end.file_ids = file_ids(d, end.segment)) == 0)
+        return STATUS_OK;
+    /* The file has just been created. */
     return log_end_write(d->env, d->path, STORE_FILE_END, &end, ENV_POOL_LOG_SYNC);
 }
 

@@ -244,6 +244,7 @@ void log_end_put(struct buf *b, const struct log_end *end)
     put_u64le(p + 16, end->sequence);
     put_u64le(p + 24, end->segment);
     put_u64le(p + 32, end->segment_size);
+    put_u64le(p + 40, end->file_ids);
     memcpy(p + 48, end->incarnation, 16);
     end_header(b, p, LOG_END_SIZE);
 }
@@ -257,6 +258,7 @@ bool log_end_take(slice bytes, struct log_end *out)
     out->sequence = get_u64le(p + 16);
     out->segment = get_u64le(p + 24);
     out->segment_size = get_u64le(p + 32);
+    out->file_ids = get_u64le(p + 40);
     memcpy(out->incarnation, p + 48, 16);
     return true;
 }

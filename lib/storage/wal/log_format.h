@@ -123,6 +123,7 @@ struct identity {
 struct log_end {
     uint64_t sequence;              /* records below it are durable */
     uint64_t segment, segment_size; /* a segment whose file has at least this size; 0: none */
+    uint64_t file_ids; /* of that segment and of "end" itself, to reveal a copy; 0: unknown */
     uint8_t  incarnation[16];
 };
 
