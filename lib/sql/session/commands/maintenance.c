@@ -11,7 +11,7 @@
 
 /* ---- ANALYZE and VACUUM ---- */
 
-/* ANALYZE accepts the options before OPTION_ANALYZE. Only OPTION_ANALYZE has an effect. */
+/* ANALYZE accepts the options before OPTION_ANALYZE. Only it and OPTION_SKIP_LOCKED have an effect. */
 enum vacuum_option {
     OPTION_VERBOSE,
     OPTION_SKIP_LOCKED,
@@ -95,25 +95,31 @@ static status read_options(const struct sql_context *c, const PgQuery__VacuumStm
     return STATUS_OK;
 }
 
-static status check_options(const struct sql_context *c, const PgQuery__VacuumStmt *stmt,
-                            bool *analyzes)
+struct maintaining {
+    const PgQuery__VacuumStmt *stmt;
+    bool                       analyzes, skips_locked;
+};
+
+static status check_options(const struct sql_context *c, struct maintaining *m)
 {
+    const PgQuery__VacuumStmt *stmt = m->stmt;
     bool on[OPTION_COUNT] = {[OPTION_ANALYZE] = !stmt->is_vacuumcmd, [OPTION_PROCESS_TOAST] = true};
     const char *conflict = NULL;
 
     TRY_RETURN(read_options(c, stmt, on));
-    *analyzes = on[OPTION_ANALYZE];
+    m->analyzes = on[OPTION_ANALYZE];
+    m->skips_locked = on[OPTION_SKIP_LOCKED];
     if (on[OPTION_FULL] && on[OPTION_PARALLEL])
         conflict = "VACUUM FULL cannot be performed in parallel";
     else if (on[OPTION_FULL] && on[OPTION_DISABLE_PAGE_SKIPPING])
         conflict = "VACUUM option DISABLE_PAGE_SKIPPING cannot be used with FULL";
     else if (on[OPTION_FULL] && !on[OPTION_PROCESS_TOAST])
         conflict = "PROCESS_TOAST required with VACUUM FULL";
-    else if (on[OPTION_FULL] && on[OPTION_BUFFER_USAGE_LIMIT] && !*analyzes)
+    else if (on[OPTION_FULL] && on[OPTION_BUFFER_USAGE_LIMIT] && !m->analyzes)
         conflict = "BUFFER_USAGE_LIMIT cannot be specified for VACUUM FULL";
     else if (on[OPTION_ONLY_DATABASE_STATS] && stmt->n_rels > 0)
         conflict = "ONLY_DATABASE_STATS cannot be specified with a list of tables";
-    for (size_t i = 0; i < stmt->n_rels && !*analyzes; i++)
+    for (size_t i = 0; i < stmt->n_rels && !m->analyzes; i++)
         if (stmt->rels[i]->vacuum_relation->n_va_cols > 0)
             conflict = "ANALYZE option must be specified when a column list is provided";
     return conflict == NULL ? STATUS_OK : status_new(ST_FEATURE_NOT_SUPPORTED, "%s", conflict);
@@ -144,18 +150,49 @@ static bool may_maintain(struct sql_session *s, const PgQuery__VacuumStmt *stmt,
     return false;
 }
 
-static status analyze_all(struct sql_session *s, const PgQuery__VacuumStmt *stmt)
+/* Lock a relation that the statement has found. *out is NULL if it must be skipped: it was dropped
+ * meanwhile, belongs to another role, or is locked and the statement must not wait. */
+static status lock_for_maintenance(struct sql_session *s, const struct maintaining *m, uint32_t oid,
+                                   const char *name, const struct table_desc **out)
+{
+    uint64_t                 timeout_us = txn_lock_timeout(s->txn);
+    const char              *reason = "relation no longer exists";
+    const struct table_desc *found = catalog_peek_table(s->view, oid);
+
+    *out = NULL;
+    if (found != NULL && !may_maintain(s, m->stmt, found))
+        return STATUS_OK;
+    txn_set_lock_timeout(s->txn, m->skips_locked ? TXN_NO_WAIT_US : timeout_us);
+    status st = catalog_table_by_oid(s->view, oid, out);
+
+    txn_set_lock_timeout(s->txn, timeout_us);
+    if (m->skips_locked && status_code(st) == ST_LOCK_NOT_AVAILABLE) {
+        st_clear(st);
+        *out = NULL;
+        reason = "lock not available";
+    } else {
+        TRY_RETURN(st);
+    }
+    if (*out == NULL && m->stmt->n_rels > 0)
+        s->context.notice(&s->context, "WARNING",
+                          status_new(ST_SUCCESS, "skipping %s of \"%s\" --- %s",
+                                     m->stmt->is_vacuumcmd ? "vacuum" : "analyze", name, reason));
+    if (*out != NULL && !may_maintain(s, m->stmt, *out)) /* its owner may have changed */
+        *out = NULL;
+    return STATUS_OK;
+}
+
+static status analyze_all(struct sql_session *s, const struct maintaining *m)
 {
     const struct table_desc **list;
     size_t                    count;
 
     TRY_RETURN(catalog_list_tables(s->view, s->scratch, &list, &count));
     for (size_t i = 0; i < count; i++) {
-        const struct table_desc *t;
+        const struct table_desc *t = NULL;
 
-        if (list[i]->kind != RELATION_TABLE || !may_maintain(s, stmt, list[i]))
-            continue;
-        TRY_RETURN(catalog_table_by_oid(s->view, list[i]->oid, &t)); /* this locks it */
+        if (list[i]->kind == RELATION_TABLE)
+            TRY_RETURN(lock_for_maintenance(s, m, list[i]->oid, list[i]->name, &t));
         if (t != NULL)
             TRY_RETURN(analyze_table(s, t));
     }
@@ -188,33 +225,44 @@ static status check_analyzed_columns(const struct table_desc *t, const PgQuery__
     return STATUS_OK;
 }
 
+/* *out is not locked, and is valid until the next yield. */
+static status find_maintained(struct sql_session *s, const PgQuery__RangeVar *r,
+                              const struct table_desc **out)
+{
+    const char *schema = cstr_or_null(r->schemaname);
+
+    TRY_RETURN(catalog_view_validate(s->view));
+    *out = catalog_peek_table(s->view, catalog_relation_oid(s->view, schema, r->relname));
+    if (*out == NULL) /* for the error, or for a table that this node has not seen yet */
+        TRY_RETURN(catalog_table_by_name(s->view, schema, r->relname, out));
+    return *out != NULL ? STATUS_OK : catalog_relation_missing(s->view, schema, r->relname);
+}
+
 /* VACUUM and ANALYZE skip, with a warning, what the current user does not own. */
 status utility_vacuum(struct sql_session *s, struct utility_call *u)
 {
     const PgQuery__VacuumStmt *stmt = u->node->vacuum_stmt;
-    bool                       analyzes = false;
+    struct maintaining         m = {.stmt = stmt};
+    uint32_t                  *oids = ARENA_ARRAY(s->scratch, uint32_t, stmt->n_rels + 1);
+    const struct table_desc   *t;
 
-    TRY_RETURN(check_options(&s->context, stmt, &analyzes));
+    TRY_RETURN(check_options(&s->context, &m));
     if (stmt->is_vacuumcmd)
         TRY_RETURN(need_no_block(s, "VACUUM"));
     if (stmt->n_rels == 0)
-        return analyzes ? analyze_all(s, stmt) : STATUS_OK;
+        return m.analyzes ? analyze_all(s, &m) : STATUS_OK;
+    for (size_t i = 0; i < stmt->n_rels; i++) { /* before the first wait */
+        TRY_RETURN(find_maintained(s, stmt->rels[i]->vacuum_relation->relation, &t));
+        oids[i] = t->oid;
+    }
     for (size_t i = 0; i < stmt->n_rels; i++) {
-        const PgQuery__RangeVar *r = stmt->rels[i]->vacuum_relation->relation;
-        const char              *schema = cstr_or_null(r->schemaname);
-        const struct table_desc *t;
+        const PgQuery__VacuumRelation *r = stmt->rels[i]->vacuum_relation;
 
-        TRY_RETURN(catalog_view_validate(s->view));
-        t = catalog_peek_table(s->view, catalog_relation_oid(s->view, schema, r->relname));
-        if (t != NULL && !may_maintain(s, stmt, t))
-            continue;
-        TRY_RETURN(catalog_table_by_name(s->view, schema, r->relname, &t));
+        TRY_RETURN(lock_for_maintenance(s, &m, oids[i], r->relation->relname, &t));
         if (t == NULL)
-            return catalog_relation_missing(s->view, schema, r->relname);
-        if (!may_maintain(s, stmt, t)) /* the name may mean another table after the wait */
             continue;
-        TRY_RETURN(check_analyzed_columns(t, stmt->rels[i]->vacuum_relation));
-        if (analyzes)
+        TRY_RETURN(check_analyzed_columns(t, r));
+        if (m.analyzes)
             TRY_RETURN(analyze_with_partitions(s, stmt, t));
     }
     return STATUS_OK; /* old versions are always collected in the background: docs/reference/limits.md */
