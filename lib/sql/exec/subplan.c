@@ -13,6 +13,7 @@
 #include "sql/exec/cte_rows.h"
 #include "sql/exec/subplan_attempts.h"
 #include "sql/exec/subquery_cache.h"
+#include "sql/sequence/sequence.h"
 #include "sql/plan/rescan.h"
 #include "sql/types/container/array.h"
 #include "txn/speculate.h"
@@ -39,6 +40,7 @@ struct subplan_state {
     size_t                 null_row_count; /* hashed: those with a null come first in `rows` */
     bool                   is_not_kept;    /* not cached: it runs for each outer row */
     struct cte_rows        cte;
+    struct early_draws     draws;  /* of a CTE that writes */
     struct arena          *memo;   /* holds `inputs` and their `value` */
     struct kept_row        inputs; /* of the last run; see struct subplan */
     struct subquery_cache *cache;  /* NULL: none */
@@ -93,6 +95,8 @@ static status state_of(struct execution *x, int id, struct subplan_state **out)
 
 void subplans_close(struct execution *x)
 {
+    if (x->plan->subplan_count > 0 && x->c->sequences != NULL)
+        sequence_end_early(x->c->sequences, x);
     /* One WITH query may scan another, so close all readers before any file. */
     for (size_t i = 0; i < x->plan->subplan_count; i++) {
         if (x->subplans[i] != NULL)
@@ -163,6 +167,10 @@ status cte_rows(struct execution *x, int subplan, size_t have, const struct cte_
     if (t != NULL && !is_finished(t->x->subplans[subplan]))
         TRY_RETURN(txn_refuse_attempt(x->c->txn));
     TRY_RETURN(state_of(t != NULL ? t->x : x, subplan, &s));
+    struct sequence_session *sequences =
+        s->plan->node->kind == PLAN_MODIFY ? x->c->sequences : NULL;
+    uint64_t draws = sequences != NULL ? sequence_draws(sequences) : 0;
+
     if (!s->started) {
         s->started = true;
         cte_rows_begin(&s->cte, s->kept, s->plan->node, &s->shape);
@@ -170,6 +178,12 @@ status cte_rows(struct execution *x, int subplan, size_t have, const struct cte_
     }
     while (!s->computed && cte_rows_count(&s->cte) <= have)
         TRY_RETURN(read_more(x, s));
+    if (sequences != NULL && sequence_draws(sequences) > draws)
+        s->draws = (struct early_draws){x, draws, sequence_draws(sequences)};
+    if (s->draws.reader != NULL && have < cte_rows_count(&s->cte))
+        sequence_note_early(sequences, s->draws);
+    else if (s->draws.reader != NULL)
+        sequence_end_early(sequences, x);
     *out = &s->cte;
     return STATUS_OK;
 }

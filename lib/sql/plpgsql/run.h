@@ -14,6 +14,9 @@ struct pl_fields {
     size_t                     capacity;
     datum                     *values;
     bool                      *nulls;
+    /* Of the columns that a query has assigned to a record, whose value does not carry them. */
+    int32_t                   *typmods;
+    size_t                     typmod_count, typmod_capacity;
 };
 
 /* A variable in one call. Its value is in `bytes`, or is borrowed for the whole call. */

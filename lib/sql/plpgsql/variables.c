@@ -395,7 +395,10 @@ static status assign_field(struct pl_run *r, struct pl_place place, struct value
 
     TRY_RETURN(find_field(r, &place, &fields));
     TRY_RETURN(convert(r, fields->shape->types[place.position],
-                       fields->shape->typmods[place.position], &v));
+                       fields->typmod_count == fields->shape->count
+                           ? fields->typmods[place.position]
+                           : fields->shape->typmods[place.position],
+                       &v));
     fields->is_current = false;
     fields->values[place.position] = v.datum;
     fields->nulls[place.position] = v.null;
@@ -488,6 +491,17 @@ static status assign_composite(struct pl_run *r, int variable, const struct valu
     return store_record(r, variable, record, false);
 }
 
+static void keep_typmods(struct pl_run *r, struct pl_fields *fields,
+                         const struct result_column *columns, size_t count)
+{
+    if (count > fields->typmod_capacity) {
+        fields->typmod_capacity = MAX(count, 2 * fields->typmod_capacity);
+        fields->typmods = ARENA_ARRAY(r->f->arena, int32_t, fields->typmod_capacity);
+    }
+    for (fields->typmod_count = 0; fields->typmod_count < count; fields->typmod_count++)
+        fields->typmods[fields->typmod_count] = columns[fields->typmod_count].typmod;
+}
+
 static status assign_record(struct pl_run *r, int variable, const struct result_column *columns,
                             const struct value *values, size_t count)
 {
@@ -507,6 +521,7 @@ static status assign_record(struct pl_run *r, int variable, const struct result_
         nulls[i] = value_at(values, count, i).null;
     }
     TRY_RETURN(record_build_shaped(r->scratch, &shape, datums, nulls, &record));
+    keep_typmods(r, &r->cells[variable].fields, columns, count);
     return store_record(r, variable, record, false);
 }
 
@@ -516,6 +531,7 @@ static status assign_whole_row(struct pl_run *r, int variable, struct value v)
     struct value             *fields;
     size_t                    count;
 
+    r->cells[variable].fields.typmod_count = 0;
     if (v.null)
         return store_record(r, variable, SLICE_EMPTY, true);
     if (!type_is_record(v.type) && declared->type == OID_RECORD)

@@ -275,8 +275,11 @@ static status advance(struct sql_context *c, uint32_t oid, uint32_t any, int64_t
                             .origin = run.origin,
                             .definition = d->sequence,
                             .is_for_statement = d->sequence.cache == 1,
-                            .taker = c->executions};
+                            .taker = c->executions,
+                            .drawn_at = t->drawn_at};
     }
+    t->drawn_before = t->drawn_at;
+    t->drawn_at = ++s->draws;
     s->expected -= s->expected > 0;
     s->last_oid = oid;
     s->values = c->values;
@@ -325,6 +328,22 @@ const struct function *sequence_identity_function(struct arena *a, const struct 
     return f;
 }
 
+uint64_t sequence_draws(const struct sequence_session *s)
+{
+    return s->draws;
+}
+
+void sequence_note_early(struct sequence_session *s, struct early_draws early)
+{
+    s->early = early;
+}
+
+void sequence_end_early(struct sequence_session *s, const void *reader)
+{
+    if (s->early.reader == reader)
+        s->early.reader = NULL;
+}
+
 status sequence_current(struct sql_context *c, uint32_t oid, int64_t *out)
 {
     const struct table_desc *d;
@@ -336,6 +355,16 @@ status sequence_current(struct sql_context *c, uint32_t oid, int64_t *out)
     if (t == NULL)
         return status_new(ST_WRONG_STATE,
                           "currval of sequence \"%s\" is not yet defined in this session", d->name);
+    const struct early_draws *early = &c->sequences->early;
+
+    if (early->reader != NULL && early->reader == c->executions && t->drawn_before > early->from &&
+        t->drawn_at <= early->to)
+        return status_hint(
+            status_new(ST_FEATURE_NOT_SUPPORTED,
+                       "currval of sequence \"%s\" is not supported for the rows of a "
+                       "data-modifying WITH query that has drawn several values",
+                       d->name),
+            "Return the value with RETURNING.");
     *out = t->current;
     return STATUS_OK;
 }

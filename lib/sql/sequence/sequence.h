@@ -40,6 +40,18 @@ void sequence_drop_unused(struct sequence_session *s, const void *taker);
  * interrupt, no request is sent. */
 void MAY_YIELD sequence_return_unused(struct sql_context *c, const void *taker, status why);
 
+/* A data-modifying WITH query runs to its end before its rows are read. While `reader` (compared
+ * with c->executions) reads them, currval() would not return each row's own value. So it fails with
+ * 0A000 for a sequence that was drawn repeatedly after `from`, and last at `to` or before. */
+struct early_draws {
+    const void *reader;   /* NULL: none */
+    uint64_t    from, to; /* of sequence_draws() */
+};
+
+uint64_t sequence_draws(const struct sequence_session *s);
+void     sequence_note_early(struct sequence_session *s, struct early_draws early);
+void     sequence_end_early(struct sequence_session *s, const void *reader);
+
 /* ---- rewinding calls ----
  *
  * For calls of nextval() whose values nobody has seen, because their rows were computed ahead of an

@@ -17,19 +17,22 @@ struct taken {
     struct sequence_desc   definition; /* of the cached values; ALTER SEQUENCE discards them */
     bool                   is_for_statement; /* prefetched only because of sequence_expect() */
     const void            *taker;            /* the execution that was running; only compared */
+    uint64_t               drawn_at, drawn_before; /* `draws` at its last two calls of nextval() */
 };
 
 enum value_source { VALUE_CACHED, VALUE_DRAWN, VALUE_GUESSED, VALUE_REUSED };
 
 struct sequence_session {
-    struct heap      *heap;
-    struct umap       taken; /* OID -> struct taken * */
-    uint32_t          last_oid;
-    uint64_t          version;
-    size_t            expected; /* sequence_expect() */
-    bool              has_prefetched;
-    uint64_t          round_trips;
-    struct value_log *values; /* where the last call was logged for a replay; or NULL */
+    struct heap       *heap;
+    struct umap        taken; /* OID -> struct taken * */
+    uint32_t           last_oid;
+    uint64_t           version;
+    size_t             expected; /* sequence_expect() */
+    bool               has_prefetched;
+    uint64_t           round_trips;
+    struct value_log  *values; /* where the last call was logged for a replay; or NULL */
+    uint64_t           draws;  /* calls of nextval(); never rewound */
+    struct early_draws early;
 
     /* rewind.c */
     uint64_t             calls;

@@ -233,6 +233,21 @@ static const struct record_shape *shape_of_call(struct arena *a, const struct ex
     return f->column_count > 0 ? shape : e->call.shape;
 }
 
+/* The fields that `e` itself determines; NULL: none. */
+static const struct record_shape *own_shape(struct arena *a, const struct level *level,
+                                            const struct expr *e)
+{
+    if (e->kind == EXPR_ROW)
+        return shape_of_row(a, e);
+    if (e->kind == EXPR_CALL || e->kind == EXPR_SET_CALL)
+        return shape_of_call(a, e);
+    if (e->kind == EXPR_PARAM)
+        return e->param.shape;
+    if (e->kind == EXPR_COLUMN && e->column.column == 0)
+        return shape_of_entry(a, level_up(level, e->column.levels_up)->q->tables[e->column.table]);
+    return NULL;
+}
+
 status expr_fields(struct scope *s, const struct expr *e, const struct record_shape **out)
 {
     struct arena       *a = s->b->a;
@@ -243,18 +258,86 @@ status expr_fields(struct scope *s, const struct expr *e, const struct record_sh
         return STATUS_OK;
     level = levels_of_scope(s);
     for (int steps = 0; e != NULL && *out == NULL && steps < BIND_DEPTH_MAX; steps++) {
-        if (e->kind == EXPR_ROW)
-            *out = shape_of_row(a, e);
-        else if (e->kind == EXPR_CALL || e->kind == EXPR_SET_CALL)
-            *out = shape_of_call(a, e);
-        else if (e->kind == EXPR_PARAM)
-            *out = e->param.shape;
-        else if (e->kind == EXPR_COLUMN && e->column.column == 0)
-            *out =
-                shape_of_entry(a, level_up(level, e->column.levels_up)->q->tables[e->column.table]);
+        *out = own_shape(a, level, e);
         e = source_of(a, &level, e);
     }
     return STATUS_OK;
+}
+
+struct type_walk {
+    struct binder      *b;
+    const struct level *level;
+    field_type_fn      *fn;
+    void               *arg;
+    size_t             *steps_left; /* the paths through WITH queries may double with each one */
+    status              st;
+};
+
+static status walk_field_types(struct type_walk w, const struct expr *e);
+
+static bool walk_operand_types(struct expr **child, void *ctx)
+{
+    struct type_walk *w = ctx;
+
+    if ((*child)->type == OID_RECORD || (*child)->type == OID_RECORD_ARRAY)
+        w->st = walk_field_types(*w, *child);
+    return st_ok(w->st);
+}
+
+static status walk_operand_queries(struct type_walk w, const struct set_op *op, int column)
+{
+    const struct query  *queries[] = {op->left_query, op->right_query};
+    const struct set_op *ops[] = {op->left_op, op->right_op};
+
+    TRY_RETURN(sql_check_stack(w.b->c));
+    for (size_t i = 0; i < ARRAY_LEN(ops); i++) {
+        struct type_walk   inner = w;
+        const struct expr *e =
+            ops[i] == NULL ? output_of(w.b->a, &inner.level, queries[i], column) : NULL;
+
+        TRY_RETURN(ops[i] != NULL ? walk_operand_queries(w, ops[i], column)
+                                  : walk_field_types(inner, e));
+    }
+    return STATUS_OK;
+}
+
+static status walk_field_types(struct type_walk w, const struct expr *e)
+{
+    if (e == NULL || e->type == OID_UNKNOWN)
+        return STATUS_OK;
+    if (e->type != OID_RECORD && e->type != OID_RECORD_ARRAY)
+        return w.fn(w.b, e->type, w.arg);
+    if (*w.steps_left == 0)
+        return STATUS_OK;
+    --*w.steps_left;
+    TRY_RETURN(sql_check_stack(w.b->c));
+    if (e->kind == EXPR_ROW || e->kind == EXPR_ARRAY) {
+        for (size_t i = 0; i < e->list.count; i++)
+            TRY_RETURN(walk_field_types(w, e->list.args[i]));
+        return STATUS_OK;
+    }
+    if (e->kind == EXPR_CASE || e->kind == EXPR_COALESCE || e->kind == EXPR_AGGREGATE ||
+        e->kind == EXPR_WINDOW || e->kind == EXPR_SUBSCRIPT) {
+        (void)expr_walk_children((struct expr *)(uintptr_t)e, walk_operand_types, &w);
+        return w.st;
+    }
+    if (e->kind == EXPR_COLUMN && e->column.column > 0 && e->column.levels_up == 0 &&
+        w.level->q->set_op != NULL)
+        return walk_operand_queries(w, w.level->q->set_op, e->column.column);
+    const struct record_shape *fields = own_shape(w.b->a, w.level, e);
+
+    for (size_t i = 0; fields != NULL && i < fields->count; i++)
+        TRY_RETURN(w.fn(w.b, fields->types[i], w.arg));
+    e = source_of(w.b->a, &w.level, e);
+    return walk_field_types(w, e);
+}
+
+status expr_each_field_type(struct scope *s, const struct expr *e, field_type_fn *fn, void *arg)
+{
+    enum { STEPS_MAX = 10000 };
+
+    return walk_field_types(
+        (struct type_walk){s->b, levels_of_scope(s), fn, arg, &(size_t){STEPS_MAX}, STATUS_OK}, e);
 }
 
 void describe_whole_row(struct binder *b, const struct table_ref *t, struct expr *e)

@@ -15,15 +15,21 @@ status expr_fields(struct scope *s, const struct expr *e, const struct record_sh
 /* (record).name */
 status bind_field(struct scope *s, struct expr *record, const char *name, struct expr **out)
     MUST_CHECK;
-struct expr *field_at(struct binder *b, struct expr *record, const struct record_shape *shape,
-                      size_t at);
+struct expr   *field_at(struct binder *b, struct expr *record, const struct record_shape *shape,
+                        size_t at);
 /* Whether the node is (x).*. The second function expands it into expressions and names, in the
  * binder's arena. */
-bool         is_field_star(const PgQuery__Node *n);
-status       bind_field_star(struct scope *s, const PgQuery__Node *n, struct expr ***exprs,
-                             const char ***names, size_t *count) MUST_CHECK;
+bool           is_field_star(const PgQuery__Node *n);
+status         bind_field_star(struct scope *s, const PgQuery__Node *n, struct expr ***exprs,
+                               const char ***names, size_t *count) MUST_CHECK;
+/* Call `fn` with the type of `e`. For a record, call it instead with the type of each field of each
+ * row from which the value may come, as far as the query shows them. */
+typedef status field_type_fn(struct binder *b, uint32_t type, void *arg);
+status expr_each_field_type(struct scope *s, const struct expr *e, field_type_fn *fn, void *arg)
+    MUST_CHECK;
+
 /* Give a reference to the whole row of `t` its type and the names of its fields. */
-void         describe_whole_row(struct binder *b, const struct table_ref *t, struct expr *e);
+void describe_whole_row(struct binder *b, const struct table_ref *t, struct expr *e);
 
 /* The number of leading steps that are subscripts. */
 size_t count_subscripts(PgQuery__Node *const *steps, size_t count);

@@ -37,31 +37,13 @@ static status find_unordered(struct binder *b, uint32_t type, uint32_t *out)
     return st;
 }
 
-static status require_of_parts(struct binder *b, uint32_t type, int location)
+static status require_of_parts(struct binder *b, uint32_t type, void *location)
 {
     const struct operator_def *equal;
     uint32_t                   unordered;
 
     TRY_RETURN(find_unordered(b, type, &unordered));
-    return unordered != 0 ? operator_equality(b, unordered, location, &equal) : STATUS_OK;
-}
-
-static status require_of_fields(struct scope *s, const struct expr *e, int location)
-{
-    const struct record_shape *fields;
-
-    if (e->kind == EXPR_ROW || e->kind == EXPR_ARRAY) {
-        TRY_RETURN(sql_check_stack(s->b->c));
-        for (size_t i = 0; i < e->list.count; i++)
-            TRY_RETURN(require_of_fields(s, e->list.args[i], location));
-        return STATUS_OK;
-    }
-    if (e->type != OID_RECORD)
-        return e->type == OID_UNKNOWN ? STATUS_OK : require_of_parts(s->b, e->type, location);
-    TRY_RETURN(expr_fields(s, e, &fields));
-    for (size_t i = 0; fields != NULL && i < fields->count; i++)
-        TRY_RETURN(require_of_parts(s->b, fields->types[i], location));
-    return STATUS_OK;
+    return unordered != 0 ? operator_equality(b, unordered, *(int *)location, &equal) : STATUS_OK;
 }
 
 status require_equality(struct scope *s, const struct expr *key, int location)
@@ -69,7 +51,9 @@ status require_equality(struct scope *s, const struct expr *key, int location)
     const struct operator_def *equal;
 
     TRY_RETURN(operator_equality(s->b, key->type, location, &equal));
-    return require_of_fields(s, key, location);
+    if (key->type != OID_RECORD && key->type != OID_RECORD_ARRAY)
+        return key->type == OID_UNKNOWN ? STATUS_OK : require_of_parts(s->b, key->type, &location);
+    return expr_each_field_type(s, key, require_of_parts, &location);
 }
 
 status fields_have_order(struct binder *b, uint32_t type, bool *out)
