@@ -20,6 +20,7 @@ struct catalog;
 struct catalog_view;
 struct centroid_cache;  /* table/vector/cache.h */
 struct leaf_hints;      /* table/vector/hints.h */
+struct own_counters;    /* catalog/counters.h */
 struct pool_member;     /* exec/parallel/worker_pool.h */
 struct deferred_checks; /* write/write.h */
 struct env;
@@ -61,6 +62,7 @@ struct sql_settings {
     int                     extra_float_digits;
     bool                    bytea_output_escape; /* false: hex */
     bool                    standard_conforming_strings;
+    bool                    quotes_all;     /* quote_all_identifiers */
     bool                    is_for_storage; /* print values in a form that survives RENAME */
     bool                    row_security; /* false: a statement that a policy would filter fails */
     size_t   work_mem; /* bytes that an operator keeps before it spills; 0: no limit */
@@ -143,7 +145,8 @@ struct sql_context {
     bool              has_unstable_input; /* set by 'now', or a mutable domain check */
     uint32_t          planner_bugs;       /* planted by tests: plan/rewrite/check.h */
 
-    struct cache_user *result_cache; /* NULL: linera.result_cache is off */
+    struct own_counters *own_counters; /* NULL: there is no session */
+    struct cache_user   *result_cache; /* NULL: linera.result_cache is off */
 
     /* This thread's state for vector indexes. Either may be NULL. */
     struct centroid_cache *centroids;

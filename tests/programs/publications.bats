@@ -96,15 +96,14 @@ published() { PGDATABASE=${1:-shop} q "select concat_ws(' ', pubname, tablename,
     has 'a t {k,v,w},s t {k,v,w},s u {k}' published
 }
 
-@test "a publication of all tables omits an unlogged table without a replica identity" {
+@test "a publication of all tables omits unlogged tables" {
     publish
     q 'create publication everything for all tables; create unlogged table keyed (k int primary key)'
-    run -0 q 'create unlogged table scratch (k int); update scratch set k = 1'
-    [[ $output == *'"scratch" is not published'* ]]
+    q 'create unlogged table scratch (k int); update scratch set k = 1'
     unlogged="select string_agg(tablename, ' ' order by tablename) from pg_publication_tables where tablename in ('keyed', 'scratch')"
+    has_answer "$unlogged" ''
+    q 'alter table keyed set logged'
     has_answer "$unlogged" keyed
-    q 'alter table scratch set logged'
-    has_answer "$unlogged" 'keyed scratch'
 }
 
 @test "a publication depends on its owner" {

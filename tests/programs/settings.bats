@@ -10,7 +10,7 @@ said() { psql -X -q -At -c "$1" 2>&1; }
     local setting
 
     start_node mem:
-    for setting in 'synchronous_commit = off' 'log_duration = on' 'log_temp_files = 0' 'jit = on'; do
+    for setting in 'synchronous_commit = off' 'random_page_cost = 1' 'jit = on'; do
         [[ "$(said "set $setting")" == "NOTICE:  parameter \"${setting%% *}\" has no effect"* ]]
         [[ "$(said "alter role current_user set $setting; alter role current_user reset all")" == NOTICE:* ]]
     done

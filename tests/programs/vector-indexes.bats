@@ -422,7 +422,7 @@ begin; set local hnsw.ef_search = 7; show hnsw.ef_search; commit; show hnsw.ef_s
 select setting, max_val from pg_settings where name = 'hnsw.ef_search' => 1000|1000
 select count(*) from pg_settings where name like 'pg_trgm.%' => 0
 END
-    [[ $(q 'set hnsw.ef_serch = 7' 2>&1) == 'WARNING:  extension "vector" has no parameter "hnsw.ef_serch"'* ]]
+    [[ $(q 'set hnsw.ef_serch = 7' 2>&1) == 'ERROR:  invalid configuration parameter name "hnsw.ef_serch"'* ]]
     [ -z "$(q 'set pg_trgm.other = 7; reset hnsw.ef_serch' 2>&1)" ]
 }
 

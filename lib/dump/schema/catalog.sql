@@ -24,7 +24,7 @@ classes AS (
         -- For a change that must not reach the children.
         concat(CASE WHEN relkind = 'p' OR relhassubclass THEN 'ONLY ' END, c.oid::regclass) AS only_name,
         CASE relkind WHEN 'r' THEN 'TABLE' WHEN 'p' THEN 'TABLE' WHEN 'v' THEN 'VIEW' WHEN 'm' THEN 'MATERIALIZED VIEW' WHEN 'S' THEN 'SEQUENCE'
-            WHEN 'c' THEN 'TYPE' WHEN 'i' THEN 'INDEX' WHEN 'I' THEN 'INDEX' END AS kind,
+            WHEN 'c' THEN 'TYPE' WHEN 'i' THEN 'INDEX' WHEN 'I' THEN 'INDEX' END AS kind, CASE relpersistence WHEN 'u' THEN 'UNLOGGED ' END AS unlogged,
         (SELECT ' WITH (' || string_agg(format('%s=%L', split_part(o, '=', 1), substr(o, strpos(o, '=') + 1)), ', ') || ')' FROM unnest(reloptions) o)
             AS options
     FROM pg_class c
@@ -62,7 +62,7 @@ casts AS (
     SELECT c.*, format('(%s AS %s)', castsource::regtype, casttarget::regtype) AS name FROM pg_cast c, wanted
     WHERE everything AND c.oid >= 16384 AND c.oid NOT IN (SELECT objid FROM pg_depend WHERE classid = 'pg_cast'::regclass AND deptype IN ('e', 'i'))),
 sequences AS (
-    SELECT r.oid, r.name, seqtypid, o.relation, o.attnum, coalesce(o.is_identity, false) AS is_identity,
+    SELECT r.oid, r.name, r.unlogged, seqtypid, o.relation, o.attnum, coalesce(o.is_identity, false) AS is_identity,
         format('START WITH %s INCREMENT BY %s MINVALUE %s MAXVALUE %s CACHE %s%s', seqstart, seqincrement, seqmin, seqmax, seqcache,
             CASE WHEN seqcycle THEN ' CYCLE' END) AS options
     FROM pg_sequence JOIN relations r ON r.oid = seqrelid LEFT JOIN owned o ON o.sequence = r.oid),
@@ -125,7 +125,7 @@ others AS (
 SELECT format('%s is not a user table, view or sequence', t::regclass) AS sql FROM wanted, unnest(tables) t
     WHERE t NOT IN (SELECT oid FROM relations)
 UNION ALL SELECT format('%s is of a kind that this program does not support', what) FROM (
-    SELECT 'relation ' || name AS what FROM relations WHERE kind IS NULL OR relpersistence <> 'p'
+    SELECT 'relation ' || name AS what FROM relations WHERE kind IS NULL OR relpersistence = 't'
     UNION ALL SELECT 'type ' || name FROM types WHERE typtype NOT IN ('c', 'd', 'e', 'm', 'r') AND oid NOT IN (SELECT typarray FROM pg_type)
     UNION ALL SELECT format('constraint %I of %s', conname, owner_name) FROM constraints WHERE contype NOT IN ('c', 'f', 'p', 'u', 'x')
     UNION ALL SELECT format('column %I of %s', attname, table_name) FROM columns
@@ -234,7 +234,7 @@ SELECT sql FROM (
             FROM pg_ts_config c JOIN others USING (oid) JOIN pg_ts_config_map ON mapcfg = c.oid
             WHERE kind = 'TEXT SEARCH CONFIGURATION' GROUP BY 1, 2, 3) m, ts_token_type(cfgparser)
         WHERE tokid = maptokentype GROUP BY name, dictionaries
-    UNION ALL SELECT 7, format('CREATE SEQUENCE %s AS %s %s', name, seqtypid::regtype, options) FROM sequences WHERE NOT is_identity) s
+    UNION ALL SELECT 7, format('CREATE %sSEQUENCE %s AS %s %s', unlogged, name, seqtypid::regtype, options) FROM sequences WHERE NOT is_identity) s
 ORDER BY step, sql
 
 --@ before: a function body may refer to objects that are created later
@@ -257,7 +257,7 @@ SELECT * FROM (
             LEFT JOIN (SELECT contypid, string_agg(E'\n    ' || definition, '' ORDER BY conname) AS checks
                 FROM constraints WHERE is_inline GROUP BY 1) c ON contypid = t.oid, wanted
     -- The primary key belongs to the table: LineraDB stores rows under it, and would write them all again to add it.
-    UNION ALL SELECT oid, name, NULL, false, concat('CREATE ', kind, ' ', name, CASE WHEN relkind = 'c' THEN ' AS' END,
+    UNION ALL SELECT oid, name, NULL, false, concat('CREATE ', unlogged, kind, ' ', name, CASE WHEN relkind = 'c' THEN ' AS' END,
             ' OF ' || nullif(reloftype, 0)::regtype, CASE WHEN reloftype = 0 OR parts IS NOT NULL THEN concat(' (', parts, E'\n)') END,
             CASE WHEN NOT is_partition THEN ' INHERITS (' || parents || ')' END, ' PARTITION BY ' || pg_get_partkeydef(oid), options)
         FROM relations LEFT JOIN children USING (oid) LEFT JOIN (

@@ -1,6 +1,7 @@
 #include "sql/catalog/counters.h"
 
 #include "sql/catalog/internal.h"
+#include "txn/txn.h"
 
 enum { SWEEP_MIN = 1024 };
 
@@ -132,4 +133,72 @@ void counters_free(struct catalog *c)
     for (size_t position = 0; umap_next(&c->counters, &position, &key, &value);)
         heap_free(value);
     umap_deinit(&c->counters);
+}
+
+/* ---- one transaction ---- */
+
+struct own_counters {
+    struct heap *heap;
+    uint64_t     txn_id;
+    struct umap  counts; /* own_key() -> the count, in place of a pointer */
+};
+
+static uint64_t own_key(uint32_t oid, enum counter which)
+{
+    return (uint64_t)oid << 8 | which;
+}
+
+struct own_counters *own_counters_new(struct heap *heap)
+{
+    struct own_counters *o = heap_must_alloc(heap, 1, sizeof *o);
+
+    o->heap = heap;
+    umap_init(&o->counts, heap);
+    return o;
+}
+
+void own_counters_free(struct own_counters *o)
+{
+    if (o != NULL)
+        umap_deinit(&o->counts);
+    heap_free(o);
+}
+
+int64_t own_counter(const struct sql_context *c, uint32_t oid, enum counter which)
+{
+    const struct own_counters *o = c->own_counters;
+
+    return o != NULL && c->txn != NULL && o->txn_id == txn_id(c->txn)
+               ? (int64_t)(uintptr_t)umap_get(&o->counts, own_key(oid, which))
+               : 0;
+}
+
+/* A large map would be kept, and cleared for each later transaction. */
+static void begin_own(struct own_counters *o, uint64_t txn)
+{
+    enum { KEPT_MAX = 64 };
+
+    o->txn_id = txn;
+    if (umap_count(&o->counts) <= KEPT_MAX) {
+        umap_reset(&o->counts);
+        return;
+    }
+    umap_deinit(&o->counts);
+    umap_init(&o->counts, o->heap);
+}
+
+void counters_count(const struct sql_context *c, const struct counted *x, enum counter which,
+                    uint64_t n)
+{
+    struct own_counters *o = c->own_counters;
+
+    if (n == 0)
+        return;
+    counters_of(x)[which] += (int64_t)n;
+    if (o == NULL || c->txn == NULL)
+        return;
+    if (o->txn_id != txn_id(c->txn))
+        begin_own(o, txn_id(c->txn));
+    n += (uintptr_t)umap_get(&o->counts, own_key(x->oid, which));
+    umap_put(&o->counts, own_key(x->oid, which), (void *)(uintptr_t)n);
 }

@@ -11,6 +11,7 @@
 
 struct catalog;
 struct catalog_view;
+struct sql_context;
 struct table_desc;
 
 /* The numbers are sent between nodes: add new ones at the end. */
@@ -61,6 +62,15 @@ struct counted counted_relation(struct catalog_view *v, const struct table_desc 
 
 /* Its counters, indexed by enum counter, for the caller to increment. Valid until the next call. */
 int64_t *counters_of(const struct counted *x);
+
+/* Add `n` to a counter up to COUNT_DELETED, for the node and for the context's transaction. */
+void counters_count(const struct sql_context *c, const struct counted *x, enum counter which,
+                    uint64_t n);
+
+/* What the current transaction of a session has added on this thread. */
+struct own_counters *own_counters_new(struct heap *heap);
+void                 own_counters_free(struct own_counters *o); /* Accepts NULL. */
+int64_t              own_counter(const struct sql_context *c, uint32_t oid, enum counter which);
 
 /* Reset the counters of one table or index of the database; the database's totals stay. If `oid` is
  * 0, reset those of the database and of everything in it. */

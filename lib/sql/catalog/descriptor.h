@@ -395,8 +395,11 @@ struct table_desc {
     uint32_t            owner_oid;
     const char         *comment;
     bool                is_temporary; /* in a temporary schema: catalog/temporary.h */
-    bool                is_unlogged;  /* created so; only publications heed it */
-    bool                is_internal;  /* it stores large objects, and only a superuser can use it */
+    bool                is_unlogged;  /* it is stored like any other, but never published */
+    /* CREATE UNLOGGED TABLE before cluster version 6: it is logged once it has a replica identity,
+     * because subscribers may rely on it. */
+    bool                is_unlogged_without_key;
+    bool                is_internal; /* it stores large objects, and only a superuser can use it */
     enum on_commit      on_commit;
     bool                is_unpopulated; /* a materialized view WITH NO DATA */
     /* pg_class.relreplident (0: the default), and the indexes that ALTER TABLE named. */
@@ -446,7 +449,7 @@ struct table_desc {
     size_t                  trigger_count;
     const struct trigger_desc   *triggers; /* sorted by name */
     size_t                       option_count;
-    const char                 **options; /* views: name=value, as in pg_class.reloptions */
+    const char                 **options; /* name=value, as in pg_class.reloptions */
     enum table_locality          locality;
     const char                  *home_region; /* REGIONAL BY TABLE IN; NULL: the primary region */
     const char                  *zone;        /* as that of an index */

@@ -484,7 +484,7 @@ static bool output_function(const struct sql_context *c, uint32_t oid, bool with
     /* Qualify the name if it would not resolve to this function otherwise. */
     if (may_be_hidden(c, f) || (!with_types && count_builtins(f->name, f->is_recent) > 1))
         buf_append_cstr(out, "pg_catalog.");
-    quote_identifier_in(sql_dialect(c), slice_cstr(f->name), out);
+    quote_identifier_for(c, slice_cstr(f->name), out);
     if (!with_types)
         return true;
     for (size_t i = 0; i < f->arg_count; i++)

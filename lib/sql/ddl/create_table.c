@@ -10,7 +10,6 @@
 #include "sql/catalog/placement/storage_ids.h"
 #include "sql/ddl/index.h"
 #include "sql/ddl/named/statistics_object.h"
-#include "sql/ddl/history/gc_window.h"
 #include "txn/fresh.h"
 #include "sql/ddl/hierarchy/hierarchy.h"
 #include "sql/table/index_versions.h"
@@ -315,21 +314,18 @@ status table_begin(const struct ddl *d, const PgQuery__RangeVar *rv, bool if_not
         return STATUS_OK;
     }
     TRY_RETURN(new_table(d, schema, rv->relname, out));
-    (*out)->is_unlogged = ddl_equal(rv->relpersistence, "u") &&
-                          gate_is_open(catalog_view_txns(d->v), GATE_UNLOGGED_TABLES);
+    relation_set_persistence(d, rv, *out);
     return STATUS_OK;
 }
 
-status table_put_new(const struct ddl *d, const struct table_desc *t)
+void relation_set_persistence(const struct ddl *d, const PgQuery__RangeVar *rv,
+                              struct table_desc *t)
 {
-    if (t->is_unlogged && publications_omit(d->v, t))
-        ddl_notice(
-            d, status_hint(status_new(ST_SUCCESS,
-                                      "table \"%s\" is not published, because it is unlogged "
-                                      "and has no replica identity",
-                                      t->name),
-                           "To publish it, add a primary key or run ALTER TABLE ... SET LOGGED."));
-    return catalog_put_table(d->v, t);
+    if (!ddl_equal(rv->relpersistence, "u"))
+        return;
+    t->is_unlogged = gate_is_open(catalog_view_txns(d->v), GATE_ORDERED_STREAMS);
+    t->is_unlogged_without_key = !t->is_unlogged && t->kind == RELATION_TABLE &&
+                                 gate_is_open(catalog_view_txns(d->v), GATE_UNLOGGED_TABLES);
 }
 
 status table_set_on_commit(struct table_desc *t, PgQuery__OnCommitAction action)
@@ -414,11 +410,11 @@ static status define_table(const struct ddl *d, const PgQuery__Node *n, struct t
     TRY_RETURN(add_constraints(d, t, &pending, false));
     TRY_RETURN(like_rest(d, t, likes));
     TRY_RETURN(shards_of_new_table(d, t, s->options, s->n_options));
-    TRY_RETURN(window_of_new_table(d, t, s->options, s->n_options));
+    TRY_RETURN(table_options_change(d, t, s->options, s->n_options, true));
     TRY_RETURN(add_constraints(d, t, &pending, true)); /* one may reference a key of LIKE */
     TRY_RETURN(storage_is_new(d, t));
     TRY_RETURN(partition_versions_record(d->c, d->a, t));
-    TRY_RETURN(table_put_new(d, t));
+    TRY_RETURN(catalog_put_table(d->v, t));
     return like_statistics(d, t, likes);
 }
 

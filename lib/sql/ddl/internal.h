@@ -324,6 +324,12 @@ status options_check_reset(PgQuery__Node *const *options, size_t count) MUST_CHE
 /* The same checks, and then change *text, which is "name=value,..." or NULL. */
 status options_set(const struct ddl *d, PgQuery__Node *const *options, size_t count,
                    enum option_owner owner, const char **text) MUST_CHECK;
+/* Replace one of t->options. A `value` of NULL removes it. */
+void   relation_put_option(const struct ddl *d, struct table_desc *t, const char *name,
+                           const char *value);
+/* Store a table's checked storage parameters in t->options, or remove them unless `sets`. */
+status table_options_change(const struct ddl *d, struct table_desc *t,
+                            PgQuery__Node *const *options, size_t count, bool sets) MUST_CHECK;
 status options_reset(const struct ddl *d, PgQuery__Node *const *options, size_t count,
                      const char **text) MUST_CHECK;
 /* Parse PostgreSQL's spellings of a boolean. Returns false for anything else. */
@@ -421,14 +427,15 @@ status table_begin(const struct ddl *d, const PgQuery__RangeVar *rv, bool if_not
                    bool *taken, struct table_desc **out) MUST_CHECK;
 /* INVALID_TABLE_DEFINITION: the table is not temporary. */
 status table_set_on_commit(struct table_desc *t, PgQuery__OnCommitAction action) MUST_CHECK;
-/* catalog_put_table(), with the notices for a new table. */
-status MAY_YIELD table_put_new(const struct ddl *d, const struct table_desc *t) MUST_CHECK;
-status           ddl_create_table(const struct ddl *d, const PgQuery__Node *n) MUST_CHECK;
+/* Apply UNLOGGED to a new table or sequence. */
+void   relation_set_persistence(const struct ddl *d, const PgQuery__RangeVar *rv,
+                                struct table_desc *t);
+status ddl_create_table(const struct ddl *d, const PgQuery__Node *n) MUST_CHECK;
 /* Row `at` of a query's result, as a new row of such a table. It borrows from the batch. */
-void             table_row_of_batch(const struct batch *b, size_t at, struct table_row *row);
+void   table_row_of_batch(const struct batch *b, size_t at, struct table_row *row);
 /* The columns of a table that a query fills. */
-status           table_columns_of_query(const struct ddl *d, const PgQuery__IntoClause *into,
-                                        const struct query *q, struct table_desc *t) MUST_CHECK;
+status table_columns_of_query(const struct ddl *d, const PgQuery__IntoClause *into,
+                              const struct query *q, struct table_desc *t) MUST_CHECK;
 status ddl_create_table_as(const struct ddl *d, const PgQuery__CreateTableAsStmt *s) MUST_CHECK;
 status ddl_create_materialized(const struct ddl *d, const PgQuery__CreateTableAsStmt *s) MUST_CHECK;
 status ddl_refresh(const struct ddl *d, const PgQuery__RefreshMatViewStmt *s) MUST_CHECK;

@@ -13,7 +13,6 @@
 #include "sql/catalog/placement/storage_ids.h"
 #include "sql/table/table_prefetch.h"
 #include "sql/exec/exec.h"
-#include "sql/ddl/history/gc_window.h"
 #include "txn/exempt.h"
 
 /* One storage of the view. */
@@ -377,7 +376,7 @@ status ddl_create_materialized(const struct ddl *d, const PgQuery__CreateTableAs
     TRY_RETURN(storage_id_settle(d->v, t));
     index_add_row_id(d, t);
     TRY_RETURN(shards_of_new_table(d, t, s->into->options, s->into->n_options));
-    TRY_RETURN(window_of_new_table(d, t, s->into->options, s->into->n_options));
+    TRY_RETURN(table_options_change(d, t, s->into->options, s->into->n_options, true));
     TRY_RETURN(storage_is_new(d, t));
     TRY_RETURN(catalog_put_table(d->v, t));
     if (t->is_unpopulated)

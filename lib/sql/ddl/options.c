@@ -2,7 +2,7 @@
  * effect, because there are no pages and no vacuum to tune. Only our own "shards" and "gc_window",
  * and the "lists" of ivfflat, have an effect. */
 #include "sql/ddl/internal.h"
-#include "sql/catalog/history/gc_window.h"
+#include "sql/ddl/history/gc_window.h"
 
 #include <float.h>
 #include <stdlib.h>
@@ -222,5 +222,41 @@ status options_reset(const struct ddl *d, PgQuery__Node *const *options, size_t 
 {
     TRY_RETURN(options_check_reset(options, count));
     *text = without(d, *text, options, count);
+    return STATUS_OK;
+}
+
+void relation_put_option(const struct ddl *d, struct table_desc *t, const char *name,
+                         const char *value)
+{
+    const char **kept = ARENA_ARRAY(d->a, const char *, t->option_count + 1);
+    const char  *prefix = arena_printf(d->a, "%s=", name);
+    size_t       count = 0;
+
+    for (size_t i = 0; i < t->option_count; i++)
+        if (strncmp(t->options[i], prefix, strlen(prefix)) != 0)
+            kept[count++] = t->options[i];
+    if (value != NULL)
+        kept[count++] = arena_printf(d->a, "%s%s", prefix, value);
+    t->options = kept;
+    t->option_count = count;
+}
+
+/* The primary index stores "shards". There is no TOAST table that could store its parameters. */
+status table_options_change(const struct ddl *d, struct table_desc *t,
+                            PgQuery__Node *const *options, size_t count, bool sets)
+{
+    for (size_t i = 0; i < count; i++) {
+        const PgQuery__DefElem *e = options[i]->def_elem;
+
+        if (given(e->defnamespace) || ddl_equal(e->defname, "shards") ||
+            ddl_equal(e->defname, "oids"))
+            continue;
+        if (sets && ddl_equal(e->defname, WINDOW_NAME))
+            TRY_RETURN(window_check_table(d, t, defelem_text(d, e)));
+        relation_put_option(d, t, e->defname,
+                            !sets            ? NULL
+                            : e->arg == NULL ? "true"
+                                             : defelem_text(d, e));
+    }
     return STATUS_OK;
 }

@@ -295,6 +295,7 @@ status sequence_create_owned(const struct ddl *d, const struct table_desc *t,
     TRY_RETURN(ddl_claim_relation(d, schema, name, NULL));
     TRY_RETURN(new_sequence(d, schema, name, type, t->owner_oid, &sequence));
     TRY_RETURN(sequence_apply_options(d, sequence, options, option_count, true));
+    sequence->is_unlogged = t->is_unlogged;
     sequence->sequence.owner_table_oid = t->oid;
     sequence->sequence.owner_column = column->number;
     *oid = sequence->oid;
@@ -336,6 +337,7 @@ status ddl_create_sequence(const struct ddl *d, const PgQuery__CreateSeqStmt *s)
         return STATUS_OK;
     }
     TRY_RETURN(new_sequence(d, schema, s->sequence->relname, OID_INT8, d->c->user_oid, &t));
+    relation_set_persistence(d, s->sequence, t);
     TRY_RETURN(sequence_apply_options(d, t, s->options, s->n_options, true));
     return catalog_put_table(d->v, t);
 }

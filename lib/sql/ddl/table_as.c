@@ -10,7 +10,6 @@
 #include "sql/table/table.h"
 #include "sql/statement/runner.h"
 #include "sql/write/row_log.h"
-#include "sql/ddl/history/gc_window.h"
 
 status table_columns_of_query(const struct ddl *d, const PgQuery__IntoClause *into,
                               const struct query *q, struct table_desc *t)
@@ -170,9 +169,9 @@ static status define_and_fill(const struct ddl *d, struct prepared *p, const PgQ
     TRY_RETURN(storage_id_settle(d->v, t));
     index_add_row_id(d, t);
     TRY_RETURN(shards_of_new_table(d, t, into->options, into->n_options));
-    TRY_RETURN(window_of_new_table(d, t, into->options, into->n_options));
+    TRY_RETURN(table_options_change(d, t, into->options, into->n_options, true));
     TRY_RETURN(storage_is_new(d, t));
-    TRY_RETURN(table_put_new(d, t));
+    TRY_RETURN(catalog_put_table(d->v, t));
     if (into->skip_data)
         return STATUS_OK;
     d->result->tag = "SELECT";

@@ -288,11 +288,6 @@ status ddl_target_schema(const struct ddl *d, const PgQuery__RangeVar *rv,
     const char *name;
 
     TRY_RETURN(ddl_schema_name(d, rv, &name));
-    if (persistence == 'u')
-        ddl_notice(d, status_new(ST_SUCCESS,
-                                 "UNLOGGED has no effect: relation \"%s\" is stored "
-                                 "like any other",
-                                 rv->relname));
     if (name != NULL ? ddl_equal(name, TEMP_SCHEMA_ALIAS)
                      : persistence == 't' || catalog_path_is_temporary(d->v))
         TRY_RETURN(temp_schema_open(d, out));

@@ -367,26 +367,6 @@ static status check_replacement(const struct ddl *d, const struct table_desc *be
 
 /* ---- options ---- */
 
-static void remove_option(const struct ddl *d, struct table_desc *t, const char *name)
-{
-    const char **kept = ARENA_ARRAY(d->a, const char *, t->option_count + 1);
-    const char  *prefix = arena_printf(d->a, "%s=", name);
-    size_t       count = 0;
-
-    for (size_t i = 0; i < t->option_count; i++)
-        if (strncmp(t->options[i], prefix, strlen(prefix)) != 0)
-            kept[count++] = t->options[i];
-    t->options = kept; /* with capacity for one more */
-    t->option_count = count;
-}
-
-static void set_option(const struct ddl *d, struct table_desc *t, const char *name,
-                       const char *value)
-{
-    remove_option(d, t, name);
-    t->options[t->option_count++] = arena_printf(d->a, "%s=%s", name, value);
-}
-
 /* The value in its stored form. A node of release 0.1.0 also accepts security_barrier, and
  * preserves it unread, so that option needs no version gate. */
 static status option_value(const struct ddl *d, const PgQuery__DefElem *option, const char **out)
@@ -430,7 +410,7 @@ static status set_options(const struct ddl *d, PgQuery__Node *const *options, si
             if (ddl_equal(name, options[k]->def_elem->defname))
                 return given_twice(name);
         TRY_RETURN(option_value(d, options[i]->def_elem, &value));
-        set_option(d, t, name, value);
+        relation_put_option(d, t, name, value);
     }
     return STATUS_OK;
 }
@@ -461,7 +441,7 @@ status view_alter_options(const struct ddl *d, const struct table_desc *before,
     } else {
         TRY_RETURN(options_check_reset(options->items, options->n_items));
         for (size_t i = 0; i < options->n_items; i++)
-            remove_option(d, t, options->items[i]->def_elem->defname);
+            relation_put_option(d, t, options->items[i]->def_elem->defname, NULL);
     }
     return catalog_put_table(d->v, t);
 }
@@ -473,10 +453,10 @@ static status take_options(const struct ddl *d, const PgQuery__ViewStmt *s, stru
         return STATUS_OK;
     if (view_option(t, "check_option") != NULL)
         return given_twice("check_option");
-    set_option(d, t, "check_option",
-               s->with_check_option == PG_QUERY__VIEW_CHECK_OPTION__LOCAL_CHECK_OPTION
-                   ? "local"
-                   : "cascaded");
+    relation_put_option(d, t, "check_option",
+                        s->with_check_option == PG_QUERY__VIEW_CHECK_OPTION__LOCAL_CHECK_OPTION
+                            ? "local"
+                            : "cascaded");
     return gate_require(catalog_view_txns(d->v), GATE_STORED_SQL);
 }
 

@@ -177,10 +177,8 @@ void op_close(struct op *op)
     if (op == NULL)
         return;
     if (op->counted.oid != 0 && op->stats.loops > 0) {
-        int64_t *n = counters_of(&op->counted);
-
-        n[COUNT_SCANS] += (int64_t)op->stats.loops;
-        n[COUNT_ROWS_READ] += (int64_t)op->raw_rows;
+        counters_count(op->x->c, &op->counted, COUNT_SCANS, op->stats.loops);
+        counters_count(op->x->c, &op->counted, COUNT_ROWS_READ, op->raw_rows);
     }
     end_shared_work(op);
     if (op->class->close != NULL)

@@ -348,6 +348,7 @@ static struct sql_session *session_new(struct sql_server *server, const struct s
                                       .facts = &session_facts};
     s->undo = session_undo_list();
     s->context.sequences = sequence_session_new(s->heap);
+    s->context.own_counters = own_counters_new(s->heap);
     s->context.settings.extra_float_digits = 1;
     s->context.settings.work_mem = (size_t)settings_get_int(s->settings, SETTING_WORK_MEM) * 1024;
     s->context.temp.dir = server->temp_dir;
@@ -454,6 +455,7 @@ void session_close(struct sql_session *s)
     hmap_deinit(&s->statements);
     hmap_deinit(&s->portals);
     sequence_session_free(s->context.sequences);
+    own_counters_free(s->context.own_counters);
     deferred_checks_free(s->context.deferred);
     settings_free(s->settings);
     for (size_t i = 0; i < ARRAY_LEN(s->reported); i++)

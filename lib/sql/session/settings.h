@@ -31,6 +31,9 @@ enum setting_flags {
     SETTING_SECRET = 1 << 12,    /* only superusers and pg_read_all_settings see it */
     SETTING_SINCE_17 = 1 << 13,  /* unknown in the dialect 15 */
     SETTING_BEFORE_17 = 1 << 14, /* unlisted in the dialect 17 */
+    /* With SETTING_NO_EFFECT: to ignore it would change a result, or what is recorded. So only
+     * values that describe what the server does are accepted. */
+    SETTING_STRICT = 1 << 15,
     SETTING_FIXED = SETTING_READ_ONLY | SETTING_OF_START | SETTING_OF_SERVER,
 };
 

@@ -37,18 +37,40 @@ const char *session_setting_extension(const struct sql_session *s, slice name)
                : NULL;
 }
 
-/* PostgreSQL accepts such a name until the session has loaded the extension's library, so it is no
- * error. */
-static void warn_if_reserved(struct sql_session *s, slice name)
+static bool has_prefix(slice name, const char *prefix)
 {
-    const char *extension = session_setting_extension(s, name);
+    return name.size >= strlen(prefix) && strncasecmp(name.data, prefix, strlen(prefix)) == 0;
+}
 
-    if (extension != NULL)
-        s->context.notice(
-            &s->context, "WARNING",
-            status_hint(status_new(ST_INVALID_NAME, "extension \"%s\" has no parameter \"%.*s\"",
-                                   extension, SLICE_FMT(name)),
-                        "pg_settings lists its parameters."));
+/* PL/pgSQL reads these as customized options. */
+static bool is_unknown_to_plpgsql(slice name)
+{
+    static const char *const known[] = {"plpgsql.check_asserts", "plpgsql.extra_errors",
+                                        "plpgsql.extra_warnings", "plpgsql.print_strict_params",
+                                        "plpgsql.variable_conflict"};
+
+    for (size_t i = 0; i < ARRAY_LEN(known); i++)
+        if (name.size == strlen(known[i]) && has_prefix(name, known[i]))
+            return false;
+    return has_prefix(name, "plpgsql.");
+}
+
+status session_check_custom_name(const struct sql_session *s, slice name)
+{
+    const char *module =
+        is_unknown_to_plpgsql(name) ? "plpgsql" : session_setting_extension(s, name);
+
+    if (has_prefix(name, "linera."))
+        return status_hint(status_new(ST_UNDEFINED_OBJECT,
+                                      "unrecognized configuration parameter \"%.*s\"",
+                                      SLICE_FMT(name)),
+                           "pg_settings lists the parameters that begin with \"linera.\".");
+    if (module != NULL)
+        return status_detail(status_new(ST_INVALID_NAME,
+                                        "invalid configuration parameter name \"%.*s\"",
+                                        SLICE_FMT(name)),
+                             "Extension \"%s\" has no such parameter.", module);
+    return setting_check_custom_name(name);
 }
 
 status session_assign(struct sql_session *s, slice name, const char *value,
@@ -58,7 +80,7 @@ status session_assign(struct sql_session *s, slice name, const char *value,
     status st;
 
     if (id < 0) {
-        TRY_RETURN(setting_check_custom_name(name));
+        TRY_RETURN(session_check_custom_name(s, name));
         return settings_set_custom(s->settings, name, value, scope);
     }
     if (setting_def_at((size_t)id)->flags & SETTING_IDENTITY)
@@ -79,8 +101,6 @@ status session_set(struct sql_session *s, slice name, const char *value, enum se
     TRY_RETURN(session_assign(s, name, value, scope));
     if (id >= 0 && value != NULL)
         setting_report_no_effect(s, (enum setting_id)id);
-    else if (value != NULL)
-        warn_if_reserved(s, name);
     return STATUS_OK;
 }
 
@@ -261,11 +281,6 @@ static status apply_restricted_kinds(struct sql_session *s, const char *value)
     return st;
 }
 
-static status refuse(const char *name, const char *value)
-{
-    return status_new(ST_FEATURE_NOT_SUPPORTED, "%s = %s is not supported", name, value);
-}
-
 static enum interval_style interval_style_of(const char *value)
 {
     static const char *const names[] = {"postgres", "postgres_verbose", "sql_standard", "iso_8601"};
@@ -384,6 +399,7 @@ status session_apply_setting(void *ctx, enum setting_id id, const char *value,
     struct sql_session *s = ctx;
     bool               *avoided = avoided_by(&s->context.settings, id);
 
+    TRY_RETURN(setting_check_honoured(id, value));
     if (avoided != NULL) {
         *avoided = strcmp(value, "off") == 0;
         s->context.settings.generation++;
@@ -414,11 +430,9 @@ status session_apply_setting(void *ctx, enum setting_id id, const char *value,
         break;
     case SETTING_RESTRICT_RELATION_KIND:
         return apply_restricted_kinds(s, value);
-    case SETTING_DEFAULT_WITH_OIDS:
-    case SETTING_ARRAY_NULLS:
-    case SETTING_TRANSFORM_NULL_EQUALS:
-        if (strcmp(value, setting_def_at(id)->fallback) != 0)
-            return refuse(setting_def_at(id)->name, value);
+    case SETTING_QUOTE_ALL_IDENTIFIERS:
+        s->context.settings.quotes_all = strcmp(value, "on") == 0;
+        s->context.settings.generation++;
         break;
     case SETTING_SESSION_REPLICATION_ROLE:
         s->context.settings.skips_foreign_keys = strcmp(value, "replica") == 0;

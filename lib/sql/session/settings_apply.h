@@ -37,4 +37,10 @@ int         session_find_setting(const struct sql_session *s, slice name);
 /* The name of the installed extension that reserves the prefix of this setting, or NULL. */
 const char *session_setting_extension(const struct sql_session *s, slice name);
 
+/* For a name that is no setting. Fails unless it may be a customized option. A misspelt setting
+ * of the server or of an installed extension must not pass for one. */
+status session_check_custom_name(const struct sql_session *s, slice name) MUST_CHECK;
+/* settings_honoured.c. FEATURE_NOT_SUPPORTED: a SETTING_STRICT cannot have this normalised value. */
+status setting_check_honoured(enum setting_id id, const char *value) MUST_CHECK;
+
 #endif

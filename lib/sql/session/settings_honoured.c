@@ -1,6 +1,7 @@
-/* Setting a parameter that has no effect gives a notice, unless the value describes what the server
- * does anyway. Dumps and drivers set many of these on every connection. */
+/* Setting a parameter that has no effect gives a notice or an error, unless the value describes what
+ * the server does anyway. Dumps and drivers set many of these on every connection. */
 #include "sql/session/session_internal.h"
+#include "sql/session/settings_apply.h"
 
 #define PLAIN_LOCALES "|POSIX|C.UTF-8|C.utf8|"
 
@@ -26,7 +27,10 @@ static const struct {
     {SETTING_lc_monetary, PLAIN_LOCALES},
     {SETTING_lc_numeric, PLAIN_LOCALES},
     {SETTING_lc_time, PLAIN_LOCALES},
+    {SETTING_log_min_messages, "|debug5|debug4|debug3|debug2|debug1|info|notice|error|log|"},
+    {SETTING_session_preload_libraries, "|plpgsql|"},
     {SETTING_stats_fetch_consistency, "|none|"},
+    {SETTING_temp_tablespaces, "|pg_default|\"\"|"},
 };
 
 static bool is_among(const char *value, const char *values)
@@ -45,6 +49,17 @@ static bool is_honoured(enum setting_id id, const char *value)
         if (honoured[i].id == id && is_among(value, honoured[i].values))
             return true;
     return strcmp(value, setting_def_at(id)->fallback) == 0;
+}
+
+status setting_check_honoured(enum setting_id id, const char *value)
+{
+    const struct setting_def *d = setting_def_at(id);
+
+    if (!(d->flags & SETTING_STRICT) || is_honoured(id, value))
+        return STATUS_OK;
+    return status_hint(
+        status_new(ST_FEATURE_NOT_SUPPORTED, "%s = %s is not supported", d->name, value),
+        "Keep the default, \"%s\".", d->fallback);
 }
 
 void setting_report_no_effect(struct sql_session *s, enum setting_id id)

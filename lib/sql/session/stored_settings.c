@@ -194,18 +194,6 @@ static status check_value(struct sql_session *s, int id, const struct setting_ch
     return st;
 }
 
-static status check_name(int id, const char *name)
-{
-    if (id >= 0)
-        return STATUS_OK;
-    /* A misspelt limit must not pass for a customised option. */
-    if (strncasecmp(name, "linera.", strlen("linera.")) == 0)
-        return status_hint(
-            status_new(ST_UNDEFINED_OBJECT, "unrecognized configuration parameter \"%s\"", name),
-            "pg_settings lists the parameters that begin with \"linera.\".");
-    return setting_check_custom_name(slice_cstr(name));
-}
-
 status stored_setting_check(struct sql_context *c, struct arena *a,
                             const PgQuery__VariableSetStmt *stmt, struct setting_change *x)
 {
@@ -214,12 +202,15 @@ status stored_setting_check(struct sql_context *c, struct arena *a,
 
     if (stmt->kind == PG_QUERY__VARIABLE_SET_KIND__VAR_SET_MULTI)
         return status_new(ST_FEATURE_NOT_SUPPORTED, "SET %s cannot be stored", stmt->name);
-    TRY_RETURN(check_name(id, stmt->name));
     x->name = id >= 0 ? setting_def_at((size_t)id)->name : stmt->name;
     TRY_RETURN(catalog_view_validate(s->view));
     if (!stored_setting_is_allowed(c, x->role_oid, x->name))
         return denied(x->name);
     TRY_RETURN(set_statement_value(s, a, stmt, &x->value));
+    if (id < 0) /* RESET may remove a name that an extension has reserved since */
+        TRY_RETURN(x->value != NULL || strncasecmp(x->name, "linera.", strlen("linera.")) == 0
+                       ? session_check_custom_name(s, slice_cstr(x->name))
+                       : setting_check_custom_name(slice_cstr(x->name)));
     return x->value != NULL ? check_value(s, id, x) : STATUS_OK;
 }
 

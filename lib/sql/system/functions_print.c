@@ -46,7 +46,7 @@ static status print_stored(struct fn_call *call, const char *stored, const struc
 
 static void put_name(const struct fn_call *call, struct buf *out, const char *name)
 {
-    quote_identifier_in(sql_dialect(call->context), slice_cstr(name), out);
+    quote_identifier_for(call->context, slice_cstr(name), out);
 }
 
 static void put_relation(struct fn_call *call, struct buf *out, const struct table_desc *t,

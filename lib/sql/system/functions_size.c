@@ -4,6 +4,7 @@
 #include "sql/access/access.h"
 #include "sql/catalog/database_traits.h"
 #include "sql/catalog/payer.h"
+#include "sql/system/large_object/store.h"
 #include "sql/system/rows.h"
 #include "sql/func/implement.h"
 
@@ -55,12 +56,24 @@ static const struct table_desc *find(struct catalog_view *v, uint32_t oid,
     return o == NULL ? NULL : o->table;
 }
 
+/* The table that stores the rows of a catalog of large objects; else `oid`. */
+static uint32_t stored_in(struct catalog_view *v, uint32_t oid)
+{
+    enum { CLASS_PG_LARGEOBJECT_METADATA = 2995 };
+    uint32_t stored =
+        v != NULL && (oid == CLASS_PG_LARGEOBJECT || oid == CLASS_PG_LARGEOBJECT_METADATA)
+            ? large_store_table(v, oid == CLASS_PG_LARGEOBJECT ? LARGE_PAGES : LARGE_OBJECTS)
+            : 0;
+
+    return stored != 0 ? stored : oid;
+}
+
 /* The primary key index is the table itself, so its own size is 0. */
 static status relation_size(struct fn_call *call, uint32_t oid, bool whole, datum *out, bool *null)
 {
     struct catalog_view     *v = call->context->catalog;
     const struct index_desc *x;
-    const struct table_desc *t = find(v, oid, &x);
+    const struct table_desc *t = find(v, stored_in(v, oid), &x);
 
     *null = t == NULL;
     out->i = 0;

@@ -2,6 +2,7 @@
  * received; the views named ..._privileges show those to PUBLIC too. */
 #include "sql/access/securable.h"
 #include "sql/catalog/named/routine.h"
+#include "sql/catalog/named/types.h"
 #include "sql/system/rows.h"
 #include "sql/func/function.h"
 
@@ -12,6 +13,7 @@ enum { NAMES_MAX = 6 };
 struct listing {
     bool        shows_public;
     uint32_t    privileges;
+    const char *privilege_name; /* NULL: its usual name */
     const char *names[NAMES_MAX];
     size_t      name_count;
 };
@@ -34,7 +36,7 @@ static status grant_row(struct rows *r, const struct listing *l, const struct ac
              item->grantee == OID_ROLE_PUBLIC ? "PUBLIC" : row_role_name(r, item->grantee));
     for (size_t i = 0; i < l->name_count; i++)
         row_text(r, at++, l->names[i]);
-    row_text(r, at++, privilege_name(privilege));
+    row_text(r, at++, l->privilege_name != NULL ? l->privilege_name : privilege_name(privilege));
     row_text(r, at++, is_grantable ? "YES" : "NO");
     if (at < r->table->column_count) /* with_hierarchy */
         row_text(r, at, privilege == ACL_SELECT ? "YES" : "NO");
@@ -108,6 +110,28 @@ static status scan_relations(struct rows *r, enum acl_kind kind, bool shows_publ
     return STATUS_OK;
 }
 
+static status scan_row_types(struct rows *r, enum acl_kind kind, bool shows_public)
+{
+    const struct table_desc **list;
+    size_t                    count;
+
+    TRY_RETURN(catalog_list_tables(r->v, r->a, &list, &count));
+    for (const struct table_desc **t = list; t < list + count; t++) {
+        struct listing l = {.shows_public = shows_public,
+                            .privileges = ACL_USAGE,
+                            .privilege_name = "TYPE USAGE",
+                            .names = {r->c->database,
+                                      arena_strdup(r->a, row_schema_name(r, (*t)->schema_oid)),
+                                      (*t)->name},
+                            .name_count = 3};
+
+        if (relation_row_type(*t) != 0)
+            TRY_RETURN(
+                grant_rows(r, &l, list_of(r, kind, relation_row_type(*t), 0), (*t)->owner_oid));
+    }
+    return STATUS_OK;
+}
+
 /* ---- functions ---- */
 
 static status scan_functions(struct rows *r, enum acl_kind kind, bool shows_public)
@@ -155,6 +179,7 @@ static status scan_functions(struct rows *r, enum acl_kind kind, bool shows_publ
 GRANT_SCANS(table_privileges, role_table_grants, scan_relations, ACL_ON_TABLE)
 GRANT_SCANS(column_privileges, role_column_grants, scan_relations, ACL_ON_COLUMN)
 GRANT_SCANS(usage_privileges, role_usage_grants, scan_relations, ACL_ON_SEQUENCE)
+GRANT_SCANS(udt_privileges, role_udt_grants, scan_row_types, ACL_ON_TYPE)
 GRANT_SCANS(routine_privileges, role_routine_grants, scan_functions, ACL_ON_FUNCTION)
 
 /* ---- roles ---- */

@@ -356,3 +356,133 @@ status scan_user_defined_types(struct rows *r)
     }
     return STATUS_OK;
 }
+
+/* ---- the data type descriptors of the other views ---- */
+
+/* The columns of a view in which each row has one descriptor. The first three name its object, and
+ * its type has three names from `type` on. */
+static const struct descriptor_source {
+    const char *view, *object_type, *type;
+} sources[] = {
+    {"attributes", "USER-DEFINED TYPE", "attribute_udt_catalog"},
+    {"columns", "TABLE", "udt_catalog"},
+    {"domains", "DOMAIN", "udt_catalog"},
+    {"parameters", "ROUTINE", "udt_catalog"},
+    {"routines", "ROUTINE", "type_udt_catalog"},
+};
+
+struct descriptor_sink {
+    struct row_sink                 sink;
+    struct rows                    *r;
+    const struct descriptor_source *source;
+    size_t                          identifier, type, collation; /* positions in the source */
+    size_t                          domain;                      /* likewise; 0: it has none */
+};
+
+static void copy_columns(struct rows *r, size_t to, const datum *values, const bool *nulls,
+                         size_t count)
+{
+    memcpy(r->values + to, values, count * sizeof *values);
+    memcpy(r->nulls + to, nulls, count);
+}
+
+/* Begin a row of data_type_privileges. Its columns are also the first ones of element_types. */
+static void begin_descriptor(const struct descriptor_sink *s, const datum *values,
+                             const bool *nulls)
+{
+    row_begin(s->r);
+    copy_columns(s->r, 0, values, nulls, 3);
+    row_text(s->r, COLUMN_AT(data_type_privileges, object_type), s->source->object_type);
+    copy_columns(s->r, COLUMN_AT(data_type_privileges, dtd_identifier), values + s->identifier,
+                 nulls + s->identifier, 1);
+}
+
+static status descriptor_row(struct row_sink *sink, const datum *values, const bool *nulls)
+{
+    const struct descriptor_sink *s = CONTAINER_OF(sink, struct descriptor_sink, sink);
+
+    begin_descriptor(s, values, nulls);
+    return row_end(s->r);
+}
+
+static status element_row(struct row_sink *sink, const datum *values, const bool *nulls)
+{
+    const struct descriptor_sink *s = CONTAINER_OF(sink, struct descriptor_sink, sink);
+    struct rows                  *r = s->r;
+    const datum                  *names = values + s->type;
+    uint32_t                      type = 0;
+
+    if (nulls[s->type + 2] || nulls[s->identifier] || (s->domain != 0 && !nulls[s->domain]) ||
+        !slice_starts_with(names[2].s, SLICE_LIT("_")))
+        return STATUS_OK;
+    /* The type's schema may be one that the user cannot search. */
+    const struct name_guards *guards = r->v->guards;
+
+    r->v->guards = NULL;
+    status st =
+        catalog_find_type(r->v, arena_cstr(r->a, names[1].s), arena_cstr(r->a, names[2].s), &type);
+
+    r->v->guards = guards;
+    TRY_RETURN(st);
+    const struct type *array = type != 0 ? type_by_oid(type) : NULL;
+
+    if (array == NULL || array->kind == TYPE_DOMAIN || array->element_oid == 0)
+        return STATUS_OK;
+    const struct type *element = type_by_oid(array->element_oid);
+
+    begin_descriptor(s, values, nulls);
+    row_text(r, COLUMN_AT(element_types, data_type),
+             element->oid >= OID_FIRST_USER || element->kind == TYPE_DOMAIN ? "USER-DEFINED"
+                                                                            : element->sql_name);
+    copy_columns(r, COLUMN_AT(element_types, collation_catalog), values + s->collation,
+                 nulls + s->collation, 3);
+    put_type_name(r, "udt_catalog", element->oid);
+    row_text(r, COLUMN_AT(element_types, dtd_identifier),
+             arena_printf(r->a, "a%.*s", SLICE_FMT(values[s->identifier].s)));
+    return row_end(r);
+}
+
+/* Find a column of a source, and request it with the `count` - 1 that follow it. */
+static size_t read_columns(const struct table_desc *view, bool *reads, const char *first,
+                           size_t count)
+{
+    const struct column_desc *c = table_column_by_name(view, first);
+
+    ASSERT(c != NULL);
+    memset(reads + c->number - 1, true, count);
+    return (size_t)c->number - 1;
+}
+
+static status each_descriptor(struct rows *r,
+                              status (*row)(struct row_sink *, const datum *, const bool *))
+{
+    for (const struct descriptor_source *x = sources; x < sources + ARRAY_LEN(sources); x++) {
+        const struct table_desc *view;
+
+        TRY_RETURN(catalog_table_by_name(r->v, "information_schema", x->view, &view));
+        bool                  *reads = ARENA_ARRAY(r->a, bool, view->column_count);
+        struct descriptor_sink s = {.sink = {.row = row, .reads = reads},
+                                    .r = r,
+                                    .source = x,
+                                    .identifier = read_columns(view, reads, "dtd_identifier", 1),
+                                    .type = read_columns(view, reads, x->type, 3),
+                                    .collation = read_columns(view, reads, "collation_catalog", 3),
+                                    .domain = strcmp(x->view, "columns") == 0
+                                                  ? read_columns(view, reads, "domain_name", 1)
+                                                  : 0};
+
+        memset(reads, true, 3);
+        TRY_RETURN(system_scan(r->c, r->a, view, -1, NULL, &s.sink));
+    }
+    return STATUS_OK;
+}
+
+status scan_data_type_privileges(struct rows *r)
+{
+    return each_descriptor(r, descriptor_row);
+}
+
+status scan_element_types(struct rows *r)
+{
+    return each_descriptor(r, element_row);
+}

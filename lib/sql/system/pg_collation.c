@@ -71,6 +71,20 @@ status scan_collations(struct rows *r)
     return each_collation(r, standard_row);
 }
 
+static status applicability_row(struct rows *r, uint32_t oid)
+{
+    row_begin(r);
+    row_collation_name(r, COLUMN_AT(collation_character_set_applicability, collation_catalog), oid);
+    row_text(r, COLUMN_AT(collation_character_set_applicability, character_set_name),
+             r->c->settings.database.is_sql_ascii ? "SQL_ASCII" : "UTF8");
+    return row_end(r);
+}
+
+status scan_collation_character_set_applicability(struct rows *r)
+{
+    return each_collation(r, applicability_row);
+}
+
 FN(pg_collation_is_visible)
 {
     struct catalog_view *v = call->context->catalog;

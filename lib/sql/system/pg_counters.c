@@ -48,31 +48,34 @@ static void row_begin_zeroes(struct rows *r)
     }
 }
 
-/* ---- tables and indexes; the views "user" and "all" have the same columns ---- */
+/* ---- tables and indexes; the views "user", "sys" and "all" have the same columns ---- */
 
 typedef status table_rows_fn(struct rows *r, const struct activity *all,
                              const struct table_desc *t);
 
-static status each_table(struct rows *r, bool with_system, const struct activity *all,
-                         table_rows_fn *make)
+enum relations { OF_USERS = 1, OF_SYSTEM = 2, OF_ALL = OF_USERS | OF_SYSTEM };
+
+static status each_relation(struct rows *r, enum relation_kind kind, enum relations which,
+                            const struct activity *all, table_rows_fn *make)
 {
     const struct table_desc **list;
     size_t                    count;
 
     TRY_RETURN(catalog_list_tables(r->v, r->a, &list, &count));
     for (size_t i = 0; i < count; i++) {
-        if (list[i]->kind == RELATION_TABLE && (with_system || list[i]->oid >= OID_FIRST_USER))
+        if (list[i]->kind == kind &&
+            (which & (list[i]->oid >= OID_FIRST_USER ? OF_USERS : OF_SYSTEM)))
             TRY_RETURN(make(r, all, list[i]));
     }
     return STATUS_OK;
 }
 
-static status each_counted_table(struct rows *r, bool with_system, table_rows_fn *make)
+static status each_counted_table(struct rows *r, enum relations which, table_rows_fn *make)
 {
     struct activity all;
 
     TRY_RETURN(get_counters(r, false, &all));
-    return each_table(r, with_system, &all, make);
+    return each_relation(r, RELATION_TABLE, which, &all, make);
 }
 
 #define TABLE_AT(column) COLUMN_AT(pg_stat_all_tables, column)
@@ -153,34 +156,94 @@ static status pages_row(struct rows *r, const struct activity *all, const struct
     return row_end(r);
 }
 
-status scan_pg_stat_user_tables(struct rows *r)
+static status index_pages_rows(struct rows *r, UNUSED const struct activity *all,
+                               const struct table_desc *t)
 {
-    return each_counted_table(r, false, table_row);
+    for (const struct index_desc *x = t->indexes; x < t->indexes + t->index_count; x++) {
+        if (x->oid == 0)
+            continue;
+        row_begin_zeroes(r);
+        row_int(r, COLUMN_AT(pg_statio_all_indexes, relid), t->oid);
+        row_int(r, COLUMN_AT(pg_statio_all_indexes, indexrelid), x->oid);
+        row_text(r, COLUMN_AT(pg_statio_all_indexes, schemaname),
+                 row_schema_name(r, t->schema_oid));
+        row_text(r, COLUMN_AT(pg_statio_all_indexes, relname), t->name);
+        row_text(r, COLUMN_AT(pg_statio_all_indexes, indexrelname), x->name);
+        TRY_RETURN(row_end(r));
+    }
+    return STATUS_OK;
 }
 
-status scan_pg_stat_all_tables(struct rows *r)
+static status sequence_pages_row(struct rows *r, UNUSED const struct activity *all,
+                                 const struct table_desc *t)
 {
-    return each_counted_table(r, true, table_row);
+    row_begin_zeroes(r);
+    row_int(r, COLUMN_AT(pg_statio_all_sequences, relid), t->oid);
+    row_text(r, COLUMN_AT(pg_statio_all_sequences, schemaname), row_schema_name(r, t->schema_oid));
+    row_text(r, COLUMN_AT(pg_statio_all_sequences, relname), t->name);
+    return row_end(r);
 }
 
-status scan_pg_stat_user_indexes(struct rows *r)
+#define OWN_AT(column) COLUMN_AT(pg_stat_xact_all_tables, column)
+
+static status transaction_row(struct rows *r, UNUSED const struct activity *all,
+                              const struct table_desc *t)
 {
-    return each_counted_table(r, false, index_rows);
+    row_begin_zeroes(r);
+    row_int(r, OWN_AT(relid), t->oid);
+    row_text(r, OWN_AT(schemaname), row_schema_name(r, t->schema_oid));
+    row_text(r, OWN_AT(relname), t->name);
+    row_int(r, OWN_AT(seq_scan), own_counter(r->c, t->oid, COUNT_SCANS));
+    row_int(r, OWN_AT(seq_tup_read), own_counter(r->c, t->oid, COUNT_ROWS_READ));
+    row_int(r, OWN_AT(n_tup_ins), own_counter(r->c, t->oid, COUNT_INSERTED));
+    row_int(r, OWN_AT(n_tup_upd), own_counter(r->c, t->oid, COUNT_UPDATED));
+    row_int(r, OWN_AT(n_tup_del), own_counter(r->c, t->oid, COUNT_DELETED));
+    r->nulls[OWN_AT(idx_scan)] = r->nulls[OWN_AT(idx_tup_fetch)] = true;
+    for (const struct index_desc *x = t->indexes; x < t->indexes + t->index_count; x++) {
+        if (x->oid == 0)
+            continue;
+        r->nulls[OWN_AT(idx_scan)] = r->nulls[OWN_AT(idx_tup_fetch)] = false;
+        r->values[OWN_AT(idx_scan)].i += own_counter(r->c, x->oid, COUNT_SCANS);
+        r->values[OWN_AT(idx_tup_fetch)].i += own_counter(r->c, x->oid, COUNT_ROWS_READ);
+    }
+    return row_end(r);
 }
 
-status scan_pg_stat_all_indexes(struct rows *r)
-{
-    return each_counted_table(r, true, index_rows);
-}
+#define COUNTED_SCAN(view, which, make)                                                            \
+    status scan_##view(struct rows *r)                                                             \
+    {                                                                                              \
+        return each_counted_table(r, which, make);                                                 \
+    }
+#define LOCAL_SCAN(view, kind, which, make)                                                        \
+    status scan_##view(struct rows *r)                                                             \
+    {                                                                                              \
+        return each_relation(r, kind, which, NULL, make);                                          \
+    }
 
-status scan_pg_statio_user_tables(struct rows *r)
-{
-    return each_table(r, false, NULL, pages_row);
-}
+COUNTED_SCAN(pg_stat_all_tables, OF_ALL, table_row)
+COUNTED_SCAN(pg_stat_sys_tables, OF_SYSTEM, table_row)
+COUNTED_SCAN(pg_stat_user_tables, OF_USERS, table_row)
+COUNTED_SCAN(pg_stat_all_indexes, OF_ALL, index_rows)
+COUNTED_SCAN(pg_stat_user_indexes, OF_USERS, index_rows)
+LOCAL_SCAN(pg_stat_xact_all_tables, RELATION_TABLE, OF_ALL, transaction_row)
+LOCAL_SCAN(pg_stat_xact_sys_tables, RELATION_TABLE, OF_SYSTEM, transaction_row)
+LOCAL_SCAN(pg_stat_xact_user_tables, RELATION_TABLE, OF_USERS, transaction_row)
+LOCAL_SCAN(pg_statio_all_tables, RELATION_TABLE, OF_ALL, pages_row)
+LOCAL_SCAN(pg_statio_sys_tables, RELATION_TABLE, OF_SYSTEM, pages_row)
+LOCAL_SCAN(pg_statio_user_tables, RELATION_TABLE, OF_USERS, pages_row)
+LOCAL_SCAN(pg_statio_all_indexes, RELATION_TABLE, OF_ALL, index_pages_rows)
+LOCAL_SCAN(pg_statio_user_indexes, RELATION_TABLE, OF_USERS, index_pages_rows)
+LOCAL_SCAN(pg_statio_all_sequences, RELATION_SEQUENCE, OF_ALL, sequence_pages_row)
+LOCAL_SCAN(pg_statio_user_sequences, RELATION_SEQUENCE, OF_USERS, sequence_pages_row)
 
-status scan_pg_statio_all_tables(struct rows *r)
+/* Recovery prefetches nothing. */
+status scan_pg_stat_recovery_prefetch(struct rows *r)
 {
-    return each_table(r, true, NULL, pages_row);
+    row_begin_zeroes(r);
+    row_int(r, COLUMN_AT(pg_stat_recovery_prefetch, wal_distance), 0);
+    row_int(r, COLUMN_AT(pg_stat_recovery_prefetch, block_distance), 0);
+    row_int(r, COLUMN_AT(pg_stat_recovery_prefetch, io_depth), 0);
+    return row_end(r);
 }
 
 /* ---- databases ---- */

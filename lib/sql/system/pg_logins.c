@@ -86,6 +86,9 @@ static const char *to_decimal(struct arena *a, const char *hex)
 
 static status describe_tls(struct rows *r, const struct session_tls *tls)
 {
+    row_bool(r, COLUMN_AT(pg_stat_ssl, ssl), tls->version != NULL);
+    if (tls->version == NULL)
+        return STATUS_OK;
     const char *serial = to_decimal(r->a, tls->serial);
 
     row_text(r, COLUMN_AT(pg_stat_ssl, version), tls->version);
@@ -98,7 +101,9 @@ static status describe_tls(struct rows *r, const struct session_tls *tls)
     return row_input(r, COLUMN_AT(pg_stat_ssl, client_serial), serial);
 }
 
-status scan_pg_stat_ssl(struct rows *r)
+/* A row for each session that the user may see. The first column is its process id. */
+static status each_connection(struct rows *r,
+                              status (*describe)(struct rows *r, const struct session_tls *tls))
 {
     struct activity all = {0};
 
@@ -106,16 +111,30 @@ status scan_pg_stat_ssl(struct rows *r)
         TRY_RETURN(
             r->c->facts->activity(r->c, r->a, &(struct activity_query){.sessions = true}, &all));
     for (size_t i = 0; i < all.session_count; i++) {
-        const struct session_info *s = &all.sessions[i];
-
-        if (s->is_hidden)
+        if (all.sessions[i].is_hidden)
             continue;
         row_begin(r);
-        row_int(r, COLUMN_AT(pg_stat_ssl, pid), s->process_id);
-        row_bool(r, COLUMN_AT(pg_stat_ssl, ssl), s->tls.version != NULL);
-        if (s->tls.version != NULL)
-            TRY_RETURN(describe_tls(r, &s->tls));
+        row_int(r, 0, all.sessions[i].process_id);
+        TRY_RETURN(describe(r, &all.sessions[i].tls));
         TRY_RETURN(row_end(r));
     }
     return STATUS_OK;
+}
+
+status scan_pg_stat_ssl(struct rows *r)
+{
+    return each_connection(r, describe_tls);
+}
+
+static status describe_no_gssapi(struct rows *r, UNUSED const struct session_tls *tls)
+{
+    row_bool(r, COLUMN_AT(pg_stat_gssapi, gss_authenticated), false);
+    row_bool(r, COLUMN_AT(pg_stat_gssapi, encrypted), false);
+    row_bool(r, COLUMN_AT(pg_stat_gssapi, credentials_delegated), false);
+    return STATUS_OK;
+}
+
+status scan_pg_stat_gssapi(struct rows *r)
+{
+    return each_connection(r, describe_no_gssapi);
 }

@@ -7,6 +7,7 @@
 #include "sql/system/aclitem.h"
 #include "sql/catalog/builtin/index_class.h"
 #include "sql/catalog/search.h"
+#include "sql/catalog/named/publication.h"
 #include "sql/catalog/statistics.h"
 #include "sql/system/pg_triggers.h"
 #include "sql/system/type_rows.h"
@@ -85,6 +86,11 @@ static void class_common(struct rows *r)
     row_int(r, COLUMN_AT(pg_class, relchecks), 0);
 }
 
+static char persistence_of(const struct table_desc *t)
+{
+    return t->is_temporary ? 't' : relation_is_unlogged(t) ? 'u' : 'p';
+}
+
 static size_t count_checks(const struct table_desc *t)
 {
     size_t n = 0;
@@ -108,7 +114,7 @@ static status row_options(struct rows *r, const struct table_desc *t)
     else if (t->option_count == 0)
         return STATUS_OK;
     for (size_t i = 0; i < t->option_count; i++)
-        text = arena_printf(r->a, "%s%s%s", text, i > 0 ? "," : "", t->options[i]);
+        text = arena_printf(r->a, "%s%s%s", text, text[0] != '\0' ? "," : "", t->options[i]);
     return row_input(r, COLUMN_AT(pg_class, reloptions), arena_printf(r->a, "{%s}", text));
 }
 
@@ -129,7 +135,7 @@ static status class_of_table(struct rows *r, const struct table_desc *t)
     row_int(r, COLUMN_AT(pg_class, relfilenode), t->kind == RELATION_VIEW ? 0 : (int64_t)t->oid);
     row_bool(r, COLUMN_AT(pg_class, relhasindex), has_indexes(t));
     row_char(r, COLUMN_AT(pg_class, relkind), relation_is_materialized(t) ? 'm' : (char)t->kind);
-    row_char(r, COLUMN_AT(pg_class, relpersistence), t->is_temporary ? 't' : 'p');
+    row_char(r, COLUMN_AT(pg_class, relpersistence), persistence_of(t));
     row_bool(r, COLUMN_AT(pg_class, relispopulated), !t->is_unpopulated);
     size_t column_count = t->column_count;
 
@@ -168,7 +174,7 @@ static status class_of_index(struct rows *r, const struct table_desc *t, const s
     row_char(r, COLUMN_AT(pg_class, relkind), table_is_partitioned(t) ? 'I' : RELATION_INDEX);
     row_bool(r, COLUMN_AT(pg_class, relispartition), x->parent_oid != 0);
     row_bool(r, COLUMN_AT(pg_class, relhassubclass), index_has_partitions(r->v, t, x));
-    row_char(r, COLUMN_AT(pg_class, relpersistence), t->is_temporary ? 't' : 'p');
+    row_char(r, COLUMN_AT(pg_class, relpersistence), persistence_of(t));
     row_int(r, COLUMN_AT(pg_class, relnatts), (int64_t)(x->part_count + x->include_count));
     row_char(r, COLUMN_AT(pg_class, relreplident), 'n');
     if (x->options_text != NULL)

@@ -26,7 +26,7 @@ struct printing {
 static void put_name(const struct printing *p, const char *before, const char *name)
 {
     buf_append_cstr(p->out, before);
-    quote_identifier_in(sql_dialect(p->c), slice_cstr(name), p->out);
+    quote_identifier_for(p->c, slice_cstr(name), p->out);
 }
 
 static void put_relation(const struct printing *p, const char *before, const struct table_desc *t,
@@ -84,7 +84,7 @@ static const char *builtin_name(const struct printing *p, const struct function 
     schema = catalog_peek_schema(p->c->catalog, catalog_builtin_schema(p->c->catalog, f->oid));
     if (schema == NULL)
         return f->name;
-    quote_identifier_in(sql_dialect(p->c), slice_cstr(schema->name), &text);
+    quote_identifier_for(p->c, slice_cstr(schema->name), &text);
     return arena_printf(p->a, "%s.%s", buf_cstr(&text), f->name);
 }
 

@@ -46,7 +46,7 @@ static void put_argument(struct sql_context *c, struct arena *a, const struct ro
                          : arg->mode == ARG_IN && d->kind == ROUTINE_PROCEDURE ? "IN "
                                                                                : "");
     if (arg->name != NULL) {
-        quote_identifier_in(sql_dialect(c), slice_cstr(arg->name), out);
+        quote_identifier_for(c, slice_cstr(arg->name), out);
         buf_put_u8(out, ' ');
     }
     buf_append_cstr(out, routine_type_name(c->catalog, a, arg->type));

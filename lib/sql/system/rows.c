@@ -124,3 +124,20 @@ bool rows_want_int(const struct rows *r, size_t at, int64_t v)
 {
     return r->key_column != (int)at || r->key->i == v;
 }
+
+/* ---- relations that cannot be scanned ---- */
+
+static status refuse_scan(const struct rows *r)
+{
+    return status_new(ST_FEATURE_NOT_SUPPORTED, "system relation \"%s\" is not supported",
+                      r->table->name);
+}
+
+#define SCAN(relation)
+#define REFUSED(relation)                                                                          \
+    status scan_##relation(struct rows *r)                                                         \
+    {                                                                                              \
+        return refuse_scan(r);                                                                     \
+    }
+#include "sql/system/scans.def"
+#undef SCAN

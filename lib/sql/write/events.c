@@ -312,10 +312,9 @@ static void count_actions(struct write_target *t)
 {
     struct catalog_view *v = t->session->c->catalog;
     struct counted       table = counted_relation(v, target_desc(t), 0);
-    int64_t             *n = counters_of(&table);
 
-    n[COUNT_UPDATED] += (int64_t)t->acted.updated;
-    n[COUNT_DELETED] += (int64_t)t->acted.deleted;
+    counters_count(t->session->c, &table, COUNT_UPDATED, t->acted.updated);
+    counters_count(t->session->c, &table, COUNT_DELETED, t->acted.deleted);
     catalog_note_changes(v, table.oid, t->acted.updated + t->acted.deleted,
                          -(int64_t)t->acted.deleted);
     t->acted = (struct action_counts){0};

@@ -300,10 +300,9 @@ static void count_search(struct sql_context *sql, const struct write_target *chi
 {
     struct counted of = counted_relation(sql->catalog, target_desc(child),
                                          c->has_index ? c->search.index->desc->oid : 0);
-    int64_t       *n = counters_of(&of);
 
-    n[COUNT_SCANS]++;
-    n[COUNT_ROWS_READ] += (int64_t)child->rows_searched;
+    counters_count(sql, &of, COUNT_SCANS, 1);
+    counters_count(sql, &of, COUNT_ROWS_READ, child->rows_searched);
     if (!c->has_index &&
         (sql->unindexed_key.table_oid == 0 || child->rows_searched > sql->unindexed_key.rows)) {
         sql->unindexed_key.table_oid = of.oid;

@@ -21,7 +21,10 @@ static void put(struct deparse *d, const char *text)
 
 void deparse_put_name(struct deparse *d, const char *name)
 {
-    quote_identifier_in(sql_dialect(d->c), slice_cstr(name), d->out);
+    if (d->qualify) /* stored texts are compared */
+        quote_identifier_in(sql_dialect(d->c), slice_cstr(name), d->out);
+    else
+        quote_identifier_for(d->c, slice_cstr(name), d->out);
 }
 
 void deparse_put_list(struct deparse *d, struct expr *const *args, size_t count)

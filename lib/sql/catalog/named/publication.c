@@ -10,7 +10,7 @@
 bool table_is_publishable(const struct table_desc *t)
 {
     return t->kind == RELATION_TABLE && t->oid >= OID_FIRST_USER && t->virtual_table == NULL &&
-           !t->is_temporary && !t->is_internal && !relation_is_materialized(t);
+           !t->is_temporary && !t->is_unlogged && !t->is_internal && !relation_is_materialized(t);
 }
 
 const struct index_desc *table_identity_index(const struct table_desc *t)
@@ -26,9 +26,10 @@ const struct index_desc *table_identity_index(const struct table_desc *t)
     return NULL;
 }
 
-bool table_is_scratch(const struct table_desc *t)
+bool relation_is_unlogged(const struct table_desc *t)
 {
-    return t->is_unlogged && t->replica_identity != 'f' && table_identity_index(t) == NULL;
+    return t->is_unlogged || (t->is_unlogged_without_key && t->replica_identity != 'f' &&
+                              table_identity_index(t) == NULL);
 }
 
 /* ---- members ---- */
@@ -98,7 +99,7 @@ struct publication_route publication_route(struct catalog_view *v, const struct 
         const struct named_desc *own =
             publication_find_member(v, p, OBJECT_PUBLISHED_TABLE, up->oid);
         bool is_whole =
-            !table_is_scratch(t) &&
+            !relation_is_unlogged(t) &&
             ((p->number & PUBLICATION_ALL_TABLES) != 0 ||
              publication_find_member(v, p, OBJECT_PUBLISHED_SCHEMA, up->schema_oid) != NULL);
 
@@ -261,14 +262,6 @@ static enum misfit find_misfit(struct catalog_view *v, const struct table_desc *
         note_misfits(v, t, action, up->schema_oid, &worst);
     }
     return worst;
-}
-
-bool publications_omit(struct catalog_view *v, const struct table_desc *t)
-{
-    struct table_desc logged = *t;
-
-    logged.is_unlogged = false;
-    return table_is_scratch(t) && publications_restrict(v, &logged);
 }
 
 bool publications_restrict(struct catalog_view *v, const struct table_desc *t)

@@ -37,10 +37,8 @@ status publications_resolve(struct catalog_view *v, struct arena *a,
  * that index is missing or deferrable. */
 const struct index_desc *table_identity_index(const struct table_desc *t);
 
-/* Whether FOR ALL TABLES and TABLES IN SCHEMA omit it, so that UPDATE and DELETE keep working. */
-bool table_is_scratch(const struct table_desc *t);
-/* Whether a publication would include it otherwise. */
-bool publications_omit(struct catalog_view *v, const struct table_desc *t);
+/* Whether FOR ALL TABLES and TABLES IN SCHEMA omit it, and pg_class calls it unlogged. */
+bool relation_is_unlogged(const struct table_desc *t);
 
 /* ---- the stored objects ---- */
 

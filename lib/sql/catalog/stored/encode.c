@@ -126,6 +126,7 @@ struct unknown_fields {
     N(on_commit)                                                                                   \
     N(is_unpopulated)                                                                              \
     N(is_internal)                                                                                 \
+    N(is_unlogged_without_key)                                                                     \
     N(is_unlogged)                                                                                 \
     N(late_write_count)                                                                            \
     N(truncate_count)                                                                              \

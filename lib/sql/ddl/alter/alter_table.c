@@ -1,13 +1,16 @@
 /* ALTER TABLE: runs the subcommands in the order of their passes (alter.h), each on the descriptor
  * that the previous one has left. Column subcommands are in alter_column.c and alter_type.c. */
 #include "sql/ddl/alter/alter.h"
+#include "cluster/version.h"
+#include "sql/catalog/named/publication.h"
+#include "sql/catalog/search.h"
+#include "sql/ddl/events/event_trigger.h"
 #include "sql/parse/grammar.h"
 #include "sql/ddl/index.h"
 #include "sql/ddl/privileges/privileges.h"
 #include "sql/ddl/shards.h"
 #include "sql/ddl/view.h"
 #include "sql/ddl/privileges/policy.h"
-#include "sql/ddl/history/gc_window.h"
 
 #include "range/keys.h"
 #include "txn/fresh.h"
@@ -105,24 +108,64 @@ static status alter_constraint(const struct ddl *d, const struct table_desc *bef
 
 /* ---- commands ---- */
 
-static status alter_options(const struct ddl *d, const struct table_desc *t,
+static status alter_options(const struct ddl *d, const struct table_desc *before,
                             const PgQuery__AlterTableCmd *cmd)
 {
     const PgQuery__List *list = cmd->def->list;
+    bool                 sets = cmd->subtype == PG_QUERY__ALTER_TABLE_TYPE__AT_SetRelOptions;
+    struct table_desc   *t = table_desc_copy(d->a, before, 0);
 
-    TRY_RETURN(cmd->subtype == PG_QUERY__ALTER_TABLE_TYPE__AT_SetRelOptions
-                   ? options_check(d, list->items, list->n_items, OPTIONS_OF_TABLE)
-                   : options_check_reset(list->items, list->n_items));
-    TRY_RETURN(window_alter_table(d, &t, cmd));
+    TRY_RETURN(sets ? options_check(d, list->items, list->n_items, OPTIONS_OF_TABLE)
+                    : options_check_reset(list->items, list->n_items));
+    TRY_RETURN(table_options_change(d, t, list->items, list->n_items, sets));
+    if (t->options != before->options)
+        TRY_RETURN(catalog_put_table(d->v, t));
     return shards_alter_table(d, t, cmd);
 }
 
-static status set_logged(const struct ddl *d, const struct table_desc *before)
+static status refuse_published(const struct ddl *d, const struct table_desc *t)
 {
+    const struct named_desc **publications;
+    size_t                    count;
+
+    TRY_RETURN(catalog_list_named(d->v, d->a, OBJECT_PUBLICATION, &publications, &count));
+    for (size_t i = 0; i < count; i++)
+        if (publication_find_member(d->v, publications[i], OBJECT_PUBLISHED_TABLE, t->oid) != NULL)
+            return status_detail(status_new(ST_WRONG_STATE,
+                                            "cannot change table \"%s\" to unlogged because it is "
+                                            "part of a publication",
+                                            t->name),
+                                 "Unlogged relations cannot be replicated.");
+    return STATUS_OK;
+}
+
+/* The sequences that a table owns follow it. */
+static status set_persistence(const struct ddl *d, const struct table_desc *before,
+                              bool is_unlogged)
+{
+    if (table_is_partitioned(before) ||
+        (before->is_unlogged == is_unlogged && !before->is_unlogged_without_key))
+        return STATUS_OK;
+    if (is_unlogged) {
+        TRY_RETURN(gate_require(catalog_view_txns(d->v), GATE_ORDERED_STREAMS));
+        TRY_RETURN(refuse_published(d, before));
+    }
     struct table_desc *t = table_desc_copy(d->a, before, 0);
 
-    t->is_unlogged = false;
-    return catalog_put_table(d->v, t);
+    t->is_unlogged = is_unlogged;
+    t->is_unlogged_without_key = false;
+    ddl_events_note_rewrite(d, t, REWRITE_FOR_PERSISTENCE);
+    TRY_RETURN(catalog_put_table(d->v, t));
+    struct descriptors owned = catalog_owned_sequences(d->v, d->a, t->oid, 0);
+
+    for (size_t i = 0; i < owned.table_count; i++) {
+        const struct table_desc *sequence;
+
+        TRY_RETURN(catalog_table_by_oid_for_change(d->v, owned.tables[i]->oid, &sequence));
+        if (sequence != NULL)
+            TRY_RETURN(set_persistence(d, sequence, is_unlogged));
+    }
+    return STATUS_OK;
 }
 
 static status run_table_command(const struct ddl *d, const struct table_desc *t,
@@ -159,12 +202,8 @@ static status run_table_command(const struct ddl *d, const struct table_desc *t,
     case PG_QUERY__ALTER_TABLE_TYPE__AT_NoForceRowSecurity:
         return alter_row_security(d, t, cmd->subtype);
     case PG_QUERY__ALTER_TABLE_TYPE__AT_SetUnLogged:
-        ddl_notice(d, status_new(ST_SUCCESS,
-                                 "UNLOGGED has no effect: relation \"%s\" is stored like any other",
-                                 t->name));
-        return STATUS_OK;
     case PG_QUERY__ALTER_TABLE_TYPE__AT_SetLogged:
-        return t->is_unlogged ? set_logged(d, t) : STATUS_OK;
+        return set_persistence(d, t, cmd->subtype == PG_QUERY__ALTER_TABLE_TYPE__AT_SetUnLogged);
     case PG_QUERY__ALTER_TABLE_TYPE__AT_DropOids:
         return STATUS_OK; /* already the case */
     default:

@@ -41,7 +41,7 @@ static const char *quoted(struct ddl_events *e, const char *name)
 {
     SCOPED(buf) struct buf text = {.heap = arena_heap(e->a)};
 
-    quote_identifier_in(sql_dialect(e->c), slice_cstr(name), &text);
+    quote_identifier_for(e->c, slice_cstr(name), &text);
     return arena_cstr(e->a, buf_slice(&text));
 }
 

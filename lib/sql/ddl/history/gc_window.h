@@ -6,12 +6,9 @@
 #include "sql/catalog/history/gc_window.h"
 #include "sql/ddl/internal.h"
 
-/* Apply the checked WITH (...) of a new table. */
-status window_of_new_table(const struct ddl *d, struct table_desc *t, PgQuery__Node *const *options,
-                           size_t count) MUST_CHECK;
-/* Apply the checked SET (...) or RESET (...) of a table. *t becomes the version that was put. */
-status window_alter_table(const struct ddl *d, const struct table_desc **t,
-                          const PgQuery__AlterTableCmd *cmd) MUST_CHECK;
+/* Whether the table may have this value of the storage parameter. */
+status window_check_table(const struct ddl *d, const struct table_desc *t, const char *text)
+    MUST_CHECK;
 
 /* Whether ALTER DATABASE ... SET or RESET names gc_window. */
 bool   window_is_setting(const PgQuery__VariableSetStmt *s);

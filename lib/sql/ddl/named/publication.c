@@ -226,6 +226,7 @@ static status check_table(const struct edit *x, const struct candidate *target)
                          "This operation is not supported for %ss.",
                          t->kind != RELATION_TABLE || relation_is_materialized(t) ? relation_noun(t)
                          : t->is_temporary ? "temporary table"
+                         : t->is_unlogged  ? "unlogged table"
                                            : "system table");
 }
 

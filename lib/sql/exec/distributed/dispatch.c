@@ -439,7 +439,7 @@ static void count_partition(const struct dispatch *d, const struct task *p)
     uint64_t         read = p->answer->rows_read, filtered = p->answer->steps[0]->inner_filtered;
 
     if (p->scan->counted.oid != 0)
-        counters_of(&p->scan->counted)[COUNT_ROWS_READ] += (int64_t)read;
+        counters_count(d->x->c, &p->scan->counted, COUNT_ROWS_READ, read);
     if (s == NULL)
         return;
     s->rows += read - filtered;

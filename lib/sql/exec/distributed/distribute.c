@@ -55,9 +55,9 @@ bool statement_may_distribute(const struct execution *x)
 {
     const struct sql_context *c = x->c;
 
-    return c->settings.distribution != USE_OFF && c->session != NULL && c->txn != NULL &&
-           !kv_is_alone(kv_of(x)) && txn_may_delegate(c->txn) && !x->eval.changes_settings &&
-           gate_is_open(txn_system_of(c->txn), GATE_DISTRIBUTION);
+    return c->settings.distribution != USE_OFF && !c->settings.quotes_all && c->session != NULL &&
+           c->txn != NULL && !kv_is_alone(kv_of(x)) && txn_may_delegate(c->txn) &&
+           !x->eval.changes_settings && gate_is_open(txn_system_of(c->txn), GATE_DISTRIBUTION);
 }
 
 /* ---- what is read, and where ---- */
@@ -186,7 +186,7 @@ static void mark_partition(const struct execution *x, const struct scan_work *w)
         x->stats[w->partition->id]->loops++;
         x->stats[w->partition->id]->in_tasks = true;
     } else if (w->counted.oid != 0) {
-        counters_of(&w->counted)[COUNT_SCANS]++;
+        counters_count(x->c, &w->counted, COUNT_SCANS, 1);
     }
 }
 

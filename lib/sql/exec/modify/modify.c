@@ -338,14 +338,14 @@ status modify_row(struct modify_op *o, const struct batch *b, size_t at)
     return st;
 }
 
-static void count_rows(struct catalog_view *v, const struct destination *d)
+static void count_rows(const struct sql_context *c, const struct destination *d)
 {
-    struct counted table = counted_relation(v, d->layout->desc, 0);
-    int64_t       *n = counters_of(&table);
+    struct catalog_view *v = c->catalog;
+    struct counted       table = counted_relation(v, d->layout->desc, 0);
 
-    n[COUNT_INSERTED] += (int64_t)d->counts.inserted;
-    n[COUNT_UPDATED] += (int64_t)d->counts.updated;
-    n[COUNT_DELETED] += (int64_t)d->counts.deleted;
+    counters_count(c, &table, COUNT_INSERTED, d->counts.inserted);
+    counters_count(c, &table, COUNT_UPDATED, d->counts.updated);
+    counters_count(c, &table, COUNT_DELETED, d->counts.deleted);
     catalog_note_changes(v, table.oid, d->counts.inserted + d->counts.updated + d->counts.deleted,
                          (int64_t)d->counts.inserted - (int64_t)d->counts.deleted);
 }
@@ -361,10 +361,10 @@ static status finish(struct modify_op *o)
     }
     if (o->is_view || txn_attempt(x->c->txn) != ATTEMPT_VALID)
         return STATUS_OK;
-    count_rows(x->c->catalog, &o->named);
+    count_rows(x->c, &o->named);
     for (const struct write_member *m = write_members(o->named.target); m != NULL; m = m->next)
         if (m->state != NULL)
-            count_rows(x->c->catalog, m->state);
+            count_rows(x->c, m->state);
     /* Work that may be undone would lose the notice. */
     if (o->plan->kind == QUERY_INSERT && !is_pipelined(o) && !txn_is_speculating(x->c->txn))
         hot_keys_warn(x->c, o->plan->layout->desc);

@@ -24,10 +24,10 @@ FN(quote_ident)
     struct buf b SCOPED(buf);
 
     buf_init_in(&b, call->arena);
-    quote_identifier_in(call->context != NULL && call->context->reads_older_input
-                            ? DIALECT_15
-                            : sql_dialect(call->context),
-                        args[0].s, &b);
+    if (call->context != NULL && call->context->reads_older_input)
+        quote_identifier_in(DIALECT_15, args[0].s, &b);
+    else
+        quote_identifier_for(call->context, args[0].s, &b);
     return fn_return_text(call, buf_slice(&b), out);
 }
 
@@ -273,7 +273,7 @@ static status append_value(struct fn_call *call, const struct values *v, size_t 
     if (v->nulls[i] && d->type == 'L')
         buf_append_cstr(&text, "NULL");
     else if (d->type == 'I')
-        quote_identifier_in(sql_dialect(call->context), s, &text);
+        quote_identifier_for(call->context, s, &text);
     else if (d->type == 'L')
         text_quote_literal(s, &text);
     else

@@ -327,6 +327,7 @@ struct session_info *sql_server_sessions(struct sql_server *s, struct arena *a, 
     LIST_FOR_EACH (it, &s->sessions) {
         const struct sql_session *x = CONTAINER_OF(it, struct sql_session, link);
         char                      state = session_transaction_state(x);
+        bool is_tracked = settings_get_int(x->settings, SETTING_TRACK_ACTIVITIES) != 0;
 
         if (x->place.is_remote)
             continue;
@@ -340,11 +341,12 @@ struct session_info *sql_server_sessions(struct sql_server *s, struct arena *a, 
             .is_queued = x->is_queued,
             .application_name = copy_text(a, application_name_of(x)),
             .client_address = copy_text(a, x->client_address),
-            .state = x->running     ? "active"
+            .state = !is_tracked    ? "disabled"
+                     : x->running   ? "active"
                      : state == 'T' ? "idle in transaction"
                      : state == 'E' ? "idle in transaction (aborted)"
                                     : "idle",
-            .query = copy_query(a, x->query_text),
+            .query = copy_query(a, is_tracked ? x->query_text : ""),
             .backend_start_us = x->start_us,
             .transaction_start_us =
                 x->txn != NULL || state == 'T' || x->running ? x->context.txn_start_us : 0,

@@ -30,6 +30,13 @@ static void close_tables(void *store)
         table_close(s->tables[i]);
 }
 
+uint32_t large_store_table(struct catalog_view *v, enum large_table which)
+{
+    uint32_t schema = view_find_name(v, OBJECT_SCHEMA, v->database_oid, LARGE_OBJECT_SCHEMA);
+
+    return schema != 0 ? view_find_name(v, OBJECT_TABLE, schema, tables[which].name) : 0;
+}
+
 status large_store_open(struct sql_context *c, struct arena *a, uint32_t database,
                         enum table_lock_mode lock_mode, struct large_store **out)
 {

@@ -34,6 +34,9 @@ struct large_store {
     struct table        *tables[LARGE_TABLE_COUNT]; /* locked and opened on first use */
 };
 
+/* The OID of a table in the view's database, without a lock; 0: it does not exist yet. */
+uint32_t large_store_table(struct catalog_view *v, enum large_table which);
+
 /* Everything below MAY_YIELD. */
 
 /* Open the store of a database. `lock_mode` is TABLE_LOCK_READ or TABLE_LOCK_WRITE. */

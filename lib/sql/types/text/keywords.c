@@ -192,10 +192,22 @@ void reg_quote_identifier(slice name, struct buf *out)
 void quote_identifier_in(enum dialect dialect, slice name, struct buf *out)
 {
     if (is_plain_name(out->account, name) &&
-        !(dialect_shows(dialect, SINCE_17_GRAMMAR) && needs_quotes(sql_newer_keyword_find(name)))) {
+        !(dialect_shows(dialect, SINCE_17_GRAMMAR) && needs_quotes(sql_newer_keyword_find(name))))
         buf_append_slice(out, name);
-        return;
-    }
+    else
+        quote_identifier_always(name, out);
+}
+
+void quote_identifier_for(const struct sql_context *c, slice name, struct buf *out)
+{
+    if (c != NULL && c->settings.quotes_all)
+        quote_identifier_always(name, out);
+    else
+        quote_identifier_in(sql_dialect(c), name, out);
+}
+
+void quote_identifier_always(slice name, struct buf *out)
+{
     buf_put_u8(out, '"');
     quote_doubling(name, '"', '"', out);
     buf_put_u8(out, '"');

@@ -6,7 +6,7 @@
 
 #include "base/buf.h"
 #include "base/slice.h"
-#include "sql/dialect.h"
+#include "sql/context.h"
 
 struct sql_keyword {
     const char *word;
@@ -29,7 +29,11 @@ bool sql_is_keyword(slice word);
 
 /* Append an identifier, in double quotes if the dialect requires them. */
 void quote_identifier_in(enum dialect dialect, slice name, struct buf *out);
-/* The same for the dialect 15: for messages, and for SQL that parse_statements() reads. */
+/* The same for output, which obeys quote_all_identifiers. `c` may be NULL. */
+void quote_identifier_for(const struct sql_context *c, slice name, struct buf *out);
+/* Always with double quotes. */
+void quote_identifier_always(slice name, struct buf *out);
+/* As the dialect 15 requires: for messages, and for SQL that parse_statements() reads. */
 void reg_quote_identifier(slice name, struct buf *out);
 
 #endif

@@ -502,7 +502,12 @@ static size_t count_rows(struct ddl_client *d, const char *schema, const char *n
 
     assert_st_ok(catalog_table_by_name(d->a.view, schema, name, &s.table));
     assert_non_null(s.table);
-    assert_st_ok(system_scan(&d->x, d->f->arena, s.table, -1, NULL, &s.sink));
+    status st = system_scan(&d->x, d->f->arena, s.table, -1, NULL, &s.sink);
+
+    if (status_code(st) == ST_FEATURE_NOT_SUPPORTED) /* REFUSED in scans.def */
+        st_clear(st);
+    else
+        assert_st_ok(st);
     return s.rows;
 }
 
