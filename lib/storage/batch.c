@@ -243,13 +243,82 @@ bool batch_is_valid(slice encoded)
     return encoded.size == 0;
 }
 
+static bool is_version(enum batch_op_kind kind)
+{
+    return kind == BATCH_PUT || kind == BATCH_DELETE || kind == BATCH_CLEAR_VERSION;
+}
+
 void engine_batch_restamp(struct engine_batch *b, hlc_ts ts)
 {
     slice           rest = engine_batch_encoded(b);
     struct batch_op op;
 
     while (batch_take_op(&rest, &op)) {
-        if (op.kind == BATCH_PUT || op.kind == BATCH_DELETE || op.kind == BATCH_CLEAR_VERSION)
+        if (is_version(op.kind))
             put_u64be(b->ops.data + (op.key.data + op.key.size - b->ops.data), ts);
     }
+}
+
+bool batch_pack(slice encoded, struct buf *out)
+{
+    char           *head = buf_reserve(out, sizeof(hlc_ts) + encoded.size);
+    char           *to = head + sizeof(hlc_ts);
+    const char     *from = encoded.data; /* the first byte that is not copied yet */
+    const char     *end = encoded.data + encoded.size;
+    size_t          versions = 0;
+    struct batch_op op;
+
+    while (batch_take_op(&encoded, &op)) {
+        if (!is_version(op.kind))
+            continue;
+        const char *ts = op.key.data + op.key.size;
+
+        if (versions++ == 0)
+            put_u64be(head, op.ts);
+        if (op.ts != get_u64be(head))
+            return false;
+        to = mempcpy(to, from, (size_t)(ts - from));
+        from = ts + sizeof(hlc_ts);
+    }
+    if (versions < 2 || encoded.size > 0)
+        return false;
+    to = mempcpy(to, from, (size_t)(end - from));
+    buf_advance(out, (size_t)(to - head));
+    return true;
+}
+
+/* *from: the first byte that is not copied yet. */
+static bool unpack_op(struct buf *out, hlc_ts ts, const char **from, slice *rest)
+{
+    struct batch_op op = {.kind = (enum batch_op_kind)(uint8_t)rest->data[0]};
+
+    if (!is_version(op.kind))
+        return batch_take_op(rest, &op);
+    *rest = slice_from(*rest, 1);
+    if (!take_key(rest, &op.key))
+        return false;
+    const char *key_end = op.key.data + op.key.size;
+
+    buf_append(out, *from, (size_t)(key_end - *from));
+    buf_put_u64be(out, ts);
+    *from = key_end;
+    return op.kind != BATCH_PUT || take_value(rest, &op.value);
+}
+
+status engine_batch_append_packed(struct engine_batch *b, slice packed)
+{
+    size_t      size = b->ops.size, count = 0;
+    hlc_ts      ts = 0;
+    bool        is_sound = take_ts(&packed, &ts);
+    const char *from = packed.data, *end = from + packed.size;
+
+    for (; is_sound && packed.size > 0; count++)
+        is_sound = unpack_op(&b->ops, ts, &from, &packed) && b->ops.size <= ENGINE_BATCH_SIZE_MAX;
+    if (!is_sound) {
+        b->ops.size = size;
+        return status_new(ST_CORRUPT, "malformed packed write batch");
+    }
+    buf_append(&b->ops, from, (size_t)(end - from));
+    b->count += count;
+    return STATUS_OK;
 }

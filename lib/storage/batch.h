@@ -97,6 +97,13 @@ slice batch_take_size(slice *encoded, size_t size);
  * disk only such batches may use the log's reserve, so that space can still be freed. */
 bool batch_may_use_reserve(slice encoded);
 
+/* A packed batch states the timestamp of its versions once: ts, then the operations without theirs.
+ * Appends it to `out`. Returns false, with `out` unchanged, if the versions have different
+ * timestamps or are fewer than two. */
+bool   batch_pack(slice encoded, struct buf *out);
+/* Like engine_batch_append_encoded(), for a packed batch. */
+status engine_batch_append_packed(struct engine_batch *b, slice packed) MUST_CHECK;
+
 /* Returns whether the whole batch is well-formed. */
 bool batch_is_valid(slice encoded);
 

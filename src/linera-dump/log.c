@@ -258,12 +258,29 @@ static void describe_raft(const struct raft_op *op, struct operation *out)
     }
 }
 
+static status put_command(struct dump *d, const struct log_record *last, struct log_location place,
+                          const struct raft_op *op)
+{
+    struct engine_batch batch;
+    status              st;
+
+    engine_batch_init(&batch, NULL);
+    st = store_entry_read(&op->entry, &(uint64_t){0}, &batch);
+    if (st_ok(st)) {
+        st = put_engine_batch(d, last, place, op, engine_batch_encoded(&batch));
+    } else {
+        st_clear(st);
+        st = dump_count_corruption(d, malformed(last, "is malformed"));
+    }
+    engine_batch_deinit(&batch);
+    return st;
+}
+
 static status put_raft_batch(struct dump *d, const struct log_record *last,
                              struct log_location place, slice bytes)
 {
     struct raft_op   op;
     struct operation o;
-    slice            batch;
 
     while (bytes.size > 0) {
         if (!raft_op_take(&bytes, &op))
@@ -271,8 +288,8 @@ static status put_raft_batch(struct dump *d, const struct log_record *last,
         describe_raft(&op, &o);
         if (wants_operation(d, &o))
             TRY_RETURN(put_operation(d, last, place, &o));
-        if (o.has_value && store_entry_batch(op.entry.type, op.entry.data, &batch))
-            TRY_RETURN(put_engine_batch(d, last, place, &op, batch));
+        if (o.has_value && entry_has_batch(op.entry.type))
+            TRY_RETURN(put_command(d, last, place, &op));
     }
     return STATUS_OK;
 }

@@ -95,6 +95,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     st = engine_batch_append_encoded(&batch, slice_make(data, size));
     ASSERT(st_ok(st) == batch_is_valid(slice_make(data, size)));
     st_clear(st);
+    st_clear(engine_batch_append_packed(&batch, slice_make(data, size)));
+    ASSERT(batch_is_valid(engine_batch_encoded(&batch)));
     engine_batch_deinit(&batch);
     return 0;
 }

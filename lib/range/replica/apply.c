@@ -36,13 +36,11 @@ static void warn_of_entry(const struct replica *r, const struct raft_entry *e)
 static void add_command(struct applier *a, const struct raft_entry *e)
 {
     struct command c = {.index = e->index, .term = e->term, .begin = a->batch.ops.size};
-    slice          data = e->data;
-    status         st = STATUS_OK;
 
-    if (e->type == ENTRY_COMMAND) {
-        if (!take_varint(&data, &c.txn_id))
-            warn_of_entry(a->r, e);
-        else if (!st_ok(st = engine_batch_append_encoded(&a->batch, data)))
+    if (entry_has_batch(e->type)) {
+        status st = store_entry_read(e, &c.txn_id, &a->batch);
+
+        if (!st_ok(st))
             warn_of_entry(a->r, e);
         st_clear(st);
     }
@@ -60,7 +58,7 @@ static void add_command(struct applier *a, const struct raft_entry *e)
 /* No entry may change a frozen range, because its replicas are subsumed at different indexes. */
 static bool is_command(const struct replica *r, const struct raft_entry *e)
 {
-    return e->type == ENTRY_COMMAND || e->type == ENTRY_PART ||
+    return entry_has_batch(e->type) || e->type == ENTRY_PART ||
            (e->type == RAFT_ENTRY_EMPTY && (!r->may_keep_parts || r->desc->frozen_for != 0));
 }
 

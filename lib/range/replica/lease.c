@@ -541,25 +541,32 @@ static uint64_t log_space_for(const struct replicator_proposal *q)
     return engine_batch_encoded(q->batch).size + ENTRY_OVERHEAD;
 }
 
+enum { VERSION_PACKED = 6 }; /* an older release skips an ENTRY_PACKED */
+
 /* A proposal cannot be withdrawn if the disk turns out to be full. So reserve log space for all
  * proposals in progress before proposing. */
 static status begin_proposal(struct store *s, struct replicator_proposal *q, struct proposal *p)
 {
     slice           encoded = engine_batch_encoded(q->batch);
     struct replica *r = NULL;
+    bool            takes_no_space = store_takes_no_space(q->purpose), is_packed;
 
     pace_proposal(s, &q->lease, encoded.size);
     q->is_appended = false;
     s->reserved += log_space_for(q);
-    TRY_RETURN(raft_log_reserve(s->log, s->reserved, store_takes_no_space(q->purpose)));
+    TRY_RETURN(raft_log_reserve(s->log, s->reserved, takes_no_space));
     TRY_RETURN(await_capacity(s, q, &r));
     r->writes++;
     if (parts_wanted(s, encoded))
         return parts_propose(r, &q->lease, ENTRY_WHOLE, q->txn_id, encoded);
     buf_reset(&s->scratch);
     buf_put_varint(&s->scratch, q->txn_id);
-    buf_append_slice(&s->scratch, encoded);
-    TRY_RETURN(submit(r, q->lease.term, ENTRY_COMMAND, buf_slice(&s->scratch), p));
+    is_packed = !takes_no_space && q->batch->count > 1 &&
+                rpc_active_version(s->o.rpc) >= VERSION_PACKED && batch_pack(encoded, &s->scratch);
+    if (!is_packed)
+        buf_append_slice(&s->scratch, encoded);
+    TRY_RETURN(submit(r, q->lease.term, is_packed ? ENTRY_PACKED : ENTRY_COMMAND,
+                      buf_slice(&s->scratch), p));
     q->is_appended = true;
     return STATUS_OK;
 }

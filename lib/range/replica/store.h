@@ -16,6 +16,7 @@
 #include "rpc/rpc.h"
 
 struct arrival;
+struct raft_entry;
 struct store;
 
 /* Zero values select the defaults. */
@@ -220,8 +221,11 @@ void store_work(const struct store *s, struct store_work *out);
  * store. */
 void store_check(const struct store *s);
 
-/* The encoded engine batch in the data of a Raft entry, for programs that read logs. False: the
- * entry has none, e.g. a split or a part of a large command. */
-bool store_entry_batch(uint8_t type, slice data, slice *batch);
+/* Whether a Raft entry of this type has a whole engine batch, unlike a split or a part of a large
+ * command. */
+bool   entry_has_batch(uint8_t type);
+/* Append the batch of such an entry to `out`. CORRUPT: `out` is unchanged. */
+status store_entry_read(const struct raft_entry *e, uint64_t *txn_id, struct engine_batch *out)
+    MUST_CHECK;
 
 #endif

@@ -42,8 +42,9 @@ enum store_entry_type {
     ENTRY_SPLIT,                       /* descriptors of the left and the right part */
     ENTRY_PART,                        /* these two: parts.c */
     ENTRY_WHOLE,
-    ENTRY_MERGE, /* merge_apply.c */
-    ENTRY_FILE,  /* file_apply.c */
+    ENTRY_MERGE,  /* merge_apply.c */
+    ENTRY_FILE,   /* file_apply.c */
+    ENTRY_PACKED, /* a command with a packed batch, which may not use the reserve of a full disk */
 };
 
 /* MESSAGE_BYTES limits the entries of one message, and roughly the messages of one frame;

@@ -10,23 +10,31 @@ static void add_item(struct store *s, struct log_write *w, const struct write_it
     w->items[w->count++] = *item;
 }
 
-bool store_entry_batch(uint8_t type, slice data, slice *batch)
+bool entry_has_batch(uint8_t type)
 {
-    uint64_t txn_id;
+    return type == ENTRY_COMMAND || type == ENTRY_PACKED;
+}
 
-    *batch = data;
-    return type == ENTRY_COMMAND && take_varint(batch, &txn_id);
+status store_entry_read(const struct raft_entry *e, uint64_t *txn_id, struct engine_batch *out)
+{
+    slice batch = e->data;
+
+    if (!take_varint(&batch, txn_id))
+        return status_new(ST_CORRUPT, "the command has no transaction id");
+    return e->type == ENTRY_PACKED ? engine_batch_append_packed(out, batch)
+                                   : engine_batch_append_encoded(out, batch);
 }
 
 /* A leader reserves log space before it proposes (lease.c). Entries of other leaders may use the
  * reserve of a full disk only if they free space. */
 static bool may_use_reserve(const struct replica *r, const struct raft_entry *e)
 {
-    slice batch;
+    slice batch = e->data;
 
-    if (r->role == RAFT_LEADER || (e->type != ENTRY_COMMAND && e->type != ENTRY_PART))
+    if (r->role == RAFT_LEADER || (!entry_has_batch(e->type) && e->type != ENTRY_PART))
         return true;
-    return store_entry_batch(e->type, e->data, &batch) && store_takes_no_space(batch);
+    return e->type == ENTRY_COMMAND && take_varint(&batch, &(uint64_t){0}) &&
+           store_takes_no_space(batch);
 }
 
 void store_add_write(struct replica *r, const struct raft_ready *ready)
