@@ -22,6 +22,7 @@
 #define SOURCE_SAMPLE     (UINT64_MAX - 2) /* the seed of a TABLESAMPLE */
 #define SOURCE_CLOCK      (UINT64_MAX - 3)
 #define SOURCE_UUID_TICKS (UINT64_MAX - 4)
+#define SOURCE_XID        (UINT64_MAX - 5)
 
 /* The locks that the transaction had taken before a call. A replay releases them, so another
  * transaction may draw a later value under the same lock, and commit first. */

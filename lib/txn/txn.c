@@ -70,6 +70,25 @@ uint64_t txn_system_next_id(struct txn_system *s)
     return primary->id_base | (number & ((UINT64_C(1) << ID_NUMBER_BITS) - 1));
 }
 
+/* An xid is a tick of the clock, followed by the node's slot. A node takes each tick once, and runs
+ * ahead of the clock in a burst. The slots rotate whenever the low 32 bits wrap around, so that
+ * these take all values even on a single node. */
+enum { XID_TICK_US = 4, XID_TICKS_PER_WRAP = (UINT64_C(1) << 32) / XID_SLOTS };
+
+uint64_t txn_system_next_xid(struct txn_system *s)
+{
+    _Atomic uint64_t *last = &(s->primary != NULL ? s->primary : s)->xid_tick;
+    uint64_t          now = hlc_wall_us(hlc_peek(s->clock)) / XID_TICK_US;
+    uint64_t          seen = atomic_load_explicit(last, memory_order_relaxed), tick;
+
+    do {
+        tick = MAX(seen + 1, now);
+        tick += tick % XID_TICKS_PER_WRAP == 0; /* PostgreSQL reserves the first xids */
+    } while (!atomic_compare_exchange_weak_explicit(last, &seen, tick, memory_order_relaxed,
+                                                    memory_order_relaxed));
+    return tick * XID_SLOTS + (kv_node_id(s->kv) + tick / XID_TICKS_PER_WRAP) % XID_SLOTS;
+}
+
 status txn_system_new(struct env *env, struct hlc *clock, struct kv *kv, struct txn_system **out)
 {
     struct txn_system *s;
@@ -329,6 +348,17 @@ uint64_t txn_lock_timeout(const struct txn *t)
 uint64_t txn_id(const struct txn *t)
 {
     return t->id;
+}
+
+uint64_t txn_xid(const struct txn *t)
+{
+    return t->xid;
+}
+
+void txn_set_xid(struct txn *t, uint64_t xid)
+{
+    ASSERT(t->xid == 0);
+    t->xid = xid;
 }
 
 hlc_ts txn_commit_ts(const struct txn *t)

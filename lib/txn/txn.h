@@ -103,6 +103,12 @@ void txn_system_on_system_write(struct txn_system *s, void (*fn)(void *ctx, slic
 /* Allocate a transaction id for a lock owner that is not a transaction. */
 uint64_t txn_system_next_id(struct txn_system *s);
 
+/* No two members of a cluster have ids that are equal modulo this. */
+enum { XID_SLOTS = 256 };
+/* An id to show to clients. It is unique in the cluster, and above the ids that any node has issued
+ * more than the clock offset earlier. Its low 32 bits are at least 3. */
+uint64_t txn_system_next_xid(struct txn_system *s);
+
 /* Counters since startup. */
 struct txn_stats {
     uint64_t begun, committed, rolled_back;
@@ -170,7 +176,9 @@ void   txn_set_lock_timeout(struct txn *t, uint64_t timeout_us);
 enum txn_isolation txn_isolation(const struct txn *t);
 bool               txn_is_read_only(const struct txn *t);
 uint64_t           txn_lock_timeout(const struct txn *t);
-uint64_t           txn_id(const struct txn *t); /* unique in the cluster, never 0 */
+uint64_t           txn_id(const struct txn *t);  /* unique in the cluster, never 0 */
+uint64_t           txn_xid(const struct txn *t); /* 0 before txn_set_xid() */
+void               txn_set_xid(struct txn *t, uint64_t xid);
 /* The snapshot of the running statement; takes one if none was taken yet. */
 hlc_ts             txn_read_ts(struct txn *t);
 /* Whether a snapshot has been taken, and is older than `ts`. */

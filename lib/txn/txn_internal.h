@@ -33,6 +33,7 @@ struct txn_system {
     size_t                   cursor_count;
     uint64_t                 id_base;
     _Atomic uint64_t         id_last;     /* txn_system_next_id(); all workers use the primary's */
+    _Atomic uint64_t         xid_tick;    /* txn_system_next_xid(); likewise */
     hlc_ts                   floor_ts;    /* txn_all_commit_after() */
     bool                     uncertainty; /* other nodes, with their own clocks, write here */
     size_t                   buffer_size; /* for a transaction's writes in memory; 0: no limit */
@@ -114,6 +115,7 @@ struct seq_span {
 struct txn {
     struct list        link;
     struct txn_system *system;
+    uint64_t           xid;
     enum txn_state     state;
     enum txn_certainty certainty;
     status lock_loss; /* owned; repeated, because some lookups cannot propagate an error */

@@ -155,6 +155,7 @@ static void compare_some(struct world *w)
     static const char *const queries[] = {
         DIGEST("select * from t"),
         DIGEST("select ctid, k from t where g = 3"),
+        DIGEST("select xmin, k from t where g < 4"),
         DIGEST("select * from t where k between # and #"),
         DIGEST("select k, word from t where a in (#, #, #) or price < #"),
         DIGEST("select a, note from t where price >= # / 4.0 and price < # * 0.333 and g <> 1"),

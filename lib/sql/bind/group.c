@@ -86,9 +86,10 @@ static void report_column(struct grouping *g, const struct expr *e)
 {
     const struct table_ref *t = g->s->q->tables[e->column.table];
     const char             *column = e->column.column > 0 ? t->column_names[e->column.column - 1]
-                                     : e->column.column == ROW_KEY_COLUMN   ? "ctid"
-                                     : e->column.column == TABLE_OID_COLUMN ? "tableoid"
-                                                                            : "*";
+                                     : e->column.column == ROW_KEY_COLUMN    ? "ctid"
+                                     : e->column.column == TABLE_OID_COLUMN  ? "tableoid"
+                                     : e->column.column == ROW_WRITER_COLUMN ? "xmin"
+                                                                             : "*";
 
     if (g->levels == 0)
         g->st = status_new(ST_GROUPING_ERROR,

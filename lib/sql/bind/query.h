@@ -353,6 +353,7 @@ enum {
     ROW_KEY_COLUMN = -1,
     ROW_PRESENT_COLUMN = -2, /* of any table: true; null where an outer join found no row */
     TABLE_OID_COLUMN = -4,   /* tableoid of a table with children; else it is a constant */
+    ROW_WRITER_COLUMN = -5,  /* xmin; only the primary index has it */
 };
 
 #endif

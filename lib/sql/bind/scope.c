@@ -192,8 +192,8 @@ static struct expr *xmax_of(const struct scope *s, int location)
     struct expr *e;
 
     if (s->q->on_conflict == NULL || s->q->on_conflict->action != CONFLICT_UPDATE)
-        return expr_const(s->b->a, XMAX_TYPE, (datum){.i = 0}, location);
-    e = expr_new(s->b->a, EXPR_COLUMN, XMAX_TYPE, -1, location);
+        return expr_const(s->b->a, XID_TYPE, (datum){.i = 0}, location);
+    e = expr_new(s->b->a, EXPR_COLUMN, XID_TYPE, -1, location);
     e->column.table = s->q->target_table;
     e->column.column = XMAX_COLUMN;
     return e;
@@ -253,7 +253,7 @@ static status ctid_or_xmin(struct scope *s, const struct scope_item *item, struc
     row->column.table = item->table;
     row->column.levels_up = levels;
     describe_whole_row(s->b, t, row);
-    *out = is_ctid ? ctid_of(s->b->a, t, row) : xmin_of(s->b->a, row);
+    *out = is_ctid ? ctid_of(s->b, t, row) : xmin_of(s->b, t, row);
     return STATUS_OK;
 }
 

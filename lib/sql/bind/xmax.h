@@ -4,9 +4,8 @@
 #ifndef LINERA_SQL_BIND_XMAX_H
 #define LINERA_SQL_BIND_XMAX_H
 
-enum {
-    XMAX_COLUMN = -3, /* like ROW_KEY_COLUMN and ROW_PRESENT_COLUMN */
-    XMAX_TYPE = 28,   /* xid */
-};
+#include "sql/xid.h"
+
+enum { XMAX_COLUMN = -3 }; /* like ROW_KEY_COLUMN and ROW_PRESENT_COLUMN */
 
 #endif

@@ -72,6 +72,8 @@ struct transition_rows {
     struct cursor_rows *spool; /* NULL before the first row */
 };
 
+struct table_row;
+
 /* One invocation of a trigger. All fields are borrowed for the call. */
 struct trigger_call {
     const struct trigger_call    *outer; /* the enclosing invocation; NULL: none */
@@ -82,9 +84,8 @@ struct trigger_call {
     bool                          is_in_cascade; /* it fires inside the action of a foreign key */
     uint32_t                      role;          /* that its function runs as; 0: the current one */
     const struct record_shape    *shape;         /* of the table's rows */
-    slice                         old_row, new_row; /* packed; empty: there is none */
-    /* For OLD in a BEFORE trigger: the key prefix of its table, and its key. Otherwise empty. */
-    slice                         key_prefix, old_key;
+    slice                         old_row, new_row;    /* packed; empty: there is none */
+    const struct table_row       *stored;              /* OLD in a BEFORE trigger; else NULL */
     const struct transition_rows *old_rows, *new_rows; /* NULL unless the trigger names them */
     const struct frame *frame; /* the call that may read these tables; its language sets it */
 };

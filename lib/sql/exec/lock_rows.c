@@ -11,6 +11,7 @@
 #include "sql/table/key_share.h"
 #include "sql/table/partition_key.h"
 #include "sql/value_log.h"
+#include "sql/xid.h"
 #include "txn/adaptive.h"
 #include "txn/exempt.h"
 #include "txn/nest.h"
@@ -252,6 +253,8 @@ static status lock_all(struct lock_op *o, size_t at, bool *take)
             value_log_note_lock(o->op.x->c, PRIOR_EXPLICIT);
         if (m != NULL && row.found)
             row_to_ancestor(m->columns, l->layout->column_count, &m->row, &o->rows[i]);
+        if (l->writer_at >= 0 && row.found && row.changed)
+            o->raw.columns[l->writer_at].values[at].i = xmin_of_writer(o->rows[i].writer);
         /* As in PostgreSQL, skip what a called function, or a statement after DECLARE, has replaced. */
         *take = row.found && !row.by_nested && !row.is_after_view;
         has_changed |= row.changed;

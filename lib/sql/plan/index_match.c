@@ -800,6 +800,8 @@ static bool reads_only_entry(struct expr **place, void *scan)
 
     if (e->kind != EXPR_COLUMN)
         return plan_walk_children(*place, reads_only_entry, scan);
+    if (e->column.table == s->table && e->column.column == ROW_WRITER_COLUMN)
+        return s->index == s->layout->indexes;
     return e->column.table != s->table || e->column.column <= 0 ||
            s->index->covers[e->column.column - 1];
 }

@@ -174,7 +174,7 @@ static void take_all(struct level *lv, struct expr **row, const struct table_lay
 static bool is_address_of_target(const struct level *lv, const struct expr *column)
 {
     return column->column.table == lv->q->target_table &&
-           (column->column.column == ROW_KEY_COLUMN ||
+           (column->column.column == ROW_KEY_COLUMN || column->column.column == ROW_WRITER_COLUMN ||
             (column->column.column == TABLE_OID_COLUMN && lv->oid_slot >= 0));
 }
 
@@ -184,8 +184,8 @@ static bool lacks_address(struct expr **e, void *level)
                                      : plan_walk_children(*e, lacks_address, level);
 }
 
-/* The target's tableoid and key change when a row moves, so the executor passes them in as outer
- * values. */
+/* The target's tableoid, key and xmin change when a row is written, so the executor passes them in
+ * as outer values. */
 static bool address_to_outer(struct expr **place, void *level)
 {
     struct level *lv = level;
@@ -195,10 +195,14 @@ static bool address_to_outer(struct expr **place, void *level)
         return plan_walk_children(e, address_to_outer, level);
     if (!is_address_of_target(lv, e))
         return true;
-    if (e->column.column == ROW_KEY_COLUMN && lv->key_slot < 0)
-        lv->key_slot = outer_slot_new(lv->p, lv, e);
+    int *slot = e->column.column == ROW_KEY_COLUMN      ? &lv->key_slot
+                : e->column.column == ROW_WRITER_COLUMN ? &lv->writer_slot
+                                                        : &lv->oid_slot;
+
+    if (*slot < 0)
+        *slot = outer_slot_new(lv->p, lv, e);
     *place = expr_new(lv->p->a, EXPR_OUTER, e->type, -1, -1);
-    (*place)->outer.position = e->column.column == ROW_KEY_COLUMN ? lv->key_slot : lv->oid_slot;
+    (*place)->outer.position = *slot;
     return true;
 }
 
@@ -239,7 +243,7 @@ static status resolve_returning(struct level *lv, struct plan_modify *m, const s
 
     /* ON CONFLICT overwrites the input's part of the wide row, and then puts xmax there. */
     if (q->kind == QUERY_INSERT) {
-        struct expr *xmax = expr_new(lv->p->a, EXPR_COLUMN, XMAX_TYPE, -1, -1);
+        struct expr *xmax = expr_new(lv->p->a, EXPR_COLUMN, XID_TYPE, -1, -1);
 
         xmax->column.table = q->target_table;
         xmax->column.column = XMAX_COLUMN;
@@ -343,7 +347,7 @@ static status target_of(struct level *lv, struct plan_modify *m)
     m->actions = lv->q->actions;
     m->given = ref->column_privileges;
     m->has_members = ref->has_members;
-    lv->key_slot = -1;
+    lv->key_slot = lv->writer_slot = -1;
     m->oid_slot = lv->oid_slot =
         ref->table->hierarchy.child_count == 0
             ? -1
@@ -416,6 +420,7 @@ status plan_modification(struct level *lv, struct plan_node **out)
     TRY_RETURN(resolve_checks(lv, m, row));
     m->locks_key = locks_key(m);
     m->key_slot = lv->key_slot;
+    m->writer_slot = lv->writer_slot;
     n = node_new(lv->p, PLAN_MODIFY);
     n->left = input;
     n->rows = lv->q->returning_count > 0 ? input->rows : 0;

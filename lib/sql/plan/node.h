@@ -344,8 +344,9 @@ struct plan_node {
             struct plan_lock {
                 const struct table_layout *layout;
                 int                        table;
-                struct expr               *key;    /* the row's identity, over the input */
-                struct expr               *member; /* the OID of its table; NULL: `layout` */
+                struct expr               *key;       /* the row's identity, over the input */
+                struct expr               *member;    /* the OID of its table; NULL: `layout` */
+                int                        writer_at; /* of its xmin in the input; -1: not there */
                 enum row_lock              strength;
                 enum row_lock_wait         wait;
             } * locks;
@@ -382,6 +383,7 @@ struct plan_modify {
     bool                       has_members;
     int                        oid_slot; /* the outer value that is the row's tableoid; -1: none */
     int                        key_slot; /* the same for its key, of which ctid is made */
+    int                        writer_slot; /* the same for its xmin */
     /* DELETE: the input's last outputs are these columns, which are all that the indexes use. */
     size_t                     indexed_count;
     int16_t                   *indexed_columns;

@@ -123,10 +123,11 @@ struct level {
     struct trial         *trials;        /* eval_selectivity.c */
     struct path_keys      wanted;        /* the order that the top prefers */
     double                wanted_rows;   /* how many rows the top will take; 0: all */
-    struct expr *nearest;   /* wanted.keys[0], if a vector index may approximate that order */
-    int          oid_slot;  /* plan_modify.oid_slot */
-    int          key_slot;  /* plan_modify.key_slot */
-    bool         sorts_top; /* the final sort will know wanted_rows, and can stop early */
+    struct expr *nearest;     /* wanted.keys[0], if a vector index may approximate that order */
+    int          oid_slot;    /* plan_modify.oid_slot */
+    int          key_slot;    /* plan_modify.key_slot */
+    int          writer_slot; /* plan_modify.writer_slot */
+    bool         sorts_top;   /* the final sort will know wanted_rows, and can stop early */
     bool         keeps_expressions; /* simplify() changes nothing */
 };
 

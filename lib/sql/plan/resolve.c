@@ -116,12 +116,16 @@ static NOINLINE status resolve_scan(struct planner *p, struct plan_node *n, stru
         if (column == ROW_KEY_COLUMN || column == TABLE_OID_COLUMN)
             continue;
         n->scan.keys_only = false;
+        if (column == ROW_WRITER_COLUMN) {
+            n->scan.reads_row |= n->scan.index != n->scan.layout->indexes;
+            continue;
+        }
         n->scan.wanted[column - 1] = true;
         n->scan.reads_row |= !n->scan.index->covers[column - 1];
     }
     /* A plain read must check that the row exists. Only a locking reader above makes that
      * unnecessary. */
-    n->scan.keys_only &= n->scan.locked_above && n->scan.unique_point &&
+    n->scan.keys_only &= n->scan.locked_above && n->scan.unique_point && !n->scan.by_ctid &&
                          n->scan.index == &n->scan.layout->indexes[0] && n->filter == NULL;
     n->scan.exact_filter = exact_filter(p, n);
     TRY_RETURN(resolve_expr(p, &n->scan.exact_filter, w.list.items, w.list.count));
@@ -749,6 +753,18 @@ static struct exprs recheck_columns(struct planner *p, const struct plan_node *n
     return wide;
 }
 
+static int writer_position(const struct exprs *input, int table)
+{
+    for (size_t i = 0; i < input->count; i++) {
+        const struct expr *e = input->items[i];
+
+        if (e->kind == EXPR_COLUMN && e->column.table == table &&
+            e->column.column == ROW_WRITER_COLUMN)
+            return (int)i;
+    }
+    return -1;
+}
+
 static status resolve_recheck(struct planner *p, struct plan_node *n, struct exprs *wide,
                               const struct exprs *input)
 {
@@ -758,6 +774,8 @@ static status resolve_recheck(struct planner *p, struct plan_node *n, struct exp
     r->sources = ARENA_ARRAY(p->a, size_t, input->count);
     for (size_t i = 0; i < input->count; i++)
         r->sources[i] = MIN(locked_position(n, input->items[i]), r->input_at + i);
+    for (size_t i = 0; i < n->lock.count; i++)
+        n->lock.locks[i].writer_at = writer_position(input, n->lock.locks[i].table);
     exprs_add_all(p->a, wide, input);
     for (struct recheck_outer *o = r->outers; o < r->outers + r->outer_count; o++) {
         o->inputs = ARENA_ARRAY(p->a, bool, input->count);

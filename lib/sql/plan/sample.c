@@ -36,7 +36,7 @@ static struct expr *call_with(struct arena *a, const struct function *f, struct 
 
 static struct expr *ctid_in(struct arena *a, const struct table_ref *t, int table)
 {
-    return ctid_of(a, t, expr_column(a, t, table, ROW_KEY_COLUMN));
+    return ctid_without_version(a, t, expr_column(a, t, table, ROW_KEY_COLUMN));
 }
 
 static bool move_to_first_table(struct expr **column, UNUSED void *ctx)

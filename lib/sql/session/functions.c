@@ -2,6 +2,7 @@
 #include "sql/extension/members.h"
 #include "sql/func/implement.h"
 #include "sql/session/session_internal.h"
+#include "sql/xid.h"
 #include "sql/types/number/counter.h"
 #include "sql/types/container/array.h"
 #include "sql/types/network.h"
@@ -24,12 +25,11 @@ FN(pg_postmaster_start_time)
     return STATUS_OK;
 }
 
-/* Unique in the cluster. Ids increase on one node, but are not ordered across nodes. */
 FN(pg_current_xact_id)
 {
     if (call->context->txn == NULL)
         return status_new(ST_NO_ACTIVE_TRANSACTION, "there is no transaction in progress");
-    out->i = (int64_t)(txn_id(call->context->txn) & INT64_MAX);
+    out->i = (int64_t)xid_assign(call->context);
     if (call->result_type == OID_XID8)
         *out = counter_pack((uint64_t)out->i);
     return STATUS_OK;
@@ -37,7 +37,9 @@ FN(pg_current_xact_id)
 
 FN(pg_current_xact_id_if_assigned)
 {
-    *null = call->context->txn == NULL || !txn_has_writes(call->context->txn);
+    const struct txn *t = call->context->txn;
+
+    *null = t == NULL || (txn_xid(t) == 0 && !txn_has_writes(t));
     return *null ? STATUS_OK : fn_pg_current_xact_id(call, args, nulls, out, null);
 }
 
@@ -47,23 +49,22 @@ FN(pg_current_xact_id_if_assigned)
 FN(pg_current_snapshot)
 {
     return status_hint(
-        status_new(ST_FEATURE_NOT_SUPPORTED, "%s() is not supported: transaction ids have no order",
-                   call->fn->name),
+        status_new(ST_FEATURE_NOT_SUPPORTED,
+                   "%s() is not supported: no node knows all running transactions", call->fn->name),
         "Use linera_hlc() to get a timestamp, and linera_changes() to list the commits between "
         "two timestamps.");
 }
 
-/* Transaction ids do not wrap around, so the 0 that the catalog shows as relfrozenxid never
- * ages. */
+/* Nothing is ever frozen, so the 0 that the catalog shows as relfrozenxid never ages. */
 FN(xid_age)
 {
-    out->i = 0;
-    if (args[0].i == 0 ||
-        (call->context->txn != NULL && args[0].i == (uint32_t)txn_id(call->context->txn)))
+    out->i = args[0].i == XID_FROZEN ? INT32_MAX : 0;
+    if (args[0].i == 0 || args[0].i == XID_FROZEN ||
+        (call->context->txn != NULL && args[0].i == (uint32_t)txn_xid(call->context->txn)))
         return STATUS_OK;
     return status_hint(
         status_new(ST_FEATURE_NOT_SUPPORTED, "age() of a row's xmin is not supported"),
-        "xmin is a checksum of the row. To find changed rows, use linera_changes().");
+        "xmin wraps around every minute. To find changed rows, use linera_changes().");
 }
 
 /* Null unless the client connected over TCP. */

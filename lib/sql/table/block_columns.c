@@ -381,22 +381,34 @@ static bool find_column(const struct column_request *r, const struct column_bloc
     return true;
 }
 
+/* The writers are read directly only if all rows have one, or none. */
+static bool find_writer(const struct column_block *b, struct block_column *c)
+{
+    const struct stored_column *field = column_block_field_zero(b);
+
+    c->type = type_by_oid(XID_TYPE);
+    if (field != NULL)
+        return field->presence == 0 && take_field(field, c);
+    take_constant((datum){.i = XID_FROZEN}, false, c);
+    return true;
+}
+
 bool block_columns_find(const struct column_request *r, const struct column_block *b,
                         struct block_column *out)
 {
     int last_wanted = 0;
 
-    for (size_t i = 0; i < r->count; i++) {
-        if (r->columns[i] != ROW_KEY_COLUMN && r->columns[i] != TABLE_OID_COLUMN)
-            last_wanted = MAX(last_wanted, r->columns[i]);
-    }
+    for (size_t i = 0; i < r->count; i++)
+        last_wanted = MAX(last_wanted, r->columns[i]);
     if (!fields_fit(r->layout, b, last_wanted))
         return false;
     for (size_t i = 0; i < r->count; i++) {
         out[i] = (struct block_column){.number = r->columns[i], .origin = ORIGIN_KEY};
         if (r->columns[i] == TABLE_OID_COLUMN)
             take_constant((datum){.i = r->layout->desc->oid}, false, &out[i]);
-        else if (r->columns[i] != ROW_KEY_COLUMN && !find_column(r, b, &out[i]))
+        else if (r->columns[i] != ROW_KEY_COLUMN &&
+                 !(r->columns[i] == ROW_WRITER_COLUMN ? find_writer(b, &out[i])
+                                                      : find_column(r, b, &out[i])))
             return false;
     }
     return true;

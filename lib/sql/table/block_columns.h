@@ -18,7 +18,7 @@
 struct column_request {
     const struct table_layout *layout;
     const struct index_layout *index;
-    const int16_t             *columns; /* numbers, ROW_KEY_COLUMN or TABLE_OID_COLUMN */
+    const int16_t             *columns; /* numbers, or the pseudo-columns of a scan */
     size_t                     count;
 };
 

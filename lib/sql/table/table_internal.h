@@ -7,6 +7,7 @@
 #include "sql/table/table_build.h"
 #include "sql/table/table_regions.h"
 #include "sql/table/terms.h"
+#include "sql/xid.h"
 #include "txn/batch.h"
 
 /* The first byte of a part of a secondary key. */
@@ -83,9 +84,13 @@ slice row_label(const struct table_layout *l, const struct table_row *row, struc
 /* The key bytes of a row, without the prefix of the primary index. */
 void  row_encode_key(const struct table_layout *l, const struct table_row *row, struct buf *out,
                      bool *inexact);
+static inline uint32_t writer_of_new_rows(const struct table *t)
+{
+    return xid_is_stored(t->c) ? (uint32_t)xid_assign(t->c) : 0;
+}
 /* Mark an encoded row as the successor of a deleted one with the same key. */
-void  row_mark_successor(struct buf *value);
-bool  row_is_successor(slice value);
+void row_mark_successor(struct buf *value);
+bool row_is_successor(slice value);
 
 status unique_violation(struct table *t, const struct index_layout *ix, const struct entry *e)
     MUST_CHECK;

@@ -108,6 +108,7 @@ static status convert(const struct table_copy *copy, const struct table_row *row
 
     table_row_init(to->layout, a, out);
     TRY_RETURN(copy->convert(copy->arg, row, a, out));
+    out->writer = writer_of_new_rows(to); /* its values may have changed */
     if (table_has_regions(to->layout))
         TRY_RETURN(check_row_region(to, out));
     if (to->layout->desc->has_row_id) {

@@ -163,6 +163,14 @@ bool is_arbiter(const struct index_desc *ix, const struct table_arbiters *arbite
     return arbiters->count == 0;
 }
 
+/* Into t->value. */
+static void encode_new_version(struct table *t, struct table_row *row)
+{
+    row->writer = writer_of_new_rows(t);
+    buf_reset(&t->value);
+    row_encode_value(t->layout, row, &t->value);
+}
+
 static void begin_row(struct table *t)
 {
     arena_reset(t->scratch);
@@ -282,8 +290,7 @@ status table_insert(struct table *t, struct table_row *row)
     TRY_RETURN(admit_values(t, row));
     begin_row(t);
     assign_key(t, t->scratch, row);
-    buf_reset(&t->value);
-    row_encode_value(t->layout, row, &t->value);
+    encode_new_version(t, row);
     TRY_RETURN(write_primary(t, row, t->scratch, &exists, &existing));
     if (exists)
         return primary_violation(t, row);
@@ -442,8 +449,7 @@ status table_insert_to(struct table *t, struct table_row *row, struct entry_sink
     assign_key(t, t->scratch, row);
     buf_set(&t->key, l->indexes[0].prefix);
     buf_append_slice(&t->key, row->key);
-    buf_reset(&t->value);
-    row_encode_value(l, row, &t->value);
+    encode_new_version(t, row);
     TRY_RETURN(sink->add(sink, 0, buf_slice(&t->key), &t->value));
     for (size_t i = 1; i < l->index_count; i++) {
         struct entry e;
@@ -589,8 +595,7 @@ status table_update(struct table *t, const struct table_row *old, struct table_r
         row->key = old->key;
     else
         assign_key(t, t->scratch, row);
-    buf_reset(&t->value);
-    row_encode_value(l, row, &t->value);
+    encode_new_version(t, row);
     if (slice_eq(row->key, old->key)) {
         buf_reset(&t->key);
         buf_append_slice(&t->key, l->indexes[0].prefix);

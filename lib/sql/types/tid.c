@@ -9,6 +9,10 @@
 
 enum { OID_SIZE = 4, ROW_KEY_SIZE_MAX = 8192, HEAD_SIZE_MAX = 10 };
 
+/* Addresses without a version are stored too, and end with arbitrary bytes of a key. */
+#define VERSION_MARK UINT64_C(0xf9c1e85d3ab6047f)
+enum { VERSION_SIZE = 4 + 8 };
+
 #define IN_PAGE_MAX ((INT64_C(1) << 48) - 1)
 
 /* ---- values ---- */
@@ -28,14 +32,19 @@ static slice tid_of_page(struct arena *a, int64_t address)
     return tid_new(a, address, 0, &(char *){NULL});
 }
 
-slice tid_of_row(struct arena *a, uint32_t table, slice key)
+slice tid_of_row(struct arena *a, struct row_address row)
 {
-    char *dest;
-    slice v = tid_new(a, -(int64_t)(OID_SIZE + key.size), OID_SIZE + key.size, &dest);
+    size_t size = OID_SIZE + row.key.size + (row.xmin != 0 ? VERSION_SIZE : 0);
+    char  *dest;
+    slice  v = tid_new(a, -(int64_t)size, size, &dest);
 
-    put_u32be(dest, table);
-    if (key.size > 0)
-        memcpy(dest + OID_SIZE, key.data, key.size);
+    put_u32be(dest, row.table);
+    if (row.key.size > 0)
+        memcpy(dest + OID_SIZE, row.key.data, row.key.size);
+    if (row.xmin != 0) {
+        put_u32be(dest + size - VERSION_SIZE, row.xmin);
+        put_u64be(dest + size - sizeof(uint64_t), VERSION_MARK);
+    }
     return v;
 }
 
@@ -48,16 +57,28 @@ static int64_t take_head(slice *v)
     return MAX(unzigzag(head), INT64_C(-1));
 }
 
+/* Remove the version from the end of *v, which has no header. Returns 0 if there is none. */
+static uint32_t take_version(slice *v)
+{
+    if (v->size < OID_SIZE + VERSION_SIZE ||
+        get_u64be(v->data + v->size - sizeof(uint64_t)) != VERSION_MARK)
+        return 0;
+    v->size -= VERSION_SIZE;
+    return get_u32be(v->data + v->size);
+}
+
 int64_t tid_in_page(slice v)
 {
     return take_head(&v);
 }
 
-bool tid_row_key(slice v, uint32_t table, slice *key)
+bool tid_open(slice v, struct row_address *out)
 {
-    if (take_head(&v) >= 0 || get_u32be(v.data) != table)
+    if (take_head(&v) >= 0)
         return false;
-    *key = slice_from(v, OID_SIZE);
+    out->xmin = take_version(&v);
+    out->table = get_u32be(v.data);
+    out->key = slice_from(v, OID_SIZE);
     return true;
 }
 
@@ -82,7 +103,7 @@ bool tid_is_sound(slice v)
     return tid_take(&v, &(slice){0}) && v.size == 0;
 }
 
-/* ---- text: (block,offset) or (table,xHEX) ---- */
+/* ---- text: (block,offset), (table,xHEX) or (table,xHEXvXMIN) ---- */
 
 static bool read_key(struct arena *a, slice hex, slice *out)
 {
@@ -101,11 +122,31 @@ static bool read_key(struct arena *a, slice hex, slice *out)
     return true;
 }
 
+static bool read_row(struct arena *a, uint32_t table, slice text, slice *out)
+{
+    const char        *mark = memchr(text.data, 'v', text.size);
+    struct row_address row = {.table = table};
+
+    if (mark != NULL) {
+        size_t  at = (size_t)(mark - text.data);
+        int64_t xmin;
+
+        if (!type_parse_int64(slice_from(text, at + 1), &xmin, &(bool){false}) || xmin <= 0 ||
+            xmin > UINT32_MAX)
+            return false;
+        row.xmin = (uint32_t)xmin;
+        text.size = at;
+    }
+    if (!read_key(a, text, &row.key))
+        return false;
+    *out = tid_of_row(a, row);
+    return true;
+}
+
 static bool read_tid(struct arena *a, slice text, slice *out)
 {
     int64_t block, offset;
     bool    overflow;
-    slice   key;
 
     if (text.size < 3 || text.data[0] != '(' || text.data[text.size - 1] != ')')
         return false;
@@ -119,12 +160,11 @@ static bool read_tid(struct arena *a, slice text, slice *out)
         return false;
     slice second = slice_from(inner, (size_t)(comma - inner.data) + 1);
 
-    if (second.size > 0 && second.data[0] == 'x' && read_key(a, slice_from(second, 1), &key))
-        *out = tid_of_row(a, (uint32_t)block, key);
-    else if (type_parse_int64(second, &offset, &overflow) && offset >= 0 && offset <= UINT16_MAX)
-        *out = tid_of_page(a, (int64_t)(uint32_t)block << 16 | offset);
-    else
+    if (second.size > 0 && second.data[0] == 'x')
+        return read_row(a, (uint32_t)block, slice_from(second, 1), out);
+    if (!type_parse_int64(second, &offset, &overflow) || offset < 0 || offset > UINT16_MAX)
         return false;
+    *out = tid_of_page(a, (int64_t)(uint32_t)block << 16 | offset);
     return true;
 }
 
@@ -143,11 +183,15 @@ status tid_output(UNUSED struct sql_context *c, UNUSED const struct type *t, dat
         buf_printf(out, "(%lld,%lld)", (long long)(address >> 16), (long long)(address & 0xffff));
         return STATUS_OK;
     }
+    uint32_t xmin = take_version(&v.s);
+
     buf_printf(out, "(%u,x", get_u32be(v.s.data));
     for (size_t i = OID_SIZE; i < v.s.size; i++) {
         buf_put_u8(out, (uint8_t) "0123456789abcdef"[(uint8_t)v.s.data[i] >> 4]);
         buf_put_u8(out, (uint8_t) "0123456789abcdef"[v.s.data[i] & 15]);
     }
+    if (xmin != 0)
+        buf_printf(out, "v%u", xmin);
     buf_put_u8(out, ')');
     return STATUS_OK;
 }
@@ -181,13 +225,19 @@ int tid_compare(datum a, datum b)
 {
     uint64_t x = (uint64_t)take_head(&a.s), y = (uint64_t)take_head(&b.s);
 
-    return x != y ? (x > y) - (x < y) : slice_cmp(a.s, b.s);
+    if (x != y)
+        return (x > y) - (x < y);
+    uint32_t first = take_version(&a.s), second = take_version(&b.s);
+    int      order = slice_cmp(a.s, b.s);
+
+    return order != 0 || first == 0 || second == 0 ? order : (first > second) - (first < second);
 }
 
 uint64_t tid_hash(datum v)
 {
     int64_t address = take_head(&v.s);
 
+    (void)take_version(&v.s);
     return address >= 0 ? integer_hash((datum){.i = address}) : text_hash(v);
 }
 
@@ -216,6 +266,8 @@ status tid_key_decode(struct arena *a, slice *key, datum *out)
     TRY_RETURN(text_key_decode(a, key, out));
     if (out->s.size < OID_SIZE)
         return key_corrupt("tid");
-    out->s = tid_of_row(a, get_u32be(out->s.data), slice_from(out->s, OID_SIZE));
+    out->s = tid_of_row(
+        a, (struct row_address){.table = get_u32be(out->s.data),
+                                .key = slice_from(out->s, OID_SIZE)}); /* with any version */
     return STATUS_OK;
 }

@@ -315,10 +315,7 @@ static struct trigger_call begin_call(struct write_target *t, const struct trigg
         call.old_rows = &e->group->old_rows;
         call.new_rows = &e->group->new_rows;
     }
-    if (e->stored != NULL) {
-        call.key_prefix = t->plan->layout->indexes[0].prefix;
-        call.old_key = e->stored->key;
-    }
+    call.stored = e->stored;
     /* As PostgreSQL's own query for it, the action of a foreign key runs as the owner of its
      * table. */
     call.is_in_cascade = t->session->depth > 0 && (g->type & TRIGGER_BEFORE) != 0;

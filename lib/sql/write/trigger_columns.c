@@ -2,10 +2,12 @@
 
 #include <string.h>
 
+#include "range/keys.h"
 #include "sql/bind/system_column.h"
-#include "sql/bind/xmax.h"
 #include "sql/catalog/trigger.h"
+#include "sql/table/table.h"
 #include "sql/types/tid.h"
+#include "sql/xid.h"
 #include "txn/written.h"
 
 uint32_t trigger_column_type(const struct trigger_call *g, const char *name)
@@ -14,23 +16,25 @@ uint32_t trigger_column_type(const struct trigger_call *g, const char *name)
         return 0;
     return strcmp(name, "tableoid") == 0 ? OID_OID
            : strcmp(name, "ctid") == 0   ? OID_TID
-           : strcmp(name, "xmin") == 0   ? XMAX_TYPE
+           : strcmp(name, "xmin") == 0   ? XID_TYPE
                                          : 0;
 }
 
-/* History triggers compare OLD.xmin with txid_current(), to record a row once per transaction. So
- * for a row that this transaction has written, xmin is that number, not the row's checksum. */
-static status read_xmin(struct sql_context *c, struct arena *a, const struct trigger_call *g,
-                        datum *out)
+/* History triggers compare OLD.xmin with txid_current(), to record a row once per transaction. That
+ * must also work before rows store their writer. */
+static status read_early_xmin(struct sql_context *c, struct arena *a, const struct trigger_call *g,
+                              datum *out)
 {
     SCOPED(buf) struct buf key = {.heap = arena_heap(a)};
     bool                   is_own;
 
-    buf_append_slice(&key, g->key_prefix);
-    buf_append_slice(&key, g->old_key);
+    key_append_index(&key, g->table->storage_id, g->table->indexes[0].key_id);
+    buf_append_slice(&key, g->stored->key);
     TRY_RETURN(txn_has_written(c->txn, buf_slice(&key), a, &is_own));
-    out->i = (uint32_t)txn_id(c->txn);
-    return is_own ? STATUS_OK : xmin_of_record(g->old_row, out);
+    if (!is_own)
+        return xmin_of_record(g->old_row, out);
+    out->i = (uint32_t)xid_assign(c);
+    return STATUS_OK;
 }
 
 status trigger_column_read(struct sql_context *c, struct arena *a, const struct trigger_call *g,
@@ -45,12 +49,17 @@ status trigger_column_read(struct sql_context *c, struct arena *a, const struct 
         out->i = g->table->oid;
         return STATUS_OK;
     }
-    if (!is_old || g->key_prefix.size == 0)
+    if (!is_old || g->stored == NULL)
         return status_new(ST_FEATURE_NOT_SUPPORTED,
                           "system column \"%s\" is supported only for OLD in a BEFORE trigger",
                           name);
-    if (type == XMAX_TYPE)
-        return read_xmin(c, a, g, out);
-    out->s = tid_of_row(a, g->table->oid, g->old_key);
+    uint32_t xmin = xid_is_stored(c) ? xmin_of_writer(g->stored->writer) : 0;
+
+    if (type == OID_TID)
+        out->s = tid_of_row(a, (struct row_address){g->table->oid, g->stored->key, xmin});
+    else if (xmin != 0)
+        out->i = xmin;
+    else
+        return read_early_xmin(c, a, g, out);
     return STATUS_OK;
 }

@@ -9,6 +9,7 @@
 #include "sql/exec/prefetch.h"
 #include "sql/write/members.h"
 #include "sql/write/trigger.h"
+#include "sql/xid.h"
 
 /* A table that rows are written to: the table that the statement names, or one of its partitions or
  * children (write/members.h). */
@@ -99,6 +100,8 @@ static inline void bind_row_key(struct modify_op *o, const struct table_row *row
 {
     if (o->plan->key_slot >= 0)
         o->op.x->eval.outer[o->plan->key_slot].s = row->key;
+    if (o->plan->writer_slot >= 0)
+        o->op.x->eval.outer[o->plan->writer_slot].i = xmin_of_writer(row->writer);
 }
 
 static inline void wide_target(struct modify_op *o, const struct table_row *row)

@@ -10,6 +10,7 @@
 #include "sql/knobs.h"
 #include "sql/table/table_shards.h"
 #include "sql/table/term_search.h"
+#include "sql/xid.h"
 #include "txn/exempt.h"
 #include "txn/block_slices.h"
 
@@ -341,18 +342,18 @@ static void put_row(struct scan_op *o, size_t at)
     for (size_t i = 0; i < s->column_count; i++) {
         int16_t number = s->columns[i];
 
-        if (number == ROW_KEY_COLUMN) {
+        if (number > 0) {
+            o->raw.columns[i].values[at] = o->row.values[number - 1];
+            o->raw.columns[i].nulls[at] = o->row.nulls[number - 1];
+            continue;
+        }
+        if (number == ROW_KEY_COLUMN)
             o->raw.columns[i].values[at].s = o->row.key;
-            o->raw.columns[i].nulls[at] = false;
-            continue;
-        }
-        if (number == TABLE_OID_COLUMN) {
+        else if (number == ROW_WRITER_COLUMN)
+            o->raw.columns[i].values[at].i = xmin_of_writer(o->row.writer);
+        else
             o->raw.columns[i].values[at].i = s->layout->desc->oid;
-            o->raw.columns[i].nulls[at] = false;
-            continue;
-        }
-        o->raw.columns[i].values[at] = o->row.values[number - 1];
-        o->raw.columns[i].nulls[at] = o->row.nulls[number - 1];
+        o->raw.columns[i].nulls[at] = false;
     }
 }
 
@@ -391,7 +392,7 @@ static status read_entry(struct scan_op *o, slice key, slice value, bool is_kept
     const struct plan_scan *s = &o->op.node->scan;
     bool                    found = true;
 
-    if (UNLIKELY(o->is_skipping) && o->op.filter == NULL) {
+    if (UNLIKELY(o->is_skipping) && o->op.filter == NULL && !s->by_ctid) {
         for (size_t i = 0; i < s->column_count; i++)
             o->raw.columns[i].nulls[*count] = true;
         ++*count;
@@ -412,7 +413,7 @@ static status read_entry(struct scan_op *o, slice key, slice value, bool is_kept
     } else if (fetches_rows(o)) {
         TRY_RETURN(fetch_row(o, o->row.key, s->wanted, &found));
     }
-    if (found)
+    if (found && (LIKELY(!s->by_ctid) || scan_wants_version(o)))
         put_row(o, (*count)++);
     return STATUS_OK;
 }

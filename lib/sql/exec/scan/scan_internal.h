@@ -41,6 +41,8 @@ struct scan_op {
     struct op          **finders;   /* child operators that find the keys to read */
     struct span         *spans;
     size_t               span_count, span_capacity, span_at;
+    struct row_address  *addresses; /* of a scan by ctid, sorted */
+    size_t               address_count;
     struct walk         *walk;     /* of the only span; NULL: all its entries count */
     struct subspans      subspans; /* the subspans of each span */
     size_t               subspan;  /* of the next span */
@@ -72,6 +74,8 @@ struct scan_op {
 /* Evaluate the bounds, or run the finders, and fill o->spans. Takes no guard lock and leaves
  * o->has_spans alone. Not for an inverted index. */
 status MAY_YIELD scan_compute_spans(struct scan_op *o) MUST_CHECK;
+/* Whether one of the ctids of a scan by ctid names the version that o->row is. */
+bool             scan_wants_version(const struct scan_op *o);
 
 /* Compute the spans, or open the search of an inverted index, and take the guard locks. Call it
  * once after each rewind, if o->has_spans is false. */

@@ -15,6 +15,7 @@
 #include "sql/table/term_search.h"
 #include "sql/types/container/array.h"
 #include "sql/types/tid.h"
+#include "sql/xid.h"
 
 enum {
     KEY_COST = 16,                   /* of finding a key, in comparisons */
@@ -215,21 +216,51 @@ static status add_operands(struct scan_op *o, size_t bound, struct term_conditio
     return STATUS_OK;
 }
 
+static int compare_addresses(const void *a, const void *b, UNUSED void *ctx)
+{
+    const struct row_address *x = a, *y = b;
+    int                       order = slice_cmp(x->key, y->key);
+
+    return order != 0 ? order : (x->xmin > y->xmin) - (x->xmin < y->xmin);
+}
+
+static bool has_address(const struct scan_op *o, uint32_t xmin)
+{
+    struct row_address row = {.key = o->row.key, .xmin = xmin};
+    size_t             at =
+        sort_lower_bound(o->addresses, o->address_count, sizeof row, &row, compare_addresses, NULL);
+
+    return at < o->address_count && compare_addresses(&o->addresses[at], &row, NULL) == 0;
+}
+
+bool scan_wants_version(const struct scan_op *o)
+{
+    return has_address(o, xmin_of_writer(o->row.writer)) || has_address(o, 0);
+}
+
 static status add_ctid_spans(struct scan_op *o)
 {
     struct term_condition tids = {0};
-    slice                 key;
 
     o->by_points = true;
     o->subspans.shard_count = 0;
     TRY_RETURN(add_operands(o, 0, &tids));
+    o->addresses = ARENA_ARRAY(o->op.arena, struct row_address, tids.operand_count);
+    o->address_count = 0;
     for (size_t i = 0; i < tids.operand_count; i++) {
-        if (tid_row_key(tids.operands[i].value.s, o->op.node->scan.layout->desc->oid, &key))
-            add_span(o, key, SLICE_EMPTY, key.size);
+        struct row_address row;
+
+        if (tid_open(tids.operands[i].value.s, &row) &&
+            row.table == o->op.node->scan.layout->desc->oid) {
+            add_span(o, row.key, SLICE_EMPTY, row.key.size);
+            row.key = o->spans[o->span_count - 1].start;
+            o->addresses[o->address_count++] = row;
+        }
         TRY_RETURN(sql_maybe_yield(o->op.x->c));
     }
     order_spans(o);
-    return STATUS_OK;
+    return sort_yielding(o->op.arena, o->addresses, o->address_count, sizeof *o->addresses,
+                         compare_addresses, NULL);
 }
 
 /* Scans from all regions must use the same guard lock. */
