@@ -1,6 +1,7 @@
 /* Roles, their members and their settings: pg_authid, pg_roles, pg_shadow, pg_user, pg_group,
  * pg_auth_members, pg_db_role_setting. */
 #include "sql/catalog/database_traits.h"
+#include "sql/func/function.h"
 #include "sql/system/rows.h"
 #include "sql/types/container/array.h"
 
@@ -155,7 +156,64 @@ static status membership_rows(struct rows *r, const struct role_desc *member)
     return STATUS_OK;
 }
 
-ROLE_SCAN(pg_auth_members, membership_rows)
+/* A plain GRANT would give the member other privileges than its memberships in `role` do. */
+static bool needs_options(const struct role_desc *member, uint32_t role)
+{
+    bool inherits = false, sets = false;
+
+    for (size_t i = 0; i < member->membership_count; i++) {
+        const struct membership *m = &member->memberships[i];
+
+        inherits |= m->role == role && membership_inherits(member, m);
+        sets |= m->role == role && !m->refuses_set;
+    }
+    return !role_is_superuser(member) && (!sets || inherits != member->inherit);
+}
+
+static status refuse_options(struct rows *r, const struct role_desc *member)
+{
+    for (size_t i = 0; i < member->membership_count; i++) {
+        const struct role_desc *role = catalog_peek_role(r->v, member->memberships[i].role);
+
+        if (role != NULL && needs_options(member, role->oid))
+            return status_hint(
+                status_new(ST_FEATURE_NOT_SUPPORTED,
+                           "the membership of \"%s\" in \"%s\" has an INHERIT or SET option, which "
+                           "pg_dumpall cannot read in the dialect 15",
+                           member->name, role->name),
+                "Run pg_dumpall 17 with --database, and name a database of the dialect 17.");
+    }
+    return STATUS_OK;
+}
+
+/* Other clients, such as psql, only list members. The application name is no sign, because the user
+ * can set it. All versions of pg_dumpall have these words in their query. */
+static status is_for_dumpall(struct rows *r, bool *out)
+{
+    enum { OID_CURRENT_QUERY = 817 };
+    static const char words[] = "ur.rolname AS role, um.rolname AS member";
+    struct fn_call    call = {.context = r->c,
+                              .fn = function_by_oid(OID_CURRENT_QUERY),
+                              .arena = r->a,
+                              .call_arena = r->a};
+    datum             query;
+    bool              is_null = false;
+
+    TRY_RETURN(call.fn->scalar(&call, NULL, NULL, &query, &is_null));
+    *out = !is_null && memmem(query.s.data, query.s.size, words, strlen(words)) != NULL;
+    return STATUS_OK;
+}
+
+status scan_pg_auth_members(struct rows *r)
+{
+    bool is_dump = false;
+
+    if (!dialect_has(r->c, SINCE_17_MEMBERSHIPS))
+        TRY_RETURN(is_for_dumpall(r, &is_dump));
+    if (is_dump)
+        TRY_RETURN(each_role(r, refuse_options));
+    return each_role(r, membership_rows);
+}
 
 status scan_pg_group(struct rows *r)
 {

@@ -172,6 +172,97 @@ static status member_of(const struct ddl *d, struct umap *members, uint32_t oid,
     return STATUS_OK;
 }
 
+/* ---- chains of grantors ---- */
+
+/* With the changes of the statement so far. NULL: it has been dropped. */
+static const struct role_desc *current_role(const struct ddl *d, const struct umap *members,
+                                            uint32_t oid)
+{
+    const struct member *changed = umap_get(members, oid);
+
+    return changed != NULL ? &changed->role : catalog_peek_role(d->v, oid);
+}
+
+/* Whether no REVOKE from its grantor would remove it. The grantor of the last case has been
+ * dropped, or has used CREATEROLE. */
+static bool is_independent(const struct ddl *d, const struct umap *members,
+                           const struct membership *m)
+{
+    const struct role_desc *grantor = current_role(d, members, m->grantor);
+
+    return m->inheritance == INHERITS_BY_MEMBER || m->grantor == OID_ROLE_BOOTSTRAP ||
+           grantor == NULL || !role_has_admin(grantor, m->role);
+}
+
+/* Whether `admin` has ADMIN OPTION on `role` through a chain of grants that begins with an
+ * independent one, and does not pass through `without` (0: no role). A circle has no beginning. */
+static bool is_rooted_admin(const struct ddl *d, const struct umap *members, uint32_t role,
+                            uint32_t admin, uint32_t without)
+{
+    uint32_t   *open = NULL;
+    size_t      count = 0, capacity = 0;
+    bool        is_rooted = false;
+    struct umap seen;
+
+    umap_init(&seen, arena_heap(d->a));
+    umap_put(&seen, without, &seen);
+    for (uint32_t next = admin;; next = open[--count]) {
+        const struct role_desc *r =
+            umap_put(&seen, next, &seen) == NULL ? current_role(d, members, next) : NULL;
+
+        for (size_t i = 0; r != NULL && i < r->membership_count; i++) {
+            const struct membership *m = &r->memberships[i];
+
+            if (m->role != role || !m->is_admin)
+                continue;
+            is_rooted |= is_independent(d, members, m);
+            HEAP_GROW(arena_heap(d->a), open, count, capacity);
+            open[count++] = m->grantor;
+        }
+        if (is_rooted || count == 0)
+            break;
+    }
+    heap_free(open);
+    umap_deinit(&seen);
+    return is_rooted;
+}
+
+/* The ADMIN OPTION that `m` gives to `member` must not be the source of its grantor's own. */
+static status refuse_circle(const struct ddl *d, const struct umap *members,
+                            const struct membership *m, uint32_t member)
+{
+    if (!m->is_admin || m->inheritance == INHERITS_BY_MEMBER || m->grantor == OID_ROLE_BOOTSTRAP ||
+        (member != OID_ROLE_BOOTSTRAP && member != m->grantor &&
+         (is_independent(d, members, m) ||
+          is_rooted_admin(d, members, m->role, m->grantor, member))))
+        return STATUS_OK;
+    return status_new(ST_INVALID_GRANT_OPERATION,
+                      "ADMIN option cannot be granted back to your own grantor");
+}
+
+/* Whether the REVOKE applies to `one`. A membership without a rooted grantor counts as granted by
+ * the bootstrap superuser, because nobody else could revoke it. */
+static bool is_revoked(const struct ddl *d, const struct umap *members,
+                       const struct membership_change *m, const struct membership *one)
+{
+    return one->role == m->role && (m->grantor == 0 || m->grantor == one->grantor ||
+                                    one->inheritance == INHERITS_BY_MEMBER ||
+                                    (m->grantor == OID_ROLE_BOOTSTRAP &&
+                                     !is_rooted_admin(d, members, m->role, one->grantor, 0)));
+}
+
+/* The position of the membership that `grantor` has given in the dialect 17, or the count. */
+static size_t position_granted_by(const struct role_desc *r, uint32_t role, uint32_t grantor)
+{
+    size_t at = 0;
+
+    while (at < r->membership_count &&
+           (r->memberships[at].role != role || r->memberships[at].grantor != grantor ||
+            r->memberships[at].inheritance == INHERITS_BY_MEMBER))
+        at++;
+    return at;
+}
+
 /* `admin` has lost its ADMIN OPTION, so the grants that it has made in the dialect 17 go too. */
 static status revoke_dependents(const struct ddl *d, const struct membership_change *m,
                                 uint32_t admin, struct umap *members)
@@ -182,11 +273,10 @@ static status revoke_dependents(const struct ddl *d, const struct membership_cha
     TRY_RETURN(sql_check_stack(d->c));
     TRY_RETURN(catalog_list_roles(d->v, d->a, &all, &count));
     for (size_t i = 0; i < count; i++) {
-        struct member          *other = umap_get(members, all[i]->oid);
-        const struct role_desc *r = other != NULL ? &other->role : all[i];
-        size_t                  at = position_of(r, m->role, admin);
+        const struct role_desc *r = current_role(d, members, all[i]->oid);
+        struct member          *other;
 
-        if (at == r->membership_count || r->memberships[at].inheritance == INHERITS_BY_MEMBER)
+        if (r == NULL || position_granted_by(r, m->role, admin) == r->membership_count)
             continue;
         if (!m->cascade)
             return status_hint(status_new(ST_DEPENDENT_OBJECTS, "dependent privileges exist"),
@@ -194,16 +284,19 @@ static status revoke_dependents(const struct ddl *d, const struct membership_cha
         TRY_RETURN(member_of(d, members, r->oid, &other));
         bool was_admin = role_has_admin(&other->role, m->role);
 
-        set_membership(d, other, position_of(&other->role, m->role, admin), NULL);
-        if (was_admin && !role_has_admin(&other->role, m->role))
+        set_membership(d, other, position_granted_by(&other->role, m->role, admin), NULL);
+        if (was_admin && !is_rooted_admin(d, members, m->role, other->role.oid, 0))
             TRY_RETURN(revoke_dependents(d, m, other->role.oid, members));
     }
     return STATUS_OK;
 }
 
+/* ---- one member ---- */
+
 /* Each member gets each role, so a cycle through several new memberships implies a cycle through a
  * single one. The stored memberships are enough to find it. */
-static status join(const struct ddl *d, const struct membership_change *m, struct member *changed)
+static status join(const struct ddl *d, const struct membership_change *m, struct member *changed,
+                   const struct umap *members)
 {
     const struct role_desc *member = &changed->role;
     bool                    has_options = dialect_has(d->c, SINCE_17_MEMBERSHIPS);
@@ -221,12 +314,16 @@ static status join(const struct ddl *d, const struct membership_change *m, struc
            (member->memberships[at].role != m->role ||
             member->memberships[at].inheritance != INHERITS_BY_MEMBER))
         at++;
+    /* A grantor must not take over a membership of the dialect 15, which others can revoke. */
+    if (has_options && m->grantor != OID_ROLE_BOOTSTRAP && m->inherit != OPTION_OMITTED)
+        at = position_granted_by(member, m->role, m->grantor);
     if (at < member->membership_count)
         now = member->memberships[at];
     else if (has_options)
         now.inheritance = member->inherit ? INHERITS_ALWAYS : INHERITS_NEVER;
     now = with_options(now, m);
     now.grantor = m->grantor;
+    TRY_RETURN(refuse_circle(d, members, &now, member->oid));
     if (at == member->membership_count || !is_unchanged(member, at, &now))
         set_membership(d, changed, at, &now);
     else
@@ -235,13 +332,19 @@ static status join(const struct ddl *d, const struct membership_change *m, struc
     return STATUS_OK;
 }
 
-static void leave(const struct ddl *d, const struct membership_change *m, struct member *changed)
+static void leave(const struct ddl *d, const struct membership_change *m, struct member *changed,
+                  const struct umap *members)
 {
     const struct role_desc *member = &changed->role;
-    size_t                  first = position_of(member, m->role, m->grantor);
     bool                    is_whole = m->admin + m->inherit + m->set == OPTION_OMITTED;
+    bool                   *goes = ARENA_ARRAY(d->a, bool, member->membership_count + 1);
+    bool                    has_any = false;
 
-    if (first == member->membership_count)
+    for (size_t at = 0; at < member->membership_count; at++) {
+        goes[at] = is_revoked(d, members, m, &member->memberships[at]);
+        has_any |= goes[at];
+    }
+    if (!has_any)
         ddl_warning(d, m->grantor == 0
                            ? status_new(ST_SUCCESS, "role \"%s\" is not a member of role \"%s\"",
                                         member->name, name_of(d, m->role))
@@ -249,10 +352,10 @@ static void leave(const struct ddl *d, const struct membership_change *m, struct
                                         "role \"%s\" has not been granted membership in role "
                                         "\"%s\" by role \"%s\"",
                                         member->name, name_of(d, m->role), name_of(d, m->grantor)));
-    for (size_t at = member->membership_count; at-- > first;) {
+    for (size_t at = member->membership_count; at-- > 0;) {
         struct membership rest = with_options(member->memberships[at], m);
 
-        if (rest.role == m->role && (at == first || m->grantor == 0))
+        if (goes[at])
             set_membership(d, changed, at, is_whole ? NULL : &rest);
     }
 }
@@ -264,8 +367,9 @@ static uint32_t tenant_of(const struct ddl *d, uint32_t role)
     return role_owns_tenant(group) ? group->oid : 0;
 }
 
-/* Only one transaction at a time adds members, because two could create a cycle that neither sees.
- * Each tenant has its own lock: that of a schema with its owner's OID, which cannot exist. */
+/* Only one transaction at a time adds members or removes admins. Two could create a cycle that neither sees, or one
+ * could use an ADMIN OPTION whose dependents the other is revoking. Each tenant has its own lock: that
+ * of a schema with its owner's OID, which cannot exist. */
 static status lock_against_cycles(const struct ddl *d, uint32_t role, uint32_t member)
 {
     uint32_t tenant = tenant_of(d, member);
@@ -291,17 +395,21 @@ static status change_one(const struct ddl *d, const struct membership_change *as
         return ddl_unsupported(
             "changing the memberships of predefined role \"%s\" is not supported",
             name_of(d, member));
-    if (m->is_grant)
+    if (m->is_grant || is_rooted_admin(d, members, m->role, member, 0))
         TRY_RETURN(lock_against_cycles(d, m->role, member));
+    checked = *asked; /* the lock may have waited for a REVOKE from the user */
+    TRY_RETURN(check_admin(d, m));
     if (m->is_grant && role_is_since_17(m->role)) /* older nodes lack it */
         TRY_RETURN(gate_require(catalog_view_txns(d->v), GATE_DIALECTS));
     TRY_RETURN(member_of(d, members, member, &changed));
     was_admin = role_has_admin(&changed->role, m->role);
     if (m->is_grant)
-        TRY_RETURN(join(d, m, changed));
+        TRY_RETURN(join(d, m, changed, members));
     else
-        leave(d, m, changed);
-    return was_admin && !role_has_admin(&changed->role, m->role) && member != OID_ROLE_BOOTSTRAP
+        leave(d, m, changed, members);
+    return was_admin && member != OID_ROLE_BOOTSTRAP &&
+                   (!m->is_grant || m->admin == OPTION_FALSE) &&
+                   !is_rooted_admin(d, members, m->role, member, 0)
                ? revoke_dependents(d, m, member, members)
                : STATUS_OK;
 }
