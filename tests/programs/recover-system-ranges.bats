@@ -169,25 +169,32 @@ is_repaired() { answers 2 "select state from linera_catalog.jobs where kind = 'r
     PGTZ=Asia/Tokyo PGOPTIONS='-c enable_seqscan=off' answers 3 'select count(*) from zoned where hour(at) = 9' 1
 }
 
-@test "the recovery job names the tables whose rewrite was lost, and the time that restores them" {
+@test "the recovery job closes the tables whose rewrite was lost, and names the time that restores them" {
     five_nodes
     on 2 'create table first ()'
-    for table in kept once twice; do on 2 "create table $table as select generate_series(1, 100) k"; done
+    for table in kept emptied accepted once twice; do on 2 "create table $table as select generate_series(1, 100) k"; done
     on 2 'alter table kept alter k type bigint'
     on 2 'delete from kept where k > 50'
+    on 2 'truncate emptied'
     until_true 30 linera-admin range split first
     LAGGING=$(linera-admin range list --format ndjson | jq -rs 'last.start_key')
     until_true 120 place_ranges
     linera-chaos inject isolate 1
     until_true 60 on 2 'alter table once alter k type bigint'
+    on 2 'alter table accepted alter k type bigint'
     on 2 'alter table twice add r float default random()'
     on 2 'alter table twice alter k type bigint'
     lose_quorum
     until_true 60 is_repaired
     warnings=$(linera-admin job show "$(on 2 "select max(id) from linera_catalog.jobs where kind = 'recovery'")" 2>&1)
     [[ $warnings != *'"kept"'* ]]
+    answers 2 'select count(*) from emptied' 0
+    on 2 "restore table accepted to system time '-1ms'"
+    answers 2 'select count(*) from accepted' 0
     for table in once twice; do
-        answers 2 "select count(*) from $table" 0
+        for statement in "select count(*) from $table" "insert into $table values (1)" "copy $table from stdin"; do
+            [[ $(on 3 "$statement" 2>&1 <<<1) == *'may have lost rows in a recovery'* ]]
+        done
         on 2 "restore table $table $(grep -F "\"$table\"" <<<"$warnings" | grep -oE "TO SYSTEM TIME '[0-9.]+'")"
         answers 3 "select sum(k) from $table" 5050
     done

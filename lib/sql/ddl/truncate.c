@@ -149,6 +149,7 @@ static status truncate_one(const struct ddl *d, const struct table_desc *before,
     struct table_desc *t = table_desc_copy(d->a, before, 0);
 
     TRY_RETURN(catalog_new_storage(d->v, t));
+    t->is_unpopulated = false;
     late_writes_note_truncate(d->v, t, options_of(s));
     TRY_RETURN(storage_is_new(d, t));
     TRY_RETURN(catalog_put_table(d->v, t));

@@ -275,6 +275,17 @@ static status open_evals(struct table *t)
     return STATUS_OK;
 }
 
+static status refuse_closed(const struct table_desc *t)
+{
+    return status_hint(
+        status_detail(
+            status_new(ST_WRONG_STATE, "table \"%s\" may have lost rows in a recovery", t->name),
+            "A rewrite of the table left it with fewer rows, and the cluster has lost commits."),
+        "RESTORE TABLE it to the time that \"linera-admin job show\" gives for the recovery job. "
+        "To "
+        "accept its present rows, restore it to '-1s'.");
+}
+
 status table_open(struct sql_context *c, struct arena *a, const struct table_layout *l,
                   struct table **out)
 {
@@ -290,6 +301,8 @@ status table_open(struct sql_context *c, struct arena *a, const struct table_lay
     buf_init(&t->key_old, arena_heap(a));
     buf_init(&t->value_old, arena_heap(a));
     *out = t;
+    if (UNLIKELY(l->desc->is_unpopulated) && !relation_is_materialized(l->desc))
+        return refuse_closed(l->desc);
     TRY_RETURN(temp_mark_rows(c->txn, l->desc));
     return l->has_expressions ? open_evals(t) : STATUS_OK;
 }

@@ -570,7 +570,7 @@ static status judge_relation(struct authorizer *z, struct relation_access *r,
     if (relation_is_materialized(t->table) && (r->privileges & ACL_UPDATE) != 0)
         note_refusal(z, status_new(ST_WRONG_OBJECT_TYPE,
                                    "cannot lock rows in materialized view \"%s\"", r->name));
-    if (t->table->is_unpopulated)
+    if (t->table->is_unpopulated && relation_is_materialized(t->table))
         note_refusal(z, status_new(ST_WRONG_STATE,
                                    "materialized view \"%s\" has not been populated", r->name));
     return STATUS_OK;

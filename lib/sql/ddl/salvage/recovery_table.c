@@ -7,6 +7,7 @@
 #include "jobs/runner.h"
 #include "range/keys.h"
 #include "sql/catalog/cache/recovery.h"
+#include "sql/catalog/history/journal.h"
 #include "sql/copier/copier.h"
 #include "sql/ddl/index.h"
 #include "sql/ddl/online/online.h"
@@ -22,12 +23,14 @@ struct table_repair {
     const char           *name;
     uint64_t              storage_id; /* 0: it needs no repair */
     uint64_t              job;
+    bool                  is_materialized;
     size_t                column_count;
     uint32_t             *index_oids; /* of the secondary indexes */
     size_t                index_count;
     /* What its storage contains. */
     uint64_t              key_id_max;
     bool                  has_lost_columns;
+    hlc_ts                lost_rewrite_ts; /* of the commit that left it with fewer rows; 0: none */
     /* The index that is being checked. */
     uint32_t              index_oid;
     const char           *index_name;
@@ -92,13 +95,14 @@ static status read_descriptor(struct sql_context *c, UNUSED struct arena *a, voi
 
     r->storage_id = 0;
     TRY_RETURN(catalog_lock_by_oid(c->catalog, r->oid, TABLE_LOCK_READ, &t));
-    if (t != NULL)
+    if (t != NULL && !t->is_unpopulated)
         TRY_RETURN(catalog_storage_predates_loss(c->catalog, t, &is_old));
     if (!is_old)
         return STATUS_OK;
     r->name = arena_strdup(r->s->a, t->name);
     r->storage_id = t->storage_id;
     r->job = t->job;
+    r->is_materialized = relation_is_materialized(t);
     r->column_count = t->column_count;
     r->index_oids = ARENA_ARRAY(r->s->a, uint32_t, t->index_count + 1);
     r->index_count = 0;
@@ -339,13 +343,51 @@ static const struct history_retired *storage_before(const struct table_repair *r
                : NULL;
 }
 
-/* The catalog may have kept a rewrite whose rows were lost. The old storage then still has them,
- * but only the user knows whether the statement was meant to remove rows. */
+struct commit_search {
+    struct catalog_view *v;
+    hlc_ts               ts;
+    bool                 has_truncate, has_other;
+};
+
+static status note_command(void *search, struct journal_entry e)
+{
+    enum { COMMIT_DELAY_MAX_US = 60 * 1000 * 1000 };
+    struct commit_search *s = search;
+    uint64_t              at_us = hlc_wall_us(s->ts);
+    hlc_ts                committed;
+    status                st;
+
+    if (e.record->committed_us + COMMIT_DELAY_MAX_US < at_us)
+        return STATUS_NO_DATA;
+    if (e.record->committed_us > at_us + COMMIT_DELAY_MAX_US)
+        return STATUS_OK;
+    st = journal_lock(s->v, e.position, &committed);
+    if (!st_ok(st) || committed != s->ts)
+        return st == STATUS_NO_DATA ? STATUS_OK : st;
+    if (slice_starts_with(slice_cstr(e.record->command), SLICE_LIT("TRUNCATE")))
+        s->has_truncate = true;
+    else
+        s->has_other = true;
+    return STATUS_OK;
+}
+
+/* Whether the only schema change that committed at `ts` was TRUNCATE. */
+static status was_truncated(const struct table_repair *r, struct sql_context *c, hlc_ts ts,
+                            bool *out)
+{
+    struct commit_search s = {.v = c->catalog, .ts = ts};
+
+    TRY_RETURN(journal_scan(r->s->b->env, r->s->b->txns, 0, note_command, &s));
+    *out = s.has_truncate && !s.has_other;
+    return STATUS_OK;
+}
+
+/* The catalog may have kept a rewrite whose rows were lost. The old storage then still has them. */
 static status find_lost_rewrite(struct sql_context *c, UNUSED struct arena *a, void *arg)
 {
     struct table_repair          *r = arg;
     const struct history_retired *old = storage_before(r, txn_read_ts(c->txn));
-    bool                          is_lost = false;
+    bool                          is_lost = false, is_intended = false;
 
     for (uint64_t next = r->storage_id; old != NULL; old = storage_before(r, old->ts)) {
         TRY_RETURN(has_shrunk(r, c, old, next, &is_lost));
@@ -354,10 +396,40 @@ static status find_lost_rewrite(struct sql_context *c, UNUSED struct arena *a, v
         next = old->storage_id;
     }
     if (is_lost)
-        warn_about(r, arena_printf(r->s->a,
-                                   "a rewrite or TRUNCATE left it with fewer rows; if that was not "
-                                   "intended, run RESTORE TABLE ... TO SYSTEM TIME '%s'",
-                                   hlc_to_text(r->s->a, old->ts - 1)));
+        TRY_RETURN(was_truncated(r, c, old->ts, &is_intended));
+    r->lost_rewrite_ts = is_lost && !is_intended ? old->ts : 0;
+    return STATUS_OK;
+}
+
+static status close_table(struct sql_context *c, struct arena *a, void *arg)
+{
+    const struct table_repair *r = arg;
+    const struct table_desc   *before;
+    struct table_desc         *t;
+
+    TRY_RETURN(catalog_table_by_oid_for_change(c->catalog, r->oid, &before));
+    if (before == NULL || before->storage_id != r->storage_id)
+        return STATUS_OK;
+    t = table_desc_copy(a, before, 0);
+    t->is_unpopulated = true;
+    return catalog_put_table(c->catalog, t);
+}
+
+/* A restore would also undo the later writes, so the operator must decide. */
+static status close_if_rewrite_is_lost(struct table_repair *r)
+{
+    TRY_RETURN(transact(r, find_lost_rewrite));
+    if (r->lost_rewrite_ts == 0)
+        return STATUS_OK;
+    TRY_RETURN(transact(r, close_table));
+    warn_about(
+        r,
+        r->is_materialized
+            ? "it was left with fewer rows, so it refuses queries; run REFRESH MATERIALIZED VIEW"
+            : arena_printf(r->s->a,
+                           "a rewrite left it with fewer rows, so it refuses queries; to get the "
+                           "earlier rows, run RESTORE TABLE ... TO SYSTEM TIME '%s'",
+                           hlc_to_text(r->s->a, r->lost_rewrite_ts - 1)));
     return STATUS_OK;
 }
 
@@ -441,6 +513,9 @@ static status repair_storage(struct table_repair *r)
     }
     TRY_RETURN(transact(r, scan_storage));
     TRY_RETURN(transact(r, raise_key_ids));
+    TRY_RETURN(close_if_rewrite_is_lost(r));
+    if (r->lost_rewrite_ts != 0)
+        return STATUS_OK;
     TRY_RETURN(compare_index(r)); /* usually all indexes are right, and one scan shows that */
     for (size_t i = 0, count = r->index_name != NULL ? r->index_count : 0; i < count; i++) {
         r->index_oid = r->index_oids[i];
@@ -448,7 +523,7 @@ static status repair_storage(struct table_repair *r)
     }
     if (r->has_lost_columns)
         warn_about(r, "its rows have values of a column that was lost");
-    return transact(r, find_lost_rewrite);
+    return STATUS_OK;
 }
 
 status recovery_repair_table(struct recovery_step *s, uint32_t database_oid, uint32_t oid)
