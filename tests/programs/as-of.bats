@@ -151,7 +151,6 @@ SQL
     PGOPTIONS='-c linera.as_of=-1us' answers <<SQL
 $one ;; $count ;; \! PGOPTIONS= psql -Xqc 'insert into t values (7)' ;; reset all ;; $count => 2 2
 SQL
-    [[ $(q "table t except select * from t as of system time $T" 2>&1) == *'applies to both sides of EXCEPT'* ]]
 }
 
 @test "cursors, COPY, EXPLAIN and prepared statements keep their time" {

@@ -21,10 +21,12 @@ load common
         create table child (o oid references keyed);
         create table constant (own oid generated always as (tableoid) stored, other oid generated always as ('target'::regclass::oid) stored);
         insert into constant default values"
-    [[ $(q 'create database copied template original' 2>&1) == *'"child_o_fkey" of table "child" may not hold'* ]]
+    [[ $(q 'create database copied template original' 2>&1) == ERROR*'"child_o_fkey" of table "child" may not hold'* ]]
     linera-admin backup create "$PWD/backups/b" --database original
     run -0 linera-admin restore "$PWD/backups/b" --into restored
     [[ $output == *'may not hold'* ]]
+    PGDATABASE=original q 'drop table child'
+    q 'create database copied template original'
     for database in copied restored; do
         run -0 psql -X -At -d $database -c "select r, o::regclass, i::regclass, s::regclass, n::regclass, a::regclass[], v,
                                             (select o::regtype from keyed) from t"

@@ -393,7 +393,7 @@ every_route_refuses_the_type() {
     local body="returns uuid immutable language plpgsql as 'begin return uuidv4(); end'" values
     q "create extension hstore; create function f(int) $body"
     remember 'create table @ (k int, u uuid generated always as (f(k)) stored); insert into @ values (1)'
-    values=$(q "select u from t union all select u from dropped as of system time $THEN" | sort)
+    values=$(q "(select u from t union all select u from dropped) as of system time $THEN" | sort)
     q 'drop extension hstore'
     [[ $(q 'begin; undrop table dropped; rollback' 2>&1) == *'keeps its old generated values'* ]]
     q "create or replace function f(int) ${body/uuidv4/uuidv7}"
@@ -408,9 +408,9 @@ every_route_refuses_the_type() {
     [ "$(in_db copy 'table t')" = "$(q 'table t')" ]
 }
 
-@test "a copy warns of a check that compares a translated OID with an oid column" {
+@test "a copy is refused for a check that compares a translated OID with an oid column" {
     q "create table o (); create table t (o oid constraint same check (o = 'o'::regclass::oid)); insert into t values ('o'::regclass)"
-    [[ $(q 'create database copy template postgres' 2>&1) == *'check "same" of table "t" may not hold'* ]]
+    [[ $(q 'create database copy template postgres' 2>&1) == ERROR*'check "same" of table "t" may not hold'* ]]
 }
 
 @test "an expired check on the clock refuses no table after a new label, a new name or a recomputed column" {

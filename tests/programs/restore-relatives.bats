@@ -59,61 +59,72 @@ audited_table() {
         create trigger gone after delete on t for each row execute function on_delete(); grant select (id) on t to reader"
 }
 
-@test "UNDROP under another name warns of foreign keys that join the copy to other tables" {
+@test "UNDROP under another name leaves out every link between the copy and other objects" {
     start_node
-    q 'create table customers (id int primary key); create table orders (id int primary key, up int references orders, c int references customers);
-        create table "Lines" (o int references orders on delete cascade) partition by list (o); create table rest partition of "Lines" default;
-        insert into orders values (1); insert into rest values (1)'
+    q 'create role reader; create table log (n int); create table customers (id int primary key); insert into customers values (7);
+        create table orders (id int primary key, up int references orders, c int references customers on delete cascade);
+        create table lines (o int references orders on delete cascade) partition by list (o); create table rest partition of lines default;
+        create rule noted as on delete to orders do also insert into log values (1); grant select on orders to reader;
+        create rule passed as on update to customers do also delete from orders; create view shown as table orders;
+        insert into orders values (1, null, 7), (2, null, 7); insert into rest values (1)'
     q 'drop table orders cascade'
     [[ $(q 'begin; undrop table orders; rollback' 2>&1) != *WARNING* ]]
     run -0 q 'undrop table orders as old'
-    echo "$output"
-    [[ $output == *'"orders_c_fkey" of table public.old references public.customers'* ]]
-    [[ $output == *'"Lines_o_fkey" of table public."Lines" references public.old'* ]]
-    [ "$(grep -c WARNING <<<"$output")" = 2 ]
-    q "$(grep -o 'ALTER TABLE.*' <<<"$output")"
-    answers <<<'delete from old ;; table rest => 1'
+    [[ $output == *'view "shown" does not come back'*'"old" has no triggers, rules or grants'* ]]
+    answers <<END
+delete from old where id = 1 ;; table rest ;; select count(*) from log                     => 1 0
+update customers set id = id ;; delete from customers ;; select id from old                => 2
+insert into old values (3, 9) ;; table shown ;; set role reader ;; table old               => 23503 42P01 42501
+END
 }
 
-@test "UNDROP under another name warns of the triggers and keys of partitions, and of the tables of a schema" {
+@test "UNDROP under another name isolates partitions, and the tables of a schema" {
     start_node
-    q "create function nothing() returns trigger language plpgsql as 'begin return new; end'"
-    q 'create table live (n int primary key); create schema s;
-        create table s.p (n int primary key) partition by list (n); create table s.p1 partition of s.p default;
-        create table s.x (n int references s.p); create trigger g after insert on s.p1 for each row execute function nothing();
-        alter table s.p1 add constraint up foreign key (n) references live'
+    q "create function fail() returns trigger language plpgsql as 'begin raise division_by_zero; end'"
+    local make='create schema s; create table s.p (n int primary key) partition by list (n); create table s.p1 partition of s.p default;
+        create table s.x (n int references s.p); create trigger g after insert on s.p1 for each row execute function fail();
+        alter table s.p1 add constraint up foreign key (n) references live; grant usage on schema s to reader'
+    q "create role reader; create table live (n int primary key); $make"
     q 'drop schema s cascade'
-    run -0 q 'undrop schema s as old'
-    echo "$output"
-    [[ $output == *'"p1" keeps its triggers'*'ALTER TABLE old.p1 DROP CONSTRAINT up;'* && $output != *old.x* ]]
-    q 'drop table old.p cascade'
-    run -0 q 'undrop table old.p as back'
-    echo "$output"
-    [[ $output == *'"p1" keeps its triggers'*'DROP CONSTRAINT up;'* ]]
+    q 'undrop schema s as old'
+    answers <<<"insert into old.p values (1) ;; insert into old.x values (2) ;; select has_schema_privilege('reader', 'old', 'usage') => 23503 f"
+    q "$make"
+    q 'drop table s.p cascade'
+    q 'undrop table s.p as back'
+    answers <<<'insert into s.back values (1) ;; insert into s.x values (2) ;; table s.p1 => 1'
 }
 
 @test "a copy from a backup warns of a sequence that it shares" {
     new_node
     q "create sequence shared; create table t (own serial, n int default nextval('shared'))"
     admin backup create "$BACKUPS/b"
-    run -0 admin restore "$BACKUPS/b" --table t --into copy --isolated
+    run -0 admin restore "$BACKUPS/b" --table t --into copy
     [[ $output == *'"copy" uses the existing sequence "shared"'* && $output != *own_seq* ]]
 }
 
-@test "a copy warns of its triggers and grants, and --isolated leaves them out" {
+@test "a copy from a backup has no triggers, rules or grants" {
     audited_table
     q 'create rule changed as on update to t do also insert into log values (0)'
     admin backup create "$BACKUPS/b"
-    run -0 admin restore "$BACKUPS/b" --table t --into loud
-    [[ $output == *'"loud" keeps its triggers'*'has the grants of the backup'*--isolated* ]]
-    run -0 admin restore "$BACKUPS/b" --table t --into quiet --isolated
-    [[ $output != *triggers* ]]
+    admin restore "$BACKUPS/b" --table t --into quiet
     answers <<END
 update quiet set id = 2 ;; delete from quiet returning id ;; table log ;; set role reader ;; table quiet => 2 42501
-delete from loud ;; table log ;; drop table t => 1
 END
     refused 'only a table' "$BACKUPS/b" --database postgres --into other --isolated
-    [[ $(q 'undrop table t as back' 2>&1) == *'"back" keeps its triggers'* ]]
+}
+
+@test "a table from a backup is refused without the large objects that it names" {
+    new_node
+    q "create table f as select lo_from_bytea(0, 'invoice') o"
+    q 'create database other'
+    PGDATABASE=other q "select lo_from_bytea(0, 'another file')"
+    admin backup create "$BACKUPS/b"
+    run -1 admin restore "$BACKUPS/b" --database postgres --table f --into other.public.f
+    [[ $output == *'without the large objects'* ]]
+    admin restore "$BACKUPS/b" --database postgres --table f --into whole
+    answers <<<"select encode(lo_get(o), 'escape') from whole ;; select lo_unlink(o) from f => invoice 1"
+    run -1 admin restore "$BACKUPS/b" --database postgres --table f --into broken
+    [[ $output == *'without the large objects'* ]]
 }
 
 @test "the restore of a table names the missing functions that its triggers call" {
@@ -151,10 +162,13 @@ END
     admin range check
 }
 
-@test "a partition key of type regproc stays within its bounds, with a warning" {
-    start_node
+@test "a partition key of type regproc prevents a copy, and stays within its bounds in a restore" {
+    new_node
     q "create function f() returns int return 1; create table p (k regproc, v regproc) partition by list (k);
         create table p1 partition of p for values in ('f'); insert into p values ('f', 'f')"
-    [[ $(q "create database copy template $PGDATABASE" 2>&1) == *'keeps its old OIDs'* ]]
+    [[ $(q "create database copy template $PGDATABASE" 2>&1) == ERROR*'keeps its old OIDs'* ]]
+    admin backup create "$BACKUPS/b"
+    run -0 admin restore "$BACKUPS/b" --database postgres --into copy
+    [[ $output == *'keeps its old OIDs'* ]]
     [ "$(in_db copy 'insert into p table p returning v')" = f ]
 }

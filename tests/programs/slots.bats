@@ -130,7 +130,7 @@ SQL
     yields 'undrop table t'
     yields 'update t set v = 9' 't: UPDATE: k:2 v:9'
     yields 'truncate t; insert into t values (4, 4); drop table t' 't: TRUNCATE: (no-flags)' 't: INSERT: k:4 v:4'
-    yields 'undrop table t' 't: TRUNCATE: (no-flags)'
+    yields 'undrop table t allow empty' 't: TRUNCATE: (no-flags)'
     yields 'create table keyless as select 1 as v' 'keyless: INSERT: v:1'
     yields "create type e as enum ('a'); create table brief (w e); insert into brief values ('a'); drop type e cascade; drop table brief" \
         "brief: INSERT: w[public.e]:'a'"

@@ -79,7 +79,8 @@ works() {
     is_listed() { [ "$(q "select string_agg(name, ' ' order by name) from linera_catalog.dropped")" = "$1" ]; }
     until_true 30 is_listed 'lasting s'
     [[ $(q 'undrop table s.brief as public.brief' 2>&1) == *'cannot come back'* ]]
-    [[ $(q 'undrop schema s' 2>&1) == *'table "brief" comes back without its rows'* ]]
+    [[ $(q 'undrop schema s' 2>&1) == *'table "brief" cannot come back with its rows'*'ALLOW EMPTY'* ]]
+    [[ $(q 'undrop schema s allow empty' 2>&1) == *'table "brief" comes back without its rows'* ]]
     [ "$(q 'select (select count(*) from s.brief), (table s.lasting)')" = '0|2' ]
     q 'drop table s.lasting'
     linera-admin --http "127.0.0.1:$HTTP_PORT" settings set history.gc_window_ms 1000

@@ -291,7 +291,10 @@ static status copy_data(struct copier *k, const struct descriptor *d)
         TRY_RETURN(refuse_own_row_type(from, to));
         return k->refills && table_holds_ids(to) ? refill(k, from, to) : STATUS_OK;
     }
-    copier_warn_of_old_ids(k->c, to);
+    status st = copier_check_old_ids(k->c, to);
+
+    if (!st_ok(st))
+        return status_hint(st, "Copy the database with a dump, which has names instead of OIDs.");
     return copier_copy_rows(k->c, k->a, &k->r, k->source, from, to, &(struct copier_chunk){0});
 }
 

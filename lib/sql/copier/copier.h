@@ -35,17 +35,17 @@ struct table_desc *copier_finished_table(struct arena *a, const struct table_des
 
 /* Whether a copy changes the values of the type, or any values in the rows or keys of the table. */
 struct type;
-bool type_holds_ids(const struct type *t);
-bool table_holds_ids(const struct table_desc *t);
+bool   type_holds_ids(const struct type *t);
+bool   table_holds_ids(const struct table_desc *t);
 /* Whether it is regproc, regprocedure, regoper, regoperator, aclitem, or an array of one. Unlike
  * other types that contain ids, these can be partition keys, whose values must stay within their
  * bounds. */
-bool type_names_code_or_grants(uint32_t type);
+bool   type_names_code_or_grants(uint32_t type);
 /* Whether the column is generated from tableoid, or from a constant such as 't'::regclass. */
-bool column_generates_ids(const struct column_desc *c);
-/* Warn about old ids that the copy `t` keeps although they matter: in such a partition key, or on
- * one side of a foreign key. */
-void copier_warn_of_old_ids(struct sql_context *c, const struct table_desc *t);
+bool   column_generates_ids(const struct column_desc *c);
+/* FEATURE_NOT_SUPPORTED: the copy `t` would keep old ids although they matter: in such a partition
+ * key, on one side of a foreign key, or in a check. */
+status copier_check_old_ids(struct sql_context *c, const struct table_desc *t) MUST_CHECK;
 
 /* Copy the objects with their data. If statistics are included, their tables must be too. The
  * descriptors are borrowed. copies[i], in `a`, is the new OID of objects[i]; `copies` may be

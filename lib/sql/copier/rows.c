@@ -220,31 +220,31 @@ static bool may_fail_in_copy(const struct table_desc *t, const struct constraint
     return has_oids;
 }
 
-void copier_warn_of_old_ids(struct sql_context *c, const struct table_desc *t)
+status copier_check_old_ids(struct sql_context *c, const struct table_desc *t)
 {
     const struct partitioning *p = &t->hierarchy.partitioning;
 
-    for (size_t i = 0; i < t->constraint_count && c->notice != NULL; i++)
-        if (may_break_in_copy(c, t, &t->constraints[i]))
-            c->notice(c, "WARNING",
-                      status_new(ST_SUCCESS,
-                                 "foreign key \"%s\" of table \"%s\" may not hold: OIDs are "
-                                 "translated on only one of its sides, so update the other",
-                                 t->constraints[i].name, t->name));
-    for (size_t i = 0; i < t->constraint_count && c->notice != NULL; i++)
-        if (may_fail_in_copy(t, &t->constraints[i]))
-            c->notice(c, "WARNING",
-                      status_new(ST_SUCCESS,
-                                 "check \"%s\" of table \"%s\" may not hold: its OIDs are "
-                                 "translated, but oid columns are not, so update them",
-                                 t->constraints[i].name, t->name));
-    for (size_t i = 0; i < p->part_count && c->notice != NULL; i++)
+    for (const struct constraint_desc *k = t->constraints; k < t->constraints + t->constraint_count;
+         k++) {
+        if (may_break_in_copy(c, t, k))
+            return status_new(ST_FEATURE_NOT_SUPPORTED,
+                              "foreign key \"%s\" of table \"%s\" may not hold in a copy: OIDs are "
+                              "translated on only one of its sides",
+                              k->name, t->name);
+        if (may_fail_in_copy(t, k))
+            return status_new(ST_FEATURE_NOT_SUPPORTED,
+                              "check \"%s\" of table \"%s\" may not hold in a copy: its OIDs are "
+                              "translated, but oid columns are not",
+                              k->name, t->name);
+    }
+    for (size_t i = 0; i < p->part_count; i++)
         if (type_holds_ids(type_by_oid(p->parts[i].type)))
-            c->notice(c, "WARNING",
-                      status_new(ST_SUCCESS,
-                                 "the partition key of table \"%s\" keeps its old OIDs, which may "
-                                 "name other objects here",
-                                 t->name));
+            return status_new(
+                ST_FEATURE_NOT_SUPPORTED,
+                "the partition key of table \"%s\" keeps its old OIDs in a copy, where "
+                "they may name other objects",
+                t->name);
+    return STATUS_OK;
 }
 
 /* Mark the columns of `t` that are in the partition key of an ancestor. */

@@ -13,6 +13,7 @@
 
 #include "base/ascii.h"
 #include "base/assert.h"
+#include "sql/parse/as_of_scope.h"
 #include "sql/parse/parse.h"
 #include "sql/parse/scan.h"
 
@@ -252,6 +253,11 @@ static status read_own_statement(struct reader *r, enum own_kind kind)
         mask(r, from, ",");
         TRY_RETURN(read_name(r, f->own->object == OBJECT(TABLE)));
     }
+    from = r->t.start;
+    if (kind == OWN_UNDROP && accept(r, "allow empty")) {
+        f->own->allows_empty = true;
+        mask(r, from, "");
+    }
     return at_end(r) ? STATUS_OK : unexpected(r, &r->t);
 }
 
@@ -457,12 +463,13 @@ static status read_placement_clause(struct reader *r, bool of_database, struct o
 
 /* The parser's state for the current statement. */
 struct clauses {
-    enum own_kind as_of_kind;
-    int           depth, top; /* bracket depth: current, and of the statement's query */
-    struct found *as_of;
-    size_t        param_count;
-    bool          governs;   /* a clause was found that applies to the whole query */
-    bool          may_place; /* it is CREATE DATABASE, or CREATE TABLE so far without a query */
+    enum own_kind      as_of_kind;
+    int                depth, top; /* bracket depth: current, and of the statement's query */
+    struct found      *as_of;
+    struct as_of_scope scope;
+    size_t             param_count;
+    bool               governs; /* a clause was found that applies to the whole query */
+    bool may_place;             /* it is CREATE DATABASE, or CREATE TABLE so far without a query */
     struct own_placement placement;
     struct token         placement_word; /* the first; its start is NULL if there is none */
 };
@@ -473,7 +480,8 @@ static status misplaced(const struct reader *r, const struct token *t)
         error_at(r, t,
                  status_new(ST_FEATURE_NOT_SUPPORTED,
                             "AS OF SYSTEM TIME for a part of a statement is not supported")),
-        "A statement reads at a single timestamp. Put the clause at its end.");
+        "A statement reads at a single time. Put the whole query in parentheses, and the clause "
+        "after them. To compare two times, use linera_changes() or RESTORE TABLE ... AS.");
 }
 
 static bool may_follow_time(const struct reader *r)
@@ -503,6 +511,7 @@ static status read_as_of(struct reader *r, struct clauses *x, struct token word)
         return misplaced(r, &word);
     }
     x->governs |= x->depth == x->top;
+    as_of_scope_add_clause(&x->scope, x->depth - x->top);
     mask(r, word.start, x->as_of_kind == OWN_AS_OF_BEGIN ? "READ ONLY" : "");
     return STATUS_OK;
 }
@@ -603,6 +612,7 @@ static status read_clauses(struct reader *r)
         }
         if (x.depth == x.top && token_is_one_of(&word, "union intersect except "))
             x.governs = false;
+        as_of_scope_add_token(&x.scope, r->a, &r->last, &word, x.depth - x.top);
         x.depth += nesting_of(&word);
         x.param_count = MAX(x.param_count, param_number(&word));
         advance(r);
@@ -611,7 +621,8 @@ static status read_clauses(struct reader *r)
         keep_placement(r, &x);
     if (x.as_of != NULL) {
         x.as_of->own->param_count = MAX(x.as_of->own->param_count, x.param_count);
-        return x.governs ? STATUS_OK : misplaced(r, &x.as_of->word);
+        return x.governs && !as_of_scope_is_partial(&x.scope) ? STATUS_OK
+                                                              : misplaced(r, &x.as_of->word);
     }
     if (x.placement_word.start == NULL && r->t.start != begin.t.start &&
         token_is_word(&r->last, "purge"))

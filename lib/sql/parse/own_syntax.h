@@ -27,7 +27,7 @@ enum own_kind {
     /* CREATE DATABASE, CREATE TABLE; ALTER DATABASE, TABLE or INDEX without any other action. */
     OWN_PLACEMENT,
     /* Statements. The node is a list of their names. */
-    OWN_UNDROP,        /* UNDROP object name [AS new_name] */
+    OWN_UNDROP,        /* UNDROP object name [AS new_name] [ALLOW EMPTY] */
     OWN_RESTORE,       /* RESTORE TABLE name [, ...] TO SYSTEM TIME time [AS new_name] */
     OWN_PURGE_DROPPED, /* PURGE object name */
 };
@@ -57,6 +57,7 @@ struct own_syntax {
     /* For statements. A schema or a database has only `relname`. `new_name` may be NULL. */
     const PgQuery__RangeVar *name, *new_name;
     const PgQuery__List     *names; /* all of them, in the order of the text */
+    bool                     allows_empty;
     /* `time_params` lists the parameter numbers in `time`. `param_count` is the highest number in
      * the whole statement. */
     size_t                   time_param_count, param_count;

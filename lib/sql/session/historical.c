@@ -253,35 +253,6 @@ static status enter_at(struct sql_session *s, hlc_ts ts)
     return STATUS_OK;
 }
 
-/* The table of a SELECT without WHERE; else NULL. */
-static const PgQuery__RangeVar *whole_table(const PgQuery__SelectStmt *q)
-{
-    return q->n_from_clause == 1 && q->where_clause == NULL &&
-                   q->from_clause[0]->node_case == PG_QUERY__NODE__NODE_RANGE_VAR
-               ? q->from_clause[0]->range_var
-               : NULL;
-}
-
-/* A user who searches for lost rows expects the clause to cover only one side of EXCEPT. */
-static void warn_of_except(struct sql_session *s, const PgQuery__Node *node)
-{
-    const PgQuery__SelectStmt *q = node->select_stmt;
-    const PgQuery__RangeVar   *left, *right;
-
-    if (node->node_case != PG_QUERY__NODE__NODE_SELECT_STMT ||
-        q->op != PG_QUERY__SET_OPERATION__SETOP_EXCEPT || s->context.notice == NULL)
-        return;
-    left = whole_table(q->larg);
-    right = whole_table(q->rarg);
-    if (left == NULL || right == NULL || strcmp(left->relname, right->relname) != 0 ||
-        strcmp(left->schemaname, right->schemaname) != 0)
-        return;
-    s->context.notice(
-        &s->context, "NOTICE",
-        status_hint(status_new(ST_SUCCESS, "AS OF SYSTEM TIME applies to both sides of EXCEPT"),
-                    "linera_changes() lists what has changed between two times."));
-}
-
 /* ---- bounded staleness ---- */
 
 static bool is_bounded(const PgQuery__Node *time)
@@ -346,7 +317,6 @@ static status enter_reading(struct sql_session *s, const PgQuery__Node *node, sl
 
     if (!own_syntax_is(node, OWN_AS_OF))
         return historical_is_default(&s->historical) ? enter_default(s) : STATUS_OK;
-    warn_of_except(s, node);
     historical_switch(s, NULL);
     TRY_RETURN(system_time_eval_after(&s->context, s->scratch, own_syntax_of(node)->time, text.data,
                                       params, s->historical.read_after, &ts));

@@ -232,15 +232,8 @@ status foreign_key_verify(const struct ddl *d, uint32_t child, uint32_t key)
     return k->validated ? verify_constraint(d, t, k, NULL) : STATUS_OK;
 }
 
-void copy_warn_of_actions(const struct ddl *d, const struct table_desc *t, const char *remedy)
+void table_isolate(struct table_desc *t)
 {
-    bool acts = t->rule_count > 0;
-
-    for (size_t i = 0; i < t->trigger_count; i++)
-        acts |= t->triggers[i].parent_oid == 0;
-    if (acts)
-        ddl_warning(d, status_new(ST_SUCCESS,
-                                  "%s \"%s\" keeps its triggers and rules, so a write to it may "
-                                  "change other tables: %s",
-                                  relation_noun(t), t->name, remedy));
+    t->trigger_count = t->rule_count = 0;
+    rights_reset(t, t->owner_oid);
 }

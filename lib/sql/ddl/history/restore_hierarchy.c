@@ -5,6 +5,7 @@
 #include "sql/bind/partition_bound.h"
 #include "sql/ddl/hierarchy/hierarchy.h"
 #include "sql/ddl/regions.h"
+#include "sql/ddl/trigger.h"
 
 status restore_undrop_members(struct table_restore *r)
 {
@@ -198,6 +199,50 @@ static status rejoin(const struct ddl *d, uint32_t oid)
     return partition_place_attached(d, p, oid);
 }
 
+/* The trigger that stood for `g` of the member `m` at the target time, or NULL. */
+static const struct trigger_desc *trigger_then(const struct table_restore  *r,
+                                               const struct restore_member *m,
+                                               const struct trigger_desc   *g)
+{
+    const struct restore_member *p = g->parent_oid != 0 && !restore_is_root(r, m)
+                                         ? restore_find(r, m->then->hierarchy.parents[0])
+                                         : NULL;
+
+    if (p == NULL)
+        return trigger_by_oid(m->then, g->oid);
+    g = trigger_then(r, p,
+                     trigger_by_oid(catalog_peek_table(r->d->v, p->then->oid), g->parent_oid));
+    return g != NULL ? partition_trigger_copy(m->then, g->oid) : NULL;
+}
+
+/* DETACH has dropped the partition's copies of triggers. A new copy fires as its original does,
+ * unless the partition had its own setting. The member's parent has been settled. */
+static status settle_firing(const struct table_restore *r, const struct restore_member *m)
+{
+    const struct ddl        *d = r->d;
+    const struct table_desc *t = catalog_peek_table(d->v, m->then->oid);
+    const struct table_desc *p = partition_parent(d->v, t);
+    struct table_desc       *draft = NULL;
+
+    for (size_t i = 0; i < t->trigger_count; i++) {
+        struct trigger_desc        g = t->triggers[i];
+        const struct trigger_desc *old;
+
+        if (g.parent_oid == 0 || trigger_by_oid(m->now, g.oid) != NULL)
+            continue;
+        old = trigger_then(r, m, &g);
+        g.firing = trigger_by_oid(p, g.parent_oid)->firing;
+        if (old != NULL &&
+            old->firing != trigger_by_oid(restore_find(r, p->oid)->then, old->parent_oid)->firing)
+            g.firing = old->firing;
+        if (g.firing == t->triggers[i].firing)
+            continue;
+        draft = draft != NULL ? draft : table_desc_copy(d->a, t, 0);
+        draft_put_trigger(d, draft, &g);
+    }
+    return draft != NULL ? catalog_put_table(d->v, draft) : STATUS_OK;
+}
+
 /* A default partition, at any level above too, loses values to each new sibling. */
 static bool has_old_bound(const struct table_desc *then, const struct table_desc *t,
                           const struct table_desc *p)
@@ -231,6 +276,9 @@ status restore_settle_partitions(const struct table_restore *r)
     for (const struct restore_member *m = r->members; m < r->members + r->count; m++)
         if (m->rejoins && m->then->hierarchy.is_partition)
             TRY_RETURN(rejoin(r->d, m->then->oid));
+    for (size_t i = r->root_count; i < r->count; i++)
+        if (r->members[i].then->hierarchy.is_partition)
+            TRY_RETURN(settle_firing(r, &r->members[i]));
     for (size_t i = 0; i < r->root_count; i++)
         TRY_RETURN(verify_bound(r, r->members[i].then));
     return STATUS_OK;

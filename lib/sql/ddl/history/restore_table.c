@@ -77,6 +77,7 @@ static struct table_desc *draft_table(const struct table_restore *r, const struc
 
     take_old_columns(r, m->then, t);
     t->storage_id = r->plan->storage_id + (uint64_t)(m - r->members);
+    t->is_unpopulated = false;
     t->has_row_id = old->has_row_id;
     if (t->region_column != 0 || old->region_column != 0) { /* the keys depend on it */
         t->locality = old->locality;
@@ -177,7 +178,9 @@ static status rederive_members(struct table_restore *r, const uint32_t *oids)
     if (r->plan->schema_oid != 0)
         flags |= REDERIVE_NEW_IDS;
     r->is_rederiving = true;
-    return rederive_tables(r->d, old_catalog_as_of(&r->as_of), oids, superseded, r->count, flags);
+    TRY_RETURN(
+        rederive_tables(r->d, old_catalog_as_of(&r->as_of), oids, superseded, r->count, flags));
+    return large_objects_bring_back(r->d, &r->as_of, oids, r->count);
 }
 
 /* ---- in place: sequences ---- */

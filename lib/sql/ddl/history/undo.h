@@ -101,10 +101,10 @@ status MAY_YIELD claim_index_names(const struct ddl *d, struct table_desc *t,
 
 /* The name of an index or a sequence in a copy of its table: "orders_pkey" becomes
  * "before_pkey". */
-const char *part_name_for_copy(struct arena *a, const char *table, const char *copy,
-                               const char *name);
-/* Warn if a table that is recovered under another name has its own triggers or rules. */
-void copy_warn_of_actions(const struct ddl *d, const struct table_desc *t, const char *remedy);
+const char      *part_name_for_copy(struct arena *a, const char *table, const char *copy,
+                                    const char *name);
+/* Remove the triggers, rules and grants of a relation that is recovered as a copy. */
+void             table_isolate(struct table_desc *t);
 /* Update the stored SQL of a table that has been put, and that still refers to itself as
  * `old_name`. */
 status MAY_YIELD table_follow_name(const struct ddl *d, uint32_t oid, const char *old_name)
@@ -127,6 +127,18 @@ status MAY_YIELD foreign_key_put_back(const struct ddl *d, uint32_t child,
                                       status *mismatch) MUST_CHECK;
 /* FOREIGN_KEY_VIOLATION: the key is marked valid, but a row violates it. */
 status MAY_YIELD foreign_key_verify(const struct ddl *d, uint32_t child, uint32_t key) MUST_CHECK;
+
+/* ---- old_large_objects.c: rows name large objects in their columns of type oid ---- */
+
+typedef status MAY_YIELD oid_value_fn(void *arg, const struct table_desc *t, uint32_t oid);
+/* Call `fn` for each such value of a stored table that is not 0, also inside domains and arrays. */
+status MAY_YIELD table_each_oid(const struct ddl *d, const struct table_desc *t, oid_value_fn *fn,
+                                void *arg) MUST_CHECK;
+/* The relations have been put with their rows of the time of `e`. Recreate the large objects that
+ * these rows named then, and that have been removed since. They get no grants.
+ * INSUFFICIENT_PRIVILEGE: the current user does not own one of them, then and now. */
+status MAY_YIELD large_objects_bring_back(const struct ddl *d, const struct as_of_catalog *e,
+                                          const uint32_t *relations, size_t count) MUST_CHECK;
 
 /* ---- database.c, rename.c, alter_type.c ---- */
 

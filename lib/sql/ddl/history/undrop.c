@@ -164,6 +164,40 @@ static void add_children(struct undrop *u, const struct revival *r)
     }
 }
 
+/* ---- a copy under another name ---- */
+
+static bool has_new_name(const struct undrop *u)
+{
+    struct descriptor first = u->revivals[0]->was;
+
+    if (first.kind != OBJECT_TABLE)
+        return first.kind == OBJECT_SCHEMA && !ddl_equal(first.schema->name, u->name);
+    return !ddl_equal(first.table->name, u->name) ||
+           (u->schema != first.table->schema_oid &&
+            catalog_peek_schema(u->d->v, first.table->schema_oid) != NULL);
+}
+
+bool undrop_is_in_copy(const struct undrop *u, uint32_t table)
+{
+    const struct revival *r = undrop_find(u, OBJECT_TABLE, table);
+
+    return u->is_copy && r != NULL && (r->is_asked_for || r->is_below_asked);
+}
+
+/* A write to the copy must change no other table, and its old grants may have been revoked from the
+ * table that has replaced it. undrop_dependents() omits the other links. */
+static void isolate(const struct undrop *u, struct revival *r)
+{
+    if (r->was.kind != OBJECT_TABLE || !undrop_is_in_copy(u, r->was.oid))
+        return;
+    struct table_desc *t = table_desc_copy(u->d->a, r->was.table, 0);
+
+    table_isolate(t);
+    r->was.table = t;
+}
+
+/* ---- dependencies ---- */
+
 /* The target's dependencies are recovered too. A schema that was dropped with it is recovered as a
  * whole. */
 static status add_need(struct undrop *u, struct deletion *from, struct descriptor x)
@@ -315,8 +349,7 @@ static status place_schema(const struct undrop *u, const struct revival *r, stru
     if (r == u->revivals[0] && !ddl_equal(s->name, u->name)) {
         TRY_RETURN(schema_refuse_reserved(u->name));
         s->name = u->name;
-        if (s->acl == NULL && schema_is_initial(s)) /* as schema_put() */
-            s->acl = acl_default(d->a, ACL_ON_SCHEMA, s->owner_oid);
+        s->acl = acl_default(d->a, ACL_ON_SCHEMA, s->owner_oid);
     }
     TRY_RETURN(catalog_claim_name(d->v, OBJECT_SCHEMA, 0, s->name, &builtin));
     TRY_RETURN(catalog_claim_name(d->v, OBJECT_SCHEMA, s->database_oid, s->name, &taken));
@@ -375,33 +408,48 @@ status undrop_hint_at_history(const struct ddl *d, const struct deletion *from,
         hlc_to_text(d->a, from->before));
 }
 
-/* Storage that a transaction both creates and drops is never retained. So a table that the
- * transaction had truncated or rewritten is recovered empty, and its earlier rows are in its
- * history. */
-static status take_rows_back(const struct undrop *u, struct revival *r)
+static status refuse_empty(const struct undrop *u, const struct revival *r, bool was_replaced)
 {
     const struct ddl *d = u->d;
-    status            st;
+    status            st = status_new(
+                   ST_WRONG_STATE, "%s cannot come back with its rows: %s", descriptor_label(d, r->was),
+        was_replaced ? "the transaction that dropped it had truncated or rewritten it"
+                                : "their history has ended");
 
-    if (r->was.kind != OBJECT_TABLE || r->was.table->kind != RELATION_TABLE)
+    if (!was_replaced)
+        return status_hint(st, "Add ALLOW EMPTY to recover it without them.");
+    return status_hint(st,
+                       "Add ALLOW EMPTY, and then run RESTORE TABLE ... TO SYSTEM TIME '%s' to get "
+                       "the rows from before that transaction.",
+                       hlc_to_text(d->a, r->deletion->before));
+}
+
+/* Storage that a transaction both creates and drops is never retained. So a table that the
+ * transaction had truncated or rewritten has no rows, and its earlier rows are in its history. A
+ * materialized view without rows refuses queries until it is refreshed. */
+static status take_rows_back(const struct undrop *u, struct revival *r)
+{
+    const struct ddl        *d = u->d;
+    const struct table_desc *t = r->was.table;
+    bool                     was_replaced;
+    status                   st;
+
+    if (r->was.kind != OBJECT_TABLE || t->kind != RELATION_TABLE)
         return STATUS_OK;
-    st = history_unretire(d->c->txn, r->was.table->storage_id);
+    st = history_unretire(d->c->txn, t->storage_id);
     if (st != STATUS_NO_DATA)
         return st;
     r->has_lost_rows = true;
-    if (committed_storage(r->deletion, r->was.table) != r->was.table->storage_id &&
-        was_readable(d, r->deletion, r->was.table)) {
-        st = status_new(
-            ST_SUCCESS,
-            "%s comes back empty: the transaction that dropped it had truncated or rewritten it",
-            descriptor_label(d, r->was));
-        ddl_warning(d, undrop_hint_at_history(d, r->deletion, r->was.table, st));
-        return STATUS_OK;
-    }
-    if (r == u->revivals[0])
+    was_replaced =
+        committed_storage(r->deletion, t) != t->storage_id && was_readable(d, r->deletion, t);
+    if (!was_replaced && r == u->revivals[0])
         return too_late(descriptor_label(d, r->was));
-    ddl_warning(d, status_new(ST_SUCCESS, "%s comes back without its rows: their history has ended",
-                              descriptor_label(d, r->was)));
+    if (table_is_partitioned(t))
+        return STATUS_OK;
+    if (!u->allows_empty && !relation_is_materialized(t))
+        return refuse_empty(u, r, was_replaced);
+    st = status_new(ST_SUCCESS, "%s comes back without its rows", descriptor_label(d, r->was));
+    ddl_warning(d, undrop_hint_at_history(d, r->deletion, t, st));
     return STATUS_OK;
 }
 
@@ -431,9 +479,12 @@ static status place_sequence(const struct ddl *d, const struct revival *r, struc
 }
 
 /* Whether a foreign key between the two cannot have been violated. */
-static bool come_back_together(const struct revival *r, const struct revival *other)
+static bool come_back_together(const struct undrop *u, const struct revival *r, uint32_t table)
 {
-    return other != NULL && other->deletion == r->deletion && !r->has_lost_rows &&
+    const struct revival *other = undrop_find(u, OBJECT_TABLE, table);
+
+    return other != NULL && other->deletion == r->deletion &&
+           undrop_is_in_copy(u, r->was.oid) == undrop_is_in_copy(u, table) && !r->has_lost_rows &&
            !other->has_lost_rows && !table_is_in_hierarchy(r->was.table) &&
            !table_is_in_hierarchy(other->was.table);
 }
@@ -469,10 +520,10 @@ static void keep_sure_links(const struct undrop *u, const struct revival *r, str
 {
     for (size_t i = t->constraint_count; i-- > 0;)
         if (t->constraints[i].kind == CONSTRAINT_FOREIGN &&
-            !come_back_together(r, undrop_find(u, OBJECT_TABLE, t->constraints[i].ref_table_oid)))
+            !come_back_together(u, r, t->constraints[i].ref_table_oid))
             draft_remove_constraint(t, i);
     for (size_t i = t->inbound_count; i-- > 0;)
-        if (!come_back_together(r, undrop_find(u, OBJECT_TABLE, t->inbound[i].table_oid)))
+        if (!come_back_together(u, r, t->inbound[i].table_oid))
             draft_remove_inbound(t, t->inbound[i].constraint_oid);
     /* A sequence that another table needs may be recovered without its owning table. */
     if (undrop_find(u, OBJECT_TABLE, t->sequence.owner_table_oid) == NULL)
@@ -620,6 +671,7 @@ static status rederive_revivals(const struct undrop *u)
             if (u->revivals[i]->deletion == from && u->revivals[i]->was.kind == OBJECT_TABLE)
                 oids[count++] = u->revivals[i]->was.oid;
         TRY_RETURN(rederive_tables(u->d, old_catalog_as_of(&from->as_of), oids, NULL, count, 0));
+        TRY_RETURN(large_objects_bring_back(u->d, &from->as_of, oids, count));
     }
     return STATUS_OK;
 }
@@ -654,6 +706,7 @@ static status bring_back(struct undrop *u)
 
     for (size_t i = 0; i < u->count && !is_whole; i++) {
         add_children(u, u->revivals[i]);
+        isolate(u, u->revivals[i]);
         TRY_RETURN(as_of_check_needs(d, &u->revivals[i]->deletion->as_of, u->revivals[i]->was,
                                      provide, u));
     }
@@ -811,9 +864,16 @@ static status run(struct undrop *u, const struct own_syntax *s)
     u->name = (s->new_name != NULL ? s->new_name : s->name)->relname;
     if (x->object->kind == OBJECT_TABLE)
         TRY_RETURN(choose_table_schema(u, s->new_name));
+    u->allows_empty = s->allows_empty;
+    u->is_copy = has_new_name(u);
     TRY_RETURN(bring_back(u));
-    return x->object->kind != OBJECT_DATABASE && s->new_name != NULL ? undrop_warn_of_links(u)
-                                                                     : STATUS_OK;
+    if (u->is_copy)
+        ddl_notice(u->d, status_hint(status_new(ST_SUCCESS,
+                                                "\"%s\" has no triggers, rules or grants, and no "
+                                                "foreign keys to or from other tables",
+                                                u->name),
+                                     "Only an UNDROP under the old name recovers those."));
+    return STATUS_OK;
 }
 
 static void undrop_init(struct undrop *u, const struct ddl *d)
@@ -882,7 +942,7 @@ status undrop_member(const struct ddl *d, const struct table_desc *then)
     status        st;
 
     undrop_init(&u, d);
-    u.is_for_restore = true;
+    u.is_for_restore = u.allows_empty = true; /* the restore brings the rows */
     st = run_for_restore(&u, then);
     undrop_deinit(&u);
     return st;

@@ -29,6 +29,8 @@ struct revival {
 struct undrop {
     const struct ddl *d;
     bool              is_for_restore;
+    bool              allows_empty; /* a table may come back without its rows */
+    bool              is_copy;      /* a table or schema gets a new name, and is isolated */
     struct drops      drops;
     struct umap       deletions; /* position in the journal -> struct deletion * */
     struct revival  **revivals;  /* the first is the object that the statement names */
@@ -47,6 +49,8 @@ struct revival  *undrop_find(const struct undrop *u, enum object_kind kind, uint
 /* The same for a relation or a named object. */
 struct revival  *undrop_find_object(const struct undrop *u, uint32_t oid);
 struct revival  *undrop_add(struct undrop *u, struct deletion *from, struct descriptor was);
+/* Whether the table is a part of the isolated copy. */
+bool             undrop_is_in_copy(const struct undrop *u, uint32_t table);
 /* Put the descriptor under its name, with its rows, and without the foreign keys that may be
  * violated. */
 status MAY_YIELD undrop_put(struct undrop *u, struct revival *r) MUST_CHECK;
@@ -60,8 +64,5 @@ uint32_t         descriptor_schema(struct descriptor x);
 
 /* Call after all recovered descriptors are put. */
 status MAY_YIELD undrop_dependents(struct undrop *u) MUST_CHECK;
-/* After an UNDROP under another name: warn about anything that propagates writes between the copy
- * and other tables. */
-status MAY_YIELD undrop_warn_of_links(const struct undrop *u) MUST_CHECK;
 
 #endif

@@ -9,7 +9,6 @@
 #include "sql/ddl/named/publication.h"
 #include "sql/ddl/trigger.h"
 #include "sql/ddl/history/undrop.h"
-#include "sql/types/text/keywords.h"
 #include "sql/types/user.h"
 
 /* Consumes `reason`. */
@@ -31,6 +30,11 @@ static status never_returns(const char *what)
     return status_detail(
         status_new(ST_SUCCESS, "%s does not come back", what),
         "UNDROP adds no columns, constraints or indexes to objects that still exist.");
+}
+
+static status is_isolated(void)
+{
+    return status_new(ST_WRONG_STATE, "a copy under a new name is not linked to other objects");
 }
 
 /* ---- foreign keys ---- */
@@ -68,12 +72,18 @@ static status verify_or_invalidate(const struct ddl *d, uint32_t child, uint32_t
     return invalidate(d, child, key);
 }
 
-static status link(const struct ddl *d, uint32_t child, const struct constraint_desc *key)
+static bool leaves_copy(const struct undrop *u, uint32_t child, const struct constraint_desc *key)
 {
+    return undrop_is_in_copy(u, child) != undrop_is_in_copy(u, key->ref_table_oid);
+}
+
+static status link(const struct undrop *u, uint32_t child, const struct constraint_desc *key)
+{
+    const struct ddl        *d = u->d;
     const struct table_desc *t = catalog_peek_table(d->v, child);
     status                   mismatch = STATUS_OK;
 
-    if (t == NULL || table_constraint_by_oid(t, key->oid) != NULL)
+    if (t == NULL || table_constraint_by_oid(t, key->oid) != NULL || leaves_copy(u, child, key))
         return STATUS_OK;
     TRY_RETURN(foreign_key_put_back(d, child, *key, true, &mismatch));
     if (st_ok(mismatch))
@@ -105,8 +115,8 @@ static status link_to_parent(const struct undrop *u, const struct revival *r,
     const struct dropped *parent = find_waiting(u, key->ref_table_oid);
     const char           *label = part_label(d, "foreign key", key->name, r->was.table);
 
-    if (parent == NULL)
-        return link(d, r->was.oid, key);
+    if (parent == NULL || leaves_copy(u, r->was.oid, key))
+        return link(u, r->was.oid, key);
     if (parent->entry == r->deletion->entry) {
         ddl_notice(d, status_new(ST_SUCCESS, "%s comes back with table \"%s\"", label,
                                  parent->object->name));
@@ -141,7 +151,7 @@ static status link_all(const struct undrop *u, const struct revival *r)
             stays_away(u->d, part_label(u->d, "foreign key", key->name, child.table),
                        status_new(ST_WRONG_STATE, "that table was dropped later, without it"));
         else if (key != NULL)
-            TRY_RETURN(link(u->d, x->table_oid, key));
+            TRY_RETURN(link(u, x->table_oid, key));
     }
     return STATUS_OK;
 }
@@ -286,19 +296,6 @@ static status check_place(const struct ddl *d, struct descriptor x)
     return taken == 0 ? STATUS_OK : status_new(ST_WRONG_STATE, "its name is taken");
 }
 
-static bool has_new_name(const struct undrop *u, const struct revival *r)
-{
-    struct descriptor first = u->revivals[0]->was;
-
-    if (u->is_for_restore || (!r->is_asked_for && !r->is_below_asked))
-        return false;
-    if (first.kind == OBJECT_SCHEMA)
-        return !ddl_equal(first.schema->name, u->name);
-    return !ddl_equal(first.table->name, u->name) ||
-           (u->schema != first.table->schema_oid &&
-            catalog_peek_schema(u->d->v, first.table->schema_oid) != NULL);
-}
-
 /* A table or schema returns to its publication, unless it has a name that subscribers do not know. */
 static status try_member(struct undrop *u, struct deletion *from, struct descriptor x)
 {
@@ -309,7 +306,7 @@ static status try_member(struct undrop *u, struct deletion *from, struct descrip
 
     if (r == NULL || r->deletion != from)
         return STATUS_OK;
-    if (has_new_name(u, r))
+    if (u->is_copy && (r->is_asked_for || r->is_below_asked))
         mismatch = status_new(ST_WRONG_STATE, "a copy under a new name is not published");
     else
         TRY_RETURN(check_fit(u, from, x, &mismatch));
@@ -342,6 +339,8 @@ static status try_dependent(struct undrop *u, struct deletion *from, struct desc
         return STATUS_OK;
     if (is_table)
         mismatch = status_new(ST_WRONG_STATE, "a table needs its own UNDROP");
+    else if (u->is_copy)
+        mismatch = is_isolated();
     else
         TRY_RETURN(check_fit(u, from, x, &mismatch));
     if (st_ok(mismatch))
@@ -428,7 +427,9 @@ static status may_return(struct neighbour *n, struct table_desc part, const char
         *out = false;
         return STATUS_OK;
     }
-    if (n->draft == NULL)
+    if (n->u->is_copy)
+        mismatch = is_isolated();
+    else if (n->draft == NULL)
         mismatch = access_check_owner(n->u->d->v, n->u->d->c->user_oid, n->now);
     else
         TRY_RETURN(check_fit(n->u, n->from, x, &mismatch));
@@ -613,7 +614,7 @@ static status return_default_privileges(struct undrop *u, struct descriptor then
     struct database_desc copy;
     struct acl_entry    *items;
 
-    if (u->revivals[0]->was.kind != OBJECT_SCHEMA)
+    if (u->revivals[0]->was.kind != OBJECT_SCHEMA || u->is_copy)
         return STATUS_OK;
     TRY_RETURN(catalog_lock_for_update(d->v, OBJECT_DATABASE, then.oid));
     copy = *catalog_peek_database(d->v, then.oid);
@@ -701,71 +702,6 @@ status undrop_dependents(struct undrop *u)
 
         for (size_t i = 0; i < record->n_changed; i++)
             TRY_RETURN(return_to(u, all.items[k], record->changed[i]));
-    }
-    return STATUS_OK;
-}
-
-/* ---- a copy under another name ---- */
-
-static bool is_in_copy(const struct undrop *u, uint32_t table)
-{
-    const struct revival *r = undrop_find(u, OBJECT_TABLE, table);
-
-    return r != NULL && (r->is_asked_for || r->is_below_asked);
-}
-
-static const char *quoted(const struct ddl *d, const char *name)
-{
-    SCOPED(buf) struct buf out = {.heap = arena_heap(d->a)};
-
-    reg_quote_identifier(slice_cstr(name), &out);
-    return arena_cstr(d->a, buf_slice(&out));
-}
-
-static const char *qualified(const struct ddl *d, const struct table_desc *t)
-{
-    return arena_printf(d->a, "%s.%s", quoted(d, catalog_peek_schema(d->v, t->schema_oid)->name),
-                        quoted(d, t->name));
-}
-
-/* The key of a partition is dropped with that of its parent, which gets the warning. */
-static void warn_of_key(const struct undrop *u, uint32_t table, uint32_t key)
-{
-    const struct ddl             *d = u->d;
-    const struct table_desc      *t = catalog_peek_table(d->v, table);
-    const struct constraint_desc *k = t != NULL ? table_constraint_by_oid(t, key) : NULL;
-
-    if (k == NULL || k->kind != CONSTRAINT_FOREIGN || k->parent_oid != 0 ||
-        is_in_copy(u, table) == is_in_copy(u, k->ref_table_oid))
-        return;
-    const char *child = qualified(d, t);
-    const char *parent = qualified(d, catalog_peek_table(d->v, k->ref_table_oid));
-    status      warning = status_new(ST_SUCCESS,
-                                     "foreign key \"%s\" of table %s references %s, so a DELETE or "
-                                          "UPDATE there may change %s or fail",
-                                     k->name, child, parent, child);
-
-    ddl_warning(d, status_hint(warning,
-                               "To separate the tables, run: ALTER TABLE %s DROP CONSTRAINT %s;",
-                               child, quoted(d, k->name)));
-}
-
-status undrop_warn_of_links(const struct undrop *u)
-{
-    for (size_t i = 0; i < u->count; i++) {
-        const struct revival *r = u->revivals[i];
-
-        if (r->was.kind != OBJECT_TABLE || !is_in_copy(u, r->was.oid))
-            continue;
-        const struct table_desc *t = catalog_peek_table(u->d->v, r->was.oid);
-
-        copy_warn_of_actions(u->d, t, "drop or disable them first");
-        for (size_t k = 0; k < t->constraint_count; k++)
-            warn_of_key(u, t->oid, t->constraints[k].oid);
-        for (size_t k = 0; k < t->inbound_count; k++)
-            if (!is_in_copy(u, t->inbound[k].table_oid))
-                warn_of_key(u, t->inbound[k].table_oid, t->inbound[k].constraint_oid);
-        TRY_RETURN(sql_maybe_yield(u->d->c));
     }
     return STATUS_OK;
 }

@@ -17,6 +17,7 @@ struct catalog_restore_request {
     uint32_t    only_database_oid, only_table_oid; /* the backup has no other rows */
     bool        without_placement;                 /* omit regions, localities and zone rules */
     bool        is_isolated;  /* omit a table's triggers, rules, grants and outbound foreign keys */
+    bool        is_linked;    /* `into` does not imply `is_isolated` for a table */
     bool        is_from_here; /* this cluster has made the backup */
 };
 

@@ -264,6 +264,16 @@ static status admit_dialects(const struct catalog_restore *r, const struct ddl *
     return STATUS_OK;
 }
 
+/* A refusal would leave no way to get the rows out of the backup. */
+static void warn_of_old_ids(const struct ddl *d, const struct table_desc *t)
+{
+    status st = copier_check_old_ids(d->c, t);
+
+    if (!st_ok(st))
+        ddl_warning(d, status_new(ST_SUCCESS, "%s", status_message(st)));
+    st_clear(st);
+}
+
 static status publish(struct catalog_restore *r, const struct ddl *d,
                       const struct catalog_restore_plan *plan, bool is_dry_run)
 {
@@ -287,7 +297,7 @@ static status publish(struct catalog_restore *r, const struct ddl *d,
         if (is_dry_run && has_rows(it->new))
             TRY_RETURN(check_placement(d, it->new.table));
         if (has_rows(it->new))
-            copier_warn_of_old_ids(d->c, it->new.table);
+            warn_of_old_ids(d, it->new.table);
         if (it->statistics.size > 0)
             TRY_RETURN(publish_statistics(r, d, it));
         if (!is_dry_run && rights_affect_large_objects(d, it->new))

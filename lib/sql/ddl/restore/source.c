@@ -512,8 +512,7 @@ static void isolate(struct catalog_restore *r, struct item *it)
 {
     struct table_desc *t = table_desc_copy(r->a, it->old.table, 0);
 
-    t->trigger_count = t->rule_count = 0;
-    rights_reset(t, t->owner_oid);
+    table_isolate(t);
     it->old.table = t;
 }
 
@@ -615,6 +614,7 @@ static status read_source(struct catalog_restore *r, const struct catalog_restor
             "Name the table with --table.");
     if (q->into != NULL)
         TRY_RETURN(choose_new_name(r, q->into));
+    r->is_isolated |= r->scope == SCOPE_TABLE && q->into != NULL && !q->is_linked;
     TRY_RETURN(salvage_orphans(r));
     r->subject = describe(r, q->into);
     return survey(r);

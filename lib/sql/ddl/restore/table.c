@@ -7,6 +7,7 @@
 #include "sql/ddl/restore/internal.h"
 #include "sql/ddl/hierarchy/hierarchy.h"
 #include "sql/ddl/history/rederive.h"
+#include "sql/system/large_object/store.h"
 #include "sql/types/text/keywords.h"
 
 /* ---- names ---- */
@@ -267,9 +268,9 @@ static status link_parent(const struct catalog_restore *r, const struct ddl *d,
 {
     struct constraint_desc key = it->new.table->constraints[position];
     uint32_t               old_parent = it->old.table->constraints[position].ref_table_oid;
-    status mismatch = r->is_isolated ? status_new(ST_WRONG_STATE, "the table is isolated")
-                      : is_copy(r)
-                          ? status_new(ST_WRONG_STATE, "the table has another name now")
+    status mismatch = is_copy(r) ? status_new(ST_WRONG_STATE, "the table has another name now")
+                      : r->is_isolated
+                          ? status_new(ST_WRONG_STATE, "the table is isolated")
                           : find_columns(d, item_by_old(r, REFERENCE_OBJECT, old_parent), &key);
     status st = st_ok(mismatch) ? link_and_verify(d, it->new.oid, key, &mismatch) : STATUS_OK;
 
@@ -312,27 +313,42 @@ static status link_parents(const struct catalog_restore *r, const struct ddl *d,
 
 /* ---- the last step ---- */
 
-static bool grants_to_others(const struct acl *acl, uint32_t owner)
+static status check_large_object(void *store, const struct table_desc *t, uint32_t oid)
 {
-    for (size_t i = 0; acl != NULL && i < acl->count; i++)
-        if (acl->items[i].grantee != owner)
-            return true;
-    return false;
+    struct large_store *s = store;
+    struct large_object o = {0};
+
+    if (s != NULL) {
+        SCOPED(arena) struct arena *a = arena_new(arena_heap(s->a), s->c->account);
+
+        TRY_RETURN(large_store_open(s->c, a, t->database_oid, TABLE_LOCK_READ, &s));
+        TRY_RETURN(large_object_try_get(s, oid, LOCK_NONE, &o));
+    }
+    if (o.oid != 0)
+        return STATUS_OK;
+    return status_hint(ddl_unsupported("restoring table \"%s\" without the large objects that its "
+                                       "rows may name is not supported",
+                                       t->name),
+                       "Restore its database under another name, and copy the rows and the objects "
+                       "from there.");
 }
 
-static void warn_of_copy(const struct ddl *d, const struct table_desc *t)
+/* Each database numbers its own large objects, so in another database the rows would name the wrong
+ * ones. */
+static status refuse_lost_large_objects(const struct catalog_restore *r, const struct ddl *d)
 {
-    static const char remedy[] = "--isolated leaves them out";
-    bool              has_grants = grants_to_others(t->acl, t->owner_oid);
+    struct large_store *s = NULL;
+    bool                had_any = false;
 
-    for (size_t i = 0; i < t->column_count; i++)
-        has_grants |= grants_to_others(t->columns[i].acl, t->owner_oid);
-    copy_warn_of_actions(d, t, remedy);
-    if (has_grants)
-        ddl_warning(d, status_new(ST_SUCCESS,
-                                  "table \"%s\" has the grants of the backup, including any that "
-                                  "were revoked since: %s",
-                                  t->name, remedy));
+    for (const struct item *it = r->items; it < r->items + r->item_count; it++)
+        had_any |= it->old.kind == OBJECT_SCHEMA && schema_is_internal(it->old.schema) &&
+                   it->old.schema->database_oid == r->database->old.oid;
+    if (r->is_from_here && r->database->new.oid == r->database->old.oid)
+        TRY_RETURN(large_store_open(d->c, d->a, r->database->new.oid, TABLE_LOCK_READ, &s));
+    for (size_t i = 0; had_any && i < r->table_count; i++)
+        TRY_RETURN(table_each_oid(d, catalog_pin_table(d->v, r->tables[i]->new.oid),
+                                  check_large_object, s));
+    return STATUS_OK;
 }
 
 static status share_sequence(const struct catalog_restore *r, const struct ddl *d,
@@ -499,9 +515,8 @@ status table_settle(struct catalog_restore *r, const struct ddl *d, bool is_dry_
     if (is_dry_run)
         return STATUS_OK;
     TRY_RETURN(needs_warn_of_callees(r, d));
-    for (size_t i = 0; (is_copy(r) || r->into_database != NULL) && i < r->table_count; i++)
-        warn_of_copy(d, catalog_peek_table(d->v, r->tables[i]->new.oid));
     txn_step_within_statement(d->c->txn);
+    TRY_RETURN(refuse_lost_large_objects(r, d));
     for (size_t i = 0; i < r->table_count; i++)
         TRY_RETURN(warn_of_lost_values(d, catalog_pin_table(d->v, r->tables[i]->new.oid)));
     TRY_RETURN(rederive_own(r, d));
