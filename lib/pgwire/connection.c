@@ -72,6 +72,7 @@ status connection_report(struct connection *c, status st)
         return st;
     default:
         session_count_error(c->session, "statement", st);
+        st = session_explain_isolation(c->session, st);
         wire_abandon(&c->wire);
         wire_put_error(&c->wire, 'E', "ERROR", st);
         st_clear(st);

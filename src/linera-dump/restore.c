@@ -61,6 +61,7 @@ struct restore {
     enum statement_kind previous;
     uint64_t            step_count;
     bool                has_rows;
+    bool                has_set_isolation;
 };
 
 /* ---- reading ---- */
@@ -344,8 +345,50 @@ static status drop_steps(PGconn *conn)
         conn, BEGIN_UNSEEN "; DROP TABLE " STEPS "; DROP SCHEMA linera_restore; COMMIT", NULL);
 }
 
+static status alter_database(PGconn *conn, const char *clause)
+{
+    char                  *name = PQescapeIdentifier(conn, PQdb(conn), strlen(PQdb(conn)));
+    SCOPED(buf) struct buf sql = {0};
+
+    if (name == NULL)
+        return STATUS_OOM;
+    buf_printf(&sql, BEGIN "; ALTER DATABASE %s %s; COMMIT", name, clause);
+    PQfreemem(name);
+    return connect_query(conn, buf_cstr(&sql), NULL);
+}
+
+/* An application of PostgreSQL expects READ COMMITTED, which a dump does not say. A database that is
+ * in use, or has a level of its own, keeps that. */
+static status keep_isolation(struct restore *r, PGconn *conn)
+{
+    static const char needs_level[] =
+        "SELECT FROM pg_catalog.pg_database d WHERE datname = pg_catalog.current_database() "
+        "AND pg_catalog.to_regclass('linera_catalog.placement') IS NOT NULL "
+        "AND NOT EXISTS (SELECT FROM pg_catalog.pg_class WHERE oid >= 16384 "
+        "AND relkind IN ('r', 'p') AND relpersistence <> 't') "
+        "AND NOT EXISTS (SELECT FROM pg_catalog.pg_db_role_setting, pg_catalog.unnest(setconfig) o "
+        "WHERE setrole = 0 AND (setdatabase = d.oid AND o LIKE 'default_transaction_isolation=%' "
+        "OR setdatabase = 0 AND o = 'default_transaction_isolation=read committed'))";
+    PGresult *result;
+
+    TRY_RETURN(connect_query(conn, needs_level, &result));
+    r->has_set_isolation = PQntuples(result) > 0;
+    PQclear(result);
+    if (!r->has_set_isolation)
+        return STATUS_OK;
+    status st = alter_database(conn, "SET default_transaction_isolation = 'read committed'");
+
+    if (!st_ok(st))
+        return status_hint(status_wrap(st, "could not keep PostgreSQL's isolation level"),
+                           "let the database's owner run ALTER DATABASE ... SET "
+                           "default_transaction_isolation = 'read committed', or 'serializable'");
+    fprintf(stderr, PROGRAM ": the database's default isolation level is READ COMMITTED, as in "
+                            "PostgreSQL\n");
+    return STATUS_OK;
+}
+
 /* A run that has completed no step leaves nothing behind. */
-static status give_up(PGconn *conn, status st)
+static status give_up(const struct restore *r, PGconn *conn, status st)
 {
     PGresult *result = PQexec(conn, "SELECT FROM " STEPS " LIMIT 1");
     bool      is_empty = PQresultStatus(result) == PGRES_TUPLES_OK && PQntuples(result) == 0;
@@ -353,6 +396,8 @@ static status give_up(PGconn *conn, status st)
     PQclear(result);
     if (is_empty)
         st_clear(drop_steps(conn));
+    if (is_empty && r->has_set_isolation)
+        st_clear(alter_database(conn, "RESET default_transaction_isolation"));
     if (status_code(st) == ST_UNDEFINED_OBJECT && strstr(status_message(st), ": role \"") != NULL)
         return status_hint(st,
                            "create the role and run the same command again, or dump with --roles");
@@ -377,6 +422,8 @@ static status restore(struct restore *r, const struct transfer_options *o)
             "SET check_function_bodies = off",
             NULL));
     }
+    if (r->script.is_of_postgresql)
+        TRY_RETURN(keep_isolation(r, conns[0]));
     TRY_RETURN(connect_query(
         conns[0],
         BEGIN_UNSEEN
@@ -385,7 +432,7 @@ static status restore(struct restore *r, const struct transfer_options *o)
         NULL));
     status st = jobs_run(&r->jobs, run_job, r);
     if (!st_ok(st))
-        return give_up(conns[0], st);
+        return give_up(r, conns[0], st);
     TRY_RETURN(drop_steps(conns[0]));
     fprintf(stderr, PROGRAM ": restored %llu row%s into \"%s\"%s\n", (unsigned long long)r->rows,
             r->rows == 1 ? "" : "s", PQdb(conns[0]),

@@ -11,6 +11,8 @@
 #include "client/lexer.h"
 
 #define PG_DUMP_HEADER "-- PostgreSQL database dump"
+/* LineraDB reports the first release of each dialect, and nothing after it. */
+#define PG_DUMP_VERSION "-- Dumped from database version "
 
 enum { STATEMENT_SIZE_MAX = 256 << 20 };
 
@@ -87,8 +89,12 @@ static status skip_comments(struct script *s)
                 return fault(s->line, "unexpected start of a second dump");
             s->has_header = true;
             s->is_ours = slice_eq_cstr(line, SCRIPT_HEADER);
+            s->is_of_postgresql = !s->is_ours;
         } else if (slice_eq_cstr(line, s->is_ours ? SCRIPT_TRAILER : PG_DUMP_HEADER " complete")) {
             s->has_trailer = true;
+        } else if (slice_starts_with(line, SLICE_LIT(PG_DUMP_VERSION))) {
+            s->is_of_postgresql = !slice_eq_cstr(line, PG_DUMP_VERSION "15.0") &&
+                                  !slice_eq_cstr(line, PG_DUMP_VERSION "17.0");
         } else if (line.size > 0 && !slice_starts_with(line, SLICE_LIT("--")) &&
                    !slice_eq_cstr(line, SCRIPT_GUARD) &&
                    !slice_starts_with(line, SLICE_LIT("\\restrict ")) &&

@@ -43,10 +43,11 @@ struct statement {
 /* Set `file`, which is borrowed, and zero the rest. */
 struct script {
     FILE    *file;
-    uint64_t line;     /* the last line read */
-    uint64_t identity; /* a hash of the lines before the first statement */
-    bool     is_ours;  /* not written by pg_dump */
-    bool     has_rows; /* a COPY has unread rows */
+    uint64_t line;         /* the last line read */
+    uint64_t identity;     /* a hash of the lines before the first statement */
+    bool     is_ours;      /* not written by pg_dump */
+    bool is_of_postgresql; /* pg_dump has read it from PostgreSQL; known at the first statement */
+    bool has_rows;         /* a COPY has unread rows */
 
     /* Private to script.c. */
     bool       has_header, has_statement, has_trailer;

@@ -699,14 +699,18 @@ status ddl_create_database(const struct ddl *d, const PgQuery__Node *n)
     TRY_RETURN(choose_dialect(d, s, template, &database));
     TRY_RETURN(database_choose_locale(d, s, template, &database));
     TRY_RETURN(check_template_locale(d, template, time != NULL, &database));
+    if (template != NULL)
+        database_inherit_isolation(d, template, &database);
     TRY_RETURN(role_lock(d, database.owner_oid));
     TRY_RETURN(claim_name(d, database.name, &is_automatic));
     if (is_automatic)
         TRY_RETURN(adopt_automatic(d, database, template, time != NULL, &is_adopted));
     if (is_adopted)
         return STATUS_OK;
-    if (template != NULL && (time != NULL || gate_is_open(catalog_view_txns(d->v), GATE_HISTORY)))
-        return template_copy(d, template, time, &database);
+    if (template != NULL && (time != NULL || gate_is_open(catalog_view_txns(d->v), GATE_HISTORY))) {
+        TRY_RETURN(template_copy(d, template, time, &database));
+        return roles_inherit_isolation(d, template->oid, database.name);
+    }
     if (template != NULL)
         TRY_RETURN(check_before_history(d, template));
     return put_empty(d, &database);

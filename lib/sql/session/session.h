@@ -222,8 +222,10 @@ status   session_idle_error(const struct sql_session *s) MUST_CHECK;
 
 /* Mark the transaction as failed after an error in the extended protocol; session_sync() ends it.
  */
-void session_note_error(struct sql_session *s);
+void   session_note_error(struct sql_session *s);
+/* Add a hint to a serialization failure if nobody has chosen the isolation level. Returns `st`. */
+status session_explain_isolation(const struct sql_session *s, status st) MUST_CHECK;
 /* Count an error that the client is about to get (env/error_counts.h). `st` is borrowed. */
-void session_count_error(struct sql_session *s, const char *source, status st);
+void   session_count_error(struct sql_session *s, const char *source, status st);
 
 #endif

@@ -19,6 +19,7 @@
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/cache/invalidation.h"
 #include "txn/exempt.h"
+#include "sql/types/text/keywords.h"
 #include "txn/historical.h"
 #include "txn/commit_token.h"
 
@@ -449,6 +450,22 @@ static bool keeps_isolation(const struct sql_session *s, const char *value)
 
     return strcmp(value, settings_get(s->settings, SETTING_TRANSACTION_ISOLATION)) == 0 &&
            (s->isolation_named || strcmp(source, "default") != 0);
+}
+
+status session_explain_isolation(const struct sql_session *s, status st)
+{
+    const char *source = settings_get_source(s->settings, SETTING_DEFAULT_TRANSACTION_ISOLATION);
+    SCOPED(buf) struct buf name = {.heap = s->heap};
+
+    if (status_code(st) != ST_SERIALIZATION || status_fields(st)->hint != NULL ||
+        s->isolation_named || strcmp(source, "default") != 0)
+        return st;
+    reg_quote_identifier(slice_cstr(s->database), &name);
+    return status_hint(st,
+                       "Retry the transaction. The default isolation level is SERIALIZABLE. For "
+                       "PostgreSQL's default, run ALTER DATABASE %s SET "
+                       "default_transaction_isolation = 'read committed', and connect again.",
+                       buf_cstr(&name));
 }
 
 static status apply_isolation(struct sql_session *s, const char *value)

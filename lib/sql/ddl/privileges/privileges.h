@@ -41,6 +41,12 @@ status role_check_member(const struct ddl *d, uint32_t oid) MUST_CHECK;
 status ddl_alter_role_set(const struct ddl *d, const PgQuery__AlterRoleSetStmt *s) MUST_CHECK;
 status ddl_alter_database_set(const struct ddl *d, const PgQuery__AlterDatabaseSetStmt *s)
     MUST_CHECK;
+/* A copy keeps the default isolation level of its template, because a missing one means SERIALIZABLE
+ * here and READ COMMITTED in PostgreSQL. Call the first before the copy exists, and the second, for
+ * the levels of roles in the template, afterwards. */
+void   database_inherit_isolation(const struct ddl     *d, const struct database_desc *template,
+                                  struct database_desc *copy);
+status roles_inherit_isolation(const struct ddl *d, uint32_t template, const char *copy) MUST_CHECK;
 /* Remove what roles have set for a database that is being dropped. */
 status role_settings_forget(const struct ddl *d, uint32_t database) MUST_CHECK;
 

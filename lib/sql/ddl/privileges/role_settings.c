@@ -171,3 +171,38 @@ status role_settings_forget(const struct ddl *d, uint32_t database)
     }
     return STATUS_OK;
 }
+
+/* ---- copies of a database ---- */
+
+#define ISOLATION_NAME "default_transaction_isolation"
+
+void database_inherit_isolation(const struct ddl     *d, const struct database_desc *template,
+                                struct database_desc *copy)
+{
+    const char *level = stored_setting_find(&template->settings, 0, ISOLATION_NAME, NULL);
+
+    if (level != NULL)
+        store(d, &copy->settings,
+              (struct stored_setting){0, ISOLATION_NAME, arena_strdup(d->a, level)});
+}
+
+status roles_inherit_isolation(const struct ddl *d, uint32_t template, const char *copy)
+{
+    const struct database_desc *database;
+    const struct role_desc    **all;
+    struct role_desc            role;
+    size_t                      count;
+
+    TRY_RETURN(catalog_database_by_name(d->v, copy, &database));
+    TRY_RETURN(catalog_list_roles(d->v, d->a, &all, &count));
+    for (size_t i = 0; database != NULL && i < count; i++) {
+        const char *level = stored_setting_find(&all[i]->settings, template, ISOLATION_NAME, NULL);
+
+        if (level == NULL)
+            continue;
+        TRY_RETURN(role_for_update(d, all[i]->oid, &role));
+        store(d, &role.settings, (struct stored_setting){database->oid, ISOLATION_NAME, level});
+        TRY_RETURN(catalog_put_role(d->v, &role));
+    }
+    return STATUS_OK;
+}
