@@ -190,12 +190,16 @@ static bool takes_pattern(const struct function *fn)
             (strstr(fn->name, "regex") != NULL || strcmp(fn->name, "substring") == 0));
 }
 
+static bool is_similar_substring(const struct function *fn)
+{
+    return fn->arg_count == 3 && strcmp(fn->name, "substring") == 0;
+}
+
 /* Only character classes depend on the collation. SIMILAR may have any escape character. */
 static bool may_have_class(const struct function *fn, const struct expr *pattern)
 {
     if (pattern->kind != EXPR_CONST ||
-        (!is_string(pattern->type) && pattern->type != OID_JSONPATH) ||
-        (fn->arg_count == 3 && strcmp(fn->name, "substring") == 0))
+        (!is_string(pattern->type) && pattern->type != OID_JSONPATH) || is_similar_substring(fn))
         return pattern->type != OID_COLLATED && pattern->type != OID_COLLATED_ARRAY;
     slice text = pattern->constant.is_null ? SLICE_EMPTY : pattern->constant.value.s;
 
@@ -203,14 +207,14 @@ static bool may_have_class(const struct function *fn, const struct expr *pattern
                              memchr(text.data, ':', text.size) != NULL);
 }
 
-/* How to wrap operands[1] of a call of `fn`; by_bytes: not at all. A JSON path always has the
- * default collation. */
+/* How to wrap operands[1] of a call of `fn`; by_bytes: not at all. A JSON path and the pattern of
+ * substring(... SIMILAR ...) always have the default collation. */
 static struct rule rule_of_pattern(struct collating *g, const struct function *fn,
                                    struct expr **operands, size_t count)
 {
     if (!takes_pattern(fn) || !may_have_class(fn, operands[1]))
         return by_bytes;
-    return (struct rule){.locale = fn->arg_types[1] == OID_JSONPATH
+    return (struct rule){.locale = fn->arg_types[1] == OID_JSONPATH || is_similar_substring(fn)
                                        ? g->default_locale
                                        : collate_rule_for(g, operands, count).locale,
                          .is_pattern = true};

@@ -32,6 +32,18 @@ struct part {
     struct regex_dfa        *forward, *backward;
 };
 
+/* The start of a pattern with back references, up to its first alternative or repeated group. */
+struct outline {
+    size_t count;
+    bool   has_reference;
+    struct outline_item {
+        const struct regex_node *node; /* a group is there twice: for its begin, and for its end */
+        unsigned                 min, max;
+        size_t                   at;          /* GROUP: during a search */
+        size_t                   open, close; /* REFERENCE: the items of its group */
+    } items[24];
+};
+
 struct regex {
     struct arena         *a;
     struct regex_syntax   syntax;
@@ -41,6 +53,7 @@ struct regex {
     bool                  begins_text, ends_text;        /* every match does */
     bool                  requires_byte;                 /* every match has one of `required` */
     uint8_t               required[2];
+    struct outline       *outline; /* NULL: none */
     struct regex_span    *spans;
     uint8_t              *marks;
     size_t                marks_size;
@@ -85,6 +98,37 @@ static bool find_required(const struct regex_node *n, int depth, uint8_t bytes[2
     return false;
 }
 
+/* Returns false where the outline ends. */
+static bool add_to_outline(struct outline *o, const struct regex_node *n, int depth)
+{
+    struct outline_item item = {.node = n, .min = 1, .max = 1};
+
+    for (size_t i = 0; n->kind == REGEX_SEQUENCE && i < n->count; i++)
+        if (!add_to_outline(o, n->items[i], depth))
+            return false;
+    if (n->kind == REGEX_SEQUENCE || n->kind == REGEX_LOOKAROUND)
+        return true;
+    if (n->kind == REGEX_REPEAT)
+        item = (struct outline_item){.node = n->child, .min = n->min, .max = n->max};
+    if (o->count == ARRAY_LEN(o->items) || n->kind == REGEX_ALTERNATIVES ||
+        (item.node->kind == REGEX_GROUP && (item.node != n || depth == 0)))
+        return false;
+    for (size_t i = 0; item.node->kind == REGEX_REFERENCE && i < o->count; i++) {
+        if (o->items[i].node == item.node->child) {
+            item.open = item.close;
+            item.close = i;
+            o->has_reference = true;
+        }
+    }
+    o->items[o->count++] = item;
+    if (n->kind != REGEX_GROUP)
+        return true;
+    if (!add_to_outline(o, n->child, depth - 1) || o->count == ARRAY_LEN(o->items))
+        return false;
+    o->items[o->count++] = item;
+    return true;
+}
+
 status regex_compile(struct sql_context *c, struct arena *a, slice pattern,
                      struct regex_flags flags, struct regex **out)
 {
@@ -98,6 +142,11 @@ status regex_compile(struct sql_context *c, struct arena *a, slice pattern,
     r->begins_text = is_anchored(r->syntax.root, REGEX_TEXT_BEGIN, DEPTH);
     r->ends_text = is_anchored(r->syntax.root, REGEX_TEXT_END, DEPTH);
     r->requires_byte = find_required(r->syntax.root, DEPTH, r->required);
+    if (r->syntax.has_references) {
+        r->outline = ARENA_NEW(a, struct outline);
+        (void)add_to_outline(r->outline, r->syntax.root, DEPTH);
+        r->outline = r->outline->has_reference ? r->outline : NULL;
+    }
     *out = r;
     return arena_check(a);
 }
@@ -586,12 +635,53 @@ static struct regex_span find_leftmost(struct search *s, size_t from)
     return (struct regex_span){run_whole(s, REGEX_BACKWARD, end, from, false), end};
 }
 
+static size_t take_item(struct search *s, const struct outline_item *item, size_t at)
+{
+    const struct outline_item *items = s->r->outline->items;
+    slice                      rest = text_of(s, at, s->in.size);
+
+    if (item->node->kind != REGEX_REFERENCE)
+        return regex_test(&s->in, item->node, at);
+    return take_copy(s, &rest, text_of(s, items[item->open].at, items[item->close].at))
+               ? s->in.size - rest.size
+               : REGEX_UNSET;
+}
+
+/* Backtracking rejects most starts for less than a division of each proposed match costs. Returns
+ * true if the outline matches from item `i` on, or if it runs out of steps. */
+static bool may_match(struct search *s, size_t i, size_t at, int *steps)
+{
+    for (struct outline *o = s->r->outline; i < o->count; i++) {
+        struct outline_item *item = &o->items[i];
+
+        item->at = at;
+        for (unsigned n = 0; item->node->kind != REGEX_GROUP && n < item->max; n++) {
+            size_t before = at;
+
+            if (--*steps <= 0 || (n >= item->min && may_match(s, i + 1, at, steps)))
+                return true;
+            at = take_item(s, item, at);
+            if (at == REGEX_UNSET)
+                return false;
+            if (at == before)
+                break;
+        }
+    }
+    return true;
+}
+
 static bool try_begin(struct search *s, size_t begin)
 {
+    enum { STEPS = 2000 };
     struct part *root = s->r->root;
     struct ends  e = {begin, s->in.size, (root->traits & REGEX_SHORTEST) != 0};
     size_t       end;
+    int          steps = STEPS;
 
+    if (s->r->outline != NULL && !may_match(s, 0, begin, &steps)) {
+        (void)regex_work(&s->in, (size_t)(STEPS - steps));
+        return false;
+    }
     while ((end = find_end(s, root, begin, e)) != REGEX_UNSET) {
         s->r->spans[0] = (struct regex_span){begin, end};
         if (divide(s, root, begin, end))

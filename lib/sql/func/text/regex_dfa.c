@@ -79,7 +79,7 @@ struct threads {
 
 struct state {
     struct state   *next; /* in its bucket */
-    struct threads     list;
+    struct threads  list;
     uint32_t        hash;
     enum regex_side side;
     /* SKIP_BYTES: all characters but the `exits` lead to the same list. */
@@ -237,6 +237,21 @@ static enum regex_side side_of(const struct regex_syntax *syntax, uint32_t c)
                                                                                  : REGEX_AT_OTHER;
 }
 
+size_t regex_test(const struct regex_input *in, const struct regex_node *n, size_t at)
+{
+    const struct regex_syntax *syntax = in->machine->syntax;
+    uint32_t                   c = character_at(in, at, false);
+
+    if (n->kind == REGEX_CONSTRAINT)
+        return n->pairs &
+                       REGEX_PAIR(side_of(syntax, character_at(in, at, true)), side_of(syntax, c))
+                   ? at
+                   : REGEX_UNSET;
+    if (c == NO_CHARACTER || !regex_set_has(n->set, syntax->flags, c))
+        return REGEX_UNSET;
+    return c < REGEX_WIDE_FIRST ? at + 1 : regex_after(in, at);
+}
+
 /* ---- instructions ---- */
 
 struct builder {
@@ -343,16 +358,16 @@ static NOINLINE struct regex_dfa *dfa_new(struct regex_input *in, const struct r
 
 struct step {
     /* Given. */
-    uint32_t    character;
-    unsigned    pairs;         /* of sides that the position may have */
-    bool        is_optimistic; /* a test with an unknown result holds */
+    uint32_t       character;
+    unsigned       pairs;         /* of sides that the position may have */
+    bool           is_optimistic; /* a test with an unknown result holds */
     /* The results. The list still has its empty sections. */
     struct threads list;
-    bool        matches;
-    bool        has_guessed;
-    bool        separates_wide; /* it has tested a set that may have only some wide characters */
-    uint32_t    question;       /* the first lookaround without an answer */
-    size_t      work;
+    bool           matches;
+    bool           has_guessed;
+    bool           separates_wide; /* it has tested a set that may have only some wide characters */
+    uint32_t       question;       /* the first lookaround without an answer */
+    size_t         work;
 };
 
 static bool passes(const struct regex_dfa *d, uint32_t at, struct step *s)
@@ -493,8 +508,8 @@ static void grow_buckets(struct regex_dfa *d)
     d->bucket_count = count;
 }
 
-static struct state *state_of(const struct regex_machine *m, struct regex_dfa *d, struct threads list,
-                              enum regex_side side)
+static struct state *state_of(const struct regex_machine *m, struct regex_dfa *d,
+                              struct threads list, enum regex_side side)
 {
     size_t        edges_size = m->edge_count * sizeof(edge);
     uint32_t      hash = side;
@@ -523,8 +538,8 @@ static NOINLINE struct state *start_state(const struct regex_machine *m, struct 
 {
     bool finds = d->mode >= REGEX_FIND_LONGEST;
 
-    return state_of(m, d, (struct threads){(uint32_t[]){d->entry, SECTION_END}, finds ? 0 : 2, finds},
-                    side);
+    return state_of(
+        m, d, (struct threads){(uint32_t[]){d->entry, SECTION_END}, finds ? 0 : 2, finds}, side);
 }
 
 static void free_cache(void *arena)
@@ -536,7 +551,7 @@ static void free_cache(void *arena)
 static struct state *clear_cache(struct regex_machine *m, struct regex_dfa *d,
                                  const struct state *s)
 {
-    struct threads     list = s->list;
+    struct threads  list = s->list;
     enum regex_side side = s->side;
 
     list.items = memcpy(m->scratch, list.items, list.count * sizeof *list.items);

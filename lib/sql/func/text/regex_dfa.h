@@ -83,6 +83,9 @@ struct regex_run {
 size_t MAY_YIELD regex_run(struct regex_input *in, struct regex_dfa **dfa,
                            const struct regex_node *n, enum regex_mode mode, struct regex_run *run);
 
+/* Test a set or a constraint at a position. Returns the position after it, or REGEX_UNSET. */
+size_t regex_test(const struct regex_input *in, const struct regex_node *n, size_t at);
+
 /* The first position from `from` on with one of two bytes, or REGEX_UNSET. */
 size_t MAY_YIELD regex_find_byte(struct regex_input *in, size_t from, const uint8_t bytes[2]);
 

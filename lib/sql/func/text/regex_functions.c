@@ -650,12 +650,14 @@ FN(similar_escape)
     return similar(call, args[0].s, nulls[1] ? slice_cstr("\\") : args[1].s, out);
 }
 
-/* substring(text SIMILAR pattern ESCAPE escape) */
+/* substring(text SIMILAR pattern ESCAPE escape). As in PostgreSQL, its classes are those of the
+ * default collation. */
 FN(substring_2074)
 {
     datum pattern = args[1];
     bool  icu = regex_take_icu_mark(&pattern.s);
 
+    call->is_ascii = sql_has_c_ctype(call->context);
     TRY_RETURN(similar(call, pattern.s, args[2].s, &pattern));
     return substring(call, args[0].s, pattern.s, icu, out, null);
 }
