@@ -144,7 +144,7 @@ SQL
         't: UPDATE: k:1 price:1.5 cents:150'
     yields 'update t set price = 7 where k = 2; delete from t where k = 3; insert into t values (4, 4); alter table t rename price to v;
             update t set k = 3 where k = 2; delete from t where k = 4; insert into t values (5); delete from t where k = 5' \
-        't: DELETE: k:3' 't: UPDATE: k:2 price:7' 't: INSERT: k:4 price:4' \
+        't: UPDATE: k:2 price:7' 't: DELETE: k:3' 't: INSERT: k:4 price:4' \
         't: UPDATE: old-key: k:2 new-tuple: k:3 v:7' 't: DELETE: k:4' 't: INSERT: k:5 v:null' 't: DELETE: k:5'
     yields 'begin; savepoint s; alter table t add w int; insert into t values (6); rollback to s; insert into t values (7); commit' \
         't: INSERT: k:7 v:null'
