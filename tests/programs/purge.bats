@@ -24,7 +24,8 @@ set role guest ;; delete from a where k = 1 purge ;; truncate a purge ;; alter t
 set role guest ;; purge table f ;; purge schema gone ;; purge table a ;; purge schema s ;; purge database none => 42501 42501 42P01 3F000 3D000
 begin read only ;; delete from a where true purge ;; rollback ;; begin read only ;; purge table f => 25006 25006
 begin ;; savepoint p ;; truncate a purge ;; purge table f ;; rollback to p ;; commit ;; select count(*) from a as of system time $t => 2
-delete from g purge ;; select count(*) from g as of system time $t => WARNING:  01000 2
+delete from g purge ;; delete from g purge where k = 1 ;; delete from g returning k purge ;; delete from g using kept purge => 42P09 42P09 42P09 42P09
+delete from g using kept cross join (select) purge ;; select count(*) from g => 42P09 2
 $(erasures 'count(*)') => 0
 delete from a where k = 1 purge ;; table a as of system time $t ;; table a ;; select count(*) from pg_stats where tablename = 'a' and n_distinct = 2 => 22023 2|2 0
 truncate b purge ;; table b as of system time $t => 22023

@@ -224,10 +224,37 @@ static status purge_written(struct sql_context *c, const struct planned *planned
     return journal_note(c, mark, "DELETE", true);
 }
 
-static bool ends_with_alias_purge(const PgQuery__DeleteStmt *s)
+static bool is_purge(const PgQuery__Alias *alias)
 {
-    return s->relation->alias != NULL && strcmp(s->relation->alias->aliasname, "purge") == 0 &&
-           s->n_using_clause == 0 && s->where_clause == NULL && s->n_returning_list == 0;
+    return alias != NULL && strcmp(alias->aliasname, "purge") == 0;
+}
+
+static bool ends_with_alias_purge(const PgQuery__Node *item)
+{
+    switch (item->node_case) {
+    case PG_QUERY__NODE__NODE_RANGE_VAR:
+        return is_purge(item->range_var->alias);
+    case PG_QUERY__NODE__NODE_RANGE_SUBSELECT:
+        return is_purge(item->range_subselect->alias);
+    case PG_QUERY__NODE__NODE_RANGE_FUNCTION:
+        return is_purge(item->range_function->alias);
+    case PG_QUERY__NODE__NODE_JOIN_EXPR:
+        return is_purge(item->join_expr->alias) || ends_with_alias_purge(item->join_expr->rarg);
+    case PG_QUERY__NODE__NODE_RES_TARGET:
+        return strcmp(item->res_target->name, "purge") == 0;
+    default:
+        return false;
+    }
+}
+
+/* PostgreSQL's grammar takes the word as an alias in these places. */
+static bool has_alias_purge(const PgQuery__DeleteStmt *s)
+{
+    return is_purge(s->relation->alias) ||
+           (s->n_using_clause > 0 &&
+            ends_with_alias_purge(s->using_clause[s->n_using_clause - 1])) ||
+           (s->n_returning_list > 0 &&
+            ends_with_alias_purge(s->returning_list[s->n_returning_list - 1]));
 }
 
 status purge_deletion(struct sql_context *c, const PgQuery__Node *node,
@@ -235,9 +262,9 @@ status purge_deletion(struct sql_context *c, const PgQuery__Node *node,
 {
     if (own_syntax_is(node, OWN_PURGE))
         return purge_written(c, planned);
-    if (ends_with_alias_purge(node->delete_stmt) && c->notice != NULL)
-        c->notice(c, "WARNING",
-                  status_hint(status_new(ST_SUCCESS, "PURGE is an alias here, and erases nothing"),
-                              "Write WHERE true PURGE, or run ALTER TABLE ... PURGE afterwards."));
-    return STATUS_OK;
+    if (!has_alias_purge(node->delete_stmt))
+        return STATUS_OK;
+    return status_hint(
+        status_new(ST_AMBIGUOUS_ALIAS, "PURGE is an alias here, and would erase nothing"),
+        "End the statement with WHERE ... PURGE or RETURNING * PURGE, or choose another alias.");
 }
