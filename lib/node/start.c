@@ -469,7 +469,8 @@ static status start_erasures(struct node *n)
                                  .cluster = n->cluster,
                                  .rpc = n->rpc,
                                  .engine = n->engine,
-                                 .store = n->store};
+                                 .store = n->store,
+                                 .ranges = n->ranges};
 
     return erasures_start(n->env, &o, &n->erasures);
 }

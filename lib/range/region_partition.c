@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "range/keys.h"
+#include "range/shard.h"
 
 enum { REGION_LABEL_TAG = 0x7d };
 
@@ -35,4 +36,16 @@ slice region_partition_start(slice key)
     if (!key_take_index(&rest, &storage_id, &index_id) || region_label_take(&rest).size == 0)
         return SLICE_EMPTY;
     return slice_make(key.data, key.size - rest.size);
+}
+
+size_t key_head_size(slice key)
+{
+    slice rest = key;
+
+    if (!key_take_index(&rest, &(uint64_t){0}, &(uint64_t){0}))
+        return key.size;
+    if (region_label_take(&rest).size == 0 && rest.size > 0 && rest.data[0] == REGION_LABEL_TAG)
+        return key.size; /* the end of a region partition */
+    (void)shard_take(&rest, &(unsigned){0});
+    return key.size - rest.size;
 }

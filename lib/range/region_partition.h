@@ -33,4 +33,8 @@ static inline slice region_label_name(slice label)
  * a prefix of `key`, or empty if it has no label. */
 slice region_partition_start(slice key);
 
+/* How many bytes at the front of a key or range boundary contain no value of a row: those that name
+ * its storage, index, region and shard. */
+size_t key_head_size(slice key);
+
 #endif

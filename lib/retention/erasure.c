@@ -23,7 +23,8 @@ enum {
     CALL_US = 30 * 1000 * 1000,
     PAUSE_US = 250 * 1000,
     LONG_PAUSE_US = 1000 * 1000, /* while it waits for pins or absent nodes */
-    NAMED_MAX = 8,               /* reasons in the phase */
+    RESTARTS_SHIFT = 48,
+    NAMED_MAX = 8, /* reasons in the phase */
 };
 
 static slice key_of(struct arena *a, uint64_t job_id)
@@ -235,6 +236,42 @@ static void ask_nodes(struct round *r)
         r->found.epochs = key_hash(slice_make(epochs, 2 * count * sizeof *epochs)) | 1;
 }
 
+/* Returns whether all are replaced. `moved` is as for erasure_move_bounds(). */
+static bool move_bounds(struct round *r, bool *moved)
+{
+    size_t                count;
+    const struct kv_span *spans = erasure_spans(r->question.order, r->a, &count);
+    status                st = STATUS_OK;
+
+    for (size_t i = 0; i < count && st_ok(st); i++)
+        st = erasure_move_bounds(r->e, spans[i], moved);
+    if (st_ok(st))
+        return true;
+    add_reason(r, true,
+               arena_printf(r->a, "moving a range boundary: retrying after error %s",
+                            status_sqlstate(st)));
+    st_clear(st);
+    return false;
+}
+
+/* The stores erase the old descriptors with the rest, so each move makes them start over, under
+ * another id. Returns whether no boundary was left to move. */
+static bool check_bounds(struct round *r)
+{
+    bool moved = false, is_complete;
+
+    if (r->e->o.store == NULL || !gate_is_open(r->e->o.txns, GATE_ORDERED_STREAMS))
+        return true;
+    is_complete = move_bounds(r, &moved);
+    if (moved) {
+        r->found.restarts++;
+        r->found.epochs = 0;
+        r->found.all_have_settled = false;
+    }
+    r->found.bound_checks += is_complete;
+    return is_complete && !moved;
+}
+
 static status run_round(struct round *r, const struct txn_stored *order, bool *is_done)
 {
     job_record       *j = r->step->job;
@@ -245,7 +282,9 @@ static status run_round(struct round *r, const struct txn_stored *order, bool *i
     TRY_RETURN(message_from_row(&linera__erasure__round__descriptor, pb_slice(j->checkpoint),
                                 "the checkpoint of an erasure", r->a, &before));
     j->is_stalled = false;
-    r->question.job_id = j->id;
+    r->found.bound_checks = ((Linera__Erasure__Round *)before)->bound_checks;
+    r->found.restarts = ((Linera__Erasure__Round *)before)->restarts;
+    r->question.job_id = j->id + ((uint64_t)r->found.restarts << RESTARTS_SHIFT);
     r->question.ts = order->ts;
     r->question.order = (Linera__Erasure__Order *)m;
     r->question.all_have_settled = ((Linera__Erasure__Round *)before)->all_have_settled;
@@ -253,14 +292,17 @@ static status run_round(struct round *r, const struct txn_stored *order, bool *i
     TRY_RETURN(history_refresh(r->e->o.txns));
     TRY_RETURN(name_pins(r));
     TRY_RETURN(name_retired(r));
-    if (r->reasons == 0)
+    if (r->reasons == 0 && (r->found.bound_checks > 0 || check_bounds(r)))
         ask_nodes(r);
+    *is_done =
+        r->found.epochs != 0 && r->found.epochs == ((Linera__Erasure__Round *)before)->epochs;
+    /* An erased key could become a boundary until its tombstone was gone. */
+    if (*is_done && r->found.bound_checks < 2)
+        *is_done = check_bounds(r);
     if (r->reasons > NAMED_MAX)
         buf_printf(&r->phase, "; and %zu more", r->reasons - NAMED_MAX);
     j->phase = arena_strdup(r->a, buf_cstr(&r->phase));
     j->checkpoint = pb_bytes(message_pack(&r->found.base, r->a));
-    *is_done =
-        r->found.epochs != 0 && r->found.epochs == ((Linera__Erasure__Round *)before)->epochs;
     return STATUS_OK;
 }
 

@@ -34,6 +34,7 @@ status MAY_YIELD erasure_lock_retired(struct txn *t, const struct history_retire
 struct cluster;
 struct engine;
 struct erasures;
+struct ranges;
 struct rpc;
 struct store;
 
@@ -44,6 +45,7 @@ struct erasures_options {
     struct rpc        *rpc;
     struct engine     *engine;
     struct store      *store; /* NULL: the node is in memory */
+    struct ranges     *ranges;
 };
 
 /* On success *out belongs to the caller. */

@@ -45,6 +45,15 @@ static size_t put_gaps(const Linera__Erasure__Order *o, struct arena *a, struct 
     return count;
 }
 
+struct kv_span *erasure_spans(const Linera__Erasure__Order *o, struct arena *a, size_t *count)
+{
+    struct kv_span *spans =
+        ARENA_ARRAY(a, struct kv_span, o->n_storage_ids + o->n_kept_ids + o->n_keys);
+
+    *count = erases_all_tables(o) ? put_gaps(o, a, spans) : put_storages(o, a, spans);
+    return spans;
+}
+
 static status check_thresholds(struct erasures *e, const struct erase_order *o, bool *pass)
 {
     TRY_RETURN(history_refresh(e->o.txns));
@@ -74,13 +83,12 @@ static status report_on(struct erasures *e, const Linera__Erasure__Question *q, 
                         struct erase_report *out)
 {
     const Linera__Erasure__Order *o = q->order;
-    struct kv_span               *spans =
-        ARENA_ARRAY(a, struct kv_span, o->n_storage_ids + o->n_kept_ids + o->n_keys);
-    struct erase_order order = {
-        .id = q->job_id, .spans = spans, .ts = q->ts, .all_have_settled = q->all_have_settled};
-    bool may_begin = e->eraser != NULL && eraser_knows(e->eraser, q->job_id);
+    struct erase_order            order = {
+                   .id = q->job_id, .ts = q->ts, .all_have_settled = q->all_have_settled};
+    struct kv_span *spans = erasure_spans(o, a, &order.count);
+    bool            may_begin = e->eraser != NULL && eraser_knows(e->eraser, q->job_id);
 
-    order.count = erases_all_tables(o) ? put_gaps(o, a, spans) : put_storages(o, a, spans);
+    order.spans = spans;
     *out = (struct erase_report){.step = "waiting for older transactions"};
     if (!may_begin)
         TRY_RETURN(check_thresholds(e, &order, &may_begin));

@@ -4,6 +4,7 @@
 #include "cluster/ranges.h"
 #include "cluster/version.h"
 #include "range/keys.h"
+#include "range/region_partition.h"
 #include "range/shard.h"
 #include "range/system_keys.h"
 
@@ -13,6 +14,8 @@ enum {
     MERGE_DOUBLINGS_MAX = 6,
     BELOW_SIZE = 16,
     BORDER_RETRY_US = 200 * 1000,
+    COARSE_ROWS = 1024, /* among which a split by size looks for the shortest boundary */
+    COARSE_PARTS = 8,   /* and at most this part of the range's bytes */
 };
 
 /* The context for examining one range. */
@@ -165,12 +168,66 @@ static bool may_be_bound(const struct range_check *l, slice key)
            slice_cmp(key, l->d.start) > 0 && range_desc_has(&l->d, key);
 }
 
-static status split(const struct range_check *l, slice key, const char *reason)
+/* Replace *key by the shortest prefix that separates one of the next `rows` keys from its
+ * predecessor. `it` is at the predecessor of the first. */
+static status find_separator(const struct range_check *l, struct engine_iter *it, size_t rows,
+                             slice *key)
+{
+    SCOPED(buf) struct buf before = {.heap = env_heap(l->p->env)};
+    size_t                 shortest = SIZE_MAX;
+
+    for (uint64_t passed = 0; rows-- > 0 && passed <= l->n->load.bytes / COARSE_PARTS;) {
+        size_t size = 0;
+
+        buf_set(&before, it->key);
+        TRY_RETURN(engine_iter_next(it));
+        if (!it->valid)
+            break;
+        while (size < MIN(before.size, it->key.size) && before.data[size] == it->key.data[size])
+            size++;
+        size = MIN(MAX(size + 1, key_head_size(it->key)), (size_t)RANGE_BOUND_SIZE_MAX);
+        if (size < shortest)
+            *key = arena_copy(l->a, slice_make(it->key.data, shortest = size));
+        passed += it->key.size + it->value.size;
+    }
+    return STATUS_OK;
+}
+
+/* All nodes may learn a boundary. So if a rule confines the rows, it has as little of their keys as
+ * possible. */
+static status coarsen(const struct range_check *l, size_t rows, slice *key)
+{
+    const struct zone_rule    *rule = placement_spans(l->p, *key, l->d.end, &(size_t){0})->rule;
+    struct engine_iter_options o = {
+        .mode = ENGINE_ITER_TOMBSTONES, .start = l->d.start, .end = l->d.end, .ts = HLC_TS_MAX};
+    struct engine_iter *it;
+    slice               coarse = SLICE_EMPTY;
+    status              st;
+
+    if (rule == NULL || !zone_rule_has_constraints(rule) || key_head_size(*key) == key->size)
+        return STATUS_OK;
+    TRY_RETURN(engine_iter_open(l->p->o.engine, &o, &it));
+    st = engine_iter_seek(it, *key);
+    if (st_ok(st) && it->valid)
+        st = engine_iter_prev(it);
+    if (st_ok(st) && it->valid)
+        st = find_separator(l, it, rows, &coarse);
+    engine_iter_close(it);
+    *key = coarse;
+    return st;
+}
+
+/* The boundary may move by up to `rows` rows. */
+static status split(const struct range_check *l, slice key, size_t rows, const char *reason)
 {
     struct placement *p = l->p;
-    uint64_t          id = p->spare_id;
+    uint64_t          id;
     status            st;
 
+    TRY_RETURN(coarsen(l, rows, &key));
+    if (key.size == 0) /* one side would have no rows */
+        return STATUS_OK;
+    id = p->spare_id;
     ASSERT(slice_cmp(key, l->d.start) > 0);
     ASSERT(range_desc_has(&l->d, key));
     p->spare_id = 0;
@@ -217,7 +274,7 @@ status split_merge_split_at(struct placement *p, struct txn_system *txns, slice 
     if (l.n->is_busy)
         return status_new(ST_OBJECT_IN_USE, "the range is being changed already");
     l.n->is_busy = true;
-    st = split(&l, key, reason);
+    st = split(&l, key, 1, reason);
     l.n->is_busy = false;
     return st;
 }
@@ -230,7 +287,7 @@ static status split_at_border(const struct range_check *l)
     status                  st = STATUS_OK;
 
     if (count > 1)
-        st = split(l, arena_copy(l->a, spans[count / 2].start),
+        st = split(l, arena_copy(l->a, spans[count / 2].start), 0,
                    "its keys have different zone rules");
     if (!st_ok(st))
         l->n->border_us = env_deadline(l->p->env, BORDER_RETRY_US);
@@ -286,12 +343,12 @@ static status split_by_size(const struct range_check *l)
     TRY_RETURN(find_table_bound(l, table, &bound));
     if (may_be_bound(l, bound) && !is_straddled(l, bound) &&
         exceeds(size_of(l, table, key_prefix_end(l->a, table)), s->table_size))
-        return split(l, bound, "a table has outgrown range.split_table_kib");
+        return split(l, bound, 0, "a table has outgrown range.split_table_kib");
     l->n->why_split = "it is below range.split_kib, and no large table can be split from others";
     if (!exceeds(size, s->split_size))
         return STATUS_OK;
     left = may_be_bound(l, bound) ? size_of(l, l->d.start, bound) : 0;
-    return split(l, left > size / 4 && left < size - size / 4 ? bound : row,
+    return split(l, left > size / 4 && left < size - size / 4 ? bound : row, COARSE_ROWS,
                  "it has outgrown range.split_kib");
 }
 
@@ -341,7 +398,7 @@ static status split_busy_range(const struct range_check *l)
             l->n->why_split = why_not;
             break;
         }
-        return may_be_bound(l, key) ? split(l, key, "it is busy, and its node is overloaded")
+        return may_be_bound(l, key) ? split(l, key, 1, "it is busy, and its node is overloaded")
                                     : STATUS_OK;
     case SPLIT_FEW_SAMPLES:
         l->n->why_split = "it is busy, but too few of its requests were sampled";

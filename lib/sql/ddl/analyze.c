@@ -25,7 +25,7 @@ enum {
 };
 
 struct sample {
-    bool                is_pinned; /* statistics go to every node, so omit strings and terms */
+    bool                is_pinned; /* statistics go to every node, so omit values and terms */
     struct sql_context *c;
     struct arena       *a;
     const struct table_layout *layout;
@@ -329,8 +329,7 @@ static void analyze_column(const struct sample *s, size_t column, struct column_
     distinct = estimate_distinct(&c, rows);
     /* A count that grows with the table is stored as a fraction of its rows. */
     out->distinct = distinct > 0.1 * (double)s->seen ? -distinct / (double)s->seen : distinct;
-    if (s->is_pinned && c.type->datum_kind == DATUM_SLICE &&
-        column + 1 != (size_t)s->layout->desc->region_column)
+    if (s->is_pinned && column + 1 != (size_t)s->layout->desc->region_column)
         return;
     sort_stable(arena_heap(s->a), c.runs, c.run_count, sizeof *c.runs, compare_runs, NULL);
     out->common_count = count_common(&c, distinct);

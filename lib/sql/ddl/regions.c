@@ -3,6 +3,7 @@
 #include "base/sort.h"
 #include "cluster/version.h"
 #include "cluster/zones/zones_worker.h"
+#include "sql/catalog/history/purge.h"
 #include "sql/catalog/placement/zone_rule_checks.h"
 #include "sql/ddl/regional_by_row.h"
 #include "sql/ddl/hierarchy/hierarchy.h"
@@ -251,6 +252,15 @@ static status read_placement_option(const struct ddl *d, const PgQuery__AlterDat
     return STATUS_OK;
 }
 
+/* Statistics are stored in every region. */
+static status forget_samples(const struct ddl *d, const struct database_desc *database,
+                             const struct table_desc *t)
+{
+    return placement_pins(database, t) && catalog_statistics(d->v, t->oid) != NULL
+               ? catalog_purge_statistics(d->v, t->oid)
+               : STATUS_OK;
+}
+
 /* The exclusive lock waits for transactions that are setting the locality of tables. */
 status ddl_place_database(const struct ddl *d, const PgQuery__Node *n)
 {
@@ -277,6 +287,9 @@ status ddl_place_database(const struct ddl *d, const PgQuery__Node *n)
         if (tables[i]->database_oid == database.oid)
             regions_note_moved(d, tables[i]);
     TRY_RETURN(catalog_put_database(d->v, &database));
+    for (size_t i = 0; i < count && p.is_restricted == OWN_YES; i++)
+        if (tables[i]->database_oid == database.oid)
+            TRY_RETURN(forget_samples(d, &database, tables[i]));
     for (size_t i = 0; i < count && database.regions != regions; i++)
         if (tables[i]->database_oid == database.oid && tables[i]->region_column != 0)
             TRY_RETURN(by_row_follow_database(d, tables[i], p.dropped_region));
@@ -303,7 +316,11 @@ static status set_locality(const struct ddl *d, const struct own_placement *p, s
     l = database_regions(d->a, database);
     if (p->home_region != NULL && !region_list_has(&l, p->home_region))
         return not_added(database, p->home_region);
+    bool was_pinned = placement_pins(database, t);
+
     t->locality = p->locality == OWN_GLOBAL ? LOCALITY_GLOBAL : LOCALITY_BY_TABLE;
+    if (!was_pinned)
+        TRY_RETURN(forget_samples(d, database, t));
     t->home_region = p->home_region;
     t->region_column = 0;
     t->regions = NULL;

@@ -1,0 +1,69 @@
+#!/usr/bin/env bats
+# Values that PURGE has erased, or that PLACEMENT RESTRICTED confines, survive in no range boundary, statistic or large object.
+bats_require_minimum_version 1.5.0
+load common
+load cluster
+load purge
+
+all_succeed() { [ "$(q "$(erasures "bool_and(state = 'succeeded')")")" = t ]; }
+hex() { printf %s "$1" | od -An -v -tx1 | tr -d ' \n'; }
+ranges() { linera-admin range list -F json; }
+range_count() { q 'select count(*) from linera_catalog.ranges'; }
+
+@test "PURGE moves the range boundaries that have erased values, and keeps the others" {
+    start_node "$BATS_TEST_TMPDIR/store"
+    export LINERA_HTTP=http://127.0.0.1:$HTTP_PORT
+    q "create table person (mail text primary key); create table gone (mail text primary key);
+       insert into person values ('a'), ('b$(mark 1)'), ('c'), ('d kept'), ('e$(mark 2)'); insert into gone values ('a'), ('$(mark 3)')"
+    for key in "b$(mark 1)" 'd kept' "e$(mark 2)"; do linera-admin range split person "$key"; done
+    linera-admin range split gone "$(mark 3)"
+    q "delete from person where length(mail) > 10 purge"
+    q 'drop table gone purge'
+    until_true 120 all_succeed
+    for i in 1 2 3; do
+        [[ $(ranges) != *"$(mark $i)"* && $(ranges) != *"$(hex "$(mark $i)")"* ]]
+        run -1 files_with -F "$(mark $i | cut -c 9-)" "$BATS_TEST_TMPDIR/store"
+    done
+    [[ $(ranges) == *'d kept'* || $(ranges) == *"$(hex 'd kept')"* ]]
+    [ "$(range_count)" -ge 3 ]
+    [ "$(q 'table person' | paste -sd,)" = 'a,c,d kept' ]
+}
+
+@test "a large object has no history outside the retention window, even if a slot keeps its versions" {
+    start_node
+    q "select from pg_create_logical_replication_slot('idle', 'test_decoding')"
+    q 'create database d'
+    export PGDATABASE=d
+    q "select lo_from_bytea(7, 'secret')"
+    local time
+    time=$(q 'select linera_hlc()')
+    q 'select lo_unlink(7)'
+    [ "$(q "select length(lo_get(7)) as of system time '$time'")" = 6 ]
+    q 'alter database d set gc_window = 0'
+    for read in 'lo_get(7)' 'data from pg_largeobject'; do
+        run ! q "select $read as of system time '$time'"
+        [[ $output == *'data of that time is no longer kept'* ]]
+    done
+}
+
+has_more_ranges() { (($(range_count) > $1)); }
+
+@test "neither statistics nor automatic splits copy the values of a restricted table" {
+    local values="select count(*) from pg_stats where tablename = 'patient' and coalesce(most_common_vals, histogram_bounds) is not null" before
+    three_regions
+    export LINERA_HTTP=http://127.0.0.1:$HTTP_PORT
+    q 'create database clinic primary region eu'
+    export PGDATABASE=clinic
+    q "create table patient (id text primary key, born date, notes text);
+       insert into patient select md5(i::text) || '$(mark id)', date '2000-01-01' + i, (select string_agg(md5(i || ' ' || k), '') from generate_series(1, 20) k)
+       from generate_series(1, 3000) i; analyze patient"
+    [ "$(q "$values")" -gt 0 ]
+    q 'alter database clinic placement restricted'
+    [ "$(q "$values")" = 0 ]
+    q 'analyze patient'
+    [ "$(q "$values")" = 0 ]
+    before=$(range_count)
+    linera-admin settings set range.split_kib 512
+    until_true 120 has_more_ranges $((before + 2))
+    [[ $(ranges) != *"$(mark id)"* && $(ranges) != *"$(hex "$(mark id)")"* ]]
+}
