@@ -53,7 +53,8 @@ struct regex {
     bool                  begins_text, ends_text;        /* every match does */
     bool                  requires_byte;                 /* every match has one of `required` */
     uint8_t               required[2];
-    struct outline       *outline; /* NULL: none */
+    bool                  runs_backward; /* a search starts at the end of the text */
+    struct outline       *outline;       /* NULL: none */
     struct regex_span    *spans;
     uint8_t              *marks;
     size_t                marks_size;
@@ -74,6 +75,15 @@ static bool is_anchored(const struct regex_node *n, unsigned edge, int depth)
         if (!is_anchored(n->items[i], edge, depth - 1))
             return false;
     return n->kind == REGEX_ALTERNATIVES || (n->kind == REGEX_CONSTRAINT && n->pairs == edge);
+}
+
+/* Whether the first item that consumes characters is .* or the like. */
+static bool begins_with_anything(const struct regex_node *n)
+{
+    while (n->kind == REGEX_GROUP || (n->kind == REGEX_SEQUENCE && n->count > 0))
+        n = n->kind == REGEX_GROUP ? n->child : n->items[n->count > 1 && n->items[0]->width == 0];
+    return n->kind == REGEX_REPEAT && n->max == REGEX_UNBOUNDED && n->child->kind == REGEX_SET &&
+           (n->child->set->ascii[0] & n->child->set->ascii[1]) == UINT64_MAX;
 }
 
 /* Find the last character that every match contains, in one of at most two forms. */
@@ -141,6 +151,7 @@ status regex_compile(struct sql_context *c, struct arena *a, slice pattern,
     r->spans = ARENA_ARRAY(a, struct regex_span, r->syntax.group_count + 1);
     r->begins_text = is_anchored(r->syntax.root, REGEX_TEXT_BEGIN, DEPTH);
     r->ends_text = is_anchored(r->syntax.root, REGEX_TEXT_END, DEPTH);
+    r->runs_backward = r->ends_text && (!r->begins_text || begins_with_anything(r->syntax.root));
     r->requires_byte = find_required(r->syntax.root, DEPTH, r->required);
     if (r->syntax.has_references) {
         r->outline = ARENA_NEW(a, struct outline);
@@ -391,6 +402,9 @@ static size_t find_middle(struct search *s, struct part *p, size_t begin, size_t
 
     if (last == REGEX_UNSET || (last == run.first_mark && e.low == begin && e.high == end))
         return last;
+    if (!e.is_shortest && (p->traits & REFERS) == 0 && /* the usual case, which skips more */
+        find_end(s, p->second, last, (struct ends){end, end, false}) == end)
+        return last;
     run.from = end;
     run.limit = run.first_mark;
     run.nearest = last;
@@ -610,7 +624,7 @@ static size_t run_whole(struct search *s, enum regex_mode mode, size_t from, siz
 
 static bool has_match(struct search *s, size_t from)
 {
-    if (s->r->ends_text && !s->r->begins_text)
+    if (s->r->runs_backward)
         return run_whole(s, REGEX_BACKWARD, s->in.size, from, true) != REGEX_UNSET;
     return run_whole(s, s->r->begins_text ? REGEX_FORWARD : REGEX_FIND_LONGEST, from, s->in.size,
                      true) != REGEX_UNSET;
@@ -623,14 +637,16 @@ static struct regex_span find_leftmost(struct search *s, size_t from)
     bool                is_shortest = (r->root->traits & REGEX_SHORTEST) != 0;
     size_t              end = s->in.size;
 
+    if (r->runs_backward)
+        return (struct regex_span){run_whole(s, REGEX_BACKWARD, end, from, false), end};
     if (r->begins_text)
         end = run_whole(s, REGEX_FORWARD, from, end, is_shortest);
-    else if (!r->ends_text)
+    else
         end =
             run_whole(s, is_shortest ? REGEX_FIND_SHORTEST : REGEX_FIND_LONGEST, from, end, false);
     if (end == REGEX_UNSET || r->begins_text)
         return (struct regex_span){end == REGEX_UNSET ? end : from, end};
-    if (r->syntax.root->width != REGEX_WIDTH_VARIES && !r->ends_text)
+    if (r->syntax.root->width != REGEX_WIDTH_VARIES)
         return (struct regex_span){moved(s, end, r->syntax.root->width, true), end};
     return (struct regex_span){run_whole(s, REGEX_BACKWARD, end, from, false), end};
 }

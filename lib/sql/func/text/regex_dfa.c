@@ -735,6 +735,18 @@ static void mark_all(struct regex_run *run, size_t from, size_t to)
     }
 }
 
+/* Faster than the loop of a run, because no load waits for the one before it. */
+static size_t skip_loops(struct regex_input *in, const struct state *s, size_t from, size_t to)
+{
+    const uint8_t *color_of = in->machine->color_of;
+    size_t         at = from;
+
+    while (at < to && s->edges[color_of[in->text[at]]] == (edge)s)
+        at++;
+    (void)regex_work(in, at - from);
+    return at;
+}
+
 /* Skip characters that do not change the list of `s`. The last of them is left to its edge, which
  * corrects the side of the state and reports a match. */
 static size_t skip(struct regex_input *in, struct regex_dfa *d, struct state *s,
@@ -746,7 +758,7 @@ static size_t skip(struct regex_input *in, struct regex_dfa *d, struct state *s,
     if (s->skip == SKIP_UNKNOWN)
         find_exits(in, d, s);
     if (s->skip == SKIP_NOTHING)
-        return at;
+        return is_backward ? at : skip_loops(in, s, at, MIN(to, at + SKIP_SIZE_MAX));
     while (regex_is_inside_character(in, at))
         at++;
     if (s->skips_matches && (run->wants_first || (is_backward && run->marks != NULL)))
@@ -815,7 +827,7 @@ static ALWAYS_INLINE size_t run_as(struct regex_input *in, struct regex_dfa *d,
         if ((is_backward ? at <= stop : at >= stop) && at != run->limit) {
             if (!regex_work(in, chunk))
                 return REGEX_UNSET;
-            if (s->skip != SKIP_NOTHING && (is_backward ? at - run->limit : run->limit - at) > 16)
+            if ((is_backward ? at - run->limit : run->limit - at) > 16)
                 at = skip(in, d, s, run, at);
             chunk = s->skip == SKIP_NOTHING ? 64 : 8;
             stop = is_backward ? at - MIN(chunk, at - run->limit) : MIN(at + chunk, run->limit);
