@@ -436,6 +436,9 @@ static status make_assignments(struct scope *s, struct insert *in, struct assign
         const struct column_desc *column = &in->table->columns[c];
         struct expr              *e = NULL;
 
+        /* For the table, the default of a view is a value that was given. */
+        if (view_chain_default(s, s->step_count, column->number) != NULL)
+            TRY_RETURN(check_given(s, in, column, false));
         if (column->dropped || column->generated_stored)
             continue;
         for (size_t i = 0; i < in->count; i++) {
@@ -445,7 +448,9 @@ static status make_assignments(struct scope *s, struct insert *in, struct assign
                 e = in->values[i];
         }
         if (e == NULL)
-            TRY_RETURN(bind_target_default(s, column, &e));
+            TRY_RETURN(uses_default(s, in, column)
+                           ? bind_column_default(s, s->target_desc, column, &e)
+                           : bind_target_default(s, column, &e));
         (*out)[(*count)++] = (struct assignment){.column = column->number, .value = e};
     }
     return STATUS_OK;

@@ -53,9 +53,8 @@ status bind_target_default(struct scope *s, const struct column_desc *column, st
 {
     const char *text = view_chain_default(s, s->step_count, column->number);
 
-    return text != NULL && target_identity(s, column) != IDENTITY_ALWAYS
-               ? bind_view_default(s, column, text, out)
-               : bind_column_default(s, s->target_desc, column, out);
+    return text != NULL ? bind_view_default(s, column, text, out)
+                        : bind_column_default(s, s->target_desc, column, out);
 }
 
 status check_assignable(struct scope *s, const struct column_desc *column, const struct expr *value,
@@ -193,15 +192,16 @@ static status bind_set_value(struct scope *s, const struct column_desc *column,
     bool                 is_default = single->node_case == NODE(SET_TO_DEFAULT);
     struct expr         *e;
 
-    TRY_RETURN(
-        check_assignable(s, column, NULL, is_default, "UPDATE", false, node_location(single)));
-    if (is_default && s->step_count > 0 && target_identity(s, column) != IDENTITY_ALWAYS) {
-        /* Only INSERT falls back on the defaults of the relations below the named view. */
-        const char *text = view_chain_default(s, 1, column->number);
+    /* Only INSERT falls back on the defaults of the relations below the named view. */
+    const char *text =
+        is_default && s->step_count > 0 ? view_chain_default(s, 1, column->number) : NULL;
 
-        return text != NULL ? bind_view_default(s, column, text, out)
-                            : bind_type_default(s->b, column->type, column->typmod, out);
-    }
+    TRY_RETURN(check_assignable(s, column, NULL, is_default && text == NULL, "UPDATE", false,
+                                node_location(single)));
+    if (text != NULL)
+        return bind_view_default(s, column, text, out);
+    if (is_default && s->step_count > 0 && target_identity(s, column) != IDENTITY_ALWAYS)
+        return bind_type_default(s->b, column->type, column->typmod, out);
     if (is_default)
         return bind_column_default(s, s->target_desc, column, out);
     TRY_RETURN(bind_written_value(s, single, &e));

@@ -395,6 +395,14 @@ bool constraint_merge_check(const struct ddl *d, struct table_desc *t, const cha
     return true;
 }
 
+status constraint_check_inheritance(const struct table_desc *t, bool no_inherit)
+{
+    if (!no_inherit || !table_is_partitioned(t))
+        return STATUS_OK;
+    return status_new(ST_INVALID_TABLE_DEFINITION,
+                      "cannot add NO INHERIT constraint to partitioned table \"%s\"", t->name);
+}
+
 enum { READS_NOTHING = INT16_MIN };
 
 /* Sets *ctx to the number of the first column, or to 0 for the whole row. False if there is a
@@ -471,9 +479,7 @@ static status add_check(const struct ddl *d, struct table_desc *t, const PgQuery
     struct expr            *e;
     const char             *text;
 
-    if (k->is_no_inherit && table_is_partitioned(t))
-        return status_new(ST_INVALID_TABLE_DEFINITION,
-                          "cannot add NO INHERIT constraint to partitioned table \"%s\"", t->name);
+    TRY_RETURN(constraint_check_inheritance(t, k->is_no_inherit));
     TRY_RETURN(ddl_expression(d, k->raw_expr, t, OID_BOOL, -1, "check constraint", &e, &text));
     int at = given(k->conname) ? draft_constraint(t, k->conname) : -1;
 

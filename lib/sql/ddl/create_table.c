@@ -146,8 +146,12 @@ static status like_checks(const struct ddl *d, struct table_desc *t, const struc
                 ddl_unsupported("cannot convert whole-row table reference"),
                 "Constraint \"%s\" contains a whole-row reference to table \"%s\".", c->name,
                 l->from->name);
-        if (constraint_merge_check(d, t, c->name, c->check_text, c->no_inherit))
+        TRY_RETURN(constraint_check_inheritance(t, c->no_inherit));
+        if (constraint_merge_check(d, t, c->name, c->check_text, c->no_inherit)) {
+            t->constraints[draft_constraint(t, c->name)].comment =
+                like_comment(l->like, c->comment);
             continue;
+        }
         if (draft_constraint(t, c->name) >= 0)
             return status_new(ST_DUPLICATE_OBJECT,
                               "constraint \"%s\" for relation \"%s\" already "

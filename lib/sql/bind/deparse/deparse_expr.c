@@ -632,11 +632,13 @@ static void put_row_compare(struct deparse *d, const struct expr *e)
 
 static void put_left(struct deparse *d, const struct expr *e)
 {
-    bool row = e->subquery.left_count > 1;
-
-    put(d, row ? "(" : "");
+    if (e->subquery.left_count == 1) {
+        deparse_put_operand(d, e, e->subquery.left[0], true, false);
+        return;
+    }
+    put(d, "(");
     deparse_put_list(d, e->subquery.left, e->subquery.left_count);
-    put(d, row ? ")" : "");
+    put(d, ")");
 }
 
 static bool is_as_written(const struct from_node *f)

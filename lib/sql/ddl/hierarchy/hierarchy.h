@@ -66,6 +66,8 @@ status inherit_check(const struct ddl *d, struct table_desc *t, const struct tab
 /* constraint.c: if the draft has inherited an identical check, mark it as locally defined too. */
 bool   constraint_merge_check(const struct ddl *d, struct table_desc *t, const char *name,
                               const char *text, bool no_inherit);
+/* INVALID_TABLE_DEFINITION: the check would apply to no row, because the table is partitioned. */
+status constraint_check_inheritance(const struct table_desc *t, bool no_inherit) MUST_CHECK;
 /* constraint.c: add a check that the rows are known to satisfy, under a generated name, unless the
  * table already has it. */
 status constraint_add_check(const struct ddl *d, struct table_desc *t, const struct expr *e)
