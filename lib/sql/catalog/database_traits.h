@@ -2,6 +2,7 @@
 #ifndef LINERA_SQL_CATALOG_DATABASE_TRAITS_H
 #define LINERA_SQL_CATALOG_DATABASE_TRAITS_H
 
+#include "base/buf.h"
 #include "sql/catalog/catalog.h"
 #include "sql/context.h"
 
@@ -79,5 +80,10 @@ static inline status catalog_check_encoding(const struct sql_context *c)
         status_new(ST_WRONG_STATE, "the encoding of database \"%s\" has changed", d->name),
         "Connect again.");
 }
+
+/* Append a name as quote_ident() would in the view's session. `v` may be NULL. */
+void catalog_quote(const struct catalog_view *v, const char *name, struct buf *out);
+/* `settings` is borrowed. */
+void catalog_view_set_settings(struct catalog_view *v, const struct sql_settings *settings);
 
 #endif

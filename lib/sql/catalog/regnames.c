@@ -4,6 +4,7 @@
 
 #include "sql/catalog/named/types.h"
 #include "sql/catalog/named/collation.h"
+#include "sql/catalog/database_traits.h"
 #include "sql/catalog/draft_name.h"
 
 status reg_catalog_find(struct sql_context *c, uint32_t type, const char *schema, const char *name,
@@ -42,10 +43,10 @@ static void put_name(const struct catalog_view *v, const char *schema, const cha
                      struct buf *out)
 {
     if (schema != NULL) {
-        quote_identifier_in(catalog_view_dialect(v), slice_cstr(schema), out);
+        catalog_quote(v, schema, out);
         buf_append_cstr(out, ".");
     }
-    quote_identifier_in(catalog_view_dialect(v), slice_cstr(name), out);
+    catalog_quote(v, name, out);
 }
 
 static status relation_name(struct catalog_view *v, uint32_t oid, struct buf *out, bool *found)

@@ -12,6 +12,7 @@
 #include "sql/catalog/temporary.h"
 #include "sql/catalog/tenant.h"
 #include "txn/historical.h"
+#include "sql/types/text/keywords.h"
 
 enum { VIEWS_FREE_MAX = 64, PINS_KEPT_MAX = 1024, LOGIN_WAIT_MAX_US = 1000 * 1000 };
 
@@ -71,6 +72,7 @@ status catalog_view_open(struct catalog *c, struct txn *txn, uint32_t database_o
     v->txn = txn;
     v->database_oid = database_oid;
     v->dialect = DIALECT_COUNT;
+    v->settings = NULL;
     v->role = &bootstrap_role;
     v->guards = NULL;
     v->tenant = NULL;
@@ -759,6 +761,19 @@ enum dialect catalog_view_dialect(const struct catalog_view *v)
     if (v != NULL && v->dialect != DIALECT_COUNT)
         return v->dialect;
     return catalog_traits(v).dialect;
+}
+
+void catalog_view_set_settings(struct catalog_view *v, const struct sql_settings *settings)
+{
+    v->settings = settings;
+}
+
+void catalog_quote(const struct catalog_view *v, const char *name, struct buf *out)
+{
+    if (v != NULL && v->settings != NULL && v->settings->quotes_all)
+        quote_identifier_always(slice_cstr(name), out);
+    else
+        quote_identifier_in(catalog_view_dialect(v), slice_cstr(name), out);
 }
 
 void catalog_view_set_dialect(struct catalog_view *v, enum dialect dialect)

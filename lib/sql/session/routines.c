@@ -293,6 +293,20 @@ static void restore_settings(struct sql_context *c, const struct settings_before
     follow_settings(c);
 }
 
+/* A routine of an earlier release may set a value or a name that is refused. It must still run. */
+static status assign_stored(struct sql_session *s, int id, const struct stored_setting *x)
+{
+    status st = session_assign(s, slice_cstr(x->name), x->value, SETTING_FOR_TRANSACTION);
+
+    if (id < 0 ? status_code(st) != ST_UNDEFINED_OBJECT && status_code(st) != ST_INVALID_NAME
+               : status_code(st) != ST_FEATURE_NOT_SUPPORTED ||
+                     !(setting_def_at((size_t)id)->flags & SETTING_STRICT))
+        return st;
+    s->context.notice(&s->context, "WARNING",
+                      status_hint(st, "Remove it with ALTER ROUTINE ... RESET %s.", x->name));
+    return STATUS_OK;
+}
+
 static status set_settings(struct sql_context *c, const struct stored_setting *list, size_t count,
                            struct settings_before *out)
 {
@@ -305,8 +319,7 @@ static status set_settings(struct sql_context *c, const struct stored_setting *l
 
         st = id >= 0 ? setting_check_privilege(s, (enum setting_id)id) : STATUS_OK;
         if (st_ok(st))
-            st =
-                session_assign(s, slice_cstr(list[i].name), list[i].value, SETTING_FOR_TRANSACTION);
+            st = assign_stored(s, id, &list[i]);
     }
     out->count = settings_mark(s->settings) - out->mark;
     if (!st_ok(st))

@@ -7,6 +7,7 @@
 #include "sql/session/session.h"
 #include "base/assert.h"
 #include "sql/catalog/catalog.h"
+#include "sql/catalog/database_traits.h"
 #include "sql/catalog/named/named.h"
 #include "sql/extension/members.h"
 #include "sql/parse/identifiers.h"
@@ -177,6 +178,7 @@ void session_apply_search_path(struct sql_session *s)
     if (s->search_path_changed)
         split_search_path(s);
     catalog_view_set_search_path(s->view, s->search_path, s->search_path_count);
+    catalog_view_set_settings(s->view, &s->context.settings);
 }
 
 void session_share_search_path(struct sql_session *s, struct catalog_view *v)

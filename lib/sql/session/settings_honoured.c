@@ -59,7 +59,8 @@ status setting_check_honoured(enum setting_id id, const char *value)
         return STATUS_OK;
     return status_hint(
         status_new(ST_FEATURE_NOT_SUPPORTED, "%s = %s is not supported", d->name, value),
-        "Keep the default, \"%s\".", d->fallback);
+        "Remove this setting from the statement, role, database or routine. Its default is \"%s\".",
+        d->fallback);
 }
 
 void setting_report_no_effect(struct sql_session *s, enum setting_id id)

@@ -276,7 +276,9 @@ static status put_using(struct fn_call *call, struct buf *out, const struct tabl
 {
     SCOPED(buf) struct buf predicate = {0};
 
-    buf_printf(out, " USING %s (", index_method_def(x->method)->name);
+    buf_append_cstr(out, " USING ");
+    put_name(call, out, index_method_def(x->method)->name);
+    buf_append_cstr(out, " (");
     for (size_t i = 0; i < x->part_count; i++) {
         buf_append_cstr(out, i > 0 ? ", " : "");
         TRY_RETURN(put_part(call, out, t, &x->parts[i], pretty));

@@ -5,7 +5,7 @@
 #include "sql/system/rows.h"
 #include "sql/catalog/search.h"
 #include "sql/func/implement.h"
-#include "sql/types/text/keywords.h"
+#include "sql/catalog/database_traits.h"
 
 static const struct {
     const char *word;
@@ -114,10 +114,10 @@ static void print_name(const struct catalog_view *v, uint32_t schema_oid, const 
     const struct schema_desc *schema = catalog_peek_schema(v, schema_oid);
 
     if (schema != NULL) {
-        quote_identifier_in(catalog_view_dialect(v), slice_cstr(schema->name), out);
+        catalog_quote(v, schema->name, out);
         buf_append_cstr(out, ".");
     }
-    quote_identifier_in(catalog_view_dialect(v), slice_cstr(name), out);
+    catalog_quote(v, name, out);
 }
 
 /* *n is NULL if no statistics object has this OID. */

@@ -46,8 +46,10 @@ drop publication named, whole;
 select lo_from_bytea(7001, convert_to(string_agg(md5(i::text), ''), 'UTF8')) from generate_series(1, 9000) i;
 select pg_relation_size('pg_largeobject') > 50000, pg_total_relation_size('pg_largeobject') > 50000;
 
+create index counted_n on counted (n);
 set quote_all_identifiers = on;
 select quote_ident('a'), format('%I', 'b'), pg_get_constraintdef(oid) from pg_constraint where conname = 't_pkey';
+select 't'::regclass::text, 'pair'::regtype::text, 'f'::regproc::text, pg_get_viewdef('v'), pg_get_indexdef('counted_n'::regclass);
 reset quote_all_identifiers;
 select quote_ident('a');
 set track_activities = off;

@@ -3,7 +3,6 @@
 #include "base/hmap.h"
 #include "sql/catalog/database_traits.h"
 #include "sql/types/user.h"
-#include "sql/types/text/keywords.h"
 #include "sql/types/type.h"
 
 #define ICU_SUFFIX "-x-icu"
@@ -173,11 +172,10 @@ void collation_put_name(struct catalog_view *v, struct arena *a, uint32_t oid, b
     if (is_for_storage && oid >= OID_FIRST_USER) {
         c.name = stored_object_name(a, oid);
     } else if (!collation_is_visible(v, &c) && catalog_peek_schema(v, c.schema_oid) != NULL) {
-        quote_identifier_in(catalog_view_dialect(v),
-                            slice_cstr(catalog_peek_schema(v, c.schema_oid)->name), out);
+        catalog_quote(v, catalog_peek_schema(v, c.schema_oid)->name, out);
         buf_put_u8(out, '.');
     }
-    quote_identifier_in(catalog_view_dialect(v), slice_cstr(c.name), out);
+    catalog_quote(v, c.name, out);
 }
 
 bool collation_put_known_name(struct catalog_view *v, uint32_t oid, struct buf *out)

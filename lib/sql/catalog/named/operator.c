@@ -4,7 +4,7 @@
 
 #include "sql/catalog/internal.h"
 #include "sql/catalog/named/types.h"
-#include "sql/types/text/keywords.h"
+#include "sql/catalog/database_traits.h"
 
 #define KEY_FORMAT "%s( %u %u)"
 
@@ -122,7 +122,7 @@ const char *operator_name(struct catalog_view *v, struct arena *a, const struct 
     const struct schema_desc *schema = catalog_peek_schema(v, n->schema_oid);
 
     if (needs_schema && schema != NULL) {
-        quote_identifier_in(catalog_view_dialect(v), slice_cstr(schema->name), &text);
+        catalog_quote(v, schema->name, &text);
         buf_put_u8(&text, '.');
     }
     buf_append_cstr(&text, n->name);

@@ -8,7 +8,7 @@
 #include "sql/catalog/named/operator.h"
 #include "sql/catalog/named/types.h"
 #include "sql/routine_calls.h"
-#include "sql/types/text/keywords.h"
+#include "sql/catalog/database_traits.h"
 
 const char *routine_key(struct arena *a, const char *name, const struct routine_desc *d)
 {
@@ -230,10 +230,10 @@ const char *routine_name(struct catalog_view *v, struct arena *a, const struct n
     const struct schema_desc *schema = catalog_peek_schema(v, n->schema_oid);
 
     if (needs_schema && schema != NULL) {
-        quote_identifier_in(catalog_view_dialect(v), slice_cstr(schema->name), &text);
+        catalog_quote(v, schema->name, &text);
         buf_put_u8(&text, '.');
     }
-    quote_identifier_in(catalog_view_dialect(v), slice_cstr(n->name), &text);
+    catalog_quote(v, n->name, &text);
     return arena_cstr(a, buf_slice(&text));
 }
 

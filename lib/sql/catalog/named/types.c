@@ -6,7 +6,7 @@
 #include "sql/catalog/second_release.h"
 #include "sql/catalog/named/standard_domains.h"
 #include "sql/func/text/collated.h"
-#include "sql/types/text/keywords.h"
+#include "sql/catalog/database_traits.h"
 #include "sql/types/text/string.h"
 
 /* The element type if an array is named after it, otherwise the type itself. */
@@ -152,8 +152,8 @@ bool catalog_type_is_visible(struct catalog_view *v, uint32_t oid)
     return is_visible(v, a, oid);
 }
 
-/* `name` is that of the type, or of its element if it is an array. */
-static const char *qualified(enum dialect dialect, struct arena *a, const char *schema,
+/* `name` is that of the type, or of its element if it is an array. `v` NULL: for a stored text. */
+static const char *qualified(const struct catalog_view *v, struct arena *a, const char *schema,
                              const char *name, uint32_t oid, int32_t typmod)
 {
     const struct type *element = type_by_oid(named_after(oid));
@@ -161,10 +161,10 @@ static const char *qualified(enum dialect dialect, struct arena *a, const char *
 
     buf_init_in(&text, a);
     if (schema != NULL) {
-        quote_identifier_in(dialect, slice_cstr(schema), &text);
+        catalog_quote(v, schema, &text);
         buf_put_u8(&text, '.');
     }
-    quote_identifier_in(dialect, slice_cstr(name), &text);
+    catalog_quote(v, name, &text);
     if (typmod >= 0 && element != NULL && element->typmod_output != NULL)
         element->typmod_output(typmod, &text);
     buf_append_cstr(&text, named_after(oid) != oid ? "[]" : "");
@@ -185,8 +185,7 @@ const char *catalog_type_format(struct catalog_view *v, struct arena *a, uint32_
     if (!catalog_type_place(v, oid, &place)) /* the internal collation type has no schema */
         return oid == OID_COLLATED || oid == OID_COLLATED_ARRAY ? type_format(a, oid, -1) : "???";
     schema = is_found ? NULL : catalog_peek_schema(v, place.schema_oid);
-    return qualified(catalog_view_dialect(v), a, schema != NULL ? schema->name : NULL, place.name,
-                     oid, typmod);
+    return qualified(v, a, schema != NULL ? schema->name : NULL, place.name, oid, typmod);
 }
 
 const char *catalog_type_format_stored(const struct catalog_view *v, struct arena *a, uint32_t oid,
@@ -196,10 +195,10 @@ const char *catalog_type_format_stored(const struct catalog_view *v, struct aren
     uint32_t                 element = named_after(oid);
 
     if (extension != NULL)
-        return qualified(DIALECT_15, a, stored_object_name(a, extension->oid),
-                         type_by_oid(element)->name, oid, typmod);
+        return qualified(NULL, a, stored_object_name(a, extension->oid), type_by_oid(element)->name,
+                         oid, typmod);
     if (type_oid_is_user(oid))
-        return qualified(DIALECT_15, a, NULL, stored_object_name(a, element), oid, typmod);
+        return qualified(NULL, a, NULL, stored_object_name(a, element), oid, typmod);
     return type_format(a, oid, typmod);
 }
 
