@@ -22,10 +22,16 @@ static const char *lack_of_privilege(const struct migration_side *s)
     if (s->is_linera || s->version < SUBSCRIBER_ROLE_VERSION)
         return arena_printf(s->migration->arena,
                             "only a superuser can create a subscription at the %s", s->name);
-    return arena_printf(s->migration->arena,
-                        "role %s cannot create a subscription at the %s, unless you run GRANT "
-                        "pg_create_subscription TO \"%s\"",
-                        role, s->name, role);
+
+    char       *quoted = PQescapeIdentifier(s->conn, role, strlen(role));
+    const char *text =
+        arena_printf(s->migration->arena,
+                     "role %s cannot create a subscription at the %s, unless you run GRANT "
+                     "pg_create_subscription TO %s",
+                     role, s->name, quoted != NULL ? quoted : "that role");
+
+    PQfreemem(quoted);
+    return text;
 }
 
 status way_back_find(struct migration_side *s, struct way_back *out)

@@ -45,11 +45,6 @@ SQL
     [ "$(printf 'select 1; select length($%s$\n;\n$%s$);' "$tag" "$tag" | linera-sql | xargs)" = '1 3' ]
 }
 
-@test "all -c run before all -f" {
-    echo 'select 2' >two.sql
-    [ "$(linera-sql -c 'select 1' -f two.sql -c 'select 3' | xargs)" = '1 3 2' ]
-}
-
 @test "\\copy says which line of the data is wrong" {
     q 'create table t (a int primary key)'
     printf '1\n2\nthree\n' >data

@@ -377,17 +377,21 @@ static const struct question which_order = {{FACT_DMY, FACT_MDY},
 /* The evidence from all fields of a file, for fields that have none of their own. */
 struct evidence {
     const struct example *proofs[2];
+    bool                  has_no_list; /* a field with a proof has FACT_NO_LIST */
 };
 
 static struct evidence gather(const struct question *q, struct field *const *fields, size_t count)
 {
-    struct evidence e = {{NULL, NULL}};
+    struct evidence e = {0};
 
     for (size_t i = 0; i < count; i++)
         for (size_t side = 0; side < 2; side++)
-            if (e.proofs[side] == NULL && has(fields[i], q->proofs[side]) &&
-                q->concerns(choose_type(fields[i], 0)->type_class))
-                e.proofs[side] = &fields[i]->examples[q->proofs[side]];
+            if (has(fields[i], q->proofs[side]) &&
+                q->concerns(choose_type(fields[i], 0)->type_class)) {
+                e.has_no_list |= has(fields[i], FACT_NO_LIST);
+                if (e.proofs[side] == NULL)
+                    e.proofs[side] = &fields[i]->examples[q->proofs[side]];
+            }
     return e;
 }
 
@@ -425,11 +429,12 @@ static int answer(const struct question *q, const struct field *f, const struct 
     return others->proofs[1] != NULL;
 }
 
-/* Commas between digits make a number only if a value of the column or the file's syntax shows it. */
+/* Commas between digits make a number only if a value of the column shows it. Where the syntax
+ * suggests a decimal comma, another column may show it. */
 static bool could_be_lists(const struct field *f, const struct evidence *others, char usual_mark)
 {
     return has(f, FACT_LIST) && !has(f, FACT_NO_LIST) && f->options->decimal_mark == 0 &&
-           (usual_mark != ',' || others->proofs[0] != NULL);
+           (usual_mark != ',' || others->proofs[0] != NULL || !others->has_no_list);
 }
 
 static status choose_mark(struct field *f, const struct evidence *others, char usual_mark,

@@ -260,7 +260,7 @@ struct vote {
     size_t unlike_labels;   /* addresses and UUIDs, and gaps above numeric or date columns */
     size_t mismatches;      /* values whose form differs from all below them */
     bool   numbers_columns; /* shop,1,2,3 or 0,1,2 */
-    size_t labels;          /* usual column names, and words above codes or addresses */
+    size_t labels;          /* "id", "name", and words above codes or addresses */
     size_t bare_below, needless_quotes, escaped_quotes;
     bool   has_second_header, is_quoted_needlessly;
 };
@@ -306,21 +306,11 @@ static bool is_code(slice text)
     return is_key(text);
 }
 
-/* Whether the last word is one that names columns and is rarely a value: "ID", "last_name". */
+/* Without these two words, most small files of text would need --header. */
 static bool is_usual_name(slice text)
 {
-    static const char *const words[] = {"id",    "name",    "title",   "description", "email",
-                                        "phone", "address", "country", "category",    "url"};
-    size_t                   start;
-
     text = text_trim(text);
-    for (start = text.size; start > 0 && strchr(" _", text.data[start - 1]) == NULL;)
-        start--;
-    for (size_t i = 0; i < ARRAY_LEN(words) && memchr(text.data, ' ', start - (start > 0)) == NULL;
-         i++)
-        if (ascii_eq_any_case(slice_from(text, start), words[i]))
-            return true;
-    return false;
+    return ascii_eq_any_case(text, "id") || ascii_eq_any_case(text, "name");
 }
 
 enum form { FORM_TEXT = 1, FORM_INTEGER = 2, FORM_FRACTION = 4, FORM_DATE = 8, FORM_OTHER = 16 };
@@ -392,7 +382,7 @@ static void tally_rows(struct sniffer *s, size_t from, struct tally *columns, st
     }
 }
 
-static bool is_second_header(const struct tally *columns, size_t width)
+static bool is_second_header(const struct tally *columns, size_t width, const struct shape *header)
 {
     size_t mismatches = 0, filled = 0;
 
@@ -403,7 +393,9 @@ static bool is_second_header(const struct tally *columns, size_t width)
         mismatches +=
             columns[c].first == LOOKS_TEXT && columns[c].texts == 1 && columns[c].typed > 1;
     }
-    return mismatches > 1 || (mismatches == 1 && filled == 1 && width > 1);
+    return mismatches > 1 ||
+           (mismatches == 1 && width > 1 &&
+            (filled == 1 || (filled == width && header->filled + header->starts_empty < width)));
 }
 
 static struct vote vote_on(struct sniffer *s, size_t position)
@@ -414,7 +406,7 @@ static struct vote vote_on(struct sniffer *s, size_t position)
     SCOPED(arena) struct arena *keys = arena_new(NULL, NULL);
 
     tally_rows(s, position + 1, columns, &v);
-    v.has_second_header = is_second_header(columns, t->width);
+    v.has_second_header = is_second_header(columns, t->width, &t->rows[position]);
     if (split_at(s, &t->dialect, t->rows[position].start) != SPLIT_DONE)
         return v;
     v.numbers_columns = numbers_columns(&s->record);

@@ -105,30 +105,30 @@ static void check(const struct example *examples, size_t count)
         check_bytes(slice_cstr(examples[i].file), &examples[i]);
 }
 
-#define CLEAN "id bigint,name text,price numeric/1|Ann|1.5/2|Bo|22.25/"
+#define CLEAN "id bigint,name text,price numeric/1|Ann|1.5/2|Bo|22.05/"
 
 static void layouts(void **state)
 {
     static const struct example examples[] = {
-        READ("id,name,price\n1,Ann,1.5\n2,Bo,22.25\n", CLEAN, AS_IS),
-        READ("\xef\xbb\xbfid;name;price\r\n1;Ann;1,5\r\n2;Bo;22,25", CLEAN,
+        READ("id,name,price\n1,Ann,1.5\n2,Bo,22.05\n", CLEAN, AS_IS),
+        READ("\xef\xbb\xbfid;name;price\r\n1;Ann;1,5\r\n2;Bo;22,05", CLEAN,
              .says = "decimal comma"),
-        READ("id\tname\tprice\r1\tAnn\t1.5\r2\tBo\t22.25\r\x1a", CLEAN, AS_IS),
-        READ("id|name|price|\n1|Ann|1.5|\n2|Bo|22.25|\n", CLEAN, AS_IS),
-        READ("id,name,price\n1,Ann,1.5,\n2,Bo,22.25,\n", CLEAN, AS_IS),
-        READ("id,name,price,\n1,Ann,1.5\n2,Bo,22.25\n", CLEAN, AS_IS),
-        READ("id, name, price\n1, Ann, 1.5\n2, \"Bo\" , 22.25\n", CLEAN, AS_IS),
-        READ("'id','name','price'\n1,'Ann',1.5\n2,'Bo',22.25\n", CLEAN, AS_IS),
-        READ("sep=:\nid:name:price\n1:Ann:1.5\n2:Bo:22.25\n", CLEAN, AS_IS),
-        READ("Sales, March\nBy Ann, 2024\n\nid;name;price\n1;Ann;1,5\n2;Bo;22,25\n", CLEAN,
+        READ("id\tname\tprice\r1\tAnn\t1.5\r2\tBo\t22.05\r\x1a", CLEAN, AS_IS),
+        READ("id|name|price|\n1|Ann|1.5|\n2|Bo|22.05|\n", CLEAN, AS_IS),
+        READ("id,name,price\n1,Ann,1.5,\n2,Bo,22.05,\n", CLEAN, AS_IS),
+        READ("id,name,price,\n1,Ann,1.5\n2,Bo,22.05\n", CLEAN, AS_IS),
+        READ("id, name, price\n1, Ann, 1.5\n2, \"Bo\" , 22.05\n", CLEAN, AS_IS),
+        READ("'id','name','price'\n1,'Ann',1.5\n2,'Bo',22.05\n", CLEAN, AS_IS),
+        READ("sep=:\nid:name:price\n1:Ann:1.5\n2:Bo:22.05\n", CLEAN, AS_IS),
+        READ("Sales, March\nBy Ann, 2024\n\nid;name;price\n1;Ann;1,5\n2;Bo;22,05\n", CLEAN,
              .says = "line 2 is skipped as a title"),
-        READ("Sales,,\nFrom,2024-01-01,\n,,\nid,name,price\n1,Ann,1.5\n,,\n  \n2,Bo,22.25\n\n",
+        READ("Sales,,\nFrom,2024-01-01,\n,,\nid,name,price\n1,Ann,1.5\n,,\n  \n2,Bo,22.05\n\n",
              CLEAN, .says = "empty rows skipped: 3"),
-        READ("id,name,price\n1,Ann,1.5\nid,name,price\n2,Bo,22.25\n", CLEAN,
+        READ("id,name,price\n1,Ann,1.5\nid,name,price\n2,Bo,22.05\n", CLEAN,
              .says = "repeated headers"),
-        READ("a,b,c\nid,name,price\n1,Ann,1.5\n2,Bo,22.25\nTotal,,23.75\n", CLEAN,
+        READ("a,b,c\nid,name,price\n1,Ann,1.5\n2,Bo,22.05\nTotal,,23.75\n", CLEAN,
              WITH(.has_skip = true, .skip = 1, .last_line = 4)),
-        REFUSED("id,name,price\n1,Ann,1.5\n2,Bo,22.25\nTotal,,23.75\n",
+        REFUSED("id,name,price\n1,Ann,1.5\n2,Bo,22.05\nTotal,,23.75\n",
                 "line 4: the row looks like a total; use --last-line 3", AS_IS),
         REFUSED("\"a\",\"b\"\n\"x\",1\n\"y\",2\n\"Total\",3\n", "looks like a total", AS_IS),
         REFUSED("t,w\ns,kg\n1,2\n3,4\n", "line 2: the row looks like units", AS_IS),
@@ -143,7 +143,7 @@ static void layouts(void **state)
         REFUSED("name\nCher\nLee, Ann\nDoe, Bo\n", "--skip 2 or --separator none", AS_IS),
         READ("name\nLee, Ann\n", "name text/Lee, Ann/", WITH(.separator = CSV_NO_SEPARATOR)),
         READ("People\n\nname,b\nx,y\nz,w\n", "name text,b text/x|y/z|w/", .says = "as a title"),
-        READ("Sales\nid,name,price\n1,Ann,1.5\n2,Bo,22.25\n", CLEAN, .says = "as a title"),
+        READ("Sales\nid,name,price\n1,Ann,1.5\n2,Bo,22.05\n", CLEAN, .says = "as a title"),
         REFUSED("a@example.org\nb@example.org\n", "--header or --no-header", AS_IS),
         REFUSED("x,https://example.org/a\ny,https://example.org/b\n", "--no-header", AS_IS),
         REFUSED("a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11\nB0EEBC99-9C0B-4EF8-BB6D-6BB9BD380A11\n",
@@ -238,7 +238,7 @@ static void numbers(void **state)
         REFUSED("n;x\n1.5;a\n2,5;b\n", "different decimal marks", AS_IS),
         READ("n;x\n1.234;a\n", "n bigint,x text/1234|a/", WITH(.decimal_mark = ',')),
         READ("n;x\n1.234;a\n", "n numeric,x text/1.234|a/", WITH(.decimal_mark = '.')),
-        READ("n;m\n1,234;1,5\n", "n numeric,m numeric/1.234|1.5/", .says = "like another column"),
+        READ("n;m\n1,234;1,05\n", "n numeric,m numeric/1.234|1.05/", .says = "like another column"),
         READ("n;x\n1,234;a\n12,34,5;b\n", "n text,x text/1,234|a/12,34,5|b/", HEADED,
              .says = "is text"),
         READ("n,x\n1,NA\nNULL,b\n", "n bigint,x text/1|NA/\\N|b/", .says = "read as NULL"),
@@ -302,7 +302,11 @@ static void guesses(void **state)
         REFUSED("#7\n1,2\n3,4\n", "--header or --no-header", AS_IS),
         REFUSED("#7\n1,2\n3,4\n", "line 2", WITH(.header = HEADER_ABSENT)),
         READ("\"a\"\n\"x,y\"\n", "a text/x,y/", AS_IS),
-        READ("First Name,town\nAnn,Rome\n", "First Name text,town text/Ann|Rome/", AS_IS),
+        REFUSED("Acme,Title\nBo,Oslo\n", "--header or --no-header", AS_IS),
+        REFUSED("Who,,Counts\nname,town,n\nAnn,Rome,1\nBo,Oslo,2\n", "a second header", AS_IS),
+        REFUSED("a;b\n2,2;1\n", "it could be a list", AS_IS),
+        READ("a;b\n2,2;1,05\n", "a numeric,b numeric/2.2|1.05/", AS_IS),
+        READ("Name,town\nAnn,Rome\n", "Name text,town text/Ann|Rome/", AS_IS),
         REFUSED("tag,n\nred,1\n#blue\ngreen,3\n",
                 "line 3: the row has 1 cell, expected 2; it may be a comment", AS_IS),
         READ("tag,n\nred,1\n#blue\nx,2\n", "tag text,n bigint/red|1/#blue|\\N/x|2/",
@@ -330,7 +334,7 @@ static void guesses(void **state)
         READ("a\tb\n2,2\t1\n2,05\t2\n", "a numeric,b bigint/2.2|1/2.05|2/", AS_IS),
         READ("d\n24/12/48\n", "d date/2048-12-24/", WITH(.date_order = ORDER_DMY),
              .says = "1969 to 2068"),
-        REFUSED("lat;fee\n52.520;3,75\n",
+        REFUSED("lat;fee\n52.520;3,05\n",
                 "\"52.520\" is ambiguous: it could contain a decimal mark", AS_IS),
         REFUSED("lat\tfee\n52,020\t3.75\n",
                 "\"52,020\" is ambiguous: it could contain a decimal mark", AS_IS),
@@ -422,14 +426,14 @@ static void existing_table(void **state)
 static void json(void **state)
 {
     static const struct example examples[] = {
-        READ("[\n {\"id\": 1, \"name\": \"Ann\", \"price\": 1.5},\n {\"price\": 22.25, \"name\": "
+        READ("[\n {\"id\": 1, \"name\": \"Ann\", \"price\": 1.5},\n {\"price\": 22.05, \"name\": "
              "\"B\\u006f\", \"id\": 2}\n]\n",
              CLEAN, AS_IS),
         READ("{\"id\":1,\"name\":\"Ann\",\"price\":1.5}\r\n\r\n{\n\"id\":2,\"name\":\"Bo\","
-             "\"price\":22.25}",
+             "\"price\":22.05}",
              CLEAN, AS_IS),
         READ("{\"n\":[2],\"data\":[{\"id\":1,\"name\":\"Ann\",\"price\":1.5},{\"id\":2,\"name\":"
-             "\"Bo\",\"price\":22.25}],\"z\":1}",
+             "\"Bo\",\"price\":22.05}],\"z\":1}",
              CLEAN, WITH(.rows_in = "data")),
         REFUSED("{\"data\":[{\"id\":1}]}", "--rows-in data", AS_IS),
         REFUSED("{\"rows\":[{\"id\":1}]}", "does not have the member", WITH(.rows_in = "data")),
@@ -556,7 +560,7 @@ static size_t gzip(slice text, char *out, size_t capacity)
 
 static void compression(void **state)
 {
-    const slice parts[] = {SLICE_LIT("id,name,price\n1,Ann,1.5\n"), SLICE_LIT("2,Bo,22.25\n")};
+    const slice parts[] = {SLICE_LIT("id,name,price\n1,Ann,1.5\n"), SLICE_LIT("2,Bo,22.05\n")};
     char        file[400];
 
     (void)state;
