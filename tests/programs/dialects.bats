@@ -37,11 +37,11 @@ SQL
     answers <<<'create database new dialect 17 ;; alter database postgres dialect 17 ;; show linera.dialect => 0A000 0A000 15'
 }
 
-@test "LOCALE 'C' means C in the dialect 17 or with EXACT_LOCALE, and otherwise C.UTF-8 with a notice" {
+@test "LOCALE 'C' means C in the dialect 15 too" {
     start_node
-    [[ $(q "create database released locale 'C'" 2>&1) == *NOTICE*C.UTF-8* ]]
+    q "create database released locale 'C'"
     answers <<'SQL'
-\c released ;; select upper('é'), datctype from pg_database where datname = 'released'               => É|C.UTF-8
+\c released ;; select upper('é'), datctype from pg_database where datname = 'released'               => é|C
 create database exact locale 'C' exact_locale true ;; \c exact ;; select upper('é'), 'é' ilike 'É'   => é|f
 SQL
 }

@@ -27,12 +27,12 @@ english_node() {
     in_db english "$WORDS"
 }
 
-@test "LOCALE_PROVIDER icu or the template chooses the default collation, and other options do not" {
+@test "LOCALE_PROVIDER icu or the template chooses the default collation" {
     english_node
     q "create database by_locale locale_provider icu locale 'en_US.UTF-8' template template0"
     q 'create database copied template english'
     q "create database past template english as of system time $(q 'select linera_hlc()')"
-    [[ $(said "create database plain locale 'en_US.UTF-8' icu_locale 'en'") == *'"icu_locale" has no effect'*'"locale" has no effect'* ]]
+    q "create database plain locale 'C.UTF-8'"
     [ "$(for name in by_locale copied past plain postgres; do locale_of $name; done | xargs)" = 'ien_US.UTF-8 ien-US ien-US c c' ]
     [ "$(in_db by_locale "select 'a' < 'B'") $(in_db plain "select 'a' < 'B'")" = 't f' ]
     [ "$(words_of copied) $(words_of past)" = 'apple Banana cherry Date apple Banana cherry Date' ]

@@ -27,7 +27,7 @@ as() { PGUSER=$1 psql -X -q -At -v VERBOSITY=sqlstate -c "$2" 2>&1; } # ROLE SQL
     psql -X -q -d template1 -c 'create table shared ()'
     q 'create database usual'
     psql -X -q -d usual -c 'table shared'
-    [[ $(psql -X -c "create database model template template0 locale 'de_DE.UTF-8'" 2>&1) == *'option "locale" has no effect'* ]]
+    q "create database model template template0 locale 'de_DE.UTF-8'"
     [ "$(q $'select \'a\' -- it\'s\n\'b\', E\'c\'\n\'\\\'d\'')" = "ab|c'd" ]
 }
 

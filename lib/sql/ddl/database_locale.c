@@ -7,6 +7,7 @@
 #include "sql/catalog/named/collation.h"
 #include "sql/ddl/privileges/privileges.h"
 #include "sql/func/text/collated.h"
+#include "sql/func/text/libc_locale.h"
 #include "sql/types/text/encoding.h"
 
 enum {
@@ -42,45 +43,6 @@ bool database_option_is_locale(const PgQuery__DefElem *e)
     return position_of(e) < OPTIONS_END;
 }
 
-static bool is_locale_c(const char *name)
-{
-    return name != NULL && (ddl_equal(name, "C") || ddl_equal(name, "POSIX"));
-}
-
-/* Whether the option asks for what every database has from the C library. */
-static bool is_built_in_choice(size_t option, const char *text)
-{
-    if (option == PROVIDER)
-        return strcasecmp(text, "libc") == 0 || strcasecmp(text, "builtin") == 0;
-    return is_locale_c(text) || strcasecmp(text, "C.UTF-8") == 0 || strcasecmp(text, "C.utf8") == 0;
-}
-
-static void notice_ignored(const struct ddl *d, const char *const *options,
-                           const struct database_desc *database)
-{
-    for (size_t i = 0; i < OPTIONS_END; i++) {
-        if (options[i] == NULL || is_built_in_choice(i, options[i]))
-            continue;
-        status st = status_new(ST_SUCCESS, "option \"%s\" has no effect", names[i]);
-
-        ddl_notice(d, database->locale != NULL
-                          ? status_detail(st, "The database uses its ICU locale instead.")
-                      : database->is_sql_ascii || database->has_c_ctype
-                          ? status_detail(st, "The database has the locale C.")
-                          : status_hint(status_detail(st, "The database has the locale C.UTF-8."),
-                                        "To sort text by a language, use LOCALE_PROVIDER icu."));
-    }
-}
-
-/* Take an option's value, so that it does not count as ignored. */
-static const char *take(const char **options, size_t option)
-{
-    const char *value = options[option];
-
-    options[option] = NULL;
-    return value;
-}
-
 static status check_icu_locale(const char *locale)
 {
     if (locale == NULL)
@@ -95,23 +57,20 @@ static status check_icu_locale(const char *locale)
     return STATUS_OK;
 }
 
-/* LOCALE names the ICU locale only together with LOCALE_PROVIDER. */
-static status choose_icu(const struct ddl *d, const char                           **options,
-                         const struct database_desc *template, struct database_desc *out)
+/* `version` may be NULL. */
+static status use_icu(const struct ddl *d, const char *locale, const char *version,
+                      const struct database_desc *template, struct database_desc *out)
 {
-    const char *inherited = template != NULL ? template->locale : NULL;
-
     TRY_RETURN(gate_require(catalog_view_txns(d->v), GATE_ICU_DATABASES));
-    out->locale = take(options, ICU_LOCALE);
-    if (take(options, PROVIDER) != NULL && out->locale == NULL)
-        out->locale = take(options, LOCALE);
-    out->locale = out->locale != NULL ? out->locale : inherited;
-    TRY_RETURN(check_icu_locale(out->locale));
-    out->locale = out->locale[0] != '\0' ? out->locale : "und"; /* an empty one cannot be stored */
+    TRY_RETURN(check_icu_locale(locale));
+    if (out->is_sql_ascii)
+        return status_new(ST_INVALID_PARAMETER_VALUE,
+                          "encoding \"SQL_ASCII\" is not supported with ICU provider");
+    out->locale = locale[0] != '\0' ? locale : "und"; /* an empty one cannot be stored */
     TRY_RETURN(collator_version(d->a, out->locale, &out->collator_version));
-    if (options[VERSION] != NULL)
-        out->collator_version = take(options, VERSION);
-    else if (collation_same_locale(out->locale, inherited))
+    if (version != NULL)
+        out->collator_version = version;
+    else if (template != NULL && collation_same_locale(out->locale, template->locale))
         out->collator_version = template->collator_version;
     return STATUS_OK;
 }
@@ -134,66 +93,141 @@ static status choose_encoding(const struct ddl *d, const char                   
                              : STATUS_OK;
 }
 
-static status is_exact(const struct ddl *d, const PgQuery__CreatedbStmt *s,
-                       const struct database_desc *database, bool *out)
+/* The order of text, and what is a letter. */
+struct categories {
+    struct libc_locale collate, ctype;
+    bool               is_chosen; /* an option names a locale other than C.UTF-8 */
+};
+
+static status read_category(const struct ddl *d, const char *const *options, size_t option,
+                            struct libc_locale *out, bool *is_chosen)
 {
-    *out = dialect_shows(database->dialect, SINCE_17_LOCALE_C);
-    for (size_t i = 0; i < s->n_options; i++)
-        if (position_of(s->options[i]->def_elem) == EXACT)
-            TRY_RETURN(defelem_bool(d, s->options[i]->def_elem, out));
+    const char *name = options[option] != NULL ? options[option] : options[LOCALE];
+
+    if (!given(name))
+        return STATUS_OK;
+    TRY_RETURN(libc_locale_parse(d->a, name, out));
+    *is_chosen |= out->is_c || out->icu != NULL;
     return STATUS_OK;
 }
 
-/* Both C and C.UTF-8 sort by code point. They differ in what is a letter. */
-static status choose_c(const struct ddl *d, const PgQuery__CreatedbStmt *s,
-                       const char *const    *options, const struct database_desc *template,
-                       struct database_desc *out)
+static status read_categories(const struct ddl *d, const char *const                  *options,
+                              const struct database_desc *template, struct categories *out)
 {
-    const char *collate = options[COLLATE] != NULL ? options[COLLATE] : options[LOCALE];
-    const char *ctype = options[BUILTIN_LOCALE] != NULL ? options[BUILTIN_LOCALE]
-                        : options[CTYPE] != NULL        ? options[CTYPE]
-                                                        : options[LOCALE];
-    bool        exact;
-
-    TRY_RETURN(is_exact(d, s, out, &exact));
-    out->has_c_collate = template != NULL && template->has_c_collate;
-    out->has_c_ctype = template != NULL && template->has_c_ctype;
-    if (collate != NULL)
-        out->has_c_collate = is_locale_c(collate) && (exact || out->has_c_collate);
-    if (ctype != NULL)
-        out->has_c_ctype = is_locale_c(ctype) && (exact || out->has_c_ctype);
-    if ((is_locale_c(collate) && !out->has_c_collate) || (is_locale_c(ctype) && !out->has_c_ctype))
-        ddl_notice(d, status_hint(status_new(ST_SUCCESS, "the database gets the locale C.UTF-8 "
-                                                         "instead of C"),
-                                  "For C, add EXACT_LOCALE true or DIALECT 17."));
-    return out->has_c_collate || out->has_c_ctype
-               ? gate_require(catalog_view_txns(d->v), GATE_LOCALE_C)
-               : STATUS_OK;
+    *out = (struct categories){0};
+    if (template != NULL) {
+        out->collate = (struct libc_locale){template->has_c_collate, template->locale};
+        out->ctype = (struct libc_locale){template->has_c_ctype, template->locale};
+    }
+    TRY_RETURN(read_category(d, options, COLLATE, &out->collate, &out->is_chosen));
+    return read_category(d, options, CTYPE, &out->ctype, &out->is_chosen);
 }
 
+static status use_code_points(const struct ddl *d, struct categories c, struct database_desc *out)
+{
+    if (out->is_sql_ascii)
+        return STATUS_OK;
+    out->has_c_collate = c.collate.is_c;
+    out->has_c_ctype = c.ctype.is_c;
+    return c.collate.is_c || c.ctype.is_c ? gate_require(catalog_view_txns(d->v), GATE_LOCALE_C)
+                                          : STATUS_OK;
+}
+
+/* An ICU locale decides both categories. Among languages, only the Turkic ones have other cases. */
+static status use_libc(const struct ddl *d, struct categories                      c,
+                       const struct database_desc *template, struct database_desc *out)
+{
+    if (out->is_sql_ascii && (c.collate.icu != NULL || c.ctype.icu != NULL))
+        return status_hint(
+            ddl_unsupported("the locale of a language is not supported with encoding SQL_ASCII"),
+            "Use LOCALE 'C', or ENCODING 'UTF8'.");
+    if ((c.collate.icu != NULL && c.ctype.is_c) ||
+        libc_locale_is_turkic(c.collate) != libc_locale_is_turkic(c.ctype))
+        return status_hint(
+            ddl_unsupported("this combination of LC_COLLATE and LC_CTYPE is not supported"),
+            "Use LOCALE to choose one locale for both.");
+    if (c.collate.icu == NULL)
+        return use_code_points(d, c, out);
+    TRY_RETURN(gate_require(catalog_view_txns(d->v), GATE_DATABASE_LOCALES));
+    return use_icu(d, c.collate.icu, NULL, template, out);
+}
+
+static status use_builtin(const struct ddl *d, const char *name, struct database_desc *out)
+{
+    struct libc_locale l;
+
+    if (name == NULL)
+        return status_new(ST_INVALID_PARAMETER_VALUE, "LOCALE or BUILTIN_LOCALE must be specified");
+    TRY_RETURN(libc_locale_parse(d->a, name, &l));
+    if (l.icu != NULL)
+        return status_new(ST_WRONG_OBJECT_TYPE, "invalid locale name \"%s\" for builtin provider",
+                          name);
+    return use_code_points(d, (struct categories){.collate = l, .ctype = l}, out);
+}
+
+static bool has_provider(const char *const *options, const char *name)
+{
+    return options[PROVIDER] != NULL && strcasecmp(options[PROVIDER], name) == 0;
+}
+
+static status check_options(const char *const *options, bool is_icu)
+{
+    if (options[PROVIDER] != NULL && !is_icu && !has_provider(options, "libc") &&
+        !has_provider(options, "builtin"))
+        return status_new(ST_INVALID_OBJECT_DEFINITION, "unrecognized locale provider: %s",
+                          options[PROVIDER]);
+    if (options[ICU_LOCALE] != NULL && !is_icu)
+        return status_new(ST_INVALID_OBJECT_DEFINITION,
+                          "ICU locale cannot be specified unless locale provider is ICU");
+    if (options[BUILTIN_LOCALE] != NULL && !has_provider(options, "builtin"))
+        return status_new(ST_INVALID_OBJECT_DEFINITION,
+                          "BUILTIN_LOCALE cannot be specified unless locale provider is builtin");
+    return options[ICU_RULES] != NULL ? ddl_unsupported("ICU_RULES is not supported") : STATUS_OK;
+}
+
+/* Release 1.0-rc needs EXACT_LOCALE true for the locale C, so "linera-admin migrate" writes it. */
+static status read_options(const struct ddl *d, const PgQuery__CreatedbStmt *s,
+                           const char **options)
+{
+    bool is_exact = true;
+
+    for (size_t i = 0; i < s->n_options; i++) {
+        const PgQuery__DefElem *e = s->options[i]->def_elem;
+
+        options[position_of(e)] = defelem_text(d, e);
+        if (position_of(e) == EXACT)
+            TRY_RETURN(defelem_bool(d, e, &is_exact));
+    }
+    return is_exact ? STATUS_OK
+                    : status_hint(ddl_unsupported("EXACT_LOCALE false is not supported"),
+                                  "Use LOCALE 'C.UTF-8'.");
+}
+
+/* As in PostgreSQL, LC_COLLATE and LC_CTYPE mean nothing to the other providers. */
 status database_choose_locale(const struct ddl *d, const PgQuery__CreatedbStmt           *s,
                               const struct database_desc *template, struct database_desc *out)
 {
-    const char *options[OPTIONS_END + 1] = {0};
-    bool        is_icu = template != NULL && template->locale != NULL;
+    const char       *options[OPTIONS_END + 1] = {0};
+    const char       *inherited = template != NULL ? template->locale : NULL, *locale;
+    struct categories c;
 
-    for (size_t i = 0; i < s->n_options; i++)
-        options[position_of(s->options[i]->def_elem)] = defelem_text(d, s->options[i]->def_elem);
-    if (options[PROVIDER] != NULL)
-        is_icu = strcasecmp(options[PROVIDER], "icu") == 0;
-    TRY_RETURN(choose_encoding(d, take(options, ENCODING), template, out));
-    if (is_icu && out->is_sql_ascii)
-        return status_new(ST_INVALID_PARAMETER_VALUE,
-                          "encoding \"SQL_ASCII\" is not supported with ICU provider");
-    if (options[ICU_RULES] != NULL)
-        return ddl_unsupported("ICU_RULES is not supported");
-    options[EXACT] = NULL;
-    if (is_icu)
-        TRY_RETURN(choose_icu(d, options, template, out));
-    else if (!out->is_sql_ascii)
-        TRY_RETURN(choose_c(d, s, options, template, out));
-    notice_ignored(d, options, out);
-    return STATUS_OK;
+    TRY_RETURN(read_options(d, s, options));
+    bool inherits_icu = options[PROVIDER] == NULL && inherited != NULL;
+
+    TRY_RETURN(check_options(options, inherits_icu || has_provider(options, "icu")));
+    TRY_RETURN(choose_encoding(d, options[ENCODING], template, out));
+    locale = options[ICU_LOCALE] != NULL       ? options[ICU_LOCALE]
+             : options[BUILTIN_LOCALE] != NULL ? options[BUILTIN_LOCALE]
+                                               : options[LOCALE];
+    if (has_provider(options, "builtin"))
+        return use_builtin(d, locale, out);
+    if (has_provider(options, "icu") || options[ICU_LOCALE] != NULL)
+        return use_icu(d, locale != NULL ? locale : inherited, options[VERSION], template, out);
+    TRY_RETURN(
+        read_categories(d, options, inherited == NULL || inherits_icu ? template : NULL, &c));
+    /* pg_database shows C.UTF-8 for an ICU database, and tools repeat that when they copy one. */
+    return inherits_icu && !c.is_chosen ? use_icu(d, inherited, options[VERSION], template, out)
+                                        : use_libc(d, c, template, out);
 }
 
 status database_refuse_locale(const struct database_desc *template,
