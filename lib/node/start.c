@@ -408,19 +408,39 @@ static status start_transactions(struct node *n)
 }
 
 /* Node 1 bootstrapped the cluster. The counter under /system is the number of nodes added since. */
+/* Set the slots of transaction ids that members use, and return their number. */
+static size_t find_taken_slots(const struct cluster *c, bool is_taken[XID_SLOTS])
+{
+    size_t count = 0;
+
+    for (struct cluster_node m = {0}; cluster_next_node(c, m.id, &m);) {
+        if (m.state == NODE_DECOMMISSIONED)
+            continue;
+        count += !is_taken[m.id % XID_SLOTS];
+        is_taken[m.id % XID_SLOTS] = true;
+    }
+    return count;
+}
+
 static status allocate_node_id(void *ctx, uint64_t *node_id)
 {
     struct node           *n = ctx;
     SCOPED(buf) struct buf key = {0};
     int64_t                count;
+    bool                   is_taken[XID_SLOTS] = {false};
 
+    if (find_taken_slots(n->cluster, is_taken) == XID_SLOTS)
+        return status_hint(status_new(ST_LIMIT_EXCEEDED, "the cluster has %d nodes, maximum is %d",
+                                      XID_SLOTS, XID_SLOTS),
+                           "Decommission a node first.");
     buf_init(&key, env_heap(n->env));
     key_append_system(&key);
     buf_append_cstr(&key, "nodes");
     do { /* a recovery may have taken the counter back */
         TRY_RETURN(txn_system_increment(n->txns, buf_slice(&key), 1, &count));
         *node_id = (uint64_t)count + 1;
-    } while (cluster_node(n->cluster, *node_id, &(struct cluster_node){0}));
+    } while (is_taken[*node_id % XID_SLOTS] ||
+             cluster_node(n->cluster, *node_id, &(struct cluster_node){0}));
     return STATUS_OK;
 }
 
