@@ -37,9 +37,6 @@ static cJSON *describe_node(const struct call *c, const struct cluster_node *n)
     http_add_number(o, "id", n->id);
     http_add_text(o, "state", node_state_name(n->state));
     cJSON_AddBoolToObject(o, "live", n->live);
-    cJSON_AddBoolToObject(o, "connected",
-                          n->id == cluster_self(c->plane->cluster) ||
-                              rpc_is_connected(c->plane->rpc, n->id));
     add_known_text(o, "sql", n->sql_address);
     http_add_text(o, "rpc", state_rpc_address(c->arena, n));
     add_known_text(o, "http", n->http_address);
@@ -47,6 +44,9 @@ static cJSON *describe_node(const struct call *c, const struct cluster_node *n)
     add_known_text(o, "machine", n->machine);
     add_known_text(o, "version", n->version);
     http_add_text(o, "store", store.path);
+    cJSON_AddBoolToObject(o, "connected",
+                          n->id == cluster_self(c->plane->cluster) ||
+                              rpc_is_connected(c->plane->rpc, n->id));
     add_addresses(o, c, n);
     http_add_number(o, "ranges", n->load.ranges);
     http_add_number(o, "leases", n->live ? n->load.leases : 0);
