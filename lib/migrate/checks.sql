@@ -1,4 +1,5 @@
--- The steps that look for obstacles, in the form of steps.sql. Those that end with "findings" return a severity, an object and a message.
+-- The steps that look for obstacles, in the form of steps.sql. Those that end with "findings" return a severity, an object and a message,
+-- as finding_add() takes them.
 
 --@ source_findings:
 SELECT 'error', name::text, problem FROM ({unpublishable}) u
@@ -6,16 +7,20 @@ UNION ALL SELECT 'error', 'large objects', 'logical replication does not carry t
     WHERE EXISTS (SELECT FROM pg_largeobject_metadata)
 UNION ALL SELECT 'warning', 'collation', format('%s of libc becomes an ICU collation, which sorts spaces and punctuation differently', locale)
     FROM {locale} l WHERE provider = 'c' AND NOT is_plain
-UNION ALL SELECT 'warning', 'collation', 'its ICU rules are left out, so the order of text changes' FROM {locale} l WHERE rules IS NOT NULL
-UNION ALL SELECT 'warning', 'collation', 'PG_UNICODE_FAST becomes C.UTF-8, whose upper() and lower() map one character to one'
+UNION ALL SELECT 'change', 'collation', 'its ICU rules are left out, so the order of text changes; use a database without rules'
+    FROM {locale} l WHERE rules IS NOT NULL
+UNION ALL SELECT 'change', 'collation', 'PG_UNICODE_FAST becomes C.UTF-8, whose upper() and lower() map one character to one; use another locale'
     FROM {locale} l WHERE locale = 'PG_UNICODE_FAST'
 UNION ALL SELECT 'warning', name, format('column %I has the libc collation %I, so its order may change', attname, collname)
     FROM {relations} r JOIN pg_attribute ON attrelid = r.oid JOIN pg_collation c ON c.oid = attcollation
     WHERE relkind = 'r' AND collprovider = 'c' AND collcollate !~ '^(C|POSIX)(\.|$)'
 UNION ALL SELECT 'warning', 'encoding', format('%s becomes UTF8', getdatabaseencoding()) WHERE getdatabaseencoding() <> ({encoding})
 UNION ALL SELECT 'warning', name, 'a materialized view is not streamed; cutover refreshes it' FROM {relations} r WHERE relkind = 'm'
-UNION ALL SELECT 'warning', tgrelid::regclass::text, format('trigger %I also fires for replicated rows', tgname)
-    FROM pg_trigger WHERE tgenabled IN ('A', 'R')
+UNION ALL SELECT 'change', format('trigger %I of %s', tgname, tgrelid::regclass),
+        'it also fires for replicated rows, so the replica would repeat its effects; use ALTER TABLE ... ENABLE TRIGGER'
+    FROM pg_trigger WHERE tgenabled IN ('A', 'R') AND tgparentid = 0
+UNION ALL SELECT 'error', inhrelid::regclass::text, 'it would be attached again; run ALTER TABLE ... DETACH PARTITION ... FINALIZE'
+    FROM pg_inherits i WHERE (to_jsonb(i) ->> 'inhdetachpending')::boolean
 UNION ALL SELECT 'warning', 'event trigger ' || evtname, 'it fires for the migration''s own statements; if it writes, disable it until the finish'
     FROM pg_event_trigger WHERE CASE WHEN NOT current_setting('is_superuser')::boolean THEN evtenabled IN ('O', 'A')
         ELSE evtenabled IN ('A', 'R') AND NOT {can_skip_events} END
@@ -23,11 +28,10 @@ UNION ALL SELECT 'warning', name, format('constraint %I is NOT VALID, so the tar
     FROM {relations} r JOIN pg_constraint ON conrelid = r.oid WHERE contype = 'c' AND NOT convalidated
 UNION ALL SELECT 'warning', 'publication ' || pubname, 'it will include the tables of the schema linera_migrate, which its subscribers may lack'
     FROM pg_publication WHERE puballtables
-UNION ALL SELECT 'warning', 'setting ' || name, 'ALTER ROLE ALL sets it, so it will apply to all databases of the target'
-    FROM {stored_settings} s WHERE setdatabase = 0 AND setrole = 0 AND {is_linera}
-UNION ALL SELECT DISTINCT 'warning', 'setting ' || name, 'a role or the database sets it to replica, so it can still write at the old primary'
+UNION ALL SELECT DISTINCT 'change', 'setting ' || name,
+        'a role or the database sets it to replica, so it could still write at the old primary, and those writes would be lost; reset it'
     FROM {stored_settings} s WHERE name = 'session_replication_role' AND lower(value) = 'replica'
-UNION ALL SELECT 'warning', 'subscription ' || subname, 'it is neither moved nor stopped; disable it before the cutover'
+UNION ALL SELECT 'warning', 'subscription ' || subname, 'it is neither moved nor stopped; a cutover is refused while it is enabled'
     FROM pg_subscription WHERE subdbid = {this_database}
 ORDER BY 1, 2, 3
 
@@ -51,17 +55,19 @@ UNION ALL SELECT 'warning', 'custom settings', 'only a superuser can list those 
 SELECT current_setting('server_version_num')::int / 10000, {has_c_ctype}
 
 --@ dialect_findings: given the target's traits
-SELECT 'warning', 'collation', 'the locale C becomes C.UTF-8, so upper(), lower() and ILIKE also know letters beyond ASCII'
+SELECT 'change', 'collation',
+        'the locale C becomes C.UTF-8, so upper(), lower() and ILIKE also know letters beyond ASCII; let start create the target database'
     FROM {locale} l WHERE provider <> 'i' AND ctype IN ('C', 'POSIX') AND getdatabaseencoding() <> 'SQL_ASCII' AND NOT {2}::boolean
 UNION ALL SELECT 'warning', 'dialect', 'the target database has the dialect 15, so it lacks the newer SQL that the application may use'
     WHERE current_setting('server_version_num')::int >= 160000 AND {1}::int < 17
-UNION ALL SELECT 'warning', 'role ' || rolname,
-        format('in the dialect 15, its CREATEROLE can grant any role; after start, run ALTER ROLE %I SET linera.dialect = 17 at the target', rolname)
+UNION ALL SELECT 'error', 'role ' || rolname,
+        'in the dialect 15, its CREATEROLE could grant any role; give the target database the dialect 17, or the role NOCREATEROLE'
     FROM pg_roles WHERE rolcreaterole AND NOT rolsuper AND current_setting('server_version_num')::int >= 160000 AND {1}::int < 17
-UNION ALL SELECT CASE WHEN admin_option THEN 'warning' ELSE 'error' END, 'role ' || m.rolname,
+        AND NOT {is_linera}
+UNION ALL SELECT 'error', 'role ' || m.rolname,
         format('its membership in %s has an INHERIT or SET option, which the dialect 15 lacks, so it would %s; grant that role without the option',
             roleid::regrole, CASE WHEN m.rolinherit THEN 'gain privileges' ELSE 'have other privileges' END)
-    FROM (SELECT roleid, member, bool_or(admin_option) AS admin_option, bool_or((j ->> 'inherit_option')::boolean) AS inherits,
+    FROM (SELECT roleid, member, bool_or((j ->> 'inherit_option')::boolean) AS inherits,
             bool_or((j ->> 'set_option')::boolean) AS sets
         FROM pg_auth_members a, to_jsonb(a) j GROUP BY 1, 2) a JOIN pg_roles m ON m.oid = member
     WHERE m.rolname !~ '^pg_' AND NOT m.rolsuper AND (inherits <> m.rolinherit OR NOT sets) AND {1}::int < 17
@@ -96,14 +102,29 @@ SELECT name || ': ' || message FROM {reverse_obstacles} o
 --@ role_tenant: an expression over pg_roles
 (SELECT o FROM unnest(rolconfig) o WHERE o LIKE 'linera.tenant=%')
 
+--@ role_powers: an expression over pg_roles; an array of the attributes that allow something. SUPERUSER has its own finding.
+array_remove(ARRAY[CASE WHEN rolcanlogin THEN 'LOGIN' END, CASE WHEN rolbypassrls OR rolsuper THEN 'BYPASSRLS' END,
+    CASE WHEN rolcreaterole OR rolsuper THEN 'CREATEROLE' END, CASE WHEN rolcreatedb OR rolsuper THEN 'CREATEDB' END,
+    CASE WHEN rolreplication OR rolsuper THEN 'REPLICATION' END, CASE WHEN rolinherit THEN 'INHERIT' END], NULL)
+
 --@ roles:
-SELECT json_object_agg(rolname, {role_tenant}) FROM pg_roles WHERE rolname !~ '^pg_' AND oid NOT IN ({neighbours})
+SELECT json_agg(r) FROM (SELECT rolname AS name, {role_tenant} AS tenant, {role_powers}::text AS powers FROM pg_roles
+    WHERE rolname !~ '^pg_' AND oid NOT IN ({neighbours})) r
 
 --@ role_findings: given the source's roles
-SELECT CASE WHEN is_other THEN 'error' ELSE 'warning' END, 'role ' || rolname, 'it exists at the target, '
-    || CASE WHEN is_other THEN 'but not in the same tenant; rename one of the two' ELSE 'and keeps its attributes and password there' END
-FROM pg_roles JOIN json_each_text({1}) ON key = rolname, LATERAL (SELECT value <> coalesce({role_tenant}, '')) t (is_other)
+SELECT CASE WHEN is_other THEN 'error' WHEN gains IS NOT NULL THEN 'change' ELSE 'warning' END, 'role ' || rolname, 'it exists at the target, '
+    || CASE WHEN is_other THEN 'but not in the same tenant; rename one of the two'
+        WHEN gains IS NOT NULL THEN format('and has %s only there; remove that, rename one of the two', gains)
+        ELSE 'and keeps its attributes and password there' END
+FROM pg_roles JOIN json_to_recordset({1}::json) s (name text, tenant text, powers text) ON name = rolname,
+    LATERAL (SELECT tenant <> coalesce({role_tenant}, '') AS is_other,
+        (SELECT string_agg(p, ', ') FROM unnest({role_powers}) p WHERE p <> ALL (powers::text[]) AND NOT rolsuper) AS gains) t
 WHERE rolname <> current_user ORDER BY 2
+
+--@ password_findings: given the source's passwords
+SELECT 'change', 'role ' || rolname, 'it exists at the target without a password; set one there'
+FROM json_each_text({1}) JOIN pg_authid ON rolname = key
+WHERE rolname <> current_user AND rolcanlogin AND rolpassword IS NULL AND value IS DISTINCT FROM '' ORDER BY 2
 
 --@ plain_roles: those that are not superusers, and whether others would gain privileges if they became one
 SELECT coalesce(json_object_agg(rolname, oid IN (
@@ -115,21 +136,27 @@ SELECT coalesce(json_object_agg(rolname, oid IN (
 FROM pg_roles WHERE NOT rolsuper AND oid NOT IN ({neighbours})
 
 --@ superuser_findings: given the source's plain_roles
-SELECT CASE WHEN value::boolean THEN 'error' ELSE 'warning' END, 'role ' || rolname, 'it is a superuser only at the target'
-    || CASE WHEN value::boolean THEN ', so its members, views or functions would gain privileges; rename one of the two roles' ELSE '' END
+SELECT CASE WHEN value::boolean THEN 'error' WHEN rolname = current_user THEN 'warning' ELSE 'change' END, 'role ' || rolname,
+    'it is a superuser only at the target'
+    || CASE WHEN value::boolean THEN ', so its members, views or functions would gain privileges; rename one of the two roles'
+        WHEN rolname = current_user THEN '' ELSE '; rename one of the two roles' END
 FROM pg_roles JOIN json_each_text({1}) ON key = rolname WHERE rolsuper ORDER BY 2
 
 --@ memberships: a subquery
 (SELECT DISTINCT m.rolname::text AS member, r.rolname::text AS role FROM pg_auth_members JOIN pg_roles r ON r.oid = roleid JOIN pg_roles m ON m.oid = member
 WHERE m.rolname !~ '^pg_' AND m.oid NOT IN ({neighbours}))
 
---@ all_memberships:
-SELECT json_agg(m) FROM {memberships} m
+--@ all_memberships: with a row without a role for each role
+SELECT json_agg(m) FROM ({memberships} UNION ALL SELECT rolname, NULL FROM pg_roles WHERE rolname !~ '^pg_' AND oid NOT IN ({neighbours})) m
 
---@ membership_findings: given the source's all_memberships
-SELECT 'warning', 'role ' || member, format('it becomes a member of %I, and so gets that role''s privileges in all databases of the target', role)
-FROM (SELECT * FROM json_to_recordset(nullif({1}, '')::json) s (member text, role text) EXCEPT {memberships}) m
-WHERE role IN (SELECT rolname FROM pg_roles) ORDER BY 2, 3
+--@ membership_findings: given the source's all_memberships. Roles belong to the cluster, so each side's memberships apply to the other's data.
+WITH theirs AS (SELECT * FROM json_to_recordset({1}::json) s (member text, role text))
+SELECT CASE WHEN EXISTS (TABLE linera_catalog.gc_windows) THEN 'change' ELSE 'warning' END, 'role ' || member,
+    format('it becomes a member of %I, and so gets that role''s privileges in all databases of the target; revoke that at the source', role)
+FROM (TABLE theirs EXCEPT {memberships}) m WHERE role IN (SELECT rolname FROM pg_roles)
+UNION ALL SELECT 'change', 'role ' || member, format('it is a member of %I only at the target; revoke that there', role)
+FROM ({memberships} EXCEPT TABLE theirs) m JOIN pg_roles ON rolname = member
+WHERE NOT rolsuper AND (member IN (SELECT member FROM theirs) OR role IN (SELECT member FROM theirs)) ORDER BY 2, 3
 
 --@ tenant: of this database
 SELECT {role_tenant} FROM pg_roles JOIN pg_database ON datdba = pg_roles.oid WHERE datname = current_database()
@@ -139,7 +166,7 @@ SELECT 'error', 'target', format('database %I is not empty', current_database())
 UNION ALL SELECT 'error', 'target', format('database %I would leave the tenant %I, because it gets the source''s owner; '
         'move into a database of no tenant, and then set linera.tenant for its owner and its roles', current_database(), split_part(name, '=', 2))
     FROM ({tenant}) t (name) WHERE name <> {2}
-UNION ALL SELECT 'warning', 'collation', format('the target database has %s, and the source has %s', name, {1})
+UNION ALL SELECT 'change', 'collation', format('the target database has %s, and the source has %s; let start create it', name, {1})
     FROM ({collation}) c (name) WHERE name <> {1}
 
 --@ scratch_name:
@@ -165,7 +192,7 @@ SELECT 'error', 'privileges', 'run ' || needed FROM (
         WHERE relkind = 'S' AND NOT (has_table_privilege(oid, 'SELECT') AND has_table_privilege(oid, 'UPDATE'))
     UNION SELECT format('ALTER ROLE %I BYPASSRLS', rolname) FROM {relations} r, pg_roles
         WHERE relrowsecurity AND relforcerowsecurity AND rolname = current_user AND NOT rolbypassrls) p (needed)
-UNION ALL SELECT 'warning', 'role ' || rolname, 'only a superuser can read its password; set one at the target after "migrate start"'
+UNION ALL SELECT 'warning', 'role ' || rolname, 'only a superuser can read its password; it cannot log in at the target until you set one'
     FROM pg_roles WHERE rolcanlogin AND rolname <> current_user AND oid <> 10 AND oid NOT IN ({neighbours})
 ORDER BY 1, 2, 3
 
@@ -174,11 +201,10 @@ SELECT DISTINCT severity, 'setting ' || name, format('it is %s, which has no eff
 FROM (SELECT name, reset_val AS value FROM pg_settings UNION SELECT name, value FROM {stored_settings} s) s JOIN (VALUES
     ('array_nulls', '^(on|t|y|1)', 'error', 'NULL in an array''s text is a null; turn it on at the source, and test the application'),
     ('transform_null_equals', '^(of|f|n|0)', 'error', '"= NULL" is never true; turn it off at the source, and test the application'),
-    ('quote_all_identifiers', '^(of|f|n|0)', 'warning', 'quote_ident() quotes only where it must'),
-    ('timezone_abbreviations', '^Default$', 'warning', 'abbreviations have their default meanings'),
-    ('lc_monetary', '^(C|POSIX|en_US)(\.|$)', 'warning', 'money is written and read as $1,234.56'),
-    ('lc_numeric', '^(C|POSIX|en_US)(\.|$)', 'warning', 'to_char() and to_number() use English separators'),
-    ('lc_time', '^(C|POSIX|en_US)(\.|$)', 'warning', 'to_char() writes English names')
+    ('timezone_abbreviations', '^Default$', 'change', 'abbreviations have their default meanings; reset it at the source'),
+    ('lc_monetary', '^(C|POSIX|en_US)(\.|$)', 'change', 'money is written and read as $1,234.56; set it to C at the source'),
+    ('lc_numeric', '^(C|POSIX|en_US)(\.|$)', 'change', 'to_char() and to_number() use English separators; set it to C at the source'),
+    ('lc_time', '^(C|POSIX|en_US)(\.|$)', 'change', 'to_char() writes English names; set it to C at the source')
 ) f (name, usual, severity, effect) USING (name)
 WHERE value !~* usual ORDER BY 1, 2, 3
 

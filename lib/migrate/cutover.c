@@ -40,12 +40,24 @@ static status prepare_way_back(struct migration *m)
     return side_subscribe(p, r, false, way.needs_binary);
 }
 
+static status need_no_subscriptions(struct migration_side *s)
+{
+    TRY_RETURN(RUN(s, "other_subscriptions"));
+    if (PQntuples(s->result) == 0)
+        return STATUS_OK;
+    return status_hint(status_new(ST_WRONG_STATE,
+                                  "subscription \"%s\" would keep writing to the %s",
+                                  side_cell(s, 0), s->name),
+                       "disable it, and create it at the new primary after the cutover");
+}
+
 /* Everything that is possible while the application writes. */
 static status prepare(struct migration *m)
 {
     TRY_RETURN(migration_need_stream(m));
     TRY_RETURN(migration_settle(m));
     TRY_RETURN(migration_check_complete(m));
+    TRY_RETURN(need_no_subscriptions(m->primary));
     TRY_RETURN(side_add_postponed(m->replica));
     TRY_RETURN(definitions_need_equal(m));
     TRY_RETURN(prepare_way_back(m));

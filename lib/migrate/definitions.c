@@ -11,8 +11,9 @@
 #include "dump/schema/script.h"
 #include "migrate/migrate_internal.h"
 
-#define OWN_NAME " linera_migrate"
-#define NO_TEXT  "\n" /* of an object that has only a name */
+#define OWN_NAME  " linera_migrate"
+#define ALL_ROLES "ALTER ROLE ALL "
+#define NO_TEXT   "\n" /* of an object that has only a name */
 
 /* ---- names ---- */
 
@@ -79,8 +80,7 @@ static const char *name_of_setting(struct arena *a, const char *sql)
 {
     const char *role = cut_at(a, sql, STEP("IN", "SET")), *set = find_word(sql, STEP("SET"));
 
-    return arena_printf(a, "%s %s", strcmp(role, "ALTER ROLE ALL") != 0 ? role : "ALTER DATABASE",
-                        cut_at(a, set != NULL ? set : "", STEP("TO")));
+    return arena_printf(a, "%s %s", role, cut_at(a, set != NULL ? set : "", STEP("TO")));
 }
 
 static const char *name_of(struct arena *a, const char *sql)
@@ -131,6 +131,8 @@ static void add_statement(struct arena *a, struct named_texts *list, const char 
 {
     if (begins_with(sql, "SELECT "))
         sql = generated_by(a, sql);
+    if (begins_with(sql, ALL_ROLES)) /* the target confines these to its database */
+        sql = arena_printf(a, "ALTER DATABASE %s", sql + strlen(ALL_ROLES));
     if (begins_with(sql, "GRANT ")) /* each side has its own administrators */
         sql = without_grantor(a, sql);
     if (!begins_with(sql, "REFRESH "))
@@ -205,6 +207,17 @@ status definitions_add(struct migration_side *s, const char *tables, struct name
     return status_wrap(st, "could not compare the definitions");
 }
 
+static status add_ignored_settings(struct migration_side *s, struct named_texts *out)
+{
+    struct arena *a = s->migration->arena;
+
+    TRY_RETURN(RUN(s, "setting_findings"));
+    for (int i = 0; i < PQntuples(s->result); i++)
+        add(a, out, arena_strdup(a, PQgetvalue(s->result, i, 1)),
+            arena_printf(a, "%s\n", PQgetvalue(s->result, i, 2)));
+    return STATUS_OK;
+}
+
 status definitions_of_source(struct migration *m, struct named_texts *out)
 {
     struct migration_side *target = &m->target;
@@ -217,16 +230,19 @@ status definitions_of_source(struct migration *m, struct named_texts *out)
         add_statement(
             m->arena, out,
             arena_printf(m->arena, "ALTER DATABASE %s;\n", PQgetvalue(target->result, i, 1)));
+    if (!m->source.is_linera)
+        TRY_RETURN(add_ignored_settings(&m->source, out));
     return definitions_add(&m->source, NULL, out);
 }
 
 /* Any role can read what is recorded, so nothing of a password becomes part of a text. */
 static status add_passwords(struct migration *m, struct difference **list)
 {
-    struct migration_side *source = &m->source, *target = &m->target;
+    struct migration_side *target = &m->target;
+    const char            *passwords;
 
-    TRY_RETURN(RUN(source, source->is_superuser ? "passwords" : "unknown_passwords"));
-    TRY_RETURN(RUN(target, "other_passwords", side_cell(source, 0)));
+    TRY_RETURN(side_read_passwords(&m->source, &passwords));
+    TRY_RETURN(RUN(target, "other_passwords", passwords));
     while (*list != NULL)
         list = &(*list)->next;
     for (int i = 0; i < PQntuples(target->result); i++, list = &(*list)->next) {
@@ -420,16 +436,14 @@ static bool is_expected(const struct difference *d)
         return find_word(name, STEP("ON")) != NULL ? strstr(name, " information_schema") != NULL
                                                    : d->source[0] == '\0';
     return begins_with(name, "CREATE ROLE ") || begins_with(name, "COMMENT ON ROLE ") ||
-           begins_with(name, "ALTER ROLE ");
+           begins_with(name, "ALTER ROLE ") || begins_with(name, "setting ");
 }
 
 static void add_finding(struct migration *m, const struct difference *d)
 {
     if (d->target[0] == '\0' &&
         (begins_with(d->name, "CREATE ") || begins_with(d->name, "ALTER TABLE ")))
-        finding_add(
-            m, "error", d->name,
-            "the target does not keep it; drop it at the source, or give its name to --accept");
+        finding_add(m, "change", d->name, "the target does not keep it; drop it at the source");
     else
         finding_add(m, "warning", "schema", difference_text(m->arena, d));
 }
@@ -450,7 +464,7 @@ status definitions_check_copy(struct migration *m, struct named_texts *before,
     if (m->source.is_superuser) /* or else the operator has yet to set them */
         TRY_RETURN(add_passwords(m, out));
     for (const struct difference *d = *out; d != NULL; d = d->next)
-        if (!is_expected(d) && !migration_accepts(m, d->name))
+        if (!is_expected(d))
             add_finding(m, d);
     return STATUS_OK;
 }

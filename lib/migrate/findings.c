@@ -5,6 +5,12 @@ void finding_add(struct migration *m, const char *severity, const char *object, 
 {
     cJSON *o = cJSON_CreateObject();
 
+    if (strcmp(severity, "change") == 0 && migration_accepts(m, object)) {
+        severity = "warning";
+    } else if (strcmp(severity, "change") == 0) {
+        severity = "error";
+        message = arena_printf(m->arena, "%s, or give this name to --accept", message);
+    }
     cJSON_AddStringToObject(o, "severity", severity);
     cJSON_AddStringToObject(o, "object", object);
     cJSON_AddStringToObject(o, "message", message);

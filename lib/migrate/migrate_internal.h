@@ -79,7 +79,8 @@ void   migration_begin_undo(struct migration *m);
 
 /* ---- findings.c ---- */
 
-/* `severity` is "error" or "warning". */
+/* `severity` is "error", "warning" or "change". A change of meaning or of access is an error, unless
+ * the operator accepts its object. Its message ends with a remedy. */
 void   finding_add(struct migration *m, const char *severity, const char *object,
                    const char *message);
 /* Takes the error. `remedy` is for an error without a hint, and may be NULL. */
@@ -140,6 +141,8 @@ bool   migration_accepts(const struct migration *m, const char *name);
 
 /* Create the source's roles, settings and objects at the target. *out is what still differs. */
 status schema_create(struct migration *m, struct difference **out) MUST_CHECK;
+/* A JSON object with a hash for each role: empty if it has no password, and null if that is unknown. */
+status side_read_passwords(struct migration_side *s, const char **out) MUST_CHECK;
 /* The settings of the source's server, for the step carry_settings. `reports`: add findings. */
 status schema_read_server_settings(struct migration_side *source, bool reports, const char **out)
     MUST_CHECK;

@@ -78,10 +78,8 @@ static status attempt(struct migration_side *s, const char *sql)
     return STATUS_OK;
 }
 
-static status attempt_result(struct migration_side *from, struct migration_side *s)
+static status attempt_all(struct migration_side *s, const PGresult *statements)
 {
-    const PGresult *statements = side_keep_result(from);
-
     for (int i = 0; i < PQntuples(statements); i++)
         TRY_RETURN(attempt(s, PQgetvalue(statements, i, 0)));
     return STATUS_OK;
@@ -91,7 +89,7 @@ status schema_generate(struct migration_side *from, struct migration_side *s,
                        const char *const *step)
 {
     TRY_RETURN(side_run(from, step));
-    return attempt_result(from, s);
+    return attempt_all(s, side_keep_result(from));
 }
 
 static status run_statements(struct migration_side *s, struct script *script)
@@ -107,7 +105,7 @@ static status run_statements(struct migration_side *s, struct script *script)
             continue;
         }
         TRY_RETURN(side_query(s, statement.text));
-        TRY_RETURN(attempt_result(s, s));
+        TRY_RETURN(attempt_all(s, side_keep_result(s)));
     }
 }
 
@@ -225,7 +223,8 @@ static status create_objects(struct migration_side *s)
     struct schema_request  request = {.with_roles = true};
     status                 st;
 
-    if (!m->source.is_linera) { /* other databases of the target keep their settings */
+    request.confined_roles = "{0}"; /* other databases of the target keep their settings */
+    if (!m->source.is_linera) {
         TRY_RETURN(RUN(&m->source, "role_settings"));
         TRY_RETURN(RUN(s, "shared_roles", side_cell(&m->source, 0)));
         request.confined_roles = side_copy_cell(s, 0);
@@ -254,10 +253,18 @@ static status try_subscription(struct migration_side *s)
     return STATUS_OK;
 }
 
+status side_read_passwords(struct migration_side *s, const char **out)
+{
+    TRY_RETURN(RUN(s, s->is_superuser ? "passwords" : "unknown_passwords"));
+    *out = side_copy_cell(s, 0);
+    return STATUS_OK;
+}
+
 status schema_create(struct migration *m, struct difference **out)
 {
     struct migration_side *source = &m->source, *s = &m->target;
-    const char            *role = PQuser(source->conn), *password = PQpass(source->conn), *settings;
+    const char            *role = PQuser(source->conn), *password = PQpass(source->conn);
+    const char            *settings, *passwords;
     struct named_texts     before;
 
     TRY_RETURN(RUN(s, "traits"));
@@ -266,10 +273,16 @@ status schema_create(struct migration *m, struct difference **out)
     TRY_RETURN(RUN(s, "has_role", role));
     bool lacks_password = !source->is_superuser && !side_is_true(s, 0);
 
+    TRY_RETURN(side_read_passwords(source, &passwords));
+    TRY_RETURN(findings_add(s, STEP("password_findings", passwords)));
+    TRY_RETURN(RUN(s, "lock_roles", passwords));
+    const PGresult *locks = side_keep_result(s);
+
     TRY_RETURN(definitions_of_source(m, &before));
     TRY_RETURN(schema_read_server_settings(source, true, &settings));
     TRY_RETURN(schema_generate(s, s, STEP("carry_settings", settings)));
     TRY_RETURN(create_objects(s));
+    TRY_RETURN(attempt_all(s, locks));
     if (lacks_password && password != NULL && password[0] != '\0')
         TRY_RETURN(schema_generate(s, s, STEP("set_password", role, password)));
     *out = NULL;

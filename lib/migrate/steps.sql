@@ -112,12 +112,19 @@ SELECT setrole FROM pg_db_role_setting, unnest(setconfig) o WHERE o LIKE 'linera
 --@ passwords: for a superuser
 SELECT coalesce(json_object_agg(rolname, coalesce(md5(rolpassword), '')), json_build_object()) FROM pg_authid WHERE oid NOT IN ({neighbours})
 
---@ unknown_passwords: the same for another role. Each role that logs in may have one.
-SELECT coalesce(json_object_agg(rolname, NULL::text), json_build_object()) FROM pg_roles WHERE rolcanlogin AND oid <> 10 AND oid NOT IN ({neighbours})
+--@ unknown_passwords: the same for another role. Each other role that logs in may have one.
+SELECT coalesce(json_object_agg(rolname, NULL::text), json_build_object()) FROM pg_roles
+WHERE rolcanlogin AND rolname <> current_user AND oid NOT IN ({neighbours})
 
---@ other_passwords: for a superuser, given the source's passwords; the names of those that differ
+--@ no_password: a literal; a verifier that no password matches
+'SCRAM-SHA-256$4096:AAAAAAAAAAAAAAAAAAAAAA==$AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA=:AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA='
+
+--@ lock_roles: a generator, given the source's passwords, for the roles that are yet to be created. Without a password, they may need none.
+SELECT format('ALTER ROLE %I PASSWORD %L', key, {no_password}) FROM json_each_text({1}) WHERE value IS NULL AND key NOT IN (SELECT rolname FROM pg_roles)
+
+--@ other_passwords: for a superuser, given the source's passwords; the names of those that differ, or have not been set. A superuser may stay locked.
 SELECT format('ALTER ROLE %I PASSWORD', key) FROM json_each_text({1}) JOIN pg_authid ON rolname = key
-WHERE rolname <> current_user AND coalesce(coalesce(md5(rolpassword), '') <> value, rolpassword IS NULL)
+WHERE rolname <> current_user AND coalesce(coalesce(md5(rolpassword), '') <> value, rolpassword = {no_password} AND NOT rolsuper)
 
 --@ role_settings:
 SELECT json_agg(r) FROM (SELECT oid, rolname, rolconfig::text FROM pg_roles WHERE rolconfig IS NOT NULL) r
@@ -147,7 +154,7 @@ SELECT concat(format('CREATE DATABASE %I ENCODING %L', {1}, {3}), ' LOCALE_PROVI
 
 --@ of_values: an array of the settings on which the value of an expression may depend
 ARRAY['TimeZone', 'DateStyle', 'IntervalStyle', 'search_path', 'default_text_search_config', 'extra_float_digits', 'bytea_output',
-    'standard_conforming_strings', 'xmlbinary', 'xmloption', 'row_security']
+    'standard_conforming_strings', 'xmlbinary', 'xmloption', 'row_security', 'quote_all_identifiers']
 
 --@ meaningful: an array of the settings that change what SQL means
 {of_values} || ARRAY['default_transaction_isolation', 'default_transaction_deferrable', 'backslash_quote', 'escape_string_warning',
@@ -194,9 +201,10 @@ BEGIN; RESET ALL; SET client_encoding = 'UTF8'; SET client_min_messages = error;
 FROM pg_settings WHERE name = ANY ({meaningful}) AND name NOT IN (SELECT name FROM {stored_settings} s WHERE setrole = 0))
 
 --@ hidden_settings: after begin_defaults, given as for server_values
-SELECT 'warning', 'setting ' || name, 'this role or its connection overrides the value of the source''s server, which therefore stays behind; '
-    'if other roles rely on it, set it for the target database'
-FROM {server_values} v WHERE is_hidden ORDER BY 2
+SELECT CASE WHEN name = ANY ({of_values}) OR name = 'default_transaction_isolation' THEN 'change' ELSE 'warning' END, 'setting ' || name,
+    'this role or its connection overrides the value of the source''s server, which therefore stays behind; '
+    'set it for the source database, use another role'
+FROM {server_values} v WHERE is_hidden AND NOT {is_linera} ORDER BY 2
 
 --@ server_settings: the same, and given custom_names. A client that names no encoding gets the database's.
 SELECT pg_catalog.json_object_agg(name, value) FROM (
@@ -334,6 +342,9 @@ SELECT pg_drop_replication_slot(slot_name) FROM {slot} s
 
 --@ is_subscribed: PostgreSQL 13 may hide a subscription's OID
 SELECT EXISTS (SELECT FROM pg_subscription WHERE subname = 'linera_migrate' AND subdbid = {this_database})
+
+--@ other_subscriptions: those that are enabled. The fence does not stop them.
+SELECT subname FROM pg_subscription WHERE subdbid = {this_database} AND subenabled AND subname <> 'linera_migrate'
 
 --@ subscribe: once, given the connection string, the slot, and whether to copy
 CREATE SUBSCRIPTION linera_migrate CONNECTION {1} PUBLICATION linera_migrate

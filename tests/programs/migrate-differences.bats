@@ -115,3 +115,71 @@ started() {
     [[ $output == *'would leave the tenant shop'* ]]
     refuses 'would leave the tenant' migrate start
 }
+
+# names_errors OBJECT...: check has errors for exactly these, start refuses, and both pass if they are accepted.
+names_errors() {
+    local accepted=("${@/#/--accept=}")
+    run -5 --separate-stderr migrate check -F json
+    diff <(jq -r '.findings[] | select(.severity == "error") | .object' <<<"$output" | sort -u) <(printf '%s\n' "$@" | sort)
+    refuses 'the checks found errors' migrate start
+    migrate start "${accepted[@]}"
+}
+
+@test "a source whose SQL would change its meaning is refused, until each change is accepted" {
+    replicating_postgres
+    at "$POSTGRES" "create database old template template0 locale 'C'" 'create user loader' 'alter role loader set session_replication_role = replica' \
+        "alter role postgres set datestyle = 'ISO, DMY'" 'alter system set quote_all_identifiers = on' \
+        "alter system set timezone_abbreviations = 'India'" 'select pg_reload_conf()'
+    SOURCE="$POSTGRES dbname=old"
+    at "$SOURCE" "create table t (k int primary key); create function f() returns trigger language plpgsql as 'begin return new; end';
+        create trigger g before insert on t for each row execute function f(); alter table t enable always trigger g"
+    at "$LINERA" "create database shop locale_provider icu icu_locale 'sv'"
+    names_errors collation 'setting DateStyle' 'setting session_replication_role' 'setting timezone_abbreviations' 'trigger g of public.t'
+    answers "$TARGET" "select quote_ident('a')" '"a"'
+    at "$SOURCE" 'alter system set array_nulls = off' 'select pg_reload_conf()'
+    until_true 30 reports error 'only at the source: setting array_nulls'
+}
+
+@test "a role that would gain access at the target is refused" {
+    replicating_postgres
+    at "$POSTGRES" 'create database old' "create role bypasses; create role team; create user open password 'secret'; create role same" \
+        'create role reads in role pg_read_all_data'
+    SOURCE="$POSTGRES dbname=old"
+    q 'create role bypasses bypassrls; create role team; create role stranger in role team; create user open; create role same; create table own ()'
+    names_errors 'role '{bypasses,stranger,open,reads}
+}
+
+@test "a role whose password cannot be read does not log in at the target, and stops a cutover until it gets one" {
+    replicating_postgres
+    at "$POSTGRES" "create user mover replication; create user app password 'secret'" 'create database old owner mover'
+    SOURCE="$POSTGRES dbname=old user=mover"
+    migrate start
+    for password in '' secret; do refute at "$TARGET user=app password='$password'" select </dev/null; done
+    refuses 'differs: ALTER ROLE app PASSWORD' migrate cutover
+    at "$TARGET" "alter role app password 'secret'"
+    migrate cutover
+}
+
+@test "settings for all roles stay in the moved database, and a subscription of the primary stops a cutover" {
+    q "alter role all set timezone = 'Asia/Tokyo'"
+    first=$LINERA
+    start_node "$BATS_TEST_TMPDIR/second" --subscribe-from 127.0.0.1
+    TARGET="host=127.0.0.1 port=$SQL_PORT user=postgres dbname=shop"
+    started "$first" "create subscription feed connection '$first dbname=postgres' publication p with (connect = false)"
+    answers "$TARGET" 'show timezone' Asia/Tokyo
+    answers "$TARGET dbname=postgres" 'show timezone' UTC
+    at "$SOURCE" 'alter subscription feed enable'
+    refuses 'subscription "feed" would keep writing to the source' migrate cutover
+}
+
+@test "CREATEROLE of PostgreSQL 16 or later is refused for the dialect 15" {
+    replicating_postgres
+    SOURCE="$POSTGRES dbname=postgres"
+    at "$SOURCE" 'create role manager createrole'
+    at "$LINERA" 'create database shop dialect 15'
+    if (($(at "$SOURCE" 'show server_version_num') < 160000)); then
+        migrate check
+    else
+        refuses 'its CREATEROLE could grant any role' migrate start --accept 'role manager'
+    fi
+}

@@ -200,10 +200,11 @@ there_and_back() {
 @test "check refuses a role with members that is a superuser only at the target" {
     postgres_shop
     at "$LINERA" 'create role app superuser'
-    run -0 migrate check
-    [[ $output == *'role app'*'a superuser only at the target'* ]]
-    at "$SOURCE" 'create role web in role app'
     run -5 migrate check
+    [[ $output == *'role app'*'a superuser only at the target'* ]]
+    migrate check --accept 'role app'
+    at "$SOURCE" 'create role web in role app'
+    run -5 migrate check --accept 'role app'
     [[ $output == *'would gain privileges'* ]]
     at "$SOURCE" 'drop role web' "create function f() returns int security definer return 1; alter function f owner to app"
     run -5 migrate check
@@ -212,13 +213,13 @@ there_and_back() {
 
 @test "the target's roles keep their settings in other databases, and its defaults do not replace the source's" {
     postgres_shop
-    at "$LINERA" "create role app login; create role web; alter role all set datestyle = 'German'"
+    at "$LINERA" "create role app login password 'other'; create role web; alter role all set datestyle = 'German'"
     at "$SOURCE" "create role web in role app; alter role app set timezone = 'Asia/Tokyo'"
     run -0 migrate start
     [[ $output == *'role web: it becomes a member of app'* ]]
     settings="select current_setting('timezone'), current_setting('datestyle')"
-    answers "$TARGET user=app" "$settings" 'Asia/Tokyo|ISO, MDY'
-    answers "$LINERA user=app dbname=postgres" "$settings" 'UTC|German, DMY'
+    answers "$TARGET user=app password=other" "$settings" 'Asia/Tokyo|ISO, MDY'
+    answers "$LINERA user=app password=other dbname=postgres" "$settings" 'UTC|German, DMY'
     answers "$TARGET" 'table a' 2
 }
 

@@ -357,8 +357,9 @@ has_only_acme() {
     linera-admin migrate start "${move[@]}"
     [ "$(as acme 'table seen')" = acme ]
     psql -Xq -d "${move[1]}" -c "alter role acme set linera.max_disk = '1GB'"
-    run -0 linera-admin migrate cutover "${move[@]}"
-    [[ $output == *'role acme '*'other limits'* && $output != *'role app'* ]]
+    refuses 'ALTER ROLE acme SET "linera.max_disk"' linera-admin migrate cutover "${move[@]}"
+    q "alter role acme set linera.max_disk = '1GB'"
+    linera-admin migrate cutover "${move[@]}"
     has_only_acme
     as acme 'insert into t values (2)'
 }
