@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "sql/eval/deferred.h"
 #include "sql/eval/eval_internal.h"
 #include "sql/eval/irreversible.h"
 #include "sql/types/order.h"
@@ -351,18 +352,22 @@ void eval_note_hidden_effects(struct eval_context *ec)
 
 static status compile_call(struct eval *e)
 {
-    const struct expr *x = e->expr;
+    const struct expr  *x = e->expr;
+    struct expr *const *args;
 
     if (x->call.fn->scalar == NULL)
         return status_new(ST_FEATURE_NOT_SUPPORTED, "function %s cannot be called here",
                           x->call.fn->name);
-    prepare_call(e, guard_if_irreversible(e->context->arena, x->call.fn), x->call.args,
-                 x->call.arg_count);
+    TRY_RETURN(eval_defer_arguments(e->context, x, &args));
+    prepare_call(e, guard_if_irreversible(e->context->arena, x->call.fn), args, x->call.arg_count);
     e->call.variadic_array = x->call.variadic_array;
     e->call.result_shape = x->call.shape;
     e->one = call_one;
     note_effect(e->context, x->call.fn);
-    return compile_args(e, x->call.args, x->call.arg_count);
+    TRY_RETURN(compile_args(e, args, x->call.arg_count));
+    if (args != x->call.args) /* a deferred argument only looks like a constant */
+        e->args[0]->is_fixed = false;
+    return STATUS_OK;
 }
 
 static status compile_binary(struct eval *e, eval_row_fn *one)

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/sort.h"
+#include "sql/eval/deferred.h"
 #include "sql/exec/prefetch.h"
 #include "sql/exec/op_vectors.h"
 #include "sql/exec/sorted_set.h"
@@ -334,8 +335,9 @@ struct function_op {
 
 static status function_source_open(struct op *op, const struct expr *e, struct function_source *f)
 {
-    struct arena *a = op->x->arena;
-    uint32_t     *types;
+    struct arena       *a = op->x->arena;
+    uint32_t           *types;
+    struct expr *const *args;
 
     f->row = ARENA_ARRAY(a, datum, f->column_count + 1);
     f->row_nulls = ARENA_ARRAY(a, bool, f->column_count + 1);
@@ -348,9 +350,10 @@ static status function_source_open(struct op *op, const struct expr *e, struct f
     f->values = ARENA_ARRAY(a, datum, e->call.arg_count);
     f->nulls = ARENA_ARRAY(a, bool, e->call.arg_count);
     types = ARENA_ARRAY(a, uint32_t, e->call.arg_count);
+    TRY_RETURN(eval_defer_arguments(&op->x->eval, e, &args));
     for (size_t i = 0; i < e->call.arg_count; i++) {
-        types[i] = e->call.args[i]->type;
-        TRY_RETURN(eval_compile(&op->x->eval, e->call.args[i], &f->args[i]));
+        types[i] = args[i]->type;
+        TRY_RETURN(eval_compile(&op->x->eval, args[i], &f->args[i]));
     }
     f->call = (struct fn_call){.context = op->x->c,
                                .fn = e->call.fn,

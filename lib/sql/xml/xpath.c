@@ -2,6 +2,7 @@
 #include <libxml/xpath.h>
 #include <libxml/xpathInternals.h>
 
+#include "sql/func/deferred.h"
 #include "sql/func/text/text.h"
 #include "sql/types/container/array.h"
 #include "sql/types/reader.h"
@@ -358,8 +359,7 @@ static status cell_value(struct fn_call *call, const datum *args, const bool *nu
     }
     if (cell.data != NULL)
         return type->input(call->context, call->arena, type, cell, shape->typmods[column], out);
-    *out = args[at + 2];
-    *null = nulls[at + 2];
+    TRY_RETURN(fn_argument(call, args, nulls, at + 2, out, null));
     if (*null && (args[at].i & XML_NOT_NULL) != 0)
         return status_new(ST_NULL_NOT_ALLOWED, "null is not allowed in column \"%s\"",
                           shape->names[column]);

@@ -2,6 +2,7 @@
  * rule requires it. */
 #include "sql/bind/expressions/collate.h"
 #include "sql/bind/bind_internal.h"
+#include "sql/bind/expressions/argument_roles.h"
 #include "sql/bind/expressions/collate_internal.h"
 #include "sql/bind/pattern_order.h"
 #include "sql/func/text/collated.h"
@@ -218,6 +219,17 @@ static struct rule rule_of_pattern(struct collating *g, const struct function *f
                                        ? g->default_locale
                                        : collate_rule_for(g, operands, count).locale,
                          .is_pattern = true};
+}
+
+/* The same for the paths of the functions of SQL/JSON. */
+static void wrap_json_paths(struct collating *g, struct expr *e)
+{
+    struct rule r = {.locale = g->default_locale, .is_pattern = true};
+
+    for (size_t i = 0; r.locale != NULL && e->call.fn->oid == 0 && i < e->call.arg_count; i++)
+        if (argument_role(e, i) == ARGUMENT_JSON_PATH &&
+            may_have_class(e->call.fn, e->call.args[i]))
+            e->call.args[i] = collate_wrap(g, r, e->call.args[i]);
 }
 
 /* array_position() and similar: the first `count` arguments are an array and elements. */
@@ -627,6 +639,7 @@ bool collate_apply(struct expr **child, void *ctx)
         apply_to_call(g, e);
         if (r.locale != NULL)
             e->call.args[1] = collate_wrap(g, r, e->call.args[1]);
+        wrap_json_paths(g, e);
     } else if (e->kind == EXPR_ARRAY_OP && takes_pattern(e->binary.op->fn)) {
         struct rule r = rule_of_pattern(g, e->binary.op->fn,
                                         (struct expr *[]){e->binary.left, e->binary.right}, 2);

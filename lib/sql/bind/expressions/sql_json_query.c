@@ -2,6 +2,7 @@
 #include "sql/bind/expressions/sql_json.h"
 
 #include "base/hmap.h"
+#include "sql/bind/expressions/argument_roles.h"
 #include "sql/types/container/record.h"
 #include "sql/types/json/json.h"
 #include "sql/types/user.h"
@@ -76,11 +77,7 @@ static status check_default(struct binder *b, struct expr *e)
 
     if (why != NULL)
         return binder_at(b, e->location, status_new(ST_DATATYPE_MISMATCH, "%s", why));
-    /* It is an argument, so it is computed even if it is not needed. */
-    return expr_calls_volatile(e)
-               ? binder_unsupported(b, e->location,
-                                    "a volatile DEFAULT in SQL/JSON is not supported")
-               : STATUS_OK;
+    return admit_deferred_default(b, e);
 }
 
 /* A default has the base type of the result. The function checks the domain when it uses it. */

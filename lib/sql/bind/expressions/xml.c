@@ -1,5 +1,6 @@
 #include "sql/bind/expressions/xml.h"
 
+#include "sql/bind/expressions/argument_roles.h"
 #include "sql/parse/grammar.h"
 #include "sql/types/container/record.h"
 #include "sql/types/text/sql_ascii.h"
@@ -226,9 +227,7 @@ static status add_default(struct call *c, const PgQuery__Node *n, uint32_t type,
         return STATUS_OK;
     }
     TRY_RETURN(bind_expr(c->s, n, &e));
-    if (expr_calls_volatile(e))
-        return binder_unsupported(b, e->location,
-                                  "a volatile DEFAULT in XMLTABLE is not supported");
+    TRY_RETURN(admit_deferred_default(b, e));
     TRY_RETURN(coerce_to_specific(b, e, type, "XMLTABLE", &e));
     TRY_RETURN(coerce_to_target(b, e, type, typmod, CAST_ASSIGNMENT, true, -1, &e));
     add(c, e);

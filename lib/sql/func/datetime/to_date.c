@@ -719,6 +719,8 @@ status date_template_read_exactly(struct fn_call *call, slice text, const struct
     out->days =
         d.year > -5000 && d.year < 6000000 ? civil_to_days(d.year, d.month, d.day) : INT64_MAX;
     out->east_s = r.f.zone_sign * (r.f.zone_hours * 3600 + r.f.zone_minutes * 60);
+    if (r.zone != NULL && out->days >= DATE_MIN && out->days < TIMESTAMP_END / US_PER_DAY)
+        out->east_s = time_zone_offset_local(r.zone, out->days * US_PER_DAY + out->time_us);
     if (r.f.fraction_digits != 0)
         out->time_us = us_round(out->time_us, r.f.fraction_digits);
     return STATUS_OK;

@@ -1,7 +1,8 @@
 /* lib/sql/func/json/jsonpath.h: the SQL/JSON path language (PostgreSQL 17, sections 8.14.7 and
  * 9.16.2).
  *
- * A jsonpath datum is the path's text as it was written. jsonpath_parse() turns it into a tree.
+ * A jsonpath datum is a text: that of its output, unless it is very long or an older release has
+ * stored it. jsonpath_parse() turns it into a tree.
  * Each node produces a sequence of items, and its `next` node is applied to each of them. */
 #ifndef LINERA_SQL_FUNC_JSON_JSONPATH_H
 #define LINERA_SQL_FUNC_JSON_JSONPATH_H
@@ -183,8 +184,8 @@ struct path_variables {
 
 status path_item_of_datetime(struct fn_call *call, struct path_datetime m, struct path_item *out)
     MUST_CHECK;
-/* Add the items that the path finds to `out`. An error of class 22 means that the document does not
- * match the path, unless *is_fatal. */
+/* Add the items that the path finds to `out`. An error means that the document does not match the
+ * path, unless *is_fatal. */
 status jsonpath_query(struct fn_call *call, const struct jsonpath *path, slice document,
                       struct path_variables variables, struct path_items *out, bool *is_fatal)
     MUST_CHECK;

@@ -1,7 +1,6 @@
 /* The methods of JSON paths that convert an item, such as .integer() and .date() (PostgreSQL 17,
  * section 9.16.2). */
 #include "sql/func/datetime/datetime.h"
-#include "sql/types/datetime/timetz.h"
 #include "sql/func/json/jsonpath.h"
 #include "sql/types/datetime/timetz.h"
 #include "sql/types/number/numeric.h"
@@ -150,13 +149,16 @@ status path_convert_datetime(struct fn_call *call, const struct path_node *n, sl
                           path_kind_text(n->kind), SLICE_FMT(text));
     if (path_type_has_zone(from) != path_type_has_zone(type))
         TRY_RETURN(path_need_session_zone(call, from, type));
+    if (type != OID_TIMESTAMPTZ)
+        m->east_s = 0;
+    else if (from != type)
+        m->east_s = time_zone_offset_local(zone_of(call),
+                                           from == OID_DATE ? date_to_us(m->value.i) : m->value.i);
     if (from == OID_TIMESTAMPTZ && type == OID_TIMETZ &&
         call->fn->volatility == VOLATILITY_IMMUTABLE)
         *m = (struct path_datetime){.type = type,
                                     .value = timetz_pack(call->arena, time_wrap(m->value.i), 0)};
     else if (from != type)
         TRY_RETURN(cast_to(call, type, -1, m));
-    if (from != type && type == OID_TIMESTAMPTZ)
-        m->east_s = time_zone_offset_at(zone_of(call), m->value.i, NULL);
     return typmod >= 0 ? cast_to(call, type, typmod, m) : STATUS_OK;
 }

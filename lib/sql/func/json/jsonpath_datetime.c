@@ -10,6 +10,9 @@ static const char *const iso_dates[] = {"", "yyyy-mm-dd ", "yyyy-mm-dd\"T\""};
 static const char *const iso_times[] = {"HH24:MI:SS",        "HH24:MI:SS.US",
                                         "HH24:MI:SSTZH",     "HH24:MI:SS.USTZH",
                                         "HH24:MI:SSTZH:TZM", "HH24:MI:SS.USTZH:TZM"};
+/* In the dialect 17, the zone may also be an abbreviation, such as Z. */
+static const char *const iso_times_17[ARRAY_LEN(iso_times)] = {"HH24:MI:SS", "HH24:MI:SS.US",
+                                                               "HH24:MI:SSTZ", "HH24:MI:SS.USTZ"};
 enum { ISO_TEMPLATE_COUNT = 1 + ARRAY_LEN(iso_dates) * ARRAY_LEN(iso_times) };
 
 /* The template is allocated in `a`, along with the copy of the text that it points into. */
@@ -51,6 +54,8 @@ status path_datetime_prepare(struct fn_call *call, const struct jsonpath *path,
 {
     struct arena           *a = path->arena;
     const struct template **made;
+    const char *const      *times =
+        dialect_reads(call->context, SINCE_17_DATETIME_INPUT) ? iso_times_17 : iso_times;
 
     if (node->templates != NULL)
         return STATUS_OK;
@@ -60,10 +65,12 @@ status path_datetime_prepare(struct fn_call *call, const struct jsonpath *path,
     TRY_RETURN(
         make_template(call, a, node->has_template ? node->text : SLICE_LIT("yyyy-mm-dd"), made));
     for (size_t i = 0; !node->has_template && i + 1 < ISO_TEMPLATE_COUNT; i++) {
-        const char *text = arena_printf(a, "%s%s", iso_dates[i / ARRAY_LEN(iso_times)],
-                                        iso_times[i % ARRAY_LEN(iso_times)]);
+        const char *date = iso_dates[i / ARRAY_LEN(iso_times)],
+                   *time = times[i % ARRAY_LEN(iso_times)];
 
-        TRY_RETURN(make_template(call, a, slice_cstr(text), &made[i + 1]));
+        if (time != NULL)
+            TRY_RETURN(make_template(call, a, slice_cstr(arena_printf(a, "%s%s", date, time)),
+                                     &made[i + 1]));
     }
     node->templates = made;
     return STATUS_OK;
@@ -148,8 +155,11 @@ status path_datetime_read(struct fn_call *call, const struct path_node *node, sl
     if (node->has_template)
         return read_by(call, node->templates[0], text, out);
     for (size_t i = 0; i < ISO_TEMPLATE_COUNT; i++) {
-        status st = read_by(call, node->templates[i], text, out);
+        status st;
 
+        if (node->templates[i] == NULL)
+            continue;
+        st = read_by(call, node->templates[i], text, out);
         if (st_ok(st) || status_code(st) == ST_OUT_OF_MEMORY)
             return st;
         st_clear(st);

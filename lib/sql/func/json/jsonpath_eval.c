@@ -751,7 +751,7 @@ status jsonpath_query(struct fn_call *call, const struct jsonpath *path, slice d
                            .current.json = document};
     status            st = run(&e, out);
 
-    *is_fatal = e.is_fatal;
+    *is_fatal = e.is_fatal || (!st_ok(st) && strncmp(status_sqlstate(st), "22", 2) != 0);
     return st;
 }
 

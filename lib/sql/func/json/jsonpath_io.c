@@ -2,6 +2,8 @@
 #include "sql/func/json/jsonpath.h"
 #include "sql/types/json/json_ops.h"
 
+enum { NORMALIZED_SIZE_MAX = 4096 };
+
 static status print(struct sql_context *c, const struct path_node *n, bool encloses,
                     struct buf *out);
 
@@ -137,18 +139,32 @@ static status print(struct sql_context *c, const struct path_node *n, bool enclo
     return STATUS_OK;
 }
 
+static status print_path(struct sql_context *c, const struct jsonpath *path, struct buf *out)
+{
+    buf_append_cstr(out, path->is_strict ? "strict " : "");
+    return print(c, path->root, true, out);
+}
+
+/* Constants are equal if their datums are, and an index stores the output of its constants. So keep
+ * the output. In a very long path, the parentheses that it adds could exceed the parser's stack. */
 status jsonpath_input(struct sql_context *c, struct arena *a, const struct type *t, slice text,
                       int32_t typmod, datum *out)
 {
     struct arena *scratch SCOPED(arena) = arena_new(arena_heap(a), arena_account(a));
     struct jsonpath       path;
+    struct buf printed    SCOPED(buf);
 
     (void)t, (void)typmod;
+    buf_init_in(&printed, a);
     TRY_RETURN(jsonpath_parse(c, scratch, text, &path));
     if (path.is_newer && !dialect_reads(c, SINCE_17_JSONPATH))
         return status_new(ST_SYNTAX_ERROR,
                           "the dialect 15 lacks a method or a form of number in this jsonpath");
-    return arena_try_copy(a, text, &out->s);
+    if (text.size > NORMALIZED_SIZE_MAX)
+        return arena_try_copy(a, text, &out->s);
+    TRY_RETURN(print_path(c, &path, &printed));
+    TRY_RETURN(arena_check(a));
+    return arena_try_copy(a, buf_slice(&printed), &out->s);
 }
 
 status jsonpath_output(struct sql_context *c, const struct type *t, datum v, struct buf *out)
@@ -158,8 +174,7 @@ status jsonpath_output(struct sql_context *c, const struct type *t, datum v, str
 
     (void)t;
     TRY_RETURN(jsonpath_parse(c, scratch, v.s, &path));
-    buf_append_cstr(out, path.is_strict ? "strict " : "");
-    return print(c, path.root, true, out);
+    return print_path(c, &path, out);
 }
 
 status jsonpath_receive(struct sql_context *c, struct arena *a, const struct type *t, slice bytes,

@@ -29,9 +29,10 @@ struct json_question {
     struct path_variables  variables;
     uint32_t               type;
     int32_t                typmod;
-    const char            *column;   /* for errors; may be NULL */
-    const datum           *defaults; /* by ON_EMPTY and ON_ERROR */
-    const bool            *default_nulls;
+    const char            *column; /* for errors; may be NULL */
+    const datum           *args;   /* of the call */
+    const bool            *nulls;
+    size_t                 defaults; /* the first of two arguments, by ON_EMPTY and ON_ERROR */
 };
 
 status sql_json_answer(struct fn_call *call, const struct json_question *q, slice document,

@@ -2,6 +2,7 @@
  * type, and handle empty results and errors. */
 #include "base/ascii.h"
 #include "sql/func/datetime/datetime.h"
+#include "sql/func/deferred.h"
 #include "sql/func/json/sql_json_internal.h"
 #include "sql/types/number/numeric.h"
 #include "sql/types/user.h"
@@ -133,6 +134,7 @@ static status convert_items(struct fn_call *call, const struct json_question *q,
     return convert_jsonb(call, q, first.json, out, null);
 }
 
+/* *out and *null are the event's default. */
 static status apply_behavior(struct fn_call *call, const struct json_question *q, int event,
                              datum *out, bool *null)
 {
@@ -144,8 +146,7 @@ static status apply_behavior(struct fn_call *call, const struct json_question *q
         return convert_jsonb(
             call, q, behavior == BEHAVE_EMPTY_ARRAY ? JSONB_EMPTY_ARRAY : JSONB_EMPTY_OBJECT, out,
             null);
-    *out = q->defaults[event];
-    *null = behavior != BEHAVE_DEFAULT || q->default_nulls[event];
+    *null |= behavior != BEHAVE_DEFAULT;
     return domain_check(call->context, type_by_oid(q->type), *out, *null);
 }
 
@@ -153,8 +154,10 @@ static status apply_behavior(struct fn_call *call, const struct json_question *q
 static status behave(struct fn_call *call, const struct json_question *q, int event, datum *out,
                      bool *null)
 {
-    status st = apply_behavior(call, q, event, out, null);
+    status st;
 
+    TRY_RETURN(fn_argument(call, q->args, q->nulls, q->defaults + event, out, null));
+    st = apply_behavior(call, q, event, out, null);
     if (!sql_json_may_catch(st))
         return st;
     status mismatch = status_detail(
@@ -192,8 +195,9 @@ status fn_sql_json_query(struct fn_call *call, const datum *args, const bool *nu
     struct json_question q = {.options = sql_json_options_of(args[SQL_JSON_OPTIONS]),
                               .type = call->result_type,
                               .typmod = (int32_t)args[SQL_JSON_TYPMOD].i,
-                              .defaults = args + SQL_JSON_DEFAULTS,
-                              .default_nulls = nulls + SQL_JSON_DEFAULTS};
+                              .args = args,
+                              .nulls = nulls,
+                              .defaults = SQL_JSON_DEFAULTS};
 
     *null = nulls[SQL_JSON_DOCUMENT] || nulls[SQL_JSON_PATH];
     if (*null)

@@ -15,7 +15,6 @@ struct row_source {
 struct table_column {
     struct json_question question;
     struct row_source   *source;
-    size_t               entry; /* its first argument */
 };
 
 /* The call site keeps it, because all paths are constants. */
@@ -72,9 +71,9 @@ static status prepare(struct fn_call *call, const datum *args, struct json_table
                                                                .path = path,
                                                                .type = shape->types[count],
                                                                .typmod = shape->typmods[count],
-                                                               .column = shape->names[count]},
-                                                  .source = source,
-                                                  .entry = at};
+                                                               .column = shape->names[count],
+                                                               .defaults = at + ENTRY_DEFAULTS},
+                                                  .source = source};
         count++;
     }
     *out = t;
@@ -158,8 +157,8 @@ static status put_row(struct fn_call *call, const struct json_table *t, const da
         struct table_column c = t->columns[i];
 
         c.question.variables = t->variables;
-        c.question.defaults = args + c.entry + ENTRY_DEFAULTS;
-        c.question.default_nulls = nulls + c.entry + ENTRY_DEFAULTS;
+        c.question.args = args;
+        c.question.nulls = nulls;
         values[i].i = (int64_t)c.source->position;
         are_null[i] = c.source->position == 0;
         if (!are_null[i] && !c.question.options.is_ordinality)
