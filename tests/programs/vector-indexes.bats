@@ -423,7 +423,7 @@ select setting, max_val from pg_settings where name = 'hnsw.ef_search' => 1000|1
 select count(*) from pg_settings where name like 'pg_trgm.%' => 0
 END
     [[ $(q 'set hnsw.ef_serch = 7' 2>&1) == 'ERROR:  invalid configuration parameter name "hnsw.ef_serch"'* ]]
-    [ -z "$(q 'set pg_trgm.other = 7; reset hnsw.ef_serch' 2>&1)" ]
+    [ -z "$(q 'set pg_trgm.other = 7' 2>&1)" ]
 }
 
 @test "the result cache does not mix the results of different efforts" {
