@@ -143,6 +143,10 @@ struct kv_txn {
     size_t                 lease_count, more_capacity;
     bool                   has_own_rows; /* those locks may not all be shared descriptor locks */
     uint64_t               leases_held_us;
+    /* Set by the caller: another node may query the outcome of its commit by its id. */
+    bool                   commits_once;
+    bool                   is_commit_lost; /* the attempt has not committed, and never will */
+    uint32_t               attempt;        /* of its commit: see message Request of kv.proto */
 
     struct kv_dispatch dispatch;
 };
@@ -236,7 +240,8 @@ status MAY_YIELD kv_note_read(struct kv *kv, struct kv_txn *t, const struct kv_l
 
 /* ---- writes ---- */
 
-/* Commit the transaction's write set atomically.
+/* Commit the transaction's write set atomically. If a failover loses a commit without a read set,
+ * it is attempted again under the same locks.
  * - SERIALIZATION: its read set has changed, or locks were lost. Nothing was written.
  * - OUTCOME_UNKNOWN: it may or may not have committed.
  * - CANCELLED: only before the writes are proposed. */

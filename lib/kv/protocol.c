@@ -54,6 +54,12 @@ slice key_below(struct arena *a, slice end)
     return slice_make(key, end.size + TAIL);
 }
 
+uint64_t commit_id(uint64_t txn_id, uint32_t attempt)
+{
+    /* Ids of one node differ in their low bits, and the factor scatters them. */
+    return attempt <= 1 ? txn_id : (txn_id * UINT64_C(0x9e3779b97f4a7c15) + 2 * attempt) | 1;
+}
+
 status locks_have_moved(void)
 {
     return status_new(ST_SERIALIZATION,

@@ -15,6 +15,10 @@ slice               *take_keys(struct arena *a, const ProtobufCBinaryData *keys,
 /* A key that most likely lies in the range just below `end`. Reverse scans are routed by it. */
 slice key_below(struct arena *a, slice end);
 
+/* The id under which an attempt of a commit latches, stores records, and is remembered. To all of
+ * these a later attempt is another transaction, so it cannot meet what an earlier one has left. */
+uint64_t commit_id(uint64_t txn_id, uint32_t attempt);
+
 /* The error for a request whose locks are not at the store where it expected them. */
 status locks_have_moved(void) MUST_CHECK;
 

@@ -96,6 +96,7 @@ status commit_token_renew(struct txn *t, struct commit_token *token, bool *has_c
     bool is_same = has_lock && slice_eq(key, old.key);
 
     ASSERT(txn_has_writes(t));
+    t->kv.commits_once = true;
     if (has_changed != NULL)
         *has_changed = !is_same;
     if (is_same)
@@ -187,6 +188,7 @@ void txn_take_id(struct txn *t, uint64_t id)
 {
     ASSERT(id != 0 && !t->has_read && t->kv.owner.hold_count == 0 && t->kv.participants == NULL);
     t->id = t->kv.owner.id = id;
+    t->kv.commits_once = true;
 }
 
 /* The response to the lock request has advanced this node's clock to that of the leaseholder. */

@@ -7,9 +7,11 @@
 
 #include "base/prng.h"
 #include "kv/options.h"
+#include "range/keys.h"
+#include "range/replica/store.h"
 #include "tests/common/lab.h"
 
-enum { MS = 1000, NODES = 3, CLIENTS = 3 * NODES, THINK_US = 40 * MS };
+enum { MS = 1000, NODES = 3, CLIENTS = 3 * NODES, THINK_US = 40 * MS, LOG_RANGE = 1000 };
 
 struct client;
 
@@ -30,7 +32,7 @@ struct world {
     struct lab   *lab;
     struct buf    report;
     struct prng   random;
-    uint64_t      seed;
+    uint64_t      seed, log_id;
     bool          may_fail, is_ending;
     struct client clients[CLIENTS];
 };
@@ -50,6 +52,27 @@ static void trace(void *ctx, const char *line, size_t size)
     fwrite(line, 1, size, stderr);
 }
 
+/* A replica that has just resumed may have to catch up first. */
+static void lead_at_first(struct world *w)
+{
+    for (int i = 0; !lab_gather_leases(w->lab, 1); i++) {
+        assert_true(i < 20);
+        lab_pass(w->lab, 100 * MS);
+    }
+}
+
+static void split_main(UNUSED struct env *env, void *world)
+{
+    const struct world    *w = world;
+    struct store          *store = node_store(lab_node(w->lab, 1));
+    SCOPED(buf) struct buf key = {0};
+    struct range_info      r;
+
+    key_append_table(&key, w->log_id);
+    assert_true(store_range_of(store, buf_slice(&key), &r));
+    assert_st_ok(store_split(store, r.desc->id, buf_slice(&key), LOG_RANGE));
+}
+
 static void world_open(struct world *w, uint64_t seed, uint32_t bugs)
 {
     *w = (struct world){.seed = seed};
@@ -63,7 +86,10 @@ static void world_open(struct world *w, uint64_t seed, uint32_t bugs)
     run(lab_session(w->lab, 1), "CREATE TABLE t (id int PRIMARY KEY, n int); "
                                 "CREATE TABLE log (id int, n int, PRIMARY KEY (id, n)); "
                                 "INSERT INTO t SELECT generate_series(0, 99), 0");
-    assert_true(lab_gather_leases(w->lab, 1));
+    lead_at_first(w);
+    w->log_id = (uint64_t)atoi(run(lab_session(w->lab, 1), "SELECT 'log'::regclass::oid"));
+    lab_run(w->lab, 1, split_main, w);
+    lab_pass(w->lab, 100 * MS);
 }
 
 static void world_close(struct world *w)
@@ -91,19 +117,31 @@ static bool PRINTF(2, 3) say(struct client *c, const char *format, ...)
     return true;
 }
 
+/* A block with an advisory lock, one that writes both ranges, one that takes a two-phase commit,
+ * one with a single write, a block in one query, or a single statement. */
 static bool own_row(struct client *c, const char *value)
 {
+    int kind = (c->number + c->commits) % 6, id = c->number;
+
+    if (kind >= 4 && c->step == 0) {
+        say(c, "%sUPDATE t SET n = n + 1 WHERE id = %d%s", kind == 4 ? "BEGIN; " : "", id,
+            kind == 4 ? "; COMMIT" : "");
+        return c->is_committing = true;
+    }
+    if (c->is_committing && c->step > 0)
+        return false;
     switch (c->step) {
     case 0:
-        return say(c, "BEGIN ISOLATION LEVEL READ COMMITTED");
+        return say(c, "BEGIN");
     case 1:
-        return say(c, "SELECT pg_advisory_xact_lock(%d)", 100 + c->number);
+        return say(c, "UPDATE t SET n = n + 1 WHERE id = %d RETURNING n", id);
     case 2:
-        return say(c, "UPDATE t SET n = n + 1 WHERE id = %d RETURNING n", c->number);
-    case 3:
-        return say(c, "INSERT INTO log VALUES (%d, %s)", c->number, value);
+        return kind == 0   ? say(c, "SELECT pg_advisory_xact_lock(%d)", 100 + id)
+               : kind == 1 ? say(c, "INSERT INTO log VALUES (%d, %s)", id, value)
+               : kind == 2 ? say(c, "NOTIFY news")
+                           : say(c, "SELECT random()");
     default:
-        return c->step == 4 && say(c, "COMMIT");
+        return say(c, "COMMIT");
     }
 }
 
@@ -182,21 +220,36 @@ static void start_clients(struct world *w, script_fn *script)
 
         *c = (struct client){
             .session = lab_session(w->lab, 1 + i % NODES), .script = script, .number = i};
+        run(c->session, "SET default_transaction_isolation = 'read committed'");
         snprintf(c->sql, sizeof c->sql, "SELECT pg_advisory_lock(%d)", 200 + i);
         if (i / NODES == 0) /* such a session is never forwarded */
             run(c->session, c->sql);
     }
 }
 
-/* Half of the stalls hit a node that was just given all leases. */
+struct move {
+    struct lab *lab;
+    size_t      from, to;
+};
+
+static void move_main(UNUSED struct env *env, void *arg)
+{
+    const struct move *m = arg;
+
+    st_clear(store_transfer_lease(node_store(lab_node(m->lab, m->from)), LOG_RANGE,
+                                  lab_node_id(m->lab, m->to)));
+}
+
+/* Half of the stalls hit a node that was just given all leases, or all but that of the log. */
 static void work_through_stalls(struct world *w, unsigned count)
 {
     for (unsigned i = 0; i < count; i++) {
         size_t   node = 1 + prng_below(&w->random, NODES);
         uint64_t us = 200 * MS + prng_below(&w->random, 1700 * MS);
 
-        if (prng_below(&w->random, 2) == 0)
-            (void)lab_gather_leases(w->lab, node);
+        if (prng_below(&w->random, 2) == 0 && lab_gather_leases(w->lab, node) &&
+            prng_below(&w->random, 2) == 0)
+            lab_run(w->lab, node, move_main, &(struct move){w->lab, node, 1 + node % NODES});
         (void)work_for(w, 100 * MS + prng_below(&w->random, 300 * MS));
         stall(w, node, us);
         (void)work_for(w, us + 100 * MS + prng_below(&w->random, 400 * MS));
@@ -275,6 +328,11 @@ static const struct contest contests[] = {
     {"LOCK TABLE log", "SELECT FROM log", true},
     {"INSERT INTO log VALUES (1, 1)", "BEGIN; INSERT INTO log VALUES (1, 1); ROLLBACK", true},
     {"INSERT INTO log VALUES (2, 2)", "CREATE INDEX CONCURRENTLY ON log (n)", true},
+    /* Writers that read nothing, load spans, or replace the storage. */
+    {"INSERT INTO t VALUES (100, 0)", "INSERT INTO t VALUES (100, 0)", true},
+    {"INSERT INTO log VALUES (3, 1500)", "INSERT INTO log SELECT 3, generate_series(1, 2000)",
+     true},
+    {"SELECT FROM log", "TRUNCATE log", true},
     {"SELECT FROM t WHERE id = 1 FOR UPDATE", "UPDATE t SET n = n WHERE id = 2", false},
     {"SELECT FROM t WHERE id = 1 FOR KEY SHARE", "UPDATE t SET n = n WHERE id = 1", false},
     {"SELECT pg_advisory_xact_lock_shared(1)", "SELECT pg_advisory_xact_lock_shared(1)", false},
@@ -286,7 +344,7 @@ static bool loses_lock(struct world *w, const struct contest *c)
     struct lab_session *holder = lab_session(w->lab, 1), *rival = lab_session(w->lab, 2);
     struct lab_answer   a;
 
-    assert_true(lab_gather_leases(w->lab, 1));
+    lead_at_first(w);
     run(holder, "BEGIN ISOLATION LEVEL READ COMMITTED");
     run(holder, c->holder);
     stall(w, 1, 1900 * MS);
@@ -326,7 +384,7 @@ static void longest_stall(void **state)
     rival = lab_session(w.lab, 1);
     run(holder, "SELECT pg_advisory_lock(1)");
     for (int i = 0; i < 5; i++) {
-        assert_true(lab_gather_leases(w.lab, 1));
+        lead_at_first(&w);
         run(holder, "BEGIN ISOLATION LEVEL READ COMMITTED; UPDATE t SET n = n + 1 WHERE id = 1");
         lab_pass(w.lab, (uint64_t)(500 + 100 * i) * MS);
         stall(&w, 2, 1980 * MS);
@@ -335,6 +393,29 @@ static void longest_stall(void **state)
         run(holder, "COMMIT");
     }
     assert_string_equal(run(holder, "SELECT pg_advisory_unlock(1)"), "t");
+    world_close(&w);
+}
+
+/* The commit is sent to a leaseholder that has just stalled. The block cannot be replayed. */
+static void commit_in_flight(void **state)
+{
+    static const char *const others[] = {"SELECT random()", "INSERT INTO log VALUES (1, 1)",
+                                         "NOTIFY news"};
+    struct world             w;
+    struct lab_session      *s;
+
+    (void)state;
+    world_open(&w, test_seed(1), 0);
+    s = lab_session(w.lab, 2);
+    for (size_t i = 0; i < ARRAY_LEN(others); i++) {
+        lead_at_first(&w);
+        run(s, "BEGIN ISOLATION LEVEL READ COMMITTED; UPDATE t SET n = n + 1 WHERE id = 1");
+        run(s, others[i]);
+        stall(&w, 1, 1000 * MS);
+        run(s, "COMMIT");
+        lab_pass(w.lab, 1500 * MS);
+    }
+    assert_int_equal(atoi(run(s, "SELECT sum(n) FROM t")), ARRAY_LEN(others));
     world_close(&w);
 }
 
@@ -363,6 +444,7 @@ int main(void)
         T("a late claim fails exactly if a conflicting lock was granted, however briefly",
           brief_rivals),
         T("a gateway keeps its locks through a stall of almost two seconds", longest_stall),
+        T("a commit that a stalled leaseholder has lost is attempted again", commit_in_flight),
         T("a planted bug is noticed", planted),
     };
 

@@ -549,6 +549,7 @@ static status decide(struct large *l, struct kv_commit *c)
     c->encode = encode_decision;
     c->encode_arg = l;
     engine_batch_reset(c->batch);
+    l->txn->commits_once = true; /* its span latches have its id */
     return kv_commit(l->kv, l->txn, c);
 }
 

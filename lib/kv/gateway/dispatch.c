@@ -40,7 +40,7 @@ static struct fast_worker *own_worker(const struct kv *kv)
 struct txn_state {
     uint64_t                 id, client;
     uint32_t                 process_id, stage, snapshot, unobserved_reads;
-    bool                     records_limit, is_lost, has_ended;
+    bool                     records_limit, commits_once, is_lost, has_ended;
     /* Only from the store thread to the worker. */
     size_t                   hold_count, claim_count, claims_size, global_count;
     uint64_t                 sure_until_us;
@@ -77,6 +77,7 @@ static struct txn_state state_of(const struct kv_txn *t)
                               .snapshot = t->snapshot,
                               .unobserved_reads = t->unobserved_reads,
                               .records_limit = t->records_limit,
+                              .commits_once = t->commits_once,
                               .is_lost = t->owner.lost,
                               .has_ended = t->has_ended};
 }
@@ -113,6 +114,7 @@ static void update_proxy(const struct proxy_call *call)
     t->owner.process_id = call->state.process_id;
     t->client = call->state.client;
     t->records_limit = call->state.records_limit;
+    t->commits_once = call->state.commits_once;
     take_progress(t, &call->state);
 }
 

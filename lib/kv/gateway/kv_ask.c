@@ -116,6 +116,7 @@ void ask_add_txn(struct kv *kv, struct kv_txn *t, struct ask *q, uint64_t node)
     q->request.process_id = t->owner.process_id;
     q->request.owner_serial = c->owner_serial;
     q->request.client = t->client;
+    q->request.attempt = t->attempt;
     q->request.n_global = t->global.count;
     if (t->global.count > 0) /* the transaction may end before the request is sent */
         q->request.global = memcpy(ARENA_ARRAY(q->arena, uint64_t, t->global.count), t->global.ids,

@@ -41,9 +41,16 @@ enum {
     CUTS_MAX = 10,       /* retries of one part after range bounds change */
     VALIDATIONS_MAX = 5, /* retries after lock stamps change */
     YIELD_EVERY = 4096,  /* operations */
+    ATTEMPTS_MAX = 4,    /* of a commit that failovers lose */
+    VERSION_ATTEMPTS = 6,
 };
 
 enum { SYSTEM_ANCHOR = 0x34 };
+
+uint64_t commit_id_of(const struct kv_txn *t)
+{
+    return commit_id(t->owner.id, t->attempt);
+}
 
 /* ---- in one range ---- */
 
@@ -154,7 +161,7 @@ static status commit_here(struct kv *kv, struct kv_txn *t, struct kv_commit *c,
 {
     struct own_validation validation = {kv, t, c};
     struct local_commit   l = {.commit = c,
-                               .txn_id = t->owner.id,
+                               .txn_id = commit_id_of(t),
                                .decision = decision,
                                .validate = c->read_count > 0 ? validate_own_reads : NULL,
                                .confirm = confirm_own_locks,
@@ -395,21 +402,22 @@ static status find_outcome(struct kv *kv, struct kv_txn *t, slice key, struct co
     bool moved;
 
     do {
-        TRY_RETURN(local_outcome(kv->store, key, t->owner.id, out, &moved));
+        TRY_RETURN(local_outcome(kv->store, key, commit_id_of(t), out, &moved));
         if (moved)
             TRY_RETURN(ask_outcome(kv, t, key, out, &moved));
     } while (moved);
     return STATUS_OK;
 }
 
-status commit_was_lost(void)
+status commit_was_lost(struct kv_txn *t)
 {
+    t->is_commit_lost = true;
     return status_new(ST_SERIALIZATION,
                       "could not commit: the data moved to another node meanwhile");
 }
 
 /* The response to a commit was lost, or its leader failed. Query the current leader, which knows
- * the outcome unless its store started after the commit began. The commit is not resent. */
+ * the outcome unless its store started after the commit began. */
 status commit_settle(struct kv *kv, struct kv_txn *t, struct kv_commit *c, uint64_t since_us,
                      status unknown)
 {
@@ -422,7 +430,7 @@ status commit_settle(struct kv *kv, struct kv_txn *t, struct kv_commit *c, uint6
     }
     st_clear(unknown);
     if (!o.committed)
-        return commit_was_lost();
+        return commit_was_lost(t);
     /* The commit timestamp is lost, but it was at or below the clock at the time of the
      * response. */
     c->ts = hlc_above_lost_commit(kv->options.clock, c->ts);
@@ -612,7 +620,7 @@ static status prepare(struct kv *kv, struct kv_txn *t, const struct parts *p, hl
     const struct part *part = p->parts[p->count - 1 - p->prepared];
 
     for (;;) {
-        struct local_prepare l = {.txn_id = t->owner.id,
+        struct local_prepare l = {.txn_id = commit_id_of(t),
                                   .latch = &part->latch,
                                   .anchor = p->anchor,
                                   .batch = engine_batch_encoded(&part->batch),
@@ -648,7 +656,7 @@ static status prepare_next(struct kv *kv, struct kv_txn *t, struct parts *p, hlc
     if (status_code(st) != ST_OUTCOME_UNKNOWN)
         return st;
     st_clear(st); /* the part may be prepared, but nothing is decided */
-    return commit_was_lost();
+    return commit_was_lost(t);
 }
 
 static status encode_part(void *arg, hlc_ts ts, struct engine_batch *out)
@@ -703,7 +711,7 @@ static status settle_decision(struct kv *kv, struct kv_txn *t, struct kv_commit 
 {
     bool   committed = false;
     hlc_ts ts = 0;
-    status st = gateway_find_decision(kv, t->owner.id, anchor, &committed, &ts);
+    status st = gateway_find_decision(kv, commit_id_of(t), anchor, &committed, &ts);
 
     if (!st_ok(st) || (!committed && commit_is_forgotten(kv, begun))) {
         st_clear(st);
@@ -711,7 +719,7 @@ static status settle_decision(struct kv *kv, struct kv_txn *t, struct kv_commit 
     }
     st_clear(unknown);
     if (!committed)
-        return commit_was_lost();
+        return commit_was_lost(t);
     c->ts = ts;
     return STATUS_OK;
 }
@@ -724,7 +732,7 @@ static void resolve_prepared(struct kv *kv, const struct kv_txn *t, const struct
 
     for (size_t i = 0; i < p->prepared; i++)
         keys[i] = p->parts[p->count - 1 - i]->key;
-    resolve_later(kv, t->owner.id, ts, p->anchor, keys, p->prepared);
+    resolve_later(kv, commit_id_of(t), ts, p->anchor, keys, p->prepared);
 }
 
 static status commit_parts(struct kv *kv, struct kv_txn *t, struct kv_commit *c, struct parts *p)
@@ -780,7 +788,7 @@ static status commit_two_phase(struct kv *kv, struct kv_txn *t, struct kv_commit
     engine_batch_init(&writes, env_heap(kv->env));
     TRY(st, c->encode(c->encode_arg, 0, &writes), done);
     if (c->hides_keys && (uint8_t)latch_first_key(&c->latch).data[0] > KEY_SPACE_SYSTEM)
-        TRY(st, add_anchor(&writes, t->owner.id, a), done);
+        TRY(st, add_anchor(&writes, commit_id_of(t), a), done);
     TRY(st, cut(&p, engine_batch_encoded(&writes)), done);
     st = commit_parts(kv, t, c, &p);
     if (p.prepared > 0 && status_code(st) != ST_OUTCOME_UNKNOWN) /* else recovery does it */
@@ -838,17 +846,13 @@ static status commit_further(struct kv *kv, struct kv_txn *t, struct kv_commit *
     return st_ok(st) && result != DONE ? commit_two_phase(kv, t, c) : st;
 }
 
-status kv_commit(struct kv *kv, struct kv_txn *t, struct kv_commit *c)
+static status attempt_commit(struct kv *kv, struct kv_txn *t, struct kv_commit *c)
 {
     uint64_t            since_us = kv->options.rpc != NULL ? env_mono_us(kv->env) : 0;
     enum commit_attempt result;
     status              st;
     bool                cancellable;
 
-    if (on_worker())
-        return dispatch_commit(kv, t, c);
-    ASSERT(!t->has_ended);
-    DASSERT(c->latch.point_count + c->latch.span_count > 0);
     /* Wait for a moving lease now, before any latch is held. */
     TRY_RETURN(kv_confirm_locks(kv, t, KV_LOCKS_RECENT));
     if (UNLIKELY(t->global.count > 0))
@@ -866,5 +870,30 @@ status kv_commit(struct kv *kv, struct kv_txn *t, struct kv_commit *c)
     if (status_code(st) == ST_OUTCOME_UNKNOWN)
         locks_outlast_guarantee(kv, t);
     env_set_cancellable(kv->env, cancellable);
+    return st;
+}
+
+/* A commit with a read set is left to the session's replay. Its store may then release the locks as
+ * soon as the validation fails. */
+status kv_commit(struct kv *kv, struct kv_txn *t, struct kv_commit *c)
+{
+    status st;
+
+    if (on_worker())
+        return dispatch_commit(kv, t, c);
+    ASSERT(!t->has_ended);
+    DASSERT(c->latch.point_count + c->latch.span_count > 0);
+    t->attempt = c->read_count == 0 && !t->commits_once &&
+                 rpc_has_version(kv->options.rpc, VERSION_ATTEMPTS);
+    for (;; t->attempt++) {
+        t->is_commit_lost = false;
+        st = attempt_commit(kv, t, c);
+        if (LIKELY(!t->is_commit_lost) || t->attempt == 0 || t->attempt == ATTEMPTS_MAX)
+            break;
+        ASSERT(status_code(st) == ST_SERIALIZATION);
+        st_clear(st);
+        engine_batch_reset(c->batch);
+    }
+    t->attempt = 0;
     return st;
 }

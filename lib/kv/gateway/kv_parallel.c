@@ -167,7 +167,7 @@ static void describe(struct coordinator *k, const struct round *r, struct stage_
         if (&r->all[i] != s)
             part_keys_add(&others, k->arena, r->all[i].key);
     }
-    writes->txn_id = k->t->owner.id;
+    writes->txn_id = commit_id_of(k->t);
     writes->others = others.keys;
     writes->other_count = others.count;
     writes->begun = k->begun;
@@ -406,7 +406,7 @@ static status settle(struct coordinator *k)
 
     k->unknown = STATUS_OK;
     if (!kv_has_stage_bug(&k->kv->options, STAGE_BUG_NO_PROBE))
-        st = find_parallel_decision(k->kv, k->t->owner.id, k->arena, &k->parts, &ts);
+        st = find_parallel_decision(k->kv, commit_id_of(k->t), k->arena, &k->parts, &ts);
     if (!st_ok(st) || (ts == 0 && commit_is_forgotten(k->kv, k->begun))) {
         st_clear(st);
         return unknown;
@@ -420,21 +420,20 @@ static status settle(struct coordinator *k)
     }
     st_clear(unknown);
     k->ts = ts;
-    return ts != 0 ? STATUS_OK : commit_was_lost();
+    return ts != 0 ? STATUS_OK : commit_was_lost(k->t);
 }
 
 /* One one-way message opens the store's latches and then releases the locks. If it is lost,
  * finish_later() delivers the decision. */
 static void send_decision_to(struct coordinator *k, uint64_t node, hlc_ts ts, bool keeps_locks)
 {
-    uint64_t     txn_id = k->t->owner.id;
     Kv__Decision decision = KV__DECISION__INIT;
     Kv__End      m = KV__END__INIT;
 
-    decision.txn_id = txn_id;
+    decision.txn_id = commit_id_of(k->t);
     decision.ts = ts;
     m.decision = &decision;
-    m.ended = &txn_id;
+    m.ended = &k->t->owner.id;
     m.n_ended = !keeps_locks;
     if (rpc_send(k->kv->options.rpc, node, RPC_KV_END, &m.base) && !keeps_locks)
         participant_get(k->t, node)->locks = false;
@@ -444,12 +443,12 @@ static void send_decision(struct coordinator *k, hlc_ts ts)
 {
     for (size_t i = 0; i < k->node_count; i++) {
         if (k->nodes[i] == 0)
-            st_clear(local_stage_decide(k->kv->store, k->t->owner.id, ts));
+            st_clear(local_stage_decide(k->kv->store, commit_id_of(k->t), ts));
         else
             send_decision_to(k, k->nodes[i], ts, ts == 0 || k->c->keep_locks);
     }
     if (k->parts.count > 0)
-        finish_later(k->kv, k->t->owner.id, ts, &k->parts, true);
+        finish_later(k->kv, commit_id_of(k->t), ts, &k->parts, true);
 }
 
 static status coordinate(struct coordinator *k, slice batch, bool *declined)
@@ -458,11 +457,11 @@ static status coordinate(struct coordinator *k, slice batch, bool *declined)
 
     if (status_code(st) == ST_OUTCOME_UNKNOWN) { /* from a helper request, not from staging */
         st_clear(st);
-        st = commit_was_lost();
+        st = commit_was_lost(k->t);
     }
     if (st_ok(st) && k->unstaged_count > 0) {
         *declined = st_ok(k->unknown);
-        st = *declined ? STATUS_OK : commit_was_lost();
+        st = *declined ? STATUS_OK : commit_was_lost(k->t);
     } else if (st_ok(st) && !st_ok(k->unknown)) {
         st = settle(k);
     }

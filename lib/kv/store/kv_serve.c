@@ -479,7 +479,7 @@ static status stage(struct served *s, const Kv__Commit *m, slice batch,
                     struct validation *validation)
 {
     const Kv__Staging  *staging = m->staging;
-    struct store_writes writes = {.txn_id = s->q->txn_id,
+    struct store_writes writes = {.txn_id = commit_id(s->q->txn_id, s->q->attempt),
                                   .batch = batch,
                                   .fresh = m->fresh,
                                   .fresh_count = m->n_fresh,
@@ -508,7 +508,7 @@ static status commit_at_once(struct served *s, const Kv__Commit *m, slice batch,
     struct kv_store       *store = s->store;
     struct writes          writes = {store->env, batch};
     struct engine_batch    scratch;
-    struct eval_commit     c = {.txn_id = s->q->txn_id,
+    struct eval_commit     c = {.txn_id = commit_id(s->q->txn_id, s->q->attempt),
                                 .ts = m->ts,
                                 .read_ts = m->read_ts,
                                 .validate = m->n_reads > 0 ? validate : NULL,
@@ -584,7 +584,7 @@ static status serve_commit(struct served *s, Kv__Commit *m)
     st = commit(s, v, m);
     buf_deinit(&v->writes);
     /* Keep the locks if the gateway may send the commit again. */
-    is_over = status_code(st) == ST_SERIALIZATION ||
+    is_over = (status_code(st) == ST_SERIALIZATION && s->q->attempt == 0) ||
               (s->answer->committed != NULL && s->answer->committed->committed);
     remote_owner_leave(s->store, v, is_over && !m->keep_locks);
     return st;
@@ -603,7 +603,7 @@ static status prepare(struct served *s, struct remote_owner *v, const Kv__Prepar
 
 static status serve_prepare(struct served *s, const Kv__Prepare *m)
 {
-    struct local_prepare p = {.txn_id = s->q->txn_id,
+    struct local_prepare p = {.txn_id = commit_id(s->q->txn_id, s->q->attempt),
                               .anchor = pb_slice(m->anchor),
                               .ts = m->ts,
                               .extra_us = m->extra_us};
@@ -682,18 +682,19 @@ static status serve_outcome(struct served *s, const Kv__Outcome *m)
 {
     struct eval_commit    none = {0};
     struct commit_outcome o = {0};
+    uint64_t              id = commit_id(s->q->txn_id, s->q->attempt);
     slice                 resume = SLICE_EMPTY;
     bool                  moved;
 
     if (m->key.len == 0)
         return malformed("no key");
-    /* A running commit finishes first. One that arrives later finds no remote owner. */
-    TRY_RETURN(remote_owner_remove(s->store, s->q->txn_id));
+    /* A running commit finishes first. One that arrives later is refused. */
+    TRY_RETURN(remote_owner_fence(s->store, s->q->txn_id, s->q->attempt));
     if (m->end.len > 0)
         TRY_RETURN(outcome_in_span(s->store, (struct kv_span){pb_slice(m->key), pb_slice(m->end)},
-                                   s->q->txn_id, s->arena, &o, &resume, &moved));
+                                   id, s->arena, &o, &resume, &moved));
     else
-        TRY_RETURN(local_outcome(s->store, pb_slice(m->key), s->q->txn_id, &o, &moved));
+        TRY_RETURN(local_outcome(s->store, pb_slice(m->key), id, &o, &moved));
     s->answer->moved = moved;
     if (moved)
         return STATUS_OK;

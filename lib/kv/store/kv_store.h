@@ -36,6 +36,7 @@ struct remote_owner {
     struct env_cond   idle;
     size_t            users; /* fibers that use it across a yield */
     bool              ended;
+    uint32_t          attempt; /* of its commit; requests of earlier attempts are refused */
     struct buf        writes;  /* that arrived in chunks */
     uint64_t     first_report; /* the first report that can list it; 0: reports are unnumbered */
     /* Set if the owner is a catalog lease; zeroes for a transaction. */
@@ -278,8 +279,10 @@ struct remote_owner   *remote_owner_get(struct kv_store *store, const struct rpc
 struct remote_gateway *remote_gateway_heard(struct kv_store *store, const struct rpc_peer *peer);
 /* With `forget`, release the owner's locks and remove it. */
 void MAY_YIELD   remote_owner_leave(struct kv_store *store, struct remote_owner *v, bool forget);
-/* Wait for the transaction's running request, and remove its owner. */
-status MAY_YIELD remote_owner_remove(struct kv_store *store, uint64_t txn_id) MUST_CHECK;
+/* Wait for the transaction's running request, and refuse that attempt of its commit from now on.
+ * Attempt 0 has no successor, so the owner is removed. */
+status MAY_YIELD remote_owner_fence(struct kv_store *store, uint64_t txn_id, uint32_t attempt)
+    MUST_CHECK;
 
 /* The handler of RPC_KV_END; `ctx` is the store. */
 rpc_message_fn     remote_owners_on_message;

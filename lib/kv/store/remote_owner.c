@@ -132,16 +132,24 @@ static bool is_too_late(const struct remote_owner *v, const Kv__Request *q)
                : v->owner.lost || (q->owner_serial != 0 && q->owner_serial != v->owner_serial);
 }
 
+static bool is_superseded(const struct remote_owner *v, uint32_t attempt)
+{
+    return v != NULL && attempt != 0 && attempt < v->attempt;
+}
+
 status remote_owner_enter(struct kv_store *store, const struct rpc_peer *from, const Kv__Request *q,
                           struct remote_owner **out)
 {
-    struct remote_owner *v;
+    struct remote_owner *v = umap_get(&store->remote_owners, q->txn_id);
 
+    if (is_superseded(v, q->attempt)) /* it must not cancel its successor */
+        return locks_have_moved();
     TRY_RETURN(end_earlier_request(store, q->txn_id, &v));
-    if (is_too_late(v, q))
+    if (is_superseded(v, q->attempt) || is_too_late(v, q))
         return locks_have_moved();
     if (v == NULL)
         v = remote_owner_new(store, from, q);
+    v->attempt = MAX(v->attempt, q->attempt);
     ASSERT(v->fiber == NULL && !v->ended); /* one request at a time uses its locks */
     v->fiber = fiber_self(store->env);
     *out = v;
@@ -161,13 +169,18 @@ void remote_owner_leave(struct kv_store *store, struct remote_owner *v, bool for
         remote_owner_free(store, v);
 }
 
-status remote_owner_remove(struct kv_store *store, uint64_t txn_id)
+/* An owner that is created later has another serial, which refuses the commit too. */
+status remote_owner_fence(struct kv_store *store, uint64_t txn_id, uint32_t attempt)
 {
-    struct remote_owner *v;
+    struct remote_owner *v = umap_get(&store->remote_owners, txn_id);
 
+    if (is_superseded(v, attempt))
+        return STATUS_OK;
     TRY_RETURN(end_earlier_request(store, txn_id, &v));
-    if (v != NULL)
+    if (v != NULL && attempt == 0)
         remote_owner_end(store, v);
+    else if (v != NULL)
+        v->attempt = MAX(v->attempt, attempt + 1);
     return STATUS_OK;
 }
 

@@ -352,9 +352,11 @@ static void forgotten_commit(void **state)
             o.fn = commit;
             s.w.lost_answers = 1;
             start(&o);
-            finish(&s, &o, 50 * MS);
+            sim_run_us(s.sim, 50 * MS);
+            assert_int_equal(o.done, !remembers); /* the next attempt waits for the first's latch */
             s.w.lost_answers = 0;
-            assert_int_equal(o.code, remembers ? ST_SERIALIZATION : ST_OUTCOME_UNKNOWN);
+            finish(&s, &o, 50 * MS);
+            assert_int_equal(o.code, remembers ? ST_SUCCESS : ST_OUTCOME_UNKNOWN);
         }
     }
     scenario_close(&s);
