@@ -26,7 +26,7 @@ struct kv_tap {
     void           *ctx;
     struct arena   *arena; /* has the tap itself */
     struct tap_hook hooks[TAP_NODES_MAX + 1][3];
-    bool            is_cut[TAP_NODES_MAX + 1];
+    bool            is_cut[TAP_NODES_MAX + 1], is_muted[TAP_NODES_MAX + 1];
     struct hmap     copies;  /* by name_of() */
     slice           awaited; /* the name of the call to hold; empty: none */
     bool            holds_answer, is_holding;
@@ -122,7 +122,8 @@ static void on_message(void *ctx, const struct rpc_peer *from, const ProtobufCMe
 {
     struct tap_hook *d = ctx;
 
-    if (is_lost(d, from->node_id))
+    if (is_lost(d, from->node_id) ||
+        (d->tap->is_muted[from->node_id] && !((const Kv__End *)message)->is_report))
         return;
     d->tap->show(
         d->tap->ctx,
@@ -147,6 +148,11 @@ void kv_tap_attach(struct kv_tap *t, uint64_t node, struct env *env, struct rpc 
 void kv_tap_cut(struct kv_tap *t, uint64_t node, bool is_cut)
 {
     t->is_cut[node] = is_cut;
+}
+
+void kv_tap_mute(struct kv_tap *t, uint64_t node)
+{
+    t->is_muted[node] = true;
 }
 
 void kv_tap_hold(struct kv_tap *t, uint64_t from, uint64_t to, const char *kind, bool holds_answer)

@@ -30,6 +30,8 @@ void           kv_tap_attach(struct kv_tap *t, uint64_t node, struct env *env, s
 
 /* Drop all requests from and to the node. When the cut ends, the dropped calls fail. */
 void kv_tap_cut(struct kv_tap *t, uint64_t node, bool is_cut);
+/* Drop the node's End messages from now on, except its reports. */
+void kv_tap_mute(struct kv_tap *t, uint64_t node);
 /* Delay the next matching call, or its response, until kv_tap_release(). A released call is served
  * even if its caller has stopped waiting. Only one can be delayed at a time. */
 void kv_tap_hold(struct kv_tap *t, uint64_t from, uint64_t to, const char *kind, bool holds_answer);

@@ -285,6 +285,16 @@ bool lock_is_held_against(const struct lock_table *t, const struct lock_owner *o
            lock_spans_conflict(t, o, key, strength);
 }
 
+enum lock_strength lock_weakest_conflict(enum lock_strength s)
+{
+    enum lock_strength weakest = LOCK_KEY_SHARE;
+
+    ASSERT(s != LOCK_NONE);
+    while (!lock_conflicts(weakest, s))
+        weakest++;
+    return weakest;
+}
+
 bool lock_is_fair(const struct lock *l)
 {
     slice key = lock_key(l);

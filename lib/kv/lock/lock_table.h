@@ -65,6 +65,9 @@ bool lock_table_take_span(struct lock_table *t, struct lock_owner *o, slice firs
 bool lock_is_held_against(const struct lock_table *t, const struct lock_owner *o, slice key,
                           uint64_t hash, enum lock_strength strength);
 
+/* The weakest lock that conflicts with `s`. All stronger ones do too. */
+enum lock_strength lock_weakest_conflict(enum lock_strength s);
+
 /* Whether another owner waits for a lock that `o` holds. */
 bool      lock_keeps_waiting(const struct lock_owner *o);
 /* The ids of the owners that hold a row lock on the key with `strength` or more, in `a`. */

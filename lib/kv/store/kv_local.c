@@ -250,7 +250,7 @@ static void lock_span(struct kv_store *store, struct lock_owner *o, struct kv_lo
         lock_table_take_span(eval_locks(store->evaluator), o, l->key, last, start, end, key_group);
 }
 
-status local_lock(struct kv_store *store, struct lock_owner *o, struct kv_lock *l, bool *moved)
+status lock_in_table(struct kv_store *store, struct lock_owner *o, struct kv_lock *l, bool *moved)
 {
     struct lock_result got;
     status             st;
@@ -287,6 +287,18 @@ status local_lock(struct kv_store *store, struct lock_owner *o, struct kv_lock *
     if (st_ok(st) && got.granted && l->read)
         st = read_locked(store, l);
     return finish(store, &l->lease, st, moved);
+}
+
+status local_lock(struct kv_store *store, struct lock_owner *o, struct kv_lock *l, bool *moved)
+{
+    status st = lock_in_table(store, o, l, moved);
+
+    if (LIKELY(l->wait == LOCK_WAIT || l->granted) || *moved || l->span != NULL ||
+        !(st_ok(st) || status_code(st) == ST_LOCK_NOT_AVAILABLE) ||
+        !remote_owners_have_ended(store, o, l))
+        return st;
+    st_clear(st);
+    return lock_in_table(store, o, l, moved);
 }
 
 /* ---- writes ---- */

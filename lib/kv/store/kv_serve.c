@@ -582,6 +582,7 @@ static status serve_commit(struct served *s, Kv__Commit *m)
         return malformed("no lock owner");
     TRY_RETURN(remote_owner_enter(s->store, s->from, s->q, &v));
     st = commit(s, v, m);
+    v->has_sent_writes = true;
     buf_deinit(&v->writes);
     /* Keep the locks if the gateway may send the commit again. */
     is_over = (status_code(st) == ST_SERIALIZATION && s->q->attempt == 0) ||
@@ -615,6 +616,7 @@ static status serve_prepare(struct served *s, const Kv__Prepare *m)
         return malformed("no lock owner, or no anchor");
     TRY_RETURN(remote_owner_enter(s->store, s->from, s->q, &v));
     st = prepare(s, v, m, &p, &moved);
+    v->has_sent_writes = true;
     buf_deinit(&v->writes);
     remote_owner_leave(s->store, v, false);
     TRY_RETURN(st);

@@ -36,8 +36,9 @@ struct remote_owner {
     struct env_cond   idle;
     size_t            users; /* fibers that use it across a yield */
     bool              ended;
-    uint32_t          attempt; /* of its commit; requests of earlier attempts are refused */
-    struct buf        writes;  /* that arrived in chunks */
+    bool              has_sent_writes; /* and keeps its locks until an End */
+    uint32_t          attempt;         /* of its commit; requests of earlier attempts are refused */
+    struct buf        writes;          /* that arrived in chunks */
     uint64_t     first_report; /* the first report that can list it; 0: reports are unnumbered */
     /* Set if the owner is a catalog lease; zeroes for a transaction. */
     struct stamp stamp;
@@ -202,6 +203,9 @@ void notify_system_writes(struct kv_store *store, slice encoded);
 
 /* ---- kv_local.c ---- */
 
+/* As local_lock(), but a holder whose End is still in flight counts as a conflict. */
+status MAY_YIELD lock_in_table(struct kv_store *store, struct lock_owner *o, struct kv_lock *l,
+                               bool *moved) MUST_CHECK;
 /* local_commit() for a write set that arrived in a message. Sets c->lease. */
 status MAY_YIELD commit_in_range(struct kv_store *store, struct eval_commit *c, bool *must_split,
                                  bool *moved) MUST_CHECK;
@@ -283,6 +287,11 @@ void MAY_YIELD   remote_owner_leave(struct kv_store *store, struct remote_owner 
  * Attempt 0 has no successor, so the owner is removed. */
 status MAY_YIELD remote_owner_fence(struct kv_store *store, uint64_t txn_id, uint32_t attempt)
     MUST_CHECK;
+
+/* A request that does not wait has met a conflict. Ask the gateways of the holders whether these
+ * have ended, and remove those that have. False: a retry would meet a conflict again. */
+bool MAY_YIELD remote_owners_have_ended(struct kv_store *store, const struct lock_owner *o,
+                                        const struct kv_lock *l);
 
 /* The handler of RPC_KV_END; `ctx` is the store. */
 rpc_message_fn     remote_owners_on_message;

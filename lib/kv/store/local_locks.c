@@ -173,7 +173,6 @@ status local_serve_holders(void *ctx, const struct rpc_peer *from, const Protobu
     Linera__Holders__Answer        *out = ARENA_NEW(a, Linera__Holders__Answer);
     struct lock_owner               owner = {.id = env_rand64(store->env) | 1};
     struct kv_lock     l = {.key = pb_slice(q->key), .strength = LOCK_KEY_SHARE, .wait = LOCK_SKIP};
-    struct span_lock   seen = {.start = l.key, .strength = LOCK_KEY_SHARE};
     enum lock_strength listed;
     bool               moved = false;
     status             st;
@@ -195,9 +194,9 @@ status local_serve_holders(void *ctx, const struct rpc_peer *from, const Protobu
     /* The caller will not wait for a holder that claims its lock later. So count as granted the
      * weakest lock that conflicts with all that it has asked for. */
     listed = (enum lock_strength)MAX(q->strength, (uint32_t)LOCK_KEY_SHARE);
-    while (!lock_conflicts(seen.strength, listed))
-        seen.strength++;
-    tenures_note_grant(store, &owner, &seen);
+    tenures_note_grant(
+        store, &owner,
+        &(struct span_lock){.start = l.key, .strength = lock_weakest_conflict(listed)});
     linera__holders__answer__init(out);
     out->ids = lock_holders(eval_locks(store->evaluator), l.key, l.hash, listed, a, &out->n_ids);
     *answer = &out->base;

@@ -5,6 +5,7 @@
  * restarts, or is silent for too long. */
 #include "base/assert.h"
 #include "env/disk_stall.h"
+#include "kv/catalog_lease.h"
 #include "kv/store/kv_store.h"
 #include "kv/store/durable/stage.h"
 #include "rpc/reachability.h"
@@ -182,6 +183,81 @@ status remote_owner_fence(struct kv_store *store, uint64_t txn_id, uint32_t atte
     else if (v != NULL)
         v->attempt = MAX(v->attempt, attempt + 1);
     return STATUS_OK;
+}
+
+/* ---- holders that may have ended ----
+ *
+ * A client learns of its commit or rollback while the End messages are still in flight. It may then
+ * request the same lock through another node. */
+
+/* SKIP LOCKED meets running holders all the time, so it suspects only those that are committing. A
+ * gateway that has restarted denies all transactions, but the guarantees of its catalog leases
+ * last. */
+static bool may_have_ended(struct kv_store *store, const struct remote_owner *v,
+                           const struct kv_lock *l)
+{
+    const struct remote_gateway *g = umap_get(&store->gateways, v->gateway.node_id);
+
+    return !remote_owner_is_lease(v) && (l->wait == LOCK_NOWAIT || v->has_sent_writes) &&
+           local_health(store, v->gateway.node_id) != PEER_SILENT &&
+           !(lease_may_conflict(l->key, l->strength) && env_mono_us(store->env) < g->safe_until_us);
+}
+
+static bool gateway_denies(struct kv_store *store, uint64_t node, uint64_t txn_id, struct arena *a)
+{
+    Kv__Confirm          m = KV__CONFIRM__INIT;
+    const Kv__Confirmed *got = NULL;
+
+    m.gateway = node;
+    st_clear(gateway_confirm(store->gateway, node, txn_id, &m, a, &got));
+    return got != NULL && !got->runs;
+}
+
+static bool has_ended(struct kv_store *store, uint64_t txn_id, const struct kv_lock *l,
+                      struct arena *a)
+{
+    struct remote_owner *v = umap_get(&store->remote_owners, txn_id);
+
+    if (v == NULL || !may_have_ended(store, v, l) ||
+        !gateway_denies(store, v->gateway.node_id, txn_id, a))
+        return false;
+    v = umap_get(&store->remote_owners, txn_id);
+    if (v != NULL && !v->ended)
+        remote_owner_end(store, v);
+    return true;
+}
+
+/* The id of a holder other than `o` whose lock conflicts with the request; 0: there is none. */
+static uint64_t find_blocker(struct kv_store *store, const struct lock_owner *o,
+                             const struct kv_lock *l, struct arena *a)
+{
+    size_t          count;
+    const uint64_t *ids = lock_holders(eval_locks(store->evaluator), l->key, l->hash,
+                                       lock_weakest_conflict(l->strength), a, &count);
+
+    for (size_t i = 0; i < count; i++) {
+        if (ids[i] != o->id)
+            return ids[i];
+    }
+    return 0;
+}
+
+bool remote_owners_have_ended(struct kv_store *store, const struct lock_owner *o,
+                              const struct kv_lock *l)
+{
+    enum { HOLDERS_MAX = 8 };
+
+    if (umap_count(&store->remote_owners) == 0)
+        return false;
+    SCOPED(arena) struct arena *a = arena_new(env_heap(store->env), NULL);
+
+    for (int i = 0; i < HOLDERS_MAX; i++) {
+        uint64_t id = find_blocker(store, o, l, a);
+
+        if (id == 0 || !has_ended(store, id, l, a))
+            return id == 0 && i > 0;
+    }
+    return true;
 }
 
 /* ---- reports ---- */

@@ -212,6 +212,8 @@ static bool put_call(struct buf *out, const Kv__Request *q, const Kv__Answer *a)
         return true;
     case KV__REQUEST__OF_CONFIRM:
         put_confirm(out, q->confirm, a->confirmed);
+        if (q->confirm->n_stamps == 0)
+            buf_printf(out, ": %s", a->confirmed->runs ? "runs" : "has ended");
         return true;
     case KV__REQUEST__OF_COMMIT:
         for (size_t i = 0; q->commit->locks != NULL && i < q->commit->locks->n_stamps; i++)
@@ -472,6 +474,11 @@ static void do_cut(struct play *p, const struct words *w)
     run_ms(p, w, 1);
 }
 
+static void do_mute(struct play *p, const struct words *w)
+{
+    kv_tap_mute(p->tap, words_number(w, 1));
+}
+
 static void do_hold(struct play *p, const struct words *w)
 {
     kv_tap_hold(p->tap, words_number(w, 1), words_number(w, 2), w->word[3],
@@ -593,6 +600,15 @@ static status step_commit(struct actor *a)
     return st;
 }
 
+static status step_skip(struct actor *a)
+{
+    struct key k = {0};
+    bool       is_skipped;
+
+    TRY_RETURN(txn_lock(a->txn, key_of(&k, a->keys[0]), LOCK_UPDATE, LOCK_SKIP, &is_skipped));
+    return is_skipped ? status_new(ST_LOCK_NOT_AVAILABLE, "skipped") : STATUS_OK;
+}
+
 /* A transaction of its own that asks whether the key is free. */
 static status step_try(struct actor *a)
 {
@@ -615,6 +631,7 @@ static const struct {
     {"condense", step_condense}, {"savepoint", step_savepoint},
     {"undo", step_undo},         {"rollback", step_rollback},
     {"commit", step_commit},     {"try", step_try},
+    {"skip", step_skip},
 };
 
 static void step_main(struct env *env, void *arg)
@@ -672,7 +689,7 @@ static const struct {
     {"merge", do_change},     {"crash", do_crash},     {"restart", do_restart},
     {"cut", do_cut},          {"heal", do_cut},        {"hold", do_hold},
     {"hold-answer", do_hold}, {"release", do_release}, {"repeat", do_repeat},
-    {"run", do_run},          {"locks", do_locks},
+    {"run", do_run},          {"locks", do_locks},     {"mute", do_mute},
 };
 
 static void play_close(struct play *p)
@@ -777,6 +794,7 @@ int main(void)
         SCRIPT("waiters", "waiters ask the new leaseholder, and still wait for the holder"),
         SCRIPT("gateways", "a store keeps the locks of a silent gateway for two seconds"),
         SCRIPT("late", "late and repeated messages neither lose a lock nor keep one"),
+        SCRIPT("ended", "a request that does not wait finds no lock of a transaction that is over"),
         SCRIPT("confirm", "a transaction commits only when its locks are known to be held"),
         SCRIPT("ranges", "locks hold through splits and merges, and a lost one stays lost"),
         SCRIPT("spans", "a lock on a span follows its lease, and is cut where ranges end"),
