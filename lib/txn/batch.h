@@ -50,6 +50,13 @@ struct txn_expected_lock {
  * may have to wait for the lock. */
 void txn_expect_lock(struct txn *t, slice key, const struct txn_expected_lock *how);
 
+/* For a caller that has prefetched locks which it must not hold while it waits for those of the
+ * current list. txn_lock_expected() takes that list's locks now; NO_DATA: one is not free.
+ * txn_discard_expected() discards all lists, and releases the locks since the txn_lock_mark(). No
+ * lock may have been deferred at the mark, and no write may have followed it. */
+status MAY_YIELD txn_lock_expected(struct txn *t) MUST_CHECK;
+void MAY_YIELD   txn_discard_expected(struct txn *t, uint32_t mark);
+
 /* For a caller that derives further keys: txn_preview() returns the stored value of an expected
  * key, or the first rows of an expected scan. It fetches the list if that has not happened yet. The
  * result does not count as read, ignores own writes, and is valid until the next call that may

@@ -25,9 +25,10 @@ struct deferred {
 struct batches {
     /* prefetch.c. When `young` is full, `old` is dropped. */
     struct generation      young, old;
-    struct prefetch_entry *last;        /* of the list being built; NULL: it is empty */
-    struct prefetch_list  *list;        /* the list being built; may be NULL */
-    uint32_t               newest_lock; /* no cached lock has a later stage */
+    struct prefetch_entry *last;              /* of the list being built; NULL: it is empty */
+    struct prefetch_list  *list;              /* the list being built; may be NULL */
+    uint32_t               lists, void_lists; /* how many were begun, and discarded */
+    uint32_t               newest_lock;       /* no cached lock has a later stage */
     /* defer.c */
     struct deferred       *queue; /* [first, count) wait for their locks */
     size_t                 first, count, capacity, size;

@@ -18,10 +18,11 @@ enum {
 _Static_assert((int)TXN_PREVIEW_ROWS_MAX == (int)KV_BATCH_SCAN_ROWS, "a preview has all rows");
 
 struct prefetch_list {
-    struct arena *arena; /* of its generation */
-    uint32_t      step;
-    size_t        window; /* entries in the next batch; few after a conflict */
-    bool          was_sent;
+    struct arena          *arena; /* of its generation */
+    struct prefetch_entry *first;
+    uint32_t               step, number;
+    size_t                 window; /* entries in the next batch; few after a conflict */
+    bool                   was_sent;
 };
 
 struct prefetch_entry {
@@ -116,7 +117,7 @@ static struct prefetch_entry *add(struct txn *t, enum kv_item_kind kind, slice k
 
 static bool is_expected(const struct txn *t, const struct prefetch_entry *w)
 {
-    return w->list != NULL && w->step == t->steps;
+    return w->list != NULL && w->step == t->steps && w->list->number > t->batches->void_lists;
 }
 
 static bool is_stale_ok(const struct txn *t)
@@ -175,8 +176,8 @@ void txn_expect_list(struct txn *t)
     rotate_generations(t);
     b->last = NULL;
     b->list = ARENA_NEW(b->young.arena, struct prefetch_list);
-    *b->list =
-        (struct prefetch_list){.arena = b->young.arena, .step = t->steps, .window = WINDOW_MAX};
+    *b->list = (struct prefetch_list){
+        .arena = b->young.arena, .step = t->steps, .number = ++b->lists, .window = WINDOW_MAX};
 }
 
 static struct prefetch_entry *expect(struct txn *t, enum kv_item_kind kind, slice key,
@@ -191,6 +192,8 @@ static struct prefetch_entry *expect(struct txn *t, enum kv_item_kind kind, slic
     w->list = b->list;
     if (b->last != NULL)
         b->last->next = w;
+    else
+        b->list->first = w;
     return b->last = w;
 }
 
@@ -388,6 +391,34 @@ static status resolve(struct txn *t, struct prefetch_entry *w, bool *is_known)
     TRY_RETURN(fetch(t, w));
     *is_known = answers(t, w);
     return STATUS_OK;
+}
+
+status txn_lock_expected(struct txn *t)
+{
+    const struct prefetch_list *list = t->batches != NULL ? t->batches->list : NULL;
+
+    for (struct prefetch_entry *w = list != NULL ? list->first : NULL; w != NULL; w = w->next) {
+        bool is_known;
+
+        w->by_get = true; /* so that even a single request is sent */
+        TRY_RETURN(txn_enter(t));
+        TRY_RETURN(resolve(t, w, &is_known));
+        w->by_get = false;
+        if (!is_known)
+            return STATUS_NO_DATA;
+    }
+    return STATUS_OK;
+}
+
+void txn_discard_expected(struct txn *t, uint32_t mark)
+{
+    struct batches *b = batches_of(t);
+
+    ASSERT(!txn_has_deferred(t));
+    b->void_lists = b->lists;
+    b->list = NULL;
+    if (b->newest_lock >= mark && t->nested_stage <= mark && !speculates(t))
+        txn_undo_locks(t, mark);
 }
 
 /* ---- answering ---- */

@@ -162,3 +162,33 @@ has_three_voters() { [ "$(voters | wc -l)" -ge 3 ]; }
         n=$((n + 1))
     done
 }
+
+@test "an upsert waits for a row without its unique entry, so it does not deadlock with the row's writer" {
+    three_nodes
+    lease_to 1
+    waiters_are() { [ "$(on 1 'select count(*) from pg_locks where not granted')" = "$1" ]; }
+    for node in 1 2; do
+        for rows in '(9000, 3000, 1)' '(9001, 9001, 1), (9000, 3000, 1), (9002, 3001, 1), (9003, 4900, 1)'; do
+            on 1 'drop table if exists u; create table u (id int primary key, k int unique, v int)' 2>/dev/null
+            on 1 'insert into u select g, g, 0 from generate_series(1, 5000) g'
+            lease_to 1
+            for session in a b c; do connect $session $node; done
+            say c 'begin; select id from u where id = 4500 for update' 4500
+            send a 'begin isolation level read committed; delete from u'
+            until_true 30 waiters_are 1
+            send b "begin isolation level read committed; insert into u values $rows on conflict (k) do update set v = 2; commit"
+            until_true 30 waiters_are 2
+            say c commit
+            expect a ''
+            say a commit
+            expect b ''
+            [ "$(on 1 'select id, v from u where k = 3000')" = '9000|1' ]
+        done
+        say a 'begin isolation level read committed; select v from u where id = 9000 for update' 1
+        send b 'begin isolation level read committed; insert into u values (1, 3000, 0) on conflict (k) do update set v = u.v * 10 returning v'
+        until_true 30 waiters_are 1
+        say a 'delete from u where id = 9000; insert into u values (9100, 3000, 7); commit'
+        expect b 70
+        say b commit
+    done
+}

@@ -18,8 +18,28 @@ static void wide_xmax(struct modify_op *o, bool is_updated)
     o->wide_nulls[o->columns] = false;
 }
 
-/* DO UPDATE on the existing row. *again: it was deleted meanwhile, so retry the insert. */
-static status conflict_update(struct modify_op *o, slice key, bool *again)
+/* Other writers lock a row before its unique entries. So release the entries that were locked since
+ * `mark` before waiting for the row. If that was necessary, lock->found is false. */
+static status lock_conflicting_row(struct modify_op *o, slice key, uint32_t mark,
+                                   struct txn_row *lock)
+{
+    struct table  *t = write_target_table(o->target);
+    struct txn    *txn = o->op.x->c->txn;
+    enum lock_wait wait = o->at->layout->index_count > 1 ? LOCK_SKIP : LOCK_WAIT;
+
+    TRY_RETURN(table_get_for(t, key, o->strength, wait, o->op.rows, &o->old, lock));
+    if (!lock->skipped)
+        return STATUS_OK;
+    txn_unlock_since(txn, mark);
+    TRY_RETURN(table_get_for(t, key, o->strength, LOCK_WAIT, o->op.rows, &o->old, lock));
+    if (!lock->found) /* else keep it, or the next attempt could be skipped again */
+        txn_unlock_since(txn, mark);
+    lock->found = false;
+    return STATUS_OK;
+}
+
+/* DO UPDATE on the existing row. *again: it may have changed meanwhile, so retry the insert. */
+static status conflict_update(struct modify_op *o, slice key, uint32_t mark, bool *again)
 {
     const struct on_conflict *k = o->plan->on_conflict;
     struct eval_row           wide = wide_row(o);
@@ -27,8 +47,7 @@ static status conflict_update(struct modify_op *o, slice key, bool *again)
     struct txn_row            lock;
     bool                      holds = true;
 
-    TRY_RETURN(table_get_for(write_target_table(o->target), key, o->strength, LOCK_WAIT, o->op.rows,
-                             &o->old, &lock));
+    TRY_RETURN(lock_conflicting_row(o, key, mark, &lock));
     *again = !lock.found;
     if (!lock.found)
         return STATUS_OK;
@@ -59,11 +78,11 @@ static status conflict_update(struct modify_op *o, slice key, bool *again)
 static status insert_or_resolve(struct modify_op *o)
 {
     const struct on_conflict *k = o->plan->on_conflict;
+    uint32_t                  mark = txn_lock_mark(o->op.x->c->txn);
     bool                      again;
 
     do {
         struct table_conflict conflict;
-        uint32_t              mark = txn_lock_mark(o->op.x->c->txn);
 
         again = false;
         TRY_RETURN(write_insert_or_find(o->target, &o->row, &o->arbiters, o->op.rows, &conflict));
@@ -78,7 +97,7 @@ static status insert_or_resolve(struct modify_op *o)
         }
         if (conflict.own_command)
             return cannot_affect_twice();
-        TRY_RETURN(conflict_update(o, conflict.row_key, &again));
+        TRY_RETURN(conflict_update(o, conflict.row_key, mark, &again));
     } while (again);
     return STATUS_OK;
 }

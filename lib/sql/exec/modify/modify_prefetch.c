@@ -61,10 +61,30 @@ static status expect_probes(struct modify_op *o, const struct batch *b,
     return STATUS_OK;
 }
 
-static status expect_conflicts(struct modify_op *o, const struct batch *b)
+/* The rows of the entries that conflict. Their other writers lock the row first, so the statement
+ * must not wait for a row while it holds entries. If one is not free, it goes row by row. */
+static status expect_conflicting_rows(struct modify_op *o, const struct batch *b)
 {
     struct txn_expected_lock how = table_row_lock(write_target_table(o->target), o->strength);
+    struct txn              *txn = o->op.x->c->txn;
+    uint32_t                 mark;
+    status                   st;
 
+    txn_expect_list(txn);
+    if (o->arbiters.count == 1 && o->arbiters.oids[0] == o->at->layout->desc->indexes[0].oid)
+        return STATUS_OK;
+    TRY_RETURN(txn_flush_locks(txn));
+    mark = txn_lock_mark(txn);
+    st = expect_probes(o, b, &how);
+    if (st_ok(st))
+        st = txn_lock_expected(txn);
+    if (st == STATUS_NO_DATA)
+        txn_discard_expected(txn, mark);
+    return st;
+}
+
+static status expect_conflicts(struct modify_op *o, const struct batch *b)
+{
     if (o->named.fires_before) /* the keys are not known yet */
         return STATUS_OK;
     for (size_t i = 0; i < o->plan->assignment_count; i++) {
@@ -74,8 +94,7 @@ static status expect_conflicts(struct modify_op *o, const struct batch *b)
     TRY_RETURN(expect_probes(o, b, NULL));
     if (o->plan->on_conflict->action != CONFLICT_UPDATE || o->plan->layout->index_count == 1)
         return STATUS_OK;
-    txn_expect_list(o->op.x->c->txn);
-    return expect_probes(o, b, &how);
+    return expect_conflicting_rows(o, b);
 }
 
 static status expect_merges(struct modify_op *o, const struct batch *b)
