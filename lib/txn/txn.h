@@ -104,7 +104,7 @@ void txn_system_on_system_write(struct txn_system *s, void (*fn)(void *ctx, slic
 uint64_t txn_system_next_id(struct txn_system *s);
 
 /* No two members of a cluster have ids that are equal modulo this. */
-enum { XID_SLOTS = 256 };
+enum { XID_SLOTS = 4096 };
 /* An id to show to clients. It is unique in the cluster, and above the ids that any node has issued
  * more than the clock offset earlier. Its low 32 bits are at least 3. */
 uint64_t txn_system_next_xid(struct txn_system *s);

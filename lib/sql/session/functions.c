@@ -64,7 +64,7 @@ FN(xid_age)
         return STATUS_OK;
     return status_hint(
         status_new(ST_FEATURE_NOT_SUPPORTED, "age() of a row's xmin is not supported"),
-        "xmin wraps around every minute. To find changed rows, use linera_changes().");
+        "xmin wraps around within seconds. To find changed rows, use linera_changes().");
 }
 
 /* Null unless the client connected over TCP. */
