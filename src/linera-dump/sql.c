@@ -111,6 +111,7 @@ static status read_catalog(struct snapshot *s, PGconn *conn, bool *is_same)
     struct schema                  old = r->schema;
     struct schema_request          request = {.tables = chosen_tables(s),
                                               .with_roles = o->roles,
+                                              .needs_all_memberships = true,
                                               .with_large_objects = r->has_large_objects,
                                               .for_postgresql =
                                                   o->target != NULL && strcmp(o->target, "postgresql") == 0};

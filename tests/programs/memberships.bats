@@ -37,7 +37,7 @@ grant g to ann with admin option ;; set role ann ;; grant g to ben ;; reset role
 SQL
 }
 
-@test "pg_dumpall fails in the dialect 15 if a membership has options" {
+@test "a dump of the roles fails in the dialect 15 if a membership has options" {
     needs_psql_15
     PGDATABASE=newer q 'grant g to ann with admin true'
     [[ $(pg_dumpall --roles-only) == *'GRANT g TO ann WITH ADMIN OPTION'* ]]
@@ -46,6 +46,9 @@ SQL
         PGDATABASE=newer q "grant g to ben with $options"
         PGAPPNAME=nightly run -1 pg_dumpall --roles-only
         [[ $output == *'membership of "ben" in "g" has an INHERIT or SET option'* ]]
+        run -1 linera-dump schema postgres --roles
+        [[ $output == *'membership of ben in g has an INHERIT or SET option'* ]]
+        [[ $(linera-dump schema newer --roles) == *'GRANT g TO ben WITH '*false* ]]
         [ "$(q "$MEMBERS")" = ann,ben ]
     done
 }

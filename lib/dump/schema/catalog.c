@@ -220,6 +220,20 @@ static status take_note(struct reading *r, const PGresult *result)
     return STATUS_OK;
 }
 
+static status take_memberships(struct reading *r, const PGresult *result)
+{
+    if (PQntuples(result) > 0 && r->request->needs_all_memberships)
+        return status_hint(status_new(ST_FEATURE_NOT_SUPPORTED,
+                                      "cannot dump: %s has an INHERIT or SET option",
+                                      printable(r->arena, cell(result, 0, "sql"))),
+                           "Dump the roles with a database of the dialect 17.");
+    for (int i = 0; i < PQntuples(result); i++)
+        note(r, arena_printf(r->arena,
+                             "%s is omitted: only the dialect 17 can grant it with its options",
+                             cell(result, i, "sql")));
+    return STATUS_OK;
+}
+
 static status take_before(struct reading *r, const PGresult *result)
 {
     for (int i = 0; i < PQntuples(result); i++)
@@ -337,10 +351,19 @@ static const struct section_kind {
     const char *name;
     status (*take)(struct reading *r, const PGresult *result);
 } section_kinds[] = {
-    {"refuse", take_refuse}, {"note", take_note},           {"roles", take_before},
-    {"before", take_before}, {"sorted", take_sorted},       {"needs", take_needs},
-    {"tables", take_tables}, {"sequences", take_sequences}, {"after", take_after},
-    {"views", take_views},   {"refresh", take_refresh},     {"large_objects", take_large_objects},
+    {"refuse", take_refuse},
+    {"note", take_note},
+    {"roles", take_before},
+    {"before", take_before},
+    {"sorted", take_sorted},
+    {"needs", take_needs},
+    {"tables", take_tables},
+    {"sequences", take_sequences},
+    {"after", take_after},
+    {"views", take_views},
+    {"refresh", take_refresh},
+    {"large_objects", take_large_objects},
+    {"memberships", take_memberships},
 };
 
 /* The request is not in parameters, because a replication connection takes only simple queries. */

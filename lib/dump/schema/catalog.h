@@ -13,7 +13,8 @@ struct schema_request {
      * objects. */
     const char *tables;
     bool        with_roles, for_postgresql;
-    bool        with_large_objects; /* only of a whole database; they count as data */
+    bool        needs_all_memberships; /* fail instead of omitting one with a note */
+    bool        with_large_objects;    /* only of a whole database; they count as data */
     /* The OIDs of roles whose settings are to apply only in this database; 0 is ALL. May be NULL. */
     const char *confined_roles;
     bool        without_passwords; /* which only a superuser can read */

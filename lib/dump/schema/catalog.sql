@@ -145,6 +145,10 @@ UNION ALL SELECT format('%s is of a kind that this program does not support', wh
     UNION ALL SELECT 'a security label' FROM pg_seclabel) unknown
 ORDER BY 1
 
+--@ memberships: those that the dialect 15 cannot express
+SELECT format('the membership of %s in %s', member::regrole, roleid::regrole) AS sql FROM restricted_memberships, wanted
+    WHERE roles AND member NOT IN (TABLE neighbours) AND roleid NOT IN (TABLE neighbours) GROUP BY 1 ORDER BY 1
+
 --@ note: objects that are omitted or changed
 SELECT format('index %s is omitted: its build has not finished', indexrelid::regclass) AS sql FROM pg_index
     WHERE indexrelid NOT IN (SELECT indexrelid FROM indexes) AND indrelid IN (SELECT oid FROM relations)
@@ -154,8 +158,6 @@ UNION SELECT format('partition %s is pending detach, and is dumped as attached: 
 UNION SELECT format('virtual column %I of %s is dumped as a stored one', attname, table_name) FROM columns WHERE attgenerated = 'v'
 UNION SELECT format('subscription %I is omitted: it may contain a password; pg_dump can dump it', subname) FROM pg_subscription
     WHERE subdbid IN (SELECT oid FROM this_database)
-UNION SELECT format('the membership of %s in %s is omitted: only the dialect 17 can grant it with its options', member::regrole, roleid::regrole)
-    FROM restricted_memberships, wanted WHERE roles
 UNION SELECT 'the database has an unfinished restore; its schema linera_restore is omitted' FROM pg_namespace WHERE nspname = 'linera_restore'
 UNION SELECT 'privileges on linera_catalog are omitted: the server does not expose them' FROM pg_shdepend
     WHERE dbid IN (SELECT oid FROM this_database) AND classid = 'pg_class'::regclass AND objid < 16384 AND objid NOT IN (SELECT oid FROM pg_class)
