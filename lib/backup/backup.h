@@ -126,10 +126,10 @@ status MAY_YIELD backup_note_forgotten(struct backups *b, const char *url,
 struct backup_restore_request {
     const char                  *url;
     struct restore_point_request point; /* its database and table select what is restored */
-    const char *into;              /* new name for that database or table; NULL: keep the name */
-    bool        is_isolated;       /* see struct catalog_restore_request */
-    bool        without_placement; /* omit regions, localities and zone rules */
-    const char *role;              /* the requester, for the DDL journal; may be NULL */
+    const char *into; /* new name for that database or table; NULL: keep the name */
+    bool        is_isolated, is_linked; /* see struct catalog_restore_request */
+    bool        without_placement;      /* omit regions, localities and zone rules */
+    const char *role;                   /* the requester, for the DDL journal; may be NULL */
 };
 
 status MAY_YIELD backup_restore_start(struct backups                      *b,

@@ -173,6 +173,8 @@ static status start(struct backups *b, void *starting)
         if (names[i] != NULL && names[i][0] == '\0')
             return status_new(ST_INVALID_PARAMETER_VALUE, "a name cannot be empty");
     TRY_RETURN(gate_require(b->txns, GATE_BACKUPS));
+    if (q->is_isolated && q->is_linked)
+        return status_new(ST_INVALID_PARAMETER_VALUE, "--isolated and --linked exclude each other");
     if (q->is_isolated)
         TRY_RETURN(gate_require(b->txns, GATE_ISOLATED_RESTORES));
     TRY_RETURN(backups_open_store(b, q->url, OBJSTORE_WRITER, &store));
@@ -190,6 +192,7 @@ static status start(struct backups *b, void *starting)
     x->spec.into = or_empty(a, q->into);
     x->spec.without_placement = q->without_placement;
     x->spec.is_isolated = q->is_isolated;
+    x->spec.is_linked = q->is_linked;
     x->spec.role = or_empty(a, q->role);
     st = backup_source_open(b, store, &x->spec, &x->source);
     if (status_code(st) == ST_UNDEFINED_TABLE || status_code(st) == ST_UNDEFINED_DATABASE)

@@ -65,8 +65,9 @@ status backup_source_open(struct backups *b, struct objstore *store, const resto
     struct backup_source          *s = *out = heap_must_alloc(env_heap(b->env), 1, sizeof *s);
     struct restore_point_options   options = {.temp_dir = b->root->background->temp_dir};
     struct catalog_restore_request request = {
-        cstr_or_null(spec->database), cstr_or_null(spec->table), .into = cstr_or_null(spec->into),
-        .is_isolated = spec->is_isolated, .without_placement = spec->without_placement};
+        cstr_or_null(spec->database),     cstr_or_null(spec->table),
+        .into = cstr_or_null(spec->into), .is_isolated = spec->is_isolated,
+        .is_linked = spec->is_linked,     .without_placement = spec->without_placement};
 
     *s = (struct backup_source){.env = b->env, .store = store};
     /* Only the backup's catalog tells which tables are needed. */

@@ -102,13 +102,15 @@ END
     [[ $output == *'"copy" uses the existing sequence "shared"'* && $output != *own_seq* ]]
 }
 
-@test "a copy from a backup has no triggers, rules or grants" {
+@test "a copy from a backup has no triggers, rules or grants, unless it is linked" {
     audited_table
     q 'create rule changed as on update to t do also insert into log values (0)'
     admin backup create "$BACKUPS/b"
     admin restore "$BACKUPS/b" --table t --into quiet
+    admin restore "$BACKUPS/b" --table t --into loud --linked
     answers <<END
 update quiet set id = 2 ;; delete from quiet returning id ;; table log ;; set role reader ;; table quiet => 2 42501
+delete from loud ;; table log => 1
 END
     refused 'only a table' "$BACKUPS/b" --database postgres --into other --isolated
 }

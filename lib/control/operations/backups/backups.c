@@ -397,6 +397,7 @@ static status restore(struct visit *v)
         .point = {.database = call_text(c, "database"), .table = call_text(c, "table")},
         .into = call_text(c, "into"),
         .is_isolated = call_flag(c, "isolated"),
+        .is_linked = call_flag(c, "linked"),
         .without_placement = call_flag(c, "without_placement"),
         .role = c->role};
     uint64_t job_id;
