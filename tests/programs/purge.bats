@@ -180,7 +180,7 @@ is_waiting() { [ "$(q 'select count(*) from pg_locks where not granted')" = "$1"
     q 'create schema s; create table a as select 1 k; create table b as select 1 k; create table s.c as select 1 k; create table d as select 1 k'
     q 'begin; truncate a, s.c, d; alter table b alter k type text; drop table a, b, d; drop schema s cascade; commit'
     for table in a b s.c; do
-        t=$(q "undrop $([ $table = s.c ] && echo schema s || echo table $table)" 2>&1 | sed -n "s/^HINT: *AS OF SYSTEM TIME \('.*'\) .*/\1/p")
+        t=$(q "undrop $([ $table = s.c ] && echo schema s || echo table $table) allow empty" 2>&1 | sed -n "s/^HINT: *AS OF SYSTEM TIME \('.*'\) .*/\1/p")
         answers <<<"table $table ;; table $table as of system time $t ;; restore table $table to system time $t ;; table $table => 1 1"
     done
     answers <<<"purge table d ;; undrop table d ;; table d as of system time $t => 55000 22023"
