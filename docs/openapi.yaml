@@ -2882,8 +2882,9 @@ paths:
       description: "Requires Content-Type: application/json, and a password, token or certificate, even from a trusted address. It does not accept an
         Idempotency-Key. Authentication rules, role limits and the audit log apply as on the SQL port.\nMultiple statements run as one transaction,
         unless they contain transaction control. A transaction that is left open is rolled back, and is an error. Values are returned in PostgreSQL's
-        text format. Rows beyond the limit or beyond 4 MiB are dropped, but their statement runs to completion. Disconnecting cancels the statement.
-        pg_stat_activity shows literals only to superusers. Runs with the SQL privileges of the caller's role."
+        text format. Results beyond 4 MiB fail their statement with 54000. With a limit, rows beyond it or beyond 4 MiB are dropped instead, and their
+        statement runs to completion. Disconnecting cancels the statement. pg_stat_activity shows literals only to superusers. Runs with the SQL
+        privileges of the caller's role."
       parameters: [{$ref: "#/components/parameters/IdempotencyKey"}]
       requestBody:
         required: true
@@ -2897,7 +2898,7 @@ paths:
                 params: {type: array, items: {type: [string, "null"]}, maxItems: 1000, description: "The values of $1, $2 and so on."}
                 database: {type: string, description: "Default: defaultdb."}
                 as_of: {type: string, description: "Read historical data, as with the setting linera.as_of."}
-                limit: {type: integer, minimum: 1, maximum: 100000, description: "Maximum rows per result; default 1000."}
+                limit: {type: integer, minimum: 1, maximum: 100000, description: "Maximum rows per result; default: all, or an error."}
       responses:
         "200": {description: "Success.", content: {application/json: {schema: {$ref: "#/components/schemas/SqlAnswer"}}}}
         default: {$ref: "#/components/responses/Problem"}

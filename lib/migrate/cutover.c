@@ -158,12 +158,13 @@ static status change_primary(struct migration *m, uint64_t *pause_us)
     return STATUS_OK;
 }
 
-static status reverse_stream(struct migration *m)
+static status reverse_stream(struct migration *m, bool has_compared)
 {
     TRY_RETURN(migration_open(m, true));
+    if (has_compared)
+        TRY_RETURN(migration_note_equal(m));
     fprintf(stderr, "%s the stream\n", m->primary->is_one_way ? "ending" : "reversing");
     TRY_RETURN(migration_settle(m));
-    TRY_RETURN(side_remember_differences(m->replica, ""));
     TRY_RETURN(GENERATE(m->primary, "drop_triggers"));
     if (!m->primary->is_one_way)
         TRY_RETURN(migration_drain(m));
@@ -175,7 +176,9 @@ static status move_to(struct migration *m, struct migration_side *to)
     uint64_t pause_us = 0;
 
     TRY_RETURN(migration_open(m, true));
-    if (m->primary != to) {
+    bool is_moving = m->primary != to;
+
+    if (is_moving) {
         TRY_RETURN(prepare(m));
         TRY_RETURN(change_primary(m, &pause_us));
     } else if (to->is_fenced) {
@@ -184,7 +187,7 @@ static status move_to(struct migration *m, struct migration_side *to)
     fprintf(stderr, "the %s accepts writes\n", to->name);
     bool has_switched = m->switch_command == NULL ||
                         system(arena_printf(m->arena, "exec >&2; %s", m->switch_command)) == 0;
-    status st = reverse_stream(m);
+    status st = reverse_stream(m, is_moving);
 
     if (st_ok(st) && !has_switched)
         st = status_new(ST_WRONG_STATE, "the --switch command failed");

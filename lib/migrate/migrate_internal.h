@@ -198,8 +198,14 @@ status migration_publish(struct migration_side *s) MUST_CHECK;
  * and for each table that both have but that is not streamed. Without any, do so for each other
  * definition that differs, and for each altered table. The replica remembers the list. */
 status migration_list_differences(struct migration *m, cJSON *array) MUST_CHECK;
-/* For promote, which cannot ask a lost primary. `lines` may be empty. */
-status side_remember_differences(struct migration_side *s, const char *lines) MUST_CHECK;
+/* A hash of the primary's definitions; empty if it has none. Read it before comparing them. */
+status migration_read_digest(struct migration *m, const char **out) MUST_CHECK;
+/* Store the outcome of a comparison for promote, which cannot ask a lost primary. `differences` has
+ * one on each line. The subscription reports when the primary no longer has this digest. */
+status migration_remember(struct migration *m, const char *digest, const char *differences)
+    MUST_CHECK;
+/* Both of those, when a comparison has just found no difference. */
+status migration_note_equal(struct migration *m) MUST_CHECK;
 /* The tables whose columns have changed on either side since their rows were last known to be equal.
  * The stream does not carry the values that a schema change computes. Record a table when it is. */
 status migration_list_altered(struct migration *m, struct difference **out) MUST_CHECK;

@@ -4,8 +4,8 @@
 
 enum { PRIMARY_US = 30 * 1000 * 1000 };
 
-/* If the primary still answers, the replica learns the current differences. */
-static void ask_primary(struct migration *m, struct migration_side *lost)
+/* If the primary still answers, the replica learns the current differences. Returns whether it has. */
+static bool ask_primary(struct migration *m, struct migration_side *lost)
 {
     uint64_t deadline_us = m->deadline_us;
     cJSON   *list = cJSON_CreateArray();
@@ -14,13 +14,17 @@ static void ask_primary(struct migration *m, struct migration_side *lost)
     m->deadline_us = MIN(deadline_us, m->now_us() + PRIMARY_US);
     status st = migration_open(m, false);
 
-    if (st_ok(st) && m->primary == lost)
+    bool has_answered = st_ok(st) && m->primary == lost;
+
+    if (has_answered)
         st = migration_list_differences(m, list);
+    has_answered &= st_ok(st);
     st_clear(st);
     cJSON_Delete(list);
     m->deadline_us = deadline_us;
     side_close(lost);
     lost->url = lost->id = NULL;
+    return has_answered;
 }
 
 /* The step returns a text and, if it can be accepted, its name. */
@@ -28,13 +32,15 @@ static status add_losses(struct migration_side *s, const char *const *step, stru
 {
     TRY_RETURN(side_run(s, step));
     for (int i = 0; i < PQntuples(s->result); i++)
-        if (!migration_accepts(s->migration, PQgetvalue(s->result, i, 1)))
+        if (PQgetisnull(s->result, i, 1) ||
+            !migration_accepts(s->migration, PQgetvalue(s->result, i, 1)))
             buf_printf(out, "%s%s", out->size > 0 ? "; " : "", PQgetvalue(s->result, i, 0));
     return STATUS_OK;
 }
 
-/* `state` is that of the stream; NULL: there is none. */
-static status check_losses(struct migration_side *s, const char *state)
+/* `state` is that of the stream; NULL: there is none. `is_informed`: the primary has just told more
+ * than the subscription has seen. */
+static status check_losses(struct migration_side *s, const char *state, bool is_informed)
 {
     SCOPED(buf) struct buf losses = {0};
     const char            *differences = "";
@@ -42,7 +48,7 @@ static status check_losses(struct migration_side *s, const char *state)
     if (state == NULL) {
         buf_append_cstr(&losses, "it has not followed the primary");
     } else {
-        if (s->is_linera) {
+        if (s->is_linera && !is_informed) {
             TRY_RETURN(RUN(s, "differences"));
             differences = side_copy_cell(s, 0);
         }
@@ -64,6 +70,7 @@ status migration_promote(struct migration *m)
 {
     struct migration_side *s = m->source.url != NULL ? &m->source : &m->target;
     const char            *state = NULL;
+    bool                   is_informed = false;
 
     TRY_RETURN(side_load(s, true));
     if (s->id == NULL)
@@ -71,7 +78,7 @@ status migration_promote(struct migration *m)
     if (!s->is_fenced || s->is_finishing)
         return migration_finish(m);
     if (m->lost_url != NULL) {
-        ask_primary(m, s == &m->source ? &m->target : &m->source);
+        is_informed = ask_primary(m, s == &m->source ? &m->target : &m->source);
         TRY_RETURN(side_load(s, true));
     }
     TRY_RETURN(RUN(s, "is_subscribed"));
@@ -79,7 +86,7 @@ status migration_promote(struct migration *m)
         TRY_RETURN(migration_read_stream(s));
         state = side_copy_cell(s, 0);
     }
-    TRY_RETURN(check_losses(s, state));
+    TRY_RETURN(check_losses(s, state, is_informed));
     if (state != NULL)
         TRY_RETURN(RUN(s, "disable"));
     TRY_RETURN(side_print_warnings(s, STEP("promote_warnings", state != NULL ? state : "")));

@@ -86,15 +86,20 @@ static status subscribe(struct migration *m)
 /* Running this command again accepts no difference by itself. */
 static status report_differences(struct migration *m)
 {
-    struct difference *list;
+    SCOPED(buf) struct buf lines = {0};
+    struct difference     *list;
+    const char            *digest;
 
+    TRY_RETURN(migration_read_digest(m, &digest));
     TRY_RETURN(definitions_compare(m, &list));
-    for (const struct difference *d = list; d != NULL; d = d->next)
-        finding_add(
-            m, "warning", "schema",
-            arena_printf(m->arena, "%s; this stops a cutover", difference_text(m->arena, d)));
-    return side_remember_differences(m->replica,
-                                     list != NULL ? difference_text(m->arena, list) : "");
+    for (const struct difference *d = list; d != NULL; d = d->next) {
+        const char *text = difference_text(m->arena, d);
+
+        finding_add(m, "warning", "schema",
+                    arena_printf(m->arena, "%s; this stops a cutover", text));
+        buf_printf(&lines, "%s\n", text);
+    }
+    return migration_remember(m, digest, buf_cstr(&lines));
 }
 
 status migration_start(struct migration *m)
@@ -111,6 +116,10 @@ status migration_start(struct migration *m)
         TRY_RETURN(install_source(m));
     TRY_RETURN(migration_open(m, false));
     TRY_RETURN(migration_need_stream(m));
+    TRY_RETURN(RUN(&m->source, "install_digest"));
+    TRY_RETURN(RUN(&m->target, "install_digest"));
+    if (is_new)
+        TRY_RETURN(migration_note_equal(m));
     TRY_RETURN(migration_adopt(m));
     TRY_RETURN(migration_compare_schemas(m));
     TRY_RETURN(GENERATE(m->replica, "add_triggers"));

@@ -69,8 +69,38 @@ SELECT format('ALTER TABLE linera_migrate.state ADD %I text', {1}) FROM linera_m
 --@ record: given fingerprints of differences
 UPDATE linera_migrate.state SET recorded = concat(recorded, {1})
 
---@ remember: given the differences that are not recorded
-UPDATE linera_migrate.state SET differences = {1}
+--@ set_in_state: a generator, given such a column and its value
+SELECT format('UPDATE linera_migrate.state SET %I = %L', {1}, {2})
+
+--@ install_digest: a hash of the definitions and roles. A subscription calls it, to see that the primary has changed since the last comparison.
+CREATE OR REPLACE FUNCTION linera_migrate.digest() RETURNS text LANGUAGE sql SET search_path = '' SET TimeZone = 'UTC' SET DateStyle = 'ISO'
+SET IntervalStyle = postgres SET extra_float_digits = 3 SET quote_all_identifiers = off SET bytea_output = hex SET lc_monetary = 'C' AS $$
+WITH r AS {relations}, s AS (SELECT * FROM pg_namespace WHERE nspname !~ '^(pg_|(information_schema|linera_catalog|linera_migrate)$)')
+SELECT sum(hashtext(line)::bigint)::text FROM (
+    SELECT ROW(name, relowner, relacl, relrowsecurity, relforcerowsecurity, reloptions, CASE WHEN relkind IN ('v', 'm') THEN pg_get_viewdef(oid) END)::text FROM r
+    UNION ALL SELECT ROW(attrelid, attnum, attname, atttypid, atttypmod, attnotnull, attacl)::text FROM pg_attribute JOIN r ON r.oid = attrelid WHERE attnum > 0
+    UNION ALL SELECT ROW(adrelid, adnum, pg_get_expr(adbin, adrelid))::text FROM pg_attrdef JOIN r ON r.oid = adrelid
+    UNION ALL SELECT ROW(polrelid, polname, polcmd, polpermissive, polroles, pg_get_expr(polqual, polrelid), pg_get_expr(polwithcheck, polrelid))::text
+        FROM pg_policy JOIN r ON r.oid = polrelid
+    UNION ALL SELECT ROW(oid, conname, convalidated)::text FROM pg_constraint WHERE connamespace IN (SELECT oid FROM s)
+    UNION ALL SELECT ROW(g.oid, tgname, tgfoid, tgenabled)::text FROM pg_trigger g JOIN r ON r.oid = tgrelid WHERE tgname <> 'linera_migrate'
+    UNION ALL SELECT ROW(w.oid, ev_enabled)::text FROM pg_rewrite w JOIN r ON r.oid = ev_class
+    UNION ALL SELECT ROW(proowner, proacl, CASE prokind WHEN 'a' THEN proname::text ELSE pg_get_functiondef(oid) END)::text FROM pg_proc
+        WHERE pronamespace IN (SELECT oid FROM s)
+    UNION ALL SELECT ROW(oid, typname, typowner, typacl, typnotnull)::text FROM pg_type WHERE typnamespace IN (SELECT oid FROM s)
+    UNION ALL SELECT ROW(enumtypid, enumlabel)::text FROM pg_enum
+    UNION ALL SELECT ROW(nspname, nspowner, nspacl)::text FROM s
+    UNION ALL SELECT ROW(datdba, datacl)::text FROM pg_database WHERE datname = current_database()
+    UNION ALL SELECT ROW(defaclrole, defaclnamespace, defaclobjtype, defaclacl)::text FROM pg_default_acl
+    UNION ALL SELECT x::text FROM pg_roles x WHERE oid NOT IN ({neighbours})
+    UNION ALL SELECT x::text FROM pg_auth_members x WHERE member NOT IN ({neighbours})
+    UNION ALL SELECT x::text FROM {stored_settings} x WHERE setdatabase <> 0) d (line) $$
+
+--@ has_digest: the migration may be older than the function
+SELECT to_regprocedure('linera_migrate.digest()') IS NOT NULL
+
+--@ digest:
+SELECT linera_migrate.digest()
 
 --@ begin_finish:
 UPDATE linera_migrate.state SET is_finishing = true
@@ -395,7 +425,7 @@ SELECT to_jsonb(s) ->> 'differences' FROM linera_catalog.subscriptions s WHERE n
 
 --@ losses: given the differences and the stream's state; a text and a name. The first marker is written after the copy.
 SELECT format('table %s has not been copied', name), NULL FROM ({uncopied}) u
-UNION ALL SELECT regexp_replace(line, '^only the publisher', 'only the primary'), NULL
+UNION ALL SELECT regexp_replace(line, '^only the publisher', 'only the primary'), substring(line FROM '^only the publisher has (definitions) ')
     FROM regexp_split_to_table({1}, '\n') line WHERE line ~ '^(only the publisher has |table .* is not published$)'
 UNION ALL SELECT 'the first copy has not caught up', NULL WHERE NOT EXISTS (TABLE linera_migrate.marker)
 UNION ALL SELECT 'the stream has stopped, so many transactions may be missing', NULL WHERE {2} IN ('paused', 'disabled')

@@ -73,20 +73,47 @@ static status add_definitions(struct migration *m, cJSON *array)
     return STATUS_OK;
 }
 
-status side_remember_differences(struct migration_side *s, const char *lines)
+static status set_in_state(struct migration_side *s, const char *column, const char *value)
 {
-    TRY_RETURN(RUN(s, "from_state", "differences"));
-    if (strcmp(side_cell(s, 0), lines) == 0)
+    TRY_RETURN(RUN(s, "from_state", column));
+    if (strcmp(side_cell(s, 0), value) == 0)
         return STATUS_OK;
-    TRY_RETURN(GENERATE(s, "add_to_state", "differences"));
-    return RUN(s, "remember", lines);
+    TRY_RETURN(GENERATE(s, "add_to_state", column));
+    return GENERATE(s, "set_in_state", column, value);
+}
+
+status migration_read_digest(struct migration *m, const char **out)
+{
+    *out = "";
+    TRY_RETURN(RUN(m->primary, "has_digest"));
+    if (!side_is_true(m->primary, 0))
+        return STATUS_OK;
+    TRY_RETURN(RUN(m->primary, "digest"));
+    *out = side_copy_cell(m->primary, 0);
+    return STATUS_OK;
+}
+
+status migration_remember(struct migration *m, const char *digest, const char *differences)
+{
+    TRY_RETURN(set_in_state(m->replica, "differences", differences));
+    return set_in_state(m->primary, "digest", digest);
+}
+
+status migration_note_equal(struct migration *m)
+{
+    const char *digest;
+
+    TRY_RETURN(migration_read_digest(m, &digest));
+    return migration_remember(m, digest, "");
 }
 
 status migration_list_differences(struct migration *m, cJSON *array)
 {
     SCOPED(buf) struct buf lines = {0};
     const cJSON           *each;
+    const char            *digest;
 
+    TRY_RETURN(migration_read_digest(m, &digest));
     TRY_RETURN(compare_shapes(m, array));
     TRY_RETURN(RUN(m->replica, "relation_names"));
     TRY_RETURN(add_rows(m->primary, STEP("unstreamed", side_cell(m->replica, 0)), array));
@@ -96,7 +123,7 @@ status migration_list_differences(struct migration *m, cJSON *array)
         TRY_RETURN(add_definitions(m, array));
     cJSON_ArrayForEach(each, array)
         buf_printf(&lines, "%s%s", lines.size > 0 ? "\n" : "", each->valuestring);
-    return side_remember_differences(m->replica, buf_cstr(&lines));
+    return migration_remember(m, digest, buf_cstr(&lines));
 }
 
 /* Each table that both sides have is a difference, because their texts begin with the side. */

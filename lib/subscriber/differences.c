@@ -33,6 +33,12 @@ enum {
     "UNION ALL SELECT schemaname, tablename, 's' FROM pg_publication_tables "                      \
     "WHERE pubname IN (%s); COMMIT"
 
+/* linera-admin migrate stores the digest whenever it has compared all definitions. */
+#define HAS_DIGEST "SELECT 1 WHERE to_regprocedure('" OWN_SCHEMA ".digest()') IS NOT NULL"
+#define HAS_CHANGED                                                                                \
+    "SELECT 1 FROM " OWN_SCHEMA ".state s WHERE to_jsonb(s) ->> 'digest' <> " OWN_SCHEMA ".digest" \
+                                                                                         "()"
+
 enum fact { HAS_TABLE = 't', HAS_COLUMN = 'c', HAS_PARENT = 'p', IS_PUBLISHED = 's' };
 
 /* In the order of the list. The step "losses" of lib/migrate/steps.sql matches the texts of the
@@ -157,6 +163,25 @@ static int compare_differences(const void *a, const void *b, UNUSED void *ctx)
     return x->kind != y->kind ? (int)x->kind - (int)y->kind : strcmp(x->text, y->text);
 }
 
+/* Only a migration owns that schema. Elsewhere, any role of the source could have written the
+ * function. */
+static status find_other_changes(struct comparison *x, struct source *s)
+{
+    const subscription_record *r = x->w->record;
+    struct source_rows         has_digest = {.width = 1}, has_changed = {.width = 1};
+
+    if (x->count > 0 || r->n_publications != 1 || strcmp(r->publications[0], OWN_SCHEMA) != 0)
+        return STATUS_OK;
+    TRY_RETURN(source_begin_transaction(s, x->a, NULL));
+    TRY_RETURN(source_query(s, x->a, HAS_DIGEST, &has_digest));
+    if (has_digest.count > 0)
+        TRY_RETURN(source_query(s, x->a, HAS_CHANGED, &has_changed));
+    if (has_changed.count > 0)
+        add(x, ONLY_PUBLISHER,
+            "only the publisher has definitions or roles that \"migrate status\" has not compared");
+    return source_query(s, x->a, "COMMIT", NULL);
+}
+
 static status compare(struct comparison *x, struct source *s)
 {
     struct apply_worker      *w = x->w;
@@ -172,6 +197,7 @@ static status compare(struct comparison *x, struct source *s)
     }
     TRY_RETURN(background_run(&w->server->background, &o, match_tables, x));
     add_unmatched(x);
+    TRY_RETURN(find_other_changes(x, s));
     TRY_RETURN(
         sort_yielding(x->a, x->found, x->count, sizeof *x->found, compare_differences, NULL));
     buf_reset(&w->differences);

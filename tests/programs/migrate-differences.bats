@@ -83,7 +83,35 @@ started() {
     at "$TARGET" 'alter subscription linera_migrate disable'
     refuses 'the stream has stopped' migrate promote target --yes --accept "$name" --accept 'GRANT ON TABLE public.t TO clerk'
     at "$TARGET" 'alter subscription linera_migrate enable'
-    migrate promote target --yes --accept "$name" --accept 'GRANT ON TABLE public.t TO clerk'
+    migrate promote target --yes --accept "$name" --accept 'GRANT ON TABLE public.t TO clerk' --accept definitions
+}
+
+# sees_changes SERVER
+sees_changes() {
+    started "$1" 'create view w as table t; create policy own on t using (k = 1)'
+    has_seen() { await_answer "select coalesce(differences ~ 'has not compared', false) from linera_catalog.subscriptions" "$1"; }
+    for change in 'alter policy own on t using (k = 2)' 'create or replace function tax() returns int return 19'; do
+        at "$SOURCE" "$change"
+        has_seen t
+        at "$TARGET" "$change"
+        reports error null
+        has_seen f
+    done
+    at "$SOURCE" 'revoke pg_read_all_data from gone'
+    has_seen t
+    SOURCE="$SOURCE dbname=lost" refuses 'only the primary has definitions or roles' migrate promote target --yes
+}
+
+@test "a standby sees by itself that PostgreSQL has changed since the last comparison, and is not promoted" {
+    replicating_postgres
+    sees_changes "$POSTGRES"
+}
+
+@test "so does a standby of LineraDB" {
+    start_node "$BATS_TEST_TMPDIR/primary"
+    main="host=127.0.0.1 port=$SQL_PORT user=postgres"
+    q() { at "$LINERA" "$@"; }
+    sees_changes "$main"
 }
 
 @test "rows that a schema change has computed on each side are reported until they are equal" {

@@ -126,12 +126,13 @@ there_and_back() {
     is_reported() { [[ $(linera-admin doctor 2>&1) == *subscription-differs*log2* ]]; }
     until_true 60 differences 1
     until_true 60 is_reported
-    refuses 'only the primary has table public.log2' migrate promote target --yes
+    refuses 'only the source has relation public.log2' migrate promote target --yes
     migrate start
     converges "$SOURCE" "$TARGET"
     until_true 60 differences 0
     at "$SOURCE" 'create table lost ()'
     await_answer 'select differences from linera_catalog.subscriptions' 'only the publisher has table public.lost'
+    stop_postgres
     run -0 migrate promote target --yes --force
     [[ $output == *'is incomplete'*public.lost* ]]
 }
@@ -143,6 +144,7 @@ there_and_back() {
     at "$TARGET" 'select lo_create(7)'
     refuses 'only the source has large objects' migrate cutover
     await_answer 'select differences from linera_catalog.subscriptions' 'only the publisher has table pg_catalog.pg_largeobject'
+    stop_postgres
     refuses pg_largeobject migrate promote target --yes
 }
 
@@ -157,6 +159,7 @@ there_and_back() {
     refuses 'public.log2 as a child' migrate cutover
     await_answer 'select differences from linera_catalog.subscriptions' \
         $'table public.word is not published\nonly the publisher has child public.log2 of public.log'
+    stop_postgres
     refuses 'public.word is not published; only the primary has child public.log2' migrate promote target --yes
 }
 
@@ -320,9 +323,9 @@ open_writer() {
     migrate start
     run -6 migrate cutover --max-pause 1us # installs the triggers
     open_transaction "$SOURCE" "insert into t (v) values ('late')"
-    run -6 migrate cutover --max-pause 500ms
+    run -6 migrate cutover --no-compare --max-pause 500ms
     at "$SOURCE" 'insert into t default values'
-    linera-admin migrate cutover --max-pause 5min --source "$SOURCE" --target "$TARGET" 3>&- &
+    linera-admin migrate cutover --no-compare --max-pause 5min --source "$SOURCE" --target "$TARGET" 3>&- &
     until_true 30 reports accepts_writes false
     kill -KILL $!
     end_transaction commit
