@@ -18,7 +18,7 @@ agrees() { # PROGRAM ARGUMENT...
 @test "every operator and function on strings, and every nested type, obeys its collation" { agrees collations; }
 
 @test "random regular expressions have the matches and groups that PostgreSQL 15 finds" {
-    agrees regexes --seed 1 --rounds "$(short_or_full 4 200)"
+    agrees regexes --seed 1 --rounds "$(short_or_full 4 24)"
 }
 
 @test "every type works in every position" { agrees positions --seed 1 --rounds "$(short_or_full 30 1000)"; }

@@ -46,7 +46,7 @@ status eval_defer_arguments(struct eval_context *ec, const struct expr *call,
             *out = args = memcpy(ARENA_ARRAY(ec->arena, struct expr *, count), call->call.args,
                                  count * sizeof *args);
         d = ARENA_NEW(ec->arena, struct deferred_eval);
-        d->argument.compute = compute_deferred;
+        d->argument = (struct deferred_argument){args[i]->type, compute_deferred};
         TRY_RETURN(eval_compile(ec, args[i], &d->value));
         args[i] = expr_const(ec->arena, OID_INTERNAL, (datum){.s = slice_make(d, 0)}, -1);
     }

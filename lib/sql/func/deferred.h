@@ -8,9 +8,17 @@
 
 /* The function gets its address, as the slice of a value of type `internal`. */
 struct deferred_argument {
+    uint32_t type;
     status (*compute)(const struct deferred_argument *self, struct arena *a, datum *out,
                       bool *null);
 };
+
+static inline uint32_t fn_argument_type(const struct fn_call *call, const datum *args, size_t at)
+{
+    return call->arg_types[at] == OID_INTERNAL
+               ? ((const struct deferred_argument *)(const void *)args[at].s.data)->type
+               : call->arg_types[at];
+}
 
 /* The value of argument `at`, which may be deferred. It is borrowed, or in call->arena. */
 static inline status MAY_YIELD fn_argument(struct fn_call *call, const datum *args,

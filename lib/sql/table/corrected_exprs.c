@@ -1,6 +1,7 @@
 #include "sql/table/corrected_exprs.h"
 
 #include "base/ascii.h"
+#include "sql/bind/expressions/argument_roles.h"
 #include "sql/bind/expressions/collate.h"
 #include "sql/func/text/collated.h"
 
@@ -267,9 +268,20 @@ static bool is_call_corrected_in_6(struct sql_context *c, const struct function 
             has_corrected_regex(c, fn, args, count));
 }
 
+/* A jsonb DEFAULT of SQL/JSON was cast to the result's type, and kept its quotes. */
+static bool converts_json_default(const struct expr *e)
+{
+    for (size_t i = 0; e->type != OID_JSONB && i < e->call.arg_count; i++)
+        if (e->call.args[i]->type == OID_JSONB && argument_role(e, i) == ARGUMENT_DEFAULT)
+            return true;
+    return false;
+}
+
 /* Judges one node, without its children. */
 static bool is_corrected_in_6(struct sql_context *c, const struct expr *e)
 {
+    if (e->kind == EXPR_CALL && converts_json_default(e))
+        return true;
     if (e->kind == EXPR_ARRAY_OP)
         return is_call_corrected_in_6(c, e->binary.op->fn,
                                       (struct expr *[]){e->binary.left, e->binary.right}, 2);

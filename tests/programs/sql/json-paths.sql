@@ -38,6 +38,13 @@ select with_fallback(d, id) from doc order by id;
 select x.* from doc, xmltable('/r/v' passing '<r><v><a>1</a></v><v><a>2</a><b>0</b></v></r>'
     columns a int default 1 / (id - 1), b int default nextval('s') + id) x where id = 1;
 
+-- A jsonb default is converted like an item, and no default is cut.
+select json_query('1', '$.a' returning text omit quotes default '"b"'::jsonb on empty), json_query('1', '$.a' returning text default '"b"'::jsonb on empty),
+    json_value('1', '$.a' default to_jsonb(current_setting('timezone')) on empty), json_query('1', '$.a' returning int[] default '[1, 2]'::jsonb on empty),
+    json_value('1', '$.a' returning int default '7'::jsonb on empty), json_value('1', '$.a' returning int default 'null'::jsonb on empty),
+    json_query('1', '$.a' returning json default '"b"'::jsonb on empty), json_query('1', '$.a' omit quotes default '"b"'::jsonb on empty);
+select json_value('1', '$.a' returning bit(3) default '1111' on empty);
+
 -- An index matches a path however it is written.
 create unique index on doc (json_value(d, 'lax $.ref'));
 create unique index on doc (id, (d -> 'a')) where d @? '$.a?(@>0)';

@@ -80,7 +80,8 @@ static status check_default(struct binder *b, struct expr *e)
     return admit_deferred_default(b, e);
 }
 
-/* A default has the base type of the result. The function checks the domain when it uses it. */
+/* A default has the base type of the result, or is jsonb, which the function converts like an item.
+ * The function checks the domain when it uses the default. */
 static status bind_default(struct json_call *c, const PgQuery__JsonBehavior *n, struct expr **out)
 {
     struct binder     *b = c->s->b;
@@ -92,9 +93,15 @@ static status bind_default(struct json_call *c, const PgQuery__JsonBehavior *n, 
         return STATUS_OK;
     TRY_RETURN(bind_expr(c->s, n->expr, &e));
     TRY_RETURN(check_default(b, e));
+    *out = e;
+    if (e->type == OID_JSONB)
+        return STATUS_OK;
+    /* An explicit cast would cut a string that is too long. */
+    bool is_string = t->category == 'S' || (t->category == 'V' && type_category(e->type) != 'N');
+
     TRY_RETURN(coerce_to_target(b, e, t->oid, t != declared ? declared->base_typmod : c->typmod,
-                                type_category(t->oid) == 'S' ? CAST_ASSIGNMENT : CAST_EXPLICIT,
-                                false, e->location, out));
+                                is_string ? CAST_ASSIGNMENT : CAST_EXPLICIT, false, e->location,
+                                out));
     return *out != NULL ? STATUS_OK
                         : binder_at(b, e->location,
                                     status_new(ST_CANNOT_COERCE,

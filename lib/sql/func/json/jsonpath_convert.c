@@ -75,7 +75,7 @@ status path_method_typmod(const struct path_node *n, int32_t *out)
     *out = -1;
     for (size_t i = 0; i < n->number_count; i++) {
         if (n->numbers[i] != (int32_t)n->numbers[i])
-            return status_new(ST_JSON_NOT_NUMERIC,
+            return status_new(n->kind == PATH_DECIMAL ? ST_JSON_NOT_NUMERIC : ST_JSON_DATETIME,
                               "%s of jsonpath item method .%s() is out of range for type integer",
                               i == 0 ? "precision" : "scale", path_kind_text(n->kind));
         args[i] = (int32_t)n->numbers[i];

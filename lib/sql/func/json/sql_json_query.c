@@ -147,6 +147,13 @@ static status apply_behavior(struct fn_call *call, const struct json_question *q
             call, q, behavior == BEHAVE_EMPTY_ARRAY ? JSONB_EMPTY_ARRAY : JSONB_EMPTY_OBJECT, out,
             null);
     *null |= behavior != BEHAVE_DEFAULT;
+    if (!*null && type_base_oid(q->type) != OID_JSONB &&
+        fn_argument_type(call, q->args, q->defaults + event) == OID_JSONB) {
+        struct json_question as_item = *q;
+
+        as_item.options.omits_quotes |= q->options.form == SQL_JSON_VALUE;
+        return convert_jsonb(call, &as_item, out->s, out, null);
+    }
     return domain_check(call->context, type_by_oid(q->type), *out, *null);
 }
 
