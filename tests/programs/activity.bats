@@ -227,7 +227,8 @@ CREATE ROLE ann by an operator without a role' json '.events[] | select(.type ==
     as() { curl -sf -H "Authorization: Bearer $(linera-admin token create "$1")" -H 'Content-Type: application/json' \
         -d "$(jq -n --arg sql "$2" '{$sql}')" "$LINERA_HTTP/api/v1/sql"; }
     views=$(q "select string_agg(format('table %s', oid::regclass), '; ') from pg_class where has_table_privilege('watcher', oid, 'select')
-               and (relnamespace = 'linera_catalog'::regnamespace or relname ~ '^pg_(stat|locks|cursors|prepared)') and relkind in ('r', 'v')")
+               and (relnamespace = 'linera_catalog'::regnamespace or relname ~ '^pg_(stat|locks|cursors|prepared)') and relkind in ('r', 'v')
+               and relname !~ '^pg_(stat_(wal|progress_analyze|progress_copy)|stats_ext)$'") # these cannot be scanned
     as watcher "$views; select queries()" >seen.json
     grep -qF "select pg_sleep(\$1), \$2 from t" seen.json
     refute grep -i -e MARK -e 4d41524b -e SECRET seen.json

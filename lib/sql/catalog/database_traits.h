@@ -83,7 +83,6 @@ static inline status catalog_check_encoding(const struct sql_context *c)
 
 /* Append a name as quote_ident() would in the view's session. `v` may be NULL. */
 void catalog_quote(const struct catalog_view *v, const char *name, struct buf *out);
-/* `settings` is borrowed. */
-void catalog_view_set_settings(struct catalog_view *v, const struct sql_settings *settings);
+void catalog_view_set_quoting(struct catalog_view *v, bool quotes_all);
 
 #endif

@@ -115,21 +115,21 @@ struct change {
 };
 
 struct catalog_view {
-    struct list                link; /* in views_free */
-    struct catalog            *catalog;
-    struct txn                *txn;
-    uint32_t                   database_oid;
-    enum dialect               dialect;  /* DIALECT_COUNT: that of the database */
-    const struct sql_settings *settings; /* of the session, for catalog_quote(); may be NULL */
-    const uint32_t            *role;     /* the role for name lookups */
-    const struct name_guards  *guards;   /* NULL: it is the bootstrap role */
-    const uint32_t            *tenant;   /* of the session; may be NULL */
-    struct temp_space         *temp;     /* temporary.h; NULL: there is no session */
-    bool                       ignores_present; /* history/historical_view.h */
-    struct arena              *arena;
-    const char *const         *path; /* the session's */
-    size_t                     path_count;
-    bool                       path_names_pg_catalog;
+    struct list               link; /* in views_free */
+    struct catalog           *catalog;
+    struct txn               *txn;
+    uint32_t                  database_oid;
+    enum dialect              dialect;         /* DIALECT_COUNT: that of the database */
+    bool                      quotes_all;      /* for catalog_quote() */
+    const uint32_t           *role;            /* the role for name lookups */
+    const struct name_guards *guards;          /* NULL: it is the bootstrap role */
+    const uint32_t           *tenant;          /* of the session; may be NULL */
+    struct temp_space        *temp;            /* temporary.h; NULL: there is no session */
+    bool                      ignores_present; /* history/historical_view.h */
+    struct arena             *arena;
+    const char *const        *path; /* the session's */
+    size_t                    path_count;
+    bool                      path_names_pg_catalog;
     struct umap
         locked; /* object_key() of a relation -> struct table_lock *, see descriptor_locks.c */
     struct umap        pinned;   /* object_key() of anything else -> its pinned struct object * */

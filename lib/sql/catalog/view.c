@@ -72,7 +72,7 @@ status catalog_view_open(struct catalog *c, struct txn *txn, uint32_t database_o
     v->txn = txn;
     v->database_oid = database_oid;
     v->dialect = DIALECT_COUNT;
-    v->settings = NULL;
+    v->quotes_all = false;
     v->role = &bootstrap_role;
     v->guards = NULL;
     v->tenant = NULL;
@@ -763,14 +763,14 @@ enum dialect catalog_view_dialect(const struct catalog_view *v)
     return catalog_traits(v).dialect;
 }
 
-void catalog_view_set_settings(struct catalog_view *v, const struct sql_settings *settings)
+void catalog_view_set_quoting(struct catalog_view *v, bool quotes_all)
 {
-    v->settings = settings;
+    v->quotes_all = quotes_all;
 }
 
 void catalog_quote(const struct catalog_view *v, const char *name, struct buf *out)
 {
-    if (v != NULL && v->settings != NULL && v->settings->quotes_all)
+    if (v != NULL && v->quotes_all)
         quote_identifier_always(slice_cstr(name), out);
     else
         quote_identifier_in(catalog_view_dialect(v), slice_cstr(name), out);

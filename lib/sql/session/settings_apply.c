@@ -178,7 +178,7 @@ void session_apply_search_path(struct sql_session *s)
     if (s->search_path_changed)
         split_search_path(s);
     catalog_view_set_search_path(s->view, s->search_path, s->search_path_count);
-    catalog_view_set_settings(s->view, &s->context.settings);
+    catalog_view_set_quoting(s->view, s->context.settings.quotes_all);
 }
 
 void session_share_search_path(struct sql_session *s, struct catalog_view *v)
@@ -434,6 +434,8 @@ status session_apply_setting(void *ctx, enum setting_id id, const char *value,
         return apply_restricted_kinds(s, value);
     case SETTING_QUOTE_ALL_IDENTIFIERS:
         s->context.settings.quotes_all = strcmp(value, "on") == 0;
+        if (s->view != NULL)
+            catalog_view_set_quoting(s->view, s->context.settings.quotes_all);
         s->context.settings.generation++;
         break;
     case SETTING_SESSION_REPLICATION_ROLE:

@@ -3,6 +3,7 @@
 #include "cluster/version.h"
 #include "env/env.h"
 #include "retention/history.h"
+#include "sql/catalog/database_traits.h"
 #include "sql/catalog/change.h"
 #include "sql/catalog/history/historical_view.h"
 #include "txn/historical.h"
@@ -29,6 +30,7 @@ status historical_read_open(struct sql_context *c, hlc_ts ts, struct historical_
     TRY(st, catalog_view_open(catalog_view_catalog(present), p->txn, c->database_oid, &p->view),
         fail);
     catalog_view_set_dialect(p->view, sql_dialect(c));
+    catalog_view_set_quoting(p->view, c->settings.quotes_all);
     *out = p;
     return STATUS_OK;
 

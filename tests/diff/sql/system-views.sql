@@ -43,7 +43,7 @@ create publication named for table cache;
 alter table cache set unlogged;
 drop publication named, whole;
 
-select lo_from_bytea(7001, convert_to(string_agg(md5(i::text), ''), 'UTF8')) from generate_series(1, 9000) i;
+create table loaded as select lo_from_bytea(7001, convert_to(string_agg(md5(i::text), ''), 'UTF8')) from generate_series(1, 9000) i;
 select pg_relation_size('pg_largeobject') > 50000, pg_total_relation_size('pg_largeobject') > 50000;
 
 create index counted_n on counted (n);
