@@ -419,6 +419,30 @@ static void commit_in_flight(void **state)
     world_close(&w);
 }
 
+/* Each stall is so long that the leaseholder releases the locks. */
+static void endless_stalls(void **state)
+{
+    struct world             w;
+    struct lab_session      *s;
+    const struct lab_answer *a;
+
+    (void)state;
+    world_open(&w, test_seed(1), 0);
+    s = lab_session(w.lab, 2);
+    run(s, "SET linera.retry_timeout = 1; SET linera.shipping = off");
+    lab_send(s, "UPDATE t SET n = length(pg_sleep(5)::text) WHERE id = 1");
+    for (int i = 0; (a = lab_receive(s)) == NULL; i++) {
+        assert_true(i < 30);
+        lab_pass(w.lab, 500 * MS);
+        stall(&w, 2, 3000 * MS);
+        lab_pass(w.lab, 3100 * MS);
+    }
+    assert_string_equal(a->sqlstate, "40001");
+    assert_string_equal(a->message, "giving up after 5 attempts: could not serialize access: the "
+                                    "transaction has lost its locks");
+    world_close(&w);
+}
+
 static bool keeps_contested_lock(uint64_t seed, uint32_t bug)
 {
     struct world w;
@@ -445,6 +469,7 @@ int main(void)
           brief_rivals),
         T("a gateway keeps its locks through a stall of almost two seconds", longest_stall),
         T("a commit that a stalled leaseholder has lost is attempted again", commit_in_flight),
+        T("a statement that loses its locks in every attempt says so", endless_stalls),
         T("a planted bug is noticed", planted),
     };
 

@@ -436,6 +436,7 @@ status replay_retry(struct sql_session *s, status st, const PgQuery__Node *node,
     struct txn_trace lost = s->replay->trace; /* a replay begins a new one */
 
     st = try_replay(s, st, node, x);
+    st = retry_explain(&s->replay->retry, st);
     if (status_is_conflict(st))
         txn_system_note_conflict(s->server->txns, &lost);
     return st;

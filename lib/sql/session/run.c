@@ -179,7 +179,7 @@ status session_restart(struct sql_session *s, status st, struct retry *retry, si
 {
     st_clear(transaction_end_statement(s, true));
     if (!session_may_retry(s, retry, st) || !s->sink->rewind(s->sink, mark))
-        return st;
+        return retry_explain(retry, st);
     retry_locks_note_loss(s, st, false);
     st_clear(st);
     return retry_pause(retry, s->server->env);

@@ -3,6 +3,7 @@
 #include "base/assert.h"
 #include "env/env.h"
 #include "env/spans.h"
+#include "txn/txn.h"
 
 enum {
     PAUSE_US = 200, /* upper bound of the random pause; doubles with each retry */
@@ -17,6 +18,13 @@ bool status_is_conflict(status st)
 bool retry_allows(const struct retry *r, status st)
 {
     return status_is_conflict(st) && r->count < RETRIES_MAX;
+}
+
+status retry_explain(const struct retry *r, status st)
+{
+    if (r->count == 0 || !txn_is_lock_loss(st))
+        return st;
+    return status_wrap(st, "giving up after %d attempts", r->count + 1);
 }
 
 /* The first retry usually follows a winner that has committed, so it starts immediately. A second

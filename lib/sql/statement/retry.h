@@ -20,6 +20,8 @@ struct retry {
 bool             status_is_conflict(status st);
 /* Whether `st`, which is borrowed, is a conflict and a retry is left. */
 bool             retry_allows(const struct retry *r, status st);
+/* `st` is final. If it is a loss of locks that retries have not overcome, say so in its message. */
+status           retry_explain(const struct retry *r, status st) MUST_CHECK;
 /* Count an allowed retry and sleep for its backoff. CANCELLED. */
 status MAY_YIELD retry_pause(struct retry *r, struct env *env) MUST_CHECK;
 
