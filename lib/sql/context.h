@@ -63,6 +63,7 @@ struct sql_settings {
     bool                    bytea_output_escape; /* false: hex */
     bool                    standard_conforming_strings;
     bool                    quotes_all;     /* quote_all_identifiers */
+    bool                    has_dollar;     /* lc_monetary is en_US, not C */
     bool                    is_for_storage; /* print values in a form that survives RENAME */
     bool                    row_security; /* false: a statement that a policy would filter fails */
     size_t   work_mem; /* bytes that an operator keeps before it spills; 0: no limit */

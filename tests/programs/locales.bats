@@ -57,3 +57,20 @@ CASES
     done
     q "create database same template german locale 'de_DE.utf8'"
 }
+
+@test "a locale in a setting has its effect, or is refused" {
+    start_node
+    local name
+    for name in lc_monetary lc_numeric lc_time; do
+        [ -z "$(answer "set $name = 'C'; set $name = 'POSIX'; set $name = 'C.UTF-8'; set $name = 'en_US.UTF-8'; set $name = ''")" ]
+        [ "$(answer "set $name = 'de_DE.UTF-8'")" = 0A000 ]
+        [ "$(answer "select set_config('$name', 'nonsense', true)")" = 0A000 ]
+        [ "$(answer "alter database postgres set $name = 'de_DE.UTF-8'")" = 0A000 ]
+        [ "$(answer "create function f() returns int language sql set $name = 'de_DE.UTF-8' return 1")" = 0A000 ]
+        [[ $(PGOPTIONS="-c $name=de_DE.UTF-8" answer 'select 1') == *'is not supported'* ]]
+    done
+    [ "$(answer "set lc_monetary = 'en_GB.UTF-8'")" = 0A000 ]
+    [ "$(answer "select to_char(1234.5, 'FML9G999D00')")" = ' 1,234.50' ]
+    # shellcheck disable=SC2016
+    [ "$(answer "set lc_monetary = 'en_US.UTF-8'; select to_char(1234.5, 'FML9G999D00'), (-12.5)::money")" = '$1,234.50|-$12.50' ]
+}

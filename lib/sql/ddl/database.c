@@ -464,7 +464,7 @@ static status apply_locale_c(const struct ddl *d, const char *name, struct datab
     if (!may_change)
         return status_hint(
             status_new(ST_WRONG_STATE, "cannot change the locale of database \"%s\"", out->name),
-            "Create a new one with LOCALE 'C' EXACT_LOCALE true.");
+            "Create a new one with LOCALE 'C'.");
     out->has_c_collate = out->has_c_ctype = true;
     return STATUS_OK;
 }

@@ -155,8 +155,9 @@ static const char *path_for_maintenance(struct frame *f, struct maintenance main
 
 static bool changes_values(const char *name)
 {
-    static const char *const names[] = {"DateStyle", "IntervalStyle",      "bytea_output",
-                                        "role",      "extra_float_digits", "session_authorization"};
+    static const char *const names[] = {
+        "DateStyle", "IntervalStyle",      "bytea_output",         "lc_monetary",
+        "role",      "extra_float_digits", "session_authorization"};
 
     return cstrs_contain(names, ARRAY_LEN(names), name) || strchr(name, '.') != NULL;
 }

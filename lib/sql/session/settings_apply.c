@@ -387,6 +387,11 @@ status context_apply_setting(struct sql_context *c, enum setting_id id, const ch
     case SETTING_EXTRA_FLOAT_DIGITS:
         c->settings.extra_float_digits = atoi(value);
         return STATUS_OK;
+    case SETTING_LC_MONETARY:
+        c->settings.generation++;
+        c->settings.has_dollar = strncmp(value, "en_US", strlen("en_US")) == 0 ||
+                                 strncmp(value, "en-US", strlen("en-US")) == 0;
+        return STATUS_OK;
     case SETTING_BYTEA_OUTPUT:
         c->settings.bytea_output_escape = strcmp(value, "escape") == 0;
         return STATUS_OK;

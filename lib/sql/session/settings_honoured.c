@@ -1,9 +1,8 @@
 /* Setting a parameter that has no effect gives a notice or an error, unless the value describes what
  * the server does anyway. Dumps and drivers set many of these on every connection. */
+#include "sql/func/text/libc_locale.h"
 #include "sql/session/session_internal.h"
 #include "sql/session/settings_apply.h"
-
-#define PLAIN_LOCALES "|POSIX|C.UTF-8|C.utf8|"
 
 /* Values that are honoured besides the default, each enclosed in bars. */
 static const struct {
@@ -23,10 +22,6 @@ static const struct {
     {SETTING_enable_tidscan, "|off|"},
     {SETTING_geqo, "|off|"},
     {SETTING_jit_above_cost, "|-1|"},
-    {SETTING_lc_messages, PLAIN_LOCALES "en_US|en_US.UTF-8|en_US.utf8|"},
-    {SETTING_lc_monetary, PLAIN_LOCALES},
-    {SETTING_lc_numeric, PLAIN_LOCALES},
-    {SETTING_lc_time, PLAIN_LOCALES},
     {SETTING_log_min_messages, "|debug5|debug4|debug3|debug2|debug1|info|notice|error|log|"},
     {SETTING_session_preload_libraries, "|plpgsql|"},
     {SETTING_stats_fetch_consistency, "|none|"},
@@ -43,8 +38,24 @@ static bool is_among(const char *value, const char *values)
     return false;
 }
 
+/* Whether it is C, or one of the `languages`. An empty name means the server's locale. */
+static bool is_locale_among(const char *name, const char *languages)
+{
+    SCOPED(arena) struct arena *a = arena_new(NULL, NULL);
+    struct libc_locale          l = {0};
+    status                      st = name[0] != '\0' ? libc_locale_parse(a, name, &l) : STATUS_OK;
+    bool                        is_known = st_ok(st);
+
+    st_clear(st);
+    return is_known && (l.icu == NULL || is_among(l.icu, languages));
+}
+
 static bool is_honoured(enum setting_id id, const char *value)
 {
+    if (id == SETTING_LC_MONETARY)
+        return is_locale_among(value, "|en-US|");
+    if (id == SETTING_lc_messages || id == SETTING_lc_numeric || id == SETTING_lc_time)
+        return is_locale_among(value, "|en-US|en-GB|en-AU|en-CA|en-IE|en-NZ|");
     for (size_t i = 0; i < ARRAY_LEN(honoured); i++)
         if (honoured[i].id == id && is_among(value, honoured[i].values))
             return true;

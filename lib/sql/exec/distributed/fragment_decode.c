@@ -26,7 +26,8 @@ static status take_settings(struct reader *r, struct sql_context *c)
     c->settings.date_style = (enum date_style)take_number(r, DATE_STYLE_GERMAN);
     c->settings.interval_style = (enum interval_style)take_number(r, INTERVAL_ISO_8601);
     c->settings.extra_float_digits = (int)unzigzag(take_number(r, INT8_MAX));
-    flags = take_number(r, 31);
+    flags = take_number(r, 63);
+    c->settings.has_dollar = (flags & 32) != 0;
     c->settings.bytea_output_escape = (flags & 1) != 0;
     c->settings.database = (struct database_traits){.is_sql_ascii = (flags & 2) != 0,
                                                     .has_c_ctype = (flags & 4) != 0,

@@ -18,7 +18,8 @@ static void put_settings(struct writer *w, const struct sql_context *c)
     put_number(w, c->settings.interval_style);
     put_number(w, zigzag(c->settings.extra_float_digits));
     put_number(w, c->settings.bytea_output_escape + 2u * traits.is_sql_ascii +
-                      4u * traits.has_c_ctype + 8u * traits.dialect + 16u * traits.newest_dialect);
+                      4u * traits.has_c_ctype + 8u * traits.dialect + 16u * traits.newest_dialect +
+                      32u * c->settings.has_dollar);
     put_number(w, zigzag(c->txn_start_us));
     buf_put_sized(w->out, zone != NULL ? slice_cstr(time_zone_name(zone)) : SLICE_EMPTY);
     put_number(w, zone != NULL ? time_zone_fingerprint(zone) : 0);

@@ -196,7 +196,7 @@ struct printing {
     struct places p;
     struct buf   *out;
     const char   *digits, *at; /* "123.45", rounded to the places; without its sign */
-    char          sign;
+    char          sign, currency;
     const char   *last_relevant; /* FM with a point: the last digit that must be shown */
     int           spaces;        /* leading places that the number does not fill */
     int           place, digit_places;
@@ -380,8 +380,8 @@ static void put_number_pattern(struct printing *w, enum number_pattern pattern)
     case N_G:
         put_or_space(w, w->in_number, ',');
         return;
-    case N_L: /* the C locale has no currency symbol */
-        put(w, ' ');
+    case N_L:
+        put(w, w->currency);
         return;
     case N_RN:
     case N_RN_LOWER:
@@ -470,6 +470,7 @@ static status return_text(struct fn_call *call, const struct template *t, struct
     buf_init_in(&b, call->arena);
     /* cppcheck-suppress autoVariables ; nobody looks at it after this call */
     w->out = &b;
+    w->currency = call->context != NULL && call->context->settings.has_dollar ? '$' : ' ';
     if (w->p.exponent)
         buf_append_cstr(&b, w->digits);
     else
