@@ -46,7 +46,6 @@ complete -c linera-dump -n '__fish_seen_subcommand_from changes' -l create-slot 
 complete -c linera-dump -n '__fish_seen_subcommand_from changes' -l publication -x -d 'print only the changes of this publication'
 complete -c linera-dump -n '__fish_seen_subcommand_from changes' -l follow -d 'wait for more changes, and reconnect after failures'
 complete -c linera-dump -n '__fish_seen_subcommand_from changes' -l end-lsn -x -d 'end at this position instead of the present'
-complete -c linera-dump -n '__fish_seen_subcommand_from changes' -l ordered -d 'print each change of a row'
 complete -c linera-dump -n '__fish_seen_subcommand_from changes' -l peek -d 'do not advance the slot'
 complete -c linera-dump -n '__fish_seen_subcommand_from changes' -l exec -x -d 'pipe the lines to a command, and advance the slot when it succeeds'
 complete -c linera-dump -n '__fish_seen_subcommand_from changes' -l acknowledge -d 'advance the slot as soon as the lines are read'
