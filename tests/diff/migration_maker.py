@@ -144,7 +144,7 @@ def add_settings(r, source, version, locales):
         choices["lc_monetary"] = money
     for name in r.sample(sorted(choices), r.randint(0, 6)):
         places = ["system", "system", "database db@", "role app@", "role app@ in database db@", "role all"]
-        for place in r.sample(places[2:] if name == "app.mode" else places[:3] if name == "lc_monetary" else places, r.choice([1, 1, 2])):
+        for place in r.sample(places[2:] if name == "app.mode" else places[:2] if name == "lc_monetary" else places, r.choice([1, 1, 2])):
             source.settings.append(f"alter {place} set {name} = {r.choice(choices[name])}")
 
 
