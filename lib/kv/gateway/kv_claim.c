@@ -6,6 +6,7 @@
  * The transaction's own fiber and the fibers that handle announcements may reclaim concurrently. So
  * a result applies only to a claim that still has the stamp with which it was sent. */
 #include "base/assert.h"
+#include "kv/forwarding.h"
 #include "kv/gateway/claims.h"
 #include "range/keys.h"
 
