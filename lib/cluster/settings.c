@@ -298,7 +298,7 @@ static status check_text(const struct txn_system *txns, const struct cluster_set
     if (strcmp(s->name, RULES_SETTING) != 0)
         return STATUS_OK;
     TRY_RETURN(rules_parse(a, rules_to_stored(value), &rules));
-    return rules_use_method(&rules, AUTH_TRUST_OR_PASSWORD) ? gate_require(txns, GATE_LATE_CLAIMS)
+    return rules_use_method(&rules, AUTH_TRUST_OR_PASSWORD) ? gate_require(txns, GATE_LOCAL_LOGINS)
                                                             : STATUS_OK;
 }
 

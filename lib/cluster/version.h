@@ -84,8 +84,11 @@ enum { CLUSTER_VERSION_OLDEST = 1, CLUSTER_VERSION_NEWEST = 6 };
     X(SORT_KEY_HASHES, 5, "indexes that record a hash of ICU's sort keys")                         \
     X(CORRECTED_RESULTS, 6, "indexes that record the corrected results of functions")              \
     X(WRITER_IDS, 6, "rows that store the id of their writer")                                     \
-    X(LATE_CLAIMS, 6, "locks that are claimed after a stall")                                      \
-    X(OWNER_HISTORY, 6, "the time at which an object has got its owner")                           \
+    X(LOCAL_LOGINS, 6, "the method trust-or-password")                                             \
+    X(DEFERRED_DEFAULTS, 6, "a volatile DEFAULT in SQL/JSON or XMLTABLE")                          \
+    X(PAIRED_TABLES, 6, "subscriptions that record their source's tables and columns")             \
+    X(UNLOGGED_RELATIONS, 6, "SET UNLOGGED")                                                       \
+    X(ERASED_BOUNDS, 6, "erasures that move range boundaries")                                     \
     X(DATABASE_LOCALES, 6, "a database whose order follows its locale")                            \
     X(ORDERED_STREAMS, 6, "streams that keep the order of all changes")
 

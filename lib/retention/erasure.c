@@ -260,7 +260,7 @@ static bool check_bounds(struct round *r)
 {
     bool moved = false, is_complete;
 
-    if (r->e->o.store == NULL || !gate_is_open(r->e->o.txns, GATE_ORDERED_STREAMS))
+    if (r->e->o.store == NULL || !gate_is_open(r->e->o.txns, GATE_ERASED_BOUNDS))
         return true;
     is_complete = move_bounds(r, &moved);
     if (moved) {

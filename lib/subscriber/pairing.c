@@ -117,7 +117,7 @@ status pairing_begin(struct apply_worker *w, int version, const char *snapshot)
 
     for (size_t at = 0; !is_needed && umap_next(&w->tables, &at, &oid, &state);)
         is_needed = needs_pairing(state, x.is_copy);
-    if (!is_needed || !gate_is_open(w->server->txns, GATE_ORDERED_STREAMS))
+    if (!is_needed || !gate_is_open(w->server->txns, GATE_PAIRED_TABLES))
         return STATUS_OK;
     TRY_RETURN(ask_source(
         w, a, snapshot,

@@ -35,6 +35,6 @@ enum argument_role argument_role(const struct expr *call, size_t at)
 status admit_deferred_default(struct binder *b, struct expr *e)
 {
     return b->view == NULL && expr_calls_volatile(e)
-               ? gate_require(catalog_view_txns(b->c->catalog), GATE_CORRECTED_RESULTS)
+               ? gate_require(catalog_view_txns(b->c->catalog), GATE_DEFERRED_DEFAULTS)
                : STATUS_OK;
 }

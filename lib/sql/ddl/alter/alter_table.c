@@ -147,7 +147,7 @@ static status set_persistence(const struct ddl *d, const struct table_desc *befo
         (before->is_unlogged == is_unlogged && !before->is_unlogged_without_key))
         return STATUS_OK;
     if (is_unlogged) {
-        TRY_RETURN(gate_require(catalog_view_txns(d->v), GATE_ORDERED_STREAMS));
+        TRY_RETURN(gate_require(catalog_view_txns(d->v), GATE_UNLOGGED_RELATIONS));
         TRY_RETURN(refuse_published(d, before));
     }
     struct table_desc *t = table_desc_copy(d->a, before, 0);
