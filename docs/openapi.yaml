@@ -3415,7 +3415,6 @@ components:
         state: {type: string, enum: [running, paused, reverting, succeeded, failed, cancelled]}
         node: {type: [integer, "null"], description: "The node that runs the job, or last ran it."}
         phase: {type: [string, "null"]}
-        token: {type: string, description: "Only when a cluster restore starts, which may change the logins. This bearer token can read the job at this node."}
         rows_done: {type: integer, description: "For backups and restores from backup, this counts bytes."}
         rows_total: {type: [integer, "null"], description: An estimate from the table's statistics.}
         created: {type: string, format: date-time}
@@ -3663,6 +3662,12 @@ components:
         value: {type: string}
         default: {type: string}
         text: {type: string, description: "The setting's description."}
+    NewRestore:
+      allOf:
+        - {$ref: "#/components/schemas/Job"}
+        - type: object
+          properties:
+            token: {type: string, description: "Only for a cluster restore, which may change the logins. As a bearer token, it reads the job at this node."}
     ChangedSetting:
       allOf:
         - {$ref: "#/components/schemas/Setting"}
