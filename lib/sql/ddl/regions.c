@@ -5,6 +5,7 @@
 #include "cluster/zones/zones_worker.h"
 #include "sql/catalog/history/purge.h"
 #include "sql/catalog/placement/zone_rule_checks.h"
+#include "sql/catalog/statistics.h"
 #include "sql/ddl/regional_by_row.h"
 #include "sql/ddl/hierarchy/hierarchy.h"
 
