@@ -7,6 +7,7 @@
 #include "env/spans.h"
 #include "range/replica/pace.h"
 #include "range/replica/store_internal.h"
+#include "rpc/version.h"
 
 enum {
     ORPHAN_US = 1000 * 1000,   /* how long a proposal waits for the next leader's decision */
