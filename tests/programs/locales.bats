@@ -55,6 +55,10 @@ CASES
         pg_dump --create "$name" | sed "s/$name/dumped_$name/g" | psql -Xq -v ON_ERROR_STOP=1 >/dev/null
         for copy in copied named dumped; do [ "$(behaviour "${copy}_$name")" = "$(behaviour "$name")" ]; done
     done
+    q "create database icu locale_provider icu icu_locale 'de-DE'"
+    local digits="select '１２' ~ '^\\d+\$', '\"１\"'::jsonb @@ '\$ like_regex \"[[:digit:]]\"', 'ä' ~ '\\w'"
+    for name in {,copied_,named_,dumped_}german; do [ "$(PGDATABASE=$name answer "$digits")" = 'f|f|t' ]; done
+    [ "$(PGDATABASE=icu answer "$digits")" = 't|t|t' ]
     q "create database same template german locale 'de_DE.utf8'"
 }
 

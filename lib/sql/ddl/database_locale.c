@@ -149,6 +149,8 @@ static status use_libc(const struct ddl *d, struct categories                   
     if (c.collate.icu == NULL)
         return use_code_points(d, c, out);
     TRY_RETURN(gate_require(catalog_view_txns(d->v), GATE_DATABASE_LOCALES));
+    if (c.collate.icu != (template != NULL ? template->locale : NULL)) /* not inherited */
+        c.collate.icu = arena_printf(d->a, "%s" LIBC_SUBTAG, c.collate.icu);
     return use_icu(d, c.collate.icu, NULL, template, out);
 }
 

@@ -7,6 +7,7 @@
 #include "sql/bind/pattern_order.h"
 #include "sql/func/text/collated.h"
 #include "sql/func/aggregate/aggregate_hypothetical.h"
+#include "sql/func/text/libc_locale.h"
 
 #define NONDETERMINISTIC_FOR "nondeterministic collations are not supported for "
 
@@ -208,6 +209,13 @@ static bool may_have_class(const struct function *fn, const struct expr *pattern
                              memchr(text.data, ':', text.size) != NULL);
 }
 
+/* All locales of the C library have the character classes of C.UTF-8. */
+static struct rule pattern_rule(const char *locale)
+{
+    return (struct rule){.locale = locale_stands_for_libc(locale) ? NULL : locale,
+                         .is_pattern = true};
+}
+
 /* How to wrap operands[1] of a call of `fn`; by_bytes: not at all. A JSON path and the pattern of
  * substring(... SIMILAR ...) always have the default collation. */
 static struct rule rule_of_pattern(struct collating *g, const struct function *fn,
@@ -215,16 +223,15 @@ static struct rule rule_of_pattern(struct collating *g, const struct function *f
 {
     if (!takes_pattern(fn) || !may_have_class(fn, operands[1]))
         return by_bytes;
-    return (struct rule){.locale = fn->arg_types[1] == OID_JSONPATH || is_similar_substring(fn)
-                                       ? g->default_locale
-                                       : collate_rule_for(g, operands, count).locale,
-                         .is_pattern = true};
+    return pattern_rule(fn->arg_types[1] == OID_JSONPATH || is_similar_substring(fn)
+                            ? g->default_locale
+                            : collate_rule_for(g, operands, count).locale);
 }
 
 /* The same for the paths of the functions of SQL/JSON. */
 static void wrap_json_paths(struct collating *g, struct expr *e)
 {
-    struct rule r = {.locale = g->default_locale, .is_pattern = true};
+    struct rule r = pattern_rule(g->default_locale);
 
     for (size_t i = 0; r.locale != NULL && e->call.fn->oid == 0 && i < e->call.arg_count; i++)
         if (argument_role(e, i) == ARGUMENT_JSON_PATH &&

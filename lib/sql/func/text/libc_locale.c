@@ -61,6 +61,11 @@ status libc_locale_parse(struct arena *a, const char *name, struct libc_locale *
     return STATUS_OK;
 }
 
+bool locale_stands_for_libc(const char *locale)
+{
+    return locale != NULL && strstr(locale, LIBC_SUBTAG) != NULL;
+}
+
 bool libc_locale_is_turkic(struct libc_locale l)
 {
     return l.icu != NULL && strcspn(l.icu, "-_@") == 2 &&

@@ -16,6 +16,12 @@ struct libc_locale {
 /* WRONG_OBJECT_TYPE: the name is unknown. INVALID_PARAMETER_VALUE: its encoding is not UTF-8. */
 status libc_locale_parse(struct arena *a, const char *name, struct libc_locale *out) MUST_CHECK;
 
+/* A private-use subtag, which ICU ignores. As a part of a database's ICU locale, it records that the
+ * database has asked for a locale of the C library, also in dumps and copies. */
+#define LIBC_SUBTAG "-x-libc"
+/* `locale` may be NULL. */
+bool locale_stands_for_libc(const char *locale);
+
 /* Whether the upper case of "i" has a dot. */
 bool libc_locale_is_turkic(struct libc_locale l);
 
