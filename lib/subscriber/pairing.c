@@ -2,6 +2,8 @@
  * another table or column, later changes would go to the wrong one. So each subscribed table records
  * its *pairing*: the source's table, and the columns that the stream has fed so far. A description
  * that contradicts it pauses the subscription until this side has followed. */
+#include <stdlib.h>
+
 #include "cluster/version.h"
 #include "subscriber/subscriber_internal.h"
 
