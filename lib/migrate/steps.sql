@@ -77,7 +77,8 @@ CREATE OR REPLACE FUNCTION linera_migrate.digest() RETURNS text LANGUAGE sql SET
 SET IntervalStyle = postgres SET extra_float_digits = 3 SET quote_all_identifiers = off SET bytea_output = hex SET lc_monetary = 'C' AS $$
 WITH r AS {relations}, s AS (SELECT * FROM pg_namespace WHERE nspname !~ '^(pg_|(information_schema|linera_catalog|linera_migrate)$)')
 SELECT sum(hashtext(line)::bigint)::text FROM (
-    SELECT ROW(name, relowner, relacl, relrowsecurity, relforcerowsecurity, reloptions, CASE WHEN relkind IN ('v', 'm') THEN pg_get_viewdef(oid) END)::text FROM r
+    SELECT ROW(name, relowner, relacl, relrowsecurity, relforcerowsecurity, reloptions,
+        CASE WHEN relkind IN ('v', 'm') THEN pg_get_viewdef(oid) END)::text FROM r
     UNION ALL SELECT ROW(attrelid, attnum, attname, atttypid, atttypmod, attnotnull, attacl)::text FROM pg_attribute JOIN r ON r.oid = attrelid WHERE attnum > 0
     UNION ALL SELECT ROW(adrelid, adnum, pg_get_expr(adbin, adrelid))::text FROM pg_attrdef JOIN r ON r.oid = adrelid
     UNION ALL SELECT ROW(polrelid, polname, polcmd, polpermissive, polroles, pg_get_expr(polqual, polrelid), pg_get_expr(polwithcheck, polrelid))::text
@@ -142,9 +143,9 @@ SELECT setrole FROM pg_db_role_setting, unnest(setconfig) o WHERE o LIKE 'linera
 --@ passwords: for a superuser
 SELECT coalesce(json_object_agg(rolname, coalesce(md5(rolpassword), '')), json_build_object()) FROM pg_authid WHERE oid NOT IN ({neighbours})
 
---@ unknown_passwords: the same for another role. Each other role that logs in may have one.
+--@ unknown_passwords: the same for another role. Each other role that logs in may have one. A locked superuser could lock out the target's own.
 SELECT coalesce(json_object_agg(rolname, NULL::text), json_build_object()) FROM pg_roles
-WHERE rolcanlogin AND rolname <> current_user AND oid NOT IN ({neighbours})
+WHERE rolcanlogin AND NOT rolsuper AND rolname <> current_user AND oid NOT IN ({neighbours})
 
 --@ no_password: a literal; a verifier that no password matches
 'SCRAM-SHA-256$4096:AAAAAAAAAAAAAAAAAAAAAA==$AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA=:AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA='
@@ -152,9 +153,9 @@ WHERE rolcanlogin AND rolname <> current_user AND oid NOT IN ({neighbours})
 --@ lock_roles: a generator, given the source's passwords, for the roles that are yet to be created. Without a password, they may need none.
 SELECT format('ALTER ROLE %I PASSWORD %L', key, {no_password}) FROM json_each_text({1}) WHERE value IS NULL AND key NOT IN (SELECT rolname FROM pg_roles)
 
---@ other_passwords: for a superuser, given the source's passwords; the names of those that differ, or have not been set. A superuser may stay locked.
+--@ other_passwords: for a superuser, given the source's passwords; the names of those that differ, or have not been set.
 SELECT format('ALTER ROLE %I PASSWORD', key) FROM json_each_text({1}) JOIN pg_authid ON rolname = key
-WHERE rolname <> current_user AND coalesce(coalesce(md5(rolpassword), '') <> value, rolpassword = {no_password} AND NOT rolsuper)
+WHERE rolname <> current_user AND coalesce(coalesce(md5(rolpassword), '') <> value, rolpassword = {no_password})
 
 --@ role_settings:
 SELECT json_agg(r) FROM (SELECT oid, rolname, rolconfig::text FROM pg_roles WHERE rolconfig IS NOT NULL) r
