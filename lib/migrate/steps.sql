@@ -128,8 +128,8 @@ WHERE relkind = 'r' AND attgenerated <> '' AND relreplident = 'f' AND current_se
         coalesce(j ->> 'datlocprovider', 'c') AS provider, coalesce(j ->> 'datlocale', j ->> 'daticulocale', datcollate) AS locale
     FROM pg_database d, to_jsonb(d) j WHERE datname = current_database()) d)
 
---@ collation:
-SELECT CASE WHEN is_plain THEN 'C' WHEN provider = 'c' THEN replace(substring(locale FROM '^[^.@]*'), '_', '-') ELSE replace(locale, '_', '-') END
+--@ collation: the subtag keeps libc's character classes (lib/sql/func/text/libc_locale.h)
+SELECT CASE WHEN is_plain THEN 'C' ELSE replace(CASE provider WHEN 'c' THEN substring(locale FROM '^[^.@]*') || '-x-libc' ELSE locale END, '_', '-') END
 FROM {locale} l
 
 --@ encoding: of a new target. SQL_ASCII excludes ICU.
