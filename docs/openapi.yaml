@@ -1431,7 +1431,8 @@ paths:
                 database: {type: string, description: "Only this database."}
                 table: {type: string, description: "Only this table of that database."}
                 into: {type: string, description: "A new name for that database or table."}
-                isolated: {type: boolean, description: "Omit a table's triggers, rules, grants and foreign keys to other tables."}
+                isolated: {type: boolean, description: "Omit a table's triggers, rules, grants and foreign keys to other tables, as --into does."}
+                linked: {type: boolean, description: "With --into, keep a table's triggers, rules and grants."}
                 without_placement: {type: boolean, description: "Omit regions, localities and zone rules."}
                 key: {type: string, format: password, description: "The decryption key, as 64 hexadecimal digits."}
       responses:
@@ -1439,7 +1440,7 @@ paths:
           description: "Success."
           content:
             application/json:
-              schema: {type: object, required: [version, job], properties: {version: {type: integer}, job: {$ref: "#/components/schemas/Job"}}}
+              schema: {type: object, required: [version, job], properties: {version: {type: integer}, job: {$ref: "#/components/schemas/NewRestore"}}}
         default: {$ref: "#/components/responses/Problem"}
   /api/v1/users:
     get:

@@ -203,7 +203,7 @@ function __linera_admin_words
         case 'settings/*-'; set found '--watch --interval'
         case 'clock/*-'; set found '--watch --interval'
         case 'restore/*--key'; set found ':files'
-        case 'restore/*-'; set found '--as-of --backup --database --table --into --isolated --without-placement --key --detach'
+        case 'restore/*-'; set found '--as-of --backup --database --table --into --isolated --linked --without-placement --key --detach'
         case 'locks/*-'; set found '--watch --interval'
         case 'waits/*--window'; set found '1m 10m 1h'
         case 'waits/*--statement'; set found ':statement top'
