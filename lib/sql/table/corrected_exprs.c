@@ -3,6 +3,8 @@
 #include "base/ascii.h"
 #include "sql/bind/expressions/argument_roles.h"
 #include "sql/bind/expressions/collate.h"
+#include "sql/catalog/dependencies/stored_text.h"
+#include "sql/catalog/named/routine.h"
 #include "sql/func/text/collated.h"
 
 enum {
@@ -249,17 +251,63 @@ static bool has_corrected_regex(struct sql_context *c, const struct function *fn
                        "\\y", "\\Y", "\\1", "\\2", "\\3", "\\4", "\\5", "\\6", "\\7", "\\8", "\\9");
 }
 
+/* Whether a word of `text`, as written or in lower case, is the name of a routine. */
+static bool names_routine(const struct catalog_view *v, const char *text)
+{
+    SCOPED(buf) struct buf word = {0};
+
+    for (const char *at = text; word.size > 0 || *at != '\0'; at += *at != '\0') {
+        if (ascii_is_word(*at) || (uint8_t)*at > 0x7f) {
+            buf_put_u8(&word, (uint8_t)*at);
+        } else if (word.size > 0) {
+            if (catalog_knows_routine(v, buf_cstr(&word)))
+                return true;
+            for (size_t i = 0; i < word.size; i++)
+                word.data[i] = ascii_to_lower(word.data[i]);
+            if (catalog_knows_routine(v, buf_cstr(&word)))
+                return true;
+            buf_reset(&word);
+        }
+    }
+    return false;
+}
+
+/* A body is bound only when it runs, so this errs towards true. It may also reach a corrected
+ * function through another routine. */
+static bool body_may_be_corrected(struct sql_context *c, const char *text)
+{
+    static const char *const signs[] = {"regex", "~",     "similar",    "substring",  "execute",
+                                        ".date", ".time", "json_query", "json_value", "json_table"};
+    const char              *rest = text;
+
+    for (size_t i = 0; i < ARRAY_LEN(signs); i++)
+        if (strcasestr(text, signs[i]) != NULL)
+            return true;
+    for (uint32_t oid; (oid = stored_text_next_object(&rest)) != 0;)
+        if (catalog_pin_routine(c->catalog, oid) != NULL)
+            return true;
+    return names_routine(c->catalog, text);
+}
+
+static bool routine_may_be_corrected(struct sql_context *c, const struct routine_desc *d)
+{
+    for (size_t i = 0; i < d->statement_count; i++)
+        if (body_may_be_corrected(c, d->statements[i].text))
+            return true;
+    return d->body != NULL && body_may_be_corrected(c, d->body);
+}
+
 static bool is_call_corrected_in_6(struct sql_context *c, const struct function *fn,
                                    struct expr *const *args, size_t count)
 {
-    if (fn->user != NULL)
-        return false;
-    for (size_t i = 0; i < ARRAY_LEN(corrected_in_6); i++)
-        if (strcmp(fn->name, corrected_in_6[i]) == 0)
-            return true;
     for (size_t i = 0; i < count; i++)
         if (args[i]->type == OID_JSONPATH &&
             MAY_CONTAIN(c, args[i], " like_regex ", ".date", ".time"))
+            return true;
+    if (fn->user != NULL)
+        return routine_may_be_corrected(c, fn->user->routine);
+    for (size_t i = 0; i < ARRAY_LEN(corrected_in_6); i++)
+        if (strcmp(fn->name, corrected_in_6[i]) == 0)
             return true;
     if (strcmp(fn->name, "similar_to_escape") == 0)
         return MAY_CONTAIN(c, args[0], "[");
