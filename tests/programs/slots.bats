@@ -233,7 +233,7 @@ sends() { # SQL MESSAGE_TYPES
     published_root
     sends 'insert into t values (2); truncate t; alter table t detach partition a' IT
     sends 'insert into t values (3); truncate b; drop table t' I
-    sends 'undrop table t' T
+    sends 'undrop table t allow empty' T
     sends 'truncate t; drop table b' T
     q 'drop table t'
     sends 'undrop table t; truncate t' T

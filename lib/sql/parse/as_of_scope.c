@@ -31,6 +31,11 @@ void as_of_scope_add_token(struct as_of_scope *s, struct arena *a, const struct 
     s->follows_table = false;
     if (depth == 0)
         follow_arms(s, t);
+    if (depth == 0 && s->is_in_recursion && token_is_one_of(t, "select table ")) {
+        s->table_count = 0; /* a recursive query has to name itself */
+        s->is_in_recursion = false;
+    }
+    s->is_in_recursion |= token_is_word(t, "recursive") && token_is_word(previous, "with");
     if ((token_is_one_of(t, "from join table ") && !token_is_word(previous, "distinct")) ||
         (token_is_symbol(t, ',') && (s->in_from & level) != 0)) {
         s->in_from |= level;

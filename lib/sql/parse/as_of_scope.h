@@ -15,6 +15,7 @@ struct as_of_scope {
     uint64_t in_from;         /* by bracket depth */
     bool     expects_table;   /* the next name is one */
     bool     follows_table;   /* the last token was one */
+    bool     is_in_recursion; /* between WITH RECURSIVE and the outermost query */
     bool     is_in_from_item; /* of the outermost query */
     slice    beside;          /* the table that the outermost clause follows; empty: none */
     bool     arm_has_table, arm_has_clause, has_arm_without_clause, is_after_arms, is_in_arm;
