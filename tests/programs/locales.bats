@@ -59,6 +59,7 @@ CASES
     local digits="select '１２' ~ '^\\d+\$', '\"１\"'::jsonb @@ '\$ like_regex \"[[:digit:]]\"', 'ä' ~ '\\w'"
     for name in {,copied_,named_,dumped_}german; do [ "$(PGDATABASE=$name answer "$digits")" = 'f|f|t' ]; done
     [ "$(PGDATABASE=icu answer "$digits")" = 't|t|t' ]
+    [ "$(PGDATABASE=german answer "select initcap('o''neil x_y'), upper('äß'), lower('ΟΔΟΣ'), 'İ' ilike 'i'")" = "O'Neil X_Y|Äß|οδοσ|t" ]
     q "create database same template german locale 'de_DE.utf8'"
 }
 

@@ -132,7 +132,7 @@ static bool compare_lowered(struct rule *r, const struct operator_def **op)
     enum { OP_LIKE = 1209, OP_NOT_LIKE = 1210 };
     const char *name = (*op)->fn->name;
 
-    r->is_lowered = r->locale != NULL && r->is_deterministic && !r->has_ties &&
+    r->is_lowered = locale_of_cases(r->locale) != NULL && r->is_deterministic && !r->has_ties &&
                     (*op)->user == NULL &&
                     (strstr(name, "iclike") != NULL || strstr(name, "icnlike") != NULL);
     if (r->is_lowered)
@@ -326,7 +326,8 @@ static void apply_to_extreme_function(struct collating *g, struct expr *e)
 static void apply_to_citext_function(struct collating *g, struct expr *e)
 {
     enum { FN_STRPOS = 868, FN_TRANSLATE = 878 };
-    const char   *locale = collate_rule_for(g, e->call.args, e->call.arg_count).locale;
+    const char *locale =
+        locale_of_cases(collate_rule_for(g, e->call.args, e->call.arg_count).locale);
     struct expr **args = e->call.args;
 
     if (locale != NULL && strcmp(e->call.fn->name, "strpos") == 0) {
@@ -401,7 +402,7 @@ static void apply_to_call(struct collating *g, struct expr *e)
     if (!is_one_of(name, cases) && !is_one_of(name, searches) && strncmp(name, "regexp_", 7) != 0)
         return;
     r = collate_rule_for(g, e->call.args, e->call.arg_count);
-    if (r.locale != NULL && is_one_of(name, cases)) {
+    if (locale_of_cases(r.locale) != NULL && is_one_of(name, cases)) {
         struct expr *by = with_locale(g, FN_COLLATED_CASE, e->call.args[0], r.locale,
                                       name[0] == 'u'   ? COLLATED_UPPER
                                       : name[0] == 'i' ? COLLATED_TITLE

@@ -66,6 +66,14 @@ bool locale_stands_for_libc(const char *locale)
     return locale != NULL && strstr(locale, LIBC_SUBTAG) != NULL;
 }
 
+const char *locale_of_cases(const char *locale)
+{
+    return locale_stands_for_libc(locale) &&
+                   !libc_locale_is_turkic((struct libc_locale){.icu = locale})
+               ? NULL
+               : locale;
+}
+
 bool libc_locale_is_turkic(struct libc_locale l)
 {
     return l.icu != NULL && strcspn(l.icu, "-_@") == 2 &&

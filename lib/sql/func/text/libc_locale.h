@@ -22,7 +22,10 @@ status libc_locale_parse(struct arena *a, const char *name, struct libc_locale *
 /* `locale` may be NULL. */
 bool locale_stands_for_libc(const char *locale);
 
+/* The ICU locale that converts case under `locale`, which may be NULL. NULL: C.UTF-8 does, whose
+ * mappings all locales of the C library share, except the Turkic ones. */
+const char *locale_of_cases(const char *locale);
 /* Whether the upper case of "i" has a dot. */
-bool libc_locale_is_turkic(struct libc_locale l);
+bool        libc_locale_is_turkic(struct libc_locale l);
 
 #endif
