@@ -25,6 +25,8 @@ set role guest ;; purge table f ;; purge schema gone ;; purge table a ;; purge s
 begin read only ;; delete from a where true purge ;; rollback ;; begin read only ;; purge table f => 25006 25006
 begin ;; savepoint p ;; truncate a purge ;; purge table f ;; rollback to p ;; commit ;; select count(*) from a as of system time $t => 2
 delete from g purge ;; delete from g purge where k = 1 ;; delete from g returning k purge ;; delete from g using kept purge => 42P09 42P09 42P09 42P09
+create view w as table g ;; create function nothing() returns trigger language plpgsql as 'begin return old; end' ;; select 1 => 1
+create trigger t instead of delete on w for each row execute function nothing() ;; delete from w where true purge ;; drop view w => 0A000
 delete from g using kept cross join (select) purge ;; select count(*) from g => 42P09 2
 $(erasures 'count(*)') => 0
 delete from a where k = 1 purge ;; table a as of system time $t ;; table a ;; select count(*) from pg_stats where tablename = 'a' and n_distinct = 2 => 22023 2|2 0

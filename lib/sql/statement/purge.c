@@ -173,10 +173,20 @@ struct target_walk {
 
 static enum walk_step add_members_of_target(struct query *q, UNUSED int depth, void *ctx)
 {
-    struct target_walk *w = ctx;
+    struct target_walk     *w = ctx;
+    const struct table_ref *target = query_writes(q) ? q->tables[q->target_table] : NULL;
 
-    if (st_ok(w->st) && query_writes(q) && q->tables[q->target_table]->has_members)
-        w->st = add_with_members(w->p, q->tables[q->target_table]->table);
+    if (!st_ok(w->st) || target == NULL)
+        return WALK_INTO;
+    if (target->table->kind == RELATION_VIEW)
+        w->st = status_hint(
+            status_new(ST_FEATURE_NOT_SUPPORTED,
+                       "PURGE is not supported for view \"%s\", which has an INSTEAD OF trigger",
+                       target->table->name),
+            "Delete without PURGE, and run ALTER TABLE ... PURGE for the tables that the trigger "
+            "changes.");
+    else if (target->has_members)
+        w->st = add_with_members(w->p, target->table);
     return WALK_INTO;
 }
 
