@@ -22,6 +22,8 @@ as() { LINERA_USER=$1 LINERA_PASSWORD=$2 "${@:3}"; }
         [ "$(code a /api/v1/users -u $role:) $(code a /api/v1/users -u $role:wrong) $(code a /api/v1/console/session -u $role:right)" = '401 401 200' ]
     done
     [ "$(enter a bob)" = bob ]
+    sql a 'alter role old rename to renamed'
+    fails 'password authentication failed' enter a renamed right
     fails 'does not exist' enter a typo
     admin a settings
 }

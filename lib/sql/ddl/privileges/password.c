@@ -59,6 +59,7 @@ void ddl_rename_password(const struct ddl *d, struct role_desc *role)
 {
     if (role->verifier == NULL || !password_is_md5(role->verifier))
         return;
-    role->verifier = NULL;
+    /* No password matches this. Without one, the role could log in on loopback. */
+    role->verifier = "md500000000000000000000000000000000";
     ddl_notice(d, status_new(ST_SUCCESS, "MD5 password cleared because of role rename"));
 }
