@@ -247,10 +247,16 @@ SQL
            create view joined as select id from notes join members using (tenant) where who = current_user;
            create view masked as select case when pg_has_role('pg_monitor', 'member') then body end from notes where id = 1;
            create view changed as select body from notes where id = 1; create view total as select count(*) from notes, members;
-           grant select on joined, masked, changed, total to team"
+           create view access as select id, who from notes join members using (tenant); create view layered as select id from access where who = current_user;
+           create view inline as select id from (select id, (select min(who) from members m where m.tenant = n.tenant) who from notes n) s where who = current_user;
+           create view by_role as select id from access join information_schema.enabled_roles on who = role_name;
+           create table seen (id int, who text); alter table seen enable row level security, force row level security;
+           create view by_policy as select id from notes join seen using (id);
+           grant select on joined, masked, changed, total, layered, inline, by_role, by_policy to team"
     q "create or replace view changed as select 'hidden' body from notes where id = 1"
     answers <<SQL
 set role ann ;; $PAST ;; table joined ;; table masked ;; table changed ;; table total    => 42501 42501 42501 3
+set role ann ;; $PAST ;; table layered ;; table inline ;; table by_role ;; table by_policy => 42501 42501 42501 42501
 set role ben ;; $PAST ;; table joined ;; select count(*) from masked ;; table changed    => 1 a
 SQL
 }

@@ -93,7 +93,7 @@ versions() { linera-admin upgrade status | cut -f 4- | xargs; }
     local sql
     unpack clean
     open_at 60 store
-    [ "$(versions)" = '5 3 moved' ]
+    [ "$(versions)" = '6 3 moved' ]
     q "create collation caseless (provider = icu, locale = 'und-u-ks-level2', deterministic = false);
        create table one (s text collate caseless); create unique index one_s on one (s); create table two (n int); create table three (n int)"
     local gated=("restore table two, three to system time $(q 'select linera_hlc()')"
@@ -117,7 +117,7 @@ versions() { linera-admin upgrade status | cut -f 4- | xargs; }
     for sql in "${gated[@]}"; do [[ $(psql -X -v VERBOSITY=verbose -c "$sql" 2>&1) == *55000*'upgrade finalize'* ]]; done
     [[ $("${isolated[@]}" 2>&1) == *'upgrade finalize'* ]]
     linera-admin upgrade finalize
-    [ "$(versions)" = '5 5 finalized' ]
+    [ "$(versions)" = '6 6 finalized' ]
     for sql in "${gated[@]}"; do q "$sql"; done
     "${isolated[@]}"
 }

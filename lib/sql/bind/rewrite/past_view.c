@@ -78,9 +78,53 @@ static enum walk_step pass_skipped(struct query *q, UNUSED int depth, void *sear
     return q == ((const struct search *)search)->skipped ? WALK_PAST : WALK_INTO;
 }
 
+static enum walk_step stop_at_subquery(struct expr **e, UNUSED int depth, UNUSED void *ctx)
+{
+    return (*e)->kind == EXPR_SUBQUERY ? WALK_STOP : WALK_INTO;
+}
+
+/* Whether a row that the WHERE clause of `q` sees may combine rows of several tables. */
+static bool has_join(const struct query *q)
+{
+    while (q->table_count == 1 && q->tables[0]->query != NULL) {
+        q = q->tables[0]->query;
+        for (size_t i = 0; i < q->target_count; i++)
+            if (!walk_expr(&q->targets[i].expr, 0, &(struct walker){.expr = stop_at_subquery}))
+                return true;
+        if (q->set_op != NULL || q->cte_count > 0)
+            return true;
+    }
+    return q->table_count > 1;
+}
+
+struct joined {
+    uint32_t owner;       /* of the view */
+    bool     has_invoker; /* a view below it reads with the rights of another role */
+};
+
+/* Policies and system views know their reader too. */
+static enum walk_step stop_at_filtered_table(struct query *q, UNUSED int depth, void *joined)
+{
+    struct joined *j = joined;
+
+    for (size_t i = 0; i < q->table_count; i++) {
+        const struct table_desc *t = q->tables[i]->table;
+
+        if (t == NULL)
+            continue;
+        j->has_invoker |= t->kind == RELATION_VIEW && view_reader(t, 0) != j->owner;
+        if (t->virtual_table != NULL ||
+            (t->row_security &&
+             (t->forces_row_security || t->owner_oid != j->owner || j->has_invoker)))
+            return WALK_STOP;
+    }
+    return WALK_INTO;
+}
+
 /* Whether the reader's identity matters anywhere but in a WHERE clause that can be evaluated for
  * both times. In a join, a table that says who may see a row cannot be told from the data. */
-static bool knows_reader_elsewhere(const struct catalog_view *past, const struct query *q)
+static bool knows_reader_elsewhere(const struct catalog_view *past, const struct query *q,
+                                   uint32_t owner)
 {
     struct search s = {.past = past};
     struct walker w = {.expr = stop_at_reader, .query = pass_skipped, .ctx = &s};
@@ -92,8 +136,13 @@ static bool knows_reader_elsewhere(const struct catalog_view *past, const struct
         s.skipped = q->tables[0]->query; /* a view, which is examined in its turn */
     if (!walk_query(&rest, 0, &w))
         return true;
+    if (!has_join(q))
+        return false;
     s.skips_subqueries = true;
-    return q->table_count > 1 && !walk_expr(&where, 0, &w);
+    return !walk_expr(&where, 0, &w) ||
+           !walk_query(&rest, 0,
+                       &(struct walker){.query = stop_at_filtered_table,
+                                        .ctx = &(struct joined){.owner = owner}});
 }
 
 static enum walk_step stop_at_variable(struct expr **e, UNUSED int depth, void *past)
@@ -200,7 +249,7 @@ status past_view_examine(struct sql_context *c, struct arena *a, const struct ta
     *today = NULL;
     if (!limits_role(c, view, now != NULL ? now : then))
         return STATUS_OK;
-    if (knows_reader_elsewhere(c->catalog, q))
+    if (knows_reader_elsewhere(c->catalog, q, then->owner_oid))
         return refuse(then, "It depends on its reader in a join, or outside its WHERE clause.");
     *is_filter =
         !is_same ||
