@@ -51,7 +51,7 @@ SQL
     q 'update t set k = 2'
     answers <<SQL
 select k from t as of timestamp '$time' ;; select k from t as of timestamp '-1us' where k > 0         => 1 2
-select k from (table t) as of timestamp $time ;; select k from (table t), t u (n) as of timestamp $time => 1 1
+select k from (table t) as of timestamp $time ;; select n from (select), t u (n) as of timestamp $time  => 1 1
 select k from t as of timestamp now() - interval '0 s'                                                => 2
 begin as of timestamp '$time' ;; table t ;; commit ;; begin ;; set transaction as of timestamp $time ;; table t => 1 1
 prepare p as table t as of timestamp \$1 ;; execute p('$time') ;; copy (table t as of timestamp $time) to stdout => 1 1
