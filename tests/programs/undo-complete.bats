@@ -69,6 +69,7 @@ select from (table t) s $past where not exists (select from t where k = s.k)    
 table t union table u order by 1 $past ;; select 0 union select min(k) from t $past order by 1                           => 1 2 0 1
 select count(*) from t, u $past ;; select count(*) from t a, t b where a.k = b.k $past                                   => 4 2
 with recursive r as (select 1 n union select k from r join t on k = n + 1) select max(n) from r $past                    => 2
+select (select min(k) from t) + (select max(k) from t) from (select) s $past                                             => 3
 select count(*) from t a join t b using (k) $past ;; select count(*) from t $past where k in (table t $past)             => 2 2
 SQL
 }

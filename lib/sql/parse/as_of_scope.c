@@ -41,6 +41,7 @@ void as_of_scope_add_token(struct as_of_scope *s, struct arena *a, const struct 
         s->in_from |= level;
         s->expects_table = true;
         s->is_in_from_item |= depth == 0;
+        s->before_item = depth == 0 ? s->table_count : s->before_item;
     } else if (token_is_one_of(t, "select values where group having window order limit offset "
                                   "fetch for union intersect except on using ")) {
         if (!token_is_one_of(t, "on using "))
@@ -65,7 +66,7 @@ void as_of_scope_add_clause(struct as_of_scope *s, int depth)
     if (depth != 0)
         return;
     s->is_in_arm = !s->is_after_arms;
-    if (s->is_in_from_item && s->table_count > 0)
+    if (s->is_in_from_item && s->table_count > s->before_item)
         s->beside = s->tables[s->table_count - 1];
 }
 

@@ -12,6 +12,7 @@
 struct as_of_scope {
     slice   *tables; /* the unqualified names in FROM clauses */
     size_t   table_count, table_capacity, clause_count;
+    size_t   before_item;     /* table_count at the outermost query's last FROM item */
     uint64_t in_from;         /* by bracket depth */
     bool     expects_table;   /* the next name is one */
     bool     follows_table;   /* the last token was one */
