@@ -37,7 +37,7 @@ enum {
 #define HAS_DIGEST "SELECT 1 WHERE to_regprocedure('" OWN_SCHEMA ".digest()') IS NOT NULL"
 #define HAS_CHANGED                                                                                \
     "SELECT 1 FROM " OWN_SCHEMA ".state s WHERE to_jsonb(s) ->> 'digest' <> " OWN_SCHEMA ".digest" \
-                                                                                         "()"
+    "()"
 
 enum fact { HAS_TABLE = 't', HAS_COLUMN = 'c', HAS_PARENT = 'p', IS_PUBLISHED = 's' };
 

@@ -62,7 +62,8 @@ static status serve_lock(struct kv_store *store, struct lock_owner *o, const str
     if (o->stage > item->stage)
         return STATUS_OK;
     o->stage = item->stage;
-    TRY_RETURN((item->may_skip ? local_lock : lock_in_table)(store, o, &l, &moved));
+    TRY_RETURN(item->may_skip ? local_lock(store, o, &l, &moved)
+                              : lock_in_table(store, o, &l, &moved));
     if (moved || o->stage > item->stage)
         return STATUS_OK;
     *lease = lease_id_of(&l.lease);

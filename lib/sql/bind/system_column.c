@@ -181,6 +181,7 @@ status refuse_order_of_xmin(struct binder *b, const struct expr *e)
         e->call.op->order == '=' ||
         (!is_cast_of_xmin(e->call.args[0]) && !is_cast_of_xmin(e->call.args[1])))
         return STATUS_OK;
-    return status_hint(binder_unsupported(b, e->location, "xmin does not tell which row is newer"),
-                       "It wraps around within seconds. To find changed rows, use linera_changes().");
+    return status_hint(
+        binder_unsupported(b, e->location, "xmin does not tell which row is newer"),
+        "It wraps around within seconds. To find changed rows, use linera_changes().");
 }

@@ -280,7 +280,7 @@ static void lost_nodes_are_out(void **state)
     assert_int_equal(give_up(&w, 0, 99), ST_UNDEFINED_OBJECT);
     assert_int_equal(give_up(&w, 0, id), ST_WRONG_STATE); /* it is there */
     sim_isolate(w.nodes[4].machine, true);
-    sim_run_us(w.s, 8 * SECOND_US); /* its last gossip may be 1.5 s older */
+    sim_run_us(w.s, 8 * SECOND_US);                       /* its last gossip may be 1.5 s older */
     assert_int_equal(give_up(&w, 0, id), ST_WRONG_STATE); /* it may only be slow */
     sim_run_us(w.s, 4 * SECOND_US);
     assert_int_equal(give_up(&w, 0, id), ST_SUCCESS);
