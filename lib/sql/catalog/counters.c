@@ -137,10 +137,17 @@ void counters_free(struct catalog *c)
 
 /* ---- one transaction ---- */
 
+enum { OWN_LOG_MAX = 256 };
+
+/* Few transactions ever read their counters, so additions are only logged until the log is full. */
 struct own_counters {
     struct heap *heap;
     uint64_t     txn_id;
-    struct umap  counts; /* own_key() -> the count, in place of a pointer */
+    struct own_addition {
+        uint64_t key, n;
+    } * log;
+    size_t      log_count, log_capacity;
+    struct umap sums; /* own_key() -> the sum of earlier additions, in place of a pointer */
 };
 
 static uint64_t own_key(uint32_t oid, enum counter which)
@@ -153,38 +160,47 @@ struct own_counters *own_counters_new(struct heap *heap)
     struct own_counters *o = heap_must_alloc(heap, 1, sizeof *o);
 
     o->heap = heap;
-    umap_init(&o->counts, heap);
+    umap_init(&o->sums, heap);
     return o;
 }
 
 void own_counters_free(struct own_counters *o)
 {
-    if (o != NULL)
-        umap_deinit(&o->counts);
+    if (o == NULL)
+        return;
+    umap_deinit(&o->sums);
+    heap_free(o->log);
     heap_free(o);
 }
 
 int64_t own_counter(const struct sql_context *c, uint32_t oid, enum counter which)
 {
     const struct own_counters *o = c->own_counters;
+    uint64_t                   key = own_key(oid, which), sum;
 
-    return o != NULL && c->txn != NULL && o->txn_id == txn_id(c->txn)
-               ? (int64_t)(uintptr_t)umap_get(&o->counts, own_key(oid, which))
-               : 0;
+    if (o == NULL || c->txn == NULL || o->txn_id != txn_id(c->txn))
+        return 0;
+    sum = (uintptr_t)umap_get(&o->sums, key);
+    for (size_t i = 0; i < o->log_count; i++)
+        sum += o->log[i].key == key ? o->log[i].n : 0;
+    return (int64_t)sum;
 }
 
-/* A large map would be kept, and cleared for each later transaction. */
 static void begin_own(struct own_counters *o, uint64_t txn)
 {
-    enum { KEPT_MAX = 64 };
-
     o->txn_id = txn;
-    if (umap_count(&o->counts) <= KEPT_MAX) {
-        umap_reset(&o->counts);
-        return;
+    o->log_count = 0;
+    if (umap_count(&o->sums) > 0) {
+        umap_deinit(&o->sums);
+        umap_init(&o->sums, o->heap);
     }
-    umap_deinit(&o->counts);
-    umap_init(&o->counts, o->heap);
+}
+
+static void sum_log(struct own_counters *o)
+{
+    for (const struct own_addition *x = o->log; x < o->log + o->log_count; x++)
+        umap_put(&o->sums, x->key, (void *)((uintptr_t)umap_get(&o->sums, x->key) + x->n));
+    o->log_count = 0;
 }
 
 void counters_count(const struct sql_context *c, const struct counted *x, enum counter which,
@@ -199,6 +215,8 @@ void counters_count(const struct sql_context *c, const struct counted *x, enum c
         return;
     if (o->txn_id != txn_id(c->txn))
         begin_own(o, txn_id(c->txn));
-    n += (uintptr_t)umap_get(&o->counts, own_key(x->oid, which));
-    umap_put(&o->counts, own_key(x->oid, which), (void *)(uintptr_t)n);
+    if (o->log_count == OWN_LOG_MAX)
+        sum_log(o);
+    HEAP_GROW(o->heap, o->log, o->log_count, o->log_capacity);
+    o->log[o->log_count++] = (struct own_addition){own_key(x->oid, which), n};
 }

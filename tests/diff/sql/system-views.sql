@@ -21,6 +21,8 @@ insert into counted (n) values (1), (2), (3);
 update counted set n = 0 where n > 1;
 delete from counted where n = 1;
 select seq_scan, idx_scan, n_tup_ins, n_tup_upd, n_tup_del from pg_stat_xact_user_tables where relname = 'counted';
+do $$ begin for i in 1..600 loop insert into counted (n) values (i); end loop; end $$;
+select n_tup_ins, n_tup_upd from pg_stat_xact_user_tables where relname = 'counted';
 commit;
 select indexrelname from pg_statio_user_indexes;
 select relname from pg_statio_user_sequences;
