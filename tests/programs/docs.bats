@@ -15,7 +15,7 @@ load common
 
 @test "the files that README, CONTRIBUTING and the documents name are there" {
     cd "$ROOT"
-    for document in README.md CONTRIBUTING.md docs/*/*.md man/*.1; do
+    for document in README.md CONTRIBUTING.md docs/*/*.md tests/security/README.md man/*.1; do
         for path in $(grep -oE '(^|[^/A-Za-z0-9_.-])(docs|lib|src|tests|scripts|man|examples|completions|bin)/[A-Za-z0-9_./-]+[A-Za-z0-9_]' "$document" |
             sed 's/^[^a-z]//' | grep -vE '^bin/|^docs/design/NN|[*<>]' | sort -u); do
             [ -e "$path" ] || { echo "$document names $path, which is not there"; failed=1; }
@@ -24,10 +24,10 @@ load common
     [ -z "${failed:-}" ]
 }
 
-@test "each defence in docs/guides/security.md names a test that exists" {
+@test "each defence in tests/security/README.md names a test that exists" {
     cd "$ROOT"
     local defences file
-    defences=$(sed -n '/^## Defences and their tests/,$p' docs/guides/security.md | grep '^| ' | grep -v '^| Input |')
+    defences=$(grep '^| ' tests/security/README.md | grep -v '^| Input |')
     run -1 grep -vE '\| [^|]*(\.bats|`tests/)[^|]* \|$' <<<"$defences"
     while read -r file; do ls "tests/programs/$file"; done < <(grep -oE '`[a-z0-9_-]+\.bats' <<<"$defences" | tr -d '`' | sort -u)
 }
