@@ -15,7 +15,7 @@ load common
 
 @test "the files that README, CONTRIBUTING and the documents name are there" {
     cd "$ROOT"
-    for document in README.md CONTRIBUTING.md docs/*/*.md tests/security/README.md man/*.1; do
+    for document in README.md CONTRIBUTING.md docs/*/*.md tests/{security,trials}/README.md man/*.1; do
         for path in $(grep -oE '(^|[^/A-Za-z0-9_.-])(docs|lib|src|tests|scripts|man|examples|completions|bin)/[A-Za-z0-9_./-]+[A-Za-z0-9_]' "$document" |
             sed 's/^[^a-z]//' | grep -vE '^bin/|^docs/design/NN|[*<>]' | sort -u); do
             [ -e "$path" ] || { echo "$document names $path, which is not there"; failed=1; }
