@@ -133,15 +133,17 @@ bool mem_pool_is_exhausted(const struct mem_account *pool, size_t used,
            !fits(asks->used, more, reserve_of(pool));
 }
 
-/* Evict caches before any statement fails. The pool is also notified of larger requests that seem
- * to fit, because other threads may share its limit and one batch can allocate any amount. */
+/* The pool is also notified of larger requests that seem to fit, because other threads may share
+ * its limit and one batch can allocate any amount. */
+enum { HEARD_FROM = 1024 };
+
+/* Evict caches before any statement fails. */
 static void reclaim_caches(struct mem_account *a, size_t more)
 {
-    enum { HEARD_FROM = 1024 };
     size_t              limit = a->limit - reserve_of(a);
     struct mem_account *pool = a;
 
-    if (LIKELY(fits(a->used, more, limit) && more < HEARD_FROM) || more > limit)
+    if ((fits(a->used, more, limit) && more < HEARD_FROM) || more > limit)
         return;
     while (pool->parent != NULL)
         pool = pool->parent;
@@ -218,7 +220,7 @@ static status check_group(const struct mem_account *group, const struct mem_acco
                                           "an administrator to raise the limit.");
 }
 
-status mem_account_check_more(struct mem_account *a, size_t more)
+static NOINLINE status check_each(struct mem_account *a, size_t more)
 {
     struct mem_account *member = NULL;
 
@@ -235,6 +237,18 @@ status mem_account_check_more(struct mem_account *a, size_t more)
         else if (!fits(a->used, more, a->limit))
             return past_limit(a);
     }
+    return STATUS_OK;
+}
+
+/* Most requests are small, and far from every limit. */
+status mem_account_check_more(struct mem_account *a, size_t more)
+{
+    if (more >= HEARD_FROM || heap_is_short())
+        return check_each(a, more);
+    for (const struct mem_account *each = a; each != NULL; each = each->parent)
+        if (each->failed || PLANTED(each->requests_left > 0) ||
+            (each->limit > 0 && each->used + more > each->limit - each->limit / 8))
+            return check_each(a, more);
     return STATUS_OK;
 }
 

@@ -357,7 +357,7 @@ void env_no_yield_end(struct env *env)
 /* ---- stack depth ---- */
 
 /* The low end of the calling thread's own stack. */
-static const char *thread_stack_low(void)
+static NOINLINE const char *thread_stack_low(void)
 {
     pthread_attr_t attr;
     void          *low;

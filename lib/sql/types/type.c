@@ -13,17 +13,21 @@
 #include "sql/types/type_table.h"
 #include "sql/types/user.h"
 
-const struct type *type_by_oid(uint32_t oid)
+static NOINLINE const struct type *search_type(uint32_t oid)
 {
-    const struct type *likely = &type_table[type_table_likely[oid % type_table_likely_count]];
-    size_t             at;
+    size_t at;
 
-    if (LIKELY(likely->oid == oid))
-        return likely;
-    if (UNLIKELY(type_oid_is_user(oid)))
+    if (type_oid_is_user(oid))
         return user_type_find(oid);
     LOWER_BOUND(at, type_table_count, type_table[at].oid < oid);
     return at < type_table_count && type_table[at].oid == oid ? &type_table[at] : NULL;
+}
+
+const struct type *type_by_oid(uint32_t oid)
+{
+    const struct type *likely = &type_table[type_table_likely[oid % type_table_likely_count]];
+
+    return LIKELY(likely->oid == oid) ? likely : search_type(oid);
 }
 
 const struct type *type_by_name(slice name)
