@@ -126,6 +126,8 @@ static status check_source(struct migration *m, bool is_starting, struct survey 
     if (!source->is_superuser) {
         TRY_RETURN(findings_add(source, STEP("privilege_findings")));
         m->lacks_privileges = m->has_errors; /* these are the first findings */
+    } else {
+        TRY_RETURN(findings_add(source, STEP("login_findings")));
     }
     if (!source->is_linera) {
         TRY_RETURN(findings_add(source, STEP("postgresql_findings")));

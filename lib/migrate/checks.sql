@@ -175,6 +175,10 @@ SELECT 'linera_migrate_check_' || md5({1})
 --@ drop_database: a generator
 SELECT format('DROP DATABASE IF EXISTS %I WITH (FORCE)', {1})
 
+--@ login_findings: for a superuser
+SELECT 'warning', 'role ' || rolname, 'it has no password, and the source does not trust it; at the target it needs a certificate, or a password that you set'
+FROM {untrusted_roles} r ORDER BY 2
+
 --@ privilege_findings: for a role that is not a superuser
 SELECT 'error', 'privileges', 'run ' || needed FROM (
     SELECT format('ALTER ROLE %I REPLICATION', rolname) FROM pg_roles

@@ -140,8 +140,14 @@ SELECT setrole FROM pg_db_role_setting, unnest(setconfig) o WHERE o LIKE 'linera
     SELECT own FROM pg_db_role_setting JOIN pg_database ON datdba = setrole, unnest(setconfig) own
     WHERE datname = current_database() AND own LIKE 'linera.tenant=%' LIMIT 1)
 
+--@ untrusted_roles: a subquery, for a superuser; those without a password that no rule admits without credentials. The target's default rules would.
+(SELECT rolname FROM pg_authid WHERE rolcanlogin AND rolpassword IS NULL AND NOT rolsuper AND oid NOT IN ({neighbours})
+    AND NOT EXISTS (SELECT FROM pg_hba_file_rules WHERE auth_method LIKE 'trust%' AND user_name && ARRAY['all', rolname::text]
+        AND database && ARRAY['all', current_database()::text]))
+
 --@ passwords: for a superuser
-SELECT coalesce(json_object_agg(rolname, coalesce(md5(rolpassword), '')), json_build_object()) FROM pg_authid WHERE oid NOT IN ({neighbours})
+SELECT coalesce(json_object_agg(rolname, coalesce(md5(CASE WHEN rolname IN {untrusted_roles} THEN {no_password} ELSE rolpassword END), '')),
+    json_build_object()) FROM pg_authid WHERE oid NOT IN ({neighbours})
 
 --@ unknown_passwords: the same for another role. Each other role that logs in may have one. A locked superuser could lock out the target's own.
 SELECT coalesce(json_object_agg(rolname, NULL::text), json_build_object()) FROM pg_roles
@@ -151,7 +157,8 @@ WHERE rolcanlogin AND NOT rolsuper AND rolname <> current_user AND oid NOT IN ({
 'SCRAM-SHA-256$4096:AAAAAAAAAAAAAAAAAAAAAA==$AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA=:AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA='
 
 --@ lock_roles: a generator, given the source's passwords, for the roles that are yet to be created. Without a password, they may need none.
-SELECT format('ALTER ROLE %I PASSWORD %L', key, {no_password}) FROM json_each_text({1}) WHERE value IS NULL AND key NOT IN (SELECT rolname FROM pg_roles)
+SELECT format('ALTER ROLE %I PASSWORD %L', key, {no_password}) FROM json_each_text({1})
+WHERE coalesce(value = md5({no_password}), true) AND key NOT IN (SELECT rolname FROM pg_roles)
 
 --@ other_passwords: for a superuser, given the source's passwords; the names of those that differ, or have not been set.
 SELECT format('ALTER ROLE %I PASSWORD', key) FROM json_each_text({1}) JOIN pg_authid ON rolname = key

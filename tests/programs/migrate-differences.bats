@@ -188,6 +188,18 @@ names_errors() {
     migrate cutover
 }
 
+@test "a role without a password logs in at the target without credentials only if the source trusts it" {
+    replicating_postgres
+    at "$POSTGRES" 'create user by_peer; create user trusted' 'create database old'
+    printf '%s\n' 'host all postgres,trusted all trust' 'local all postgres trust' 'local all all peer' >"$(at "$POSTGRES" 'show hba_file')"
+    at "$POSTGRES" 'select pg_reload_conf()'
+    SOURCE="$POSTGRES dbname=old"
+    migrate start 2>&1 | grep 'by_peer.*no password'
+    refute at "$TARGET user=by_peer" select </dev/null
+    answers "$TARGET user=trusted" 'select 1' 1
+    migrate cutover
+}
+
 @test "settings for all roles stay in the moved database, and a subscription of the primary stops a cutover" {
     q "alter role all set timezone = 'Asia/Tokyo'"
     first=$LINERA
