@@ -231,7 +231,7 @@ SQL
 
 @test "an old row must pass the WHERE clause of a view, as it was and as it is" {
     notes "revoke all on notes from team; create view safe with (security_barrier) as select id from notes;
-           create view mine as select n.id from notes n join notes m using (id) where n.tenant in (select tenant from members where who = current_user);
+           create view mine as select id from notes where tenant in (select tenant from members where who = current_user);
            create view staff as select id from notes where pg_has_role('pg_monitor', 'member'); grant select on safe, mine, staff to team"
     answers <<SQL
 alter table notes rename id to k ;; set role ann ;; $PAST ;; table safe ;; table mine                     => 1 2 3 1 3
@@ -258,6 +258,55 @@ SQL
 set role ann ;; $PAST ;; table joined ;; table masked ;; table changed ;; table total    => 42501 42501 42501 3
 set role ann ;; $PAST ;; table layered ;; table inline ;; table by_role ;; table by_policy => 42501 42501 42501 42501
 set role ben ;; $PAST ;; table joined ;; select count(*) from masked ;; table changed    => 1 a
+SQL
+}
+
+@test "the history of a view is refused unless all that varies in it can be evaluated for both times" {
+    local mine='tenant in (select tenant from members where who = current_user)' listed='tenant in (select tenant from members)' view i=0 shapes
+    mapfile -t shapes <<SQL
+with n as (table notes) select id from n where $listed => 42501
+with n as (select id from notes where $listed) table n => 42501
+select id from notes where $listed union select 0 => 42501
+select id from (select id from notes where $listed) n => 42501
+select id from notes join members using (tenant) where who in (select current_user) => 42501
+select id from notes join members using (tenant) where who in (select who from self) => 42501
+select n.id from notes n join notes m on m.id = n.id and n.$listed => 42501
+select case when $listed then id end from notes => 42501
+select case when now() > '2000-01-01' then id end from notes => 42501
+select id from notes where $mine order by id limit 1 => 42501
+select sum(id) from notes where $mine => 42501
+select id from replaced order by id limit 1 => 42501
+select id from guarded order by id limit 1 => 42501
+with n as (table notes) select id from n where tenant = 1 => 1 3
+select id from notes where tenant = 2 union all select 0 => 2 0
+select to_char(sum(id), 'FM9') from notes join members using (tenant) => 4
+select n.id from notes n join notes m using (id) where n.$listed and n.id > 1 => 3
+select distinct unnest(array[id]) from replaced where $mine => 3
+SQL
+    notes "revoke all on notes from team; create view replaced as table notes; create view self as select current_user who;
+           create table guarded as table notes;
+           $(for view in "${shapes[@]}"; do echo "create view v$((i++)) as ${view% => *};"; done) grant select on $(seq -s, -f v%g 0 $((${#shapes[@]} - 1))) to team"
+    q 'create or replace view replaced as select * from notes where id > 1;
+       alter table guarded enable row level security, force row level security; create policy p on guarded using (id > 1)'
+    for i in "${!shapes[@]}"; do echo "set role ann ;; $PAST ;; table v$i => ${shapes[i]##* => }"; done | answers
+}
+
+@test "a child that has left its parent is read through it only by roles that may read it now" {
+    notes "create table p (k int, secret text) partition by list (k); create table p1 partition of p for values in (1);
+           create table p2 (secret text, k int) partition by list (k); create table p22 partition of p2 default;
+           alter table p attach partition p2 for values in (2); insert into p values (1, 'a'), (2, 'b'); create view v as table p;
+           create table base (k int); create table heir () inherits (base); insert into heir values (1); grant select on p, v, base to team"
+    local ask="set role ann ;; $PAST ;; select sum(k) from p ;; select max(secret) from p ;; select sum(k) from v"
+    answers <<SQL
+$ask                                                                                          => 3 b 3
+alter table p detach partition p2 ;; $ask                                                     => 42501 42501 42501
+grant select (k) on p2, p22 to ann ;; $ask                                                    => 3 42501 42501
+grant select on p2, p22 to ann ;; $ask                                                        => 3 b 3
+alter table p22 enable row level security ;; $ask                                             => 42501 42501 42501
+alter table p attach partition p2 for values in (2) ;; $ask                                   => 3 b 3
+drop table p1 ;; $ask ;; set role boss ;; select sum(k) from p                                => 42501 42501 42501 3
+alter table heir no inherit base ;; set role ann ;; $PAST ;; table base ;; select count(*) from only base => 42501 0
+alter table heir owner to ann ;; set role boss ;; restore table base to system time $T as copied => 42501
 SQL
 }
 

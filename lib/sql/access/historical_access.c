@@ -5,6 +5,8 @@
 #include "base/hmap.h"
 #include "sql/catalog/history/historical_view.h"
 #include "sql/catalog/named/named.h"
+#include "sql/catalog/partition.h"
+#include "sql/catalog/partition_change.h"
 #include "sql/catalog/policy.h"
 #include "sql/types/user.h"
 
@@ -169,11 +171,21 @@ static status check_today(const struct catalog_view *present, const struct table
                       t->name, dropped);
 }
 
+static status check_last_owner(struct catalog_view *past, const struct table_desc *dropped,
+                               uint32_t role)
+{
+    const struct table_desc *last;
+
+    TRY_RETURN(catalog_last_version(past, dropped->oid, &last));
+    return last != NULL ? access_check_history_owner(past, role, last, true)
+                        : access_denied(dropped);
+}
+
 status access_check_historical_read(struct catalog_view *past, const struct table_desc *t,
                                     const struct historical_reader *r)
 {
     struct catalog_view     *present = catalog_view_present(past);
-    const struct table_desc *today = catalog_peek_table(present, t->oid), *last;
+    const struct table_desc *today = catalog_peek_table(present, t->oid);
 
     if (holds_secrets(t))
         return status_new(ST_INSUFFICIENT_PRIVILEGE, "permission denied for the history of %s %s",
@@ -186,9 +198,66 @@ status access_check_historical_read(struct catalog_view *past, const struct tabl
         return check_today(present, t, today, r);
     if (access_is_superuser(present, r->role))
         return STATUS_OK;
-    TRY_RETURN(catalog_last_version(past, t->oid, &last));
-    return last != NULL ? access_check_history_owner(present, r->role, last, true)
-                        : access_denied(t);
+    return check_last_owner(past, t, r->role);
+}
+
+/* `r` reads the parent. */
+static status check_former_child(struct catalog_view *past, struct arena *a,
+                                 const struct table_desc *parent, const struct table_desc *child,
+                                 const struct historical_reader *r)
+{
+    const struct catalog_view *present = catalog_view_present(past);
+    const struct table_desc   *today = catalog_peek_table(present, child->oid);
+    const int16_t             *map = hierarchy_column_map(a, parent, child);
+    uint8_t                   *columns = ARENA_ARRAY(a, uint8_t, child->column_count + 1);
+
+    if (today == NULL)
+        return check_last_owner(past, child, r->user);
+    if (policies_apply(present, r->user, today))
+        return access_denied(child);
+    for (size_t i = 0; r->columns != NULL && i <= parent->column_count; i++)
+        columns[i > 0 ? map[i - 1] : 0] |= r->columns[i];
+    return check_today(
+        present, child, today,
+        &(struct historical_reader){.role = r->user, .columns = columns, .is_named = true});
+}
+
+static bool is_at_or_below(const struct catalog_view *v, const struct table_desc *t, uint32_t oid)
+{
+    return t->oid == oid || hierarchy_descends(v, t, oid);
+}
+
+status access_check_former_children(struct catalog_view *past, struct arena *a,
+                                    const struct table_desc *t, const struct historical_reader *r)
+{
+    const struct catalog_view *present = catalog_view_present(past);
+    struct table_list          all;
+    uint32_t                  *leaving;
+    size_t                     leaving_count = 0;
+
+    if (r->is_only_then || access_is_superuser(present, r->user))
+        return STATUS_OK;
+    TRY_RETURN(hierarchy_lock_all(past, a, t, TABLE_LOCK_READ, &all));
+    leaving = ARENA_ARRAY(a, uint32_t, all.count);
+    for (size_t i = 0; i < all.count; i++) { /* parents come before their partitions */
+        const struct table_desc *today = catalog_peek_table(present, all.items[i]->oid);
+        bool   has_stayed = today != NULL && is_at_or_below(present, today, t->oid);
+        status st;
+
+        for (size_t k = 0; has_stayed && k < leaving_count; k++)
+            has_stayed = !is_at_or_below(present, today, leaving[k]);
+        if (has_stayed && table_is_partitioned(today) &&
+            (leaving[leaving_count] = partition_pending(today)) != 0)
+            leaving_count++;
+        if (has_stayed || i == 0)
+            continue;
+        st = check_former_child(past, a, t, all.items[i], r);
+        if (status_code(st) == ST_INSUFFICIENT_PRIVILEGE)
+            return status_wrap(st, "table %s has left %s since that time", all.items[i]->name,
+                               t->name);
+        TRY_RETURN(st);
+    }
+    return STATUS_OK;
 }
 
 /* ---- whether the current policies can be applied to old rows ---- */

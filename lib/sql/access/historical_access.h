@@ -49,6 +49,11 @@ struct historical_reader {
 /* `t` is the relation in the view `past`. The caller applies the policies of both times. */
 status MAY_YIELD access_check_historical_read(struct catalog_view *past, const struct table_desc *t,
                                               const struct historical_reader *reader) MUST_CHECK;
+/* If the query also reads the descendants of `t`. The privileges on `t` no longer cover one that
+ * has been detached or dropped, so the statement's user must be allowed to read it directly. */
+status MAY_YIELD access_check_former_children(struct catalog_view *past, struct arena *a,
+                                              const struct table_desc        *t,
+                                              const struct historical_reader *reader) MUST_CHECK;
 
 /* ---- whether the current policies of `today` can be applied to old rows ---- */
 

@@ -540,15 +540,18 @@ static status check_privileges(const struct authorizer *z, uint32_t role, const 
 {
     const struct table_ref *t = l->ref;
 
-    if (l->is_past)
-        return access_check_historical_read(
-            z->c->catalog, t->table,
-            &(struct historical_reader){.user = z->c->user_oid,
-                                        .role_then = role,
-                                        .role = l->role_today,
-                                        .columns = t->column_privileges,
-                                        .is_named = !l->is_in_view,
-                                        .is_only_then = l->is_only_then});
+    if (l->is_past) {
+        const struct historical_reader r = {.user = z->c->user_oid,
+                                            .role_then = role,
+                                            .role = l->role_today,
+                                            .columns = t->column_privileges,
+                                            .is_named = !l->is_in_view,
+                                            .is_only_then = l->is_only_then};
+
+        TRY_RETURN(access_check_historical_read(z->past, t->table, &r));
+        return t->has_members ? access_check_former_children(z->past, z->a, t->table, &r)
+                              : STATUS_OK;
+    }
     for (uint32_t left = t->privileges; left != 0; left &= left - 1)
         if (!access_has_columns(z->present, role, t->table, t->column_privileges, left & -left))
             return access_denied(t->table);

@@ -44,10 +44,21 @@ static bool limits_role(struct sql_context *c, const struct table_ref *view,
 
 /* ---- what the definition depends on ---- */
 
+static bool has_same_definition(const struct table_desc *then, const struct table_desc *today)
+{
+    bool same =
+        strcmp(then->view_text, today->view_text) == 0 && then->source_count == today->source_count;
+
+    for (size_t i = 0; same && i < then->source_count; i++)
+        same = then->sources[i].oid == today->sources[i].oid;
+    return same;
+}
+
 struct search {
-    const struct catalog_view *past;
-    const struct query        *skipped; /* may be NULL */
-    bool                       skips_subqueries;
+    const struct sql_context *c;
+    uint32_t                  role_then, role; /* with which the view reads */
+    bool                      has_other_role;  /* a view below it reads with another */
+    bool                      only_reader;     /* look only for a dependence on the reader */
 };
 
 static bool knows_reader(const struct catalog_view *past, const struct function *fn)
@@ -60,22 +71,73 @@ static bool knows_reader(const struct catalog_view *past, const struct function 
                    catalog_routine_version(catalog_view_present(past), fn->oid);
     return fn->oid == OID_CURRENT_USER || fn->oid == OID_SESSION_USER ||
            fn->oid == OID_GETPGUSERNAME || (fn->effects & privileges) == privileges ||
-           (fn->effects & (EFFECT_ANY_SETTING | EFFECT_TABLES)) != 0;
+           (fn->effects & (EFFECT_ANY_SETTING | EFFECT_SESSION | EFFECT_TABLES)) != 0;
 }
 
-static enum walk_step stop_at_reader(struct expr **e, UNUSED int depth, void *search)
+/* Settings such as the time zone hide nothing, because the reader chooses them at both times. */
+static enum walk_step stop_at_varying_expr(struct expr **e, UNUSED int depth, void *search)
 {
     const struct search   *s = search;
     const struct function *fn = expr_function(*e);
 
-    if ((*e)->kind == EXPR_SUBQUERY && s->skips_subqueries)
-        return WALK_PAST;
-    return fn != NULL && knows_reader(s->past, fn) ? WALK_STOP : WALK_INTO;
+    if (fn != NULL && knows_reader(s->c->catalog, fn))
+        return WALK_STOP;
+    for (size_t i = 0; (*e)->kind == EXPR_ROW_COMPARE && i < (*e)->row_compare.count; i++)
+        if (knows_reader(s->c->catalog, (*e)->row_compare.ops[i]->fn))
+            return WALK_STOP;
+    if (s->only_reader)
+        return WALK_INTO;
+    return (*e)->kind == EXPR_SUBQUERY ||
+                   (fn != NULL && (fn->effects & EFFECTS_IMPURE & ~EFFECT_SETTINGS) != 0)
+               ? WALK_STOP
+               : WALK_INTO;
 }
 
-static enum walk_step pass_skipped(struct query *q, UNUSED int depth, void *search)
+/* Policies and system views know their reader too. */
+static bool relation_varies(struct search *s, const struct table_desc *then)
 {
-    return q == ((const struct search *)search)->skipped ? WALK_PAST : WALK_INTO;
+    struct catalog_view       *past = s->c->catalog;
+    const struct catalog_view *present = catalog_view_present(past);
+    const struct table_desc   *found = catalog_peek_table(present, then->oid);
+    const struct table_desc   *today = found != NULL ? found : then;
+
+    if (then->virtual_table != NULL)
+        return true;
+    if (then->kind == RELATION_VIEW) {
+        s->has_other_role |=
+            view_reader(then, 0) != s->role_then || view_reader(today, 0) != s->role;
+        return !s->only_reader && !has_same_definition(then, today);
+    }
+    if (s->has_other_role)
+        return then->row_security || today->row_security;
+    return access_policies_applied(past, s->c->user_oid, s->role_then, then) ||
+           policies_apply(present, s->role, today);
+}
+
+static enum walk_step stop_at_varying_relation(struct query *q, UNUSED int depth, void *search)
+{
+    for (size_t i = 0; i < q->table_count; i++)
+        if (q->tables[i]->table != NULL && relation_varies(search, q->tables[i]->table))
+            return WALK_STOP;
+    return WALK_INTO;
+}
+
+/* The tables in FROM clauses are data. Whether the same data may give another result today. */
+static bool query_varies(struct search s, struct query *q)
+{
+    return !walk_query(q, 0, &(struct walker){stop_at_varying_expr, stop_at_varying_relation, &s});
+}
+
+static bool expr_varies(struct search s, struct expr **e)
+{
+    return !walk_expr(e, 0, &(struct walker){stop_at_varying_expr, stop_at_varying_relation, &s});
+}
+
+static enum walk_step stop_at_mutable(struct expr **e, UNUSED int depth, UNUSED void *ctx)
+{
+    const struct function *fn = expr_function(*e);
+
+    return fn != NULL && fn->volatility != VOLATILITY_IMMUTABLE ? WALK_STOP : WALK_INTO;
 }
 
 static enum walk_step stop_at_subquery(struct expr **e, UNUSED int depth, UNUSED void *ctx)
@@ -97,83 +159,46 @@ static bool has_join(const struct query *q)
     return q->table_count > 1;
 }
 
-struct joined {
-    uint32_t owner;       /* of the view */
-    bool     has_invoker; /* a view below it reads with the rights of another role */
-};
-
-/* Policies and system views know their reader too. */
-static enum walk_step stop_at_filtered_table(struct query *q, UNUSED int depth, void *joined)
+/* Whether a stricter WHERE clause only removes rows from the result. Under LIMIT or an aggregate,
+ * it gives rows that neither clause alone would give. */
+static bool maps_rows(const struct query *q)
 {
-    struct joined *j = joined;
-
-    for (size_t i = 0; i < q->table_count; i++) {
-        const struct table_desc *t = q->tables[i]->table;
-
-        if (t == NULL)
-            continue;
-        j->has_invoker |= t->kind == RELATION_VIEW && view_reader(t, 0) != j->owner;
-        if (t->virtual_table != NULL ||
-            (t->row_security &&
-             (t->forces_row_security || t->owner_oid != j->owner || j->has_invoker)))
-            return WALK_STOP;
-    }
-    return WALK_INTO;
-}
-
-/* Whether the reader's identity matters anywhere but in a WHERE clause that can be evaluated for
- * both times. In a join, a table that says who may see a row cannot be told from the data. */
-static bool knows_reader_elsewhere(const struct catalog_view *past, const struct query *q,
-                                   uint32_t owner)
-{
-    struct search s = {.past = past};
-    struct walker w = {.expr = stop_at_reader, .query = pass_skipped, .ctx = &s};
-    struct query  rest = *q;
-    struct expr  *where = q->where;
-
-    rest.where = q->cte_count > 0 ? where : NULL;
-    if (q->table_count == 1 && q->tables[0]->table != NULL)
-        s.skipped = q->tables[0]->query; /* a view, which is examined in its turn */
-    if (!walk_query(&rest, 0, &w))
-        return true;
-    if (!has_join(q))
-        return false;
-    s.skips_subqueries = true;
-    return !walk_expr(&where, 0, &w) ||
-           !walk_query(&rest, 0,
-                       &(struct walker){.query = stop_at_filtered_table,
-                                        .ctx = &(struct joined){.owner = owner}});
-}
-
-static enum walk_step stop_at_variable(struct expr **e, UNUSED int depth, void *past)
-{
-    const struct function *fn = expr_function(*e);
-
-    return (*e)->kind == EXPR_SUBQUERY || (fn != NULL && (fn->volatility != VOLATILITY_IMMUTABLE ||
-                                                          knows_reader(past, fn)))
-               ? WALK_STOP
-               : WALK_INTO;
-}
-
-/* ---- the definition of today ---- */
-
-static bool has_same_definition(const struct table_desc *then, const struct table_desc *today)
-{
-    bool same =
-        strcmp(then->view_text, today->view_text) == 0 && then->source_count == today->source_count;
-
-    for (size_t i = 0; same && i < then->source_count; i++)
-        same = then->sources[i].oid == today->sources[i].oid;
-    return same;
+    return q->set_op == NULL && q->cte_count == 0 && !q->has_aggregates && !q->has_group &&
+           q->having == NULL && !q->has_windows && q->distinct_on_count == 0 && q->limit == NULL &&
+           q->offset == NULL;
 }
 
 static bool only_filters(const struct query *q)
 {
     return q->table_count == 1 && q->tables[0]->table != NULL && q->tables[0]->function == NULL &&
-           q->set_op == NULL && q->cte_count == 0 && !q->has_aggregates && !q->has_group &&
-           q->having == NULL && !q->has_windows && !q->has_set_calls && q->distinct_on_count == 0 &&
-           q->limit == NULL && q->offset == NULL;
+           maps_rows(q);
 }
+
+/* Only two parts of a view can be evaluated for both times: its own WHERE clause, and its single
+ * relation, which is examined in its turn. NULL: nothing else varies. */
+static const char *find_obstacle(struct search s, struct query *q)
+{
+    struct query rest = *q;
+
+    if (!maps_rows(q))
+        return query_varies(s, q) ? "It does more than filter rows, and depends on its reader, the "
+                                    "clock, a subquery, a policy or a replaced view."
+                                  : NULL;
+    rest.where = NULL;
+    if (only_filters(q))
+        rest.table_count = 0;
+    if (query_varies(s, &rest))
+        return "Outside its WHERE clause, it depends on its reader, the clock, a subquery, a "
+               "policy "
+               "or a replaced view.";
+    if (!has_join(q))
+        return NULL;
+    /* In a join, a table that says who may see a row cannot be told from the data. */
+    s.only_reader = true;
+    return expr_varies(s, &q->where) ? "It has a join, and depends on its reader." : NULL;
+}
+
+/* ---- the definition of today ---- */
 
 static bool differs_only_in_where(const struct query *then, const struct query *today)
 {
@@ -242,19 +267,25 @@ status past_view_examine(struct sql_context *c, struct arena *a, const struct ta
 {
     const struct table_desc *then = view->table;
     const struct table_desc *now = catalog_peek_table(catalog_view_present(c->catalog), then->oid);
+    const struct table_desc *last = now != NULL ? now : then;
     struct query            *q = view->query;
-    bool                     is_same = now == NULL || has_same_definition(then, now);
+    bool                     is_same = has_same_definition(then, last);
+    struct search            s = {.c = c,
+                                  .role_then = view_reader(then, c->user_oid),
+                                  .role = view_reader(last, c->user_oid)};
+    const char              *obstacle;
 
     *is_filter = false;
     *today = NULL;
-    if (!limits_role(c, view, now != NULL ? now : then))
+    if (!limits_role(c, view, last))
         return STATUS_OK;
-    if (knows_reader_elsewhere(c->catalog, q, then->owner_oid))
-        return refuse(then, "It depends on its reader in a join, or outside its WHERE clause.");
+    obstacle = find_obstacle(s, q);
+    if (obstacle != NULL)
+        return refuse(then, obstacle);
     *is_filter =
         !is_same ||
-        (q->cte_count == 0 &&
-         !walk_expr(&q->where, 0, &(struct walker){.expr = stop_at_variable, .ctx = c->catalog}));
+        (maps_rows(q) && (expr_varies(s, &q->where) ||
+                          !walk_expr(&q->where, 0, &(struct walker){.expr = stop_at_mutable})));
     if (!*is_filter || now == NULL)
         return STATUS_OK;
     TRY_RETURN(bind_today(c, a, now, today));
