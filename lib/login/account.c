@@ -39,6 +39,7 @@ static void read_groups(const struct catalog_view *v, struct login_attempt *t, s
             continue;
         names[q->group_count++] = arena_strdup(t->arena, group->name);
         t->account.can_become_superuser |= access_is_superuser(v, group->oid);
+        t->account.can_take_roles |= group->create_role && !group->needs_admin;
     }
     role_set_deinit(&set);
 }

@@ -164,7 +164,7 @@ static status find_rule(struct sql_context *c, struct arena *a, void *arg)
     if (f->rule == NULL)
         return STATUS_OK;
     if (f->rule->method == AUTH_TRUST_OR_PASSWORD && t->account.password == NULL &&
-        (t->account.can_become_superuser || t->account.oid == 0))
+        (t->account.can_become_superuser || t->account.can_take_roles || t->account.oid == 0))
         TRY_RETURN(account_find_distrust(f->login, c, a, &f->distrust));
     return t->client.name != NULL ? compare_certificate(c, a, f) : STATUS_OK;
 }
@@ -196,12 +196,15 @@ static status choose_trust_or_password(const struct finding *f, enum auth_method
     else if (t->account.password != NULL || t->account.oid == 0 || t->has_token)
         *out = AUTH_MD5;
     else
-        return status_hint(status_new(ST_INVALID_AUTHORIZATION,
-                                      "role \"%s\" has no password, and cannot log in as a "
-                                      "superuser without credentials: %s",
-                                      t->user, f->distrust),
-                           "Log in with a certificate or as a superuser that has a password, and "
-                           "give this role one.");
+        return status_hint(
+            status_new(ST_INVALID_AUTHORIZATION,
+                       "role \"%s\" has no password, and cannot log in %s without credentials: %s",
+                       t->user,
+                       t->account.can_become_superuser ? "as a superuser" : "with CREATEROLE",
+                       f->distrust),
+            "Log in with a certificate or as a superuser that has a password, and give this role "
+            "one. If neither is possible, restart one node with --insecure, on loopback addresses "
+            "only.");
     return STATUS_OK;
 }
 

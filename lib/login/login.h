@@ -58,6 +58,7 @@ struct login_account {
     uint32_t        oid; /* 0: there is no such role */
     bool            can_login, is_superuser, is_monitor, has_expired, is_suspended;
     bool            can_become_superuser; /* by SET ROLE, or it is one */
+    bool            can_take_roles;       /* by CREATEROLE, even without their ADMIN OPTION */
     const char     *password;             /* as it is stored; NULL: none */
     struct verifier verifier;             /* the role's or a mock one, if a password is required */
 };

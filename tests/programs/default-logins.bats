@@ -48,6 +48,18 @@ as() { LINERA_USER=$1 LINERA_PASSWORD=$2 "${@:3}"; }
     admin a settings
 }
 
+@test "a role that can take over other roles needs credentials when superusers do" {
+    start a
+    sql a "create role chiefs superuser nologin; create role deputies in role chiefs; create user manager createrole; create user clerk in role manager"
+    [ "$(enter a manager)" = manager ]
+    sql a "alter role chiefs password 'right'"
+    for role in manager clerk; do
+        fails 'cannot log in with CREATEROLE' enter a $role '' "grant deputies to $role"
+        [ "$(code a /api/v1/console/session -u $role:)" = 401 ]
+    done
+    fails 'restart one node with --insecure' enter a postgres
+}
+
 @test "explicit rules that trust stay in force, and a reset closes them" {
     start a --password-file <(echo right)
     as postgres right admin a settings set auth.rules "$(as postgres right admin a settings get auth.rules -F json | jq -r '.setting.value | gsub("-or-password"; "")')"
