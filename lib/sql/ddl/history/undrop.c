@@ -247,8 +247,11 @@ static status provide(void *arg, uint32_t oid, struct descriptor *out)
 
 static status with_as_hint(status st)
 {
-    return st_ok(st) ? st
-                     : status_hint(st, "Rename that one first, or use UNDROP ... AS new_name.");
+    return st_ok(st)
+               ? st
+               : status_hint(
+                     st, "Rename that one first. UNDROP ... AS new_name gives only a copy, without "
+                         "triggers, rules, grants, or foreign keys to or from other tables.");
 }
 
 /* Its former schema, or else the schema that now has that name. *out is 0 if there is neither. */
@@ -367,8 +370,9 @@ static status place_database(const struct undrop *u, struct database_desc *b)
     TRY_RETURN(database_need_create(u->d, "undrop"));
     TRY_RETURN(catalog_claim_name(u->d->v, OBJECT_DATABASE, 0, b->name, &taken));
     return taken == 0 ? STATUS_OK
-                      : with_as_hint(status_new(ST_DUPLICATE_DATABASE,
-                                                "database \"%s\" already exists", b->name));
+                      : status_hint(status_new(ST_DUPLICATE_DATABASE,
+                                               "database \"%s\" already exists", b->name),
+                                    "Rename that one first, or use UNDROP ... AS new_name.");
 }
 
 /* ---- data ---- */
