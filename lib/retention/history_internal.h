@@ -32,6 +32,7 @@ struct history_node {
     struct umap              readers;       /* id of a transaction -> struct reader *, see pins.c */
     unsigned                 reader_events; /* since the retention worker's last round */
     uint64_t                 sweep_us;      /* when to check retired storage again */
+    _Atomic uint64_t         rewrites_checked_us; /* of the primary; see lost_rewrites.h */
     struct pressure         *pressure;
     struct log_limit         warnings;
     struct worker_subscriber subscriber; /* on a worker thread */

@@ -4,6 +4,7 @@
 
 #include "base/assert.h"
 #include "range/keys.h"
+#include "retention/lost_rewrites.h"
 #include "sql/bind/bind.h"
 #include "sql/catalog/temporary.h"
 #include "sql/catalog/named/types.h"
@@ -13,6 +14,7 @@
 #include "sql/table/table_internal.h"
 #include "sql/table/vector/space.h"
 #include "sql/types/stored_input.h"
+#include "txn/historical.h"
 
 static status layout_columns(struct sql_context *c, struct arena *a, struct table_layout *l)
 {
@@ -275,15 +277,27 @@ static status open_evals(struct table *t)
     return STATUS_OK;
 }
 
-static status refuse_closed(const struct table_desc *t)
+static status check_after_recovery(const struct sql_context *c, const struct table_desc *t)
 {
+    bool is_unchecked = false;
+
+    if (UNLIKELY(t->is_unpopulated) && !relation_is_materialized(t))
+        return status_hint(
+            status_detail(status_new(ST_WRONG_STATE,
+                                     "table \"%s\" may have lost rows in a recovery", t->name),
+                          "A rewrite of the table left it with fewer rows, and the cluster has "
+                          "lost commits."),
+            "RESTORE TABLE it to the time that \"linera-admin job show\" gives for the recovery "
+            "job. To accept its present rows, restore it to '-1s'.");
+    if (c->txn != NULL)
+        TRY_RETURN(rewrite_is_unchecked(txn_system_of(c->txn), t->oid, &is_unchecked));
+    if (LIKELY(!is_unchecked))
+        return STATUS_OK;
     return status_hint(
-        status_detail(
-            status_new(ST_WRONG_STATE, "table \"%s\" may have lost rows in a recovery", t->name),
-            "A rewrite of the table left it with fewer rows, and the cluster has lost commits."),
-        "RESTORE TABLE it to the time that \"linera-admin job show\" gives for the recovery job. "
-        "To "
-        "accept its present rows, restore it to '-1s'.");
+        status_new(ST_SERIALIZATION,
+                   "table \"%s\" was rewritten before a recovery, and has not been checked yet",
+                   t->name),
+        "Try again. \"linera-admin job list\" shows the phase of the recovery job.");
 }
 
 status table_open(struct sql_context *c, struct arena *a, const struct table_layout *l,
@@ -301,8 +315,7 @@ status table_open(struct sql_context *c, struct arena *a, const struct table_lay
     buf_init(&t->key_old, arena_heap(a));
     buf_init(&t->value_old, arena_heap(a));
     *out = t;
-    if (UNLIKELY(l->desc->is_unpopulated) && !relation_is_materialized(l->desc))
-        return refuse_closed(l->desc);
+    TRY_RETURN(check_after_recovery(c, l->desc));
     TRY_RETURN(temp_mark_rows(c->txn, l->desc));
     return l->has_expressions ? open_evals(t) : STATUS_OK;
 }

@@ -1,5 +1,6 @@
 /* Creating the recovery job, and its steps. The checkpoint has two ordered numbers: the time of the
- * loss, and the OID of the last table that is done. */
+ * loss, and the OID of the last table that is done. That is 0 until the first step has checked
+ * the rewrites of all tables. */
 #include "sql/ddl/salvage/recovery_job.h"
 
 #include "cluster/loss.h"
@@ -7,12 +8,14 @@
 #include "env/fiber_stop.h"
 #include "range/keys.h"
 #include "range/pb.h"
+#include "retention/lost_rewrites.h"
 #include "sql/catalog/cache/recovery.h"
 #include "sql/catalog/change.h"
 #include "sql/ddl/salvage/recovery_table.h"
 
 enum {
     RETRY_US = 500 * 1000,
+    POLL_US = 100 * 1000,
     STEP_US = 1000 * 1000, /* a step begins no further table after this time */
 };
 
@@ -67,6 +70,28 @@ static status list_remaining(struct sql_context *c, struct arena *a, uint64_t af
     return STATUS_OK;
 }
 
+/* Rewritten tables refuse statements until this is done, so it precedes the scans of all data. */
+static status check_rewrites(const struct stepping *x, struct recovery_step *s,
+                             const struct table_id *tables, size_t count, uint64_t *after)
+{
+    x->step->job->phase = arena_strdup(s->a, "checking rewritten tables");
+    for (size_t i = 0; i < count; i++) {
+        status st = recovery_check_rewrite(s, tables[i].database_oid, tables[i].oid);
+
+        if (status_code(st) == ST_CANCELLED)
+            return st;
+        if (!st_ok(st)) { /* keep the warnings */
+            st_clear(st);
+            x->step->pause_us = RETRY_US;
+            return STATUS_OK;
+        }
+        if (env_yield_due(s->b->env))
+            env_yield(s->b->env);
+    }
+    *after = 1;
+    return STATUS_OK;
+}
+
 /* Advances *after. */
 static status repair_some(const struct stepping *x, struct sql_context *c, struct recovery_step *s,
                           uint64_t *after)
@@ -85,6 +110,8 @@ static status repair_some(const struct stepping *x, struct sql_context *c, struc
     }
     TRY_RETURN(history_list_retired(s->b->txns, s->a, &s->retired, &s->retired_count));
     TRY_RETURN(list_remaining(c, s->a, *after, &tables, &count));
+    if (*after == 0)
+        return check_rewrites(x, s, tables, count, after);
     j->phase = arena_strdup(s->a, "checking tables");
     j->total = j->done + count;
     for (until_us = env_deadline(c->env, STEP_US); done < count; done++, j->done++) {
@@ -166,24 +193,54 @@ static status create_job(struct sql_context *c, struct arena *a, void *arg)
     return catalog_write_verified(c->txn, 0, r->loss_us);
 }
 
+/* Call once the job exists. A job that was cancelled checks nothing more. */
+static bool has_checked_rewrites(const struct recovery_jobs *r)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(r->b->env), NULL);
+    job_record                **open;
+    size_t                      count;
+    status                      st = job_list(r->b->txns, false, a, &open, &count);
+    bool                        has_checked = st_ok(st);
+
+    st_clear(st);
+    for (size_t i = 0; has_checked && i < count; i++) {
+        slice    checkpoint = pb_slice(open[i]->checkpoint);
+        uint64_t loss_us, after;
+
+        has_checked = strcmp(open[i]->kind, RECOVERY_JOB_KIND) != 0 ||
+                      !key_take_ordered_u64(&checkpoint, &loss_us) ||
+                      !key_take_ordered_u64(&checkpoint, &after) || loss_us < r->loss_us ||
+                      after > 0;
+    }
+    return has_checked;
+}
+
 static void watcher_main(struct env *env, void *arg)
 {
     const struct background_options o = {.isolation = TXN_READ_COMMITTED};
     struct recovery_jobs           *r = arg;
     uint64_t                        handled_us = 1; /* also stands for an unknown time */
+    uint64_t                        checked_us = 1;
 
     while (!env_cancelled(env)) {
-        bool is_pending;
+        uint64_t pause_us = 0;
 
         r->loss_us = cluster_last_loss_us(r->b->txns);
-        if (r->loss_us > handled_us && gate_is_open(r->b->txns, GATE_RECOVERY_JOBS)) {
+        if (!gate_is_open(r->b->txns, GATE_RECOVERY_JOBS)) {
+            rewrites_note_checked(r->b->txns, r->loss_us);
+        } else if (r->loss_us > handled_us) {
             status st = background_run(r->b, &o, create_job, r);
 
             handled_us = st_ok(st) ? r->loss_us : handled_us;
             st_clear(st);
         }
-        is_pending = cluster_has_lost_since(r->b->txns, handled_us);
-        st_clear(env_wait(env, &r->wake, is_pending ? env_deadline(env, RETRY_US) : 0));
+        if (handled_us == r->loss_us && checked_us < handled_us && has_checked_rewrites(r))
+            rewrites_note_checked(r->b->txns, checked_us = handled_us);
+        if (cluster_has_lost_since(r->b->txns, handled_us))
+            pause_us = RETRY_US;
+        else if (checked_us < handled_us)
+            pause_us = POLL_US;
+        st_clear(env_wait(env, &r->wake, pause_us != 0 ? env_deadline(env, pause_us) : 0));
     }
 }
 

@@ -526,6 +526,22 @@ static status repair_storage(struct table_repair *r)
     return STATUS_OK;
 }
 
+status recovery_check_rewrite(struct recovery_step *s, uint32_t database_oid, uint32_t oid)
+{
+    struct table_repair r = {.s = s, .database_oid = database_oid, .oid = oid, .name = ""};
+    status              st;
+
+    if (storage_before(&r, HLC_TS_MAX) == NULL)
+        return STATUS_OK;
+    st = transact(&r, read_descriptor);
+    if (st_ok(st) && r.storage_id != 0 && !has_lost_keys(&r, r.storage_id))
+        st = close_if_rewrite_is_lost(&r);
+    if (!st_ok(st) && status_code(st) != ST_OBJECT_IN_USE && job_error_is_transient(st))
+        return st;
+    st_clear(st);
+    return STATUS_OK;
+}
+
 status recovery_repair_table(struct recovery_step *s, uint32_t database_oid, uint32_t oid)
 {
     struct table_repair r = {.s = s, .database_oid = database_oid, .oid = oid, .name = ""};

@@ -18,6 +18,10 @@ struct recovery_step {
     struct catalog_restore_warnings warnings; /* in `a` */
 };
 
+/* Close the table if a rewrite has lost its rows. Fails only if a retry may succeed. Other
+ * failures are left to recovery_repair_table(), which repeats the check. */
+status MAY_YIELD recovery_check_rewrite(struct recovery_step *s, uint32_t database_oid,
+                                        uint32_t oid) MUST_CHECK;
 /* Repair a table in transactions of its own. A repeated call does no harm. Errors that a retry
  * cannot resolve become warnings. OBJECT_IN_USE: another job is changing the table; call again
  * later. */
