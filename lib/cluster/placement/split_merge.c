@@ -1,6 +1,7 @@
 /* Automatic splitting and merging of ranges. */
 #include "cluster/placement/placement_internal.h"
 #include "cluster/placement/range_ids.h"
+#include "base/keyenc.h"
 #include "cluster/ranges.h"
 #include "cluster/version.h"
 #include "range/keys.h"
@@ -14,7 +15,7 @@ enum {
     MERGE_DOUBLINGS_MAX = 6,
     BELOW_SIZE = 16,
     BORDER_RETRY_US = 200 * 1000,
-    COARSE_ROWS = 1024, /* among which a split by size looks for the shortest boundary */
+    COARSE_ROWS = 1024, /* among which a split looks for a boundary that has no whole value */
     COARSE_PARTS = 8,   /* and at most this part of the range's bytes */
 };
 
@@ -168,34 +169,73 @@ static bool may_be_bound(const struct range_check *l, slice key)
            slice_cmp(key, l->d.start) > 0 && range_desc_has(&l->d, key);
 }
 
-/* Replace *key by the shortest prefix that separates one of the next `rows` keys from its
- * predecessor. `it` is at the predecessor of the first. */
-static status find_separator(const struct range_check *l, struct engine_iter *it, size_t rows,
-                             slice *key)
+/* The start of `key`, up to the end of its first value. */
+static slice with_first_value(slice key)
 {
+    size_t head = key_head_size(key);
+    slice  rest = slice_make(key.data + head, key.size - head);
+
+    return keyenc_skip(&rest) ? slice_make(key.data, key.size - rest.size) : key;
+}
+
+/* Whether the first `size` bytes of `key` contain a whole value, with or without its terminator. */
+static bool has_whole_value(slice key, size_t size)
+{
+    size_t           head = key_head_size(key);
+    enum keyenc_kind kind = keyenc_peek(slice_make(key.data + head, key.size - head));
+    size_t           terminator = kind == KEYENC_BYTES ? 2 : kind == KEYENC_DECIMAL ? 1 : 0;
+
+    return size > head && size + terminator >= with_first_value(key).size;
+}
+
+/* Which separator a split of confined rows takes. */
+enum leeway { SEPARATE_HERE, SEPARATE_NEAREST, SEPARATE_SHORTEST };
+
+/* Set *key to a shortest prefix that separates a key from its predecessor, and has no whole value
+ * of either. Keys with the same first value count as one row. `it` is at the first predecessor. */
+static status find_separator(const struct range_check *l, struct engine_iter *it,
+                             enum leeway leeway, slice *key)
+{
+    const bool             may_move = leeway != SEPARATE_HERE;
     SCOPED(buf) struct buf before = {.heap = env_heap(l->p->env)};
     size_t                 shortest = SIZE_MAX;
+    uint64_t               passed = 0;
 
-    for (uint64_t passed = 0; rows-- > 0 && passed <= l->n->load.bytes / COARSE_PARTS;) {
+    for (size_t i = 0; i < (may_move ? COARSE_ROWS : 1); i++) {
         size_t size = 0;
 
+        if (key->size > 0 &&
+            (leeway != SEPARATE_SHORTEST || passed > l->n->load.bytes / COARSE_PARTS))
+            break;
         buf_set(&before, it->key);
         TRY_RETURN(engine_iter_next(it));
+        if (may_move && it->valid &&
+            slice_starts_with(it->key, with_first_value(buf_slice(&before))))
+            TRY_RETURN(engine_iter_seek(it, key_prefix_end(l->a, with_first_value(it->key))));
         if (!it->valid)
             break;
         while (size < MIN(before.size, it->key.size) && before.data[size] == it->key.data[size])
             size++;
-        size = MIN(MAX(size + 1, key_head_size(it->key)), (size_t)RANGE_BOUND_SIZE_MAX);
-        if (size < shortest)
-            *key = arena_copy(l->a, slice_make(it->key.data, shortest = size));
         passed += it->key.size + it->value.size;
+        if (has_whole_value(buf_slice(&before), size))
+            continue;
+        size = MAX(size + 1, key_head_size(it->key));
+        if (size < shortest && size <= RANGE_BOUND_SIZE_MAX && !has_whole_value(it->key, size))
+            *key = arena_copy(l->a, slice_make(it->key.data, shortest = size));
     }
     return STATUS_OK;
 }
 
+/* Whether the rule keeps all replicas in one region, as that of PLACEMENT RESTRICTED does. */
+static bool confines_rows(const struct zone_rule *rule)
+{
+    return rule != NULL && rule->require.count == 1 &&
+           slice_starts_with(slice_cstr(rule->require.items[0].tiers), SLICE_LIT("region="));
+}
+
 /* All nodes may learn a boundary. So if a rule confines the rows, it has as little of their keys as
- * possible. */
-static status coarsen(const struct range_check *l, size_t rows, slice *key)
+ * possible, and no whole value. *key becomes empty if there is no such boundary. */
+static status coarsen(const struct range_check *l, enum leeway leeway, slice *key)
 {
     const struct zone_rule    *rule = placement_spans(l->p, *key, l->d.end, &(size_t){0})->rule;
     struct engine_iter_options o = {
@@ -204,29 +244,31 @@ static status coarsen(const struct range_check *l, size_t rows, slice *key)
     slice               coarse = SLICE_EMPTY;
     status              st;
 
-    if (rule == NULL || !zone_rule_has_constraints(rule) || key_head_size(*key) == key->size)
+    if (!confines_rows(rule) || key_head_size(*key) == key->size)
         return STATUS_OK;
     TRY_RETURN(engine_iter_open(l->p->o.engine, &o, &it));
     st = engine_iter_seek(it, *key);
     if (st_ok(st) && it->valid)
         st = engine_iter_prev(it);
     if (st_ok(st) && it->valid)
-        st = find_separator(l, it, rows, &coarse);
+        st = find_separator(l, it, leeway, &coarse);
     engine_iter_close(it);
     *key = coarse;
     return st;
 }
 
-/* The boundary may move by up to `rows` rows. */
-static status split(const struct range_check *l, slice key, size_t rows, const char *reason)
+static status split(const struct range_check *l, slice key, enum leeway leeway, const char *reason)
 {
     struct placement *p = l->p;
     uint64_t          id;
     status            st;
 
-    TRY_RETURN(coarsen(l, rows, &key));
-    if (key.size == 0) /* one side would have no rows */
+    TRY_RETURN(coarsen(l, leeway, &key));
+    if (key.size == 0) {
+        l->n->why_split =
+            "its rows must stay in one region, and a boundary would reveal a whole value";
         return STATUS_OK;
+    }
     id = p->spare_id;
     ASSERT(slice_cmp(key, l->d.start) > 0);
     ASSERT(range_desc_has(&l->d, key));
@@ -274,7 +316,7 @@ status split_merge_split_at(struct placement *p, struct txn_system *txns, slice 
     if (l.n->is_busy)
         return status_new(ST_OBJECT_IN_USE, "the range is being changed already");
     l.n->is_busy = true;
-    st = split(&l, key, 1, reason);
+    st = split(&l, key, SEPARATE_HERE, reason);
     l.n->is_busy = false;
     return st;
 }
@@ -287,7 +329,7 @@ static status split_at_border(const struct range_check *l)
     status                  st = STATUS_OK;
 
     if (count > 1)
-        st = split(l, arena_copy(l->a, spans[count / 2].start), 0,
+        st = split(l, arena_copy(l->a, spans[count / 2].start), SEPARATE_HERE,
                    "its keys have different zone rules");
     if (!st_ok(st))
         l->n->border_us = env_deadline(l->p->env, BORDER_RETRY_US);
@@ -343,12 +385,12 @@ static status split_by_size(const struct range_check *l)
     TRY_RETURN(find_table_bound(l, table, &bound));
     if (may_be_bound(l, bound) && !is_straddled(l, bound) &&
         exceeds(size_of(l, table, key_prefix_end(l->a, table)), s->table_size))
-        return split(l, bound, 0, "a table has outgrown range.split_table_kib");
+        return split(l, bound, SEPARATE_HERE, "a table has outgrown range.split_table_kib");
     l->n->why_split = "it is below range.split_kib, and no large table can be split from others";
     if (!exceeds(size, s->split_size))
         return STATUS_OK;
     left = may_be_bound(l, bound) ? size_of(l, l->d.start, bound) : 0;
-    return split(l, left > size / 4 && left < size - size / 4 ? bound : row, COARSE_ROWS,
+    return split(l, left > size / 4 && left < size - size / 4 ? bound : row, SEPARATE_SHORTEST,
                  "it has outgrown range.split_kib");
 }
 
@@ -398,8 +440,9 @@ static status split_busy_range(const struct range_check *l)
             l->n->why_split = why_not;
             break;
         }
-        return may_be_bound(l, key) ? split(l, key, 1, "it is busy, and its node is overloaded")
-                                    : STATUS_OK;
+        return may_be_bound(l, key)
+                   ? split(l, key, SEPARATE_NEAREST, "it is busy, and its node is overloaded")
+                   : STATUS_OK;
     case SPLIT_FEW_SAMPLES:
         l->n->why_split = "it is busy, but too few of its requests were sampled";
         break;
