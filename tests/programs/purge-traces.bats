@@ -4,6 +4,7 @@ bats_require_minimum_version 1.5.0
 load common
 load cluster
 load purge
+load as-of
 
 all_succeed() { [ "$(q "$(erasures "bool_and(state = 'succeeded')")")" = t ]; }
 hex() { printf %s "$1" | od -An -v -tx1 | tr -d ' \n'; }
@@ -27,6 +28,29 @@ range_count() { q 'select count(*) from linera_catalog.ranges'; }
     [[ $(ranges) == *'d kept'* || $(ranges) == *"$(hex 'd kept')"* ]]
     [ "$(range_count)" -ge 3 ]
     [ "$(q 'table person' | paste -sd,)" = 'a,c,d kept' ]
+}
+
+@test "PURGE of a parent erases the children that were dropped earlier, or fails" {
+    start_node "$BATS_TEST_TMPDIR/store"
+    q 'create role boss; create role ann; grant create on schema public to boss'
+    local i=0 statement
+    for statement in 'alter table @ purge' 'delete from @ where true purge' 'truncate @ purge' 'drop table @ purge' 'drop table @; purge table @'; do
+        i=$((i + 1))
+        q "create table p$i (k int, v text) partition by list (k); create table p${i}_mid partition of p$i default partition by list (k);
+           create table p${i}_leaf partition of p${i}_mid default; insert into p$i values (1, '$(mark $i)')"
+        q "drop table p${i}_leaf"
+        q "drop table p${i}_mid"
+        session "$(sed "s/@/p$i/g; s/;/ ;;/" <<<"$statement")"
+    done
+    answers <<SQL
+create table base (v text) ;; create table heir () inherits (base) ;; insert into heir values ('$(mark 6)') ;; drop table heir =>
+alter table only base purge ;; truncate only base purge ;; delete from only base where true purge ;; undrop table heir ;; alter table heir inherit base => WARNING:  01000
+begin ;; drop table heir ;; delete from base where true purge ;; commit =>
+create table heir () inherits (base) ;; alter table heir owner to ann ;; alter table base owner to boss ;; drop table heir =>
+set role boss ;; alter table base purge => 42501
+SQL
+    until_true 120 all_succeed
+    for i in 1 2 3 4 5 6; do run -1 files_with -F "$(mark $i | cut -c 9-)" "$BATS_TEST_TMPDIR/store"; done
 }
 
 @test "a large object has no history outside the retention window, even if a slot keeps its versions" {
@@ -65,5 +89,22 @@ has_more_ranges() { (($(range_count) > $1)); }
     before=$(range_count)
     linera-admin settings set range.split_kib 512
     until_true 120 has_more_ranges $((before + 2))
+    [[ $(ranges) != *"$(mark id)"* && $(ranges) != *"$(hex "$(mark id)")"* ]]
+}
+
+is_unsplittable() { linera-admin range why "$(q "select min(id) from linera_catalog.ranges where table_name = '$1'")" | grep -q 'would reveal a whole value'; }
+has_boundary() { [ "$(q "select count(*) from linera_catalog.ranges where table_name = '$1'")" -gt 2 ]; }
+
+@test "an automatic boundary of a restricted table has no whole value, or there is none" {
+    three_regions
+    export LINERA_HTTP=http://127.0.0.1:$HTTP_PORT
+    q 'create database clinic primary region eu placement restricted'
+    export PGDATABASE=clinic
+    q "create table visit (diagnosis text, id int, notes text, primary key (diagnosis, id)); create table single (like visit including all);
+       insert into visit select chr(65 + i % 8) || '$(mark id)', i, (select string_agg(md5(i || ' ' || k), '') from generate_series(1, 20) k)
+       from generate_series(1, 4000) i; insert into single select '$(mark id)', id, notes from visit"
+    linera-admin settings set range.split_kib 512
+    until_true 120 has_boundary visit
+    until_true 120 is_unsplittable single
     [[ $(ranges) != *"$(mark id)"* && $(ranges) != *"$(hex "$(mark id)")"* ]]
 }

@@ -14,6 +14,7 @@
 #include "sql/catalog/named/types.h"
 #include "sql/catalog/replication/inline_log.h"
 #include "sql/catalog/replication/statement_log.h"
+#include "sql/ddl/history/purge.h"
 #include "sql/parse/own_syntax.h"
 #include "sql/table/vector/maintenance.h"
 
@@ -38,6 +39,12 @@ void purge_add_dropped(struct purge *p, uint64_t storage_id, uint32_t table_oid,
     add_storage(p, storage_id);
     if (table_oid != 0)
         add_oid(p, table_oid);
+}
+
+void purge_add_parent(struct purge *p, uint32_t oid)
+{
+    ARENA_GROW(p->a, p->parents, p->parent_count, p->parent_capacity);
+    p->parents[p->parent_count++] = oid;
 }
 
 /* A centroid is not history, but it can reveal the rows that it was computed from. */
@@ -118,6 +125,7 @@ status purge_finish(struct purge *p, const char *command)
     TRY_RETURN(gate_require(catalog_view_txns(c->catalog), GATE_HISTORY));
     if (p->storage_count == 0)
         return STATUS_OK;
+    TRY_RETURN(purge_add_dropped_children(p));
     TRY_RETURN(add_retired(p));
     statement_log_note_purge(c->catalog);
     TRY_RETURN(inline_log_note_purge(c->catalog, p->storage_ids, p->storage_count));
@@ -161,8 +169,10 @@ static status add_with_members(struct purge *p, const struct table_desc *t)
     struct table_list all;
 
     TRY_RETURN(hierarchy_lock_all(p->c->catalog, p->a, t, TABLE_LOCK_WRITE, &all));
-    for (size_t i = 0; i < all.count; i++)
+    for (size_t i = 0; i < all.count; i++) {
         TRY_RETURN(add_written(p, all.items[i]->oid));
+        purge_add_parent(p, all.items[i]->oid);
+    }
     return STATUS_OK;
 }
 
@@ -185,7 +195,7 @@ static enum walk_step add_members_of_target(struct query *q, UNUSED int depth, v
                        target->table->name),
             "Delete without PURGE, and run ALTER TABLE ... PURGE for the tables that the trigger "
             "changes.");
-    else if (target->has_members)
+    else if (!target->is_only && target->table->kind == RELATION_TABLE)
         w->st = add_with_members(w->p, target->table);
     return WALK_INTO;
 }

@@ -15,6 +15,8 @@ struct purge {
     size_t              oid_count, oid_capacity;
     uint64_t           *storage_ids;
     size_t              storage_count, storage_capacity;
+    uint32_t           *parents;
+    size_t              parent_count, parent_capacity;
 };
 
 /* Add a table and its earlier storages. Other kinds of relation have nothing to erase. The caller
@@ -23,6 +25,8 @@ status MAY_YIELD purge_add_table(struct purge *p, const struct table_desc *t) MU
 /* Add a storage that no longer belongs to a table. `table_oid` is 0 if unknown. `name` is
  * borrowed. */
 void purge_add_dropped(struct purge *p, uint64_t storage_id, uint32_t table_oid, const char *name);
+/* The statement covers the table's descendants, so purge_finish() adds those that were dropped. */
+void purge_add_parent(struct purge *p, uint32_t oid);
 /* Truncate the history at the commit, and send the job id to the client. `command` describes the
  * job. */
 status MAY_YIELD purge_finish(struct purge *p, const char *command) MUST_CHECK;

@@ -78,16 +78,36 @@ status ddl_alter_for_purge(const struct ddl *d, const PgQuery__AlterTableStmt *s
 
     if (s->relation->inh)
         TRY_RETURN(hierarchy_lock_all(d->v, d->a, t, TABLE_LOCK_WRITE, &all));
-    for (size_t i = 0; i < all.count; i++)
+    for (size_t i = 0; i < all.count; i++) {
+        if (s->relation->inh)
+            purge_add_parent(&p, all.items[i]->oid);
         TRY_RETURN(add_without_dropped_columns(d, &p, all.items[i]));
+    }
     return purge_finish(&p, d->result->tag);
 }
 
 /* ---- DROP and TRUNCATE ---- */
 
-/* If a table is dropped with its schema or database, owning that is sufficient. */
-static status add_owned(const struct ddl *d, struct purge *p, const struct table_desc *t)
+/* Whether the statement, which has changed `t` without dropping it, applies to its children too. */
+static bool covers_children(const PgQuery__Node *node, const struct table_desc *t)
 {
+    if (table_is_partitioned(t) || node->node_case != PG_QUERY__NODE__NODE_TRUNCATE_STMT)
+        return table_is_partitioned(t);
+    for (size_t i = 0; i < node->truncate_stmt->n_relations; i++) {
+        const PgQuery__RangeVar *named = node->truncate_stmt->relations[i]->range_var;
+
+        if (!named->inh && ddl_equal(named->relname, t->name))
+            return false;
+    }
+    return true;
+}
+
+/* If a table is dropped with its schema or database, owning that is sufficient. */
+static status add_owned(const struct ddl *d, struct purge *p, const struct table_desc *t,
+                        bool with_children)
+{
+    if (with_children && t->kind == RELATION_TABLE)
+        purge_add_parent(p, t->oid);
     if (t->kind == RELATION_TABLE && catalog_peek_schema(d->v, t->schema_oid) != NULL)
         TRY_RETURN(access_check_history_owner(d->v, d->c->user_oid, t, false));
     return purge_add_table(p, t);
@@ -106,7 +126,7 @@ status ddl_purge(const struct ddl *d, const PgQuery__Node *node, size_t mark)
     changes = catalog_table_changes(d->v, d->a, mark, &count);
     for (size_t i = 0; i < removed_count; i++) {
         if (removed[i].kind == OBJECT_TABLE)
-            TRY_RETURN(add_owned(d, &p, removed[i].table));
+            TRY_RETURN(add_owned(d, &p, removed[i].table, true));
         else if (removed[i].kind == OBJECT_SCHEMA &&
                  node->node_case == PG_QUERY__NODE__NODE_DROP_STMT)
             TRY_RETURN(purge_add_earlier_drops(d, &p, removed[i]));
@@ -116,7 +136,7 @@ status ddl_purge(const struct ddl *d, const PgQuery__Node *node, size_t mark)
     for (const struct table_versions *c = changes; c < changes + count; c++) {
         if (c->before != NULL && (c->before->storage_id != c->after->storage_id ||
                                   c->before->index_count > c->after->index_count))
-            TRY_RETURN(add_owned(d, &p, c->after));
+            TRY_RETURN(add_owned(d, &p, c->after, covers_children(node, c->after)));
     }
     return purge_finish(&p, d->result->tag);
 }

@@ -178,7 +178,19 @@ static bool has_parent_among(const struct dropped *x, const struct umap *tables)
     return false;
 }
 
-/* Breadth first. `found` initially contains the dropped parent. */
+/* Whether a dropped table has retired storage that the statement does not erase yet. */
+static bool has_rows_left(const struct search *s, const struct dropped *x)
+{
+    for (size_t i = 0; i < s->purge->storage_count; i++)
+        if (s->purge->storage_ids[i] == x->object->storage_ids[0])
+            return false;
+    for (size_t i = 0; i < s->retired_count; i++)
+        if (s->all_retired[i].table_oid == x->object->oid)
+            return true;
+    return false;
+}
+
+/* Breadth first. `found` initially contains the parents. */
 static status add_levels(struct search *s, struct umap *found)
 {
     for (size_t before = 0; before < umap_count(found);) {
@@ -186,7 +198,7 @@ static status add_levels(struct search *s, struct umap *found)
         for (const struct dropped *x = s->drops.items; x < s->drops.items + s->drops.count; x++) {
             if (!has_parent_among(x, found) || umap_put(found, x->object->oid, s) != NULL)
                 continue;
-            if (!is_owned(s, x))
+            if (!is_owned(s, x) && has_rows_left(s, x))
                 return status_new(ST_INSUFFICIENT_PRIVILEGE,
                                   "must be owner of dropped table \"%s\"", x->object->name);
             TRY_RETURN(add_dropped(s, x));
@@ -195,16 +207,39 @@ static status add_levels(struct search *s, struct umap *found)
     return STATUS_OK;
 }
 
-/* The rows of a parent included those of its children. */
-static status add_children(struct search *s, uint32_t parent)
+/* The journal lacks the drops of the statement's own transaction. */
+static void list_own_drops(struct search *s)
 {
-    struct umap found;
+    struct drops *all = &s->drops;
 
-    umap_init(&found, arena_heap(s->d->a));
-    umap_put(&found, parent, s);
-    status st = add_levels(s, &found);
+    for (const struct journal_note *n = journal_own_notes(s->d->v); n != NULL; n = n->before) {
+        for (size_t i = 0; i < n->record->n_dropped; i++) {
+            ARENA_GROW(s->d->a, all->items, all->count, all->capacity);
+            all->items[all->count++] = (struct dropped){.object = n->record->dropped[i]};
+        }
+    }
+}
 
+/* The rows of a parent included those of its children. */
+status purge_add_dropped_children(struct purge *p)
+{
+    const struct ddl d = {.c = p->c, .a = p->a, .v = p->c->catalog};
+    struct search    s;
+    struct umap      found;
+    status           st;
+
+    if (p->parent_count == 0)
+        return STATUS_OK;
+    st = search_init(&s, &d, p);
+    umap_init(&found, arena_heap(p->a));
+    for (size_t i = 0; i < p->parent_count; i++)
+        umap_put(&found, p->parents[i], p);
+    if (st_ok(st)) {
+        list_own_drops(&s);
+        st = add_levels(&s, &found);
+    }
     umap_deinit(&found);
+    search_deinit(&s);
     return st;
 }
 
@@ -218,7 +253,7 @@ static status add_matches(struct search *s, const struct wanted *w)
         oid = x->object->oid;
         TRY_RETURN(add_dropped(s, x));
         if (w->kind == OBJECT_TABLE)
-            TRY_RETURN(add_children(s, oid));
+            purge_add_parent(s->purge, oid);
         if (w->kind == OBJECT_DATABASE)
             TRY_RETURN(add_from_database(s, oid, w->name));
         if (w->kind == OBJECT_SCHEMA)
