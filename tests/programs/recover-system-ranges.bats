@@ -185,9 +185,12 @@ is_repaired() { answers 2 "select state from linera_catalog.jobs where kind = 'r
     on 2 'alter table twice add r float default random()'
     on 2 'alter table twice alter k type bigint'
     lose_quorum
-    until is_repaired; do # no node may answer before the job has reached the table
-        for node in 1 2 3; do run ! on $node 'select count(*) from twice'; done
-    done
+    try_until_repaired() {
+        for node in 1 2 3; do on $node 'select count(*) from twice' >>"$BATS_TEST_TMPDIR/answers"; done
+        is_repaired
+    }
+    until_true 60 try_until_repaired
+    [ ! -s "$BATS_TEST_TMPDIR/answers" ]
     warnings=$(linera-admin job show "$(on 2 "select max(id) from linera_catalog.jobs where kind = 'recovery'")" 2>&1)
     [[ $warnings != *'"kept"'* ]]
     answers 2 'select count(*) from emptied' 0
