@@ -102,9 +102,11 @@ has_boundary() { [ "$(q "select count(*) from linera_catalog.ranges where table_
     export PGDATABASE=clinic
     q "create table visit (diagnosis text, id int, notes text, primary key (diagnosis, id)); create table single (like visit including all);
        insert into visit select chr(65 + i % 8) || '$(mark id)', i, (select string_agg(md5(i || ' ' || k), '') from generate_series(1, 20) k)
-       from generate_series(1, 4000) i; insert into single select '$(mark id)', id, notes from visit"
+       from generate_series(1, 4000) i; insert into single select '$(mark id)', id, notes from visit;
+       create table sharded (tenant int, id int, notes text, primary key (tenant, id)); insert into sharded select 7, id, notes from visit"
     linera-admin settings set range.split_kib 512
     until_true 120 has_boundary visit
+    until_true 120 has_boundary sharded
     until_true 120 is_unsplittable single
     [[ $(ranges) != *"$(mark id)"* && $(ranges) != *"$(hex "$(mark id)")"* ]]
 }

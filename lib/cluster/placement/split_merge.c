@@ -169,23 +169,33 @@ static bool may_be_bound(const struct range_check *l, slice key)
            slice_cmp(key, l->d.start) > 0 && range_desc_has(&l->d, key);
 }
 
-/* The start of `key`, up to the end of its first value. */
+/* Where the first value of `key` begins that is longer than a tag and one byte. The shorter ones,
+ * such as a shard or a small id, reveal no more than the first byte of a text. */
+static size_t first_value_at(slice key)
+{
+    size_t at = key_head_size(key);
+
+    for (slice rest = slice_from(key, at); keyenc_skip(&rest) && key.size - rest.size <= at + 2;)
+        at = key.size - rest.size;
+    return at;
+}
+
+/* The start of `key`, up to the end of that value. */
 static slice with_first_value(slice key)
 {
-    size_t head = key_head_size(key);
-    slice  rest = slice_make(key.data + head, key.size - head);
+    slice rest = slice_from(key, first_value_at(key));
 
     return keyenc_skip(&rest) ? slice_make(key.data, key.size - rest.size) : key;
 }
 
-/* Whether the first `size` bytes of `key` contain a whole value, with or without its terminator. */
+/* Whether the first `size` bytes of `key` contain that value, with or without its terminator. */
 static bool has_whole_value(slice key, size_t size)
 {
-    size_t           head = key_head_size(key);
-    enum keyenc_kind kind = keyenc_peek(slice_make(key.data + head, key.size - head));
+    size_t           at = first_value_at(key);
+    enum keyenc_kind kind = keyenc_peek(slice_from(key, at));
     size_t           terminator = kind == KEYENC_BYTES ? 2 : kind == KEYENC_DECIMAL ? 1 : 0;
 
-    return size > head && size + terminator >= with_first_value(key).size;
+    return size > at && size + terminator >= with_first_value(key).size;
 }
 
 /* Which separator a split of confined rows takes. */
