@@ -4,6 +4,7 @@
 
 #include "base/sort.h"
 #include "sql/eval/deferred.h"
+#include "sql/exec/kept_rows.h"
 #include "sql/exec/prefetch.h"
 #include "sql/exec/op_vectors.h"
 #include "sql/exec/sorted_set.h"
@@ -196,110 +197,26 @@ size_t op_rows_to_come(const struct op *op)
 
 /* ---- materialized rows ---- */
 
-/* Shared by several operators: fully materialized rows, returned batch by batch. */
-
+/* The beginning of an operator that keeps all its rows. */
 struct kept_op {
-    struct op            op;
-    struct batch         raw;
-    struct row_shape     shape;
-    struct kept_row     *rows;
-    size_t               count, capacity, at;
-    bool                 filled;
-    struct arena        *kept; /* survives rewinds */
-    /* The rows after those in memory. */
-    struct spill_file   *file;
-    struct spill_tape   *tape;
-    struct spill_reader *reader;
-    bool                 input_fails; /* after the kept rows */
+    struct op        op;
+    struct kept_rows kept;
 };
 
-static void kept_add(struct kept_op *o, struct kept_row r)
+static struct kept_rows *kept_of(struct op *op)
 {
-    ARENA_GROW(o->kept, o->rows, o->count, o->capacity);
-    o->rows[o->count++] = r;
-}
-
-static status kept_add_batch(struct kept_op *o, const struct batch *b)
-{
-    for (size_t i = 0; i < batch_live_count(b); i++) {
-        size_t row = batch_live_row(b, i);
-
-        if (o->tape != NULL)
-            TRY_RETURN(spill_write_row(o->tape, b->columns, row));
-        else
-            kept_add(o, row_keep(o->kept, &o->shape, b->columns, row));
-    }
-    if (o->tape == NULL && spill_wanted(&o->op, arena_size(o->kept))) {
-        TRY_RETURN(spill_open(&o->op, &o->file));
-        o->tape = spill_tape_new(o->file, &o->shape);
-    }
-    TRY_RETURN(mem_account_check(&o->op.x->account));
-    return sql_check_interrupts(o->op.x->c);
-}
-
-static status kept_next(struct kept_op *o, const struct batch **out)
-{
-    size_t n = 0;
-
-    while (n < o->op.x->eval.batch_rows && o->at < o->count)
-        row_put(&o->rows[o->at++], o->shape.count, o->raw.columns, n++);
-    o->raw.rows = n;
-    *out = &o->raw;
-    if (n > 0)
-        return STATUS_OK;
-    if (o->tape == NULL)
-        return STATUS_NO_DATA;
-    if (o->reader == NULL)
-        TRY_RETURN(spill_read_open(o->tape, false, &o->reader));
-    return spill_read_batch(o->reader, o->op.rows, &o->raw);
-}
-
-/* Restart at the first row. */
-static void kept_start(struct kept_op *o)
-{
-    spill_read_close(o->reader);
-    o->reader = NULL;
-    o->at = 0;
-}
-
-static void kept_begin(struct kept_op *o)
-{
-    struct op *op = &o->op;
-
-    row_shape_from_types(op->x, op->node->raw_types, op->node->raw_count, &o->shape);
-    o->kept = arena_new(arena_heap(op->arena), &op->x->account);
+    return &((struct kept_op *)op)->kept;
 }
 
 static status kept_open(struct op *op)
 {
-    struct kept_op *o = (struct kept_op *)op;
-
-    batch_init(op->x, &o->raw, op->node->raw_types, op->node->raw_count);
-    kept_begin(o);
+    kept_begin(kept_of(op), op, op->node->raw_types, op->node->raw_count);
     return STATUS_OK;
-}
-
-static void kept_forget_tape(struct kept_op *o)
-{
-    kept_start(o);
-    spill_close(o->file);
-    o->file = NULL;
-    o->tape = NULL;
 }
 
 static void kept_close(struct op *op)
 {
-    kept_forget_tape((struct kept_op *)op);
-    arena_free(((struct kept_op *)op)->kept);
-}
-
-static void kept_reset(struct kept_op *o)
-{
-    kept_forget_tape(o);
-    arena_reset(o->kept);
-    o->rows = NULL;
-    o->count = o->capacity = 0;
-    o->filled = false;
+    kept_end(kept_of(op));
 }
 
 /* ---- functions in FROM ---- */
@@ -320,12 +237,15 @@ struct function_source {
     bool              *row_nulls;
     bool               started, done;
     struct sorted_set *sorted; /* NULL: the function needs none, or has not started */
+    /* Its rows for all runs; `kept.kept` is NULL if each run calls the function. */
+    struct kept_rows   kept;
 };
 
 /* Several functions run in lockstep: each row has the next row of every function. One that has
  * ended returns nulls. */
 struct function_op {
-    struct kept_op          kept; /* `kept.kept` is NULL while it keeps no rows */
+    struct op               op;
+    struct batch            raw;
     struct function_source *sources;
     size_t                  count;
     int64_t                 ordinal;
@@ -374,8 +294,8 @@ static status function_open(struct op *op)
     struct expr       **calls = op->node->function.several ? e->list.args : &e;
     size_t              column = 0;
 
-    batch_init(op->x, &o->kept.raw, op->node->raw_types, op->node->raw_count);
-    o->count = op->node->function.several ? e->list.count : 1;
+    batch_init(op->x, &o->raw, op->node->raw_types, op->node->raw_count);
+    o->count = function_scan_count(op->node);
     o->sources = ARENA_ARRAY(op->x->arena, struct function_source, o->count);
     for (size_t i = 0; i < o->count; i++) {
         const struct function_item *item =
@@ -402,8 +322,11 @@ static void function_leave_arena(struct op *op)
 
 static void function_close(struct op *op)
 {
+    struct function_op *o = (struct function_op *)op;
+
     function_leave_arena(op);
-    kept_close(op);
+    for (size_t i = 0; i < o->count; i++)
+        kept_end(&o->sources[i].kept);
 }
 
 /* Only inner sides and subplans run again: no operator rewinds its left input on its own. */
@@ -417,15 +340,17 @@ static bool may_run_again(const struct op *op)
 static status function_rewind(struct op *op)
 {
     struct function_op *o = (struct function_op *)op;
+    bool                may_keep = !o->has_begun && !op->x->eval.params_vary && may_run_again(op);
 
-    if (!o->has_begun && !op->x->eval.params_vary && may_run_again(op) &&
-        function_scan_runs_once(op->x->plan, op->node))
-        kept_begin(&o->kept);
     o->has_begun = true;
-    kept_start(&o->kept);
     for (size_t i = 0; i < o->count; i++) {
-        o->sources[i].cursor = NULL;
-        o->sources[i].started = o->sources[i].done = false;
+        struct function_source *f = &o->sources[i];
+
+        if (may_keep && function_scan_runs_once(op->x->plan, op->node, i))
+            kept_begin(&f->kept, op, &op->node->raw_types[f->first_column], f->column_count);
+        kept_start(&f->kept);
+        f->cursor = NULL;
+        f->started = f->done = false;
     }
     o->ordinal = 0;
     o->done = false;
@@ -438,10 +363,10 @@ static status function_start(struct function_op *o, struct function_source *f)
     bool            any_null = false;
 
     f->started = true;
-    f->call.call_arena = o->kept.op.arena;
-    f->call.state = f->sorted = sorted_set_new(&o->kept.op, f->call.fn);
+    f->call.call_arena = o->op.arena;
+    f->call.state = f->sorted = sorted_set_new(&o->op, f->call.fn);
     for (size_t i = 0; i < f->call.arg_count; i++) {
-        TRY_RETURN(eval_one(f->args[i], &none, o->kept.op.arena, &f->values[i], &f->nulls[i]));
+        TRY_RETURN(eval_one(f->args[i], &none, o->op.arena, &f->values[i], &f->nulls[i]));
         any_null |= f->nulls[i];
     }
     f->done = any_null && f->call.fn->strict;
@@ -457,7 +382,7 @@ static status row_mismatch(void)
 /* Replace the record in f->row by its fields. A null has null fields. */
 static status unpack_row(struct function_op *o, struct function_source *f)
 {
-    const uint32_t    *types = &o->kept.op.node->raw_types[f->first_column];
+    const uint32_t    *types = &o->op.node->raw_types[f->first_column];
     struct record_view v;
 
     if (f->row_nulls[0]) {
@@ -477,21 +402,21 @@ static status unpack_row(struct function_op *o, struct function_source *f)
         if (type->oid != types[i] && type_base_oid(type->oid) != types[i])
             return status_detail(row_mismatch(),
                                  "Returned type %s at ordinal position %zu, but query expects %s.",
-                                 type->sql_name, i + 1, type_format(o->kept.op.rows, types[i], -1));
+                                 type->sql_name, i + 1, type_format(o->op.rows, types[i], -1));
     }
     return STATUS_OK;
 }
 
-static status call_function(struct function_op *o, struct function_source *f)
+static status call_function(struct function_source *f, struct arena *a)
 {
     status st;
 
     memset(f->row_nulls, false, f->column_count + 1);
     if (f->scalar != NULL) {
         f->done = true;
-        return eval_one(f->scalar, &(struct eval_row){0}, o->kept.op.rows, f->row, f->row_nulls);
+        return eval_one(f->scalar, &(struct eval_row){0}, a, f->row, f->row_nulls);
     }
-    f->call.arena = o->kept.op.rows;
+    f->call.arena = a;
     st = CHECKED_CALL(
         &f->call, f->call.fn->set(&f->call, &f->cursor, f->values, f->nulls, f->row, f->row_nulls));
     f->done = st == STATUS_NO_DATA;
@@ -499,29 +424,60 @@ static status call_function(struct function_op *o, struct function_source *f)
 }
 
 /* STATUS_NO_DATA when the function has no more rows. */
-static status function_row(struct function_op *o, struct function_source *f, size_t at)
+static status function_row(struct function_op *o, struct function_source *f, struct arena *a,
+                           struct column *to, size_t at)
 {
     if (f->scalar == NULL && !f->started)
         TRY_RETURN(function_start(o, f));
     if (f->done)
         return STATUS_NO_DATA;
-    TRY_RETURN(call_function(o, f));
+    TRY_RETURN(call_function(f, a));
     if (f->unpacks)
         TRY_RETURN(unpack_row(o, f));
-    row_put(&(struct kept_row){f->row, f->row_nulls}, f->column_count,
-            &o->kept.raw.columns[f->first_column], at);
+    row_put(&(struct kept_row){f->row, f->row_nulls}, f->column_count, to, at);
+    return STATUS_OK;
+}
+
+/* An earlier run may have failed halfway. */
+static status function_fill(struct function_op *o, struct function_source *f)
+{
+    struct arena *a   SCOPED(arena) = arena_new(arena_heap(o->op.arena), &o->op.x->account);
+    struct kept_rows *k = &f->kept;
+    status            st;
+
+    kept_reset(k);
+    k->raw.rows = 1;
+    while (st_ok(st = function_row(o, f, a, k->raw.columns, 0))) {
+        TRY_RETURN(kept_add_batch(k, &k->raw));
+        arena_reset(a);
+    }
+    return st == STATUS_NO_DATA ? kept_finish(k) : st;
+}
+
+/* Like function_row(), from the rows that function_fill() has kept. */
+static status kept_function_row(struct function_op *o, struct function_source *f, struct column *to,
+                                size_t at)
+{
+    struct kept_row row;
+
+    if (!f->kept.filled)
+        TRY_RETURN(function_fill(o, f));
+    TRY_RETURN(kept_next_row(&f->kept, &row));
+    row_put(&row, f->column_count, to, at);
     return STATUS_OK;
 }
 
 /* The next row of all functions; STATUS_NO_DATA when the last one has ended. */
 static status functions_row(struct function_op *o, size_t at)
 {
-    size_t last = o->kept.op.node->raw_count - 1;
+    size_t last = o->op.node->raw_count - 1;
     bool   any = false;
 
     for (size_t i = 0; i < o->count; i++) {
         struct function_source *f = &o->sources[i];
-        status                  st = function_row(o, f, at);
+        struct column          *to = &o->raw.columns[f->first_column];
+        status                  st = f->kept.kept != NULL ? kept_function_row(o, f, to, at)
+                                                          : function_row(o, f, o->op.rows, to, at);
 
         if (st != STATUS_NO_DATA) {
             TRY_RETURN(st);
@@ -529,18 +485,18 @@ static status functions_row(struct function_op *o, size_t at)
             continue;
         }
         for (size_t k = 0; k < f->column_count; k++)
-            o->kept.raw.columns[f->first_column + k].nulls[at] = true;
+            to[k].nulls[at] = true;
     }
     if (!any)
         return STATUS_NO_DATA;
-    if (o->kept.op.node->function.ordinality) {
-        o->kept.raw.columns[last].values[at].i = ++o->ordinal;
-        o->kept.raw.columns[last].nulls[at] = false;
+    if (o->op.node->function.ordinality) {
+        o->raw.columns[last].values[at].i = ++o->ordinal;
+        o->raw.columns[last].nulls[at] = false;
     }
     return STATUS_OK;
 }
 
-static status function_batch(struct op *op, const struct batch **out)
+static status function_next(struct op *op, const struct batch **out)
 {
     struct function_op *o = (struct function_op *)op;
     size_t              n = 0, bytes_max = arena_size(op->rows) + FUNCTION_BATCH_SIZE_MAX;
@@ -556,37 +512,9 @@ static status function_batch(struct op *op, const struct batch **out)
     }
     if (n == 0)
         return STATUS_NO_DATA;
-    o->kept.raw.rows = n;
-    *out = &o->kept.raw;
+    o->raw.rows = n;
+    *out = &o->raw;
     return STATUS_OK;
-}
-
-/* An earlier run may have failed halfway. */
-static status function_fill(struct kept_op *o)
-{
-    const struct batch *b;
-    status              st;
-
-    kept_reset(o);
-    while (st_ok(st = function_batch(&o->op, &b))) {
-        TRY_RETURN(kept_add_batch(o, b));
-        arena_reset(o->op.rows);
-    }
-    if (st != STATUS_NO_DATA)
-        return st;
-    o->filled = true;
-    return o->tape != NULL ? spill_finish(o->tape) : STATUS_OK;
-}
-
-static status function_next(struct op *op, const struct batch **out)
-{
-    struct kept_op *o = (struct kept_op *)op;
-
-    if (o->kept == NULL)
-        return function_batch(op, out);
-    if (!o->filled)
-        TRY_RETURN(function_fill(o));
-    return kept_next(o, out);
 }
 
 const struct op_class op_function_scan = {.size = sizeof(struct function_op),
@@ -602,7 +530,8 @@ const struct op_class op_function_scan = {.size = sizeof(struct function_op),
  * Once that has cost as much as reading all rows, it reads them all and hashes them by the key.
  * Of a table with parts, it keeps only one part. */
 struct virtual_op {
-    struct kept_op       kept;
+    struct op            op;
+    struct kept_rows     kept;
     bool                *reads;             /* by column of the table */
     uint64_t             sequences_version; /* when the rows were read */
     struct expr *const  *parts; /* of the key: the fields if it is a ROW, else the key itself */
@@ -623,24 +552,24 @@ struct virtual_op {
 };
 
 struct virtual_sink {
-    struct row_sink sink;
-    struct kept_op *o;
-    const datum    *oid; /* keep only the rows with this key; NULL: all */
-    size_t          seen;
+    struct row_sink   sink;
+    struct kept_rows *o;
+    const datum      *oid; /* keep only the rows with this key; NULL: all */
+    size_t            seen;
 };
 
 static status virtual_row(struct row_sink *sink, const datum *values, const bool *nulls)
 {
     struct virtual_sink *s = (struct virtual_sink *)sink;
-    struct kept_op      *o = s->o;
+    struct kept_rows    *o = s->o;
     struct kept_row      r;
 
-    if (s->oid != NULL && values[o->op.node->virtual_scan.key_column].i != s->oid->i)
+    if (s->oid != NULL && values[o->op->node->virtual_scan.key_column].i != s->oid->i)
         return STATUS_OK;
     r.values = arena_alloc(o->kept, o->shape.count * (sizeof(datum) + sizeof(bool)) + 1);
     r.nulls = (bool *)(r.values + o->shape.count);
     for (size_t i = 0; i < o->shape.count; i++) {
-        size_t column = (size_t)o->op.node->virtual_scan.columns[i] - 1;
+        size_t column = (size_t)o->op->node->virtual_scan.columns[i] - 1;
 
         r.nulls[i] = nulls[column];
         r.values[i] = values[column];
@@ -649,9 +578,9 @@ static status virtual_row(struct row_sink *sink, const datum *values, const bool
     }
     kept_add(o, r);
     if (++s->seen % BATCH_ROWS_MAX == 0)
-        TRY_RETURN(sql_check_interrupts(o->op.x->c));
-    TRY_RETURN(sql_maybe_yield(o->op.x->c));
-    return mem_account_check(&o->op.x->account);
+        TRY_RETURN(sql_check_interrupts(o->op->x->c));
+    TRY_RETURN(sql_maybe_yield(o->op->x->c));
+    return mem_account_check(&o->op->x->account);
 }
 
 static size_t keyed_runs_max(const struct plan_node *n, const struct type *key_type)
@@ -713,7 +642,7 @@ static uint64_t sequences_version(const struct op *op)
 /* Read the rows of the keys that are left, or their next part. */
 static status virtual_continue(struct virtual_op *o)
 {
-    struct op               *op = &o->kept.op;
+    struct op               *op = &o->op;
     const struct table_desc *desc = op->node->virtual_scan.desc;
 
     o->kept.filled = true;
@@ -758,14 +687,14 @@ static status virtual_fill_list(struct virtual_op *o)
         struct array_view array;
         bool              null, is_array = is_oid_array(o->parts[i]);
 
-        TRY_RETURN(eval_one(o->keys[i], &(struct eval_row){0}, o->kept.op.arena, &oid, &null));
+        TRY_RETURN(eval_one(o->keys[i], &(struct eval_row){0}, o->op.arena, &oid, &null));
         if (null)
             continue;
         if (is_array)
             TRY_RETURN(array_open(oid.s, &array));
         for (bool more = !is_array || array_next(&array, &oid, &null); more;
              more = is_array && array_next(&array, &oid, &null)) {
-            ARENA_GROW(o->kept.op.arena, oids, count, capacity);
+            ARENA_GROW(o->op.arena, oids, count, capacity);
             if (!null)
                 oids[count++] = oid;
         }
@@ -813,7 +742,7 @@ static status virtual_start(struct virtual_op *o)
         return o->kept.filled ? STATUS_OK : virtual_fill(o, NULL, 1);
     if (o->has_list)
         return virtual_fill_list(o);
-    TRY_RETURN(eval_one(o->keys[0], &(struct eval_row){0}, o->kept.op.arena, key, &null));
+    TRY_RETURN(eval_one(o->keys[0], &(struct eval_row){0}, o->op.arena, key, &null));
     if (null)
         return STATUS_OK; /* nothing equals null */
     if (o->keyed_runs_left > 0) {
@@ -883,30 +812,29 @@ const struct op_class op_virtual_scan = {.size = sizeof(struct virtual_op),
 
 static status materialize_rewind(struct op *op)
 {
-    kept_start((struct kept_op *)op);
+    kept_start(kept_of(op));
     return STATUS_OK;
 }
 
-static status materialize_fill(struct kept_op *o)
+static status materialize_fill(struct kept_rows *o)
 {
     const struct batch *b;
     status              st;
 
-    TRY_RETURN(op_rewind(o->op.left));
-    while (st_ok(st = op_next(o->op.left, &b)))
+    TRY_RETURN(op_rewind(o->op->left));
+    while (st_ok(st = op_next(o->op->left, &b)))
         TRY_RETURN(kept_add_batch(o, b));
-    if (st != STATUS_NO_DATA && !error_may_wait(o->op.left, st))
+    if (st != STATUS_NO_DATA && !error_may_wait(o->op->left, st))
         return st;
     o->input_fails = st != STATUS_NO_DATA;
     st_clear(st);
-    o->filled = true;
-    return o->tape != NULL ? spill_finish(o->tape) : STATUS_OK;
+    return kept_finish(o);
 }
 
 static status materialize_next(struct op *op, const struct batch **out)
 {
-    struct kept_op *o = (struct kept_op *)op;
-    status          st;
+    struct kept_rows *o = kept_of(op);
+    status            st;
 
     if (!o->filled)
         TRY_RETURN(materialize_fill(o));
@@ -922,12 +850,12 @@ const struct op_class op_materialize = {.size = sizeof(struct kept_op),
 
 bool materialize_in_memory(const struct op *op)
 {
-    return ((const struct kept_op *)op)->tape == NULL;
+    return ((const struct kept_op *)op)->kept.tape == NULL;
 }
 
 void materialize_forget(struct op *op)
 {
-    kept_reset((struct kept_op *)op);
+    kept_reset(kept_of(op));
 }
 
 /* ---- subqueries of FROM ---- */

@@ -877,8 +877,9 @@ static bool runs_in_scratch(const struct plan *p, const struct plan_node *n)
         return true;
     if (n->kind == PLAN_LOCK_ROWS || n->kind == PLAN_MODIFY || n->kind == PLAN_VIRTUAL_SCAN)
         return false;
-    if (n->kind == PLAN_FUNCTION_SCAN && function_scan_runs_once(p, n))
-        return false;
+    for (size_t i = 0; n->kind == PLAN_FUNCTION_SCAN && i < function_scan_count(n); i++)
+        if (function_scan_runs_once(p, n, i))
+            return false;
     for (size_t i = 0; i < n->child_count; i++)
         if (!runs_in_scratch(p, n->children[i]))
             return false;

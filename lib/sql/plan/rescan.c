@@ -27,10 +27,11 @@ static bool stays_the_same(struct expr **place, void *ctx)
     return e->kind != EXPR_OUTER && expr_walk_children(e, stays_the_same, s);
 }
 
-bool function_scan_runs_once(const struct plan *p, const struct plan_node *n)
+bool function_scan_runs_once(const struct plan *p, const struct plan_node *n, size_t position)
 {
     struct call_survey s = {.plan = p};
-    struct expr       *call = n->function.call;
+    struct expr       *call =
+        n->function.several ? n->function.call->list.args[position] : n->function.call;
 
     return stays_the_same(&call, &s) && s.is_noticed;
 }

@@ -7,9 +7,16 @@
 
 #include "sql/plan/node.h"
 
-/* Whether later runs of this PLAN_FUNCTION_SCAN must return the rows of the first. False if the
- * difference is unobservable: a built-in function that is not volatile is cheaper to call again. */
-bool function_scan_runs_once(const struct plan *p, const struct plan_node *n);
+/* The number of functions of a PLAN_FUNCTION_SCAN. */
+static inline size_t function_scan_count(const struct plan_node *n)
+{
+    return n->function.several ? n->function.call->list.count : 1;
+}
+
+/* Whether later runs of this PLAN_FUNCTION_SCAN must return the first run's rows of its function at
+ * `position`. False if the difference is unobservable: a built-in function that is not volatile is
+ * cheaper to call again. */
+bool function_scan_runs_once(const struct plan *p, const struct plan_node *n, size_t position);
 
 /* A sequence, or pg_sequences. */
 bool table_shows_sequences(const struct table_desc *t);

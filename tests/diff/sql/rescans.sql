@@ -24,8 +24,15 @@ select i, (select count(*) + i from counted(0)), case when i > 9 then (select ma
 with recursive r (n, c) as (select 1, 0::bigint union all select n + 1, x from r, counted(1) x where n < 4) select * from r;
 select nextval('calls');
 
+-- Each function of ROWS FROM decides for itself.
+select * from generate_series(1, 3) i, rows from (counted(2), counted(i)) with ordinality;
+select * from generate_series(1, 3) i, rows from (counted(i), nextval('calls'), generate_series(i, 3));
+select i, (select sum(a + b) from rows from (generate_series(1, i), counted(2)) r (a, b)) from generate_series(1, 3) i;
+select nextval('calls');
+
 -- Its rows spill.
 set work_mem = 64;
+select i, (select md5(string_agg(concat(g, t), '' order by k)) from rows from (generate_series(1, i), wide(1500)) r (g, k, t)) from generate_series(0, 2) i;
 select i, (select md5(string_agg(t, '' order by k)) from wide(1500) where k % 3 = i) from generate_series(0, 2) i;
 select i, (select k from wide(1500) where k > 1500 - 600 * i limit 1) from generate_series(0, 3) i;
 reset work_mem;
