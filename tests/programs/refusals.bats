@@ -35,6 +35,16 @@ refuses() { # STATEMENT PART-OF-THE-MESSAGE
     [ "$(q "$heads select count(*), currval('head_id_seq') from a")" = '3|9' ]
     [ "$(q "${heads/3/1} select currval('head_id_seq') from a")" = 10 ]
     [ "$(q "select nextval('batch'); $heads select currval('batch') from a limit 1; select currval('head_id_seq')" | xargs)" = '1 1 13' ]
+
+    q "create function current_head() returns bigint language plpgsql as 'begin return (select currval(''head_id_seq'')); end';
+       create function new_head() returns bigint language plpgsql as 'begin insert into head values (default); return current_head(); end';
+       create function fill() returns trigger language plpgsql as 'begin new.head := current_head(); return new; end';
+       create function look() returns trigger language plpgsql as 'begin perform current_head(); return null; end';
+       create trigger late after insert on head for each row execute function look();
+       create trigger early before insert on line for each row execute function fill()"
+    [ "$(q "$heads select new_head() from a" | xargs)" = '17 18 19' ]
+    refuses "$heads select current_head() from a" 'currval of sequence "head_id_seq"'
+    refuses "$heads insert into line (n) select n from a" 'currval of sequence "head_id_seq"'
 }
 
 @test "a setting that would be ignored, although it changes results or records, is refused" {

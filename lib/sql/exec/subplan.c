@@ -159,6 +159,15 @@ static status read_more(struct execution *x, struct subplan_state *s)
     return sql_check_interrupts(x->c);
 }
 
+static bool is_at_work(const struct sql_context *c, const void *reader)
+{
+    const struct execution *x = c->executions;
+
+    while (x != NULL && x != reader)
+        x = x->around;
+    return x != NULL;
+}
+
 status cte_rows(struct execution *x, int subplan, size_t have, const struct cte_rows **out)
 {
     const struct subplan_attempts *t = attempts_of(x);
@@ -179,7 +188,7 @@ status cte_rows(struct execution *x, int subplan, size_t have, const struct cte_
     while (!s->computed && cte_rows_count(&s->cte) <= have)
         TRY_RETURN(read_more(x, s));
     if (sequences != NULL && sequence_draws(sequences) > draws)
-        s->draws = (struct early_draws){x, draws, sequence_draws(sequences)};
+        s->draws = (struct early_draws){x, is_at_work, draws, sequence_draws(sequences)};
     if (s->draws.reader != NULL && have < cte_rows_count(&s->cte))
         sequence_note_early(sequences, s->draws);
     else if (s->draws.reader != NULL)

@@ -357,8 +357,8 @@ status sequence_current(struct sql_context *c, uint32_t oid, int64_t *out)
                           "currval of sequence \"%s\" is not yet defined in this session", d->name);
     const struct early_draws *early = &c->sequences->early;
 
-    if (early->reader != NULL && early->reader == c->executions && t->drawn_before > early->from &&
-        t->drawn_at <= early->to)
+    if (early->reader != NULL && t->drawn_before > early->from && t->drawn_at <= early->to &&
+        early->is_at_work(c, early->reader))
         return status_hint(
             status_new(ST_FEATURE_NOT_SUPPORTED,
                        "currval of sequence \"%s\" is not supported for the rows of a "

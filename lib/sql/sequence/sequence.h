@@ -40,12 +40,14 @@ void sequence_drop_unused(struct sequence_session *s, const void *taker);
  * interrupt, no request is sent. */
 void MAY_YIELD sequence_return_unused(struct sql_context *c, const void *taker, status why);
 
-/* A data-modifying WITH query runs to its end before its rows are read. While `reader` (compared
- * with c->executions) reads them, currval() would not return each row's own value. So it fails with
- * 0A000 for a sequence that was drawn repeatedly after `from`, and last at `to` or before. */
+/* A data-modifying WITH query runs to its end before its rows are read. While `reader` reads them,
+ * currval() would not return each row's own value, nor would it in a routine that `reader` calls.
+ * So it fails with 0A000 for a sequence that was drawn repeatedly after `from`, and last at `to` or
+ * before. */
 struct early_draws {
-    const void *reader;   /* NULL: none */
-    uint64_t    from, to; /* of sequence_draws() */
+    const void *reader; /* an execution; only compared. NULL: none */
+    bool (*is_at_work)(const struct sql_context *c, const void *reader); /* not so an idle cursor */
+    uint64_t from, to;                                                   /* of sequence_draws() */
 };
 
 uint64_t sequence_draws(const struct sequence_session *s);
