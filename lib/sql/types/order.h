@@ -26,6 +26,17 @@ static inline int MAY_YIELD value_compare(struct mem_account *account, const str
     return t->compare_yielding != NULL ? t->compare_yielding(account, a, b) : t->compare(a, b);
 }
 
+/* For a field or an element, whose type may have no order, like json. The binder refuses such a key
+ * if it can see the type, but a routine's record may hide it. Its bytes then keep different values
+ * apart. */
+static inline int MAY_YIELD part_compare(struct mem_account *account, const struct type *t, datum a,
+                                         datum b)
+{
+    if (t->compare != NULL)
+        return value_compare(account, t, a, b);
+    return t->datum_kind == DATUM_SLICE ? slice_cmp(a.s, b.s) : 0;
+}
+
 static inline uint64_t MAY_YIELD value_hash(struct mem_account *account, const struct type *t,
                                             datum v)
 {

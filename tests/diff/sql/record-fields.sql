@@ -8,6 +8,25 @@ select distinct r from (select null::record r union all select row(n, doc) from 
 select distinct a from (select array[row(n, doc)] a from item) s;
 select distinct a from (select array_agg(row(n, doc)) a from item group by doc::text) s;
 select distinct case when doc is not null then row(n, doc::text) end from item;
+-- PostgreSQL fails if a routine's record hides such a field. It must never merge the rows.
+create function hidden(doc json) returns record language plpgsql as 'begin return row(1, doc); end';
+create function hidden_array(doc json) returns record language plpgsql as 'begin return row(1, array[doc]); end';
+create function keeps_both(query text) returns bool language plpgsql as $$
+declare
+    n int;
+begin
+    execute format('select count(*) from (%s) s', query) into n;
+    return n = 2;
+exception when undefined_function then
+    return true;
+end $$;
+select keeps_both(format(query, f)) from unnest('{hidden,hidden_array}'::text[]) f, unnest(array[
+    'select distinct %s(doc) from item',
+    'select distinct %s(doc) from item order by 1',
+    'select from item group by %s(doc)',
+    'select %1$s(doc) from item union select %1$s(doc) from item',
+    'select distinct rank() over (order by %s(doc)) from item',
+    'select generate_series(1, count(distinct %s(doc))) from item']) query;
 create function priced(code text) returns text language plpgsql as $$
 declare
     r record;

@@ -252,9 +252,7 @@ static int compare_elements(struct mem_account *account, const struct type *t, d
 {
     if (a_null || b_null)
         return (int)a_null - (int)b_null;
-    if (t->compare != NULL)
-        return value_compare(account, t, a, b);
-    return 0;
+    return part_compare(account, t, a, b);
 }
 
 static int compare_shape(const struct array_view *a, const struct array_view *b)

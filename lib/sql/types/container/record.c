@@ -411,7 +411,7 @@ static bool open_quietly(slice packed, struct record_view *out)
 struct dissimilar {
     size_t             column;    /* 0: they are comparable */
     const struct type *a, *b;     /* NULL: no more fields */
-    const struct type *unordered; /* the type of a skipped field that has no order */
+    const struct type *unordered; /* the type of a compared field that has no order */
 };
 
 /* Compare field by field. Nulls are equal to each other and greater than all other values. */
@@ -437,7 +437,7 @@ static int compare_fields(struct mem_account *account, struct record_view *va,
         if (x_null || y_null)
             c = (int)x_null - (int)y_null;
         else
-            c = ta->compare != NULL ? value_compare(account, ta, x, y) : 0;
+            c = part_compare(account, ta, x, y);
         if (c != 0)
             return c;
     }
