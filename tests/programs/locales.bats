@@ -63,6 +63,17 @@ CASES
     q "create database same template german locale 'de_DE.utf8'"
 }
 
+@test "citext compares as lower() does under a locale of the C library, or is refused" {
+    start_node
+    q "create database german locale 'de_DE.UTF-8'"
+    q "create database turkish locale 'tr_TR.UTF-8'"
+    [ "$(PGDATABASE=turkish answer 'create extension citext')" = 0A000 ]
+    export PGDATABASE=german
+    q 'create extension citext'
+    [ "$(answer "select count(*) from unnest('{ΟΔΟΣ,οδοσ,οδος,İ,i,I,ı,ß,ẞ,ss}'::text[]) a, unnest('{οδοσ,οδος,i,İ,SS,ß}'::text[]) b
+        where (a::citext = b::citext, a::citext < b::citext, a::citext like b::citext) <> (lower(a) = lower(b), lower(a) < lower(b), lower(a) like lower(b))")" = 0 ]
+}
+
 @test "a locale in a setting has its effect, or is refused" {
     start_node
     local name

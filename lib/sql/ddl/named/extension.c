@@ -4,6 +4,7 @@
 #include "sql/catalog/second_release.h"
 #include "sql/ddl/privileges/privileges.h"
 #include "sql/extension/members.h"
+#include "sql/func/text/libc_locale.h"
 #include "sql/types/text/keywords.h"
 
 /* ---- options ---- */
@@ -196,6 +197,19 @@ static status add_required(const struct ddl *d, const char *name, const PgQuery_
     return STATUS_OK;
 }
 
+/* The equality of citext belongs to the type, and cannot follow a database's locale. */
+static status check_locale(const struct ddl *d, const struct extension *e)
+{
+    const struct database_desc *database = catalog_peek_database(d->v, d->c->database_oid);
+
+    if (strcmp(e->name, "citext") != 0 || database == NULL ||
+        !locale_stands_for_libc(database->locale) || locale_of_cases(database->locale) == NULL)
+        return STATUS_OK;
+    return status_hint(status_new(ST_FEATURE_NOT_SUPPORTED,
+                                  "citext is not supported with a Turkish or Azerbaijani locale"),
+                       "It would treat I as i. Compare the results of lower() instead.");
+}
+
 status ddl_create_extension(const struct ddl *d, const PgQuery__CreateExtensionStmt *s)
 {
     enum { SCHEMA, VERSION, CASCADE, OPTIONS_END };
@@ -214,6 +228,7 @@ status ddl_create_extension(const struct ddl *d, const PgQuery__CreateExtensionS
     TRY_RETURN(options_by_name(d, "option", s->options, s->n_options, names, options));
     TRY_RETURN(check_version(d, e, options[VERSION]));
     TRY_RETURN(check_may_create(d, e));
+    TRY_RETURN(check_locale(d, e));
     TRY_RETURN(gate_require(catalog_view_txns(d->v), GATE_EXTENSIONS));
     if ((e->number >= EXTENSION_FIRST_OF_VERSION_3 && second_release_may_run(d->v)) ||
         (e->number >= EXTENSION_FIRST_OF_VERSION_4 &&
