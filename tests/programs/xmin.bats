@@ -115,6 +115,11 @@ SQL
     for plan in enable_seqscan enable_nestloop; do
         is '1' "set $plan = off; select k from aged, seen where aged.ctid = place; select k from aged, seen where aged.ctid = exact"
     done
+    q 'create table kept (place tid primary key, now tid unique); insert into kept select place, aged.ctid from seen, aged where k = 1'
+    for condition in 'place = (select ctid from aged where k = 1)' 'now = (select place from seen)' 'place in (select ctid from aged)' \
+        'now = any (array(select place from seen))' 'place >= (select ctid from aged where k = 1)'; do
+        is '1' "set enable_seqscan = off; set enable_hashjoin = off; select count(*) from kept where $condition"
+    done
 }
 
 @test "transaction ids ascend across nodes, and are unique" {

@@ -9,6 +9,7 @@
 #include "sql/plan/cost/inverted_search.h"
 #include "sql/table/table_regions.h"
 #include "sql/table/terms.h"
+#include "sql/types/tid.h"
 
 /* ---- ordered indexes ---- */
 
@@ -43,6 +44,8 @@ static bool matches_part(struct level *lv, const struct rel *r, const struct lay
     e = expr_strip(e);
     if (p->column == ROW_KEY_COLUMN)
         return ctid_table(e) == r->table;
+    if (type_is_tid(p->type)) /* one without a version equals values that have other keys */
+        return false;
     if (p->column != 0)
         return e->kind == EXPR_COLUMN && e->column.levels_up == 0 && e->column.table == r->table &&
                e->column.column == p->column;
