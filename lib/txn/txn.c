@@ -71,9 +71,33 @@ uint64_t txn_system_next_id(struct txn_system *s)
 }
 
 /* An xid is a tick of the clock, followed by the node's slot. A node takes each tick once, and runs
- * ahead of the clock in a burst. The slots rotate whenever the low 32 bits wrap around, so that
- * these take all values even on a single node. */
-enum { XID_TICK_US = 4, XID_TICKS_PER_WRAP = (UINT64_C(1) << 32) / XID_SLOTS };
+ * ahead of the clock in a burst.
+ *
+ *     round: 31 bits | 0 | tick within the round: 19 bits | slot: 12 bits
+ *
+ * The zero keeps xmin within the range of an integer. The slots shift by a pseudorandom amount in
+ * each round. With a regular shift, the xmins of neighbouring nodes would meet within seconds. */
+enum { XID_TICK_US = 4, XID_TICKS_PER_ROUND = (UINT32_C(1) << 31) / XID_SLOTS };
+
+static uint64_t xid_of_tick(uint64_t tick, uint64_t node)
+{
+    uint64_t round = tick / XID_TICKS_PER_ROUND, shift = round * UINT64_C(0x9e3779b97f4a7c15);
+
+    shift = (shift ^ shift >> 32) * UINT64_C(0x9e3779b97f4a7c15) >> 52;
+    return round << 32 | (tick % XID_TICKS_PER_ROUND * XID_SLOTS + (node + shift) % XID_SLOTS);
+}
+
+/* Slow down a burst, so that the ids stay close to the clock. */
+static void MAY_YIELD await_xid(struct txn_system *s, uint64_t xid)
+{
+    enum { LEAD_MAX_US = 1000, WAIT_MAX_US = 10000 };
+    uint64_t tick = (xid >> 32) * XID_TICKS_PER_ROUND + (uint32_t)xid / XID_SLOTS;
+    uint64_t now_us = hlc_wall_us(hlc_peek(s->clock));
+
+    if (tick * XID_TICK_US > now_us + LEAD_MAX_US) /* a cancel does not undo the commit */
+        st_clear(env_pause_us(s->env, SPAN_THROTTLE,
+                              MIN(tick * XID_TICK_US - now_us, (uint64_t)WAIT_MAX_US)));
+}
 
 uint64_t txn_system_next_xid(struct txn_system *s)
 {
@@ -83,10 +107,10 @@ uint64_t txn_system_next_xid(struct txn_system *s)
 
     do {
         tick = MAX(seen + 1, now);
-        tick += tick % XID_TICKS_PER_WRAP == 0; /* PostgreSQL reserves the first xids */
+        tick += tick % XID_TICKS_PER_ROUND == 0; /* PostgreSQL reserves the first xids */
     } while (!atomic_compare_exchange_weak_explicit(last, &seen, tick, memory_order_relaxed,
                                                     memory_order_relaxed));
-    return tick * XID_SLOTS + (kv_node_id(s->kv) + tick / XID_TICKS_PER_WRAP) % XID_SLOTS;
+    return xid_of_tick(tick, kv_node_id(s->kv));
 }
 
 status txn_system_new(struct env *env, struct hlc *clock, struct kv *kv, struct txn_system **out)
@@ -912,6 +936,8 @@ status txn_commit(struct txn *t)
     txn_end(t, st_ok(st) ? TXN_EVENT_COMMITTED : TXN_EVENT_ROLLED_BACK);
     if (t->commit_ts != 0)
         txn_pace(t->system, t->usage.written_bytes);
+    if (t->xid != 0)
+        await_xid(t->system, t->xid);
     return st;
 }
 

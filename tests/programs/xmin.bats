@@ -27,6 +27,7 @@ waits_for_lock() { [ "$(q "select count(*) from pg_stat_activity where wait_even
     done
     is '' 'delete from t where ctid = (select place from seen where k = 1) returning k'
     is 't' 'update t set v = 11 where k = 1; set enable_seqscan = off; select '"$own"' from t where v = 11'
+    is '2' "select k from t where xmin = $(q 'select xmin from t where k = 2') and xmin::text::int <> 0"
     is 't f' 'select pg_current_xact_id_if_assigned() is null;
         do $$ begin perform txid_current(); end $$; select pg_current_xact_id_if_assigned() is null'
 }

@@ -247,6 +247,28 @@ TXN_TEST(nested)
     assert_string_equal(txn_fixture_get(f, "inner"), "1");
 }
 
+/* The ids of a burst use up the ticks of the following seconds. */
+TXN_TEST(xids)
+{
+    enum { TICKS_OF_TWO_ROUNDS = 1 << 20 };
+    uint64_t    xid = 0, began_us;
+    struct txn *t;
+
+    for (int i = 0; i < TICKS_OF_TWO_ROUNDS; i++) {
+        uint64_t before = xid;
+
+        xid = txn_system_next_xid(f->txns);
+        assert_true(xid > before && xid <= INT64_MAX);
+        assert_in_range((uint32_t)xid, 3, INT32_MAX);
+    }
+    assert_st_ok(txn_begin(f->txns, NULL, &t));
+    txn_set_xid(t, xid + (UINT64_C(1000) << 32)); /* ahead of the clock even on a slow machine */
+    began_us = env_mono_us(f->env);
+    assert_st_ok(txn_commit(t));
+    assert_true(env_mono_us(f->env) - began_us >= 5000);
+    txn_free(t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -262,6 +284,7 @@ int main(void)
         T("a statement keeps its view while others run inside it", nested),
         T("counters count, and refuse to overflow", counters),
         T("hooks run at commit, rollback and rollback to a savepoint", hooks),
+        T("ids ascend, xmin fits an integer, and a burst of ids slows down commits", xids),
         T("a large transaction commits and reads back", large),
         T("the write buffer is charged to the account", account),
     };
