@@ -1,5 +1,5 @@
-/* lib/sql/exec/kept_rows.h: rows that an operator computes once and returns in each of its runs. For
- * sql/exec only. */
+/* lib/sql/exec/kept_rows.h: rows that an operator computes once and returns in each of its runs.
+ * For sql/exec only. */
 #ifndef LINERA_SQL_EXEC_KEPT_ROWS_H
 #define LINERA_SQL_EXEC_KEPT_ROWS_H
 
