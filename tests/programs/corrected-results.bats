@@ -16,6 +16,7 @@ create index changed_class on t ($digits);
 create index changed_column on t (s) where s ~ any (array[p]);
 create index changed_flag on t (regexp_count(s, 'a+', 1, 'e'));
 create index changed_group on t (substring(s from '^(http|https)'));
+create index changed_headline on t (ts_headline('simple', s, 'a | a', 'MaxFragments=2'));
 create index changed_path on t (s) where doc @? '\$ ? (@ LIKE_REGEX "\\\\d")';
 create function scheme(text) returns text immutable language sql as 'select (REGEXP_MATCH(\$1, ''^(http|https)''))[1]';
 create function outer_text(text) returns text immutable language plpgsql as 'begin return Scheme(\$1); end';
@@ -33,7 +34,7 @@ create index kept_range on t (regexp_replace(s, '[^0-9]', 'x', 'g'));
 SQL
     if uses_index "$digits = '1'"; then false; fi
     admin upgrade finalize
-    [ "$(reported)" = 'changed_class changed_column changed_flag changed_group changed_path changed_routine changed_routine_stored changed_routine_text changed_similar' ]
+    [ "$(reported)" = 'changed_class changed_column changed_flag changed_group changed_headline changed_path changed_routine changed_routine_stored changed_routine_text changed_similar' ]
     [[ $(admin doctor) == *'built-in functions (5, not 6)'* ]]
     if uses_index "$digits = '1'"; then false; fi
     uses_index "regexp_replace(s, '[^0-9]', 'x', 'g') = '1'"

@@ -211,6 +211,32 @@ static status refuse_quoting_indexes(const struct ddl *d, uint32_t database)
     return STATUS_OK;
 }
 
+/* Unlike an index, a partitioned table cannot be marked as outdated. */
+static status refuse_partitions_by_power(const struct ddl *d, uint32_t database)
+{
+    const struct table_desc **tables;
+    size_t                    count;
+
+    TRY_RETURN(catalog_list_all_tables(d->v, d->a, &tables, &count));
+    for (size_t i = 0; i < count; i++) {
+        const struct partitioning *key = &tables[i]->hierarchy.partitioning;
+
+        for (size_t p = 0; tables[i]->database_oid == database && p < key->part_count; p++) {
+            const char *text = key->parts[p].expression_text;
+
+            if (text != NULL && key->parts[p].type == OID_NUMERIC &&
+                (strchr(text, '^') != NULL || strstr(text, "pow") != NULL))
+                return status_hint(
+                    status_new(
+                        ST_WRONG_STATE,
+                        "the partition key of \"%s\" has a power, which depends on the dialect",
+                        tables[i]->name),
+                    "Copy the rows into a plain table, and partition them again afterwards.");
+        }
+    }
+    return STATUS_OK;
+}
+
 /* Sessions that are connected keep their dialect. */
 static status apply_dialect(const struct ddl *d, const char *name, struct database_desc *out)
 {
@@ -218,6 +244,8 @@ static status apply_dialect(const struct ddl *d, const char *name, struct databa
         return status_new(ST_INVALID_PARAMETER_VALUE, "DIALECT must be 15 or 17");
     if (out->oid != 0 && out->dialect != dialect_by_name(name))
         TRY_RETURN(refuse_quoting_indexes(d, out->oid));
+    if (out->oid != 0 && out->newest_dialect < dialect_by_name(name))
+        TRY_RETURN(refuse_partitions_by_power(d, out->oid));
     TRY_RETURN(catalog_admit_dialect(d->v, dialect_by_name(name)));
     out->dialect = dialect_by_name(name);
     out->newest_dialect = MAX(out->newest_dialect, out->dialect);

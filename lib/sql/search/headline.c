@@ -3,6 +3,7 @@
 #include "sql/search/headline.h"
 
 #include "base/ascii.h"
+#include "base/sort.h"
 #include "sql/func/implement.h"
 #include "sql/search/common.h"
 #include "sql/search/options.h"
@@ -112,6 +113,9 @@ struct page {
     struct token_entry     *entries;
     int64_t                 count;
     struct run              window;
+    /* For next_located_cover(). */
+    struct ts_parts         parts;
+    int64_t                 next_position;
 };
 
 static status read_entries(struct headliner *h, slice text, struct page *g)
@@ -185,10 +189,11 @@ static struct run take_words(const struct page *g, int64_t first, int64_t last, 
     return r;
 }
 
+/* As in PostgreSQL, a later fragment may extend over the repeated entries that end this one. */
 static void show(struct page *g, struct run r)
 {
     for (int64_t i = r.first; i <= r.last; i++)
-        g->entries[i].is_shown = true;
+        g->entries[i].is_shown = !g->entries[i].is_repeat;
 }
 
 /* ---- covers ---- */
@@ -208,9 +213,15 @@ static enum ts_answer find_in_window(struct ts_document *d, const struct ts_node
     return out != NULL && out->count > 0 ? TS_YES : TS_NO;
 }
 
-/* Move g->window to the next cover that starts after the current one starts. Covers that are much
- * longer than a headline are not considered. */
-static status next_cover(struct page *g, bool *found)
+static status window_matches(struct page *g, bool *found)
+{
+    arena_reset(g->document.arena);
+    TRY_RETURN(ts_maybe_yield(g->document.context));
+    return ts_document_matches(&g->document, g->h->query.root, found);
+}
+
+/* Covers that are much longer than a headline are not considered. */
+static status next_short_cover(struct page *g, bool *found)
 {
     int64_t reach =
         MAX(MIN(g->h->words_max, g->count) * 10, 100) * MAX(MIN(g->h->fragments_max, g->count), 1);
@@ -223,14 +234,98 @@ static status next_cover(struct page *g, bool *found)
         for (w->last = w->first; w->last < MIN(g->count, w->first + reach); w->last++) {
             if (g->entries[w->last].term == NULL)
                 continue;
-            arena_reset(g->document.arena);
-            TRY_RETURN(ts_maybe_yield(g->document.context));
-            TRY_RETURN(ts_document_matches(&g->document, g->h->query.root, found));
+            TRY_RETURN(window_matches(g, found));
             if (*found)
                 return STATUS_OK;
         }
     }
     return STATUS_OK;
+}
+
+static status locate_parts(struct page *g)
+{
+    struct page whole = *g;
+
+    whole.document.arena = g->arena;
+    whole.window = (struct run){.last = g->count - 1};
+    return ts_document_locate(&whole.document, g->h->query.root, &g->parts, &(bool){false});
+}
+
+static int compare_end(const void *end, const void *position, UNUSED void *ctx)
+{
+    return *(const int32_t *)end < *(const int64_t *)position ? -1 : 1;
+}
+
+static size_t ends_before(const struct ts_matches *m, int64_t position)
+{
+    return sort_lower_bound(m->ends.at, m->ends.count, sizeof *m->ends.at, &position, compare_end,
+                            NULL);
+}
+
+static int compare_entry(const void *entry, const void *position, void *ctx)
+{
+    return compare_end(&((const struct token_entry *)entry)->position, position, ctx);
+}
+
+static int64_t entries_before(const struct page *g, int64_t position)
+{
+    return (int64_t)sort_lower_bound(g->entries, (size_t)g->count, sizeof *g->entries, &position,
+                                     compare_entry, NULL);
+}
+
+/* The earliest positions from g->next_position on that have a match of every part, and no more than
+ * that needs. False: there are none. */
+static bool next_span(const struct page *g, int64_t *first, int64_t *last)
+{
+    const struct ts_matches *end = g->parts.items + g->parts.count;
+
+    *last = -1;
+    for (const struct ts_matches *m = g->parts.items; m < end; m++) {
+        size_t at = ends_before(m, g->next_position);
+
+        if (at == m->ends.count)
+            return false;
+        *last = MAX(*last, (int64_t)m->ends.at[at]);
+    }
+    *first = *last;
+    for (const struct ts_matches *m = g->parts.items; m < end; m++)
+        *first =
+            MIN(*first, (int64_t)m->ends.at[ends_before(m, *last + m->width + 1) - 1] - m->width);
+    *first = MAX(*first, g->next_position);
+    return true;
+}
+
+static status next_located_cover(struct page *g, bool *found)
+{
+    struct run *w = &g->window;
+    int64_t     first, last;
+
+    *found = false;
+    while (!*found && g->parts.count > 0 && next_span(g, &first, &last)) {
+        g->next_position = first + 1;
+        w->first = entries_before(g, first);
+        w->last = entries_before(g, last + 1) - 1;
+        while (w->first <= w->last && g->entries[w->first].term == NULL)
+            w->first++;
+        while (w->first <= w->last && g->entries[w->last].term == NULL)
+            w->last--;
+        TRY_RETURN(w->first <= w->last ? window_matches(g, found)
+                                       : ts_maybe_yield(g->document.context));
+    }
+    return STATUS_OK;
+}
+
+/* The dialect 15 takes the shortest cover from each term on. In the dialect 17, a cover also starts
+ * as late as possible, and may have any length. */
+static bool locates_covers(const struct page *g)
+{
+    return dialect_has(g->document.context, SINCE_17_RESULTS);
+}
+
+/* Move g->window to the next cover that starts after the current one starts. */
+static status next_cover(struct page *g, bool *found)
+{
+    return locates_covers(g) ? next_located_cover(g, found) : next_short_cover(g, found);
 }
 
 /* ---- one excerpt ---- */
@@ -405,6 +500,8 @@ status headliner_put(struct headliner *h, slice text, struct buf *out)
     TRY_RETURN(read_entries(h, text, &g));
     if (g.count == 0)
         return STATUS_OK;
+    if (locates_covers(&g) && h->query.root != NULL && (h->fragments_max > 0 || !h->shows_all))
+        TRY_RETURN(locate_parts(&g));
     if (h->fragments_max > 0)
         TRY_RETURN(show_fragments(&g));
     else if (h->shows_all)

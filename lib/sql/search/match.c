@@ -133,6 +133,63 @@ status ts_document_matches(struct ts_document *d, const struct ts_node *n, bool 
     return STATUS_OK;
 }
 
+/* ---- the places of matches ---- */
+
+static void add_part(struct ts_document *d, struct ts_parts *p, struct ts_matches m)
+{
+    ARENA_GROW(d->arena, p->items, p->count, p->capacity);
+    p->items[p->count++] = m;
+}
+
+/* (a & b) | c requires a | c and b | c. */
+static status add_unions(struct ts_document *d, const struct ts_node *n, struct ts_parts left,
+                         struct ts_parts right, struct ts_parts *out)
+{
+    struct ts_parts one = left.count == 0 ? right : left;
+
+    for (size_t i = 0; (left.count == 0 || right.count == 0) && i < one.count; i++)
+        add_part(d, out, one.items[i]);
+    for (size_t i = 0; i < left.count; i++) {
+        for (size_t k = 0; k < right.count; k++) {
+            struct ts_matches l = left.items[i], r = right.items[k];
+            struct ends       both = {0};
+
+            combine(d->arena, n, &(struct ends){.listed = l.ends}, &(struct ends){.listed = r.ends},
+                    &both);
+            add_part(d, out, (struct ts_matches){both.listed, MAX(l.width, r.width)});
+            TRY_RETURN(arena_check(d->arena));
+            TRY_RETURN(ts_maybe_yield(d->context));
+        }
+    }
+    return STATUS_OK;
+}
+
+status ts_document_locate(struct ts_document *d, const struct ts_node *n, struct ts_parts *out,
+                          bool *found)
+{
+    struct ts_parts left = {0}, right = {0};
+    size_t          before = out->count;
+    struct ends     ends;
+    bool            has_left;
+
+    TRY_RETURN(ts_descend(d->context));
+    if (n->kind == TS_LEXEME || n->kind == TS_PHRASE) {
+        TRY_RETURN(find_ends(d, n, &ends));
+        *found = !is_empty(&ends);
+        if (*found && !ends.is_complement)
+            add_part(d, out, (struct ts_matches){ends.listed, ends.width});
+        return arena_check(d->arena);
+    }
+    if (n->kind == TS_NOT)
+        return ts_document_matches(d, n, found);
+    TRY_RETURN(ts_document_locate(d, n->left, n->kind == TS_AND ? out : &left, &has_left));
+    TRY_RETURN(ts_document_locate(d, n->right, n->kind == TS_AND ? out : &right, found));
+    *found = apply(n->kind, has_left, *found);
+    if (!*found)
+        out->count = before;
+    return add_unions(d, n, left, right, out);
+}
+
 /* ---- a tsvector ---- */
 
 struct vector_document {

@@ -77,6 +77,23 @@ void             ts_positions_add(struct arena *a, struct ts_positions *p, int32
 status MAY_YIELD ts_document_matches(struct ts_document *d, const struct ts_node *n, bool *out)
     MUST_CHECK;
 
+/* Where a part of a query matches: the positions at which its matches end. */
+struct ts_matches {
+    struct ts_positions ends;
+    int32_t             width; /* from the beginning of a match to its end */
+};
+
+struct ts_parts {
+    struct ts_matches *items;
+    size_t             count, capacity;
+};
+
+/* Append the parts that must all occur in a matching text, in d->arena. Negations have none. If
+ * *found is false, the document does not match, and nothing was appended. The positions of all
+ * terms must be known. */
+status MAY_YIELD ts_document_locate(struct ts_document *d, const struct ts_node *n,
+                                    struct ts_parts *out, bool *found) MUST_CHECK;
+
 static inline bool ts_term_takes_weight(const struct ts_node *term, unsigned weight)
 {
     return term->weights == 0 || (term->weights & BIT(weight)) != 0;

@@ -210,6 +210,7 @@ static bool is_corrected_in_3(struct sql_context *c, const struct expr *e)
 /* Built-in functions of which every call is affected. */
 static const char *const corrected_in_6[] = {
     "similar_escape", /* brackets within brackets */
+    "ts_headline",    /* adjacent fragments */
 };
 
 /* Whether `e` is not a constant, or its output contains one of `parts`, which ends with NULL. */
@@ -272,40 +273,44 @@ static bool names_routine(const struct catalog_view *v, const char *text)
     return false;
 }
 
-/* A body is bound only when it runs, so this errs towards true. It may also reach a corrected
- * function through another routine. */
-static bool body_may_be_corrected(struct sql_context *c, const char *text)
+/* Whether a body may call a function that one of `signs` indicates. They end with NULL. A body is
+ * bound only when it runs, so this errs towards true. It may also reach the function through
+ * another routine. */
+static bool body_may_call(struct sql_context *c, const char *text, const char *const *signs)
 {
-    static const char *const signs[] = {"regex", "~",     "similar",    "substring",  "execute",
-                                        ".date", ".time", "json_query", "json_value", "json_table"};
-    const char              *rest = text;
+    const char *rest = text;
 
-    for (size_t i = 0; i < ARRAY_LEN(signs); i++)
+    for (size_t i = 0; signs[i] != NULL; i++)
         if (strcasestr(text, signs[i]) != NULL)
             return true;
     for (uint32_t oid; (oid = stored_text_next_object(&rest)) != 0;)
         if (catalog_pin_routine(c->catalog, oid) != NULL)
             return true;
-    return names_routine(c->catalog, text);
+    return strcasestr(text, "execute") != NULL || names_routine(c->catalog, text);
 }
 
-static bool routine_may_be_corrected(struct sql_context *c, const struct routine_desc *d)
+static bool routine_may_call(struct sql_context *c, const struct routine_desc *d,
+                             const char *const *signs)
 {
     for (size_t i = 0; i < d->statement_count; i++)
-        if (body_may_be_corrected(c, d->statements[i].text))
+        if (body_may_call(c, d->statements[i].text, signs))
             return true;
-    return d->body != NULL && body_may_be_corrected(c, d->body);
+    return d->body != NULL && body_may_call(c, d->body, signs);
 }
 
 static bool is_call_corrected_in_6(struct sql_context *c, const struct function *fn,
                                    struct expr *const *args, size_t count)
 {
+    static const char *const signs[] = {"regex",      "~",        "similar",    "substring",
+                                        ".date",      ".time",    "json_query", "json_value",
+                                        "json_table", "headline", NULL};
+
     for (size_t i = 0; i < count; i++)
         if (args[i]->type == OID_JSONPATH &&
             MAY_CONTAIN(c, args[i], " like_regex ", ".date", ".time"))
             return true;
     if (fn->user != NULL)
-        return routine_may_be_corrected(c, fn->user->routine);
+        return routine_may_call(c, fn->user->routine, signs);
     for (size_t i = 0; i < ARRAY_LEN(corrected_in_6); i++)
         if (strcmp(fn->name, corrected_in_6[i]) == 0)
             return true;
@@ -335,6 +340,38 @@ static bool is_corrected_in_6(struct sql_context *c, const struct expr *e)
                                       (struct expr *[]){e->binary.left, e->binary.right}, 2);
     return e->kind == EXPR_CALL &&
            is_call_corrected_in_6(c, e->call.fn, e->call.args, e->call.arg_count);
+}
+
+/* ---- the dialects ---- */
+
+static bool call_depends_on_dialect(struct sql_context *c, const struct function *fn)
+{
+    static const char *const signs[] = {"^", "pow", "headline", ".datetime", NULL};
+
+    if (fn->user != NULL)
+        return routine_may_call(c, fn->user->routine, signs);
+    return strcmp(fn->name, "ts_headline") == 0 ||
+           (fn->result_type == OID_NUMERIC && strstr(fn->name, "pow") != NULL);
+}
+
+/* In the dialect 17, .datetime() reads more texts, for which a filter is otherwise unknown. */
+static bool ignores_dialect(struct expr **place, void *c)
+{
+    const struct expr *e = *place;
+
+    if (e == NULL)
+        return true;
+    if (type_element_oid(type_base_oid(e->type)) == OID_JSONPATH)
+        return false;
+    if (type_base_oid(e->type) == OID_JSONPATH)
+        return !MAY_CONTAIN(c, e, ".datetime(");
+    return (expr_function(e) == NULL || !call_depends_on_dialect(c, expr_function(e))) &&
+           expr_walk_children(*place, ignores_dialect, c);
+}
+
+bool expr_depends_on_dialect(struct sql_context *c, struct expr *e)
+{
+    return !ignores_dialect(&e, c);
 }
 
 /* ---- expressions ---- */

@@ -13,6 +13,9 @@
  * or is NULL. */
 int MAY_YIELD expr_corrected_in(struct sql_context *c, struct expr *e);
 
+/* Whether the dialects may compute different values for `e`, which may be NULL. */
+bool MAY_YIELD expr_depends_on_dialect(struct sql_context *c, struct expr *e);
+
 /* Whether `e` passes a collation to a routine or built-in function that 1.0-alpha called with
  * another one. */
 bool expr_corrects_routine_collation(struct expr *e);

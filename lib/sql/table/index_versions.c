@@ -22,14 +22,14 @@
 #include "sql/types/datetime/timezone.h"
 #include "sql/types/user.h"
 
-#define ALL_ZONES  "tzdata"
-#define ONE_ZONE   "time zone "
-#define UNICODE    "Unicode"
-#define STEMMERS   "Snowball"
-#define FUNCTIONS  "built-in functions"
-#define COLLATOR   "the collator for "
-#define JSON_TIMES "times in JSON paths"
-#define ROUTINES   "collations in routines"
+#define ALL_ZONES "tzdata"
+#define ONE_ZONE  "time zone "
+#define UNICODE   "Unicode"
+#define STEMMERS  "Snowball"
+#define FUNCTIONS "built-in functions"
+#define COLLATOR  "the collator for "
+#define DIALECT   "results of the dialect"
+#define ROUTINES  "collations in routines"
 
 /* ---- the versions of this node ---- */
 
@@ -97,8 +97,8 @@ static const char *version_of(struct sql_context *c, struct arena *a, slice name
     }
     if (slice_eq_cstr(name, FUNCTIONS))
         return "6"; /* the cluster version that last corrected a result */
-    if (slice_eq_cstr(name, JSON_TIMES))
-        return "dialect 17";
+    if (slice_eq_cstr(name, DIALECT))
+        return "17";
     if (slice_eq_cstr(name, ROUTINES))
         return "2";
     if (slice_starts_with(name, SLICE_LIT(COLLATOR)))
@@ -351,33 +351,15 @@ static bool has_lost_collations(const struct index_layout *ix)
            (ix->desc->versions == NULL || strstr(ix->desc->versions, ROUTINES "=") == NULL);
 }
 
-static bool lacks_path_with_time(struct expr **place, void *ctx)
+/* Whether entries may have values of the dialect 15 that the database no longer computes. */
+static bool has_older_dialect(struct sql_context *c, const struct index_layout *ix)
 {
-    const struct expr *e = *place;
-
-    if (e != NULL && type_element_oid(type_base_oid(e->type)) == OID_JSONPATH)
+    if (!dialect_has(c, SINCE_17_RESULTS) || has_line(ix->desc->versions, DIALECT "="))
         return false;
-    if (e != NULL && type_base_oid(e->type) == OID_JSONPATH)
-        return e->kind == EXPR_CONST &&
-               (e->constant.is_null || memmem(e->constant.value.s.data, e->constant.value.s.size,
-                                              ".datetime(", strlen(".datetime(")) == NULL);
-    return e == NULL || expr_walk_children(*place, lacks_path_with_time, ctx);
-}
-
-/* The dialect 17 lets .datetime() read more texts, for which a filter is unknown in the dialect 15. */
-static bool reads_newer_times(const struct sql_context *c, const struct index_layout *ix)
-{
-    struct expr *predicate = ix->predicate;
-    bool         reads = !lacks_path_with_time(&predicate, NULL);
-
     for (size_t i = 0; i < ix->part_count; i++)
-        reads |= !lacks_path_with_time(&ix->parts[i].expression, NULL);
-    return reads && dialect_has(c, SINCE_17_DATETIME_INPUT);
-}
-
-static bool has_older_times(const struct sql_context *c, const struct index_layout *ix)
-{
-    return reads_newer_times(c, ix) && !has_line(ix->desc->versions, JSON_TIMES "=");
+        if (expr_depends_on_dialect(c, ix->parts[i].expression))
+            return true;
+    return expr_depends_on_dialect(c, ix->predicate);
 }
 
 static bool lacks_routine(struct expr **e, void *ctx)
@@ -497,9 +479,9 @@ status index_versions_record(struct sql_context *c, struct arena *a, const struc
     if ((calls_routine(&ix) || passes_collations(&ix)) &&
         gate_is_open(catalog_view_txns(c->catalog), GATE_ROUTINE_COLLATIONS))
         need(&n, ROUTINES);
-    if (reads_newer_times(c, &ix) &&
+    if (computes(x) && dialect_has(c, SINCE_17_RESULTS) &&
         gate_is_open(catalog_view_txns(c->catalog), GATE_CORRECTED_RESULTS))
-        need(&n, JSON_TIMES);
+        need(&n, DIALECT);
     x->versions = list_versions(c, a, n.names, n.count);
     if (computes(x) && !has_line(x->versions, FUNCTIONS "=") && !second_release_may_run(c->catalog))
         x->versions =
@@ -580,7 +562,7 @@ void index_versions_judge(struct sql_context *c, struct arena *a, struct index_l
 
     ix->has_other_icu = has_other_collator(ix) || icu_record_differs(ix->desc->versions);
     ix->is_outdated = older_results(c, ix) != 0 || has_lost_collations(ix) ||
-                      has_older_times(c, ix) || ix->has_other_icu ||
+                      has_older_dialect(c, ix) || ix->has_other_icu ||
                       has_failed_verification(ix->desc->versions);
     ix->calls_routine = calls_routine(ix);
     ix->may_be_stale = ix->is_outdated || ix->calls_routine;
@@ -839,9 +821,9 @@ status index_versions_examine(struct sql_context *c, struct arena *a, const stru
         out->versions =
             arena_printf(a, "%s" COLLATOR "%s=%s\n", out->versions != NULL ? out->versions : "",
                          x->locale, x->collator_version != NULL ? x->collator_version : "");
-    if (has_older_times(c, &ix))
-        out->versions = arena_printf(a, "%s" JSON_TIMES "=dialect 15\n",
-                                     out->versions != NULL ? out->versions : "");
+    if (has_older_dialect(c, &ix))
+        out->versions =
+            arena_printf(a, "%s" DIALECT "=15\n", out->versions != NULL ? out->versions : "");
     if (has_lost_collations(&ix))
         out->versions =
             arena_printf(a, "%s" ROUTINES "=1\n", out->versions != NULL ? out->versions : "");

@@ -56,3 +56,8 @@ select pg_get_expr(adbin, adrelid) from pg_attrdef where adrelid = 'post'::regcl
 select to_tsvector('english', '{"a": "fat cats", "b": ["the", "rats", 5]}'::jsonb), json_to_tsvector('english', '{"k": [true, 5, "x y"]}', '"all"');
 select jsonb_to_tsvector('english', '{"k": 1}', '["key", "nope"]');
 select ts_headline('english', '{"a": ["fat cats", 1], "b": {}}'::json, 'cat')::text, ts_headline('english', '{"a": "cats"}'::jsonb, 'cat');
+
+-- Fragments that meet at a word which several terms match.
+select ts_headline('simple', 'yy foo delta the foo-bar delta of alpha of of delta longword delta yy foo-bar x foo of x the foo-bar of of',
+    'foo | bar | bar', format('MinWords=1, MaxWords=%s, MaxFragments=%s, ShortWord=1', words, fragments))
+from generate_series(3, 7) words, generate_series(2, 4) fragments;

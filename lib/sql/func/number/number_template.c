@@ -579,9 +579,13 @@ static bool is_special(slice v)
 }
 
 /* 10 to the power of `exponent`, which may be negative. */
-static status power_of_ten(struct arena *a, int exponent, slice *out)
+static status power_of_ten(struct fn_call *call, int exponent, slice *out)
 {
-    return numeric_power(a, numeric_from_int64(a, 10), numeric_from_int64(a, exponent), out);
+    struct arena *a = call->arena;
+    bool          is_newer = dialect_has(call->context, SINCE_17_RESULTS);
+
+    return numeric_power(a, numeric_from_int64(a, 10), numeric_from_int64(a, exponent),
+                         is_newer ? POWER_SIGNIFICANT_DIGITS : POWER_FRACTION_DIGITS, out);
 }
 
 static status numeric_digits(struct fn_call *call, const struct template *t, struct places p,
@@ -592,7 +596,7 @@ static status numeric_digits(struct fn_call *call, const struct template *t, str
     status     st;
 
     if (p.multi) {
-        TRY_RETURN(power_of_ten(call->arena, p.multiply, &power));
+        TRY_RETURN(power_of_ten(call, p.multiply, &power));
         TRY_RETURN(numeric_mul(call->arena, v, power, &v));
         p.before += p.multiply;
     }
@@ -907,6 +911,6 @@ FN(numeric_to_number)
     TRY_RETURN(type->input(call->context, call->arena, type, slice_cstr(s.number), typmod, out));
     if (!s.p.multi)
         return STATUS_OK;
-    TRY_RETURN(power_of_ten(call->arena, -s.p.multiply, &power));
+    TRY_RETURN(power_of_ten(call, -s.p.multiply, &power));
     return numeric_mul(call->arena, out->s, power, &out->s);
 }

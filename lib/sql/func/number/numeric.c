@@ -18,10 +18,17 @@ BINARY(numeric_mul, numeric_mul)
 BINARY(numeric_div, numeric_div)
 BINARY(numeric_div_trunc, numeric_div_trunc)
 BINARY(numeric_mod, numeric_mod)
-BINARY(numeric_power, numeric_power)
 BINARY(numeric_log, numeric_log)
 BINARY(numeric_gcd, numeric_gcd)
 BINARY(numeric_lcm, numeric_lcm)
+
+FN(numeric_power)
+{
+    bool is_newer = dialect_has(call->context, SINCE_17_RESULTS);
+
+    return numeric_power(call->arena, args[0].s, args[1].s,
+                         is_newer ? POWER_SIGNIFICANT_DIGITS : POWER_FRACTION_DIGITS, &out->s);
+}
 
 #define UNARY(name, function)                                                                      \
     FN(name)                                                                                       \

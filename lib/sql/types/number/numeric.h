@@ -83,7 +83,10 @@ status numeric_sqrt_to_scale(struct arena *a, slice x, int scale, slice *out) MU
 status numeric_exp(struct arena *a, slice x, slice *out) MUST_CHECK;
 status numeric_ln(struct arena *a, slice x, slice *out) MUST_CHECK;
 status numeric_log(struct arena *a, slice base, slice x, slice *out) MUST_CHECK;
-status numeric_power(struct arena *a, slice x, slice y, slice *out) MUST_CHECK;
+/* With an integer exponent, the result has 16 digits after the point, or 16 significant ones. */
+enum power_scale { POWER_FRACTION_DIGITS, POWER_SIGNIFICANT_DIGITS };
+status numeric_power(struct arena *a, slice x, slice y, enum power_scale rule, slice *out)
+    MUST_CHECK;
 status numeric_gcd(struct arena *a, slice x, slice y, slice *out) MUST_CHECK;
 status numeric_lcm(struct arena *a, slice x, slice y, slice *out) MUST_CHECK;
 status numeric_factorial(struct arena *a, int64_t n, slice *out) MUST_CHECK;

@@ -689,16 +689,39 @@ static status power_by_log(struct arena *a, struct num *x, const struct num *y, 
     return STATUS_OK;
 }
 
-static status power_integer(struct arena *a, struct num *x, const struct num *y, long e, slice *out)
+/* The decimal position of the first digit of x^e, for x != 0. PostgreSQL estimates it from four
+ * groups of four digits, whose rounding matters if the result is close to a power of ten. */
+static double integer_power_weight(const struct num *x, long e)
+{
+    struct num head SCOPED(num), rest SCOPED(num);
+    long     first = (long)num_digits(x) - 1 - x->scale;
+    long     unit = first - (first % 4 + 4) % 4 - 12; /* of the last digit that counts */
+    uint64_t digits;
+
+    num_init(&head);
+    num_init(&rest);
+    num_pow10(head.m, (unsigned long)labs(x->scale + unit));
+    if (x->scale + unit < 0)
+        mpz_mul(head.m, x->m, head.m);
+    else
+        mpz_tdiv_qr(head.m, rest.m, x->m, head.m);
+    for (digits = mpz_get_ui(head.m); mpz_sgn(rest.m) == 0 && digits % 10000 == 0; unit += 4)
+        digits /= 10000;
+    return (double)e * (log10((double)digits) + (double)unit);
+}
+
+static status power_integer(struct arena *a, struct num *x, const struct num *y, long e,
+                            enum power_scale rule, slice *out)
 {
     double weight = mpz_sgn(x->m) == 0 ? 0 : (double)e * decimal_log(x);
-    int    scale;
+    int    scale, first = 0;
     bool   negative = mpz_sgn(x->m) < 0 && e % 2 != 0;
 
     if (weight > NUMERIC_INTEGER_DIGITS_MAX)
         return num_overflow();
-    /* Sixteen digits after the point, regardless of the size of the result. */
-    scale = clamp_scale(NUMERIC_SIGNIFICANT_DIGITS, MAX(x->scale, y->scale));
+    if (rule == POWER_SIGNIFICANT_DIGITS && mpz_sgn(x->m) != 0)
+        first = (int)MAX(integer_power_weight(x, e), -(double)NUMERIC_DISPLAY_SCALE_MAX);
+    scale = clamp_scale(NUMERIC_SIGNIFICANT_DIGITS - first, MAX(x->scale, y->scale));
     if (weight + 1 < -scale) {
         mpz_set_ui(x->m, 0);
         x->scale = scale;
@@ -768,7 +791,7 @@ static status power_real(struct arena *a, struct num *x, const struct num *y, sl
     return num_pack(a, x, out);
 }
 
-status numeric_power(struct arena *a, slice x, slice y, slice *out)
+status numeric_power(struct arena *a, slice x, slice y, enum power_scale rule, slice *out)
 {
     struct num nx SCOPED(num), ny SCOPED(num), e SCOPED(num);
 
@@ -794,7 +817,7 @@ status numeric_power(struct arena *a, slice x, slice y, slice *out)
             return num_pack(a, &nx, out);
         }
         if (mpz_fits_sint_p(e.m))
-            return power_integer(a, &nx, &ny, mpz_get_si(e.m), out);
+            return power_integer(a, &nx, &ny, mpz_get_si(e.m), rule, out);
     }
     if (mpz_sgn(nx.m) == 0) {
         nx.scale = NUMERIC_SIGNIFICANT_DIGITS;
