@@ -54,6 +54,7 @@ drop role with_user;
 create table upserted (id int primary key, note text, at date);
 insert into upserted values (1, 'a') returning xmax, xmax = 0;
 insert into upserted values (1, 'b'), (2, 'b') on conflict (id) do update set note = excluded.note returning *, (xmax = 0) as inserted;
+insert into upserted values (1, 'b') on conflict (id) do update set note = excluded.note returning xmax = pg_current_xact_id()::xid;
 insert into upserted as u values (3, 'c'), (2, 'c'), (4, 'c') on conflict (id) do update set note = 'd'
 returning id, u.xmax <> 0, case when xmax::text::bigint > 0 then 'updated' else 'inserted' end, xmax::text in (select '0');
 insert into upserted values (4), (5) on conflict do nothing returning id, xmax;

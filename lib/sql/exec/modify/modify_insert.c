@@ -2,6 +2,7 @@
  * first row. */
 #include "sql/exec/modify/bulk_load.h"
 #include "sql/exec/modify/modify_internal.h"
+#include "sql/xid.h"
 
 static status cannot_affect_twice(void)
 {
@@ -14,7 +15,7 @@ static status cannot_affect_twice(void)
 /* For RETURNING: see bind/xmax.h. */
 static void wide_xmax(struct modify_op *o, bool is_updated)
 {
-    o->wide[o->columns].i = is_updated;
+    o->wide[o->columns].i = is_updated ? (uint32_t)xid_assign(o->op.x->c) : 0;
     o->wide_nulls[o->columns] = false;
 }
 
