@@ -88,10 +88,18 @@ status source_begin_transaction(struct source *s, struct arena *a, const char *s
 
     if (snapshot != NULL)
         import = arena_printf(a, "SET TRANSACTION SNAPSHOT %s; ", source_quote(a, '\'', snapshot));
-    return source_query(s, a,
-                        arena_printf(a, "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; %s%s",
-                                     import, settings_query(a, "", true)),
-                        NULL);
+    status st =
+        source_query(s, a,
+                     arena_printf(a, "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; %s%s",
+                                  import, settings_query(a, "", true)),
+                     NULL);
+
+    /* A snapshot ends with the session that exported it. The publisher then reports a bad value or
+     * an unknown object, but another attempt can succeed. */
+    if (!st_ok(st) && snapshot != NULL &&
+        (strcmp(status_sqlstate(st), "22023") == 0 || strcmp(status_sqlstate(st), "42704") == 0))
+        return status_show_as(st, "08006");
+    return st;
 }
 
 static status check_kind(struct source *s, struct arena *a, enum server_kind wanted)
