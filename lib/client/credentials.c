@@ -105,7 +105,7 @@ status credentials_read_secret(const char *path, const char *origin, struct buf 
         st = status_new(ST_CONFIG_ERROR, "the first line of \"%s\" must be 1 to %d bytes long",
                         path, PASSWORD_SIZE_MAX);
     if (st_ok(st))
-        buf_append_slice(out, secret);
+        buf_append(out, secret.data, MIN(secret.size, sizeof line)); /* gcc sees no bound */
     explicit_bzero(line, sizeof line);
     return st;
 }
