@@ -79,7 +79,7 @@ WITH r AS {relations}, s AS (SELECT * FROM pg_namespace WHERE nspname !~ '^(pg_|
 SELECT sum(hashtext(line)::bigint)::text FROM (
     SELECT ROW(name, relowner, relacl, relrowsecurity, relforcerowsecurity, reloptions,
         CASE WHEN relkind IN ('v', 'm') THEN pg_get_viewdef(oid) END)::text FROM r
-    UNION ALL SELECT ROW(attrelid, attnum, attname, atttypid, atttypmod, attnotnull, attacl)::text FROM pg_attribute JOIN r ON r.oid = attrelid WHERE attnum > 0
+    UNION ALL SELECT ROW(attrelid, attnum, a.xmin)::text FROM pg_attribute a JOIN r ON r.oid = attrelid WHERE attnum > 0
     UNION ALL SELECT ROW(adrelid, adnum, pg_get_expr(adbin, adrelid))::text FROM pg_attrdef JOIN r ON r.oid = adrelid
     UNION ALL SELECT ROW(polrelid, polname, polcmd, polpermissive, polroles, pg_get_expr(polqual, polrelid), pg_get_expr(polwithcheck, polrelid))::text
         FROM pg_policy JOIN r ON r.oid = polrelid
@@ -322,9 +322,9 @@ SELECT object FROM (
     UNION ALL SELECT 'large objects that were created at the ' || side FROM linera_migrate.state WHERE EXISTS (TABLE pg_largeobject_metadata)) o
 ORDER BY convert_to(object, 'UTF8')
 
---@ column_versions: given names to omit, and a prefix; for each table, a text that changes when a column is added, replaced or converted
-SELECT name, concat({2}, r.oid, string_agg(concat_ws(' ', '', attnum, atttypid, atttypmod), '' ORDER BY attnum))
-FROM {relations} r LEFT JOIN pg_attribute ON attrelid = r.oid AND attnum > 0 AND NOT attisdropped
+--@ column_versions: given names to omit, and a prefix; for each table, a text that changes with any column, even if a conversion keeps its type
+SELECT name, concat({2}, r.oid, string_agg(concat_ws(' ', '', attnum, a.xmin), '' ORDER BY attnum))
+FROM {relations} r LEFT JOIN pg_attribute a ON attrelid = r.oid AND attnum > 0 AND NOT attisdropped
 WHERE relkind = 'r' AND name NOT IN (SELECT unnest({1}::text[])) GROUP BY name, r.oid
 
 --@ new_relations: their OIDs and names, given the replica's relation_names. A sequence that a column owns comes with that column.

@@ -124,6 +124,22 @@ sees_changes() {
     reports error null
 }
 
+notices_conversion() {
+    started "$1"
+    at "$SOURCE" 'truncate t' "insert into t (v) values ('a')" 'vacuum full t'
+    reports error null
+    at "$SOURCE" 'alter table t alter v type text using upper(v)'
+    reports error 'the rows of table public.t have not been compared since its columns changed; run "migrate start"'
+    refute migrate promote target --yes
+}
+
+@test "a conversion that keeps the column's type is reported, and stops a promotion" { notices_conversion "$LINERA"; }
+
+@test "so does such a conversion in PostgreSQL" {
+    replicating_postgres
+    notices_conversion "$POSTGRES"
+}
+
 @test "start does not take a renamed table for a new one" {
     started "$LINERA"
     rename='alter table t rename to u; alter index t_pkey rename to u_pkey'

@@ -128,6 +128,7 @@ struct column_desc {
     const char       *comment;
     uint32_t          inherit_count;     /* how many parents have it */
     bool              is_only_inherited; /* the table does not define it itself */
+    uint32_t          conversion_count;  /* how often ALTER TYPE has computed new values */
     const struct unknown_fields *unknown;
 };
 

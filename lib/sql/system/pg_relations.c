@@ -263,6 +263,9 @@ static status attributes_of_table(struct rows *r, const struct table_desc *t)
         row_bool(r, COLUMN_AT(pg_attribute, attisdropped), c->dropped);
         row_bool(r, COLUMN_AT(pg_attribute, attislocal), !c->is_only_inherited);
         row_int(r, COLUMN_AT(pg_attribute, attinhcount), c->inherit_count);
+        /* Any negative offset is unknown. This one makes a conversion change the row's xmin, as in
+         * PostgreSQL. */
+        row_int(r, COLUMN_AT(pg_attribute, attcacheoff), -1 - (int64_t)c->conversion_count);
         if (c->options != NULL)
             TRY_RETURN(row_input(r, COLUMN_AT(pg_attribute, attoptions),
                                  arena_printf(r->a, "{%s}", c->options)));

@@ -39,6 +39,7 @@ struct unknown_fields {
     S(default_text)                                                                                \
     N(sequence_oid)                                                                                \
     N(inherit_count)                                                                               \
+    N(conversion_count)                                                                            \
     N(is_only_inherited)                                                                           \
     N(default_sequence_oid)                                                                        \
     S(options)                                                                                     \

@@ -1,5 +1,6 @@
 /* ALTER TABLE ... ALTER COLUMN ... TYPE: builds the column's new value as an expression over the
  * old row, and updates everything else that is defined in terms of the column. */
+#include "cluster/version.h"
 #include "sql/catalog/named/collation.h"
 #include "sql/ddl/alter/alter.h"
 #include "sql/ddl/events/event_trigger.h"
@@ -293,6 +294,7 @@ status alter_type(const struct ddl *d, const struct table_desc *now, int16_t num
     d->alteration->retyped[number - 1] = true;
     if (!is_relabel(d, old, c) ||
         (def->raw_default != NULL && !is_own_value(d->alteration->computed[number - 1], old))) {
+        c->conversion_count += gate_is_open(catalog_view_txns(d->v), GATE_PAIRED_TABLES);
         ddl_events_note_rewrite(d, t, REWRITE_FOR_TYPE);
         TRY_RETURN(alter_new_storage(d, t));
     }
