@@ -27,7 +27,7 @@ VERSION := $(shell sed -n 's/^.define LINERA_VERSION  *"\(.*\)"/\1/p' lib/base/v
 PKGS      := libuv libssl libcrypto libsodium libcurl libcjson libpq readline liblz4 \
              libzstd zlib libxxhash gmp icu-i18n icu-uc libpcre2-8 libprotobuf-c
 PKG_CFLAGS := $(patsubst -I%,-isystem %,$(filter-out -I/usr/include,$(shell pkg-config --cflags-only-I $(PKGS) 2>/dev/null)))
-# scripts/fetch-parser fills PARSER where the system's libpg_query is too old for the dialect 17. The folder need not exist.
+# scripts/fetch-parser fills PARSER unless the system has libpg_query 17. The folder need not exist.
 PARSER     := build/parser
 PKG_LIBS   := -Wl,--as-needed $(shell pkg-config --libs $(PKGS) 2>/dev/null) -L$(PARSER)/lib -lpg_query -lstemmer -lcrypt -lboost_context -lpthread -lm
 
@@ -260,8 +260,8 @@ $(BENCH_BIN): $(OUT)/%: $(OUT)/%.o $(TEST_COMMON_OBJ) $(LIB)
 # ---- what people type -----------------------------------------------------------------------------------
 .PHONY: deps quickstart check check-fast check-release check-long unit list-unit clean format format-check lint coverage fuzz bench crash
 
-deps:           ## install what is missing (Debian packages)
-	@scripts/deps
+deps:           ## install what is missing (Debian packages), and update the parser
+	@FETCH_PARSER=$${FETCH_PARSER:-update} scripts/deps
 
 quickstart:     ## build, start a node in memory, load a sample, show a join, a mistake and its undo
 	@scripts/quickstart
@@ -407,7 +407,7 @@ BINDIR  ?= $(PREFIX)/bin
 DOCDIR  ?= $(PREFIX)/share/doc/linera
 UNITDIR ?= $(PREFIX)/lib/systemd/system
 ZSHDIR  ?= $(PREFIX)/share/zsh/site-functions
-INSTALL_ENV = $(foreach v,DESTDIR PREFIX BINDIR DOCDIR UNITDIR ZSHDIR VERSION OUT PROGRAMS PARSER ONLY_DIALECT_15,$(v)='$(subst ','\'',$($(v)))')
+INSTALL_ENV = $(foreach v,DESTDIR PREFIX BINDIR DOCDIR UNITDIR ZSHDIR VERSION OUT PROGRAMS PARSER,$(v)='$(subst ','\'',$($(v)))')
 .PHONY: install install-strip uninstall dist deb release
 
 install: $(PROG_BIN) ## install programs, man pages, completions, documents, examples and the systemd unit under PREFIX (/usr/local)

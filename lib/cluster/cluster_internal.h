@@ -121,8 +121,6 @@ void             upgrade_apply(struct cluster *c);
 /* Open the version gates if the cluster is new, or if another node has opened its gates. */
 status MAY_YIELD upgrade_follow(struct cluster *c) MUST_CHECK;
 void             upgrade_announce(const struct cluster *c, Cluster__Node *self);
-/* The error for a build that lacks the dialect 17, in a cluster that needs it. */
-status           upgrade_refuse_build(void) MUST_CHECK;
 /* Serves RPC_UPGRADE. */
 rpc_call_fn      upgrade_serve;
 

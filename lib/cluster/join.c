@@ -48,7 +48,6 @@ static status ask(struct cluster *c, const struct address *a, struct arena *aren
 
     request.store_id = id_data(c->store_id);
     request.wanted_id = c->options.wanted_id;
-    request.lacks_dialect_17 = c->options.lacks_dialect_17;
     if (c->node_id != 0)
         request.known = gossip_copy(c, arena);
     TRY_RETURN(rpc_call_address(c->options.rpc, a->host, a->port, RPC_JOIN, &request.base,
@@ -90,7 +89,6 @@ struct round {
     bool     disagree;                   /* unless they disagree */
     status   error;          /* of the last address that failed; NULL if all responded */
     size_t   asked, refused; /* addresses; refused because of a bad or missing certificate */
-    bool     is_unfit;       /* the cluster needs a dialect that this build lacks */
     bool     has_competitor; /* another store may bootstrap, or an address returned an error */
 };
 
@@ -180,7 +178,6 @@ static void ask_one(struct cluster *c, const struct address *a, struct round *r)
 
     r->asked++;
     r->refused += status_code(st) == ST_INSUFFICIENT_PRIVILEGE;
-    r->is_unfit |= status_code(st) == ST_CONFIG_ERROR && c->options.lacks_dialect_17;
     if (!st_ok(st)) {
         r->has_competitor |= !is_silence(st);
         st_clear(r->error);
@@ -220,8 +217,6 @@ static status run_round(struct cluster *c, const struct addresses *all, struct r
         if (!is_own(c, a))
             ask_one(c, a, r);
     }
-    if (r->is_unfit && c->node_id == 0)
-        return status_wrap(upgrade_refuse_build(), "cannot join");
     if (r->refused > 0 && r->refused == r->asked)
         return status_wrap(status_copy(r->error), "cannot join the cluster");
     if (c->node_id == 0 && is_ordered)
@@ -324,8 +319,6 @@ status join_serve(void *ctx, const struct rpc_peer *from, const ProtobufCMessage
         a->wants_first_id = c->options.wanted_id == 1;
         return STATUS_OK;
     }
-    if (request->lacks_dialect_17 && engine_needs_dialect_17(c->options.engine))
-        return upgrade_refuse_build();
     if (from->node_id == 0)
         TRY_RETURN(admit(c, request->wanted_id, a));
     else if (request->known != NULL)

@@ -56,11 +56,10 @@ struct cluster_options {
     struct bootstrap    *bootstrap;
     status (*waiting)(void *ctx);
     void    *ctx;
-    uint64_t gossip_us;        /* gossip interval; 0: 1 s */
-    uint32_t program_version;  /* for tests that emulate an older release; 0: the newest */
-    bool     lacks_dialect_17; /* this build; see cluster_need_dialect_17() */
-    bool     trusts_copy;      /* a copied store starts although some nodes do not respond */
-    uint64_t wanted_id;        /* the node id that a new store asks for; 0: any */
+    uint64_t gossip_us;       /* gossip interval; 0: 1 s */
+    uint32_t program_version; /* for tests that emulate an older release; 0: the newest */
+    bool     trusts_copy;     /* a copied store starts although some nodes do not respond */
+    uint64_t wanted_id;       /* the node id that a new store asks for; 0: any */
 };
 
 /* At start-up a node raises its clock bound before it records its new incarnation. After a crash

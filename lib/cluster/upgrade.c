@@ -6,15 +6,11 @@
  *     OPEN   the node opens its version gates
  *
  * So one open gate proves that no older program takes part, and a node that learns of one opens its
- * own automatically. The coordinating node keeps no state.
- *
- * The dialect 17 needs only ASK and PIN. A node that lacks it cannot misread its SQL, so none has to
- * be fenced. */
+ * own automatically. The coordinating node keeps no state. */
 #include "cluster/upgrade.h"
 
 #include "cluster/cluster_internal.h"
 #include "cluster/version.h"
-#include "env/store_thread.h"
 #include "rpc/version.h"
 #include "storage/history.h"
 #include "storage/block_slice.h"
@@ -79,22 +75,6 @@ static status take_step(struct cluster *c, upgrade_step step, uint32_t version)
     return st;
 }
 
-static status take_dialect_step(struct cluster *c, upgrade_step step)
-{
-    status st;
-
-    if (c->options.lacks_dialect_17)
-        return status_new(ST_CONFIG_ERROR, "its build lacks the dialect 17");
-    if (step == STEP(ASK) || engine_needs_dialect_17(c->options.engine))
-        return STATUS_OK;
-    TRY_RETURN(env_mutex_lock(c->env, &c->upgrade.lock, 0));
-    st = engine_pin_dialect_17(c->options.engine);
-    env_mutex_unlock(c->env, &c->upgrade.lock);
-    if (c->is_node)
-        gossip_put_self(c);
-    return st;
-}
-
 status upgrade_serve(void *ctx, const struct rpc_peer *from, const ProtobufCMessage *message,
                      struct arena *arena, ProtobufCMessage **answer)
 {
@@ -108,8 +88,7 @@ status upgrade_serve(void *ctx, const struct rpc_peer *from, const ProtobufCMess
     if ((unsigned)request->step > STEP(OPEN))
         return status_new(ST_PROTOCOL_VIOLATION, "step %u of an upgrade is not known",
                           (unsigned)request->step);
-    TRY_RETURN(request->is_for_dialect_17 ? take_dialect_step(c, request->step)
-                                          : take_step(c, request->step, request->version));
+    TRY_RETURN(take_step(c, request->step, request->version));
     *answer = &gossip_copy(c, arena)->base;
     return STATUS_OK;
 }
@@ -125,19 +104,7 @@ status upgrade_follow(struct cluster *c)
     for (size_t i = 0; i < c->member_count; i++)
         if (c->members[i]->record->active_version <= c->options.program_version)
             version = MAX(version, c->members[i]->record->active_version);
-    TRY_RETURN(take_step(c, STEP(OPEN), version));
-    for (size_t i = 0; i < c->member_count; i++)
-        if (c->members[i]->record->needs_dialect_17)
-            return c->options.lacks_dialect_17 ? upgrade_refuse_build()
-                                               : take_dialect_step(c, STEP(PIN));
-    return STATUS_OK;
-}
-
-status upgrade_refuse_build(void)
-{
-    return status_hint(status_new(ST_CONFIG_ERROR, "the cluster needs the dialect 17, which this "
-                                                   "build of LineraDB lacks"),
-                       "Use a build with libpg_query 17.");
+    return take_step(c, STEP(OPEN), version);
 }
 
 /* ---- what nodes announce ---- */
@@ -146,7 +113,6 @@ void upgrade_announce(const struct cluster *c, Cluster__Node *self)
 {
     self->program_version = c->options.program_version;
     self->store_version = engine_pinned_version(c->options.engine);
-    self->needs_dialect_17 = engine_needs_dialect_17(c->options.engine);
     self->active_version = rpc_active_version(c->options.rpc);
 }
 
@@ -180,20 +146,7 @@ static status explain(status cause, uint64_t id, upgrade_step step)
     return st;
 }
 
-static status explain_dialect(status cause, uint64_t id)
-{
-    bool   is_lacking = status_code(cause) == ST_CONFIG_ERROR;
-    status st = status_new(ST_WRONG_STATE, "cannot use the dialect 17: node %llu %s: %s",
-                           (unsigned long long)id, is_lacking ? "refuses" : "has not confirmed",
-                           status_message(cause));
-
-    st_clear(cause);
-    return status_hint(st, is_lacking ? "Restart it with a build that has libpg_query 17."
-                                      : "The first use of the dialect needs every node. Bring it "
-                                        "back or decommission it.");
-}
-
-static status step_at(struct cluster *c, uint64_t id, upgrade_step step, bool is_for_dialect)
+static status step_at(struct cluster *c, uint64_t id, upgrade_step step)
 {
     SCOPED(arena) struct arena *a = arena_new(env_heap(c->env), NULL);
     Cluster__UpgradeRequest     request = CLUSTER__UPGRADE_REQUEST__INIT;
@@ -201,19 +154,18 @@ static status step_at(struct cluster *c, uint64_t id, upgrade_step step, bool is
     status                      st;
 
     request.step = step;
-    request.is_for_dialect_17 = is_for_dialect;
     request.version = c->options.program_version;
     st = rpc_call(c->options.rpc, id, RPC_UPGRADE, &request.base, env_deadline(c->env, STEP_US), a,
                   &cluster__gossip__descriptor, &known);
     if (!st_ok(st))
-        return is_for_dialect ? explain_dialect(st, id) : explain(st, id, step);
+        return explain(st, id, step);
     gossip_merge(c, (const Cluster__Gossip *)known);
     return STATUS_OK;
 }
 
 /* A response may name a member that this node did not know, with an id that the loop has already
  * passed. */
-static status step_everywhere(struct cluster *c, upgrade_step step, bool is_for_dialect)
+static status step_everywhere(struct cluster *c, upgrade_step step)
 {
     struct cluster_node n;
     size_t              known;
@@ -222,7 +174,7 @@ static status step_everywhere(struct cluster *c, upgrade_step step, bool is_for_
         known = c->member_count;
         for (uint64_t id = 0; cluster_next_node(c, id, &n); id = n.id) {
             if (n.state < NODE_LOST)
-                TRY_RETURN(step_at(c, n.id, step, is_for_dialect));
+                TRY_RETURN(step_at(c, n.id, step));
         }
     } while (c->member_count != known);
     return STATUS_OK;
@@ -230,23 +182,11 @@ static status step_everywhere(struct cluster *c, upgrade_step step, bool is_for_
 
 status cluster_finalize(struct cluster *c)
 {
-    TRY_RETURN(step_everywhere(c, STEP(ASK), false));
-    TRY_RETURN(step_everywhere(c, STEP(PIN), false));
-    TRY_RETURN(step_everywhere(c, STEP(FENCE), false));
-    TRY_RETURN(step_everywhere(c, STEP(OPEN), false));
+    TRY_RETURN(step_everywhere(c, STEP(ASK)));
+    TRY_RETURN(step_everywhere(c, STEP(PIN)));
+    TRY_RETURN(step_everywhere(c, STEP(FENCE)));
+    TRY_RETURN(step_everywhere(c, STEP(OPEN)));
     log_info(env_log(c->env), "the upgrade is finalized",
              kv_u64("version", c->options.program_version));
     return STATUS_OK;
-}
-
-STORE_THREAD_CALL(status, cluster_need_dialect_17, (struct cluster *, c));
-
-status cluster_need_dialect_17(struct cluster *c)
-{
-    if (on_worker())
-        return cluster_need_dialect_17_on_store_thread(c);
-    if (engine_needs_dialect_17(c->options.engine)) /* all have agreed, and gossip pins the rest */
-        return STATUS_OK;
-    TRY_RETURN(step_everywhere(c, STEP(ASK), true));
-    return step_everywhere(c, STEP(PIN), true);
 }

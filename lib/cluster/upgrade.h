@@ -21,9 +21,4 @@ struct node_versions cluster_node_versions(const struct cluster *c, uint64_t id)
  * unreachable; the error names it. May be repeated on any node, even concurrently. */
 status MAY_YIELD cluster_finalize(struct cluster *c) MUST_CHECK;
 
-/* Irreversibly make the cluster depend on the SQL dialect 17: builds that lack it refuse its stores,
- * and cannot join. The first call needs every member. WRONG_STATE: a member lacks the dialect or is
- * unreachable; the error names it. Workers may call this. */
-status MAY_YIELD cluster_need_dialect_17(struct cluster *c) MUST_CHECK;
-
 #endif

@@ -118,7 +118,6 @@ static status start_storage(struct node *n)
     if (o.scrub_rate == 0)
         o.scrub_rate = SCRUB_RATE;
     o.path = n->options.store;
-    o.lacks_dialect_17 = parse_newest_dialect() < DIALECT_17;
     o.on_stop = damage_on_store_stopped;
     o.on_stop_ctx = n;
     TRY_RETURN(engine_open(n->env, &o, &n->engine));
@@ -310,7 +309,6 @@ static status start_replication(struct node *n)
                                     .load = tell_load,
                                     .expelled = damage_on_expelled,
                                     .trusts_copy = o->trusts_copy,
-                                    .lacks_dialect_17 = parse_newest_dialect() < DIALECT_17,
                                     .ctx = n};
     struct store_options       s = {.clock = n->clock,
                                     .engine = n->engine,

@@ -55,7 +55,6 @@ struct engine_options {
      * `store_key` is encrypted and opens only with that key. If the store has `old_store_key`, that
      * key is replaced by `store_key` without rewriting data (keyring.h). */
     const uint8_t *store_key, *old_store_key;
-    bool           lacks_dialect_17; /* refuse a store that needs it: store_format.h */
     /* Called once, from a fiber, when the store stops permanently: after a failed sync or through
      * raft_log_stop(). */
     void (*on_stop)(void *ctx, status reason); /* `reason` is borrowed */

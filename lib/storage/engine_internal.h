@@ -103,7 +103,6 @@ struct engine {
     struct env                    *env;
     enum engine_state              state;
     struct engine_identity         identity;
-    bool                           needs_dialect_17;
     struct engine_metrics          metrics;
     struct engine_history          history;
     struct engine_columns          columns;

@@ -3,8 +3,7 @@
 #include "storage/wal/durable_internal.h"
 #include "storage/store_files.h"
 
-static status write_identity(struct durable *d, const char *dir, uint32_t version,
-                             bool needs_dialect_17)
+status durable_write_identity(struct durable *d, const char *dir, uint32_t version)
 {
     const struct engine_identity *id = &d->e->identity;
     struct identity stored = {.version = version, .node_id = id->node_id, .store_id = id->store_id};
@@ -12,7 +11,6 @@ static status write_identity(struct durable *d, const char *dir, uint32_t versio
     SCOPED(buf) struct buf bytes = {0};
     status                 st;
 
-    stored.needs_dialect_17 = needs_dialect_17;
     memcpy(stored.cluster_id, id->cluster_id, sizeof stored.cluster_id);
     memcpy(stored.incarnation, id->incarnation, sizeof stored.incarnation);
     buf_init(&bytes, env_heap(d->env));
@@ -20,11 +18,6 @@ static status write_identity(struct durable *d, const char *dir, uint32_t versio
     st = env_file_replace(d->env, path, buf_slice(&bytes));
     heap_free(path);
     return st;
-}
-
-status durable_write_identity(struct durable *d, const char *dir, uint32_t version)
-{
-    return write_identity(d, dir, version, d->e->needs_dialect_17);
 }
 
 /* The first version of the cluster wrote identities of version 2. */
@@ -51,18 +44,4 @@ status engine_pin_format(struct engine *e, uint32_t cluster_version)
     TRY_RETURN(durable_write_identity(d, d->path, version));
     d->version = version;
     return STATUS_OK;
-}
-
-status engine_pin_dialect_17(struct engine *e)
-{
-    if (e->raft_log != NULL && !e->needs_dialect_17)
-        TRY_RETURN(
-            write_identity(durable_of(e), durable_of(e)->path, durable_of(e)->version, true));
-    e->needs_dialect_17 = true;
-    return STATUS_OK;
-}
-
-bool engine_needs_dialect_17(const struct engine *e)
-{
-    return e->needs_dialect_17;
 }

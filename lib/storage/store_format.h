@@ -15,8 +15,4 @@ status MAY_YIELD engine_pin_format(struct engine *e, uint32_t cluster_version) M
 /* Returns the lowest cluster version whose releases can open the store. */
 uint32_t         engine_pinned_version(const struct engine *e);
 
-/* Like engine_pin_format(), for builds that lack the SQL dialect 17. */
-status MAY_YIELD engine_pin_dialect_17(struct engine *e) MUST_CHECK;
-bool             engine_needs_dialect_17(const struct engine *e);
-
 #endif

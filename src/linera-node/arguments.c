@@ -169,9 +169,6 @@ static status check_dialect(const char *name)
 {
     if (dialect_by_name(name) == DIALECT_COUNT)
         return status_new(ST_CONFIG_ERROR, "--default-dialect must be 15 or 17, not \"%s\"", name);
-    if (dialect_by_name(name) > parse_newest_dialect())
-        return status_hint(status_new(ST_CONFIG_ERROR, "this build lacks the dialect %s", name),
-                           "Use a build with libpg_query 17.");
     return STATUS_OK;
 }
 

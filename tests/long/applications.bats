@@ -9,7 +9,6 @@ setup() {
 
 # passes APPLICATION OPTION...: exit code 77 means that its packages are unavailable.
 passes() {
-    [[ $* != *'--dialect 17'* ]] || needs_dialect_17
     run "$ROOT/tests/applications/$1" "${@:2}" 3>&-
     echo "$output"
     [ "$status" -ne 77 ] || skip "${lines[-1]}"

@@ -7,7 +7,6 @@ PG_BIN=${PGBIN:-/usr/lib/postgresql/15/bin}
 # Debian's /usr/bin/psql is a Perl wrapper that costs several times as much as psql itself.
 PATH=${LINERA_BIN:-$ROOT/bin}:$PG_BIN:$PATH
 export PGCONNECT_TIMEOUT=10
-export ONLY_DIALECT_15=yes # the tests may install any build
 
 # bats records a stack trace before every command, because bash 4 reports wrong line numbers in an ERR trap. That takes a millisecond each time,
 # so record it only on failure. A trace that points into bats means that the test's last command failed. `bats --trace` keeps the original traps.
@@ -185,5 +184,3 @@ copy_stopped() {
 # refute COMMAND...: "! COMMAND" fails a test only as its last line.
 refute() { ! "$@"; }
 
-has_dialect_17() { linera-node --default-dialect 17 --print-config &>/dev/null; }
-needs_dialect_17() { has_dialect_17 || skip "this build has only the dialect 15"; }

@@ -3,7 +3,6 @@
 load common
 
 opens() {
-    needs_dialect_17
     unshare -rn true 2>/dev/null || skip "no network namespaces here"
     cd "$BATS_TEST_TMPDIR" || return
     zstd -dqc "$ROOT/tests/compat/1.0-rc/$1.tar.zst" | tar --warning=no-timestamp -xf -

@@ -9,14 +9,12 @@ load dumps
 setup() { cd "$BATS_TEST_TMPDIR" || return; }
 
 @test "the dialect 17 answers as PostgreSQL 17 does" {
-    needs_dialect_17
     start_node mem: --default-dialect 17
     PGOPTIONS='-c timezone=UTC' psql -X -q -e <"$ROOT/tests/programs/sql/dialect-17.sql" >out 2>&1
     diff -u "$ROOT/tests/programs/sql/dialect-17.out" out
 }
 
 @test "a database has the dialect of its template, until its owner changes it for new sessions" {
-    needs_dialect_17
     start_node
     answers <<'SQL'
 show server_version_num ;; show linera.dialect ;; set linera.dialect = 17                            => 150000 15 55P02
@@ -29,14 +27,6 @@ SQL
     [[ $output == *"DIALECT 17"* ]]
 }
 
-@test "a build without the newer parser refuses the dialect 17" {
-    ! has_dialect_17 || skip "this build has both dialects"
-    run -2 linera-node --store mem: --default-dialect 17
-    [[ $output == *"lacks the dialect 17"* ]]
-    start_node
-    answers <<<'create database new dialect 17 ;; alter database postgres dialect 17 ;; show linera.dialect => 0A000 0A000 15'
-}
-
 @test "LOCALE 'C' means C in the dialect 15 too" {
     start_node
     q "create database released locale 'C'"
@@ -47,7 +37,6 @@ SQL
 }
 
 @test "pg_dump --create keeps a database's locale and dialect" {
-    needs_dialect_17
     start_node
     q "create database exact locale 'C' exact_locale true"
     PGDATABASE=exact q "create table t (s text, u text generated always as (upper(s)) stored); insert into t values ('é')"
@@ -76,7 +65,6 @@ SQL
 }
 
 @test "names that PostgreSQL 17 reserves keep their meaning in a store of 1.0-beta, in either dialect" {
-    needs_dialect_17
     zstd -dqc "$ROOT/tests/compat/494ce092/names.tar.zst" | tar --warning=no-timestamp -xf -
     mkdir backups
     start_node store --backup-to "$PWD/backups"
@@ -107,7 +95,6 @@ SQL
 }
 
 @test "what the dialect 17 has stored still works after a return to 15" {
-    needs_dialect_17
     start_node mem: --default-dialect 17
     q "create table t (id int primary key, i interval check (i < 'infinity' or id > 0x0), d jsonb check (d is json object));
        create index on t (json_value(d, '\$.n' returning int)); insert into t values (1, 'infinity', '{\"n\": 2}');
@@ -122,7 +109,6 @@ SQL
 }
 
 @test "a change to the dialect 17 leaves indexes right, and the database can be dumped" {
-    needs_dialect_17
     start_node
     q "create function to_int(t text) returns int immutable language plpgsql as
            'begin return t::int; exception when invalid_text_representation then return null; end';
@@ -139,7 +125,6 @@ SQL
 }
 
 @test "a dump of the dialect 17 keeps its privileges and memberships, and refuses a database with the dialect 15" {
-    needs_dialect_17
     start_node mem: --default-dialect 17
     q "create role a; create role b; grant a to b with inherit false, set false; create table t (n int); grant maintain on t to b;
        create view v as select json_array(n) from t"
@@ -155,7 +140,6 @@ SQL
 }
 
 @test "an index on quote_ident() stays right across a change of the dialect, or stops it" {
-    needs_dialect_17
     start_node
     q "create function quoted(text) returns text immutable language plpgsql as 'begin return quote_ident(\$1); end';
        create table t (s text); insert into t values ('system_user'); create index on t (quoted(s)); create index direct on t (quote_ident(s))"
@@ -164,7 +148,6 @@ SQL
 }
 
 @test "a dump of roles loads although its bootstrap superuser has another name" {
-    needs_dialect_17
     start_node mem: --default-dialect 17
     answers <<'SQL'
 create role boss superuser ;; create role a ;; create role b ;; grant a to b with inherit true granted by boss ;; grant b to boss granted by a => 42501
@@ -173,7 +156,6 @@ SQL
 }
 
 @test "a dump keeps chains of grantors, and the generation expressions of children" {
-    needs_dialect_17
     start_node mem: --default-dialect 17
     q "create role z createrole; set role z; create role team; create role y; grant team to y with admin option;
        reset role; create role a; grant team to a granted by y;
@@ -188,7 +170,6 @@ SQL
 }
 
 @test "a role of the dialect 17 gains no power in a database of the dialect 15" {
-    needs_dialect_17
     start_node
     q 'create role old; create role boss createrole login'
     q 'create database new dialect 17'
@@ -202,7 +183,6 @@ SQL
 }
 
 @test "linera-sql's lists work in the dialect 17" {
-    needs_dialect_17
     start_node mem: --default-dialect 17
     run_sql -f "$ROOT/tests/programs/sql/every-object.sql"
     linera-sql -c '\?' | grep -oE '^  \\(d\w*|l) ' | tr -d ' ' | sed 's/$/S+/' >lists.sql
@@ -211,7 +191,6 @@ SQL
 }
 
 @test "all nodes of a new cluster have its default dialect, also for forwarded transactions" {
-    needs_dialect_17
     export LINERA_CLUSTER=$BATS_TEST_TMPDIR/cluster
     linera-cluster start --nodes 2 --default-dialect 17 -- --user postgres 3>&-
     on 2 "create table t (d jsonb); insert into t values ('[1]')"

@@ -32,7 +32,6 @@ isolation() { q 'show transaction_isolation'; }
     [ "$(ignored)" = '--default-isolation --password-file' ]
     [ "$(PGPASSWORD=right isolation)" = 'read committed' ]
     stop_node
-    needs_dialect_17
     start_node "$store" --default-dialect 17
     [ "$(ignored)" = --default-dialect ]
 }

@@ -3,14 +3,12 @@
 load common
 
 @test "JSON paths read times, report unknown variables, compute defaults and match indexes as in PostgreSQL 17" {
-    needs_dialect_17
     start_node mem: --default-dialect 17
     psql -X -q -e -At -v VERBOSITY=sqlstate <"$ROOT/tests/programs/sql/json-paths.sql" >"$BATS_TEST_TMPDIR/out" 2>&1
     diff -u "$ROOT/tests/programs/sql/json-paths.out" "$BATS_TEST_TMPDIR/out"
 }
 
 @test "an index on .datetime() from the dialect 15 serves no query in the dialect 17 until REINDEX" {
-    needs_dialect_17
     local condition="doc @? '\$.at.datetime()'"
     local query="select count(*) from t where $condition and id = 1"
     start_node

@@ -5,7 +5,6 @@ load common
 load as-of
 
 setup() {
-    needs_dialect_17
     start_node
     q 'create database newer dialect 17'
     q 'create role g; create role ann; create role ben; create role cy'

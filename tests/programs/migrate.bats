@@ -76,7 +76,6 @@ there_and_back() {
 }
 
 @test "roles of the dialect 17 gain nothing when a database of the dialect 15 moves" {
-    needs_dialect_17
     shop "$LINERA"
     start_node "$BATS_TEST_TMPDIR/second" --subscribe-from 127.0.0.1
     TARGET="host=127.0.0.1 port=$SQL_PORT user=postgres dbname=shop"

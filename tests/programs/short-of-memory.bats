@@ -3,7 +3,6 @@
 load common
 
 @test "built-in functions give their answer or 53200 when memory is refused" {
-    needs_dialect_17
     ! is_release_build || skip "only a test build can refuse memory"
     "$ROOT/tests/diff/short-of-memory" --seed 1 --share "$(short_or_full 0.1 1)" 3>&-
 }

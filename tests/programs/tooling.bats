@@ -43,15 +43,6 @@ script() { printf '#!/bin/sh\n%s\n' "$2" >"$1" && chmod +x "$1"; }
     [ "${lines[-1]}" = '1 passed, 1 failed, 0 skipped' ]
 }
 
-@test "an unsupported libpg_query is refused before anything is compiled" {
-    echo '#define PG_VERSION_NUM 130003' >pg_query.h
-    run -2 make -s -C "$ROOT" OUT="$PWD/out" CFLAGS="-I$PWD" "$PWD/out/lib/base/crc32c.o"
-    [[ $output == *'libpg_query is version 13'*'docs/guides/development.md'* && ! -e out ]]
-    : >pg_query.h
-    run -2 make -s -C "$ROOT" OUT="$PWD/out" CFLAGS="-I$PWD" "$PWD/out/lib/base/crc32c.o"
-    [[ $output == *'pg_query.h states no version'* && ! -e out ]]
-}
-
 @test "TESTS and DEBUG in the environment neither hide tests nor reach the compiler" {
     [ "$(TESTS=1 make -s -C "$ROOT" list-unit)" = "$(make -s -C "$ROOT" list-unit)" ]
     run -0 env DEBUG=1 make -n -C "$ROOT" OUT="$PWD/out" "$PWD/out/lib/base/crc32c.o"
@@ -67,14 +58,35 @@ script() { printf '#!/bin/sh\n%s\n' "$2" >"$1" && chmod +x "$1"; }
     make -s -C "$ROOT" check-libraries CFLAGS='-isystem "/no such/include"'
 }
 
-@test "without the newer parser, the build says so and continues" {
-    mkdir old
-    echo '#define PG_VERSION_NUM 150001' >old/pg_query.h
-    run -0 env CFLAGS="-I$PWD/old" FETCH_PARSER=no "$ROOT/scripts/fetch-parser" "$PWD/parser"
-    [[ $output == *'only the dialect 15'* && ! -e parser ]]
-    echo '#define PG_VERSION_NUM 170004' >old/pg_query.h
-    run -0 env CFLAGS="-I$PWD/old" FETCH_PARSER=no "$ROOT/scripts/fetch-parser" "$PWD/parser"
-    [ -z "$output" ]
+@test "without libpg_query 17 and its package, the build stops before anything is compiled" {
+    for version in 150001 180000; do
+        echo "#define PG_VERSION_NUM $version" >pg_query.h
+        run -2 env FETCH_PARSER=no make -s -C "$ROOT" OUT="$PWD/out" PARSER="$PWD/parser" CFLAGS="-I$PWD" "$PWD/out/lib/base/crc32c.o"
+        [[ $output == *'needs libpg_query 17'*PARSER_PACKAGES* && ! -e out && ! -e parser ]]
+    done
+}
+
+@test "an offline build takes the newest parser from a folder, and an update replaces an older one" {
+    [ -e "$ROOT/build/parser/version" ] || skip "the system has libpg_query 17"
+    mkdir -p packages root/{DEBIAN,usr/lib/any,usr/share/doc/libpg-query-dev}
+    cp -r "$ROOT/build/parser/include" root/usr
+    cp "$ROOT/build/parser/lib/libpg_query.a" root/usr/lib/any
+    touch root/usr/share/doc/libpg-query-dev/copyright
+    package() {
+        printf '%s\n' 'Package: libpg-query-dev' "Version: $1" 'Architecture: all' 'Maintainer: none' 'Description: test' >root/DEBIAN/control
+        dpkg-deb -Znone -b root "packages/libpg-query-dev_$1_$(dpkg --print-architecture).deb"
+    }
+    fetch() { FETCH_PARSER=$1 PARSER_PACKAGES=packages "$ROOT/scripts/fetch-parser" parser; }
+    package 17-9
+    fetch no
+    package 17-10
+    fetch no
+    [ "$(<parser/version)" = 17-9 ]
+    fetch update
+    [ "$(<parser/version)" = 17-10 ]
+    rm packages/*
+    run -0 fetch update
+    [[ $output == *'keeping version 17-10'* ]]
 }
 
 @test "without dpkg, deps succeeds if the libraries are present" {

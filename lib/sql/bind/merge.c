@@ -2,7 +2,6 @@
  * its rows. */
 #include "sql/bind/bind_internal.h"
 #include "sql/bind/rewrite/trigger.h"
-#include "sql/parse/grammar.h"
 
 struct merge {
     struct scope      *s;
@@ -14,9 +13,14 @@ struct merge {
 
 static enum merge_match match_of(const PgQuery__MergeWhenClause *n)
 {
-    return grammar_is_when_matched(n) ? MERGE_MATCHED
-           : grammar_is_by_source(n)  ? MERGE_ONLY_TARGET
-                                      : MERGE_ONLY_SOURCE;
+    switch (n->match_kind) {
+    case PG_QUERY__MERGE_MATCH_KIND__MERGE_WHEN_MATCHED:
+        return MERGE_MATCHED;
+    case PG_QUERY__MERGE_MATCH_KIND__MERGE_WHEN_NOT_MATCHED_BY_SOURCE:
+        return MERGE_ONLY_TARGET;
+    default:
+        return MERGE_ONLY_SOURCE;
+    }
 }
 
 /* QUERY_SELECT: DO NOTHING. */
@@ -135,13 +139,11 @@ static status join_source(struct merge *m, const PgQuery__MergeStmt *n)
 /* RETURNING * lists the source before the target. */
 static status bind_merge_returning(struct merge *m, const PgQuery__MergeStmt *n)
 {
-    struct scope         *s = m->s;
-    size_t                count;
-    PgQuery__Node *const *list = grammar_merge_returning(n, &count);
+    struct scope *s = m->s;
 
     for (size_t i = 0; i < s->item_count; i++)
         s->items[i] = m->items[(i + 1) % s->item_count];
-    return bind_returning(s, list, count);
+    return bind_returning(s, n->returning_list, n->n_returning_list);
 }
 
 static status return_action(struct fn_call *call, UNUSED const datum *args,

@@ -1,9 +1,8 @@
 #include "sql/catalog/database_traits.h"
 
-#include "cluster/upgrade.h"
+#include "cluster/version.h"
 #include "sql/catalog/internal.h"
 #include "sql/catalog/named/collation.h"
-#include "sql/parse/parse.h"
 
 bool database_same_text(const struct database_desc *a, const struct database_desc *b)
 {
@@ -39,21 +38,7 @@ const struct database_desc *catalog_template0(const struct catalog_view *v, stru
     return d;
 }
 
-status dialect_check_build(enum dialect dialect, const char *user)
-{
-    if (dialect <= parse_newest_dialect())
-        return STATUS_OK;
-    return status_hint(status_new(ST_FEATURE_NOT_SUPPORTED,
-                                  "%s needs the dialect %s, which this build of LineraDB lacks",
-                                  user, dialect_name(dialect)),
-                       "Use a build with libpg_query 17.");
-}
-
 status catalog_admit_dialect(const struct catalog_view *v, enum dialect dialect)
 {
-    if (dialect == DIALECT_15)
-        return STATUS_OK;
-    TRY_RETURN(dialect_check_build(dialect, "the database"));
-    TRY_RETURN(gate_require(catalog_view_txns(v), GATE_DIALECTS));
-    return v->catalog->cluster != NULL ? cluster_need_dialect_17(v->catalog->cluster) : STATUS_OK;
+    return dialect == DIALECT_15 ? STATUS_OK : gate_require(catalog_view_txns(v), GATE_DIALECTS);
 }

@@ -4,7 +4,6 @@
 #include "sql/catalog/named/collation.h"
 #include "sql/ddl/named/named.h"
 #include "sql/ddl/hierarchy/hierarchy.h"
-#include "sql/parse/grammar.h"
 
 /* ---- types ---- */
 
@@ -293,8 +292,8 @@ status column_define(const struct ddl *d, struct table_desc *t, const PgQuery__C
     } else {
         TRY_RETURN(column_type(d, def->type_name, &column->type, &column->typmod));
     }
-    if (grammar_column_storage(def) != NULL)
-        TRY_RETURN(column_check_storage(d, column, grammar_column_storage(def)));
+    if (given(def->storage_name))
+        TRY_RETURN(column_check_storage(d, column, def->storage_name));
     TRY_RETURN(column_check_compression(d, column, def->compression));
     if (given(def->compression) && strcasecmp(def->compression, "default") != 0)
         ddl_notice(

@@ -1,5 +1,6 @@
 #include "sql/parse/grammar.h"
 
+#include <pg_query.h>
 #include <string.h>
 #include <strings.h>
 
@@ -7,12 +8,7 @@
 #include "sql/parse/scan.h"
 #include "sql/types/text/keywords.h"
 
-#define LIBRARY_VERSION (PG_VERSION_NUM / 10000)
-
-enum dialect parse_newest_dialect(void)
-{
-    return GRAMMAR_HAS_17 ? DIALECT_17 : DIALECT_15;
-}
+_Static_assert(PG_VERSION_NUM / 10000 == 17, "scripts/fetch-parser provides libpg_query 17");
 
 /* ---- words ---- */
 
@@ -44,32 +40,6 @@ bool parse_has_newer_name(slice text)
     }
     return false;
 }
-
-#if LIBRARY_VERSION == 15
-
-const char *grammar_mask(UNUSED struct arena *a, UNUSED enum grammar grammar, slice text,
-                         bool *needs_admit)
-{
-    *needs_admit = false;
-    return text.data;
-}
-
-void grammar_unmask(UNUSED char *message)
-{
-}
-
-status grammar_explain(status syntax_error, UNUSED slice text)
-{
-    return syntax_error;
-}
-
-status grammar_admit(UNUSED enum grammar grammar, UNUSED PgQuery__ParseResult *tree,
-                     UNUSED slice text)
-{
-    return STATUS_OK;
-}
-
-#elif LIBRARY_VERSION == 16 || LIBRARY_VERSION == 17
 
 /* Replaces a word's last letter. The scanner treats this byte as a letter, and valid UTF-8 never
  * contains it. */
@@ -133,9 +103,8 @@ void grammar_unmask(char *message)
 
 static status with_dialect_hint(status st)
 {
-    return GRAMMAR_HAS_17 ? status_hint(st, "This is syntax of PostgreSQL 17. ALTER DATABASE ... "
-                                            "DIALECT 17 enables it for new sessions.")
-                          : st;
+    return status_hint(st, "This is syntax of PostgreSQL 17. ALTER DATABASE ... DIALECT 17 "
+                           "enables it for new sessions.");
 }
 
 static status refuse(const char *what)
@@ -157,10 +126,8 @@ status grammar_explain(status syntax_error, slice text)
 static const char *newer_alter_table(const PgQuery__AlterTableCmd *cmd)
 {
     switch (cmd->subtype) {
-#if LIBRARY_VERSION >= 17
     case PG_QUERY__ALTER_TABLE_TYPE__AT_SetExpression:
         return "SET EXPRESSION";
-#endif
     case PG_QUERY__ALTER_TABLE_TYPE__AT_SetStatistics:
         return cmd->def == NULL ? "SET STATISTICS DEFAULT" : NULL;
     case PG_QUERY__ALTER_TABLE_TYPE__AT_SetAccessMethod:
@@ -199,12 +166,10 @@ static const char *newer_clause(const PgQuery__Node *n)
                            PG_QUERY__CONSTR_TYPE__CONSTR_NOTNULL
                    ? "ALTER DOMAIN ... ADD NOT NULL"
                    : NULL;
-#if LIBRARY_VERSION >= 17
     case PG_QUERY__NODE__NODE_ALTER_STATS_STMT:
         return n->alter_stats_stmt->stxstattarget == NULL ? "SET STATISTICS DEFAULT" : NULL;
     case PG_QUERY__NODE__NODE_MERGE_STMT:
         return n->merge_stmt->n_returning_list > 0 ? "MERGE ... RETURNING" : NULL;
-#endif
     case PG_QUERY__NODE__NODE_COLUMN_DEF:
         return n->column_def->storage_name[0] != '\0' ? "STORAGE in a column's definition" : NULL;
     case PG_QUERY__NODE__NODE_CREATE_STATS_STMT:
@@ -287,99 +252,4 @@ status grammar_admit(enum grammar grammar, PgQuery__ParseResult *tree, slice tex
     if (grammar == GRAMMAR_15)
         TRY_RETURN(admit_numbers(text));
     return admit_message(grammar, &tree->base);
-}
-
-#elif defined(PG_VERSION_NUM)
-#error "LineraDB needs libpg_query 15, 16 or 17. Another version needs changes in this file."
-#endif
-
-/* ---- fields ---- */
-
-bool grammar_is_when_matched(const PgQuery__MergeWhenClause *when)
-{
-#if LIBRARY_VERSION >= 17
-    return when->match_kind == PG_QUERY__MERGE_MATCH_KIND__MERGE_WHEN_MATCHED;
-#else
-    return when->matched;
-#endif
-}
-
-bool grammar_is_by_source(UNUSED const PgQuery__MergeWhenClause *when)
-{
-#if LIBRARY_VERSION >= 17
-    return when->match_kind == PG_QUERY__MERGE_MATCH_KIND__MERGE_WHEN_NOT_MATCHED_BY_SOURCE;
-#else
-    return false;
-#endif
-}
-
-PgQuery__Node *const *grammar_merge_returning(UNUSED const PgQuery__MergeStmt *stmt, size_t *count)
-{
-#if LIBRARY_VERSION >= 17
-    *count = stmt->n_returning_list;
-    return stmt->returning_list;
-#else
-    *count = 0;
-    return NULL;
-#endif
-}
-
-const char *grammar_role_option(const PgQuery__GrantRoleStmt *stmt, size_t position, bool *value)
-{
-#if LIBRARY_VERSION >= 16
-    if (position >= stmt->n_opt)
-        return NULL;
-    *value = stmt->opt[position]->def_elem->arg->boolean->boolval;
-    return stmt->opt[position]->def_elem->defname;
-#else
-    *value = stmt->is_grant;
-    return position == 0 && stmt->admin_opt ? "admin" : NULL;
-#endif
-}
-
-int grammar_statistics_target(const PgQuery__AlterStatsStmt *stmt)
-{
-#if LIBRARY_VERSION >= 17
-    return stmt->stxstattarget != NULL ? stmt->stxstattarget->integer->ival : -1;
-#else
-    return stmt->stxstattarget;
-#endif
-}
-
-const char *grammar_column_storage(UNUSED const PgQuery__ColumnDef *column)
-{
-#if LIBRARY_VERSION >= 16
-    return cstr_or_null(column->storage_name);
-#else
-    return NULL;
-#endif
-}
-
-bool grammar_is_set_expression(UNUSED const PgQuery__AlterTableCmd *cmd)
-{
-#if LIBRARY_VERSION >= 17
-    return cmd->subtype == PG_QUERY__ALTER_TABLE_TYPE__AT_SetExpression;
-#else
-    return false;
-#endif
-}
-
-bool grammar_xml_indents(UNUSED const PgQuery__XmlSerialize *n)
-{
-#if LIBRARY_VERSION >= 16
-    return n->indent;
-#else
-    return false;
-#endif
-}
-
-const char *grammar_partition_strategy(const PgQuery__PartitionSpec *spec)
-{
-#if LIBRARY_VERSION >= 16
-    return spec->strategy == PG_QUERY__PARTITION_STRATEGY__PARTITION_STRATEGY_RANGE  ? "range"
-           : spec->strategy == PG_QUERY__PARTITION_STRATEGY__PARTITION_STRATEGY_LIST ? "list"
-                                                                                     : "hash";
-#else
-    return spec->strategy;
-#endif
 }

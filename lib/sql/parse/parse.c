@@ -192,32 +192,13 @@ static status call_library(struct arena *a, enum grammar grammar, slice copy,
     return st;
 }
 
-/* The grammar of version 15 requires an alias for a subquery in FROM. Later ones do not. */
-static status make_postgres_tree(struct arena *a, enum grammar grammar, slice copy,
-                                 PgQuery__ParseResult **tree)
-{
-    status               st = call_library(a, grammar, copy, tree);
-    struct added_aliases added;
-
-    if (status_code(st) != ST_SYNTAX_ERROR ||
-        strstr(status_message(st), " in FROM must have an alias") == NULL)
-        return st;
-    st_clear(st);
-    added = respell_aliases(a, copy);
-    st = call_library(a, grammar, added.text, tree);
-    if (!st_ok(st))
-        return respell_aliases_position(&added, st);
-    respell_aliases_undo(&added, &(*tree)->base);
-    return STATUS_OK;
-}
-
 static status make_tree(struct arena *a, enum grammar grammar, slice copy,
                         PgQuery__ParseResult **tree)
 {
-    status st = make_postgres_tree(a, grammar, copy, tree);
+    status st = call_library(a, grammar, copy, tree);
 
     if (status_code(st) == ST_SYNTAX_ERROR)
-        st = own_syntax_parse(a, grammar, copy, make_postgres_tree, st, tree);
+        st = own_syntax_parse(a, grammar, copy, call_library, st, tree);
     return st_ok(st) ? stray_params_refuse(*tree, copy) : st;
 }
 

@@ -26,10 +26,8 @@ enum grammar {
     GRAMMAR_STORED = DIALECT_COUNT,
 };
 
-/* The newest dialect that this build can parse. */
-enum dialect parse_newest_dialect(void);
 /* Whether a word in the text may be a name in one dialect, and a keyword in another. */
-bool         parse_has_newer_name(slice text);
+bool parse_has_newer_name(slice text);
 
 struct parse_statement {
     const PgQuery__Node *node;

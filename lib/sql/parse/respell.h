@@ -1,7 +1,6 @@
 /* lib/sql/parse/respell.h: rewrites alternative spellings that clients may use into the form that
  * the grammar accepts. A text is rewritten once, on arrival. So all code that stores, sends or
- * reparses it sees one spelling, even if the settings change later. Missing aliases are the
- * exception: no setting affects them, so they are added at each parse, for the grammar only. */
+ * reparses it sees one spelling, even if the settings change later. */
 #ifndef LINERA_SQL_PARSE_RESPELL_H
 #define LINERA_SQL_PARSE_RESPELL_H
 
@@ -26,23 +25,5 @@ status MAY_YIELD refuse_backslash_quotes(struct arena *a, slice text, bool stand
 /* Replace ISOLATION LEVEL SNAPSHOT with REPEATABLE READ, in a new text in `a`. Returns false if
  * `text` does not contain it. */
 bool MAY_YIELD respell_snapshot(struct arena *a, slice text, slice *out);
-
-/* ---- subqueries in FROM without an alias, for parse.c. No function yields ---- */
-
-struct ProtobufCMessage;
-
-struct added_aliases {
-    slice     text;    /* with the aliases; NUL-terminated */
-    uint64_t *offsets; /* of the aliases in `text`, ascending */
-    size_t    count, capacity;
-};
-
-/* Give each such subquery of `text` a placeholder alias, in a new text in `a`. */
-struct added_aliases respell_aliases(struct arena *a, slice text);
-/* Turn a tree of added->text into that of the original text: remove the placeholders, and map the
- * locations back. Recurses to the depth of the tree. */
-void   respell_aliases_undo(const struct added_aliases *added, struct ProtobufCMessage *tree);
-/* `st` is an error in added->text. Map its position back. */
-status respell_aliases_position(const struct added_aliases *added, status st) MUST_CHECK;
 
 #endif

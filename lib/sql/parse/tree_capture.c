@@ -2,8 +2,7 @@
  * the time of a parse, because protobuf-c examines all 270 alternatives of each node. So this file
  * overrides the library's two functions for packing, and copies the tree instead.
  *
- * That works with a shared library, and with the static one of scripts/fetch-parser. Where the
- * library's own functions prevail, the packed bytes are used. */
+ * scripts/fetch-parser fails the build unless these overrides take effect. */
 #include "sql/parse/tree_capture.h"
 
 #include "base/assert.h"
@@ -101,31 +100,16 @@ OVERRIDE size_t pg_query__parse_result__pack(const PgQuery__ParseResult *message
 
 /* ---- parsing ---- */
 
-static void *allocate(void *arena, size_t size)
-{
-    return arena_alloc(arena, size);
-}
-
-static void keep(UNUSED void *arena, UNUSED void *p)
-{
-}
-
 PgQueryProtobufParseResult parse_to_tree(const char *text, struct arena *a,
                                          PgQuery__ParseResult **tree)
 {
-    ProtobufCAllocator         allocator = {.alloc = allocate, .free = keep, .allocator_data = a};
     struct capture             capture = {.arena = a};
     PgQueryProtobufParseResult raw;
 
     capturing = &capture;
     raw = pg_query_parse_protobuf(text);
     capturing = NULL;
-    if (raw.error != NULL)
-        *tree = NULL;
-    else if (capture.tree != NULL)
-        *tree = capture.tree;
-    else
-        *tree = pg_query__parse_result__unpack(&allocator, raw.parse_tree.len,
-                                               (const uint8_t *)raw.parse_tree.data);
+    ASSERT(raw.error != NULL || capture.tree != NULL);
+    *tree = raw.error == NULL ? capture.tree : NULL;
     return raw;
 }

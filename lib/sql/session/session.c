@@ -153,7 +153,6 @@ static status use_dialect(struct sql_session *s, const struct database_desc *dat
 {
     const char *name = dialect_name(database->dialect), *unused;
 
-    TRY_RETURN(dialect_check_build(database->newest_dialect, "the database"));
     if (database->has_c_ctype)
         settings_preset(s->settings, SETTING_LC_CTYPE, "C");
     if (!dialect_shows(database->dialect, SINCE_17_VERSION))

@@ -404,12 +404,6 @@ static bool is_zero(const uint8_t id[16])
 static status check_identity(struct durable *d, const struct engine_options *o,
                              const struct identity *found)
 {
-    if (found->needs_dialect_17 && o->lacks_dialect_17)
-        return status_hint(
-            status_new(ST_CONFIG_ERROR,
-                       "store \"%s\" needs the dialect 17, which this build of LineraDB lacks",
-                       d->path),
-            "Use a build with libpg_query 17.");
     if (!is_zero(o->cluster_id) && memcmp(o->cluster_id, found->cluster_id, 16) != 0)
         return status_new(ST_CONFIG_ERROR, "store \"%s\" belongs to another cluster", d->path);
     if (o->node_id != 0 && o->node_id != found->node_id)
@@ -444,7 +438,6 @@ static status read_identity(struct durable *d, const struct engine_options *o, c
     id->store_id = found.store_id;
     id->is_new = false;
     d->version = found.version;
-    d->e->needs_dialect_17 = found.needs_dialect_17;
 out:
     arena_free(arena);
     return st;

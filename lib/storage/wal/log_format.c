@@ -263,13 +263,12 @@ bool log_end_take(slice bytes, struct log_end *out)
     return true;
 }
 
-/* A bit of the version, so that older releases refuse the store too. */
+/* 1.0-rc set this bit of the version, to keep out its builds without the newer parser. */
 enum { NEEDS_DIALECT_17 = 1 << 16 };
 
 void identity_put(struct buf *b, const struct identity *id)
 {
-    char *p = begin_header(b, IDENTITY_SIZE, identity_magic,
-                           id->version | (id->needs_dialect_17 ? NEEDS_DIALECT_17 : 0));
+    char *p = begin_header(b, IDENTITY_SIZE, identity_magic, id->version);
 
     memcpy(p + 16, id->cluster_id, 16);
     put_u64le(p + 32, id->node_id);
@@ -285,7 +284,6 @@ bool identity_take(slice bytes, struct identity *out)
     if (!header_is(bytes, IDENTITY_SIZE, identity_magic))
         return false;
     out->version = get_u32le(p + 8) & ~(uint32_t)NEEDS_DIALECT_17;
-    out->needs_dialect_17 = (get_u32le(p + 8) & NEEDS_DIALECT_17) != 0;
     memcpy(out->cluster_id, p + 16, 16);
     out->node_id = get_u64le(p + 32);
     out->store_id = get_u64le(p + 40);

@@ -113,7 +113,6 @@ bool log_record_open(const struct cipher *c, struct log_record *r, struct buf *p
 
 struct identity {
     uint32_t version;
-    bool     needs_dialect_17;
     uint8_t  cluster_id[16];
     uint64_t node_id, store_id;
     uint8_t  incarnation[16];

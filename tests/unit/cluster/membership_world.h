@@ -23,7 +23,6 @@ struct node {
     uint16_t         port;
     struct bootstrap bootstrap;
     uint32_t         program_version; /* 0: the newest */
-    bool             lacks_dialect_17;
 
     /* Of the current incarnation. */
     struct engine  *engine;
@@ -171,7 +170,6 @@ static inline void node_main(struct env *env, void *arg)
                                 .locality = "region=x",
                                 .version = "0.1.0",
                                 .program_version = n->program_version,
-                                .lacks_dialect_17 = n->lacks_dialect_17,
                                 .load = load,
                                 .expelled = on_expelled,
                                 .bootstrap = &n->bootstrap,
@@ -181,13 +179,7 @@ static inline void node_main(struct env *env, void *arg)
     status                 st;
 
     n->cluster = NULL;
-    engine.lacks_dialect_17 = n->lacks_dialect_17;
     st = engine_open(env, &engine, &n->engine);
-    if (n->lacks_dialect_17 && status_code(st) == ST_CONFIG_ERROR) {
-        n->refused = ST_CONFIG_ERROR;
-        st_clear(st);
-        return;
-    }
     assert_st_ok(st);
     if (n->program_version != 0 && n->program_version < engine_pinned_version(n->engine)) {
         n->refused = ST_CONFIG_ERROR; /* as that release does */

@@ -37,15 +37,14 @@ static bool is_pinned(const struct node *n)
 
 struct attempt {
     struct node *at;
-    bool         is_for_dialect, has_succeeded;
+    bool         has_succeeded;
     char         error[200];
 };
 
 static void finalize_main(struct env *env, void *arg)
 {
     struct attempt *a = arg;
-    status          st = a->is_for_dialect ? cluster_need_dialect_17(a->at->cluster)
-                                           : cluster_finalize(a->at->cluster);
+    status          st = cluster_finalize(a->at->cluster);
 
     (void)env;
     a->has_succeeded = st_ok(st);
@@ -264,100 +263,6 @@ static void under_faults(void **state)
     assert_true(to - from < 50 || (seen[UNCHANGED] > 0 && seen[PINNED] > 0 && seen[OPENED] > 0));
 }
 
-/* ---- the dialect 17 ---- */
-
-static void restart_with_parser(struct node *n, bool has_parser, enum sim_crash how)
-{
-    n->lacks_dialect_17 = !has_parser;
-    start_as(n, NEW, how);
-}
-
-static void open_new_world(struct world *w, uint64_t seed)
-{
-    world_init(w, seed, NULL);
-    for (size_t i = 0; i < 3; i++)
-        add(w, "n1,n2,n3", 3);
-    await_one_cluster(w, SETTLE_US);
-}
-
-static void need_dialect(struct node *n, const char *error)
-{
-    struct attempt a = {.at = n, .is_for_dialect = true};
-
-    sim_do(n->w->s, n->machine, finalize_main, &a);
-    if (error != NULL ? strstr(a.error, error) == NULL : !a.has_succeeded)
-        fail_msg("seed %llu: \"%s\"", (unsigned long long)sim_seed(n->w->s), a.error);
-}
-
-static void dialect_needs_all(void **state)
-{
-    struct world w;
-
-    (void)state;
-    open_new_world(&w, 6);
-    restart_with_parser(&w.nodes[2], false, SIM_KILL);
-    await_one_cluster(&w, SETTLE_US);
-    need_dialect(&w.nodes[0], "lacks the dialect 17");
-    crash(&w.nodes[2], SIM_KILL);
-    need_dialect(&w.nodes[0], "has not confirmed");
-    assert_false(engine_needs_dialect_17(w.nodes[0].engine));
-    restart_with_parser(&w.nodes[2], true, SIM_KILL);
-    await_one_cluster(&w, SETTLE_US);
-    need_dialect(&w.nodes[0], NULL);
-
-    restart_with_parser(&w.nodes[2], false, SIM_POWER_LOSS);
-    add(&w, "n1", 0)->lacks_dialect_17 = true;
-    sim_run_us(w.s, SETTLE_US);
-    assert_int_equal(w.nodes[2].refused, ST_CONFIG_ERROR);
-    assert_int_equal(w.nodes[3].refused, ST_CONFIG_ERROR);
-    assert_int_equal(w.nodes[3].id, 0);
-    for (size_t i = 2; i < 4; i++)
-        restart_with_parser(&w.nodes[i], true, SIM_KILL);
-    await_one_cluster(&w, SETTLE_US);
-    sim_run_us(w.s, SETTLE_US);
-    assert_true(engine_needs_dialect_17(w.nodes[3].engine));
-    world_free(&w);
-}
-
-/* Restarts come ever more rarely, so that some hit the protocol and the rest its outcome. */
-static bool run_dialect_faults(uint64_t seed)
-{
-    struct world   w;
-    struct attempt attempt = {.at = &w.nodes[0], .is_for_dialect = true};
-
-    open_new_world(&w, seed);
-    sim_do(w.s, attempt.at->machine, begin_attempt, &attempt);
-    for (uint64_t us = 200u << seed % 8; us < 40 * SECOND_US; us *= 3) {
-        sim_run_us(w.s, us);
-        restart_with_parser(&w.nodes[1 + sim_rand_below(w.s, 2)], sim_rand_below(w.s, 2) == 0,
-                            sim_rand_below(w.s, 2) == 0 ? SIM_KILL : SIM_POWER_LOSS);
-    }
-    sim_run_us(w.s, SETTLE_US);
-    for (size_t i = 0; i < 3 && attempt.has_succeeded; i++)
-        assert_true(w.nodes[i].lacks_dialect_17 ? w.nodes[i].cluster == NULL
-                                                : engine_needs_dialect_17(w.nodes[i].engine));
-    for (size_t i = 0; i < 3; i++)
-        restart_with_parser(&w.nodes[i], true, SIM_POWER_LOSS);
-    await_one_cluster(&w, SETTLE_US);
-    need_dialect(&w.nodes[1], NULL);
-    sim_run_us(w.s, SETTLE_US);
-    for (size_t i = 0; i < 3; i++)
-        assert_true(engine_needs_dialect_17(w.nodes[i].engine));
-    world_free(&w);
-    return attempt.has_succeeded;
-}
-
-static void dialect_under_faults(void **state)
-{
-    unsigned long long from, to, successes = 0;
-
-    (void)state;
-    test_seed_range(&from, &to, 24);
-    for (uint64_t seed = from; test_at_seed(seed, to); seed++)
-        successes += run_dialect_faults(seed);
-    assert_true(to - from < 20 || (successes > 0 && successes < to - from));
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -371,10 +276,6 @@ int main(void)
           release_numbers),
         T("no version gate opens while an old program runs, and none closes, under any faults",
           under_faults),
-        T("the dialect 17 needs every node, and then keeps out builds that lack it",
-          dialect_needs_all),
-        T("once the dialect 17 is granted, no member runs without it, under any restarts",
-          dialect_under_faults),
     };
 
     return cmocka_run_group_tests_name("upgrades", tests, NULL, NULL);

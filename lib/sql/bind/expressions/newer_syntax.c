@@ -1,8 +1,5 @@
-/* The entry points for the nodes that only the grammar of PostgreSQL 17 has. A build with an older
- * libpg_query never sees such a node. */
+/* The entry points for the nodes that only the grammar of PostgreSQL 17 has. */
 #include "sql/bind/expressions/sql_json.h"
-
-#if GRAMMAR_HAS_17
 
 status bind_newer_expr(struct scope *s, const PgQuery__Node *n, struct expr **out)
 {
@@ -53,23 +50,3 @@ const char *newer_expr_name(const PgQuery__Node *n)
         return NULL;
     }
 }
-
-#else
-
-status bind_newer_expr(struct scope *s, UNUSED const PgQuery__Node *n, UNUSED struct expr **out)
-{
-    return binder_unsupported(s->b, -1, "this kind of expression is not supported");
-}
-
-status bind_newer_from_item(struct scope *s, UNUSED const PgQuery__Node *n,
-                            UNUSED struct from_node **out)
-{
-    return binder_unsupported(s->b, -1, "this kind of FROM item is not supported");
-}
-
-const char *newer_expr_name(UNUSED const PgQuery__Node *n)
-{
-    return NULL;
-}
-
-#endif

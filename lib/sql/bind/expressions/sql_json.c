@@ -4,8 +4,6 @@
 #include "sql/bind/expressions/window.h"
 #include "sql/types/user.h"
 
-#if GRAMMAR_HAS_17
-
 /* ---- calls ---- */
 
 void json_call_add(struct json_call *c, struct expr *e)
@@ -419,5 +417,3 @@ status bind_json_constructor(struct scope *s, const PgQuery__Node *n, struct exp
         return binder_unsupported(s->b, -1, "this kind of expression is not supported");
     }
 }
-
-#endif

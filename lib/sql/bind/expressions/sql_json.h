@@ -5,7 +5,6 @@
 
 #include "sql/bind/deparse/deparse.h"
 #include "sql/func/json/sql_json.h"
-#include "sql/parse/grammar.h"
 
 /* ---- newer_syntax.c: the nodes that only the grammar of 17 has ---- */
 
@@ -20,8 +19,6 @@ const char *newer_expr_name(const PgQuery__Node *n);
 
 /* False: the call `e` is not SQL/JSON syntax, and nothing was printed. */
 bool deparse_put_json(struct deparse *d, const struct expr *e);
-
-#if GRAMMAR_HAS_17
 
 /* A call under construction. */
 struct json_call {
@@ -55,7 +52,5 @@ status bind_json_query(struct scope *s, const PgQuery__JsonFuncExpr *n, struct e
     MUST_CHECK;
 status bind_json_table(struct scope *s, const PgQuery__JsonTable *n, struct from_node **out)
     MUST_CHECK;
-
-#endif
 
 #endif

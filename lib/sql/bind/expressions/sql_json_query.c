@@ -7,8 +7,6 @@
 #include "sql/types/json/json.h"
 #include "sql/types/user.h"
 
-#if GRAMMAR_HAS_17
-
 #define WRITTEN(name)     PG_QUERY__JSON_BEHAVIOR_TYPE__JSON_BEHAVIOR_##name
 #define COLUMN_KIND(name) PG_QUERY__JSON_TABLE_COLUMN_TYPE__JTC_##name
 
@@ -391,5 +389,3 @@ status bind_json_table(struct scope *s, const PgQuery__JsonTable *n, struct from
     t.call.is_stable = true;
     return add_table_function(s, json_call_end(&t.call), t.shape, n->alias, out);
 }
-
-#endif

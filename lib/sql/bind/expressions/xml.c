@@ -1,7 +1,6 @@
 #include "sql/bind/expressions/xml.h"
 
 #include "sql/bind/expressions/argument_roles.h"
-#include "sql/parse/grammar.h"
 #include "sql/types/container/record.h"
 #include "sql/types/text/sql_ascii.h"
 
@@ -177,7 +176,7 @@ status bind_xml_serialize(struct scope *s, const PgQuery__XmlSerialize *n, struc
     int32_t     typmod;
 
     TRY_RETURN(xml_admit(s->b->c));
-    if (grammar_xml_indents(n))
+    if (n->indent)
         return binder_unsupported(s->b, n->location, "XMLSERIALIZE with INDENT is not supported");
     TRY_RETURN(add_bound(&c, n->expr, OID_XML, "XMLSERIALIZE"));
     add_truth(&c, n->xmloption == PG_QUERY__XML_OPTION_TYPE__XMLOPTION_DOCUMENT);

@@ -4,7 +4,6 @@
 
 #include "base/hmap.h"
 #include "sql/ddl/view.h"
-#include "sql/parse/grammar.h"
 
 #define AT(name) PG_QUERY__ALTER_TABLE_TYPE__AT_##name
 
@@ -332,8 +331,6 @@ static status before_column(const struct ddl *d, const struct table_desc *t,
 status alter_children_first(const struct ddl *d, const struct table_desc *t,
                             const PgQuery__AlterTableCmd *cmd)
 {
-    if (grammar_is_set_expression(cmd))
-        return before_column(d, t, cmd);
     switch (cmd->subtype) {
     case AT(AddColumn):
         return t->hierarchy.is_partition
@@ -341,6 +338,7 @@ status alter_children_first(const struct ddl *d, const struct table_desc *t,
                    : STATUS_OK;
     case AT(SetNotNull):
     case AT(DropNotNull):
+    case AT(SetExpression):
     case AT(DropExpression):
     case AT(ColumnDefault):
     case AT(AlterColumnType):

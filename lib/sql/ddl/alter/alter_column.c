@@ -4,7 +4,6 @@
 #include "sql/catalog/primary_key.h"
 #include "sql/ddl/alter/alter.h"
 #include "sql/ddl/events/event_trigger.h"
-#include "sql/parse/grammar.h"
 #include "sql/ddl/regional_by_row.h"
 
 #include "sql/bind/default.h"
@@ -371,9 +370,9 @@ static status change_column(const struct ddl *d, const struct table_desc *before
 {
     struct table_desc *t = table_desc_copy(d->a, before, 0);
 
-    if (grammar_is_set_expression(cmd))
-        return set_expression(d, t, number, cmd->def);
     switch (cmd->subtype) {
+    case PG_QUERY__ALTER_TABLE_TYPE__AT_SetExpression:
+        return set_expression(d, t, number, cmd->def);
     case PG_QUERY__ALTER_TABLE_TYPE__AT_ColumnDefault:
         return change_default(d, t, number, cmd);
     case PG_QUERY__ALTER_TABLE_TYPE__AT_SetNotNull:

@@ -5,7 +5,6 @@
 #include "sql/catalog/named/publication.h"
 #include "sql/catalog/search.h"
 #include "sql/ddl/events/event_trigger.h"
-#include "sql/parse/grammar.h"
 #include "sql/ddl/index.h"
 #include "sql/ddl/privileges/privileges.h"
 #include "sql/ddl/shards.h"
@@ -381,9 +380,9 @@ enum alter_pass constraint_pass(const PgQuery__Constraint *k)
 
 static enum alter_pass command_pass(const PgQuery__AlterTableCmd *cmd)
 {
-    if (grammar_is_set_expression(cmd))
-        return PASS_EXPRESSION;
     switch (cmd->subtype) {
+    case PG_QUERY__ALTER_TABLE_TYPE__AT_SetExpression:
+        return PASS_EXPRESSION;
     case PG_QUERY__ALTER_TABLE_TYPE__AT_DropColumn:
     case PG_QUERY__ALTER_TABLE_TYPE__AT_DropConstraint:
     case PG_QUERY__ALTER_TABLE_TYPE__AT_DropNotNull:

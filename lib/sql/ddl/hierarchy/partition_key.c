@@ -8,7 +8,6 @@
 #include "sql/copier/copier.h"
 #include "sql/ddl/index.h"
 #include "sql/func/hash.h"
-#include "sql/parse/grammar.h"
 
 static status refuse_generated(const struct column_desc *c)
 {
@@ -133,16 +132,12 @@ status partition_key_define(const struct ddl *d, struct table_desc *t,
 {
     struct partitioning *p = &t->hierarchy.partitioning;
     struct index_part   *parts = ARENA_ARRAY(d->a, struct index_part, s->n_part_params);
-    const char          *strategy = grammar_partition_strategy(s);
 
     TRY_RETURN(hierarchy_admit(d, t));
-    p->strategy = strcasecmp(strategy, "range") == 0  ? PARTITION_RANGE
-                  : strcasecmp(strategy, "list") == 0 ? PARTITION_LIST
-                  : strcasecmp(strategy, "hash") == 0 ? PARTITION_HASH
-                                                      : PARTITION_NONE;
-    if (p->strategy == PARTITION_NONE)
-        return status_new(ST_INVALID_PARAMETER_VALUE, "unrecognized partitioning strategy \"%s\"",
-                          strategy);
+    p->strategy =
+        s->strategy == PG_QUERY__PARTITION_STRATEGY__PARTITION_STRATEGY_RANGE  ? PARTITION_RANGE
+        : s->strategy == PG_QUERY__PARTITION_STRATEGY__PARTITION_STRATEGY_LIST ? PARTITION_LIST
+                                                                               : PARTITION_HASH;
     if (s->n_part_params > INDEX_KEY_PARTS_MAX)
         return status_new(ST_TOO_MANY_COLUMNS, "cannot partition using more than %d columns",
                           INDEX_KEY_PARTS_MAX);

@@ -5,7 +5,6 @@
 #include "sql/catalog/stored/encode_query.h"
 #include "sql/system/statistics_object.h"
 #include "sql/ddl/view.h"
-#include "sql/parse/grammar.h"
 
 enum { TARGET_MAX = 10000 };
 
@@ -278,7 +277,7 @@ status ddl_alter_statistics(const struct ddl *d, const PgQuery__AlterStatsStmt *
     const struct named_desc *before;
     struct named_desc        after;
     struct statistics_object s;
-    int                      target = grammar_statistics_target(stmt);
+    int target = stmt->stxstattarget != NULL ? stmt->stxstattarget->integer->ival : -1;
 
     if (target < -1)
         return status_new(ST_INVALID_PARAMETER_VALUE, "statistics target %d is too low", target);

@@ -5,7 +5,6 @@
 #include "sql/access/role_set.h"
 #include "sql/catalog/tenant.h"
 #include "sql/ddl/privileges/privileges.h"
-#include "sql/parse/grammar.h"
 
 static const char *name_of(const struct ddl *d, uint32_t role)
 {
@@ -477,10 +476,8 @@ status membership_forget(const struct ddl *d, uint32_t role)
 
 static status read_options(const PgQuery__GrantRoleStmt *s, struct membership_change *m)
 {
-    const char *name;
-    bool        value;
-
-    for (size_t i = 0; (name = grammar_role_option(s, i, &value)) != NULL; i++) {
+    for (size_t i = 0; i < s->n_opt; i++) {
+        const char        *name = s->opt[i]->def_elem->defname;
         enum option_value *option = ddl_equal(name, "admin")     ? &m->admin
                                     : ddl_equal(name, "inherit") ? &m->inherit
                                     : ddl_equal(name, "set")     ? &m->set
@@ -488,7 +485,7 @@ static status read_options(const PgQuery__GrantRoleStmt *s, struct membership_ch
 
         if (option == NULL)
             return status_new(ST_SYNTAX_ERROR, "unrecognized role option \"%s\"", name);
-        *option = value ? OPTION_TRUE : OPTION_FALSE;
+        *option = s->opt[i]->def_elem->arg->boolean->boolval ? OPTION_TRUE : OPTION_FALSE;
     }
     return STATUS_OK;
 }

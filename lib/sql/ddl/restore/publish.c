@@ -251,14 +251,10 @@ static status admit_dialect_of_table(const struct catalog_restore *r, const stru
     return catalog_put_database(d->v, &copy);
 }
 
-/* A dry run leaves the cluster independent of the dialect. */
-static status admit_dialects(const struct catalog_restore *r, const struct ddl *d, bool is_dry_run)
+static status admit_dialects(const struct catalog_restore *r, const struct ddl *d)
 {
     for (const struct item *it = r->items; it < r->items + r->item_count; it++) {
-        if (it->old.kind != OBJECT_DATABASE)
-            continue;
-        TRY_RETURN(dialect_check_build(it->old.database->newest_dialect, "the backup"));
-        if (!is_dry_run)
+        if (it->old.kind == OBJECT_DATABASE)
             TRY_RETURN(catalog_admit_dialect(d->v, it->old.database->newest_dialect));
     }
     return STATUS_OK;
@@ -278,7 +274,7 @@ static status publish(struct catalog_restore *r, const struct ddl *d,
                       const struct catalog_restore_plan *plan, bool is_dry_run)
 {
     TRY_RETURN(plan_follow(r, d, plan));
-    TRY_RETURN(admit_dialects(r, d, is_dry_run));
+    TRY_RETURN(admit_dialects(r, d));
     warn_of_orphans(r, d->a, CONTAINER_OF(d->c, struct publishing, c)->warnings);
     TRY_RETURN(roles_publish(r, d));
     if (r->scope == SCOPE_TABLE) {

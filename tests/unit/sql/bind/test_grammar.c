@@ -1,4 +1,4 @@
-/* The dialect 15 is the same with every libpg_query. */
+/* The dialect 15 lacks what PostgreSQL 17's grammar has added. */
 #include "sql/context.h"
 #include "sql/parse/parse.h"
 #include "tests/common/test.h"
@@ -80,7 +80,7 @@ static void newer_clauses(void **state)
         struct parse_result         r;
 
         expect_error(clauses[i], ST_SYNTAX_ERROR, "");
-        if (parse_newest_dialect() == DIALECT_17 && strchr(clauses[i], '$') == NULL)
+        if (strchr(clauses[i], '$') == NULL)
             assert_st_ok(parse_statements_as(&(struct sql_context){0}, GRAMMAR_17, a,
                                              slice_cstr(clauses[i]), &r));
     }
