@@ -14,7 +14,6 @@ enum {
     BATCH_US = 500 * 1000,
     PAUSE_MAX_US = 16 * 1000 * 1000,
     RETRY_AFTER_MAX_S = 3600,
-    REASON_SIZE_MAX = 200,
     STALL_S = 10,
     ANSWER_SIZE_MAX = 64 << 10,
     LOG_INTERVAL_US = 60 * 1000 * 1000,
@@ -76,20 +75,6 @@ void exporter_add(struct exporter *x, const trace_record *r)
         env_signal(x->env, &x->has_work);
 }
 
-/* OTLP forbids a retry after a partial success, and does not say which spans are lost. So the whole
- * batch counts as dropped. */
-static status check_accepted(slice response)
-{
-    slice    reason;
-    uint64_t rejected = otlp_rejected_spans(response, &reason);
-
-    if (rejected == 0)
-        return STATUS_OK;
-    reason.size = MIN(reason.size, (size_t)REASON_SIZE_MAX);
-    return status_new(ST_PROTOCOL_VIOLATION, "the collector has rejected %" PRIu64 " spans: %.*s",
-                      rejected, SLICE_FMT(reason));
-}
-
 /* CONNECTION_FAILURE: a retry may succeed. OTLP/HTTP lists the retryable responses. */
 static status MAY_YIELD post(struct exporter *x)
 {
@@ -105,8 +90,10 @@ static status MAY_YIELD post(struct exporter *x)
     int                      code = answer.code;
 
     x->retry_after_us = MIN(answer.retry_after_s, (uint64_t)RETRY_AFTER_MAX_S) * 1000 * 1000;
+    /* OTLP forbids a retry after a partial success, and does not say which spans are lost. So the
+     * whole batch counts as dropped. */
     if (st_ok(st) && code / 100 == 2)
-        st = check_accepted(buf_slice(&answer.body));
+        st = otlp_check_response(buf_slice(&answer.body));
     buf_deinit(&answer.body);
     if (!st_ok(st) || code / 100 == 2)
         return st;

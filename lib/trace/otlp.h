@@ -8,8 +8,7 @@
  * several of them yields one valid request. */
 void otlp_put_trace(struct buf *out, const trace_record *r);
 
-/* The number of spans that an ExportTraceServiceResponse rejects, and the collector's reason, which
- * points into `response`. Also returns 0 if the response is malformed. */
-uint64_t otlp_rejected_spans(slice response, slice *reason);
+/* PROTOCOL_VIOLATION: the ExportTraceServiceResponse rejects spans. A malformed one passes. */
+status otlp_check_response(slice response) MUST_CHECK;
 
 #endif

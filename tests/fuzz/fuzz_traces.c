@@ -146,7 +146,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct world w = {.source = {.in = slice_make(data, size)}};
     struct sim  *sim = sim_new(1, NULL);
 
-    (void)otlp_rejected_spans(w.source.in, &(slice){0}); /* also as the response of a collector */
+    st_clear(otlp_check_response(w.source.in)); /* also as the response of a collector */
     (void)sim_add_node(sim, "node", node_main, &w);
     (void)sim_run_until(sim, is_over, &w, 1000 * 1000);
     ASSERT(w.is_over);
