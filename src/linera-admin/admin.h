@@ -116,19 +116,6 @@ verb_fn verify_by_restore;
 /* Run the verb repeatedly. Returns only if the first run fails, or when the output is closed. */
 status watch_verb(struct admin *a, verb_fn *verb) MUST_CHECK;
 
-/* ---- zip.c: an archive in memory ---- */
-
-struct zip {
-    struct buf files, directory;
-    unsigned   count;
-};
-
-/* LIMIT_EXCEEDED: the file exceeds the limits of the ZIP format. */
-status zip_add(struct zip *z, const char *name, slice content) MUST_CHECK;
-/* Afterwards, `files` holds the complete archive. */
-void   zip_finish(struct zip *z);
-void   zip_deinit(struct zip *z);
-
 /* ---- request.c ---- */
 
 /* Send the operation's request with its parameters. The caller owns *out. */

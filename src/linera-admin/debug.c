@@ -7,6 +7,7 @@
 #include <fcntl.h>
 #include <string.h>
 #include <unistd.h>
+#include <zip.h>
 
 #include "admin.h"
 
@@ -14,9 +15,11 @@
 
 enum { PLANS_MAX = 20, SHORT_TIMEOUT_US = 3 * 1000 * 1000, NO_QUORUM_TIMEOUT_US = 1000 * 1000 };
 
+#define FILE_MODE UINT32_C(0100600)
+
 struct report {
     struct admin *a;
-    struct zip    zip;
+    zip_t        *zip; /* in memory */
     struct buf    errors;
     bool          lacks_quorum; /* according to the doctor */
 };
@@ -33,8 +36,16 @@ static void note_error(struct report *r, const char *name, status st)
 
 static void add_file(struct report *r, const char *name, slice content)
 {
-    note_error(r, name,
-               zip_add(&r->zip, arena_printf(r->a->arena, "linera-debug/%s", name), content));
+    const char   *path = arena_printf(r->a->arena, "linera-debug/%s", name);
+    zip_source_t *source =
+        zip_source_buffer(r->zip, arena_copy(r->a->arena, content).data, content.size, 0);
+    zip_int64_t index = source != NULL ? zip_file_add(r->zip, path, source, 0) : -1;
+
+    if (index < 0)
+        zip_source_free(source);
+    if (index < 0 || zip_file_set_external_attributes(r->zip, (zip_uint64_t)index, 0,
+                                                      ZIP_OPSYS_UNIX, FILE_MODE << 16) != 0)
+        note_error(r, name, status_new(ST_INTERNAL, "%s", zip_strerror(r->zip)));
 }
 
 static void add_document(struct report *r, const char *name, const cJSON *document)
@@ -175,12 +186,33 @@ static status write_file(const char *path, slice content)
     return status_new(ST_IO_ERROR, "could not write \"%s\": %s", path, strerror(errno));
 }
 
+/* Close the archive, and read it from `memory`. */
+static status finish(struct report *r, zip_source_t *memory, slice *out)
+{
+    zip_stat_t about;
+
+    if (zip_close(r->zip) != 0) {
+        status st = status_new(ST_INTERNAL, "could not make the archive: %s", zip_strerror(r->zip));
+
+        zip_discard(r->zip);
+        return st;
+    }
+    if (zip_source_stat(memory, &about) != 0 || zip_source_open(memory) != 0)
+        return STATUS_OOM;
+    char *bytes = arena_alloc(r->a->arena, about.size);
+
+    *out = slice_make(bytes, about.size);
+    return zip_source_read(memory, bytes, about.size) == (zip_int64_t)about.size ? STATUS_OK
+                                                                                 : STATUS_OOM;
+}
+
 status verb_debug_zip(struct admin *a, int *exit)
 {
     const char   *path = text_of(a->values, "file");
     struct report r = {.a = a};
     cJSON        *cluster;
     const cJSON  *node;
+    slice         archive;
     status        st;
 
     (void)exit;
@@ -189,17 +221,25 @@ status verb_debug_zip(struct admin *a, int *exit)
             ST_SYNTAX_ERROR,
             "specify a file name: an archive cannot be written to a terminal or with --watch");
     TRY_RETURN(api_get(a, &cluster, API "cluster?redacted=true"));
+    zip_source_t *memory = zip_source_buffer_create(NULL, 0, 0, NULL);
+
+    r.zip = zip_open_from_source(memory, ZIP_TRUNCATE, NULL);
+    ASSERT(r.zip != NULL);
+    zip_source_keep(memory);
     add_all_pages(&r);
     cJSON_ArrayForEach(node, cJSON_GetObjectItem(cluster, "nodes")) add_metrics(&r, node);
     if (r.errors.size > 0)
-        add_file(&r, "errors.txt", arena_copy(a->arena, buf_slice(&r.errors)));
-    zip_finish(&r.zip);
-    st = write_file(path, buf_slice(&r.zip.files));
+        add_file(&r, "errors.txt", buf_slice(&r.errors));
+    long long count = zip_get_num_entries(r.zip, 0);
+
+    st = finish(&r, memory, &archive);
     if (st_ok(st))
-        fprintf(stderr, "%s: wrote %u files to %s%s\n", PROGRAM, r.zip.count, path,
+        st = write_file(path, archive);
+    if (st_ok(st))
+        fprintf(stderr, "%s: wrote %lld files to %s%s\n", PROGRAM, count, path,
                 r.errors.size > 0 ? "; errors.txt lists what is missing" : "");
     cJSON_Delete(cluster);
-    zip_deinit(&r.zip);
+    zip_source_free(memory);
     buf_deinit(&r.errors);
     return st;
 }
