@@ -151,7 +151,7 @@ static bool MAY_YIELD renew_keys(const struct call *c)
 /* The error for a response that the caller cannot use. */
 static status MAY_YIELD refused(const struct call *c)
 {
-    slice          code = s3_read_error_code(buf_slice(&c->answer.body));
+    slice          code = s3_read_error_code(c->a, buf_slice(&c->answer.body));
     int            http = c->answer.code;
     struct refusal r = {.meaning = ST_IO_ERROR, .hint = "Check that the endpoint is an S3 server."};
     const char    *remark = http / 100 == 3   ? ", a redirect, which is never followed"
@@ -268,7 +268,7 @@ static status s3_remove(struct objstore *s, const char *name)
 
     TRY_RETURN(send_request(&c));
     if (c.answer.code == 204 || (c.answer.code == 200 && c.answer.body.size == 0) ||
-        slice_eq_cstr(s3_read_error_code(buf_slice(&c.answer.body)), "NoSuchKey"))
+        slice_eq_cstr(s3_read_error_code(c.a, buf_slice(&c.answer.body)), "NoSuchKey"))
         return STATUS_OK;
     return refused(&c);
 }

@@ -1,45 +1,39 @@
 #include "objstore/s3_response.h"
 
-#include <stdio.h>
+#include <libxml/parser.h>
 #include <time.h>
 
 #include "base/ascii.h"
-#include "base/utf8.h"
 
 enum { CODE_SIZE_MAX = 64, TOKEN_SIZE_MAX = 4096, DIGITS_MAX = 18 };
 
-static bool take_through(slice *rest, const char *text, slice *before)
+static bool is_named(const xmlNode *n, const char *name)
 {
-    const char *at = rest->size > 0 ? memmem(rest->data, rest->size, text, strlen(text)) : NULL;
-
-    if (at == NULL)
-        return false;
-    *before = slice_make(rest->data, (size_t)(at - rest->data));
-    *rest = slice_from(*rest, before->size + strlen(text));
-    return true;
+    return strcmp((const char *)n->name, name) == 0;
 }
 
-/* The content of the next element of this name; *rest is then what follows it. */
-static bool take_element(slice *rest, const char *name, slice *out)
+/* NULL: it is not well-formed, has another root, or has a DTD, whose entities might be large. */
+static xmlDoc *parse(slice xml, const char *root)
 {
-    char  start[40], end[40];
-    slice xml = *rest, skipped;
+    xmlInitParser();
+    xmlDoc *doc = xmlReadMemory(xml.data, (int)xml.size, NULL, NULL,
+                                XML_PARSE_NONET | XML_PARSE_NOERROR | XML_PARSE_NOWARNING);
 
-    snprintf(start, sizeof start, "<%s", name);
-    snprintf(end, sizeof end, "</%s>", name);
-    do {
-        if (!take_through(&xml, start, &skipped) || xml.size == 0)
-            return false;
-    } while (xml.data[0] != '>' && !ascii_is_space(xml.data[0]));
-    if (!take_through(&xml, ">", &skipped) || !take_through(&xml, end, out))
-        return false;
-    *rest = xml;
-    return true;
+    xmlResetLastError();
+    if (doc != NULL && doc->intSubset == NULL && is_named(xmlDocGetRootElement(doc), root))
+        return doc;
+    xmlFreeDoc(doc);
+    return NULL;
 }
 
-static bool element(slice xml, const char *name, slice *out)
+/* The text of the first child with this name; empty if there is none. */
+static slice text_of(xmlNode *parent, const char *name)
 {
-    return take_element(&xml, name, out);
+    for (xmlNode *n = xmlFirstElementChild(parent); n != NULL; n = xmlNextElementSibling(n))
+        if (is_named(n, name) && n->children != NULL && n->children == n->last &&
+            n->children->content != NULL)
+            return slice_cstr((const char *)n->children->content);
+    return SLICE_LIT("");
 }
 
 /* Digits and then `end`. */
@@ -79,106 +73,50 @@ static bool read_time(slice text, uint64_t *out)
     return true;
 }
 
-static bool read_entry(struct arena *a, slice xml, struct objstore_entry *out)
+static bool read_entry(struct arena *a, xmlNode *n, struct objstore_entry *out)
 {
-    slice key, size, written;
+    slice size = text_of(n, "Size");
 
-    if (!element(xml, "Key", &key) || !element(xml, "Size", &size) ||
-        !element(xml, "LastModified", &written) || memchr(key.data, '\0', key.size) != NULL)
-        return false;
-    out->name = arena_cstr(a, key);
-    return take_number(&size, "", &out->size) && size.size == 0 &&
-           read_time(written, &out->written_us);
+    out->name = arena_cstr(a, text_of(n, "Key"));
+    return out->name[0] != '\0' && take_number(&size, "", &out->size) && size.size == 0 &&
+           read_time(text_of(n, "LastModified"), &out->written_us);
 }
 
-/* Take "&amp;", "&#43;" or "&#x2B;" off *text, and return its character; 0: none begins there. */
-static uint32_t take_reference(slice *text)
+static bool read_page(struct arena *a, xmlNode *root, struct s3_page *out)
 {
-    static const char *const entities[] = {"&&amp;", "<&lt;", ">&gt;", "\"&quot;", "'&apos;"};
-    int                      base = slice_starts_with(*text, SLICE_LIT("&#x")) ? 16 : 10, code = 0;
+    slice truncated = text_of(root, "IsTruncated"), token = text_of(root, "NextContinuationToken");
 
-    for (size_t i = 0; i < ARRAY_LEN(entities); i++)
-        if (slice_starts_with(*text, slice_cstr(entities[i] + 1))) {
-            *text = slice_from(*text, strlen(entities[i] + 1));
-            return (uint32_t)entities[i][0];
-        }
-    if (!slice_starts_with(*text, SLICE_LIT("&#")))
-        return 0;
-    for (size_t i = base == 16 ? 3 : 2; i < text->size && code <= 0x10ffff; i++) {
-        int digit = ascii_hex_value(text->data[i]);
-
-        if (text->data[i] == ';' && code > 0 && (code < 0xd800 || code > 0xdfff)) {
-            *text = slice_from(*text, i + 1);
-            return (uint32_t)code;
-        }
-        if (digit < 0 || digit >= base)
-            break;
-        code = code * base + digit;
-    }
-    return 0;
-}
-
-static const char *unescape(struct arena *a, slice text)
-{
-    char *plain = arena_zalloc(a, 1, text.size + 1);
-
-    for (char *to = plain; text.size > 0;) {
-        uint32_t code = take_reference(&text);
-
-        if (code != 0) {
-            to += utf8_put(to, code);
-        } else {
-            *to++ = text.data[0];
-            text = slice_from(text, 1);
-        }
-    }
-    return plain;
-}
-
-static size_t occurrences(slice xml, const char *text)
-{
-    size_t count = 0;
-
-    for (slice skipped; take_through(&xml, text, &skipped);)
-        count++;
-    return count;
+    out->entries = ARENA_ARRAY(a, struct objstore_entry, xmlChildElementCount(root));
+    for (xmlNode *n = xmlFirstElementChild(root); n != NULL; n = xmlNextElementSibling(n))
+        if (is_named(n, "Contents") && !read_entry(a, n, &out->entries[out->count++]))
+            return false;
+    if (slice_eq_cstr(truncated, "false"))
+        return true;
+    out->next = arena_cstr(a, token);
+    return slice_eq_cstr(truncated, "true") && token.size > 0 && token.size <= TOKEN_SIZE_MAX;
 }
 
 bool s3_read_page(struct arena *a, slice xml, struct s3_page *out)
 {
-    size_t capacity = 0;
-    slice  rest, item, truncated, token;
-
     *out = (struct s3_page){0};
-    if (!element(xml, "ListBucketResult", &xml) || !element(xml, "IsTruncated", &truncated))
-        return false;
-    for (rest = xml; take_element(&rest, "Contents", &item); out->count++) {
-        ARENA_GROW(a, out->entries, out->count, capacity);
-        if (!read_entry(a, item, &out->entries[out->count]))
-            return false;
-    }
-    /* An entry with a damaged tag must not be skipped, because retention trusts the listing. */
-    if (out->count != occurrences(xml, "<Key>"))
-        return false;
-    if (slice_eq_cstr(truncated, "false"))
-        return true;
-    if (!slice_eq_cstr(truncated, "true") || !element(xml, "NextContinuationToken", &token) ||
-        token.size > TOKEN_SIZE_MAX)
-        return false;
-    out->next = unescape(a, token);
-    return out->next[0] != '\0';
+    xmlDoc *doc = parse(xml, "ListBucketResult");
+    bool    is_whole = doc != NULL && read_page(a, xmlDocGetRootElement(doc), out);
+
+    xmlFreeDoc(doc);
+    return is_whole;
 }
 
-slice s3_read_error_code(slice xml)
+slice s3_read_error_code(struct arena *a, slice xml)
 {
-    slice code;
+    xmlDoc *doc = parse(xml, "Error");
+    slice   code =
+        doc != NULL ? arena_copy(a, text_of(xmlDocGetRootElement(doc), "Code")) : SLICE_EMPTY;
 
-    if (!element(xml, "Error", &xml) || !element(xml, "Code", &code) || code.size > CODE_SIZE_MAX)
-        return SLICE_EMPTY;
+    xmlFreeDoc(doc);
     for (size_t i = 0; i < code.size; i++)
         if (!ascii_is_letter(code.data[i]) && !ascii_is_digit(code.data[i]) && code.data[i] != '.')
             return SLICE_EMPTY;
-    return code;
+    return code.size <= CODE_SIZE_MAX ? code : SLICE_EMPTY;
 }
 
 bool s3_range_is_whole(slice content_range, uint64_t offset, size_t size, size_t got)

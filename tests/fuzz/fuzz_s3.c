@@ -8,19 +8,20 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    static const char  end[] = "</ListBucketResult>";
+    static const char  end[] = "</";
     struct heap       *heap = heap_new();
     struct arena      *a = arena_new(heap, NULL);
-    slice              text = slice_make(data, size), code = s3_read_error_code(text);
+    slice              text = slice_make(data, size), code = s3_read_error_code(a, text);
     struct s3_page     page;
     struct s3_settings settings;
     status             st;
 
     ASSERT(code.size == 0 || memchr(code.data, '\n', code.size) == NULL);
     if (s3_read_page(a, text, &page)) {
-        ASSERT(memmem(data, size, end, sizeof end - 1) != NULL);
+        ASSERT(memchr(data, '\0', size) != NULL /* UTF-16 */ ||
+               memmem(data, size, end, sizeof end - 1) != NULL);
         for (size_t i = 0; i < page.count; i++)
-            ASSERT(memmem(data, size, page.entries[i].name, strlen(page.entries[i].name)) != NULL);
+            ASSERT(page.entries[i].name[0] != '\0');
         ASSERT(page.next == NULL || page.next[0] != '\0');
     }
     ASSERT(!s3_range_is_whole(text, 5, 10, 11));

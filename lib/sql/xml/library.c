@@ -147,9 +147,14 @@ static void ignore_message(UNUSED void *ctx, UNUSED const char *format, ...)
 {
 }
 
-static void start_library(void)
+/* Before any other part of the program can use the library. */
+__attribute__((constructor)) static void set_allocator(void)
 {
     xmlMemSetup(block_free, block_new, block_resize, block_of_text);
+}
+
+static void start_library(void)
+{
     xmlInitParser();
     xmlSetExternalEntityLoader(load_nothing);
 }

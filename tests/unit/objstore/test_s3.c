@@ -16,7 +16,7 @@ static const char PAGE[] =
     "Contents>"
     "<Contents><Size>0</Size><Key>b</Key><LastModified>2026-12-28T17:00:00Z</LastModified></"
     "Contents>"
-    "<NextContinuationToken>x&amp;y&#43;&#xe9;&#;</NextContinuationToken></ListBucketResult>";
+    "<NextContinuationToken>x&amp;y&#43;&#xe9;</NextContinuationToken></ListBucketResult>";
 
 static void pages_are_whole(void **state)
 {
@@ -28,7 +28,7 @@ static void pages_are_whole(void **state)
     assert_string_equal(page.entries[1].name, "b");
     assert_int_equal(page.entries[0].size, 5);
     assert_int_equal(page.entries[0].written_us, 86401000000);
-    assert_string_equal(page.next, "x&y+é&#;");
+    assert_string_equal(page.next, "x&y+é");
     for (size_t i = 0; i < sizeof PAGE - 1; i++) {
         char *spoiled = arena_strdup(a, PAGE);
 
