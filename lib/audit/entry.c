@@ -4,7 +4,6 @@
 
 #include "base/ascii.h"
 #include "base/format.h"
-#include "base/utf8.h"
 
 enum { NAME_SIZE_MAX = 256, HEX_SIZE = 2 * DIGEST_SIZE };
 
@@ -14,33 +13,16 @@ enum { NAME_SIZE_MAX = 256, HEX_SIZE = 2 * DIGEST_SIZE };
 
 /* ---- writing ---- */
 
-/* An unauthenticated client chooses the names in a refused login, so they may contain any bytes. */
-static void put_character(struct buf *b, slice *text)
-{
-    slice    before = *text;
-    uint32_t c;
-
-    if (!utf8_take(text, &c)) {
-        *text = slice_from(*text, 1);
-        buf_append_cstr(b, "\\ufffd");
-    } else if (c < 0x20 || (c >= 0x7f && c < 0xa0)) {
-        buf_printf(b, "\\u%04x", (unsigned)c);
-    } else {
-        if (c == '"' || c == '\\')
-            buf_put_u8(b, '\\');
-        buf_append(b, before.data, before.size - text->size);
-    }
-}
-
 size_t entry_text_size(slice text)
 {
     SCOPED(buf) struct buf b = {0};
 
     while (text.size > 0)
-        put_character(&b, &text);
+        json_put_printable(&text, &b);
     return b.size;
 }
 
+/* An unauthenticated client chooses the names in a refused login, so they may contain any bytes. */
 static void put_text(struct buf *b, const char *name, const char *value, size_t size_max)
 {
     slice  rest = value != NULL ? slice_cstr(value) : SLICE_EMPTY;
@@ -52,7 +34,7 @@ static void put_text(struct buf *b, const char *name, const char *value, size_t 
     if (rest.size == 0)
         return;
     for (start = b->size; rest.size > 0 && b->size - start < size_max;)
-        put_character(b, &rest);
+        json_put_printable(&rest, b);
     buf_append_cstr(b, rest.size > 0 ? "...\"" : "\"");
 }
 

@@ -5,6 +5,7 @@
 #include <time.h>
 
 #include "base/checked.h"
+#include "base/utf8.h"
 
 struct unit {
     const char *name;
@@ -149,4 +150,52 @@ void format_time_us(struct buf *b, uint64_t us)
     gmtime_r(&s, &tm);
     buf_printf(b, "%04d-%02d-%02dT%02d:%02d:%02d.%06" PRIu64 "Z", tm.tm_year + 1900, tm.tm_mon + 1,
                tm.tm_mday, tm.tm_hour, tm.tm_min, tm.tm_sec, us % 1000000);
+}
+
+/* ---- JSON ---- */
+
+static void put_escape(struct buf *out, uint32_t c)
+{
+    static const char characters[] = "\"\\\b\f\n\r\t", letters[] = "\"\\bfnrt";
+    const char       *found = c < 0x80 ? memchr(characters, (int)c, sizeof characters - 1) : NULL;
+
+    if (found != NULL)
+        buf_append(out, (char[]){'\\', letters[found - characters]}, 2);
+    else
+        buf_printf(out, "\\u%04" PRIx32, c);
+}
+
+void json_quote(slice text, struct buf *out)
+{
+    buf_put_u8(out, '"');
+    for (size_t at = 0, end; at < text.size && !out->is_lossy; at = end + 1) {
+        end = json_plain_run_end(text, at);
+        buf_append(out, text.data + at, end - at);
+        if (end < text.size)
+            put_escape(out, (uint8_t)text.data[end]);
+    }
+    buf_put_u8(out, '"');
+}
+
+void json_put_printable(slice *bytes, struct buf *out)
+{
+    slice    before = *bytes;
+    uint32_t c;
+
+    if (!utf8_take(bytes, &c)) {
+        *bytes = slice_from(*bytes, 1);
+        put_escape(out, 0xfffd);
+    } else if (c < 0x20 || c == '"' || c == '\\' || (c >= 0x7f && c < 0xa0)) {
+        put_escape(out, c);
+    } else {
+        buf_append(out, before.data, before.size - bytes->size);
+    }
+}
+
+void json_quote_printable(slice bytes, struct buf *out)
+{
+    buf_put_u8(out, '"');
+    while (bytes.size > 0)
+        json_put_printable(&bytes, out);
+    buf_put_u8(out, '"');
 }

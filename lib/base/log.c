@@ -4,7 +4,6 @@
 
 #include "base/buf.h"
 #include "base/format.h"
-#include "base/utf8.h"
 
 struct log {
     struct log_options options;
@@ -51,32 +50,6 @@ bool log_level_parse(slice text, enum log_level *out)
     return false;
 }
 
-/* A quoted string as in JSON; bytes that are not UTF-8 become U+FFFD. */
-static void put_quoted(struct buf *b, slice s)
-{
-    buf_put_u8(b, '"');
-    while (s.size > 0) {
-        slice    rest = s;
-        uint32_t c;
-
-        if (!utf8_take(&rest, &c)) {
-            buf_append_cstr(b, "\xef\xbf\xbd");
-            rest = slice_from(s, 1);
-        } else if (c == '"' || c == '\\') {
-            buf_put_u8(b, '\\');
-            buf_put_u8(b, (uint8_t)c);
-        } else if (c == '\n') {
-            buf_append_cstr(b, "\\n");
-        } else if (c < 0x20 || c == 0x7f) {
-            buf_printf(b, "\\u%04x", (unsigned)c);
-        } else {
-            buf_append(b, s.data, s.size - rest.size);
-        }
-        s = rest;
-    }
-    buf_put_u8(b, '"');
-}
-
 static bool is_plain(slice s)
 {
     for (size_t i = 0; i < s.size; i++)
@@ -91,7 +64,7 @@ static void put_text(struct buf *b, enum log_format format, slice s)
     if (format == LOG_TEXT && is_plain(s))
         buf_append_slice(b, s);
     else
-        put_quoted(b, s);
+        json_quote_printable(s, b);
 }
 
 static void put_name(struct buf *b, enum log_format format, const char *name)
@@ -143,7 +116,7 @@ static void put_head(const struct log *l, struct buf *b, enum log_level level, c
         buf_append_cstr(b, "{\"time\":\"");
         format_time_us(b, now_us);
         buf_printf(b, "\",\"level\":\"%s\",\"message\":", level_names[level]);
-        put_quoted(b, slice_cstr(message));
+        json_quote_printable(slice_cstr(message), b);
     } else {
         format_time_us(b, now_us);
         buf_printf(b, " %-5s %s", level_names[level], message);

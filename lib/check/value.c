@@ -1,5 +1,6 @@
 #include "check/value.h"
 
+#include "base/format.h"
 #include <errno.h>
 #include <math.h>
 #include <stdlib.h>
@@ -367,24 +368,6 @@ status value_next(struct value_reader *r, struct arena *arena, struct value *out
 
 /* ---- writing ---- */
 
-static void write_text(struct buf *out, slice text)
-{
-    buf_put_u8(out, '"');
-    for (size_t i = 0; i < text.size; i++) {
-        unsigned char c = (unsigned char)text.data[i];
-
-        if (c == '"' || c == '\\')
-            buf_printf(out, "\\%c", c);
-        else if (c == '\n')
-            buf_append_cstr(out, "\\n");
-        else if (c < 0x20 || c == 0x7f)
-            buf_printf(out, "\\u%04x", c);
-        else
-            buf_put_u8(out, c);
-    }
-    buf_put_u8(out, '"');
-}
-
 static void write_word(struct buf *out, slice word)
 {
     bool bare = word.size > 0;
@@ -392,7 +375,7 @@ static void write_word(struct buf *out, slice word)
     for (size_t i = 0; i < word.size; i++)
         bare &= !is_end((unsigned char)word.data[i]) && word.data[i] != '#' && word.data[i] != '@';
     if (!bare) {
-        write_text(out, word);
+        json_quote(word, out);
         return;
     }
     buf_printf(out, ":%.*s", SLICE_FMT(word));
@@ -408,7 +391,7 @@ static void write_key(struct buf *out, const struct value *key, enum value_synta
         return;
     }
     value_write(&text, key, syntax);
-    write_text(out, buf_slice(&text));
+    json_quote(buf_slice(&text), out);
 }
 
 static void write_items(struct buf *out, const struct value *v, enum value_syntax syntax)
@@ -444,13 +427,13 @@ void value_write(struct buf *out, const struct value *v, enum value_syntax synta
         buf_printf(out, "%.17g", v->real);
         return;
     case VALUE_TEXT:
-        write_text(out, value_text(v));
+        json_quote(value_text(v), out);
         return;
     case VALUE_WORD:
         if (syntax == VALUE_EDN)
             write_word(out, value_text(v));
         else
-            write_text(out, value_text(v));
+            json_quote(value_text(v), out);
         return;
     case VALUE_LIST:
     case VALUE_MAP:

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/buf.h"
+#include "base/format.h"
 #include "base/utf8.h"
 #include "shell.h"
 
@@ -34,50 +35,28 @@ static bool is_in_file(const struct shell *s)
     return s->input != NULL && s->input->name != NULL;
 }
 
-/* cJSON leaves DEL, the C1 controls and invalid UTF-8 as they are. */
-static void put_json_line(const char *line)
-{
-    SCOPED(buf) struct buf text = {0};
-
-    for (slice rest = slice_cstr(line); rest.size > 0;) {
-        slice    from = rest;
-        uint32_t c;
-
-        if (!utf8_take(&rest, &c)) {
-            buf_append_cstr(&text, "\\ufffd");
-            rest = slice_from(rest, 1);
-        } else if (c >= 0x7f && c < 0xa0) {
-            buf_printf(&text, "\\u%04x", c);
-        } else {
-            buf_append(&text, from.data, from.size - rest.size);
-        }
-    }
-    fprintf(stderr, "%s\n", buf_cstr(&text));
-}
-
 static void put_json(const struct shell *s, const char *const values[ARRAY_LEN(members)])
 {
-    cJSON *o = cJSON_CreateObject();
-    char  *line;
+    SCOPED(buf) struct buf line = {0};
 
     for (size_t i = 0; i < ARRAY_LEN(members); i++) {
-        if (values[i] != NULL && members[i].field == PG_DIAG_STATEMENT_POSITION)
-            cJSON_AddNumberToObject(o, members[i].name, strtod(values[i], NULL));
-        else if (values[i] != NULL)
-            cJSON_AddStringToObject(o, members[i].name, values[i]);
-        else if (i < MEMBERS_ALWAYS)
-            cJSON_AddNullToObject(o, members[i].name);
+        if (values[i] == NULL && i >= MEMBERS_ALWAYS)
+            continue;
+        buf_printf(&line, "%c\"%s\":", i == 0 ? '{' : ',', members[i].name);
+        if (values[i] == NULL)
+            buf_append_cstr(&line, "null");
+        else if (members[i].field == PG_DIAG_STATEMENT_POSITION)
+            buf_printf(&line, "%ld", strtol(values[i], NULL, 10));
+        else
+            json_quote_printable(slice_cstr(values[i]), &line);
     }
-    if (is_in_file(s))
-        cJSON_AddStringToObject(o, "file", s->input->name);
+    if (is_in_file(s)) {
+        buf_append_cstr(&line, ",\"file\":");
+        json_quote_printable(slice_cstr(s->input->name), &line);
+    }
     if (s->input != NULL)
-        cJSON_AddNumberToObject(o, "line", s->input->line);
-    line = cJSON_PrintUnformatted(o);
-    if (line == NULL)
-        abort();
-    put_json_line(line);
-    cJSON_free(line);
-    cJSON_Delete(o);
+        buf_printf(&line, ",\"line\":%ld", (long)s->input->line);
+    fprintf(stderr, "%s}\n", buf_cstr(&line));
 }
 
 PRINTF(4, 0)

@@ -1,5 +1,6 @@
 #include "dump/tabular/writer.h"
 
+#include "base/format.h"
 #include "base/ascii.h"
 
 static slice boolean_word(slice text)
@@ -68,27 +69,6 @@ void writer_csv_row(const struct writer *w, const struct cell *cells, struct buf
 
 /* ---- JSON ---- */
 
-static void put_string(slice text, struct buf *out)
-{
-    size_t from = 0;
-
-    buf_put_u8(out, '"');
-    for (size_t i = 0; i < text.size; i++) {
-        uint8_t c = (uint8_t)text.data[i];
-
-        if (c >= ' ' && c != '"' && c != '\\')
-            continue;
-        buf_append(out, text.data + from, i - from);
-        from = i + 1;
-        if (c >= ' ' || c == '\n' || c == '\r' || c == '\t')
-            buf_printf(out, "\\%c", c == '\n' ? 'n' : c == '\r' ? 'r' : c == '\t' ? 't' : c);
-        else
-            buf_printf(out, "\\u%04x", c);
-    }
-    buf_append_slice(out, slice_from(text, from));
-    buf_put_u8(out, '"');
-}
-
 /* Uses RFC 3339, except for values that it cannot express: infinity, BC and five-digit years. */
 static void put_timestamp(slice text, struct buf *out)
 {
@@ -96,7 +76,7 @@ static void put_timestamp(slice text, struct buf *out)
 
     if (text.size < SECONDS_SIZE || text.data[DAY_SIZE] != ' ' ||
         !ascii_is_digit(text.data[text.size - 1])) {
-        put_string(text, out);
+        json_quote(text, out);
         return;
     }
     char sign = text.data[text.size - 3];
@@ -126,7 +106,7 @@ static void put_scalar(enum written_as kind, slice text, struct buf *out)
     else if (kind == AS_TIMESTAMP)
         put_timestamp(text, out);
     else
-        put_string(text, out);
+        json_quote(text, out);
 }
 
 /* Returns the position after the element that begins at `at`. */
@@ -174,7 +154,7 @@ static void put_json_value(const struct written_column *c, slice text, struct bu
     if (c->is_array && slice_starts_with(text, SLICE_LIT("{")))
         put_array(c->kind, text, out);
     else if (c->is_array) /* with bounds, "[0:1]={a,b}" */
-        put_string(text, out);
+        json_quote(text, out);
     else if (c->kind == AS_JSON)
         put_json(text, out);
     else
@@ -185,7 +165,7 @@ void writer_json_row(const struct writer *w, const struct cell *cells, struct bu
 {
     for (size_t i = 0; i < w->count; i++) {
         buf_put_u8(out, i == 0 ? '{' : ',');
-        put_string(slice_cstr(w->columns[i].name), out);
+        json_quote(slice_cstr(w->columns[i].name), out);
         buf_put_u8(out, ':');
         if (cells[i].kind == CELL_NULL)
             buf_append_cstr(out, "null");

@@ -1,23 +1,8 @@
 #include "sql/explain/document.h"
 
-/* ---- texts ---- */
+#include "base/format.h"
 
-/* YAML reads the strings of JSON. */
-static void put_quoted(struct buf *out, const char *s)
-{
-    buf_put_u8(out, '"');
-    for (; *s != '\0'; s++) {
-        if (*s == '"' || *s == '\\')
-            buf_printf(out, "\\%c", *s);
-        else if (*s == '\n')
-            buf_append_cstr(out, "\\n");
-        else if ((uint8_t)*s < 0x20)
-            buf_printf(out, "\\u%04x", *s);
-        else
-            buf_put_u8(out, (uint8_t)*s);
-    }
-    buf_put_u8(out, '"');
-}
+/* ---- texts ---- */
 
 static void put_xml_text(struct buf *out, const char *s)
 {
@@ -115,7 +100,10 @@ void document_end(struct document *d, struct group query)
 void document_string(struct document *d, const char *name, const char *value)
 {
     begin_field(d, name, "Item");
-    (d->format == EXPLAIN_XML ? put_xml_text : put_quoted)(d->out, value);
+    if (d->format == EXPLAIN_XML)
+        put_xml_text(d->out, value);
+    else /* YAML reads the strings of JSON */
+        json_quote(slice_cstr(value), d->out);
     end_field(d, name != NULL ? name : "Item");
 }
 
@@ -148,7 +136,7 @@ void document_list(struct document *d, const char *name, const char *kind, const
     buf_put_u8(d->out, '[');
     for (size_t i = 0; i < count; i++) {
         buf_append_cstr(d->out, i > 0 ? ", " : "");
-        put_quoted(d->out, items[i]);
+        json_quote(slice_cstr(items[i]), d->out);
     }
     buf_put_u8(d->out, ']');
 }

@@ -71,7 +71,7 @@ static void json_lines(void **state)
     assert_string_equal(
         buf_cstr(&c.text),
         "{\"time\":\"2023-11-14T22:13:20.123456Z\",\"level\":\"warn\",\"message\":\"odd\","
-        "\"node\":\"n1\",\"s\":\"a\\n\\u0001\xef\xbf\xbd\\\"\\\\\","
+        "\"node\":\"n1\",\"s\":\"a\\n\\u0001\\ufffd\\\"\\\\\","
         "\"i\":-3}\n");
     end(&c, l);
 }

@@ -114,27 +114,6 @@ const char *json_join_escape(struct json_surrogate *s, uint32_t unit, uint32_t *
     return NULL;
 }
 
-/* The position of the first byte from `at` on that a JSON string must escape, or the size if there
- * is none. */
-static size_t plain_run_end(slice s, size_t at)
-{
-    const uint64_t ones = UINT64_C(0x0101010101010101);
-
-    /* Eight bytes at a time: a subtraction borrows in each byte that is below the subtrahend. */
-    for (; at + 8 <= s.size; at += 8) {
-        uint64_t w = get_u64le(s.data + at);
-        uint64_t hits =
-            ((w - ones * 0x20) | ((w ^ (ones * '"')) - ones) | ((w ^ (ones * '\\')) - ones)) & ~w &
-            (ones * 0x80);
-
-        if (hits != 0)
-            return at + (size_t)__builtin_ctzll(hits) / 8;
-    }
-    while (at < s.size && (uint8_t)s.data[at] >= 0x20 && s.data[at] != '"' && s.data[at] != '\\')
-        at++;
-    return at;
-}
-
 /* The character that the escape \`letter` stands for; 0 if it is invalid. */
 static char escaped_character(char letter)
 {
@@ -198,7 +177,7 @@ static status scan_string(struct json_reader *r)
             take_character(r);
             return syntax_error(r, JSON_LOW_SURROGATE_DETAIL);
         }
-        r->at = plain_run_end(r->text, r->at);
+        r->at = json_plain_run_end(r->text, r->at);
         if (r->at == r->text.size)
             return invalid_token(r, begin);
         if ((uint8_t)r->text.data[r->at] < 0x20)
@@ -223,7 +202,7 @@ void json_unquote(slice token, struct buf *out)
     slice                 s = slice_make(token.data + 1, token.size - 2);
 
     for (size_t at = 0;;) {
-        size_t   end = plain_run_end(s, at);
+        size_t   end = json_plain_run_end(s, at);
         uint32_t unit = 0, character;
 
         buf_append(out, s.data + at, end - at);
@@ -251,28 +230,6 @@ status json_unquoted(struct arena *a, slice token, slice *out)
         return STATUS_OK;
     json_unquote(token, &content);
     return arena_try_copy(a, buf_slice(&content), out);
-}
-
-void json_quote(slice text, struct buf *out)
-{
-    static const char characters[] = "\"\\\b\f\n\r\t", letters[] = "\"\\bfnrt";
-
-    buf_put_u8(out, '"');
-    for (size_t at = 0; at < text.size && !out->is_lossy;) {
-        size_t      end = plain_run_end(text, at);
-        const char *found;
-
-        buf_append(out, text.data + at, end - at);
-        if (end == text.size)
-            break;
-        found = memchr(characters, text.data[end], sizeof characters - 1);
-        if (found != NULL)
-            buf_append(out, (char[]){'\\', letters[found - characters]}, 2);
-        else
-            buf_printf(out, "\\u%04x", text.data[end]);
-        at = end + 1;
-    }
-    buf_put_u8(out, '"');
 }
 
 /* ---- other tokens ---- */

@@ -3,6 +3,7 @@
 #ifndef LINERA_SQL_TYPES_JSON_JSON_H
 #define LINERA_SQL_TYPES_JSON_JSON_H
 
+#include "base/format.h"
 #include "sql/types/type.h"
 
 enum { JSON_DEPTH_MAX = 16384 }; /* maximum nesting of json and jsonb */
@@ -61,8 +62,6 @@ enum json_event json_first_event(slice text);
 void   json_unquote(slice token, struct buf *out);
 /* The same as a slice, which points into the token or into `a`. */
 status json_unquoted(struct arena *a, slice token, slice *out) MUST_CHECK;
-/* Append a text as a JSON string. */
-void   json_quote(slice text, struct buf *out);
 /* Whether the whole text is a number in JSON's syntax. */
 bool   json_is_number(slice text);
 /* Returns the error (54001) for a value that would nest deeper than JSON_DEPTH_MAX. */
