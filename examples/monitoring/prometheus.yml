@@ -13,7 +13,6 @@ alerting:
 scrape_configs:
   # Use one job per cluster. The alerts expect job names to start with "linera".
   - job_name: linera
-    params: {names: [standard]}
     scheme: https
     tls_config: {ca_file: ca.crt}
     authorization: {credentials_file: linera.token}

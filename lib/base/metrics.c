@@ -129,19 +129,20 @@ void metrics_remove(struct metrics *m, const void *base)
 
 /* ---- text ---- */
 
-#define PREFIX "linera_"
-
 enum {
     US_PER_S = 1000 * 1000,
     BUCKET_LAST = (28 << METRIC_SUB_BITS) - 1, /* last printed bucket: 2^29 us, 9 minutes */
 };
 
 /* One metric under one of its names. */
+/* This many buckets are printed as one. Two per power of two keep Prometheus's interpolated
+ * quantiles accurate. */
+enum { BUCKET_STEP = BIT(METRIC_SUB_BITS) / 2 };
+
 struct family {
     const struct metric_desc *desc;
     struct buf                name;
     bool                      in_seconds;
-    size_t                    bucket_step; /* this many buckets are printed as one */
 };
 
 /* The position of `word` in `text` if only `tail` or the end follows it; otherwise NULL. */
@@ -154,30 +155,15 @@ static const char *find_last_word(const char *text, const char *word, const char
     return NULL;
 }
 
-static bool is_short_name(const char *name)
-{
-    return strncmp(name, PREFIX, strlen(PREFIX)) != 0;
-}
-
-/* Two buckets per power of two keep Prometheus's interpolated quantiles accurate. */
-static void name_standard(struct family *f)
+static void name_family(struct family *f)
 {
     const char *name = f->desc->name, *unit = find_last_word(name, "_us", "_total");
 
-    f->bucket_step = BIT(METRIC_SUB_BITS) / 2;
     f->in_seconds = unit != NULL;
-    buf_append_cstr(&f->name, is_short_name(name) ? PREFIX : "");
     if (f->in_seconds)
         buf_printf(&f->name, "%.*s_seconds%s", (int)(unit - name), name, unit + strlen("_us"));
     else
         buf_append_cstr(&f->name, name);
-}
-
-/* One bucket for each power of four. */
-static void name_short(struct family *f)
-{
-    f->bucket_step = BIT(METRIC_SUB_BITS) * 2;
-    buf_append_cstr(&f->name, f->desc->name);
 }
 
 static void print_heading(struct buf *out, struct family *f)
@@ -246,7 +232,7 @@ static void print_histogram(struct buf *out, struct family *f, const char *label
         bool is_infinite = i + 1 == METRIC_BUCKETS;
 
         seen += t->buckets[i];
-        if (!is_infinite && (i > BUCKET_LAST || (i + 1) % f->bucket_step != 0))
+        if (!is_infinite && (i > BUCKET_LAST || (i + 1) % BUCKET_STEP != 0))
             continue;
         buf_printf(out, "%s_bucket{%s%sle=\"", buf_cstr(&f->name), labels,
                    *labels != '\0' ? "," : "");
@@ -308,17 +294,12 @@ static bool is_first_of_its_kind(const struct metrics *m, size_t group)
 
 /* The format requires all samples of a name to be adjacent, so groups with the same description are
  * printed together. */
-static void print_groups_like(const struct metrics *m, size_t first, bool standard, struct buf *out)
+static void print_groups_like(const struct metrics *m, size_t first, struct buf *out)
 {
     for (size_t d = 0; d < m->groups[first].count; d++) {
         struct family f = {.desc = &m->groups[first].descs[d]};
 
-        if (standard)
-            name_standard(&f);
-        else if (is_short_name(f.desc->name))
-            name_short(&f);
-        else
-            continue;
+        name_family(&f);
         print_heading(out, &f);
         for (size_t i = first; i < m->count; i++)
             if (m->groups[i].descs == m->groups[first].descs)
@@ -327,22 +308,11 @@ static void print_groups_like(const struct metrics *m, size_t first, bool standa
     }
 }
 
-static void print_all(struct metrics *m, bool standard, struct buf *out)
+void metrics_print(struct metrics *m, struct buf *out)
 {
     pthread_mutex_lock(&m->lock);
     for (size_t i = 0; i < m->count; i++)
         if (is_first_of_its_kind(m, i))
-            print_groups_like(m, i, standard, out);
+            print_groups_like(m, i, out);
     pthread_mutex_unlock(&m->lock);
-}
-
-void metrics_print_standard(struct metrics *m, struct buf *out)
-{
-    print_all(m, true, out);
-}
-
-void metrics_print(struct metrics *m, struct buf *out)
-{
-    print_all(m, true, out);
-    print_all(m, false, out);
 }

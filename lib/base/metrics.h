@@ -10,9 +10,7 @@
  *     #define X(...) METRIC_DESC(struct log_metrics, __VA_ARGS__)
  *     static const struct metric_desc descs[] = {LOG_METRICS(X)};
  *
- * Every metric is printed under its standard name: that begins with "linera_", and has seconds in
- * place of "_us". A name that is listed without the prefix is a short name. It is printed too, with
- * its own unit, because dashboards rely on it. List new metrics with the prefix.
+ * A name begins with "linera_". A metric in microseconds, with "_us", is printed in seconds.
  *
  * Changing a metric is one relaxed atomic operation, allowed from any thread. */
 #ifndef LINERA_BASE_METRICS_H
@@ -101,11 +99,8 @@ void            metrics_free(struct metrics *m);
 void metrics_add(struct metrics *m, const struct metric_desc *descs, size_t count, const void *base,
                  const char *labels);
 void metrics_remove(struct metrics *m, const void *base);
-/* Print all metrics in Prometheus text format 0.0.4, in order of registration: first under their
- * standard names, then under their short names. The buckets of a histogram do not depend on its
- * values. */
+/* Print all metrics in Prometheus text format 0.0.4, in order of registration. The buckets of a
+ * histogram do not depend on its values. */
 void metrics_print(struct metrics *m, struct buf *out);
-/* The same without the short names. */
-void metrics_print_standard(struct metrics *m, struct buf *out);
 
 #endif

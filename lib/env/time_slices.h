@@ -21,12 +21,13 @@ struct env_slice {
 struct env_slice env_longest_slice(const struct env *env);
 
 #define ENV_METRICS(X)                                                                             \
-    X(GAUGE, longest_slice_us, "env_longest_slice_us",                                             \
+    X(GAUGE, longest_slice_us, "linera_env_longest_slice_us",                                      \
       "Longest time that a fiber ran without yielding in the last minute, microseconds.")          \
-    X(COUNTER, long_slices, "env_long_slices_total", "Time slices of fibers longer than 5 ms.")    \
-    X(COUNTER, overlong_slices, "env_overlong_slices_total",                                       \
+    X(COUNTER, long_slices, "linera_env_long_slices_total",                                        \
+      "Time slices of fibers longer than 5 ms.")                                                   \
+    X(COUNTER, overlong_slices, "linera_env_overlong_slices_total",                                \
       "Time slices of fibers longer than 20 ms.")                                                  \
-    X(HISTOGRAM, slice_us, "env_slice_us",                                                         \
+    X(HISTOGRAM, slice_us, "linera_env_slice_us",                                                  \
       "Time that a fiber ran without yielding, for slices that crossed a 4 ms tick, "              \
       "microseconds.")                                                                             \
     X(COUNTER, thread_calls, "linera_env_thread_calls_total",                                      \

@@ -87,15 +87,20 @@ enum { HLC_MAX_OFFSET_US = 250000 };
 
 /*  kind     field           name                             help */
 #define HLC_METRICS(X)                                                                             \
-    X(GAUGE, wall_us, "hlc_wall_us", "Physical part of the last timestamp given out.")             \
-    X(GAUGE, logical, "hlc_logical", "Logical part of the last timestamp given out.")              \
-    X(GAUGE, ahead_us, "hlc_ahead_us", "How far the clock is ahead of the wall clock.")            \
-    X(COUNTER, overflows, "hlc_logical_overflows_total", "Carries out of the logical part.")       \
-    X(COUNTER, forward_jumps, "hlc_forward_jumps_total", "Forward jumps of the wall clock.")       \
-    X(COUNTER, backward_jumps, "hlc_backward_jumps_total", "Backward jumps of the wall clock.")    \
-    X(COUNTER, refused_remote, "hlc_refused_remote_total", "Remote timestamps too far ahead.")     \
-    X(COUNTER, refused_drift, "hlc_refused_drift_total", "Timestamps refused at the drift cap.")   \
-    X(COUNTER, bounds, "hlc_bounds_persisted_total", "Upper bounds made durable.")
+    X(GAUGE, wall_us, "linera_hlc_wall_us", "Physical part of the last timestamp given out.")      \
+    X(GAUGE, logical, "linera_hlc_logical", "Logical part of the last timestamp given out.")       \
+    X(GAUGE, ahead_us, "linera_hlc_ahead_us", "How far the clock is ahead of the wall clock.")     \
+    X(COUNTER, overflows, "linera_hlc_logical_overflows_total",                                    \
+      "Carries out of the logical part.")                                                          \
+    X(COUNTER, forward_jumps, "linera_hlc_forward_jumps_total",                                    \
+      "Forward jumps of the wall clock.")                                                          \
+    X(COUNTER, backward_jumps, "linera_hlc_backward_jumps_total",                                  \
+      "Backward jumps of the wall clock.")                                                         \
+    X(COUNTER, refused_remote, "linera_hlc_refused_remote_total",                                  \
+      "Remote timestamps too far ahead.")                                                          \
+    X(COUNTER, refused_drift, "linera_hlc_refused_drift_total",                                    \
+      "Timestamps refused at the drift cap.")                                                      \
+    X(COUNTER, bounds, "linera_hlc_bounds_persisted_total", "Upper bounds made durable.")
 
 struct hlc_metrics {
     HLC_METRICS(METRIC_FIELD)

@@ -13,8 +13,9 @@ enum { HASH_QUEUES = 64, CONSOLE_TOKENS_MAX = 256, CREDENTIAL_CACHE_MAX = 128 };
 #define CONSOLE_PREFIX "linera_console_"
 
 #define LOGIN_METRICS(X)                                                                           \
-    X(COUNTER, allowed, "login_allowed_total", "Logins and HTTP requests that were allowed.")      \
-    X(COUNTER, refused, "login_refused_total", "Logins and HTTP requests that were refused.")
+    X(COUNTER, allowed, "linera_login_allowed_total",                                              \
+      "Logins and HTTP requests that were allowed.")                                               \
+    X(COUNTER, refused, "linera_login_refused_total", "Logins and HTTP requests that were refused.")
 
 struct login_metrics {
     LOGIN_METRICS(METRIC_FIELD)

@@ -35,21 +35,23 @@ enum {
 
 /*  kind       field          name                           help */
 #define RPC_METRICS(X)                                                                             \
-    X(COUNTER, messages_sent, "rpc_messages_sent_total", "Messages, requests and answers sent.")   \
-    X(COUNTER, messages_received, "rpc_messages_received_total", "The same, received.")            \
-    X(COUNTER, bytes_sent, "rpc_sent_bytes_total", "Bytes written to connections.")                \
-    X(COUNTER, bytes_received, "rpc_received_bytes_total", "Bytes read from connections.")         \
-    X(COUNTER, bytes_saved, "rpc_saved_bytes_total", "Bytes that compression has saved.")          \
-    X(COUNTER, writes, "rpc_writes_total", "Writes that carried them.")                            \
-    X(COUNTER, dropped, "rpc_dropped_total",                                                       \
+    X(COUNTER, messages_sent, "linera_rpc_messages_sent_total",                                    \
+      "Messages, requests and answers sent.")                                                      \
+    X(COUNTER, messages_received, "linera_rpc_messages_received_total", "The same, received.")     \
+    X(COUNTER, bytes_sent, "linera_rpc_sent_bytes_total", "Bytes written to connections.")         \
+    X(COUNTER, bytes_received, "linera_rpc_received_bytes_total", "Bytes read from connections.")  \
+    X(COUNTER, bytes_saved, "linera_rpc_saved_bytes_total", "Bytes that compression has saved.")   \
+    X(COUNTER, writes, "linera_rpc_writes_total", "Writes that carried them.")                     \
+    X(COUNTER, dropped, "linera_rpc_dropped_total",                                                \
       "Messages that were not sent: no connection or full queue.")                                 \
-    X(COUNTER, connects, "rpc_connects_total", "Connections made to other nodes.")                 \
-    X(COUNTER, connect_errors, "rpc_connect_errors_total", "Attempts that failed.")                \
-    X(COUNTER, broken, "rpc_connections_broken_total", "Connections that broke.")                  \
-    X(COUNTER, refused, "rpc_connections_refused_total", "Connections of others refused here.")    \
-    X(COUNTER, call_errors, "rpc_call_errors_total", "Calls that ended with an error.")            \
-    X(HISTOGRAM, call_us, "rpc_call_us", "Time from a request to its answer.")                     \
-    X(HISTOGRAM, round_trip_us, "rpc_round_trip_us", "Time of a ping and its answer.")
+    X(COUNTER, connects, "linera_rpc_connects_total", "Connections made to other nodes.")          \
+    X(COUNTER, connect_errors, "linera_rpc_connect_errors_total", "Attempts that failed.")         \
+    X(COUNTER, broken, "linera_rpc_connections_broken_total", "Connections that broke.")           \
+    X(COUNTER, refused, "linera_rpc_connections_refused_total",                                    \
+      "Connections of others refused here.")                                                       \
+    X(COUNTER, call_errors, "linera_rpc_call_errors_total", "Calls that ended with an error.")     \
+    X(HISTOGRAM, call_us, "linera_rpc_call_us", "Time from a request to its answer.")              \
+    X(HISTOGRAM, round_trip_us, "linera_rpc_round_trip_us", "Time of a ping and its answer.")
 
 struct rpc_metrics {
     RPC_METRICS(METRIC_FIELD)

@@ -335,9 +335,9 @@ const struct engine_metrics *engine_metrics(const struct engine *e)
 #define X(...) METRIC_DESC(struct engine_metrics, __VA_ARGS__)
 static const struct metric_desc metric_descs[] = {ENGINE_METRICS(X)};
 #undef X
-static const struct metric_desc history_descs[] = {
-    METRIC_DESC(struct engine_history, COUNTER, entries_passed, "storage_entries_passed_total",
-                "Old versions and deleted keys that scans stepped over.")};
+static const struct metric_desc history_descs[] = {METRIC_DESC(
+    struct engine_history, COUNTER, entries_passed, "linera_storage_entries_passed_total",
+    "Old versions and deleted keys that scans stepped over.")};
 
 void engine_register_metrics(struct engine *e, struct metrics *m, const char *labels)
 {

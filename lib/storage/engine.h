@@ -325,29 +325,37 @@ status MAY_YIELD engine_copy(struct engine *e, const char *dir) MUST_CHECK;
 
 /*  kind       field           name                                help */
 #define ENGINE_METRICS(X)                                                                          \
-    X(COUNTER, commits, "storage_commits_total", "Batches committed.")                             \
-    X(COUNTER, commit_bytes, "storage_commit_bytes_total", "Bytes of batches committed.")          \
-    X(COUNTER, applied, "storage_applied_total", "Batches of replicated entries applied.")         \
-    X(COUNTER, applied_bytes, "storage_applied_bytes_total", "Bytes of applied batches.")          \
-    X(COUNTER, ingests, "storage_ingests_total", "Prebuilt tables, or sets of them, ingested.")    \
-    X(COUNTER, ingest_bytes, "storage_ingest_bytes_total", "Bytes of ingested tables.")            \
-    X(COUNTER, log_writes, "storage_log_writes_total", "Writes to the log, one per group.")        \
-    X(COUNTER, log_bytes, "storage_log_bytes_total", "Bytes written to the log.")                  \
-    X(HISTOGRAM, group_size, "storage_log_group_batches", "Batches that shared one log write.")    \
-    X(HISTOGRAM, sync_us, "storage_log_sync_us", "Time of a synced log write, microseconds.")      \
-    X(COUNTER, checkpoints, "storage_checkpoints_total", "Memtables flushed.")                     \
-    X(GAUGE, checkpoint_bytes, "storage_checkpoint_bytes", "Size of the last flush.")              \
-    X(GAUGE, entries, "storage_entries", "Versions held, tombstones included.")                    \
-    X(GAUGE, memory_bytes, "storage_memory_bytes", "Memory held for data.")                        \
-    X(COUNTER, compactions, "storage_compactions_total", "Compactions done.")                      \
-    X(COUNTER, compaction_failures, "storage_compaction_failures_total",                           \
+    X(COUNTER, commits, "linera_storage_commits_total", "Batches committed.")                      \
+    X(COUNTER, commit_bytes, "linera_storage_commit_bytes_total", "Bytes of batches committed.")   \
+    X(COUNTER, applied, "linera_storage_applied_total", "Batches of replicated entries applied.")  \
+    X(COUNTER, applied_bytes, "linera_storage_applied_bytes_total", "Bytes of applied batches.")   \
+    X(COUNTER, ingests, "linera_storage_ingests_total",                                            \
+      "Prebuilt tables, or sets of them, ingested.")                                               \
+    X(COUNTER, ingest_bytes, "linera_storage_ingest_bytes_total", "Bytes of ingested tables.")     \
+    X(COUNTER, log_writes, "linera_storage_log_writes_total", "Writes to the log, one per group.") \
+    X(COUNTER, log_bytes, "linera_storage_log_bytes_total", "Bytes written to the log.")           \
+    X(HISTOGRAM, group_size, "linera_storage_log_group_batches",                                   \
+      "Batches that shared one log write.")                                                        \
+    X(HISTOGRAM, sync_us, "linera_storage_log_sync_us",                                            \
+      "Time of a synced log write, microseconds.")                                                 \
+    X(COUNTER, checkpoints, "linera_storage_checkpoints_total", "Memtables flushed.")              \
+    X(GAUGE, checkpoint_bytes, "linera_storage_checkpoint_bytes", "Size of the last flush.")       \
+    X(GAUGE, entries, "linera_storage_entries", "Versions held, tombstones included.")             \
+    X(GAUGE, memory_bytes, "linera_storage_memory_bytes", "Memory held for data.")                 \
+    X(COUNTER, compactions, "linera_storage_compactions_total", "Compactions done.")               \
+    X(COUNTER, compaction_failures, "linera_storage_compaction_failures_total",                    \
       "Compactions that failed.")                                                                  \
-    X(COUNTER, compaction_bytes, "storage_compaction_bytes_total", "Bytes compactions wrote.")     \
-    X(GAUGE, compactions_running, "storage_compactions_running", "Compactions under way.")         \
-    X(COUNTER, write_delay_us, "storage_write_delay_us_total", "Delays of commits, microseconds.") \
-    X(COUNTER, write_stops, "storage_write_stops_total", "Commits stopped by a write stall.")      \
-    X(COUNTER, gc_dropped, "storage_gc_dropped_total", "Versions dropped by garbage collection.")  \
-    X(COUNTER, disk_full, "storage_disk_full_total", "Commits refused because the disk is full.")
+    X(COUNTER, compaction_bytes, "linera_storage_compaction_bytes_total",                          \
+      "Bytes compactions wrote.")                                                                  \
+    X(GAUGE, compactions_running, "linera_storage_compactions_running", "Compactions under way.")  \
+    X(COUNTER, write_delay_us, "linera_storage_write_delay_us_total",                              \
+      "Delays of commits, microseconds.")                                                          \
+    X(COUNTER, write_stops, "linera_storage_write_stops_total",                                    \
+      "Commits stopped by a write stall.")                                                         \
+    X(COUNTER, gc_dropped, "linera_storage_gc_dropped_total",                                      \
+      "Versions dropped by garbage collection.")                                                   \
+    X(COUNTER, disk_full, "linera_storage_disk_full_total",                                        \
+      "Commits refused because the disk is full.")
 
 struct engine_metrics {
     ENGINE_METRICS(METRIC_FIELD)

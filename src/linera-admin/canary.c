@@ -129,10 +129,10 @@ static void read_rpc_time(struct analysis *x, size_t member, const char *text)
 {
     enum { LONG_POLL_S = 1 };
     static const char    bucket[] = "\nlinera_rpc_call_seconds_bucket{class=\"kv\",le=\"";
-    struct canary_counts now = {.calls = read_metric(text, "sql_statements_total")};
+    struct canary_counts now = {.calls = read_metric(text, "linera_sql_statements_total")};
     double               low_s = 0, high_s, count;
 
-    x->peers_forward |= member > 0 && read_metric(text, "sql_shipped_total") > 0;
+    x->peers_forward |= member > 0 && read_metric(text, "linera_sql_shipped_total") > 0;
     while ((text = strstr(text, bucket)) != NULL) {
         text += strlen(bucket);
         if (sscanf(text, "%lf\"} %lf", &high_s, &count) != 2 || high_s > LONG_POLL_S)

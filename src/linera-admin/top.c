@@ -20,7 +20,7 @@ enum sampled {
     COMMITS,
     APPLIED,
     LOG_BYTES,
-    SYNC_US,
+    SYNC_S,
     SYNCS,
     SESSIONS,
     MEMORY,
@@ -29,10 +29,16 @@ enum sampled {
 
 /* In the order of enum sampled. */
 static const char *const metric_names[SAMPLED] = {
-    "sql_statements_total",    "sql_errors_total",          "sql_rows_total",
-    "storage_commits_total",   "storage_applied_total",     "storage_log_bytes_total",
-    "storage_log_sync_us_sum", "storage_log_sync_us_count", "sql_sessions",
-    "sql_memory_bytes",
+    "linera_sql_statements_total",
+    "linera_sql_errors_total",
+    "linera_sql_rows_total",
+    "linera_storage_commits_total",
+    "linera_storage_applied_total",
+    "linera_storage_log_bytes_total",
+    "linera_storage_log_sync_seconds_sum",
+    "linera_storage_log_sync_seconds_count",
+    "linera_sql_sessions",
+    "linera_sql_memory_bytes",
 };
 
 struct sample {
@@ -142,7 +148,7 @@ static void add_rates(cJSON *node, const struct sample *from, const struct sampl
              seconds);
     add_rate(node, "log_bytes_per_second", grown(from, to, LOG_BYTES), seconds);
     if (syncs > 0)
-        add_rate(node, "sync_us", grown(from, to, SYNC_US), syncs);
+        add_rate(node, "sync_us", grown(from, to, SYNC_S) * 1e6, syncs);
     cJSON_AddNumberToObject(node, "sql_memory_bytes", to->values[MEMORY]);
 }
 

@@ -41,7 +41,7 @@ is_blocked() { [[ $(on 1 'select count(*) from pg_stat_activity' 2>&1) == *'does
         read -r -t 60 READY <&"$ready"
         pgbench -n -c 8 -T 60 -f "$BATS_TEST_TMPDIR/script" "postgresql://postgres@$(jq -r .sql <<<"$READY")/postgres" >/dev/null 2>&1 3>&- &
         load=$!
-        until [ "$(curl -s "http://$(jq -r .http <<<"$READY")/metrics" | awk '$1 == "sql_sessions" { print $2 }')" = 8 ]; do kill -0 "$load"; done
+        until [ "$(curl -s "http://$(jq -r .http <<<"$READY")/metrics" | awk '$1 == "linera_sql_sessions" { print $2 }')" = 8 ]; do kill -0 "$load"; done
         linera-chaos inject disk-error 1 --cluster "$(jq -r .http <<<"$READY")" || true # the node may end before it answers
         read -r -t 60 READY <&"$ready"
         wait "$load" || true

@@ -42,7 +42,7 @@ start_with_counter() {
     start_with_counter
     run lose_updates 'select n from counter where id = 1' 'update counter set n = n + 1 where id = 1'
     [ "$(uniq -c <<<"$output" | xargs)" = '6 40001' ]
-    [ "$(metric sql_adaptive_lock_timeouts_total)" = 1 ]
+    [ "$(metric linera_sql_adaptive_lock_timeouts_total)" = 1 ]
     [ "$(q 'select n from counter')" = 6 ]
 }
 
@@ -50,14 +50,14 @@ start_with_counter() {
     start_with_counter
     PGOPTIONS='-c lock_timeout=20ms' run lose_updates 'update counter set n = n + 1 where id = 1'
     [ "$(uniq -c <<<"$output" | xargs)" = '6 40001' ]
-    [ "$(metric sql_adaptive_lock_timeouts_total)" -ge 1 ]
+    [ "$(metric linera_sql_adaptive_lock_timeouts_total)" -ge 1 ]
 }
 
 @test "linera.adaptive_locks = off learns nothing" {
     start_with_counter
     PGOPTIONS='-c linera.adaptive_locks=off' run lose_updates 'select n from counter where id = 1' 'update counter set n = n + 1 where id = 1'
     [ "$(uniq -c <<<"$output" | xargs)" = '6 40001' ]
-    [ "$(metric sql_adaptive_lock_waits_total)" = 0 ]
+    [ "$(metric linera_sql_adaptive_lock_waits_total)" = 0 ]
 }
 
 @test "a row that is read FOR UPDATE gets no adaptive lock when another read loses" {
@@ -89,7 +89,7 @@ assert losses == 15, losses
 begin(first, 1)
 begin(second, 2)
 PYTHON
-    [ "$(metric sql_adaptive_lock_timeouts_total)" = 0 ]
+    [ "$(metric linera_sql_adaptive_lock_timeouts_total)" = 0 ]
 }
 
 # The number of guards that a block takes with its first read.

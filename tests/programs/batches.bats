@@ -44,7 +44,7 @@ run_at() { script "$1" "$2" | client_of "$2" psql -X -At >"$BATS_TEST_TMPDIR/$1.
 @test "a cascade keeps its batches while the rows that it has changed are checked" {
     three_nodes
     lead_from 1
-    requests() { curl -s "http://$(field_of 2 http)/metrics" | awk '/^rpc_call_us_count.*"kv"|^loan_reads_total/ { n += $2 } END { print n }'; }
+    requests() { curl -s "http://$(field_of 2 http)/metrics" | awk '/^linera_rpc_call_seconds_count.*"kv"|^linera_loan_reads_total/ { n += $2 } END { print n }'; }
     on 1 'create table parent (id int primary key); insert into parent select generate_series(1, 1000);
         create table child (id int primary key, p int references parent on update cascade); create index on child (p);
         insert into child select i, i % 1000 + 1 from generate_series(1, 3000) i' 60s

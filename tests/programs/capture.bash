@@ -5,8 +5,8 @@ now() { q 'select linera_hlc()'; }
 metric() {
     curl -s "$LINERA_HTTP/metrics" | awk -v names=" $* " 'index(names, " " $1 " ") { sum += $2 } END { printf "%d\n", sum }'
 }
-blocks_read() { metric storage_cache_hits_total storage_cache_misses_total; }
-entries_passed() { metric storage_entries_passed_total; }
+blocks_read() { metric linera_storage_cache_hits_total linera_storage_cache_misses_total; }
+entries_passed() { metric linera_storage_entries_passed_total; }
 pins() { q "select count(*) from linera_catalog.gc_holds where kind = 'pin'"; }
 state_of() { json .job.state job show "$1"; }
 catch_up() { soon is_archived "$(now)"; }

@@ -64,7 +64,7 @@ three_regions() {
 # For awk: a node's calls to leaseholders, from its metrics. Left out are those that follow the clock, and so the speed of the machine.
 # A read lease may expire during its renewal, and then one read goes to the leaseholder.
 # shellcheck disable=SC2016,SC2034
-CALLS='/^rpc_call_us_count.*"kv"/ { all = $2 } /^loan_renewals_total/ { timed += 2 * $2 } /^lock_confirmations_total/ { timed += $2 }'
+CALLS='/^linera_rpc_call_seconds_count.*"kv"/ { all = $2 } /^linera_loan_renewals_total/ { timed += 2 * $2 } /^linera_lock_confirmations_total/ { timed += $2 }'
 CALLS+=' END { if (all != "") print all - timed }'
 
 # lead_from NODE: it gets all leases, and keeps them wherever the clients are.

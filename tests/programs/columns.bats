@@ -8,7 +8,7 @@ SMALL=--sql-memory=32MiB
 
 setup() { STORE=$BATS_TEST_TMPDIR/store; }
 
-column_rows() { curl -s "http://127.0.0.1:$HTTP_PORT/metrics" | awk '$1 == "storage_column_rows_total" { print $2 }'; }
+column_rows() { curl -s "http://127.0.0.1:$HTTP_PORT/metrics" | awk '$1 == "linera_storage_column_rows_total" { print $2 }'; }
 # With $SMALL the transaction is larger than memory, and writes its own tables.
 load_table() { q "create table $1 (k int primary key, v numeric(9, 2), w text);
     insert into $1 select i, i % 1000 / 4.0, repeat('w', 200) || i % 3 from generate_series(1, 100000) i"; }

@@ -254,8 +254,8 @@ counter_of() { curl -s "http://$(field_of "$1" http)/metrics" | sed -n "s/^$2 //
 
 # A flush writes node 2's own keys and the rows to one table, so that damage at its beginning affects the whole store.
 mix_own_keys_with_rows() {
-    has_flushed() { [ "$(counter_of 2 storage_flush_bytes_total)" -gt 5000000 ]; }
-    has_compacted() { [ "$(counter_of 2 storage_compactions_running)" = 0 ]; }
+    has_flushed() { [ "$(counter_of 2 linera_storage_flush_bytes_total)" -gt 5000000 ]; }
+    has_compacted() { [ "$(counter_of 2 linera_storage_compactions_running)" = 0 ]; }
     until_true 30 linera-admin range lease 1 --to 1
     for _ in 1 2 3 4 5; do on 1 "update papers set text = text || '!'" 15s; done
     until_true 30 has_flushed
@@ -283,7 +283,7 @@ mix_own_keys_with_rows() {
     }
     until_true 60 reads_until_repaired
     [ ! -e "$BATS_TEST_TMPDIR/noticed" ]
-    copies=$(counter_of 2 raft_snapshots_installed_total)
+    copies=$(counter_of 2 linera_raft_snapshots_installed_total)
     echo "$copies ranges were copied"
     ((copies >= 1 && copies <= 10))
     refute has_rejoined

@@ -75,7 +75,7 @@ release_connections() {
     ulimit -n 10500 || { echo "this test needs 10,500 descriptors a process: raise the hard limit (ulimit -Hn)" >&2; return 1; }
     start_node
     hold_connections 10000
-    [ "$(curl -sf "http://127.0.0.1:$HTTP_PORT/metrics" | awk '$1 == "sql_sessions" { print $2 }')" -eq 10000 ]
+    [ "$(curl -sf "http://127.0.0.1:$HTTP_PORT/metrics" | awk '$1 == "linera_sql_sessions" { print $2 }')" -eq 10000 ]
     [ "$(q 'select 1')" = 1 ]
     echo "# $(($(rss_kib) / 1024)) MiB with 10,000 connections" >&3
     release_connections

@@ -6,7 +6,7 @@ load cluster
 
 rows=60000
 fill="insert into t select i, 0, repeat('x', i % 200) from generate_series(1, $rows) i"
-ingests() { curl -s "http://127.0.0.1:$HTTP_PORT/metrics" | awk '/^storage_ingests_total/ {print $2}'; }
+ingests() { curl -s "http://127.0.0.1:$HTTP_PORT/metrics" | awk '/^linera_storage_ingests_total/ {print $2}'; }
 
 @test "a transaction that does not fit in memory commits whole, with savepoints, and outlives a kill -9" {
     local store=$BATS_TEST_TMPDIR/store

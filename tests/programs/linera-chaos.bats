@@ -213,7 +213,7 @@ END
 @test "a node whose store is damaged begins again as another one, and the others fill its store" {
     three_nodes
     on 1 'create table filler (v text)'
-    has_flushed() { curl -s "http://$(cluster_file | jq -r .nodes[1].http)/metrics" | grep '^storage_flushes_total [1-9]'; }
+    has_flushed() { curl -s "http://$(cluster_file | jq -r .nodes[1].http)/metrics" | grep '^linera_storage_flushes_total [1-9]'; }
     for _ in 1 2 3 4 5; do on 1 "insert into filler select repeat('x', 8000) from generate_series(1, 1000)" 15s; done
     until_true 30 has_flushed
     linera-cluster kill 2

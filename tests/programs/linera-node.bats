@@ -155,7 +155,7 @@ refused() {
     start_node
     [ "$(curl -sf "http://127.0.0.1:$HTTP_PORT/health" | jq -r .status)" = ok ]
     [ "$(curl -sf "http://127.0.0.1:$HTTP_PORT/ready" | jq -r .status)" = ready ]
-    curl -sf "http://127.0.0.1:$HTTP_PORT/metrics" | grep -q '^sql_statements_total '
+    curl -sf "http://127.0.0.1:$HTTP_PORT/metrics" | grep -q '^linera_sql_statements_total '
     [ "$(curl -sf "http://127.0.0.1:$HTTP_PORT/api/v1/cluster" | jq -r '.nodes[0].state')" = active ]
     curl -sf "http://127.0.0.1:$HTTP_PORT/api/v1/sessions" | jq -e .sessions
     [ "$(curl -sf "http://127.0.0.1:$HTTP_PORT/api/v1/cluster" | jq -r '.nodes[0].sql')" = "127.0.0.1:$SQL_PORT" ]
@@ -165,27 +165,27 @@ refused() {
 @test "a store on disk counts what its engine does" {
     start_node "$BATS_TEST_TMPDIR/store"
     metric() { curl -sf "http://127.0.0.1:$HTTP_PORT/metrics" | awk -v name="$1" '$1 == name { print $2 }'; }
-    [ "$(metric storage_flushes_total)" -eq 0 ]
+    [ "$(metric linera_storage_flushes_total)" -eq 0 ]
     q "create table t (a int primary key, b text)"
     # More than a memtable. ON CONFLICT keeps it from being a bulk load, which would bypass the memtable.
     q "insert into t select i, repeat(md5(i::text), 100) from generate_series(1, 12000) i on conflict do nothing"
-    [ "$(metric storage_memtable_bytes)" -gt 1000000 ]
+    [ "$(metric linera_storage_memtable_bytes)" -gt 1000000 ]
     end_node
     start_node "$BATS_TEST_TMPDIR/store"
     [ "$(q 'select count(b) from t where a > 0')" -eq 12000 ]
     [ "$(q 'select length(b) from t where a = 77')" -eq 3200 ]
     local tables
-    tables=$(curl -sf "http://127.0.0.1:$HTTP_PORT/metrics" | awk '/^storage_level_tables/ { n += $2 } END { print n }')
+    tables=$(curl -sf "http://127.0.0.1:$HTTP_PORT/metrics" | awk '/^linera_storage_level_tables/ { n += $2 } END { print n }')
     [ "$tables" -gt 0 ]
-    [ "$(metric storage_cache_misses_total)" -gt 0 ]
+    [ "$(metric linera_storage_cache_misses_total)" -gt 0 ]
     # The compaction of an idle store takes its input out of the cache, perhaps just after a read.
     fills() { q 'select length(b) from t where a = 77' >/dev/null && [ "$(metric "$1")" -gt 0 ]; }
-    fills storage_cache_bytes || fills storage_cache_bytes
-    fills storage_tables_open || fills storage_tables_open
-    [ "$(metric storage_filter_checks_total)" -ge "$(metric storage_filter_negatives_total)" ]
-    [ "$(metric storage_corrupt_reads_total)" -eq 0 ]
-    for name in storage_flush_bytes_total storage_compactions_total storage_compaction_debt_bytes storage_write_stops_total \
-        storage_write_delay_us_total 'storage_level_bytes{level="6"}'; do
+    fills linera_storage_cache_bytes || fills linera_storage_cache_bytes
+    fills linera_storage_tables_open || fills linera_storage_tables_open
+    [ "$(metric linera_storage_filter_checks_total)" -ge "$(metric linera_storage_filter_negatives_total)" ]
+    [ "$(metric linera_storage_corrupt_reads_total)" -eq 0 ]
+    for name in linera_storage_flush_bytes_total linera_storage_compactions_total linera_storage_compaction_debt_bytes linera_storage_write_stops_total \
+        linera_storage_write_delay_seconds_total 'linera_storage_level_bytes{level="6"}'; do
         [ -n "$(metric "$name")" ] || { echo "no $name"; false; }
     done
 }
@@ -260,11 +260,11 @@ api() { curl -s "http://127.0.0.1:$HTTP_PORT/api/v1/$1"; }
     start_node
     pgbench -i -s 1 -q 2>/dev/null
     local memory='curl -s http://127.0.0.1:'$HTTP_PORT'/metrics'
-    before=$($memory | awk '$1 == "sql_memory_bytes" { print $2 }')
+    before=$($memory | awk '$1 == "linera_sql_memory_bytes" { print $2 }')
     pgbench -n -M extended -S -t 2000 >/dev/null 2>&1
-    has_no_session() { $memory | grep -x 'sql_sessions 0' >/dev/null; }
+    has_no_session() { $memory | grep -x 'linera_sql_sessions 0' >/dev/null; }
     until_true 30 has_no_session # pgbench does not wait for that
-    is_as_before() { [ "$($memory | awk '$1 == "sql_memory_bytes" { print $2 }')" -le "$before" ]; }
+    is_as_before() { [ "$($memory | awk '$1 == "linera_sql_memory_bytes" { print $2 }')" -le "$before" ]; }
     until_true 30 is_as_before # the automatic ANALYZE has memory while it runs
 }
 

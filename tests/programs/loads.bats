@@ -24,10 +24,10 @@ other() { echo "\\! psql -XAt -v VERBOSITY=sqlstate -c \"set lock_timeout = '$1'
     run -1 psql -X -c '\copy t (k, u, pad) from pstdin' < <(cat "$rows" && printf '20000\tu5\t\n0\tv\t\nx\tw\t\n')
     [[ $output == *'Key (u)=(u5) already exists.'*'COPY t, line 20001' ]]
     q 'truncate t restart identity'
-    before=$(metric storage_ingests_total)
+    before=$(metric linera_storage_ingests_total)
     psql -Xq -v ON_ERROR_STOP=1 -c "\\copy t (k, u, pad) from $rows"
-    [ "$(metric storage_ingests_total)" = $((before + 1)) ]
-    [ "$(metric storage_flushes_total)" -le 1 ]
+    [ "$(metric linera_storage_ingests_total)" = $((before + 1)) ]
+    [ "$(metric linera_storage_flushes_total)" -le 1 ]
     stop_node KILL
     start_node "$store"
     [ "$(q "select count(*), count(*) filter (where u = 'u' || n and pad::numeric = n and k = n * 7919 % 20000) from t")" = '20000|20000' ]
@@ -51,9 +51,9 @@ $(insert 0 2); rollback;
 select count(*) from t;
 SQL
     [ "$output" = $'ERROR:  55P03\nUPDATE 2\nUPDATE 1\n3\nINSERT 0 1\nERROR:  23505\n4' ]
-    [ "$(metric storage_ingests_total)" = 0 ]
+    [ "$(metric linera_storage_ingests_total)" = 0 ]
     q "$(insert 200000 1)"
-    [ "$(metric storage_ingests_total)" = 1 ]
+    [ "$(metric linera_storage_ingests_total)" = 1 ]
 }
 
 @test "after a load, a transaction still locks single rows of other tables, and scans them in parallel" {
@@ -86,7 +86,7 @@ $(other 5s "insert into t values (11, '')")
 commit;
 SQL
     [ "$output" = 'INSERT 0 1' ]
-    [ "$(metric storage_ingests_total)" = 0 ]
+    [ "$(metric linera_storage_ingests_total)" = 0 ]
     psql -Xq -c begin -c 'truncate t' -c "$(insert 0 2)" -c commit # nobody else sees the new storage
-    [ "$(metric storage_ingests_total)" = 1 ]
+    [ "$(metric linera_storage_ingests_total)" = 1 ]
 }

@@ -39,7 +39,7 @@ address_space_mib() { awk '/^VmSize/ { print int($2 / 1024) }' "/proc/$(field_of
 @test "an advisory lock on another node is charged for its lock claim and its remote lock owner" {
     three_nodes
     lead_from 1
-    counted() { curl -s "http://$(field_of "$1" http)/metrics" | awk '$1 == "sql_memory_bytes" { print $2 }'; }
+    counted() { curl -s "http://$(field_of "$1" http)/metrics" | awk '$1 == "linera_sql_memory_bytes" { print $2 }'; }
     is_remote() { (($(counted "$1") > 2000 * 2400)); }
     connect a 1
     connect b 3

@@ -6,29 +6,27 @@ load common
 metrics() { curl -sf "http://127.0.0.1:$HTTP_PORT/metrics$1"; }
 value() { metrics | awk -v name="$1" '$1 == name { print $2 }'; }
 
-@test "standard names have the prefix and base units, and can be asked for alone" {
+@test "names have the prefix and base units" {
     start_node "$BATS_TEST_TMPDIR/store"
-    metrics '?names=standard' >"$BATS_TEST_TMPDIR/standard"
+    metrics >"$BATS_TEST_TMPDIR/standard"
     awk '/^# TYPE/ { n++; if ($3 !~ /^linera_[a-z0-9_]+$/ || $3 ~ /_(us|ms|ns|kb|mb)(_|$)/ || ($4 == "counter") != ($3 ~ /_total$/) || seen[$3]++) {
         print "wrong name: " $3; wrong = 1 } } END { exit wrong || n < 80 }' "$BATS_TEST_TMPDIR/standard"
     if command -v promtool; then promtool check metrics <"$BATS_TEST_TMPDIR/standard"; fi
     [ "$(curl -s -o /dev/null -w '%{http_code}' "http://127.0.0.1:$HTTP_PORT/metrics?names=other")" = 400 ]
 }
 
-@test "short names remain alongside the standard ones, and statements have a latency" {
+@test "statements have a latency" {
     start_node "$BATS_TEST_TMPDIR/store"
     q 'select pg_sleep(0.05)'
-    [ "$(value sql_statements_total)" -ge 1 ]
-    [ "$(value linera_sql_statements_total)" = "$(value sql_statements_total)" ]
+    [ "$(value linera_sql_statements_total)" -ge 1 ]
     [ "$(value linera_sql_statement_duration_seconds_count)" = 1 ]
     [ "$(value 'linera_sql_statement_duration_seconds_bucket{le="0.049152"}')" = 0 ]
-    metrics | grep -q '^storage_log_sync_us_bucket{.*le="511"} '
 }
 
 @test "docs/reference/metrics.md has each metric that a node prints, with its kind and its labels" {
     start_node "$BATS_TEST_TMPDIR/store"
     run -1 grep -vxFf <(sed -nE 's/^\| .(linera_\w+)[^|]*\| (\w+) .*/# TYPE \1 \2/p' "$ROOT/docs/reference/metrics.md") \
-        <(metrics '?names=standard' | grep '^# TYPE')
+        <(metrics | grep '^# TYPE')
     run -1 grep -vxFf <(grep -oE 'linera_\w+(\{[a-z_,]+\})?' "$ROOT/docs/reference/metrics.md") \
         <(metrics '?names=standard' | sed -E '/^#|_bucket\{/d; s/(_seconds|_batches)_(sum|count)/\1/; s/="[^"]*"//g; s/\{worker\}//; s/ .*//')
 }

@@ -41,7 +41,7 @@ readable_copy() {
     grep -q '^refused with 53300: [1-9]' "$BATS_TEST_TMPDIR/said"
     grep -q '^accepted: [1-9][0-9]' "$BATS_TEST_TMPDIR/said"
     grep -q '^others: 0' "$BATS_TEST_TMPDIR/said"
-    has_no_session() { curl -s "http://127.0.0.1:$HTTP_PORT/metrics" | grep -qx 'sql_sessions 0'; }
+    has_no_session() { curl -s "http://127.0.0.1:$HTTP_PORT/metrics" | grep -qx 'linera_sql_sessions 0'; }
     until_true 30 has_no_session # the workers have closed what was accepted
     [ "$(q 'select count(*) from t')" = 40000 ]
     [ "$(curl -s -o /dev/null -w '%{http_code}' "http://127.0.0.1:$HTTP_PORT/metrics")" = 200 ]

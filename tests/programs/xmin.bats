@@ -96,7 +96,7 @@ SQL
     q "update t set w = 'new' where k = 500"
     before=$(q "$digest")
     [[ $before == '100000|2|'* ]]
-    [ "$(curl -s "http://127.0.0.1:$HTTP_PORT/metrics" | awk '$1 == "storage_column_rows_total" { print $2 }')" -gt 90000 ]
+    [ "$(curl -s "http://127.0.0.1:$HTTP_PORT/metrics" | awk '$1 == "linera_storage_column_rows_total" { print $2 }')" -gt 90000 ]
     is 't' 'select (select xmin from t where k = 77777) = (select xmin from t where k + 0 = 7)'
     stop_node
     start_node "$BATS_TEST_TMPDIR/store"

@@ -338,8 +338,9 @@ static struct census converge(const char *after)
 /* ---- many ranges ---- */
 
 static const char *const work_metrics[] = {
-    "rpc_messages_sent_total", "rpc_sent_bytes_total",  "raft_turns_total",
-    "raft_ticks_total",        "raft_log_writes_total", "linera_placement_checks_total"};
+    "linera_rpc_messages_sent_total", "linera_rpc_sent_bytes_total",
+    "linera_raft_turns_total",        "linera_raft_ticks_total",
+    "linera_raft_log_writes_total",   "linera_placement_checks_total"};
 
 struct work {
     uint64_t counts[ARRAY_LEN(work_metrics)];
@@ -456,9 +457,9 @@ static void elections_are_paced(UNUSED void **state)
                     RANGES - leases / 3); /* the request has not waited for its turn */
     lab_kill(w.lab, number % 3 + 1);
     lab_pass(w.lab, SECOND);
-    ticks = metric_sum("raft_ticks_total");
+    ticks = metric_sum("linera_raft_ticks_total");
     lab_pass(w.lab, SECOND);
-    assert_in_range(metric_sum("raft_ticks_total") - ticks, 1, 100 * RANGES / 4);
+    assert_in_range(metric_sum("linera_raft_ticks_total") - ticks, 1, 100 * RANGES / 4);
     lab_heal(w.lab);
     assert_int_equal(converge("the restart").ranges, RANGES);
     close_world();
@@ -477,11 +478,11 @@ static struct traffic measure_idle_traffic(void)
 
     lab_pass(w.lab, 10 * SECOND);
     for (size_t i = 1; i <= w.nodes; i++)
-        before[i] = store_at(i) != NULL ? metric_at(i, "rpc_messages_sent_total") : 0;
+        before[i] = store_at(i) != NULL ? metric_at(i, "linera_rpc_messages_sent_total") : 0;
     lab_pass(w.lab, IDLE_S * SECOND);
     for (size_t i = 1; i <= w.nodes; i++) {
         uint64_t rate = store_at(i) != NULL
-                            ? (metric_at(i, "rpc_messages_sent_total") - before[i]) / IDLE_S
+                            ? (metric_at(i, "linera_rpc_messages_sent_total") - before[i]) / IDLE_S
                             : 0;
 
         live += store_at(i) != NULL;

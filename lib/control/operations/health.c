@@ -115,26 +115,27 @@ status serve_ready(struct call *c)
 }
 
 #define SQL_METRICS(X)                                                                             \
-    X(GAUGE, sessions, "sql_sessions", "Client connections.")                                      \
-    X(COUNTER, statements, "sql_statements_total", "Statements run.")                              \
-    X(COUNTER, errors, "sql_errors_total", "Statements that failed.")                              \
-    X(COUNTER, rows, "sql_rows_total", "Rows returned or changed.")                                \
-    X(GAUGE, memory_bytes, "sql_memory_bytes", "Memory held by sessions and statements.")          \
-    X(COUNTER, forwarded, "sql_shipped_total",                                                     \
+    X(GAUGE, sessions, "linera_sql_sessions", "Client connections.")                               \
+    X(COUNTER, statements, "linera_sql_statements_total", "Statements run.")                       \
+    X(COUNTER, errors, "linera_sql_errors_total", "Statements that failed.")                       \
+    X(COUNTER, rows, "linera_sql_rows_total", "Rows returned or changed.")                         \
+    X(GAUGE, memory_bytes, "linera_sql_memory_bytes", "Memory held by sessions and statements.")   \
+    X(COUNTER, forwarded, "linera_sql_shipped_total",                                              \
       "Transactions that were forwarded to another node.")                                         \
-    X(COUNTER, forwarded_lost, "sql_shipped_lost_total",                                           \
+    X(COUNTER, forwarded_lost, "linera_sql_shipped_lost_total",                                    \
       "Forwarded transactions whose node was lost.")                                               \
-    X(COUNTER, hosted, "sql_hosted_total", "Transactions that other nodes have forwarded here.")   \
-    X(COUNTER, replays_attempted, "sql_replays_attempted_total",                                   \
+    X(COUNTER, hosted, "linera_sql_hosted_total",                                                  \
+      "Transactions that other nodes have forwarded here.")                                        \
+    X(COUNTER, replays_attempted, "linera_sql_replays_attempted_total",                            \
       "Transparent retries of a transaction after a conflict.")                                    \
-    X(COUNTER, replays_succeeded, "sql_replays_succeeded_total",                                   \
+    X(COUNTER, replays_succeeded, "linera_sql_replays_succeeded_total",                            \
       "Conflicts after which the transaction continued.")                                          \
-    X(COUNTER, replays_diverged, "sql_replays_diverged_total",                                     \
+    X(COUNTER, replays_diverged, "linera_sql_replays_diverged_total",                              \
       "Conflicts after which the client would have seen other results.")
 
 #define TXN_METRICS(X)                                                                             \
-    X(COUNTER, guard_waits, "sql_adaptive_lock_waits_total", "Waits for an adaptive lock.")        \
-    X(COUNTER, guard_timeouts, "sql_adaptive_lock_timeouts_total",                                 \
+    X(COUNTER, guard_waits, "linera_sql_adaptive_lock_waits_total", "Waits for an adaptive lock.") \
+    X(COUNTER, guard_timeouts, "linera_sql_adaptive_lock_timeouts_total",                          \
       "Waits after which a statement continued without its adaptive lock.")
 
 #define CREW_METRICS(X)                                                                            \
@@ -205,10 +206,7 @@ static status print_metrics(struct call *c)
     findings_metric_show(c->plane);
     c->reply->code = 200;
     c->reply->content_type = "text/plain; version=0.0.4";
-    if (call_choice(c, "names") == 0)
-        metrics_print(m, &c->reply->body);
-    else
-        metrics_print_standard(m, &c->reply->body);
+    metrics_print(m, &c->reply->body);
     metrics_remove(m, n.statement_us);
     metrics_remove(m, &copy);
     findings_metric_hide(c->plane);

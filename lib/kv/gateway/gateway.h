@@ -30,15 +30,16 @@ struct lock_request {
 };
 
 #define FOLLOWER_METRICS(X)                                                                        \
-    X(COUNTER, reads, "loan_reads_total", "Reads that this node has served as a follower.")        \
-    X(COUNTER, renewals, "loan_renewals_total", "Calls that acquired or renewed a read lease.")
+    X(COUNTER, reads, "linera_loan_reads_total", "Reads that this node has served as a follower.") \
+    X(COUNTER, renewals, "linera_loan_renewals_total",                                             \
+      "Calls that acquired or renewed a read lease.")
 
 struct follower_metrics {
     FOLLOWER_METRICS(METRIC_FIELD)
 };
 
 #define LOCK_METRICS(X)                                                                            \
-    X(COUNTER, confirmations, "lock_confirmations_total",                                          \
+    X(COUNTER, confirmations, "linera_lock_confirmations_total",                                   \
       "Calls that have asked another node whether its locks still hold.")
 
 struct lock_metrics {

@@ -11,8 +11,10 @@
 struct kv_store;
 
 #define FEED_METRICS(X)                                                                            \
-    X(GAUGE, subscriptions, "feed_subscriptions", "Range feeds that follow keys of this store.")   \
-    X(COUNTER, requests, "feed_requests_total", "Polls and waits of range feeds at this store.")
+    X(GAUGE, subscriptions, "linera_feed_subscriptions",                                           \
+      "Range feeds that follow keys of this store.")                                               \
+    X(COUNTER, requests, "linera_feed_requests_total",                                             \
+      "Polls and waits of range feeds at this store.")
 
 struct feed_metrics {
     FEED_METRICS(METRIC_FIELD)

@@ -71,31 +71,32 @@ struct remote_gateway {
 };
 
 #define GRANTOR_METRICS(X)                                                                         \
-    X(COUNTER, invalidations, "loan_warnings_total",                                               \
+    X(COUNTER, invalidations, "linera_loan_warnings_total",                                        \
       "Invalidations sent to followers with read leases.")                                         \
-    X(COUNTER, waits, "loan_waits_total", "Writes that waited for a read lease to expire.")
+    X(COUNTER, waits, "linera_loan_waits_total", "Writes that waited for a read lease to expire.")
 
 struct grantor_metrics {
     GRANTOR_METRICS(METRIC_FIELD)
 };
 
 #define CALL_METRICS(X)                                                                            \
-    X(COUNTER, announcements, "lease_announcements_total",                                         \
+    X(COUNTER, announcements, "linera_lease_announcements_total",                                  \
       "Calls that announced new leases to another node.")                                          \
-    X(COUNTER, probes, "deadlock_probes_total", "Calls that asked another node for its lock waits.")
+    X(COUNTER, probes, "linera_deadlock_probes_total",                                             \
+      "Calls that asked another node for its lock waits.")
 
 struct call_metrics {
     CALL_METRICS(METRIC_FIELD)
 };
 
 #define CLOSING_METRICS(X)                                                                         \
-    X(GAUGE, lag_us, "closed_lag_us",                                                              \
+    X(GAUGE, lag_us, "linera_closed_lag_us",                                                       \
       "Age of the latest timestamp that this store has closed for its ranges.")                    \
-    X(COUNTER, reads, "closed_reads_total",                                                        \
+    X(COUNTER, reads, "linera_closed_reads_total",                                                 \
       "Historical reads that this node has served as a follower.")                                 \
-    X(COUNTER, misses, "closed_misses_total",                                                      \
+    X(COUNTER, misses, "linera_closed_misses_total",                                               \
       "Historical reads above this follower's closed timestamp.")                                  \
-    X(HISTOGRAM, staleness_us, "closed_staleness_us",                                              \
+    X(HISTOGRAM, staleness_us, "linera_closed_staleness_us",                                       \
       "Age of a follower's closed timestamp at recent historical reads, microseconds.")
 
 struct closing_metrics {

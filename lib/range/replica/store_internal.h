@@ -181,31 +181,38 @@ struct log_write {
 
 /*  kind       field                name                            help */
 #define STORE_METRICS(X)                                                                           \
-    X(GAUGE, ranges, "raft_ranges", "Replicas on this store.")                                     \
-    X(GAUGE, leases_held, "raft_leases", "Leases that this store holds.")                          \
-    X(COUNTER, elections, "raft_elections_total", "Elections won by replicas of this store.")      \
-    X(COUNTER, leases, "raft_leases_total", "Leases begun.")                                       \
-    X(COUNTER, proposals, "raft_proposals_total", "Entries proposed here.")                        \
-    X(COUNTER, applied, "raft_applied_total", "Commands applied.")                                 \
-    X(HISTOGRAM, commit_us, "raft_commit_us",                                                      \
+    X(GAUGE, ranges, "linera_raft_ranges", "Replicas on this store.")                              \
+    X(GAUGE, leases_held, "linera_raft_leases", "Leases that this store holds.")                   \
+    X(COUNTER, elections, "linera_raft_elections_total",                                           \
+      "Elections won by replicas of this store.")                                                  \
+    X(COUNTER, leases, "linera_raft_leases_total", "Leases begun.")                                \
+    X(COUNTER, proposals, "linera_raft_proposals_total", "Entries proposed here.")                 \
+    X(COUNTER, applied, "linera_raft_applied_total", "Commands applied.")                          \
+    X(HISTOGRAM, commit_us, "linera_raft_commit_us",                                               \
       "Time from a proposal until it is applied here, microseconds.")                              \
-    X(COUNTER, files, "raft_files_total", "Sorted files of bulk loads applied.")                   \
-    X(COUNTER, turns, "raft_turns_total", "Passes that gathered messages and writes.")             \
-    X(COUNTER, ticks, "raft_ticks_total", "Ticks given to Raft groups; idle groups get none.")     \
-    X(COUNTER, messages, "raft_messages_total", "Messages between replicas, sent.")                \
-    X(COUNTER, log_writes, "raft_log_writes_total", "Writes to the log for all ranges together.")  \
-    X(COUNTER, snapshots_sent, "raft_snapshots_sent_total", "Snapshots sent and installed.")       \
-    X(COUNTER, snapshots_installed, "raft_snapshots_installed_total", "Snapshots installed here.") \
-    X(COUNTER, snapshot_bytes, "raft_snapshot_bytes_total", "Bytes of snapshots sent.")            \
-    X(GAUGE, snapshot_rate, "raft_snapshot_rate_bytes",                                            \
+    X(COUNTER, files, "linera_raft_files_total", "Sorted files of bulk loads applied.")            \
+    X(COUNTER, turns, "linera_raft_turns_total", "Passes that gathered messages and writes.")      \
+    X(COUNTER, ticks, "linera_raft_ticks_total",                                                   \
+      "Ticks given to Raft groups; idle groups get none.")                                         \
+    X(COUNTER, messages, "linera_raft_messages_total", "Messages between replicas, sent.")         \
+    X(COUNTER, log_writes, "linera_raft_log_writes_total",                                         \
+      "Writes to the log for all ranges together.")                                                \
+    X(COUNTER, snapshots_sent, "linera_raft_snapshots_sent_total",                                 \
+      "Snapshots sent and installed.")                                                             \
+    X(COUNTER, snapshots_installed, "linera_raft_snapshots_installed_total",                       \
+      "Snapshots installed here.")                                                                 \
+    X(COUNTER, snapshot_bytes, "linera_raft_snapshot_bytes_total", "Bytes of snapshots sent.")     \
+    X(GAUGE, snapshot_rate, "linera_raft_snapshot_rate_bytes",                                     \
       "Current limit on snapshot bytes a second.")                                                 \
-    X(COUNTER, repaired, "raft_replicas_repaired_total", "Damaged replicas copied again.")         \
-    X(COUNTER, splits, "raft_splits_total", "Splits applied.")                                     \
-    X(COUNTER, merges, "raft_merges_total", "Merges applied.")                                     \
-    X(COUNTER, unfreezes, "raft_merges_abandoned_total", "Merges that were begun and abandoned.")  \
-    X(COUNTER, covered, "raft_replicas_covered_total", "Replicas removed by merged snapshots.")    \
-    X(COUNTER, conf_changes, "raft_conf_changes_total", "Changes of replicas applied.")            \
-    X(COUNTER, removed, "raft_replicas_removed_total", "Replicas removed from this store.")
+    X(COUNTER, repaired, "linera_raft_replicas_repaired_total", "Damaged replicas copied again.")  \
+    X(COUNTER, splits, "linera_raft_splits_total", "Splits applied.")                              \
+    X(COUNTER, merges, "linera_raft_merges_total", "Merges applied.")                              \
+    X(COUNTER, unfreezes, "linera_raft_merges_abandoned_total",                                    \
+      "Merges that were begun and abandoned.")                                                     \
+    X(COUNTER, covered, "linera_raft_replicas_covered_total",                                      \
+      "Replicas removed by merged snapshots.")                                                     \
+    X(COUNTER, conf_changes, "linera_raft_conf_changes_total", "Changes of replicas applied.")     \
+    X(COUNTER, removed, "linera_raft_replicas_removed_total", "Replicas removed from this store.")
 
 struct store_metrics {
     STORE_METRICS(METRIC_FIELD)

@@ -12,7 +12,7 @@ SESSIONS = 12                                    # session N is at node N % 3, w
 ATTEMPTS = 10
 OPEN_JOBS = """select id from linera_catalog.jobs
                where state in ('running', 'reverting') and kind not in ('statistics', 'erasure', 'subscription', 'archive')"""
-COUNTERS = "storage_column_rows_total", "storage_compactions_total", "linera_raft_files_total", "linera_raft_snapshots_sent_total"
+COUNTERS = "linera_storage_column_rows_total", "linera_storage_compactions_total", "linera_raft_files_total", "linera_raft_snapshots_sent_total"
 
 
 class Cluster:

@@ -98,11 +98,11 @@ static void held_back_lines(void **state)
 }
 
 #define TEST_METRICS(X)                                                                            \
-    X(COUNTER, things, "test_things_total", "Things.")                                             \
-    X(GAUGE, level, "test_level", "A level.")                                                      \
-    X(HISTOGRAM, size, "test_size_bytes", "Sizes.")                                                \
-    X(GAUGE, ahead_us, "test_ahead_us", "An offset, microseconds.")                                \
-    X(COUNTER, delay_us, "test_delay_us_total", "Delays.")                                         \
+    X(COUNTER, things, "linera_test_things_total", "Things.")                                      \
+    X(GAUGE, level, "linera_test_level", "A level.")                                               \
+    X(HISTOGRAM, size, "linera_test_size_bytes", "Sizes.")                                         \
+    X(GAUGE, ahead_us, "linera_test_ahead_us", "An offset, microseconds.")                         \
+    X(COUNTER, delay_us, "linera_test_delay_us_total", "Delays.")                                  \
     X(HISTOGRAM, wait_us, "linera_test_wait_us", "Waits.")
 
 struct test_metrics {
@@ -128,14 +128,15 @@ static void prometheus_text(void **state)
     metric_observe(&a.size, 5);
     metric_observe(&a.size, 100);
     metrics_print(m, &out);
-    assert_non_null(strstr(buf_cstr(&out), "# HELP test_things_total Things.\n"
-                                           "# TYPE test_things_total counter\n"
-                                           "test_things_total{store=\"1\"} 3\n"
-                                           "test_things_total{store=\"2\"} 0\n"));
-    assert_non_null(strstr(buf_cstr(&out), "test_level{store=\"2\"} -7\n"));
-    assert_non_null(strstr(buf_cstr(&out), "test_size_bytes_bucket{store=\"1\",le=\"+Inf\"} 2\n"
-                                           "test_size_bytes_sum{store=\"1\"} 105\n"
-                                           "test_size_bytes_count{store=\"1\"} 2\n"));
+    assert_non_null(strstr(buf_cstr(&out), "# HELP linera_test_things_total Things.\n"
+                                           "# TYPE linera_test_things_total counter\n"
+                                           "linera_test_things_total{store=\"1\"} 3\n"
+                                           "linera_test_things_total{store=\"2\"} 0\n"));
+    assert_non_null(strstr(buf_cstr(&out), "linera_test_level{store=\"2\"} -7\n"));
+    assert_non_null(strstr(buf_cstr(&out),
+                           "linera_test_size_bytes_bucket{store=\"1\",le=\"+Inf\"} 2\n"
+                           "linera_test_size_bytes_sum{store=\"1\"} 105\n"
+                           "linera_test_size_bytes_count{store=\"1\"} 2\n"));
     metrics_remove(m, &a);
     buf_reset(&out);
     metrics_print(m, &out);
@@ -159,7 +160,7 @@ static void workers_add_up(void **state)
     metric_set(&b.level, -7);
     metric_observe(&a.size, 5);
     metric_observe(&b.size, 100);
-    metrics_print_standard(m, &out);
+    metrics_print(m, &out);
     assert_non_null(strstr(buf_cstr(&out), "counter\nlinera_test_things_total 7\n# HELP"));
     assert_non_null(strstr(buf_cstr(&out), "gauge\nlinera_test_level -5\n# HELP"));
     assert_non_null(strstr(buf_cstr(&out), "_sum 105\nlinera_test_size_bytes_count 2\n# HELP"));
@@ -177,18 +178,13 @@ static void standard_names(void **state)
     metric_set(&a.ahead_us, -250);
     metric_add(&a.delay_us, 1500000);
     metric_observe(&a.wait_us, 1000);
-    metrics_print_standard(m, &out);
+    metrics_print(m, &out);
     assert_non_null(strstr(buf_cstr(&out), "# HELP linera_test_ahead_seconds An offset, seconds.\n"
                                            "# TYPE linera_test_ahead_seconds gauge\n"
                                            "linera_test_ahead_seconds -0.000250\n"));
     assert_non_null(strstr(buf_cstr(&out), "\nlinera_test_delay_seconds_total 1.500000\n"));
     assert_non_null(strstr(buf_cstr(&out), "linera_test_wait_seconds_bucket{le=\"0.000768\"} 0\n"
                                            "linera_test_wait_seconds_bucket{le=\"0.001024\"} 1\n"));
-    assert_null(strstr(buf_cstr(&out), "\ntest_"));
-    buf_reset(&out);
-    metrics_print(m, &out);
-    assert_non_null(strstr(buf_cstr(&out), "\ntest_ahead_us -250\n"));
-    assert_null(strstr(buf_cstr(&out), "wait_us"));
     metrics_free(m);
 }
 
@@ -216,8 +212,8 @@ static void fixed_buckets(void **state)
     metric_observe(&a.wait_us, UINT64_MAX);
     print_series(m, &after);
     assert_string_equal(buf_cstr(&before), buf_cstr(&after));
-    assert_non_null(strstr(buf_cstr(&after), " test_size_bytes_bucket{le=\"31\"} "
-                                             "test_size_bytes_bucket{le=\"127\"} "));
+    assert_non_null(strstr(buf_cstr(&after), " linera_test_size_bytes_bucket{le=\"31\"} "
+                                             "linera_test_size_bytes_bucket{le=\"127\"} "));
     metrics_free(m);
 }
 
@@ -243,8 +239,7 @@ int main(void)
         T("a JSON line is JSON whatever the fields hold", json_lines),
         T("lines that repeat are held back and counted", held_back_lines),
         T("metrics print as Prometheus reads them", prometheus_text),
-        T("the metrics of several workers print as their sum", workers_add_up),
-        T("standard names have the prefix and seconds; short names keep their unit",
+        T("names with microseconds are printed in seconds", standard_names),
           standard_names),
         T("the buckets of a histogram do not depend on its values", fixed_buckets),
         T("quantiles are off by a quarter at most", quantiles),

@@ -64,11 +64,12 @@ uint64_t cache_misses(const struct cache *c);
 
 /*  kind       field           name                                help */
 #define CACHE_METRICS(X)                                                                           \
-    X(COUNTER, hits, "storage_cache_hits_total", "Blocks found in the block cache.")               \
-    X(COUNTER, misses, "storage_cache_misses_total", "Blocks that had to be read.")                \
-    X(COUNTER, evictions, "storage_cache_evictions_total", "Blocks evicted from the block cache.") \
-    X(GAUGE, bytes, "storage_cache_bytes", "Memory held by the block cache.")                      \
-    X(GAUGE, pinned, "storage_cache_held_bytes",                                                   \
+    X(COUNTER, hits, "linera_storage_cache_hits_total", "Blocks found in the block cache.")        \
+    X(COUNTER, misses, "linera_storage_cache_misses_total", "Blocks that had to be read.")         \
+    X(COUNTER, evictions, "linera_storage_cache_evictions_total",                                  \
+      "Blocks evicted from the block cache.")                                                      \
+    X(GAUGE, bytes, "linera_storage_cache_bytes", "Memory held by the block cache.")               \
+    X(GAUGE, pinned, "linera_storage_cache_held_bytes",                                            \
       "Memory of pinned blocks when the block cache last changed.")
 
 struct cache_metrics {
