@@ -17,13 +17,12 @@
 enum { NODE_PORT = 8432, ADDRESSES_MAX = 32, CONNECT_TIMEOUT_MS = 3000, PROBE_US = 2000 * 1000 };
 
 struct control {
-    CURL  *curl; /* shared by all requests, to reuse the connection */
-    char  *text; /* what `addresses` point into */
-    char  *addresses[ADDRESSES_MAX];
-    bool   needs_node_port[ADDRESSES_MAX]; /* no port given, and nothing on 80 or 443 */
-    size_t address_count;
-    size_t current; /* the address that responded last */
-    bool   has_probed;
+    CURL                    *curl; /* shared by all requests, to reuse the connection */
+    char                    *text; /* what `addresses` point into */
+    char                    *addresses[ADDRESSES_MAX];
+    size_t                   address_count;
+    size_t                   current; /* the address that responded last */
+    bool                     has_probed;
     struct certificate_files files;
     const char              *user; /* NULL: the certificate or the address must suffice */
     char                     system_user[64]; /* set once it has been tried as `user` */
@@ -332,29 +331,14 @@ void control_current_host(const struct control *c, char *out, size_t size)
     snprintf(out, size, "%.*s", (int)strcspn(host, has_brackets ? "]" : ":/"), host);
 }
 
-static bool has_port(const char *address)
-{
-    const char *host = from_host_on(address);
-
-    return strchr(host[0] == '[' ? host + strcspn(host, "]") : host, ':') != NULL;
-}
-
-/* For a host without a port, try a proxy on the HTTP or HTTPS port first, then the node's own
- * port. */
+/* A URL has the default port of its scheme, and a bare host that of a node. */
 static CURLcode perform_at_current(struct control *c, struct exchange *x)
 {
-    bool    *needs_node_port = &c->needs_node_port[c->current];
-    CURLcode code;
+    const char *address = x->address = c->addresses[c->current];
+    bool is_bare = strchr(address + (address[0] == '[' ? strcspn(address, "]") : 0), ':') == NULL;
 
-    x->address = c->addresses[c->current];
-    x->port = *needs_node_port ? NODE_PORT : 0;
-    code = perform(c, x);
-    if (*needs_node_port || has_port(x->address) || !was_not_sent(c, code))
-        return code;
-    x->port = NODE_PORT;
-    code = perform(c, x);
-    *needs_node_port = !was_not_sent(c, code);
-    return code;
+    x->port = is_bare ? NODE_PORT : 0;
+    return perform(c, x);
 }
 
 void control_use_token(struct control *c, const char *token)

@@ -24,7 +24,6 @@ static const struct arguments defaults = {.store = STORE_DEFAULT,
                                           .log_level = "info",
                                           .log_format = "text",
                                           .ready_fd = UINT64_MAX,
-                                          .stores = 1,
                                           .nodes_per_machine = 1,
                                           .connections = 20000};
 
@@ -83,8 +82,6 @@ static const struct cli_option *list_options(struct arena *arena, struct argumen
         {"key-timeout", 0, CLI_DURATION, "TIME",
          "time limit for running and retrying a key command (default: 20s)", NULL,
          &a->key_timeout_us},
-        {"stores", 0, CLI_NUMBER, "N", NULL, NULL,
-         &a->stores}, /* kept for compatibility; always 1 */
         {"rpc", 0, CLI_TEXT, "HOST:PORT",
          "listen address for node-to-node traffic (default: " RPC_DEFAULT ")", NULL, &a->rpc},
         {"join", 0, CLI_TEXT, "HOST:PORT,...", "--rpc addresses of the cluster to join", NULL,
@@ -262,12 +259,6 @@ bool arguments_read(int argc, char **argv, struct arguments *a, int *exit)
     if (!parse(options, argc, argv, exit) ||
         (a->config != NULL && !read_config(options, argc, argv, a, exit)))
         return false;
-    if (a->stores > 1) {
-        *exit = cli_fail(PROGRAM, status_hint(status_new(ST_FEATURE_NOT_SUPPORTED,
-                                                         "--stores above 1 is not supported yet"),
-                                              "see docs/reference/limits.md"));
-        return false;
-    }
     if (!accept_or_refuse(check(a), exit) || !accept_or_refuse(knobs_read_environment(), exit))
         return false;
     env_share_machine(a->nodes_per_machine);

@@ -19,7 +19,7 @@ struct arguments {
     const char *isolation_level;   /* the same, as SQL spells it */
     const char *peers;             /* sets `join` and `expect` */
     uint64_t    expect, node_id;
-    uint64_t    sql_memory, cache, stores, ready_fd, connections, workers, nodes_per_machine;
+    uint64_t    sql_memory, cache, ready_fd, connections, workers, nodes_per_machine;
     const char *workers_limit; /* worker_choice.limit; NULL also if --workers is given */
     uint64_t    max_offset_us, clock_ahead_us, key_timeout_us;
     bool        insecure, admin_only, trusts_copy, chaos, restart;

@@ -1,5 +1,4 @@
 /* The \d family of commands: runs the queries of lists.def, and formats the results as psql does.
- * The formats for scripts keep their released output (flag Z of lists.def).
  * Also \nodes and \ranges, which query the control plane. */
 #include <stdlib.h>
 #include <string.h>
@@ -26,8 +25,7 @@ struct listing {
     const char          *title;
     char                 needs; /* a flag without which the entry does not apply; 0: none */
     const char          *noun;  /* for the message that replaces an empty result; may be NULL */
-    bool                 is_uncounted;  /* in the formats for people */
-    bool                 is_for_people; /* scripts get the next entry */
+    bool                 is_uncounted;
     /* If set, the query's rows are not printed. Each has an OID, further flags, and a title for
      * each of these tables. Terminated by one without a query. */
     const struct detail *details;
@@ -36,24 +34,6 @@ struct listing {
 };
 
 #include "lists.def"
-
-static bool is_for_scripts(const struct shell *s)
-{
-    const struct table_style *style = &s->print.style;
-
-    return style->bare ||
-           (style->format != TABLE_FORMAT_TABLE && style->format != TABLE_FORMAT_VERTICAL);
-}
-
-/* The flags of lists.def that depend on the output format. */
-static const char *format_flags(const struct shell *s)
-{
-    enum table_format format = s->print.style.format;
-
-    if (!is_for_scripts(s))
-        return "H";
-    return format == TABLE_FORMAT_TABLE || format == TABLE_FORMAT_UNALIGNED ? "ZL" : "Z";
-}
 
 /* Print a result with a title. `footers` replace the row count, unless they are NULL. */
 static void show_titled(struct shell *s, PGresult *r, const char *title, const char *footers)
@@ -109,10 +89,9 @@ static bool show_objects(struct shell *s, struct arena *a, const struct listing 
                          const PGresult *objects, bool verbose)
 {
     for (int i = 0; i < PQntuples(objects); i++) {
-        struct template_values v = {.flags =
-                                        arena_printf(a, "%s%s%s", format_flags(s),
-                                                     verbose ? "+" : "", PQgetvalue(objects, i, 1)),
-                                    .oid = PQgetvalue(objects, i, 0)};
+        struct template_values v = {
+            .flags = arena_printf(a, "%s%s", verbose ? "+" : "", PQgetvalue(objects, i, 1)),
+            .oid = PQgetvalue(objects, i, 0)};
 
         for (int k = 0; l->details[k].query != NULL; k++) {
             if (!show_detail(s, &l->details[k], &v, PQgetvalue(objects, i, 2 + k)))
@@ -140,19 +119,16 @@ static void say_not_found(struct shell *s, const struct listing *l, const struct
 /* Whether a message replaces an empty result. */
 static bool reports_nothing(const struct shell *s, const struct listing *l, bool has_pattern)
 {
-    if (l->noun == NULL)
-        return false;
-    if (l->patterns_max > 1)
-        return !is_for_scripts(s);
-    return l->details != NULL || has_pattern || s->print.style.format == TABLE_FORMAT_TABLE;
+    return l->noun != NULL &&
+           (l->details != NULL || has_pattern || s->print.style.format == TABLE_FORMAT_TABLE);
 }
 
 /* Returns false if the command has failed. Finding nothing is a failure only for \d NAME. */
 static bool run_listing(struct shell *s, struct arena *a, const struct listing *l,
                         const struct template_values *v)
 {
-    PGresult *r = template_query(s, l->query, v);
-    bool      good = l->needs != '1', is_uncounted = l->is_uncounted && !is_for_scripts(s);
+    PGresult              *r = template_query(s, l->query, v);
+    bool                   good = l->needs != '1';
     SCOPED(buf) struct buf footer = {0};
 
     if (r == NULL)
@@ -165,12 +141,12 @@ static bool run_listing(struct shell *s, struct arena *a, const struct listing *
         good = false;
     else
         show_titled(s, r, template_text(a, l->title, v),
-                    is_uncounted || footer.size > 0 ? buf_cstr(&footer) : NULL);
+                    l->is_uncounted || footer.size > 0 ? buf_cstr(&footer) : NULL);
     PQclear(r);
     return good;
 }
 
-static const struct listing *find_listing(struct shell *s, const char *name, bool has_pattern)
+static const struct listing *find_listing(const char *name, bool has_pattern)
 {
     for (size_t i = 0; i < ARRAY_LEN(listings); i++) {
         const struct listing *l = &listings[i];
@@ -179,9 +155,7 @@ static const struct listing *find_listing(struct shell *s, const char *name, boo
         if (strncmp(name, l->command, n) != 0 || name[n + strspn(name + n, l->letters)] != '\0' ||
             (l->needs == '1' ? !has_pattern : strchr(name + n, l->needs) == NULL))
             continue;
-        if (!l->is_for_people || !is_for_scripts(s))
-            return l;
-        shell_error(s, "warning: + has no effect on \\%s in this output format", l->command);
+        return l;
     }
     return NULL;
 }
@@ -199,15 +173,14 @@ static const char *without_alias(struct arena *a, const char *name)
 }
 
 /* The flags of lists.def. */
-static const char *listing_flags(const struct shell *s, struct arena *a, const char *letters,
-                                 const char *pattern)
+static const char *listing_flags(struct arena *a, const char *letters, const char *pattern)
 {
     bool has_all_kinds = letters[strspn(letters, "S+")] == '\0';
 
     return arena_printf(
-        a, "%s%s%s%s%s%s", letters, pattern == NULL && strchr(letters, 'S') == NULL ? "U" : "",
+        a, "%s%s%s%s%s", letters, pattern == NULL && strchr(letters, 'S') == NULL ? "U" : "",
         has_all_kinds ? "A" : "", has_all_kinds || strpbrk(letters, "tmi") != NULL ? "M" : "",
-        pattern != NULL && strstr(pattern, "[]") != NULL ? "B" : "", format_flags(s));
+        pattern != NULL && strstr(pattern, "[]") != NULL ? "B" : "");
 }
 
 /* The next argument, in `a`; NULL: there is none. */
@@ -226,7 +199,7 @@ bool do_list(struct shell *s, const char *name, const char **args)
     SCOPED(arena) struct arena *a = arena_new(NULL, NULL);
     const char                 *patterns[PATTERNS_MAX] = {next_pattern(s, a, args)},
                *command = without_alias(a, name);
-    const struct listing  *l = find_listing(s, command, patterns[0] != NULL);
+    const struct listing  *l = find_listing(command, patterns[0] != NULL);
     struct template_values v = {.patterns = patterns, .pattern_count = patterns[0] != NULL};
 
     if (l == NULL)
@@ -234,7 +207,7 @@ bool do_list(struct shell *s, const char *name, const char **args)
     while (v.pattern_count > 0 && v.pattern_count < MIN(l->patterns_max, (size_t)PATTERNS_MAX) &&
            (patterns[v.pattern_count] = next_pattern(s, a, args)) != NULL)
         v.pattern_count++;
-    v.flags = listing_flags(s, a, command + strlen(l->command), patterns[0]);
+    v.flags = listing_flags(a, command + strlen(l->command), patterns[0]);
     if (run_listing(s, a, l, &v))
         return true;
     if (s->stop_on_error && (s->exit == CLI_DONE || l->needs == '1')) /* a list keeps code 3 */

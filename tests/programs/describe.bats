@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# linera-sql shows and edits objects as psql 15 does on the same node. In the formats for scripts, it keeps the output of 1.0-alpha.
+# linera-sql shows and edits objects as psql 15 does on the same node.
 bats_require_minimum_version 1.5.0
 load common
 
@@ -67,104 +67,11 @@ alike() {
     [ "$(<first)" = +1 ]
 }
 
-# The headers that 1.0-alpha prints, after the commands that print them. Never change a line.
-released_headers() {
-    cat <<'END'
-d,dt,dv,dm,ds,dtv:Schema|Name|Type|Owner
-d+,dt+,dv+,dm+,ds+:Schema|Name|Type|Owner|Persistence|Size|Description
-di,dti:Schema|Name|Type|Owner|Table
-di+:Schema|Name|Type|Owner|Table|Persistence|Size|Description
-d owner,d guarded,d counted,d pair,d owner_pkey,d sale_pkey,d shop.ticket:Column|Type|Collation|Nullable|Default
-d+ owner,d+ guarded,d+ counted,d+ pair,d+ owner_pkey,d+ sale_pkey,d+ shop.ticket:Column|Type|Collation|Nullable|Default
-ddp,ddp+:Owner|Schema|Type|Access privileges
-dD:Schema|Name|Type|Collation|Nullable|Default|Check
-dD+:Schema|Name|Type|Collation|Nullable|Default|Check|Access privileges|Description
-df twice:Schema|Name|Result data type|Argument data types|Type
-df+ twice:Schema|Name|Result data type|Argument data types|Type|Description
-dF mine,dF+ mine:Schema|Name|Description
-dn:Name|Owner
-dn+:Name|Owner|Access privileges|Description
-dO:Schema|Name|Collate|Ctype|ICU Locale|Provider|Deterministic?
-dO+:Schema|Name|Collate|Ctype|ICU Locale|Provider|Deterministic?|Description
-dp,dp+,z:Schema|Name|Type|Access privileges|Column privileges|Policies
-drds:Role|Database|Settings
-dT:Schema|Name
-dT+:Schema|Name|Access privileges|Description
-du,dg:Role name|Attributes|Member of
-du+,dg+:Role name|Attributes|Member of|Description
-dx,dx+:Name|Version|Schema|Description
-dX,dX+:Schema|Name|Definition|Ndistinct|Dependencies|MCV
-l:Name|Owner|Encoding|Collate|Ctype
-l+:Name|Owner|Encoding|Collate|Ctype|Access privileges|Description
-END
-}
-
-# first_lines OPTION...: the first line that each command of the script prints.
-first_lines() { linera-sql "$@" -f script 2>/dev/null | sed -n '/^==$/{n;p}'; }
-
-# begin_with FILE: each line of the input begins with the fields in the same line of FILE.
-begin_with() {
-    awk 'NR == FNR { want[++n] = $0; next }
-         index($0 "|", want[++i] "|") != 1 { print want[i] " became " $0; bad = 1 }
-         END { exit bad || i != n }' "$1" -
-}
-
-@test "in the formats for scripts, the released columns come first" {
-    q 'alter default privileges in schema shop grant select on tables to clerk; alter role clerk connection limit -1' # one line per value
-    released_headers | awk -F : '{ n = split($1, c, ","); for (i = 1; i <= n; i++) { print "\\echo ==\n\\" c[i] >"script"; print $2 >"headers" } }'
-    first_lines -F tsv | tr '\t' '|' | begin_with headers
-    first_lines -F csv | tr , '|' | begin_with headers
-    first_lines -A | begin_with headers
-    first_lines -F markdown | sed 's/^| //; s/ | /|/g; s/ |$//' | begin_with headers
-    first_lines -F json | jq -r '.rows[0] | keys_unsorted | join("|")' | begin_with headers
-    first_lines -F ndjson | jq -r 'keys_unsorted | join("|")' | begin_with headers
-    # Without headers, the values are in the same places.
-    values() { sed -E 's/ *[|] */|/g; s/^ +| +$//g; s/[0-9]+ (bytes|kB|MB)/SIZE/'; }
-    linera-sql -A -f script 2>/dev/null | sed -n '/^==$/{n;n;p}' | values >rows
-    first_lines -At | values | diff rows -
-    first_lines -F table -t | values | diff rows -
-}
-
-@test "scripts get the released rows and footers, and no further lines" {
-    diff - <(linera-sql -At -c '\d+ owner' -c '\d+ owner_pkey' -c '\d shop.ticket' -c '\d+ counted' -c '\d+ sale_2a' | cut -d '|' -f 1,2,4,5) <<'END'
-id|integer|not null|
-name|text||
-m|mood||
-p|positive||
-Indexes:
-    "owner_pkey" PRIMARY KEY, btree (id)
-Referenced by:
-    TABLE "sale" CONSTRAINT "sale_owner_fkey" FOREIGN KEY (owner) REFERENCES owner(id)
-    TABLE "sale_1" CONSTRAINT "sale_owner_fkey" FOREIGN KEY (owner) REFERENCES owner(id)
-    TABLE "sale_2" CONSTRAINT "sale_owner_fkey" FOREIGN KEY (owner) REFERENCES owner(id)
-    TABLE "sale_2a" CONSTRAINT "sale_owner_fkey" FOREIGN KEY (owner) REFERENCES owner(id)
-    TABLE "sale_rest" CONSTRAINT "sale_owner_fkey" FOREIGN KEY (owner) REFERENCES owner(id)
-id|integer||
-Definition:
-    CREATE UNIQUE INDEX owner_pkey ON public.owner USING btree (id)
-last_value|bigint|not null|
-log_cnt|bigint|not null|
-is_called|boolean|not null|
-m|mood||
-count|bigint||
-id|integer|not null|
-day|integer|not null|
-owner|integer||
-Partition of: sale_2 FOR VALUES WITH (modulus 1, remainder 0)
-Indexes:
-    "sale_2a_pkey" PRIMARY KEY, btree (id, day)
-    "sale_2a_owner_idx" btree (owner)
-Check constraints:
-    "sale_id_check" CHECK (id > 0)
-Foreign-key constraints:
-    "sale_owner_fkey" FOREIGN KEY (owner) REFERENCES owner(id)
-END
-    [ "$(linera-sql -lAt | cut -d '|' -f 1 | xargs)" = 'defaultdb postgres template1' ]
-    q "comment on type mood is E'two\nlines'"
-    [ "$(linera-sql -At -c '\df+ touch' -c '\dT+ positive' -c '\dT mood' | wc -l)" = 3 ]
-    [ "$(linera-sql -A -c '\du clerk' | tail -1)" = '(1 row)' ]
-    q 'create domain shop.hidden as int'
-    [ "$(linera-sql -c '\dT hidden' | cut -f 1,2)" = $'shop\tshop.hidden' ]
+@test "the formats for scripts have psql's rows and columns" {
+    printf '\\%s\n' 'dt+ shop.customer' 'df+ twice int' 'dT+ mood' 'du' 'dx+' 'd+ owner' >script
+    diff -u <(psql -X -A -f script) <(linera-sql -A -f script)
+    [ "$(linera-sql -c '\dT+ mood' | cut -f 8)" = 'how one feels' ]
+    [ "$(linera-sql -lAt | grep '|' | cut -d '|' -f 1 | xargs)" = 'defaultdb postgres template1' ]
 }
 
 @test "a pattern that is a name finds only that name, and one that finds nothing does not fail a list" {
@@ -179,11 +86,4 @@ END
         run -1 linera-sql -c "\\d $name"
         [[ $output == *'Did not find any relation'* ]]
     done
-}
-
-@test "in tsv, the columns of released lists keep their positions" {
-    [ "$(linera-sql -c '\dt+ shop.customer' | cut -f 5,7)" = $'permanent\tpeople who buy' ]
-    [ "$(linera-sql -c '\df+ twice int' | cut -f 6-)" = doubles ]
-    [ "$(linera-sql -c '\dT+ mood' | cut -f 4)" = 'how one feels' ]
-    [ "$(linera-sql -c '\l+ postgres' | cut -f 7)" = 'default administrative connection database' ]
 }

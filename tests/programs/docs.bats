@@ -55,3 +55,8 @@ load common
     echo "$found"
     [ -z "$found" ]
 }
+
+@test "the names that the last release's manual shows remain" {
+    [ "$(wc -l <"$ROOT/tests/compat/released-names")" -gt 500 ]
+    run -1 grep -vxFf <("$ROOT/tests/compat/manual-names" "$ROOT") "$ROOT/tests/compat/released-names"
+}

@@ -367,7 +367,7 @@ print(message)' "$told.socket" >"$told" 3>&- &
     run -1 linera-admin init
 }
 
-@test "a host without a port is asked at 8432 when the port of HTTP or HTTPS does not answer" {
+@test "a host without a port is asked at 8432" {
     unshare -rn true || skip "needs a network namespace, for the default port"
     cd "$BATS_TEST_TMPDIR"
     mkfifo ready

@@ -80,7 +80,6 @@ refused() {
     refused 2 '--expect requires --join' --store "$BATS_TEST_TMPDIR/store" --expect 3
     refused 2 '--expect must be at most 99' --store "$BATS_TEST_TMPDIR/store" --join 127.0.0.1:1 --expect 100
     refused 2 'no place for the certificates' --store mem: --sql 0.0.0.0:0
-    refused 1 '--stores above 1 is not supported yet' --store mem: --stores 2
     [ ! -e "$BATS_TEST_TMPDIR/store" ]
 }
 
