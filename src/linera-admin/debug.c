@@ -212,7 +212,7 @@ status verb_debug_zip(struct admin *a, int *exit)
     struct report r = {.a = a};
     cJSON        *cluster;
     const cJSON  *node;
-    slice         archive;
+    slice         archive = {0};
     status        st;
 
     (void)exit;

@@ -213,7 +213,7 @@ static void fixed_buckets(void **state)
     print_series(m, &after);
     assert_string_equal(buf_cstr(&before), buf_cstr(&after));
     assert_non_null(strstr(buf_cstr(&after), " linera_test_size_bytes_bucket{le=\"31\"} "
-                                             "linera_test_size_bytes_bucket{le=\"127\"} "));
+                                             "linera_test_size_bytes_bucket{le=\"47\"} "));
     metrics_free(m);
 }
 
@@ -239,8 +239,8 @@ int main(void)
         T("a JSON line is JSON whatever the fields hold", json_lines),
         T("lines that repeat are held back and counted", held_back_lines),
         T("metrics print as Prometheus reads them", prometheus_text),
+        T("the metrics of several workers print as their sum", workers_add_up),
         T("names with microseconds are printed in seconds", standard_names),
-          standard_names),
         T("the buckets of a histogram do not depend on its values", fixed_buckets),
         T("quantiles are off by a quarter at most", quantiles),
     };
