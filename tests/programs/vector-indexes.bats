@@ -469,8 +469,8 @@ END
        create index on w using hnsw (v vector_l2_ops); create index on w using hnsw (s sparsevec_ip_ops); create index on w using hnsw (b bit_hamming_ops)"
     agrees 'select k from w order by v <-> (select v from w where k = 7) limit 1'
     for order in "s <#> '{7000:1}/1000000'" 'b <~> (select b from w where k = 7)'; do
-        [[ $(forced "explain select k from w order by $order limit 1") != *"$SCAN"* ]]
-        [ "$(forced "select k from w order by $order limit 1")" = 7 ]
+        [[ $(PGOPTIONS='-c enable_sort=off' q "explain select k from w order by $order limit 1") != *"$SCAN"* ]]
+        agrees "select k from w order by $order limit 1"
     done
     answers <<'END'
 create table x (v vector(4097), h halfvec(4097)) =>

@@ -86,7 +86,7 @@ bool match_nearest(struct level *lv, const struct rel *r, const struct index_lay
 {
     struct expr *e = lv->nearest;
 
-    if (!may_approximate(lv) || ix->space->is_unsearchable ||
+    if (!may_approximate(lv) || (ix->space->is_unsearchable && !lv->p->c->settings.no_seqscan) ||
         strcmp(e->call.op->name, vector_operator_name(ix->parts)) != 0 ||
         type_base_oid(e->call.op->left_type) != ix->space->type || may_leak(lv, r, ix))
         return false;

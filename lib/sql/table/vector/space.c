@@ -48,7 +48,7 @@ status vector_space_of(const struct table_desc *t, const struct index_layout *ix
                                                         : 1,
                                  .is_product = p->terms == TERMS_VECTOR_PRODUCT,
                                  .is_spherical = p->terms == TERMS_VECTOR_COSINE,
-                                 .is_loose = p->terms == TERMS_VECTOR_L1 ||
+                                 .is_loose = is_hashed || p->terms == TERMS_VECTOR_L1 ||
                                              (type == OID_BIT && p->terms == TERMS_VECTOR_COSINE),
                                  .is_unsearchable =
                                      is_hashed ||

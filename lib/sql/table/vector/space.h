@@ -24,7 +24,7 @@ struct vector_space {
     bool     is_spherical; /* points and centroids have the length 1 */
     bool     is_loose;     /* distances of points only correlate with those of the values */
     /* The nearest rows are not in the leaves with the nearest centroids, because long sparse vectors
-     * are almost orthogonal, or because the values are hashed. So searches must be exact. */
+     * are almost orthogonal, or because the values are hashed. So searches are exact, unless the user forbids a sequential scan. */
     bool     is_unsearchable;
 };
 
