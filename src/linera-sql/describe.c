@@ -137,7 +137,8 @@ static bool run_listing(struct shell *s, struct arena *a, const struct listing *
         say_not_found(s, l, v);
     else if (l->details != NULL)
         good = show_objects(s, a, l, r, strchr(v->flags, '+') != NULL);
-    else if (l->footer != NULL && v->pattern_count > 0 && !put_footer(s, l->footer, v, &footer))
+    else if (l->footer != NULL && v->pattern_count > 0 && PQntuples(r) > 0 &&
+             !put_footer(s, l->footer, v, &footer))
         good = false;
     else
         show_titled(s, r, template_text(a, l->title, v),
