@@ -9,6 +9,8 @@
 
 static status set_option(struct output *o, const struct plugin_option *option)
 {
+    if (strcmp(option->name, "ordered") == 0) /* every stream is, so consumers need not ask */
+        return plugin_option_bool(option, &(bool){false});
     return strcmp(option->name, "publication_names") == 0 ? output_set_publications(o, option)
                                                           : STATUS_NO_DATA;
 }
