@@ -120,6 +120,8 @@ rpc_refused_fn   incarnation_refused;
 void             upgrade_apply(struct cluster *c);
 /* Open the version gates if the cluster is new, or if another node has opened its gates. */
 status MAY_YIELD upgrade_follow(struct cluster *c) MUST_CHECK;
+/* Wait until the cluster has a version at which this program can run. Fails only if cancelled. */
+status MAY_YIELD upgrade_old_store(struct cluster *c) MUST_CHECK;
 void             upgrade_announce(const struct cluster *c, Cluster__Node *self);
 /* Serves RPC_UPGRADE. */
 rpc_call_fn      upgrade_serve;

@@ -89,6 +89,7 @@ status cluster_open(struct env *env, const struct cluster_options *options, stru
     TRY(st, incarnation_begin(c), fail);
     take_part(c);
     TRY(st, env_spawn(env, "gossip", gossip_main, c, &c->gossip_fiber), fail);
+    TRY(st, upgrade_old_store(c), fail);
     log_info(env_log(env), "node of a cluster", kv_u64("node", c->node_id),
              kv_key("cluster", slice_make(c->cluster_id, sizeof c->cluster_id)));
     *out = c;

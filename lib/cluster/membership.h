@@ -55,11 +55,12 @@ struct cluster_options {
      * each round that leaves the store without a cluster, and an error from it ends the wait. */
     struct bootstrap    *bootstrap;
     status (*waiting)(void *ctx);
-    void    *ctx;
-    uint64_t gossip_us;       /* gossip interval; 0: 1 s */
-    uint32_t program_version; /* for tests that emulate an older release; 0: the newest */
-    bool     trusts_copy;     /* a copied store starts although some nodes do not respond */
-    uint64_t wanted_id;       /* the node id that a new store asks for; 0: any */
+    void       *ctx;
+    uint64_t    gossip_us;       /* gossip interval; 0: 1 s */
+    uint32_t    program_version; /* for tests that emulate an older release; 0: the newest */
+    bool        trusts_copy;     /* a copied store starts although some nodes do not respond */
+    const char *without_nodes;   /* "id,..." for which an old store does not wait; may be NULL */
+    uint64_t    wanted_id;       /* the node id that a new store asks for; 0: any */
 };
 
 /* At start-up a node raises its clock bound before it records its new incarnation. After a crash
@@ -71,7 +72,8 @@ status MAY_YIELD cluster_keep_bound(struct env *env, struct engine *e, hlc_ts *b
 
 /* Make the store a node. Returns immediately if it already is one, or bootstraps its own cluster.
  * Otherwise waits until another node admits it, which may take forever; cancel the fiber to give
- * up. On return, rpc has the identity and the addresses.
+ * up. A store below CLUSTER_VERSION_OLDEST likewise waits until every member has this program, and
+ * then raises the cluster's version to that one. On return, rpc has the identity and the addresses.
  *
  * INVALID_PARAMETER_VALUE: `join` has no address. CORRUPT: the stored identity cannot be read. Also
  * returns errors of the engine. */

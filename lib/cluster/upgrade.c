@@ -6,8 +6,13 @@
  *     OPEN   the node opens its version gates
  *
  * So one open gate proves that no older program takes part, and a node that learns of one opens its
- * own automatically. The coordinating node keeps no state. */
+ * own automatically. The coordinating node keeps no state.
+ *
+ * A program runs at its own version and at the one before. A node with an older store waits until
+ * every member has this program, and then takes the same steps to that previous version. */
 #include "cluster/upgrade.h"
+
+#include <stdlib.h>
 
 #include "cluster/cluster_internal.h"
 #include "cluster/version.h"
@@ -19,7 +24,7 @@
 #define STEP(name) CLUSTER__UPGRADE_REQUEST__STEP__##name
 typedef Cluster__UpgradeRequest__Step upgrade_step;
 
-enum { STEP_US = 10 * 1000 * 1000 };
+enum { STEP_US = 10 * 1000 * 1000, RETRY_US = 200 * 1000, FIRST_VERSION = 1 };
 
 #define X(name, version, what) version,
 static const uint32_t gate_versions[] = {CLUSTER_GATES(X)};
@@ -28,7 +33,13 @@ static const uint32_t gate_versions[] = {CLUSTER_GATES(X)};
 /* Release 0.1.0 has no field for a version. */
 static uint32_t version_of(uint32_t field)
 {
-    return MAX(field, (uint32_t)CLUSTER_VERSION_OLDEST);
+    return MAX(field, (uint32_t)FIRST_VERSION);
+}
+
+/* CLUSTER_VERSION_OLDEST, unless a test emulates an older program. */
+static uint32_t oldest_version(const struct cluster *c)
+{
+    return version_of(c->options.program_version - 1);
 }
 
 /* ---- the steps at one node ---- */
@@ -36,11 +47,11 @@ static uint32_t version_of(uint32_t field)
 void upgrade_apply(struct cluster *c)
 {
     rpc_set_versions(c->options.rpc,
-                     (struct rpc_versions){.oldest = version_of(c->upgrade.fence),
+                     (struct rpc_versions){.oldest = MAX(c->upgrade.fence, oldest_version(c)),
                                            .newest = c->options.program_version,
                                            .active = version_of(c->upgrade.active)});
     engine_allow_field_zero(c->options.engine, c->upgrade.active >= gate_versions[GATE_WRITER_IDS]);
-    if (c->upgrade.active >= gate_versions[GATE_TABLE_FORMAT_3]) {
+    if (c->upgrade.active >= CLUSTER_VERSION_OLDEST) { /* or else an older release may return */
         engine_separate_history(c->options.engine);
         engine_allow_columns(c->options.engine);
     }
@@ -88,7 +99,8 @@ status upgrade_serve(void *ctx, const struct rpc_peer *from, const ProtobufCMess
     if ((unsigned)request->step > STEP(OPEN))
         return status_new(ST_PROTOCOL_VIOLATION, "step %u of an upgrade is not known",
                           (unsigned)request->step);
-    TRY_RETURN(take_step(c, request->step, request->version));
+    TRY_RETURN(
+        take_step(c, request->step, request->is_to_oldest ? oldest_version(c) : request->version));
     *answer = &gossip_copy(c, arena)->base;
     return STATUS_OK;
 }
@@ -97,7 +109,7 @@ status upgrade_follow(struct cluster *c)
 {
     bool is_founder =
         c->node_id == 1 && c->incarnations == 0; /* it has just bootstrapped the cluster */
-    uint32_t version = is_founder ? c->options.program_version : CLUSTER_VERSION_OLDEST;
+    uint32_t version = is_founder ? c->options.program_version : FIRST_VERSION;
 
     /* The cluster's version may be below this program's, and a downgrade to it must stay
      * possible. */
@@ -128,65 +140,94 @@ struct node_versions cluster_node_versions(const struct cluster *c, uint64_t id)
 
 /* ---- coordinating the steps ---- */
 
-static status explain(status cause, uint64_t id, upgrade_step step)
+static status explain(status cause, uint64_t id, const Cluster__UpgradeRequest *q)
 {
-    const char *what = step == STEP(ASK) ? "cannot finalize the upgrade"
-                                         : "could not finish finalizing the upgrade";
-    status      st;
+    bool        is_older = status_code(cause) == ST_FEATURE_NOT_SUPPORTED;
+    const char *what = q->is_to_oldest        ? "this store is too old for a rolling upgrade"
+                       : q->step == STEP(ASK) ? "cannot finalize the upgrade"
+                                              : "could not finish finalizing the upgrade";
+    status      st = status_new(ST_WRONG_STATE, "%s: node %llu %s%s", what, (unsigned long long)id,
+                           is_older ? "runs another release" : "has not confirmed: ",
+                           is_older ? "" : status_message(cause));
 
-    if (status_code(cause) == ST_FEATURE_NOT_SUPPORTED)
-        st = status_hint(status_new(ST_WRONG_STATE, "%s: node %llu runs another release", what,
-                                    (unsigned long long)id),
-                         "Restart it with this release, and finalize again.");
-    else
-        st = status_hint(status_new(ST_WRONG_STATE, "%s: node %llu has not confirmed: %s", what,
-                                    (unsigned long long)id, status_message(cause)),
-                         "Bring it back or decommission it, and finalize again.");
     st_clear(cause);
-    return st;
+    if (q->is_to_oldest)
+        return status_hint(st,
+                           "Start every node with this release. If node %llu is gone for good, add "
+                           "--without-nodes %llu.",
+                           (unsigned long long)id, (unsigned long long)id);
+    return status_hint(st, is_older ? "Restart it with this release, and finalize again."
+                                    : "Bring it back or decommission it, and finalize again.");
 }
 
-static status step_at(struct cluster *c, uint64_t id, upgrade_step step)
+static status step_at(struct cluster *c, uint64_t id, const Cluster__UpgradeRequest *q)
 {
     SCOPED(arena) struct arena *a = arena_new(env_heap(c->env), NULL);
-    Cluster__UpgradeRequest     request = CLUSTER__UPGRADE_REQUEST__INIT;
     ProtobufCMessage           *known;
-    status                      st;
+    status st = rpc_call(c->options.rpc, id, RPC_UPGRADE, &q->base, env_deadline(c->env, STEP_US),
+                         a, &cluster__gossip__descriptor, &known);
 
-    request.step = step;
-    request.version = c->options.program_version;
-    st = rpc_call(c->options.rpc, id, RPC_UPGRADE, &request.base, env_deadline(c->env, STEP_US), a,
-                  &cluster__gossip__descriptor, &known);
     if (!st_ok(st))
-        return explain(st, id, step);
+        return explain(st, id, q);
     gossip_merge(c, (const Cluster__Gossip *)known);
     return STATUS_OK;
 }
 
+static bool is_listed(const char *ids, uint64_t id)
+{
+    for (char *end; ids != NULL; ids = *end == ',' ? end + 1 : NULL)
+        if (strtoull(ids, &end, 10) == id)
+            return true;
+    return false;
+}
+
 /* A response may name a member that this node did not know, with an id that the loop has already
  * passed. */
-static status step_everywhere(struct cluster *c, upgrade_step step)
+static status step_everywhere(struct cluster *c, const Cluster__UpgradeRequest *q)
 {
+    const char         *gone = q->is_to_oldest ? c->options.without_nodes : NULL;
     struct cluster_node n;
     size_t              known;
 
     do {
         known = c->member_count;
         for (uint64_t id = 0; cluster_next_node(c, id, &n); id = n.id) {
-            if (n.state < NODE_LOST)
-                TRY_RETURN(step_at(c, n.id, step));
+            if (n.id == c->node_id || (n.state < NODE_LOST && !is_listed(gone, n.id)))
+                TRY_RETURN(step_at(c, n.id, q));
         }
     } while (c->member_count != known);
     return STATUS_OK;
 }
 
+static status take_all_steps(struct cluster *c, bool is_to_oldest)
+{
+    Cluster__UpgradeRequest q = CLUSTER__UPGRADE_REQUEST__INIT;
+
+    q.version = c->options.program_version;
+    q.is_to_oldest = is_to_oldest;
+    for (q.step = STEP(ASK); q.step <= STEP(OPEN); q.step++)
+        TRY_RETURN(step_everywhere(c, &q));
+    log_info(env_log(c->env), "the upgrade is finalized",
+             kv_u64("version", rpc_active_version(c->options.rpc)));
+    return STATUS_OK;
+}
+
 status cluster_finalize(struct cluster *c)
 {
-    TRY_RETURN(step_everywhere(c, STEP(ASK)));
-    TRY_RETURN(step_everywhere(c, STEP(PIN)));
-    TRY_RETURN(step_everywhere(c, STEP(FENCE)));
-    TRY_RETURN(step_everywhere(c, STEP(OPEN)));
-    log_info(env_log(c->env), "the upgrade is finalized",
-             kv_u64("version", c->options.program_version));
+    return take_all_steps(c, false);
+}
+
+status upgrade_old_store(struct cluster *c)
+{
+    while (rpc_active_version(c->options.rpc) < oldest_version(c)) {
+        status st = take_all_steps(c, true);
+
+        if (st_ok(st))
+            continue;
+        log_warn_limited(env_log(c->env), &c->waiting_limit, "waiting for the other nodes",
+                         kv_status(st), kv_str("hint", status_fields(st)->hint));
+        st_clear(st);
+        TRY_RETURN(env_sleep_us(c->env, RETRY_US));
+    }
     return STATUS_OK;
 }

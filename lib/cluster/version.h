@@ -16,7 +16,7 @@
 
 struct txn_system;
 
-enum { CLUSTER_VERSION_OLDEST = 1, CLUSTER_VERSION_NEWEST = 6 };
+enum { CLUSTER_VERSION_OLDEST = 5, CLUSTER_VERSION_NEWEST = 6 };
 
 /*  name  version  what waits for it, as in "cannot use ..." */
 #define CLUSTER_GATES(X)                                                                           \

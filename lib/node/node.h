@@ -53,10 +53,11 @@ struct node_options {
     const char         *machine;  /* the name of its host, which is a failure domain; may be NULL */
     bool                insecure; /* plaintext connections without passwords, from any address */
     bool        admin_only;  /* admit only administrators' certificates, regardless of the rules */
-    bool        trusts_copy; /* see cluster_options */
-    bool        needs_tls;   /* even without the next two */
-    const char *certs;       /* directory; NULL: STORE/certs */
-    const char *token;       /* a join token or "@FILE"; may be NULL */
+    bool        trusts_copy; /* these two: see cluster_options */
+    const char *without_nodes;
+    bool        needs_tls;               /* even without the next two */
+    const char *certs;                   /* directory; NULL: STORE/certs */
+    const char *token;                   /* a join token or "@FILE"; may be NULL */
     const char *const    *machine_names; /* further names for the node's certificate */
     size_t                machine_name_count;
     /* only its sizes are used; cache_size 0: an eighth of the machine's memory */

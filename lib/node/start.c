@@ -309,6 +309,7 @@ static status start_replication(struct node *n)
                                     .load = tell_load,
                                     .expelled = damage_on_expelled,
                                     .trusts_copy = o->trusts_copy,
+                                    .without_nodes = o->without_nodes,
                                     .ctx = n};
     struct store_options       s = {.clock = n->clock,
                                     .engine = n->engine,

@@ -8,7 +8,7 @@
 
 struct rpc;
 
-enum { RPC_VERSION_MIN = 1, RPC_VERSION_MAX = 6 };
+enum { RPC_VERSION_MIN = 5, RPC_VERSION_MAX = 6 };
 
 /* The first version with request batching, follower read leases, transaction forwarding, parallel
  * commits, merges, load-based placement and the meta index. */

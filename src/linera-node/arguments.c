@@ -96,6 +96,8 @@ static const struct cli_option *list_options(struct arena *arena, struct argumen
          "ID of a new node, counted from 1 (default: assigned by the cluster)", NULL, &a->node_id},
         {"trust-copy", 0, CLI_FLAG, NULL,
          "start from a copied store although some nodes do not respond", NULL, &a->trusts_copy},
+        {"without-nodes", 0, CLI_TEXT, "N,...",
+         "upgrade an old store although these nodes are gone for good", NULL, &a->without_nodes},
         {"advertise", 0, CLI_TEXT, "HOST",
          "host name at which other nodes and clients reach this node", NULL, &a->advertise},
         {"locality", 0, CLI_TEXT, "KEY=VALUE,...",

@@ -22,6 +22,7 @@ struct arguments {
     uint64_t    sql_memory, cache, ready_fd, connections, workers, nodes_per_machine;
     const char *workers_limit; /* worker_choice.limit; NULL also if --workers is given */
     uint64_t    max_offset_us, clock_ahead_us, key_timeout_us;
+    const char *without_nodes;
     bool        insecure, admin_only, trusts_copy, chaos, restart;
 
     const char          *distances_text;

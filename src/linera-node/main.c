@@ -389,6 +389,7 @@ static status start(struct server *s)
                                  .insecure = a->insecure,
                                  .admin_only = a->admin_only,
                                  .trusts_copy = a->trusts_copy,
+                                 .without_nodes = a->without_nodes,
                                  .certs = a->certs,
                                  .token = a->token,
                                  .locality = a->locality,

@@ -23,6 +23,7 @@ struct node {
     uint16_t         port;
     struct bootstrap bootstrap;
     uint32_t         program_version; /* 0: the newest */
+    const char      *without_nodes;
 
     /* Of the current incarnation. */
     struct engine  *engine;
@@ -170,6 +171,7 @@ static inline void node_main(struct env *env, void *arg)
                                 .locality = "region=x",
                                 .version = "0.1.0",
                                 .program_version = n->program_version,
+                                .without_nodes = n->without_nodes,
                                 .load = load,
                                 .expelled = on_expelled,
                                 .bootstrap = &n->bootstrap,

@@ -117,36 +117,18 @@ static void no_way_back(void **state)
     world_free(&w);
 }
 
-static void release_numbers(void **state)
+static void new_node_in_old_cluster(void **state)
 {
-    struct world        w;
-    struct cluster_node n;
-
-    (void)state;
-    world_init(&w, 5, NULL);
-    add(&w, NULL, 0)->program_version = OLD;
-    add(&w, "n1", 0)->program_version = OLD + 1;
-    await_one_cluster(&w, SETTLE_US);
-    assert_true(cluster_node(w.nodes[1].cluster, w.nodes[0].id, &n));
-    assert_string_equal(n.version, "0.1.0");
-    assert_true(cluster_node(w.nodes[0].cluster, w.nodes[1].id, &n));
-    assert_string_equal(n.version, "0.2.0");
-    world_free(&w);
-}
-
-static void from_the_second_release(void **state)
-{
-    enum { SECOND = OLD + 1 };
     struct world w;
 
     (void)state;
     world_init(&w, 4, NULL);
-    add(&w, NULL, 0)->program_version = SECOND;
+    add(&w, NULL, 0)->program_version = OLD;
     add(&w, "n1", 0);
     await_one_cluster(&w, SETTLE_US);
-    assert_int_equal(rpc_active_version(w.nodes[1].rpc), SECOND);
-    assert_int_equal(engine_pinned_version(w.nodes[1].engine), SECOND);
-    start_as(&w.nodes[1], SECOND, SIM_KILL);
+    assert_int_equal(rpc_active_version(w.nodes[1].rpc), OLD);
+    assert_int_equal(engine_pinned_version(w.nodes[1].engine), OLD);
+    start_as(&w.nodes[1], OLD, SIM_KILL);
     await_one_cluster(&w, SETTLE_US);
     for (size_t i = 0; i < 2; i++)
         start_as(&w.nodes[i], NEW, SIM_KILL);
@@ -154,7 +136,7 @@ static void from_the_second_release(void **state)
     assert_false(is_open(&w.nodes[0]) || is_pinned(&w.nodes[0]));
     finalize(&w.nodes[1], NULL);
     assert_true(is_open(&w.nodes[0]));
-    start_as(&w.nodes[0], SECOND, SIM_POWER_LOSS);
+    start_as(&w.nodes[0], OLD, SIM_POWER_LOSS);
     sim_run_us(w.s, SECOND_US);
     assert_int_equal(w.nodes[0].refused, ST_CONFIG_ERROR);
     world_free(&w);
@@ -263,6 +245,104 @@ static void under_faults(void **state)
     assert_true(to - from < 50 || (seen[UNCHANGED] > 0 && seen[PINNED] > 0 && seen[OPENED] > 0));
 }
 
+/* ---- stores that are too old for a rolling upgrade ---- */
+
+enum { OLDER = OLD - 1 };
+
+static void open_older_world(struct world *w, uint64_t seed)
+{
+    world_init(w, seed, NULL);
+    for (size_t i = 0; i < 3; i++)
+        add(w, "n1,n2,n3", 3)->program_version = OLDER;
+    await_one_cluster(w, SETTLE_US);
+    sim_run_us(w->s, 2 * SECOND_US);
+}
+
+static bool is_at_old(const struct node *n)
+{
+    return n->cluster != NULL && rpc_active_version(n->rpc) == OLD &&
+           engine_pinned_version(n->engine) == OLD;
+}
+
+static void old_stores_wait(UNUSED void **state)
+{
+    for (uint32_t third = OLDER; third <= OLD; third++) {
+        struct world w;
+
+        open_older_world(&w, 7);
+        for (size_t i = 0; i < 3; i++)
+            start_as(&w.nodes[i], i < 2 ? NEW : third, SIM_KILL);
+        sim_run_us(w.s, SETTLE_US);
+        assert_true(w.nodes[0].cluster == NULL && w.nodes[1].cluster == NULL);
+        for (size_t i = 0; i < 3; i++)
+            start_as(&w.nodes[i], OLDER, SIM_POWER_LOSS);
+        await_one_cluster(&w, SETTLE_US);
+        for (size_t i = 0; i < 3; i++)
+            start_as(&w.nodes[i], NEW, SIM_KILL);
+        await_one_cluster(&w, SETTLE_US);
+        for (size_t i = 0; i < 3; i++)
+            assert_true(is_at_old(&w.nodes[i]));
+        world_free(&w);
+    }
+}
+
+static void without_a_node(UNUSED void **state)
+{
+    struct world w;
+    char         gone[32];
+
+    open_older_world(&w, 8);
+    snprintf(gone, sizeof gone, "9,%llu", (unsigned long long)w.nodes[2].id);
+    crash(&w.nodes[2], SIM_KILL);
+    w.nodes[0].without_nodes = gone;
+    for (size_t i = 0; i < 2; i++)
+        start_as(&w.nodes[i], NEW, SIM_KILL);
+    sim_run_us(w.s, SETTLE_US);
+    assert_true(is_at_old(&w.nodes[0]) && is_at_old(&w.nodes[1]));
+    start_as(&w.nodes[2], NEW, SIM_KILL);
+    await_one_cluster(&w, SETTLE_US);
+    assert_true(is_at_old(&w.nodes[2]));
+    world_free(&w);
+}
+
+/* Once one node runs with the new program, the store of every other keeps the older ones out. */
+static bool check_restarted(void *world)
+{
+    const struct world *w = world;
+
+    for (size_t i = 0; i < 3; i++) {
+        if (w->nodes[i].cluster == NULL || w->nodes[i].program_version != NEW)
+            continue;
+        for (size_t k = 0; k < 3; k++)
+            assert_true(w->nodes[k].cluster == NULL || is_at_old(&w->nodes[k]));
+    }
+    return false;
+}
+
+static void old_stores_under_faults(UNUSED void **state)
+{
+    unsigned long long seed, to;
+
+    for (test_seed_range(&seed, &to, 24); test_at_seed(seed, to); seed++) {
+        struct world w;
+
+        open_older_world(&w, seed);
+        for (size_t i = 0; i < 3; i++)
+            start_as(&w.nodes[i], NEW, SIM_KILL);
+        for (uint64_t us = 200u << seed % 8; us < 40 * SECOND_US; us *= 2) {
+            (void)sim_run_until(w.s, check_restarted, &w, us);
+            start_as(&w.nodes[sim_rand_below(w.s, 3)], sim_rand_below(w.s, 4) == 0 ? OLDER : NEW,
+                     sim_rand_below(w.s, 2) == 0 ? SIM_KILL : SIM_POWER_LOSS);
+        }
+        for (size_t i = 0; i < 3; i++)
+            start_as(&w.nodes[i], NEW, SIM_POWER_LOSS);
+        await_one_cluster(&w, SETTLE_US);
+        for (size_t i = 0; i < 3; i++)
+            assert_true(is_at_old(&w.nodes[i]));
+        world_free(&w);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -271,11 +351,15 @@ int main(void)
         T("after finalizing an old program neither opens a store nor joins", no_way_back),
         T("a new node has the gates of the older cluster that it joins, and can go back to its "
           "release",
-          from_the_second_release),
-        T("of two nodes that report 0.1.0, the one with the second protocol runs 0.2.0",
-          release_numbers),
+          new_node_in_old_cluster),
         T("no version gate opens while an old program runs, and none closes, under any faults",
           under_faults),
+        T("old stores wait for every node, and until then can go back to their release",
+          old_stores_wait),
+        T("old stores do not wait for a node that is named as gone, which can still follow",
+          without_a_node),
+        T("no old program runs beside a new one on old stores, under any restarts",
+          old_stores_under_faults),
     };
 
     return cmocka_run_group_tests_name("upgrades", tests, NULL, NULL);
