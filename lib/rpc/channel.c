@@ -145,10 +145,9 @@ uint64_t channel_put(struct channel *ch, enum frame_kind kind, uint16_t method, 
 
 static enum request_spans spans_wanted(const struct channel *ch)
 {
-    enum { VERSION_SPANS = 3 };
     const struct recording *r = env_recording(ch->rpc->env);
 
-    if (r == NULL || !rpc_has_version(ch->rpc, VERSION_SPANS))
+    if (r == NULL)
         return REQUEST_NO_SPANS;
     return r->is_sampled ? REQUEST_ALL_SPANS : REQUEST_LONG_SPANS;
 }
@@ -206,8 +205,7 @@ static status write_chunks(struct channel *ch, slice bytes, uint64_t deadline_us
 static bool is_worth_packing(const struct channel *ch)
 {
     return ch->writing.size >= PACK_LEAST && ch->handed > ch->writing.size && ch->has_told_id &&
-           ch->node != NULL && rpc_distance_us(ch->rpc, ch->node->id) > 0 &&
-           ch->version >= RPC_VERSION_REGIONS && rpc_has_version(ch->rpc, RPC_VERSION_REGIONS);
+           ch->node != NULL && rpc_distance_us(ch->rpc, ch->node->id) > 0;
 }
 
 /* Replace `writing` by its compressed form. */

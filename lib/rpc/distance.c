@@ -167,8 +167,6 @@ status rpc_ask_round_trips(struct rpc *r, uint64_t node_id, uint64_t deadline_us
     *count = 0;
     if (node_id == r->self.node_id)
         TRY_RETURN(distance_serve(r, NULL, NULL, a, &answer));
-    else if (!rpc_has_version(r, RPC_VERSION_REGIONS))
-        return status_new(ST_FEATURE_NOT_SUPPORTED, "the upgrade is not finalized");
     else
         TRY_RETURN(rpc_call(r, node_id, RPC_ROUND_TRIPS, &request.base, deadline_us, a,
                             &rpc__round_trips__descriptor, &answer));

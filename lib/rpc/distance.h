@@ -56,8 +56,7 @@ struct rpc_round_trip rpc_best_links(const struct rpc *r);
 /* ---- what other nodes have measured ---- */
 
 /* Get the round-trip times from that node, which may be this one, to all nodes that it has
- * measured. Errors as rpc_call(); FEATURE_NOT_SUPPORTED until the upgrade is finalized. *count is 0
- * after an error. */
+ * measured. Errors as rpc_call(). *count is 0 after an error. */
 status MAY_YIELD rpc_ask_round_trips(struct rpc *r, uint64_t node_id, uint64_t deadline_us,
                                      struct arena *a, struct rpc_round_trip **out, size_t *count)
     MUST_CHECK;

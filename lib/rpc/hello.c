@@ -161,7 +161,7 @@ status hello_ask_for(struct channel *ch, uint64_t node_id, uint64_t deadline_us,
     sent_us = env_mono_us(r->env);
     TRY_RETURN(channel_flush(ch, deadline_us));
     TRY_RETURN(read_hello(ch, deadline_us, &f, &answer));
-    out->is_known = answer->wall_us != 0;
+    out->is_known = true;
     out->clock_stopped = answer->clock_stopped;
     out->sync_us = answer->sync_us;
     out->round_trip_us = env_mono_us(r->env) - sent_us;

@@ -242,41 +242,12 @@ static enum status_code code_of(const Rpc__Error *e)
     return code != ST_SUCCESS ? code : ST_INTERNAL; /* it is an error, whatever code it has */
 }
 
-/* Needed only until the upgrade from cluster version 3 is finalized. Programs of that version send
- * no cause, and they recognize these errors by the same texts. So the producers must keep the texts
- * for as long as this function exists. */
-static enum status_cause cause_from_text(enum status_code code, const char *message)
-{
-    static const struct {
-        enum status_code  code;
-        enum status_cause cause;
-        const char       *text;
-    } texts[] = {
-        {ST_SERIALIZATION, CAUSE_LOCK_LOSS,
-         "could not serialize access: the transaction has lost its locks"},
-        {ST_SERIALIZATION, CAUSE_CONCURRENT_UPDATE, "could not serialize access due to concurrent"},
-        {ST_OUT_OF_MEMORY, CAUSE_CANNOT_SPILL, "cannot spill"},
-    };
-
-    for (size_t i = 0; i < ARRAY_LEN(texts); i++)
-        if (code == texts[i].code && strstr(message, texts[i].text) != NULL)
-            return texts[i].cause;
-    return CAUSE_NONE;
-}
-
-static enum status_cause cause_of(const Rpc__Error *e, enum status_code code)
-{
-    if (e->cause == CAUSE_NONE)
-        return cause_from_text(code, e->message);
-    /* A newer program may know more causes. */
-    return e->cause < STATUS_CAUSE_COUNT ? (enum status_cause)e->cause : CAUSE_NONE;
-}
-
 static status error_status(const Rpc__Error *e)
 {
     status st = status_new(code_of(e), "%s", e->message);
 
-    st = status_with_cause(st, cause_of(e, status_code(st)));
+    if (e->cause < STATUS_CAUSE_COUNT) /* a newer program may know more causes */
+        st = status_with_cause(st, (enum status_cause)e->cause);
     st = status_with_evidence(st, e->evidence.data, e->evidence.len);
     if (e->format[0] != '\0')
         st = status_with_format(st, e->format);

@@ -1,6 +1,6 @@
 /* lib/rpc/method.h: the table of all RPC methods. Each has a number, which is on the wire and never
  * reused, a traffic class, and the peers that may call it. Its messages are in the .proto file of
- * the layer that serves it. Release 0.2.0 also has number 23.
+ * the layer that serves it. Number 23 is retired.
  *
  * The names appear in traces, so they cannot change. LOAN is for follower read leases, SHIP and
  * SHIP_END are for transaction forwarding, and PIECE runs a task of a distributed query. */

@@ -9,7 +9,6 @@
 #include "rpc/rpc_internal.h"
 
 enum {
-    VERSION_PAUSES = 4,
     FIRST_PINGS = 4, /* have no pause: a distance is the minimum of several round trips */
     PAUSE_MAX_US = 600 * 1000 * 1000,
 };
@@ -23,8 +22,7 @@ static uint64_t next_pause_us(const struct channel *ch, uint64_t now_us)
     bool     is_busy = ch->ping.is_used && now_us - ch->ping.sent_us < 2 * RPC_PING_US;
 
     if (interval_us <= RPC_PING_US || is_busy || umap_count(&ch->calls) > 0 ||
-        ch->ping.count < FIRST_PINGS || ch->version < VERSION_PAUSES ||
-        !rpc_has_version(ch->rpc, VERSION_PAUSES))
+        ch->ping.count < FIRST_PINGS)
         return 0;
     /* The jitter spreads the pings of connections that were opened together. */
     return MIN(interval_us - RPC_PING_US + env_rand_below(ch->rpc->env, interval_us / 4),

@@ -7,7 +7,7 @@
 #include "rpc/rpc.h"
 
 struct rpc_vitals {
-    bool     is_known; /* false: no response, or one from a release up to 0.2.0 */
+    bool     is_known; /* false: no response */
     bool     clock_stopped;
     uint64_t sync_us;         /* env_disk_sync_us() */
     int64_t  clock_offset_us; /* its wall clock minus this one, +/- half the round trip */

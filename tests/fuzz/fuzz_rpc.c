@@ -120,10 +120,10 @@ static void put_frame(struct buf *out, const struct frame *f, slice payload)
 static void put_hello(struct buf *out, uint8_t choice, bool asks)
 {
     static uint8_t cluster[16] = {1};
-    struct frame   f = {.kind = FRAME_HELLO, .version = 1, .call = FRAME_MAGIC};
+    struct frame   f = {.kind = FRAME_HELLO, .version = RPC_VERSION_MAX, .call = FRAME_MAGIC};
     Rpc__Hello     h = RPC__HELLO__INIT;
 
-    h.version_min = h.version_max = 1;
+    h.version_min = h.version_max = RPC_VERSION_MAX;
     h.cluster_id.data = cluster;
     h.cluster_id.len = sizeof cluster;
     h.node_id = choice % 4 == 0 && asks ? 0 : 2;
@@ -140,7 +140,7 @@ static void put_frames(struct buf *out, slice in)
     for (int i = 0; i < FRAMES_MAX && in.size > 0; i++) {
         uint8_t      what = take_u8(&in);
         struct frame f = {.kind = (enum frame_kind)(1 + what % 10),
-                          .version = 1,
+                          .version = RPC_VERSION_MAX,
                           .method = methods[what / 16 % ARRAY_LEN(methods)],
                           .call = take_u8(&in) % 8,
                           .clock = take_u8(&in) == 255 ? UINT64_MAX : 0};

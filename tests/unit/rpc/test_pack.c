@@ -71,24 +71,19 @@ static void noise_is_refused(void **state)
     }
 }
 
-static void nothing_is_packed_before_the_upgrade(void **state)
+static void distant_frames_are_packed(void **state)
 {
-    (void)state;
-    for (uint32_t active = 2; active <= 3; active++) {
-        struct world w;
+    struct world w;
 
-        world_open(&w, 2, 1, NULL);
-        for (size_t i = 1; i <= 2; i++) {
-            rpc_set_versions(w.nodes[i].rpc, (struct rpc_versions){1, 3, active});
-            sim_link_distance(w.nodes[i].machine, w.nodes[3 - i].machine,
-                              (struct sim_distance){.us = 30000});
-        }
-        assert_int_equal(world_call(&w, 2, 1, "echo"), ST_SUCCESS);
-        assert_int_equal(world_call(&w, 1, 2, "big 1000000"), ST_SUCCESS);
-        assert_int_equal(sim_link_bytes(w.nodes[2].machine, w.nodes[1].machine) > 1000000,
-                         active == 2);
-        world_close(&w);
-    }
+    (void)state;
+    world_open(&w, 2, 1, NULL);
+    for (size_t i = 1; i <= 2; i++)
+        sim_link_distance(w.nodes[i].machine, w.nodes[3 - i].machine,
+                          (struct sim_distance){.us = 30000});
+    assert_int_equal(world_call(&w, 2, 1, "echo"), ST_SUCCESS);
+    assert_int_equal(world_call(&w, 1, 2, "big 1000000"), ST_SUCCESS);
+    assert_in_range(sim_link_bytes(w.nodes[2].machine, w.nodes[1].machine), 1, 1000000);
+    world_close(&w);
 }
 
 /* A hello grows with the number of incarnations that it lists. */
@@ -126,7 +121,6 @@ static void nothing_is_packed_after_a_hello_without_id(void **state)
     world_add(&w, 0, 1);
     sim_run_us(w.s, 1000);
     for (size_t i = 1; i <= 2; i++) {
-        rpc_set_versions(w.nodes[i].rpc, (struct rpc_versions){1, 3, 3});
         sim_link_distance(w.nodes[i].machine, w.nodes[3 - i].machine,
                           (struct sim_distance){.us = 30000});
     }
@@ -174,8 +168,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         T("frames of any size come back from their compressed form", frames_come_back),
         T("noise in place of a compressed frame gives no frame", noise_is_refused),
-        T("nothing is compressed before the upgrade is finalized",
-          nothing_is_packed_before_the_upgrade),
+        T("frames to a distant node are compressed", distant_frames_are_packed),
         T("a long hello to a far node is not compressed", hellos_are_plain),
         T("a node that has greeted without an id compresses nothing on that connection",
           nothing_is_packed_after_a_hello_without_id),

@@ -11,10 +11,9 @@ static void pass_seconds(uint64_t seconds)
 }
 
 /* Node 1 has two connections to each other node. */
-static struct rpc *open_star(size_t count, uint32_t version)
+static struct rpc *open_star(size_t count)
 {
     world_open(&w, count, 1, NULL);
-    rpc_set_versions(w.nodes[1].rpc, (struct rpc_versions){1, RPC_VERSION_MAX, version});
     for (size_t id = 2; id <= count; id++) {
         rpc_ping_soon(w.nodes[1].rpc, id);
         assert_int_equal(world_call(&w, 1, id, "echo"), ST_SUCCESS);
@@ -29,10 +28,10 @@ static uint64_t sent_by(const struct rpc *r)
            metric_get(&r->by_class[RPC_CLASS_KV].messages_sent);
 }
 
-static uint64_t pings_per_second(size_t count, uint32_t version)
+static uint64_t pings_per_second(size_t count)
 {
     enum { SECONDS = 60 };
-    const struct rpc *r = open_star(count, version);
+    const struct rpc *r = open_star(count);
     uint64_t          before = sent_by(r), rate;
 
     for (int i = 0; i < SECONDS; i++) {
@@ -48,14 +47,13 @@ static uint64_t pings_per_second(size_t count, uint32_t version)
 
 static void idle_pings_are_bounded(UNUSED void **state)
 {
-    assert_in_range(pings_per_second(12, RPC_VERSION_MAX), 12, RPC_IDLE_PINGS);
-    assert_in_range(pings_per_second(100, RPC_VERSION_MAX), 12, RPC_IDLE_PINGS);
-    assert_in_range(pings_per_second(12, 3), 21, 22);
+    assert_in_range(pings_per_second(12), 12, RPC_IDLE_PINGS);
+    assert_in_range(pings_per_second(100), 12, RPC_IDLE_PINGS);
 }
 
 static void dead_peers_are_detected(UNUSED void **state)
 {
-    const struct rpc *r = open_star(100, RPC_VERSION_MAX);
+    const struct rpc *r = open_star(100);
     uint64_t          from_us = sim_now_us(w.s);
 
     world_crash(&w.nodes[2], SIM_POWER_LOSS);
@@ -82,7 +80,7 @@ static void assert_offset(const struct rpc *r, uint64_t id, int64_t expected_us)
 
 static void offsets_are_measured(UNUSED void **state)
 {
-    struct rpc *r = open_star(100, RPC_VERSION_MAX);
+    struct rpc *r = open_star(100);
 
     sim_clock_jump(w.nodes[1].machine, -100000);
     rpc_ping_soon(r, 2);
