@@ -10,7 +10,6 @@
 #include "rpc/distance.h"
 #include "rpc/reachability.h"
 #include "range/span.h"
-#include "rpc/version.h"
 
 enum {
     MS = 1000,
@@ -127,7 +126,7 @@ static size_t list_servers(struct meta_index *x, struct candidate *out[META_INDE
     uint64_t nodes[CANDIDATES + 1], now_us = env_mono_us(x->env);
     size_t   count = list_lowest(x, nodes), found = 0;
 
-    if (count <= META_INDEX_SERVERS || !rpc_has_version(x->o.rpc, RPC_VERSION_ANY_GATEWAY))
+    if (count <= META_INDEX_SERVERS)
         return 0;
     for (size_t i = 0; i < count && found < META_INDEX_SERVERS; i++) {
         struct candidate *c = &x->candidates[i];

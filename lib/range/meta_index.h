@@ -5,7 +5,7 @@
  * index, in memory only. Every node reports the leases that it acquires to them, and all its leases
  * to a server that is new or has restarted. The results are only hints.
  *
- * A cluster with up to three nodes, or at version 1, has no index. */
+ * A cluster with up to three nodes has no index. */
 #ifndef LINERA_RANGE_META_INDEX_H
 #define LINERA_RANGE_META_INDEX_H
 

@@ -211,8 +211,8 @@ static inline bool replicator_takes_files(const struct replicator *r)
 }
 
 /* As replicator_propose(), for a non-empty sorted file (storage/sorted_file.h), which each replica
- * ingests at `ts`. Nobody may read its keys at that timestamp before the call returns. Needs
- * RPC_VERSION_FILES. SERIALIZATION also means that the range's bounds have changed. */
+ * ingests at `ts`. Nobody may read its keys at that timestamp before the call returns.
+ * SERIALIZATION also means that the range's bounds have changed. */
 static inline status MAY_YIELD replicator_propose_file(struct replicator        *r,
                                                        const struct range_lease *lease, slice file,
                                                        hlc_ts ts)

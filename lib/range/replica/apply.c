@@ -4,7 +4,6 @@
  * Consecutive commands share one engine batch, which has the applied index of the last one. */
 #include "range/knobs.h"
 #include "range/replica/store_internal.h"
-#include "rpc/version.h"
 
 enum {
     CUT_BYTES = 256 << 10, /* applied between two attempts to truncate the log */
@@ -299,16 +298,15 @@ static void find_first_leader(struct replica *right, const struct replica *left)
     struct store              *s = right->s;
     const struct replica_desc *leader =
         range_desc_on_node(right->desc, replica_node_of(left, left->leader));
-    bool all_report = rpc_has_version(s->o.rpc, RPC_VERSION_ANY_GATEWAY);
 
     if (replica_is_halted(left))
         return;
     if (left->role != RAFT_LEADER) {
-        if (leader == NULL || !all_report)
+        if (leader == NULL)
             return;
         store_report(right, leader);
         raft_expect_first_leader(right->raft);
-    } else if (!all_report || left->lease != LEASE_OWN || !raft_lead_first_term(right->raft)) {
+    } else if (left->lease != LEASE_OWN || !raft_lead_first_term(right->raft)) {
         if (liveness_may_vote(s->live))
             raft_campaign(right->raft);
     }

@@ -9,12 +9,8 @@
 
 #include "range/pb.h"
 #include "range/span.h"
-#include "rpc/version.h"
 
-enum {
-    CLEARS_MAX = 1024,
-    VERSION_EARLY_CLEARS = 3,
-};
+enum { CLEARS_MAX = 1024 };
 
 struct known_clear {
     uint64_t   range_id, generation, index;
@@ -102,7 +98,7 @@ void early_clears_tell(struct store *s)
     uint64_t node_id;
     void    *serial;
 
-    if (s->applied_clears == NULL || !rpc_has_version(s->o.rpc, VERSION_EARLY_CLEARS))
+    if (s->applied_clears == NULL)
         return;
     for (size_t at = 0; umap_next(&s->peer_serials, &at, &node_id, &serial);) {
         if (liveness_is_full(s->live, node_id) && liveness_health(s->live, node_id) != PEER_UNKNOWN)

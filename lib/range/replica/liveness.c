@@ -20,7 +20,6 @@
 #include "range/replica/raft.pb-c.h"
 #include "rpc/distance.h"
 #include "rpc/reachability.h"
-#include "rpc/version.h"
 
 enum {
     CLOCK_RETRY_US = 20 * 1000, /* on a full disk each attempt creates and deletes a file */
@@ -34,7 +33,6 @@ enum {
     REMEMBER_RETRY_US = 1000 * 1000,
     HEARTBEATS_PER_ROUND_TRIP = 3, /* to a distant store */
     FEW_PEERS = 11,                /* a store with more sends half as many of those */
-    VERSION_DISK_DELAY = 4,
     /* A disk is slow if its delay is at least this, and SLOW_FACTOR times the median. */
     SLOW_DELAY_US = 200 * 1000,
     SLOW_FACTOR = 4,
@@ -397,10 +395,9 @@ static void wake_extra_fiber(struct liveness *l)
     env_signal(l->env, &l->extra_wake);
 }
 
-/* A release that does not read the persisted extra time would vote too early after a restart. */
 static uint64_t grant_extra(struct liveness *l, uint64_t asked_us)
 {
-    if (asked_us == 0 || !rpc_has_version(l->o.rpc, RPC_VERSION_REGIONS))
+    if (asked_us == 0)
         return 0;
     l->wanted_us = MAX(l->wanted_us, MIN(asked_us, (uint64_t)EXTRA_MAX_US));
     if (l->wanted_us > l->extra_max_us)
@@ -467,8 +464,6 @@ static void compare_disks(struct liveness *l)
     uint64_t median_us;
 
     l->disk.delay_us = env_disk_delay_us(l->env);
-    if (!rpc_has_version(l->o.rpc, VERSION_DISK_DELAY))
-        return;
     env_set_peer_disk_delay_us(l->env, median_delay_us(l, NULL));
     median_us = median_delay_us(l, &l->disk.delay_us);
     classify_disk(l, &l->disk, median_us);
@@ -500,8 +495,7 @@ static void note_answer(const struct liveness *l, struct peer *p, const Kv__Hear
 static void send_with_disk_state(const struct liveness *l, const struct peer *p, Kv__Heartbeat *m)
 {
     m->is_full = l->o.is_full(l->o.ctx);
-    if (rpc_has_version(l->o.rpc, VERSION_DISK_DELAY))
-        m->disk_delay_us = l->disk.delay_us;
+    m->disk_delay_us = l->disk.delay_us;
     rpc_send(l->o.rpc, p->node_id, RPC_LIVENESS, &m->base);
 }
 

@@ -8,7 +8,6 @@
  * Nothing here cleans up after a failure, because this store may be gone by then; merge_cleanup.c
  * does that. */
 #include "range/replica/store_internal.h"
-#include "rpc/version.h"
 
 enum {
     READY_US = 1000 * 1000, /* for step 1, and for a new term */
@@ -235,9 +234,6 @@ status store_merge(struct store *s, uint64_t left_id, uint64_t right_id)
     struct merge m = {.s = s};
     status       st;
 
-    if (!rpc_has_version(s->o.rpc, RPC_VERSION_ANY_GATEWAY))
-        return status_new(ST_FEATURE_NOT_SUPPORTED,
-                          "cannot merge ranges before the upgrade is finalized");
     if (left_id == right_id)
         return status_new(ST_INVALID_PARAMETER_VALUE, "cannot merge range %llu with itself",
                           (unsigned long long)left_id);

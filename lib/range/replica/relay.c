@@ -5,7 +5,6 @@
  *
  * Raft tolerates any loss, delay and duplication, so a failing relay costs only time. */
 #include "range/replica/store_internal.h"
-#include "rpc/version.h"
 
 enum { DIRECT_US = 10 * 1000 * 1000 }; /* for a follower that its relay cannot reach */
 
@@ -31,7 +30,6 @@ uint64_t relay_for(const struct replica *r, uint64_t node_id)
     const struct replica_desc *first = NULL;
 
     if (LIKELY(rpc_distance_us(s->o.rpc, node_id) == 0) || r->desc == NULL ||
-        !rpc_has_version(s->o.rpc, RPC_VERSION_REGIONS) ||
         !rpc_is_in_other_region(s->o.rpc, node_id) || is_sent_directly(s, node_id))
         return node_id;
     /* Raft sends in the order of replica ids, so the message with the entries is the relay's

@@ -11,7 +11,6 @@
 #include "range/pb.h"
 #include "range/replica/replica_repair.h"
 #include "range/replica/snapshot_internal.h"
-#include "rpc/version.h"
 
 enum {
     POLL_US = 1000 * 1000, /* longer than an election takes */
@@ -435,8 +434,7 @@ void replica_ask_membership(struct replica *r)
     Kv__RaftMessages       m = KV__RAFT_MESSAGES__INIT;
     SCOPED(buf) struct buf desc = {0};
 
-    if (rpc_has_version(r->s->o.rpc, RPC_VERSION_ANY_GATEWAY))
-        range_desc_encode(r->desc, &desc);
+    range_desc_encode(r->desc, &desc);
     n.descriptor = pb_bytes(buf_slice(&desc));
     n.range_id = r->range_id;
     n.replica_id = r->id;

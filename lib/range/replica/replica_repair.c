@@ -1,11 +1,9 @@
 #include "range/replica/replica_repair.h"
 
 #include "range/replica/snapshot_internal.h"
-#include "rpc/version.h"
 #include "storage/damage.h"
 
 enum {
-    VERSION_REPAIRS = 4,
     PAUSE_MIN_US = 50 * 1000, /* between two rounds; doubles while nothing is repaired */
     PAUSE_MAX_US = 3 * 1000 * 1000,
     REQUESTS_MAX = 64, /* in one round */
@@ -160,8 +158,6 @@ enum store_damage store_repair_damage(struct store *s)
 
     if (!has_damage(s))
         return STORE_SOUND;
-    if (!rpc_has_version(s->o.rpc, VERSION_REPAIRS))
-        return STORE_BEYOND_REPAIR;
     if (!n->is_repairing && !store_is_ending(s)) {
         status st = store_spawn(s, "replica repair", repair_fiber, s);
 

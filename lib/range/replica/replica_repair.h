@@ -16,7 +16,7 @@ struct store;
 enum store_damage {
     STORE_SOUND,
     STORE_REPAIRING,     /* also while the damage is being located, or no sound copy is reachable */
-    STORE_BEYOND_REPAIR, /* meta keys are affected, or the cluster version has no repairs */
+    STORE_BEYOND_REPAIR, /* meta keys are affected */
 };
 
 /* Start repairing in the background if the engine has found damage. Cheap, and never yields. */

@@ -41,8 +41,6 @@ enum {
     SILENCE_US = 20 * 1000 * 1000, /* a snapshot whose sender is silent this long is dropped */
     DOWN_US = 3 * 1000 * 1000,     /* the same if its store sends no heartbeats either */
     APPLY_US = 5 * 1000 * 1000,    /* how long a repair waits for the entries before its index */
-    /* Release 0.1.0 keeps versions for 4 s at least; a second is left for the clocks. */
-    OLD_RETENTION_US = 3 * 1000 * 1000,
 };
 
 struct incoming {
@@ -691,13 +689,10 @@ static bool may_commit(struct store *s, const struct incoming *i)
 static status merge_thresholds(struct store *s, const struct incoming *i,
                                struct received_thresholds *out)
 {
-    hlc_ts   now = MAX(hlc_last(s->o.clock), hlc_make(env_wall_us(s->env), 0));
-    uint64_t now_us = hlc_wall_us(now);
-    hlc_ts   highest = i->threshold != 0
-                           ? i->threshold
-                           : hlc_make(now_us - MIN(now_us, (uint64_t)OLD_RETENTION_US), 0);
+    hlc_ts now = MAX(hlc_last(s->o.clock), hlc_make(env_wall_us(s->env), 0));
 
-    return threshold_receive(s->o.engine, s->heap, highest, buf_slice(&i->thresholds), now, out);
+    return threshold_receive(s->o.engine, s->heap, i->threshold, buf_slice(&i->thresholds), now,
+                             out);
 }
 
 /* Write the log start record and the GC thresholds. They become durable before the data, and are

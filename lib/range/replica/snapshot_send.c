@@ -210,8 +210,6 @@ static status take_state(struct outgoing *g, Kv__SnapshotState *first, struct bu
     first->descriptor.data = (uint8_t *)desc->data;
     first->descriptor.len = desc->size;
     g->first = first;
-    if (store_has_bug(g->s, STORE_BUG_NO_THRESHOLD))
-        return STATUS_OK;
     /* Read after the engine snapshot: a threshold is persisted before any version is dropped. */
     TRY_RETURN(threshold_of_snapshot(g->s->o.engine, g->s->heap,
                                      (struct kv_span){g->desc->start, g->desc->end},

@@ -54,7 +54,6 @@ enum store_bug {
     STORE_BUG_MERGE_EARLY_LOG = 1 << 24,      /* removes the right log before a flush */
     STORE_BUG_MERGE_SAME_TERM = 1 << 25,      /* one term serves a key twice, with a gap */
     STORE_BUG_FILE_NO_BOUNDS = 1 << 27,       /* ingests a file that a split has divided */
-    STORE_BUG_NO_THRESHOLD = 1 << 30,         /* sends snapshots as release 0.1.0 does */
 };
 
 /* Open the store: replay the log for every replica, and join their groups. `is_first` is for the
@@ -127,7 +126,6 @@ status MAY_YIELD store_split(struct store *s, uint64_t range_id, slice key, uint
  * - INVALID_PARAMETER_VALUE: the ranges are not adjacent.
  * - OBJECT_IN_USE: one of them is being changed.
  * - TIMED_OUT: a replica is down or behind.
- * - FEATURE_NOT_SUPPORTED: the upgrade is not finalized.
  *
  * After any error the right range resumes serving automatically, unless the merge has committed
  * after all (OUTCOME_UNKNOWN). */
@@ -139,7 +137,7 @@ status MAY_YIELD store_merge(struct store *s, uint64_t left_id, uint64_t right_i
 struct replica_change {
     const uint64_t *add, *remove;
     size_t          add_count, remove_count;
-    bool            adds_non_voters; /* needs GATE_ZONES of cluster/version.h */
+    bool            adds_non_voters;
 };
 status MAY_YIELD store_change_replicas(struct store *s, uint64_t range_id,
                                        const struct replica_change *change) MUST_CHECK;

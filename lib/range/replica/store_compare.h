@@ -18,7 +18,7 @@ struct replica_difference {
 /* A replica that was not compared to the end. */
 struct replica_failure {
     uint64_t         node_id;
-    enum status_code code; /* CORRUPT: it is damaged. FEATURE_NOT_SUPPORTED: its node is too old */
+    enum status_code code; /* CORRUPT: it is damaged */
     const char      *message;
 };
 

@@ -61,10 +61,9 @@ static void serve(struct cluster_node *n)
     assert_st_ok(txn_system_new(n->env, n->clock, w->kv[n->id], &w->txns[n->id]));
 }
 
-static void world_open(struct world *w, uint32_t store_bugs)
+static void world_open(struct world *w)
 {
-    *w =
-        (struct world){.c = {.on_open = serve, .rarely_flushes = true, .options.bugs = store_bugs}};
+    *w = (struct world){.c = {.on_open = serve, .rarely_flushes = true}};
     gc_interval_us = 3600 * (uint64_t)SECOND_US;
     stores_open(&w->c, NODES, 1, NULL);
     stores_await_up(&w->c);
@@ -243,9 +242,9 @@ static void move(struct world *w, env_fn *fn, uint64_t to)
 /* ---- thresholds of garbage collection ---- */
 
 /* Node 2 has a transaction that must see a row, and then gets a replica that lacks it. */
-static void miss_collection(struct world *w, uint32_t store_bugs)
+static void miss_collection(struct world *w)
 {
-    world_open(w, store_bugs);
+    world_open(w);
     (void)at(w, 1, write_rows);
     (void)at(w, 2, begin_old);
     (void)at(w, 1, delete_and_collect);
@@ -260,7 +259,7 @@ static void old_reads_fail(void **state)
 
     (void)state;
     for (size_t i = 0; i < ARRAY_LEN(reads); i++) {
-        miss_collection(&w, 0);
+        miss_collection(&w);
         move(&w, transfer_main, 2);
         assert_int_equal(at(&w, 2, reads[i]), ST_SERIALIZATION);
         (void)at(&w, 2, assert_refresh_fails);
@@ -274,25 +273,13 @@ static void threshold_lasts(void **state)
     struct world w;
 
     (void)state;
-    miss_collection(&w, 0);
+    miss_collection(&w);
     restart(&w, 2);
     assert_int_equal(at(&w, 2, scan_replica), ST_SERIALIZATION);
     (void)sim_run_us(w.c.sim, 5 * SECOND_US); /* node 1 notices the restart */
     move(&w, transfer_main, 2);
     move(&w, add_main, 3);
     assert_int_equal(at(&w, 3, scan_replica), ST_SERIALIZATION);
-    sim_free(w.c.sim);
-}
-
-static void old_sender(void **state)
-{
-    struct world w;
-
-    (void)state;
-    miss_collection(&w, STORE_BUG_NO_THRESHOLD);
-    assert_int_equal(at(&w, 2, scan_replica), ST_SERIALIZATION);
-    w.old_ts = hlc_make(hlc_wall_us(w.old_ts) + 2 * SECOND_US, 0);
-    assert_int_equal(at(&w, 2, scan_replica), ST_SUCCESS);
     sim_free(w.c.sim);
 }
 
@@ -307,7 +294,7 @@ static void future_threshold(void **state)
     struct world w;
 
     (void)state;
-    world_open(&w, 0);
+    world_open(&w);
     (void)at(&w, 1, write_rows);
     (void)at(&w, 1, collect_future);
     move(&w, add_main, 2);
@@ -321,7 +308,7 @@ static void needed_versions_stay(void **state)
     struct world w;
 
     (void)state;
-    world_open(&w, 0);
+    world_open(&w);
     (void)at(&w, 1, write_rows);
     (void)at(&w, 2, begin_old);
     (void)sim_run_us(w.c.sim, 10 * SECOND_US);
@@ -356,7 +343,7 @@ static void old_row_under_moved_lock(void **state)
     struct world w;
 
     (void)state;
-    miss_collection(&w, 0);
+    miss_collection(&w);
     assert_int_equal(at(&w, 3, note_moved_lock), ST_SUCCESS);
     (void)at(&w, 1, write_rows);
     assert_int_equal(at(&w, 3, note_moved_lock), ST_SERIALIZATION);
@@ -385,7 +372,7 @@ static void full_disk(void **state)
     struct world w;
 
     (void)state;
-    world_open(&w, 0);
+    world_open(&w);
     (void)at(&w, 1, write_rows);
     (void)at(&w, 2, begin_old);
     assert_int_equal(at(&w, 1, fill_disk), ST_DISK_FULL);
@@ -408,7 +395,7 @@ static void no_read_lease_below_threshold(void **state)
     struct world w;
 
     (void)state;
-    miss_collection(&w, 0);
+    miss_collection(&w);
     assert_int_equal(at(&w, 2, lease_and_get_old), ST_SERIALIZATION);
     sim_free(w.c.sim);
 }
@@ -420,7 +407,7 @@ static void no_read_lease_on_private_keys(void **state)
     uint64_t     leased;
 
     (void)state;
-    world_open(&w, 0);
+    world_open(&w);
     (void)at(&w, 1, write_rows);
     move(&w, add_main, 2);
     (void)at(&w, 2, read_shared);
@@ -459,7 +446,7 @@ static void returning_lease(void **state)
     uint64_t     first;
 
     (void)state;
-    world_open(&w, 0);
+    world_open(&w);
     move(&w, add_main, 2);
     (void)at(&w, 3, acquire);
     first = w.since;
@@ -489,7 +476,7 @@ static void many_leases(void **state)
     struct world w;
 
     (void)state;
-    world_open(&w, 0);
+    world_open(&w);
     (void)at(&w, 1, presume_many);
     (void)at(&w, 3, acquire);
     (void)at(&w, 1, write_rows);
@@ -528,7 +515,7 @@ static void commit_during_transfer(void **state)
     struct world w;
 
     (void)state;
-    world_open(&w, 0);
+    world_open(&w);
     move(&w, add_main, 2);
     move(&w, add_main, 3);
     (void)at(&w, 3, begin_slow_commit);
@@ -544,7 +531,6 @@ int main(void)
           old_reads_fail),
         T("a snapshot's threshold outlasts a power loss, and goes with the next snapshot",
           threshold_lasts),
-        T("a snapshot of release 0.1.0 counts as collected up to its retention", old_sender),
         T("a threshold from a wrong clock does not stop the reads of other stores",
           future_threshold),
         T("neither a snapshot nor a restart takes versions from a gateway that may still report",

@@ -1,7 +1,6 @@
 /* A damaged SSTable block costs only the replicas that it overlaps. */
 #include "range/replica/replica_repair.h"
 #include "range/replica/store_internal.h"
-#include "rpc/version.h"
 #include "storage/lsm/lsm_internal.h"
 #include "storage/lsm/sstable/table_walk.h"
 #include "tests/unit/range/store_fixture.h"
@@ -257,9 +256,6 @@ static void beyond_repair(void **state)
     (void)scrub(&c.nodes[2]);
     sim_run_us(c.sim, SECOND_US);
     assert_int_equal(store_repair_damage(c.nodes[2].store), STORE_BEYOND_REPAIR);
-    rpc_set_versions(c.nodes[3].rpc, (struct rpc_versions){RPC_VERSION_MIN, RPC_VERSION_MAX, 3});
-    damage(&c.nodes[3], 5);
-    assert_int_equal(scrub(&c.nodes[3]), STORE_BEYOND_REPAIR);
     stores_close(&c);
 }
 
@@ -271,7 +267,7 @@ int main(void)
         T("a repair survives writes, a split and a power loss at either end", writes_and_crashes),
         T("a store applies a split without waiting for a slow repair", split_keeps_its_voters),
         T("lost keys that no local replica owns are cleared", keys_without_a_replica),
-        T("damaged meta keys, or an unfinished upgrade, require a new store", beyond_repair),
+        T("damaged meta keys require a new store", beyond_repair),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

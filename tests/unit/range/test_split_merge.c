@@ -1,5 +1,4 @@
 /* Splits and merges of replicated ranges in the simulator, one guarantee at a time. */
-#include "rpc/version.h"
 #include "tests/common/store_cluster.h"
 #include "tests/unit/range/store_fixture.h"
 
@@ -114,9 +113,6 @@ static void merges_refused(void **state)
     assert_int_equal(order(n, merge_main, RIGHT, RIGHT), ST_INVALID_PARAMETER_VALUE);
     assert_int_equal(order(n, merge_main, RANGE_FIRST, 77), ST_WRONG_STATE);
     assert_int_equal(order(&c.nodes[2], merge_main, RANGE_FIRST, RIGHT), ST_WRONG_STATE);
-    rpc_set_versions(n->rpc, (struct rpc_versions){.oldest = 1, .newest = 2, .active = 1});
-    assert_int_equal(order(n, merge_main, RANGE_FIRST, RIGHT), ST_FEATURE_NOT_SUPPORTED);
-    rpc_set_versions(n->rpc, (struct rpc_versions){.oldest = 1, .newest = 2, .active = 2});
 
     /* The first attempt freezes the range before the node is missed; the second does not. */
     stores_crash(&c.nodes[3], SIM_KILL);
