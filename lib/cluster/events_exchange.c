@@ -4,10 +4,8 @@
 #include "cluster/events.pb-c.h"
 #include "cluster/events_exchange.h"
 #include "kv/util/fan_out.h"
-#include "rpc/version.h"
 
 enum {
-    VERSION_EVENTS = 3,
     NEWS_MAX = 200, /* per node, to leave space in the ring for the others */
     PATIENCE_US = 750 * 1000,
 };
@@ -157,6 +155,6 @@ void events_exchange_fetch(struct cluster *c)
     for (uint64_t id = 0; cluster_next_node(c, id, &n); id = n.id)
         if (n.live && n.id != c->node_id && n.state < NODE_LOST)
             all[count++] = (struct question){c->exchange, n.id};
-    if (count > 0 && rpc_has_version(c->options.rpc, VERSION_EVENTS))
+    if (count > 0)
         fan_out(c->env, "events", ask, all, count, sizeof *all);
 }

@@ -3,7 +3,6 @@
 #include <stdio.h>
 
 #include "base/search.h"
-#include "base/version.h"
 #include "cluster/cluster_internal.h"
 #include "env/store_thread.h"
 #include "rpc/distance.h"
@@ -220,8 +219,7 @@ static bool describe_change(struct cluster *c, const Cluster__Node *old, const C
     else if (strcmp(old->host, now->host) != 0 || old->port != now->port)
         events_add(e, EVENT_NODE_MOVED, now->id, 0, "to %s:%u", now->host, now->port);
     else if (old->incarnation != now->incarnation)
-        events_add(e, EVENT_NODE_STARTED, now->id, 0, "again, version %s",
-                   release_number(now->version, now->program_version));
+        events_add(e, EVENT_NODE_STARTED, now->id, 0, "again, version %s", now->version);
     else if (old->draining != now->draining)
         events_add(e, EVENT_NODE_STATE, now->id, 0, "%s", now->draining ? "draining" : "active");
     else if (old->active_version != now->active_version)
@@ -397,7 +395,7 @@ status cluster_give_up_node(struct cluster *c, uint64_t node_id)
     return STATUS_OK;
 }
 
-/* 1.0-alpha declares a loss without its time. The first newer node that hears of it adds one. */
+/* 1.0-alpha has stored losses without their time. The first node that hears of one adds it. */
 static uint64_t version_of(const struct cluster *c, const Cluster__Setting *s)
 {
     uint64_t known = 0;
@@ -772,7 +770,7 @@ static void describe(const struct cluster *c, const struct member *m, struct clu
         .http_address = r->http_address,
         .locality = r->locality,
         .machine = r->machine,
-        .version = release_number(r->version, r->program_version),
+        .version = r->version,
         .port = (uint16_t)r->port,
         .state = state_of(m),
         .started_us = r->started_us,

@@ -6,7 +6,6 @@
 #include "env/file.h"
 #include "env/process.h"
 #include "rpc/distance.h"
-#include "rpc/version.h"
 
 enum {
     SECOND_US = 1000 * 1000,
@@ -18,7 +17,6 @@ enum {
     BETTER_FOR_US = 30 * SECOND_US,
     HOLD_US = 60 * SECOND_US,
     HOLD_MAX_US = 32 * HOLD_US,
-    VERSION_OUTLIERS = 5, /* an older allocator would move the leases back */
 };
 
 struct sample {
@@ -167,8 +165,7 @@ void health_note_timer(struct health *h, const struct cluster *c, const struct r
     h->due_us = now_us + SAMPLE_US;
     take_sample(h, rpc, now_us);
     outlier_update(&h->state,
-                   rpc_has_version(rpc, VERSION_OUTLIERS) &&
-                       health_compare(c, cluster_self(c), &h->shown, &usual) != INDICATOR_COUNT,
+                   health_compare(c, cluster_self(c), &h->shown, &usual) != INDICATOR_COUNT,
                    now_us);
     if (h->state.is_outlier && !h->shown.is_outlier)
         log_warn(env_log(h->env),

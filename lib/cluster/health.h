@@ -31,7 +31,7 @@ enum indicator {
 
 struct node_health {
     uint32_t indicators[INDICATOR_COUNT]; /* medians of half a minute */
-    bool     is_known;                    /* false: it has just started, or runs an older release */
+    bool     is_known;                    /* false: it has just started */
     bool     is_outlier;
 };
 

@@ -2,7 +2,6 @@
 
 #include "base/log.h"
 #include "base/search.h"
-#include "cluster/version.h"
 #include "env/fiber_stop.h"
 
 enum {
@@ -133,7 +132,7 @@ static size_t cede_keys(struct recovery *r, struct range_survivors *s)
     struct ceded_keys         keys;
     size_t                    kept = 0;
 
-    if (!gate_is_open(r->txns, GATE_CEDED_KEYS) || !find_ceded(&own->desc, states, count, &keys))
+    if (!find_ceded(&own->desc, states, count, &keys))
         return count;
     /* Live nodes would vote in the new range, which would then serve keys that it must cede too. */
     for (size_t i = 0; s->has_missed_removal && keys.end.size > 0 && i < count; i++)

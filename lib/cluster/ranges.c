@@ -256,7 +256,7 @@ static bool has_passing_failure(const struct comparison *c)
     for (size_t i = 0; i < c->failure_count; i++) {
         enum status_code code = c->failures[i].code;
 
-        if (code != ST_CONNECTION_FAILURE && code != ST_CORRUPT && code != ST_FEATURE_NOT_SUPPORTED)
+        if (code != ST_CONNECTION_FAILURE && code != ST_CORRUPT)
             return true;
     }
     return false;

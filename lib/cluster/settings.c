@@ -286,14 +286,12 @@ static status check_value(const struct cluster_setting_info *s, const char *valu
     return STATUS_OK;
 }
 
-/* Nodes of an older version would ignore these settings, and admit every client. */
 static status check_text(const struct txn_system *txns, const struct cluster_setting_info *s,
                          const char *value)
 {
     SCOPED(arena) struct arena *a = arena_new(NULL, NULL);
     struct auth_rules           rules;
 
-    TRY_RETURN(gate_require(txns, GATE_AUTHENTICATION));
     TRY_RETURN(s->check(a, value));
     if (strcmp(s->name, RULES_SETTING) != 0)
         return STATUS_OK;
@@ -308,16 +306,6 @@ status cluster_check_setting(const struct txn_system *txns, const char *name, co
 
     if (s == NULL)
         return status_new(ST_UNDEFINED_OBJECT, "there is no setting \"%s\"", name);
-    if (strncmp(name, "audit.", strlen("audit.")) == 0)
-        TRY_RETURN(gate_require(txns, GATE_AUDIT));
-    if (strncmp(name, "autoscale.", strlen("autoscale.")) == 0)
-        TRY_RETURN(gate_require(txns, GATE_AUTOSCALING));
-    if (strcmp(name, WINDOW_SETTING) == 0)
-        TRY_RETURN(gate_require(txns, GATE_HISTORY));
-    if (strcmp(name, BACKUP_RATE_SETTING) == 0)
-        TRY_RETURN(gate_require(txns, GATE_BACKUPS));
-    if (strcmp(name, ZONE_SETTING) == 0)
-        TRY_RETURN(gate_require(txns, GATE_ZONES));
     if (*value == NULL)
         *value = s->default_value;
     return s->check != NULL ? check_text(txns, s, *value) : check_value(s, *value);

@@ -15,8 +15,7 @@ struct cluster_census {
 struct cluster_census cluster_take_census(const struct cluster *c);
 bool                  cluster_is_stopping(const struct cluster *c); /* this node */
 
-/* For a stopping node: ask all nodes to pause the writes of their sessions until it is gone. Nodes
- * of 1.0-alpha ignore the request. */
+/* For a stopping node: ask all nodes to pause the writes of their sessions until it is gone. */
 void cluster_request_pause(struct cluster *c);
 void cluster_set_paused(struct cluster *c, bool has_paused);
 

@@ -10,11 +10,9 @@
 #include "kv/util/fan_out.h"
 #include "range/pb.h"
 #include "rpc/message.h"
-#include "rpc/version.h"
 #include "trace/exporter.h"
 
 enum {
-    VERSION_TRACES = 3,
     MILLION = 1000 * 1000,
     TIMEOUT_US = 1000 * 1000,
 };
@@ -248,7 +246,7 @@ static void ask(struct env *env, void *question)
 
     if (q->node_id == cluster_self(q->tracer->options.cluster))
         st_clear(serve(q->tracer, NULL, &q->query->base, q->arena, &q->answer));
-    else if (q->is_live && rpc_has_version(rpc, VERSION_TRACES))
+    else if (q->is_live)
         st_clear(rpc_call(rpc, q->node_id, RPC_TRACES, &q->query->base,
                           env_deadline(env, TIMEOUT_US), q->arena,
                           &linera__trace__answer__descriptor, &q->answer));

@@ -10,7 +10,6 @@
 #include "env/disk_stall.h"
 #include "kv/switches.h"
 #include "range/replica/slow_disk.h"
-#include "rpc/version.h"
 #include "storage/history.h"
 #include "storage/block_slice.h"
 
@@ -36,7 +35,6 @@ enum {
     TIE_WINDOWS = 2,   /* how long a tie outlasts its evidence */
     BYTES_PER_US = 128,
     LAG_ENTRIES = 1024,
-    VERSION_COPYSETS = 4,
     SURVEY_US = 10 * 1000, /* how long placement_survey() reuses the nodes */
 };
 
@@ -145,16 +143,14 @@ static void update_copysets(struct placement *p)
             (struct copyset_node){n.id, n.locality, x == NULL || x->dead || x->leaving, n.machine};
     }
     copysets_free(p->copysets);
-    /* An older release would move the replicas apart again. */
-    p->copysets =
-        rpc_has_version(p->o.rpc, VERSION_COPYSETS) ? copysets_new(heap, all, count) : NULL;
+    p->copysets = copysets_new(heap, all, count);
     heap_free(all);
 }
 
 /* Load changes all the time, and is left to the scan. */
 static void note_state_changes(struct placement *p)
 {
-    uint64_t hash = rpc_active_version(p->o.rpc);
+    uint64_t hash = 0;
 
     for (const struct allocator_node *n = p->nodes; n < p->nodes + p->node_count; n++) {
         bool states[] = {n->live, n->dead, n->draining, n->leaving, is_disk_full(n), n->outlier};
@@ -376,7 +372,7 @@ void placement_refresh(struct placement *p)
     if (p->settings_serial != cluster_settings_serial(p->o.cluster))
         read_settings(p);
     read_nodes(p);
-    p->is_active = p->node_count > 1 && rpc_has_version(p->o.rpc, RPC_VERSION_ANY_GATEWAY);
+    p->is_active = p->node_count > 1;
     note_state_changes(p);
     p->policy.has_slow_disks = env_peer_disk_delay_us(p->env) > BALANCED_SYNC_MAX_US;
     if (now_us - p->advanced_us >= placement_tick_us(p)) {

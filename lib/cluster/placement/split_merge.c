@@ -3,7 +3,6 @@
 #include "cluster/placement/range_ids.h"
 #include "base/keyenc.h"
 #include "cluster/ranges.h"
-#include "cluster/version.h"
 #include "range/keys.h"
 #include "range/region_partition.h"
 #include "range/shard.h"
@@ -101,8 +100,7 @@ enum split_merge_action split_merge_decide(struct placement *p, struct tracked_r
     size_t                           zone_count;
 
     if (!p->is_active) {
-        n->why_split = n->why_merge =
-            p->node_count > 1 ? "the upgrade is not finalized" : "the cluster has only one node";
+        n->why_split = n->why_merge = "the cluster has only one node";
         return SPLIT_MERGE_NONE;
     }
     (void)placement_spans(p, d->start, d->end, &zone_count);
@@ -438,12 +436,9 @@ static const char *why_no_split_on_host(const struct range_check *l, slice key)
 
 static status split_busy_range(const struct range_check *l)
 {
-    slice       key = SLICE_EMPTY;
-    slice       above = l->d.start;
+    slice       key = SLICE_EMPTY, above = l->d.start;
     const char *why_not;
 
-    if (splitter_table_of(above).size == 0 && !gate_is_open(l->txns, GATE_SYSTEM_SPLITS))
-        above = system_section_span(SECTION_SETTINGS).end;
     switch (splitter_choose(l->samples, l->count, above, l->p->settings.straddle_percent, &key)) {
     case SPLIT_FOUND:
         if ((why_not = why_no_split_on_host(l, key)) != NULL) {

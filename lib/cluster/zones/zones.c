@@ -8,7 +8,6 @@
 
 #include "cluster/setting_read.h"
 #include "cluster/settings.h"
-#include "cluster/version.h"
 #include "cluster/zones/zones.pb-c.h"
 #include "cluster/zones/zones_internal.h"
 #include "cluster/zones/zones_worker.h"
@@ -226,10 +225,6 @@ status zones_refresh(struct zones *z)
     uint64_t asked = z->begun;
     status   st = STATUS_OK;
 
-    /* A node that has just joined may learn the cluster's version only after it gets its first
-     * ranges. */
-    if (z->read_ts != 0 && z->version == 0 && !gate_is_open(z->txns, GATE_ZONES))
-        return STATUS_OK;
     TRY_RETURN(env_mutex_lock(z->env, &z->reading, 0));
     if (z->ended <= asked) {
         z->begun++;
@@ -441,8 +436,6 @@ void zones_tell(const struct zones *z)
 
 static void refresh_if_changed(struct zones *z)
 {
-    if (!gate_is_open(z->txns, GATE_ZONES))
-        return;
     if (kv_watch_take(z->watch) || z->is_behind || z->read_ts == 0 ||
         strcmp(cluster_setting_text(z->cluster, ZONE_SETTING), zone_map_cluster(z->map)) != 0) {
         z->is_behind = false;

@@ -2,7 +2,7 @@
  * and this node's cached copy of them (docs/design/08-cluster.md).
  * lib/sql/catalog/placement/placement.h writes the rows, and repair.h enforces them.
  *
- * The copy is about a second old. It has no rules while GATE_ZONES is closed. */
+ * The copy is about a second old. */
 #ifndef LINERA_CLUSTER_ZONES_ZONES_H
 #define LINERA_CLUSTER_ZONES_ZONES_H
 
@@ -56,7 +56,7 @@ bool zones_have_new_failure(struct zones *z);
  * zones_suit() rejects lower ids. */
 void zones_pass_failure(struct zones *z, uint32_t id);
 
-/* ---- changing the rows; GATE_ZONES must be open ---- */
+/* ---- changing the rows ---- */
 
 /* Write the rows in `t`; a row without parts is removed. `completes` declares that every storage
  * then has a row. All other writers wait until `t` ends, so call this just before the commit. */
