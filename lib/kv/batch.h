@@ -14,7 +14,7 @@
 
 #include "kv/kv.h"
 
-/* Whether batches are enabled and the other nodes support them. False on a single node. */
+/* Whether batches are enabled. On a single node, only a worker uses them. */
 bool kv_can_batch(const struct kv *kv);
 /* Whether the other nodes also support reverse scans in batches. */
 bool kv_can_batch_reverse(const struct kv *kv);

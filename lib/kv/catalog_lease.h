@@ -39,7 +39,7 @@
 
 /* ---- for the catalog ---- */
 
-/* Whether all nodes support catalog leases. */
+/* False on a single node. */
 bool     kv_has_catalog_leases(const struct kv *kv);
 /* The lease duration that this node currently requests. */
 uint64_t kv_catalog_lease_us(const struct kv *kv);

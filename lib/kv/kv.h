@@ -211,9 +211,7 @@ bool              kv_keeps_waiting(const struct kv *kv, const struct kv_txn *t);
 enum kv_certainty {
     KV_LOCKS_RECENT,  /* held 100 ms ago, or 1 s if distant: enough to begin a statement */
     KV_LOCKS_CURRENT, /* held at the time of the call */
-    /* As KV_LOCKS_CURRENT, but as KV_LOCKS_ASKED if the cluster has a node of release 0.1.0. */
-    KV_LOCKS_FOR_WRITE,
-    KV_LOCKS_ASKED, /* query the stores, ignoring confirmations and guarantees */
+    KV_LOCKS_ASKED,   /* query the stores, ignoring confirmations and guarantees */
 };
 
 /* Confirm that no other transaction can have got a lock that conflicts with one of `t`. Sends no
@@ -251,8 +249,7 @@ status MAY_YIELD kv_commit(struct kv *kv, struct kv_txn *t, struct kv_commit *c)
  * engine is in-memory, or other nodes have replicas of this store's data. */
 status           kv_open_runs(struct kv *kv, struct engine_runs **out) MUST_CHECK;
 /* Lock the keys [first, last] of one index FOR UPDATE, without waiting for other transactions. If
- * that is not granted, the keys in the first ranges may stay locked. A cluster grants it from
- * RPC_VERSION_FILES on. Errors as kv_lock(). */
+ * that is not granted, the keys in the first ranges may stay locked. Errors as kv_lock(). */
 status MAY_YIELD kv_lock_span(struct kv *kv, struct kv_txn *t, slice first, slice last,
                               bool *is_granted) MUST_CHECK;
 

@@ -28,7 +28,7 @@
  *
  * Invariants. claims_check() asserts the local state that they rely on:
  * 1. Each lock of a transaction is in the local lock table or among its claims, or the transaction
- *    is marked as lost. Stores of release 0.1.0 issue no stamps, so their locks have no claims.
+ *    is marked as lost.
  * 2. Only the next lease accepts a claim, and only if it has never granted a conflicting lock.
  * 3. A lease grants no lock in its first `grace_us`.
  * 4. A store keeps the locks of a gateway for KEEP_US after it last heard from the gateway.
@@ -50,9 +50,6 @@ enum {
     KEEP_US = 2 * 1000 * 1000,
     REPORT_US = 500 * 1000,    /* interval of a gateway's reports, and of their review */
     LATE_US = 5 * 1000 * 1000, /* a stall below KEEP_US, and ample time to reclaim after it */
-    /* From this cluster version on, announcements, deadlock searches and reports go only to the
-     * nodes involved. */
-    VERSION_TARGETED = 4,
 };
 
 /* The minimum time that passes on another clock while `us` pass on this one, given 1% drift. */

@@ -15,7 +15,7 @@ struct leaseholder_call {
     const ProtobufCMessage           *request;
     const ProtobufCMessageDescriptor *answer;
     rpc_call_fn                      *serve;    /* called if the lease is local */
-    rpc_call_fn                      *fallback; /* called if the leaseholder lacks the method */
+    rpc_call_fn                      *fallback; /* called if the leaseholder has no handler yet */
     void                             *ctx;
     uint64_t                          extra_us; /* for each attempt of a large request */
 };

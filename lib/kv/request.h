@@ -147,11 +147,11 @@ enum kv_item_outcome {
 };
 
 struct kv_item {
-    slice             key;
-    slice             end; /* of a scan; empty: unbounded */
-    enum kv_item_kind kind;
-    bool              is_reverse; /* a scan from `end` down to `key`: kv_can_batch_reverse() */
-    bool is_long; /* a scan returns hundreds of rows, not a few; needs cluster version 5 */
+    slice                key;
+    slice                end; /* of a scan; empty: unbounded */
+    enum kv_item_kind    kind;
+    bool                 is_reverse; /* a scan from `end` down to `key` */
+    bool                 is_long;    /* a scan returns hundreds of rows, not a few */
     /* For a lock item, which always reads the newest version. */
     enum lock_strength   strength;
     enum lock_keep       keep;

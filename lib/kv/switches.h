@@ -13,6 +13,7 @@ struct kv_switches {
     bool no_cached_locks;                  /* existing ones stay until they expire */
     bool no_read_leases;                   /* it acquires none, but still grants them */
     bool no_closed_timestamps;             /* its store closes none, and uses none */
+    bool no_parallel_commits;              /* for tests: its commits have one or two phases */
     bool no_worker_reads, no_worker_locks; /* see fast_path.h */
 };
 

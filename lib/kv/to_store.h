@@ -76,8 +76,6 @@ struct meta_index *local_meta_index(struct kv_store *store);
 /* Whether that node's reports arrive on time, if any are expected. This health hint also covers
  * nodes that share no range with this one. */
 bool               local_hears_reports(const struct kv_store *store, uint64_t node_id);
-/* Whether a node of version 1 has reported recently. Its leases have no grace period. */
-bool               local_has_old_peers(const struct kv_store *store);
 
 /* ---- any request of kv.proto that holds no lock ---- */
 

@@ -5,7 +5,7 @@
  *
  * A notification is a hint to read the keys again; that read sees the change. The first one comes
  * right after the start, and there is at most one per second. While no store covers the keys, as
- * without a quorum or before an upgrade is finalized, there is one every second.
+ * without a quorum, there is one every second.
  *
  * Use a watch on the store thread. */
 #ifndef LINERA_KV_WATCH_H

@@ -89,11 +89,11 @@ struct engine_runs_filter {
 };
 
 /* engine_runs_export() passes the newest selected entry of each key to `fn`, as consecutive pieces
- * of a sorted file (sorted_file.h). Without `with_blocks`, that file is a batch. An error of `fn`
- * ends the call. Only on the engine's thread. */
+ * of a sorted file (sorted_file.h). An error of `fn` ends the call. Only on the engine's
+ * thread. */
 typedef status MAY_YIELD engine_export_fn(void *ctx, slice items);
 status MAY_YIELD engine_runs_export(struct engine_runs *r, const struct engine_runs_filter *f,
-                                    bool with_blocks, engine_export_fn *fn, void *ctx) MUST_CHECK;
+                                    engine_export_fn *fn, void *ctx) MUST_CHECK;
 
 /* Does all the work that can precede the commit: keeps only the newest selected entry of each key,
  * and syncs the files. Afterwards only engine_runs_span(), engine_runs_ingest() and

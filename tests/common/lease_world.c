@@ -1,14 +1,116 @@
 #include "tests/common/lease_world.h"
 
 #include "base/hmap.h"
+#include "base/keyenc.h"
+#include "kv/bulk.pb-c.h"
+#include "kv/store/eval/eval_internal.h"
 #include "kv/util/hash.h"
 #include "range/commit_mark.h"
+#include "range/keys.h"
+#include "range/pb.h"
+#include "rpc/message.h"
 
 enum { PORT = 7432, MS = 1000 };
 
 static uint64_t below(struct lease_node *n, uint64_t bound)
 {
     return env_rand_below(n->env, bound);
+}
+
+/* ---- the records of old stores ---- */
+
+struct record {
+    slice    key;
+    char     kind; /* 0: the operation writes no record */
+    uint64_t txn_id;
+};
+
+static struct record record_of(const struct batch_op *op, struct arena *a)
+{
+    SCOPED(buf) struct buf key = {0};
+    slice                  rest = op->key;
+
+    if (op->kind != BATCH_PUT_META || rest.data[0] != KEY_SPACE_LOCAL)
+        return (struct record){0};
+    rest = slice_from(rest, 1);
+    if (!keyenc_take_bytes(&rest, &key) || rest.size < 1 + sizeof(uint64_t))
+        return (struct record){0};
+    return (struct record){arena_copy(a, buf_slice(&key)), rest.data[0], get_u64be(rest.data + 1)};
+}
+
+/* It names each prepared part by its first key. */
+static slice old_decision(const struct lease_world *w, uint64_t txn_id, slice value,
+                          struct arena *a)
+{
+    ProtobufCMessage   *m;
+    Kv__DecisionRecord *d;
+    size_t              capacity = 0;
+    struct batch_op     op;
+
+    assert_st_ok(message_from_row(&kv__decision_record__descriptor, value, "a decision", a, &m));
+    d = (Kv__DecisionRecord *)m;
+    if (d->n_parts == 0)
+        return value;
+    d->parts = NULL;
+    d->n_parts = 0;
+    for (size_t i = 0; i < w->log_size; i++) {
+        for (slice ops = slice_make(w->log[i]->bytes, w->log[i]->size); batch_take_op(&ops, &op);) {
+            struct record part = record_of(&op, a);
+
+            if (part.kind != DURABLE_PREPARED || part.txn_id != txn_id)
+                continue;
+            ARENA_GROW(a, d->parts, d->n_parts, capacity);
+            d->parts[d->n_parts++] = pb_bytes(part.key);
+        }
+    }
+    return message_pack(m, a);
+}
+
+static slice old_latch(struct record r, slice value, struct arena *a)
+{
+    Kv__PreparedRecord      part = KV__PREPARED_RECORD__INIT;
+    Bulk__SpanLatch         span = BULK__SPAN_LATCH__INIT;
+    ProtobufCMessage       *m;
+    const Kv__StagedRecord *now;
+
+    assert_st_ok(
+        message_from_row(&kv__staged_record__descriptor, slice_from(value, 1), "a latch", a, &m));
+    now = (const Kv__StagedRecord *)m;
+    if (r.kind == DURABLE_PREPARED) {
+        part.ts = now->ts;
+        part.anchor = now->others[0];
+        part.batch = now->batch;
+        return message_pack(&part.base, a);
+    }
+    span.txn_id = r.txn_id;
+    span.ts = now->ts;
+    span.start = now->others[0];
+    span.end = now->others[1];
+    span.key = pb_bytes(r.key);
+    return message_pack(&span.base, a);
+}
+
+static slice with_old_records(const struct lease_world *w, slice ops, struct arena *a)
+{
+    struct engine_batch out;
+    struct batch_op     op;
+
+    engine_batch_init(&out, NULL);
+    for (slice from = ops; batch_take_op(&ops, &op); from = ops) {
+        struct record r = record_of(&op, a);
+
+        if (r.kind == DURABLE_PREPARED || r.kind == DURABLE_SPAN)
+            assert_st_ok(engine_batch_put_meta(&out, op.key, old_latch(r, op.value, a)));
+        else if (r.kind == RECORD_DECISION)
+            assert_st_ok(
+                engine_batch_put_meta(&out, op.key, old_decision(w, r.txn_id, op.value, a)));
+        else
+            assert_st_ok(
+                engine_batch_append_encoded(&out, slice_make(from.data, from.size - ops.size)));
+    }
+    ops = arena_copy(a, engine_batch_encoded(&out));
+    engine_batch_deinit(&out);
+    return ops;
 }
 
 /* ---- ranges and log ---- */
@@ -209,10 +311,14 @@ static status moved(void)
 
 static struct lease_entry *submit(struct lease_node *n, const struct replicator_proposal *q)
 {
-    struct lease_world *w = n->w;
-    slice               bytes = engine_batch_encoded(q->batch);
-    struct lease_entry *e = calloc(1, sizeof *e + bytes.size);
+    struct lease_world         *w = n->w;
+    SCOPED(arena) struct arena *a = arena_new(NULL, NULL);
+    slice                       bytes = engine_batch_encoded(q->batch);
+    struct lease_entry         *e;
 
+    if (w->writes_old_records)
+        bytes = with_old_records(w, bytes, a);
+    e = calloc(1, sizeof *e + bytes.size);
     *e = (struct lease_entry){.range = q->lease.range_id - 1,
                               .term = q->lease.term,
                               .txn_id = q->txn_id,

@@ -82,6 +82,8 @@ struct lease_world {
     uint64_t            quorum_us;    /* extra time that a proposal waits for its quorum */
     size_t abandons; /* the number, from 1, of a proposal that its proposer leaves in the log */
     size_t lapses;   /* the same, of one after which the lease lapses briefly */
+    /* Prepared parts, decisions and span latches are stored as before cluster version 3. */
+    bool   writes_old_records;
     size_t node_count, range_count;
     struct lease_node    nodes[LEASE_NODES_MAX + 1]; /* from 1, by id */
     struct lease_range   ranges[LEASE_RANGES_MAX];

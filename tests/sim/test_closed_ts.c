@@ -16,7 +16,6 @@
 #include "range/replica/closed_ts.h"
 #include "range/keys.h"
 #include "rpc/rpc_internal.h"
-#include "rpc/version.h"
 #include "simulation/read_oracle.h"
 #include "tests/common/kv_tap.h"
 #include "tests/common/txn_worker.h"
@@ -840,16 +839,6 @@ static void idle_ranges(void **state)
     assert_int_equal(requests_to_read(w, 2, 1, 600 * MS), 0);
 }
 
-static void before_the_upgrade(void **state)
-{
-    struct world *w = *state;
-
-    for (size_t i = 1; i <= NODES; i++)
-        rpc_set_versions(w->c.nodes[i].rpc, (struct rpc_versions){1, RPC_VERSION_MAX, 2});
-    write_and_wait(w);
-    assert_int_not_equal(requests_to_read(w, 2, 1, SECOND_US), 0);
-}
-
 static void switched_off(void **state)
 {
     struct world *w = *state;
@@ -880,7 +869,6 @@ int main(void)
         SCENARIO("without that rule a follower would miss the chunks", late_chunks_ignored),
         SCENARIO("a node without a replica asks the nearest one", nearest_replica),
         SCENARIO("idle ranges cost no entries and no bytes", idle_ranges),
-        SCENARIO("nothing is closed before the upgrade is finalized", before_the_upgrade),
         SCENARIO("the switch stops and resumes closing", switched_off),
         T("nothing is written below a closed timestamp, and historical reads are exact", seeds),
         T("planted bugs are noticed", planted),

@@ -10,7 +10,7 @@
 
 #include "kv/store/durable/stage.h"
 #include "range/keys.h"
-#include "rpc/version.h"
+#include "kv/switches.h"
 
 enum {
     NODES = 4,
@@ -41,8 +41,8 @@ struct world {
     int                  crashes_left;
     bool                 bank_is_open, finished;
     size_t               checks_left;
-    uint64_t             upgrade_us; /* until then commits over several ranges have two phases */
-    struct stage_stats   staged;     /* of the nodes' last incarnations */
+    uint64_t             parallel_us; /* until then commits over several ranges have two phases */
+    struct stage_stats   staged;      /* of the nodes' last incarnations */
 };
 
 static bool all_done(const struct world *w)
@@ -91,14 +91,14 @@ static void add_stats(struct stage_stats *sum, const struct stage_stats *s)
     sum->refusals += s->refusals;
 }
 
-static void upgrade_main(struct env *env, void *arg)
+static void switch_main(struct env *env, void *arg)
 {
     struct lease_node *n = arg;
     struct world      *w = n->arg;
 
-    while (sim_now_us(w->sim) < w->upgrade_us)
+    while (sim_now_us(w->sim) < w->parallel_us)
         st_clear(env_sleep_us(env, 20 * MS));
-    rpc_set_versions(n->rpc, (struct rpc_versions){1, RPC_VERSION_MAX, RPC_VERSION_MAX});
+    kv_set_switches(n->kv, (struct kv_switches){0});
 }
 
 /* Once everybody is done, each node sees the same, and no lock or record is left anywhere. */
@@ -132,9 +132,9 @@ static void serve(struct lease_node *n)
 {
     struct world *w = n->arg;
 
-    if (sim_now_us(w->sim) < w->upgrade_us) {
-        rpc_set_versions(n->rpc, (struct rpc_versions){1, RPC_VERSION_MAX, 1});
-        assert_st_ok(env_spawn(n->env, "upgrade", upgrade_main, n, NULL));
+    if (sim_now_us(w->sim) < w->parallel_us) {
+        kv_set_switches(n->kv, (struct kv_switches){.no_parallel_commits = true});
+        assert_st_ok(env_spawn(n->env, "switch", switch_main, n, NULL));
     }
     for (int i = 0; i < CLIENTS; i++) {
         struct client *c = &w->clients[n->id][i];
@@ -353,7 +353,7 @@ static struct outcome run_with(uint64_t seed, enum lease_bug bug, uint32_t stage
         range_count = ARRAY_LEN(bounds);
         w.cuts = dice / 16384 % 2 == 0;
     } else if (dice / (1 << 28) % 4 == 0) {
-        w.upgrade_us = sim_now_us(w.sim) + sim_rand_below(w.sim, 3 * SECOND_US);
+        w.parallel_us = sim_now_us(w.sim) + sim_rand_below(w.sim, 3 * SECOND_US);
     }
     /* Frequent moves, cuts and freezes take a commit's locks at all stores, and so hide this. */
     if (bug == LEASE_BUG_NONE && batch_bugs == 0 && seed % 5 == 2) {

@@ -7,7 +7,6 @@
 #include "range/replica/store.h"
 #include "retention/windows.h"
 #include "rpc/rpc_internal.h"
-#include "rpc/version.h"
 #include "sql/session/session.h"
 #include "sql/statement/background.h"
 #include "txn/txn.h"
@@ -292,31 +291,6 @@ static void watches_follow_leases(UNUSED void **state)
     close_world(&w);
 }
 
-static void before_the_upgrade(UNUSED void **state)
-{
-    struct world    w;
-    struct watching tables;
-    struct reader   r;
-    struct rpc     *rpc;
-
-    open_nodes(&w, 1);
-    rpc = node_rpc(lab_node(w.lab, 1));
-    rpc_set_versions(rpc, (struct rpc_versions){3, RPC_VERSION_MAX, 3});
-    tables = (struct watching){.kv = node_kv(lab_node(w.lab, 1)), .span.start = SLICE_LIT("\x05")};
-    lab_run(w.lab, 1, start_watcher, &tables);
-    r = subscribe(&w, 1);
-    assert_in_range(tables.notifications, 2, 3);
-    must(w.in[A], "UPDATE t SET v = 1");
-    assert_int_equal(next(&r).versions, 2);
-    assert_int_equal(kv_feed_stats(r.feed).polls, 0);
-
-    rpc_set_versions(rpc, (struct rpc_versions){3, RPC_VERSION_MAX, RPC_VERSION_MAX});
-    expect_notification(&w, w.in[A], &tables);
-    assert_int_equal(next(&r).versions, 2);
-    assert_int_equal(r.got.polls, 1);
-    close_world(&w);
-}
-
 struct counted {
     struct handler inner;
     uint64_t      *calls;
@@ -415,7 +389,6 @@ int main(void)
         T("the requests of a feed do not depend on the number of ranges", many_ranges),
         T("a watch pushes no transaction, and a feed only after five seconds", no_new_conflicts),
         T("a watch follows splits, lease transfers and failures", watches_follow_leases),
-        T("until an upgrade is finalized, a feed scans and a watch is a timer", before_the_upgrade),
         T("an idle node does not poll system keys", idle_requests),
         T("checked feeds meet splits, merges, snapshots and bulk loads", events_are_met),
         T("planted early resolved timestamps are noticed", planted),

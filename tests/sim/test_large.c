@@ -26,7 +26,6 @@
 #include "range/knobs.h"
 #include "rpc/loss.h"
 #include "rpc/message.h"
-#include "rpc/version.h"
 #include "txn/bulk/load.h"
 #include "txn/fresh.h"
 #include "txn/txn_internal.h"
@@ -59,15 +58,14 @@ struct world {
     struct txn_system *txns[NODES + 1];
     enum bulk_bug      bug;
     size_t             buffer_size;
-    uint32_t     versions[NODES + 1]; /* of the cluster, as each node knows it; 0: the newest */
-    bool         has_started;
-    bool         is_calm; /* ranges change as planned, and nothing breaks */
-    bool         has_frozen_commit;
-    int          faults_left;
-    uint64_t     range_last, storage_last;
-    int64_t      raises_acknowledged, raises_possible;
-    const char  *wrong; /* the first violation */
-    struct tally tally;
+    bool               has_started;
+    bool               is_calm; /* ranges change as planned, and nothing breaks */
+    bool               has_frozen_commit;
+    int                faults_left;
+    uint64_t           range_last, storage_last;
+    int64_t            raises_acknowledged, raises_possible;
+    const char        *wrong; /* the first violation */
+    struct tally       tally;
 };
 
 static void expect(struct world *w, bool holds, const char *otherwise)
@@ -375,8 +373,6 @@ static void on_open(struct cluster_node *n)
                            .engine = n->engine,
                            .replicator = store_replicator(n->store)};
 
-    if (w->versions[n->id] != 0)
-        rpc_set_versions(n->rpc, (struct rpc_versions){1, RPC_VERSION_MAX, w->versions[n->id]});
     assert_st_ok(kv_open(n->env, &o, &w->kv[n->id]));
     assert_st_ok(txn_system_new(n->env, n->clock, w->kv[n->id], &w->txns[n->id]));
     txn_system_set_buffer_size(w->txns[n->id], w->buffer_size);
@@ -691,7 +687,6 @@ static bool has_decided(void *arg)
 static void expect_encryption(struct env *env, void *node)
 {
     struct cluster_node        *n = node;
-    struct world               *w = CONTAINER_OF(n->c, struct world, c);
     SCOPED(arena) struct arena *a = arena_new(env_heap(env), NULL);
     SCOPED(buf) struct buf      records = {0};
     struct engine_iter         *it;
@@ -704,19 +699,16 @@ static void expect_encryption(struct env *env, void *node)
     assert_st_ok(engine_iter_first(it));
     assert_true(it->valid);
     assert_st_ok(message_from_row(&bulk__record__descriptor, it->value, "a record", a, &m));
-    assert_int_equal(((Bulk__Record *)m)->is_encrypted,
-                     w->versions[GATEWAY] >= RPC_VERSION_REGIONS);
+    assert_true(((Bulk__Record *)m)->is_encrypted);
     engine_iter_close(it);
 }
 
 /* All nodes lose their power while the gateway applies a raise. So the span latches are restored
- * from disk, and some groups have none left. The nodes come back with the newest version. */
-static void lose_gateway(uint32_t gateway_version, uint32_t store_version, uint64_t after_us,
-                         struct tally *sum)
+ * from disk, and some groups have none left. */
+static void lose_gateway(uint64_t after_us, struct tally *sum)
 {
     struct world         w = {.c.on_open = on_open,
                               .buffer_size = 2000,
-                              .versions = {0, store_version, store_version, store_version, gateway_version},
                               .has_started = true,
                               .is_calm = true,
                               .faults_left = -1};
@@ -736,15 +728,13 @@ static void lose_gateway(uint32_t gateway_version, uint32_t store_version, uint6
     w.raises_acknowledged = 1; /* the gateway may have got to its end */
     for (size_t i = 1; i <= NODES; i++) {
         stores_crash(&w.c.nodes[i], SIM_POWER_LOSS);
-        w.versions[i] = 0;
         stores_restart(&w.c.nodes[i]);
     }
     (void)sim_run_us(w.c.sim, 10 * (uint64_t)SECOND_US);
     expect(&w, is_quiet(&w), "latches or locks stay");
     sim_do(w.c.sim, first->machine, check_end, first);
     if (w.wrong != NULL)
-        fail_msg("versions %u and %u, after %" PRIu64 " us: %s", gateway_version, store_version,
-                 after_us, w.wrong);
+        fail_msg("after %" PRIu64 " us: %s", after_us, w.wrong);
     for (size_t i = 1; i <= NODES; i++)
         tally_node(&w, &w.c.nodes[i]);
     sum->bulk.completed += w.tally.bulk.completed;
@@ -753,22 +743,13 @@ static void lose_gateway(uint32_t gateway_version, uint32_t store_version, uint6
 
 static void lost_gateways(void **state)
 {
-    /* Where the pair differs, the stores have not yet heard that the upgrade is finalized. */
-    static const uint32_t versions[][2] = {{RPC_VERSION_FILES, RPC_VERSION_FILES},
-                                           {RPC_VERSION_FILES, RPC_VERSION_FILES - 1},
-                                           {RPC_VERSION_REGIONS, RPC_VERSION_REGIONS},
-                                           {RPC_VERSION_ANY_GATEWAY, RPC_VERSION_ANY_GATEWAY},
-                                           {RPC_VERSION_REGIONS, RPC_VERSION_ANY_GATEWAY}};
+    struct tally sum = {0};
 
     (void)state;
     KNOB(INGESTED_CHUNK_SIZE_MIN) = ROW_SIZE;
-    for (size_t i = 0; i < ARRAY_LEN(versions); i++) {
-        struct tally sum = {0};
-
-        for (uint64_t after_us = 0; after_us < 40 * MS; after_us += 5 * MS)
-            lose_gateway(versions[i][0], versions[i][1], after_us, &sum);
-        assert_true(sum.bulk.completed > 2);
-    }
+    for (uint64_t after_us = 0; after_us < 40 * MS; after_us += 5 * MS)
+        lose_gateway(after_us, &sum);
+    assert_true(sum.bulk.completed > 2);
 }
 
 /* ---- ranges that have lost different commits ---- */
@@ -785,7 +766,7 @@ static status put_undecided_record(const struct work *k)
     return txn_put(k->t, bulk_record_key(k->a, 3), message_pack(&record.base, k->a));
 }
 
-static status latch_without_record(const struct work *k)
+static status latch_first_rows(const struct work *k)
 {
     struct bulk  *b = k->w->txns[GATEWAY]->bulk;
     Bulk__Request q =
@@ -804,7 +785,7 @@ static status latch_without_record(const struct work *k)
 static void leave_behind(UNUSED struct env *env, void *node)
 {
     assert_true(run(node, load_sheet) && run(node, put_undecided_record) &&
-                run(node, latch_without_record));
+                run(node, latch_first_rows)); /* without a record */
 }
 
 static void lost_commits(UNUSED void **state)
@@ -828,6 +809,59 @@ static void lost_commits(UNUSED void **state)
     sim_do(w.c.sim, w.c.nodes[1].machine, check_end, &w.c.nodes[1]);
     if (w.wrong != NULL)
         fail_msg("%s", w.wrong);
+    sim_free(w.c.sim);
+}
+
+/* ---- old stores ---- */
+
+/* Before cluster version 3, staged writes were batches without encryption. */
+static status commit_plain_writes(const struct work *k)
+{
+    SCOPED(buf) struct buf staged = {0};
+    Kv__Span               span = KV__SPAN__INIT, *latched = &span;
+    Bulk__Record           record = BULK__RECORD__INIT;
+    char                   value[ROW_SIZE] = {7};
+
+    TRY_RETURN(
+        sorted_file_put(&staged, row_key(k->a, LEDGER, 2), false, slice_make(value, sizeof value)));
+    TRY_RETURN(txn_put(k->t, bulk_staged_key(k->a, 5, 0), buf_slice(&staged)));
+    span.start = pb_bytes(row_key(k->a, LEDGER, 1));
+    span.end = pb_bytes(row_key(k->a, LEDGER, 4));
+    record.latched = &latched;
+    record.n_latched = 1;
+    record.committed = true;
+    return txn_put(k->t, bulk_record_key(k->a, 5), message_pack(&record.base, k->a));
+}
+
+static status expect_plain_writes(const struct work *k)
+{
+    int64_t count, sum;
+
+    TRY_RETURN(sum_up(k, row_key(k->a, LEDGER, 1), row_key(k->a, LEDGER, 4), &count, &sum));
+    assert_int_equal(sum, 7);
+    return STATUS_OK;
+}
+
+static void interrupt_plain_commit(UNUSED struct env *env, void *node)
+{
+    assert_true(run(node, latch_first_rows) && run(node, commit_plain_writes) &&
+                run(node, expect_plain_writes));
+}
+
+static void plain_staged_writes(UNUSED void **state)
+{
+    struct world w = {.c.on_open = on_open,
+                      .buffer_size = 2000,
+                      .has_started = true,
+                      .is_calm = true,
+                      .faults_left = -1};
+
+    stores_open(&w.c, NODES, 1, &(struct sim_options){0});
+    stores_await_up(&w.c);
+    (void)stores_await_lease(&w.c, SLICE_EMPTY, 10 * (uint64_t)SECOND_US);
+    sim_do(w.c.sim, w.c.nodes[GATEWAY].machine, interrupt_plain_commit, &w.c.nodes[GATEWAY]);
+    (void)sim_run_us(w.c.sim, SECOND_US);
+    assert_true(is_quiet(&w));
     sim_free(w.c.sim);
 }
 
@@ -872,8 +906,9 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         T("large transactions are atomic and leave nothing behind", seeds),
-        T("others finish for a gateway that is lost while it applies, encrypted or not",
-          lost_gateways),
+        T("others finish for a gateway that is lost while it applies", lost_gateways),
+        T("an interrupted commit of an old store is finished from its plain staged writes",
+          plain_staged_writes),
         T("after lost commits, a latch without a record ends, and an old record clears no rows",
           lost_commits),
         T("seeds that once failed pass", found_before),

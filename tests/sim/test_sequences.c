@@ -7,7 +7,6 @@
 #include "env/worker.h"
 #include "kv/fast_path.h"
 #include "kv/kv.h"
-#include "rpc/version.h"
 #include "sql/catalog/internal.h"
 #include "sql/sequence/sequence.h"
 #include "sql/catalog/sequences/sequence.pb-c.h"
@@ -17,8 +16,7 @@ enum { NODES = 4, CLIENTS = 3, FAULTS = 12, THINK_US = 40 * 1000, SET_STEP = 100
 enum scenario {
     SCENARIO_PLANNED, /* transfers, splits and moves */
     SCENARIO_FAULTS,  /* all faults, cancelled calls, returned values, and setval() */
-    SCENARIO_MIXED, /* the same; nodes 1 and 2 refuse the requests of others, as older versions do */
-    SCENARIO_QUIET, /* no clients */
+    SCENARIO_QUIET,   /* no clients */
 };
 
 struct world {
@@ -61,7 +59,7 @@ static bool succeeds(struct world *w, status st)
 
 static int64_t floor_of(const struct world *w)
 {
-    return w->scenario == SCENARIO_MIXED ? w->set_to : MAX(w->highest, w->set_to);
+    return MAX(w->highest, w->set_to);
 }
 
 /* As a worker does. */
@@ -185,8 +183,6 @@ static status intercept(void *ctx, const struct rpc_peer *from, const ProtobufCM
     struct world              *w = world_of(n);
 
     w->requests++;
-    if (w->scenario == SCENARIO_MIXED && n->id <= 2)
-        return status_new(ST_FEATURE_NOT_SUPPORTED, "the method is not known here");
     return sequence_serve(&w->catalogs[n->id], from, request, arena, answer);
 }
 
@@ -209,8 +205,6 @@ static void serve(struct cluster_node *n)
                            .nodes = all_nodes};
 
     *c = (struct catalog){.env = n->env, .heap = env_heap(n->env)};
-    if (w->scenario == SCENARIO_MIXED)
-        rpc_set_versions(n->rpc, (struct rpc_versions){1, RPC_VERSION_MAX, 1});
     assert_st_ok(kv_open(n->env, &o, &kv));
     assert_st_ok(txn_system_new(n->env, n->clock, kv, &c->txns));
     assert_st_ok(worker_start(n->env, &worker)); /* without one, nothing is offered */
@@ -313,12 +307,6 @@ static void faults(void **state)
     run_seeds(SCENARIO_FAULTS);
 }
 
-static void mixed(void **state)
-{
-    (void)state;
-    run_seeds(SCENARIO_MIXED);
-}
-
 static bool fails(uint64_t seed, uint32_t bug)
 {
     return run_seed(seed, SCENARIO_FAULTS, bug) != NULL;
@@ -411,7 +399,6 @@ int main(void)
     const struct CMUnitTest tests[] = {
         T("transfers of the lease, splits and moves skip no value", planned),
         T("under faults values come once and in order, and setval() holds", faults),
-        T("with leaseholders of an older version values come once, and setval() holds", mixed),
         T("a planted lease that lasts too long is noticed", planted),
         T("sessions that arrive during a request share the next one", batches),
         T("a malformed setval() is refused, and a repeated one does nothing", repeated_set),

@@ -14,9 +14,8 @@
 #include "kv/gateway/kv_route.h"
 #include "kv/gateway/dispatch.h"
 #include "kv/util/hash.h"
-#include "rpc/version.h"
 
-enum { BATCH_US = 2 * 1000 * 1000, LEASES_LOOKED_AT = 32, VERSION_REVERSE_ITEMS = 3 };
+enum { BATCH_US = 2 * 1000 * 1000, LEASES_LOOKED_AT = 32 };
 
 /* The items for one other store. */
 struct store_batch {
@@ -53,14 +52,12 @@ struct kv_batch {
 /* Without RPC, batches still save calls between threads. */
 bool kv_can_batch(const struct kv *kv)
 {
-    return !kv->no_batches &&
-           (kv_is_alone(kv) ? on_worker()
-                            : rpc_has_version(kv->options.rpc, RPC_VERSION_ANY_GATEWAY));
+    return !kv->no_batches && (!kv_is_alone(kv) || on_worker());
 }
 
-bool kv_can_batch_reverse(const struct kv *kv)
+bool kv_can_batch_reverse(UNUSED const struct kv *kv)
 {
-    return kv_is_alone(kv) || rpc_has_version(kv->options.rpc, VERSION_REVERSE_ITEMS);
+    return true;
 }
 
 bool kv_leads_key(struct kv *kv, slice key)

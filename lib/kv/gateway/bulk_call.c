@@ -24,7 +24,7 @@ status bulk_call(struct bulk *b, const Bulk__Request *q, struct arena *a, const 
                                     .serve = local_serve_bulk,
                                     .fallback = local_serve_bulk, /* the node is starting: retry */
                                     .ctx = b->kv->store,
-                                    .extra_us = bulk_sends_files(b) ? BYTE_US * q->batch.len : 0};
+                                    .extra_us = BYTE_US * q->batch.len};
     ProtobufCMessage       *answer;
 
     TRY_RETURN(env_sleep_us(b->kv->env, 1)); /* a cancellation point: local proposals have none */

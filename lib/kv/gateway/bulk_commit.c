@@ -41,7 +41,7 @@ struct large {
     struct spans              fresh, clears;
     struct spans              groups;  /* per group, from its first key in `rest` to its last */
     struct buf                last;    /* the last key of the last, still open group */
-    struct buf                secrets; /* one for each group, if the record is encrypted */
+    struct buf                secrets; /* one for each group */
     struct spans  encrypted; /* the groups in the order of the secrets, while latches are taken */
     struct spans  latched;
     size_t        fresh_at;
@@ -260,14 +260,11 @@ static status stage(struct large *l)
     for (slice file = buf_slice(&l->rest.file); file.size > 0; env_yield(l->kv->env)) {
         slice group = SLICE_EMPTY, value = take_staged(&file, &group);
 
-        if (l->record.is_encrypted) {
-            buf_reset(&encrypted);
-            staged_encrypt(secrets_find(buf_slice(&l->secrets), group), l->staged_count, value,
-                           &encrypted);
-            value = buf_slice(&encrypted);
-        }
-        TRY_RETURN(
-            sorted_file_put(&values, bulk_staged_key(a, id, l->staged_count++), false, value));
+        buf_reset(&encrypted);
+        staged_encrypt(secrets_find(buf_slice(&l->secrets), group), l->staged_count, value,
+                       &encrypted);
+        TRY_RETURN(sorted_file_put(&values, bulk_staged_key(a, id, l->staged_count++), false,
+                                   buf_slice(&encrypted)));
     }
     chunk_reset(&l->rest);
     return send_all(l, &l->staged, buf_slice(&values), bulk_staged_key(a, id, UINT64_MAX), l->ts);
@@ -300,8 +297,7 @@ static void note_group(struct large *l, const struct sorted_item *item)
         end_group(l);
         spans_add(l->arena, &l->groups,
                   (struct kv_span){.start = arena_copy(l->arena, item->first)});
-        if (l->record.is_encrypted)
-            add_secret(l, group);
+        add_secret(l, group);
     }
     buf_set(&l->last, item->last);
 }
@@ -352,13 +348,10 @@ static status send_writes(struct large *l)
 {
     enum { CHUNK_COPIES = 8 };
     const struct bulk_writes *w = l->writes;
-    bool                      as_files = bulk_sends_files(l->bulk);
     size_t                    batch_size = MAX(MIN(w->memory, (size_t)BULK_BATCH_SIZE), (size_t)1);
 
-    l->chunk_weight = batch_size;
-    if (as_files)
-        l->chunk_weight = MAX(batch_size, MIN(w->memory / CHUNK_COPIES, (size_t)BULK_FILE_SIZE));
-    TRY_RETURN(engine_runs_export(w->runs, w->filter, as_files, take_items, l));
+    l->chunk_weight = MAX(batch_size, MIN(w->memory / CHUNK_COPIES, (size_t)BULK_FILE_SIZE));
+    TRY_RETURN(engine_runs_export(w->runs, w->filter, take_items, l));
     end_group(l);
     TRY_RETURN(send_in_place(l));
     return l->staged_count > 0 || l->rest.batch_size >= batch_size ? stage(l) : STATUS_OK;
@@ -401,8 +394,7 @@ static status record_latches(struct large *l, const struct spans *clears)
     for (size_t i = 0; i < l->encrypted.count; i++) {
         struct kv_span span = l->encrypted.all[i];
 
-        if (l->record.is_encrypted)
-            TRY_RETURN(widen(l, &span));
+        TRY_RETURN(widen(l, &span));
         spans_add(l->arena, &named, span);
     }
     for (size_t i = 0; i < clears->count; i++)
@@ -594,7 +586,7 @@ static status commit_large(struct bulk *b, struct kv_txn *t, struct kv_commit *c
                                      .record = BULK__RECORD__INIT};
     status                      st;
 
-    l.record.is_encrypted = rpc_has_version(kv_rpc(b->kv), RPC_VERSION_REGIONS);
+    l.record.is_encrypted = true;
     buf_init(&l.secrets, heap);
     buf_init(&l.last, heap);
     buf_init(&l.in_place.end, heap);

@@ -118,14 +118,12 @@ static status scan_staged(struct finish *f, size_t *batch_size)
  * are applied. */
 static status read_staged(struct finish *f, slice key)
 {
-    size_t weight = bulk_sends_files(f->bulk) ? BULK_FILE_SIZE : 1;
-
     sorted_file_skip(&f->ahead, key);
     while (f->ahead.size == 0 && f->unread.size > 0) {
         size_t batch_size = 0;
 
         buf_reset(&f->staged);
-        while (f->unread.size > 0 && bulk_weight(f->staged.size, batch_size) < weight)
+        while (f->unread.size > 0 && bulk_weight(f->staged.size, batch_size) < BULK_FILE_SIZE)
             TRY_RETURN(scan_staged(f, &batch_size));
         f->ahead = buf_slice(&f->staged);
         sorted_file_skip(&f->ahead, key);
@@ -372,7 +370,7 @@ bool bulk_writes_files(const struct bulk *b)
 {
     if (on_worker())
         return bulk_writes_files_on_store_thread(b);
-    return bulk_can_ingest(b) || (!kv_is_alone(b->kv) && bulk_sends_files(b));
+    return bulk_can_ingest(b) || !kv_is_alone(b->kv);
 }
 
 void bulk_plant(struct bulk *b, enum bulk_bug bug)

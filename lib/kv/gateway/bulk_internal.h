@@ -6,17 +6,15 @@
  *     05 <BULK_STORAGE> <0> <transaction u64>         Bulk__Record
  *     05 <BULK_STORAGE> <transaction> <number u64>    staged writes, as a sorted file
  *
- * From cluster version 3 on, the file is encrypted: see bulk_encrypt.h. Before version 5, it has
- * no blocks. */
+ * The file is encrypted: see bulk_encrypt.h. An old store may have plain ones. */
 #ifndef LINERA_KV_GATEWAY_BULK_INTERNAL_H
 #define LINERA_KV_GATEWAY_BULK_INTERNAL_H
 
 #include "kv/bulk.h"
 #include "kv/bulk_protocol.h"
 #include "kv/gateway/gateway.h"
-#include "rpc/version.h"
 
-/* The greatest weight of a chunk, before and from RPC_VERSION_FILES. */
+/* The greatest weights of the writes that the deciding commit carries itself, and of a chunk. */
 enum { BULK_BATCH_SIZE = 1 << 20, BULK_FILE_SIZE = 8 << 20 };
 
 struct bulk {
@@ -29,11 +27,6 @@ struct bulk {
 static inline bool bulk_has_bug(const struct bulk *b, enum bulk_bug bug)
 {
     return PLANTED(b->bug == bug);
-}
-
-static inline bool bulk_sends_files(const struct bulk *b)
-{
-    return rpc_has_version(kv_rpc(b->kv), RPC_VERSION_FILES);
 }
 
 /* ---- bulk_call.c ---- */

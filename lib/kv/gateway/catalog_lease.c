@@ -13,12 +13,10 @@
 #include "kv/gateway/kv_route.h"
 #include "kv/to_fast_path.h"
 #include "rpc/distance.h"
-#include "rpc/version.h"
 #include "env/spans.h"
 
 enum {
     MS = 1000,
-    VERSION_CATALOG_LEASES = 3,
     /* An unused lock is returned after this time, because a failed node delays changes to the
      * tables that it has locked. */
     IDLE_US = 1000 * MS,
@@ -83,7 +81,7 @@ struct catalog_leases {
 
 bool kv_has_catalog_leases(const struct kv *kv)
 {
-    return kv->leases != NULL && rpc_has_version(kv->options.rpc, VERSION_CATALOG_LEASES);
+    return kv->leases != NULL;
 }
 
 uint64_t kv_catalog_lease_us(const struct kv *kv)

@@ -8,7 +8,6 @@
 #include "kv/gateway/gateway.h"
 #include "kv/kv_locks.h"
 #include "rpc/reachability.h"
-#include "rpc/version.h"
 #include "env/spans.h"
 
 enum {
@@ -20,7 +19,6 @@ enum {
     /* By then, polls succeed without a node that has failed: it counts as silent, and the last poll
      * that included it has backed off. The margin covers the clock offsets and that poll. */
     WAITING_US = SILENCE_US + BACKOFF_US + 1500 * MS,
-    VERSION_POLLS = 2,
 };
 
 static bool is_listed(const Linera__Clocks__Poll *m, uint64_t node)
@@ -134,8 +132,6 @@ status kv_overtake_clocks(struct kv *kv, bool may_wait)
         return kv_overtake_clocks_on_store_thread(kv, may_wait);
     TRY_RETURN(hlc_now(clock, &now));
     limit = hlc_uncertainty_limit(clock, now);
-    if (rpc_active_version(kv_rpc(kv)) < VERSION_POLLS)
-        return STATUS_NO_DATA;
     if (poll_all(kv, hlc_max_offset_us(clock) + 1))
         return STATUS_OK;
     may_wait |= env_mono_us(kv->env) < kv->poll_wait_until_us;

@@ -10,10 +10,8 @@
 #include "kv/forwarding.h"
 #include "kv/gateway/kv_route.h"
 #include "kv/util/fan_out.h"
-#include "rpc/version.h"
 
 enum {
-    VERSION_FEEDS = 4,
     POLL_US = 1000 * 1000,         /* a store does not wait for anything in a poll */
     PATIENCE_US = 5 * 1000 * 1000, /* with a running transaction */
     MISSES_MAX = 8,                /* gaps for which one poll looks for a store in vain */
@@ -286,7 +284,6 @@ static hlc_ts with_gap(void *feed, hlc_ts changed, hlc_ts is_gap)
     return is_gap ? MAX(changed, MAX(f->to, (hlc_ts)1)) : changed;
 }
 
-/* Until an upgrade is finalized, all keys stay uncovered. */
 void kv_feed_poll(struct kv_feed *f, hlc_ts to)
 {
     f->to = to;
@@ -297,7 +294,7 @@ void kv_feed_poll(struct kv_feed *f, hlc_ts to)
         if (!f->sources[i].is_polled)
             lose_all(&f->sources[i]);
     update_gaps(f);
-    if (f->gaps.count > 0 && rpc_has_version(f->kv->options.rpc, VERSION_FEEDS))
+    if (f->gaps.count > 0)
         cover_gaps(f);
     merge_if_any(&f->changed, &f->gaps, with_gap, f);
     DCHECK(check(f));

@@ -101,7 +101,6 @@ struct kv_participant {
     uint64_t               node, owner_serial;
     uint64_t               requests; /* sent there so far */
     bool                   locks;    /* it may hold locks there */
-    bool                   is_old;   /* of release 0.1.0: it issues no stamps */
     uint64_t clock_us, answered_us;  /* its monotonic clock in a response, and when that arrived */
     uint32_t snapshot;               /* the snapshot to which `observed` applies */
     hlc_ts   observed;               /* that store's clock, soon after the snapshot was taken */

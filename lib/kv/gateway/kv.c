@@ -5,7 +5,6 @@
 #include "kv/gateway/claims.h"
 #include "kv/gateway/dispatch.h"
 #include "kv/util/hash.h"
-#include "rpc/version.h"
 
 enum { LOCK_US = 2 * 1000 * 1000 }; /* per lock attempt; then the leaseholder is looked up again */
 
@@ -161,7 +160,6 @@ status kv_scan(struct kv *kv, struct kv_txn *t, struct kv_read *read, struct kv_
 
 /* ---- locks ---- */
 
-/* Older nodes match this text: see cause_from_text() in rpc/message.c. */
 status locks_were_lost(void)
 {
     status st = status_new(ST_SERIALIZATION,
@@ -239,11 +237,12 @@ static status lock_elsewhere(struct kv *kv, struct kv_txn *t, struct kv_lock *l,
     l->noted_ts = got->noted_ts;
     l->has_no_deletions = got->has_no_deletions;
     take_version(&l->newest, got->newest);
-    if (l->granted && l->note && l->noted_ts < MAX(l->read_ts, l->newest.ts))
+    if (got->stamp == NULL ||
+        (l->granted && l->note && l->noted_ts < MAX(l->read_ts, l->newest.ts)))
         return ask_malformed(&q);
     if (l->span != NULL && slice_cmp(l->span->end = pb_slice(got->end), l->key) <= 0)
         return ask_malformed(&q);
-    *moved = l->granted && got->stamp != NULL && !claim_lock(kv, t, l, &q, lock_request.announced);
+    *moved = l->granted && !claim_lock(kv, t, l, &q, lock_request.announced);
     return STATUS_OK;
 }
 
@@ -279,7 +278,7 @@ static status lock_span(struct kv *kv, struct kv_txn *t, slice first, slice last
     SCOPED(arena) struct arena *a = arena_new(env_heap(kv->env), NULL);
     struct kv_lock_span         span = {.last = last, .end = first};
 
-    *is_granted = rpc_has_version(kv_rpc(kv), RPC_VERSION_FILES) || local_may_ingest(kv->store);
+    *is_granted = true;
     while (*is_granted && slice_cmp(span.end, last) <= 0) {
         struct kv_lock l = {.key = span.end,
                             .hash = key_hash(span.end),

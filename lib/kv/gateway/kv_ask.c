@@ -131,10 +131,7 @@ void ask_note_answer(struct kv *kv, const struct kv_txn *t, const struct ask *q)
     const Kv__Answer      *a = q->answer;
 
     if (a->owner_serial != 0 && a->owner_serial >= c->owner_serial) {
-        /* Keep the visit of a store that was upgraded meanwhile: it proves that locks are lost. */
-        if (!c->is_old)
-            c->owner_serial = a->owner_serial;
-        c->is_old |= a->clock_us == 0;
+        c->owner_serial = a->owner_serial;
         c->clock_us = a->clock_us;
         c->answered_us = env_mono_us(kv->env);
     }

@@ -608,8 +608,6 @@ static status renew_from(struct kv *kv, struct claims *c, size_t at, struct rene
         env_yield(kv->env);
         return st;
     }
-    if (status_code(st) == ST_FEATURE_NOT_SUPPORTED)
-        return st; /* a store of release 0.1.0 supports no reclaim */
     st_clear(st);
     route_forget(kv, key);
     return attempt_pause(kv, tries, key);

@@ -37,7 +37,6 @@ enum {
     COMMIT_MIB_US = 100 * MS,
     OP_OVERHEAD = 12,    /* about the bytes that a batch adds to a key and its value */
     PART_US = 50 * MS,   /* allowed for each further part, plus twice COMMIT_MIB_US per MiB */
-    CHECK_US = 500 * MS, /* for a Check request */
     CUTS_MAX = 10,       /* retries of one part after range bounds change */
     VALIDATIONS_MAX = 5, /* retries after lock stamps change */
     YIELD_EVERY = 4096,  /* operations */
@@ -112,41 +111,11 @@ status validate_own_reads(void *arg, hlc_ts from, hlc_ts to, struct key_change *
                                   from, to, change);
 }
 
-/* A store of release 0.1.0 issues no stamps, so it is queried by transaction. */
-static status check_locks_at(struct kv *kv, struct kv_txn *t, const struct kv_participant *c)
-{
-    SCOPED(arena) struct arena *a = arena_new(env_heap(kv->env), NULL);
-    struct ask                  q;
-    Kv__Check                   check;
-    status                      st;
-
-    ask_init(&q, c->key, a);
-    kv__check__init(&check);
-    q.request.of_case = KV__REQUEST__OF_CHECK;
-    q.request.check = &check;
-    st = ask_node(kv, t, &q, c->node, CHECK_US);
-    if (st_ok(st))
-        return STATUS_OK;
-    /* An unreachable node may have lost its leases. */
-    st_clear(st);
-    return locks_have_moved();
-}
-
-static status check_old_stores(struct kv *kv, struct kv_txn *t, uint64_t but_node)
-{
-    for (const struct kv_participant *c = t->participants; c != NULL; c = c->next) {
-        if (c->locks && c->is_old && c->node != but_node)
-            TRY_RETURN(check_locks_at(kv, t, c));
-    }
-    return STATUS_OK;
-}
-
 status confirm_own_locks(void *arg)
 {
     const struct own_validation *p = arg;
 
-    TRY_RETURN(check_old_stores(p->kv, p->txn, 0));
-    return kv_confirm_locks(p->kv, p->txn, KV_LOCKS_FOR_WRITE);
+    return kv_confirm_locks(p->kv, p->txn, KV_LOCKS_CURRENT);
 }
 
 /* The result of an attempt at one store that did not fail. */
@@ -204,8 +173,7 @@ static status put_locks(struct kv *kv, struct kv_txn *t, struct ask *q, uint64_t
 {
     const struct kv_participant *store = participant_get(t, node);
 
-    TRY_RETURN(check_old_stores(kv, t, node));
-    TRY_RETURN(kv_confirm_locks(kv, t, store->is_old ? KV_LOCKS_ASKED : KV_LOCKS_RECENT));
+    TRY_RETURN(kv_confirm_locks(kv, t, KV_LOCKS_RECENT));
     q->request.commit->locks = locks_put_stamps(kv, t, store, q->arena);
     return STATUS_OK;
 }
@@ -677,9 +645,7 @@ static status decide(struct kv *kv, struct kv_txn *t, struct kv_commit *c, const
     status                 st;
 
     for (size_t i = 1; i < p->count; i++) {
-        slice name = rpc_has_version(kv_rpc(kv), RPC_VERSION_REGIONS)
-                         ? span_name(p->arena, p->parts[i]->range)
-                         : p->parts[i]->key;
+        slice name = span_name(p->arena, p->parts[i]->range);
 
         if (i == 1 || !slice_eq(name, keys[decision.part_count - 1]))
             keys[decision.part_count++] = name;
@@ -801,16 +767,12 @@ done:
 
 /* ---- SSTable ingestion ---- */
 
-enum { VERSION_STAMPED_TABLES = 2 }; /* an older release cannot read their manifest */
-
 STORE_THREAD_CALL_SYNC(status, kv_open_runs, (struct kv *, kv), (struct engine_runs **, out));
 
 status kv_open_runs(struct kv *kv, struct engine_runs **out)
 {
     if (on_worker())
         return kv_open_runs_on_store_thread(kv, out);
-    if (rpc_active_version(kv_rpc(kv)) < VERSION_STAMPED_TABLES)
-        return status_new(ST_FEATURE_NOT_SUPPORTED, "the upgrade is not finalized");
     return local_open_runs(kv->store, out);
 }
 

@@ -176,8 +176,6 @@ static uint64_t allowed_age_us(const struct kv *kv, enum kv_certainty certainty)
         return RECENT_US;
     case KV_LOCKS_CURRENT:
         return on_any_clock(kv->options.grace_us);
-    case KV_LOCKS_FOR_WRITE:
-        return local_has_old_peers(kv->store) ? 0 : on_any_clock(kv->options.grace_us);
     case KV_LOCKS_ASKED:
         break;
     }
@@ -197,10 +195,9 @@ status kv_confirm_locks(struct kv *kv, struct kv_txn *t, enum kv_certainty certa
     st = confirm(kv, t, certainty, age_us);
     if (st_ok(st) || status_code(st) == ST_CANCELLED)
         return st;
-    /* During an upgrade, locks are lost whenever a lease moves to a node of release 0.1.0. */
-    t->owner.lost |= status_code(st) != ST_FEATURE_NOT_SUPPORTED;
+    t->owner.lost = true;
     st_clear(st);
-    return t->owner.lost ? locks_were_lost() : locks_have_moved();
+    return locks_were_lost();
 }
 
 /* Uses the age that kv_confirm_locks() accepts from a remote store for KV_LOCKS_CURRENT. */
@@ -308,7 +305,7 @@ Kv__LockStamps *locks_put_stamps(struct kv *kv, struct kv_txn *t,
                                  const struct kv_participant *store, struct arena *a)
 {
     Kv__LockStamps *out = ARENA_NEW(a, Kv__LockStamps);
-    uint64_t        grace_us = allowed_age_us(kv, KV_LOCKS_FOR_WRITE), until_us;
+    uint64_t        grace_us = allowed_age_us(kv, KV_LOCKS_CURRENT), until_us;
     uint64_t        own_us = own_locks_safe_us(kv, t);
     size_t          capacity = 0;
     struct list     none;

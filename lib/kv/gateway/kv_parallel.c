@@ -12,7 +12,6 @@
 #include "kv/gateway/kv_parallel.h"
 #include "kv/knobs.h"
 #include "range/keys.h"
-#include "rpc/version.h"
 
 enum {
     STAGE_US = 2000 * 1000,
@@ -476,22 +475,12 @@ static status coordinate(struct coordinator *k, slice batch, bool *declined)
 
 /* ---- entry point ---- */
 
-static bool knows_old_store(const struct kv_txn *t)
-{
-    for (const struct kv_participant *c = t->participants; c != NULL; c = c->next) {
-        if (c->is_old)
-            return true;
-    }
-    return false;
-}
-
 /* Followers are notified of system keys when the versions are written, so that must not be
  * deferred. */
-static bool may_be_staged(struct kv *kv, const struct kv_txn *t, const struct latch *writes)
+static bool may_be_staged(const struct latch *writes)
 {
     return (writes->point_count > 1 || writes->span_count > 0) &&
-           (uint8_t)latch_first_key(writes).data[0] > KEY_SPACE_SYSTEM &&
-           rpc_has_version(kv->options.rpc, RPC_VERSION_ANY_GATEWAY) && !knows_old_store(t);
+           (uint8_t)latch_first_key(writes).data[0] > KEY_SPACE_SYSTEM;
 }
 
 /* Range clears come first in a batch. */
@@ -515,7 +504,7 @@ status commit_in_parallel(struct kv *kv, struct kv_txn *t, struct kv_commit *c, 
     slice                       batch;
     status                      st = STATUS_OK;
 
-    *declined = c->hides_keys || !may_be_staged(kv, t, &c->latch);
+    *declined = c->hides_keys || kv->switches.no_parallel_commits || !may_be_staged(&c->latch);
     if (*declined)
         return STATUS_OK;
     engine_batch_reset(c->batch);

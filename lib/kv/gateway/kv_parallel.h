@@ -34,7 +34,6 @@
  * The parallel commit declines, and kv_commit.c commits in one or two phases, if:
  * - the write set is a single key, or has system keys or a range clear;
  * - it exceeds PARALLEL_COMMIT_SIZE_MAX (512 KiB), or `hides_keys` is set (request.h);
- * - a store or the cluster version is too old;
  * - a part conflicts with an undecided latch, and other stores have parts. The coordinator then
  *   aborts the staged parts.
  *

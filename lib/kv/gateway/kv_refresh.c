@@ -3,9 +3,6 @@
 #include "env/store_thread.h"
 #include "kv/gateway/gateway.h"
 #include "kv/revalidate.h"
-#include "rpc/version.h"
-
-enum { VERSION_REVALIDATION = 4 };
 
 /* ---- sequentially ---- */
 
@@ -179,9 +176,9 @@ status kv_refresh(struct kv *kv, uint64_t txn_id, const struct kv_span *spans, s
     return st;
 }
 
-bool kv_can_revalidate(const struct kv *kv)
+bool kv_can_revalidate(UNUSED const struct kv *kv)
 {
-    return rpc_has_version(kv_rpc(kv), VERSION_REVALIDATION);
+    return true;
 }
 
 status kv_revalidate(struct kv *kv, const struct kv_read *read, const struct kv_span *spans,

@@ -9,7 +9,6 @@
 #include "kv/gateway/dispatch.h"
 #include "kv/knobs.h"
 #include "rpc/reachability.h"
-#include "rpc/version.h"
 
 enum { OLD_READER_US = 1000 * 1000 }; /* a quarter of the default `gc_retention_us` */
 
@@ -151,9 +150,8 @@ static void add_other_reportees(struct kv *kv, hlc_ts oldest)
 {
     uint64_t nodes[KV_NODES_MAX];
     size_t   count = kv_nodes(kv, nodes, KNOB(FULL_MESH_NODES_MAX));
-    bool     is_small = !rpc_has_version(kv->options.rpc, VERSION_TARGETED) ||
-                    !KNOB_REACHED(count, FULL_MESH_NODES_MAX);
-    bool had_old_reader = kv->has_old_reader;
+    bool     is_small = !KNOB_REACHED(count, FULL_MESH_NODES_MAX);
+    bool     had_old_reader = kv->has_old_reader;
 
     rpc_expect_reports(kv->options.rpc, is_small);
     kv->has_old_reader = is_old(kv, oldest);

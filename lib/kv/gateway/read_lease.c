@@ -12,7 +12,6 @@
 #include "kv/read_lease.h"
 #include "kv/to_fast_path.h"
 #include "range/keys.h"
-#include "rpc/version.h"
 
 enum {
     MS = 1000,
@@ -420,7 +419,6 @@ static struct read_lease *lease_for(struct kv *kv, slice key, size_t reads, uint
     uint64_t             name;
 
     if (key.size == 0 || key.data[0] != KEY_SPACE_TABLE || kv->switches.no_read_leases ||
-        !rpc_has_version(kv->options.rpc, RPC_VERSION_ANY_GATEWAY) ||
         !local_copy(kv->store, key, &copy) || !has_grantor(kv, &copy) ||
         rpc_distance_us(kv->options.rpc, copy.leader_node) > 0)
         return NULL;

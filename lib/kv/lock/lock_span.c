@@ -179,7 +179,9 @@ void lock_spans_take(struct lock_table *t, slice start, slice end, lock_keep_spa
 
         if (!is_between(s, start, end))
             continue;
-        if (keep == NULL || !keep(ctx, s->owner, &lock))
+        if (keep != NULL)
+            keep(ctx, s->owner, &lock);
+        else
             s->owner->lost = true;
         span_free(s);
     }

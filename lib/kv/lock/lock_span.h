@@ -23,9 +23,9 @@ bool lock_table_has_spans(const struct lock_table *t);
 void lock_span_restore(struct lock_table *t, struct lock_owner *o, const struct span_lock *lock);
 
 /* As lock_keep_fn. */
-typedef bool lock_keep_span_fn(void *ctx, struct lock_owner *o, const struct span_lock *lock);
-/* Drop the span locks within [start, end). Call before lock_table_drop(). An owner becomes `lost`
- * unless `keep` (may be NULL) keeps its lock. */
+typedef void lock_keep_span_fn(void *ctx, struct lock_owner *o, const struct span_lock *lock);
+/* Drop the span locks within [start, end). Call before lock_table_drop(). If `keep` is NULL, their
+ * owners become `lost`. */
 void         lock_spans_take(struct lock_table *t, slice start, slice end, lock_keep_span_fn *keep,
                              void *ctx);
 

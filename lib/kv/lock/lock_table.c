@@ -910,7 +910,9 @@ static void keep_or_lose(const struct lock_hold *h, const struct drop *d)
     for (enum lock_strength s = LOCK_KEY_SHARE; s <= h->strength; s++) {
         if (s < h->strength && h->stages[s] == h->stages[s - 1])
             continue;
-        if (d->keep == NULL || !d->keep(d->ctx, h->owner, lock_key(h->lock), s, h->stages[s - 1]))
+        if (d->keep != NULL)
+            d->keep(d->ctx, h->owner, lock_key(h->lock), s, h->stages[s - 1]);
+        else
             h->owner->lost = true;
     }
 }

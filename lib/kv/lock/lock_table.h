@@ -91,13 +91,12 @@ void lock_release_key(struct lock_table *t, struct lock_owner *o, slice key);
  * is older. */
 bool lock_undo_some(struct lock_table *t, struct lock_owner *o, uint32_t stage, size_t max);
 
-/* Called for a dropped lock, once for each strength that it got in a separate stage. True: the lock
- * is recorded elsewhere. Must not yield or use the table. */
-typedef bool lock_keep_fn(void *ctx, struct lock_owner *o, slice key, enum lock_strength strength,
+/* Called for a dropped lock, once for each strength that it got in a separate stage. It records the
+ * lock elsewhere. Must not yield or use the table. */
+typedef void lock_keep_fn(void *ctx, struct lock_owner *o, slice key, enum lock_strength strength,
                           uint32_t stage);
-/* Drop the locks of [start, end) at the end of a lease; waiters must retry. Owners of span locks,
- * and of locks that `keep` (may be NULL) does not keep, become `lost`. An empty `end` is
- * unbounded. */
+/* Drop the locks of [start, end) at the end of a lease; waiters must retry. Owners of span locks
+ * become `lost`, and so do the others if `keep` is NULL. An empty `end` is unbounded. */
 void lock_table_drop(struct lock_table *t, slice start, slice end, lock_keep_fn *keep, void *ctx);
 
 /* List every held and awaited lock, ordered by key and then by owner; in `a`. */

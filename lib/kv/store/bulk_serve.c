@@ -5,11 +5,10 @@
 #include "kv/store/bulk_condense.h"
 #include "kv/store/eval/eval_internal.h"
 #include "kv/store/durable/span_latch.h"
-#include "rpc/version.h"
 
 enum {
     PROPOSALS_MAX = 12, /* concurrent proposals of one request */
-    ROUNDS_MAX = 4,     /* of such proposals; enough for any chunk of an older gateway */
+    ROUNDS_MAX = 4,     /* of such proposals, for one request */
 };
 
 /* This store's state of a large transaction. It serves one request of the transaction at a time. */
@@ -189,7 +188,6 @@ static status write_file(const struct served *s, slice file)
     if (s->q->ts > hlc_last(store->options.clock))
         TRY_RETURN(hlc_update(store->options.clock, s->q->ts));
     if (replicator_takes_files(store->replicator) &&
-        rpc_has_version(store->options.rpc, RPC_VERSION_FILES) &&
         KNOB_REACHED(all.batch_size, INGESTED_CHUNK_SIZE_MIN)) {
         status st = replicator_propose_file(store->replicator, &s->lease, file, s->q->ts);
 

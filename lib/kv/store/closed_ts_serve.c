@@ -10,17 +10,12 @@
 #include "range/replica/closed_ts.h"
 #include "rpc/distance.h"
 #include "rpc/reachability.h"
-#include "rpc/version.h"
 
-enum {
-    VERSION_CLOSED_TIMESTAMPS = 3,
-    RECENT_US = 10 * 1000 * 1000, /* an older read does not predict the next one */
-};
+enum { RECENT_US = 10 * 1000 * 1000 }; /* an older read does not predict the next one */
 
 bool closing_is_allowed(const struct kv_store *store)
 {
-    return store->replicator->closed_ts != NULL &&
-           rpc_has_version(store->options.rpc, VERSION_CLOSED_TIMESTAMPS);
+    return store->replicator->closed_ts != NULL;
 }
 
 static struct closed_ts_tracker *tracker_of(const struct kv_store *store)

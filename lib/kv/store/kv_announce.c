@@ -20,7 +20,6 @@
 #include "range/replica/closed_ts.h"
 #include "rpc/distance.h"
 #include "rpc/reachability.h"
-#include "rpc/version.h"
 
 enum {
     MS = 1000,
@@ -339,9 +338,7 @@ static void round_main(struct env *env, void *arg)
     store->next_round = NULL;
     has_peers = knows_peers(store);
     put_message(r);
-    if (!rpc_has_version(store->options.rpc, VERSION_TARGETED))
-        add_all_nodes(r);
-    else if (r->unknown < r->count)
+    if (r->unknown < r->count)
         add_own_claimants(r);
     (void)start_calls(r);
     st_clear(gateway_follow(store->gateway, store->options.node_id, &r->message));
@@ -408,12 +405,12 @@ void announce_lease(struct kv_store *store, const struct lease_event *e, bool be
     n.lease.end = pb_bytes(arena_copy(r->arena, e->end));
     n.lease.range_id = e->range_id;
     n.lease.term = e->term;
-    if (begins && rpc_has_version(store->options.rpc, VERSION_TARGETED))
+    if (begins) {
         seek_claimants(r, e, &n);
-    if (begins)
         n.epoch = tenure_begin(store, e);
-    else
+    } else {
         tenure_rename(store, e);
+    }
     tenure_begin_announcement(store, e->start, e->end);
     ARENA_GROW(r->arena, r->leases, r->count, r->capacity);
     r->leases[r->count++] = n;

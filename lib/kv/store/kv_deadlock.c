@@ -23,7 +23,6 @@
 #include "kv/lock/evidence.h"
 #include "kv/util/fan_out.h"
 #include "kv/store/kv_store.h"
-#include "rpc/version.h"
 
 enum {
     LONG_US = 500 * 1000, /* a wait that triggers a search */
@@ -217,16 +216,8 @@ static void follow_responses(struct search *s)
 
 static void probe_involved(struct search *s)
 {
-    const struct kv_options *o = &s->store->options;
-
-    add_probe(s, o->node_id);
+    add_probe(s, s->store->options.node_id);
     s->probes[0].waits = put_waits(s->store, s->age_us, s->arena);
-    if (!rpc_has_version(o->rpc, VERSION_TARGETED)) { /* older nodes name no gateways */
-        uint64_t *nodes = ARENA_ARRAY(s->arena, uint64_t, KV_NODES_MAX);
-
-        for (size_t i = options_nodes(o, nodes, KV_NODES_MAX); i-- > 0;)
-            add_probe(s, nodes[i]);
-    }
     follow_responses(s);
     for (size_t asked = 1; asked < s->count; follow_responses(s)) {
         send_probes(s, asked);

@@ -356,17 +356,6 @@ static status serve_confirm(struct served *s, const Kv__Confirm *m)
     return STATUS_OK;
 }
 
-static status serve_check(struct served *s)
-{
-    struct remote_owner *v;
-    bool                 held;
-
-    TRY_RETURN(remote_owner_enter(s->store, s->from, s->q, &v));
-    held = s->q->owner_serial != 0 && locks_hold_here(s->store, &v->owner);
-    remote_owner_leave(s->store, v, false);
-    return held ? STATUS_OK : status_new(ST_SERIALIZATION, "locks were lost");
-}
-
 /* ---- commits ---- */
 
 static status serve_writes(struct served *s, const Kv__Writes *m)
@@ -422,7 +411,7 @@ struct validation {
     const struct kv_span      *reads;
     size_t                     count;
     const struct remote_owner *remote;
-    const Kv__LockStamps      *locks;       /* NULL: the gateway keeps no claims */
+    const Kv__LockStamps      *locks;
     bool                       unconfirmed; /* out */
 };
 
@@ -430,8 +419,6 @@ static status confirm(void *arg)
 {
     struct validation *p = arg;
 
-    if (p->locks == NULL)
-        return locks_hold_here(p->store, &p->remote->owner) ? STATUS_OK : locks_have_moved();
     p->unconfirmed = !locks_validate(p->store, p->remote->gateway.node_id, p->txn_id, p->locks);
     return p->unconfirmed ? locks_have_moved() : STATUS_OK;
 }
@@ -578,8 +565,8 @@ static status serve_commit(struct served *s, Kv__Commit *m)
     bool                 is_over;
     status               st;
 
-    if (s->q->owner_serial == 0)
-        return malformed("no lock owner");
+    if (s->q->owner_serial == 0 || m->locks == NULL)
+        return malformed("no lock owner, or no stamps");
     TRY_RETURN(remote_owner_enter(s->store, s->from, s->q, &v));
     st = commit(s, v, m);
     v->has_sent_writes = true;
@@ -726,8 +713,6 @@ static status serve(struct served *s)
         return serve_commit(s, s->q->commit);
     case KV__REQUEST__OF_OUTCOME:
         return serve_outcome(s, s->q->outcome);
-    case KV__REQUEST__OF_CHECK:
-        return serve_check(s);
     case KV__REQUEST__OF_COUNTER:
         return serve_counter(s, s->q->counter);
     case KV__REQUEST__OF_SIZE:
@@ -797,7 +782,7 @@ status serve_request(void *ctx, const struct rpc_peer *from, const ProtobufCMess
                        .answer = ARENA_NEW(arena, Kv__Answer)};
 
     kv__answer__init(s.answer);
-    if (s.q->client != 0) /* a node of release 0.2.0 sends it only here */
+    if (s.q->client != 0)
         env_set_request_client(s.store->env, s.q->client);
     local_note_global(s.store, global_set_of(s.q));
     TRY_RETURN(serve(&s));

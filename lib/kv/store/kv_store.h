@@ -39,21 +39,15 @@ struct remote_owner {
     bool              has_sent_writes; /* and keeps its locks until an End */
     uint32_t          attempt;         /* of its commit; requests of earlier attempts are refused */
     struct buf        writes;          /* that arrived in chunks */
-    uint64_t     first_report; /* the first report that can list it; 0: reports are unnumbered */
+    uint64_t          first_report;    /* the first report that can list it */
     /* Set if the owner is a catalog lease; zeroes for a transaction. */
-    struct stamp stamp;
-    uint64_t     renewals; /* the number of its last request */
+    struct stamp      stamp;
+    uint64_t          renewals; /* the number of its last request */
 };
 
 static inline bool remote_owner_is_lease(const struct remote_owner *v)
 {
     return v->stamp.epoch != 0;
-}
-
-/* A gateway of release 0.1.0 keeps no claims: its locks end with their lease. */
-static inline bool remote_owner_has_claims(const struct remote_owner *v)
-{
-    return v->first_report != 0;
 }
 
 /* What another node has reported about its transactions. */
@@ -67,7 +61,6 @@ struct remote_gateway {
     uint64_t        kept_from;     /* its locks of earlier epochs were released */
     uint64_t        safe_until_us; /* its catalog leases last until then */
     bool            is_dismissed;  /* it has been silent since its locks were released */
-    bool            is_old;        /* of release 0.1.0 */
 };
 
 #define GRANTOR_METRICS(X)                                                                         \
@@ -139,8 +132,7 @@ struct kv_store {
     struct umap remote_owners; /* by transaction */
     struct list remote_owner_list;
     uint64_t    last_owner_serial;
-    struct umap gateways;      /* struct remote_gateway, by node */
-    bool        has_old_peers; /* see local_has_old_peers() */
+    struct umap gateways; /* struct remote_gateway, by node */
 
     /* kv_locks.h */
     uint64_t            epoch;
@@ -252,8 +244,6 @@ bool           closing_is_allowed(const struct kv_store *store);
 
 /* ---- local_locks.c ---- */
 
-/* Whether `o` has lost no lock, and the leases of all its locks are still held. */
-bool locks_hold_here(struct kv_store *store, const struct lock_owner *o);
 /* Drop the locks of an ended lease. Those of local transactions become claims of the gateway. */
 void locks_end_lease(struct kv_store *store, const struct lease_event *ended, uint64_t now_us);
 

@@ -35,27 +35,6 @@ bool local_keeps_waiting(const struct kv_store *store, const struct lock_owner *
 
 /* ---- its leases ---- */
 
-bool locks_hold_here(struct kv_store *store, const struct lock_owner *o)
-{
-    struct range_lease lease = {0};
-    struct lock_walk   walk = {.owner = o};
-    bool               known = false;
-    slice              key;
-
-    if (o->lost)
-        return false;
-    while (lock_walk_next(&walk, &key)) {
-        if (known && lease_has(&lease, key))
-            continue;
-        if (!find_here(store, key, &lease))
-            return false;
-        known = true;
-        if (lease.start.size == 0 && lease.end.size == 0)
-            return true;
-    }
-    return true;
-}
-
 static bool leases_of_spans(struct kv_store *store, const struct lock_owner *o, lease_id_fn *fn,
                             void *ctx)
 {
@@ -106,7 +85,7 @@ struct ending {
     uint64_t         now_us;
 };
 
-static bool keep_span(void *ctx, struct lock_owner *o, const struct span_lock *lock)
+static void keep_span(void *ctx, struct lock_owner *o, const struct span_lock *lock)
 {
     const struct ending *e = ctx;
 
@@ -115,16 +94,15 @@ static bool keep_span(void *ctx, struct lock_owner *o, const struct span_lock *l
         struct remote_gateway     *g = umap_get(&e->store->gateways, v->gateway.node_id);
 
         g->dropped_us = e->now_us;
-        return remote_owner_has_claims(v);
+    } else {
+        gateway_take_lock(e->store->gateway, o, lock, e->lease, e->now_us);
     }
-    gateway_take_lock(e->store->gateway, o, lock, e->lease, e->now_us);
-    return true;
 }
 
-static bool keep_row(void *ctx, struct lock_owner *o, slice key, enum lock_strength strength,
+static void keep_row(void *ctx, struct lock_owner *o, slice key, enum lock_strength strength,
                      uint32_t stage)
 {
-    return keep_span(ctx, o, &(struct span_lock){key, SLICE_EMPTY, strength, stage});
+    keep_span(ctx, o, &(struct span_lock){key, SLICE_EMPTY, strength, stage});
 }
 
 void locks_end_lease(struct kv_store *store, const struct lease_event *ended, uint64_t now_us)

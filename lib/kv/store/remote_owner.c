@@ -121,12 +121,11 @@ struct remote_owner *remote_owner_get(struct kv_store *store, const struct rpc_p
     return v == NULL ? remote_owner_new(store, from, q) : v->ended ? NULL : v;
 }
 
-/* Whether the request relies on an owner that was removed. A gateway with stamps knows which locks
- * it has, so its lock requests may create a new owner. */
+/* Whether the request relies on an owner that was removed. A gateway knows which locks it has, so
+ * its lock requests may create a new owner. */
 static bool is_too_late(const struct remote_owner *v, const Kv__Request *q)
 {
-    if (q->next_report != 0 &&
-        (q->of_case == KV__REQUEST__OF_LOCK || q->of_case == KV__REQUEST__OF_BATCH))
+    if (q->of_case == KV__REQUEST__OF_LOCK || q->of_case == KV__REQUEST__OF_BATCH)
         return false;
     return v == NULL
                ? q->owner_serial != 0
@@ -307,8 +306,6 @@ static void take_report(struct kv_store *store, const struct rpc_peer *from, con
 
     g->oldest_read = m->oldest_read;
     g->reported_us = g->heard_us;
-    g->is_old = m->number == 0;
-    store->has_old_peers |= g->is_old;
     umap_init(&alive, env_heap(store->env));
     for (size_t i = 0; i < m->n_alive; i++)
         umap_put(&alive, m->alive[i], store);
@@ -381,11 +378,9 @@ uint64_t review_gateways(struct kv_store *store)
     uint64_t now_us = env_mono_us(store->env), node;
     void    *value;
 
-    store->has_old_peers = false;
     for (size_t at = 0; umap_next(&store->gateways, &at, &node, &value);) {
         struct remote_gateway *g = value;
 
-        store->has_old_peers |= g->is_old && !is_silent(store, g, SILENCE_US);
         if (g->is_dismissed)
             continue;
         if (now_us < g->heard_us + patience_us) {
@@ -458,11 +453,6 @@ bool local_hears_reports(const struct kv_store *store, uint64_t node_id)
 
     return !rpc_expects_reports(store->options.rpc) ||
            (g != NULL && !is_silent(store, g, REPORT_US + REPORT_US / 2));
-}
-
-bool local_has_old_peers(const struct kv_store *store)
-{
-    return store->has_old_peers;
 }
 
 /* ---- shutdown ---- */

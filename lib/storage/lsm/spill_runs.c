@@ -794,12 +794,12 @@ out:
 
 /* A block that points to value blocks is valid only in its own table. */
 static status export_group(struct exporter *x, const struct overlap_group *p,
-                           const struct engine_runs_filter *f, bool with_blocks)
+                           const struct engine_runs_filter *f)
 {
     const struct table_meta *only = p->tables[0];
     struct lsm_table        *t;
 
-    if (!with_blocks || p->count > 1 || !is_ready(p, f))
+    if (p->count > 1 || !is_ready(p, f))
         return export_entries(x, p, f);
     TRY_RETURN(lsm_table_of(x->runs->lsm,
                             version_find(x->runs->set.current, only->level, only->least), &t));
@@ -808,7 +808,7 @@ static status export_group(struct exporter *x, const struct overlap_group *p,
 }
 
 status engine_runs_export(struct engine_runs *r, const struct engine_runs_filter *f,
-                          bool with_blocks, engine_export_fn *fn, void *ctx)
+                          engine_export_fn *fn, void *ctx)
 {
     struct exporter          *x = heap_must_alloc(r->lsm->heap, 1, sizeof *x);
     size_t                    count;
@@ -823,7 +823,7 @@ status engine_runs_export(struct engine_runs *r, const struct engine_runs_filter
         struct overlap_group group = next_group(tables + at, count - at);
 
         at += group.count;
-        st = export_group(x, &group, f, with_blocks);
+        st = export_group(x, &group, f);
     }
     heap_free(tables);
     heap_foreign_close(&x->foreign);

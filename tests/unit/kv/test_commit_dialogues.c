@@ -6,9 +6,9 @@
 #include "kv/bulk.pb-c.h"
 #include "kv/store/eval/eval_internal.h"
 #include "kv/store/durable/span_latch.h"
+#include "kv/switches.h"
 #include "range/keys.h"
 #include "range/pb.h"
-#include "rpc/version.h"
 #include "txn/txn_internal.h"
 #include "txn/exempt.h"
 #include "tests/common/dialogue.h"
@@ -284,11 +284,15 @@ static void do_cluster(struct play *p, const struct words *w)
     sim_run_us(p->sim, 100 * MS);
 }
 
-static void do_version(struct play *p, const struct words *w)
+static void do_two_phases(struct play *p, const struct words *w)
 {
-    for (size_t i = 3; i < w->count; i++)
-        rpc_set_versions(p->w.nodes[words_number(w, i)].rpc,
-                         (struct rpc_versions){1, RPC_VERSION_MAX, (uint32_t)words_number(w, 1)});
+    kv_set_switches(p->w.nodes[words_number(w, 2)].kv,
+                    (struct kv_switches){.no_parallel_commits = true});
+}
+
+static void do_records(struct play *p, const struct words *w)
+{
+    p->w.writes_old_records = strcmp(w->word[1], "old") == 0;
 }
 
 static void do_lease(struct play *p, const struct words *w)
@@ -466,13 +470,16 @@ static const struct {
     const char *name;
     void (*run)(struct play *p, const struct words *w);
 } commands[] = {
-    {"cluster", do_cluster}, {"version", do_version}, {"lease", do_lease},
-    {"crash", do_crash},     {"hold", do_hold},       {"hold-answer", do_hold},
-    {"release", do_release}, {"run", do_run},         {"held", do_held},
-    {"stored", do_stored},   {"write", do_step},      {"read", do_step},
-    {"latch", do_step},      {"unlatch", do_step},    {"quietly", do_run},
-    {"lapse", do_mishap},    {"abandon", do_mishap},  {"refresh", do_step},
-    {"linger", do_step},
+    {"cluster", do_cluster},  {"two-phases", do_two_phases},
+    {"records", do_records},  {"lease", do_lease},
+    {"crash", do_crash},      {"hold", do_hold},
+    {"hold-answer", do_hold}, {"release", do_release},
+    {"run", do_run},          {"held", do_held},
+    {"stored", do_stored},    {"write", do_step},
+    {"read", do_step},        {"latch", do_step},
+    {"unlatch", do_step},     {"quietly", do_run},
+    {"lapse", do_mishap},     {"abandon", do_mishap},
+    {"refresh", do_step},     {"linger", do_step},
 };
 
 static bool run_command(void *play, const struct words *w)

@@ -5,8 +5,8 @@
 #include "kv/store/durable/span_latch.h"
 #include "kv/store/durable/stage.h"
 #include "kv/knobs.h"
+#include "kv/switches.h"
 #include "range/keys.h"
-#include "rpc/version.h"
 #include "tests/unit/kv/kv_scenario.h"
 
 /* ---- parallel commits ---- */
@@ -296,13 +296,13 @@ static void have_short_leases(struct order *o)
 static void lease_ends_while_restoring(void **state)
 {
     (void)state;
-    for (uint32_t version = 1; version <= 2; version++) {
+    for (size_t in_parallel = 0; in_parallel <= 1; in_parallel++) {
         struct scenario s = {0};
         struct order    o = {.n = &s.w.nodes[3], .number = 10000}, store = {.n = &s.w.nodes[1]};
         size_t          before;
 
         open_two_stores(&s, 0);
-        rpc_set_versions(o.n->rpc, (struct rpc_versions){1, RPC_VERSION_MAX, version});
+        kv_set_switches(o.n->kv, (struct kv_switches){.no_parallel_commits = !in_parallel});
         assert_int_equal(run(&s, &o, begin, NULL, NULL), ST_SUCCESS);
         assert_int_equal(run(&s, &o, put, "k", "1"), ST_SUCCESS);
         assert_int_equal(run(&s, &o, put, "x", "1"), ST_SUCCESS);
@@ -311,7 +311,7 @@ static void lease_ends_while_restoring(void **state)
         before = s.w.proposed_count;
         o.fn = commit;
         start(&o);
-        while (s.w.proposed_count < before + version) /* the last part, or both */
+        while (s.w.proposed_count < before + 1 + in_parallel) /* the last part, or both */
             sim_run_us(s.sim, 100);
         lease_world_crash(&s.w, 3);
         lease_world_crash(&s.w, 2);
@@ -323,14 +323,8 @@ static void lease_ends_while_restoring(void **state)
 
 /* ---- durable latches ---- */
 
-enum gate_time { GATE_STAYS_CLOSED, GATE_OPENS_BETWEEN, GATE_WAS_OPEN, GATE_TIMES };
-
-static void set_gate(struct scenario *s, bool is_open)
-{
-    for (size_t node = 1; node < NODES; node++)
-        rpc_set_versions(s->w.nodes[node].rpc,
-                         (struct rpc_versions){1, RPC_VERSION_MAX, is_open ? 3 : 2});
-}
+/* The forms of the records, before and after some point of a test. */
+enum forms { FORMS_OLD, FORMS_OLD_THEN_NEW, FORMS_NEW, FORMS_COUNT };
 
 /* The records of that kind in the log that have the old form, or the other. */
 static size_t count_records(const struct scenario *s, enum durable_latch_kind kind, bool is_old)
@@ -351,7 +345,7 @@ static size_t count_records(const struct scenario *s, enum durable_latch_kind ki
 /* After `step` proposals of a commit in three ranges, the lease of range `loss` moves, or the
  * coordinator crashes (3), or the coordinator and all leases go (4). Returns whether it
  * committed. */
-static bool commit_with_a_loss(uint32_t version, enum gate_time gate, size_t step, size_t loss)
+static bool commit_with_a_loss(bool in_parallel, enum forms forms, size_t step, size_t loss)
 {
     struct scenario s = {0};
     struct order    o = {.n = &s.w.nodes[3], .fn = write_keys, .key = "bkx", .value = "1"};
@@ -359,14 +353,14 @@ static bool commit_with_a_loss(uint32_t version, enum gate_time gate, size_t ste
     size_t          before;
 
     open_two_stores(&s, 0);
-    set_gate(&s, gate == GATE_WAS_OPEN);
-    rpc_set_versions(o.n->rpc, (struct rpc_versions){1, RPC_VERSION_MAX, version});
+    s.w.writes_old_records = forms != FORMS_NEW;
+    kv_set_switches(o.n->kv, (struct kv_switches){.no_parallel_commits = !in_parallel});
     s.w.quorum_us = 5 * MS;
     before = s.w.proposed_count;
     start(&o);
     for (int turns = 0; s.w.proposed_count < before + step && turns < 1000; turns++)
         sim_run_us(s.sim, 100);
-    set_gate(&s, gate != GATE_STAYS_CLOSED);
+    s.w.writes_old_records = forms == FORMS_OLD;
     if (loss >= 3)
         lease_world_crash(&s.w, 3);
     for (size_t range = 0; range < 3; range++) {
@@ -384,10 +378,10 @@ static bool commit_with_a_loss(uint32_t version, enum gate_time gate, size_t ste
         assert_true(o.done);
         assert_int_equal(o.code, r.text[0] != '\0' ? ST_SUCCESS : ST_SERIALIZATION);
     }
-    if (gate != GATE_OPENS_BETWEEN)
-        assert_int_equal(count_records(&s, DURABLE_PREPARED, gate == GATE_WAS_OPEN), 0);
-    if (version == 1 && step >= 2)
-        assert_true(count_records(&s, DURABLE_PREPARED, gate != GATE_WAS_OPEN) > 0);
+    if (forms != FORMS_OLD_THEN_NEW)
+        assert_int_equal(count_records(&s, DURABLE_PREPARED, forms == FORMS_NEW), 0);
+    if (!in_parallel && step >= 2)
+        assert_true(count_records(&s, DURABLE_PREPARED, forms != FORMS_NEW) > 0);
     scenario_close(&s);
     return r.text[0] != '\0';
 }
@@ -397,13 +391,13 @@ static void losses_at_each_step(void **state)
     enum { STEPS = 5, LOSSES = 5 }; /* two parts, the decision, and the parts again */
 
     (void)state;
-    for (uint32_t version = 1; version <= 2; version++) { /* in two phases, and in parallel */
-        for (enum gate_time gate = 0; gate < GATE_TIMES; gate++) {
+    for (int in_parallel = 0; in_parallel <= 1; in_parallel++) {
+        for (enum forms forms = 0; forms < FORMS_COUNT; forms++) {
             for (size_t i = 0; i < STEPS * LOSSES; i++) {
                 size_t step = 1 + i / LOSSES;
-                bool   has_committed = commit_with_a_loss(version, gate, step, i % LOSSES);
+                bool   has_committed = commit_with_a_loss(in_parallel, forms, step, i % LOSSES);
 
-                assert_true(has_committed || version != 1 || step <= 3);
+                assert_true(has_committed || in_parallel || step <= 3);
             }
         }
     }
@@ -600,21 +594,21 @@ static void pass_span_latch(struct scenario *s, struct order *o, const char *sta
 static void span_latches_follow_leases(void **state)
 {
     (void)state;
-    for (enum gate_time gate = 0; gate < GATE_TIMES; gate++) {
+    for (enum forms forms = 0; forms < FORMS_COUNT; forms++) {
         struct scenario s = {0};
         struct order    o = {.n = &s.w.nodes[1]};
 
         open_two_stores(&s, 0);
-        set_gate(&s, gate == GATE_WAS_OPEN);
+        s.w.writes_old_records = forms != FORMS_NEW;
         assert_int_equal(run(&s, &o, acquire_span, "b", "g"), ST_SUCCESS);
-        set_gate(&s, gate != GATE_STAYS_CLOSED);
+        s.w.writes_old_records = forms == FORMS_OLD;
         pass_span_latch(&s, &o, "b");
         assert_int_equal(run(&s, &o, release_span, "b", "d"), ST_SUCCESS);
         pass_span_latch(&s, &o, "d");
         assert_int_equal(run(&s, &o, release_span, "d", "g"), ST_SUCCESS);
         pass_span_latch(&s, &o, NULL);
-        assert_int_equal(count_records(&s, DURABLE_SPAN, true), 2 - gate);
-        assert_int_equal(count_records(&s, DURABLE_SPAN, false), gate);
+        assert_int_equal(count_records(&s, DURABLE_SPAN, true), 2 - forms);
+        assert_int_equal(count_records(&s, DURABLE_SPAN, false), forms);
         scenario_close(&s);
     }
 }
@@ -628,7 +622,7 @@ static void abandoned_decision(void **state)
 
     (void)state;
     open_two_stores(&s, 0);
-    rpc_set_versions(o.n->rpc, (struct rpc_versions){1, RPC_VERSION_MAX, 1});
+    kv_set_switches(o.n->kv, (struct kv_switches){.no_parallel_commits = true});
     s.w.abandons = s.w.proposed_count + 2;
     (void)run(&s, &o, write_keys, "bk", "1");
     assert_rows(&s, 3, "b=1 k=1 ", "k=1 b=1 ");

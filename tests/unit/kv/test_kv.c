@@ -1,7 +1,7 @@
 /* Transactions on remote keys: directed cases on three nodes with fake replication. The list-append
  * and bank workloads of tests/sim find the cases that nobody thought of. */
 #include "tests/common/lease_world.h"
-#include "rpc/version.h"
+#include "kv/switches.h"
 #include "tests/unit/kv/kv_scenario.h"
 
 /* More than one message holds: k0 to k1999. */
@@ -409,7 +409,7 @@ static void commit_of_a_silent_gateway(void **state)
 
 /* The coordinator stands still from when the decision is made, and does not get the answer. The
  * stores tidy up meanwhile. */
-static enum status_code commit_with_a_pause(uint32_t version, uint32_t bugs, uint64_t pause_us)
+static enum status_code commit_with_a_pause(bool in_parallel, uint32_t bugs, uint64_t pause_us)
 {
     static const char *const bounds[] = {"m"};
     struct scenario          s;
@@ -420,7 +420,7 @@ static enum status_code commit_with_a_pause(uint32_t version, uint32_t bugs, uin
     lease_world_move(&s.w, 1, 2);
     sim_run_us(s.sim, 20 * MS);
     o.n = &s.w.nodes[3];
-    rpc_set_versions(o.n->rpc, (struct rpc_versions){1, RPC_VERSION_MAX, version});
+    kv_set_switches(o.n->kv, (struct kv_switches){.no_parallel_commits = !in_parallel});
     assert_int_equal(run(&s, &o, begin, NULL, NULL), ST_SUCCESS);
     assert_int_equal(run(&s, &o, put, "a", "1"), ST_SUCCESS);
     assert_int_equal(run(&s, &o, put, "z", "1"), ST_SUCCESS);
@@ -439,13 +439,13 @@ static enum status_code commit_with_a_pause(uint32_t version, uint32_t bugs, uin
 static void late_question(void **state)
 {
     (void)state;
-    for (uint32_t version = 1; version <= 2; version++) {
-        assert_int_equal(commit_with_a_pause(version, 0, 10 * (uint64_t)SECOND_US), ST_SUCCESS);
-        assert_int_equal(commit_with_a_pause(version, 0, 100 * (uint64_t)SECOND_US),
+    for (int in_parallel = 0; in_parallel <= 1; in_parallel++) {
+        assert_int_equal(commit_with_a_pause(in_parallel, 0, 10 * (uint64_t)SECOND_US), ST_SUCCESS);
+        assert_int_equal(commit_with_a_pause(in_parallel, 0, 100 * (uint64_t)SECOND_US),
                          ST_OUTCOME_UNKNOWN);
     }
 #ifdef LINERA_DEBUG
-    assert_int_equal(commit_with_a_pause(2, STAGE_BUG_NO_PROBE, 10 * (uint64_t)SECOND_US),
+    assert_int_equal(commit_with_a_pause(true, STAGE_BUG_NO_PROBE, 10 * (uint64_t)SECOND_US),
                      ST_SERIALIZATION);
 #endif
 }

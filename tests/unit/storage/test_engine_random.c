@@ -213,7 +213,7 @@ static void export_newest(struct play *p, const struct model *content, struct bu
     assert_st_ok(engine_runs_open(p->w->e, &runs));
     assert_st_ok(engine_runs_write(runs, next_newest, &(struct newest){.space = &content->data}));
     assert_st_ok(engine_runs_export(runs, &(struct engine_runs_filter){NULL, counts, all_count},
-                                    prng_below(&p->prng, 4) > 0, append_items, file));
+                                    append_items, file));
     engine_runs_close(runs);
 }
 

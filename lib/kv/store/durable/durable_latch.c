@@ -5,9 +5,6 @@
 #include "kv/store/eval/eval_internal.h"
 #include "kv/store/eval/write_ts.h"
 #include "range/pb.h"
-#include "rpc/version.h"
-
-enum { VERSION_DURABLE_LATCHES = 3 }; /* of GATE_DURABLE_LATCHES, which is in a higher layer */
 
 void durable_latch_init(struct evaluator *e)
 {
@@ -216,16 +213,8 @@ static slice record_key(struct evaluator *e, const struct durable_latch *p)
 static status put_message(struct evaluator *e, const struct durable_latch *p,
                           const Kv__StagedRecord *m, struct engine_batch *out)
 {
-    SCOPED(arena) struct arena *a = NULL;
-    struct buf                 *value = &e->durable.value;
+    struct buf *value = &e->durable.value;
 
-    /* A gateway may see the version gate open before this store does. The old format would lose its
-     * secrets. */
-    if (p->kind != DURABLE_STAGED && !(p->kind == DURABLE_SPAN && p->batch.size > 0) &&
-        !rpc_has_version(e->rpc, VERSION_DURABLE_LATCHES)) {
-        a = arena_new(env_heap(e->env), NULL);
-        return engine_batch_put_meta(out, record_key(e, p), old_format_pack(p, m, a));
-    }
     buf_reset(value);
     buf_put_u8(value, p->state == PART_COMMITTED ? COMMIT_MARK : 0);
     buf_advance(value, kv__staged_record__pack(

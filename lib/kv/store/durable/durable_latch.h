@@ -146,11 +146,9 @@ status           durable_latch_delete(struct evaluator *e, const struct durable_
 status MAY_YIELD durable_latch_propose(struct evaluator *e, const struct range_lease *lease,
                                        const struct durable_latch *p, bool is_kept) MUST_CHECK;
 
-/* ---- old_format.c: the format of releases before GATE_DURABLE_LATCHES ---- */
+/* ---- old_format.c: the format of releases before cluster version 3 ---- */
 
-/* Encode the record's value, in `a`. */
-slice  old_format_pack(const struct durable_latch *p, const Kv__StagedRecord *m, struct arena *a);
-/* Decode it. CORRUPT. */
+/* Decode a record's value, in `a`. CORRUPT. */
 status old_format_unpack(enum durable_latch_kind kind, slice value, struct arena *a,
                          Kv__StagedRecord *out) MUST_CHECK;
 

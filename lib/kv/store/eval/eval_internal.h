@@ -90,7 +90,6 @@ struct evaluator {
     struct hlc                *clock;
     struct engine             *engine;
     struct replicator         *replicator;
-    const struct rpc          *rpc; /* NULL: a single node */
     struct replicator_events   events;
     struct eval_options        options;
     struct eval_listener       listener;

@@ -133,8 +133,7 @@ status eval_check_history(struct evaluator *e, struct kv_span span, hlc_ts ts)
     oldest = eval_oldest_readable(e, span);
     if (ts >= oldest)
         return STATUS_OK;
-    /* Gateways of release 0.2.0 know only this error. */
-    if (e->history.retention.read_ts == HLC_TS_MAX)
+    if (e->history.retention.read_ts == HLC_TS_MAX) /* the retention was never set */
         return status_new(ST_WRONG_STATE, "data of that time is no longer kept");
     return retention_refusal(oldest);
 }

@@ -10,7 +10,6 @@
 #include "kv/store/eval/eval_internal.h"
 #include "kv/store/fast/fast_internal.h"
 #include "kv/store/eval/scan_rows.h"
-#include "rpc/version.h"
 
 enum {
     VIEW_PAUSE_US = 1000, /* between two views */
@@ -231,14 +230,10 @@ static void before_span(void *ctx)
 
 /* ---- views ---- */
 
-/* A leaseholder of release 0.1.0 presumes no read lease. The records of a previous lease get their
- * latches late. */
+/* The records of a previous lease get their latches late. */
 static bool may_grant(const struct kv_store *store)
 {
-    const struct rpc *rpc = store->options.rpc;
-
-    return (rpc == NULL || rpc_has_version(rpc, RPC_VERSION_ANY_GATEWAY)) &&
-           list_empty(&store->evaluator->restoring) &&
+    return list_empty(&store->evaluator->restoring) &&
            engine_state(store->options.engine) != ENGINE_STOPPED;
 }
 
