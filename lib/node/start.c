@@ -597,7 +597,6 @@ static status start_catalog(struct node *n)
     if ((n->options.bugs & NODE_BUG_STALE_CATALOG) != 0)
         catalog_plant_stale_lease(n->catalog);
     txn_system_on_system_write(n->txns, on_system_write, n->catalog);
-    catalog_note_change(n->catalog); /* covers changes between the two preceding lines */
     return STATUS_OK;
 }
 

@@ -53,7 +53,7 @@ struct lock_fact {
     enum lock_strength strength;
     bool               granted;
     bool               same_key;  /* as the previous entry */
-    uint64_t           waited_us; /* so far; 0 if granted, or if its node runs an older release */
+    uint64_t           waited_us; /* so far; 0 if granted */
 };
 
 /* One transaction waits for another, which holds the lock or is ahead in its queue. */
@@ -148,14 +148,14 @@ struct error_fact {
 struct activity_query {
     bool              sessions;
     uint32_t          database_oid;    /* filters the sessions; 0: any */
-    uint32_t          user_oid;        /* filters by login role; older nodes ignore it */
+    uint32_t          user_oid;        /* filters by login role */
     bool              without_text;    /* omit statement texts, and the quantiles of statements */
     bool              contended_locks; /* all entries of the keys that have a waiter */
     bool              all_locks;
     bool              waits;
-    bool              snapshots;  /* older nodes ignore it */
-    bool              counters;   /* likewise: catalog/counters.h */
-    bool              statements; /* likewise: statement/statement_stats.h */
+    bool              snapshots;
+    bool              counters;   /* catalog/counters.h */
+    bool              statements; /* statement/statement_stats.h */
     bool              groups;     /* likewise */
     bool              errors;     /* likewise */
     struct time_query times;      /* likewise */

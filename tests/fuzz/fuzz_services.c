@@ -46,7 +46,6 @@ static const struct service {
     {RPC_CLOCK, &linera__clocks__poll__descriptor, false},
     {RPC_RANGE_DIGEST, &kv__digest_request__descriptor, false},
     {RPC_RANGE_INDEX, &linera__meta__request__descriptor, false},
-    {RPC_CATALOG, &linera__catalog__revoke__descriptor, false},
     {RPC_SEQUENCE, &sequence__request__descriptor, false},
     {RPC_SESSIONS, &sessions__request__descriptor, false},
     {RPC_STORE_KEYS, &cluster__keys_request__descriptor, false},

@@ -6,7 +6,6 @@
 #include "sql/bind/system_column.h"
 #include "sql/bind/xmax.h"
 #include "sql/catalog/named/routine.h"
-#include "sql/catalog/second_release.h"
 
 /* Resolves column and table names like PostgreSQL's parse_relation.c, with the same errors and
  * hints. */
@@ -243,8 +242,6 @@ static status ctid_or_xmin(struct scope *s, const struct scope_item *item, struc
 
     if (is_ctid && (t->table->virtual_table != NULL || t->table->kind != RELATION_TABLE))
         obstacle = "for system catalogs and sequences";
-    if (second_release_may_run(s->b->c->catalog))
-        obstacle = "until the upgrade is finalized";
     if (obstacle != NULL)
         return binder_unsupported(
             s->b, location,

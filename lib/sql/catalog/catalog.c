@@ -40,10 +40,8 @@ void catalog_see_write(struct catalog *c, slice key)
     enum object_kind kind;
     uint32_t         oid;
 
-    if (key.size > 0 && !catalog_key_is_descriptor(key, &kind, &oid))
-        return;
-    c->invalidations += key.size > 0;
-    catalog_note_change(c);
+    if (key.size > 0 && catalog_key_is_descriptor(key, &kind, &oid))
+        c->invalidations++;
 }
 
 void catalog_key_descriptor(struct buf *b, enum object_kind kind, uint32_t oid)
@@ -165,7 +163,6 @@ static status put_first_descriptors(struct catalog_view *v, const struct first_c
                              .bypass_rls = true,
                              .connection_limit = -1};
 
-    TRY_RETURN(catalog_admit_dialect(v, first->dialect));
     if (first->isolation != NULL)
         role.settings = (struct stored_settings){.count = 1, .items = &isolation};
     TRY_RETURN(catalog_put_role(v, &role));
@@ -333,7 +330,6 @@ void catalog_close(struct catalog *c)
         umap_deinit(&v->locked);
         umap_deinit(&v->pinned);
         umap_deinit(&v->overlay);
-        umap_deinit(&v->written_keys);
         heap_free(v->pins);
         heap_free(v);
     }

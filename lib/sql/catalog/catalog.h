@@ -53,8 +53,6 @@ void catalog_plant_stale_lease(struct catalog *c);
 /* Report that another node has written `key` under /system. An empty key means any key. Never
  * yields. */
 void catalog_see_write(struct catalog *c, slice key);
-/* Report that a node of an older version may have changed descriptors. Never yields. */
-void catalog_note_change(struct catalog *c);
 
 /* Callback for store_on_lease_move(): lets the next leaseholder continue sequences without a
  * gap. */

@@ -2,7 +2,6 @@
  * rollback to a savepoint do to the overlay. */
 #include "sql/catalog/change.h"
 
-#include "cluster/version.h"
 #include "range/keys.h"
 #include "sql/catalog/history/adopt.h"
 #include "sql/catalog/cache/head.h"
@@ -11,7 +10,6 @@
 #include "sql/catalog/history/purge.h"
 #include "sql/catalog/partition_change.h"
 #include "sql/catalog/replication/inline_log.h"
-#include "sql/catalog/replication/late_writes.h"
 #include "sql/catalog/replication/statement_log.h"
 #include "sql/catalog/statistics.h"
 #include "sql/catalog/placement/placement.h"
@@ -122,7 +120,6 @@ static void undo_since(struct catalog_view *v, txn_savepoint_id savepoint)
     }
     view_undo_locks(v, savepoint);
     journal_undo(v, savepoint);
-    late_writes_undo(v, savepoint);
     statement_log_undo(v, savepoint);
     /* Plans for the view's own version may depend on changes and locks that were rolled back. */
     v->version = v->version_seen = 0;
@@ -139,8 +136,6 @@ static void forget_changes(struct catalog_view *v)
     v->duties = NULL;
     v->log = NULL;
     inline_log_end(v);
-    v->written = NULL;
-    umap_reset(&v->written_keys);
     v->copy = NULL;
     v->version = 0;
 }
@@ -196,7 +191,6 @@ static status before_commit(void *arg)
     v->sees_all = true;
     if (umap_count(&v->overlay) == 0)
         return STATUS_OK;
-    TRY_RETURN(late_writes_finish(v));
     /* The head only lists descriptors. Their own writes determine whether other sessions are
      * affected. */
     TRY_RETURN(txn_mark_unshared(v->txn, catalog_key_head()));

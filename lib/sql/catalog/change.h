@@ -50,8 +50,6 @@ status catalog_remove(struct catalog_view *v, enum object_kind kind, uint32_t oi
 
 /* ---- changes by a job ---- */
 
-/* Whether all nodes support jobs. False during an upgrade from a version without them. */
-bool               catalog_allows_jobs(const struct catalog_view *v);
 /* Wait until the table has no job. LOCK_NOT_AVAILABLE: after lock_timeout, or if the job may be
  * waiting for this transaction. */
 status MAY_YIELD   catalog_await_job(struct catalog_view *v, uint32_t oid) MUST_CHECK;

@@ -1,6 +1,5 @@
 #include "sql/catalog/database_traits.h"
 
-#include "cluster/version.h"
 #include "sql/catalog/internal.h"
 #include "sql/catalog/named/collation.h"
 
@@ -36,9 +35,4 @@ const struct database_desc *catalog_template0(const struct catalog_view *v, stru
                                .refuses_connections = true,
                                .dialect = first != NULL ? first->dialect : catalog_view_dialect(v)};
     return d;
-}
-
-status catalog_admit_dialect(const struct catalog_view *v, enum dialect dialect)
-{
-    return dialect == DIALECT_15 ? STATUS_OK : gate_require(catalog_view_txns(v), GATE_DIALECTS);
 }

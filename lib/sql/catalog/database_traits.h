@@ -51,9 +51,6 @@ void database_copy_text(struct database_desc *to, const struct database_desc *fr
  * NULL: the view's dialect does not list it, or a user has created a database of that name. */
 const struct database_desc *catalog_template0(const struct catalog_view *v, struct arena *a);
 
-/* Call before a database gets the dialect. WRONG_STATE: the upgrade is not finalized. */
-status catalog_admit_dialect(const struct catalog_view *v, enum dialect dialect) MUST_CHECK;
-
 /* Of the view's own database. False if `v` is NULL or has none. */
 static inline bool catalog_is_sql_ascii(const struct catalog_view *v)
 {

@@ -1,6 +1,5 @@
 #include "sql/catalog/default_databases.h"
 
-#include "cluster/version.h"
 #include "sql/catalog/history/journal.h"
 #include "sql/catalog/internal.h"
 
@@ -27,8 +26,6 @@ status catalog_has_no_drops(struct catalog_view *v, struct arena *a, uint32_t da
     status       st;
 
     *out = true;
-    if (!gate_is_open(catalog_view_txns(v), GATE_HISTORY))
-        return STATUS_OK;
     st = drops_read(v, a, &drops);
     for (size_t i = 0; i < drops.count; i++)
         *out &= drops.items[i].object->kind == OBJECT_DATABASE ||

@@ -384,8 +384,6 @@ struct rule_desc;     /* catalog/rule.h */
 struct trigger_desc;  /* catalog/trigger.h */
 struct virtual_table; /* catalog/builtin/virtual.h: rows generated on demand */
 
-#define STORAGE_ID_UNMATCHED UINT64_MAX /* differs from the id of every storage */
-
 struct table_desc {
     uint32_t            oid;
     uint64_t            version;
@@ -408,13 +406,13 @@ struct table_desc {
     uint32_t            replica_index_oid, cluster_index_oid;
     /* The key prefix of the table's data. TRUNCATE and table rewrites allocate a new one. */
     uint64_t            storage_id;
-    /* Only for cluster version 4: they tell why the storage changed. Only TRUNCATE sets the first
+    /* Written by cluster version 4: they tell why the storage changed. Only TRUNCATE sets the first
      * two. UNDROP sets the third to the last committed storage_id before the drop, or to
-     * STORAGE_ID_UNMATCHED. */
+     * UINT64_MAX. */
     uint32_t            truncate_count;
     uint8_t             truncate_options; /* of the last TRUNCATE: TRUNCATED_... */
     uint64_t            undropped_storage_id;
-    uint32_t            late_write_count;             /* commits; see replication/late_writes.h */
+    uint32_t            late_write_count;             /* commits; see replication/version4.h */
     uint64_t            converted_from, converted_to; /* storage ids; see table_is_converted() */
     size_t              column_count; /* dropped ones included; columns[i].number == i + 1 */
     struct column_desc *columns;

@@ -68,25 +68,6 @@ status view_confirm_locks(struct catalog_view *v)
     return has_changed ? txn_confirm_locks(v->txn) : STATUS_OK;
 }
 
-/* Nodes of older versions change descriptors without notification, so read the descriptor with its
- * lock. */
-static status lock_and_follow(struct catalog_view *v, enum object_kind kind, uint32_t oid,
-                              slice key, enum lock_strength strength)
-{
-    SCOPED(arena) struct arena *a = arena_new(v->catalog->heap, NULL);
-    const struct object        *o;
-    struct txn_stored           stored;
-    uint64_t                    version = 0;
-
-    TRY_RETURN(txn_lock_read(v->txn, key, strength, LOCK_WAIT, a, &stored));
-    if (stored.found)
-        TRY_RETURN(object_stored_version(stored.value, &version));
-    o = umap_get(&v->catalog->objects, object_key(kind, oid));
-    if (o != NULL ? o->version == version : !stored.found)
-        return STATUS_OK;
-    return catalog_follow_older_nodes(v->catalog);
-}
-
 static status lock_descriptor(struct catalog_view *v, enum object_kind kind, uint32_t oid,
                               enum lock_strength strength)
 {
@@ -96,10 +77,7 @@ static status lock_descriptor(struct catalog_view *v, enum object_kind kind, uin
         return STATUS_OK;
     buf_init(&key, v->catalog->heap);
     catalog_key_descriptor(&key, kind, oid);
-    if (catalog_may_have_older_nodes(v->catalog))
-        TRY_RETURN(lock_and_follow(v, kind, oid, buf_slice(&key), strength));
-    else
-        TRY_RETURN(txn_lock(v->txn, buf_slice(&key), strength, LOCK_WAIT, NULL));
+    TRY_RETURN(txn_lock(v->txn, buf_slice(&key), strength, LOCK_WAIT, NULL));
     TRY_RETURN(catalog_validate(v->catalog)); /* the last holder may have committed a change */
     return view_confirm_locks(v);
 }
@@ -129,11 +107,6 @@ static status lock_relation(struct catalog_view *v, uint32_t oid, enum table_loc
 }
 
 /* ---- jobs ---- */
-
-bool catalog_allows_jobs(const struct catalog_view *v)
-{
-    return !catalog_may_have_older_nodes(v->catalog);
-}
 
 void catalog_view_act_for(struct catalog_view *v, uint64_t job, bool lets_writers_in)
 {
@@ -419,10 +392,6 @@ status view_lock_version(struct catalog_view *v, uint32_t oid, enum table_lock_m
     const struct table_lock *h = umap_get(&v->locked, key);
     struct object           *o = view_peek(v, OBJECT_TABLE, oid);
 
-    if (o == NULL) {
-        TRY_RETURN(catalog_follow_older_nodes(v->catalog));
-        o = view_peek(v, OBJECT_TABLE, oid);
-    }
     *out = o;
     if (o == NULL || object_is_builtin(o) || UNLIKELY(v->past != NULL))
         return STATUS_OK;

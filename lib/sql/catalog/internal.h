@@ -28,8 +28,8 @@ struct catalog_lease {
     uint64_t         wanted, begun, ended; /* sequence numbers of checks of the head */
     status           result;               /* of the last completed check */
     struct env_cond  wake, done;
-    struct fiber    *renewer, *enroller;  /* NULL until needed */
-    uint64_t         enrol_from_us;       /* the next attempt; UINT64_MAX while one runs */
+    struct fiber    *renewer, *completer; /* NULL until needed */
+    uint64_t         complete_from_us;    /* the next attempt; UINT64_MAX while one runs */
     bool             ignores_revocations; /* a planted bug */
     /* Published for the workers. The time is stored after the version, and loaded before it. */
     _Atomic uint64_t published_renew_us, published_version;
@@ -160,12 +160,10 @@ struct catalog_view {
     uint64_t version_seen;      /* the catalog's, when catalog_version() last checked the locks */
     uint64_t version_confirmed; /* the same for view_confirm_locks() */
     struct own_changes   *own_changes; /* statistics.c */
-    struct journal_note  *notes;   /* journal.h: to be written at the commit, the newest first */
-    struct written_table *written; /* replication/late_writes.h */
-    struct umap           written_keys; /* the same, by table and publication */
-    struct statement_log *log;          /* replication/statement_log.h; NULL: no schema change */
-    bool                  has_purged;   /* for that log */
-    struct inline_log    *inline_log;   /* replication/inline_log.h; may be NULL */
+    struct journal_note  *notes;      /* journal.h: to be written at the commit, the newest first */
+    struct statement_log *log;        /* replication/statement_log.h; NULL: no schema change */
+    bool                  has_purged; /* for that log */
+    struct inline_log    *inline_log; /* replication/inline_log.h; may be NULL */
     uint64_t              log_position; /* of the last record of either log */
     struct guarded_copy  *copy; /* history/purge.h: to be checked at the commit; may be NULL */
 
@@ -312,15 +310,7 @@ void MAY_YIELD lease_close(struct catalog *c);
 void           lease_forget(struct catalog *c);
 
 /* refresh.c: bring the cache up to date by reading the head. */
-status MAY_YIELD   catalog_refresh(struct catalog *c) MUST_CHECK;
-/* Whether an upgrade is in progress, so that nodes may change descriptors without writing the
- * head. */
-static inline bool catalog_may_have_older_nodes(const struct catalog *c)
-{
-    return c->shared && !c->head_is_complete;
-}
-/* If so, read all descriptors. */
-status MAY_YIELD catalog_follow_older_nodes(struct catalog *c) MUST_CHECK;
+status MAY_YIELD catalog_refresh(struct catalog *c) MUST_CHECK;
 
 /* churn.c: start and stop replacing descriptors during yields, if that test mode is on. */
 void catalog_churn_start(struct catalog *c);

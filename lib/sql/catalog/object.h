@@ -95,9 +95,6 @@ void object_encode(enum object_kind kind, uint32_t oid, uint64_t version, const 
  * FEATURE_NOT_SUPPORTED: a newer node wrote them in a format that this node cannot use. */
 status object_decode(struct heap *heap, slice bytes, struct object **out) MUST_CHECK;
 
-/* Decode only the version. */
-status object_stored_version(slice bytes, uint64_t *out) MUST_CHECK;
-
 /* CORRUPT if the descriptor is inconsistent. check.c has the checks. */
 status table_desc_check(const struct table_desc *t) MUST_CHECK;
 status database_desc_check(const struct database_desc *d) MUST_CHECK;

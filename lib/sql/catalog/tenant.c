@@ -2,7 +2,6 @@
 
 #include "base/search.h"
 #include "cluster/setting_read.h"
-#include "cluster/version.h"
 #include "sql/catalog/internal.h"
 #include "sql/catalog/payer.h"
 
@@ -158,7 +157,7 @@ static status choose_tenant(struct catalog_view *v, const struct role_desc *befo
 {
     const char *name = role_tenant(r);
 
-    if (name == NULL || !gate_is_open(v->catalog->txns, GATE_TENANT_IDS)) {
+    if (name == NULL) {
         r->tenant_oid = 0;
     } else if (role_is_in_tenant(before, name) && before->tenant_oid != 0) {
         r->tenant_oid = before->tenant_oid;

@@ -13,7 +13,7 @@
  * Invariants:
  * 1. A role with a tenant_oid has the name of that role in its setting.
  * 2. A database with a tenant_oid has that of its owner.
- * 3. Descriptors from before GATE_TENANT_IDS have no tenant_oid. The name or the owner decides.
+ * 3. Descriptors from before cluster version 5 have no tenant_oid. The name or the owner decides.
  *
  * tests/diff/tenant-leaks checks the effects of 1 and 2, and compat-1.0-beta.bats checks 3. */
 #ifndef LINERA_SQL_CATALOG_TENANT_H
@@ -43,7 +43,7 @@ const struct role_desc **catalog_tenant_members(const struct catalog_view *v, st
 /* Give a new role the setting for `tenant`, in `a`. Does nothing if there is no such tenant. */
 void catalog_join_tenant(const struct catalog_view *v, struct arena *a, struct role_desc *r,
                          uint32_t tenant);
-/* Store the ids that descriptors from before GATE_TENANT_IDS lack. */
+/* Store the ids that descriptors from before cluster version 5 lack. */
 status MAY_YIELD     catalog_store_tenant_ids(struct catalog_view *v, struct arena *a) MUST_CHECK;
 /* For change.c: a copy with the tenant_oid that it must be stored with. */
 struct database_desc database_with_tenant(const struct catalog_view  *v,

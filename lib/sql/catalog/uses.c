@@ -1,13 +1,10 @@
 #include "sql/catalog/uses.h"
 
-#include "cluster/version.h"
-#include "sql/catalog/first_release.h"
 #include "sql/catalog/builtin/index_class.h"
 #include "sql/catalog/internal.h"
 #include "sql/catalog/named/operator.h"
 #include "sql/catalog/named/routine.h"
 #include "sql/catalog/named/types.h"
-#include "sql/catalog/third_release.h"
 
 struct search {
     const struct catalog_view *v;
@@ -101,8 +98,6 @@ static bool is_among(const struct uses *list, size_t count, uint32_t used)
 /* The previous version protects its own dependencies: DROP finds it, and waits for its lock. */
 static status lock_new_uses(struct catalog_view *v, struct uses now, struct uses before)
 {
-    if (now.count > before.count) /* no CREATE TYPE has checked the gate for a row type */
-        TRY_RETURN(gate_require(v->catalog->txns, GATE_TYPES));
     for (size_t i = 0; i < now.count; i++)
         if (!is_among(&before, before.count, now.items[i].used) &&
             !is_among(&now, i, now.items[i].used))
@@ -116,7 +111,7 @@ static status confirm_type(const struct catalog_view *v, uint32_t type)
     struct type_place place;
 
     if (type < OID_FIRST_USER || catalog_type_place(v, type, &place))
-        return third_release_admit_type(v, type);
+        return STATUS_OK;
     return status_new(ST_SERIALIZATION,
                       "could not serialize access due to a concurrent drop of type %u", type);
 }
@@ -130,7 +125,6 @@ status view_lock_used_by_table(struct catalog_view *v, const struct table_desc *
         if (before == NULL || i >= before->column_count ||
             before->columns[i].type != t->columns[i].type)
             TRY_RETURN(confirm_type(v, t->columns[i].type));
-    TRY_RETURN(first_release_admit_table(v, t));
     return lock_new_uses(v, table_uses(v, a, t),
                          before != NULL ? table_uses(v, a, before) : (struct uses){0});
 }

@@ -36,7 +36,6 @@ static struct catalog_view *view_make(struct catalog *c)
     umap_init(&v->locked, c->heap);
     umap_init(&v->pinned, c->heap);
     umap_init(&v->overlay, c->heap);
-    umap_init(&v->written_keys, c->heap);
     mentions_init(&v->mentions, c->heap);
     return v;
 }
@@ -46,7 +45,6 @@ static void view_destroy(struct catalog_view *v)
     umap_deinit(&v->locked);
     umap_deinit(&v->pinned);
     umap_deinit(&v->overlay);
-    umap_deinit(&v->written_keys);
     heap_free(v->pins);
     arena_free(v->arena);
     heap_free(v);
@@ -130,9 +128,6 @@ void catalog_view_close(struct catalog_view *v)
     v->change_count = v->change_capacity = 0;
     v->undone = NULL;
     v->notes = NULL;
-    if (UNLIKELY(v->written != NULL))
-        umap_reset(&v->written_keys);
-    v->written = NULL;
     v->log = NULL;
     v->inline_log = NULL;
     v->duties = NULL;
@@ -531,16 +526,6 @@ static status find_relation(struct catalog_view *v, const struct wanted_relation
     return STATUS_OK;
 }
 
-static status acquire_relation_lock(struct catalog_view *v, const struct wanted_relation *w,
-                                    struct object **out, uint32_t *found)
-{
-    TRY_RETURN(find_relation(v, w, out, found));
-    if (*out != NULL || !catalog_may_have_older_nodes(v->catalog))
-        return STATUS_OK;
-    TRY_RETURN(catalog_follow_older_nodes(v->catalog));
-    return find_relation(v, w, out, found);
-}
-
 /* A node that is cut off from the cluster still admits the users that it knows, so that they can
  * inspect it. Their statements validate the catalog before they access any table. */
 static status validate_for_login(struct catalog_view *v)
@@ -562,11 +547,9 @@ static status find_name(struct catalog_view *v, enum object_kind kind, uint32_t 
     if (!v->validated)
         TRY_RETURN(v->database_oid == 0 ? validate_for_login(v) : catalog_view_validate(v));
     *oid = view_find_name(v, kind, parent, name);
-    if (*oid != 0)
+    if (*oid != 0 || v->database_oid != 0)
         return STATUS_OK;
-    if (v->database_oid == 0)
-        TRY_RETURN(catalog_validate(v->catalog));
-    TRY_RETURN(catalog_follow_older_nodes(v->catalog));
+    TRY_RETURN(catalog_validate(v->catalog));
     *oid = view_find_name(v, kind, parent, name);
     return STATUS_OK;
 }
@@ -611,12 +594,12 @@ status catalog_lock_guarded(struct catalog_view *v, const char *schema, const ch
                             const struct table_desc **out, size_t *index)
 {
     struct object *o;
-    uint32_t       found;
+    uint32_t       found = 0;
 
     *out = NULL;
     *index = SIZE_MAX;
-    TRY_RETURN(acquire_relation_lock(v, &(struct wanted_relation){schema, name, lock_mode, guard},
-                                     &o, &found));
+    TRY_RETURN(
+        find_relation(v, &(struct wanted_relation){schema, name, lock_mode, guard}, &o, &found));
     if (o != NULL && o->oid == found)
         *out = o->table;
     else
@@ -845,11 +828,6 @@ bool catalog_relation_is_visible(struct catalog_view *v, uint32_t schema_oid, co
 uint32_t catalog_relation_oid(struct catalog_view *v, const char *schema, const char *name)
 {
     st_clear(catalog_view_validate(v));
-    uint32_t oid = relation_oid(v, schema, name);
-
-    if (oid != 0 || !catalog_may_have_older_nodes(v->catalog))
-        return oid;
-    st_clear(catalog_follow_older_nodes(v->catalog));
     return relation_oid(v, schema, name);
 }
 

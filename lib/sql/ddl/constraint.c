@@ -3,7 +3,6 @@
 #include "sql/ddl/alter/alter.h"
 
 #include "sql/catalog/named/collation.h"
-#include "sql/catalog/first_release.h"
 #include "sql/catalog/builtin/index_class.h"
 #include "sql/catalog/primary_key.h"
 #include "sql/ddl/index.h"
@@ -102,7 +101,7 @@ static status key_constraint(const struct ddl *d, struct table_desc *t, const st
 
 /* A deferrable key may contain duplicates temporarily, which a unique index cannot store. So a
  * table with a deferrable primary key keeps its row ids. */
-static status set_key_kind(const struct ddl *d, const PgQuery__Constraint *k, struct index_desc *x)
+static void set_key_kind(const PgQuery__Constraint *k, struct index_desc *x)
 {
     bool is_primary = is_primary_key(k);
 
@@ -110,21 +109,17 @@ static status set_key_kind(const struct ddl *d, const PgQuery__Constraint *k, st
     x->primary = is_primary && !k->deferrable;
     if (k->deferrable)
         x->enforces = is_primary ? CONSTRAINT_PRIMARY : CONSTRAINT_UNIQUE;
-    return k->deferrable || x->nulls_not_distinct ? index_require_gate(d) : STATUS_OK;
 }
 
 /* Rows are never stored under sort keys, because an update of ICU can change those. */
-static status choose_row_storage(const struct ddl *d, const struct table_desc *t,
-                                 struct index_desc *x)
+static void choose_row_storage(const struct ddl *d, const struct table_desc *t,
+                               struct index_desc *x)
 {
     bool has_sort_keys = x->primary && collation_needs_sort_keys(d->v, t, x);
 
     for (size_t i = 0; collation_default_locale(d->v, d->a) != NULL && i < x->part_count; i++)
         has_sort_keys |= collation_default_orders(t, x, &x->parts[i], 0);
-    if (!x->primary || !has_sort_keys)
-        return STATUS_OK;
-    x->primary = false;
-    return gate_require(catalog_view_txns(d->v), GATE_COLLATED_PRIMARY_KEYS);
+    x->primary &= !has_sort_keys;
 }
 
 /* Replace the row id with a primary key. The entries of the other indexes contain the row keys, so
@@ -252,10 +247,10 @@ static status adopt_index(const struct ddl *d, struct table_desc *t, const PgQue
         TRY_RETURN(rename_index(d, t, x, k->conname));
     }
     TRY_RETURN(refuse_constraint_name(t, x->name));
-    TRY_RETURN(set_key_kind(d, k, x));
+    set_key_kind(k, x);
     for (size_t i = 0; index_is_primary_key(x) && i < x->part_count; i++)
         t->columns[x->parts[i].column - 1].not_null = true;
-    TRY_RETURN(choose_row_storage(d, t, x));
+    choose_row_storage(d, t, x);
     if (x->primary) {
         struct index_desc primary = *x;
 
@@ -277,8 +272,8 @@ static status add_index(const struct ddl *d, struct table_desc *t, struct index_
     TRY_RETURN(catalog_schema_by_oid(d->v, t->schema_oid, &schema));
     TRY_RETURN(ddl_claim_relation(d, schema, x->name, NULL));
     TRY_RETURN(catalog_new_oid(d->v, &x->oid));
-    x->collates_fields = gate_is_open(catalog_view_txns(d->v), GATE_COLLATED_FIELDS);
-    TRY_RETURN(choose_row_storage(d, t, x));
+    x->collates_fields = true;
+    choose_row_storage(d, t, x);
     if (x->primary)
         return replace_row_id(d, t, x);
     if (t->index_count == 0)
@@ -309,10 +304,10 @@ static status add_key(const struct ddl *d, struct table_desc *t, const PgQuery__
     if (given(k->indexname))
         return adopt_index(d, t, k, out);
     x->nulls_not_distinct = k->nulls_not_distinct;
-    TRY_RETURN(set_key_kind(d, k, x));
+    set_key_kind(k, x);
     TRY_RETURN(options_set(d, k->options, k->n_options, (enum option_owner)METHOD_BTREE,
                            &x->options_text));
-    TRY_RETURN(shards_settle(d, x));
+    TRY_RETURN(shards_settle(x));
     TRY_RETURN(key_parts(d, t, k, column, x));
     TRY_RETURN(index_settle(d, t, x));
     TRY_RETURN(refuse_second_primary(d, t, k));
@@ -328,7 +323,7 @@ status index_add_copy(const struct ddl *d, struct table_desc *t, const struct ta
     x->state = INDEX_PUBLIC;
     x->parent_oid = 0;
     x->is_incomplete = false;
-    x->heeds_locale_c = !first_release_may_run(d->v);
+    x->heeds_locale_c = true;
     if (at < 0 || from->constraints[at].index_oid != x->oid ||
         !constraint_owns_index(from->constraints[at].kind)) {
         x->name = choose_relation_name(d, t, index_name_parts(d, t, x), "idx");
@@ -351,7 +346,6 @@ static status add_exclusion(const struct ddl *d, struct table_desc *t, const PgQ
     struct index_desc *x = ARENA_NEW(d->a, struct index_desc);
     PgQuery__IndexStmt s = PG_QUERY__INDEX_STMT__INIT;
 
-    TRY_RETURN(index_require_gate(d));
     if (table_is_partitioned(t))
         return partition_key_suits(t, &(struct index_desc){.enforces = CONSTRAINT_EXCLUSION});
     s.access_method = k->access_method;
@@ -368,7 +362,7 @@ static status add_exclusion(const struct ddl *d, struct table_desc *t, const PgQ
                                k->access_method);
     TRY_RETURN(key_parts(d, t, k, NULL, x)); /* only INCLUDE is left */
     x->enforces = CONSTRAINT_EXCLUSION;
-    TRY_RETURN(shards_settle(d, x));
+    TRY_RETURN(shards_settle(x));
     for (size_t i = 0; i < k->n_exclusions; i++) {
         const char *schema, *name;
 
@@ -671,15 +665,6 @@ static const char *fk_name(const struct ddl *d, const struct table_desc *t,
     return choose_constraint_name(d, t, buf_cstr(&columns), "fkey");
 }
 
-/* Writers of a partition lock its parent only for reading. On a node of an older release, they also
- * keep the parent's old version. */
-static status block_partition_writers(const struct ddl *d, const struct table_desc **parent)
-{
-    if (!gate_is_open(catalog_view_txns(d->v), GATE_CONCURRENT_DDL))
-        return hierarchy_lock(d->v, (*parent)->oid, TABLE_LOCK_CHANGE, parent);
-    return hierarchy_lock_all(d->v, d->a, *parent, TABLE_LOCK_EXTEND, &(struct table_list){0});
-}
-
 status foreign_key_link(const struct ddl *d, struct table_desc *t, uint32_t ref_table_oid,
                         uint32_t constraint_oid)
 {
@@ -690,8 +675,9 @@ status foreign_key_link(const struct ddl *d, struct table_desc *t, uint32_t ref_
         TRY_RETURN(catalog_lock_by_oid(d->v, ref_table_oid, TABLE_LOCK_EXTEND, &ref));
         if (ref == NULL)
             return status_new(ST_UNDEFINED_TABLE, "the referenced table was dropped meanwhile");
-        if (table_is_partitioned(ref))
-            TRY_RETURN(block_partition_writers(d, &ref));
+        if (table_is_partitioned(ref)) /* writers of a partition lock it only for reading */
+            TRY_RETURN(
+                hierarchy_lock_all(d->v, d->a, ref, TABLE_LOCK_EXTEND, &(struct table_list){0}));
         changed = table_desc_copy(d->a, ref, 1);
     }
     draft_add_inbound(d, changed, t->oid, constraint_oid);

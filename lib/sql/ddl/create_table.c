@@ -328,8 +328,7 @@ void relation_set_persistence(const struct ddl *d, const PgQuery__RangeVar *rv,
     if (!ddl_equal(rv->relpersistence, "u"))
         return;
     t->is_unlogged = gate_is_open(catalog_view_txns(d->v), GATE_UNLOGGED_RELATIONS);
-    t->is_unlogged_without_key = !t->is_unlogged && t->kind == RELATION_TABLE &&
-                                 gate_is_open(catalog_view_txns(d->v), GATE_UNLOGGED_TABLES);
+    t->is_unlogged_without_key = !t->is_unlogged && t->kind == RELATION_TABLE;
 }
 
 status table_set_on_commit(struct table_desc *t, PgQuery__OnCommitAction action)

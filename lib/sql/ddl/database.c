@@ -2,7 +2,6 @@
 #include "sql/catalog/replication/slot.h"
 #include "sql/ddl/privileges/privileges.h"
 
-#include "cluster/version.h"
 #include "env/env.h"
 #include "sql/catalog/database_traits.h"
 #include "sql/ddl/database_locale.h"
@@ -103,7 +102,7 @@ static status run_inside(const struct ddl *d, const PgQuery__CreateSchemaStmt *s
 status schema_put(const struct ddl *d, struct schema_desc *schema)
 {
     /* Its name and owner alone must not give PUBLIC access to it. */
-    if (schema->acl == NULL && schema_is_initial(schema) && privileges_are_stored(d))
+    if (schema->acl == NULL && schema_is_initial(schema))
         schema->acl = acl_default(d->a, ACL_ON_SCHEMA, schema->owner_oid);
     return catalog_put_schema(d->v, schema);
 }
@@ -156,7 +155,7 @@ static status apply_admission(const struct ddl *d, const PgQuery__DefElem *e,
     if (!allows && out->oid == catalog_view_database(d->v))
         return status_new(ST_INVALID_PARAMETER_VALUE,
                           "cannot disallow connections for current database");
-    return out->has_connection_limit || !allows ? privileges_require(d) : STATUS_OK;
+    return STATUS_OK;
 }
 
 static status apply_is_template(const struct ddl *d, const PgQuery__DefElem *e,
@@ -246,7 +245,6 @@ static status apply_dialect(const struct ddl *d, const char *name, struct databa
         TRY_RETURN(refuse_quoting_indexes(d, out->oid));
     if (out->oid != 0 && out->newest_dialect < dialect_by_name(name))
         TRY_RETURN(refuse_partitions_by_power(d, out->oid));
-    TRY_RETURN(catalog_admit_dialect(d->v, dialect_by_name(name)));
     out->dialect = dialect_by_name(name);
     out->newest_dialect = MAX(out->newest_dialect, out->dialect);
     return STATUS_OK;
@@ -326,20 +324,6 @@ static status check_template_locale(const struct ddl *d, const struct database_d
     if (!is_past)
         TRY_RETURN(is_empty(d, template->oid, &may_differ));
     return may_differ ? STATUS_OK : database_refuse_locale(template, database);
-}
-
-/* Until the upgrade is finalized, no snapshot can be pinned. An empty template needs none. */
-static status check_before_history(const struct ddl *d, const struct database_desc *template)
-{
-    bool may_copy;
-
-    TRY_RETURN(is_empty(d, template->oid, &may_copy));
-    if (may_copy)
-        return STATUS_OK;
-    return status_hint(status_new(ST_WRONG_STATE,
-                                  "cannot copy database \"%s\" before the upgrade is finalized",
-                                  template->name),
-                       "Use TEMPLATE template0, or run \"linera-admin upgrade finalize\".");
 }
 
 static status put_empty(const struct ddl *d, struct database_desc *database)
@@ -482,7 +466,6 @@ static status apply_locale_c(const struct ddl *d, const char *name, struct datab
         return status_new(ST_INVALID_PARAMETER_VALUE, DATABASE_LOCALE_SETTING " must be C");
     if (out->has_c_ctype || out->is_sql_ascii)
         return STATUS_OK;
-    TRY_RETURN(gate_require(catalog_view_txns(d->v), GATE_LOCALE_C));
     if (schema != 0)
         TRY_RETURN(catalog_lock(d->v, OBJECT_SCHEMA, schema, true));
     if (out->locale == NULL)
@@ -735,13 +718,10 @@ status ddl_create_database(const struct ddl *d, const PgQuery__Node *n)
         TRY_RETURN(adopt_automatic(d, database, template, time != NULL, &is_adopted));
     if (is_adopted)
         return STATUS_OK;
-    if (template != NULL && (time != NULL || gate_is_open(catalog_view_txns(d->v), GATE_HISTORY))) {
-        TRY_RETURN(template_copy(d, template, time, &database));
-        return roles_inherit_isolation(d, template->oid, database.name);
-    }
-    if (template != NULL)
-        TRY_RETURN(check_before_history(d, template));
-    return put_empty(d, &database);
+    if (template == NULL)
+        return put_empty(d, &database);
+    TRY_RETURN(template_copy(d, template, time, &database));
+    return roles_inherit_isolation(d, template->oid, database.name);
 }
 
 /* ---- renaming, for rename.c ---- */
@@ -779,8 +759,7 @@ status schema_for_update(const struct ddl *d, const char *name, struct schema_de
     TRY_RETURN(catalog_schema_by_oid(d->v, oid, &schema));
     *copy = *schema;
     /* The ACL of "public" must survive a change of name or owner. */
-    if (privileges_are_stored(d) &&
-        securable_find(d->v, (struct acl_target){.kind = ACL_ON_SCHEMA, .oid = oid}, &s))
+    if (securable_find(d->v, (struct acl_target){.kind = ACL_ON_SCHEMA, .oid = oid}, &s))
         copy->acl = s.acl;
     return STATUS_OK;
 }

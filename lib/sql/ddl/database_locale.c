@@ -61,7 +61,6 @@ static status check_icu_locale(const char *locale)
 static status use_icu(const struct ddl *d, const char *locale, const char *version,
                       const struct database_desc *template, struct database_desc *out)
 {
-    TRY_RETURN(gate_require(catalog_view_txns(d->v), GATE_ICU_DATABASES));
     TRY_RETURN(check_icu_locale(locale));
     if (out->is_sql_ascii)
         return status_new(ST_INVALID_PARAMETER_VALUE,
@@ -75,8 +74,8 @@ static status use_icu(const struct ddl *d, const char *locale, const char *versi
     return STATUS_OK;
 }
 
-static status choose_encoding(const struct ddl *d, const char                            *name,
-                              const struct database_desc *template, struct database_desc *out)
+static status choose_encoding(const char           *name, const struct database_desc *template,
+                              struct database_desc *out)
 {
     const struct encoding *e = NULL;
 
@@ -89,8 +88,7 @@ static status choose_encoding(const struct ddl *d, const char                   
         return status_hint(ddl_unsupported("encoding \"%s\" is not supported", name),
                            "Use UTF8 or SQL_ASCII.");
     out->is_sql_ascii = e->number == ENCODING_SQL_ASCII;
-    return out->is_sql_ascii ? gate_require(catalog_view_txns(d->v), GATE_SQL_ASCII_DATABASES)
-                             : STATUS_OK;
+    return STATUS_OK;
 }
 
 /* The order of text, and what is a letter. */
@@ -123,14 +121,13 @@ static status read_categories(const struct ddl *d, const char *const            
     return read_category(d, options, CTYPE, &out->ctype, &out->is_chosen);
 }
 
-static status use_code_points(const struct ddl *d, struct categories c, struct database_desc *out)
+static status use_code_points(struct categories c, struct database_desc *out)
 {
     if (out->is_sql_ascii)
         return STATUS_OK;
     out->has_c_collate = c.collate.is_c;
     out->has_c_ctype = c.ctype.is_c;
-    return c.collate.is_c || c.ctype.is_c ? gate_require(catalog_view_txns(d->v), GATE_LOCALE_C)
-                                          : STATUS_OK;
+    return STATUS_OK;
 }
 
 /* An ICU locale decides both categories. Among languages, only the Turkic ones have other cases. */
@@ -147,7 +144,7 @@ static status use_libc(const struct ddl *d, struct categories                   
             ddl_unsupported("this combination of LC_COLLATE and LC_CTYPE is not supported"),
             "Use LOCALE to choose one locale for both.");
     if (c.collate.icu == NULL)
-        return use_code_points(d, c, out);
+        return use_code_points(c, out);
     TRY_RETURN(gate_require(catalog_view_txns(d->v), GATE_DATABASE_LOCALES));
     if (c.collate.icu != (template != NULL ? template->locale : NULL)) /* not inherited */
         c.collate.icu = arena_printf(d->a, "%s" LIBC_SUBTAG, c.collate.icu);
@@ -164,7 +161,7 @@ static status use_builtin(const struct ddl *d, const char *name, struct database
     if (l.icu != NULL)
         return status_new(ST_WRONG_OBJECT_TYPE, "invalid locale name \"%s\" for builtin provider",
                           name);
-    return use_code_points(d, (struct categories){.collate = l, .ctype = l}, out);
+    return use_code_points((struct categories){.collate = l, .ctype = l}, out);
 }
 
 static bool has_provider(const char *const *options, const char *name)
@@ -217,7 +214,7 @@ status database_choose_locale(const struct ddl *d, const PgQuery__CreatedbStmt  
     bool inherits_icu = options[PROVIDER] == NULL && inherited != NULL;
 
     TRY_RETURN(check_options(options, inherits_icu || has_provider(options, "icu")));
-    TRY_RETURN(choose_encoding(d, options[ENCODING], template, out));
+    TRY_RETURN(choose_encoding(options[ENCODING], template, out));
     locale = options[ICU_LOCALE] != NULL       ? options[ICU_LOCALE]
              : options[BUILTIN_LOCALE] != NULL ? options[BUILTIN_LOCALE]
                                                : options[LOCALE];

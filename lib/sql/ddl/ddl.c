@@ -16,7 +16,6 @@
 #include "sql/ddl/rule.h"
 #include "sql/ddl/trigger.h"
 #include "sql/ddl/history/undo.h"
-#include "sql/ddl/view_upgrade.h"
 #include "sql/statement/kind.h"
 
 /* ---- statements on any kind of object: NO_DATA means try the next handler ---- */
@@ -112,8 +111,6 @@ status ddl_execute(struct sql_context *c, struct arena *a, const PgQuery__Node *
         st = run(&d, node);
     if (st_ok(st))
         st = row_types_follow(&d, mark);
-    if (st_ok(st))
-        st = views_suit_first_release(&d, mark);
     if (st_ok(st))
         st = ddl_purge(&d, node, mark);
     if (st_ok(st))

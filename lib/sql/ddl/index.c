@@ -3,7 +3,6 @@
 
 #include "sql/bind/routines/bind_routine.h"
 #include "sql/catalog/cache/recovery.h"
-#include "sql/catalog/first_release.h"
 #include "sql/ddl/online/online.h"
 #include "sql/ddl/shards.h"
 #include "sql/func/text/icu_record.h"
@@ -209,13 +208,11 @@ status index_describe(const struct ddl *d, const struct table_desc *t, const PgQ
     TRY_RETURN(index_choose_method(d, s, x));
     TRY_RETURN(
         options_set(d, s->options, s->n_options, (enum option_owner)x->method, &x->options_text));
-    TRY_RETURN(shards_settle(d, x));
-    x->heeds_locale_c = !first_release_may_run(d->v);
-    x->collates_fields = gate_is_open(catalog_view_txns(d->v), GATE_COLLATED_FIELDS);
+    TRY_RETURN(shards_settle(x));
+    x->heeds_locale_c = true;
+    x->collates_fields = true;
     x->unique = s->unique;
     x->nulls_not_distinct = s->nulls_not_distinct;
-    if (x->nulls_not_distinct)
-        TRY_RETURN(index_require_gate(d));
     for (; x->part_count < s->n_index_params; x->part_count++) {
         const PgQuery__IndexElem *e = s->index_params[x->part_count]->index_elem;
 
@@ -342,9 +339,9 @@ status ddl_create_index(const struct ddl *d, const PgQuery__IndexStmt *s)
 
 status index_renew(const struct ddl *d, const struct table_desc *t, struct index_desc *x)
 {
-    x->heeds_locale_c = !first_release_may_run(d->v);
+    x->heeds_locale_c = true;
     if (!index_must_keep_bytes(d->v, t, x))
-        x->collates_fields = gate_is_open(catalog_view_txns(d->v), GATE_COLLATED_FIELDS);
+        x->collates_fields = true;
     return index_versions_record(d->c, d->a, t, x);
 }
 
@@ -485,7 +482,7 @@ status ddl_reindex(const struct ddl *d, const PgQuery__ReindexStmt *s)
     for (size_t i = 0; i < s->n_params; i++)
         if (ddl_equal(s->params[i]->def_elem->defname, "concurrently"))
             TRY_RETURN(defelem_bool(d, s->params[i]->def_elem, &is_concurrent));
-    if (!is_concurrent || !online_allows_concurrently(d))
+    if (!is_concurrent || !online_may_start_job(d))
         return reindex(d, s, false);
     catalog_let_writers_in(d->v, true);
     status st = reindex(d, s, true);

@@ -17,8 +17,6 @@ PgQuery__CollateClause index_take_collation(PgQuery__Node **names, size_t count,
 
 /* ---- index_method.c ---- */
 
-/* WRONG_STATE while some node of the cluster cannot maintain such an index or constraint. */
-status index_require_gate(const struct ddl *d) MUST_CHECK;
 /* Set x->method, and refuse what the method cannot do. */
 status index_choose_method(const struct ddl *d, const PgQuery__IndexStmt *s, struct index_desc *x)
     MUST_CHECK;

@@ -1,14 +1,8 @@
 /* USING, operator classes and the operators of exclusion constraints. */
 #include "sql/ddl/index.h"
 
-#include "cluster/version.h"
 #include "sql/catalog/builtin/index_class.h"
 #include "sql/types/text/keywords.h"
-
-status index_require_gate(const struct ddl *d)
-{
-    return gate_require(catalog_view_txns(d->v), GATE_INDEXES);
-}
 
 /* ---- methods ---- */
 
@@ -47,7 +41,7 @@ status index_choose_method(const struct ddl *d, const PgQuery__IndexStmt *s, str
     beyond = beyond_method(index_method_def(x->method), s);
     if (beyond != NULL)
         return ddl_unsupported("access method \"%s\" does not support %s", name, beyond);
-    return x->method != METHOD_BTREE ? index_require_gate(d) : STATUS_OK;
+    return STATUS_OK;
 }
 
 /* ---- classes ---- */

@@ -1,6 +1,5 @@
 #include "sql/ddl/large_objects.h"
 
-#include "cluster/version.h"
 #include "sql/access/dependency.h"
 #include "sql/catalog/history/adopt.h"
 #include "sql/catalog/tenant.h"
@@ -32,7 +31,6 @@ static status create_schema(const struct ddl *d, uint32_t *oid)
                                  .owner_oid = OID_ROLE_BOOTSTRAP};
     size_t             mark = catalog_change_mark(d->v);
 
-    TRY_RETURN(gate_require(catalog_view_txns(d->v), GATE_LARGE_OBJECTS));
     TRY_RETURN(catalog_lock(d->v, OBJECT_DATABASE, schema.database_oid, false));
     if (catalog_own_database(d->v) == NULL)
         return status_new(ST_UNDEFINED_DATABASE, "the current database has been dropped");

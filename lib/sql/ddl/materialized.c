@@ -5,7 +5,6 @@
 #include "sql/ddl/shards.h"
 #include "sql/ddl/view.h"
 
-#include "cluster/version.h"
 #include "sql/bind/rewrite/authorize.h"
 #include "sql/facts.h"
 #include "sql/catalog/statistics.h"
@@ -358,7 +357,6 @@ status ddl_create_materialized(const struct ddl *d, const PgQuery__CreateTableAs
     struct query      *q;
     bool               taken;
 
-    TRY_RETURN(gate_require(catalog_view_txns(d->v), GATE_RELATIONS));
     TRY_RETURN(bind_view_node(d->c, d->a, s->query, d->text, &q));
     if (ddl_equal(s->into->rel->relpersistence, "u"))
         return ddl_unsupported("materialized views cannot be unlogged");

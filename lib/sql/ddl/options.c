@@ -252,7 +252,7 @@ status table_options_change(const struct ddl *d, struct table_desc *t,
             ddl_equal(e->defname, "oids"))
             continue;
         if (sets && ddl_equal(e->defname, WINDOW_NAME))
-            TRY_RETURN(window_check_table(d, t, defelem_text(d, e)));
+            TRY_RETURN(window_check_table(t, defelem_text(d, e)));
         relation_put_option(d, t, e->defname,
                             !sets            ? NULL
                             : e->arg == NULL ? "true"

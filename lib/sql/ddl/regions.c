@@ -1,7 +1,6 @@
 #include "sql/ddl/regions.h"
 
 #include "base/sort.h"
-#include "cluster/version.h"
 #include "cluster/zones/zones_worker.h"
 #include "sql/catalog/history/purge.h"
 #include "sql/catalog/placement/zone_rule_checks.h"
@@ -14,7 +13,6 @@ enum { SURVIVING_REGIONS_MIN = 3 };
 /* The checks need the cluster's rule as the node knows it. */
 static status MAY_YIELD begin_placing(const struct ddl *d)
 {
-    TRY_RETURN(gate_require(catalog_view_txns(d->v), GATE_ZONES));
     return zones_sync_worker(zones_of(catalog_view_txns(d->v)));
 }
 
@@ -330,7 +328,7 @@ static status set_locality(const struct ddl *d, const struct own_placement *p, s
     t->locality = LOCALITY_BY_ROW;
     t->regions = arena_strdup(d->a, database->regions);
     TRY_RETURN(by_row_set_column(d, t, p->region_column));
-    return table_is_in_hierarchy(t) ? hierarchy_admit(d, t) : STATUS_OK;
+    return table_is_in_hierarchy(t) ? hierarchy_admit(t) : STATUS_OK;
 }
 
 status locality_of_new_table(const struct ddl *d, const struct own_placement *p,

@@ -1,6 +1,5 @@
 #include "sql/ddl/rule.h"
 
-#include "cluster/version.h"
 #include "sql/bind/rewrite/rule.h"
 #include "sql/catalog/search.h"
 #include "sql/ddl/privileges/policy.h"
@@ -74,7 +73,6 @@ status ddl_create_rule(const struct ddl *d, const PgQuery__RuleStmt *s)
     struct query            *q;
     struct rule_desc         r = {.name = s->rulename, .firing = RULE_AT_ORIGIN};
 
-    TRY_RETURN(gate_require(catalog_view_txns(d->v), GATE_RELATIONS));
     TRY_RETURN(ddl_relation(d, s->relation, WANT_TABLE | WANT_VIEW | WANT_MATERIALIZED, false, &t));
     if (relation_is_materialized(t))
         return status_new(ST_FEATURE_NOT_SUPPORTED,

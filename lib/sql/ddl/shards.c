@@ -4,7 +4,6 @@
 
 #include "cluster/setting_read.h"
 #include "cluster/settings.h"
-#include "cluster/version.h"
 #include "sql/catalog/cache/recovery.h"
 #include "sql/ddl/alter/alter.h"
 
@@ -29,16 +28,14 @@ static size_t find_parameter(PgQuery__Node *const *options, size_t count)
     return at;
 }
 
-status shards_settle(const struct ddl *d, struct index_desc *x)
+status shards_settle(struct index_desc *x)
 {
     uint32_t count = written_count(x->options_text);
 
     x->shard_count = count > 1 ? count : 0;
-    if (x->shard_count == 0)
-        return STATUS_OK;
-    if (x->enforces == CONSTRAINT_EXCLUSION)
+    if (x->shard_count != 0 && x->enforces == CONSTRAINT_EXCLUSION)
         return ddl_unsupported("exclusion constraints with shards are not supported");
-    return gate_require(catalog_view_txns(d->v), GATE_SHARDED_KEYS);
+    return STATUS_OK;
 }
 
 /* The number becomes an option of the index, as if it had been written: dumps keep it. */
@@ -49,8 +46,7 @@ static status take_default(const struct ddl *d, const struct table_desc *t, stru
     const struct schema_desc *schema = catalog_peek_schema(d->v, t->schema_oid);
 
     /* The pages of a large object are read as one span. */
-    if (t->is_temporary || (schema != NULL && schema_is_internal(schema)) ||
-        !gate_is_open(catalog_view_txns(d->v), GATE_SHARDED_KEYS))
+    if (t->is_temporary || (schema != NULL && schema_is_internal(schema)))
         return STATUS_OK;
     TRY_RETURN(cluster_setting_read(d->c->txn, d->a, SHARDS_SETTING, &count));
     if (strtoul(count, NULL, 10) < 2)
@@ -58,7 +54,7 @@ static status take_default(const struct ddl *d, const struct table_desc *t, stru
     x->options_text = x->options_text != NULL
                           ? arena_printf(d->a, "%s," NAME "=%s", x->options_text, count)
                           : arena_printf(d->a, NAME "=%s", count);
-    return shards_settle(d, x);
+    return shards_settle(x);
 }
 
 status shards_of_new_table(const struct ddl *d, struct table_desc *t, PgQuery__Node *const *options,
@@ -75,7 +71,7 @@ status shards_of_new_table(const struct ddl *d, struct table_desc *t, PgQuery__N
         return status_new(ST_INVALID_TABLE_DEFINITION,
                           "table \"%s\" and its primary key have different numbers of shards",
                           t->name);
-    return shards_settle(d, x);
+    return shards_settle(x);
 }
 
 void shards_inherit(const struct ddl *d, const struct index_desc *row_ids, struct index_desc *key)
@@ -119,7 +115,7 @@ status shards_alter_index(const struct ddl *d, struct table_desc *t, size_t posi
     struct index_desc *x = &t->indexes[position];
     uint32_t           before = x->shard_count;
 
-    TRY_RETURN(shards_settle(d, x));
+    TRY_RETURN(shards_settle(x));
     if (x->shard_count == before)
         return catalog_put_table(d->v, t);
     TRY_RETURN(ddl_refuse_in_use(d, t, "ALTER INDEX"));

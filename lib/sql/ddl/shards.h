@@ -9,7 +9,7 @@
 
 /* Set x->shard_count from x->options_text. WRONG_STATE: a node of the cluster cannot read
  * shards. */
-status shards_settle(const struct ddl *d, struct index_desc *x) MUST_CHECK;
+status shards_settle(struct index_desc *x) MUST_CHECK;
 /* Apply the validated WITH (...) of a new table, which has its first index and no rows. Without the
  * parameter, the cluster setting applies. */
 status shards_of_new_table(const struct ddl *d, struct table_desc *t, PgQuery__Node *const *options,

@@ -1,6 +1,5 @@
 #include "sql/ddl/temporary.h"
 
-#include "cluster/version.h"
 #include "env/env.h"
 #include "range/keys.h"
 #include "kv/kv.h"
@@ -27,7 +26,6 @@ status temp_schema_open(const struct ddl *d, const struct schema_desc **out)
         return status_new(ST_INSUFFICIENT_PRIVILEGE,
                           "permission denied to create temporary tables in database \"%s\"",
                           d->c->database);
-    TRY_RETURN(gate_require(catalog_view_txns(d->v), GATE_RELATIONS));
     TRY_RETURN(catalog_reserve_temp(d->v, &oid));
     if (catalog_temp_schema(d->v) == 0)
         TRY_RETURN(put_schema(d, oid));

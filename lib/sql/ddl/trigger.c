@@ -1,6 +1,5 @@
 #include "sql/ddl/trigger.h"
 
-#include "cluster/version.h"
 #include "sql/bind/rewrite/trigger.h"
 #include "sql/catalog/named/routine.h"
 #include "sql/ddl/named/named.h"
@@ -283,7 +282,6 @@ status ddl_create_trigger(const struct ddl *d, const PgQuery__CreateTrigStmt *s)
     struct query            *q;
 
     g.type = (unsigned)(s->timing | s->events) | (s->row ? TRIGGER_ROW : TRIGGER_STATEMENT);
-    TRY_RETURN(gate_require(catalog_view_txns(d->v), GATE_TRIGGERS));
     TRY_RETURN(ddl_guarded_relation(d, s->relation, TABLE_LOCK_CHANGE, may_add_trigger, &t));
     TRY_RETURN(check_relation(t, g.type));
     TRY_RETURN(check_form(s, g.type));

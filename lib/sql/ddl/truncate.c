@@ -1,5 +1,4 @@
 /* TRUNCATE and COMMENT ON. */
-#include "sql/catalog/replication/late_writes.h"
 #include "sql/catalog/replication/statement_log.h"
 #include "sql/ddl/privileges/privileges.h"
 
@@ -150,7 +149,6 @@ static status truncate_one(const struct ddl *d, const struct table_desc *before,
 
     TRY_RETURN(catalog_new_storage(d->v, t));
     t->is_unpopulated = false;
-    late_writes_note_truncate(d->v, t, options_of(s));
     TRY_RETURN(storage_is_new(d, t));
     TRY_RETURN(catalog_put_table(d->v, t));
     TRY_RETURN(table_wipe(d->c, before, SIZE_MAX));

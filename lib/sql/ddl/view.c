@@ -3,7 +3,6 @@
 
 #include <strings.h>
 
-#include "cluster/version.h"
 #include "sql/bind/expressions/collate.h"
 #include "sql/bind/rewrite/view_write.h"
 #include "sql/catalog/named/collation.h"
@@ -367,8 +366,7 @@ static status check_replacement(const struct ddl *d, const struct table_desc *be
 
 /* ---- options ---- */
 
-/* The value in its stored form. A node of release 0.1.0 also accepts security_barrier, and
- * preserves it unread, so that option needs no version gate. */
+/* The value in its stored form. */
 static status option_value(const struct ddl *d, const PgQuery__DefElem *option, const char **out)
 {
     const char *name = option->defname;
@@ -381,11 +379,9 @@ static status option_value(const struct ddl *d, const PgQuery__DefElem *option, 
             return status_detail(status_new(ST_INVALID_PARAMETER_VALUE,
                                             "invalid value for enum option \"%s\": %s", name, text),
                                  "Valid values are \"local\" and \"cascaded\".");
-        return gate_require(catalog_view_txns(d->v), GATE_STORED_SQL);
+        return STATUS_OK;
     }
-    if (ddl_equal(name, "security_invoker"))
-        TRY_RETURN(gate_require(catalog_view_txns(d->v), GATE_PRIVILEGES));
-    else if (!ddl_equal(name, "security_barrier"))
+    if (!ddl_equal(name, "security_invoker") && !ddl_equal(name, "security_barrier"))
         return status_new(ST_INVALID_PARAMETER_VALUE, "unrecognized parameter \"%s\"", name);
     if (text == NULL || !option_bool(text, &is_on))
         return status_new(ST_INVALID_PARAMETER_VALUE, "invalid value for boolean option \"%s\": %s",
@@ -457,7 +453,7 @@ static status take_options(const struct ddl *d, const PgQuery__ViewStmt *s, stru
                         s->with_check_option == PG_QUERY__VIEW_CHECK_OPTION__LOCAL_CHECK_OPTION
                             ? "local"
                             : "cascaded");
-    return gate_require(catalog_view_txns(d->v), GATE_STORED_SQL);
+    return STATUS_OK;
 }
 
 /* ---- the statement ---- */

@@ -12,12 +12,6 @@
 
 /* plpgsql has no members and no stored object: every database has it. */
 enum { EXTENSION_PLPGSQL = 0, OID_EXTENSION_PLPGSQL = 13559 };
-/* Binaries of older cluster versions lack the extensions from these numbers on. */
-enum {
-    EXTENSION_FIRST_OF_VERSION_3 = 10,
-    EXTENSION_FIRST_OF_VERSION_4 = 17,
-    EXTENSION_FIRST_OF_VERSION_5 = 18
-};
 
 struct extension {
     uint32_t           number; /* stored, and part of the members' OIDs */

@@ -103,7 +103,6 @@ struct function {
     /* Added after release 1.0-alpha, so existing programs may have a routine with its name. A name
      * refers to such a function only if it has no other meaning. */
     bool                     is_recent;
-    bool                     is_newest; /* release 1.0-beta lacks it too */
     /* It needs no catalog, no session, and only the settings that a plan fragment carries. So any
      * worker of any node may call it. Some immutable functions are not portable. */
     bool                     is_portable;

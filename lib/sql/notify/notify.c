@@ -1,7 +1,6 @@
 #include "sql/notify/notify.h"
 
 #include "base/hmap.h"
-#include "cluster/version.h"
 #include "env/env.h"
 #include "kv/kv.h"
 #include "rpc/reachability.h"
@@ -150,13 +149,11 @@ status notify_send(struct notifier *n, slice channel, slice payload)
 
     if (fault != NULL)
         return status_new(ST_INVALID_PARAMETER_VALUE, "%s", fault);
-    TRY_RETURN(gate_require(n->txns, GATE_SIGNALS));
     return add_command(n, NOTIFY, channel, payload);
 }
 
 status notify_listen(struct notifier *n, slice channel)
 {
-    TRY_RETURN(gate_require(n->txns, GATE_SIGNALS));
     return add_command(n, LISTEN, channel, SLICE_EMPTY);
 }
 

@@ -1,7 +1,7 @@
 /* lib/sql/replication/version4.h: FROZEN: decodes a schema change that has no header of a statement
  * log, because it was committed under cluster version 4. It infers the transaction from the
- * descriptors before and after it (catalog/replication/late_writes.h). Delete it when no upgrade
- * starts from version 4. Private to this folder. */
+ * descriptors before and after it. A slot's unread commits may be that old. A *late* write follows
+ * a schema change in its transaction. Private to this folder. */
 #ifndef LINERA_SQL_REPLICATION_VERSION4_H
 #define LINERA_SQL_REPLICATION_VERSION4_H
 

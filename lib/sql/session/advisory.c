@@ -1,6 +1,5 @@
 #include "sql/session/advisory.h"
 
-#include "cluster/version.h"
 #include "kv/advisory.h"
 #include "kv/util/hash.h"
 #include "sql/func/implement.h"
@@ -377,7 +376,6 @@ static status acquire(struct sql_session *s, slice key, unsigned flags, struct a
     struct advisory_lock *l;
     status                st;
 
-    TRY_RETURN(gate_require(s->server->txns, GATE_SIGNALS));
     TRY_RETURN(mem_account_check_more(&s->account, cost_of(&(struct kv_txn){0})));
     l = heap_must_alloc(s->heap, 1, sizeof *l);
     memcpy(l->key, key.data, sizeof l->key);

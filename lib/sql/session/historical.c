@@ -2,7 +2,6 @@
 
 #include <strings.h>
 
-#include "cluster/version.h"
 #include "retention/history.h"
 #include "hlc/lost_commit.h"
 #include "kv/closed_read.h"
@@ -63,7 +62,6 @@ static status follower_time(struct sql_session *s, int64_t *out)
 {
     hlc_ts ts;
 
-    TRY_RETURN(gate_require(s->server->txns, GATE_HISTORY));
     TRY_RETURN(kv_follower_read_ts(sql_server_kv(s->server), &ts));
     *out = recent_time(s, ts, 0);
     return STATUS_OK;
@@ -84,7 +82,6 @@ FN(with_max_staleness)
     hlc_ts              now, oldest, ts;
 
     TRY_RETURN(session_of_call(call, &s));
-    TRY_RETURN(gate_require(s->server->txns, GATE_HISTORY));
     if (span < 0)
         return status_new(ST_INVALID_PARAMETER_VALUE, "staleness must not be negative");
     TRY_RETURN(hlc_now(txn_system_clock(s->server->txns), &now));
@@ -144,10 +141,8 @@ status historical_apply_as_of(struct sql_session *s, const char *value)
     TRY_RETURN(historical_check_as_of(s, value));
     if (is_time_fixed(s))
         return STATUS_OK;
-    if (is_new_value(s, value)) {
-        TRY_RETURN(gate_require(s->server->txns, GATE_HISTORY));
+    if (is_new_value(s, value))
         TRY_RETURN(time_of_setting(s, value, &ts));
-    }
     s->historical.has_setting = value[0] != '\0';
     s->context.routine_state->as_of =
         s->historical.has_setting ? hash_bytes(value, strlen(value), 0) | 1 : 0;
@@ -167,10 +162,8 @@ status historical_apply_read_after(struct sql_session *s, const char *value)
                                       "invalid value for parameter \"linera.read_after\": \"%s\"",
                                       value),
                            "Use a value of linera.last_commit_ts.");
-    if (is_new_value(s, value)) {
-        TRY_RETURN(gate_require(s->server->txns, GATE_HISTORY));
+    if (is_new_value(s, value))
         TRY_RETURN(system_time_of_value(&s->context, s->scratch, OID_TEXT, v, &ts));
-    }
     if (s->setting && ((s->historical.of_block != NULL && s->historical.of_block->ts < ts) ||
                        (is_time_fixed(s) && s->historical.of_setting != NULL &&
                         s->historical.of_setting->ts < ts)))

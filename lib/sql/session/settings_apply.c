@@ -467,7 +467,8 @@ status session_apply_setting(void *ctx, enum setting_id id, const char *value,
         s->context.settings.row_security = strcmp(value, "on") == 0;
         break;
     case SETTING_TRANSACTION_TIMEOUT:
-        return transaction_timer_apply(s, (uint64_t)atoll(value));
+        transaction_timer_apply(s, (uint64_t)atoll(value));
+        break;
     case SETTING_LOCK_TIMEOUT:
         if (s->txn != NULL)
             txn_set_lock_timeout(s->txn, (uint64_t)atoll(value) * 1000);

@@ -2,7 +2,6 @@
  * These are checked before they are stored, and applied when a session starts. */
 #include <strings.h>
 
-#include "cluster/version.h"
 #include "base/ascii.h"
 #include "sql/access/securable.h"
 #include "sql/catalog/history/gc_window.h"
@@ -96,8 +95,6 @@ static status check_tenant(struct sql_session *s, enum setting_id id,
 {
     const struct role_desc *group = catalog_group_of_role(s->view, x->role_oid);
 
-    if (setting_limits_group(x->name))
-        TRY_RETURN(gate_require(s->server->txns, GATE_TENANTS));
     if (id == SETTING_TENANT && access_is_superuser(s->view, x->role_oid))
         return status_new(ST_INVALID_PARAMETER_VALUE, "a superuser cannot belong to a tenant");
     if (id == SETTING_TENANT)
@@ -122,50 +119,9 @@ static status check_restriction(struct sql_session *s, enum setting_id id,
                                       "databases",
                                       x->name),
                            "Use ALTER ROLE name SET %s.", x->name);
-    TRY_RETURN(gate_require(s->server->txns, id == SETTING_AUDIT ? GATE_AUDIT : GATE_ROLE_LIMITS));
     TRY_RETURN(check_tenant(s, id, x));
     return id == SETTING_AUDIT ? audit_classes_parse(x->value, &(unsigned){0})
                                : setting_check(s->heap, id, x->value);
-}
-
-/* Nodes of cluster version 2 would start the session without this setting. */
-static bool waits_for_third_version(enum setting_id id, const char *canonical)
-{
-    switch (id) {
-    case SETTING_STANDARD_CONFORMING_STRINGS:
-        return strcmp(canonical, "on") != 0;
-    case SETTING_SHIPPING:
-        return strcmp(canonical, "eager") == 0;
-    case SETTING_DISTRIBUTION:
-    case SETTING_ENABLE_BULK_DELETES:
-    case SETTING_ENABLE_LARGE_PIECES:
-    case SETTING_ENABLE_LIST_WALKS:
-    case SETTING_ENABLE_REGEX_SEARCH:
-    case SETTING_ENABLE_REWRITES:
-    case SETTING_ENABLE_TERM_STATISTICS:
-    case SETTING_LOG_VALUES:
-    case SETTING_PIPELINED_INSERTS:
-    case SETTING_RETRY_TIMEOUT:
-    case SETTING_SHIP_LARGE_STATEMENTS:
-    case SETTING_SPECULATIVE_TRIGGERS:
-    case SETTING_TRACEPARENT:
-    case SETTING_TRANSACTION_TIMEOUT:
-        return true;
-    default:
-        return false;
-    }
-}
-
-static status check_release(struct sql_session *s, enum setting_id id)
-{
-    const char *value = settings_get(s->settings, id);
-    status      st = waits_for_third_version(id, value)
-                         ? gate_require(s->server->txns, GATE_THIRD_SETTINGS)
-                         : STATUS_OK;
-
-    return st_ok(st) ? st
-                     : status_detail(st, "An earlier release does not accept %s = %s.",
-                                     setting_def_at(id)->name, value);
 }
 
 /* Only the session can validate time zones, date styles and encodings, so set the value and roll it
@@ -186,8 +142,6 @@ static status check_value(struct sql_session *s, int id, const struct setting_ch
     if (transaction_owns(id))
         return setting_check(s->heap, (enum setting_id)id, x->value);
     st = session_assign(s, slice_cstr(x->name), x->value, SETTING_FOR_TRANSACTION);
-    if (st_ok(st))
-        st = check_release(s, (enum setting_id)id);
     if (st_ok(st))
         setting_report_no_effect(s, (enum setting_id)id);
     settings_rollback_to(s->settings, mark);

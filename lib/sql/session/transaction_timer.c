@@ -1,6 +1,5 @@
 #include "sql/session/transaction_timer.h"
 
-#include "cluster/version.h"
 #include "env/env.h"
 #include "sql/session/session_internal.h"
 
@@ -31,16 +30,13 @@ void transaction_timer_settle(struct sql_session *s)
         transaction_timer_stop(s);
 }
 
-status transaction_timer_apply(struct sql_session *s, uint64_t timeout_ms)
+void transaction_timer_apply(struct sql_session *s, uint64_t timeout_ms)
 {
-    if (timeout_ms > 0)
-        TRY_RETURN(gate_require(s->server->txns, GATE_TRANSACTION_TIMEOUT));
     if (s->txn == NULL) /* a rollback restores the setting, perhaps before a replay */
-        return STATUS_OK;
+        return;
     if (timeout_ms == 0)
         transaction_timer_stop(s);
     start(s, timeout_ms);
-    return STATUS_OK;
 }
 
 void transaction_timer_pause(struct sql_session *s, bool is_paused)

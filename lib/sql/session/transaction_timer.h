@@ -19,12 +19,12 @@ struct transaction_timer {
 };
 
 /* Call when a transaction begins. Does nothing if the timer runs, or the setting is 0. */
-void   transaction_timer_start(struct sql_session *s);
-void   transaction_timer_stop(struct sql_session *s);
+void transaction_timer_start(struct sql_session *s);
+void transaction_timer_stop(struct sql_session *s);
 /* Stop the timer if the session has no transaction. Call before and after each request. */
-void   transaction_timer_settle(struct sql_session *s);
-/* Apply a new value of the setting. WRONG_STATE: an older node might ignore it. */
-status transaction_timer_apply(struct sql_session *s, uint64_t timeout_ms) MUST_CHECK;
+void transaction_timer_settle(struct sql_session *s);
+/* Apply a new value of the setting. */
+void transaction_timer_apply(struct sql_session *s, uint64_t timeout_ms);
 
 /* A paused timer keeps its deadline, but does not end the session. */
 void     transaction_timer_pause(struct sql_session *s, bool is_paused);

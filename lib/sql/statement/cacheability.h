@@ -22,8 +22,7 @@
     X(HISTORICAL, "historical", "not cached (historical query)")                                   \
     X(TEMPORARY, "temporary", "not cached (session has a temporary schema)")                       \
     X(SCHEMA, "schema", "not cached (concurrent schema change)")                                   \
-    X(RESTRICTED, "restricted", "not cached (EXPLAIN would reveal changes of hidden rows)")        \
-    X(UPGRADE, "upgrade", "not cached (upgrade is not finalized)")
+    X(RESTRICTED, "restricted", "not cached (EXPLAIN would reveal changes of hidden rows)")
 
 enum cache_outcome {
 #define X(name, label, text) CACHE_##name,

@@ -1,6 +1,5 @@
 #include "sql/statement/historical_read.h"
 
-#include "cluster/version.h"
 #include "env/env.h"
 #include "retention/history.h"
 #include "sql/catalog/database_traits.h"
@@ -17,7 +16,6 @@ status historical_read_open(struct sql_context *c, hlc_ts ts, struct historical_
     struct historical_read *p;
     status                  st;
 
-    TRY_RETURN(gate_require(txns, GATE_HISTORY));
     TRY_RETURN(catalog_view_validate(present));
     TRY_RETURN(history_follow(txns, catalog_permanent_version(present)));
     if (ts == 0)

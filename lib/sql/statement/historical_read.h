@@ -17,7 +17,7 @@ struct historical_read {
 /* `ts` must not be in the future (system_time.h); 0 means now, which is inside every retention
  * window. *out has one reference, and pins the catalog of that timestamp. Call history_protect()
  * with its transaction before reading each table; a runner does so. INVALID_PARAMETER_VALUE: the
- * timestamp is outside the retention window. WRONG_STATE: the upgrade is not finalized. */
+ * timestamp is outside the retention window. */
 status MAY_YIELD        historical_read_open(struct sql_context *c, hlc_ts ts,
                                              struct historical_read **out) MUST_CHECK;
 /* Both accept NULL. The last reference ends the transaction, whose cursors must be closed. */

@@ -1,7 +1,6 @@
 #include "sql/statement/purge.h"
 
 #include "base/hmap.h"
-#include "cluster/version.h"
 #include "env/env.h"
 #include "retention/erasure.h"
 #include "retention/history.h"
@@ -122,7 +121,6 @@ status purge_finish(struct purge *p, const char *command)
     slice               *keys;
     uint64_t             job;
 
-    TRY_RETURN(gate_require(catalog_view_txns(c->catalog), GATE_HISTORY));
     if (p->storage_count == 0)
         return STATUS_OK;
     TRY_RETURN(purge_add_dropped_children(p));
@@ -230,7 +228,6 @@ static status purge_written(struct sql_context *c, const struct planned *planned
 
     if (txn_is_read_only(c->txn)) /* the plan will fail with PostgreSQL's error */
         return STATUS_OK;
-    TRY_RETURN(gate_require(catalog_view_txns(c->catalog), GATE_HISTORY));
     for (size_t i = 0; i < planned->table_count; i++) {
         if (planned->table_is_written[i])
             TRY_RETURN(add_written(&p, planned->table_oids[i]));

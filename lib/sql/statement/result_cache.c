@@ -343,8 +343,6 @@ static enum cache_outcome find_key(struct runner *r, const struct plan_values *p
         return CACHE_WRITTEN;
     if (r->instrument && k->hides_rows)
         return CACHE_RESTRICTED;
-    if (!kv_can_revalidate(txn_system_kv(txn_system_of(c->txn))))
-        return CACHE_UPGRADE;
     if (!c->result_cache->cache->environment(c, key))
         return CACHE_TEMPORARY;
     return sees_version(c, r->planned->version) ? cache_key_append(c, r->statement, params, key)

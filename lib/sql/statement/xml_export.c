@@ -240,7 +240,6 @@ static status run_export(struct fn_call *call, const datum *args, export_fn *fn,
     struct export e = {call, options[0].b, options[1].b, .namespace = options[2].s};
     status st;
 
-    TRY_RETURN(xml_admit(call->context));
     buf_init_in(&e.out, call->arena);
     st = fn(&e, args[0]);
     /* xml_name_of() has escaped a widened byte. */

@@ -4,7 +4,6 @@
 #include <ctype.h>
 #include <strings.h>
 
-#include "cluster/version.h"
 #include "sql/catalog/tenant.h"
 #include "sql/func/implement.h"
 #include "sql/types/container/array.h"
@@ -75,7 +74,7 @@ static slice item_value(const struct catalog_view *v, struct arena *a, struct ac
     SCOPED(buf) struct buf out = {0};
 
     buf_init(&out, NULL);
-    if (v != NULL && gate_is_open(catalog_view_txns(v), GATE_ACL_ITEM_OIDS)) {
+    if (v != NULL) {
         buf_put_u8(&out, NUMBERS_TAG);
         buf_put_u32be(&out, item.grantee);
         buf_put_u32be(&out, item.grantor);

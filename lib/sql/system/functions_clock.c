@@ -14,12 +14,7 @@ FN(linera_hlc)
 
     /* Synchronize with the other nodes' clocks once per call site. */
     if (call->state == NULL && !kv_is_alone(txn_system_kv(s))) {
-        status st = kv_overtake_clocks(txn_system_kv(s), true);
-
-        if (st == STATUS_NO_DATA)
-            return status_new(ST_WRONG_STATE,
-                              "cannot use linera_hlc() before the upgrade is finalized");
-        TRY_RETURN(st);
+        TRY_RETURN(kv_overtake_clocks(txn_system_kv(s), true));
         call->state = s;
     }
     TRY_RETURN(hlc_now(txn_system_clock(s), &now));

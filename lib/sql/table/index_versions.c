@@ -11,9 +11,7 @@
 #include "sql/bind/partition_bound.h"
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/named/collation.h"
-#include "sql/catalog/first_release.h"
 #include "sql/catalog/partition.h"
-#include "sql/catalog/second_release.h"
 #include "sql/func/text/collated.h"
 #include "sql/func/text/icu_record.h"
 #include "sql/table/corrected_exprs.h"
@@ -454,11 +452,6 @@ static bool may_need_icu(const struct table_desc *t, const struct index_desc *x)
     return x->predicate_text != NULL || x->versions != NULL;
 }
 
-static bool records_hashes(const struct sql_context *c)
-{
-    return gate_is_open(catalog_view_txns(c->catalog), GATE_SORT_KEY_HASHES);
-}
-
 status index_versions_record(struct sql_context *c, struct arena *a, const struct table_desc *t,
                              struct index_desc *x)
 {
@@ -476,17 +469,16 @@ status index_versions_record(struct sql_context *c, struct arena *a, const struc
     /* Regardless of what it calls now, because a change of a column's type can change that. */
     if (computes(x) && gate_is_open(catalog_view_txns(c->catalog), GATE_CORRECTED_RESULTS))
         need(&n, FUNCTIONS);
-    if ((calls_routine(&ix) || passes_collations(&ix)) &&
-        gate_is_open(catalog_view_txns(c->catalog), GATE_ROUTINE_COLLATIONS))
+    if (calls_routine(&ix) || passes_collations(&ix))
         need(&n, ROUTINES);
     if (computes(x) && dialect_has(c, SINCE_17_RESULTS) &&
         gate_is_open(catalog_view_txns(c->catalog), GATE_CORRECTED_RESULTS))
         need(&n, DIALECT);
     x->versions = list_versions(c, a, n.names, n.count);
-    if (computes(x) && !has_line(x->versions, FUNCTIONS "=") && !second_release_may_run(c->catalog))
+    if (computes(x) && !has_line(x->versions, FUNCTIONS "="))
         x->versions =
             arena_printf(a, "%s" FUNCTIONS "=3\n", x->versions != NULL ? x->versions : "");
-    if (records_hashes(c) && may_need_icu(t, x)) {
+    if (may_need_icu(t, x)) {
         (void)record_hashes(c, a, &ix, x);
         set_verdict(a, x, VERIFIED_YES);
     }
@@ -537,9 +529,7 @@ static status record_partitioning(struct sql_context *c, struct arena *a, struct
 status partition_versions_record(struct sql_context *c, struct arena *a, struct table_desc *t)
 {
     t->indexes[0].versions = NULL;
-    return records_hashes(c) && may_need_icu(t, t->indexes)
-               ? record_partitioning(c, a, t, VERIFIED_YES)
-               : STATUS_OK;
+    return may_need_icu(t, t->indexes) ? record_partitioning(c, a, t, VERIFIED_YES) : STATUS_OK;
 }
 
 /* ---- judging ---- */
@@ -807,11 +797,10 @@ status index_versions_examine(struct sql_context *c, struct arena *a, const stru
     *out =
         (struct index_assessment){x->versions, ix.is_outdated, needs_of(a, &ix).has_stale_collator};
     *today = *x;
-    today->collates_fields |=
-        !second_release_may_run(c->catalog) && !index_must_keep_bytes(c->catalog, t, x);
+    today->collates_fields |= !index_must_keep_bytes(c->catalog, t, x);
     TRY_RETURN(compare_with(c, a, t, &ix, today, &keeps_bytes, &out->is_unused));
     *today = *x;
-    today->heeds_locale_c |= !first_release_may_run(c->catalog);
+    today->heeds_locale_c = true;
     TRY_RETURN(compare_with(c, a, t, &ix, today, &folds_all_letters, &out->is_unused));
     older = folds_all_letters ? 1 : keeps_bytes ? 2 : older_results(c, &ix);
     if (older != 0)

@@ -2,7 +2,6 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "cluster/version.h"
 #include "range/keys.h"
 #include "sql/catalog/change.h"
 #include "sql/table/table_prefetch.h"
@@ -74,16 +73,6 @@ status table_get_row_for(struct table *t, slice *row_key, enum lock_strength str
                : STATUS_OK;
 }
 
-/* A node of version 2 that deletes a parent at SERIALIZABLE looks for children only in its
- * snapshot. It relies on their checks having read the parent. */
-static bool must_read_parent(const struct table *t)
-{
-    const struct txn_system *txns = t->c->catalog != NULL ? catalog_view_txns(t->c->catalog) : NULL;
-
-    return txn_isolation(t->txn) == TXN_SERIALIZABLE && txns != NULL &&
-           !gate_is_open(txns, GATE_KEY_CHECKS);
-}
-
 /* Search the region partitions for a unique key; t->key is then the key that was found. If `value`
  * is NULL, only an absent key counts as read. All region partitions after the first are queried
  * concurrently. */
@@ -113,7 +102,7 @@ status table_lock_key(struct table *t, const struct index_layout *ix, const datu
                       struct arena *a, struct table_row *row, struct txn_row *lock, bool *is_seen)
 {
     bool  nulls[INDEX_KEY_PARTS_MAX] = {false};
-    bool  reads_row = txn_isolation(t->txn) == TXN_READ_COMMITTED || must_read_parent(t);
+    bool  reads_row = txn_isolation(t->txn) == TXN_READ_COMMITTED;
     slice key;
 
     if (ix->desc->primary && !reads_row) {

@@ -4,7 +4,6 @@
 #include "env/env.h"
 #include "sql/bind/bind.h"
 #include "sql/catalog/catalog.h"
-#include "sql/catalog/first_release.h"
 #include "sql/catalog/named/named.h"
 #include "sql/func/text/collated.h"
 #include "sql/table/disclose.h"
@@ -176,21 +175,9 @@ static void begin_row(struct table *t)
     arena_reset(t->scratch);
 }
 
-/* Release 0.1.0 has columns of types whose values it cannot read. */
 static status admit_values(const struct table *t, const struct table_row *row)
 {
-    const struct table_layout *l = t->layout;
-
-    if (UNLIKELY(table_has_regions(l)))
-        TRY_RETURN(check_row_region(t, row));
-    if (!first_release_may_run(t->c->catalog))
-        return STATUS_OK;
-    for (size_t i = 0; i < l->column_count; i++)
-        if (!row->nulls[i] && !l->desc->columns[i].dropped &&
-            !first_release_reads_value(l->types[i], row->values[i]))
-            return first_release_refuse(t->c->catalog, GATE_TYPES, "values of type",
-                                        l->types[i]->sql_name);
-    return STATUS_OK;
+    return UNLIKELY(table_has_regions(t->layout)) ? check_row_region(t, row) : STATUS_OK;
 }
 
 static status write_primary(struct table *t, struct table_row *row, struct arena *a, bool *exists,

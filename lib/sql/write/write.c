@@ -5,7 +5,6 @@
 #include "sql/bind/bind.h"
 #include "sql/bind/expressions/collate.h"
 #include "sql/catalog/replication/inline_log.h"
-#include "sql/catalog/replication/late_writes.h"
 #include "sql/catalog/replication/lsn.h"
 #include "sql/catalog/replication/statement_log.h"
 #include "sql/catalog/named/publication.h"
@@ -155,7 +154,6 @@ status write_target_open_below(struct write_session *s, const struct write_plan 
     t->next = s->targets;
     t->scratch = arena_new(arena_heap(s->a), NULL);
     s->targets = t;
-    late_writes_note(s->c->catalog, p->layout->desc);
     t->was_logged = is_logged(t);
     if (s->c->facts != NULL && catalog_has_limits(s->c->catalog))
         s->c->facts->note_write(s->c, p->layout->desc);

@@ -263,7 +263,6 @@ FN(xmlcomment)
 {
     slice text = args[0].s;
 
-    TRY_RETURN(xml_admit(call->context));
     if (contains(text, "--") || (text.size > 0 && text.data[text.size - 1] == '-'))
         return xml_error("2200S", "invalid XML comment");
     TRY_RETURN(text_join(call, SLICE_LIT("<!--"), text, &text));
@@ -275,7 +274,6 @@ FN(xmltext)
     struct buf built SCOPED(buf);
 
     buf_init_in(&built, call->arena);
-    TRY_RETURN(xml_admit(call->context));
     for (const char *c = args[0].s.data; c < args[0].s.data + args[0].s.size; c++) {
         if (*c == '"' || *c == '\r')
             buf_append_cstr(&built, *c == '"' ? "&quot;" : "&#13;");

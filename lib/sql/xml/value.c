@@ -1,6 +1,5 @@
 /* Values of xml: their declaration, whether they are well-formed, and their text and binary
  * forms. */
-#include "sql/catalog/second_release.h"
 #include "sql/types/reader.h"
 #include "sql/types/text/sql_ascii.h"
 #include "sql/types/text/string.h"
@@ -9,15 +8,6 @@
 status xml_error(const char *sqlstate, const char *message)
 {
     return status_show_as(status_new(ST_DATA_EXCEPTION, "%s", message), sqlstate);
-}
-
-status xml_admit(const struct sql_context *c)
-{
-    if (c == NULL || !second_release_may_run(c->catalog))
-        return STATUS_OK;
-    return status_hint(
-        status_new(ST_FEATURE_NOT_SUPPORTED, "XML is not supported until the upgrade is finished"),
-        "Run \"linera-admin upgrade finalize\".");
 }
 
 status xml_setting_is(struct sql_context *c, struct arena *a, const char *name, const char *value,
@@ -225,7 +215,6 @@ status xml_input(struct sql_context *c, struct arena *a, UNUSED const struct typ
 {
     bool is_document;
 
-    TRY_RETURN(xml_admit(c));
     TRY_RETURN(xml_setting_is(c, a, "xmloption", "document", &is_document));
     TRY_RETURN(check(c, a, text, is_document));
     return arena_try_copy(a, text, &out->s);

@@ -12,10 +12,6 @@ TYPE_IO_DECLARE(xml);
 
 #define OPS_xml TYPE_IO(xml)
 
-/* Fails with FEATURE_NOT_SUPPORTED while the cluster may still have a node that cannot read xml
- * values. `c` may be NULL. */
-status xml_admit(const struct sql_context *c) MUST_CHECK;
-
 /* ---- syntax ----
  *
  * These functions have no OID and no SQL name. In their arguments, a name is a text constant from

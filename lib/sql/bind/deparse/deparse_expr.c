@@ -1,6 +1,5 @@
 #include "env/env.h"
 #include "sql/bind/deparse/deparse.h"
-#include "sql/bind/deparse/stored_form.h"
 #include "sql/bind/system_column.h"
 #include "sql/bind/expressions/user_cast.h"
 #include "sql/bind/expressions/sql_json.h"
@@ -870,8 +869,6 @@ status deparse_expr(struct sql_context *c, struct arena *a, const struct expr *e
 {
     struct deparse d = deparse_alone(c, a, form, out);
 
-    if (form == DEPARSE_STORED)
-        TRY_RETURN(stored_form_admit_expr(c, e));
     d.table = table;
     deparse_put_shown(&d, e, false);
     return d.st;

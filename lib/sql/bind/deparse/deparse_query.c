@@ -1,9 +1,7 @@
 #include "sql/bind/deparse/deparse.h"
 #include "sql/bind/routines/bind_routine.h"
 #include "sql/bind/search_cycle.h"
-#include "sql/bind/deparse/stored_form.h"
 #include "sql/bind/expressions/user_cast.h"
-#include "sql/catalog/first_release.h"
 #include "sql/catalog/named/collation.h"
 #include "sql/types/container/record.h"
 
@@ -361,8 +359,7 @@ static void put_column_list(struct deparse *d, const struct table_ref *t,
     if (!p->has_list || p->listed_count == 0)
         return;
     put(d, "(");
-    if (d->qualify &&
-        !first_release_may_run(d->c->catalog)) /* release 0.1.0 would read this as a name */
+    if (d->qualify)
         buf_printf(d->out, "\"%s%zu\", ", NAMES_WRITTEN, t->names_written);
     for (size_t i = 0; i < p->listed_count; i++) {
         put(d, i > 0 ? ", " : "");
@@ -885,8 +882,6 @@ status deparse_query(struct sql_context *c, struct arena *a, const struct query 
                         .breaks = form != DEPARSE_STORED,
                         .wrap = wrap};
 
-    if (form == DEPARSE_STORED)
-        TRY_RETURN(stored_form_admit_query(c, q));
     deparse_put_query(&d, q);
     return d.st;
 }

@@ -1,6 +1,5 @@
 /* Calls of aggregates and window functions, once func.c has chosen the function: the rules of
  * PostgreSQL 15, section 4.2.7. */
-#include "cluster/version.h"
 #include "sql/bind/expressions/func_internal.h"
 #include "sql/catalog/named/named.h"
 #include "sql/bind/grouping_sets.h"
@@ -73,8 +72,6 @@ status place_aggregate(struct scope *s, struct expr *e)
         note_levels(&e->aggregate.args[i], &l);
     note_levels(&e->aggregate.filter, &l);
     level = is_lower(l.aggregate, l.column) ? l.aggregate : MAX(l.column, 0);
-    if (level != level_within_action(s, level) && s->b->view == NULL) /* a new rule */
-        TRY_RETURN(gate_require(catalog_view_txns(s->b->c->catalog), GATE_FOURTH_QUERIES));
     level = level_within_action(s, level);
     for (size_t i = 0; i < direct; i++)
         note_levels(&e->aggregate.args[i], &l);

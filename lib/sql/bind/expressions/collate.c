@@ -4,7 +4,6 @@
 
 #include "sql/bind/expressions/collate_internal.h"
 #include "sql/catalog/database_traits.h"
-#include "sql/catalog/first_release.h"
 #include "sql/catalog/named/routine.h"
 #include "sql/func/text/collated.h"
 #include "sql/catalog/named/collation.h"
@@ -130,12 +129,6 @@ static enum walk_step survey(struct expr **e, UNUSED int depth, void *ctx)
     return WALK_INTO;
 }
 
-/* Release 0.1.0 converts the case of all letters in every locale, and all nodes must agree. */
-static bool heeds_locale_c(const struct sql_context *c)
-{
-    return !first_release_may_run(c->catalog);
-}
-
 status collate_query(struct sql_context *c, struct arena *a, struct query *q)
 {
     struct collating g = collating_in(c, a);
@@ -145,7 +138,7 @@ status collate_query(struct sql_context *c, struct arena *a, struct query *q)
     (void)walk_query(q, 0, &(struct walker){.expr = survey, .ctx = &s});
     if (s.has_other)
         (void)walk_query(q, 0, &(struct walker){.expr = mark_inputs});
-    if ((s.has_other && heeds_locale_c(c)) || c->settings.database.has_c_ctype)
+    if (s.has_other || c->settings.database.has_c_ctype)
         (void)walk_query(q, 0, &(struct walker){.expr = mark_ascii, .ctx = &g});
     g.names_icu = s.names_icu;
     if (s.has_icu || g.default_locale != NULL)
@@ -170,7 +163,7 @@ static status collate(struct collating g, struct expr *e, bool heeds_c)
 
 status collate_expression(struct sql_context *c, struct arena *a, struct expr *e)
 {
-    return collate(collating_in(c, a), e, heeds_locale_c(c));
+    return collate(collating_in(c, a), e, true);
 }
 
 bool collate_follows_default(struct sql_context *c, struct arena *a, uint32_t type,

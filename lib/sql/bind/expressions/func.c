@@ -7,7 +7,6 @@
 #include "sql/bind/routines/routine_internal.h"
 #include "sql/bind/expressions/user_cast.h"
 #include "sql/catalog/named/named.h"
-#include "sql/catalog/third_release.h"
 #include "sql/func/aggregate/aggregate_hypothetical.h"
 
 /* A candidate function, with its parameters mapped to the call's arguments. */
@@ -705,7 +704,6 @@ status choose_support_function(struct binder *b, PgQuery__Node *const *name, siz
     n.agg_star = true; /* so that it is not taken for a cast */
     TRY_RETURN(choose(scope_new(b, NULL, QUERY_SELECT), &c, &m, &as_cast));
     *out = m->fn;
-    TRY_RETURN(third_release_admit_function(b->c->catalog, m->fn));
     if (m->fn->kind != FUNCTION_SCALAR || m->fn->arg_count != count || m->expanded ||
         (m->fn->user != NULL && m->fn->user->routine->kind != ROUTINE_FUNCTION))
         return call_no_such_function(b, &c, false);

@@ -159,7 +159,6 @@ status bind_xml_expr(struct scope *s, const PgQuery__XmlExpr *n, struct expr **o
 {
     struct call c = {.s = s};
 
-    TRY_RETURN(xml_admit(s->b->c));
     if (n->n_args + n->n_named_args > TARGETS_MAX)
         return status_new(ST_TOO_MANY_ARGUMENTS,
                           "an XML expression has %zu arguments, maximum is %d",
@@ -175,7 +174,6 @@ status bind_xml_serialize(struct scope *s, const PgQuery__XmlSerialize *n, struc
     uint32_t    type;
     int32_t     typmod;
 
-    TRY_RETURN(xml_admit(s->b->c));
     if (n->indent)
         return binder_unsupported(s->b, n->location, "XMLSERIALIZE with INDENT is not supported");
     TRY_RETURN(add_bound(&c, n->expr, OID_XML, "XMLSERIALIZE"));
@@ -292,7 +290,6 @@ status bind_xml_table(struct scope *s, const PgQuery__RangeTableFunc *n, struct 
     enum clause          clause = s->clause;
     status               st;
 
-    TRY_RETURN(xml_admit(s->b->c));
     if (n->n_columns > TARGETS_MAX || n->n_namespaces > TARGETS_MAX)
         return status_new(ST_TOO_MANY_COLUMNS, "XMLTABLE can have at most %d columns", TARGETS_MAX);
     *shape = (struct record_shape){.type = OID_RECORD,

@@ -1,7 +1,6 @@
 /* The catalog head: one row that every commit of descriptors writes. From it, other nodes learn
  * whether their cache is current, and which descriptors to read if it is not. Its lock serializes
  * commits and leases. */
-#include "cluster/version.h"
 #include "rpc/message.h"
 #include "sql/catalog/cache/head.h"
 #include "sql/knobs.h"
@@ -40,16 +39,12 @@ status head_write(struct txn *t, struct arena *a, const catalog_head *h)
     return txn_overwrite(t, catalog_key_head(), message_pack(&h->base, a));
 }
 
-bool head_may_be_completed(const struct catalog *c, const catalog_head *h)
-{
-    return !h->complete && gate_is_open(c->txns, GATE_CATALOG_HEAD);
-}
-
 status head_complete(struct catalog *c, struct txn *t, catalog_head *h)
 {
-    if (!head_may_be_completed(c, h))
+    if (h->complete)
         return STATUS_OK;
-    TRY_RETURN(catalog_follow_older_nodes(c));
+    c->noted++; /* release 0.1.0 changed descriptors without writing the head */
+    TRY_RETURN(catalog_refresh(c));
     TRY_RETURN(names_store_all(c, t));
     h->complete = true;
     /* An unlisted change makes every node reread all descriptors. */
@@ -88,7 +83,7 @@ status head_advance(struct catalog_view *v)
     TRY_RETURN(head_lock(v->txn, LOCK_UPDATE, LOCK_WAIT, a, &h));
     if (h->version != c->head_version)
         TRY_RETURN(catalog_refresh(c));
-    h->complete |= v->is_first && head_may_be_completed(c, h);
+    h->complete |= v->is_first;
     TRY_RETURN(head_complete(c, v->txn, h));
     if (h->complete && !names_first)
         TRY_RETURN(names_store_changes(v));

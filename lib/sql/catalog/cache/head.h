@@ -7,8 +7,8 @@
  *
  * Invariants:
  * 1. A cache contains exactly the descriptors of one version of the head.
- * 2. A lease is a watch of kv/catalog_lease.h. Below cluster version 3, a lease instead begins
- *    under a shared lock on the head, and only for a node that the head lists.
+ * 2. A lease is a watch of kv/catalog_lease.h. A node without peers instead takes it under a
+ *    shared lock on the head.
  * 3. A transaction that commits descriptors holds the head's exclusive lock, and all leases end
  *    before it commits.
  *
@@ -34,9 +34,7 @@ status MAY_YIELD head_read(struct txn *t, struct arena *a, catalog_head **out) M
 status MAY_YIELD head_lock(struct txn *t, enum lock_strength strength, enum lock_wait wait,
                            struct arena *a, catalog_head **out) MUST_CHECK;
 status MAY_YIELD head_write(struct txn *t, struct arena *a, const catalog_head *h) MUST_CHECK;
-/* Whether the upgrade is finalized, but the head is not marked complete yet. */
-bool             head_may_be_completed(const struct catalog *c, const catalog_head *h);
-/* If so, store all names and mark the locked head complete. */
+/* Unless the locked head is complete, store all names and mark it so. */
 status MAY_YIELD head_complete(struct catalog *c, struct txn *t, catalog_head *h) MUST_CHECK;
 /* Write the next version of the head. This is the last step of a transaction that changed
  * descriptors. */
@@ -44,8 +42,8 @@ status MAY_YIELD head_advance(struct catalog_view *v) MUST_CHECK;
 
 /* ---- lease.c ---- */
 
-/* Revoke the leases of the listed nodes. The caller holds the head's exclusive lock. Nodes that do
- * not respond are removed from h->lease_holders. */
+/* End this node's lease, and those that the head lists. The caller holds the head's exclusive
+ * lock. */
 status MAY_YIELD lease_revoke_all(struct catalog *c, catalog_head *h) MUST_CHECK;
 
 /* ---- names.c ---- */

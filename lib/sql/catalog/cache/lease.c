@@ -6,7 +6,6 @@
 #include "env/store_thread.h"
 #include "env/request.h"
 #include "env/fiber_stop.h"
-#include "kv/call_all.h"
 #include "kv/catalog_lease.h"
 #include "kv/kv.h"
 #include "rpc/distance.h"
@@ -16,26 +15,18 @@
 #include "env/spans.h"
 
 enum {
-    /* The lease duration of a node that the head lists. Part of the protocol between nodes. */
+    /* The duration of a lease without a watch. Part of the protocol between nodes. */
     LEASE_US = 300 * 1000,
     LEASE_WAIT_US = LEASE_US + LEASE_US / 100, /* clocks run at different rates */
     NEAR_REVIEW_US = 1000 * 1000,
     IDLE_US = 20 * 1000 * 1000, /* in a large cluster, renewals end this long after a request */
-    ENROL_PAUSE_US = 1000 * 1000,
+    COMPLETE_PAUSE_US = 1000 * 1000,
     FAILURE_SHARED_US = 5 * 1000 * 1000,
 };
 
 static struct kv *kv_of(const struct catalog *c)
 {
     return txn_system_kv(c->txns);
-}
-
-static bool lists_this_node(const struct catalog *c, const catalog_head *h)
-{
-    for (size_t i = 0; i < h->n_lease_holders; i++)
-        if (h->lease_holders[i] == kv_node_id(kv_of(c)))
-            return true;
-    return false;
 }
 
 /* ---- revoking leases ---- */
@@ -60,35 +51,14 @@ static void on_recall(void *ctx)
         give_up(c);
 }
 
-static status serve_revoke(void *ctx, const struct rpc_peer *from, const ProtobufCMessage *request,
-                           struct arena *arena, ProtobufCMessage **answer)
-{
-    (void)from, (void)request, (void)arena;
-    on_recall(ctx);
-    *answer = NULL;
-    return STATUS_OK;
-}
-
-/* Call all nodes concurrently. Keeps those that responded in `nodes`, and returns their number. */
-static size_t revoke_at(struct catalog *c, uint64_t *nodes, size_t count, uint64_t deadline_us)
-{
-    Linera__Catalog__Revoke m = LINERA__CATALOG__REVOKE__INIT;
-
-    give_up(c);
-    return kv_call_all(kv_of(c), nodes, count, RPC_CATALOG, &m.base, deadline_us);
-}
-
+/* A node of 1.0-rc lists itself when it completes the head, and may then take one lease. */
 static status revoke_all(struct catalog *c, catalog_head *h)
 {
-    uint64_t deadline_us = env_deadline(c->env, LEASE_WAIT_US), now;
-    size_t   count = h->n_lease_holders;
-    size_t   answered = revoke_at(c, h->lease_holders, count, deadline_us);
-
-    h->n_lease_holders = kv_has_catalog_leases(kv_of(c)) ? 0 : answered;
-    now = env_mono_us(c->env);
-    return answered < count && now < deadline_us
-               ? env_pause_us(c->env, SPAN_EXPIRY, deadline_us - now)
-               : STATUS_OK;
+    give_up(c);
+    if (h->n_lease_holders == 0)
+        return STATUS_OK;
+    h->n_lease_holders = 0;
+    return env_pause_us(c->env, SPAN_EXPIRY, LEASE_WAIT_US);
 }
 
 STORE_THREAD_CALL(status, revoke_all, (struct catalog *, c), (catalog_head *, h));
@@ -99,27 +69,15 @@ status lease_revoke_all(struct catalog *c, catalog_head *h)
                                    : revoke_all(c, h);
 }
 
-/* ---- registering as a lease holder ---- */
+/* ---- completing the head of an old store ---- */
 
-static void add_this_node(const struct catalog *c, struct arena *a, catalog_head *h)
-{
-    uint64_t *lease_holders = ARENA_ARRAY(a, uint64_t, h->n_lease_holders + 1);
-
-    for (size_t i = 0; i < h->n_lease_holders; i++)
-        lease_holders[i] = h->lease_holders[i];
-    lease_holders[h->n_lease_holders++] = kv_node_id(kv_of(c));
-    h->lease_holders = lease_holders;
-}
-
-static status enrol(struct catalog *c, struct txn *t)
+static status complete(struct catalog *c, struct txn *t)
 {
     SCOPED(arena) struct arena *a = arena_new(c->heap, NULL);
     catalog_head               *h;
 
     TRY_RETURN(head_lock(t, LOCK_UPDATE, LOCK_WAIT, a, &h));
-    if (!lists_this_node(c, h))
-        add_this_node(c, a, h);
-    else if (!head_may_be_completed(c, h))
+    if (h->complete)
         return STATUS_OK;
     TRY_RETURN(head_complete(c, t, h));
     TRY_RETURN(head_write(t, a, h));
@@ -128,31 +86,31 @@ static status enrol(struct catalog *c, struct txn *t)
 
 /* Runs in its own fiber, because a write may block or fail while reads work. A failure only costs
  * latency: without a lease, each statement waits for a check of the head. */
-static void enrol_main(struct env *env, void *arg)
+static void completer_main(struct env *env, void *arg)
 {
     struct catalog *c = arg;
     struct txn     *t = NULL;
     status          st = txn_begin(c->txns, NULL, &t);
 
     if (st_ok(st))
-        st = enrol(c, t);
+        st = complete(c, t);
     txn_free(t);
-    c->lease.enrol_from_us = st_ok(st) ? 0 : env_deadline(env, ENROL_PAUSE_US);
+    c->lease.complete_from_us = st_ok(st) ? 0 : env_deadline(env, COMPLETE_PAUSE_US);
     st_clear(st);
 }
 
-static void start_enrolling(struct catalog *c)
+static void start_completing(struct catalog *c)
 {
     struct catalog_lease *l = &c->lease;
 
-    if (kv_rpc(kv_of(c)) == NULL || env_mono_us(c->env) < l->enrol_from_us)
+    if (kv_rpc(kv_of(c)) == NULL || env_mono_us(c->env) < l->complete_from_us)
         return;
-    if (l->enroller != NULL)
-        fiber_join(l->enroller);
-    l->enroller = NULL;
-    st_clear(env_spawn_service(c->env, "catalog-enrol", enrol_main, c, &l->enroller));
-    if (l->enroller != NULL)
-        l->enrol_from_us = UINT64_MAX;
+    if (l->completer != NULL)
+        fiber_join(l->completer);
+    l->completer = NULL;
+    st_clear(env_spawn_service(c->env, "catalog-head", completer_main, c, &l->completer));
+    if (l->completer != NULL)
+        l->complete_from_us = UINT64_MAX;
 }
 
 /* ---- checking the head ---- */
@@ -170,15 +128,6 @@ static status read_under_lock(struct catalog *c, struct arena *a, catalog_head *
         return st;
     st_clear(st);
     return STATUS_OK;
-}
-
-/* Without peers, the only other caches are those of this node's workers, which revoke the lease
- * directly. */
-static bool must_enrol(const struct catalog *c, const catalog_head *h)
-{
-    if (kv_rpc(kv_of(c)) == NULL && c->has_workers)
-        return false;
-    return !lists_this_node(c, h) || head_may_be_completed(c, h);
 }
 
 static status check_head(struct catalog *c)
@@ -199,8 +148,11 @@ static status check_head(struct catalog *c)
         TRY_RETURN(catalog_refresh(c));
     if (h == NULL)
         return STATUS_OK;
-    if (!watches && must_enrol(c, h)) {
-        start_enrolling(c);
+    /* Without peers, the only other caches are those of this node's workers, which revoke the lease
+     * directly. */
+    if (!watches && (kv_rpc(kv_of(c)) != NULL || !c->has_workers)) {
+        if (!h->complete)
+            start_completing(c);
     } else if (revocations == c->lease.revocations && c->noted == c->refreshed) {
         c->lease.end_us = end_us;
         c->lease.renew_us = began_us + (end_us - began_us) / 2;
@@ -287,7 +239,6 @@ static status validate_on_worker(struct catalog *c, uint64_t deadline_us)
     TRY_RETURN(validate_for_worker_on_store_thread(c->node_catalog, deadline_us, &version));
     if (version <= c->node_catalog_version)
         return STATUS_OK;
-    c->noted += !c->head_is_complete; /* older nodes do not write the head */
     recoveries = c->node_catalog->recoveries;
     c->noted += recoveries != c->recoveries;
     c->recoveries = recoveries;
@@ -326,17 +277,13 @@ status catalog_validate_until(struct catalog *c, uint64_t deadline_us)
 
 void catalog_share(struct catalog *c)
 {
-    struct rpc *rpc = kv_rpc(kv_of(c));
-
     c->shared = true;
     hot_keys_listen(c);
     env_cond_init(&c->lease.wake);
     env_cond_init(&c->lease.done);
     kv_on_head_recall(kv_of(c), on_recall, c);
-    if (rpc == NULL)
-        return;
-    rpc_on_call(rpc, RPC_CATALOG, &linera__catalog__revoke__descriptor, serve_revoke, c);
-    st_clear(request_check(c, 0)); /* starts the renewer; else the first statement does */
+    if (kv_rpc(kv_of(c)) != NULL)
+        st_clear(request_check(c, 0)); /* starts the renewer; else the first statement does */
 }
 
 void catalog_plant_stale_lease(struct catalog *c)
@@ -349,10 +296,8 @@ void lease_close(struct catalog *c)
     if (!c->shared)
         return;
     fiber_stop(c->lease.renewer);
-    fiber_stop(c->lease.enroller);
+    fiber_stop(c->lease.completer);
     kv_on_head_recall(kv_of(c), NULL, NULL);
-    if (kv_rpc(kv_of(c)) != NULL)
-        rpc_off(kv_rpc(kv_of(c)), RPC_CATALOG);
     st_clear(c->lease.result);
     env_cond_deinit(&c->lease.wake);
     env_cond_deinit(&c->lease.done);

@@ -59,17 +59,15 @@ status catalog_claim_name(struct catalog_view *v, enum object_kind kind, uint32_
                           const char *name, uint32_t *oid)
 {
     /* IF NOT EXISTS of something that exists locks nothing, as in PostgreSQL. */
-    TRY_RETURN(catalog_follow_older_nodes(v->catalog));
     TRY_RETURN(catalog_validate(v->catalog));
     TRY_RETURN(view_confirm_locks(v));
     *oid = view_find_name(v, kind, parent, name);
     if (*oid != 0)
         return STATUS_OK;
     TRY_RETURN(lock_name(v, kind, parent, name, oid));
-    TRY_RETURN(catalog_follow_older_nodes(v->catalog));
     TRY_RETURN(catalog_validate(v->catalog));
     TRY_RETURN(view_confirm_locks(v));
-    if (*oid == 0) /* names have no rows until an upgrade is complete */
+    if (*oid == 0) /* names have no rows until the head is complete */
         *oid = view_find_name(v, kind, parent, name);
     return STATUS_OK;
 }

@@ -3,11 +3,7 @@
  * A refresh reads the head and the descriptors that it lists at one snapshot, and then installs all
  * of them without yielding. This node's own commits update the cache from their hooks (change.c).
  * A cache that has missed more than the head lists scans the versions written since its last
- * refresh.
- *
- * Nodes of older versions do not write the head. While the cluster may have such a node, a refresh
- * reads all descriptors whenever catalog_note_change() has reported a possible change. */
-#include "cluster/version.h"
+ * refresh. */
 #include "range/keys.h"
 #include "sql/catalog/cache/head.h"
 #include "sql/catalog/history/catalog_snapshot.h"
@@ -91,8 +87,7 @@ static bool may_read_versions(const struct catalog *c, const catalog_head *h, hl
 {
     return c->head_is_complete && c->noted == c->refreshed && c->refresh_ts != 0 &&
            c->refresh_ts < to && h->version > c->head_version &&
-           h->version - c->head_version < umap_count(&c->objects) &&
-           gate_is_open(c->txns, GATE_HISTORY);
+           h->version - c->head_version < umap_count(&c->objects);
 }
 
 static status read_unlisted(struct catalog *c, struct txn *t, struct arena *a,
@@ -229,20 +224,4 @@ status catalog_refresh(struct catalog *c)
 done:
     env_mutex_unlock(c->env, &c->refresh_mutex);
     return st;
-}
-
-void catalog_note_change(struct catalog *c)
-{
-    if (c->head_is_complete)
-        return;
-    c->noted++;
-    lease_forget(c);
-}
-
-status catalog_follow_older_nodes(struct catalog *c)
-{
-    if (!catalog_may_have_older_nodes(c))
-        return STATUS_OK;
-    c->noted++;
-    return catalog_refresh(c);
 }

@@ -1,5 +1,4 @@
 /* Builds the journal record of a statement from the changes that it has left in the view. */
-#include "cluster/version.h"
 #include "range/pb.h"
 #include "sql/catalog/internal.h"
 #include "sql/catalog/history/journal.h"
@@ -335,8 +334,7 @@ static status describe(struct noting *n, const struct sql_context *c, const char
     r->began_us = (uint64_t)(c->statement_start_us + UNIX_EPOCH_US);
     r->role = arena_strdup(n->a, c->user != NULL ? c->user : "");
     r->role_oid = c->user_oid;
-    if (gate_is_open(n->v->catalog->txns, GATE_TENANT_IDS))
-        r->tenant_oid = catalog_view_tenant(n->v);
+    r->tenant_oid = catalog_view_tenant(n->v);
     r->database_oid = n->v->database_oid;
     r->database = arena_strdup(n->a, c->database != NULL ? c->database : "");
     r->command = arena_printf(n->a, purges ? "%s PURGE" : "%s", command);
@@ -377,7 +375,7 @@ status journal_note(struct sql_context *c, size_t mark, const char *command, boo
     struct noting        n = {.v = v, .a = v->arena};
     status               st = STATUS_OK;
 
-    if (v->change_count <= mark || !gate_is_open(v->catalog->txns, GATE_HISTORY))
+    if (v->change_count <= mark)
         return STATUS_OK;
     SCOPED(arena) struct arena *a = arena_new(v->catalog->heap, NULL);
 

@@ -1,9 +1,7 @@
 #include "sql/catalog/named/types.h"
 
-#include "cluster/version.h"
 #include "sql/catalog/change.h"
 #include "sql/catalog/internal.h"
-#include "sql/catalog/second_release.h"
 #include "sql/catalog/named/standard_domains.h"
 #include "sql/func/text/collated.h"
 #include "sql/catalog/database_traits.h"
@@ -111,8 +109,6 @@ status catalog_find_type(struct catalog_view *v, const char *schema, const char 
     TRY_RETURN(view_schemas_to_search(v, a, schema, &schemas, &count));
     for (size_t i = 0; i < count && *oid == 0; i++)
         *oid = type_in(v, schemas[i], name);
-    if (type_is_standard_domain(*oid) && second_release_may_run(v))
-        return gate_require(catalog_view_txns(v), GATE_THIRD_FUNCTIONS);
     return STATUS_OK;
 }
 

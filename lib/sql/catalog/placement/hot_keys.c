@@ -2,7 +2,6 @@
 
 #include <stdatomic.h>
 
-#include "cluster/version.h"
 #include "kv/kv.h"
 #include "range/keys.h"
 #include "rpc/rpc.h"
@@ -118,7 +117,7 @@ const char *hot_keys_report(struct catalog *c, struct arena *a, slice key)
     const char          *words;
     status               st;
 
-    if (!key_take_index(&key, &storage_id, &key_id) || !gate_is_open(c->txns, GATE_SHARDED_KEYS))
+    if (!key_take_index(&key, &storage_id, &key_id))
         return NULL;
     st = catalog_view_open_cached(c, &v);
     if (!st_ok(st)) {

@@ -1,7 +1,6 @@
 #include "sql/catalog/placement/placement.h"
 
 #include "base/search.h"
-#include "cluster/version.h"
 #include "env/spans.h"
 #include "retention/history.h"
 #include "range/region_partition.h"
@@ -355,8 +354,7 @@ static const struct database_desc *database_of(const struct catalog_view *v,
 
 static struct zones *zones_of_view(const struct catalog_view *v)
 {
-    return gate_is_open(v->catalog->txns, GATE_ZONES) && !v->is_first ? zones_of(v->catalog->txns)
-                                                                      : NULL;
+    return v->is_first ? NULL : zones_of(v->catalog->txns);
 }
 
 struct rows {

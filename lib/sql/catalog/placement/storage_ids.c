@@ -1,12 +1,10 @@
 #include "sql/catalog/placement/storage_ids.h"
 
-#include "cluster/version.h"
 #include "retention/windows.h"
 #include "sql/catalog/history/adopt.h"
 #include "sql/catalog/history/gc_window.h"
 #include "sql/catalog/internal.h"
 #include "sql/catalog/placement/placement.h"
-#include "sql/catalog/replication/late_writes.h"
 
 /* *out is NULL if all ids are equivalent. The local copy of the zone map may lack a table that
  * another worker has just created, and so the ids that are now in its home region. So each
@@ -15,8 +13,7 @@ static status MAY_YIELD find_zones_with_rules(struct catalog_view *v, struct zon
 {
     struct zones *z = zones_of(v->catalog->txns);
 
-    if (z != NULL && !v->has_fresh_zones && !v->is_first &&
-        gate_is_open(v->catalog->txns, GATE_ZONES)) {
+    if (z != NULL && !v->has_fresh_zones && !v->is_first) {
         TRY_RETURN(zones_refresh(z));
         v->has_fresh_zones = true;
     }
@@ -46,7 +43,7 @@ status storage_id_draw(struct catalog_view *v, struct table_desc *t)
 
     TRY_RETURN(catalog_new_oid(v, &id));
     t->storage_id = id;
-    if (t->is_temporary && gate_is_open(v->catalog->txns, GATE_HISTORY))
+    if (t->is_temporary)
         t->storage_id += HISTORY_UNKEPT_FROM;
     return STATUS_OK;
 }
@@ -72,12 +69,8 @@ status storage_id_settle(struct catalog_view *v, struct table_desc *t)
 
 status catalog_new_storage(struct catalog_view *v, struct table_desc *t)
 {
-    uint64_t from = t->storage_id;
-
     TRY_RETURN(storage_id_draw(v, t));
-    TRY_RETURN(storage_id_settle(v, t));
-    late_writes_note_rewrite(v, t, from);
-    return STATUS_OK;
+    return storage_id_settle(v, t);
 }
 
 status storage_ids_for_copies(struct catalog_view *v, size_t count, uint32_t *first)

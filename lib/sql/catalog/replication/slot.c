@@ -5,7 +5,6 @@
 #include "base/budget.h"
 #include "cluster/setting_read.h"
 #include "cluster/settings.h"
-#include "cluster/version.h"
 #include "env/fiber_stop.h"
 #include "kv/clocks.h"
 #include "retention/history.h"
@@ -485,7 +484,6 @@ static status await_unaware(struct txn *t, void *lease)
 static status create(struct slot_lease *l, struct txn *t)
 {
     TRY_RETURN(slot_check_name(l->record.name));
-    TRY_RETURN(gate_require(l->txns, GATE_LOGICAL_REPLICATION));
     TRY_RETURN(extend(l, write_new, l));
     TRY_RETURN(env_spawn(l->env, "slot lease", renewer_main, l, &l->renewer));
     TRY_RETURN(replication_transact(l->txns, check_count, l));
@@ -501,7 +499,7 @@ status slot_create(const struct slot_request *r, const slot_record *model, struc
     l->record.database_oid = model->database_oid;
     l->record.is_temporary = model->is_temporary;
     l->record.is_two_phase = model->is_two_phase;
-    l->record.is_ordered = gate_is_open(r->txns, GATE_INLINE_LOGS);
+    l->record.is_ordered = true;
     st = create(l, r->txn);
     if (st_ok(st))
         *out = l;

@@ -1,6 +1,5 @@
 #include "sql/catalog/replication/statement_log.h"
 
-#include "cluster/version.h"
 #include "range/keys.h"
 #include "range/pb.h"
 #include "retention/erasure.h"
@@ -12,7 +11,6 @@
 #include "sql/catalog/placement/placement.h"
 #include "sql/catalog/placement/storage_ids.h"
 #include "sql/catalog/replication/inline_log.h"
-#include "sql/catalog/replication/late_writes.h"
 #include "sql/catalog/replication/slot.h"
 #include "txn/exempt.h"
 #include "txn/fresh.h"
@@ -45,7 +43,6 @@ struct logged_table {
 /* A view has one from its first schema change on. */
 struct statement_log {
     txn_savepoint_id     since;
-    bool                 is_available;
     struct log_progress *progress; /* NULL: nothing has needed a record yet */
     struct logged_table *tables;   /* the newest first */
     struct umap          by_oid;   /* the newest version for each table */
@@ -93,7 +90,6 @@ static struct statement_log *log_of(struct catalog_view *v)
         return v->log;
     v->log = ARENA_NEW(v->arena, struct statement_log);
     v->log->since = txn_innermost_savepoint(v->txn);
-    v->log->is_available = gate_is_open(v->catalog->txns, GATE_STATEMENT_LOGS);
     umap_init(&v->log->by_oid, v->catalog->heap);
     buf_init(&v->log->key, v->catalog->heap);
     v->log->scratch = arena_new(v->catalog->heap, NULL);
@@ -107,20 +103,13 @@ void statement_log_note_change(struct catalog_view *v, const struct object *o)
         (void)log_of(v);
 }
 
-bool statement_log_is_available(const struct catalog_view *v)
-{
-    return v->log != NULL ? v->log->is_available
-                          : gate_is_open(v->catalog->txns, GATE_STATEMENT_LOGS);
-}
-
 bool statement_log_wants_rows(const struct catalog_view *v, const struct table_desc *t)
 {
     if (v == NULL || (v->log == NULL && v->inline_log == NULL))
         return false;
     if (v->log == NULL)
         return inline_log_has_begun(v) && table_is_publishable(t);
-    return v->log->is_available &&
-           (v->log->progress == NULL || v->log->progress->storage_id != 0) &&
+    return (v->log->progress == NULL || v->log->progress->storage_id != 0) &&
            table_is_publishable(t);
 }
 
@@ -207,10 +196,6 @@ status statement_log_note_undrop(struct catalog_view *v, struct table_desc *t, b
     if (!table_is_publishable(t))
         return STATUS_OK;
     TRY_RETURN(view_hook(v));
-    if (!log_of(v)->is_available) {
-        late_writes_note_undrop(v, t, committed);
-        return STATUS_OK;
-    }
     if (is_streamed && committed != NULL && committed->column_count != t->column_count &&
         view_committed(v, OBJECT_TABLE, t->oid) == NULL) {
         TRY_RETURN(statement_log_read_header(before_drop, a, &header));
@@ -440,7 +425,7 @@ status statement_log_finish(struct catalog_view *v)
     statement_log_header        header = LINERA__STATEMENTS__HEADER__INIT;
     slice                       key = statement_log_header_span().start;
 
-    if (l == NULL || !l->is_available || v->is_first)
+    if (l == NULL || v->is_first)
         return STATUS_OK;
     a = arena_new(v->catalog->heap, NULL);
     header.is_present = true;

@@ -35,9 +35,6 @@ bool object_is_logged(const struct object *o);
 
 /* ---- writing ---- */
 
-/* False if GATE_STATEMENT_LOGS was closed at the transaction's first schema change, or is closed
- * and there was none. late_writes.h applies instead. */
-bool statement_log_is_available(const struct catalog_view *v);
 /* Whether the table's row changes must be passed to statement_log_add_row(). `v` may be NULL. */
 bool statement_log_wants_rows(const struct catalog_view *v, const struct table_desc *t);
 

@@ -39,7 +39,7 @@ static status ask(struct catalog *c, const struct table_desc *d, Sequence__Reque
                                         .request = &q->base,
                                         .answer = &sequence__position__descriptor,
                                         .serve = sequence_serve,
-                                        .fallback = sequence_serve_fallback,
+                                        .fallback = sequence_serve, /* it is starting: retry */
                                         .ctx = c};
 
     buf_init(&key, c->heap);
@@ -132,8 +132,6 @@ status sequence_ask_set(struct catalog *c, const struct table_desc *d, struct se
 STORE_THREAD_CALL(status, sequence_ask_return, (struct catalog *, c),
                   (const struct table_desc *, d), (const struct sequence_run *, run));
 
-/* Only a node that understands this request reports a version. If the lease has moved to an older
- * node, that node treats the request as a read. */
 status sequence_ask_return(struct catalog *c, const struct table_desc *d,
                            const struct sequence_run *run)
 {

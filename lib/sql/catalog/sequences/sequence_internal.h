@@ -111,8 +111,7 @@ void MAY_YIELD sequences_close(struct catalog *c);
 /* Discard the reserved values of a sequence that was dropped or has new storage. */
 void           sequence_state_forget(struct catalog *c, const struct object *before,
                                      const struct object *after);
-/* The handler of RPC_SEQUENCE, and the local fallback for a leaseholder of an older version. Their
- * context is the catalog. */
-rpc_call_fn    sequence_serve, sequence_serve_fallback;
+/* The handler of RPC_SEQUENCE. Its context is the catalog. */
+rpc_call_fn    sequence_serve;
 
 #endif

@@ -52,7 +52,6 @@ struct reserve {
 struct serving {
     struct catalog *c;
     struct reserve *r;
-    struct txn     *txn; /* for the fallback; NULL: use this store's lease */
     struct stored   stored;
 };
 
@@ -162,18 +161,6 @@ void sequence_state_forget(struct catalog *c, const struct object *before,
 
 /* ---- the stored position ---- */
 
-static status read_version(const struct serving *s, struct arena *a, struct engine_value *out)
-{
-    slice             key = buf_slice(&s->r->key);
-    struct txn_stored got;
-
-    if (s->txn == NULL)
-        return leaseholder_get(txn_system_kv(s->c->txns), key, a, out);
-    TRY_RETURN(txn_lock_read(s->txn, key, LOCK_UPDATE, LOCK_WAIT, a, &got));
-    *out = (struct engine_value){.found = got.found, .ts = got.ts, .value = got.value};
-    return STATUS_OK;
-}
-
 static status decode(slice value, struct stored *out)
 {
     if (value.size != STORED_SIZE)
@@ -199,27 +186,12 @@ static status load(struct serving *s, struct arena *a, int64_t first)
     struct reserve     *r = s->r;
     struct engine_value v = {0};
 
-    TRY_RETURN(read_version(s, a, &v));
+    TRY_RETURN(leaseholder_get(txn_system_kv(s->c->txns), buf_slice(&r->key), a, &v));
     s->stored = (struct stored){.position.last = first, .ts = v.ts};
     if (v.found && !v.tombstone)
         TRY_RETURN(decode(v.value, &s->stored));
-    /* In fallback mode, several nodes have reserves concurrently, as nodes of older versions do. */
-    if (s->txn != NULL ? s->stored.sets != r->written.sets : s->stored.ts != r->written.ts)
+    if (s->stored.ts != r->written.ts)
         r->count = 0;
-    return STATUS_OK;
-}
-
-static status write_version(const struct serving *s, slice value, hlc_ts *ts)
-{
-    slice key = buf_slice(&s->r->key);
-
-    if (s->txn == NULL)
-        return leaseholder_replace(txn_system_kv(s->c->txns), key, value, ts);
-    TRY_RETURN(txn_put(s->txn, key, value));
-    TRY_RETURN(txn_commit(s->txn));
-    /* Matches no version. After a lost response, txn_commit_ts() is only an upper bound, which may
-     * be the timestamp of another node's write. */
-    *ts = HLC_TS_MAX;
     return STATUS_OK;
 }
 
@@ -228,7 +200,8 @@ static status store(struct serving *s, struct sequence_position p, uint32_t sets
 {
     struct stored next = {p, sets, s->stored.ts};
     char          value[STORED_SIZE];
-    status        st = write_version(s, encode(p, sets, value), &next.ts);
+    status        st = leaseholder_replace(txn_system_kv(s->c->txns), buf_slice(&s->r->key),
+                                           encode(p, sets, value), &next.ts);
 
     if (st_ok(st) || status_code(st) == ST_OUTCOME_UNKNOWN)
         s->r->count = 0;
@@ -350,9 +323,6 @@ static status take_unreserved(struct serving *s, const struct sequence_desc *q, 
     struct sequence_run      run;
     uint64_t                 count = 0;
 
-    /* The fallback cannot extend its reserve if another node has reserved the following values. */
-    if (s->stored.position.last != r->written.position.last)
-        r->count = 0;
     *from = p = true_position(s);
     if (!sequence_take_runs(q, &p, takes, &run))
         return STATUS_OK;
@@ -370,7 +340,7 @@ static bool may_go_back(const struct serving *s, const Sequence__Request *m)
 {
     struct sequence_position p = true_position(s);
 
-    return m->back != NULL && s->txn == NULL && m->back->version == s->stored.ts && p.is_called &&
+    return m->back != NULL && m->back->version == s->stored.ts && p.is_called &&
            p.last == m->back_from;
 }
 
@@ -397,13 +367,14 @@ static status evaluate(struct serving *s, const Sequence__Request *m, struct are
     out->last = p.last;
     out->is_called = p.is_called;
     out->sets = s->stored.sets;
-    out->version = m->takes > 0 && s->txn == NULL ? s->r->written.ts : 0;
+    out->version = m->takes > 0 ? s->r->written.ts : 0;
     return STATUS_OK;
 }
 
-static status serve(struct serving *s, const ProtobufCMessage *request, struct arena *a,
-                    ProtobufCMessage **answer)
+status sequence_serve(void *ctx, UNUSED const struct rpc_peer *from,
+                      const ProtobufCMessage *request, struct arena *a, ProtobufCMessage **answer)
 {
+    struct serving           s = {.c = ctx};
     const Sequence__Request *m = (const Sequence__Request *)request;
     Sequence__Position      *out = ARENA_NEW(a, Sequence__Position);
     struct lease_token       token;
@@ -414,33 +385,12 @@ static status serve(struct serving *s, const ProtobufCMessage *request, struct a
         return status_new(ST_PROTOCOL_VIOLATION, "a request about a sequence is malformed");
     sequence__position__init(out);
     *answer = &out->base;
-    TRY_RETURN(reserve_enter(s->c, m->storage_id, &s->r));
-    token = kv_lease_token(txn_system_kv(s->c->txns));
-    st = evaluate(s, m, a, out);
-    if (st_ok(st) && s->txn == NULL)
-        reserve_offer(s->c, s->r, token);
-    reserve_leave(s->c, s->r);
-    return st;
-}
-
-status sequence_serve(void *ctx, const struct rpc_peer *from, const ProtobufCMessage *request,
-                      struct arena *arena, ProtobufCMessage **answer)
-{
-    (void)from;
-    return serve(&(struct serving){.c = ctx}, request, arena, answer);
-}
-
-status sequence_serve_fallback(void *ctx, const struct rpc_peer *from,
-                               const ProtobufCMessage *request, struct arena *arena,
-                               ProtobufCMessage **answer)
-{
-    struct serving s = {.c = ctx};
-    status         st;
-
-    (void)from;
-    TRY_RETURN(txn_begin(s.c->txns, NULL, &s.txn));
-    st = serve(&s, request, arena, answer);
-    txn_free(s.txn);
+    TRY_RETURN(reserve_enter(s.c, m->storage_id, &s.r));
+    token = kv_lease_token(txn_system_kv(s.c->txns));
+    st = evaluate(&s, m, a, out);
+    if (st_ok(st))
+        reserve_offer(s.c, s.r, token);
+    reserve_leave(s.c, s.r);
     return st;
 }
 

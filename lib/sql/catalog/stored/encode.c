@@ -758,23 +758,6 @@ static status decode_into(struct arena *a, slice bytes, struct object **out)
     return STATUS_OK;
 }
 
-/* A protobuf message is a series of tags and values. The version is among the first fields, which
- * are all numbers. */
-status object_stored_version(slice bytes, uint64_t *out)
-{
-    enum { VARINT = 0, TYPE_BITS = 3 };
-    uint64_t tag, value;
-
-    while (take_varint(&bytes, &tag) && (tag & ((1 << TYPE_BITS) - 1)) == VARINT &&
-           take_varint(&bytes, &value)) {
-        if (tag >> TYPE_BITS == DESCRIPTOR_VERSION_FIELD) {
-            *out = value;
-            return STATUS_OK;
-        }
-    }
-    return status_new(ST_CORRUPT, "a descriptor has no version");
-}
-
 status object_decode(struct heap *heap, slice bytes, struct object **out)
 {
     struct arena *a = arena_new(heap, NULL);

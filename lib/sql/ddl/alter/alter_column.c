@@ -7,7 +7,6 @@
 #include "sql/ddl/regional_by_row.h"
 
 #include "sql/bind/default.h"
-#include "sql/catalog/first_release.h"
 #include "sql/ddl/view.h"
 #include "sql/eval/eval.h"
 #include "sql/types/user.h"
@@ -59,8 +58,6 @@ static status default_for_rows(const struct ddl *d, struct table_desc *t, struct
     TRY_RETURN(eval_constant(d->c, d->a, e, &v, &null));
     if (null)
         return STATUS_OK;
-    if (!first_release_reads_text(type, v))
-        TRY_RETURN(first_release_refuse(d->v, GATE_TYPES, "such values of type", type->sql_name));
     buf_init(&text, NULL);
     stored.settings.is_for_storage = true;
     TRY_RETURN(type->output(&stored, type, v, &text));

@@ -127,7 +127,7 @@ static status switch_foreign_keys(const struct ddl *d, struct table_desc *t, boo
                           "permission denied: the triggers of the "
                           "foreign keys of table \"%s\" are system triggers",
                           t->name);
-    return has_any && is_disabled ? index_require_gate(d) : STATUS_OK;
+    return STATUS_OK;
 }
 
 /* ---- dispatch ---- */

@@ -1,7 +1,6 @@
 #include "sql/ddl/events/event_trigger.h"
 
 #include "base/ascii.h"
-#include "cluster/version.h"
 #include "sql/ddl/events/internal.h"
 #include "sql/ddl/named/publication.h"
 #include "sql/ddl/trigger.h"
@@ -59,7 +58,6 @@ status ddl_create_event_trigger(const struct ddl *d, const PgQuery__CreateEventT
                            "Must be superuser to create an event trigger.");
     TRY_RETURN(read_event(s->eventname, &event));
     TRY_RETURN(read_tags(d, s, event, &tags));
-    TRY_RETURN(gate_require(catalog_view_txns(d->v), GATE_EVENT_TRIGGERS));
     TRY_RETURN(global_object_begin(d, OBJECT_EVENT_TRIGGER, s->trigname, &n));
     TRY_RETURN(
         trigger_find_function(d, s->funcname, s->n_funcname, OID_EVENT_TRIGGER, &function.oid));

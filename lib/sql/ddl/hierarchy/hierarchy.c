@@ -2,7 +2,6 @@
 #include "sql/ddl/hierarchy/hierarchy.h"
 
 #include "base/hmap.h"
-#include "cluster/version.h"
 
 status hierarchy_draft(const struct ddl *d, uint32_t oid, struct table_desc **out)
 {
@@ -13,14 +12,14 @@ status hierarchy_draft(const struct ddl *d, uint32_t oid, struct table_desc **ou
     return sql_maybe_yield(d->c);
 }
 
-status hierarchy_admit(const struct ddl *d, const struct table_desc *t)
+status hierarchy_admit(const struct table_desc *t)
 {
     if (t->region_column != 0)
         return ddl_unsupported(
             "a REGIONAL BY ROW table cannot have partitions, parents or children");
     if (t->of_type != 0)
         return ddl_unsupported("a typed table cannot have children or partitions");
-    return gate_require(catalog_view_txns(d->v), GATE_HIERARCHIES);
+    return STATUS_OK;
 }
 
 status hierarchy_refuse_in_use(const struct ddl *d, const struct table_desc *t)
@@ -115,8 +114,8 @@ status hierarchy_link(const struct ddl *d, uint32_t parent, struct table_desc *c
     TRY_RETURN(hierarchy_lock(d->v, parent, parent_lock_mode(d, parent), &now));
     struct table_desc *p = table_desc_copy(d->a, now, 0);
 
-    TRY_RETURN(hierarchy_admit(d, p));
-    TRY_RETURN(hierarchy_admit(d, child));
+    TRY_RETURN(hierarchy_admit(p));
+    TRY_RETURN(hierarchy_admit(child));
     TRY_RETURN(check_depth(d, p, child));
     own->parents = with_oid(d->a, own->parents, own->parent_count, own->parent_count, parent);
     own->parent_count++;

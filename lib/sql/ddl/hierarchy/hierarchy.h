@@ -14,9 +14,8 @@
 
 /* Lock a table for a change, and return a draft of its newest version. */
 status hierarchy_draft(const struct ddl *d, uint32_t oid, struct table_desc **out) MUST_CHECK;
-/* Refuse a table that cannot have parents or children. Refuses every table while the version gate
- * is closed. */
-status hierarchy_admit(const struct ddl *d, const struct table_desc *t) MUST_CHECK;
+/* Refuse a table that cannot have parents or children. */
+status hierarchy_admit(const struct table_desc *t) MUST_CHECK;
 /* Lock the partitions of `t` for a change, and run ddl_refuse_in_use() on `t` and on each of
  * them. */
 status hierarchy_refuse_in_use(const struct ddl *d, const struct table_desc *t) MUST_CHECK;

@@ -2,7 +2,6 @@
  * every gateway, of the tables whose rows they check, and the checks read all committed rows. */
 #include "sql/ddl/hierarchy/hierarchy.h"
 
-#include "cluster/version.h"
 #include "sql/bind/partition_bound.h"
 #include "sql/ddl/online/online.h"
 #include "sql/ddl/regions.h"
@@ -50,9 +49,9 @@ bool partition_lets_writers_in(const struct ddl *d, const PgQuery__AlterTableCmd
     switch (cmd->subtype) {
     case PG_QUERY__ALTER_TABLE_TYPE__AT_AttachPartition:
     case PG_QUERY__ALTER_TABLE_TYPE__AT_DetachPartitionFinalize:
-        return gate_is_open(catalog_view_txns(d->v), GATE_CONCURRENT_DDL);
+        return true;
     case PG_QUERY__ALTER_TABLE_TYPE__AT_DetachPartition:
-        return cmd->def->partition_cmd->concurrent && online_allows_concurrently(d);
+        return cmd->def->partition_cmd->concurrent && online_may_start_job(d);
     default:
         return false;
     }

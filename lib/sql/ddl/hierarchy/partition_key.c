@@ -133,7 +133,7 @@ status partition_key_define(const struct ddl *d, struct table_desc *t,
     struct partitioning *p = &t->hierarchy.partitioning;
     struct index_part   *parts = ARENA_ARRAY(d->a, struct index_part, s->n_part_params);
 
-    TRY_RETURN(hierarchy_admit(d, t));
+    TRY_RETURN(hierarchy_admit(t));
     p->strategy =
         s->strategy == PG_QUERY__PARTITION_STRATEGY__PARTITION_STRATEGY_RANGE  ? PARTITION_RANGE
         : s->strategy == PG_QUERY__PARTITION_STRATEGY__PARTITION_STRATEGY_LIST ? PARTITION_LIST

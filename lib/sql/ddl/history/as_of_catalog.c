@@ -1,6 +1,5 @@
 /* Reads the catalog as of a timestamp, and checks whether a descriptor from that time is valid in
  * the current catalog. */
-#include "cluster/version.h"
 #include "retention/history.h"
 #include "sql/catalog/builtin/index_class.h"
 #include "sql/catalog/history/historical_view.h"
@@ -20,7 +19,6 @@ status ddl_historical_time(const struct ddl *d, const PgQuery__Node *time, hlc_t
 {
     struct txn_system *txns = catalog_view_txns(d->v);
 
-    TRY_RETURN(gate_require(txns, GATE_HISTORY));
     TRY_RETURN(system_time_eval(d->c, d->a, time, d->text,
                                 d->hooks != NULL ? d->hooks->outer : NULL, out));
     TRY_RETURN(history_refresh(txns));

@@ -2,19 +2,16 @@
 
 #include <strings.h>
 
-#include "cluster/version.h"
-
-static status check_text(const struct ddl *d, const char *text)
+static status check_text(const char *text)
 {
-    TRY_RETURN(gate_require(catalog_view_txns(d->v), GATE_HISTORY));
     return window_parse(text != NULL ? text : "", &(uint64_t){0});
 }
 
 /* ---- tables ---- */
 
-status window_check_table(const struct ddl *d, const struct table_desc *t, const char *text)
+status window_check_table(const struct table_desc *t, const char *text)
 {
-    TRY_RETURN(check_text(d, text));
+    TRY_RETURN(check_text(text));
     if (t->is_temporary)
         return status_new(ST_INVALID_TABLE_DEFINITION, "temporary tables keep no history");
     return STATUS_OK;
@@ -35,5 +32,5 @@ status window_alter_database(const struct ddl *d, const PgQuery__VariableSetStmt
         s->kind == PG_QUERY__VARIABLE_SET_KIND__VAR_SET_DEFAULT)
         return STATUS_OK;
     *text = ddl_setting_text(d, s);
-    return check_text(d, *text);
+    return check_text(*text);
 }

@@ -7,8 +7,7 @@
 #include "sql/ddl/internal.h"
 
 /* Whether the table may have this value of the storage parameter. */
-status window_check_table(const struct ddl *d, const struct table_desc *t, const char *text)
-    MUST_CHECK;
+status window_check_table(const struct table_desc *t, const char *text) MUST_CHECK;
 
 /* Whether ALTER DATABASE ... SET or RESET names gc_window. */
 bool   window_is_setting(const PgQuery__VariableSetStmt *s);

@@ -2,7 +2,6 @@
  * objects that had it. */
 #include "sql/ddl/history/purge.h"
 
-#include "cluster/version.h"
 #include "retention/erasure.h"
 #include "sql/catalog/history/journal.h"
 #include "sql/catalog/history/purge.h"
@@ -290,7 +289,6 @@ status ddl_purge_dropped(const struct ddl *d, const struct own_syntax *own)
     status        st;
 
     d->result->tag = w.tag;
-    TRY_RETURN(gate_require(catalog_view_txns(d->v), GATE_HISTORY));
     st = search_init(&s, d, &p);
     if (st_ok(st))
         st = purge_named(&s, own, &w);

@@ -183,7 +183,7 @@ status restore_link(struct table_restore *r, struct restore_member *m, struct ta
     if (m->rejoins)
         TRY_RETURN(inherit_refuse_triggers(t));
     if (table_is_in_hierarchy(t))
-        TRY_RETURN(hierarchy_admit(d, t));
+        TRY_RETURN(hierarchy_admit(t));
     return hierarchy_keep(d, t, find_relative, r);
 }
 

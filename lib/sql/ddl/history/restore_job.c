@@ -1,5 +1,4 @@
 /* RESTORE TABLE: the statement, which creates the job, and the job's steps. */
-#include "cluster/version.h"
 #include "env/env.h"
 #include "retention/history.h"
 #include "jobs/runner.h"
@@ -196,8 +195,6 @@ static status make_job(struct table_restore *r, const uint32_t *oids, size_t cou
 
     TRY_RETURN(open_past(r));
     TRY_RETURN(read_members(r, oids, count));
-    if (r->root_count > 1)
-        TRY_RETURN(gate_require(catalog_view_txns(d->v), GATE_RESTORE_LISTS));
     r->plan->role_oid = d->c->user_oid;
     for (size_t i = 0; i < r->count; i++)
         TRY_RETURN(survey_member(r, r->members[i].then, &rows));

@@ -2,7 +2,6 @@
  * the ids in values and in other descriptors become valid again. */
 #include "sql/ddl/history/undrop.h"
 
-#include "cluster/version.h"
 #include "retention/history.h"
 #include "range/pb.h"
 #include "sql/access/historical_access.h"
@@ -540,8 +539,7 @@ static status mark_undropped(const struct ddl *d, const struct revival *r, struc
 {
     struct descriptor committed;
 
-    if (t->kind != RELATION_TABLE ||
-        !gate_is_open(catalog_view_txns(d->v), GATE_LOGICAL_REPLICATION))
+    if (t->kind != RELATION_TABLE)
         return STATUS_OK;
     TRY_RETURN(catalog_read(d->v, r->deletion->as_of.reader, OBJECT_TABLE, t->oid, &committed));
     return statement_log_note_undrop(d->v, t, r->has_lost_rows, r->deletion->as_of.reader,
@@ -916,7 +914,6 @@ status ddl_undrop(const struct ddl *d, const struct own_syntax *s)
     d->result->tag = kind == OBJECT_TABLE    ? "UNDROP TABLE"
                      : kind == OBJECT_SCHEMA ? "UNDROP SCHEMA"
                                              : "UNDROP DATABASE";
-    TRY_RETURN(gate_require(catalog_view_txns(d->v), GATE_HISTORY));
     undrop_init(&u, d);
     st = run(&u, s);
     undrop_deinit(&u);

@@ -1,6 +1,5 @@
 /* CREATE CAST. A cast applies to every role, so only the owner of one of its types may define
  * it. */
-#include "cluster/version.h"
 #include "sql/bind/routines/bind_routine.h"
 #include "sql/ddl/named/operator.h"
 #include "sql/ddl/named/routine.h"
@@ -116,7 +115,6 @@ status ddl_create_cast(const struct ddl *d, const PgQuery__CreateCastStmt *s)
                            .owner_oid = OID_ROLE_BOOTSTRAP,
                            .cast = &c};
 
-    TRY_RETURN(gate_require(catalog_view_txns(d->v), GATE_ROUTINES));
     /* A cast locks no schema, so lock the database against DROP DATABASE. */
     TRY_RETURN(catalog_lock(d->v, OBJECT_DATABASE, n.database_oid, false));
     TRY_RETURN(read_type(d, s->sourcetype, "source", &c.source_type));

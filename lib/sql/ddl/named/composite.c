@@ -1,5 +1,4 @@
 /* Composite types, which are relations without rows, and typed tables (CREATE TABLE ... OF). */
-#include "cluster/version.h"
 #include "sql/ddl/alter/alter.h"
 #include "sql/ddl/regional_by_row.h"
 #include "sql/ddl/named/named.h"
@@ -24,7 +23,6 @@ status ddl_create_composite(const struct ddl *d, const PgQuery__CompositeTypeStm
     struct table_desc        *t = ARENA_NEW(d->a, struct table_desc);
     const struct schema_desc *schema;
 
-    TRY_RETURN(gate_require(catalog_view_txns(d->v), GATE_TYPES));
     TRY_RETURN(ddl_target_schema(d, s->typevar, &schema));
     TRY_RETURN(type_claim_name(d, schema->oid, s->typevar->relname));
     TRY_RETURN(ddl_claim_relation(d, schema, s->typevar->relname, NULL));

@@ -1,7 +1,5 @@
 #include "sql/ddl/named/extension.h"
 
-#include "cluster/version.h"
-#include "sql/catalog/second_release.h"
 #include "sql/ddl/privileges/privileges.h"
 #include "sql/extension/members.h"
 #include "sql/func/text/libc_locale.h"
@@ -229,16 +227,6 @@ status ddl_create_extension(const struct ddl *d, const PgQuery__CreateExtensionS
     TRY_RETURN(check_version(d, e, options[VERSION]));
     TRY_RETURN(check_may_create(d, e));
     TRY_RETURN(check_locale(d, e));
-    TRY_RETURN(gate_require(catalog_view_txns(d->v), GATE_EXTENSIONS));
-    if ((e->number >= EXTENSION_FIRST_OF_VERSION_3 && second_release_may_run(d->v)) ||
-        (e->number >= EXTENSION_FIRST_OF_VERSION_4 &&
-         !gate_is_open(catalog_view_txns(d->v), GATE_FOURTH_QUERIES)) ||
-        (e->number >= EXTENSION_FIRST_OF_VERSION_5 &&
-         !gate_is_open(catalog_view_txns(d->v), GATE_FIFTH_EXTENSIONS)))
-        return status_hint(
-            status_new(ST_WRONG_STATE,
-                       "cannot use the extension \"%s\" before the upgrade is finalized", e->name),
-            "Move all nodes to this release, then run \"linera-admin upgrade finalize\".");
     TRY_RETURN(catalog_claim_name(d->v, OBJECT_EXTENSION, d->c->database_oid, e->name, &n.oid));
     if (n.oid != 0)
         return exists_already(d, s);

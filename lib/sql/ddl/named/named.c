@@ -1,6 +1,5 @@
 #include "sql/ddl/named/named.h"
 
-#include "cluster/version.h"
 #include "sql/ddl/named/operator.h"
 #include "sql/ddl/named/publication.h"
 #include "sql/ddl/privileges/privileges.h"
@@ -154,10 +153,6 @@ status named_begin(const struct ddl *d, enum object_kind kind, struct written_na
 
     ASSERT(kind != OBJECT_EXTENSION);
     *out = NULL;
-    TRY_RETURN(gate_require(catalog_view_txns(d->v), kind == OBJECT_TYPE ? GATE_TYPES
-                                                     : kind == OBJECT_EXTENDED_STATISTICS
-                                                         ? GATE_RELATIONS
-                                                         : GATE_EXTENSIONS));
     TRY_RETURN(named_target_schema(d, name, &schema));
     st = claim_name(d, kind, schema->oid, name.name);
     if (status_code(st) == ST_DUPLICATE_OBJECT && if_not_exists) {

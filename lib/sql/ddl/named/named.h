@@ -19,7 +19,7 @@ struct written_name name_of_parts(PgQuery__Node *const *parts, size_t count);
 struct written_name name_of_node(const PgQuery__Node *n);
 
 /* Begin a new object, owned by the current user and with a new OID, for the caller to fill in and
- * put. Checks the version gate and CREATE on the schema, and locks the name. If the name is taken:
+ * put. Checks CREATE on the schema, and locks the name. If the name is taken:
  * DUPLICATE_OBJECT, or with `if_not_exists` a notice and *out NULL. Not for extensions, whose names
  * and privileges belong to the database. */
 status named_begin(const struct ddl *d, enum object_kind kind, struct written_name name,

@@ -1,7 +1,6 @@
 /* CREATE, ALTER and DROP OPERATOR. */
 #include "sql/ddl/named/operator.h"
 
-#include "cluster/version.h"
 #include "sql/ddl/privileges/privileges.h"
 #include "sql/ddl/named/routine.h"
 
@@ -213,7 +212,6 @@ status ddl_create_operator(const struct ddl *d, const PgQuery__DefineStmt *s)
     struct options            o = {0};
     const struct schema_desc *schema;
 
-    TRY_RETURN(gate_require(catalog_view_txns(d->v), GATE_ROUTINES));
     TRY_RETURN(named_target_schema(d, name, &schema));
     n.database_oid = schema->database_oid;
     n.schema_oid = schema->oid;

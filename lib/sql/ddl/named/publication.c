@@ -3,7 +3,6 @@
 #include "sql/ddl/named/publication.h"
 
 #include "base/hmap.h"
-#include "cluster/version.h"
 #include "sql/catalog/partition.h"
 #include "sql/ddl/privileges/privileges.h"
 #include "sql/parse/identifiers.h"
@@ -413,7 +412,6 @@ status global_object_begin(const struct ddl *d, enum object_kind kind, const cha
                                 .database_oid = database,
                                 .schema_oid = OID_SCHEMA_PG_CATALOG,
                                 .owner_oid = d->c->user_oid};
-    TRY_RETURN(gate_require(catalog_view_txns(d->v), GATE_LOGICAL_REPLICATION));
     TRY_RETURN(role_lock(d, d->c->user_oid));
     TRY_RETURN(catalog_lock(d->v, OBJECT_DATABASE, database, false));
     if (catalog_own_database(d->v) == NULL)

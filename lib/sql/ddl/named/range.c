@@ -1,6 +1,5 @@
 /* CREATE TYPE ... AS RANGE: two descriptors, the range and its multirange, which is a part of
  * it. */
-#include "cluster/version.h"
 #include "sql/bind/expressions/collate.h"
 #include "sql/catalog/named/collation.h"
 #include "sql/catalog/named/operator.h"
@@ -132,8 +131,6 @@ static status find_difference(const struct ddl *d, const PgQuery__Node **values,
                           name_of_node(values[OPTION_DIFFERENCE]).name, must);
     if (t->difference < OID_FIRST_USER)
         return STATUS_OK;
-    /* A node of an older release would let DROP FUNCTION remove it. */
-    TRY_RETURN(gate_require(catalog_view_txns(d->v), GATE_FOURTH_FUNCTIONS));
     return ddl_check(d, ACL_ON_FUNCTION, t->difference, ACL_EXECUTE);
 }
 

@@ -4,7 +4,6 @@
 #include <stdlib.h>
 #include <strings.h>
 
-#include "cluster/version.h"
 #include "sql/ddl/view.h"
 #include "sql/facts.h"
 #include "sql/bind/routines/bind_routine.h"
@@ -199,7 +198,7 @@ static status check_type(const struct ddl *d, const struct routine_desc *r, uint
     if (type == OID_EVENT_TRIGGER && is_result && !is_sql)
         return r->arg_count > 0
                    ? ddl_invalid_function("event trigger functions cannot have declared arguments")
-                   : gate_require(catalog_view_txns(d->v), GATE_EVENT_TRIGGERS);
+                   : STATUS_OK;
     if (type_by_oid(type)->kind != TYPE_PSEUDO || type_is_polymorphic(type) ||
         (is_result && (type == OID_VOID || type == OID_RECORD)) ||
         (!is_sql && (type == OID_RECORD || (is_result && type == OID_TRIGGER))))
@@ -370,7 +369,6 @@ status routine_begin(const struct ddl *d, struct written_name name, const struct
     const char               *key = routine_key(d->a, name.name, r);
     uint32_t                  taken;
 
-    TRY_RETURN(gate_require(catalog_view_txns(d->v), GATE_ROUTINES));
     TRY_RETURN(named_target_schema(d, name, &schema));
     TRY_RETURN(catalog_claim_name(d->v, OBJECT_ROUTINE, schema->oid, key, &taken));
     if (taken != 0 && !replaces)

@@ -1,7 +1,6 @@
 /* Finding the routine that a statement names, and DROP. */
 #include "sql/ddl/privileges/privileges.h"
 #include "sql/ddl/named/routine.h"
-#include "sql/catalog/third_release.h"
 
 #define OBJECT(kind) PG_QUERY__OBJECT_TYPE__OBJECT_##kind
 
@@ -175,7 +174,7 @@ static status find(const struct ddl *d, const PgQuery__ObjectWithArgs *o, PgQuer
             consider(&s, builtin[i], routines.builtin_rank);
     TRY_RETURN(judge(&s));
     *oid = s.found->oid;
-    return third_release_admit_function(d->v, s.found);
+    return STATUS_OK;
 }
 
 status routine_find(const struct ddl *d, const PgQuery__ObjectWithArgs *o, PgQuery__ObjectType kind,

@@ -1,7 +1,6 @@
 /* CREATE and ALTER STATISTICS. DROP, RENAME and COMMENT are the generic ones for named objects. */
 #include "sql/ddl/named/statistics_object.h"
 
-#include "cluster/version.h"
 #include "sql/catalog/stored/encode_query.h"
 #include "sql/system/statistics_object.h"
 #include "sql/ddl/view.h"
@@ -36,7 +35,6 @@ static status store(const struct ddl *d, const struct statistics_object *s, stru
     struct view_source  source;
     struct stored_query stored = {.source_count = 1, .sources = &source};
 
-    TRY_RETURN(gate_require(catalog_view_txns(d->v), GATE_RELATIONS));
     TRY_RETURN(catalog_new_oid(d->v, &n->oid));
     n->kind = OBJECT_EXTENDED_STATISTICS;
     n->database_oid = catalog_view_database(d->v);

@@ -54,7 +54,7 @@ status MAY_YIELD online_begin_alteration(const struct ddl *d, const struct table
 status MAY_YIELD online_begin_drop(const struct ddl *d, struct table_desc *t, size_t position)
     MUST_CHECK;
 /* Whether DETACH, DROP INDEX and REINDEX can honour CONCURRENTLY. If not, they block. */
-bool             online_allows_concurrently(const struct ddl *d);
+bool             online_may_start_job(const struct ddl *d);
 /* Create a job that rebuilds an index of the draft. */
 status MAY_YIELD online_begin_rebuild(const struct ddl *d, struct table_desc *t, size_t position)
     MUST_CHECK;

@@ -2,7 +2,6 @@
  * statement commits. */
 #include <stdlib.h>
 
-#include "cluster/version.h"
 #include "range/keys.h"
 #include "range/pb.h"
 #include "rpc/message.h"
@@ -79,7 +78,7 @@ static status check_needs_job(const struct ddl *d, const PgQuery__Node *n)
 
     TRY_RETURN(find_table(d, n, &t));
     if (t == NULL || t->kind != RELATION_TABLE || t->virtual_table != NULL ||
-        table_is_partitioned(t) || t->hierarchy.child_count > 0 || !catalog_allows_jobs(d->v))
+        table_is_partitioned(t) || t->hierarchy.child_count > 0)
         return STATUS_NO_DATA;
     if (statement_is(n, STATEMENT_CREATE_INDEX_CONCURRENTLY))
         return STATUS_OK;
@@ -91,16 +90,10 @@ static status check_needs_job(const struct ddl *d, const PgQuery__Node *n)
     return KNOB_REACHED(size, ONLINE_CHANGE_SIZE_MIN) ? STATUS_OK : STATUS_NO_DATA;
 }
 
-static bool may_start_job(const struct ddl *d)
+bool online_may_start_job(const struct ddl *d)
 {
     return d->hooks != NULL && d->hooks->job_text.size > 0 &&
            d->hooks->job_text.size <= TEXT_SIZE_MAX && !txn_is_read_only(d->c->txn);
-}
-
-bool online_allows_concurrently(const struct ddl *d)
-{
-    return may_start_job(d) && catalog_allows_jobs(d->v) &&
-           gate_is_open(catalog_view_txns(d->v), GATE_CONCURRENT_DDL);
 }
 
 /* PostgreSQL refuses the other forms. */
@@ -108,7 +101,7 @@ static bool drops_concurrently(const struct ddl *d, const PgQuery__Node *n)
 {
     return statement_is(n, STATEMENT_DROP_INDEX_CONCURRENTLY) && n->drop_stmt->n_objects == 1 &&
            n->drop_stmt->behavior != PG_QUERY__DROP_BEHAVIOR__DROP_CASCADE &&
-           !own_syntax_is(n, OWN_PURGE) && online_allows_concurrently(d);
+           !own_syntax_is(n, OWN_PURGE) && online_may_start_job(d);
 }
 
 static status new_job(struct ddl *d)
@@ -137,7 +130,7 @@ status online_try(const struct ddl *d, const PgQuery__Node *node,
     txn_savepoint_id start;
     status           st;
 
-    if (!may_start_job(d) || (candidate(node) == NULL && !drops_concurrently(d, node)))
+    if (!online_may_start_job(d) || (candidate(node) == NULL && !drops_concurrently(d, node)))
         return STATUS_NO_DATA;
     /* Casts to text count as immutable, but these settings affect them, and a job runs with the
      * defaults. */
@@ -190,8 +183,7 @@ static status begin(const struct ddl *d, struct table_desc *t, online_change *ch
     change->must_list_writers = true;
     change->has_small_chunks = d->c->settings.no_large_chunks;
     TRY_RETURN(note_helpers(d, change));
-    if (d->c->settings.time_zone != NULL &&
-        gate_is_open(catalog_view_txns(d->v), GATE_JOB_TIME_ZONES))
+    if (d->c->settings.time_zone != NULL)
         change->time_zone = arena_strdup(d->a, time_zone_name(d->c->settings.time_zone));
     change->has_tiny_chunks = d->hooks->tiny_jobs;
     j->checkpoint = pb_bytes(message_pack(&change->base, d->a));

@@ -34,7 +34,7 @@ static void let_writers_in(const struct ddl *d, bool wanted)
 {
     bool is_alone = d->hooks != NULL && d->hooks->job_text.size > 0;
 
-    catalog_view_act_for(d->v, 0, wanted && is_alone && catalog_allows_jobs(d->v));
+    catalog_view_act_for(d->v, 0, wanted && is_alone);
 }
 
 static status lock_type(const struct ddl *d, uint32_t oid)

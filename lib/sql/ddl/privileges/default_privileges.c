@@ -88,7 +88,6 @@ status ddl_alter_default_privileges(const struct ddl                          *d
     const PgQuery__List *schemas = NULL, *roles = NULL;
     struct grant         g;
 
-    TRY_RETURN(privileges_require(d));
     for (size_t i = 0; i < s->n_options; i++) {
         const PgQuery__DefElem *e = s->options[i]->def_elem;
         const PgQuery__List   **list = ddl_equal(e->defname, "schemas") ? &schemas : &roles;

@@ -217,16 +217,6 @@ static status grant_on(const struct ddl *d, const struct grant *g, struct acl_ta
     return change_object(d, g, g->privileges & acl_kind_privileges(s.target.kind), &s, batch);
 }
 
-/* Releases without privileges accept only this form, which grants nothing new. */
-static status grant_during_upgrade(const struct ddl *d, const struct grant *g)
-{
-    for (size_t i = 0; i < g->grantee_count; i++)
-        if (!g->is_grant || !access_is_superuser(d->v, g->grantees[i]) ||
-            !catalog_peek_role(d->v, g->grantees[i])->superuser)
-            return privileges_require(d);
-    return STATUS_OK;
-}
-
 status ddl_grant(const struct ddl *d, const PgQuery__GrantStmt *s)
 {
     enum acl_kind      kind = grant_kind(s->objtype);
@@ -244,8 +234,6 @@ status ddl_grant(const struct ddl *d, const PgQuery__GrantStmt *s)
     TRY_RETURN(grant_objects(d, s, &targets));
     TRY_RETURN(
         grant_read(d, s, acl_kind_privileges(kind) | (kind == ACL_ON_TABLE ? ACL_USAGE : 0), &g));
-    if (!privileges_are_stored(d))
-        return grant_during_upgrade(d, &g);
     for (size_t i = 0; i < targets.count; i++)
         TRY_RETURN(grant_on(d, &g, targets.items[i], &batch));
     return acl_batch_write(d, &batch);

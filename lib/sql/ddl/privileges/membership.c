@@ -1,7 +1,6 @@
 /* GRANT and REVOKE of roles. A membership is stored in the member. The dialect 15 keeps one for
  * each role, and 17 one for each role and grantor. */
 #include "base/hmap.h"
-#include "cluster/version.h"
 #include "sql/access/role_set.h"
 #include "sql/catalog/tenant.h"
 #include "sql/ddl/privileges/privileges.h"
@@ -386,7 +385,6 @@ static status change_one(const struct ddl *d, const struct membership_change *as
     bool                     was_admin;
 
     TRY_RETURN(sql_maybe_yield(d->c));
-    TRY_RETURN(privileges_require(d));
     TRY_RETURN(role_check_tenant(d, m->role));
     TRY_RETURN(role_lock(d, m->role));
     TRY_RETURN(check_admin(d, m));
@@ -398,8 +396,6 @@ static status change_one(const struct ddl *d, const struct membership_change *as
         TRY_RETURN(lock_against_cycles(d, m->role, member));
     checked = *asked; /* the lock may have waited for a REVOKE from the user */
     TRY_RETURN(check_admin(d, m));
-    if (m->is_grant && role_is_since_17(m->role)) /* older nodes lack it */
-        TRY_RETURN(gate_require(catalog_view_txns(d->v), GATE_DIALECTS));
     TRY_RETURN(member_of(d, members, member, &changed));
     was_admin = role_has_admin(&changed->role, m->role);
     if (m->is_grant)
@@ -446,7 +442,6 @@ status membership_add(const struct ddl *d, uint32_t member, struct membership m)
 {
     struct member changed = {0};
 
-    TRY_RETURN(privileges_require(d));
     TRY_RETURN(role_check_tenant(d, m.role));
     TRY_RETURN(role_lock(d, m.role));
     TRY_RETURN(lock_against_cycles(d, m.role, member));

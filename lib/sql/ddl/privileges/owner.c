@@ -1,5 +1,4 @@
 /* OWNER TO and REASSIGN OWNED. The new owner also replaces the old one in the ACLs. */
-#include "cluster/version.h"
 #include "sql/access/dependency.h"
 #include "sql/ddl/large_objects.h"
 #include "sql/ddl/named/named.h"
@@ -110,7 +109,6 @@ status language_give(const struct ddl *d, uint32_t oid, uint32_t owner)
         return STATUS_OK;
     if (!access_has_role(d->v, d->c->user_oid, s.owner))
         return status_new(ST_INSUFFICIENT_PRIVILEGE, "must be owner of language %s", s.name);
-    TRY_RETURN(gate_require(catalog_view_txns(d->v), GATE_THIRD_FUNCTIONS));
     acl_batch_add(d, &batch, &s, handed_over(d, s.acl, s.owner, owner));
     s.target = language_owner_target(oid);
     acl_batch_add(d, &batch, &s, owner != OID_ROLE_BOOTSTRAP ? &list : NULL);

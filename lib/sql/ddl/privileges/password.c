@@ -1,7 +1,6 @@
 #include "sql/ddl/privileges/password.h"
 
 #include "auth/password.h"
-#include "cluster/version.h"
 #include "sql/types/text/sql_ascii.h"
 
 static status hash(const struct ddl *d, slice password, struct role_desc *role)
@@ -31,9 +30,8 @@ static status store(const struct ddl *d, const char *text, struct role_desc *rol
     const char     *of_empty;
 
     role->verifier = text;
-    if (verifier_parse(d->a, text, &v)) /* needs no gate: older versions store these too */
+    if (verifier_parse(d->a, text, &v))
         return check_verifier(d, &v, is_empty);
-    TRY_RETURN(gate_require(catalog_view_txns(d->v), GATE_AUTHENTICATION));
     if (!password_is_md5(text))
         return hash(d, slice_cstr(text), role);
     TRY_RETURN(password_to_md5(d->a, SLICE_EMPTY, slice_cstr(role->name), &of_empty));

@@ -2,15 +2,9 @@
 
 #include <strings.h>
 
-#include "cluster/version.h"
 #include "sql/bind/rewrite/policy.h"
 #include "sql/ddl/privileges/privileges.h"
 #include "sql/ddl/view.h"
-
-static status require_gate(const struct ddl *d)
-{
-    return gate_require(catalog_view_txns(d->v), GATE_ROW_SECURITY);
-}
 
 /* ---- the list of a table ---- */
 
@@ -122,7 +116,6 @@ status ddl_create_policy(const struct ddl *d, const PgQuery__CreatePolicyStmt *s
                                   .command = command_named(s->cmd_name),
                                   .is_restrictive = !s->permissive};
 
-    TRY_RETURN(require_gate(d));
     if (writes_no_row(p.command) && s->with_check != NULL)
         return status_new(ST_SYNTAX_ERROR, "WITH CHECK cannot be applied to SELECT or DELETE");
     TRY_RETURN(refuse_using(p.command, s->qual));
@@ -223,7 +216,6 @@ status alter_row_security(const struct ddl *d, const struct table_desc *before,
 {
     struct table_desc *t = table_desc_copy(d->a, before, 0);
 
-    TRY_RETURN(require_gate(d));
     if (change == PG_QUERY__ALTER_TABLE_TYPE__AT_EnableRowSecurity ||
         change == PG_QUERY__ALTER_TABLE_TYPE__AT_DisableRowSecurity)
         t->row_security = change == PG_QUERY__ALTER_TABLE_TYPE__AT_EnableRowSecurity;

@@ -11,9 +11,6 @@
 
 /* ---- role.c ---- */
 
-bool   privileges_are_stored(const struct ddl *d); /* false during an upgrade */
-status privileges_require(const struct ddl *d) MUST_CHECK;
-
 status role_named(const struct ddl *d, const char *name, const struct role_desc **out) MUST_CHECK;
 /* Lock the role against DROP until the transaction ends. */
 status role_lock(const struct ddl *d, uint32_t oid) MUST_CHECK;

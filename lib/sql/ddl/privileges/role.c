@@ -1,19 +1,8 @@
 /* CREATE ROLE and ALTER ROLE, and the helpers with which other statements find and lock roles. */
-#include "cluster/version.h"
 #include "sql/catalog/tenant.h"
 #include "sql/ddl/privileges/password.h"
 #include "sql/ddl/privileges/privileges.h"
 #include "sql/types/text/sql_ascii.h"
-
-bool privileges_are_stored(const struct ddl *d)
-{
-    return gate_is_open(catalog_view_txns(d->v), GATE_PRIVILEGES);
-}
-
-status privileges_require(const struct ddl *d)
-{
-    return gate_require(catalog_view_txns(d->v), GATE_PRIVILEGES);
-}
 
 /* ---- finding and locking ---- */
 
@@ -252,10 +241,9 @@ static void warn_if_unchecked(const struct ddl *d, const struct role_desc *role)
 {
     if (!role->is_unchecked || role->superuser)
         return;
-    ddl_warning(
-        d,
-        status_hint(status_new(ST_SUCCESS, "role \"%s\" has the rights of a superuser", role->name),
-                    "Run \"linera-admin upgrade finalize\", then ALTER ROLE ... NOSUPERUSER."));
+    ddl_warning(d, status_hint(status_new(ST_SUCCESS, "role \"%s\" has the rights of a superuser",
+                                          role->name),
+                               "Run ALTER ROLE ... NOSUPERUSER."));
 }
 
 /* ---- CREATE ROLE ---- */
@@ -320,7 +308,6 @@ status ddl_create_role(const struct ddl *d, const PgQuery__CreateRoleStmt *s)
 
     catalog_join_tenant(d->v, d->a, &role, catalog_view_tenant(d->v));
     role.can_login = s->stmt_type == PG_QUERY__ROLE_STMT_TYPE__ROLESTMT_USER;
-    role.is_unchecked = !privileges_are_stored(d);
     role.needs_admin = has_newer_rules(d);
     TRY_RETURN(apply_attributes(d, o, &role));
     TRY_RETURN(check_create(d, &role));
@@ -329,7 +316,6 @@ status ddl_create_role(const struct ddl *d, const PgQuery__CreateRoleStmt *s)
     TRY_RETURN(catalog_new_oid(d->v, &role.oid));
     TRY_RETURN(catalog_put_role(d->v, &role));
     TRY_RETURN(role_check_tenant(d, role.oid)); /* the session's tenant may have been dropped */
-    warn_if_unchecked(d, &role);
     TRY_RETURN(join_roles(d, find_option(o, "addroleto"), role.oid));
     if (role.needs_admin && !access_is_superuser(d->v, d->c->user_oid))
         TRY_RETURN(join_own_creation(d, role.oid));
@@ -381,7 +367,7 @@ status ddl_alter_role(const struct ddl *d, const PgQuery__AlterRoleStmt *s)
     TRY_RETURN(apply_password(d, o, &copy));
     if (oid == OID_ROLE_BOOTSTRAP && !copy.superuser)
         return ddl_unsupported("the bootstrap superuser must keep the SUPERUSER attribute");
-    if (find_option(o, "superuser") != NULL && privileges_are_stored(d))
+    if (find_option(o, "superuser") != NULL)
         copy.is_unchecked = false;
     warn_if_unchecked(d, &copy);
     TRY_RETURN(catalog_put_role(d->v, &copy));

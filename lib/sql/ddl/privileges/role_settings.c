@@ -1,7 +1,6 @@
 /* ALTER ROLE ... SET and ALTER DATABASE ... SET. The session layer knows which settings exist. */
 #include <strings.h>
 
-#include "cluster/version.h"
 #include "sql/catalog/database_traits.h"
 #include "sql/facts.h"
 #include "sql/ddl/privileges/privileges.h"
@@ -44,7 +43,6 @@ static void reset_all(const struct ddl *d, uint32_t role, uint32_t place,
 static status change(const struct ddl *d, const PgQuery__VariableSetStmt *s,
                      struct setting_change x, uint32_t place, struct stored_settings *list)
 {
-    TRY_RETURN(privileges_require(d));
     if (d->c->facts == NULL)
         return ddl_unsupported("settings can be stored only by a client's session");
     if (s->kind == PG_QUERY__VARIABLE_SET_KIND__VAR_SET_MULTI)
@@ -111,7 +109,6 @@ static status confine_role(const struct ddl *d, uint32_t role)
     struct role_desc copy;
 
     TRY_RETURN(role_need_superuser(d, "set " DATABASE_DIALECT_SETTING));
-    TRY_RETURN(gate_require(catalog_view_txns(d->v), GATE_DIALECTS));
     TRY_RETURN(role_for_update(d, role, &copy));
     copy.needs_admin = true;
     return catalog_put_role(d->v, &copy);

@@ -251,15 +251,6 @@ static status admit_dialect_of_table(const struct catalog_restore *r, const stru
     return catalog_put_database(d->v, &copy);
 }
 
-static status admit_dialects(const struct catalog_restore *r, const struct ddl *d)
-{
-    for (const struct item *it = r->items; it < r->items + r->item_count; it++) {
-        if (it->old.kind == OBJECT_DATABASE)
-            TRY_RETURN(catalog_admit_dialect(d->v, it->old.database->newest_dialect));
-    }
-    return STATUS_OK;
-}
-
 /* A refusal would leave no way to get the rows out of the backup. */
 static void warn_of_old_ids(const struct ddl *d, const struct table_desc *t)
 {
@@ -274,7 +265,6 @@ static status publish(struct catalog_restore *r, const struct ddl *d,
                       const struct catalog_restore_plan *plan, bool is_dry_run)
 {
     TRY_RETURN(plan_follow(r, d, plan));
-    TRY_RETURN(admit_dialects(r, d));
     warn_of_orphans(r, d->a, CONTAINER_OF(d->c, struct publishing, c)->warnings);
     TRY_RETURN(roles_publish(r, d));
     if (r->scope == SCOPE_TABLE) {

@@ -1,7 +1,6 @@
 /* Roles are matched by name. An existing role keeps its password and attributes, so that the
  * operator is not locked out. It only gains the password, memberships and settings that it
  * lacks. */
-#include "cluster/version.h"
 #include "sql/catalog/tenant.h"
 #include "sql/ddl/restore/internal.h"
 
@@ -25,7 +24,7 @@ static uint32_t original_oid(const struct role_desc *r)
     return r->original_oid != 0 ? r->original_oid : r->oid;
 }
 
-/* NULL: the role has no tenant. A backup from before GATE_TENANT_IDS has only the tenant's name. */
+/* NULL: the role has no tenant. A backup from before version 5 has only the tenant's name. */
 static const struct item *owner_of_tenant(const struct catalog_restore *r,
                                           const struct role_desc       *role)
 {
@@ -44,8 +43,7 @@ bool role_is_of_replaced_tenant(const struct catalog_restore *r, const struct dd
 {
     const struct item *owner = owner_of_tenant(r, role);
 
-    if (!r->is_from_here || r->scope == SCOPE_CLUSTER || owner == NULL ||
-        !gate_is_open(catalog_view_txns(d->v), GATE_TENANT_IDS))
+    if (!r->is_from_here || r->scope == SCOPE_CLUSTER || owner == NULL)
         return false;
     const struct role_desc *now =
         catalog_peek_role(d->v, catalog_find_name(d->v, OBJECT_ROLE, 0, owner->old.role->name));
@@ -110,7 +108,7 @@ static status create(const struct catalog_restore *r, const struct ddl *d, const
                    "role \"%s\" is restored without LOGIN, because its tenant may have dropped it",
                    role.name));
     }
-    if (role_owns_tenant(&role) && gate_is_open(catalog_view_txns(d->v), GATE_TENANT_IDS))
+    if (role_owns_tenant(&role))
         role.original_oid = original_oid(it->old.role);
     role.membership_count = role.settings.count = role.entries.count = 0;
     return catalog_put_role(d->v, &role);

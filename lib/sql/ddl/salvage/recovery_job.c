@@ -4,7 +4,6 @@
 #include "sql/ddl/salvage/recovery_job.h"
 
 #include "cluster/loss.h"
-#include "cluster/version.h"
 #include "env/fiber_stop.h"
 #include "range/keys.h"
 #include "range/pb.h"
@@ -226,9 +225,7 @@ static void watcher_main(struct env *env, void *arg)
         uint64_t pause_us = 0;
 
         r->loss_us = cluster_last_loss_us(r->b->txns);
-        if (!gate_is_open(r->b->txns, GATE_RECOVERY_JOBS)) {
-            rewrites_note_checked(r->b->txns, r->loss_us);
-        } else if (r->loss_us > handled_us) {
+        if (r->loss_us > handled_us) {
             status st = background_run(r->b, &o, create_job, r);
 
             handled_us = st_ok(st) ? r->loss_us : handled_us;

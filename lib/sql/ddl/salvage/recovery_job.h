@@ -1,6 +1,6 @@
 /* lib/sql/ddl/salvage/recovery_job.h: the job that makes tables agree with their descriptors after
- * a loss-of-quorum recovery (docs/design/09-failures.md). Each loss gets one job, as soon as
- * GATE_RECOVERY_JOBS is open. All state belongs to the store thread. */
+ * a loss-of-quorum recovery (docs/design/09-failures.md). Each loss gets one job.
+ * All state belongs to the store thread. */
 #ifndef LINERA_SQL_DDL_SALVAGE_RECOVERY_JOB_H
 #define LINERA_SQL_DDL_SALVAGE_RECOVERY_JOB_H
 

@@ -58,8 +58,7 @@ bool statement_may_distribute(const struct execution *x)
     return c->settings.distribution != USE_OFF && !c->settings.quotes_all && c->session != NULL &&
            c->txn != NULL && !kv_is_alone(kv_of(x)) && txn_may_delegate(c->txn) &&
            !x->eval.changes_settings &&
-           gate_is_open(txn_system_of(c->txn),
-                        c->settings.has_dollar ? GATE_DATABASE_LOCALES : GATE_DISTRIBUTION);
+           (!c->settings.has_dollar || gate_is_open(txn_system_of(c->txn), GATE_DATABASE_LOCALES));
 }
 
 /* ---- what is read, and where ---- */

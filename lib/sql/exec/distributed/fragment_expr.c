@@ -7,7 +7,6 @@
  * current_setting(). */
 #include <string.h>
 
-#include "cluster/version.h"
 #include "sql/exec/distributed/fragment_internal.h"
 #include "sql/extension/vector/vector.h"
 #include "sql/func/text/collated.h"
@@ -24,7 +23,7 @@ static const enum expr_kind kinds[] = {
 
 /* ---- what is portable ---- */
 
-/* Fragments can carry these types and their arrays from cluster version 5 on. */
+/* Fragments can carry these types and their arrays too. */
 static bool is_for_vectors(uint32_t oid)
 {
     static const uint32_t all[] = {OID_VECTOR, OID_HALFVEC, OID_SPARSEVEC, OID_BIT, OID_VARBIT};
@@ -142,18 +141,9 @@ void put_number(struct writer *w, uint64_t n)
     buf_put_varint(w->out, n);
 }
 
-static void need_icu_gate(struct writer *w)
-{
-    w->is_refused |= !gate_is_open(txn_system_of(w->eval->c->txn), GATE_ICU_DATABASES);
-}
-
 void put_type(struct writer *w, uint32_t oid)
 {
-    if (oid == OID_COLLATED || oid == OID_COLLATED_ARRAY)
-        need_icu_gate(w);
-    if (!is_basic(oid))
-        w->is_refused |= !is_for_vectors(oid) ||
-                         !gate_is_open(txn_system_of(w->eval->c->txn), GATE_FIFTH_EXTENSIONS);
+    w->is_refused |= !is_basic(oid) && !is_for_vectors(oid);
     put_number(w, oid);
 }
 
@@ -225,10 +215,8 @@ static void put_call(struct writer *w, const struct expr *e)
     put_number(w, e->call.is_cast);
     put_number(w, e->call.variadic_array);
     put_exprs(w, e->call.args, e->call.arg_count);
-    if (is_of_icu(e->call.fn)) { /* another version may compute other sort keys */
-        need_icu_gate(w);
+    if (is_of_icu(e->call.fn)) /* another version may compute other sort keys */
         put_number(w, icu_version());
-    }
 }
 
 bool cast_is_portable(uint64_t method)

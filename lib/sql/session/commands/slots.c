@@ -1,7 +1,6 @@
 #include "sql/session/commands/slots.h"
 
 #include "cluster/membership.h"
-#include "cluster/version.h"
 #include "range/pb.h"
 #include "sql/catalog/internal.h"
 #include "sql/catalog/replication/inline_log.h"
@@ -377,7 +376,6 @@ FN(pg_logical_emit_message)
     slice                  content = args[2].s;
     hlc_ts                 ts;
 
-    TRY_RETURN(gate_require(catalog_view_txns(c->catalog), GATE_INLINE_LOGS));
     if (sql_ascii_is_on(c) && call->fn->arg_types[2] == OID_TEXT) {
         sql_ascii_narrow(content, &bytes);
         content = buf_slice(&bytes);

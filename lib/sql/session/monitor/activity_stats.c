@@ -77,8 +77,8 @@ static const struct statement_info *list_statements(struct arena *a, struct sql_
 {
     struct statement_page page = {
         .limit = SIZE_MAX,
-        .ids = q->statement_id != 0 ? &q->statement_id : q->statement_ids,
-        .id_count = q->statement_id != 0 ? 1 : q->n_statement_ids,
+        .ids = q->statement_ids,
+        .id_count = q->n_statement_ids,
         .with_plans = true,
         .history = {q->history_since_us, q->history_step_us, q->history_is_summed},
         .now_us = sql_now_us(server->env)};

@@ -4,7 +4,6 @@
 #include "sql/session/server/index_verifier.h"
 
 #include "base/log.h"
-#include "cluster/version.h"
 #include "env/env.h"
 #include "env/request.h"
 #include "sql/catalog/cache/workers.h"
@@ -299,8 +298,7 @@ static void watcher_main(struct env *env, void *root)
         bool has_work = false;
 
         env_begin_request(env, 0, REQUEST_LOW);
-        if (gate_is_open(((struct sql_server *)root)->txns, GATE_SORT_KEY_HASHES))
-            st_clear(watch(root, &clean_version, &has_work));
+        st_clear(watch(root, &clean_version, &has_work));
         pause_us = has_work ? MIN(2 * pause_us, (uint64_t)RETRY_MAX_US) : WATCH_US;
         st_clear(env_sleep_us(env, pause_us));
     }

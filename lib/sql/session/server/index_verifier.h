@@ -1,6 +1,6 @@
 /* lib/sql/session/server/index_verifier.h: the job that records ICU's behaviour for the indexes and
  * partition keys of older releases, and verifies them (docs/design/14-indexes.md). Such tables
- * appear when an upgrade is finalized, or when an old backup is restored. */
+ * appear when an old store is opened, or an old backup is restored. */
 #ifndef LINERA_SQL_SESSION_SERVER_INDEX_VERIFIER_H
 #define LINERA_SQL_SESSION_SERVER_INDEX_VERIFIER_H
 

@@ -6,7 +6,6 @@
 #include "env/store_thread.h"
 #include "kv/kv.h"
 #include "rpc/reachability.h"
-#include "rpc/version.h"
 #include "sql/access/access.h"
 #include "sql/catalog/counters.h"
 #include "sql/parse/fingerprint.h"
@@ -24,7 +23,6 @@ enum {
     REPLY_TIMEOUT_US = 1000 * 1000, /* for a node's answer */
     REDIAL_US = 20 * 1000,
     LOCKS_SENT_MAX = 100 * 1000,
-    VERSION_RESET = 3,
 };
 
 /* ---- serving ---- */
@@ -460,7 +458,6 @@ static Sessions__Query encode_query(struct arena *a, const struct activity_query
     }
     m.counters = q->counters;
     m.statements = q->statements;
-    m.statement_id = q->statement_count == 1 ? q->statement_ids[0] : 0;
     m.n_statement_ids = q->statement_count;
     if (q->statement_count > 0)
         m.statement_ids = memcpy(ARENA_ARRAY(a, uint64_t, q->statement_count), q->statement_ids,
@@ -471,35 +468,6 @@ static Sessions__Query encode_query(struct arena *a, const struct activity_query
         m.history_is_summed = q->history->is_summed;
     }
     return m;
-}
-
-static void warn_of_old_nodes(struct sql_session *s, const uint64_t *ids, size_t count)
-{
-    SCOPED(buf) struct buf list = {.heap = s->heap};
-    status                 st;
-
-    for (size_t i = 0; i < count; i++)
-        buf_printf(&list, "%s%llu", i > 0 ? ", " : "", (unsigned long long)ids[i]);
-    st = status_new(ST_SUCCESS, "the statistics leave out node%s %s", count > 1 ? "s" : "",
-                    buf_cstr(&list));
-    st = status_detail(st, "A node of an earlier release does not report its counts.");
-    s->context.notice(&s->context, "WARNING", status_hint(st, "Finish the upgrade."));
-}
-
-/* A node of version 2 answers without its counters and its id. Lists such nodes, and returns their
- * number. A node in memory has no id either, but it is this node. */
-static size_t list_old_nodes(const struct survey *v, uint64_t *out)
-{
-    size_t count = 0;
-
-    if (!v->request.query->counters && !v->request.query->statements)
-        return 0;
-    for (const struct call *call = v->calls; call < v->calls + v->count; call++)
-        if (call->answer != NULL && call->answer->node_id == 0 && call->node_id != 0)
-            out[count++] = call->node_id;
-    if (count > 0 && v->session != NULL)
-        warn_of_old_nodes(v->session, out, count);
-    return count;
 }
 
 static status survey(struct sql_server *server, struct sql_session *s, struct arena *a,
@@ -522,12 +490,10 @@ static status survey(struct sql_server *server, struct sql_session *s, struct ar
         } else {
             if (v.calls[i].answer != NULL && is_node_of_workers(server, v.calls[i].node_id))
                 answers[count++] = v.calls[i].answer; /* partial: from the workers that responded */
-            v.calls[i].answer = NULL;
             missing[missing_count++] = v.calls[i].node_id;
         }
     }
     TRY_RETURN(st);
-    missing_count += list_old_nodes(&v, missing + missing_count);
     if (!sql_server_has_workers(server))
         answers[count++] = activity_describe(a, server, &m, SIZE_MAX);
     activity_merge(a, answers, count, out);
@@ -566,19 +532,8 @@ Sessions__Answer **peers_search(struct sql_server *server, struct arena *a,
 /* This node has already reset its own. */
 static status reset_elsewhere(struct survey *v)
 {
-    struct sql_context *c = &v->session->context;
-    size_t              peers;
-    status              st;
+    status st = run_calls(v);
 
-    if (!rpc_has_version(kv_rpc(sql_server_kv(v->server)), VERSION_RESET)) {
-        (void)list_peers(v->arena, v->server, &peers);
-        if (peers > 0)
-            c->notice(c, "WARNING",
-                      status_hint(status_new(ST_SUCCESS, "only the counts of this node were reset"),
-                                  "Finish the upgrade with \"linera-admin upgrade finalize\"."));
-        return STATUS_OK;
-    }
-    st = run_calls(v);
     for (size_t i = 0; i < v->count; i++)
         (void)take_result(v->session, &v->calls[i]);
     return st;

@@ -289,26 +289,6 @@ SCENARIO(silence)
     assert_in_range(sim_now_us(w->sim) - start_us, 0, SECOND_US / 2);
 }
 
-/* As a node of version 2 answers a query for counts. */
-static status answer_nothing(UNUSED void *env, UNUSED const struct rpc_peer *from,
-                             UNUSED const ProtobufCMessage *request, UNUSED struct arena *a,
-                             UNUSED ProtobufCMessage **answer)
-{
-    return STATUS_OK;
-}
-
-SCENARIO(old_nodes)
-{
-    ask(w, 0, "create extension pg_stat_statements; table pg_stat_database", "C SELECT");
-    assert_false(has(w, "leave out"));
-    replace_handler(&w->members[2], answer_nothing);
-    ask(w, 0, "table pg_stat_user_tables", "the statistics leave out node 3");
-    replace_handler(&w->members[1], answer_nothing);
-    ask(w, 0, "select count(*) from pg_stat_statements", "the statistics leave out nodes 2, 3");
-    ask(w, 0, NAMES, "D n1\n");
-    assert_false(has(w, "leave out"));
-}
-
 SCENARIO(bad_answers)
 {
     replace_handler(&w->members[2], answer_at_random);
@@ -380,7 +360,6 @@ int main(void)
         T("a cancel does not undo a termination", cancel_and_terminate),
         T("a session of another node keeps its database in use", database_in_use),
         T("silent nodes cost a statement one wait, which can be cancelled", silence),
-        T("a sum names the nodes of an earlier release that it leaves out", old_nodes),
         T("malformed answers fail no query", bad_answers),
         T("a cancel that arrives late spares the next statement", late_cancel),
         T("a session that DROP DATABASE could not see ends afterwards", missed_session),
