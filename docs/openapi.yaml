@@ -35,10 +35,8 @@ paths:
   /metrics:
     get:
       summary: "Metrics in the Prometheus text format 0.0.4."
-      description: "Standard names start with linera_ and measure time in seconds. Most metrics also have a short name without the prefix, which
-        measures time in microseconds. Requires a superuser or a member of pg_monitor."
-      parameters:
-        - {name: names, in: query, description: "Standard omits the short names; default: all.", schema: {type: string, enum: [all, standard]}}
+      description: "Names start with linera_, and times are in seconds. Requires a superuser or a member of pg_monitor."
+      parameters: [{name: names, in: query, description: "The default, and the only choice.", schema: {type: string, enum: [standard]}}]
       responses: {"200": {$ref: "#/components/responses/Metrics"}, default: {$ref: "#/components/responses/Problem"}}
   /api/v1/cluster:
     post:
@@ -211,8 +209,7 @@ paths:
     get:
       summary: "Show the round-trip times between all nodes."
       description: "Each value is the minimum of the last four seconds, as measured by the first node. The table format is a matrix in milliseconds;
-        the other formats have a row for each pair. Until an upgrade from 0.2.0 is finalized, only the queried node's row is filled in. Requires a
-        superuser or a member of pg_monitor. Command: linera-admin node latency."
+        the other formats have a row for each pair. Requires a superuser or a member of pg_monitor. Command: linera-admin node latency."
       responses:
         "200":
           description: "Success."
@@ -230,11 +227,6 @@ paths:
       parameters:
         - {name: node, in: path, required: true, description: "The id of a node.", schema: {type: integer, minimum: 1}, example: 1}
         - {$ref: "#/components/parameters/IdempotencyKey"}
-      requestBody:
-        required: false
-        content:
-          application/json:
-            schema: {type: object, properties: {allow_underreplicated: {type: boolean, description: "Even if ranges will have too few replicas."}}}
       responses:
         "200":
           description: "Success."
@@ -249,9 +241,6 @@ paths:
       parameters:
         - {name: node, in: path, required: true, description: "The id of a node.", schema: {type: integer, minimum: 1}, example: 1}
         - {$ref: "#/components/parameters/IdempotencyKey"}
-      requestBody:
-        required: false
-        content: {application/json: {schema: {type: object, properties: {allow_underreplicated: {type: boolean, description: "Has no effect."}}}}}
       responses:
         "200":
           description: "Success."
@@ -287,9 +276,6 @@ paths:
       parameters:
         - {name: node, in: path, required: true, description: "The id of a node.", schema: {type: integer, minimum: 1}, example: 1}
         - {$ref: "#/components/parameters/IdempotencyKey"}
-      requestBody:
-        required: false
-        content: {application/json: {schema: {type: object, properties: {allow_underreplicated: {type: boolean, description: "Has no effect."}}}}}
       responses:
         "200":
           description: "Success."

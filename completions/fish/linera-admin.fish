@@ -49,7 +49,6 @@ function __linera_admin_words
         case 'node/list/*-'; set found '--watch --interval'
         case 'node/show/'; set found ':node list'
         case 'node/latency/*-'; set found '--watch --interval'
-        case 'node/drain/*-'; set found '--allow-underreplicated'
         case 'node/drain/'; set found ':node list'
         case 'node/undrain/'; set found ':node list'
         case 'node/decommission/*-'; set found '--allow-underreplicated --yes'

@@ -2,7 +2,7 @@
  * archive for point-in-time recovery, and restores (docs/design/20-backups.md).
  *
  * All three run as jobs. A function that starts one validates the request, and returns when the
- * job's record has committed. Callers check privileges. All need GATE_BACKUPS. */
+ * job's record has committed. Callers check privileges. */
 #ifndef LINERA_BACKUP_BACKUP_H
 #define LINERA_BACKUP_BACKUP_H
 

@@ -4,7 +4,6 @@
 #include "backup/flush.h"
 #include "backup/job_event.h"
 #include "cluster/membership.h"
-#include "cluster/version.h"
 #include "env/fiber_stop.h"
 #include "env/request.h"
 #include "kv/watch.h"
@@ -86,7 +85,6 @@ static bool lacks_key(const struct backups *b, slice key)
 status capture_check_request(struct backups *b, const char *url,
                              const struct backup_public_key *key, struct objstore **store)
 {
-    TRY_RETURN(gate_require(b->txns, GATE_BACKUPS));
     if (lacks_key(b, slice_make(key, sizeof *key)))
         return status_hint(status_new(ST_INVALID_PARAMETER_VALUE,
                                       "the store is encrypted, so its backups need a key"),

@@ -11,7 +11,6 @@
 #include "base/codec.h"
 #include "base/format.h"
 #include "cluster/membership.h"
-#include "cluster/version.h"
 #include "env/store_thread.h"
 #include "hlc/time_text.h"
 #include "jobs/supersede.h"
@@ -172,11 +171,8 @@ static status start(struct backups *b, void *starting)
     for (size_t i = 0; i < ARRAY_LEN(names); i++)
         if (names[i] != NULL && names[i][0] == '\0')
             return status_new(ST_INVALID_PARAMETER_VALUE, "a name cannot be empty");
-    TRY_RETURN(gate_require(b->txns, GATE_BACKUPS));
     if (q->is_isolated && q->is_linked)
         return status_new(ST_INVALID_PARAMETER_VALUE, "--isolated and --linked exclude each other");
-    if (q->is_isolated)
-        TRY_RETURN(gate_require(b->txns, GATE_ISOLATED_RESTORES));
     TRY_RETURN(backups_open_store(b, q->url, OBJSTORE_WRITER, &store));
     point.into_cluster = x->cluster_id;
     st = restore_point_resolve(b->env, store, &point, a, &packed_plan);

@@ -10,7 +10,6 @@
 #include "backup/capture.h"
 #include "base/ascii.h"
 #include "cluster/membership.h"
-#include "cluster/version.h"
 #include "retention/erasure.h"
 #include "retention/history.h"
 #include "rpc/message.h"
@@ -405,7 +404,6 @@ status proof_record(struct backups *b, const char *url, hlc_ts ts)
 {
     SCOPED(arena) struct arena *a = arena_new(env_heap(b->env), NULL);
 
-    TRY_RETURN(gate_require(b->txns, GATE_BACKUPS));
     TRY_RETURN(transact(write_proof, &(struct work){.b = b, .a = a, .name = url, .ts = ts}));
     scheduler_note_proof(b->scheduler, ts);
     return STATUS_OK;

@@ -5,7 +5,6 @@
 #include "base/ascii.h"
 #include "base/text_file.h"
 #include "certs/certs_internal.h"
-#include "cluster/version.h"
 #include "env/fiber_stop.h"
 #include "env/file.h"
 
@@ -221,10 +220,9 @@ static status refuse_plain(struct certs *c, struct arena *a)
     return STATUS_OK;
 }
 
-/* Until the upgrade is finalized, a node may be downgraded to a release without TLS. */
 static bool wants_tls_only(const struct certs *c)
 {
-    return c->accepts_plain && c->cluster != NULL && gate_is_open(c->txns, GATE_TLS_ONLY);
+    return c->accepts_plain && c->cluster != NULL;
 }
 
 /* ---- the refresher fiber ---- */

@@ -3,10 +3,9 @@
 #include "cluster/membership.h"
 #include "control/remote.pb-c.h"
 #include "env/process.h"
-#include "rpc/version.h"
 #include "sql/session/monitor/timing.h"
 
-enum { VERSION_CONSOLE = 3, TIMEOUT_US = 750 * 1000 };
+enum { TIMEOUT_US = 750 * 1000 };
 
 typedef Linera__Remote__Answer  answer_message;
 typedef Linera__Remote__Cut     cut_message;
@@ -124,10 +123,6 @@ static status ask(struct control_plane *p, uint64_t node_id, const request_messa
 {
     if (node_id == cluster_self(p->cluster))
         return serve(p, NULL, &m->base, a, out);
-    if (!rpc_has_version(p->rpc, VERSION_CONSOLE))
-        return status_hint(
-            status_new(ST_WRONG_STATE, "cannot ask other nodes until the upgrade is finalized"),
-            "Run \"linera-admin upgrade finalize\".");
     return rpc_call(p->rpc, node_id, RPC_CONSOLE, &m->base, env_deadline(p->env, TIMEOUT_US), a,
                     &linera__remote__answer__descriptor, out);
 }

@@ -1,8 +1,7 @@
 /* lib/control/remote.h: the console's calls to other nodes: fetching their throughput, and
  * injecting faults.
  *
- * Each call also accepts this node's id. Errors are those of rpc_call(), and WRONG_STATE for
- * another node until the upgrade from 0.2.0 is finalized. */
+ * Each call also accepts this node's id. Errors are those of rpc_call(). */
 #ifndef LINERA_CONTROL_REMOTE_H
 #define LINERA_CONTROL_REMOTE_H
 

@@ -1,6 +1,5 @@
 /* The session hooks, and the session operations of forward_session.h. */
 #include "base/assert.h"
-#include "cluster/version.h"
 #include "forward/forward_internal.h"
 #include "sql/catalog/catalog.h"
 #include "sql/sequence/sequence.h"
@@ -95,14 +94,13 @@ void forward_put_identity(const struct sql_session *s, struct buf *out)
                                  s->socket.server_address != NULL ? s->socket.server_address : ""};
     const uint64_t    numbers[] = {s->process_id,           s->identity.login_oid,
                                    s->context.database_oid, s->socket.client_port,
-                                   s->socket.server_port,   (uint64_t)s->node_start_us};
+                                   s->socket.server_port,   (uint64_t)s->node_start_us,
+                                   s->identity.tenant_oid};
 
     for (size_t i = 0; i < ARRAY_LEN(texts); i++)
         buf_put_sized(out, slice_cstr(texts[i]));
     for (size_t i = 0; i < ARRAY_LEN(numbers); i++)
         buf_put_varint(out, numbers[i]);
-    if (gate_is_open(s->server->txns, GATE_TENANT_IDS))
-        buf_put_varint(out, s->identity.tenant_oid);
 }
 
 /* A Parse locks tables. Release them, or the remote session might wait behind DDL that waits for

@@ -2,8 +2,6 @@
  * session keeps a hint: what these transactions cost in messages between nodes. A wrong choice
  * costs only time. */
 #include "base/ascii.h"
-#include "cluster/version.h"
-#include "rpc/version.h"
 #include "forward/forward_internal.h"
 #include "sql/parse/own_syntax.h"
 
@@ -16,7 +14,6 @@ enum {
     ESTIMATES_MAX = 4, /* wasted estimates of similar statements; then only the hint counts */
     PENALTY = 3,       /* for a forwarded transaction that cost more than on the gateway */
     SCALE = 16,
-    VERSION_PERMITS = 3,
     EPOCH_US = 4 * 1000 * 1000,
 };
 
@@ -76,8 +73,7 @@ static uint64_t round_trips_of(const struct sql_session *s)
 /* A nearby node needs no permits: the extra RPC is short, and a lost session is resolved sooner. */
 bool routing_uses_permits(const struct sql_session *s, uint64_t node_id)
 {
-    return peers_facts(s->forward->peers, node_id).distance_us > 0 &&
-           rpc_has_version(kv_rpc(sql_server_kv(s->server)), VERSION_PERMITS);
+    return peers_facts(s->forward->peers, node_id).distance_us > 0;
 }
 
 struct txn_anchor *routing_anchor(const struct sql_session *s)
@@ -206,9 +202,8 @@ bool forward_is_possible(const struct sql_session *s)
 
 static bool is_free(struct sql_session *s)
 {
-    return gate_is_open(s->server->txns, GATE_FORWARDING) && !s->server->draining &&
-           !is_watched(s) && !forward_is_pinned(s) && !historical_is_default(&s->historical) &&
-           s->historical.entered == NULL &&
+    return !s->server->draining && !is_watched(s) && !forward_is_pinned(s) &&
+           !historical_is_default(&s->historical) && s->historical.entered == NULL &&
            hmap_count(&s->portals) == (s->block != BLOCK_NONE && portal_find(s, "") != NULL);
 }
 

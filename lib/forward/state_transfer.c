@@ -2,7 +2,6 @@
  * records, each a kind byte and a sized body. Numbers are varints, and strings are prefixed with
  * their size. */
 #include "base/assert.h"
-#include "cluster/version.h"
 #include "forward/forward_internal.h"
 #include "sql/sequence/sequence.h"
 
@@ -16,7 +15,7 @@ enum record {
     RECORD_SETTING, /* to the gateway, like the next two: a ParameterStatus value */
     RECORD_RUN,     /* for statement statistics */
     RECORD_TRAFFIC,
-    RECORD_LAST_COMMIT, /* both directions; needs GATE_HISTORY */
+    RECORD_LAST_COMMIT, /* both directions */
 };
 
 enum {
@@ -132,8 +131,7 @@ static void pack_progress(struct sql_session *s, struct versions *has, struct bu
         sequence_session_save(s->context.sequences, body);
         put_record(out, RECORD_SEQUENCES, body);
     }
-    if (advance(&has->last_commit_ts, s->historical.last_commit_ts) &&
-        gate_is_open(s->server->txns, GATE_HISTORY)) {
+    if (advance(&has->last_commit_ts, s->historical.last_commit_ts)) {
         buf_put_varint(body, has->last_commit_ts);
         put_record(out, RECORD_LAST_COMMIT, body);
     }

@@ -2,7 +2,6 @@
 
 #include "base/assert.h"
 #include "cluster/loss.h"
-#include "cluster/version.h"
 #include "jobs/job_keys.h"
 #include "jobs/supersede.h"
 #include "range/keys.h"
@@ -159,7 +158,7 @@ void job_revert_after_loss(struct txn_system *s, job_record *j, struct arena *a)
 {
     status st;
 
-    if (!cluster_has_lost_since(s, j->created_us) || !gate_is_open(s, GATE_RECOVERY_JOBS))
+    if (!cluster_has_lost_since(s, j->created_us))
         return;
     st = status_hint(status_new(ST_WRONG_STATE, "job %llu began before a loss-of-quorum recovery",
                                 (unsigned long long)j->id),

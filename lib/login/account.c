@@ -2,7 +2,6 @@
 #include "base/hmap.h"
 #include "base/log.h"
 #include "cluster/audit_classes.h"
-#include "cluster/version.h"
 #include "login/login_internal.h"
 #include "sql/access/access.h"
 #include "sql/access/role_set.h"
@@ -207,7 +206,6 @@ static status store_first_password(struct sql_context *c, struct arena *a, void 
         return STATUS_OK;
     if (role->verifier != NULL)
         return report_other_password(c, a, p, arena_strdup(a, role->verifier));
-    TRY_RETURN(gate_require(p->txns, GATE_AUTHENTICATION));
     TRY_RETURN(catalog_lock(c->catalog, OBJECT_ROLE, OID_ROLE_BOOTSTRAP, true));
     TRY_RETURN(catalog_role_by_oid(c->catalog, OID_ROLE_BOOTSTRAP, &role));
     if (role->verifier != NULL || strcmp(role->name, p->user) != 0)

@@ -37,7 +37,7 @@ void          login_set_sql(struct login *l, const struct background *sql);
 void          login_set_audit(struct login *l, struct audit *audit);
 
 /* Give the first superuser `password` (may be NULL), unless it has one. If it has another name or
- * password, this only logs a warning. WRONG_STATE: an upgrade is not finalized. */
+ * password, this only logs a warning. */
 status MAY_YIELD login_set_first_password(struct login *l, const char *user, const char *password)
     MUST_CHECK;
 

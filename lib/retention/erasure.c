@@ -68,10 +68,9 @@ status erasure_begin(struct env *env, struct txn *t, struct arena *a,
     Linera__Erasure__Order m = LINERA__ERASURE__ORDER__INIT;
     job_record            *j;
 
-    TRY_RETURN(gate_require(txn_system_of(t), GATE_HISTORY));
     fill_order(&m, order, a);
     if (erases_all_tables(&m))
-        keep_own_windows(&m, history_of(txn_system_of(t))->rules, a);
+        keep_own_windows(&m, txn_system_history(txn_system_of(t))->rules, a);
     for (size_t i = 0; i < m.n_storage_ids; i++)
         TRY_RETURN(history_truncate(t, m.storage_ids[i]));
     TRY_RETURN(
@@ -363,7 +362,7 @@ status erasure_lock_window(struct txn *t)
 status erasure_check_copy(struct txn_system *s, const uint64_t *storage_ids, size_t count,
                           hlc_ts ts)
 {
-    const struct history_node *h = history_of(s);
+    const struct history_node *h = txn_system_history(s);
 
     TRY_RETURN(history_refresh(s));
     /* A history bound stays in the rules while a pin is below it. */

@@ -21,8 +21,7 @@ struct erasure_order {
     size_t       key_count;
 };
 
-/* Truncate the history of the storages at the commit of `t`, which also starts the job.
- * WRONG_STATE: GATE_HISTORY is closed. */
+/* Truncate the history of the storages at the commit of `t`, which also starts the job. */
 status MAY_YIELD erasure_begin(struct env *env, struct txn *t, struct arena *a,
                                const struct erasure_order *order, uint64_t *job_id) MUST_CHECK;
 /* Lock an entry of history_list_retired(), so that it cannot be unretired until `t` ends.

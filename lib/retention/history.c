@@ -3,7 +3,6 @@
 
 #include "base/format.h"
 #include "cluster/settings.h"
-#include "cluster/version.h"
 #include "env/request.h"
 #include "kv/leaseholder.h"
 #include "kv/watch.h"
@@ -17,23 +16,12 @@ enum {
     IDLE_RENEWAL_US = 30 * 1000 * 1000, /* an idle store collects expired history this late */
 };
 
-struct history_node *history_of(const struct txn_system *s)
-{
-    return gate_is_open(s, GATE_HISTORY) ? txn_system_history(s) : NULL;
-}
-
 hlc_ts history_now(const struct history_node *h)
 {
     return hlc_peek(txn_system_clock(h->o.txns));
 }
 
 /* ---- refreshing ---- */
-
-static bool is_keeping(const struct history_node *h)
-{
-    /* A node that has just joined may read the rules before it learns the cluster's version. */
-    return gate_is_open(h->o.txns, GATE_HISTORY) || h->rules->cluster->has_window;
-}
 
 /* A worker's own read and an update from the store thread may arrive in either order. */
 static void adopt_if_newer(struct history_node *h, struct rules *rules, hlc_ts read_ts)
@@ -102,7 +90,7 @@ static status renew_copy(struct history_node *h)
     if (h->primary != NULL)
         return STATUS_OK;
     broadcast_rules(h, before, has_changed);
-    rules_retention(h->rules, is_keeping(h) ? now : HLC_TS_MAX, &retention);
+    rules_retention(h->rules, now, &retention);
     kv_set_retention(h->kv, &retention);
     return STATUS_OK;
 }
@@ -120,7 +108,7 @@ status history_read_rules(struct history_node *h)
 
 status history_refresh(struct txn_system *s)
 {
-    struct history_node *h = history_of(s);
+    struct history_node *h = txn_system_history(s);
 
     if (h == NULL)
         return STATUS_OK;
@@ -132,7 +120,7 @@ status history_refresh(struct txn_system *s)
 
 status history_refresh_if_old(struct txn_system *s)
 {
-    const struct history_node *h = history_of(s);
+    const struct history_node *h = txn_system_history(s);
 
     return h != NULL && h->rules->cluster->has_window &&
                    h->read_ts > ts_before(history_now(h), RETENTION_GRACE_US / 2)
@@ -142,7 +130,7 @@ status history_refresh_if_old(struct txn_system *s)
 
 status history_follow(struct txn_system *s, uint64_t catalog_version)
 {
-    struct history_node *h = history_of(s);
+    struct history_node *h = txn_system_history(s);
 
     if (h == NULL || (h->catalog_version == catalog_version && h->rules->cluster->has_window))
         return STATUS_OK;
@@ -183,7 +171,7 @@ status history_transact(struct history_node *h, history_work_fn *fn, const void 
 
 hlc_ts history_oldest(struct txn_system *s, uint64_t storage_id)
 {
-    const struct history_node *h = history_of(s);
+    const struct history_node *h = txn_system_history(s);
     hlc_ts                     now = hlc_peek(txn_system_clock(s));
 
     return h != NULL ? rules_oldest(h->rules, storage_id, now) : now;
@@ -191,7 +179,7 @@ hlc_ts history_oldest(struct txn_system *s, uint64_t storage_id)
 
 bool history_is_short(struct txn_system *s, hlc_ts ts)
 {
-    const struct history_node *h = history_of(s);
+    const struct history_node *h = txn_system_history(s);
 
     for (size_t i = 1; h != NULL && i < h->rules->count; i++)
         if (history_oldest(s, h->rules->sorted[i]->id) > ts)
@@ -219,15 +207,14 @@ status history_check(struct txn_system *s, uint64_t storage_id, hlc_ts ts)
 {
     hlc_ts oldest;
 
-    TRY_RETURN(gate_require(s, GATE_HISTORY));
     /* Fast path that avoids checking every window. */
     if (storage_id == HISTORY_CATALOG && ts >= history_oldest(s, HISTORY_ALL_TABLES))
         return STATUS_OK;
     oldest = history_oldest(s, storage_id);
     if (ts >= oldest)
         return STATUS_OK;
-    if (history_of(s) != NULL &&
-        oldest == rules_bound(history_of(s)->rules, HISTORY_CATALOG, BOUND_END))
+    if (txn_system_history(s) != NULL &&
+        oldest == rules_bound(txn_system_history(s)->rules, HISTORY_CATALOG, BOUND_END))
         return before_beginning(oldest);
     if (history_has_shrunk(s, storage_id))
         return status_detail(retention_refusal(oldest),
@@ -237,14 +224,14 @@ status history_check(struct txn_system *s, uint64_t storage_id, hlc_ts ts)
 
 uint64_t history_window_us(struct txn_system *s, uint64_t storage_id)
 {
-    const struct history_node *h = history_of(s);
+    const struct history_node *h = txn_system_history(s);
 
     return h != NULL ? rules_window_us(h->rules, storage_id) : 0;
 }
 
 hlc_ts history_windows_begin(struct txn_system *s)
 {
-    const struct history_node *h = history_of(s);
+    const struct history_node *h = txn_system_history(s);
     hlc_ts                     now = hlc_peek(txn_system_clock(s));
 
     return h != NULL ? rules_windows_begin(h->rules, now) : now;
@@ -252,7 +239,7 @@ hlc_ts history_windows_begin(struct txn_system *s)
 
 bool history_has_shrunk(struct txn_system *s, uint64_t storage_id)
 {
-    const struct history_node *h = history_of(s);
+    const struct history_node *h = txn_system_history(s);
 
     return h != NULL &&
            rules_bound(h->rules, storage_id, BOUND_PRESSURE) >= history_oldest(s, storage_id);
@@ -262,7 +249,7 @@ bool history_has_shrunk(struct txn_system *s, uint64_t storage_id)
 
 status history_set_window(struct txn *t, uint64_t storage_id, uint64_t window_us)
 {
-    struct history_node        *h = history_of(txn_system_of(t));
+    struct history_node        *h = txn_system_history(txn_system_of(t));
     const struct storage_rules *own = h != NULL ? rules_of(h->rules, storage_id) : NULL;
     struct new_bound            reached = {storage_id, BOUND_WINDOW, 0, 0};
 
@@ -277,7 +264,6 @@ status history_set_window(struct txn *t, uint64_t storage_id, uint64_t window_us
 
 status history_truncate(struct txn *t, uint64_t storage_id)
 {
-    TRY_RETURN(gate_require(txn_system_of(t), GATE_HISTORY));
     return records_put_bound(t, (struct new_bound){storage_id, BOUND_END, 0, 0});
 }
 
@@ -324,7 +310,7 @@ static status refresh_round(struct history_node *h)
 
     if (h->primary != NULL)
         return catch_up_with_primary(h);
-    if (h->read_ts != 0 && !(is_keeping(h) && (kv_watch_take(h->watch) || needs_recent_rules(h))))
+    if (h->read_ts != 0 && !kv_watch_take(h->watch) && !needs_recent_rules(h))
         return STATUS_OK;
     st = history_read_rules(h);
     if (!st_ok(st))

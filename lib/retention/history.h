@@ -9,8 +9,7 @@
  * is served: it refuses a read with txn_options.as_of with INVALID_PARAMETER_VALUE when versions
  * may be missing. So stale rules can make a read fail, but never make it wrong.
  *
- * Every node caches the rules, about a second stale. While GATE_HISTORY is closed no history is
- * retained: nothing is written here, and dropped storage is cleared immediately. */
+ * Every node caches the rules, about a second stale. */
 #ifndef LINERA_RETENTION_HISTORY_H
 #define LINERA_RETENTION_HISTORY_H
 
@@ -32,8 +31,7 @@ status MAY_YIELD history_follow(struct txn_system *s, uint64_t catalog_version) 
 hlc_ts   history_oldest(struct txn_system *s, uint64_t storage_id);
 /* Whether any storage's history_oldest() is above `ts`. */
 bool     history_is_short(struct txn_system *s, hlc_ts ts);
-/* INVALID_PARAMETER_VALUE: `ts` is older than history_oldest(), which the error names. WRONG_STATE:
- * the version gate is closed. */
+/* INVALID_PARAMETER_VALUE: `ts` is older than history_oldest(), which the error names. */
 status   history_check(struct txn_system *s, uint64_t storage_id, hlc_ts ts) MUST_CHECK;
 /* The storage's own retention window, or else the cluster's. The catalog has the longest of all. */
 uint64_t history_window_us(struct txn_system *s, uint64_t storage_id);
@@ -97,7 +95,7 @@ struct history_retired {
 };
 
 /* Replaces txn_delete_range(), and takes the same lock. The keys are cleared immediately if `t`
- * created the storage, if the version gate is closed, or if this node's store lacks the space to
+ * created the storage, or if this node's store lacks the space to
  * keep them. */
 status MAY_YIELD history_retire(struct txn *t, const struct history_retired *r) MUST_CHECK;
 /* Undo the retirement of a whole storage in `t`, which names it in a descriptor again. Locks its

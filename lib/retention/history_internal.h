@@ -45,11 +45,9 @@ struct history_node {
 
 /* ---- history.c ---- */
 
-/* NULL in tests of lower layers, and while the gate is closed. */
-struct history_node *history_of(const struct txn_system *s);
-hlc_ts               history_now(const struct history_node *h);
+hlc_ts           history_now(const struct history_node *h);
 /* Bring the copy up to this node's clock. */
-status MAY_YIELD     history_read_rules(struct history_node *h) MUST_CHECK;
+status MAY_YIELD history_read_rules(struct history_node *h) MUST_CHECK;
 
 /* Run `fn` in its own transaction, and refresh the copy if it wrote anything. *commit_ts (may be
  * NULL) is 0 if it did not. */

@@ -8,7 +8,6 @@
 #include "cluster/loss.h"
 #include "retention/history_internal.h"
 
-#include "cluster/version.h"
 #include "env/store_thread.h"
 #include "retention/pressure.h"
 
@@ -122,11 +121,11 @@ static bool lasts(const struct history_node *h, uint64_t until_us, uint64_t want
 
 status history_pin(struct txn_system *s, const struct history_pin *pin)
 {
-    struct history_node *h = history_of(s);
+    struct history_node *h = txn_system_history(s);
     const struct pin    *same;
 
     if (h == NULL)
-        return gate_require(s, GATE_HISTORY);
+        return STATUS_OK;
     same = find_same(h->rules, pin);
     if (same != NULL && same->pin.is_broken)
         return broken_pin_error(pin);
@@ -137,7 +136,7 @@ status history_pin(struct txn_system *s, const struct history_pin *pin)
 
 status history_unpin(struct txn_system *s, const char *holder)
 {
-    struct history_node *h = history_of(s);
+    struct history_node *h = txn_system_history(s);
 
     return h != NULL ? history_transact(h, remove_pin, holder, NULL) : STATUS_OK;
 }
@@ -160,7 +159,7 @@ static bool is_of_diverged_slot(const struct history_node *h, const struct histo
 
 struct history_pin *history_list_pins(struct txn_system *s, struct arena *a, size_t *count)
 {
-    const struct history_node *h = history_of(s);
+    const struct history_node *h = txn_system_history(s);
     /* An allocation in `a` may yield if it has an account. */
     struct arena              *own = arena_new(arena_heap(a), NULL);
     struct history_pin        *all =
@@ -273,12 +272,12 @@ static status reader_new(struct history_node *h, struct txn *t, struct reader **
 
 status history_protect(struct txn *t, uint64_t storage_id)
 {
-    struct history_node *h = history_of(txn_system_of(t));
+    struct history_node *h = txn_system_history(txn_system_of(t));
     struct reader       *r = h != NULL ? umap_get(&h->readers, txn_id(t)) : NULL;
 
     ASSERT(txn_as_of(t) != 0);
     if (h == NULL)
-        return gate_require(txn_system_of(t), GATE_HISTORY);
+        return STATUS_OK;
     if (r != NULL && (storage_id == HISTORY_CATALOG || umap_has(&r->storages, storage_id))) {
         /* The reader's versions stay, but truncated history must not be read again. */
         hlc_ts ended = rules_bound(h->rules, storage_id, BOUND_END);
@@ -297,11 +296,11 @@ status history_protect(struct txn *t, uint64_t storage_id)
 
 status history_protect_present(struct txn *t)
 {
-    struct history_node *h = history_of(txn_system_of(t));
+    struct history_node *h = txn_system_history(txn_system_of(t));
     struct reader       *r;
 
     if (h == NULL)
-        return gate_require(txn_system_of(t), GATE_HISTORY);
+        return STATUS_OK;
     TRY_RETURN(reader_new(h, t, &r));
     r->is_of_present = true;
     umap_put(&r->storages, HISTORY_CATALOG, r);

@@ -249,7 +249,7 @@ static void report_pins(struct history_node *h)
 
 uint64_t history_shrunk_window_us(struct txn_system *s)
 {
-    const struct history_node *h = history_of(s);
+    const struct history_node *h = txn_system_history(s);
 
     if (h == NULL)
         return 0;
@@ -442,8 +442,6 @@ static status watch(struct history_node *h, uint64_t *pause_us)
     status           st;
 
     *pause_us = WATCH_US;
-    if (history_of(h->o.txns) == NULL)
-        return STATUS_OK;
     metric_set(&p->metrics.window_us, (int64_t)history_shrunk_window_us(h->o.txns));
     metric_set(&p->metrics.slot_lag_us, slot_lag_us(h));
     report_pins(h);

@@ -9,8 +9,8 @@ uint64_t history_store_size(struct txn_system *s)
 {
     struct engine_stats stats = {0};
 
-    if (history_of(s) != NULL)
-        engine_stats(history_of(s)->o.engine, &stats);
+    if (txn_system_history(s) != NULL)
+        engine_stats(txn_system_history(s)->o.engine, &stats);
     return stats.memory_size + stats.disk_size;
 }
 
@@ -34,7 +34,7 @@ static void add_dropped(struct arena *a, struct survey *s, const struct dropped 
 status history_enforce_quotas(struct txn_system *s, struct history_quota *quotas, size_t count,
                               history_quota_fn *quota_of, void *ctx)
 {
-    struct history_node *h = history_of(s);
+    struct history_node *h = txn_system_history(s);
 
     if (h == NULL)
         return STATUS_OK;

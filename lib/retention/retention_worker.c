@@ -62,7 +62,7 @@ static bool is_settled(const struct history_node *h)
 
 status history_settle(struct txn_system *s)
 {
-    struct history_node *h = history_of(s);
+    struct history_node *h = txn_system_history(s);
 
     if (h == NULL)
         return STATUS_OK;
@@ -75,7 +75,7 @@ status history_settle(struct txn_system *s)
 
 hlc_ts history_beginning(const struct txn_system *s)
 {
-    const struct history_node *h = history_of(s);
+    const struct history_node *h = txn_system_history(s);
 
     return h != NULL ? rules_bound(h->rules, HISTORY_CATALOG, BOUND_END) : 0;
 }
@@ -179,8 +179,6 @@ static status tidy(struct history_node *h)
 
 status retention_worker_run(struct history_node *h)
 {
-    if (history_of(h->o.txns) == NULL)
-        return STATUS_OK;
     st_clear(readers_keep(h)); /* the other duties may free the space that it needs */
     if (h->primary != NULL)
         return STATUS_OK;

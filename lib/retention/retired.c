@@ -29,20 +29,6 @@ struct kv_span retired_span(struct arena *a, const struct history_retired *r)
 
 /* ---- retiring ---- */
 
-/* The version gate may be open on another node, or may open before the commit. History begins under
- * an exclusive lock on the same row, so it begins after every clear that has no bound. */
-static status may_have_history(struct txn *t, bool *out)
-{
-    uint64_t window_us;
-
-    *out = history_of(txn_system_of(t)) != NULL;
-    if (*out)
-        return STATUS_OK;
-    TRY_RETURN(records_lock_cluster_window(t, LOCK_SHARE, &window_us));
-    *out = window_us != HISTORY_CLUSTER_WINDOW;
-    return STATUS_OK;
-}
-
 /* `ts` 0: the commit of `t` retires it. */
 static status clear(struct history_node *h, struct txn *t, const struct history_retired *r,
                     hlc_ts ts, const struct lost_keys *lost)
@@ -81,11 +67,8 @@ status history_retire(struct txn *t, const struct history_retired *r)
     struct history_node        *h = txn_system_history(txn_system_of(t));
     struct kv_span              span = retired_span(a, r);
     uint64_t                    size = 0;
-    bool                        is_kept = false;
 
-    if (h != NULL && !txn_is_new_key(t, span.start))
-        TRY_RETURN(may_have_history(t, &is_kept));
-    if (!is_kept)
+    if (h == NULL || txn_is_new_key(t, span.start))
         return txn_delete_range(t, span.start, span.end);
     TRY_RETURN(h->primary != NULL
                    ? size_if_no_space_on_store_thread(h->primary, r->storage_id, span, &size)
@@ -121,7 +104,7 @@ status history_unretire(struct txn *t, uint64_t storage_id)
     struct txn_system     *s = txn_system_of(t);
     struct history_retired r = {.storage_id = storage_id};
 
-    if (history_of(s) == NULL)
+    if (txn_system_history(s) == NULL)
         return STATUS_NO_DATA;
     TRY_RETURN(records_lock_retired(t, &r, LOCK_WAIT));
     TRY_RETURN(history_refresh(s));
@@ -143,7 +126,7 @@ status history_cancel_retirement(struct txn *t, struct history_retired r)
 status history_list_retired(struct txn_system *s, struct arena *a, struct history_retired **out,
                             size_t *count)
 {
-    struct history_node *h = history_of(s);
+    struct history_node *h = txn_system_history(s);
 
     *out = NULL;
     *count = 0;

@@ -36,7 +36,7 @@ status MAY_YIELD history_open_for_worker(struct env *env, struct txn_system *txn
 /* No transaction that has used the layer may still be open. Accepts NULL. */
 void MAY_YIELD history_close(struct history_node *h);
 
-/* Begin retaining history if the version gate is open, and apply the cluster's setting. Every node
+/* Begin retaining history unless that has begun, and apply the cluster's setting. Every node
  * does so automatically within a second; call this when a response must not be sent before then. */
 status MAY_YIELD history_settle(struct txn_system *s) MUST_CHECK;
 /* When history began, which is when the cluster reached version 3; 0: it has not. */

@@ -1,7 +1,6 @@
 /* Checks the state after schema changes: all descriptors are finished, and every key belongs to
  * one. */
 #include "cluster/loss.h"
-#include "cluster/version.h"
 #include "retention/erasure.h"
 #include "retention/history.h"
 #include "jobs/job.h"
@@ -253,9 +252,7 @@ static status inspect_recovery(struct env *env, struct inspection *x)
     /* If no range has lost its quorum, the nodes may be decommissioned before they are declared
      * lost. */
     is_found |= cluster_last_loss_us(node_txns(x->node)) == 0;
-    return is_found || !gate_is_open(node_txns(x->node), GATE_RECOVERY_JOBS)
-               ? STATUS_OK
-               : status_new(ST_WRONG_STATE, "it has checked no table");
+    return is_found ? STATUS_OK : status_new(ST_WRONG_STATE, "it has checked no table");
 }
 
 bool verify_recovery(struct simulation *s)

@@ -1,15 +1,12 @@
 /* A subscription must not continue after changes that it has missed. The source would silently
  * resume at its slot's position. */
 #include "cluster/loss.h"
-#include "cluster/version.h"
 #include "sql/types/number/counter.h"
 #include "sql/types/type.h"
 #include "subscriber/subscriber_internal.h"
 
 void gaps_accept(struct env *env, struct txn_system *txns, progress_record *p)
 {
-    if (!gate_is_open(txns, GATE_STATEMENT_LOGS))
-        return;
     p->checked_us = MAX(env_wall_us(env), cluster_last_loss_us(txns));
     p->limits_slot = false;
 }

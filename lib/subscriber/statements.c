@@ -1,6 +1,5 @@
 /* CREATE, ALTER and DROP SUBSCRIPTION. RENAME, OWNER TO and COMMENT are the generic ones for named
  * objects. */
-#include "cluster/version.h"
 #include "env/store_thread.h"
 #include "kv/kv.h"
 #include "rpc/message.h"
@@ -121,10 +120,8 @@ static status store_options(struct statement *x)
     r->is_streaming = x->is_given[STREAMING] ? x->is_on[STREAMING] : r->is_streaming;
     if (x->is_given[DISABLE_ON_ERROR])
         r->disables_on_error = x->is_on[DISABLE_ON_ERROR];
-    if (x->is_given[COMPARE_SCHEMAS]) {
-        TRY_RETURN(gate_require(x->session->server->txns, GATE_SCHEMA_COMPARISONS));
+    if (x->is_given[COMPARE_SCHEMAS])
         r->compares_schemas = x->is_on[COMPARE_SCHEMAS];
-    }
     return STATUS_OK;
 }
 

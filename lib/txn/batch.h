@@ -30,7 +30,7 @@ void txn_expect_list(struct txn *t);
 void txn_expect_get(struct txn *t, slice key);
 /* A forward cursor without locks will probably be opened for [start, end). */
 void txn_expect_scan(struct txn *t, slice start, slice end);
-/* The same for a cursor that will read hundreds of rows. Needs cluster version 5. */
+/* The same for a cursor that will read hundreds of rows. */
 void txn_expect_long_scan(struct txn *t, slice start, slice end);
 /* As txn_expect_scan(), for a current scan at *m, which is set to now if it has no timestamp yet. */
 void txn_expect_current_scan(struct txn *t, slice start, slice end, struct txn_scan_time *m);

@@ -23,7 +23,6 @@ void txn_note_point(struct txn *t, struct readset *reads, slice key)
         readset_add_point(t->recorded, key);
 }
 
-/* Older nodes match this text: see cause_from_text() in rpc/message.c. */
 status txn_concurrent_update(bool deleted)
 {
     status st = status_new(ST_SERIALIZATION, "could not serialize access due to concurrent %s",

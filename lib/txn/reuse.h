@@ -19,7 +19,7 @@ struct recorded_reads txn_recorded_reads(struct txn *t, struct arena *a);
 
 /* *is_valid: reading the spans now would give what it gave at r->ts. They then count as read, and
  * r->ts advances to the snapshot. The snapshot itself never advances. Fibers of one thread may
- * share `r`. Requires kv_can_revalidate(). */
+ * share `r`. */
 status MAY_YIELD txn_reuse_reads(struct txn *t, struct recorded_reads *r, bool *is_valid)
     MUST_CHECK;
 

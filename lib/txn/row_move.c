@@ -72,7 +72,6 @@ static void consider(const struct place *p, slice key, hlc_ts ts, struct arena *
     n->to = arena_copy(a, slice_from(key, p->key.size + MARKER_SIZE));
 }
 
-/* A store of version 2 returns ordinary rows, which have values and are skipped. */
 static status read_stored(struct txn *t, const struct place *p, hlc_ts upto, struct arena *a,
                           struct row_event *n)
 {

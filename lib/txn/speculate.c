@@ -437,10 +437,8 @@ static status get_rows(struct txn *t, struct snapshot at, struct kv_scan *scan)
         copy_rows(use(s, forward)->scan, true, scan);
     else if (may_ask(t, scan->start))
         return ask_rows(t, at, &q, scan);
-    else if (kv_can_batch_reverse(t->system->kv))
-        return miss(s, at, &q);
     else
-        return is_answered(forward) ? stop(s, ATTEMPT_REFUSED) : miss(s, at, &upward);
+        return miss(s, at, &q);
     return STATUS_OK;
 }
 

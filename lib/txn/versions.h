@@ -8,8 +8,7 @@
 
 /* kv_scan_versions() of each span in turn, from the txn_options.as_of of `t` up to `to`.
  *
- * GATE_HISTORY must be open. Newly created storage (fresh.h) may be scanned only from its commit
- * on. */
+ * Newly created storage (fresh.h) may be scanned only from its commit on. */
 status MAY_YIELD txn_scan_versions(struct txn *t, const struct kv_span *spans, size_t count,
                                    hlc_ts to, kv_version_fn *fn, void *ctx) MUST_CHECK;
 

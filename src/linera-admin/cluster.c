@@ -60,66 +60,7 @@ status verb_status(struct admin *a, int *exit)
     return show_cluster(a, cluster);
 }
 
-/* ---- upgrade status ---- */
-
-/* The queried node may run 0.2.0, which reports that release as 0.1.0. */
-static status fetch_releases(struct admin *a, cJSON **upgrade)
-{
-    cJSON *node;
-
-    TRY_RETURN(api_get(a, upgrade, "/api/v1/upgrade"));
-    cJSON_ArrayForEach(node, cJSON_GetObjectItem(*upgrade, "nodes"))
-    {
-        if (text_of(node, "release") != NULL)
-            replace_text(node, "release",
-                         release_number(text_of(node, "release"),
-                                        (uint32_t)number_of(node, "program_version")));
-    }
-    return STATUS_OK;
-}
-
-/* Returns NULL if unknown. `upgrade` may be NULL. */
-static const char *release_of(const cJSON *upgrade, double id)
-{
-    const cJSON *node;
-
-    cJSON_ArrayForEach(node, cJSON_GetObjectItem(upgrade, "nodes"))
-    {
-        if (number_of(node, "node") == id)
-            return text_of(node, "release");
-    }
-    return NULL;
-}
-
-status verb_upgrade_status(struct admin *a, int *exit)
-{
-    cJSON *upgrade;
-
-    TRY_RETURN(fetch_releases(a, &upgrade));
-    print_answer(a, upgrade, exit);
-    cJSON_Delete(upgrade);
-    return STATUS_OK;
-}
-
 /* ---- doctor ---- */
-
-static status name_releases(struct admin *a, cJSON *mismatch)
-{
-    cJSON *cluster, *upgrade;
-    double node = number_of(mismatch, "node"), asked;
-
-    TRY_RETURN(api_get(a, &cluster, "/api/v1/cluster"));
-    asked = number_of(cluster, "node");
-    cJSON_Delete(cluster);
-    TRY_RETURN(fetch_releases(a, &upgrade));
-    if (release_of(upgrade, node) != NULL && release_of(upgrade, asked) != NULL &&
-        strcmp(release_of(upgrade, node), release_of(upgrade, asked)) != 0)
-        replace_text(mismatch, "what",
-                     arena_printf(a->arena, "node %.0f runs %s, node %.0f runs %s", node,
-                                  release_of(upgrade, node), asked, release_of(upgrade, asked)));
-    cJSON_Delete(upgrade);
-    return STATUS_OK;
-}
 
 /* Escapes newlines the way text_put() escapes other control characters. */
 static void print_line(FILE *out, const char *text)
@@ -163,7 +104,7 @@ static void merge_workload(const struct admin *a, cJSON *findings, bool is_stric
 status verb_doctor(struct admin *a, int *exit)
 {
     enum { DOCTOR_US = 3 * API_TIMEOUT_US }; /* the node waits for its peers several times */
-    cJSON       *findings, *f;
+    cJSON       *findings;
     const cJSON *list, *workload;
     bool         is_strict = flag_of(a->values, "strict"), has_failed;
 
@@ -171,11 +112,6 @@ status verb_doctor(struct admin *a, int *exit)
     TRY_RETURN(send_request(a, &findings));
     list = cJSON_GetObjectItem(findings, "findings");
     st_clear(correct_findings(a, list)); /* on error, show the node's own view */
-    cJSON_ArrayForEach(f, list)
-    {
-        if (strcmp(text_of(f, "rule"), "version-mismatch") == 0)
-            st_clear(name_releases(a, f));
-    }
     workload = cJSON_GetObjectItem(findings, "workload");
     has_failed = cJSON_GetArraySize(list) > 0 || (is_strict && cJSON_GetArraySize(workload) > 0);
     merge_workload(a, findings, is_strict);
@@ -219,26 +155,21 @@ status verb_version(struct admin *a, int *exit)
         COLUMN("Version", "version", TEXT),
         {0},
     };
-    cJSON       *nodes, *upgrade = NULL, *versions, *list;
+    cJSON       *nodes, *versions, *list;
     const cJSON *node;
 
     (void)exit;
     TRY_RETURN(api_get(a, &nodes, "/api/v1/nodes"));
-    st_clear(fetch_releases(a, &upgrade)); /* 0.1.0 has no such route */
     versions = cJSON_CreateObject();
     cJSON_AddNumberToObject(versions, "version", 1);
     list = cJSON_AddArrayToObject(versions, "versions");
     add_version(list, PROGRAM, NULL, LINERA_VERSION);
     cJSON_ArrayForEach(node, cJSON_GetObjectItem(nodes, "nodes"))
     {
-        const char *release = release_of(upgrade, number_of(node, "id"));
-
-        add_version(list, "linera-node", cJSON_GetObjectItem(node, "id"),
-                    release != NULL ? release : text_of(node, "version"));
+        add_version(list, "linera-node", cJSON_GetObjectItem(node, "id"), text_of(node, "version"));
     }
     print_list(a, versions, "versions", columns);
     cJSON_Delete(versions);
-    cJSON_Delete(upgrade);
     cJSON_Delete(nodes);
     return STATUS_OK;
 }

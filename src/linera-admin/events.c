@@ -92,19 +92,6 @@ static status read_stream(struct event_follower *f)
     return control_stream(f->a->control, path, STREAM_TIMEOUT_US, take_part, f);
 }
 
-/* For nodes of earlier releases, which do not support streaming. */
-static status poll_once(struct event_follower *f)
-{
-    cJSON *document;
-
-    TRY_RETURN(api_get(f->a, &document, "/api/v1/events?limit=1000&cursor=%.0f", cursor_of(f)));
-    print_events(f, document);
-    arena_reset(f->a->arena);
-    if (f->position == UNCONFIRMED)
-        f->position = LOST;
-    return STATUS_OK;
-}
-
 static bool is_refusal(status st)
 {
     return status_code(st) == ST_INSUFFICIENT_PRIVILEGE ||
@@ -119,10 +106,6 @@ static status follow_once(struct event_follower *f)
 
     f->position = f->last != NULL ? UNCONFIRMED : CONFIRMED;
     st = read_stream(f);
-    if (status_code(st) == ST_UNDEFINED_OBJECT) {
-        st_clear(st);
-        st = poll_once(f);
-    }
     if (f->position == LOST) {
         cJSON_Delete(f->last);
         f->last = NULL;

@@ -99,24 +99,12 @@ static void print_causes(struct admin *a, const cJSON *ranges, const char *name,
     cJSON_Delete(all);
 }
 
-/* Nodes of earlier releases lack this route; *out is then NULL. */
-static status fetch_hot(struct admin *a, cJSON **out)
-{
-    status st =
-        api_get(a, out, "/api/v1/hot-ranges%s", flag_of(a->values, "values") ? "?values=true" : "");
-
-    if (status_code(st) != ST_UNDEFINED_OBJECT)
-        return st;
-    st_clear(st);
-    *out = NULL;
-    return STATUS_OK;
-}
-
 static status print_hot(struct admin *a, cJSON *answer, int *exit)
 {
     cJSON *ranges = cJSON_GetObjectItem(answer, "ranges"), *hot;
 
-    TRY_RETURN(fetch_hot(a, &hot));
+    TRY_RETURN(api_get(a, &hot, "/api/v1/hot-ranges%s",
+                       flag_of(a->values, "values") ? "?values=true" : ""));
     sort_by_load(a, ranges);
     add_causes(ranges, cJSON_GetObjectItem(hot, "ranges"));
     print_answer(a, answer, exit);

@@ -141,7 +141,7 @@ void report_use_certificates(const char *directory, const char *store)
     crash_putenv(entry);
 }
 
-static char *make_body(const struct crash_record *r, bool with_shape)
+static char *make_body(const struct crash_record *r)
 {
     cJSON *o = cJSON_CreateObject();
     char   number[32], *body;
@@ -152,7 +152,7 @@ static char *make_body(const struct crash_record *r, bool with_shape)
     snprintf(number, sizeof number, "%" PRIu64, r->crashed_us / 1000);
     cJSON_AddRawToObject(o, "time_ms", number);
     cJSON_AddBoolToObject(o, "suspected", r->blame != CRASH_BLAMES_TASK);
-    if (with_shape) {
+    if (r->has_shape) {
         char mark[REFUSAL_MARK_SIZE];
 
         refusal_mark_print(&(struct refusal_mark){r->place, r->shape}, mark);
@@ -167,15 +167,13 @@ struct message {
     struct tls   *tls; /* NULL: the node has no certificates */
     struct arena *arena;
     char         *peers;
-    /* Without and with the normalized statement, which nodes of version 2 or earlier reject. NULL:
-     * not available. */
-    char         *bodies[2];
+    char         *body;
     uint64_t      deadline_us;
 };
 
 struct delivery {
     const struct message *message;
-    const char           *address, *body;
+    const char           *address;
     struct fiber         *fiber;
 };
 
@@ -204,7 +202,7 @@ static status post(struct conn *c, const struct delivery *d)
                                 "POST /api/v1/refusals HTTP/1.1\r\nHost: %s\r\nContent-Type: "
                                 "application/json\r\nConnection: close\r\nContent-Length: "
                                 "%zu\r\n\r\n%s",
-                                d->address, strlen(d->body), d->body));
+                                d->address, strlen(m->body), m->body));
 
     if (m->tls != NULL) {
         TRY_RETURN(tls_connect(m->tls, c, TLS_FOR_NODES, m->deadline_us));
@@ -233,19 +231,17 @@ static void deliver(struct env *env, void *arg)
 static void deliver_all(struct env *env, void *arg)
 {
     struct message *m = arg;
-    struct delivery all[PEERS_MAX * ARRAY_LEN(m->bodies)];
+    struct delivery all[PEERS_MAX];
     size_t          count = 0;
     const char     *directory = getenv(CERTS_VARIABLE);
     status          st = directory != NULL ? load_certificates(env, m, directory) : STATUS_OK;
     char           *rest, *at = strtok_r(m->peers, ",", &rest);
 
     m->deadline_us = env_deadline(env, ANSWER_US);
-    for (size_t peers = 0; at != NULL && peers < PEERS_MAX; peers++) {
-        for (size_t i = 0; st_ok(st) && i < ARRAY_LEN(m->bodies) && m->bodies[i] != NULL; i++) {
-            all[count] = (struct delivery){.message = m, .address = at, .body = m->bodies[i]};
-            st = env_spawn(env, "report", deliver, &all[count], &all[count].fiber);
-            count += st_ok(st);
-        }
+    while (st_ok(st) && m->body != NULL && at != NULL && count < PEERS_MAX) {
+        all[count] = (struct delivery){.message = m, .address = at};
+        st = env_spawn(env, "report", deliver, &all[count], &all[count].fiber);
+        count += st_ok(st);
         at = strtok_r(NULL, ",", &rest);
     }
     for (size_t i = 0; i < count; i++)
@@ -261,7 +257,7 @@ static void notify_peers(const struct crash_record *r)
     SCOPED(arena) struct arena *a = arena_new(NULL, NULL);
     struct message              m = {.arena = a,
                                      .peers = arena_cstr(a, slice_make(r->peers, sizeof r->peers)),
-                                     .bodies = {make_body(r, false), r->has_shape ? make_body(r, true) : NULL}};
+                                     .body = make_body(r)};
     struct env                 *env = NULL;
     status                      st = env_new(NULL, &env);
 
@@ -271,8 +267,7 @@ static void notify_peers(const struct crash_record *r)
         env_run(env);
     st_clear(st);
     env_free(env);
-    free(m.bodies[0]);
-    free(m.bodies[1]);
+    free(m.body);
 }
 
 int report_crash(const char *record)

@@ -221,7 +221,6 @@ status scaling_update(struct scaling *s, bool is_dry, scaling_fn *fn, void *arg)
 {
     status st;
 
-    TRY_RETURN(gate_require(s->plane->txns, GATE_AUTOSCALING));
     do {
         TRY_RETURN(txn_begin(s->plane->txns, NULL, &s->txn));
         st = change_row(s, fn, arg);

@@ -24,8 +24,8 @@ void MAY_YIELD scaling_read(struct scaling *s);
 
 typedef status MAY_YIELD scaling_fn(struct scaling *s, void *arg);
 /* Lock the plan, read it likewise, let `fn` change it, and commit unless `is_dry`. The states
- * of the nodes that steps remove are exact. `fn` runs again after a conflict. WRONG_STATE: the
- * version gate is closed. Also returns the errors of `fn` and of the transaction. */
+ * of the nodes that steps remove are exact. `fn` runs again after a conflict. Returns the
+ * errors of `fn` and of the transaction. */
 status MAY_YIELD         scaling_update(struct scaling *s, bool is_dry, scaling_fn *fn, void *arg)
     MUST_CHECK;
 

@@ -1,5 +1,4 @@
 /* The doctor's rules on the catalog, roles and tokens, and the transaction that reads them. */
-#include "cluster/version.h"
 #include "control/doctor/rules.h"
 #include "control/timeout.h"
 #include "retention/service.h"
@@ -75,8 +74,6 @@ static status name_old_superusers(struct sql_context *c, struct arena *a, struct
     struct names             names = {0};
     size_t                   count;
 
-    if (!gate_is_open(s->plane->txns, GATE_PRIVILEGES)) /* no role can be limited yet */
-        return STATUS_OK;
     TRY_RETURN(catalog_list_roles(c->catalog, a, &roles, &count));
     for (size_t i = 0; i < count; i++)
         if (roles[i]->is_unchecked && !roles[i]->superuser)
@@ -172,8 +169,7 @@ bool doctor_has_old_tokens(const struct facts *s, struct finding *out)
         s->a, "tokens from before the upgrade from 0.2.0 have gained the right to run SQL: %s",
         s->old_tokens);
     out->advice = "if a role only monitors: " COMMAND(
-        "ALTER ROLE name CONNECTION LIMIT 0") "; otherwise finalize the "
-                                              "upgrade, and replace the token with \"linera-admin "
+        "ALTER ROLE name CONNECTION LIMIT 0") "; otherwise replace the token with \"linera-admin "
                                               "token create\" and \"revoke\"";
     return true;
 }

@@ -1,7 +1,6 @@
 /* The doctor's rules on the versions of libraries. */
 #include <inttypes.h>
 
-#include "cluster/version.h"
 #include "control/doctor/rules.h"
 
 bool doctor_has_other_libraries(const struct facts *s, const struct cluster_node *n,
@@ -30,10 +29,7 @@ bool doctor_needs_rebuild(const struct facts *s, const struct changed_index *x, 
                      x->is_unused && !x->is_partition_key ? ", and no query uses it" : "",
                      x->changes, x->is_unwritable ? "; this node refuses writes to it" : "");
     out->advice = arena_printf(
-        s->a,
-        "when all nodes have the same versions%s, in database %s%s: " COMMAND("REINDEX %s %s"),
-        gate_is_open(s->plane->txns, GATE_ROUTINE_COLLATIONS) ? ""
-                                                              : " and the upgrade is finalized",
+        s->a, "when all nodes have the same versions, in database %s%s: " COMMAND("REINDEX %s %s"),
         x->database,
         x->has_stale_collator ? ", in one transaction with ALTER COLLATION ... REFRESH VERSION"
                               : "",

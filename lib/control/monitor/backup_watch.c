@@ -2,7 +2,6 @@
 
 #include "base/format.h"
 #include "cluster/membership.h"
-#include "cluster/version.h"
 #include "control/monitor/survey.h"
 #include "control/timeout.h"
 #include "jobs/job.h"
@@ -162,8 +161,7 @@ static status read_survey(void *arg)
 bool backup_watch_survey(const struct control_plane *p, struct arena *a, struct backup_survey *out)
 {
     struct reading r = {.p = p, .a = a};
-    bool           is_known = p->backups != NULL && gate_is_open(p->txns, GATE_BACKUPS) &&
-                    timeout_run(p->env, read_survey, &r);
+    bool           is_known = p->backups != NULL && timeout_run(p->env, read_survey, &r);
 
     *out = is_known ? r.survey : (struct backup_survey){0};
     return is_known;

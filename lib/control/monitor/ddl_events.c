@@ -2,7 +2,6 @@
 
 #include "base/log.h"
 #include "cluster/membership.h"
-#include "cluster/version.h"
 #include "env/disk_stall.h"
 #include "env/fiber_stop.h"
 #include "sql/catalog/history/journal.h"
@@ -59,7 +58,7 @@ static status fetch(struct fetch *f)
     struct fiber               *fiber;
     status                      st;
 
-    if (p->catalog == NULL || !gate_is_open(p->txns, GATE_HISTORY))
+    if (p->catalog == NULL)
         return STATUS_OK;
     env_cond_init(&f->ended);
     st = env_spawn(p->env, "events of DDL", fetch_main, f, &fiber);

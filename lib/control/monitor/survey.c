@@ -12,7 +12,6 @@
 #include "env/time_slices.h"
 #include "kv/util/fan_out.h"
 #include "kv/kv.h"
-#include "rpc/version.h"
 #include "txn/txn.h"
 #include "sql/exec/parallel/worker_pool.h"
 #include "sql/session/monitor/timing.h"
@@ -245,7 +244,7 @@ static void ask(struct env *env, void *arg)
         q->result->answer = describe(p, q->arena, q->request);
         return;
     }
-    if (!rpc_has_version(p->rpc, VERSION_SURVEY) || !state_is_live(p->cluster, q->result->node_id))
+    if (!state_is_live(p->cluster, q->result->node_id))
         return;
     st = rpc_call(p->rpc, q->result->node_id, RPC_SURVEY, &q->request->base,
                   env_deadline(env, timeout_us(q->request)), q->arena, &survey__answer__descriptor,

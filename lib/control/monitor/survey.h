@@ -9,7 +9,6 @@
 #include "control/monitor/survey.pb-c.h"
 
 enum { SLOW_SYNC_US = 200 * 1000 }; /* a disk whose sync takes this long is slow */
-enum { VERSION_SURVEY = 3 };        /* before that version a node queries no other */
 
 /* Start serving other nodes. The plane must have its cluster; stopping a plane without one does
  * nothing. */

@@ -3,7 +3,6 @@
 
 #include "audit/query.h"
 #include "base/sort.h"
-#include "cluster/version.h"
 #include "control/call.h"
 #include "control/state.h"
 
@@ -16,7 +15,6 @@ static status list_nodes(struct call *c, uint64_t **ids, size_t *count)
     size_t               all;
     struct cluster_node *nodes = state_list_nodes(c->plane, c->arena, &all);
 
-    TRY_RETURN(gate_require(c->plane->txns, GATE_AUDIT));
     *ids = ARENA_ARRAY(c->arena, uint64_t, all);
     *count = 0;
     for (size_t i = 0; i < all; i++)

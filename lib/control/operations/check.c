@@ -93,14 +93,11 @@ static void report_replicas(struct step *p, const struct comparison *c)
     tables_close(t);
     for (size_t i = 0; i < c->failure_count; i++) {
         const struct replica_failure *f = &c->failures[i];
-        const char                   *what = f->code == ST_FEATURE_NOT_SUPPORTED
-                                                 ? "the node's version cannot compare replicas"
-                                                 : f->message;
 
         add_finding(p, (struct finding){.problem = problem_of(f->code),
                                         .range_id = c->range_id,
                                         .node_id = f->node_id,
-                                        .what = what});
+                                        .what = f->message});
     }
     p->ranges = c->node_count > 0 && !c->is_partial;
     p->keys = c->keys;

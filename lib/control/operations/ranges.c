@@ -2,7 +2,6 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#include "cluster/version.h"
 #include "control/call.h"
 #include "control/page_cursor.h"
 #include "control/split.h"
@@ -266,7 +265,6 @@ status serve_table_split(struct call *c)
 
 status serve_range_merge(struct call *c)
 {
-    TRY_RETURN(gate_require(c->plane->txns, GATE_MERGES));
     TRY_RETURN(ranges_merge(c->plane->ranges, range_of(c), 0));
     return serve_range(c);
 }

@@ -5,7 +5,6 @@
 #include "control/monitor/hot_ranges.h"
 #include "control/state.h"
 #include "control/tables.h"
-#include "rpc/version.h"
 #include "sql/session/monitor/cluster_activity.h"
 
 enum {
@@ -116,10 +115,7 @@ static const char *problem_of(const struct call *c, const struct node_survey *n)
     const Survey__Disk *d = n->answer != NULL ? n->answer->disk : NULL;
 
     if (n->answer == NULL)
-        return state_is_live(c->plane->cluster, n->node_id) &&
-                       !rpc_has_version(c->plane->rpc, VERSION_SURVEY)
-                   ? "the upgrade is not finalized: ask that node itself"
-                   : "the node does not answer";
+        return "the node does not answer";
     if (d != NULL && d->error[0] != '\0')
         return d->error;
     if (d != NULL && d->sync_us >= SLOW_SYNC_US)

@@ -1,6 +1,5 @@
 /* Tenants. Each change is one transaction of ordinary DDL and stored settings. */
 #include "base/format.h"
-#include "cluster/version.h"
 #include "control/call.h"
 #include "sql/catalog/tenant.h"
 #include "sql/ddl/ddl.h"
@@ -108,7 +107,6 @@ static status execute(struct sql_context *s, struct arena *a, const char *patter
 
 static status find(const struct call *c, struct sql_context *s, const struct role_desc **out)
 {
-    TRY_RETURN(gate_require(c->plane->txns, GATE_TENANTS));
     TRY_RETURN(catalog_role_by_name(s->catalog, call_text(c, "name"), out));
     if (*out == NULL || role_is_predefined((*out)->oid))
         return missing(c);

@@ -1,5 +1,4 @@
 /* Bearer tokens. A transaction may be retried, so the response is built after it has committed. */
-#include "cluster/version.h"
 #include "control/call.h"
 #include "login/bearer.h"
 #include "login/caller.h"
@@ -50,7 +49,6 @@ status serve_token_create(struct call *c)
     struct token_work w = {.call = c, .tokens = &b};
     cJSON            *o;
 
-    TRY_RETURN(gate_require(c->plane->txns, GATE_AUTHENTICATION));
     TRY_RETURN(transact(create_token, &w));
     o = describe(&b);
     http_add_text(o, "token", w.secret);

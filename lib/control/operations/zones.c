@@ -5,7 +5,6 @@
 
 #include "cluster/ranges.h"
 #include "cluster/settings.h"
-#include "cluster/version.h"
 #include "control/monitor/outage.h"
 #include "control/tables.h"
 #include "sql/catalog/change.h"
@@ -234,7 +233,6 @@ static status change(struct call *c, const char *fields)
     struct change             x = {c, fields, {0}};
     bool has_table = call_text(c, "table") != NULL, has_database = call_text(c, "database") != NULL;
 
-    TRY_RETURN(gate_require(c->plane->txns, GATE_ZONES));
     if (has_table && has_database)
         return status_hint(
             status_new(ST_INVALID_PARAMETER_VALUE, "database and table exclude each other"),

@@ -401,13 +401,11 @@ status spill_explain(const struct txn *t, status st)
     if (status_code(st) != ST_OUT_OF_MEMORY || status_cause(st) == CAUSE_CANNOT_SPILL ||
         !t->cannot_spill || t->charged < t->system->buffer_size)
         return st;
-    /* Older nodes match this text: see cause_from_text() in rpc/message.c. */
     full = budget_error(BUDGET_NODE_MEMORY, NULL, "%s, and this store cannot spill writes to disk",
                         status_message(st));
     st_clear(st);
     full = status_with_cause(full, CAUSE_CANNOT_SPILL);
-    full = status_detail(
-        full, "Only a store on disk can spill, once its upgrade from version 1 is finalized.");
+    full = status_detail(full, "Only a store on disk can spill.");
     return status_hint(full, "Write fewer rows in one transaction, or raise --sql-memory.");
 }
 

@@ -116,8 +116,7 @@ enum guard_level contention_table_level(struct contention *l, struct env *env, u
 
 /* ---- updates ---- */
 
-/* A lost conflict or a decision: five varints, in this order. A node of cluster version 3 takes a
- * decision for a loss at an unknown level, and so only adopts a higher level. */
+/* A lost conflict or a decision: five varints, in this order.  */
 struct item {
     uint64_t shape, table;
     uint64_t kind;  /* a loss: the level of the read. A decision: DECISION + its `trials` */
