@@ -93,14 +93,10 @@ SQL
     answers <<<"select count(*) from t $bounded ;; select count(*) from brief $bounded => 1 2"
 }
 
-@test "a store of febc419 has no history until the upgrade is finalized, and none from before it" {
+@test "a store of febc419 has no history from before its first start" {
     zstd -dqc "$ROOT/tests/compat/febc419-clean.tar.zst" | tar -C "$BATS_TEST_TMPDIR" -xf -
+    T=${EPOCHREALTIME/[.,]/}
     start_node "$BATS_TEST_TMPDIR/store"
-    T=$(q 'select extract(epoch from clock_timestamp()) * 1000000')
-    answers <<SQL
-select as of system time '-1us' ;; begin as of system time '-1us' ;; select follower_read_timestamp()                => 55000 55000 55000
-set linera.as_of = '-1us' ;; set linera.read_after = '$T' ;; alter role postgres set linera.as_of = '-1us'           => 55000 55000 55000
-SQL
     linera-admin --http "127.0.0.1:$HTTP_PORT" upgrade finalize
     answers <<SQL
 table sales.orders as of system time $T                   => 22023

@@ -184,3 +184,8 @@ copy_stopped() {
 # refute COMMAND...: "! COMMAND" fails a test only as its last line.
 refute() { ! "$@"; }
 
+
+# For an old store whose indexes on ICU collations must not be rebuilt first.
+needs_icu_of_debian_12() {
+    [ "$(q "select pg_collation_actual_version('\"und-x-icu\"'::regcollation)")" = 153.120 ] || skip "the store was written with another ICU"
+}

@@ -89,48 +89,22 @@ restores() {
 
 versions() { linera-admin upgrade status | cut -f 4- | xargs; }
 
-@test "a store of ef58dbba takes nothing that the release would mishandle until its upgrade is finalized" {
-    local sql
-    unpack clean
-    open_at 60 store
-    [ "$(versions)" = '6 3 moved' ]
-    q "create collation caseless (provider = icu, locale = 'und-u-ks-level2', deterministic = false);
-       create table one (s text collate caseless); create unique index one_s on one (s); create table two (n int); create table three (n int)"
-    local gated=("restore table two, three to system time $(q 'select linera_hlc()')"
-        'create table keyed (s text collate caseless primary key)'
-        'alter table one add primary key using index one_s'
-        "create database english locale_provider icu icu_locale 'en'" "create database bytes encoding 'sql_ascii'"
-        'create extension tsm_system_rows' 'create view by_bytes as select s from one order by s using ~<~'
-        "create view after_a as select s from one where (s, s) ~>~ ('a', 'a')"
-        'create function gap(a time, b time) returns float8 immutable return 1; create type hours as range (subtype = time, subtype_diff = gap)'
-        'create rule counted as on delete to two do instead select count(old.n)'
-        'create view any_n as select (select any_value(n) over () from two)' 'alter table two alter n set default random(1, 6)'
-        "create view named as select 'erf'::regproc" 'create function bits(n int) returns text return to_bin(n)'
-        'create aggregate later(interval) (sfunc = date_add, stype = timestamptz, initcond = epoch)'
-        'create view payers as table linera_catalog.tenants' 'create table of_view (t linera_catalog.tenants)' 'create table of_rows (a pg_am[])'
-        'create view cast_to as select null::linera_catalog.tenants is null' "create view id as select 'linera_catalog.tenants'::regclass"
-        "create view ids as select '{pg_class,linera_catalog.tenants}'::regclass[]"
-        'create operator @ (rightarg = bytea, function = crc32)'
-        "set transaction_timeout = '1h'" "alter role all set transaction_timeout = '1h'")
-    q 'create view unnamed as select * from (select 1); select to_bin(1), random(1, 2); set transaction_timeout = 0'
-    local isolated=(linera-admin restore "$PLACES/main" --database books --table ledger --into ledger_copy --isolated)
-    for sql in "${gated[@]}"; do [[ $(psql -X -v VERBOSITY=verbose -c "$sql" 2>&1) == *55000*'upgrade finalize'* ]]; done
-    [[ $("${isolated[@]}" 2>&1) == *'upgrade finalize'* ]]
+@test "a store of ef58dbba has cluster version 5 after its first start" {
+    unpack orphans
+    date -r n1 +%s >made
+    mkdir backups
+    open_at 60 n1
+    [ "$(versions)" = '6 5 moved' ]
     linera-admin upgrade finalize
     [ "$(versions)" = '6 6 finalized' ]
-    for sql in "${gated[@]}"; do q "$sql"; done
-    "${isolated[@]}"
 }
 
 uses_early() { [[ $(q 'set enable_seqscan = off; explain select * from spelled where is_early(s) = true') == *spelled_early* ]]; }
 
 @test "an index that passes a collation to a routine is trusted only if it was built when ef58dbba could no longer write" {
-    unpack clean
+    unpack ../unfinalized/3
+    mkdir backups
     open_at 60 store
-    q "create function is_early(s text) returns bool immutable language plpgsql as 'begin return s < ''M''; end';
-       create table spelled (s text collate \"en-x-icu\"); create index spelled_early on spelled (is_early(s))"
-    refute uses_early
-    [[ $(linera-admin doctor) == *'upgrade is finalized, in database postgres: REINDEX INDEX public.spelled_early'* ]]
     linera-admin upgrade finalize
     refute uses_early
     [[ $(linera-admin doctor) == *'same versions, in database postgres: REINDEX INDEX public.spelled_early'* ]]

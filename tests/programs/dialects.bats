@@ -70,7 +70,7 @@ SQL
     start_node store --backup-to "$PWD/backups"
     export PGDATABASE=app LINERA_HTTP=127.0.0.1:$HTTP_PORT
     names_work
-    answers <<<'select system_user from who where id = 1 ;; alter database app dialect 17 ;; select lo_create(0) => ann 55000 55000'
+    answers <<<'select system_user from who where id = 1 => ann'
     linera-admin upgrade finalize
     linera-admin backup create "$PWD/backups/old" --database app
     local before

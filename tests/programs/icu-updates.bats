@@ -105,27 +105,24 @@ updated() {
     admin range check >/dev/null
 }
 
-# A cluster that is not finalized stores its indexes as the older release did.
+# old_store ARCHIVE [LIBRARY]: the first start begins the verification.
 old_store() {
-    zstd -dqc "$ROOT/tests/compat/1.0-beta/clean.tar.zst" | tar --warning=no-timestamp -xf -
+    start_node
+    needs_icu_of_debian_12
+    stop_node
+    zstd -dqc "$ROOT/tests/compat/unfinalized/$1.tar.zst" | tar --warning=no-timestamp -xf -
     shift_clock $(($(<made) + 60 - EPOCHSECONDS))
-    shifted start_node n1
-    export PGDATABASE=english
-    psql -X -q -v ON_ERROR_STOP=1 -f "$ROOT/tests/compat/494ce092/icu.sql"
-    psql -X -q -v ON_ERROR_STOP=1 -d coded -f "$ROOT/tests/compat/ef58dbba/icu.sql"
-    q "$MAIL; $RANGED; create index by_n on mail (n); create index by_lower on mail (lower(address))"
+    start_shifted "${2:-}"
 }
 is_verified() { [ "$(admin job list -F json | jq -r '.jobs[] | select(.kind == "index verification") | .state' | sort -u)" = succeeded ]; }
-restart_shifted() {
-    stop_node
-    CLOCK_SHIFT_FILE=$PWD/clock-shift LD_PRELOAD="$PWD/shifted-clock.so $PWD/other-icu.so" start_node n1
+start_shifted() {
+    CLOCK_SHIFT_FILE=$PWD/clock-shift LD_PRELOAD="$PWD/shifted-clock.so $1" start_node store
     export PGDATABASE=english
 }
 
 @test "indexes of an older release stay writable while a job records what they depend on" {
     other_icu MOVED
-    old_store
-    admin upgrade finalize
+    old_store 4-icu
     writes_until_verified() {
         q "insert into mail values (gen_random_uuid() || '@x'); insert into ranged values ('c')" || touch refused
         is_verified
@@ -134,16 +131,15 @@ restart_shifted() {
     writes_until_verified
     [[ ! -e refused && -z $(outdated) ]]
     uses mail_pkey "select n from mail where address = 'u7@x'"
-    restart_shifted
+    stop_node
+    start_shifted "$PWD/other-icu.so"
     [[ $(outdated) == *'by_lower '*'mail_pkey ranged '*'words_pkey words_v_key'* && $(outdated) != *by_n* ]]
     [ "$(state_of "insert into mail values ('u7@x')")" = 55000 ]
 }
 
 @test "an index of an older release that fails its verification is treated as changed" {
     other_icu MOVED
-    old_store
-    restart_shifted
-    admin upgrade finalize
+    old_store 4-icu "$PWD/other-icu.so"
     until_true 60 is_verified
     [ "$(outdated)" = 'by_lower mail_pkey ranged' ]
     [[ $(findings index-outdated) == *'the verification has failed'* ]]
@@ -153,13 +149,8 @@ restart_shifted() {
 }
 
 @test "an index whose function fails or has changed is not blamed on ICU, and does not delay the others" {
-    other_icu MOVED
-    old_store
+    old_store 4-routines
     define() { q "create or replace function $1(t text) returns text immutable language plpgsql as \$\$begin return $2; end\$\$"; }
-    define fails t && define changes t
-    q "create table notes (t text); insert into notes values ('a'); create index failing on notes (fails(t)); create index changed on notes (changes(t))"
-    define fails 't::int' && define changes 'upper(t)'
-    admin upgrade finalize
     until_true 60 is_verified
     [ "$(outdated)" = changed ]
     define fails t

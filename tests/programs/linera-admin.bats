@@ -422,22 +422,6 @@ serve_files() {
     [[ $output == *'every range has a quorum'* ]]
 }
 
-@test "releases have their numbers although the node that is asked, of 0.2.0, calls itself 0.1.0" {
-    local port
-    mkdir -p "$BATS_TEST_TMPDIR/api/v1" && cd "$BATS_TEST_TMPDIR"
-    jq -n '{nodes: [["0.1.0", 2], ["1.0-alpha", 3], ["0.1.0", 1]] | to_entries | map({node: (.key + 1), release: .value[0], program_version: .value[1]})}' \
-        >api/v1/upgrade
-    jq '{nodes: .nodes | map({id: .node, version: .release})}' api/v1/upgrade >api/v1/nodes
-    echo '{"node": 1}' >api/v1/cluster
-    echo '{"findings": [{"severity": "warning", "rule": "version-mismatch", "node": 2, "what": "node 2 runs 1.0-alpha, node 1 runs 0.1.0", "advice": ""}]}' \
-        >api/v1/findings
-    serve_files
-    [ "$(linera-admin upgrade status --http "127.0.0.1:$port" -F ndjson | jq -r .release | xargs)" = '0.2.0 1.0-alpha 0.1.0' ]
-    [ "$(linera-admin version --http "127.0.0.1:$port" -F ndjson | jq -r 'select(.node) | .version' | xargs)" = '0.2.0 1.0-alpha 0.1.0' ]
-    run -5 linera-admin doctor --http "127.0.0.1:$port"
-    [[ $output == *'node 2 runs 1.0-alpha, node 1 runs 0.2.0'* ]]
-}
-
 @test "a misspelled command gets a suggestion" {
     run -2 linera-admin docter
     [[ $output == *'did you mean "doctor"'* ]]

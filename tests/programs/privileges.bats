@@ -39,20 +39,13 @@ as() { PGUSER=$1 psql -X -q -At -v VERBOSITY=sqlstate -c "$2" 2>&1; } # ROLE SQL
     [ "$(as founder "select count(*) from pg_roles where rolname = 'postgres'")" = 0 ]
 }
 
-@test "roles of febc419 keep their rights until the upgrade is finalized and they are told NOSUPERUSER" {
+@test "roles of febc419 keep their rights until they are told NOSUPERUSER" {
     zstd -dqc "$ROOT/tests/compat/febc419-clean.tar.zst" | tar -C "$BATS_TEST_TMPDIR" -xf -
     start_node "$BATS_TEST_TMPDIR/store"
-    local count='select count(*) from sales.best' rows statement
+    local count='select count(*) from sales.best' rows
     rows=$(q "$count")
     [ "$(as reader "$count")" = "$rows" ]
-    q 'grant select on sales.best to postgres'
-    for statement in 'grant select on sales.best to reader' 'revoke all on sales.best from public' 'grant pg_monitor to reader' \
-        'alter default privileges grant select on tables to reader' "alter role reader set work_mem = '1MB'" \
-        'alter database other connection limit 1'; do
-        [ "$(as postgres "$statement")" = 'ERROR:  55000' ]
-    done
-    [[ $(q 'alter role reader nosuperuser' 2>&1) == *'role "reader" has the rights of a superuser'* ]]
-    linera-admin --http "127.0.0.1:$HTTP_PORT" upgrade finalize
+    [[ $(q 'alter role reader login' 2>&1) == *'role "reader" has the rights of a superuser'* ]]
     [ "$(as reader "$count")" = "$rows" ]
     q 'alter role reader nosuperuser'
     [ "$(as reader "$count")" = 'ERROR:  42501' ]

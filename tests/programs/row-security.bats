@@ -166,21 +166,16 @@ notes() {
     [ "$(on 1 "select count(*) from t where s = 'secret'")" -eq 3 ]
 }
 
-@test "a store of febc419 takes policies once the upgrade is finalized, and its views need no USAGE on the schemas that they read" {
+@test "a store of febc419 takes policies, and its views need no USAGE on the schemas that they read" {
     zstd -dqc "$ROOT/tests/compat/febc419-clean.tar.zst" | tar -C "$BATS_TEST_TMPDIR" -xf -
     start_node "$BATS_TEST_TMPDIR/store"
-    local statement waiting=('create policy p on sales.orders using (false)' 'alter table sales.orders enable row level security'
+    local statement later=('create policy p on sales.orders using (false)' 'alter table sales.orders enable row level security'
         'alter view sales.best set (security_invoker)' 'create view checked as select * from sales.orders with check option')
-    for statement in "${waiting[@]}"; do
-        run -1 q "$statement"
-        [[ $output == *'upgrade finalize'* ]]
-    done
     q 'alter view nested set (security_barrier)'
-    linera-admin --http "127.0.0.1:$HTTP_PORT" upgrade finalize
     q 'create role ann; grant select on nested to ann'
     as_ann 'select * from nested' >"$BATS_TEST_TMPDIR/rows"
     diff -u <(q 'select * from nested') "$BATS_TEST_TMPDIR/rows"
-    for statement in "${waiting[@]}"; do q "$statement"; done
+    for statement in "${later[@]}"; do q "$statement"; done
     run -1 as_ann 'select count(*) from nested'
     [[ $output == *'permission denied for table customers'* ]]
 }

@@ -83,11 +83,10 @@ status_without_host() {
 old_tokens() { linera-admin doctor 2>&1 | grep -oP '\(role \K\w+' | sort | xargs; }
 
 @test "the doctor notes the tokens from before an upgrade from 0.2.0 that can run SQL" {
-    zstd -dqc "$ROOT/tests/compat/1f179565/newer-words.tar.zst" | tar -C "$BATS_TEST_TMPDIR" -xf -
+    zstd -dqc "$ROOT/tests/compat/unfinalized/2.tar.zst" | tar --warning=no-timestamp -C "$BATS_TEST_TMPDIR" -xf -
     start_node "$BATS_TEST_TMPDIR/store"
     export LINERA_HTTP=127.0.0.1:$HTTP_PORT
-    q 'create role early login; create role late login'
-    linera-admin token create early
+    q 'create role late login'
     [ "$(old_tokens)" = early ]
     linera-admin upgrade finalize
     linera-admin token create late

@@ -2,6 +2,7 @@
 # Replication slots: their functions, plugins, limits and protocol. subscriptions.bats has whole pairs of servers.
 bats_require_minimum_version 1.5.0
 load common
+load shifted-clock
 load cluster
 load purge
 load replication
@@ -240,15 +241,10 @@ sends() { # SQL MESSAGE_TYPES
 }
 
 @test "commits of cluster version 4 are inferred from their descriptors, also after the upgrade" {
-    zstd -dqc "$ROOT/tests/compat/1.0-beta/clean.tar.zst" | tar --warning=no-timestamp -C "$BATS_TEST_TMPDIR" -xf -
-    mv "$BATS_TEST_TMPDIR"/{n1,store}
-    replicating_node
-    q 'create table old (k int primary key, v int); create publication old for table old; create table undone as select 1 k'
-    slot s
-    refuses 'publication "old" cannot send' q 'truncate old; alter publication old drop table old'
-    at "$LINERA" 'insert into old values (7, 7); truncate old; insert into old values (1, 1), (2, 2)' 'alter table old alter k type bigint' \
-        'alter table old alter v type bigint; update old set v = 5 where k = 2' 'drop table old' 'undrop table old' \
-        'alter table undone add v int; update undone set v = 2; drop table undone'
+    zstd -dqc "$ROOT/tests/compat/unfinalized/4.tar.zst" | tar --warning=no-timestamp -C "$BATS_TEST_TMPDIR" -xf -
+    cd "$BATS_TEST_TMPDIR"
+    shift_clock $(($(<made) + 60 - EPOCHSECONDS))
+    shifted replicating_node
     linera-admin upgrade finalize
     yields 'undrop table undone; truncate old; alter publication old drop table old' 'old: TRUNCATE: (no-flags)' 'old: INSERT: k:1 v:1' \
         'old: INSERT: k:2 v:2' 'old: UPDATE: k:1 v:1' 'old: UPDATE: k:2 v:5' 'undone: UPDATE: k:1' 'old: TRUNCATE: (no-flags)' \

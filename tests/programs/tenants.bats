@@ -396,11 +396,8 @@ has_only_acme() {
 
 @test "so does a restore of a backup from before tenants had ids" {
     local url=$BATS_TEST_TMPDIR/backups
-    zstd -dqc "$ROOT/tests/compat/1.0-beta/clean.tar.zst" | tar --warning=no-timestamp -C "$BATS_TEST_TMPDIR" -xf -
-    mv "$BATS_TEST_TMPDIR"/{n1,store}
+    zstd -dqc "$ROOT/tests/compat/unfinalized/4.tar.zst" | tar --warning=no-timestamp -C "$BATS_TEST_TMPDIR" -xf -
     start_node "$BATS_TEST_TMPDIR/store" --backup-to "$url"
-    tenant create elm
-    admin backup create "$url" --database elm
     admin upgrade finalize
     tenant drop elm --yes
     tenant create elm

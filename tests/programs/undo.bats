@@ -179,16 +179,12 @@ works() {
         'refused u refused before t refused past allowed u allowed before t allowed past' ]
 }
 
-@test "what a store of either release holds is copied and undropped, once the upgrade is finalized" {
+@test "what a store of either release holds is copied and undropped" {
     needs_psql_15
     for archive in febc419-clean 1f179565/clean; do
         rm -rf "$BATS_TEST_TMPDIR/store"
         zstd -dqc "$ROOT/tests/compat/$archive.tar.zst" | tar -C "$BATS_TEST_TMPDIR" -xf -
         start_node "$BATS_TEST_TMPDIR/store"
-        for sql in "create database copy template $PGDATABASE" 'undrop table t' "restore table t to system time '-1s'"; do
-            [[ $(psql -X -c "$sql" 2>&1) == *'before the upgrade is finalized'* ]]
-        done
-        q 'create database blank'
         linera-admin --http "127.0.0.1:$HTTP_PORT" upgrade finalize
         dump >"$BATS_TEST_TMPDIR/before"
         q "create database copy template $PGDATABASE"

@@ -46,7 +46,7 @@ static status put_unchecked(struct history_node *h, struct txn *t, const void *p
 
 static void late_pin_main(struct env *env, void *node)
 {
-    struct history_node *h = history_of(node_txns(node));
+    struct history_node *h = txn_system_history(node_txns(node));
     struct history_pin   late = pin_now(h, "late"), other = late;
 
     assert_st_ok(env_sleep_us(env, 20 * SECOND_US));
@@ -64,7 +64,7 @@ static void late_pin(void **state)
 
 static void late_renewal_main(struct env *env, void *node)
 {
-    struct history_node *h = history_of(node_txns(node));
+    struct history_node *h = txn_system_history(node_txns(node));
     struct history_pin   late = pin_now(h, "late"), other = late;
 
     late.until_us = env_wall_us(env) + 5 * SECOND_US;
@@ -84,7 +84,7 @@ static void late_renewal(void **state)
 
 static void moving_pin_main(struct env *env, void *node)
 {
-    struct history_node *h = history_of(node_txns(node));
+    struct history_node *h = txn_system_history(node_txns(node));
     struct history_pin   first = pin_now(h, "first"), second = first;
 
     assert_st_ok(env_sleep_us(env, 8 * SECOND_US));
@@ -108,7 +108,7 @@ static void moving_pin(void **state)
 
 static void erased_copy_main(struct env *env, void *node)
 {
-    struct history_node *h = history_of(node_txns(node));
+    struct history_node *h = txn_system_history(node_txns(node));
     struct history_pin   pin = pin_now(h, "copy");
     struct catalog_view *v;
     struct txn          *t;
