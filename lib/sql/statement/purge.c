@@ -13,8 +13,8 @@
 #include "sql/catalog/named/types.h"
 #include "sql/catalog/replication/inline_log.h"
 #include "sql/catalog/replication/statement_log.h"
-#include "sql/ddl/history/purge.h"
 #include "sql/parse/own_syntax.h"
+#include "sql/statement/purge_search.h"
 #include "sql/table/vector/maintenance.h"
 
 static void add_storage(struct purge *p, uint64_t storage_id)

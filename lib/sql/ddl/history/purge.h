@@ -22,7 +22,5 @@ status MAY_YIELD ddl_purge_dropped(const struct ddl *d, const struct own_syntax 
 /* Add the tables that were dropped earlier from a schema or database that is now being dropped. */
 status MAY_YIELD purge_add_earlier_drops(const struct ddl *d, struct purge *p,
                                          struct descriptor whole) MUST_CHECK;
-/* Add the dropped descendants of p->parents. INSUFFICIENT_PRIVILEGE: another role owned one. */
-status MAY_YIELD purge_add_dropped_children(struct purge *p) MUST_CHECK;
 
 #endif
