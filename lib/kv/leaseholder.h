@@ -14,8 +14,7 @@ struct leaseholder_call {
     enum rpc_method                   method;
     const ProtobufCMessage           *request;
     const ProtobufCMessageDescriptor *answer;
-    rpc_call_fn                      *serve;    /* called if the lease is local */
-    rpc_call_fn                      *fallback; /* called if the leaseholder has no handler yet */
+    rpc_call_fn                      *serve; /* called if the lease is local */
     void                             *ctx;
     uint64_t                          extra_us; /* for each attempt of a large request */
 };

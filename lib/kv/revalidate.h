@@ -5,8 +5,6 @@
 
 #include "kv/kv.h"
 
-/* False while the cluster may have a store that ignores the uncertainty limit of a refresh. */
-bool             kv_can_revalidate(const struct kv *kv);
 /* Like kv_refresh() up to read->ts, but a write up to read->limit is a change too. `from` may be as
  * old as the spans' history. The caller sets read->txn_id. */
 status MAY_YIELD kv_revalidate(struct kv *kv, const struct kv_read *read,

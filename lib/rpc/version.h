@@ -8,18 +8,7 @@
 
 struct rpc;
 
-enum { RPC_VERSION_MIN = 5, RPC_VERSION_MAX = 6 };
-
-/* The first version with request batching, follower read leases, transaction forwarding, parallel
- * commits, merges, load-based placement and the meta index. */
-enum { RPC_VERSION_ANY_GATEWAY = 2 };
-
-/* The first version with longer support for distant stores, compressed frames and relayed
- * entries. */
-enum { RPC_VERSION_REGIONS = 3 };
-
-/* The first version with sorted files in Raft entries, and requests for span locks. */
-enum { RPC_VERSION_FILES = 5 };
+enum { RPC_VERSION_MIN = 5, RPC_VERSION_6, RPC_VERSION_MAX = RPC_VERSION_6 };
 
 struct rpc_versions {
     uint32_t oldest; /* a peer that cannot speak this one is refused */

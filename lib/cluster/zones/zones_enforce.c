@@ -225,7 +225,6 @@ status zones_await(struct zones *z, slice start, slice end, uint64_t until_us,
                                         .request = &q.base,
                                         .answer = &cluster__zone_answer__descriptor,
                                         .serve = serve_question,
-                                        .fallback = serve_question,
                                         .ctx = z};
     uint64_t                    pause_us = PAUSE_US;
 

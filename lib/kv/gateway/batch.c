@@ -55,11 +55,6 @@ bool kv_can_batch(const struct kv *kv)
     return !kv->no_batches && (!kv_is_alone(kv) || on_worker());
 }
 
-bool kv_can_batch_reverse(UNUSED const struct kv *kv)
-{
-    return true;
-}
-
 bool kv_leads_key(struct kv *kv, slice key)
 {
     struct range_lease lease;

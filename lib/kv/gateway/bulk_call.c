@@ -22,7 +22,6 @@ status bulk_call(struct bulk *b, const Bulk__Request *q, struct arena *a, const 
                                     .request = &q->base,
                                     .answer = &bulk__answer__descriptor,
                                     .serve = local_serve_bulk,
-                                    .fallback = local_serve_bulk, /* the node is starting: retry */
                                     .ctx = b->kv->store,
                                     .extra_us = BYTE_US * q->batch.len};
     ProtobufCMessage       *answer;

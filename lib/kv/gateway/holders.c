@@ -18,7 +18,6 @@ status kv_lock_holders(struct kv *kv, slice key, enum lock_strength strength, st
                                      .request = &q.base,
                                      .answer = &linera__holders__answer__descriptor,
                                      .serve = local_serve_holders,
-                                     .fallback = local_serve_holders,
                                      .ctx = kv->store};
     ProtobufCMessage        *answer;
 

@@ -41,7 +41,6 @@ enum {
     VALIDATIONS_MAX = 5, /* retries after lock stamps change */
     YIELD_EVERY = 4096,  /* operations */
     ATTEMPTS_MAX = 4,    /* of a commit that failovers lose */
-    VERSION_ATTEMPTS = 6,
 };
 
 enum { SYSTEM_ANCHOR = 0x34 };
@@ -845,8 +844,8 @@ status kv_commit(struct kv *kv, struct kv_txn *t, struct kv_commit *c)
         return dispatch_commit(kv, t, c);
     ASSERT(!t->has_ended);
     DASSERT(c->latch.point_count + c->latch.span_count > 0);
-    t->attempt = c->read_count == 0 && !t->commits_once &&
-                 rpc_has_version(kv->options.rpc, VERSION_ATTEMPTS);
+    t->attempt =
+        c->read_count == 0 && !t->commits_once && rpc_has_version(kv->options.rpc, RPC_VERSION_6);
     for (;; t->attempt++) {
         t->is_commit_lost = false;
         st = attempt_commit(kv, t, c);

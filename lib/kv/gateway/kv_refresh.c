@@ -176,11 +176,6 @@ status kv_refresh(struct kv *kv, uint64_t txn_id, const struct kv_span *spans, s
     return st;
 }
 
-bool kv_can_revalidate(UNUSED const struct kv *kv)
-{
-    return true;
-}
-
 status kv_revalidate(struct kv *kv, const struct kv_read *read, const struct kv_span *spans,
                      size_t count, hlc_ts from, bool *changed)
 {

@@ -44,8 +44,8 @@ static status call_once(struct attempt *t, const struct leaseholder_call *call, 
                           call->answer, answer);
     if (status_code(st) != ST_FEATURE_NOT_SUPPORTED)
         return st;
-    st_clear(st);
-    return call->fallback(call->ctx, &self, call->request, a, answer);
+    st_clear(st); /* that node is starting; a call here finds no lease, and so is repeated */
+    return call->serve(call->ctx, &self, call->request, a, answer);
 }
 
 status leaseholder_call(struct kv *kv, const struct leaseholder_call *call, struct arena *a,

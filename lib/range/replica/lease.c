@@ -542,8 +542,6 @@ static uint64_t log_space_for(const struct replicator_proposal *q)
     return engine_batch_encoded(q->batch).size + ENTRY_OVERHEAD;
 }
 
-enum { VERSION_PACKED = 6 }; /* an older release skips an ENTRY_PACKED */
-
 /* A proposal cannot be withdrawn if the disk turns out to be full. So reserve log space for all
  * proposals in progress before proposing. */
 static status begin_proposal(struct store *s, struct replicator_proposal *q, struct proposal *p)
@@ -562,8 +560,9 @@ static status begin_proposal(struct store *s, struct replicator_proposal *q, str
         return parts_propose(r, &q->lease, ENTRY_WHOLE, q->txn_id, encoded);
     buf_reset(&s->scratch);
     buf_put_varint(&s->scratch, q->txn_id);
+    /* The previous release skips an ENTRY_PACKED. */
     is_packed = !takes_no_space && q->batch->count > 1 &&
-                rpc_active_version(s->o.rpc) >= VERSION_PACKED && batch_pack(encoded, &s->scratch);
+                rpc_has_version(s->o.rpc, RPC_VERSION_6) && batch_pack(encoded, &s->scratch);
     if (!is_packed)
         buf_append_slice(&s->scratch, encoded);
     TRY_RETURN(submit(r, q->lease.term, is_packed ? ENTRY_PACKED : ENTRY_COMMAND,

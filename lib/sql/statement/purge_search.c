@@ -2,6 +2,7 @@
 
 #include "retention/erasure.h"
 #include "sql/access/access.h"
+#include "sql/catalog/search.h"
 
 status purge_search_init(struct purge_search *s, struct purge *p)
 {

@@ -39,7 +39,6 @@ static status ask(struct catalog *c, const struct table_desc *d, Sequence__Reque
                                         .request = &q->base,
                                         .answer = &sequence__position__descriptor,
                                         .serve = sequence_serve,
-                                        .fallback = sequence_serve, /* it is starting: retry */
                                         .ctx = c};
 
     buf_init(&key, c->heap);

@@ -129,9 +129,9 @@ status ddl_purge(const struct ddl *d, const PgQuery__Node *node, size_t mark)
             TRY_RETURN(add_owned(d, &p, removed[i].table, true));
         else if (removed[i].kind == OBJECT_SCHEMA &&
                  node->node_case == PG_QUERY__NODE__NODE_DROP_STMT)
-            TRY_RETURN(purge_add_earlier_drops(d, &p, removed[i]));
+            TRY_RETURN(purge_add_earlier_drops(&p, removed[i]));
         else if (removed[i].kind == OBJECT_DATABASE)
-            TRY_RETURN(purge_add_earlier_drops(d, &p, removed[i]));
+            TRY_RETURN(purge_add_earlier_drops(&p, removed[i]));
     }
     for (const struct table_versions *c = changes; c < changes + count; c++) {
         if (c->before != NULL && (c->before->storage_id != c->after->storage_id ||

@@ -20,7 +20,6 @@ status MAY_YIELD ddl_alter_for_purge(const struct ddl *d, const PgQuery__AlterTa
 /* PURGE TABLE, SCHEMA or DATABASE. */
 status MAY_YIELD ddl_purge_dropped(const struct ddl *d, const struct own_syntax *own) MUST_CHECK;
 /* Add the tables that were dropped earlier from a schema or database that is now being dropped. */
-status MAY_YIELD purge_add_earlier_drops(const struct ddl *d, struct purge *p,
-                                         struct descriptor whole) MUST_CHECK;
+status MAY_YIELD purge_add_earlier_drops(struct purge *p, struct descriptor whole) MUST_CHECK;
 
 #endif

@@ -50,7 +50,7 @@ static status add_from_schema(struct purge_search *s, uint32_t oid, const char *
     return STATUS_OK;
 }
 
-status purge_add_earlier_drops(const struct ddl *d, struct purge *p, struct descriptor whole)
+status purge_add_earlier_drops(struct purge *p, struct descriptor whole)
 {
     struct purge_search s;
     status              st = purge_search_init(&s, p);
