@@ -318,7 +318,7 @@ CREATE ROLE ann by an operator without a role' json '.events[] | select(.type ==
     has $'connections = 77\ncache = 1GiB\nlocality = "zone=a #1"\nchaos = true\nbackup-to = /c' \
         grep -E '^(connections|cache|locality|chaos|backup-to|token) =' printed.conf
     refute grep MARK printed.conf
-    grep -qx 'stores = 1' printed.conf
+    grep -qx 'sql = 127.0.0.1:5432' printed.conf
     has 3 grep -c 'is set, and not shown' <(linera-node --print-config --backup-to s3://key:MARK@b/x --backup-to s3://b/x@y \
         --store-key "$(printf '%064d' 1)" --old-store-key "$(printf '%064d' 2)")
     diff <(grep -v '^#' printed.conf) <(linera-node --config printed.conf --print-config | grep -v '^#')
