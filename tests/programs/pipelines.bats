@@ -160,11 +160,11 @@ with psycopg.connect(options='-c linera.shipping=off') as c:
 }
 
 @test "a transaction with pipelined inserts is replayed after a conflict, and writes each row once" {
-    before=$(metric sql_replays_succeeded)
+    before=$(metric linera_sql_replays_succeeded)
     say b "begin; update t set k = k where k = 2 and (select count(*) from t) > 0; $(repeated 'insert into s (k, n) values (#, #)' 1 2 3 4) select 0" 0
     say a 'insert into t values (101); select count(*) from s' 0
     say b 'commit; select count(*) from s' 4
-    [ "$(metric sql_replays_succeeded)" = $((before + 1)) ]
+    [ "$(metric linera_sql_replays_succeeded)" = $((before + 1)) ]
 }
 
 @test "inserts of other sessions between many pipelined inserts cause no conflict" {
