@@ -6,7 +6,6 @@ reported() { linera-admin --http "127.0.0.1:$HTTP_PORT" doctor | grep -oP 'REIND
 uses_index() { [[ $(q "set enable_seqscan = off; explain select from t where $1") == *'Index Cond'* ]]; }
 
 @test "powers and headlines follow the dialect" {
-    needs_dialect_17
     start_node mem:
     local query in_15 in_17 got
     q 'create database newer'
@@ -34,7 +33,6 @@ CASES
 }
 
 @test "an index with results of the dialect 15 serves no query in the dialect 17 until REINDEX" {
-    needs_dialect_17
     local index
     start_node
     q "create table t (x numeric, n numeric, s text); insert into t values (0.1, 20, 'a');

@@ -34,9 +34,9 @@ def total(at, c=None):
     return c.fetchone()[0]
 def await_closed(at):
     deadline, misses = time.monotonic() + 60, -1
-    while misses != metric("linera_closed_misses_total"):
+    while misses != metric("closed_misses_total"):
         assert time.monotonic() < deadline
-        misses = metric("linera_closed_misses_total")
+        misses = metric("closed_misses_total")
         assert total(at) == 700
 writer, reader = map(cursor, sys.argv[1:3])
 $1
@@ -48,13 +48,13 @@ EOF
 writer.execute("begin; update c set v = 0")
 past = now(writer)
 await_closed(past)
-began, calls = time.monotonic(), metric("linera_rpc_call_seconds_count{class=\"kv\"")
-served, misses = metric("linera_closed_reads_total"), metric("linera_closed_misses_total")
+began, calls = time.monotonic(), metric("rpc_call_us_count{class=\"kv\"")
+served, misses = metric("closed_reads_total"), metric("closed_misses_total")
 for _ in range(300):
     assert total(past) == 700
-calls = metric("linera_rpc_call_seconds_count{class=\"kv\"") - calls
-assert metric("linera_closed_misses_total") == misses
-assert metric("linera_closed_reads_total") - served >= 300
+calls = metric("rpc_call_us_count{class=\"kv\"") - calls
+assert metric("closed_misses_total") == misses
+assert metric("closed_reads_total") - served >= 300
 # Only calls that follow the clock: two renew the lease on the catalogue every 150 ms, and one looks at the windows every second.
 seconds = time.monotonic() - began
 assert calls <= 2 * (2 + seconds / 0.15) + 2 + seconds, calls

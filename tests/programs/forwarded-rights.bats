@@ -88,7 +88,7 @@ is_stopped_at() {
 
     # A new remote session would find no role to take a limit from, so the statement stays on its client's node.
     on 3 "create role gone login; alter role gone set linera.max_statement_time = '200ms'; grant select on t to gone" 60s
-    until_true 60 is_stopped_at 1 linera_sql_hosted_total '-c linera.shipping=always' 'select pg_sleep(600)'
+    until_true 60 is_stopped_at 1 sql_hosted_total '-c linera.shipping=always' 'select pg_sleep(600)'
     until_true 60 is_stopped_at 2 sql_distributed_scans_total '-c linera.shipping=off -c linera.distribution=forced' \
         "select count(*) from t a, t b where a.k / 1000 = b.k / 1000 and md5(repeat('x', 10000000 + a.k + b.k)) = ''"
     connect b 2

@@ -50,7 +50,7 @@ start() {
     say a "select current_setting('timezone') || current_setting('app.who') || lastval()" Asia/Tokyobob5
     say a 'execute q' 7
     say a 'execute p(1)' 26000
-    [ "$(metric 2 linera_sql_shipped_total)" -ge 1 ] && [ "$(metric 1 linera_sql_hosted_total)" -ge 1 ]
+    [ "$(metric 2 sql_shipped_total)" -ge 1 ] && [ "$(metric 1 sql_hosted_total)" -ge 1 ]
     curl -s "http://$(field_of 2 http)/api/v1/statements" | grep -q 'insert into c values'
     lease_to 3
     begin_at a 3

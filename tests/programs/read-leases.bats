@@ -28,8 +28,8 @@ for v in range(1, 301):
         found = reader.fetchone()[0]
         assert found == max(v - (v - k + 1) % 100, 0), (v, k, found)
 EOF
-    [ "$(counter 2 linera_loan_reads_total)" -gt 0 ]
-    [ "$(counter 1 linera_loan_warnings_total)" -gt 0 ]
+    [ "$(counter 2 loan_reads_total)" -gt 0 ]
+    [ "$(counter 1 loan_warnings_total)" -gt 0 ]
 }
 
 # The writer's timestamp comes from its gateway, so it may arrive in the reader's uncertainty, between two batches of the scan.
