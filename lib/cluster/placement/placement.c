@@ -31,7 +31,7 @@ enum {
     PARTNER_LEAD = 3,    /* times this node's pull, or a table that both write would bounce */
     IDLE_PARTS = 4,      /* window / IDLE_PARTS without a sample: the load has ended */
     TIE_SAMPLES = 8,
-    DOUBT_SAMPLES = 2, /* bias towards this node: the first samples of an even load may be skewed */
+    DOUBT_SAMPLES = 3, /* bias towards this node: the first samples of an even load may be skewed */
     TIE_WINDOWS = 2,   /* how long a tie outlasts its evidence */
     BYTES_PER_US = 128,
     LAG_ENTRIES = 1024,
