@@ -399,7 +399,7 @@ static status compute(struct op *op, struct batch b, bool *any)
     return STATUS_OK;
 }
 
-static status compute_next_row(struct op *op, bool *any)
+static NOINLINE status compute_next_row(struct op *op, bool *any)
 {
     struct batch one = op->input;
 

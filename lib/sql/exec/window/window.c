@@ -252,7 +252,8 @@ static status value_in_frame(struct window_op *o, const struct window_call *c, s
     return STATUS_OK;
 }
 
-static status compute(struct window_op *o, struct window_call *c, struct result *out)
+/* Not inlined, which would enlarge the stack frame of every window in a chain. */
+static NOINLINE status compute(struct window_op *o, struct window_call *c, struct result *out)
 {
     struct window_rows *w = &o->rows;
     uint32_t            fn = c->expr->window.fn->oid;
@@ -331,7 +332,7 @@ static status put_value(struct window_op *o, size_t column, size_t at, struct re
 }
 
 /* Fetch the row's results from the stash nodes below. Those of the lowest node come first. */
-static status fetch_results(struct window_op *o, size_t at)
+static NOINLINE status fetch_results(struct window_op *o, size_t at)
 {
     size_t  left = o->op.node->window.fetched_count, first = o->shape.count - left;
     int64_t position = o->raw.columns[0].values[at].i;
