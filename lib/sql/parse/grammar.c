@@ -43,7 +43,7 @@ bool parse_has_newer_name(slice text)
 
 /* Replaces a word's last letter. The scanner treats this byte as a letter, and valid UTF-8 never
  * contains it. */
-static const char MASK = (char)0xFF;
+enum { MASK = 0xFF };
 
 /* As in 0x1F, 1_000 or $1a. `t` is the scanner's last token. */
 static bool is_newer_number(const struct sql_scanner *scanner, const struct token *t)
@@ -76,7 +76,7 @@ const char *grammar_mask(struct arena *a, enum grammar grammar, slice text, bool
             continue;
         if (masked == NULL)
             masked = arena_cstr(a, text);
-        masked[(size_t)(t.start - text.data) + t.size - 1] = MASK;
+        masked[(size_t)(t.start - text.data) + t.size - 1] = (char)MASK;
     }
     *needs_admit |= masked != NULL;
     return masked != NULL ? masked : text.data;
