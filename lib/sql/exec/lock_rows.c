@@ -263,7 +263,7 @@ static status lock_all(struct lock_op *o, size_t at, bool *take)
 }
 
 /* PostgreSQL computes the outputs before it locks, and so sees such a row as already replaced. */
-status lock_confirm(struct op *op, bool *take)
+NOINLINE status lock_confirm(struct op *op, bool *take)
 {
     struct lock_op *o = (struct lock_op *)op;
 

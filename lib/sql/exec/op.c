@@ -562,6 +562,8 @@ static status next_joinable(struct op *op, struct either_batch *out)
     }
 }
 
+/* A plan has this frame on the stack once for each level, so the functions that it calls for
+ * special cases are NOINLINE. */
 static status next_rows(struct op *op, struct either_batch *out)
 {
     for (;;) {
@@ -602,7 +604,7 @@ static void count_usage(struct op *op, int sign)
         op->stats.usage[i] += (uint64_t)sign * now[i];
 }
 
-static status next_instrumented(struct op *op, struct either_batch *out)
+static NOINLINE status next_instrumented(struct op *op, struct either_batch *out)
 {
     uint64_t start = env_mono_us(op->x->c->env), end;
     status   st;

@@ -364,8 +364,8 @@ status distribute_morsel(struct op *scan, struct kv_span morsel)
 }
 
 /* The scan of a morsel starts before the joins above it have pushed their filters down. */
-status distributed_next(struct op *op, const struct vector_batch **vectors,
-                        const struct batch **datums)
+NOINLINE status distributed_next(struct op *op, const struct vector_batch **vectors,
+                                 const struct batch **datums)
 {
     struct distributed *d = op->distributed;
     status              st;

@@ -182,8 +182,8 @@ static status narrow(struct op *op, struct vector_batch *b)
     return STATUS_OK;
 }
 
-status join_filters_apply(struct op *op, const struct batch **datums,
-                          const struct vector_batch **vectors)
+NOINLINE status join_filters_apply(struct op *op, const struct batch **datums,
+                                   const struct vector_batch **vectors)
 {
     struct vector_batch *b = ARENA_NEW(op->rows, struct vector_batch);
     struct batch        *copy;

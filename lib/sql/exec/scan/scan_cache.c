@@ -202,7 +202,7 @@ status scan_cache_seek(struct scan_cache *c, bool *usable)
     return STATUS_OK;
 }
 
-status scan_cache_next(struct scan_cache *c, const struct batch **out)
+NOINLINE status scan_cache_next(struct scan_cache *c, const struct batch **out)
 {
     struct batch *b = &c->batch;
 
