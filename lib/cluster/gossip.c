@@ -395,7 +395,7 @@ status cluster_give_up_node(struct cluster *c, uint64_t node_id)
     return STATUS_OK;
 }
 
-/* 1.0-alpha has stored losses without their time. The first node that hears of one adds it. */
+/* A loss that 1.0-alpha stored lacks its time. The first node that learns of it adds one. */
 static uint64_t version_of(const struct cluster *c, const Cluster__Setting *s)
 {
     uint64_t known = 0;

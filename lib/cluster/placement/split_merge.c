@@ -167,7 +167,7 @@ static bool may_be_bound(const struct range_check *l, slice key)
            slice_cmp(key, l->d.start) > 0 && range_desc_has(&l->d, key);
 }
 
-/* Where the first value of `key` begins that is longer than a tag and one byte. The shorter ones,
+/* The offset of the first value in `key` that is longer than a tag and one byte. Shorter ones,
  * such as a shard or a small id, reveal no more than the first byte of a text. */
 static size_t first_value_at(slice key)
 {

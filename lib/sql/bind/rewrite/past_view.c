@@ -189,8 +189,7 @@ static const char *find_obstacle(struct search s, struct query *q)
         rest.table_count = 0;
     if (query_varies(s, &rest))
         return "Outside its WHERE clause, it depends on its reader, the clock, a subquery, a "
-               "policy "
-               "or a replaced view.";
+               "policy or a replaced view.";
     if (!has_join(q))
         return NULL;
     /* In a join, a table that says who may see a row cannot be told from the data. */
