@@ -14,7 +14,7 @@ setup() {
 NAME=$'a\e[31m\r\xc2\x9bz'
 # is_escaped COMMAND...: on a terminal, it shows the name, and none of its control characters.
 is_escaped() {
-    PAGER='' script -qc "$(printf '%q ' "$@")" /dev/null </dev/null >shown
+    SHELL=$BASH PAGER='' script -qc "$(printf '%q ' "$@")" /dev/null </dev/null >shown
     cat -v shown
     grep -aF 'a\x1B[31m' shown && refute grep -aE $'\e\\[31m|\xc2\x9b' shown
 }
