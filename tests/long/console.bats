@@ -8,7 +8,7 @@ load ../programs/console
 setup() {
     local region
     needs_browser console-drive
-    export LINERA_CLUSTER=$BATS_TEST_TMPDIR/cluster CONSOLE_FILES=$ROOT/lib/console/web
+    export LINERA_CLUSTER=$BATS_TEST_TMPDIR/cluster
     export LINERA_CERTS=$LINERA_CLUSTER/n1/certs
     linera-cluster start --nodes 1 --regions europe -- --chaos --user postgres --certs "$LINERA_CERTS" >/dev/null 3>&-
     for region in america asia; do

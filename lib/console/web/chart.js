@@ -1,5 +1,5 @@
-// Time-series charts, drawn by uPlot if the build has it, and otherwise as plain SVG. Both use the same legend, which shows the values as text.
-import {h, replace, svg, update} from './dom.js';
+// Time-series charts, drawn by uPlot. The legend shows the values as text.
+import {h, update} from './dom.js';
 import * as format from './format.js';
 import uPlot from './uplot.js';
 
@@ -52,8 +52,8 @@ const loneValues = column => [...column.keys()].filter(i => column[i] !== null &
 // A line of failures would otherwise paint the axis red where there are none.
 const withoutZeros = column => column.map((value, i) => (value || column[i - 1] || column[i + 1] ? value : null));
 
-// Both painters draw [times, ...columns of heights] over the lines of a grid.
-function paintWithUPlot(place, lines, label, onCursor) {
+// The result draws [times, ...columns of heights] over the lines of a grid.
+function newPainter(place, lines, label, onCursor) {
     const colour = selector => getComputedStyle(place.parentNode.querySelector(selector)).color;
     const axis = {stroke: () => colour('.legend'), font: '12px system-ui, sans-serif', ticks: {show: false}};
     let grid = [0, 1];
@@ -101,27 +101,6 @@ function paintWithUPlot(place, lines, label, onCursor) {
     };
 }
 
-function paintPlain(place, lines, label) {
-    function draw([times, ...columns], grid) {
-        const right = place.clientWidth - MARGIN.right;
-        const bottom = HEIGHT - MARGIN.bottom;
-        const x = i => (MARGIN.left + ((right - MARGIN.left) * i) / (times.length - 1)).toFixed(1);
-        const y = height => (bottom - ((bottom - MARGIN.top) * (height - grid[0])) / (grid.at(-1) - grid[0])).toFixed(1);
-        const path = column => column.map((height, i) => (height === null ? '' : `${column[i - 1] == null ? 'M' : 'L'}${x(i)} ${y(height)}`));
-        const parts = [
-            grid.map(height => svg('path', {class: 'grid', d: `M${MARGIN.left} ${y(height)}H${right}`})),
-            grid.map(height => svg('text', {'x': MARGIN.left - 6, 'y': y(height), 'dy': 4, 'text-anchor': 'end'}, label(height))),
-            svg('text', {x: MARGIN.left, y: HEIGHT - 8}, format.time(1000 * times[0], false)),
-            svg('text', {'x': right, 'y': HEIGHT - 8, 'text-anchor': 'end'}, format.time(1000 * times.at(-1), false)),
-            columns.map((column, i) => svg('path', {class: `line ${lines[i].tone}`, d: path(column).join('')})),
-            columns.map((column, i) => loneValues(column).map(at => svg('circle', {class: lines[i].tone, cx: x(at), cy: y(column[at]), r: 3}))),
-        ];
-
-        replace(place, svg('svg', {width: place.clientWidth, height: HEIGHT}, parts));
-    }
-    return {draw, destroy() {}};
-}
-
 // `lines` are {name, tone, isFilled, isRare}. `text` and `label` format a value for the legend and for the axis. The element's show()
 // takes the times in seconds and a column for each line; null is a gap. Its mark() takes a label and the times of events.
 export function chart(page, {name, lines, scale, text, label = text}) {
@@ -164,7 +143,8 @@ export function chart(page, {name, lines, scale, text, label = text}) {
 
         drawLegend();
         drawMarks();
-        painter ??= (uPlot ? paintWithUPlot : paintPlain)(place, lines, height => label(scale.value(height)), onCursor);
+        if (uPlot === null) return update(place, 'This build has no charts. Install npm, and run "make deps all".');
+        painter ??= newPainter(place, lines, height => label(scale.value(height)), onCursor);
         painter.draw([data[0], ...columns], scale.grid(columns.flat().filter(height => height !== null)));
     }
 

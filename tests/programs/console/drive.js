@@ -415,7 +415,7 @@ const scenes = {
         }
     },
 
-    // The answers are made up from real ones: 10,000 ranges and 1,000 sessions, in pages. The build is taken for one without uPlot.
+    // The answers are made up from real ones: 10,000 ranges and 1,000 sessions, in pages.
     async 'large'() {
         await client('SELECT 1');
         const tab = await logIn('postgres');
@@ -432,10 +432,7 @@ const scenes = {
             await Promise.all([tab.waitForResponse(new RegExp(`window=${window}`)), tab.getByText(period, {exact: true}).click()]);
         await tab.route(/v1\/ranges\?/, multiply('ranges', 10000));
         await tab.route(/cluster\/sessions\?/, multiply('sessions', 1000));
-        await tab.route(/uplot\.js$/, route => route.fulfill({path: `${process.env.CONSOLE_FILES}/uplot.js`}));
         await tab.reload();
-        await tab.locator('.plot svg .line').first().waitFor({state: 'attached'});
-        await inspect(tab, 'plain-charts');
         for (const title of ['Map', 'Sessions']) {
             const begin = Date.now();
 
