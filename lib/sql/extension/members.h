@@ -23,6 +23,7 @@ struct extension {
      * u32le each. */
     const char *const *views;
     const char *requires; /* the name of a required extension, or NULL */
+    uint32_t since;       /* the cluster version that added it; 0: every member has it */
 };
 
 /* Look up by number. Returns NULL past the end. */
