@@ -16,17 +16,26 @@ static const struct {
 #undef X
 };
 
+uint32_t cluster_version(const struct txn_system *txns)
+{
+    return rpc_active_version(kv_rpc(txn_system_kv(txns)));
+}
+
+status version_require(const struct txn_system *txns, uint32_t version, const char *what)
+{
+    if (cluster_version(txns) >= version)
+        return STATUS_OK;
+    return status_hint(
+        status_new(ST_WRONG_STATE, "cannot use %s before the upgrade is finalized", what),
+        "Move all nodes to this release, then run \"linera-admin upgrade finalize\".");
+}
+
 bool gate_is_open(const struct txn_system *txns, enum gate gate)
 {
-    return rpc_active_version(kv_rpc(txn_system_kv(txns))) >= gates[gate].version;
+    return cluster_version(txns) >= gates[gate].version;
 }
 
 status gate_require(const struct txn_system *txns, enum gate gate)
 {
-    if (gate_is_open(txns, gate))
-        return STATUS_OK;
-    return status_hint(
-        status_new(ST_WRONG_STATE, "cannot use %s before the upgrade is finalized",
-                   gates[gate].what),
-        "Move all nodes to this release, then run \"linera-admin upgrade finalize\".");
+    return version_require(txns, gates[gate].version, gates[gate].what);
 }

@@ -11,6 +11,7 @@
 #define LINERA_CLUSTER_VERSION_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
 #include "base/status.h"
 
@@ -28,13 +29,20 @@ enum { CLUSTER_VERSION_OLDEST = 5, CLUSTER_VERSION_NEWEST = 6 };
     X(UNLOGGED_RELATIONS, 6, "SET UNLOGGED")                                                       \
     X(ERASED_BOUNDS, 6, "erasures that move range boundaries")                                     \
     X(DATABASE_LOCALES, 6, "a database whose order follows its locale")                            \
-    X(ORDERED_STREAMS, 6, "streams that keep the order of all changes")
+    X(ORDERED_STREAMS, 6, "streams that keep the order of all changes")                            \
+    X(RECORDED_MIGRATIONS, 6, "a record of the catalog's migrations")
 
 enum gate {
 #define X(name, version, what) GATE_##name,
     CLUSTER_GATES(X)
 #undef X
 };
+
+/* The version up to which this node has opened its gates. */
+uint32_t cluster_version(const struct txn_system *txns);
+/* Like gate_require(), for a function or an extension that was added in that version. */
+status   version_require(const struct txn_system *txns, uint32_t version, const char *what)
+    MUST_CHECK;
 
 bool   gate_is_open(const struct txn_system *txns, enum gate gate);
 /* WRONG_STATE: the gate is closed. The error names the feature and the command that opens it. */

@@ -207,6 +207,7 @@ void node_stop(struct node *n, uint64_t grace_us)
     faults_stop(n->faults);
     refusals_guard(n->refusals, NULL);
     lost_nodes_stop(n);
+    fiber_stop(n->index_watcher);
     subscriber_stop(n->subscriber);
     backups_close(n->backups);
     sql_server_free(n->sql);

@@ -37,7 +37,8 @@ struct node {
     bool                 is_claimed;              /* it has ended its sessions: cluster/claim.h */
     struct former        former;                  /* the node that it replaces; in `texts` */
     struct arena        *texts;
-    struct fiber        *successor;           /* announces the replacement */
+    struct fiber        *successor; /* announces the replacement */
+    struct fiber        *index_watcher;
     hlc_ts               clock_bound_found;   /* of the node's previous incarnation */
     hlc_ts               clock_bound;         /* the largest requested */
     hlc_ts               clock_bound_durable; /* the largest written */

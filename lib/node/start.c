@@ -56,6 +56,8 @@
 #include "txn/txn.h"
 #include "sql/parse/parse.h"
 #include "sql/system/cluster.h"
+#include "upgrade/index_verifier.h"
+#include "upgrade/upgrade.h"
 
 enum {
     STARTUP_TIMEOUT_US = 60 * 1000 * 1000,
@@ -658,6 +660,27 @@ static void start_distributed(struct node *n)
                           b->worker_pool, n->kv);
 }
 
+/* Clients hold locks only during a rolling upgrade, and must not keep a node from starting. The
+ * previous release has served them without the remaining migrations, which finalizing repeats. */
+static status migrate_catalog(struct node *n)
+{
+    struct log_limit limit = {.interval_us = LOG_INTERVAL_US};
+    status           st;
+
+    while (may_pass(n, st = upgrade_migrate(sql_server_background(n->sql))) ||
+           status_code(st) == ST_OUTCOME_UNKNOWN) {
+        log_warn_limited(env_log(n->env), &limit, "waiting for the other nodes", kv_status(st));
+        st_clear(st);
+        TRY_RETURN(env_sleep_us(n->env, CATALOG_RETRY_US));
+    }
+    if (!st_ok(st) && status_code(st) != ST_LOCK_NOT_AVAILABLE)
+        return st;
+    if (!st_ok(st))
+        log_warn(env_log(n->env), "a migration is postponed", kv_status(st));
+    st_clear(st);
+    return index_verifier_start(n->sql, &n->index_watcher);
+}
+
 static status start_sql(struct node *n)
 {
     SCOPED(arena) struct arena *a = arena_new(env_heap(n->env), NULL);
@@ -685,6 +708,7 @@ static status start_sql(struct node *n)
         o.sql_memory = env_memory_size() / 4;
     TRY_RETURN(temp_dir_ready(n, a, &o.temp_dir));
     TRY_RETURN(sql_server_new(n->env, n->catalog, n->txns, &o, &n->sql));
+    TRY_RETURN(migrate_catalog(n));
     result_cache_register_metrics(sql_server_result_cache(n->sql), n->metrics);
     if (p.has_workers)
         sql_server_expect_workers(n->sql, n->options.workers);

@@ -17,7 +17,7 @@ enum rpc_class {
 };
 
 /* name, number, class, kind, allowed callers, description. NODE allows only members of the cluster;
- * ANY also allows a node that has not joined yet.
+ * ANY also allows a node that has not joined yet. The number 50 is retired.
  *
  * Besides releasing locks, KV_END carries commit decisions, the periodic reports that keep locks
  * alive, rollbacks to savepoints, and hints (message End in kv.proto). */
@@ -47,7 +47,6 @@ enum rpc_class {
     X(NODE_ADMIN, 42, KV, CALL, NODE, "drains and decommissions")                                  \
     X(UPGRADE, 48, KV, CALL, NODE, "one step of finalizing an upgrade")                            \
     X(STORE_KEYS, 49, KV, CALL, NODE, "lists and rotates the keys of the store")                   \
-    X(CATALOG, 50, KV, CALL, NODE, "revokes the lease on the catalog's version")                   \
     X(SEQUENCE, 51, KV, CALL, NODE, "values of a sequence, at its leaseholder")                    \
     X(SESSIONS, 52, KV, CALL, NODE, "lists and signals the sessions of a node")                    \
     X(AUDIT, 53, KV, CALL, NODE, "reads and verifies the audit log of a node")                     \

@@ -5,6 +5,7 @@
  * - BAD_DISK_READ_ONLY=DIR: nothing below DIR is made or opened for writing.
  * - BAD_DISK_SYNC=FILE: once FILE exists, the next sync, or write that syncs, of a log removes it and
  *   fails: no space left.
+ * - BAD_DISK_KILL=N: the process is killed at its Nth sync, or write that syncs, of any file.
  * - BAD_DISK_UNMOUNT=DIR: once DIR.away is an empty directory, the next lookup of DIR/backups moves
  *   DIR there and finds nothing.
  */
@@ -14,7 +15,9 @@
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <signal.h>
 #include <stdarg.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -66,6 +69,15 @@ static int unmounts(int parent, const char *name)
     return rmdir(away) == 0 && rename(dir, away) == 0;
 }
 
+static void count_sync(void)
+{
+    static atomic_int count;
+    const char       *last = getenv("BAD_DISK_KILL");
+
+    if (last != NULL && ++count >= atoi(last))
+        kill(getpid(), SIGKILL);
+}
+
 /* Whether this is the sync that fails. A write that syncs does its work before it does. */
 static int sync_fails(int fd)
 {
@@ -73,6 +85,7 @@ static int sync_fails(int fd)
     char        link[64], name[4096];
     ssize_t     n;
 
+    count_sync();
     snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
     n = path != NULL ? readlink(link, name, sizeof name - 1) : -1;
     if (n < 4 || strncmp(name + n - 4, ".log", 4) != 0 || unlink(path) != 0)
@@ -86,6 +99,14 @@ int fdatasync(int fd)
     __extension__ int (*real)(int) = dlsym(RTLD_NEXT, "fdatasync");
 
     return sync_fails(fd) ? -1 : real(fd);
+}
+
+int fsync(int fd)
+{
+    __extension__ int (*real)(int) = dlsym(RTLD_NEXT, "fsync");
+
+    count_sync();
+    return real(fd);
 }
 
 int posix_fallocate(int fd, off_t offset, off_t size)

@@ -98,6 +98,21 @@ SQL
     [ "$(q "set enable_seqscan = off; select w from word where lower(w) = 'Ä'")" = Ä ]
 }
 
+@test "a store of febc419 is migrated although its node is killed at one sync after another" {
+    local store=$BATS_TEST_TMPDIR/old/store sync=1
+    unpack febc419-clean
+    until BAD_DISK_KILL=$sync on_bad_disk start_node "$store" && linera-admin --http "127.0.0.1:$HTTP_PORT" upgrade finalize; do
+        stop_node KILL
+        [ "$NODE_EXIT" = 137 ]
+        [ $((sync += 1)) -lt 200 ]
+    done
+    stop_node KILL
+    start_node "$store"
+    [ "$(q "select rolsuper from pg_roles where rolname = 'reader'")" = t ]
+    psql -X -f - <"$COMPAT/check.sql" 2>&1 | diff -u "$COMPAT/one-node.out" -
+    linera-admin --http "127.0.0.1:$HTTP_PORT" range check
+}
+
 @test "a store whose febc419 was killed opens with what was committed" { opens febc419-killed; }
 
 @test "an encrypted store of febc419 opens with its key" {

@@ -444,13 +444,3 @@ damage_large_tables() {
     [ "$status" -eq 0 ]
     run ! grep crashed "$LINERA_CLUSTER/n1.log"
 }
-
-@test "doctor names the roles of release 0.1.0 that are still superusers" {
-    mkdir "$BATS_TEST_TMPDIR/old"
-    zstd -dqc "$ROOT/tests/compat/febc419-clean.tar.zst" | tar -C "$BATS_TEST_TMPDIR/old" -xf -
-    start_node "$BATS_TEST_TMPDIR/old/store"
-    LINERA_HTTP=http://127.0.0.1:$HTTP_PORT
-    [[ $(says old-superusers) == *reader*NOSUPERUSER* ]]
-    q 'alter role reader nosuperuser'
-    [[ $(says old-superusers) != *reader* ]]
-}

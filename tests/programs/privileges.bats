@@ -45,7 +45,7 @@ as() { PGUSER=$1 psql -X -q -At -v VERBOSITY=sqlstate -c "$2" 2>&1; } # ROLE SQL
     local count='select count(*) from sales.best' rows
     rows=$(q "$count")
     [ "$(as reader "$count")" = "$rows" ]
-    [[ $(q 'alter role reader login' 2>&1) == *'role "reader" has the rights of a superuser'* ]]
+    [ "$(q "alter role reader login; select rolsuper from pg_roles where rolname = 'reader'")" = t ]
     [ "$(as reader "$count")" = "$rows" ]
     q 'alter role reader nosuperuser'
     [ "$(as reader "$count")" = 'ERROR:  42501' ]

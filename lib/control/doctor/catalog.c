@@ -68,20 +68,6 @@ static status name_mismatches(struct sql_context *c, struct arena *a, struct fac
     return STATUS_OK;
 }
 
-static status name_old_superusers(struct sql_context *c, struct arena *a, struct facts *s)
-{
-    const struct role_desc **roles;
-    struct names             names = {0};
-    size_t                   count;
-
-    TRY_RETURN(catalog_list_roles(c->catalog, a, &roles, &count));
-    for (size_t i = 0; i < count; i++)
-        if (roles[i]->is_unchecked && !roles[i]->superuser)
-            add_name(s->a, &names, roles[i]->name);
-    s->old_superusers = names_text(s->a, names);
-    return STATUS_OK;
-}
-
 /* A token does not record its release. So this lists those from before the upgrade was finalized,
  * in a cluster that an older release bootstrapped: such a cluster has no template1. */
 static status name_old_tokens(struct sql_context *c, struct arena *a, struct facts *s)
@@ -110,7 +96,6 @@ static status name_old_tokens(struct sql_context *c, struct arena *a, struct fac
 
 static status name_all(struct sql_context *c, struct arena *a, void *facts)
 {
-    TRY_RETURN(name_old_superusers(c, a, facts));
     TRY_RETURN(name_orphans(c, a, facts));
     TRY_RETURN(name_mismatches(c, a, facts));
     return name_old_tokens(c, a, facts);
@@ -145,19 +130,6 @@ bool doctor_has_mismatches(const struct facts *s, struct finding *out)
         return false;
     out->what = arena_printf(s->a, "definitions contradict each other: %s", s->mismatches);
     out->advice = "drop the foreign key, partition link or identity, and add it again";
-    return true;
-}
-
-bool doctor_has_old_superusers(const struct facts *s, struct finding *out)
-{
-    if (s->old_superusers == NULL)
-        return false;
-    out->what = arena_printf(s->a,
-                             "roles from before the upgrade have superuser privileges, and can "
-                             "create other superusers: %s",
-                             s->old_superusers);
-    out->advice = "grant each what it needs, then: " COMMAND(
-        "ALTER ROLE name NOSUPERUSER") "; or confirm it with SUPERUSER";
     return true;
 }
 

@@ -75,7 +75,6 @@ static const struct rule {
     {"plain-peers", "warning", .of_node = doctor_accepts_plain_peers},
     {"old-authority", "warning", .of_cluster = doctor_trusts_old_authority},
     {"plain-store", "warning", .of_node = doctor_is_not_encrypted},
-    {"old-superusers", "warning", .of_cluster = doctor_has_old_superusers},
     {"backup-stalled", "warning", .of_job = doctor_is_backup_stalled},
     {"backup-to-missing", "warning", .of_node = doctor_lacks_backup_prefix},
     {"schedule-failing", "warning", .of_schedule = doctor_is_failing},

@@ -50,7 +50,6 @@ struct facts {
     size_t                      slot_count;
     struct backup_survey        backups;
     const char                 *lack_of_backups;      /* NULL: none, or not known */
-    const char                 *old_superusers;       /* their names; NULL: none, or not known */
     const char                 *old_tokens, *orphans; /* likewise */
     const char                 *mismatches;           /* likewise: tables whose links disagree */
     struct certs_survey         certificates;         /* empty without TLS */

@@ -2,9 +2,8 @@
 #include "cluster/upgrade.h"
 #include "control/call.h"
 #include "retention/service.h"
-#include "sql/catalog/tenant.h"
 #include "sql/session/session.h"
-#include "sql/statement/background.h"
+#include "upgrade/upgrade.h"
 
 static const char *state_of(struct node_versions v, uint32_t wanted)
 {
@@ -51,25 +50,12 @@ static status await_wall_clock(struct env *env, hlc_ts ts)
     return env_sleep_us(env, MIN(hlc_wall_us(ts) - now_us, (uint64_t)WAIT_MAX_US));
 }
 
-static status store_tenant_ids(struct sql_context *s, struct arena *a, UNUSED void *arg)
-{
-    return catalog_store_tenant_ids(s->catalog, a);
-}
-
-/* If this fails, tenants are found by name until the command is repeated or their roles change. */
-static void give_tenants_ids(const struct call *c)
-{
-    struct background_options o = {.lock_timeout_us = 1000 * 1000};
-
-    if (c->plane->sql != NULL)
-        st_clear(background_run(sql_server_background(c->plane->sql), &o, store_tenant_ids, NULL));
-}
-
 status serve_upgrade_finalize(struct call *c)
 {
     TRY_RETURN(cluster_finalize(c->plane->cluster));
     st_clear(history_settle(c->plane->txns)); /* otherwise history begins as soon as it can */
-    give_tenants_ids(c);
+    if (c->plane->sql != NULL) /* or else the node is starting, and is about to migrate */
+        TRY_RETURN(upgrade_migrate(sql_server_background(c->plane->sql)));
     TRY_RETURN(await_wall_clock(c->plane->env, history_beginning(c->plane->txns)));
     return serve_upgrade(c);
 }

@@ -85,7 +85,6 @@ static void publish(struct catalog_view *v)
         return; /* a refresh may have read the commit already */
     c->head_version = v->head_version;
     c->head_since = txn_commit_ts(v->txn);
-    c->head_is_complete = v->head_is_complete;
     while (umap_next(&v->overlay, &pos, &key, &value)) {
         const struct change *change = value;
         struct object       *before = umap_get(&c->objects, key);

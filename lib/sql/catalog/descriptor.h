@@ -620,9 +620,6 @@ struct role_desc {
     const char *verifier;         /* SCRAM-SHA-256 verifier of the password; NULL: none */
     const char *valid_until;      /* timestamptz as text; NULL: no expiry */
     const char *comment;
-    /* The role was created while a release without privilege checks could still run. As in that
-     * release, it may do everything, until ALTER ROLE ... NOSUPERUSER. */
-    bool        is_unchecked;
     bool        needs_admin; /* SINCE_17_CREATEROLE applies to changes of it, and by it */
     size_t      membership_count;
     const struct membership     *memberships; /* the roles that it is a member of */
@@ -650,7 +647,7 @@ static inline bool role_has_admin(const struct role_desc *r, uint32_t role)
 
 static inline bool role_is_superuser(const struct role_desc *r)
 {
-    return r->superuser || r->is_unchecked;
+    return r->superuser;
 }
 
 /* OIDs that are the same in every cluster. */

@@ -28,8 +28,7 @@ struct catalog_lease {
     uint64_t         wanted, begun, ended; /* sequence numbers of checks of the head */
     status           result;               /* of the last completed check */
     struct env_cond  wake, done;
-    struct fiber    *renewer, *completer; /* NULL until needed */
-    uint64_t         complete_from_us;    /* the next attempt; UINT64_MAX while one runs */
+    struct fiber    *renewer;             /* NULL until needed */
     bool             ignores_revocations; /* a planted bug */
     /* Published for the workers. The time is stored after the version, and loaded before it. */
     _Atomic uint64_t published_renew_us, published_version;
@@ -75,7 +74,7 @@ struct catalog {
     _Atomic uint64_t
              invalidations; /* commits of descriptors elsewhere; counted in the node's catalog */
     uint64_t invalidations_read;
-    bool     head_is_complete;
+    uint32_t migrated_version;
     struct catalog_lease lease;
     uint64_t             noted, refreshed; /* if they differ, all descriptors must be reread */
     _Atomic uint64_t     recoveries;       /* that `noted` includes; see cache/recovery.h */
@@ -154,8 +153,7 @@ struct catalog_view {
     bool               hides_internal;  /* in listings, while a relation of PostgreSQL is scanned */
     bool               has_fresh_zones; /* storage_ids.c */
     uint64_t           head_version;    /* the head's version after this commit */
-    bool               head_is_complete;
-    uint64_t           version;           /* 0: the same as the catalog's */
+    uint64_t           version;         /* 0: the same as the catalog's */
     uint64_t           version_validated; /* the catalog's, at the statement's first lookup */
     uint64_t version_seen;      /* the catalog's, when catalog_version() last checked the locks */
     uint64_t version_confirmed; /* the same for view_confirm_locks() */

@@ -29,6 +29,11 @@ bool view_text_is_old(const struct table_desc *view)
     return stored_text_holds_names(view->view_text);
 }
 
+bool rule_lacks_constraints(const struct rule_desc *r)
+{
+    return !rule_has_constraint(r, 0) && stored_text_has_words(r->definition.text, "ON CONSTRAINT");
+}
+
 /* ---- the terms of a descriptor ---- */
 
 static void add(struct mention_list *l, uint64_t term)
@@ -76,8 +81,11 @@ static void add_table(struct mention_list *l, const struct table_desc *t)
         add_constraint(l, t->constraints[i].oid, t->constraints[i].name);
     for (size_t i = 0; i < t->policy_count; i++)
         add(l, mention_term(MENTION_PART, t->policies[i].oid));
-    for (size_t i = 0; i < t->rule_count; i++)
+    for (size_t i = 0; i < t->rule_count; i++) {
         add(l, mention_term(MENTION_PART, t->rules[i].oid));
+        if (rule_lacks_constraints(&t->rules[i]))
+            add(l, mention_term(MENTION_OLD_TEXT, 0));
+    }
     for (size_t i = 0; i < t->trigger_count; i++) {
         add(l, mention_term(MENTION_PART, t->triggers[i].oid));
         if (t->triggers[i].constraint_oid != 0)

@@ -52,4 +52,7 @@ status           rule_rows(struct rows *r, const struct table_desc *t) MUST_CHEC
 status MAY_YIELD rule_definition(struct sql_context *c, struct arena *a, uint32_t oid, bool pretty,
                                  const char **out) MUST_CHECK;
 
+/* Whether the rule knows a constraint only by its name, as those of version 0.2.0 do. */
+bool rule_lacks_constraints(const struct rule_desc *r);
+
 #endif

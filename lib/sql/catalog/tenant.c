@@ -46,8 +46,7 @@ bool role_is_limited(const struct role_desc *r)
 
 /* ---- ids ---- */
 
-/* The role that the setting of `r` names; 0: none. */
-static uint32_t find_owner(const struct catalog_view *v, const struct role_desc *r)
+uint32_t catalog_named_tenant(const struct catalog_view *v, const struct role_desc *r)
 {
     const char *name = role_tenant(r);
 
@@ -66,7 +65,7 @@ static uint32_t tenant_of(const struct catalog_view *v, const struct role_desc *
 {
     if (r == NULL || r->tenant_oid != 0 || role_tenant(r) == NULL)
         return r != NULL ? r->tenant_oid : 0;
-    uint32_t owner = find_owner(v, r);
+    uint32_t owner = catalog_named_tenant(v, r);
 
     return owner != 0 ? owner : r->oid;
 }
@@ -161,9 +160,9 @@ static status choose_tenant(struct catalog_view *v, const struct role_desc *befo
         r->tenant_oid = 0;
     } else if (role_is_in_tenant(before, name) && before->tenant_oid != 0) {
         r->tenant_oid = before->tenant_oid;
-    } else if ((r->tenant_oid = find_owner(v, r)) != 0 && r->tenant_oid != r->oid) {
+    } else if ((r->tenant_oid = catalog_named_tenant(v, r)) != 0 && r->tenant_oid != r->oid) {
         TRY_RETURN(catalog_lock(v, OBJECT_ROLE, r->tenant_oid, false));
-        if (find_owner(v, r) != r->tenant_oid)
+        if (catalog_named_tenant(v, r) != r->tenant_oid)
             return status_new(
                 ST_SERIALIZATION,
                 "could not serialize access due to a concurrent change of role \"%s\"", name);
@@ -185,22 +184,6 @@ status catalog_put_role(struct catalog_view *v, const struct role_desc *r)
         TRY_RETURN(catalog_lock(v, OBJECT_ROLE, r->oid, true));
     TRY_RETURN(view_put(v, OBJECT_ROLE, r->oid, &copy));
     return is_moved ? move_databases(v, r->oid) : STATUS_OK;
-}
-
-status catalog_store_tenant_ids(struct catalog_view *v, struct arena *a)
-{
-    const struct role_desc **roles, *now;
-    size_t                   count;
-
-    TRY_RETURN(catalog_list_roles(v, a, &roles, &count));
-    for (size_t i = 0; i < count; i++) {
-        if (roles[i]->tenant_oid != 0 || find_owner(v, roles[i]) == 0)
-            continue;
-        TRY_RETURN(catalog_lock_for_update(v, OBJECT_ROLE, roles[i]->oid));
-        if ((now = catalog_peek_role(v, roles[i]->oid)) != NULL)
-            TRY_RETURN(catalog_put_role(v, now));
-    }
-    return STATUS_OK;
 }
 
 /* ---- groups ---- */

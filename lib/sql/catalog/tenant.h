@@ -13,7 +13,7 @@
  * Invariants:
  * 1. A role with a tenant_oid has the name of that role in its setting.
  * 2. A database with a tenant_oid has that of its owner.
- * 3. Descriptors from before cluster version 5 have no tenant_oid. The name or the owner decides.
+ * 3. Without a tenant_oid, as in old backups and history, the name or the owner decides.
  *
  * tests/diff/tenant-leaks checks the effects of 1 and 2, and compat-1.0-beta.bats checks 3. */
 #ifndef LINERA_SQL_CATALOG_TENANT_H
@@ -41,10 +41,10 @@ uint32_t catalog_tenant_of_database(const struct catalog_view *v, const struct d
 const struct role_desc **catalog_tenant_members(const struct catalog_view *v, struct arena *a,
                                                 uint32_t role, size_t *count);
 /* Give a new role the setting for `tenant`, in `a`. Does nothing if there is no such tenant. */
-void catalog_join_tenant(const struct catalog_view *v, struct arena *a, struct role_desc *r,
-                         uint32_t tenant);
-/* Store the ids that descriptors from before cluster version 5 lack. */
-status MAY_YIELD     catalog_store_tenant_ids(struct catalog_view *v, struct arena *a) MUST_CHECK;
+void     catalog_join_tenant(const struct catalog_view *v, struct arena *a, struct role_desc *r,
+                             uint32_t tenant);
+/* The role that the setting of `r` names. */
+uint32_t catalog_named_tenant(const struct catalog_view *v, const struct role_desc *r);
 /* For change.c: a copy with the tenant_oid that it must be stored with. */
 struct database_desc database_with_tenant(const struct catalog_view  *v,
                                           const struct database_desc *d);

@@ -101,11 +101,13 @@ status ddl_execute(struct sql_context *c, struct arena *a, const PgQuery__Node *
                     .hooks = hooks,
                     .result = out,
                     .memory = &(struct draft_memory){.a = a}};
-    size_t     mark = catalog_change_mark(d.v);
     status     st;
 
     memset(out, 0, sizeof *out);
     TRY_RETURN(catalog_view_validate(d.v)); /* privilege checks do not validate */
+    TRY_RETURN(ddl_renew_old_texts(c, a));
+    size_t mark = catalog_change_mark(d.v);
+
     st = online_try(&d, node, run);
     if (st == STATUS_NO_DATA)
         st = run(&d, node);

@@ -59,6 +59,9 @@ status ddl_execute(struct sql_context *c, struct arena *a, const PgQuery__Node *
 status MAY_YIELD ddl_remove_dropped_values(struct sql_context *c, struct arena *a, uint32_t table)
     MUST_CHECK;
 
+/* Store the texts of the current database again whose format relies on names. */
+status MAY_YIELD ddl_renew_old_texts(struct sql_context *c, struct arena *a) MUST_CHECK;
+
 #define DDL_JOB_KIND     "schema change"
 #define RESTORE_JOB_KIND "restore"
 struct job_step;

@@ -238,14 +238,9 @@ static status add_arbitrated(struct drop *p, uint32_t table, uint32_t constraint
     for (size_t i = 0; i < users.table_count; i++) {
         const struct table_desc *t = users.tables[i];
 
-        for (const struct rule_desc *r = t->rules; r < t->rules + t->rule_count; r++) {
-            bool needs = false;
-
-            if (rule_reads(r, table, 0))
-                TRY_RETURN(rule_needs_constraint(p->d, t, *r, constraint, &needs));
-            if (needs)
+        for (const struct rule_desc *r = t->rules; r < t->rules + t->rule_count; r++)
+            if (rule_reads(r, table, 0) && rule_has_constraint(r, constraint))
                 TRY_RETURN(add_item(p, DROP_RULE, t->oid, r->oid, false, cause));
-        }
     }
     return STATUS_OK;
 }

@@ -124,7 +124,6 @@ static status drop_column(const struct ddl *d, uint32_t table, uint32_t column)
     struct table_desc  *t;
     struct column_desc *c;
 
-    TRY_RETURN(views_keep_columns(d, table));
     TRY_RETURN(lookup(d, table, &t));
     if (t == NULL)
         return STATUS_OK;

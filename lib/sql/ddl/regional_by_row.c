@@ -91,10 +91,8 @@ status by_row_alter(const struct ddl *d, const struct table_desc *before, struct
         return catalog_put_table(d->v, t);
     }
     TRY_RETURN(ddl_refuse_in_use(d, before, "ALTER TABLE"));
-    if (t->column_count > before->column_count) {
-        TRY_RETURN(views_keep_columns(d, t->oid));
+    if (t->column_count > before->column_count)
         computed[t->column_count - 1] = old_home_region(d, before);
-    }
     for (size_t i = 0; i < t->column_count; i++)
         t->columns[i].missing_text = NULL; /* every row is written with all its columns */
     TRY_RETURN(catalog_new_storage(d->v, t));

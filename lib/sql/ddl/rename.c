@@ -45,88 +45,6 @@ status rename_texts(const struct ddl *d, const struct table_desc *before, struct
     return STATUS_OK;
 }
 
-/* The stored SQL of old stores refers to relations and schemas by name. Replace the names with
- * OIDs. */
-static status number_text(const struct ddl *d, const struct table_desc *t, const char **text,
-                          bool *changed)
-{
-    if (!stored_text_holds_names(*text))
-        return STATUS_OK;
-    *changed = true;
-    return text_rename(d, t, t, *text, text);
-}
-
-static status number_texts(const struct ddl *d, struct table_desc *t, bool *changed)
-{
-    for (size_t i = 0; i < t->column_count; i++)
-        TRY_RETURN(number_text(d, t, &t->columns[i].default_text, changed));
-    for (size_t i = 0; i < t->constraint_count; i++)
-        TRY_RETURN(number_text(d, t, &t->constraints[i].check_text, changed));
-    return STATUS_OK;
-}
-
-/* Release 0.1.0 can leave a view that does not bind. That must not stop every rename. */
-static status settle_view(const struct ddl *d, const struct table_desc *view)
-{
-    status st = view_keep_names(d, view);
-
-    if (st_ok(st) || strncmp(status_sqlstate(st), "42", 2) != 0)
-        return st;
-    st_clear(st);
-    return STATUS_OK;
-}
-
-static status settle_each_text(const struct ddl *d)
-{
-    struct descriptors       old = catalog_with_old_texts(d->v, d->a);
-    const struct table_desc *before;
-
-    for (size_t i = 0; i < old.table_count; i++) {
-        struct table_desc *t = table_desc_copy(d->a, old.tables[i], 0);
-        bool               changed = false;
-
-        if (t->database_oid != catalog_view_database(d->v))
-            continue;
-        if (t->kind == RELATION_VIEW)
-            TRY_RETURN(settle_view(d, t));
-        if (t->kind == RELATION_TABLE)
-            TRY_RETURN(number_texts(d, t, &changed));
-        if (!changed)
-            continue;
-        TRY_RETURN(catalog_table_by_oid_for_change(d->v, t->oid, &before));
-        if (before == NULL)
-            continue;
-        t = table_desc_copy(d->a, before, 0);
-        TRY_RETURN(number_texts(d, t, &changed));
-        TRY_RETURN(catalog_put_table(d->v, t));
-    }
-    return STATUS_OK;
-}
-
-/* Before any rename: make sure that no stored SQL, of any owner, relies on the old name. */
-static status settle_texts(const struct ddl *d)
-{
-    struct actor user = ddl_act_as(d, OID_ROLE_BOOTSTRAP);
-    status       st = settle_each_text(d);
-
-    ddl_act_again(d, user);
-    return st;
-}
-
-status views_keep_columns(const struct ddl *d, uint32_t table)
-{
-    struct descriptors users = catalog_users_of(d->v, d->a, table);
-    struct actor       user = ddl_act_as(d, OID_ROLE_BOOTSTRAP);
-    status             st = STATUS_OK;
-
-    for (size_t i = 0; i < users.table_count && st_ok(st); i++)
-        if (users.tables[i]->kind == RELATION_VIEW &&
-            users.tables[i]->database_oid == catalog_view_database(d->v))
-            st = settle_view(d, users.tables[i]);
-    ddl_act_again(d, user);
-    return st;
-}
-
 /* ---- relations ---- */
 
 static status claim(const struct ddl *d, uint32_t schema_oid, const char *name)
@@ -143,7 +61,6 @@ static status rename_table(const struct ddl *d, uint32_t oid, const char *name)
     const struct table_desc *before;
     struct table_desc       *t;
 
-    TRY_RETURN(settle_texts(d));
     TRY_RETURN(catalog_table_by_oid_for_change(d->v, oid, &before));
     TRY_RETURN(claim(d, before->schema_oid, name));
     t = table_desc_copy(d->a, before, 0);
@@ -169,8 +86,6 @@ static status rename_index_stmt(const struct ddl *d, const struct table_desc *be
 {
     struct table_desc *t;
 
-    TRY_RETURN(settle_texts(d));
-    TRY_RETURN(rules_keep_constraints(d, before->oid));
     TRY_RETURN(catalog_table_by_oid_for_change(d->v, before->oid, &before));
     t = table_desc_copy(d->a, before, 0);
     TRY_RETURN(rename_index(d, t, &t->indexes[position], name));
@@ -208,7 +123,6 @@ status relation_rename_column(const struct ddl *d, uint32_t oid, const char *fro
     struct table_desc       *t;
     struct column_desc      *c;
 
-    TRY_RETURN(settle_texts(d));
     TRY_RETURN(catalog_table_by_oid_for_change(d->v, oid, &before));
     t = table_desc_copy(d->a, before, 0);
     c = draft_column(t, from);
@@ -252,7 +166,6 @@ static status rename_one_constraint(const struct ddl *d, const struct table_desc
     struct table_desc *t;
     int                at;
 
-    TRY_RETURN(rules_keep_constraints(d, before->oid));
     t = table_desc_copy(d->a, catalog_peek_table(d->v, before->oid), 0);
     at = draft_constraint(t, s->subname);
     if (at < 0)
@@ -293,7 +206,6 @@ static status rename_schema(const struct ddl *d, const PgQuery__RenameStmt *s)
 
     TRY_RETURN(ddl_schema_oid(d, s->subname, &oid));
     TRY_RETURN(ddl_check_owns(d, ACL_ON_SCHEMA, oid));
-    TRY_RETURN(settle_texts(d));
     return schema_rename(d, s->subname, s->newname);
 }
 
@@ -404,7 +316,6 @@ status ddl_set_schema(const struct ddl *d, const PgQuery__AlterObjectSchemaStmt 
         return STATUS_OK;
     TRY_RETURN(ddl_check(d, ACL_ON_SCHEMA, schema->oid, ACL_CREATE));
     TRY_RETURN(ddl_lock_schema(d, schema->oid, schema->name));
-    TRY_RETURN(settle_texts(d));
     TRY_RETURN(catalog_table_by_oid_for_change(d->v, t->oid, &t));
     return move_relation(d, t, schema->oid);
 }

@@ -162,11 +162,6 @@ status rule_switch(const struct ddl *d, struct table_desc *t, const PgQuery__Alt
 
 /* ---- constraints that rules name ---- */
 
-bool rule_lacks_constraints(const struct rule_desc *r)
-{
-    return !rule_has_constraint(r, 0) && stored_text_has_words(r->definition.text, "ON CONSTRAINT");
-}
-
 void rule_add_named_constraints(const struct ddl *d, struct rule_desc *r,
                                 const struct table_desc *t)
 {
@@ -189,59 +184,6 @@ void rule_add_named_constraints(const struct ddl *d, struct rule_desc *r,
             (struct view_source){.oid = c->oid, .schema = RULE_CONSTRAINT_SCHEMA, .name = c->name};
         q->sources = all;
     }
-}
-
-/* A rule whose key is gone already stays as it is. */
-static status add_constraints(const struct ddl *d, const struct table_desc *t, struct rule_desc *r)
-{
-    struct actor  user = ddl_act_as(d, OID_ROLE_BOOTSTRAP);
-    struct query *q;
-    status        st = bind_rule_text(d->c, d->a, t, r, &q);
-
-    if (st_ok(st))
-        st = query_store(d, q, &r->definition);
-    ddl_act_again(d, user);
-    if (status_code(st) != ST_UNDEFINED_OBJECT && status_code(st) != ST_INVALID_COLUMN_REFERENCE)
-        return st;
-    st_clear(st);
-    return STATUS_OK;
-}
-
-status rule_needs_constraint(const struct ddl *d, const struct table_desc *t, struct rule_desc r,
-                             uint32_t constraint, bool *out)
-{
-    if (rule_lacks_constraints(&r))
-        TRY_RETURN(add_constraints(d, t, &r));
-    *out = rule_has_constraint(&r, constraint);
-    return STATUS_OK;
-}
-
-static status keep_constraints(const struct ddl *d, uint32_t relation, uint32_t rule)
-{
-    const struct table_desc *t;
-    struct rule_desc         r;
-
-    TRY_RETURN(catalog_table_by_oid_for_change(d->v, relation, &t));
-    if (t == NULL || rule_by_oid(t, rule) == NULL)
-        return STATUS_OK;
-    r = *rule_by_oid(t, rule);
-    TRY_RETURN(add_constraints(d, t, &r));
-    return put_replaced(d, t, rule, &r);
-}
-
-status rules_keep_constraints(const struct ddl *d, uint32_t table)
-{
-    struct descriptors users = catalog_users_of(d->v, d->a, table);
-
-    for (size_t i = 0; i < users.table_count; i++) {
-        const struct table_desc *t = users.tables[i];
-
-        for (const struct rule_desc *r = t->rules; r < t->rules + t->rule_count; r++)
-            if (t->database_oid == catalog_view_database(d->v) && rule_reads(r, table, 0) &&
-                rule_lacks_constraints(r))
-                TRY_RETURN(keep_constraints(d, t->oid, r->oid));
-    }
-    return STATUS_OK;
 }
 
 status rule_remove(const struct ddl *d, uint32_t table, uint32_t rule)

@@ -565,20 +565,3 @@ status ddl_create_view(const struct ddl *d, const PgQuery__ViewStmt *s)
 }
 
 /* ---- stored queries ---- */
-
-status view_keep_names(const struct ddl *d, const struct table_desc *view)
-{
-    const struct table_desc *before;
-    struct table_desc       *t;
-    struct query            *q;
-
-    if (!view_text_is_old(view))
-        return STATUS_OK;
-    TRY_RETURN(catalog_table_by_oid_for_change(d->v, view->oid, &before));
-    if (before == NULL)
-        return STATUS_OK;
-    t = table_desc_copy(d->a, before, 0);
-    TRY_RETURN(bind_view_text(d->c, d->a, t, &q));
-    TRY_RETURN(view_store_query(d, q, t));
-    return catalog_put_table(d->v, t);
-}

@@ -10,11 +10,6 @@ status query_store(const struct ddl *d, const struct query *q, struct stored_que
 /* ALTER VIEW ... SET (...) or RESET (...), for a locked view. */
 status view_alter_options(const struct ddl *d, const struct table_desc *before,
                           const PgQuery__AlterTableCmd *cmd) MUST_CHECK;
-/* Store the query again if its text has the old format, whose meaning would change when a relation,
- * column or schema in it is renamed. */
-status view_keep_names(const struct ddl *d, const struct table_desc *view) MUST_CHECK;
-/* rename.c: the same for all views that read the table, before it gains or loses a column. */
-status views_keep_columns(const struct ddl *d, uint32_t table) MUST_CHECK;
 
 /* Store the bound query in the view or materialized view. */
 status view_store_query(const struct ddl *d, const struct query *q, struct table_desc *t)

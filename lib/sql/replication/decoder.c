@@ -166,8 +166,7 @@ static void open_feed(struct decoder *d, struct arena *a)
     umap_reset(&d->followed);
     for (size_t i = 0; i < count; i++) {
         spans[i] = d->epoch->tables[i].rows;
-        if (d->options->is_ordered)
-            spans[i].start = d->epoch->tables[i].log.start;
+        spans[i].start = d->epoch->tables[i].log.start;
         umap_put(&d->followed, d->epoch->tables[i].desc->storage_id, d);
     }
     for (size_t i = 0; i < ARRAY_LEN(d->catalog); i++)
@@ -287,8 +286,7 @@ static bool has_changed(const struct decoder *d, struct kv_span span)
 
 static bool may_have_records(const struct decoder *d, const struct source_table *t)
 {
-    return d->options->is_ordered &&
-           (!umap_has(&d->followed, t->desc->storage_id) || has_changed(d, t->log));
+    return !umap_has(&d->followed, t->desc->storage_id) || has_changed(d, t->log);
 }
 
 /* It omits the tables that `replay` has compared, unless that is NULL. */

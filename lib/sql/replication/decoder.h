@@ -20,7 +20,6 @@ struct decoder_options {
     size_t       publication_count;
     bool         is_binary;
     bool         has_old_rows; /* `before` has all columns, whatever the replica identity */
-    bool         is_ordered;   /* use inline logs (catalog/replication/inline_log.h) */
     bool         has_messages;
     bool         loses_transactions; /* a planted bug */
 };

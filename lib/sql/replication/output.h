@@ -36,7 +36,7 @@ struct output {
     void *ctx;
 
     const struct plugin   *plugin;
-    struct decoder_options decoding; /* as the options ask; the caller sets the slot's is_ordered */
+    struct decoder_options decoding; /* as the options ask */
     struct arena          *arena;
     struct buf             message;
     struct umap            described; /* relation OID -> what pgoutput has last sent */

@@ -133,7 +133,6 @@ struct sql_server {
     struct job_runner        *jobs;
     struct feed              *feed;
     struct temp_sweeper      *temp_sweeper;
-    struct fiber             *index_watcher; /* index_verifier.h */
     struct fiber             *log_sweeper, *vector_maintainer;
     struct fiber             *analyzer; /* auto_analyze.c; NULL: off */
     struct env_cond           analyze_due;

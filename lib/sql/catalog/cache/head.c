@@ -1,8 +1,10 @@
 /* The catalog head: one row that every commit of descriptors writes. From it, other nodes learn
  * whether their cache is current, and which descriptors to read if it is not. Its lock serializes
  * commits and leases. */
+#include "cluster/version.h"
 #include "rpc/message.h"
 #include "sql/catalog/cache/head.h"
+#include "sql/catalog/cache/migrated.h"
 #include "sql/knobs.h"
 
 status head_decode(struct arena *a, slice value, catalog_head **out)
@@ -39,18 +41,32 @@ status head_write(struct txn *t, struct arena *a, const catalog_head *h)
     return txn_overwrite(t, catalog_key_head(), message_pack(&h->base, a));
 }
 
-status head_complete(struct catalog *c, struct txn *t, catalog_head *h)
+uint32_t catalog_migrated_version(const struct catalog *c)
 {
+    return c->migrated_version;
+}
+
+status catalog_record_migrated(struct txn *t, struct arena *a, uint32_t version)
+{
+    catalog_head *h;
+
+    TRY_RETURN(head_lock(t, LOCK_UPDATE, LOCK_WAIT, a, &h));
+    h->migrated = MAX(h->migrated, version);
+    return head_write(t, a, h);
+}
+
+status catalog_store_names(struct catalog *c, struct txn *t, struct arena *a)
+{
+    catalog_head *h;
+
+    TRY_RETURN(head_read(t, a, &h));
     if (h->complete)
         return STATUS_OK;
-    c->noted++; /* release 0.1.0 changed descriptors without writing the head */
+    TRY_RETURN(head_lock(t, LOCK_UPDATE, LOCK_WAIT, a, &h));
     TRY_RETURN(catalog_refresh(c));
     TRY_RETURN(names_store_all(c, t));
     h->complete = true;
-    /* An unlisted change makes every node reread all descriptors. */
-    h->version++;
-    h->n_changed = 0;
-    return STATUS_OK;
+    return head_write(t, a, h);
 }
 
 static void add_changes(struct catalog_view *v, struct arena *a, catalog_head *h)
@@ -72,24 +88,20 @@ status head_advance(struct catalog_view *v)
 {
     struct catalog             *c = v->catalog;
     SCOPED(arena) struct arena *a = arena_new(c->heap, NULL);
-    bool                        names_first = c->head_is_complete;
     catalog_head               *h;
 
     /* A client can keep a name locked indefinitely, so do not hold the head's lock while waiting
      * for one. */
-    if (names_first)
-        TRY_RETURN(names_store_changes(v));
+    TRY_RETURN(names_store_changes(v));
     txn_set_lock_timeout(v->txn, 0); /* other holders of the head are about to commit */
     TRY_RETURN(head_lock(v->txn, LOCK_UPDATE, LOCK_WAIT, a, &h));
     if (h->version != c->head_version)
         TRY_RETURN(catalog_refresh(c));
     h->complete |= v->is_first;
-    TRY_RETURN(head_complete(c, v->txn, h));
-    if (h->complete && !names_first)
-        TRY_RETURN(names_store_changes(v));
-    TRY_RETURN(lease_revoke_all(c, h));
+    if (v->is_first && gate_is_open(c->txns, GATE_RECORDED_MIGRATIONS))
+        c->migrated_version = h->migrated = cluster_version(c->txns);
+    head_lease_end(c);
     add_changes(v, a, h);
     v->head_version = h->version;
-    v->head_is_complete = h->complete;
     return head_write(v->txn, a, h);
 }

@@ -34,17 +34,14 @@ status MAY_YIELD head_read(struct txn *t, struct arena *a, catalog_head **out) M
 status MAY_YIELD head_lock(struct txn *t, enum lock_strength strength, enum lock_wait wait,
                            struct arena *a, catalog_head **out) MUST_CHECK;
 status MAY_YIELD head_write(struct txn *t, struct arena *a, const catalog_head *h) MUST_CHECK;
-/* Unless the locked head is complete, store all names and mark it so. */
-status MAY_YIELD head_complete(struct catalog *c, struct txn *t, catalog_head *h) MUST_CHECK;
 /* Write the next version of the head. This is the last step of a transaction that changed
  * descriptors. */
 status MAY_YIELD head_advance(struct catalog_view *v) MUST_CHECK;
 
 /* ---- lease.c ---- */
 
-/* End this node's lease, and those that the head lists. The caller holds the head's exclusive
- * lock. */
-status MAY_YIELD lease_revoke_all(struct catalog *c, catalog_head *h) MUST_CHECK;
+/* End this node's lease. The caller holds the head's exclusive lock. */
+void MAY_YIELD head_lease_end(struct catalog *c);
 
 /* ---- names.c ---- */
 

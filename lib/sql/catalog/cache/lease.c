@@ -17,10 +17,8 @@
 enum {
     /* The duration of a lease without a watch. Part of the protocol between nodes. */
     LEASE_US = 300 * 1000,
-    LEASE_WAIT_US = LEASE_US + LEASE_US / 100, /* clocks run at different rates */
     NEAR_REVIEW_US = 1000 * 1000,
     IDLE_US = 20 * 1000 * 1000, /* in a large cluster, renewals end this long after a request */
-    COMPLETE_PAUSE_US = 1000 * 1000,
     FAILURE_SHARED_US = 5 * 1000 * 1000,
 };
 
@@ -51,66 +49,14 @@ static void on_recall(void *ctx)
         give_up(c);
 }
 
-/* A node of 1.0-rc lists itself when it completes the head, and may then take one lease. */
-static status revoke_all(struct catalog *c, catalog_head *h)
+STORE_THREAD_CALL_VOID(give_up, (struct catalog *, c));
+
+void head_lease_end(struct catalog *c)
 {
-    give_up(c);
-    if (h->n_lease_holders == 0)
-        return STATUS_OK;
-    h->n_lease_holders = 0;
-    return env_pause_us(c->env, SPAN_EXPIRY, LEASE_WAIT_US);
-}
-
-STORE_THREAD_CALL(status, revoke_all, (struct catalog *, c), (catalog_head *, h));
-
-status lease_revoke_all(struct catalog *c, catalog_head *h)
-{
-    return c->node_catalog != NULL ? revoke_all_on_store_thread(c->node_catalog, h)
-                                   : revoke_all(c, h);
-}
-
-/* ---- completing the head of an old store ---- */
-
-static status complete(struct catalog *c, struct txn *t)
-{
-    SCOPED(arena) struct arena *a = arena_new(c->heap, NULL);
-    catalog_head               *h;
-
-    TRY_RETURN(head_lock(t, LOCK_UPDATE, LOCK_WAIT, a, &h));
-    if (h->complete)
-        return STATUS_OK;
-    TRY_RETURN(head_complete(c, t, h));
-    TRY_RETURN(head_write(t, a, h));
-    return txn_commit(t);
-}
-
-/* Runs in its own fiber, because a write may block or fail while reads work. A failure only costs
- * latency: without a lease, each statement waits for a check of the head. */
-static void completer_main(struct env *env, void *arg)
-{
-    struct catalog *c = arg;
-    struct txn     *t = NULL;
-    status          st = txn_begin(c->txns, NULL, &t);
-
-    if (st_ok(st))
-        st = complete(c, t);
-    txn_free(t);
-    c->lease.complete_from_us = st_ok(st) ? 0 : env_deadline(env, COMPLETE_PAUSE_US);
-    st_clear(st);
-}
-
-static void start_completing(struct catalog *c)
-{
-    struct catalog_lease *l = &c->lease;
-
-    if (kv_rpc(kv_of(c)) == NULL || env_mono_us(c->env) < l->complete_from_us)
-        return;
-    if (l->completer != NULL)
-        fiber_join(l->completer);
-    l->completer = NULL;
-    st_clear(env_spawn_service(c->env, "catalog-head", completer_main, c, &l->completer));
-    if (l->completer != NULL)
-        l->complete_from_us = UINT64_MAX;
+    if (c->node_catalog != NULL)
+        give_up_on_store_thread(c->node_catalog);
+    else
+        give_up(c);
 }
 
 /* ---- checking the head ---- */
@@ -135,7 +81,7 @@ static status check_head(struct catalog *c)
     SCOPED(arena) struct arena *a = arena_new(c->heap, NULL);
     uint64_t                    began_us = env_mono_us(c->env), revocations = c->lease.revocations;
     uint64_t                    end_us = began_us + LEASE_US;
-    bool                        watches = c->head_is_complete && kv_has_catalog_leases(kv_of(c));
+    bool                        watches = kv_has_catalog_leases(kv_of(c));
     catalog_head               *h = NULL;
     slice                       value;
 
@@ -150,10 +96,9 @@ static status check_head(struct catalog *c)
         return STATUS_OK;
     /* Without peers, the only other caches are those of this node's workers, which revoke the lease
      * directly. */
-    if (!watches && (kv_rpc(kv_of(c)) != NULL || !c->has_workers)) {
-        if (!h->complete)
-            start_completing(c);
-    } else if (revocations == c->lease.revocations && c->noted == c->refreshed) {
+    if (!watches && (kv_rpc(kv_of(c)) != NULL || !c->has_workers))
+        return STATUS_OK;
+    if (revocations == c->lease.revocations && c->noted == c->refreshed) {
         c->lease.end_us = end_us;
         c->lease.renew_us = began_us + (end_us - began_us) / 2;
         c->lease.published_version = c->version;
@@ -296,7 +241,6 @@ void lease_close(struct catalog *c)
     if (!c->shared)
         return;
     fiber_stop(c->lease.renewer);
-    fiber_stop(c->lease.completer);
     kv_on_head_recall(kv_of(c), NULL, NULL);
     st_clear(c->lease.result);
     env_cond_deinit(&c->lease.wake);

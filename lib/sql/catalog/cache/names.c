@@ -67,7 +67,7 @@ status catalog_claim_name(struct catalog_view *v, enum object_kind kind, uint32_
     TRY_RETURN(lock_name(v, kind, parent, name, oid));
     TRY_RETURN(catalog_validate(v->catalog));
     TRY_RETURN(view_confirm_locks(v));
-    if (*oid == 0) /* names have no rows until the head is complete */
+    if (*oid == 0) /* a name lacks its row until a migration has stored it */
         *oid = view_find_name(v, kind, parent, name);
     return STATUS_OK;
 }

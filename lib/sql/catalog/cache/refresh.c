@@ -85,9 +85,8 @@ static bool read_versions(struct catalog *c, const struct kv_span spans[2], hlc_
 /* Whether the versions since the last refresh show all changes, and are cheaper to read. */
 static bool may_read_versions(const struct catalog *c, const catalog_head *h, hlc_ts to)
 {
-    return c->head_is_complete && c->noted == c->refreshed && c->refresh_ts != 0 &&
-           c->refresh_ts < to && h->version > c->head_version &&
-           h->version - c->head_version < umap_count(&c->objects);
+    return c->noted == c->refreshed && c->refresh_ts != 0 && c->refresh_ts < to &&
+           h->version > c->head_version && h->version - c->head_version < umap_count(&c->objects);
 }
 
 static status read_unlisted(struct catalog *c, struct txn *t, struct arena *a,
@@ -189,7 +188,7 @@ static status refresh_in(struct catalog *c, struct txn *t, struct reading *r)
     c->head_version = h->version;
     c->refresh_ts = txn_read_ts(t);
     snapshots_note_current(c, txn_read_ts(t));
-    c->head_is_complete = h->complete;
+    c->migrated_version = h->migrated;
     c->refreshed = noted;
     return STATUS_OK;
 }

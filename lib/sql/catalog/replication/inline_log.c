@@ -79,8 +79,7 @@ static status follow_slots(struct catalog_view *v, UNUSED void *arg)
     bool                        found;
 
     TRY_RETURN(catalog_lock_for_update(v, OBJECT_DATABASE, v->database_oid));
-    TRY_RETURN(
-        slots_find_ordered(v->catalog->env, v->catalog->txns, v->database_oid, false, &found));
+    TRY_RETURN(slots_find(v->catalog->env, v->catalog->txns, v->database_oid, false, &found));
     d = catalog_peek_database(v, v->database_oid);
     if (d == NULL || d->has_slots == found)
         return STATUS_OK;
@@ -136,7 +135,7 @@ status inline_log_prepare_slot(struct catalog *c, uint32_t database_oid,
     bool has_waited; /* for another slot, and the flag has been set ever since */
 
     TRY_RETURN(inline_log_follow_slots(c, database_oid, 0));
-    TRY_RETURN(slots_find_ordered(c->env, c->txns, database_oid, true, &has_waited));
+    TRY_RETURN(slots_find(c->env, c->txns, database_oid, true, &has_waited));
     return has_waited ? STATUS_OK : in_own_transaction(c, database_oid, 0, await_writers, caller);
 }
 

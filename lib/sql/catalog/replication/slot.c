@@ -565,8 +565,8 @@ status slots_find_or_block(struct env *env, struct txn_system *s, struct txn *t,
     return *found ? STATUS_OK : find_record(s, a, database_oid, found);
 }
 
-status slots_find_ordered(struct env *env, struct txn_system *s, uint32_t database_oid,
-                          bool is_started, bool *found)
+status slots_find(struct env *env, struct txn_system *s, uint32_t database_oid, bool is_started,
+                  bool *found)
 {
     SCOPED(arena) struct arena *a = arena_new(env_heap(env), NULL);
     struct listing              all = {.a = a};
@@ -576,8 +576,8 @@ status slots_find_ordered(struct env *env, struct txn_system *s, uint32_t databa
     for (size_t i = 0; i < all.count; i++) {
         const slot_record *r = (slot_record *)all.records[i];
 
-        *found |= r->database_oid == database_oid && r->is_ordered && exists(env, r) &&
-                  (!is_started || r->confirmed_lsn != 0);
+        *found |= r->database_oid == database_oid && exists(env, r) &&
+                  (!is_started || (r->is_ordered && r->confirmed_lsn != 0));
     }
     return STATUS_OK;
 }

@@ -85,10 +85,10 @@ status MAY_YIELD slots_list(struct env *env, struct txn_system *s, struct arena 
  * an earlier savepoint. Never waits for a lock. */
 status MAY_YIELD slots_find_or_block(struct env *env, struct txn_system *s, struct txn *t,
                                      uint32_t database_oid, bool *found) MUST_CHECK;
-/* Whether the database has a slot with `is_ordered`. Without `is_started`, one that is being
- * created counts too. */
-status MAY_YIELD slots_find_ordered(struct env *env, struct txn_system *s, uint32_t database_oid,
-                                    bool is_started, bool *found) MUST_CHECK;
+/* Whether the database has a slot. With `is_started`, one that has waited for the writers that kept
+ * no inline log. */
+status MAY_YIELD slots_find(struct env *env, struct txn_system *s, uint32_t database_oid,
+                            bool is_started, bool *found) MUST_CHECK;
 /* For DROP DATABASE. OBJECT_IN_USE. */
 status MAY_YIELD slots_drop_database(struct env *env, struct txn_system *s, uint32_t database_oid)
     MUST_CHECK;

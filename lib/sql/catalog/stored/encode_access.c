@@ -122,7 +122,7 @@ void decode_database_access(struct arena *a, const Linera__Catalog__Database *m,
 
 void encode_role_access(struct arena *a, const struct role_desc *d, Linera__Catalog__Role *m)
 {
-    m->is_checked = !d->is_unchecked;
+    m->is_checked = true;
     m->entries = encode_entries(a, d->entries, &m->n_entries);
     m->settings = encode_settings(a, d->settings, &m->n_settings);
     m->n_memberships = d->membership_count;
@@ -142,7 +142,7 @@ void decode_role_access(struct arena *a, const Linera__Catalog__Role *m, struct 
 {
     struct membership *list = ARENA_ARRAY(a, struct membership, m->n_memberships + 1);
 
-    d->is_unchecked = !m->is_checked;
+    d->superuser |= !m->is_checked; /* release 0.1.0 let every role do everything */
     d->entries = decode_entries(a, m->entries, m->n_entries);
     d->settings = decode_settings(a, m->settings, m->n_settings);
     for (size_t i = 0; i < m->n_memberships; i++)

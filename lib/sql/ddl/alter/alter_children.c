@@ -373,7 +373,6 @@ static status pass_column(const struct ddl *d, const struct table_desc *t,
         struct table_desc *child;
         struct ddl         at_work;
 
-        TRY_RETURN(views_keep_columns(d, t->hierarchy.children[i]));
         TRY_RETURN(alter_enter(d, t->hierarchy.children[i], &at_work, &child));
         struct column_desc *own = draft_column(child, from->name);
 

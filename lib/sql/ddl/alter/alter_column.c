@@ -109,7 +109,6 @@ status alter_add_columns(const struct ddl *d, const struct table_desc *before, s
     enum alter_pass          pass = al->steps[*at].pass;
     struct table_desc       *t = table_desc_copy(d->a, before, 1);
 
-    TRY_RETURN(views_keep_columns(d, t->oid));
     for (size_t i = *at; i < al->step_count; i++) {
         if (al->steps[i].pass != pass)
             continue;

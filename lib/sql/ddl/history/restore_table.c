@@ -331,7 +331,6 @@ static status prepare_columns(const struct table_restore *r, const struct table_
     struct drop_item *added = ARENA_ARRAY(d->a, struct drop_item, now->column_count + 1);
     size_t            count = 0;
 
-    TRY_RETURN(views_keep_columns(d, now->oid));
     for (size_t i = 0; i < now->column_count; i++) {
         int16_t number = now->columns[i].number;
 
@@ -428,7 +427,6 @@ static status prepare(const struct table_restore *r, const struct table_desc *th
 
     TRY_RETURN(ddl_refuse_in_use(d, now, "RESTORE TABLE"));
     TRY_RETURN(refuse_needed_keys(r, then, now));
-    TRY_RETURN(rules_keep_constraints(d, now->oid));
     TRY_RETURN(prepare_columns(r, then, now));
     return drop_new_identities(r, then);
 }

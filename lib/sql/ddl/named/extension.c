@@ -1,3 +1,4 @@
+#include "cluster/version.h"
 #include "sql/ddl/named/extension.h"
 
 #include "sql/ddl/privileges/privileges.h"
@@ -227,6 +228,7 @@ status ddl_create_extension(const struct ddl *d, const PgQuery__CreateExtensionS
     TRY_RETURN(check_version(d, e, options[VERSION]));
     TRY_RETURN(check_may_create(d, e));
     TRY_RETURN(check_locale(d, e));
+    TRY_RETURN(version_require(catalog_view_txns(d->v), e->since, e->name));
     TRY_RETURN(catalog_claim_name(d->v, OBJECT_EXTENSION, d->c->database_oid, e->name, &n.oid));
     if (n.oid != 0)
         return exists_already(d, s);

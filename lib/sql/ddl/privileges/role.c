@@ -237,15 +237,6 @@ static status claim_name(const struct ddl *d, const char *name)
                       : status_new(ST_DUPLICATE_OBJECT, "role \"%s\" already exists", name);
 }
 
-static void warn_if_unchecked(const struct ddl *d, const struct role_desc *role)
-{
-    if (!role->is_unchecked || role->superuser)
-        return;
-    ddl_warning(d, status_hint(status_new(ST_SUCCESS, "role \"%s\" has the rights of a superuser",
-                                          role->name),
-                               "Run ALTER ROLE ... NOSUPERUSER."));
-}
-
 /* ---- CREATE ROLE ---- */
 
 /* The attributes that the user may give to others without being a superuser. */
@@ -367,9 +358,6 @@ status ddl_alter_role(const struct ddl *d, const PgQuery__AlterRoleStmt *s)
     TRY_RETURN(apply_password(d, o, &copy));
     if (oid == OID_ROLE_BOOTSTRAP && !copy.superuser)
         return ddl_unsupported("the bootstrap superuser must keep the SUPERUSER attribute");
-    if (find_option(o, "superuser") != NULL)
-        copy.is_unchecked = false;
-    warn_if_unchecked(d, &copy);
     TRY_RETURN(catalog_put_role(d->v, &copy));
     return apply_members(d, find_option(o, "rolemembers"),
                          (struct membership_change){.role = oid, .is_grant = s->action > 0});

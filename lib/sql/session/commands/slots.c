@@ -179,9 +179,8 @@ static status check_snapshot(struct sql_session *s, enum slot_snapshot how)
 
 static status start_slot(struct sql_session *s, struct slot_lease *l, enum slot_snapshot how)
 {
-    if (slot_of(l)->is_ordered)
-        TRY_RETURN(inline_log_prepare_slot(s->server->catalog, s->context.database_oid,
-                                           s->txn != NULL ? s->context.catalog : NULL));
+    TRY_RETURN(inline_log_prepare_slot(s->server->catalog, s->context.database_oid,
+                                       s->txn != NULL ? s->context.catalog : NULL));
     TRY_RETURN(slot_start(l));
     /* A subscriber creates such a slot for each table, and reads that table at the position. */
     return how == SNAPSHOT_USE ? STATUS_OK : seal_position(s, slot_of(l)->confirmed_lsn);
@@ -261,7 +260,6 @@ status slot_reader_open(struct slot_reader *r, struct sql_session *s, const char
     r->timeout_us = (uint64_t)settings_get_int(s->settings, SETTING_WAL_SENDER_TIMEOUT) * 1000;
     r->output.c = &s->context;
     r->output.recoder = &s->recoder;
-    r->output.decoding.is_ordered = slot->is_ordered;
     TRY_RETURN(output_open(&r->output, slot->plugin, options, count));
     r->output.decoding.loses_transactions = sql_server_of_node(s->server)->loses_transactions;
     r->decoder = decoder_new(&s->server->background, &s->context, &r->output.decoding,

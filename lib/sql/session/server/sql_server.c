@@ -13,7 +13,6 @@
 #include "sql/catalog/replication/log_sweeper.h"
 #include "sql/exec/parallel/worker_pool.h"
 #include "sql/ddl/ddl.h"
-#include "sql/session/server/index_verifier.h"
 #include "sql/session/server/parallel.h"
 #include "sql/session/routines.h"
 #include "sql/session/monitor/timing.h"
@@ -170,8 +169,6 @@ status sql_server_new(struct env *env, struct catalog *c, struct txn_system *txn
         st = env_spawn(env, "vector maintainer", vector_maintainer_main, &s->background,
                        &s->vector_maintainer);
     if (st_ok(st))
-        st = index_verifier_start(s);
-    if (st_ok(st))
         st = temp_sweeper_start(&s->background, &s->temp_sweeper);
     if (st_ok(st))
         st = env_spawn(env, "history quotas", history_quota_main, s, &s->history_watcher);
@@ -234,7 +231,6 @@ void sql_server_free(struct sql_server *s)
     auto_analyze_stop(s);
     fiber_stop(s->log_sweeper);
     fiber_stop(s->vector_maintainer);
-    fiber_stop(s->index_watcher);
     temp_sweeper_stop(s->temp_sweeper);
     if (s->root == NULL)
         job_runner_stop(s->jobs);

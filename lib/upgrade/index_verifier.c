@@ -1,7 +1,7 @@
 /* A step handles one table. It first commits the record as pending, which stops the writes of nodes
  * with another ICU, and then compares the entries with the rows. The descriptors hold this
  * progress, so a step can be repeated. Nothing here blocks readers or writers. */
-#include "sql/session/server/index_verifier.h"
+#include "upgrade/index_verifier.h"
 
 #include "base/log.h"
 #include "env/env.h"
@@ -304,8 +304,8 @@ static void watcher_main(struct env *env, void *root)
     }
 }
 
-status index_verifier_start(struct sql_server *root)
+status index_verifier_start(struct sql_server *root, struct fiber **watcher)
 {
     job_runner_add_kind(root->jobs, &(struct job_kind){VERIFY_JOB_KIND, step_on_worker, root});
-    return env_spawn(root->env, "index watcher", watcher_main, root, &root->index_watcher);
+    return env_spawn(root->env, "index watcher", watcher_main, root, watcher);
 }
