@@ -6,6 +6,7 @@
 
 #include "base/assert.h"
 #include "base/budget.h"
+#include "base/buf.h"
 #include "base/heap.h"
 
 struct status_object {
@@ -17,6 +18,7 @@ struct status_object {
     char                 sqlstate[6]; /* empty: use the code's SQLSTATE */
     const char          *message, *format;
     const char          *received_format; /* a copy, which `format` then points to */
+    const char          *named_format;    /* with the names filled in; NULL: it declares none */
     struct status_fields fields;
     void                *evidence;
     size_t               evidence_size;
@@ -95,14 +97,62 @@ static void field_copy(const char **field, const char *text)
         field_set(field, heap_strdup(heap_current(), text));
 }
 
+/* Append `text` so that a format prints it. */
+static void put_escaped(struct buf *format, const char *text, size_t size)
+{
+    for (size_t i = 0; i < size; i++)
+        buf_append(format, text[i] == '%' ? "%%" : &text[i], text[i] == '%' ? 2 : 1);
+}
+
+/* The size of what the first `count` bytes of `fmt` print. */
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wformat-nonliteral"
+static size_t          printed_size(const char *fmt, ptrdiff_t count, va_list args)
+{
+    char   *start = text_printf("%.*s", (int)count, fmt);
+    va_list copy;
+    int     size;
+
+    va_copy(copy, args);
+    size = vsnprintf(NULL, 0, start, copy);
+    va_end(copy);
+    heap_free(start);
+    return size < 0 ? SIZE_MAX : (size_t)size;
+}
+#pragma GCC diagnostic pop
+
+/* Replace each NAME_FMT with its argument, which `message` has in printed form. */
+static char *fill_in_names(const char *fmt, const char *message, va_list args)
+{
+    SCOPED(buf) struct buf out = {.heap = heap_current()};
+    const char            *rest = fmt;
+
+    for (const char *at; (at = strstr(rest, NAME_FMT)) != NULL; rest = at + strlen(NAME_FMT)) {
+        size_t start = printed_size(fmt, at - fmt, args);
+        size_t end = printed_size(fmt, at + strlen(NAME_FMT) - fmt, args);
+
+        if (end > strlen(message)) /* it was truncated */
+            break;
+        buf_append(&out, rest, (size_t)(at - rest));
+        put_escaped(&out, message + start, end - start);
+    }
+    buf_append_cstr(&out, rest);
+    return heap_strdup(heap_current(), buf_cstr(&out));
+}
+
 PRINTF(2, 0) status status_vnew(enum status_code code, const char *fmt, va_list args)
 {
     struct status_object *st = heap_must_alloc(heap_current(), 1, sizeof *st);
+    va_list               again;
 
     ASSERT(code < STATUS_CODE_COUNT); /* SUCCESS: notices that report no trouble are statuses too */
     st->code = code;
+    va_copy(again, args);
     st->message = text_vprintf(fmt, args);
     st->format = fmt;
+    if (strstr(fmt, NAME_FMT) != NULL)
+        st->named_format = fill_in_names(fmt, st->message, again);
+    va_end(again);
     return st;
 }
 
@@ -285,6 +335,7 @@ status status_copy(status st)
     field_copy(&copy->fields.routine, st->fields.routine);
     field_copy(&copy->received_format, st->received_format);
     copy->format = st->received_format != NULL ? copy->received_format : st->format;
+    field_copy(&copy->named_format, st->named_format);
     copy->cause = st->cause;
     copy->budget = st->budget;
     field_copy(&copy->holder, st->holder);
@@ -320,9 +371,20 @@ status status_with_format(status st, const char *format)
     return st;
 }
 
+/* Errors of class 42 quote names from a statement's text. Any text but the client's may have been
+ * built from values, as by EXECUTE. */
+static bool may_quote_built_text(status st)
+{
+    return strncmp(codes[st->code].sqlstate, "42", 2) == 0 &&
+           st->code != ST_INSUFFICIENT_PRIVILEGE &&
+           (st->fields.position == 0 || st->fields.context != NULL);
+}
+
 const char *status_format(status st)
 {
-    return has_fields(st) ? st->format : status_message(st);
+    if (!has_fields(st))
+        return status_message(st);
+    return st->named_format != NULL && !may_quote_built_text(st) ? st->named_format : st->format;
 }
 
 const char *status_message(status st)
@@ -381,6 +443,7 @@ void st_clear(status st)
     field_set(&st->fields.query, NULL);
     field_set(&st->holder, NULL);
     field_set(&st->received_format, NULL);
+    field_set(&st->named_format, NULL);
     heap_free(st->evidence);
     heap_free(st);
 }
@@ -409,13 +472,16 @@ enum budget_id budget_by_name(const char *name)
 
 status budget_error(enum budget_id id, const char *holder, const char *fmt, ...)
 {
-    va_list args;
-    status  st;
+    SCOPED(buf) struct buf whole = {.heap = heap_current()};
+    va_list                args;
+    status                 st;
 
     ASSERT(budget_kind(id)->code != ST_SUCCESS);
     va_start(args, fmt);
     st = status_vnew(budget_kind(id)->code, fmt, args);
     va_end(args);
+    put_escaped(&whole, st->message, strlen(st->message)); /* it has only names and amounts */
+    field_copy(&st->named_format, buf_cstr(&whole));
     return status_with_budget(st, id, holder);
 }
 

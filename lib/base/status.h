@@ -229,6 +229,12 @@ static ALWAYS_INLINE bool st_ok(status st)
             return try_st_;                                                                        \
     } while (0)
 
+/* In the format of status_new(), these convert a string like %s, and declare that it is no value:
+ * it is a word of the program, the name of an object that exists, or, in an error of the binder, a
+ * name that the statement spells. See status_format(). */
+#define NAME_FMT        "%-s"
+#define QUOTED_NAME_FMT "\"" NAME_FMT "\""
+
 /* A new error; the message is one line, lower case, without a full stop. Never returns NULL. */
 status status_new(enum status_code code, const char *fmt, ...) PRINTF(2, 3) COLD MUST_CHECK;
 status status_vnew(enum status_code code, const char *fmt, va_list args) MUST_CHECK;
@@ -268,7 +274,7 @@ enum status_code            status_code(status st); /* ST_SUCCESS for STATUS_OK 
 const char                 *status_sqlstate(status st);
 const char                 *status_message(status st); /* lives as long as `st` */
 const struct status_fields *status_fields(status st);
-/* The literal that status_new() got, which has no user data. */
+/* The format that status_new() got, with the declared names filled in. It has no user data. */
 const char                 *status_format(status st);
 /* The code for a five-letter SQLSTATE; ST_INTERNAL when none has it. */
 enum status_code            status_code_from_sqlstate(const char *sqlstate);

@@ -34,9 +34,8 @@ struct error_count {
 
 /* The fields that `st` declares: its SQLSTATE, hint and budget. They live as long as `st`. */
 struct error_cause  error_cause_of(const char *source, status st);
-/* Append the message without any word that may come from a value. It keeps the words of its format
- * string, of the objects that it declares, and of `known`, which may be NULL. */
-void                error_put_cause(status st, const char *known, struct buf *out);
+/* Append the error's status_format(), with "..." for each value. */
+void                error_put_cause(status st, struct buf *out);
 void                env_count_error(struct env *env, const struct error_cause *x);
 /* Copies, in `a`, which must have no account. */
 struct error_count *env_list_errors(struct env *env, struct arena *a, size_t *count);

@@ -118,7 +118,7 @@ done:
     return st;
 }
 
-/* Such an error is the node's, so its message has no value of a row. Conflicts are normal. */
+/* Conflicts are normal. */
 static void count_retry(const struct job_step *s, status reason)
 {
     SCOPED(buf) struct buf cause = {.heap = env_heap(s->runner->env)};
@@ -129,7 +129,7 @@ static void count_retry(const struct job_step *s, status reason)
         status_code(reason) == ST_CANCELLED)
         return;
     snprintf(id, sizeof id, "%llu", (unsigned long long)s->id);
-    error_put_cause(reason, NULL, &cause);
+    error_put_cause(reason, &cause);
     x.cause = buf_cstr(&cause);
     x.object = id;
     env_count_error(s->runner->env, &x);

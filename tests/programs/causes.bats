@@ -68,7 +68,9 @@ follow() { eval "$(found "$1" .command | sed "$2")"; }
     for statement in "select 'secret%g'::text::regclass" "select 'secret%g'::text::int" "select f('secret%g')" "select 'a' secret 'b%g'" \
         "select current_setting('secret\" %g')" "set work_mem = 'secret%g'" 'select %g from gone' 'select g(), %g' "select current_setting('e\" secret %g')" \
         "select 'secret%g'::text::regoper" 'select chr(12345670 + %g)' 'select currval(1234567%g::oid::regclass)' 'select t.lost, %g from t' \
-        'select k = %g::text from t' "create type e as enum ('secret%g', 'secret1')"; do
+        'select k = %g::text from t' "create type e as enum ('secret%g', 'secret1')" \
+        "select query_to_xml('select secret%g', true, true, '')" "select ts_stat('table secret%g')" "select pg_get_expr('secret%g', 't'::regclass)" \
+        "select 'secret%g(int)'::regprocedure" "do 'begin execute ''create view v as select secret'' || %g; end'"; do
         repeat app 1 "$statement"
     done
     /usr/bin/python3 -c 'import psycopg, sys
@@ -82,7 +84,7 @@ with psycopg.connect(sys.argv[1]).cursor().copy("copy t from stdin"): int("secre
     grep -q 'in PL/pgSQL function f(text) line 1' seen
     grep -q 'invalid input syntax for type integer: "..."' seen
     refute grep 'secret\|1234567' seen
-    [ "$(as app -c 'select sum(total) from linera_catalog.errors')" = 26 ]
+    [ "$(as app -c 'select sum(total) from linera_catalog.errors')" = 31 ]
     [ "$(as other -c 'select count(*) from linera_catalog.errors')" = 0 ]
 }
 

@@ -139,7 +139,8 @@ status access_check_relation(const struct catalog_view *v, uint32_t role,
 
 static status not_owner(const char *noun, const char *name)
 {
-    return status_new(ST_INSUFFICIENT_PRIVILEGE, "must be owner of %s %s", noun, name);
+    return status_new(ST_INSUFFICIENT_PRIVILEGE, "must be owner of " NAME_FMT " " NAME_FMT, noun,
+                      name);
 }
 
 status access_check_owner(const struct catalog_view *v, uint32_t role, const struct table_desc *t)

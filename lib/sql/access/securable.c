@@ -347,5 +347,6 @@ bool securable_allows(const struct catalog_view *v, const struct securable *s, u
 
 status securable_denied(const struct securable *s)
 {
-    return status_new(ST_INSUFFICIENT_PRIVILEGE, "permission denied for %s %s", s->noun, s->name);
+    return status_new(ST_INSUFFICIENT_PRIVILEGE, "permission denied for " NAME_FMT " " NAME_FMT,
+                      s->noun, s->name);
 }

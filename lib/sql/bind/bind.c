@@ -431,7 +431,7 @@ status bind_expression_text(struct sql_context *c, struct arena *a, const char *
         c, a, parsed.statements[0].node->select_stmt->target_list[0]->res_target->val, text, table,
         target_type, target_typmod, NULL, true, out);
     c->reads_older_input = reads_older_input;
-    return st;
+    return status_shift(st, -status_fields(st)->position); /* it is not in the client's text */
 }
 
 status bind_type_name(struct sql_context *c, const PgQuery__Node *type_name, const char *text,

@@ -162,9 +162,11 @@ static status relation_missing(struct scope *s, const PgQuery__RangeVar *r)
         return binder_at(b, r->location,
                          status_new(ST_WRONG_OBJECT_TYPE, "\"%s\" is an index", r->relname));
     st = r->schemaname[0] != '\0'
-             ? status_new(ST_UNDEFINED_TABLE, "relation \"%s.%s\" does not exist", r->schemaname,
+             ? status_new(ST_UNDEFINED_TABLE,
+                          "relation \"" NAME_FMT "." NAME_FMT "\" does not exist", r->schemaname,
                           r->relname)
-             : status_new(ST_UNDEFINED_TABLE, "relation \"%s\" does not exist", r->relname);
+             : status_new(ST_UNDEFINED_TABLE, "relation " QUOTED_NAME_FMT " does not exist",
+                          r->relname);
     if (c != NULL) {
         st = status_detail(st,
                            "There is a WITH item named \"%s\", but it cannot be referenced from "

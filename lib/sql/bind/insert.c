@@ -43,8 +43,9 @@ static status listed_column(struct scope *s, struct insert *in, const PgQuery__R
     if (found == NULL)
         return binder_at(s->b, r->location,
                          status_new(ST_UNDEFINED_COLUMN,
-                                    "column \"%s\" of relation \"%s\" does not exist", r->name,
-                                    in->table->name));
+                                    "column " QUOTED_NAME_FMT " of relation " QUOTED_NAME_FMT
+                                    " does not exist",
+                                    r->name, in->table->name));
     for (size_t i = 0; i < in->count; i++)
         if (in->columns[i] == found && !are_parts(in, i, in->count))
             return binder_at(

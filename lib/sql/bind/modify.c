@@ -230,8 +230,9 @@ static status bind_set_item(struct scope *s, const PgQuery__ResTarget *r, struct
     if (named == NULL)
         return binder_at(s->b, r->location,
                          status_new(ST_UNDEFINED_COLUMN,
-                                    "column \"%s\" of relation \"%s\" does not exist", r->name,
-                                    table->name));
+                                    "column " QUOTED_NAME_FMT " of relation " QUOTED_NAME_FMT
+                                    " does not exist",
+                                    r->name, table->name));
     TRY_RETURN(target_column(s, &column, ACL_UPDATE));
     while (at < l->count && l->sets[at].column != column->number)
         at++;

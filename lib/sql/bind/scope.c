@@ -492,8 +492,9 @@ static status missing_column(struct scope *s, const char *relation, const char *
     status       st;
 
     st = relation != NULL
-             ? status_new(ST_UNDEFINED_COLUMN, "column %s.%s does not exist", relation, column)
-             : status_new(ST_UNDEFINED_COLUMN, "column \"%s\" does not exist", column);
+             ? status_new(ST_UNDEFINED_COLUMN, "column " NAME_FMT "." NAME_FMT " does not exist",
+                          relation, column)
+             : status_new(ST_UNDEFINED_COLUMN, "column " QUOTED_NAME_FMT " does not exist", column);
     if (f.second != NULL)
         st = status_hint(st,
                          "Perhaps you meant to reference the column \"%s.%s\" or the column "

@@ -64,7 +64,8 @@ static status compile(struct eval_context *ec, const struct table_desc *t, struc
 static status row_null(const struct table_desc *t, const struct column_desc *column)
 {
     return status_object_names(status_new(ST_NOT_NULL_VIOLATION,
-                                          "column \"%s\" of relation \"%s\" contains null values",
+                                          "column " QUOTED_NAME_FMT " of relation " QUOTED_NAME_FMT
+                                          " contains null values",
                                           column->name, t->name),
                                NULL, t->name, column->name, NULL, NULL);
 }
@@ -118,11 +119,12 @@ static status checks_run(const struct checks *c, const struct table_desc *t, str
 
         TRY_RETURN(eval_one(c->evals[i], &in, a, &v, &null));
         if (!null && !v.b)
-            return status_object_names(
-                status_new(ST_CHECK_VIOLATION,
-                           "check constraint \"%s\" of relation \"%s\" is violated by some row",
-                           c->constraints[i]->name, t->name),
-                NULL, t->name, NULL, NULL, c->constraints[i]->name);
+            return status_object_names(status_new(ST_CHECK_VIOLATION,
+                                                  "check constraint " QUOTED_NAME_FMT
+                                                  " of relation " QUOTED_NAME_FMT
+                                                  " is violated by some row",
+                                                  c->constraints[i]->name, t->name),
+                                       NULL, t->name, NULL, NULL, c->constraints[i]->name);
     }
     return STATUS_OK;
 }
@@ -271,16 +273,16 @@ static status fk_violated(const struct ddl *d, const struct table_row *row,
     }
     buf_printf(&key, "(%s)=(%s) ", buf_cstr(&columns), buf_cstr(&values));
     if (target->forbidden != NULL)
-        return status_detail(
-            status_new(ST_FOREIGN_KEY_VIOLATION,
-                       "removing partition \"%s\" violates foreign key constraint \"%s\"",
-                       target->forbidden->name, k->name),
-            "Key %sis still referenced from table \"%s\".", is_shown ? buf_cstr(&key) : "",
-            t->name);
+        return status_detail(status_new(ST_FOREIGN_KEY_VIOLATION,
+                                        "removing partition " QUOTED_NAME_FMT
+                                        " violates foreign key constraint " QUOTED_NAME_FMT,
+                                        target->forbidden->name, k->name),
+                             "Key %sis still referenced from table \"%s\".",
+                             is_shown ? buf_cstr(&key) : "", t->name);
     return status_object_names(
         status_detail(status_new(ST_FOREIGN_KEY_VIOLATION,
-                                 "insert or update on table \"%s\" violates foreign key constraint "
-                                 "\"%s\"",
+                                 "insert or update on table " QUOTED_NAME_FMT
+                                 " violates foreign key constraint " QUOTED_NAME_FMT,
                                  t->name, k->name),
                       "Key %sis not present in table \"%s\".", is_shown ? buf_cstr(&key) : "",
                       target->ref_name),
@@ -319,8 +321,8 @@ static status check_reference(void *arg, const struct table_row *row, struct are
         if (!k->match_full || null_count == target->index->part_count)
             return STATUS_OK;
         return status_detail(status_new(ST_FOREIGN_KEY_VIOLATION,
-                                        "insert or update on table \"%s\" violates foreign key "
-                                        "constraint \"%s\"",
+                                        "insert or update on table " QUOTED_NAME_FMT
+                                        " violates foreign key constraint " QUOTED_NAME_FMT,
                                         t->name, k->name),
                              "MATCH FULL does not allow mixing of null and nonnull key values.");
     }
@@ -641,7 +643,8 @@ static status as_index_build(status st)
     size = strlen(f->detail);
     if (size < sizeof exists || !ddl_equal(f->detail + size - (sizeof exists - 1), exists))
         return st;
-    built = status_new(ST_UNIQUE_VIOLATION, "could not create unique index \"%s\"", f->constraint);
+    built = status_new(ST_UNIQUE_VIOLATION, "could not create unique index " QUOTED_NAME_FMT,
+                       f->constraint);
     built =
         status_detail(built, "%.*s is duplicated.", (int)(size - (sizeof exists - 1)), f->detail);
     built = status_object_names(built, f->schema, f->table, NULL, NULL, f->constraint);

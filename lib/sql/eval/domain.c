@@ -113,7 +113,7 @@ static status check_domain(struct sql_context *c, const struct type *t, datum v,
     if (r->count > 0 || (null && r->not_null))
         a = arena_new(env_heap(c->env), c->account);
     if (null && r->not_null)
-        return status_new(ST_NOT_NULL_VIOLATION, "domain %s does not allow null values",
+        return status_new(ST_NOT_NULL_VIOLATION, "domain " NAME_FMT " does not allow null values",
                           catalog_type_format(c->catalog, a, t->oid, -1));
     for (size_t i = 0; i < r->count; i++) {
         datum  holds;
@@ -126,7 +126,8 @@ static status check_domain(struct sql_context *c, const struct type *t, datum v,
         TRY_RETURN(st);
         if (!is_unknown && !holds.b)
             return status_new(ST_CHECK_VIOLATION,
-                              "value for domain %s violates check constraint \"%s\"",
+                              "value for domain " NAME_FMT
+                              " violates check constraint " QUOTED_NAME_FMT,
                               catalog_type_format(c->catalog, a, t->oid, -1), r->items[i].name);
     }
     return STATUS_OK;

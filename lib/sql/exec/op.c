@@ -197,8 +197,8 @@ status refuse_in_read_only(const struct execution *x, const char *command)
 {
     if (!txn_is_read_only(x->c->txn))
         return STATUS_OK;
-    return status_new(ST_READ_ONLY_TRANSACTION, "cannot execute %s in a read-only transaction",
-                      command);
+    return status_new(ST_READ_ONLY_TRANSACTION,
+                      "cannot execute " NAME_FMT " in a read-only transaction", command);
 }
 
 status op_defer_error(struct op *op, status st, size_t rows)

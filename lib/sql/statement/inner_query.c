@@ -50,7 +50,7 @@ static status run(struct sql_context *c, const struct inner_query *q)
 done:
     runner_deinit(&r);
     prepared_unref(p);
-    return st;
+    return status_in_query(st, q->text.data, q->text.size);
 }
 
 status inner_query_run(struct sql_context *c, const struct inner_query *q)

@@ -135,8 +135,8 @@ status partition_key_missing(const struct partition_key *k)
     struct sql_context      *c = k->eval.c;
     const struct table_desc *t = k->parent;
     int16_t                  columns[INDEX_KEY_PARTS_MAX] = {0};
-    status                   st =
-        status_new(ST_CHECK_VIOLATION, "no partition of relation \"%s\" found for row", t->name);
+    status                   st = status_new(ST_CHECK_VIOLATION,
+                                             "no partition of relation " QUOTED_NAME_FMT " found for row", t->name);
 
     for (size_t i = 0; i < k->count; i++) {
         const struct index_part *p = &k->order.of->parts[i];

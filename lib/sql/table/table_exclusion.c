@@ -346,8 +346,9 @@ static status exclusion_violation(const struct probe *p, bool in_build)
     const struct table    *t = p->table;
     const char            *name = p->ix->desc->name;
     SCOPED(buf) struct buf own = {0}, other = {0};
-    status                 st = status_new(ST_EXCLUSION_VIOLATION, "%s exclusion constraint \"%s\"",
-                           in_build ? "could not create" : "conflicting key value violates", name);
+    status                 st =
+        status_new(ST_EXCLUSION_VIOLATION, NAME_FMT " exclusion constraint " QUOTED_NAME_FMT,
+                   in_build ? "could not create" : "conflicting key value violates", name);
 
     if (may_disclose_key(t->c, t->layout, p->ix)) {
         table_describe_key(t->c, t->layout, p->ix, p->own.values, p->own.nulls, &own);

@@ -18,8 +18,8 @@ enum { ROWS_PER_TURN = 64, CHUNK_SIZE_MAX = 64 << 20 };
 
 status duplicate_in_build(struct table *t, const struct index_layout *ix, const struct entry *e)
 {
-    status st =
-        status_new(ST_UNIQUE_VIOLATION, "could not create unique index \"%s\"", ix->desc->name);
+    status st = status_new(ST_UNIQUE_VIOLATION, "could not create unique index " QUOTED_NAME_FMT,
+                           ix->desc->name);
 
     st = with_index_key(st, t->c, t->layout, ix, e->values, e->nulls, "is duplicated");
     return status_object_names(st, table_schema_name(t->c, t->layout->desc), t->layout->desc->name,

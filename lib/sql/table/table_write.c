@@ -114,7 +114,8 @@ const char *table_schema_name(struct sql_context *c, const struct table_desc *t)
 status unique_violation(struct table *t, const struct index_layout *ix, const struct entry *e)
 {
     status st = status_new(ST_UNIQUE_VIOLATION,
-                           "duplicate key value violates unique constraint \"%s\"", ix->desc->name);
+                           "duplicate key value violates unique constraint " QUOTED_NAME_FMT,
+                           ix->desc->name);
 
     st = with_index_key(st, t->c, t->layout, ix, e->values, e->nulls, "already exists");
     return status_object_names(st, table_schema_name(t->c, t->layout->desc), t->layout->desc->name,

@@ -245,8 +245,8 @@ datum datum_copy(struct arena *a, const struct type *t, datum v)
 
 status type_syntax_error(const struct type *t, slice text)
 {
-    return status_new(ST_INVALID_TEXT, "invalid input syntax for type %s: \"%.*s\"", t->sql_name,
-                      SLICE_FMT(text));
+    return status_new(ST_INVALID_TEXT, "invalid input syntax for type " NAME_FMT ": \"%.*s\"",
+                      t->sql_name, SLICE_FMT(text));
 }
 
 status type_range_error(const struct type *t, slice text)

@@ -100,8 +100,8 @@ static status mixed_nulls(struct sql_context *c, const struct table_desc *t,
                           const struct constraint_desc *k)
 {
     status st = status_new(ST_FOREIGN_KEY_VIOLATION,
-                           "insert or update on table \"%s\" violates foreign key constraint "
-                           "\"%s\"",
+                           "insert or update on table " QUOTED_NAME_FMT
+                           " violates foreign key constraint " QUOTED_NAME_FMT,
                            t->name, k->name);
 
     st = status_detail(st, "MATCH FULL does not allow mixing of null and nonnull key values.");
@@ -375,8 +375,8 @@ status fk_child_violation(struct write_session *s, const struct fk_event *e,
 {
     struct buf b;
     status     st = status_new(ST_FOREIGN_KEY_VIOLATION,
-                               "insert or update on table \"%s\" violates foreign key constraint "
-                                   "\"%s\"",
+                               "insert or update on table " QUOTED_NAME_FMT
+                               " violates foreign key constraint " QUOTED_NAME_FMT,
                                e->child->name, e->constraint->name);
 
     buf_init(&b, NULL);
@@ -394,8 +394,8 @@ status fk_parent_violation(struct write_session *s, const struct fk_event *e)
     struct buf                 b;
     status                     st =
         status_new(ST_FOREIGN_KEY_VIOLATION,
-                   "update or delete on table \"%s\" violates foreign key constraint \"%s\" on "
-                   "table \"%s\"",
+                   "update or delete on table " QUOTED_NAME_FMT
+                   " violates foreign key constraint " QUOTED_NAME_FMT " on table " QUOTED_NAME_FMT,
                    parent->desc->name, e->constraint->name, e->child->name);
 
     buf_init(&b, NULL);

@@ -168,7 +168,8 @@ status write_row_misfits(struct write_target *t, const struct table_row *row, co
     struct sql_context      *c = t->session->c;
     const struct table_desc *d = target_desc(t);
     status                   st = status_new(ST_CHECK_VIOLATION,
-                                             "new row for relation \"%s\" violates partition constraint", d->name);
+                                             "new row for relation " QUOTED_NAME_FMT " violates partition constraint",
+                                             d->name);
 
     st = write_failing_row(st, t, row, given);
     return status_object_names(st, table_schema_name(c, d), d->name, NULL, NULL, NULL);

@@ -218,8 +218,8 @@ static status check_not_null(struct write_target *t, const struct table_row *row
             d->columns[i].dropped)
             continue;
         st = status_new(ST_NOT_NULL_VIOLATION,
-                        "null value in column \"%s\" of relation \"%s\" violates not-null "
-                        "constraint",
+                        "null value in column " QUOTED_NAME_FMT " of relation " QUOTED_NAME_FMT
+                        " violates not-null constraint",
                         d->columns[i].name, d->name);
         st = write_failing_row(st, t, row, given);
         return status_object_names(st, table_schema_name(t->session->c, d), d->name,
@@ -244,8 +244,9 @@ status write_check_row(struct write_target *t, struct arena *scratch, const stru
         if (null || v.b)
             continue;
         st = status_new(ST_CHECK_VIOLATION,
-                        "new row for relation \"%s\" violates check constraint \"%s\"", d->name,
-                        t->plan->checks[i].constraint->name);
+                        "new row for relation " QUOTED_NAME_FMT
+                        " violates check constraint " QUOTED_NAME_FMT,
+                        d->name, t->plan->checks[i].constraint->name);
         st = write_failing_row(st, t, row, given);
         return status_object_names(st, table_schema_name(t->session->c, d), d->name, NULL, NULL,
                                    t->plan->checks[i].constraint->name);

@@ -74,11 +74,45 @@ static void is_bounded(UNUSED void **state)
     run(count_many);
 }
 
+/* Takes `st`. */
+static void assert_cause(status st, const char *expected)
+{
+    SCOPED(buf) struct buf cause = {0};
+    status                 copy = status_copy(status_wrap(st, "in %s", "secret"));
+
+    st_clear(st);
+    error_put_cause(copy, &cause);
+    st_clear(copy);
+    assert_string_equal(buf_cstr(&cause), expected);
+}
+
+static status missing_table(void)
+{
+    return status_new(ST_UNDEFINED_TABLE, "no " QUOTED_NAME_FMT, "t");
+}
+
+static void causes_have_only_names(UNUSED void **state)
+{
+    assert_cause(status_new(ST_CHECK_VIOLATION, "%.*s is %02llu%% of " NAME_FMT ", not %s", 3,
+                            "secret", 7ULL, "a%s", "of"),
+                 "... is ...% of a%s, not ...");
+    assert_cause(budget_error(BUDGET_DISK_QUOTA, NULL, "%s is %d%% full", "a", 99),
+                 "a is 99% full");
+    assert_cause(status_new(ST_CHECK_VIOLATION, "%s", "secret"), "a row fails a check constraint");
+    assert_cause(status_with_format(status_new(ST_INTERNAL, "%s", "secret"), "cut at %l"),
+                 "cut at ...");
+    assert_cause(status_at(missing_table(), 1), "no \"t\"");
+    assert_cause(missing_table(), "no \"...\"");
+    assert_cause(status_in_query(status_at(missing_table(), 1), "t", 1), "no \"...\"");
+    assert_cause(status_add_context(status_at(missing_table(), 1), "EXECUTE"), "no \"...\"");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         T("an error keeps its budget, and counts as recent for two minutes", counts_recent),
         T("a thousand rare causes do not evict a frequent one", is_bounded),
+        T("a cause has the format and the declared names, but no value", causes_have_only_names),
     };
 
     return cmocka_run_group_tests_name("error counts", tests, NULL, NULL);

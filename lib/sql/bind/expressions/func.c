@@ -161,17 +161,20 @@ status call_no_such_function(struct binder *b, const struct call *c, bool ambigu
 
     if (ambiguous)
         st = status_hint(
-            status_new(ST_AMBIGUOUS_FUNCTION, "%s %s is not unique", noun, signature(b, c)),
+            status_new(ST_AMBIGUOUS_FUNCTION, NAME_FMT " " NAME_FMT " is not unique", noun,
+                       signature(b, c)),
             "Could not choose a best candidate %s. You might need to add explicit type casts.",
             noun);
     else if (c->is_statement)
         st = status_hint(
-            status_new(ST_UNDEFINED_FUNCTION, "procedure %s does not exist", signature(b, c)),
+            status_new(ST_UNDEFINED_FUNCTION, "procedure " NAME_FMT " does not exist",
+                       signature(b, c)),
             "No procedure matches the given name and argument types. You might need to add "
             "explicit type casts.");
     else
         st = status_hint(
-            status_new(ST_UNDEFINED_FUNCTION, "function %s does not exist", signature(b, c)),
+            status_new(ST_UNDEFINED_FUNCTION, "function " NAME_FMT " does not exist",
+                       signature(b, c)),
             c->n->agg_within_group || c->n->n_agg_order == 0
                 ? "No function matches the given name and argument types. You might need to add "
                   "explicit type casts."

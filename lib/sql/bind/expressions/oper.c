@@ -206,17 +206,17 @@ static status not_found(struct binder *b, const char *name, uint32_t left, uint3
 
     if (ambiguous)
         st = status_hint(
-            status_new(ST_AMBIGUOUS_FUNCTION, "operator is not unique: %s", signature),
+            status_new(ST_AMBIGUOUS_FUNCTION, "operator is not unique: " NAME_FMT, signature),
             "Could not choose a best candidate operator. You might need to add explicit type "
             "casts.");
     else if (left == 0)
         st = status_hint(
-            status_new(ST_UNDEFINED_FUNCTION, "operator does not exist: %s", signature),
+            status_new(ST_UNDEFINED_FUNCTION, "operator does not exist: " NAME_FMT, signature),
             "No operator matches the given name and argument type. You might need to add an "
             "explicit type cast.");
     else
         st = status_hint(
-            status_new(ST_UNDEFINED_FUNCTION, "operator does not exist: %s", signature),
+            status_new(ST_UNDEFINED_FUNCTION, "operator does not exist: " NAME_FMT, signature),
             "No operator matches the given name and argument types. You might need to add "
             "explicit type casts.");
     return binder_at(b, location, st);

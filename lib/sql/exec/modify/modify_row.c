@@ -20,12 +20,13 @@ static status check_failed(struct modify_op *o, const struct row_check *check,
         return status_new(ST_WRONG_STATE, "conflicting row is not visible through view \"%s\"",
                           check->name);
     if (check->kind == ROW_CHECK_VIEW)
-        return with_failing_row(status_new(ST_WITH_CHECK_VIOLATION,
-                                           "new row violates check option for view \"%s\"",
-                                           check->name),
-                                o->op.x->c, l, row, o->plan->given);
+        return with_failing_row(
+            status_new(ST_WITH_CHECK_VIOLATION,
+                       "new row violates check option for view " QUOTED_NAME_FMT, check->name),
+            o->op.x->c, l, row, o->plan->given);
     return status_new(ST_INSUFFICIENT_PRIVILEGE,
-                      "%s row violates row-level security policy%s%s for table \"%s\"",
+                      NAME_FMT " row violates row-level security policy" NAME_FMT NAME_FMT
+                               " for table " QUOTED_NAME_FMT,
                       is_merged ? "target" : "new",
                       check->name != NULL ? arena_printf(o->op.rows, " \"%s\"", check->name) : "",
                       is_old ? " (USING expression)" : "", l->desc->name);

@@ -33,7 +33,7 @@ static inline int64_t txn_start(const struct fn_call *call)
 
 static inline status datetime_overflow(const char *what)
 {
-    return status_new(ST_DATETIME_OVERFLOW, "%s out of range", what);
+    return status_new(ST_DATETIME_OVERFLOW, NAME_FMT " out of range", what);
 }
 
 /* Midnight of a day. A day beyond the timestamp range is clamped to just outside it, where it still

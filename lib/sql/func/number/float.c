@@ -165,7 +165,7 @@ static status to_integer(double v, double limit, const char *type, datum *out)
 {
     v = rint(v);
     if (isnan(v) || v < -limit || v >= limit)
-        return status_new(ST_NUMERIC_OUT_OF_RANGE, "%s out of range", type);
+        return status_new(ST_NUMERIC_OUT_OF_RANGE, NAME_FMT " out of range", type);
     out->i = (int64_t)v;
     return STATUS_OK;
 }

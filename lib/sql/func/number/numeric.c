@@ -195,7 +195,7 @@ static status to_integer(slice v, const char *type, int64_t min, int64_t max, in
 {
     TRY_RETURN(numeric_to_int64(v, type, out));
     if (*out < min || *out > max)
-        return status_new(ST_NUMERIC_OUT_OF_RANGE, "%s out of range", type);
+        return status_new(ST_NUMERIC_OUT_OF_RANGE, NAME_FMT " out of range", type);
     return STATUS_OK;
 }
 

@@ -285,7 +285,8 @@ static status timestamp_from_text(struct sql_context *c, slice text, bool zone, 
         break;
     }
     if (!d.has_date)
-        return status_new(ST_INVALID_DATETIME_FORMAT, "invalid input syntax for type %s: \"%.*s\"",
+        return status_new(ST_INVALID_DATETIME_FORMAT,
+                          "invalid input syntax for type " NAME_FMT ": \"%.*s\"",
                           zone ? "timestamp with time zone" : "timestamp", SLICE_FMT(text));
     if (d.civil.year < -4713 || d.civil.year > 294277 || d.civil.hour > INT32_MAX / 3600)
         return out_of_range("timestamp", text);

@@ -47,8 +47,9 @@ struct parser {
 
 static status bad_syntax(const struct parser *p)
 {
-    return status_new(ST_INVALID_DATETIME_FORMAT, "invalid input syntax for type %s: \"%.*s\"",
-                      p->type, SLICE_FMT(p->text));
+    return status_new(ST_INVALID_DATETIME_FORMAT,
+                      "invalid input syntax for type " NAME_FMT ": \"%.*s\"", p->type,
+                      SLICE_FMT(p->text));
 }
 
 static status bad_range(const struct parser *p)

@@ -711,7 +711,7 @@ status numeric_to_int64(slice v, const char *type_name, int64_t *out)
         return status_new(ST_FEATURE_NOT_SUPPORTED, "cannot convert infinity to %s", type_name);
     num_round(&n, 0, NUMERIC_ROUND);
     if (!mpz_fits_slong_p(n.m))
-        return status_new(ST_NUMERIC_OUT_OF_RANGE, "%s out of range", type_name);
+        return status_new(ST_NUMERIC_OUT_OF_RANGE, NAME_FMT " out of range", type_name);
     *out = mpz_get_si(n.m);
     return STATUS_OK;
 }

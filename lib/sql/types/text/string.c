@@ -165,8 +165,8 @@ status string_fit(slice s, size_t characters, bool cut, const char *type, slice 
 
     for (size_t i = at; i < s.size && !cut; i++) {
         if (s.data[i] != ' ')
-            return status_new(ST_STRING_TRUNCATION, "value too long for type %s(%zu)", type,
-                              characters);
+            return status_new(ST_STRING_TRUNCATION, "value too long for type " NAME_FMT "(%zu)",
+                              type, characters);
     }
     *out = slice_make(s.data, at);
     return STATUS_OK;
