@@ -1,7 +1,5 @@
 /* Lists of conditions: their order of evaluation, common factors of an OR's arms, and the
  * single-relation conditions that an OR over several relations implies. */
-#include <string.h>
-
 #include "sql/catalog/named/routine.h"
 #include "sql/knobs.h"
 #include "sql/plan/planner_internal.h"
@@ -35,12 +33,8 @@ static double routine_cost(const struct routine_desc *d)
 {
     bool is_expression = d->language == OID_LANGUAGE_SQL && !d->is_security_definer &&
                          d->setting_count == 0 && d->statement_count <= 1;
-    const char *text = d->statement_count > 0 ? d->statements[0].text : d->body;
 
-    return is_expression && strcasestr(text, "from") == NULL &&
-                   strcasestr(text, "returning") == NULL
-               ? 1
-               : d->cost;
+    return is_expression && !d->facts.has_query ? 1 : d->cost;
 }
 
 /* Counts calls, as PostgreSQL does with functions of the usual cost. */

@@ -70,6 +70,17 @@ select sum(n::int) from (select set_config('app.row', g::text, false), (select c
 create function loud(n int) returns bool stable language plpgsql as $$ begin raise notice 'row %', n; assert n < 4; return true; end $$;
 select id from t where loud(id) limit 2;
 select id from t where loud(id);
+create sequence remarks;
+create function remarked(n int) returns bool stable language plpgsql as $$ begin raise /* a level: */ notice '%', nextval('remarks'); return true; end $$;
+select id from t where remarked(id) limit 2;
+select last_value from remarks;
+-- The COST of a function that PostgreSQL inlines does not count, whatever words it contains.
+create function digits() returns text stable language sql as $$ select '^[0-9]+$'::text $$;
+create function is_digits(from_user text) returns bool stable language sql as $$ select from_user ~ digits() -- from the start
+    and substring(from_user from 1 for 1) is distinct from '0' and from_user <> 'returning' $$;
+create table typed (s text);
+insert into typed values ('x'), ('7');
+select s from typed where is_digits(s) and s::int + 1 + 1 + 1 + 1 + 1 + 1 > 0;
 -- The clock.
 select bool_and(ended <= next) from (select ended, lead(began) over (order by g) as next
     from (select g, clock_timestamp() began, clock_timestamp() ended from generate_series(1, 500) g) x) y;

@@ -193,15 +193,6 @@ static void allow_collation(const struct collating *g, uint32_t oid, struct rule
     }
 }
 
-static bool may_say_collate(const struct routine_desc *r)
-{
-    bool found = r->body != NULL && strcasestr(r->body, "collate") != NULL;
-
-    for (size_t i = 0; i < r->statement_count; i++)
-        found |= strcasestr(r->statements[i].text, "collate") != NULL;
-    return found;
-}
-
 static status allow_used_collations(struct collating *g, struct rule *r)
 {
     const struct table_desc **tables;
@@ -217,7 +208,8 @@ static status allow_used_collations(struct collating *g, struct rule *r)
     for (size_t i = 0; i < count; i++) {
         if (named[i]->kind == OBJECT_TYPE)
             allow_collation(g, named[i]->type.collation, r);
-        may_use_any |= named[i]->kind == OBJECT_ROUTINE && may_say_collate(named[i]->routine);
+        may_use_any |=
+            named[i]->kind == OBJECT_ROUTINE && routine_mentions(named[i]->routine, "collate");
     }
     r->locale = may_use_any || g->default_locale != NULL ? "" : r->locale;
     for (size_t i = 0; may_use_any && i < count; i++)

@@ -92,8 +92,7 @@ static status bind_body(struct sql_context *c, struct arena *a, const struct exp
     if (node == NULL || node->node_case != NODE(SELECT_STMT) ||
         node->select_stmt->n_from_clause > 0 || node->select_stmt->into_clause != NULL ||
         node->select_stmt->with_clause != NULL ||
-        strcasestr(text + strspn(text, " \t\r\n") + 1, "select") !=
-            NULL) /* binding it would lock tables */
+        d->facts.has_query) /* binding it would lock tables */
         return STATUS_OK;
     TRY_RETURN(bind_atomic_statement(c, a, node, text, &variables, &q));
     if (!query_is_one_expression(q) || q->targets[0].expr->type != call->type)

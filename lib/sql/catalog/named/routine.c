@@ -1,7 +1,6 @@
 #include "sql/catalog/named/routine.h"
 
 #include <string.h>
-#include <strings.h>
 
 #include "base/sort.h"
 #include "sql/catalog/internal.h"
@@ -70,6 +69,7 @@ struct routine_desc *routine_desc_copy(struct arena *a, const struct routine_des
 
     d->body = arena_strdup(a, d->body);
     d->key = arena_strdup(a, d->key);
+    d->facts.words = DUPLICATE(a, d->facts.words, d->facts.word_count);
     d->aggregate.initial = arena_strdup(a, d->aggregate.initial);
     d->args = DUPLICATE(a, d->args, d->arg_count);
     for (size_t i = 0; i < d->arg_count; i++) {
@@ -334,23 +334,6 @@ static void list_columns(struct arena *a, const struct routine_desc *d, struct f
     f->column_names = names;
 }
 
-/* A volatile routine has side effects anyway. A match in a comment or a string only costs speed. */
-static bool sends_notices(const struct routine_desc *d)
-{
-    static const char *const levels[] = {"notice", "warning", "info"};
-
-    if (d->language != OID_LANGUAGE_PLPGSQL || d->volatility == VOLATILITY_VOLATILE)
-        return false;
-    for (const char *at = d->body; (at = strcasestr(at, "raise")) != NULL;) {
-        at += strlen("raise");
-        at += strspn(at, " \t\r\n");
-        for (size_t i = 0; i < ARRAY_LEN(levels); i++)
-            if (strncasecmp(at, levels[i], strlen(levels[i])) == 0)
-                return true;
-    }
-    return false;
-}
-
 struct function *routine_as_function(struct arena *a, const struct named_desc *n)
 {
     struct named_desc         *own = ARENA_NEW(a, struct named_desc);
@@ -373,7 +356,7 @@ struct function *routine_as_function(struct arena *a, const struct named_desc *n
                            .returns_set = d->returns_set,
                            .result_type = d->result_type,
                            .source = d->body,
-                           .effects = sends_notices(d) ? EFFECT_NOTICE : 0,
+                           .effects = d->facts.sends_notices ? EFFECT_NOTICE : 0,
                            .user = own};
     if (d->returns_set)
         f->set = call_set;

@@ -5,6 +5,7 @@
 #define LINERA_SQL_CATALOG_NAMED_ROUTINE_H
 
 #include "sql/catalog/named/named.h"
+#include "sql/catalog/named/routine_facts.h"
 #include "sql/catalog/policy.h"
 #include "sql/func/function.h"
 #include "sql/parse/parse.h"
@@ -56,8 +57,9 @@ struct routine_desc {
      * use. */
     enum body_form         body_form;
     float                  cost, rows;
-    /* The result of named_key(). Set only in stored descriptors. */
-    const char            *key;
+    /* These two are set only in stored descriptors. */
+    const char            *key; /* the result of named_key() */
+    struct routine_facts   facts;
     size_t                 statement_count; /* of BEGIN ATOMIC or RETURN */
     struct stored_query   *statements;
     size_t                 setting_count; /* SET name = value */

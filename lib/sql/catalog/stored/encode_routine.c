@@ -128,5 +128,6 @@ const struct routine_desc *decode_routine(struct arena *a, const Linera__Catalog
     for (size_t i = 0; i < m->n_settings; i++)
         d->settings[i] = (struct stored_setting){0, m->settings[i]->name, m->settings[i]->value};
     d->key = routine_key(a, name, d);
+    d->facts = routine_derive_facts(a, d);
     return d;
 }

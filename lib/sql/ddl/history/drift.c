@@ -2,7 +2,7 @@
 
 #include "sql/catalog/dependencies/edges.h"
 #include "sql/copier/definition.h"
-#include "sql/ddl/named/routine_body.h"
+#include "sql/catalog/named/routine.h"
 #include "sql/search/objects.h"
 
 static uint64_t key_of(struct descriptor x)
@@ -328,8 +328,7 @@ static bool body_may_read_tables(const struct routine_desc *r)
     for (size_t i = 0; i < r->statement_count; i++)
         if (r->statements[i].depends_count > 0)
             return true;
-    return routine_body_mentions(r, "execute") || routine_body_mentions(r, "table") ||
-           routine_body_mentions(r, "from");
+    return r->facts.runs_dynamic_sql || routine_mentions(r, "table") || routine_mentions(r, "from");
 }
 
 static status search_bodies(const struct ddl *d, struct walk *w, bool *may_read)
@@ -348,8 +347,8 @@ static status search_bodies(const struct ddl *d, struct walk *w, bool *may_read)
             continue;
         *may_read = body_may_read_tables(n->routine);
         for (const struct descriptor *x = all; x < all + count; x++) {
-            if (x->kind == OBJECT_CAST || (object_kind_is_named(x->kind) &&
-                                           routine_body_mentions(n->routine, x->named->name)))
+            if (x->kind == OBJECT_CAST ||
+                (object_kind_is_named(x->kind) && routine_mentions(n->routine, x->named->name)))
                 reach(w, x->oid);
             TRY_RETURN(sql_maybe_yield(d->c));
         }

@@ -7,7 +7,7 @@
 #include "sql/catalog/database_traits.h"
 #include "sql/catalog/placement/placement.h"
 #include "sql/ddl/restore/internal.h"
-#include "sql/ddl/named/routine_body.h"
+#include "sql/catalog/named/routine.h"
 
 /* Each table counts as this many bytes, so that a chunk of empty tables ends too. */
 enum { TABLE_COST = 16 << 10 };
@@ -46,7 +46,7 @@ static void note_mentioned(struct stage *s, const struct routine_desc *routine)
 {
     for (const struct item *it = s->r->items; it < s->r->items + s->r->item_count; it++)
         if (it->use == ITEM_BROUGHT && reference_to(it->new.kind) == REFERENCE_OBJECT &&
-            !has_rows(it->new) && routine_body_mentions(routine, descriptor_name(it->new)))
+            !has_rows(it->new) && routine_mentions(routine, descriptor_name(it->new)))
             note(s, REFERENCE_OBJECT, it->new.oid);
 }
 

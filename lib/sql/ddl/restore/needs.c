@@ -8,7 +8,6 @@
 #include "sql/catalog/rule.h"
 #include "sql/copier/definition.h"
 #include "sql/ddl/restore/internal.h"
-#include "sql/ddl/named/routine_body.h"
 
 enum { DOMAINS_MAX = 1000 };
 
@@ -163,8 +162,8 @@ status needs_warn_of_callees(const struct catalog_restore *r, const struct ddl *
 
             TRY_RETURN(sql_maybe_yield(d->c));
             if (it->old.kind != OBJECT_ROUTINE || it->use != ITEM_UNUSED || it->match != 0 ||
-                is_told[k] ||
-                !routine_body_calls(callers[i]->old.named->routine, it->old.named->name))
+                is_told[k] || callers[i]->old.named->routine->body_form != BODY_STRING ||
+                !routine_mentions_call(callers[i]->old.named->routine, it->old.named->name))
                 continue;
             is_told[k] = true;
             callers[count++] = it;
