@@ -70,12 +70,11 @@ static bool is_in_scope(struct writing *x, const struct object *o)
         return o->schema->database_oid == database;
     case OBJECT_DATABASE:
         return o->oid == database;
-    case OBJECT_SUBSCRIPTION: /* it is never restored, and may contain a password */
-        return false;
     case OBJECT_STATISTICS:
         return umap_has(&x->tables, o->oid);
     default:
-        return object_kind_is_named(o->kind) && o->named->database_oid == database;
+        return object_kind_is_named(o->kind) && !named_kinds[o->kind].is_never_copied &&
+               o->named->database_oid == database;
     }
 }
 

@@ -8,29 +8,33 @@
 #include "base/status.h"
 #include "sql/catalog/descriptor.h"
 
+struct named_desc;
+
 enum object_kind {
     OBJECT_TABLE = 1,
     OBJECT_SCHEMA,
     OBJECT_DATABASE,
     OBJECT_ROLE,
     OBJECT_STATISTICS,
-    /* Each of these is a struct named_desc (named.h). */
-    OBJECT_TYPE,
-    OBJECT_EXTENSION,
-    OBJECT_COLLATION,
-    OBJECT_SEARCH_CONFIG,
-    OBJECT_SEARCH_DICTIONARY,
-    OBJECT_EXTENDED_STATISTICS,
-    OBJECT_ROUTINE,
-    OBJECT_OPERATOR,
-    OBJECT_CAST,
-    OBJECT_PUBLICATION,
-    OBJECT_PUBLISHED_TABLE, /* the members of a publication: named/publication.h */
-    OBJECT_PUBLISHED_SCHEMA,
-    OBJECT_SUBSCRIPTION,
-    OBJECT_EVENT_TRIGGER, /* named/event_trigger.h */
+/* Each of these is a struct named_desc (named/named.h). The first is OBJECT_TYPE. */
+#define KIND(name, ...) OBJECT_##name,
+#include "sql/catalog/named/kinds.def"
     OBJECT_KIND_END
 };
+
+/* named/kinds.def, by enum object_kind. The other kinds have zeros. */
+extern const struct named_kind {
+    const char *noun;
+    uint32_t class;
+    /* Where its name is unique. A global object also belongs to no schema. */
+    enum { KIND_IN_SCHEMA, KIND_IN_DATABASE, KIND_GLOBAL } place;
+    /* Which ids named_desc.data has: none, a list, text search mappings, or a stored query. */
+    enum { KIND_DATA_PLAIN, KIND_DATA_OIDS, KIND_DATA_MAPPINGS, KIND_DATA_QUERY } data;
+    bool is_never_copied; /* by a backup, TEMPLATE or UNDROP */
+    bool needs_superuser; /* to create it, and so to bring it back */
+    bool fires_no_event;
+    bool (*is_sound)(const struct named_desc *decoded); /* may be NULL */
+} named_kinds[OBJECT_KIND_END];
 
 static inline bool object_kind_is_named(enum object_kind kind)
 {
@@ -42,22 +46,16 @@ static inline bool object_kind_is_published(enum object_kind kind)
     return kind == OBJECT_PUBLISHED_TABLE || kind == OBJECT_PUBLISHED_SCHEMA;
 }
 
-/* Publications, their members, and subscriptions. */
-static inline bool object_kind_is_replication(enum object_kind kind)
-{
-    return kind >= OBJECT_PUBLICATION && kind <= OBJECT_SUBSCRIPTION;
-}
-
 /* Named objects that belong to the database, and to no schema. */
 static inline bool object_kind_is_global(enum object_kind kind)
 {
-    return object_kind_is_replication(kind) || kind == OBJECT_EVENT_TRIGGER;
+    return named_kinds[kind].place == KIND_GLOBAL;
 }
 
 /* For a named object: whether its name is unique in its schema, rather than in the database. */
 static inline bool object_kind_is_in_schema(enum object_kind kind)
 {
-    return kind != OBJECT_EXTENSION && kind != OBJECT_CAST && !object_kind_is_global(kind);
+    return named_kinds[kind].place == KIND_IN_SCHEMA;
 }
 
 /* The cache, each view that looked it up, and each overlay hold one reference. Immutable except for

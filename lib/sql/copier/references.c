@@ -92,41 +92,25 @@ static status walk_packed_query(const struct walk *w, ProtobufCBinaryData *data)
     return STATUS_OK;
 }
 
-/* No default case: a new kind of object must declare here what its data contains. */
 static status walk_data(const struct walk *w, Linera__Catalog__Named *n)
 {
-    switch ((enum object_kind)n->kind) {
-    case OBJECT_EXTENSION: /* its views */
-        for (uint8_t *p = n->data.data; n->data.len > 0 && p + 4 <= n->data.data + n->data.len;
-             p += 4)
-            put_u32le(p, references_visit(w->r, REFERENCE_OBJECT, get_u32le(p)));
-        return STATUS_OK;
-    case OBJECT_SEARCH_CONFIG:
+    if (!object_kind_is_named((enum object_kind)n->kind))
+        return status_new(ST_CORRUPT, "descriptor \"%s\" has an unknown kind", n->name);
+    switch (named_kinds[n->kind].data) {
+    case KIND_DATA_OIDS:
+        for (size_t at = 0; at + 4 <= n->data.len; at += 4)
+            put_u32le(n->data.data + at,
+                      references_visit(w->r, REFERENCE_OBJECT, get_u32le(n->data.data + at)));
+        break;
+    case KIND_DATA_MAPPINGS:
         n->data = pb_bytes(walk_mappings(w, pb_slice(n->data)));
-        return STATUS_OK;
-    case OBJECT_EXTENDED_STATISTICS:
+        break;
+    case KIND_DATA_QUERY:
         return walk_packed_query(w, &n->data);
-    case OBJECT_TYPE:
-    case OBJECT_COLLATION:
-    case OBJECT_SEARCH_DICTIONARY:
-    case OBJECT_ROUTINE:
-    case OBJECT_OPERATOR:
-    case OBJECT_CAST:
-    case OBJECT_PUBLICATION:
-    case OBJECT_PUBLISHED_TABLE:
-    case OBJECT_PUBLISHED_SCHEMA:
-    case OBJECT_EVENT_TRIGGER:
-    case OBJECT_SUBSCRIPTION: /* never copied */
-        return STATUS_OK;
-    case OBJECT_TABLE:
-    case OBJECT_SCHEMA:
-    case OBJECT_DATABASE:
-    case OBJECT_ROLE:
-    case OBJECT_STATISTICS:
-    case OBJECT_KIND_END:
+    case KIND_DATA_PLAIN:
         break;
     }
-    UNREACHABLE();
+    return STATUS_OK;
 }
 
 static enum reference_kind kind_of_own_oid(const Linera__Catalog__Descriptor *d)

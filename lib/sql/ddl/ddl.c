@@ -2,7 +2,6 @@
 #include "sql/catalog/history/journal.h"
 #include "sql/ddl/drop_absent.h"
 #include "sql/ddl/named/extension.h"
-#include "sql/ddl/events/event_trigger.h"
 #include "sql/ddl/index.h"
 #include "sql/ddl/large_objects.h"
 #include "sql/ddl/online/online.h"

@@ -1,7 +1,7 @@
 /* DROP: resolves the names in the statement, locks and drops the objects with their dependents
  * (drop_dependents.h), and words the messages about them. */
 #include "sql/ddl/drop_dependents.h"
-#include "sql/ddl/events/event_trigger.h"
+#include "sql/ddl/events/notes.h"
 #include "sql/ddl/trigger.h"
 #include "base/hmap.h"
 #include "sql/catalog/builtin/virtual.h"

@@ -9,18 +9,6 @@
 #include "sql/ddl/named/named.h"
 #include "sql/ddl/privileges/privileges.h"
 
-struct kind;
-
-/* OK: the object is built in. */
-typedef status find_fn(const struct ddl *d, const struct kind *k, const PgQuery__Node *object);
-
-struct kind {
-    PgQuery__ObjectType type;
-    const char         *tag, *noun;
-    find_fn            *find;
-    const char         *built_in; /* for find_by_name(): space-separated names */
-};
-
 static status absent(const char *noun, const char *name)
 {
     return status_new(ST_UNDEFINED_OBJECT, "%s \"%s\" does not exist", noun, name);
@@ -33,7 +21,8 @@ static status check_schema(const struct ddl *d, struct written_name name)
     return name.schema != NULL ? ddl_schema_oid(d, name.schema, &oid) : STATUS_OK;
 }
 
-static status find_by_name(const struct ddl *d, const struct kind *k, const PgQuery__Node *object)
+static status find_by_name(const struct ddl *d, const struct written_kind *k,
+                           const PgQuery__Node *object)
 {
     struct written_name name = name_of_node(object);
 
@@ -42,24 +31,26 @@ static status find_by_name(const struct ddl *d, const struct kind *k, const PgQu
         (name.schema == NULL || ddl_equal(name.schema, "pg_catalog")) &&
         strstr(k->built_in, arena_printf(d->a, " %s ", name.name)) != NULL)
         return STATUS_OK;
-    return absent(k->noun, name.name);
+    return absent(k->absent, name.name);
 }
 
-static status find_transform(const struct ddl *d, const struct kind *k, const PgQuery__Node *object)
+static status find_transform(const struct ddl *d, const struct written_kind *k,
+                             const PgQuery__Node *object)
 {
     uint32_t type;
 
     TRY_RETURN(bind_type_name(d->c, object->list->items[0], d->text, &type, &(int32_t){0}));
-    return status_new(ST_UNDEFINED_OBJECT, "%s for type %s language \"%s\" does not exist", k->noun,
-                      ddl_type_name(d, type), ddl_node_string(object->list->items[1]));
+    return status_new(ST_UNDEFINED_OBJECT, "%s for type %s language \"%s\" does not exist",
+                      k->absent, ddl_type_name(d, type), ddl_node_string(object->list->items[1]));
 }
 
 /* Of an operator class or family. The list has the method, and then the name. */
-static status find_class(const struct ddl *d, const struct kind *k, const PgQuery__Node *object)
+static status find_class(const struct ddl *d, const struct written_kind *k,
+                         const PgQuery__Node *object)
 {
     const char         *method = ddl_node_string(object->list->items[0]);
     struct written_name name = name_of_parts(object->list->items + 1, object->list->n_items - 1);
-    bool                is_family = k->type == PG_QUERY__OBJECT_TYPE__OBJECT_OPFAMILY;
+    bool                is_family = k->written == PG_QUERY__OBJECT_TYPE__OBJECT_OPFAMILY;
     const struct index_class *c;
     enum index_method         m;
 
@@ -72,10 +63,10 @@ static status find_class(const struct ddl *d, const struct kind *k, const PgQuer
             catalog_builtin_is_in(d->v, c->oid, name.schema))
             return STATUS_OK;
     return status_new(ST_UNDEFINED_OBJECT, "%s \"%s\" does not exist for access method \"%s\"",
-                      k->noun, name.name, method);
+                      k->absent, name.name, method);
 }
 
-static status find_foreign_table(const struct ddl *d, const struct kind *k,
+static status find_foreign_table(const struct ddl *d, const struct written_kind *k,
                                  const PgQuery__Node *object)
 {
     struct written_name name = name_of_node(object);
@@ -83,30 +74,26 @@ static status find_foreign_table(const struct ddl *d, const struct kind *k,
     TRY_RETURN(check_schema(d, name));
     TRY_RETURN(catalog_check_usage(d->v, name.schema));
     if (catalog_relation_oid(d->v, name.schema, name.name) == 0)
-        return absent(k->noun, name.name);
+        return absent(k->absent, name.name);
     return status_new(ST_WRONG_OBJECT_TYPE, "\"%s\" is not a foreign table", name.name);
 }
 
-#define KIND(type, ...)                                                                            \
-    {                                                                                              \
-        PG_QUERY__OBJECT_TYPE__OBJECT_##type, __VA_ARGS__                                          \
+/* OK: the object is built in. */
+static status find_absent(const struct ddl *d, const struct written_kind *k,
+                          const PgQuery__Node *object)
+{
+    switch (k->written) {
+    case PG_QUERY__OBJECT_TYPE__OBJECT_FOREIGN_TABLE:
+        return find_foreign_table(d, k, object);
+    case PG_QUERY__OBJECT_TYPE__OBJECT_OPCLASS:
+    case PG_QUERY__OBJECT_TYPE__OBJECT_OPFAMILY:
+        return find_class(d, k, object);
+    case PG_QUERY__OBJECT_TYPE__OBJECT_TRANSFORM:
+        return find_transform(d, k, object);
+    default:
+        return find_by_name(d, k, object);
     }
-
-static const struct kind kinds[] = {
-    KIND(ACCESS_METHOD, "DROP ACCESS METHOD", "access method", find_by_name,
-         " heap btree hash gist gin spgist brin "),
-    KIND(CONVERSION, "DROP CONVERSION", "conversion", find_by_name, NULL),
-    KIND(FDW, "DROP FOREIGN DATA WRAPPER", "foreign-data wrapper", find_by_name, NULL),
-    KIND(FOREIGN_SERVER, "DROP SERVER", "server", find_by_name, NULL),
-    KIND(FOREIGN_TABLE, "DROP FOREIGN TABLE", "foreign table", find_foreign_table, NULL),
-    KIND(LANGUAGE, "DROP LANGUAGE", "language", find_by_name, " internal c sql plpgsql "),
-    KIND(OPCLASS, "DROP OPERATOR CLASS", "operator class", find_class, NULL),
-    KIND(OPFAMILY, "DROP OPERATOR FAMILY", "operator family", find_class, NULL),
-    KIND(TRANSFORM, "DROP TRANSFORM", "transform", find_transform, NULL),
-    KIND(TSPARSER, "DROP TEXT SEARCH PARSER", "text search parser", find_by_name, " default "),
-    KIND(TSTEMPLATE, "DROP TEXT SEARCH TEMPLATE", "text search template", find_by_name,
-         " simple snowball synonym ispell thesaurus "),
-};
+}
 
 /* Consumes the status of a search. */
 static status conclude(const struct ddl *d, const char *noun, bool missing_ok, status st)
@@ -138,17 +125,16 @@ status drop_skips_schema(const struct ddl *d, const char *schema, bool missing_o
 
 status drop_absent(const struct ddl *d, const PgQuery__DropStmt *s)
 {
-    for (const struct kind *k = kinds; k < kinds + ARRAY_LEN(kinds); k++) {
-        if (k->type != s->remove_type)
-            continue;
-        d->result->tag = k->tag;
-        for (size_t i = 0; i < s->n_objects; i++) {
-            TRY_RETURN(sql_maybe_yield(d->c));
-            TRY_RETURN(conclude(d, k->noun, s->missing_ok, k->find(d, k, s->objects[i])));
-        }
-        return STATUS_OK;
+    const struct written_kind *k = written_kind_of(s->remove_type);
+
+    if (k->absent == NULL)
+        return STATUS_NO_DATA;
+    d->result->tag = k->drop_tag;
+    for (size_t i = 0; i < s->n_objects; i++) {
+        TRY_RETURN(sql_maybe_yield(d->c));
+        TRY_RETURN(conclude(d, k->absent, s->missing_ok, find_absent(d, k, s->objects[i])));
     }
-    return STATUS_NO_DATA;
+    return STATUS_OK;
 }
 
 status ddl_drop_tablespace(const struct ddl *d, const PgQuery__DropTableSpaceStmt *s)

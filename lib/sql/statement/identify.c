@@ -22,6 +22,9 @@ enum { KIND, SCHEMA, NAME, IDENTITY, FIELDS };
 /* An object whose name is unique in the database, one in a schema, and a part of a table. */
 #define GLOBAL(name) NULL, NULL, "quote_ident(" name ")", "quote_ident(" name ")"
 #define IN_SCHEMA(schema, name) NULL, NSP(schema), "quote_ident(" name ")", QUALIFIED(schema, name)
+#define NAMED_GLOBAL(prefix) GLOBAL(prefix "name")
+#define NAMED_IN_DATABASE(prefix) GLOBAL(prefix "name")
+#define NAMED_IN_SCHEMA(prefix) IN_SCHEMA(prefix "namespace", prefix "name")
 #define PART(name, table) NULL, NULL, NULL, "quote_ident(" name ") || ' on ' || " RELATION(table)
 #define PUBLISHED(target, publication) \
     NULL, NULL, NULL, target " || ' in publication ' || (SELECT pubname FROM pg_catalog.pg_publication u WHERE u.oid = " publication ")"
@@ -46,7 +49,6 @@ static const struct object_class {
         NSP("relnamespace"), "quote_ident(relname)",
         QUALIFIED("relnamespace", "relname") " || CASE part WHEN 0 THEN '' ELSE '.' || "
         "(SELECT quote_ident(attname) FROM pg_catalog.pg_attribute WHERE attrelid = o.oid AND attnum = part) END"}},
-    {"pg_collation", "collation", {IN_SCHEMA("collnamespace", "collname")}},
     {"pg_constraint", "constraint", {
         "CASE conrelid WHEN 0 THEN 'domain constraint' ELSE 'table constraint' END", NSP("connamespace"), NULL,
         "quote_ident(conname) || ' on ' || coalesce(" RELATION("conrelid") ", " TYPE("contypid") ")"}},
@@ -55,8 +57,6 @@ static const struct object_class {
         "concat('for role ', quote_ident(pg_get_userbyid(defaclrole)), ' in schema ' || " NSP("defaclnamespace") ", ' on ', "
         "CASE defaclobjtype WHEN 'r' THEN 'tables' WHEN 'S' THEN 'sequences' WHEN 'f' THEN 'functions' "
         "WHEN 'T' THEN 'types' ELSE 'schemas' END)"}},
-    {"pg_event_trigger", "event trigger", {GLOBAL("evtname")}},
-    {"pg_extension", "extension", {GLOBAL("extname")}},
     {"pg_language", "language", {GLOBAL("lanname")}},
     {"pg_namespace", "schema", {GLOBAL("nspname")}},
     {"pg_opclass", "operator class", {FOR_METHOD("opcnamespace", "opcname", "opcmethod")}},
@@ -69,19 +69,17 @@ static const struct object_class {
         "CASE prokind WHEN 'a' THEN 'aggregate' WHEN 'p' THEN 'procedure' ELSE 'function' END", NSP("pronamespace"), NULL,
         QUALIFIED("pronamespace", "proname") " || '(' || coalesce((SELECT string_agg(" TYPE("argument") ", ',' ORDER BY place) "
         "FROM unnest(proargtypes::pg_catalog.oid[]) WITH ORDINALITY u (argument, place)), '') || ')'"}},
-    {"pg_publication", "publication", {GLOBAL("pubname")}},
     {"pg_publication_namespace", "publication namespace", {PUBLISHED(NSP("pnnspid"), "pnpubid")}},
     {"pg_publication_rel", "publication relation", {PUBLISHED(RELATION("prrelid"), "prpubid")}},
     {"pg_rewrite", "rule", {PART("rulename", "ev_class")}},
-    {"pg_statistic_ext", "statistics object", {IN_SCHEMA("stxnamespace", "stxname")}},
-    {"pg_subscription", "subscription", {GLOBAL("subname")}},
     {"pg_tablespace", "tablespace", {GLOBAL("spcname")}},
     {"pg_trigger", "trigger", {PART("tgname", "tgrelid")}},
-    {"pg_ts_config", "text search configuration", {IN_SCHEMA("cfgnamespace", "cfgname")}},
-    {"pg_ts_dict", "text search dictionary", {IN_SCHEMA("dictnamespace", "dictname")}},
     {"pg_ts_parser", "text search parser", {IN_SCHEMA("prsnamespace", "prsname")}},
     {"pg_ts_template", "text search template", {IN_SCHEMA("tmplnamespace", "tmplname")}},
     {"pg_type", "type", {NULL, NSP("o.typnamespace"), "quote_ident(o.typname)", TYPE("o.oid")}},
+/* The first entry for a catalog counts. */
+#define KIND(name, noun, catalog, class, prefix, place, ...) {#catalog, noun, {NAMED_##place(#prefix)}},
+#include "sql/catalog/named/kinds.def"
 };
 // clang-format on
 

@@ -225,8 +225,8 @@ static status describe_relation(struct fn_call *call, uint32_t oid, struct buf *
 /* Nothing for an object that does not exist. */
 static status describe(struct fn_call *call, int64_t class, uint32_t oid, struct buf *out)
 {
-    for (enum object_kind kind = OBJECT_PUBLICATION; object_kind_is_global(kind); kind++) {
-        if (class != named_class(kind))
+    for (enum object_kind kind = OBJECT_TYPE; kind < OBJECT_KIND_END; kind++) {
+        if (class != named_class(kind) || !object_kind_is_global(kind))
             continue;
         const struct named_desc *n = catalog_pin_named(call->context->catalog, oid);
 

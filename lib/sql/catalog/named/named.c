@@ -9,26 +9,16 @@
 #include "sql/types/standard_domains.h"
 #include "sql/types/type.h"
 
+#define KIND_CHECKS
+#include "sql/catalog/named/kinds.def"
+#undef KIND_CHECKS
+
 enum { MEMBERS_PER_EXTENSION = 1000 };
 
-static const struct {
-    const char *name;
-    uint32_t class;
-} kinds[OBJECT_KIND_END] = {
-    [OBJECT_TYPE] = {"type", 1247},
-    [OBJECT_EXTENSION] = {"extension", 3079},
-    [OBJECT_COLLATION] = {"collation", 3456},
-    [OBJECT_SEARCH_CONFIG] = {"text search configuration", 3602},
-    [OBJECT_SEARCH_DICTIONARY] = {"text search dictionary", 3600},
-    [OBJECT_EXTENDED_STATISTICS] = {"statistics object", 3381},
-    [OBJECT_ROUTINE] = {"function", 1255},
-    [OBJECT_OPERATOR] = {"operator", 2617},
-    [OBJECT_CAST] = {"cast", 2605},
-    [OBJECT_PUBLICATION] = {"publication", 6104},
-    [OBJECT_PUBLISHED_TABLE] = {"publication of table", 6106},
-    [OBJECT_PUBLISHED_SCHEMA] = {"publication of schema", 6237},
-    [OBJECT_SUBSCRIPTION] = {"subscription", 6100},
-    [OBJECT_EVENT_TRIGGER] = {"event trigger", 3466},
+const struct named_kind named_kinds[OBJECT_KIND_END] = {
+#define KIND(name, words, catalog, oid, prefix, where, holds, ...)                                 \
+    [OBJECT_##name] = {words, oid, .place = KIND_##where, .data = KIND_DATA_##holds, __VA_ARGS__},
+#include "sql/catalog/named/kinds.def"
 };
 
 uint32_t named_parent(const struct named_desc *n)
@@ -43,16 +33,6 @@ const char *named_key(const struct named_desc *n)
            : n->kind == OBJECT_CAST     ? n->cast->key
            : n->member != NULL          ? n->member->key
                                         : n->name;
-}
-
-const char *named_kind_name(enum object_kind kind)
-{
-    return kinds[kind].name;
-}
-
-uint32_t named_class(enum object_kind kind)
-{
-    return kinds[kind].class;
 }
 
 /* ---- finding ---- */

@@ -76,16 +76,23 @@ struct named_desc {
     const void *stored; /* the decoded message, to preserve fields of newer nodes */
 };
 
-/* The namespace of the name: the database for an extension, a cast and the objects of logical
- * replication, otherwise the schema. */
+/* The namespace of the name: the schema or the database. */
 uint32_t    named_parent(const struct named_desc *n);
 /* The key that is unique in that namespace: the name, plus the input types for a routine, operator
  * or cast. */
 const char *named_key(const struct named_desc *n);
+
 /* "type", "text search dictionary" ... */
-const char *named_kind_name(enum object_kind kind);
+static inline const char *named_kind_name(enum object_kind kind)
+{
+    return named_kinds[kind].noun;
+}
+
 /* The OID of pg_type, pg_extension ... */
-uint32_t    named_class(enum object_kind kind);
+static inline uint32_t named_class(enum object_kind kind)
+{
+    return named_kinds[kind].class;
+}
 
 /* The newest version that the view sees, without validation or a lock. NULL if the view's database
  * has no such object. Valid until the next yield. */

@@ -1,6 +1,5 @@
 #include "sql/catalog/stored/encode_named.h"
 
-#include "sql/catalog/named/event_trigger.h"
 #include "base/sort.h"
 #include "sql/catalog/named/publication.h"
 #include "sql/catalog/stored/encode_access.h"
@@ -255,7 +254,7 @@ status decode_named(struct arena *a, const Linera__Catalog__Named *m, struct obj
         (d->kind == OBJECT_ROUTINE && (d->routine == NULL || has_field_zero(&m->routine->base))) ||
         (d->kind == OBJECT_OPERATOR && (d->op == NULL || has_field_zero(&m->op->base))) ||
         (d->kind == OBJECT_CAST && (d->cast == NULL || has_field_zero(&m->cast->base))) ||
-        (d->kind == OBJECT_EVENT_TRIGGER && !event_trigger_is_sound(d)) ||
+        (named_kinds[d->kind].is_sound != NULL && !named_kinds[d->kind].is_sound(d)) ||
         (object_kind_is_published(d->kind) && !decode_member(a, m->member, d)) ||
         (d->kind == OBJECT_TYPE && (m->type == NULL || !decode_type(a, m->type, &d->type))))
         return status_new(ST_CORRUPT, "descriptor %u (\"%s\") is damaged", o->oid, d->name);

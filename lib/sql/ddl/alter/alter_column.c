@@ -3,7 +3,7 @@
 #include "sql/catalog/cache/recovery.h"
 #include "sql/catalog/primary_key.h"
 #include "sql/ddl/alter/alter.h"
-#include "sql/ddl/events/event_trigger.h"
+#include "sql/ddl/events/notes.h"
 #include "sql/ddl/regional_by_row.h"
 
 #include "sql/bind/default.h"

@@ -4,7 +4,7 @@
 #include "cluster/version.h"
 #include "sql/catalog/named/publication.h"
 #include "sql/catalog/search.h"
-#include "sql/ddl/events/event_trigger.h"
+#include "sql/ddl/events/notes.h"
 #include "sql/ddl/index.h"
 #include "sql/ddl/privileges/privileges.h"
 #include "sql/ddl/shards.h"

@@ -3,7 +3,7 @@
 #include "cluster/version.h"
 #include "sql/catalog/named/collation.h"
 #include "sql/ddl/alter/alter.h"
-#include "sql/ddl/events/event_trigger.h"
+#include "sql/ddl/events/notes.h"
 #include "sql/ddl/regional_by_row.h"
 
 #include "sql/catalog/policy.h"

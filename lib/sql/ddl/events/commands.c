@@ -5,6 +5,7 @@
 #include "sql/catalog/builtin/index_class.h"
 #include "sql/catalog/named/types.h"
 #include "sql/ddl/events/internal.h"
+#include "sql/ddl/named/named.h"
 #include "sql/system/large_object/store.h"
 
 #define NODE(name)   PG_QUERY__NODE__NODE_##name##_STMT
@@ -231,7 +232,7 @@ static void add_large_object(struct ddl_events *e, const PgQuery__Node *n)
 
 static const char *plural_noun(struct ddl_events *e, PgQuery__ObjectType type)
 {
-    return arena_printf(e->a, "%sS", event_noun_of(type));
+    return arena_printf(e->a, "%sS", written_kind_of(type)->words);
 }
 
 static void add_members(struct ddl_events *e)
@@ -250,7 +251,8 @@ status event_list_commands(struct ddl_events *e)
     case NODE(DROP_OWNED):
         break;
     case NODE(GRANT):
-        add(e, e->tag, (struct address){.type = event_noun_of(e->node->grant_stmt->objtype)});
+        add(e, e->tag,
+            (struct address){.type = written_kind_of(e->node->grant_stmt->objtype)->words});
         break;
     case NODE(ALTER_DEFAULT_PRIVILEGES):
         add(e, e->tag,

@@ -1,7 +1,7 @@
 /* The rows of pg_event_trigger_dropped_objects(): what the descriptors had before a statement, and
  * lack after it. */
 #include "sql/catalog/named/types.h"
-#include "sql/ddl/events/event_trigger.h"
+#include "sql/ddl/events/notes.h"
 #include "sql/ddl/events/internal.h"
 #include "sql/system/rows.h"
 
@@ -131,7 +131,7 @@ static void add_whole(struct ddl_events *e, struct descriptor x)
         add_relation(e, x);
     else if (x.kind == OBJECT_SCHEMA)
         add(e, address_of(e, x), cause_of(e, DROP_SCHEMA, x.oid, 0));
-    else if (object_kind_is_named(x.kind) && x.kind != OBJECT_EVENT_TRIGGER)
+    else if (object_kind_is_named(x.kind) && !named_kinds[x.kind].fires_no_event)
         add(e, address_of(e, x),
             hmap_count(&e->drops) == 0 ? BY_NAME : cause_of(e, DROP_NAMED, x.oid, 0));
     if (x.kind == OBJECT_TYPE)

@@ -1,7 +1,7 @@
-#include "sql/ddl/events/event_trigger.h"
-
+/* CREATE and ALTER EVENT TRIGGER. */
 #include "base/ascii.h"
 #include "sql/ddl/events/internal.h"
+#include "sql/ddl/named/named.h"
 #include "sql/ddl/named/publication.h"
 #include "sql/ddl/trigger.h"
 

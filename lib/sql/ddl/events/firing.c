@@ -1,7 +1,7 @@
 #include "sql/ddl/events/firing.h"
 
 #include "base/sort.h"
-#include "sql/ddl/events/event_trigger.h"
+#include "sql/ddl/events/notes.h"
 #include "sql/ddl/events/internal.h"
 #include "sql/routine_calls.h"
 

@@ -63,8 +63,6 @@ static inline void event_rows_add(struct ddl_events *e, struct event_rows *rows,
 
 /* The command tag under which the statement fires triggers, in `a`; NULL: it fires none. */
 const char *event_tag_of(const struct sql_context *c, struct arena *a, const PgQuery__Node *node);
-/* "TABLE", "EVENT TRIGGER" ... */
-const char *event_noun_of(PgQuery__ObjectType type);
 /* Whether WHEN may list `tag`, which is `written` in upper case. */
 status      event_check_tag(const struct sql_context *c, enum ddl_event event, const char *tag,
                             const char *written) MUST_CHECK;

@@ -1,80 +1,12 @@
 /* The command tags of event triggers. */
 #include "base/search.h"
 #include "sql/ddl/events/internal.h"
+#include "sql/ddl/named/named.h"
 #include "sql/statement/kind.h"
 
-#define NOUN(type, name, ...)                                                                      \
-    {                                                                                              \
-        PG_QUERY__OBJECT_TYPE__OBJECT_##type, name, __VA_ARGS__                                    \
-    }
-
-/* A trigger may name kinds that cannot be created here, so that dumps load. */
-static const struct noun {
-    PgQuery__ObjectType type;
-    const char         *name;
-    bool                fires; /* objects of the cluster, and event triggers, do not */
-} nouns[] = {
-    NOUN(ACCESS_METHOD, "ACCESS METHOD", true),
-    NOUN(AGGREGATE, "AGGREGATE", true),
-    NOUN(ATTRIBUTE, "TYPE", true),
-    NOUN(CAST, "CAST", true),
-    NOUN(COLLATION, "COLLATION", true),
-    NOUN(COLUMN, "TABLE", true),
-    NOUN(CONVERSION, "CONVERSION", true),
-    NOUN(DATABASE, "DATABASE", false),
-    NOUN(DOMAIN, "DOMAIN", true),
-    NOUN(DOMCONSTRAINT, "DOMAIN", true),
-    NOUN(EVENT_TRIGGER, "EVENT TRIGGER", false),
-    NOUN(EXTENSION, "EXTENSION", true),
-    NOUN(FDW, "FOREIGN DATA WRAPPER", true),
-    NOUN(FOREIGN_SERVER, "SERVER", true),
-    NOUN(FOREIGN_TABLE, "FOREIGN TABLE", true),
-    NOUN(FUNCTION, "FUNCTION", true),
-    NOUN(INDEX, "INDEX", true),
-    NOUN(LANGUAGE, "LANGUAGE", true),
-    NOUN(LARGEOBJECT, "LARGE OBJECT", true),
-    NOUN(MATVIEW, "MATERIALIZED VIEW", true),
-    NOUN(OPCLASS, "OPERATOR CLASS", true),
-    NOUN(OPERATOR, "OPERATOR", true),
-    NOUN(OPFAMILY, "OPERATOR FAMILY", true),
-    NOUN(PARAMETER_ACL, "PARAMETER", false),
-    NOUN(POLICY, "POLICY", true),
-    NOUN(PROCEDURE, "PROCEDURE", true),
-    NOUN(PUBLICATION, "PUBLICATION", true),
-    NOUN(ROLE, "ROLE", false),
-    NOUN(ROUTINE, "ROUTINE", true),
-    NOUN(RULE, "RULE", true),
-    NOUN(SCHEMA, "SCHEMA", true),
-    NOUN(SEQUENCE, "SEQUENCE", true),
-    NOUN(STATISTIC_EXT, "STATISTICS", true),
-    NOUN(SUBSCRIPTION, "SUBSCRIPTION", true),
-    NOUN(TABCONSTRAINT, "TABLE", true),
-    NOUN(TABLE, "TABLE", true),
-    NOUN(TABLESPACE, "TABLESPACE", false),
-    NOUN(TRANSFORM, "TRANSFORM", true),
-    NOUN(TRIGGER, "TRIGGER", true),
-    NOUN(TSCONFIGURATION, "TEXT SEARCH CONFIGURATION", true),
-    NOUN(TSDICTIONARY, "TEXT SEARCH DICTIONARY", true),
-    NOUN(TSPARSER, "TEXT SEARCH PARSER", true),
-    NOUN(TSTEMPLATE, "TEXT SEARCH TEMPLATE", true),
-    NOUN(TYPE, "TYPE", true),
-    NOUN(USER_MAPPING, "USER MAPPING", true),
-    NOUN(VIEW, "VIEW", true),
-};
-
-static const struct noun *noun_of(PgQuery__ObjectType type)
+static bool fires(const struct written_kind *k)
 {
-    static const struct noun unknown = {.name = "???"};
-
-    for (size_t i = 0; i < ARRAY_LEN(nouns); i++)
-        if (nouns[i].type == type)
-            return &nouns[i];
-    return &unknown;
-}
-
-const char *event_noun_of(PgQuery__ObjectType type)
-{
-    return noun_of(type)->name;
+    return k->drop_tag != NULL && !k->is_of_cluster && !named_kinds[k->kind].fires_no_event;
 }
 
 enum tag_use { TAG_UNKNOWN, TAG_SILENT, TAG_FIRES };
@@ -101,11 +33,12 @@ static enum tag_use use_of(const struct sql_context *c, const char *tag)
         return dialect_has(c, SINCE_17_DDL_RULES) ? TAG_FIRES : TAG_SILENT;
     if (cstrs_contain(others, ARRAY_LEN(others), tag))
         return TAG_FIRES;
+    /* A trigger may name kinds that cannot be created here, so that dumps load. */
     for (size_t i = 0; i < ARRAY_LEN(verbs); i++)
-        for (size_t k = 0; k < ARRAY_LEN(nouns); k++)
+        for (const struct written_kind *k = written_kinds; k->drop_tag != NULL; k++)
             if (strncmp(tag, verbs[i], strlen(verbs[i])) == 0 &&
-                ddl_equal(tag + strlen(verbs[i]), nouns[k].name))
-                return nouns[k].fires ? TAG_FIRES : TAG_SILENT;
+                ddl_equal(tag + strlen(verbs[i]), k->words))
+                return fires(k) ? TAG_FIRES : TAG_SILENT;
     return cstrs_contain(silent, ARRAY_LEN(silent), tag) ? TAG_SILENT : TAG_UNKNOWN;
 }
 
@@ -126,7 +59,7 @@ status event_check_tag(const struct sql_context *c, enum ddl_event event, const 
 
 static const char *with_noun(struct arena *a, const char *verb, PgQuery__ObjectType type)
 {
-    return arena_printf(a, "%s %s", verb, noun_of(type)->name);
+    return arena_printf(a, "%s %s", verb, written_kind_of(type)->words);
 }
 
 /* Before the statement has run, so before its handler has chosen the tag. */
@@ -151,9 +84,9 @@ static const char *tag_of(struct arena *a, const PgQuery__Node *n)
                              ? n->rename_stmt->relation_type
                              : n->rename_stmt->rename_type);
     case PG_QUERY__NODE__NODE_COMMENT_STMT:
-        return noun_of(n->comment_stmt->objtype)->fires ? fixed : NULL;
+        return fires(written_kind_of(n->comment_stmt->objtype)) ? fixed : NULL;
     case PG_QUERY__NODE__NODE_GRANT_STMT:
-        return noun_of(n->grant_stmt->objtype)->fires ? fixed : NULL;
+        return fires(written_kind_of(n->grant_stmt->objtype)) ? fixed : NULL;
     case PG_QUERY__NODE__NODE_SELECT_STMT:
         return "SELECT INTO";
     default:

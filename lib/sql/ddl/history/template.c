@@ -312,7 +312,7 @@ static status copy_past(struct copying *k, const struct database_desc *template,
     k->objects[0] = (struct descriptor){OBJECT_DATABASE, database.oid, {&database}};
     k->count = 1;
     for (size_t i = 0; i < count; i++)
-        if (contents[i].kind != OBJECT_SUBSCRIPTION) /* a copy would compete for its slot */
+        if (!named_kinds[contents[i].kind].is_never_copied)
             k->objects[k->count++] = contents[i];
     TRY_RETURN(list_storage(k, is_past));
     TRY_RETURN(fix_rights(k, is_past));

@@ -117,7 +117,7 @@ struct revival *undrop_add(struct undrop *u, struct deletion *from, struct descr
 static bool belongs_to(struct descriptor x, struct descriptor whole)
 {
     if (object_kind_is_global(x.kind)) /* undrop_dependents() checks the other members */
-        return whole.kind == OBJECT_DATABASE && x.kind != OBJECT_SUBSCRIPTION;
+        return whole.kind == OBJECT_DATABASE && !named_kinds[x.kind].is_never_copied;
     if (whole.kind == OBJECT_DATABASE || whole.kind == OBJECT_SCHEMA)
         return whole.kind == OBJECT_DATABASE || descriptor_schema(x) == whole.oid;
     if (x.kind == OBJECT_TABLE)

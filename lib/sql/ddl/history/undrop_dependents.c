@@ -266,7 +266,7 @@ static status check_fit(const struct undrop *u, struct deletion *from, struct de
 
 static bool may_create(const struct ddl *d, struct descriptor x)
 {
-    if (x.kind == OBJECT_EVENT_TRIGGER)
+    if (named_kinds[x.kind].needs_superuser)
         return access_is_superuser(d->v, d->c->user_oid);
     if (x.kind != OBJECT_CAST)
         return access_has(d->v, d->c->user_oid, ACL_ON_SCHEMA, descriptor_schema(x), ACL_CREATE);

@@ -8,38 +8,19 @@
 
 #define OBJECT(kind) PG_QUERY__OBJECT_TYPE__OBJECT_##kind
 
-static const struct kind_of_statement {
-    PgQuery__ObjectType written;
-    enum object_kind    kind;
-    const char         *alter_tag, *drop_tag;
-} kinds[] = {
-    {OBJECT(TYPE), OBJECT_TYPE, "ALTER TYPE", "DROP TYPE"},
-    {OBJECT(DOMAIN), OBJECT_TYPE, "ALTER DOMAIN", "DROP DOMAIN"},
-    {OBJECT(EXTENSION), OBJECT_EXTENSION, "ALTER EXTENSION", "DROP EXTENSION"},
-    {OBJECT(COLLATION), OBJECT_COLLATION, "ALTER COLLATION", "DROP COLLATION"},
-    {OBJECT(TSCONFIGURATION), OBJECT_SEARCH_CONFIG, "ALTER TEXT SEARCH CONFIGURATION",
-     "DROP TEXT SEARCH CONFIGURATION"},
-    {OBJECT(TSDICTIONARY), OBJECT_SEARCH_DICTIONARY, "ALTER TEXT SEARCH DICTIONARY",
-     "DROP TEXT SEARCH DICTIONARY"},
-    {OBJECT(STATISTIC_EXT), OBJECT_EXTENDED_STATISTICS, "ALTER STATISTICS", "DROP STATISTICS"},
-    {OBJECT(FUNCTION), OBJECT_ROUTINE, "ALTER FUNCTION", NULL},
-    {OBJECT(PROCEDURE), OBJECT_ROUTINE, "ALTER PROCEDURE", NULL},
-    {OBJECT(ROUTINE), OBJECT_ROUTINE, "ALTER ROUTINE", NULL},
-    {OBJECT(AGGREGATE), OBJECT_ROUTINE, "ALTER AGGREGATE", NULL},
-    {OBJECT(OPERATOR), OBJECT_OPERATOR, "ALTER OPERATOR", NULL},
-    {OBJECT(CAST), OBJECT_CAST, NULL, NULL},
-    {OBJECT(PUBLICATION), OBJECT_PUBLICATION, "ALTER PUBLICATION", "DROP PUBLICATION"},
-    {OBJECT(SUBSCRIPTION), OBJECT_SUBSCRIPTION, "ALTER SUBSCRIPTION", NULL},
-    {OBJECT(EVENT_TRIGGER), OBJECT_EVENT_TRIGGER, "ALTER EVENT TRIGGER", "DROP EVENT TRIGGER"},
-};
+const struct written_kind written_kinds[] = {
+#define WRITTEN(name, text, ...)                                                                   \
+    {OBJECT(name), text, .alter_tag = "ALTER " text, .drop_tag = "DROP " text, __VA_ARGS__},
+#include "sql/catalog/named/kinds.def"
+    {.words = "???"}};
 
-/* NULL: the statement is about something else. */
-static const struct kind_of_statement *kind_of(PgQuery__ObjectType written)
+const struct written_kind *written_kind_of(PgQuery__ObjectType type)
 {
-    for (size_t i = 0; i < ARRAY_LEN(kinds); i++)
-        if (kinds[i].written == written)
-            return &kinds[i];
-    return NULL;
+    const struct written_kind *k = written_kinds;
+
+    while (k->drop_tag != NULL && k->written != type)
+        k++;
+    return k;
 }
 
 /* ---- names ---- */
@@ -305,7 +286,7 @@ struct subject {
     struct table_desc *relation;
 };
 
-static status refuse_other_than_domain(const struct ddl *d, const struct kind_of_statement *k,
+static status refuse_other_than_domain(const struct ddl *d, const struct written_kind *k,
                                        uint32_t oid)
 {
     if (k->written != OBJECT(DOMAIN) || type_by_oid(oid)->kind == TYPE_DOMAIN)
@@ -327,7 +308,7 @@ static status lock_composite(const struct ddl *d, uint32_t type, struct table_de
     return STATUS_OK;
 }
 
-static status find_subject(const struct ddl *d, const struct kind_of_statement *k,
+static status find_subject(const struct ddl *d, const struct written_kind *k,
                            const PgQuery__Node *object, struct subject *out)
 {
     uint32_t oid;
@@ -382,7 +363,7 @@ static status move(const struct ddl *d, const struct subject *x, uint32_t schema
     return catalog_put_named(d->v, x->named);
 }
 
-static status rename_subject(const struct ddl *d, const struct kind_of_statement *k,
+static status rename_subject(const struct ddl *d, const struct written_kind *k,
                              const PgQuery__RenameStmt *s)
 {
     struct subject x;
@@ -397,7 +378,7 @@ static status rename_subject(const struct ddl *d, const struct kind_of_statement
     return move(d, &x, 0, s->newname);
 }
 
-static status set_schema(const struct ddl *d, const struct kind_of_statement *k,
+static status set_schema(const struct ddl *d, const struct written_kind *k,
                          const PgQuery__AlterObjectSchemaStmt *s)
 {
     const struct schema_desc *to, *from;
@@ -424,7 +405,7 @@ status named_give(const struct ddl *d, struct named_desc *n, uint32_t owner)
     return catalog_put_named(d->v, n);
 }
 
-static status set_owner(const struct ddl *d, const struct kind_of_statement *k,
+static status set_owner(const struct ddl *d, const struct written_kind *k,
                         const PgQuery__AlterOwnerStmt *s)
 {
     struct subject x;
@@ -446,7 +427,7 @@ static status set_owner(const struct ddl *d, const struct kind_of_statement *k,
     return named_give(d, x.named, owner);
 }
 
-static status comment(const struct ddl *d, const struct kind_of_statement *k,
+static status comment(const struct ddl *d, const struct written_kind *k,
                       const PgQuery__CommentStmt *s)
 {
     struct subject x;
@@ -494,7 +475,7 @@ static status refuse_implicit_type(const struct ddl *d, uint32_t oid)
 }
 
 /* out->oid stays 0 if the object is missing and that is allowed. */
-static status find_to_drop(const struct ddl *d, const struct kind_of_statement *k,
+static status find_to_drop(const struct ddl *d, const struct written_kind *k,
                            const PgQuery__Node *object, bool missing_ok, struct drop_item *out)
 {
     const struct table_desc *relation;
@@ -520,8 +501,7 @@ static status find_to_drop(const struct ddl *d, const struct kind_of_statement *
     return check_owns(d, oid, true);
 }
 
-static status drop(const struct ddl *d, const struct kind_of_statement *k,
-                   const PgQuery__DropStmt *s)
+static status drop(const struct ddl *d, const struct written_kind *k, const PgQuery__DropStmt *s)
 {
     struct drop_item *items = ARENA_ARRAY(d->a, struct drop_item, s->n_objects + 1);
     size_t            count = 0;
@@ -542,37 +522,37 @@ static status drop(const struct ddl *d, const struct kind_of_statement *k,
 
 status named_drop(const struct ddl *d, const PgQuery__DropStmt *s)
 {
-    const struct kind_of_statement *k = kind_of(s->remove_type);
+    const struct written_kind *k = written_kind_of(s->remove_type);
 
-    return k != NULL ? drop(d, k, s) : STATUS_NO_DATA;
+    return k->kind != 0 ? drop(d, k, s) : STATUS_NO_DATA;
 }
 
 status named_rename(const struct ddl *d, const PgQuery__RenameStmt *s)
 {
-    const struct kind_of_statement *k = kind_of(s->rename_type);
+    const struct written_kind *k = written_kind_of(s->rename_type);
 
-    return k != NULL ? rename_subject(d, k, s) : STATUS_NO_DATA;
+    return k->kind != 0 ? rename_subject(d, k, s) : STATUS_NO_DATA;
 }
 
 status named_set_schema(const struct ddl *d, const PgQuery__AlterObjectSchemaStmt *s)
 {
-    const struct kind_of_statement *k = kind_of(s->object_type);
+    const struct written_kind *k = written_kind_of(s->object_type);
 
-    return k != NULL ? set_schema(d, k, s) : STATUS_NO_DATA;
+    return k->kind != 0 ? set_schema(d, k, s) : STATUS_NO_DATA;
 }
 
 status named_set_owner(const struct ddl *d, const PgQuery__AlterOwnerStmt *s)
 {
-    const struct kind_of_statement *k = kind_of(s->object_type);
+    const struct written_kind *k = written_kind_of(s->object_type);
 
-    return k != NULL ? set_owner(d, k, s) : STATUS_NO_DATA;
+    return k->kind != 0 ? set_owner(d, k, s) : STATUS_NO_DATA;
 }
 
 status named_set_comment(const struct ddl *d, const PgQuery__CommentStmt *s)
 {
-    const struct kind_of_statement *k = kind_of(s->objtype);
+    const struct written_kind *k = written_kind_of(s->objtype);
 
     if (s->objtype == OBJECT(DOMCONSTRAINT))
         return domain_comment_on_check(d, s);
-    return k != NULL ? comment(d, k, s) : STATUS_NO_DATA;
+    return k->kind != 0 ? comment(d, k, s) : STATUS_NO_DATA;
 }

@@ -14,6 +14,20 @@ struct written_name {
 
 /* ---- named.c ---- */
 
+/* The object types of the grammar, from catalog/named/kinds.def. The last entry has no tags. */
+extern const struct written_kind {
+    PgQuery__ObjectType written;
+    const char         *words, *alter_tag, *drop_tag;
+    enum object_kind    kind;          /* 0: it is not a named object */
+    bool                is_of_cluster; /* so it fires no event trigger */
+    const char         *plural;        /* for a statement that does not support it; may be NULL */
+    /* If users cannot create it: its noun for DROP, and the names that exist, between spaces. */
+    const char         *absent, *built_in;
+} written_kinds[];
+
+/* The last entry for a type that no statement names. */
+const struct written_kind *written_kind_of(PgQuery__ObjectType type);
+
 struct written_name name_of_parts(PgQuery__Node *const *parts, size_t count);
 /* The node is a string, a list of strings or a type name. */
 struct written_name name_of_node(const PgQuery__Node *n);
@@ -70,6 +84,13 @@ status domain_comment_on_check(const struct ddl *d, const PgQuery__CommentStmt *
 status domain_drop_check(const struct ddl *d, uint32_t domain, uint32_t check) MUST_CHECK;
 /* LIMIT_EXCEEDED: the type has too many nested domains and ranges. */
 status type_refuse_depth(const struct ddl *d, uint32_t type) MUST_CHECK;
+
+/* ---- ../events/event_trigger.c ---- */
+
+status ddl_create_event_trigger(const struct ddl *d, const PgQuery__CreateEventTrigStmt *s)
+    MUST_CHECK;
+status ddl_alter_event_trigger(const struct ddl *d, const PgQuery__AlterEventTrigStmt *s)
+    MUST_CHECK;
 
 /* ---- composite.c ---- */
 

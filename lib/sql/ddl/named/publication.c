@@ -444,7 +444,7 @@ status global_object_check_owner(const struct ddl *d, const struct named_desc *n
                                   "permission denied to change owner of %s \"%s\"",
                                   named_kind_name(n->kind), n->name),
                        "The owner of a%s %s must be a superuser.",
-                       n->kind == OBJECT_EVENT_TRIGGER ? "n" : "", what);
+                       strchr("aeiou", what[0]) != NULL ? "n" : "", what);
 }
 
 status ddl_create_publication(const struct ddl *d, const PgQuery__CreatePublicationStmt *s)

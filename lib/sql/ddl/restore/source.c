@@ -181,7 +181,7 @@ static status read_descriptor(void *arg, slice key, slice value)
     yield_if_due(r);
     if (!foreign_parse_key(key, &kind, &oid))
         return status_new(ST_CORRUPT, "the catalog of the backup has a damaged key");
-    if (kind == OBJECT_SUBSCRIPTION) /* a copy would compete with the original for its slot */
+    if (object_kind_is_named(kind) && named_kinds[kind].is_never_copied)
         return STATUS_OK;
     if (kind == OBJECT_STATISTICS) {
         slice *stored = ARENA_NEW(r->a, slice);
