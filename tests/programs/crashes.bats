@@ -204,3 +204,12 @@ admin() { linera-admin --http "http://$(field_of 1 http)" "$@"; }
     [[ "$output" == *"was killed when the machine ran out of memory"*"string_agg(repeat("* ]]
     [ "$(q "select length(string_agg(repeat('x', 10), '')), pg_sleep(0) from generate_series(1, 10)")" = '100|' ]
 }
+
+@test "a function that the previous release lacks waits for the upgrade to be finalized" {
+    zstd -dqc "$ROOT/tests/compat/febc419-clean.tar.zst" | tar -C "$BATS_TEST_TMPDIR" -xf -
+    start_node "$STORE"
+    run -1 q 'create view v as select linera_refuse_memory(0)'
+    [[ $output == *'cannot use linera_refuse_memory before the upgrade is finalized'* ]]
+    linera-admin --http "127.0.0.1:$HTTP_PORT" upgrade finalize
+    q 'create view v as select linera_refuse_memory(0)'
+}

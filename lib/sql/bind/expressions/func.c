@@ -1,5 +1,6 @@
 /* Function calls: PostgreSQL 15, section 10.3. */
 #include "base/search.h"
+#include "cluster/version.h"
 #include "sql/bind/expressions/collate.h"
 #include "sql/bind/expressions/func_internal.h"
 #include "sql/bind/inheritance.h"
@@ -575,6 +576,8 @@ static status make_call(struct scope *s, const struct call *c, const struct matc
     struct expr          **args, *e;
     size_t                 count;
 
+    if (UNLIKELY(f->since != 0) && !binder_reads_stored(s->b))
+        TRY_RETURN(version_require(catalog_view_txns(s->b->c->catalog), f->since, f->name));
     TRY_RETURN(check_procedure(s->b, c, f));
     TRY_RETURN(check_variadic_array(s->b, c, f));
     TRY_RETURN(f->user != NULL ? lay_out_for_user(s->b, *c, *m, &result, &args, &count, &f)

@@ -1,4 +1,5 @@
 /* The tables that gen-catalogue makes: sorted, complete, consistent with each other. */
+#include "cluster/version.h"
 #include "sql/func/function.h"
 #include "sql/types/type.h"
 #include "tests/common/test.h"
@@ -74,11 +75,23 @@ static void casts_found(void **state)
     assert_null(cast_find(OID_INT4, OID_UUID));
 }
 
+/* At a release, add those that have its version to the count. */
+static void new_functions_have_a_version(UNUSED void **state)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; function_at(i) != NULL; i++)
+        count += function_at(i)->since < CLUSTER_VERSION_NEWEST;
+    assert_int_equal(count, 2999);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         T("each type is found by its OID and by its name", types_found),
         T("each function is found by its OID and by its name", functions_found),
+        T("only the functions of earlier releases lack the newest version",
+          new_functions_have_a_version),
         T("each operator is found by its OID and by its name", operators_found),
         T("each cast is found by its types", casts_found),
     };
