@@ -206,6 +206,10 @@ static status check(struct arguments *a)
                           a->machine);
     if (a->nodes_per_machine == 0 || a->nodes_per_machine > 64)
         return status_new(ST_CONFIG_ERROR, "--nodes-per-machine must be between 1 and 64");
+    if (a->without_nodes != NULL && a->without_nodes[strspn(a->without_nodes, "0123456789,")] != 0)
+        return status_new(ST_CONFIG_ERROR,
+                          "--without-nodes must be node ids such as 2,3, not \"%s\"",
+                          a->without_nodes);
     if (a->key_timeout_us == 0)
         return status_new(ST_CONFIG_ERROR, "--key-timeout must be greater than 0");
     if (a->otlp_endpoint != NULL)
