@@ -98,6 +98,7 @@ SQL
     [ "$(q "set enable_seqscan = off; select w from word where lower(w) = 'Ä'")" = Ä ]
 }
 
+# bats test_tags=kills
 @test "a store of febc419 is migrated although its node is killed at one sync after another" {
     local store=$BATS_TEST_TMPDIR/old/store sync=1
     unpack febc419-clean

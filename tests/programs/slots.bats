@@ -250,7 +250,8 @@ sends() { # SQL MESSAGE_TYPES
         'old: INSERT: k:2 v:2' 'old: UPDATE: k:1 v:1' 'old: UPDATE: k:2 v:5' 'undone: UPDATE: k:1' 'old: TRUNCATE: (no-flags)' \
         'undone: TRUNCATE: (no-flags)' 'undone: INSERT: k:1 v:2'
     slot new
-    yields "insert into old values (3, 3); delete from old; select pg_logical_emit_message(true, 'p', '')" 'message: transactional: 1 prefix: p, sz: 0 content:'
+    yields "insert into old values (3, 3); delete from old; select pg_logical_emit_message(true, 'p', '')" 'old: INSERT: k:3 v:3' \
+        'old: DELETE: k:3' 'message: transactional: 1 prefix: p, sz: 0 content:'
     has_answer "select count(*) from pg_logical_slot_get_changes('new', null, null)" 5
 }
 
