@@ -117,6 +117,7 @@ struct column_desc {
     char              identity;         /* IDENTITY_... */
     bool              generated_stored; /* default_text is then the generation expression */
     const char       *default_text;     /* NULL: none */
+    const char       *context; /* of a generation expression: bind/fixed_context.h; NULL: none */
     /* The value for rows that were written before ADD COLUMN ... DEFAULT, as the text of a
      * constant. NULL means SQL NULL. */
     const char       *missing_text;
@@ -227,6 +228,9 @@ struct index_desc {
     /* The versions of the libraries that it was built with (table/index_versions.h); NULL:
      * unknown. */
     const char                  *versions;
+    /* The settings for its expressions (bind/fixed_context.h); NULL: none. In indexes[0], those for
+     * the partition key, or for the query of a materialized view. */
+    const char                  *context;
     /* The ICU locale that the default collation had when the index was built, and the version of
      * its collator. Both are NULL if that collation was bytewise. */
     const char                  *locale, *collator_version;
@@ -291,6 +295,7 @@ struct constraint_desc {
     int16_t              columns[INDEX_KEY_PARTS_MAX];
     uint32_t             index_oid; /* of a key; for a foreign key, the referenced index */
     const char          *check_text;
+    const char          *context; /* in which stored rows are validated: bind/fixed_context.h */
     bool                 deferrable, initially_deferred, validated;
     bool                 no_inherit;
     uint32_t             inherit_count;     /* as that of a column */

@@ -37,6 +37,7 @@ struct unknown_fields {
     N(identity)                                                                                    \
     N(generated_stored)                                                                            \
     S(default_text)                                                                                \
+    S(context)                                                                                     \
     N(sequence_oid)                                                                                \
     N(inherit_count)                                                                               \
     N(conversion_count)                                                                            \
@@ -69,6 +70,7 @@ struct unknown_fields {
     N(heeds_locale_c)                                                                              \
     N(collates_fields)                                                                             \
     S(versions)                                                                                    \
+    S(context)                                                                                     \
     S(locale)                                                                                      \
     S(collator_version)                                                                            \
     N(parent_oid)                                                                                  \
@@ -84,6 +86,7 @@ struct unknown_fields {
     S(name)                                                                                        \
     N(index_oid)                                                                                   \
     S(check_text)                                                                                  \
+    S(context)                                                                                     \
     N(deferrable)                                                                                  \
     N(initially_deferred)                                                                          \
     N(is_unfinished)                                                                               \
