@@ -1,6 +1,7 @@
 /* (a, b) IN ((1, 2), (3, 4), ...) is a long OR whose arms begin like a = 1 AND b = 2. On first use
  * the arms are put into a hash table by these values, so that a row tests only the arms that can be
  * true. */
+#include "sql/eval/early.h"
 #include "sql/eval/eval_internal.h"
 #include "sql/eval/row_table.h"
 #include "sql/knobs.h"
@@ -97,11 +98,7 @@ static status hashed_or_one(struct eval *e, const struct eval_row *row, struct a
     struct row_table *rows;
 
     if (!e->arms->is_filled) {
-        status st = fill(e, row);
-
-        if (!st_ok(st) && !is_row_error(st))
-            return st;
-        st_clear(st); /* no row may reach the value that has failed: the arms run in order */
+        TRY_RETURN(drop_failed_restriction(fill(e, row)));
         e->arms->is_filled = true;
     }
     rows = e->arms->rows;

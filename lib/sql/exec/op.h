@@ -168,8 +168,8 @@ void                op_close(struct op *op);
  * operator first returns the rows before that one, and then the error on every later call. */
 /* If `st` is a row error and `rows` is not 0, defer the error to the next call and return OK. */
 status           op_defer_error(struct op *op, status st, size_t rows) MUST_CHECK;
-/* A scan computes its `bounds` before its filter, which may guard them. Returns the result `st` of
- * that computation, but NO_DATA instead of a row error if the filter is known to reject all
+/* Exact `bounds` replace their conditions, so they cannot be dropped (eval/early.h). Returns the
+ * result `st` of computing them, but NO_DATA instead of a row error if the filter rejects all
  * rows. */
 status MAY_YIELD op_guard_error(struct op *op, const struct expr *bounds, status st) MUST_CHECK;
 /* Run `compute`, which has no side effects, on *b. If a row fails, *b is truncated to the rows

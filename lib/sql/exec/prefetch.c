@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "sql/eval/early.h"
 #include "sql/exec/scan/inherit_scan.h"
 #include "sql/sequence/sequence.h"
 
@@ -67,10 +68,7 @@ static status expect_each(struct op *scan, const struct outer_rows *rows, bool s
             st = scan->node->kind == PLAN_SCAN ? scan_expect(scan, second_pass)
                                                : inherit_expect(scan, second_pass);
     }
-    if (!is_row_error(st))
-        return list_has_ended(st);
-    st_clear(st); /* a condition may guard the bound, or a LIMIT may end before its row */
-    return STATUS_OK;
+    return st == STATUS_NO_DATA ? STATUS_OK : drop_failed_restriction(st);
 }
 
 status op_expect_runs(struct op *op, const struct outer_rows *rows)

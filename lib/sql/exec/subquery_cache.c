@@ -1,5 +1,6 @@
 #include "sql/exec/subquery_cache.h"
 
+#include "sql/eval/early.h"
 #include "sql/exec/hash_parts.h"
 #include "sql/knobs.h"
 
@@ -110,12 +111,8 @@ static status try_grouping(struct subquery_cache *c)
     if (st_ok(st))
         st = read_groups(c, op, &shape, table);
     op_close(op);
-    if (st != STATUS_NO_DATA && !is_row_error(st))
-        return st;
-    if (st != STATUS_NO_DATA) {
-        st_clear(st);
-        return STATUS_OK;
-    }
+    if (st != STATUS_NO_DATA)
+        return drop_failed_restriction(st);
     arena_free(c->arena);
     c->arena = a;
     a = NULL;

@@ -10,6 +10,7 @@
 
 #include "sql/bind/expressions/collate.h"
 #include "sql/bind/partition_bound.h"
+#include "sql/eval/early.h"
 #include "sql/func/hash.h"
 #include "sql/func/text/collated.h"
 #include "sql/types/container/array.h"
@@ -328,8 +329,7 @@ static bool is_computable(const struct eval_context *ec, struct expr *e)
              (ec->param_count == 0 && expr_has_kind(e, EXPR_PARAM)));
 }
 
-/* A value that raises an error counts as unknown. The filter raises the error if a row reaches
- * it. */
+/* A value that raises an error counts as unknown. */
 static status compute(const struct run *r, struct step *s, datum *value, enum value_state *state)
 {
     struct eval_context *ec = r->p->in->ec;
@@ -349,10 +349,7 @@ static status compute(const struct run *r, struct step *s, datum *value, enum va
     st = eval_one(s->compiled, &(struct eval_row){0}, r->a, value, &null);
     if (st_ok(st))
         *state = null ? VALUE_NULL : VALUE_KNOWN;
-    if (!is_row_error(st))
-        return st;
-    st_clear(st);
-    return STATUS_OK;
+    return drop_failed_restriction(st);
 }
 
 /* If ICU refuses a value, the search of the bounds raises that error. */

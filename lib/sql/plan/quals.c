@@ -549,15 +549,35 @@ static void place(struct level *lv, struct join_node *n, struct expr *qual, uint
     exprs_add(lv->p->a, &n->quals, qual);
 }
 
+static bool is_exists_that_may_fail(const struct level *lv, const struct join_node *n)
+{
+    for (size_t i = 0; i < n->on.count && (n->join == JOIN_SEMI || n->join == JOIN_ANTI); i++)
+        if (expr_effects(n->on.items[i], EFFECT_FAILS) != 0 && expr_rels(lv, n->on.items[i]) != 0)
+            return true;
+    return false;
+}
+
+/* A condition of an EXISTS that reads no row may guard the others, so it must run before them. */
+static void place_gate(struct level *lv, struct join_node *n, struct expr *e)
+{
+    if (n->join == JOIN_SEMI && expr_is_stable(e))
+        exprs_add(lv->p->a, &n->quals, e);
+    else /* a lookup is possible only if the condition belongs to its scan */
+        place(lv, n->right, e, __builtin_popcountll(n->right->rels) == 1 ? n->right->rels : 0);
+}
+
 static void place_on(struct level *lv, struct join_node *n)
 {
     struct exprs on = n->on;
+    bool         may_fail = is_exists_that_may_fail(lv, n);
 
     n->on = (struct exprs){0};
     for (size_t i = 0; i < on.count; i++) {
         uint64_t rels = expr_rels(lv, on.items[i]);
 
-        if (rels != 0 && n->join != JOIN_FULL && (rels & ~n->right->rels) == 0)
+        if (rels == 0 && may_fail)
+            place_gate(lv, n, on.items[i]);
+        else if (rels != 0 && n->join != JOIN_FULL && (rels & ~n->right->rels) == 0)
             place(lv, n->right, on.items[i], rels);
         else if (rels != 0 && n->join == JOIN_SEMI && (rels & ~n->left->rels) == 0)
             place(lv, n->left, on.items[i], rels);
@@ -623,10 +643,11 @@ static void filter_both_sides(struct level *lv, struct join_node *n, struct expr
 
 static void place_all(struct level *lv, struct join_node *n)
 {
-    struct exprs quals = n->quals;
+    struct exprs quals;
 
     if (n->kind == JN_JOIN)
         place_on(lv, n);
+    quals = n->quals;
     n->quals = (struct exprs){0};
     for (size_t i = 0; i < quals.count; i++)
         place(lv, n, quals.items[i], expr_rels(lv, quals.items[i]));

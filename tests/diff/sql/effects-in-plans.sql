@@ -37,6 +37,18 @@ select (select id from t where (o.n <> 0 and (k, id) > (10 / o.n, 1)) or k > 6 o
 select (select count(*) from job where not exists (select from t where o.n <> 0 and t.id > 10 / o.n)) from o;
 select job.id, x.n from job, lateral (select distinct n from t where job.odd <> 0 and k = 2 and id > divide(7, job.odd)) x order by 1, 2;
 select (select count(*) from job where job.odd in (select job.odd from t where t.n = job.id and o.n <> 0 and t.n > 10 / o.n)) from o;
+select (select count(*) from job where exists (select from t where o.n <> 0 and t.id = job.id / o.n)) from o;
+select (select count(*) from job where exists (select from t where o.n <> 0 and job.id > 10 / o.n)) from o;
+select (select count(*) from job where exists (select from t where o.n <> (select 0) and t.n = job.id / o.n)) from o;
+select (select count(*) from job where not exists (select from t where o.n <> (select 0) and t.id > 10 / o.n)) from o;
+select (select count(*) from job where not exists (select from t, wanted w where o.n <> 0 and t.k = w.id and t.id > 10 / o.n)) from o;
+prepare guarded (int) as select count(*) from job where exists (select from t where $1 <> 0 and t.k = job.id and t.id > 10 / $1);
+execute guarded (0);
+execute guarded (2);
+-- The error of a bound that nothing guards does not depend on the rows.
+prepare has_column (text) as select from pg_attribute where attrelid = $1::regclass and attname = 'absent';
+execute has_column ('absent');
+select (select count(*) from t where n = 99 and id = 10 / o.n) from o;
 -- PostgreSQL's bitmap scans would compute the guarded values.
 set enable_bitmapscan = off;
 select (select count(*) from t where (o.n <> 0 and id = 10 / o.n) or k = 18) from o;

@@ -1,6 +1,7 @@
 #include "sql/exec/distributed/join_inputs.h"
 
 #include "range/pb.h"
+#include "sql/eval/early.h"
 #include "sql/exec/distributed/fragment_match.h"
 
 enum {
@@ -29,12 +30,8 @@ static status read_rows(struct op *right, uint64_t rows_max, size_t *budget, str
         count += batch_live_count(b);
         TRY_RETURN(mem_account_check(&right->x->account));
     }
-    if (st_ok(st) || is_row_error(st)) {
-        st_clear(st);
-        return STATUS_OK;
-    }
     if (st != STATUS_NO_DATA)
-        return st;
+        return drop_failed_restriction(st);
     TRY_RETURN(arena_try_copy(a, buf_slice(&rows), &kept));
     *budget -= kept.size;
     out->data = pb_bytes(kept);

@@ -7,6 +7,7 @@
 
 #include <string.h>
 
+#include "sql/eval/early.h"
 #include "sql/eval/vector/loops.h"
 #include "sql/exec/join/hash_join_internal.h"
 #include "sql/exec/join/join_filter.h"
@@ -655,10 +656,8 @@ static status make_table(struct hash_op *o)
     o->is_constant = is_constant(o, o->build);
     t = new_table(o, o->build, o->op.arena);
     st = fill(o, &t);
-    if (o->takes_over && (st_ok(st) ? !o->may_spill : is_row_error(st))) {
-        st_clear(st);
-        return STATUS_OK;
-    }
+    if (o->takes_over && (st_ok(st) ? !o->may_spill : st != STATUS_NO_DATA))
+        return drop_failed_restriction(st);
     if (st_ok(st))
         return spill(o, t);
     if (st != STATUS_NO_DATA && !defer_build_failure(o, st))

@@ -1,5 +1,6 @@
 #include "sql/exec/scan/block_filter.h"
 
+#include "sql/eval/early.h"
 #include "sql/eval/eval_internal.h"
 #include "sql/exec/join/join_filter.h"
 #include "sql/types/container/array.h"
@@ -56,8 +57,7 @@ static bool is_built_in(const struct eval *e)
     return expr_effects(e->expr, EFFECT_ROUTINE | EFFECT_HIDDEN) == 0;
 }
 
-/* *is_known is false for null, and for an error. The filter reports the error if a row reaches
- * it. */
+/* *is_known is false for null, and for an error. */
 static status MAY_YIELD fixed_value(struct block_filter *f, struct eval *e, datum *out,
                                     bool *is_known)
 {
@@ -65,10 +65,7 @@ static status MAY_YIELD fixed_value(struct block_filter *f, struct eval *e, datu
     status st = eval_one(e, &(struct eval_row){0}, f->op->x->arena, out, &null);
 
     *is_known = st_ok(st) && !null;
-    if (!is_row_error(st))
-        return st;
-    st_clear(st);
-    return STATUS_OK;
+    return drop_failed_restriction(st);
 }
 
 /* `order` as in struct operator_def, with the column on the left. */

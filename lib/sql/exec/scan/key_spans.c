@@ -3,6 +3,7 @@
 #include "base/keyenc.h"
 #include "base/sort.h"
 #include "env/env.h"
+#include "sql/eval/early.h"
 #include "sql/table/table_regions.h"
 #include "sql/types/container/array.h"
 
@@ -121,9 +122,7 @@ static status read_end(const struct bound_reader *r, size_t side, struct key_spa
         status st = eval_one(r->values[i], &(struct eval_row){0}, r->scan->arena, &v, &null);
 
         if (UNLIKELY(!st_ok(st))) {
-            if (!b->is_loose[side] || !is_row_error(st))
-                return st;
-            st_clear(st);
+            TRY_RETURN(b->is_loose[side] ? drop_failed_restriction(st) : st);
             break;
         }
         if (null && parts == 0) /* in a later part, the earlier ones may still decide */

@@ -1,6 +1,7 @@
 #include "sql/exec/scan/nearest_scan.h"
 
 #include "base/hmap.h"
+#include "sql/eval/early.h"
 #include "sql/exec/limit.h"
 #include "sql/knobs.h"
 #include "sql/table/table_prefetch.h"
@@ -90,10 +91,7 @@ static status is_past_bound(const struct nearest_scan *s, bool *out)
     if (s->bound != NULL && s->search.count > 0)
         st = eval_condition(s->bound, &last, s->op->rows, &passes);
     *out = st_ok(st) && !passes;
-    if (!is_row_error(st))
-        return st;
-    st_clear(st);
-    return STATUS_OK;
+    return drop_failed_restriction(st);
 }
 
 static status search_again(struct nearest_scan *s)

@@ -1,5 +1,6 @@
 #include "sql/exec/scan/scan_cache.h"
 
+#include "sql/eval/early.h"
 #include "sql/exec/hash_parts.h"
 
 enum { KEYS_MAX = 4 }; /* the filter checks further equalities */
@@ -188,14 +189,9 @@ status scan_cache_seek(struct scan_cache *c, bool *usable)
     for (size_t i = 0; i < c->key_count; i++) {
         status st = eval_one(c->wanted[i], &no_row, c->op->arena, &c->values[i], &c->nulls[i]);
 
-        /* Another condition may guard this one against its error: let the filter decide. */
-        if (is_row_error(st)) {
-            st_clear(st);
-            *usable = false;
-            return STATUS_OK;
-        }
+        *usable = st_ok(st);
         if (!st_ok(st) || c->nulls[i])
-            return st;
+            return drop_failed_restriction(st);
     }
     c->next = row_table_find(c->table, row_table_hash(c->table, c->values, c->nulls), c->values,
                              c->nulls);

@@ -5,6 +5,7 @@
 #include "base/keyenc.h"
 #include "base/sort.h"
 #include "range/shard.h"
+#include "sql/eval/early.h"
 #include "sql/exec/prefetch.h"
 #include "sql/exec/scan/guard_lock.h"
 #include "sql/exec/scan/key_spans.h"
@@ -150,18 +151,15 @@ static status keep_found_keys(struct scan_op *o, struct op *finder)
     return STATUS_OK;
 }
 
-/* An arm may guard a bound against its error, so after an error the filter decides in a full
- * scan. */
+/* If an arm fails, the filter selects the rows from a full scan. */
 static status unite_finders(struct scan_op *o)
 {
     for (size_t i = 0; o->by_points && i < o->op.node->child_count; i++) {
         status st = run_finder(o, o->finders[i], NULL);
 
-        if (!is_row_error(st)) {
-            TRY_RETURN(st);
+        if (st_ok(st))
             continue;
-        }
-        st_clear(st);
+        TRY_RETURN(drop_failed_restriction(st));
         o->by_points = false;
         o->span_count = 0;
     }

@@ -120,7 +120,7 @@ static status join_own_sublinks(struct level *lv, struct query *sub)
 }
 
 /* Whether each condition of the subquery can become a join condition, or, if it is a subquery that
- * refers only to the enclosing levels, a condition next to the join. */
+ * reads no row of its FROM, a condition next to the join. */
 static bool conditions_may_move(struct level *lv, const struct query *sub, bool negated)
 {
     struct exprs all = {0};
@@ -136,35 +136,6 @@ static bool conditions_may_move(struct level *lv, const struct query *sub, bool 
     return true;
 }
 
-static struct expr *find_parent(struct expr *e, int depth, void *ctx)
-{
-    struct find_outer *f = ctx;
-
-    f->found |=
-        e->kind == EXPR_COLUMN ? e->column.levels_up == depth + 1 : e->aggregate.levels_up > depth;
-    return e;
-}
-
-/* Whether a condition on outer values alone may guard another against an error. In a subquery it
- * runs before any scan. In a join it does only if it reads the rows of the enclosing level. */
-static bool needs_its_gate(struct level *lv, struct query *sub)
-{
-    struct exprs all = {0};
-
-    if (expr_effects(sub->where, EFFECT_FAILS) == 0)
-        return false;
-    exprs_add_conjuncts(lv->p->a, &all, sub->where);
-    for (size_t i = 0; i < all.count && all.count > 1; i++) {
-        struct sides      sides = sides_of(all.items[i]);
-        struct find_outer parent = {0};
-
-        expr_map_columns(all.items[i], 0, find_parent, &parent);
-        if (sides.outside && !sides.inside && !parent.found)
-            return true;
-    }
-    return false;
-}
-
 /* *done: the condition has become a join. *more receives the conditions that move next to it. */
 static status exists_to_join(struct level *lv, struct expr *e, bool negated, struct exprs *more,
                              bool *done)
@@ -174,8 +145,7 @@ static status exists_to_join(struct level *lv, struct expr *e, bool negated, str
 
     if (lv->q->from == NULL || !exists_is_simple(sub) ||
         from_has_outer_join_or_lateral(sub, sub->from) || from_is_correlated(sub) ||
-        where_has_outer_aggregate(sub) || expr_calls_volatile(sub->where) ||
-        needs_its_gate(lv, sub))
+        where_has_outer_aggregate(sub) || expr_calls_volatile(sub->where))
         return STATUS_OK;
     if (sub->where != NULL && expr_has_kind(sub->where, EXPR_SUBQUERY))
         TRY_RETURN(join_own_sublinks(lv, sub));
@@ -184,12 +154,24 @@ static status exists_to_join(struct level *lv, struct expr *e, bool negated, str
         return STATUS_OK;
     query_adopt_tables(lv, sub);
     exprs_add_conjuncts(lv->p->a, &all, sub->where);
-    for (size_t i = 0; i < all.count; i++)
-        exprs_add(lv->p->a, expr_has_kind(all.items[i], EXPR_SUBQUERY) ? more : &on, all.items[i]);
+    for (size_t i = 0; i < all.count; i++) {
+        struct expr *c = all.items[i];
+
+        exprs_add(lv->p->a, expr_has_kind(c, EXPR_SUBQUERY) && sides_of(c).inside ? more : &on, c);
+    }
     lv->q->from =
         join_below(lv, negated ? JOIN_ANTI : JOIN_SEMI, sub->from, exprs_and(lv->p->a, &on));
     *done = true;
     return STATUS_OK;
+}
+
+static struct expr *find_parent(struct expr *e, int depth, void *ctx)
+{
+    struct find_outer *f = ctx;
+
+    f->found |=
+        e->kind == EXPR_COLUMN ? e->column.levels_up == depth + 1 : e->aggregate.levels_up > depth;
+    return e;
 }
 
 /* Columns of levels further out are constants for the join. */
