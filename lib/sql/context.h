@@ -161,6 +161,7 @@ struct sql_context {
     /* While a routine runs a utility statement: the variables that its queries may reference. */
     struct bind_variables *variables;
     struct execution      *executions; /* open executions, newest first */
+    struct open_purge     *purges;     /* open DELETE ... PURGE, likewise: statement/purge.h */
     /* The table whose rows are being rebuilt, checked or sampled; `table` is 0 if there is none.
      * Functions then run as its owner with a fixed search path, like in PostgreSQL's
      * security-restricted operations. */

@@ -53,6 +53,34 @@ SQL
     for i in 1 2 3 4 5 6; do run -1 files_with -F "$(mark $i | cut -c 9-)" "$BATS_TEST_TMPDIR/store"; done
 }
 
+@test "PURGE erases the rows that triggers delete, and children that were detached and dropped" {
+    start_node "$BATS_TEST_TMPDIR/store"
+    q "create role boss; grant create on schema public to boss; create table person (k int); create table counts (n int);
+       create table note (k int, v text); create table line (k int, v text);
+       insert into person values (1), (2), (3), (4), (5); insert into note values (1, '$(mark 1)'), (2, '$(mark 1)'); insert into line values (1, '$(mark 2)');
+       create function notes() returns trigger language plpgsql security definer as \$\$begin
+           begin delete from note where k = old.k; raise 'undone'; exception when raise_exception then end;
+           delete from note where k = old.k; insert into counts values (1); return old; end\$\$;
+       create function lines() returns trigger language plpgsql as \$\$begin
+           merge into line using (select) s on k = old.k when matched then delete; return old; end\$\$;
+       create trigger notes before delete on person for each row execute function notes();
+       create trigger lines after delete on note for each row execute function lines(); alter table person owner to boss"
+    q "create table p (k int, v text) partition by list (k); create table p3 partition of p for values in (3); create table p4 partition of p for values in (4);
+       create table p5 partition of p for values in (5); create table stays partition of p for values in (6);
+       insert into p values (3, '$(mark 3)'), (4, '$(mark 4)'), (5, '$(mark 5)'), (6, 'kept')"
+    local t
+    t=$(now)
+    answers <<SQL
+set role boss ;; delete from person where k = 1 purge => 42501
+delete from person where k < 3 purge ;; $(erasures 'count(*)') ;; table note as of system time $t ;; table counts as of system time $t => 3 22023
+begin ;; delete from person where k = 3 purge ;; delete from person where k = 4 ;; commit ;; $(erasures 'count(*)') => 5
+alter table p detach partition p3 ;; alter table p detach partition p4 concurrently ;; alter table p detach partition stays ;; drop table p3, p4 =>
+begin ;; alter table p detach partition p5 ;; drop table p5 ;; alter table p purge ;; commit ;; table stays as of system time $t => 6|kept
+SQL
+    until_true 120 all_succeed
+    for i in 1 2 3 4 5; do run -1 files_with -F "$(mark $i | cut -c 9-)" "$BATS_TEST_TMPDIR/store"; done
+}
+
 @test "a large object has no history outside the retention window, even if a slot keeps its versions" {
     start_node
     q "select from pg_create_logical_replication_slot('idle', 'test_decoding')"

@@ -13,6 +13,7 @@
 #include "sql/catalog/named/types.h"
 #include "sql/catalog/replication/inline_log.h"
 #include "sql/catalog/replication/statement_log.h"
+#include "sql/exec/running.h"
 #include "sql/parse/own_syntax.h"
 #include "sql/statement/purge_search.h"
 #include "sql/table/vector/maintenance.h"
@@ -147,6 +148,14 @@ status purge_finish(struct purge *p, const char *command)
 
 /* ---- DELETE ---- */
 
+struct open_purge {
+    struct open_purge   *older;
+    const struct runner *runner;
+    const char          *user;
+    uint32_t             user_oid;
+    size_t               mark; /* of the catalog, before the statement */
+};
+
 static status add_written(struct purge *p, uint32_t oid)
 {
     const struct table_desc *t;
@@ -155,6 +164,8 @@ static status add_written(struct purge *p, uint32_t oid)
         if (p->oids[i] == oid)
             return STATUS_OK;
     }
+    if (p->outer != NULL && catalog_has_purged(p->c->catalog, oid, p->outer->mark))
+        return STATUS_OK;
     TRY_RETURN(catalog_lock_by_oid(p->c->catalog, oid, TABLE_LOCK_WRITE, &t));
     if (t == NULL || t->kind != RELATION_TABLE)
         return STATUS_OK;
@@ -179,22 +190,31 @@ struct target_walk {
     status        st;
 };
 
+static bool may_delete(const struct query *q)
+{
+    for (size_t i = 0; q->kind == QUERY_MERGE && i < q->action_count; i++)
+        if (q->actions[i].kind == QUERY_DELETE)
+            return true;
+    return q->kind == QUERY_DELETE;
+}
+
 static enum walk_step add_members_of_target(struct query *q, UNUSED int depth, void *ctx)
 {
     struct target_walk     *w = ctx;
     const struct table_ref *target = query_writes(q) ? q->tables[q->target_table] : NULL;
 
-    if (!st_ok(w->st) || target == NULL)
+    if (!st_ok(w->st) || target == NULL || (w->p->outer != NULL && !may_delete(q)))
         return WALK_INTO;
-    if (target->table->kind == RELATION_VIEW)
+    if (target->table->kind == RELATION_VIEW && w->p->outer == NULL)
         w->st = status_hint(
             status_new(ST_FEATURE_NOT_SUPPORTED,
                        "PURGE is not supported for view \"%s\", which has an INSTEAD OF trigger",
                        target->table->name),
             "Delete without PURGE, and run ALTER TABLE ... PURGE for the tables that the trigger "
             "changes.");
-    else if (!target->is_only && target->table->kind == RELATION_TABLE)
-        w->st = add_with_members(w->p, target->table);
+    else if (target->table->kind == RELATION_TABLE)
+        w->st = target->is_only ? add_written(w->p, target->table->oid)
+                                : add_with_members(w->p, target->table);
     return WALK_INTO;
 }
 
@@ -219,16 +239,17 @@ static status add_children(struct purge *p, uint32_t oid)
     return STATUS_OK;
 }
 
-static status purge_written(struct sql_context *c, const struct planned *planned)
+static status purge_written(struct sql_context *c, const struct planned *planned,
+                            const struct open_purge *outer)
 {
     SCOPED(arena) struct arena *a = arena_new(env_heap(c->env), NULL);
-    struct purge                p = {.c = c, .a = a};
+    struct purge                p = {.c = c, .a = a, .outer = outer};
     struct target_walk          targets = {.p = &p};
     size_t                      mark = catalog_change_mark(c->catalog);
 
     if (txn_is_read_only(c->txn)) /* the plan will fail with PostgreSQL's error */
         return STATUS_OK;
-    for (size_t i = 0; i < planned->table_count; i++) {
+    for (size_t i = 0; outer == NULL && i < planned->table_count; i++) {
         if (planned->table_is_written[i])
             TRY_RETURN(add_written(&p, planned->table_oids[i]));
     }
@@ -274,13 +295,53 @@ static bool has_alias_purge(const PgQuery__DeleteStmt *s)
             ends_with_alias_purge(s->returning_list[s->n_returning_list - 1]));
 }
 
-status purge_deletion(struct sql_context *c, const PgQuery__Node *node,
-                      const struct planned *planned)
+/* A SECURITY DEFINER trigger does not lend its privileges to the PURGE. */
+static status purge_nested(struct sql_context *c, const struct planned *planned)
 {
-    if (own_syntax_is(node, OWN_PURGE))
-        return purge_written(c, planned);
-    if (!has_alias_purge(node->delete_stmt))
+    const struct open_purge *outer = c->purges;
+    const char              *user = c->user;
+    uint32_t                 user_oid = c->user_oid;
+
+    while (outer != NULL && !execution_is_running(outer->runner->execution))
+        outer = outer->older;
+    if (outer == NULL)
         return STATUS_OK;
+    c->user = outer->user;
+    c->user_oid = outer->user_oid;
+    status st = purge_written(c, planned, outer);
+
+    c->user = user;
+    c->user_oid = user_oid;
+    return st;
+}
+
+void purge_close(struct runner *r)
+{
+    struct open_purge **at = &r->context->purges;
+
+    while (*at != r->purge)
+        at = &(*at)->older;
+    *at = r->purge->older;
+    r->purge = NULL;
+}
+
+status purge_deletion(struct runner *r)
+{
+    struct sql_context  *c = r->context;
+    const PgQuery__Node *node = r->statement->node;
+    bool                 is_delete = node->node_case == PG_QUERY__NODE__NODE_DELETE_STMT;
+
+    if (is_delete && own_syntax_is(node, OWN_PURGE)) {
+        if (r->purge != NULL) /* an earlier attempt failed to open */
+            purge_close(r);
+        r->purge = ARENA_NEW(r->arena, struct open_purge);
+        *r->purge = (struct open_purge){c->purges, r, arena_strdup(r->arena, c->user), c->user_oid,
+                                        catalog_change_mark(c->catalog)};
+        c->purges = r->purge;
+        return purge_written(c, r->planned, NULL);
+    }
+    if (!is_delete || !has_alias_purge(node->delete_stmt))
+        return purge_nested(c, r->planned);
     return status_hint(
         status_new(ST_AMBIGUOUS_ALIAS, "PURGE is an alias here, and would erase nothing"),
         "End the statement with WHERE ... PURGE or RETURNING * PURGE, or choose another alias.");

@@ -51,10 +51,15 @@ status purge_search_add(struct purge_search *s, const struct dropped *x)
 
 /* ---- children ---- */
 
-static bool has_parent_among(const struct dropped *x, const struct umap *tables)
+static bool has_parent_among(const struct purge_search *s, const struct dropped *x,
+                             const struct umap *tables)
 {
     for (size_t i = 0; i < x->object->n_parents; i++)
         if (umap_has(tables, x->object->parents[i]))
+            return true;
+    for (size_t i = 0; x->object->kind == OBJECT_TABLE && i < s->drops.detached_count; i++)
+        if ((uint32_t)s->drops.detached[i] == x->object->oid &&
+            umap_has(tables, s->drops.detached[i] >> 32))
             return true;
     return false;
 }
@@ -77,7 +82,7 @@ static status add_levels(struct purge_search *s, struct umap *found)
     for (size_t before = 0; before < umap_count(found);) {
         before = umap_count(found);
         for (const struct dropped *x = s->drops.items; x < s->drops.items + s->drops.count; x++) {
-            if (!has_parent_among(x, found) || umap_put(found, x->object->oid, s) != NULL)
+            if (!has_parent_among(s, x, found) || umap_put(found, x->object->oid, s) != NULL)
                 continue;
             if (!purge_search_owns(s, x) && has_rows_left(s, x))
                 return status_new(ST_INSUFFICIENT_PRIVILEGE,
@@ -95,6 +100,7 @@ static void list_own_drops(struct purge_search *s)
 
     for (const struct journal_note *n = journal_own_notes(s->purge->c->catalog); n != NULL;
          n = n->before) {
+        drops_add_detached(all, s->purge->a, n->record);
         for (size_t i = 0; i < n->record->n_dropped; i++) {
             ARENA_GROW(s->purge->a, all->items, all->count, all->capacity);
             all->items[all->count++] = (struct dropped){.object = n->record->dropped[i]};

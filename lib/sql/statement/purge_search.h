@@ -23,7 +23,8 @@ bool             purge_search_owns(const struct purge_search *s, const struct dr
 /* Add the object's storage to the purge. */
 status MAY_YIELD purge_search_add(struct purge_search *s, const struct dropped *x) MUST_CHECK;
 
-/* Add the dropped descendants of p->parents. INSUFFICIENT_PRIVILEGE: another role owned one. */
+/* Add the dropped descendants of p->parents, also those that were detached first.
+ * INSUFFICIENT_PRIVILEGE: another role owned one. */
 status MAY_YIELD purge_add_dropped_children(struct purge *p) MUST_CHECK;
 
 #endif

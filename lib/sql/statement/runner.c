@@ -91,8 +91,9 @@ status runner_open_planned(struct runner *r)
 {
     take_plan(r);
     TRY_RETURN(prepared_admit(r->context, r->statement, r->planned));
-    if (r->statement->node->node_case == PG_QUERY__NODE__NODE_DELETE_STMT)
-        TRY_RETURN(purge_deletion(r->context, r->statement->node, r->planned));
+    if (r->statement->node->node_case == PG_QUERY__NODE__NODE_DELETE_STMT ||
+        UNLIKELY(r->context->purges != NULL))
+        TRY_RETURN(purge_deletion(r));
     if (UNLIKELY(r->is_lasting))
         TRY_RETURN(txn_take_lasting_snapshot(r->context->txn));
     if (UNLIKELY(r->context->result_cache != NULL) && r->may_cache &&
@@ -138,6 +139,8 @@ status runner_run(struct runner *r, row_sink_fn *sink, void *arg, uint64_t *row_
 
 void runner_stop(struct runner *r)
 {
+    if (UNLIKELY(r->purge != NULL))
+        purge_close(r);
     if (r->execution == NULL)
         return;
     execution_close(r->execution);

@@ -25,6 +25,7 @@ struct runner {
     uint64_t            drained;   /* rows of the latest runner_drain() */
     bool                is_suited; /* `planned` is known to suit the parameters */
     struct cache_run   *cached;    /* result_cache.h; NULL: the open execution ignores the cache */
+    struct open_purge  *purge;     /* purge.h; NULL: it is not an open DELETE ... PURGE */
 
     /* The caller may set the rest before runner_open(). */
     datum *params; /* of the statement's parameter types */

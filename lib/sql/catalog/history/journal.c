@@ -259,6 +259,14 @@ static bool is_of_other_tenant(const struct catalog_view *v, const journal_dropp
            tenant != (d->tenant_oid != 0 ? d->tenant_oid : catalog_tenant_of_role(v, d->owner_oid));
 }
 
+void drops_add_detached(struct drops *d, struct arena *a, const journal_record *r)
+{
+    for (size_t i = 0; i < r->n_detached; i++) {
+        ARENA_GROW(a, d->detached, d->detached_count, d->detached_capacity);
+        d->detached[d->detached_count++] = r->detached[i];
+    }
+}
+
 static status note_drop(void *arg, struct journal_entry e)
 {
     struct drops_reading *r = arg;
@@ -266,6 +274,7 @@ static status note_drop(void *arg, struct journal_entry e)
     struct journal_entry *kept;
     ProtobufCMessage     *m;
 
+    drops_add_detached(out, r->a, e.record);
     if (e.record->n_removed == 0)
         return STATUS_OK;
     TRY_RETURN(message_from_row(&linera__journal__record__descriptor,

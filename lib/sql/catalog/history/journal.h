@@ -72,13 +72,16 @@ struct dropped {
 struct drops {
     struct dropped *items; /* the newest first */
     size_t          count, capacity;
-    struct umap     last; /* for drops_find() */
+    struct umap     last;     /* for drops_find() */
+    uint64_t       *detached; /* of all records */
+    size_t          detached_count, detached_capacity;
 };
 
 /* Everything except the map is allocated in `a`. The caller calls drops_deinit(), even after an
  * error. */
 status MAY_YIELD drops_read(struct catalog_view *v, struct arena *a, struct drops *out) MUST_CHECK;
 void             drops_deinit(struct drops *d);
+void             drops_add_detached(struct drops *d, struct arena *a, const journal_record *r);
 /* The last statement that removed the descriptor; NULL if there is none in the retention window. */
 const struct journal_entry *drops_find(const struct drops *d, enum object_kind kind, uint32_t oid);
 

@@ -1,4 +1,5 @@
 /* Builds the journal record of a statement from the changes that it has left in the view. */
+#include "cluster/version.h"
 #include "range/pb.h"
 #include "sql/catalog/internal.h"
 #include "sql/catalog/history/journal.h"
@@ -325,6 +326,23 @@ static status describe_drop(const struct noting *n, bool purges)
 
 /* ---- the record ---- */
 
+/* For a PURGE of the parent, whose history has the child's rows. */
+static void list_detached(const struct noting *n, const struct difference *d, size_t *capacity)
+{
+    if (d->before == NULL || d->after == NULL || d->after->kind != OBJECT_TABLE ||
+        !gate_is_open(n->v->catalog->txns, GATE_ERASED_BOUNDS))
+        return;
+    const struct hierarchy *old = &d->before->table->hierarchy;
+
+    for (size_t i = 0; i < old->parent_count; i++) {
+        if (table_has_parent(d->after->table, old->parents[i]))
+            continue;
+        ARENA_GROW(n->a, n->record->detached, n->record->n_detached, *capacity);
+        n->record->detached[n->record->n_detached++] =
+            (uint64_t)old->parents[i] << 32 | d->after->oid;
+    }
+}
+
 static status describe(struct noting *n, const struct sql_context *c, const char *command,
                        bool purges)
 {
@@ -339,6 +357,8 @@ static status describe(struct noting *n, const struct sql_context *c, const char
     r->database = arena_strdup(n->a, c->database != NULL ? c->database : "");
     r->command = arena_printf(n->a, purges ? "%s PURGE" : "%s", command);
     name_all(n, command);
+    for (size_t i = 0, capacity = 0; i < n->count; i++)
+        list_detached(n, &n->all[i], &capacity);
     for (size_t i = 0; i < n->count; i++)
         if (n->all[i].after == NULL)
             return describe_drop(n, purges);

@@ -47,6 +47,14 @@ status catalog_purge_statistics(struct catalog_view *v, uint32_t table_oid)
     return STATUS_OK;
 }
 
+bool catalog_has_purged(const struct catalog_view *v, uint32_t table_oid, size_t mark)
+{
+    const struct change *c = umap_get(&v->overlay, object_key(OBJECT_STATISTICS, table_oid));
+
+    return c != NULL && c->position >= mark && c->object != NULL &&
+           c->object->statistics->column_count == 0;
+}
+
 status catalog_announce_purge(struct catalog_view *v, uint32_t dropped_oid)
 {
     TRY_RETURN(catalog_put_statistics(v, dropped_oid, &(struct table_statistics){0}));

@@ -19,6 +19,8 @@ slice            catalog_statistics_key(struct arena *a, uint32_t table_oid);
 /* Replace the statistics with just a row count, and schedule a new ANALYZE. That changes the
  * catalog's version, so every node learns of the purge immediately. */
 status MAY_YIELD catalog_purge_statistics(struct catalog_view *v, uint32_t table_oid) MUST_CHECK;
+/* Whether the view has called that since catalog_change_mark() `mark`, and not rolled it back. */
+bool             catalog_has_purged(const struct catalog_view *v, uint32_t table_oid, size_t mark);
 /* Lock the statistics, and report whether they were purged after `since`. */
 status MAY_YIELD catalog_statistics_were_purged(struct catalog_view *v, struct arena *a,
                                                 uint32_t table_oid, hlc_ts since, bool *out)
