@@ -25,7 +25,15 @@ start_postgres() { # [OPTIONS]
     needs_postgres
     PG_DIR=$(mktemp -d)
     if [ "$(id -u)" -eq 0 ]; then chown postgres "$PG_DIR"; fi
-    as_postgres "$PG_BIN/initdb --no-sync -D $PG_DIR/data -A trust -U postgres --locale=C.UTF-8 -E UTF8" >/dev/null
+    # The tests of one scripts/run-tests share the result of initdb, as in tests/diff/servers.py.
+    local template=${LINERA_TEST_CACHE:-$BATS_FILE_TMPDIR}/initdb
+    if [ -e "$template" ]; then
+        cp -a "$template" "$PG_DIR/data"
+    else
+        as_postgres "$PG_BIN/initdb --no-sync -D $PG_DIR/data -A trust -U postgres --locale=C.UTF-8 -E UTF8" >/dev/null
+        cp -a "$PG_DIR/data" "$template.$$"
+        mv -T "$template.$$" "$template" 2>/dev/null || true # another test was first
+    fi
     as_postgres "$PG_BIN/pg_ctl -D $PG_DIR/data -w -o '-p 5432 -k $PG_DIR -c listen_addresses= -c fsync=off -c jit=off ${1:-}' -l $PG_DIR/log start" \
         >/dev/null 3>&-
 }
