@@ -213,7 +213,7 @@ void umap_deinit(struct umap *m)
 
 void *umap_get(const struct umap *m, uint64_t key)
 {
-    const struct umap_entry *e = umap_find(m, hash_u64(key), key);
+    const struct umap_entry *e = m->count > 0 ? umap_find(m, hash_u64(key), key) : NULL;
 
     return e != NULL ? e->value : NULL;
 }

@@ -3,6 +3,7 @@
  * costs only time. */
 #include "base/ascii.h"
 #include "forward/forward_internal.h"
+#include "rpc/reachability.h"
 #include "sql/parse/own_syntax.h"
 
 enum {
@@ -266,7 +267,9 @@ static slice first_word(slice text)
 
 static bool is_one_of(slice word, const char *const *words)
 {
-    while (*words != NULL && !ascii_eq_any_case(word, *words))
+    char initial = word.size > 0 ? ascii_to_lower(word.data[0]) : '\0';
+
+    while (*words != NULL && (**words != initial || !ascii_eq_any_case(word, *words)))
         words++;
     return *words != NULL;
 }
@@ -333,7 +336,8 @@ uint64_t forward_choose_node(struct sql_session *s, slice text)
     s->forward->was_pinned = s->forward->was_pinned || forward_is_pinned(s);
     s->forward->was_in_block = is_in_block;
     s->forward->may_estimate = false;
-    if (mode_is(s, "off") || s->settings_changed || (is_in_block && routing_needs_one_answer(s)))
+    if (!rpc_has_peers(kv_rpc(s->forward->peers->kv)) || mode_is(s, "off") || s->settings_changed ||
+        (is_in_block && routing_needs_one_answer(s)))
         return 0;
     s->forward->may_estimate = text.size == 0 || may_begin_with_write(text);
     if (text.size == 0 || (!is_in_block && !may_come_first(text)))
