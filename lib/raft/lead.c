@@ -210,6 +210,7 @@ void raft_lead_advance(struct raft *r)
 {
     uint64_t index = raft_quorum(r, match_value), old = r->hard.commit, term;
 
+    ASSERT(r->role == RAFT_LEADER);
     if (index > old && index <= r->last && raft_term_at(r, index, &term) &&
         /* Raft §5.4.2: entries of earlier terms commit only through a later entry of this term. */
         (term == r->hard.term || raft_has_bug(r, RAFT_BUG_COUNT_OLD_TERMS))) {
@@ -225,6 +226,7 @@ void raft_lead_advance(struct raft *r)
  * it is applied here. */
 uint64_t raft_lead_commit(const struct raft *r)
 {
+    ASSERT(r->role == RAFT_LEADER);
     if (r->conf_index > r->applied && r->conf_index >= r->lead->term_start &&
         !raft_has_bug(r, RAFT_BUG_EARLY_REMOVAL))
         return MIN(r->hard.commit, r->conf_index - 1);
@@ -252,6 +254,7 @@ void raft_become_leader(struct raft *r)
     struct raft_entry first = {.index = r->last + 1, .term = r->hard.term};
 
     ASSERT(r->role == RAFT_CANDIDATE);
+    ASSERT(r->lead->term_start == 0);
     r->role = RAFT_LEADER;
     r->leader = r->id;
     r->failures = 0;
@@ -310,6 +313,7 @@ static void add_entries(struct raft *r, struct progress *p, struct raft_message 
     uint64_t in_memory = raft_tail_first(r), end = p->next;
     size_t   size = 0;
 
+    ASSERT(p->next <= r->last);
     if (p->next < in_memory) {
         m->entry_count = in_memory - p->next;
         p->state = PROGRESS_PROBE; /* the driver decides how many it sends; the response shows it */
@@ -362,6 +366,7 @@ static void send_append(struct raft *r, struct progress *p)
 
 void raft_lead_send(struct raft *r)
 {
+    ASSERT(r->role == RAFT_LEADER);
     for (size_t i = 0; i < r->lead->peer_count; i++) {
         struct progress *p = &r->lead->peers[i];
 
@@ -430,6 +435,7 @@ void raft_lead_ack(struct raft *r, const struct raft_message *m)
 {
     struct progress *p = raft_peer_of(r, m->from);
 
+    ASSERT(r->role == RAFT_LEADER);
     if (p == NULL)
         return;
     p->epoch = MAX(p->epoch, m->epoch);
@@ -515,6 +521,7 @@ static bool may_retry(const struct raft *r, const struct progress *p)
 
 void raft_lead_tick(struct raft *r)
 {
+    ASSERT(r->role == RAFT_LEADER);
     if (raft_quorum(r, leadership_value) > 0) {
         r->lead->ticks_alone = 0;
     } else if (raft_writes_are_overdue(r, ++r->lead->ticks_alone, 2 * raft_round_ticks(r))) {

@@ -95,6 +95,7 @@ bool raft_tail_push(struct raft *r, const struct raft_entry *e)
 
 static void tail_free_data(struct raft_tail *t, struct raft_entry *e)
 {
+    ASSERT(t->bytes >= e->data.size);
     t->bytes -= e->data.size;
     heap_free_slice(e->data);
 }
@@ -114,6 +115,8 @@ void raft_tail_cut(struct raft *r, uint64_t first)
     bool     is_known = raft_term_at(r, first - 1, &term);
 
     ASSERT(is_known);
+    ASSERT(r->role == RAFT_FOLLOWER); /* Raft §5.3: a leader only appends */
+    ASSERT(first <= r->last);
     ASSERT(first > r->hard.commit);
     for (; r->tail.count > 0 && r->last >= first; r->last--)
         tail_free_data(&r->tail, tail_entry(&r->tail, --r->tail.count));

@@ -64,6 +64,7 @@ void progress_restart(struct progress *p)
 
 void progress_note_sent(struct progress *p, struct heap *heap, uint64_t last, size_t size)
 {
+    ASSERT(p->state != PROGRESS_SNAPSHOT);
     ASSERT(last >= p->next);
     p->next = last + 1;
     window_push(&p->window, heap, (struct progress_sent){.last = last, .size = size});

@@ -8,6 +8,15 @@ enum { ELECTION_TICKS = 2, RETRY_TICKS = 10, FAILURES_MAX = 4 };
 
 /* ---- lifecycle ---- */
 
+static void adopt_conf(struct raft *r, const struct raft_conf *c)
+{
+    ASSERT(c->voter_count <= RAFT_MEMBERS_MAX);
+    ASSERT(c->outgoing_count <= RAFT_MEMBERS_MAX);
+    ASSERT(c->learner_count <= RAFT_MEMBERS_MAX);
+    ASSERT(c->standby_count <= c->learner_count);
+    r->conf = *c;
+}
+
 static void set_options(struct raft *r, const struct raft_options *o)
 {
     r->id = o->id;
@@ -21,7 +30,7 @@ static void set_options(struct raft *r, const struct raft_options *o)
     r->uncommitted_max = o->uncommitted_max != 0 ? o->uncommitted_max : 64 << 20;
     r->memory_max = o->memory_max != 0 ? o->memory_max : 1 << 20;
     r->bugs = o->bugs;
-    r->conf = *o->conf;
+    adopt_conf(r, o->conf);
 }
 
 status raft_new(struct heap *heap, const struct raft_options *options, struct raft **out)
@@ -78,6 +87,8 @@ struct raft_message *raft_send(struct raft *r, enum raft_message_type type, uint
 {
     struct raft_outbox *o = &r->outbox;
 
+    ASSERT(to != r->id);
+    ASSERT(!r->told_ready); /* the driver may still read the outbox */
     HEAP_GROW(r->heap, o->items, o->count, o->capacity);
     o->items[o->count] = (struct raft_message){
         .type = type,
@@ -241,6 +252,7 @@ void raft_forget_leader(struct raft *r)
 
 void raft_accept_leader(struct raft *r, uint64_t leader)
 {
+    ASSERT(leader != r->id);
     ASSERT(r->role == RAFT_FOLLOWER);
     ASSERT(r->leader == RAFT_NONE || r->leader == leader);
     if (r->leader == RAFT_NONE) {
@@ -346,6 +358,7 @@ static void ask_all(struct raft *r, enum raft_message_type type, uint64_t term)
 
 static void begin_round(struct raft *r, enum raft_role role)
 {
+    ASSERT(r->role != RAFT_LEADER);
     raft_lead_free(r);
     r->role = role;
     r->leader = RAFT_NONE;
@@ -368,6 +381,7 @@ static void begin_pre_vote(struct raft *r)
 
 void raft_begin_campaign(struct raft *r, bool by_transfer)
 {
+    ASSERT(r->hard.term >= r->last_term);
     begin_round(r, RAFT_CANDIDATE);
     r->election = ELECTION_VOTED;
     r->by_transfer = by_transfer;
@@ -403,6 +417,7 @@ static uint64_t possible_vote_value(const struct raft *r, const struct progress 
 
 void raft_count_votes(struct raft *r)
 {
+    ASSERT(r->role == RAFT_PRE_CANDIDATE || r->role == RAFT_CANDIDATE);
     if (raft_quorum(r, vote_value) == 1) {
         if (r->role == RAFT_PRE_CANDIDATE)
             raft_begin_campaign(r, false);
@@ -569,6 +584,7 @@ void raft_written(struct raft *r, uint64_t write_id)
     r->commit_written = r->writing.commit;
     if (!r->write_syncs)
         return;
+    ASSERT(r->writing.term >= r->durable.term);
     r->durable = r->writing;
     r->written = MAX(r->written, r->write_end - 1);
     ASSERT(r->written <= r->last);
@@ -600,7 +616,7 @@ void raft_applied(struct raft *r, uint64_t index)
 void raft_set_conf(struct raft *r, const struct raft_conf *conf)
 {
     raft_enter(r);
-    r->conf = *conf;
+    adopt_conf(r, conf);
     if (r->leader != RAFT_NONE && !may_bind(r, r->leader)) {
         r->epoch = 0;
         await_successor(r);
@@ -726,6 +742,47 @@ const struct raft_conf *raft_conf(const struct raft *r)
     return &r->conf;
 }
 
+static void check_tail(const struct raft *r)
+{
+    const struct raft_tail *t = &r->tail;
+
+    ASSERT(t->head + t->count <= t->capacity);
+    ASSERT(t->count > 0 || t->bytes == 0);
+    if (t->count == 0)
+        return;
+    ASSERT(t->items[t->head].index == raft_tail_first(r));
+    ASSERT(raft_entry(r, r->last)->index == r->last);
+    ASSERT(raft_entry(r, r->last)->term == r->last_term);
+}
+
+static void check_vote(const struct raft *r)
+{
+    ASSERT(r->durable.term < r->hard.term || r->durable.vote == RAFT_NONE ||
+           r->durable.vote == r->hard.vote || raft_has_bug(r, RAFT_BUG_VOTE_TWICE));
+    ASSERT(r->role != RAFT_CANDIDATE || r->hard.vote == r->id);
+    ASSERT(!r->vote_owed || r->hard.vote != RAFT_NONE);
+    ASSERT(r->epoch == 0 || r->role == RAFT_FOLLOWER);
+    ASSERT(r->epoch == 0 || r->leader != RAFT_NONE);
+}
+
+static void check_leader(const struct raft *r)
+{
+    ASSERT(r->leader == r->id);
+    ASSERT(r->last_term == r->hard.term);
+    ASSERT(r->lead->term_start <= r->last);
+    ASSERT(r->lead->uncommitted <= r->tail.bytes || raft_has_bug(r, RAFT_BUG_APPLY_UNCOMMITTED));
+    ASSERT(raft_peer_of(r, r->id) != NULL);
+    for (size_t i = 0; i < r->lead->peer_count; i++) {
+        const struct progress *p = &r->lead->peers[i];
+
+        ASSERT(i == 0 || p[-1].id < p->id);
+        ASSERT(p->match <= r->last);
+        ASSERT(p->match < p->next);
+        ASSERT(p->window.count <= r->inflight_messages_max);
+        ASSERT(p->window.count > 0 || p->window.size == 0);
+    }
+}
+
 void raft_check(const struct raft *r)
 {
     ASSERT(r->applied <= r->told);
@@ -738,6 +795,10 @@ void raft_check(const struct raft *r)
     ASSERT(raft_tail_first(r) <= r->written + 1);
     ASSERT(r->durable.term <= r->hard.term);
     ASSERT((r->lead != NULL) == (r->role != RAFT_FOLLOWER));
-    ASSERT(r->role != RAFT_LEADER || r->leader == r->id);
     ASSERT(r->last_term <= r->hard.term);
+    ASSERT(r->conf_index <= r->last);
+    check_tail(r);
+    check_vote(r);
+    if (r->role == RAFT_LEADER)
+        check_leader(r);
 }

@@ -82,6 +82,7 @@ static void step_vote(struct raft *r, const struct raft_message *m)
     bool is_free = r->hard.vote == RAFT_NONE || r->hard.vote == m->from ||
                    raft_has_bug(r, RAFT_BUG_VOTE_TWICE);
 
+    ASSERT(m->term == r->hard.term);
     if (r->leader != RAFT_NONE || !is_free || !is_up_to_date(r, m)) {
         answer_vote(r, m, RAFT_VOTE_ACK, true);
         return;
@@ -169,6 +170,8 @@ static void step_append(struct raft *r, const struct raft_message *m)
 {
     uint64_t term = 0, end;
 
+    ASSERT(m->term == r->hard.term);
+    ASSERT(m->from == r->leader);
     if (!is_append_sane(m))
         return;
     if (m->index > r->hard.commit && (!raft_term_at(r, m->index, &term) || term != m->log_term)) {
@@ -227,6 +230,7 @@ static void step_old(struct raft *r, const struct raft_message *m)
  * other candidate, and would forget that commitment together with its leader. */
 static bool step_new(struct raft *r, const struct raft_message *m)
 {
+    ASSERT(m->term > r->hard.term);
     if (is_from_leader(m)) {
         raft_become_follower(r, m->term, m->from);
         return true;

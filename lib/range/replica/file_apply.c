@@ -5,7 +5,9 @@
  * crash or a halt in between, the file is ingested again, which changes nothing.
  *
  * If no SSTable can be written, the entries go to the memtable. Otherwise a full disk would keep the
- * range from applying the deletion that frees it. */
+ * range from applying the deletion that frees it.
+ *
+ * Invariant: a range ingests one file at a time, and applies nothing meanwhile. */
 #include "range/knobs.h"
 #include "range/replica/store_internal.h"
 #include "storage/sorted_file.h"
@@ -40,6 +42,7 @@ static status read_file(struct ingestion *g, struct buf *file)
     struct sorted_summary all;
     bool                  is_whole = true;
 
+    ASSERT(file->size == 0);
     for (uint64_t i = 0; i < g->parts.count; i++) {
         TRY_RETURN(parts_read(r, &g->parts, i, file, &is_whole));
         if (i == 0) /* parts have one size; the count is not validated yet */
@@ -83,6 +86,8 @@ static status write_file(const struct ingestion *g, slice file)
     bool          may_wait = g->may_wait && g->r->role != RAFT_LEADER;
     status        st;
 
+    ASSERT(file.size > 0);
+    ASSERT(ts != 0);
     if (!s->is_open && engine_has_file(s->o.engine, file, ts))
         return STATUS_OK;
     if (may_wait) /* a leader has waited before proposing */
@@ -113,6 +118,7 @@ static status ingest(struct ingestion *g)
     st = read_file(g, &file);
     if (st_ok(st))
         st = write_file(g, buf_slice(&file));
+    ASSERT(s->files_open > 0);
     s->files_open--;
     if (status_code(st) != ST_INVALID_PARAMETER_VALUE)
         return st;
@@ -150,7 +156,9 @@ static void ingestion_main(UNUSED struct env *env, void *arg)
     struct ingestion *g = arg;
     struct replica   *r = g->r;
 
+    ASSERT(r->is_ingesting);
     if (ingest_unless_halted(g)) {
+        ASSERT(g->index == r->applied + 1);
         r->ingested_index = g->index;
         r->ingested_parts = g->parts.count;
     }
@@ -182,6 +190,8 @@ status file_apply(struct replica *r, const struct raft_entry *e)
     struct ingestion                g = {.r = r, .index = e->index, .term = e->term};
 
     ASSERT(!r->is_ingesting);
+    ASSERT(e->type == ENTRY_FILE);
+    ASSERT(e->index == r->applied + 1);
     (void)parts_take(e->data, &g.parts);
     if (r->ingested_index == e->index)
         g.parts.count = r->ingested_parts;
