@@ -180,6 +180,7 @@ static status commit_job(struct backups *b, struct txn *t, struct arena *a, chec
     location_record *p;
     job_record      *base = NULL;
 
+    ASSERT(c->chain == NULL);
     TRY_RETURN(location_lock(t, c->url, NULL, a, &p));
     TRY_RETURN(check_is_free(p));
     TRY_RETURN(checkpoint_set_origin(b, c, store, capture_new_id(b)));
@@ -295,6 +296,7 @@ static status begin_segment(struct step *k)
     hlc_ts              due = chain->to + span_of(current_interval_us(k)), to;
     layer_record       *l;
 
+    ASSERT(k->c->layer == NULL);
     TRY_RETURN(kv_feed_choose_ts(txn_system_kv(k->b->txns), TRAIL_US, &to));
     if (to < due) {
         k->s->pause_us =
@@ -323,6 +325,7 @@ static status name_base(struct step *k)
     layer_record    *l = k->c->layer;
     location_record *p;
 
+    ASSERT(layer_has_all_data(l));
     k->run->fresh_layer = l->header->id;
     TRY_RETURN(location_read(k->b, k->c->url, NULL, k->a, &p));
     if (has_base(k->c, p)) {
@@ -490,6 +493,7 @@ static status end(struct step *k)
         p->chain->run_from = HLC_TS_MAX; /* it has no base backup, so it cannot be continued */
     p->archive_job = p->archive_interval_us = 0;
     p->archive_error = arena_strdup(k->a, "");
+    ASSERT(k->c->layer == NULL);
     job_end(k->s->job);
     return location_write(k->t, NULL, p, k->a);
 }

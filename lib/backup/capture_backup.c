@@ -168,6 +168,7 @@ static status choose_parent(struct backups *b, struct arena *a,
     location_record *p;
     bool             has_parent = false;
 
+    ASSERT(h->kind == LAYER_FULL);
     TRY_RETURN(location_read(b, c->url, h, a, &p));
     TRY_RETURN(check_archive_key(p, c));
     if (request->is_incremental)
@@ -192,6 +193,7 @@ static status commit_job(struct backups *b, struct txn *t, struct arena *a,
         note_time(p, h->to, a);
         TRY_RETURN(location_write(t, NULL, p, a));
     }
+    ASSERT(h->kind == LAYER_INCREMENTAL || h->from == h->to);
     TRY_RETURN(write_job(b, t, a, c, j));
     if (request->with_job != NULL)
         TRY_RETURN(request->with_job(request->arg, t, j->id, h->id));
@@ -352,6 +354,7 @@ static status end_well(struct step *k)
     bool             has_excluded_nodes = layer_has_excluded_nodes(k);
     location_record *p;
 
+    ASSERT(layer_has_all_data(k->c->layer));
     TRY_RETURN(location_lock(k->t, k->c->url, h, k->a, &p));
     if ((p->last == NULL || p->last->to <= h->to) &&
         (p->archive_job == 0 || slice_eq(pb_slice(p->archive_key), pb_slice(k->c->key)))) {
@@ -374,6 +377,7 @@ static status end_badly(struct step *k)
     status st = step_reach_location(k);
     bool   has_location = st_ok(st);
 
+    ASSERT(k->s->job->state == JOB_REVERTING);
     if (st == STATUS_NO_DATA)
         return STATUS_OK;
     st_clear(st);

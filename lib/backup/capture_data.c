@@ -190,6 +190,7 @@ static void pass_lifetime(struct data_segment_state *p)
 /* End the open section after its last key. */
 static void cut_changes(struct data_segment_state *p)
 {
+    ASSERT(p->is_open);
     buf_set(&p->from, buf_slice(&p->last_key));
     buf_put_u8(&p->from, 0);
     if (slice_cmp(buf_slice(&p->from), rest_of(p, p->o->lifetimes[p->at]).end) < 0) {
@@ -247,6 +248,8 @@ static status scan_changes(struct data_segment_state *p, size_t behind)
     hlc_ts                 from = p->h->from;
     status                 st;
 
+    ASSERT(p->at < behind);
+    ASSERT(behind <= p->o->n_lifetimes);
     if (PLANTED((p->b->bugs & BACKUP_BUG_LOST_INCREMENT) != 0))
         from += (p->h->to - from) / 2;
     buf_set(&start,
@@ -272,6 +275,7 @@ static status replace_changes(struct data_segment_state *p)
 {
     size_t at = p->at;
 
+    ASSERT(p->h->kind != LAYER_ARCHIVE); /* an archive has every version, or a gap */
     p->result->lost_histories++;
     if (p->is_open)
         cut_changes(p);
@@ -337,6 +341,8 @@ static status fill(struct data_segment_state *p)
     slice                       receipt;
 
     TRY_RETURN(write_lifetimes(p));
+    ASSERT(!p->is_open);
+    ASSERT(p->at >= p->o->n_lifetimes || p->is_full);
     if (p->at < p->o->n_lifetimes)
         p->result->resume =
             VIA_STORE_THREAD(copy_for_result)(p, rest_of(p, p->o->lifetimes[p->at]).start);

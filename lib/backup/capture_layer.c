@@ -191,6 +191,7 @@ static status write_own_data_segment(struct round *r)
         order_of(k, r->l->next.len > 0 ? pb_slice(r->l->next) : end, end, FIRST_DATA_SEGMENT_SIZE);
     data_segment_result *data_segment;
 
+    ASSERT(r->plan->layer_id == r->l->header->id);
     TRY_RETURN(data_segment_write(k->b, k->run->store, &o, k->run->feed, add_catalog, k, k->a,
                                   &data_segment));
     add_data_segment(r, data_segment);
@@ -315,6 +316,7 @@ static status write_data_segment(struct worker *w, const work_span_record *work_
         order_of(k, pb_slice(work_span->start), pb_slice(work_span->end), DATA_SEGMENT_SIZE);
     uint64_t self = cluster_self(k->b->cluster);
 
+    ASSERT(w->node == 0);
     w->node = choose_node(w->round, work_span);
     if (w->node != self) {
         status st = ask_node(k, w->node, &o, CALL_US, out);
@@ -363,6 +365,8 @@ static status write_work_spans(struct round *r)
     struct run     *run = r->k->run;
     size_t          nodes = cluster_node_count(b->cluster);
 
+    ASSERT(r->plan->layer_id == r->l->header->id);
+    ASSERT(r->l->stage == STAGE(RANGES));
     if (env_mono_us(b->env) >= run->failed_until_us)
         umap_reset(&run->failed_nodes);
     if (r->l->next.len > 0)
@@ -403,6 +407,8 @@ status layer_advance(struct step *k)
 {
     struct round r = {.k = k, .l = k->c->layer, .plan = &k->run->plan};
 
+    ASSERT(k->run->store != NULL);
+    ASSERT(!layer_has_all_data(r.l));
     if (precedes_recovery(k->b, r.l->header->from))
         return status_new(ST_INVALID_PARAMETER_VALUE, "nodes were declared lost since then");
     TRY_RETURN(plan_make(k->b, r.l->header, &k->run->plan));
@@ -444,6 +450,8 @@ status layer_complete(struct step *k, slice extras)
     struct receipts        r = {.a = k->a};
     struct backup_data_key key;
 
+    ASSERT(k->run->store != NULL);
+    ASSERT(layer_has_all_data(k->c->layer)); /* a retry must write the same manifest */
     TRY_RETURN(capture_take_key(k->c->layer->data_key, &key, sizeof key));
     TRY_RETURN(read_receipts(k, &r));
     TRY_RETURN(layer_finish(k->b->env, k->run->store, &header, &key, r.all, r.count, extras));

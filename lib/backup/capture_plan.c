@@ -159,6 +159,7 @@ static span_lifetime *add_lifetime(struct planner *r, slice start)
     struct plan   *p = r->p;
     span_lifetime *l = ARENA_NEW(p->arena, span_lifetime);
 
+    ASSERT(p->layer_id == 0); /* a finished plan does not change */
     linera__capture__lifetime__init(l);
     l->start = pb_bytes(start);
     l->end = pb_bytes(key_prefix_end(p->arena, start));
@@ -450,6 +451,7 @@ static status apply_events(struct planner *r)
     size_t         old_count = r->capacity = p->count;
     span_lifetime *l = NULL;
 
+    ASSERT(p->steady_to == 0); /* the next segment must read its own lifetimes */
     for (size_t i = 0; i < r->event_count; i++) {
         const struct span_event *x = &r->events[i];
 
@@ -485,6 +487,21 @@ static status plan_segment(struct planner *r)
     return apply_events(r);
 }
 
+static void plan_check(const struct plan *p, const header_record *h)
+{
+    ASSERT(p->steady_to == 0 || p->steady_to == h->to);
+    for (size_t i = 0; i < p->count; i++) {
+        const span_lifetime *l = p->lifetimes[i];
+
+        ASSERT(i == 0 || by_start(&p->lifetimes[i - 1], &p->lifetimes[i], NULL) <= 0);
+        ASSERT(slice_cmp(pb_slice(l->start), pb_slice(l->end)) < 0);
+        ASSERT(h->kind != LAYER_FULL || l->image_ts == h->to);
+        ASSERT(l->image_ts <= h->to);
+        ASSERT(l->last_ts == 0 || h->kind == LAYER_ARCHIVE);
+        ASSERT(l->last_ts == 0 || l->last_ts < h->to);
+    }
+}
+
 status plan_make(struct backups *b, header_record *h, struct plan *p)
 {
     struct planner r = {.b = b, .h = h, .p = p};
@@ -499,8 +516,10 @@ status plan_make(struct backups *b, header_record *h, struct plan *p)
     st = close_catalog(&r);
     if (st_ok(st))
         st = h->kind == LAYER_ARCHIVE ? plan_segment(&r) : plan_backup(&r);
-    if (st_ok(st))
+    if (st_ok(st)) {
+        DCHECK(plan_check(p, h));
         p->layer_id = h->id;
+    }
     umap_deinit(&r.old_tree);
     buf_deinit(&r.key);
     arena_free(r.scratch);

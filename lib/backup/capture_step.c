@@ -229,6 +229,7 @@ void step_note_stall(struct step *k, status why)
 {
     job_record *j = k->s->job;
 
+    ASSERT(!st_ok(why));
     j->phase = arena_printf(k->a, "stalled: %s", status_message(why));
     j->is_stalled = true;
     k->s->pause_us = STALL_PAUSE_US;

@@ -282,6 +282,7 @@ static status open_source(struct stepping *x)
     restore_spec    *spec;
     status           st;
 
+    ASSERT(x->source == NULL);
     TRY_RETURN(read_spec(x->c->txn, x->a, x->job->id, &spec));
     st = backups_open_store(x->b, spec->url, OBJSTORE_WRITER, &store);
     if (st_ok(st))
@@ -305,6 +306,8 @@ static status copy_chunk(struct stepping *x)
     uint64_t                    size;
     bool                        writes_files = false;
 
+    ASSERT(!x->progress->has_rows);
+    ASSERT(x->job->state != JOB_REVERTING);
     if (!x->b->tiny_chunks)
         TRY_RETURN(txn_expect_bulk(x->c->txn, true, &writes_files));
     TRY_RETURN(catalog_restore_copy(x->source->restorer, x->c, x->a, &plan,
@@ -336,6 +339,9 @@ static status publish_all(struct stepping *x)
     struct catalog_restore_warnings warnings = {0};
     restore_spec                   *spec;
 
+    ASSERT(x->progress->has_rows); /* nothing is visible before all rows are there */
+    ASSERT(!x->progress->is_published);
+    ASSERT(x->job->state != JOB_REVERTING);
     TRY_RETURN(read_spec(x->c->txn, x->a, x->job->id, &spec));
     TRY_RETURN(
         catalog_restore_publish(x->source->restorer, x->c, x->a, &plan, spec->role, &warnings));
@@ -394,6 +400,7 @@ static status undo(struct stepping *x)
 {
     struct catalog_restore_plan plan = plan_of(x->progress);
 
+    ASSERT(!x->progress->is_published); /* tables use that storage */
     TRY_RETURN(catalog_restore_clear(x->c->txn, x->a, &plan));
     TRY_RETURN(txn_delete(x->c->txn, spec_key(x->a, x->job->id)));
     return end(x);
