@@ -1,5 +1,6 @@
 #include "sql/table/vector/cache.h"
 
+#include "base/assert.h"
 #include "base/hmap.h"
 #include "base/list.h"
 
@@ -49,6 +50,7 @@ static void shrink(struct centroid_cache *cache, size_t size_max)
 void centroid_cache_free(struct centroid_cache *cache)
 {
     shrink(cache, 0);
+    ASSERT(hmap_count(&cache->by_key) == 0);
     hmap_deinit(&cache->by_key);
     heap_free(cache);
 }
@@ -82,5 +84,6 @@ void centroid_cache_put(struct centroid_cache *cache, slice key, slice value)
     (void)hmap_put(&cache->by_key, key, e);
     list_push_back(&cache->by_use, &e->link);
     cache->size += size;
+    ASSERT(cache->size <= cache->size_max);
     mem_account_charge(cache->account, size);
 }

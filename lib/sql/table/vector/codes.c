@@ -76,6 +76,7 @@ void code_encode(struct code_format f, const float *point, const float *centroid
     float    middle = middle_level(f.bits);
     unsigned per_byte = levels_per_byte(f.bits);
 
+    ASSERT(f.size > 0 && f.size % BLOCK == 0);
     memset(out, 0, code_size(f));
     for (size_t row = 0; row < f.size / BLOCK; row++) {
         uint8_t *bytes = (uint8_t *)out + LEVELS_AT + row / per_byte * BLOCK;
@@ -221,6 +222,8 @@ void estimator_init(struct estimator *e, struct arena *a, struct code_format f, 
 {
     level_product_fn *accelerated = product_accelerated();
 
+    ASSERT(f.size > 0 && f.size % BLOCK == 0);
+    ASSERT(f.bits == 1 || f.bits == 2 || f.bits == 4 || f.bits == CENTROID_BITS);
     *e = (struct estimator){.format = f,
                             .query = query,
                             .is_product = is_product,

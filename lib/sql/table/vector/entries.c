@@ -225,6 +225,7 @@ status vector_change(struct table *t, size_t index, const struct table_row *old,
 {
     const struct index_layout *ix = &t->layout->indexes[index];
 
+    ASSERT(ix->space != NULL);
     if (old != NULL && (is_building || ix->may_be_stale || (before->exists && !before->has_null)))
         TRY_RETURN(remove_row(t, index, old->key));
     if (row == NULL)
@@ -312,6 +313,7 @@ status move_entries(const struct tree *tree, uint64_t from, const slice *row_key
     struct tree                 t = *tree;
     bool                       *is_skipped = NULL;
 
+    ASSERT(tree->is_current); /* the locks do not help a snapshot read */
     t.time = &after_locks;
     for (*done = 0; *done < count && (*done == 0 || !move_is_late(&t, terms)); ++*done) {
         size_t at = *done % KNOB(VECTOR_PREFETCHED_ROWS);

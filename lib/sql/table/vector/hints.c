@@ -61,6 +61,7 @@ static void enqueue(struct leaf_hint *h, struct list *list)
 
 static void release(struct leaf_hint *h)
 {
+    ASSERT(h->users > 0);
     if (--h->users > 0 || h->is_queued)
         return;
     (void)hmap_remove(&h->queue->by_key, h->key);
@@ -137,6 +138,7 @@ struct leaf_hint *leaf_hints_take(struct leaf_hints *q, uint64_t deadline_us)
         return NULL;
     struct leaf_hint *h = CONTAINER_OF(list_pop_front(&q->due), struct leaf_hint, link);
 
+    ASSERT(h->is_queued);
     h->is_queued = false;
     h->users++;
     return h;

@@ -68,6 +68,7 @@ static status seed(const struct problem *p, struct division *d, size_t wanted)
     float *point = ARENA_ARRAY(d->arena, float, p->space->size);
     size_t next = env_rand_below(p->c->env, d->member_count);
 
+    ASSERT(d->count == 0);
     for (;;) {
         double total = 0;
 
@@ -235,6 +236,7 @@ static size_t separate_outliers(const struct problem *p, size_t *members, size_t
         members[i] = members[kept];
         members[kept++] = member;
     }
+    ASSERT(kept > 0);
     return kept;
 }
 
@@ -252,8 +254,22 @@ void points_center(const struct vector_space *s, struct arena *a, const float *c
 {
     size_t *members = all_members(a, count);
 
+    ASSERT(count > 0);
     count = separate_outliers(&(struct problem){NULL, s, points}, members, count);
     points_centroid(s, points, members, count, out);
+}
+
+/* The clusters are consecutive parts of `members`. */
+static bool is_partition(const struct division *d, const size_t *members, size_t count)
+{
+    size_t at = 0;
+
+    for (const struct cluster *k = d->clusters; k < d->clusters + d->count; k++) {
+        if (k->member_count == 0 || k->members != members + at)
+            return false;
+        at += k->member_count;
+    }
+    return at == count;
 }
 
 status kmeans(struct sql_context *c, struct arena *a, const struct vector_space *s,
@@ -264,11 +280,14 @@ status kmeans(struct sql_context *c, struct arena *a, const struct vector_space 
     struct division all = {.arena = a};
     size_t         *members = all_members(a, count);
 
+    ASSERT(count > 0);
+    ASSERT(wanted > 0);
     for (size_t at = 0, group = 1, size; at < count; at += size, group++) {
         size = group < GROUPS_MAX ? separate_outliers(&p, members + at, count - at) : count - at;
         TRY_RETURN(cluster_group(&p, members + at, size,
                                  MAX((wanted * size + count / 2) / count, (size_t)1), &all));
     }
+    ASSERT(is_partition(&all, members, count));
     *out = all.clusters;
     *out_count = all.count;
     return STATUS_OK;

@@ -84,6 +84,8 @@ static status drain(struct step *s)
                                 &count));
         TRY_RETURN(move_entries(s->tree, d->leaf, keys.items, MIN(keys.count, s->moves_left),
                                 s->terms, &done));
+        ASSERT(done <= s->moves_left);
+        ASSERT(done > 0 || keys.count == 0);
         d->position = done < keys.count ? keys.items[done] : SLICE_EMPTY;
         s->moves_left = move_is_late(s->tree, s->terms) ? 0 : s->moves_left - done;
         if (d->position.size == 0)
@@ -283,6 +285,7 @@ static status forget_in_tree(struct tree *t, struct arena *a, enum lock_wait wai
         size_t                      count;
 
         TRY_RETURN(leaf_read(t, own, w.leaves[i], &leaf));
+        ASSERT(t->header.draining_count == 0);
         t->header.draining = NULL; /* the list is empty, and will be in `own` */
         t->header.draining_capacity = 0;
         TRY_RETURN(retire_leaf(t, own, &leaf, true, &successors, &count));

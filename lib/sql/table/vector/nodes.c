@@ -28,6 +28,7 @@ static struct code_format child_format(const struct tree *t)
 
 static uint64_t child_id(const struct node *n, size_t at)
 {
+    DASSERT(at < n->count);
     return get_u64le(n->children + at * n->child_size);
 }
 
@@ -42,6 +43,7 @@ static bool node_decode(const struct tree *t, slice value, unsigned level, struc
     size_t head_size = ORIGIN_AT + t->space->size * sizeof(float);
     size_t child_size = ID_SIZE + code_size(child_format(t));
 
+    ASSERT((uintptr_t)value.data % sizeof(float) == 0 || value.size == 0);
     if (value.size <= head_size || (value.size - head_size) % child_size != 0)
         return false;
     *out = (struct node){.level = (uint8_t)value.data[0],
@@ -88,6 +90,7 @@ static void rank_children(struct leaf_order *o, const struct node *n)
     struct order_level *l = &o->levels[n->level - 1];
     bool                keeps_all = !o->wants_one || n->level > 1;
 
+    ASSERT(n->level >= 1 && n->level <= TREE_HEIGHT_MAX);
     o->height = MAX(o->height, n->level);
     l->ranked += n->count;
     estimator_center(&o->estimator, n->origin);
@@ -214,6 +217,9 @@ static void node_encode(const struct tree *t, unsigned level, const float *origi
 {
     struct code_format f = child_format(t);
 
+    ASSERT(level >= 1 && level <= TREE_HEIGHT_MAX);
+    ASSERT(k->count > 0);
+    ASSERT(out->size == 0);
     *centroid = ARENA_ARRAY(a, float, f.size);
     points_center(t->space, k->arena, k->centroids, k->count, *centroid);
     origin = origin != NULL ? origin : *centroid;
@@ -271,6 +277,7 @@ static status write_nodes(const struct tree *t, unsigned level, const float *ori
     for (const struct cluster *g = groups; g < groups + group_count; g++) {
         struct children part = {.arena = a};
 
+        ASSERT(g->member_count < k->count); /* so the recursion ends */
         for (size_t i = 0; i < g->member_count; i++)
             add_child(&part, k->ids[g->members[i]], k->centroids[g->members[i]]);
         TRY_RETURN(write_nodes(t, level, NULL, &part, out));
@@ -294,6 +301,7 @@ static status keep_children(const struct tree *t, const struct node *n, size_t o
 {
     bool is_exact = n->level == 1 && out->count + n->count - 1 > children_max(t);
 
+    ASSERT(omitted < n->count);
     for (size_t i = 0; i < n->count; i++) {
         struct leaf leaf;
         status      st = STATUS_OK;
@@ -415,6 +423,7 @@ status tree_recompute(struct tree *t, struct arena *a)
     if (t->header.root == 0)
         return STATUS_OK;
     TRY_RETURN(recompute_below(t, t->header.root, 0, &top));
+    ASSERT(top.count == 1);
     t->header.root = top.ids[0];
     return STATUS_OK;
 }

@@ -28,6 +28,7 @@ struct ranked ranking_pop(struct ranking *r)
 
 bool shortlist_offer(struct shortlist *s, double distance, uint64_t id)
 {
+    DASSERT(s->limit > 0 && s->negated.count <= s->limit);
     if (!shortlist_admits(s, distance))
         return false;
     if (shortlist_is_full(s))

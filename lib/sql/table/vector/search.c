@@ -48,6 +48,8 @@ struct search {
     double                lead_max; /* by how much an entry was nearer than its leaf's centroid */
     double                centroid_min; /* the distance of the nearest centroid of a scanned leaf */
     bool                  has_stopped_early;
+    bool                  has_tree_changed; /* during the scan, which must be repeated */
+    bool                  needs_more_candidates;
 };
 
 /* ---- settings ---- */
@@ -230,7 +232,7 @@ static status scan_newer_leaves(struct search *s, const struct tree *t)
     return st == STATUS_NO_DATA ? STATUS_OK : st;
 }
 
-/* NO_DATA: the snapshot has advanced past a change of the tree, because of clock uncertainty. */
+/* The snapshot may advance past a change of the tree, because of clock uncertainty. */
 static status scan_tree(struct search *s, struct tree *t)
 {
     struct txn *txn = s->table->txn;
@@ -253,38 +255,37 @@ static status scan_tree(struct search *s, struct tree *t)
         TRY_RETURN(st);
     if (txn_read_ts(txn) != ts)
         TRY_RETURN(header_read(t, s->arena));
-    if (t->header.changes != changes)
-        return STATUS_NO_DATA;
-    return st_ok(st) ? STATUS_OK : tree_damaged(t, "a missing node or leaf");
+    s->has_tree_changed = t->header.changes != changes;
+    return st_ok(st) || s->has_tree_changed ? STATUS_OK : tree_damaged(t, "a missing node or leaf");
 }
 
 static status find_candidates(struct search *s, size_t nearest, size_t candidates)
 {
     const struct vector_search *r = s->request;
     size_t                      position = (size_t)(r->index - s->table->layout->indexes);
-    status                      st = STATUS_NO_DATA;
 
-    for (int attempt = 0; st == STATUS_NO_DATA && attempt < ATTEMPTS_MAX; attempt++) {
+    for (int attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
         s->candidates = shortlist_make(s->arena, candidates);
         s->nearest = shortlist_make(s->arena, nearest);
         s->key_count = s->entries = 0;
-        s->has_stopped_early = false;
-        st = STATUS_OK;
-        for (size_t i = 0; st_ok(st) && i < r->region_partitions.count; i++) {
+        s->has_stopped_early = s->has_tree_changed = false;
+        for (size_t i = 0; !s->has_tree_changed && i < r->region_partitions.count; i++) {
             struct tree t =
                 tree_make(s->table, position, r->region_partitions.labels[i], false, s->arena);
 
-            st = scan_tree(s, &t);
+            TRY_RETURN(scan_tree(s, &t));
         }
+        if (!s->has_tree_changed)
+            return STATUS_OK;
     }
-    return st == STATUS_NO_DATA ? txn_concurrent_update(false) : st;
+    return txn_concurrent_update(false);
 }
 
 /* ---- ranking rows ---- */
 
-/* NO_DATA: the row is no longer in the index. The transaction may have changed a row whose entry
- * has moved since the snapshot, and then still sees that entry at its old place. */
-static status true_distance(struct search *s, slice row_key, double *out)
+/* A row may no longer be in the index. The transaction may have changed a row whose entry has moved
+ * since the snapshot, and then still sees that entry at its old place. */
+static status true_distance(struct search *s, slice row_key, bool *is_indexed, double *out)
 {
     struct table    *t = s->table;
     struct table_row row;
@@ -297,8 +298,9 @@ static status true_distance(struct search *s, slice row_key, double *out)
     TRY_RETURN(table_get(t, row_key, t->scratch, NULL, &row, &found));
     TRY_RETURN(entry_compute(t, (size_t)(s->request->index - t->layout->indexes),
                              found ? &row : NULL, &e));
-    if (!e.exists || e.has_null)
-        return STATUS_NO_DATA;
+    *is_indexed = e.exists && !e.has_null;
+    if (!*is_indexed)
+        return STATUS_OK;
     TRY_RETURN(eval_one(s->request->distance,
                         &(struct eval_row){.values = (datum[]){e.values[0], s->request->value},
                                            .nulls = (bool[]){false, false}},
@@ -316,8 +318,7 @@ static void expect_rows(const struct search *s, const struct ranked *candidates,
 
 /* Rows are read in the order of their estimates, until the last half has not changed the result.
  * That adapts to the precision of the codes, and needs no error bound for each metric. Unresolved
- * candidates have no order, so all are read, unless the result is all at the distance zero. NO_DATA:
- * it takes more candidates. */
+ * candidates have no order, so all are read, unless the result is all at the distance zero. */
 static status rank_rows(struct search *s, struct hmap *read, struct shortlist *best)
 {
     size_t               count, at = 0, expected = 0;
@@ -325,29 +326,30 @@ static status rank_rows(struct search *s, struct hmap *read, struct shortlist *b
     const struct ranked *candidates = shortlist_finish(&s->candidates, &count);
     size_t               end = patience * s->ranked;
 
+    ASSERT(count <= s->entries);
     for (; at < MIN(end, count); at++) {
         slice  key = s->keys[candidates[at].id];
         double distance = 0;
-        status st;
+        bool   is_new = false;
 
         if (s->is_remote && at == expected) {
             expected = MIN(MIN(end + s->ranked, count), at + EXPECTED_ROWS_MAX);
             expect_rows(s, candidates + at, expected - at);
         }
-        st = hmap_put(read, key, s) == NULL ? true_distance(s, key, &distance) : STATUS_NO_DATA;
-        if (st == STATUS_NO_DATA ||
-            (st_ok(st) && shortlist_offer(best, distance, candidates[at].id)))
+        if (hmap_put(read, key, s) == NULL)
+            TRY_RETURN(true_distance(s, key, &is_new, &distance));
+        if (!is_new || shortlist_offer(best, distance, candidates[at].id))
             end = MAX(end, patience * (at + 1));
         if (candidates[at].distance == -INFINITY && shortlist_admits(best, 0))
             end = MAX(end, at + 1 + patience * s->ranked);
-        TRY_RETURN(st == STATUS_NO_DATA ? STATUS_OK : st);
         TRY_RETURN(sql_maybe_yield(s->table->c));
     }
     s->request->is_complete = !s->has_stopped_early && at == s->entries && !shortlist_is_full(best);
-    return end > count && count < s->entries ? STATUS_NO_DATA : STATUS_OK;
+    s->needs_more_candidates = end > count && count < s->entries;
+    return STATUS_OK;
 }
 
-/* The result is in `a`. NO_DATA as for rank_rows(). */
+/* The result is in `a`. There is none with s->needs_more_candidates. */
 static status search_with(struct search *s, size_t nearest, size_t candidates, struct arena *a)
 {
     struct vector_search  *r = s->request;
@@ -357,6 +359,7 @@ static status search_with(struct search *s, size_t nearest, size_t candidates, s
     const struct ranked   *rows;
     status                 st;
 
+    ASSERT(nearest <= candidates);
     s->is_remote = table_is_remote(s->table);
     txn_begin_unvalidated(s->table->txn, &reads);
     st = find_candidates(s, nearest, candidates);
@@ -366,10 +369,12 @@ static status search_with(struct search *s, size_t nearest, size_t candidates, s
     hmap_init(&read, arena_heap(a));
     st = rank_rows(s, &read, &best);
     hmap_deinit(&read);
-    TRY_RETURN(st);
+    if (!st_ok(st) || s->needs_more_candidates)
+        return st;
     rows = shortlist_finish(&best, &r->count);
     r->row_keys = ARENA_ARRAY(a, slice, r->count);
     for (size_t i = 0; i < r->count; i++) {
+        ASSERT(i == 0 || rows[i - 1].distance <= rows[i].distance);
         r->row_keys[i] = arena_copy(a, s->keys[rows[i].id]);
         r->farthest = rows[i].distance;
     }
@@ -387,8 +392,8 @@ status vector_search_run(struct table *t, struct vector_search *r, struct arena 
                                      .leaf_arena = leaf_arena,
                                      .point = point,
                                      .ranked = MAX(r->wanted, (size_t)RANKED_MIN)};
-    status                      st;
 
+    ASSERT(r->wanted > 0);
     r->count = r->entries_read = 0;
     r->is_complete = !vector_to_point(r->index->space, r->value, point);
     if (r->is_complete)
@@ -402,9 +407,9 @@ status vector_search_run(struct table *t, struct vector_search *r, struct arena 
 
     /* Codes are imprecise in a leaf whose centroid is far from its rows, as after a bulk load. */
     do {
-        st = search_with(&s, nearest, candidates, a);
+        TRY_RETURN(search_with(&s, nearest, candidates, a));
         candidates *= 8;
-    } while (st == STATUS_NO_DATA && !KNOB_EXCEEDED(candidates, VECTOR_CANDIDATES_MAX));
-    r->is_complete &= st_ok(st);
-    return st;
+    } while (s.needs_more_candidates && !KNOB_EXCEEDED(candidates, VECTOR_CANDIDATES_MAX));
+    r->is_complete &= !s.needs_more_candidates;
+    return s.needs_more_candidates ? STATUS_NO_DATA : STATUS_OK;
 }

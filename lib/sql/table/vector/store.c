@@ -53,6 +53,8 @@ slice tree_key(const struct tree *t, struct arena *a, enum vector_key_kind kind,
     size_t head_size = t->prefix.size + 1 + (has_id(kind) ? ID_SIZE : 0);
     char  *key = arena_alloc(a, head_size + row_key.size);
 
+    ASSERT(kind != KEY_HEADER || row_key.size == 0);
+    ASSERT(kind != KEY_NODE || row_key.size == 0);
     memcpy(key, t->prefix.data, t->prefix.size);
     key[t->prefix.size] = (char)kind;
     if (has_id(kind))
@@ -120,6 +122,7 @@ status tree_lock(const struct tree *t, struct arena *a, slice key, enum lock_str
     struct txn_stored stored;
     bool              is_written;
 
+    ASSERT(t->is_current);
     if (strength == LOCK_KEY_SHARE &&
         leaf_hints_have_bug(t->table->c->leaf_hints, VECTOR_BUG_NO_LEAF_LOCK))
         return tree_get(t, a, key, value);
@@ -136,6 +139,8 @@ status tree_lock(const struct tree *t, struct arena *a, slice key, enum lock_str
 
 status tree_set(const struct tree *t, slice key, slice value)
 {
+    ASSERT(t->is_current); /* a change must not be based on a snapshot */
+    DASSERT(slice_starts_with(key, t->prefix));
     return txn_write_covered(t->table->txn, key, value);
 }
 
@@ -182,6 +187,7 @@ status header_write(struct tree *t, struct arena *a)
     struct tree_header    *h = &t->header;
     SCOPED(buf) struct buf value = {0};
 
+    ASSERT(h->draining_count <= h->draining_capacity);
     buf_put_u64le(&value, h->root);
     buf_put_varint(&value, ++h->changes);
     buf_put_varint(&value, h->leaf_count);
@@ -272,6 +278,7 @@ status leaf_scan_open(const struct tree *t, struct arena *a, uint64_t id, slice 
                             .limit_hint = FIRST_ENTRIES,
                             .is_current = t->is_current};
 
+    ASSERT(record == NULL || from.size == 0);
     *out = (struct leaf_scan){t, NULL, head.size, code_size(entry_format(t))};
     TRY_RETURN(txn_scan_open(t->table->txn, &scan, &out->cursor));
     if (has_record) {

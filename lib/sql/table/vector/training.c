@@ -45,6 +45,7 @@ static size_t sample_row(struct sample *s, slice row_key)
         ARENA_GROW(s->arena, s->points, s->count, s->point_capacity);
         s->points[s->count++] = NULL;
     }
+    ASSERT(at < s->count);
     s->keys[at] = arena_copy(s->arena, row_key);
     return at;
 }
@@ -60,6 +61,8 @@ static status compute_leaves(const struct sample *s, struct arena *a, struct lea
     size_t             wanted = MIN((s->seen + entries / 2) / entries, (uint64_t)NEW_LEAVES_MAX);
     struct cluster    *clusters;
 
+    ASSERT(s->count > 0);
+    ASSERT(s->count <= s->seen);
     if (s->count < s->seen)
         wanted = MIN(wanted, s->count / SAMPLE_PER_LEAF);
     TRY_RETURN(kmeans(t->table->c, s->arena, t->space, (const float *const *)s->points, s->count,
@@ -123,6 +126,7 @@ static status replace_leaf(const struct sample *s, struct arena *a, const struct
         (*leaves)[(*count)++] =
             (struct leaf){.id = tree_new_id(t), .centroid = ARENA_ARRAY(a, float, t->space->size)};
     }
+    ASSERT(*count > 0 || t->header.leaf_count != 1); /* the tree keeps a leaf */
     for (size_t i = 0; i < *count; i++) {
         TRY_RETURN(leaf_write(t, s->arena, &(*leaves)[i]));
         TRY_RETURN(sql_maybe_yield(t->table->c));
