@@ -31,7 +31,7 @@ static status with_remedy(const struct apply_worker *w, status st)
 status gaps_check_recovery(const struct apply_worker *w)
 {
     if (w->progress->checked_us == 0 ||
-        cluster_last_loss_us(w->server->txns) <= w->progress->checked_us)
+        !cluster_has_lost_since(w->server->txns, w->progress->checked_us))
         return STATUS_OK;
     return with_remedy(w,
                        status_new(ST_WRONG_STATE, "linera-admin recover may have discarded changes "

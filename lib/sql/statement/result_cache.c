@@ -4,7 +4,6 @@
 #include "base/hmap.h"
 #include "base/metrics.h"
 #include "base/planted.h"
-#include "cluster/loss.h"
 #include "env/env.h"
 #include "kv/revalidate.h"
 #include "sql/catalog/partition_change.h"
@@ -355,11 +354,10 @@ static status validate(struct runner *r)
     struct sql_context *c = r->context;
     struct cache_run   *run = r->cached;
     struct entry       *e = run->entry;
-    bool is_valid = !cluster_has_lost_since(txn_system_of(c->txn), hlc_wall_us(e->reads.ts));
+    bool                is_valid = true;
 
     /* A partition may have been truncated during the wait for its lock. */
-    if (is_valid && sees_version(c, e->version) &&
-        !PLANTED(run->user->cache->root->skips_validation))
+    if (sees_version(c, e->version) && !PLANTED(run->user->cache->root->skips_validation))
         TRY_RETURN(txn_reuse_reads(c->txn, &e->reads, &is_valid));
     if (!is_valid) {
         run->outcome = txn_reads_before(c->txn, e->reads.ts) ? CACHE_NEWER : CACHE_CHANGED;

@@ -11,6 +11,7 @@
 #include "rpc/distance.h"
 #include "rpc/reachability.h"
 #include "sql/catalog/cache/head.h"
+#include "sql/catalog/cache/recovery.h"
 #include "sql/catalog/history/catalog_snapshot.h"
 #include "env/spans.h"
 
@@ -176,7 +177,7 @@ STORE_THREAD_CALL(status, validate_for_worker, (struct catalog *, c), (uint64_t,
 static status validate_on_worker(struct catalog *c, uint64_t deadline_us)
 {
     const struct catalog_lease *l = &c->node_catalog->lease;
-    uint64_t                    version = 0, recoveries;
+    uint64_t                    version = 0;
 
     if (LIKELY(env_mono_us(c->env) < l->published_renew_us &&
                l->published_version == c->node_catalog_version))
@@ -184,9 +185,8 @@ static status validate_on_worker(struct catalog *c, uint64_t deadline_us)
     TRY_RETURN(validate_for_worker_on_store_thread(c->node_catalog, deadline_us, &version));
     if (version <= c->node_catalog_version)
         return STATUS_OK;
-    recoveries = c->node_catalog->recoveries;
-    c->noted += recoveries != c->recoveries;
-    c->recoveries = recoveries;
+    while (c->recoveries < c->node_catalog->recoveries)
+        catalog_note_recovery(c);
     TRY_RETURN(catalog_refresh(c));
     c->node_catalog_version = MAX(c->node_catalog_version, version);
     return STATUS_OK;

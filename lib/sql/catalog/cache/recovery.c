@@ -9,7 +9,7 @@ void catalog_note_recovery(struct catalog *c)
 {
     c->recoveries++;
     c->noted++;
-    c->version = ++c->version_last; /* so that the workers refresh */
+    c->version = c->version_permanent = ++c->version_last;
     lease_forget(c);
 }
 
@@ -70,11 +70,6 @@ status catalog_write_verified(struct txn *t, uint64_t storage_id, uint64_t loss_
     return txn_overwrite(t, verified_key(&key, storage_id),
                          slice_make(value, key_put_ordered_u64(value, loss_us)));
 }
-
-/* ---- the rules for unverified storage ----
- *
- * These rules are frozen. They protect all old storage below cluster version 5, and afterwards the
- * storage that the recovery job has not verified. Add any new repair to that job instead. */
 
 status catalog_storage_is_unverified(struct catalog_view *v, const struct table_desc *t, bool *out)
 {

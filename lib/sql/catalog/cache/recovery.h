@@ -6,7 +6,7 @@
 #include "sql/catalog/catalog.h"
 
 /* Make the node and its workers read all descriptors again, because the head may no longer list
- * their changes. Call it on the store thread. Never yields. */
+ * their changes. The new version also invalidates cached plans and results. Never yields. */
 void catalog_note_recovery(struct catalog *c);
 
 /* Whether a committed table has one of the `count` storage ids from `first` on. A record that calls
