@@ -124,6 +124,7 @@ status applier_flush(struct applier *x)
 
     if (x->group.writes == NULL)
         return STATUS_OK;
+    ASSERT(x->pending_count > 0);
     txn_expect_list(t);
     for (size_t i = 0; i < x->pending_count; i++)
         target_expect(&x->pending[i]);
@@ -146,6 +147,7 @@ static status add_row(struct applier *x, const struct stream_change *c)
     struct target_change *change;
     struct mapping       *m;
 
+    ASSERT(c->relation_count == 1);
     TRY_RETURN(map(x, c, c->relations[0], &m));
     if (m == NULL)
         return STATUS_OK;
@@ -153,6 +155,8 @@ static status add_row(struct applier *x, const struct stream_change *c)
         TRY_RETURN(target_new(x->c, x->arena, m->desc, c->relations[0], &m->target));
     if (target_checks_read_tables(m->target))
         TRY_RETURN(applier_flush(x));
+    ASSERT(x->pending_count < KNOB(APPLY_BATCH_ROWS));
+    ASSERT((x->pending_count == 0) == (x->group.writes == NULL));
     change = &x->pending[x->pending_count];
     if (x->group.writes == NULL) {
         background_step(x->c);
@@ -216,7 +220,8 @@ static status truncate_tables(struct applier *x, const struct stream_change *c)
     text =
         arena_printf(x->arena, "%s%s", buf_cstr(&sql),
                      c->truncate_options & TRUNCATED_RESTART_IDENTITY ? " RESTART IDENTITY" : "");
-    umap_reset(&x->mappings); /* the tables get new descriptors */
+    ASSERT(x->pending_count == 0); /* they point into the old descriptors */
+    umap_reset(&x->mappings);      /* the tables get new descriptors */
     TRY_RETURN(applier_check_deferred(x->c));
     target_become(x->c, x->arena, owner != 0 ? owner : OID_ROLE_BOOTSTRAP);
     TRY_RETURN(parse_statements_as(x->c, GRAMMAR_15, x->arena, slice_cstr(text), &parsed));

@@ -71,6 +71,7 @@ static status apply_transaction(struct follower *x, struct applier *applier, siz
     bool                 is_skipped = x->event.commit_lsn == w->progress->skip_lsn ||
                       x->event.commit_lsn < w->progress->applied_lsn;
 
+    ASSERT(x->has_begin);
     x->has_begin = false;
     w->batch_lsn = x->event.commit_lsn;
     w->batch_count++;
@@ -95,6 +96,8 @@ static status linger(struct follower *x, uint64_t until_us)
 {
     status st = STATUS_NO_DATA;
 
+    ASSERT(!x->has_begin);
+    ASSERT(!x->reader.is_in_transaction);
     while (st == STATUS_NO_DATA && env_mono_us(x->w->env) < until_us)
         st = read_message(x, LINGER_US);
     x->has_begin = st_ok(st);
@@ -139,6 +142,9 @@ static status apply_batch(struct sql_context *c, struct arena *a, void *follower
     TRY_RETURN(applier_check_deferred(c));
     x->rows = applier.rows;
     *p = *w->progress;
+    ASSERT(applier.pending_count == 0); /* the position covers only written rows */
+    ASSERT(x->has_begin || !x->reader.is_in_transaction);
+    ASSERT(x->lsn >= p->applied_lsn);
     p->applied_lsn = x->lsn;
     gaps_note_position(w, p);
     p->missing_rows += applier.missing_rows;
@@ -173,6 +179,7 @@ static status follow(struct follower *x)
     while (!is_past_stop(x)) {
         status st;
 
+        ASSERT(w->batch_count == 0); /* between batches */
         if (x->has_begin) {
             TRY_RETURN(commit_batch(x));
             *w->progress = x->committing;
@@ -201,6 +208,7 @@ status stream_acknowledge(struct apply_worker *w, bool wants_reply)
 {
     char message[34] = {'r', [33] = wants_reply};
 
+    ASSERT(w->stored_lsn <= w->progress->applied_lsn);
     for (size_t i = 0; i < 3; i++) /* written, flushed, applied */
         put_u64be(message + 1 + 8 * i, i == 1 ? w->stored_lsn : w->progress->applied_lsn);
     put_u64be(message + 25, (uint64_t)sql_now_us(w->env));
@@ -216,6 +224,8 @@ status stream_follow(struct apply_worker *w)
     const char *names = source_quote_list(a, '"', r->publications, r->n_publications);
     status      st;
 
+    ASSERT(w->stream == NULL);
+    ASSERT(w->rows_copying == 0);
     TRY_RETURN(source_open(w->env, &w->source_options, true, &w->stream));
     TRY_RETURN(gaps_check_slot(w, &x.lsn));
     TRY_RETURN(pairing_begin(w, w->stream->version, NULL));

@@ -318,6 +318,7 @@ static status keep_row(const struct source *s, struct arena *a, slice row, struc
 {
     slice field;
 
+    ASSERT(out->width > 0);
     TRY_RETURN(wire_take_i16(&row, &(int16_t){0}));
     for (size_t at = out->count * out->width; at < (out->count + 1) * out->width; at++) {
         TRY_RETURN(source_take_field(&row, &field));

@@ -247,6 +247,8 @@ static status copy_table(struct sql_context *c, struct arena *a, void *copier)
     const struct table_desc *t;
     status                   st;
 
+    ASSERT(x->state.is_ready);
+    ASSERT(w->stream == NULL); /* the stream starts after all copies */
     TRY_RETURN(catalog_table_by_oid(c->catalog, x->state.oid, &t));
     st = t != NULL ? load(x, c, a, t) : STATUS_OK;
     if (!st_ok(st))
@@ -274,6 +276,7 @@ static status connect_copier(struct copier *x)
     struct apply_worker        *w = x->plan->w;
     SCOPED(arena) struct arena *a = arena_new(env_heap(w->env), NULL);
 
+    ASSERT(x->plan->snapshot != NULL);
     TRY_RETURN(source_open(w->env, &w->source_options, false, &x->source));
     return source_begin_transaction(x->source, a, x->plan->snapshot);
 }
@@ -292,6 +295,7 @@ static status copy_tables(struct copier *x)
         x->rows = 0;
         TRY_RETURN(worker_transact(w, copy_table, x));
         *table = x->state;
+        ASSERT(w->rows_copying >= x->rows);
         w->rows_copying -= x->rows;
         w->rows += x->rows;
     }
@@ -312,6 +316,7 @@ static void copier_main(struct env *env, void *copy_plan)
         plan->failure = st;
     else
         st_clear(st);
+    ASSERT(plan->running > 0);
     plan->running--;
     env_signal(env, &plan->ended);
 }

@@ -329,6 +329,7 @@ static status prepare_lookup(struct target_change *c, struct arena *a)
     struct leaf_table     *l = c->leaf;
     datum                  parts[INDEX_KEY_PARTS_MAX];
 
+    ASSERT(c->kind != CHANGE_INSERT);
     if (l->index == NULL && !c->target->has_full_identity)
         return status_hint(
             status_new(ST_INVALID_TABLE_DEFINITION,
@@ -351,6 +352,8 @@ status target_prepare(struct apply_target *t, const struct change_group *g,
     struct arena        *a = g->arena;
     struct write_target *write;
 
+    ASSERT(g->number != 0 && g->writes != NULL);
+    ASSERT(c->kind == CHANGE_INSERT || c->kind == CHANGE_UPDATE || c->kind == CHANGE_DELETE);
     become_owner(t);
     if (t->group != g->number) {
         TRY_RETURN(write_target_open(g->writes, t->plan, &write));
@@ -514,6 +517,7 @@ status target_write(const struct change_group *g, struct target_change *c)
     struct table_row   old, row;
     struct leaf_table *to;
 
+    ASSERT(c->target->group == g->number); /* its leaf is open only in that group */
     arena_reset(a);
     become_owner(c->target);
     if (c->kind == CHANGE_INSERT)

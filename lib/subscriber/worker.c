@@ -98,6 +98,7 @@ status worker_checkpoint(struct apply_worker *w, struct sql_context *c, struct a
     job_record      *job;
     progress_record *stored, newest;
 
+    ASSERT(p->generation == w->progress->generation);
     TRY_RETURN(lock_job(w, c, a, &job, &stored));
     TRY_RETURN(gaps_check_recovery(w));
     newest = *p;
@@ -264,6 +265,8 @@ static void supervise(struct apply_worker *w)
     struct fiber *work = NULL, *feedback = NULL, *comparison = NULL;
     status        st;
 
+    ASSERT(w->progress != NULL);
+    ASSERT(st_ok(w->result));
     TRY(st, env_spawn(w->env, "subscription", work_main, w, &work), done);
     TRY(st, env_spawn(w->env, "subscription feedback", feedback_main, w, &feedback), done);
     if (w->record->compares_schemas)
@@ -327,6 +330,7 @@ static status record_end(struct sql_context *c, struct arena *a, void *worker)
     progress_record     *stored, p = *w->progress;
     job_record          *job;
 
+    ASSERT(w->result != STATUS_NO_DATA); /* such a worker has lost its job */
     TRY_RETURN(lock_job(w, c, a, &job, &stored));
     keep_newer(&p, stored);
     p.is_streaming = false;
