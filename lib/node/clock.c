@@ -210,6 +210,13 @@ status node_clock_start(struct node *n)
                    : STATUS_OK;
 }
 
+status node_clock_catch_up(const struct node *n)
+{
+    uint64_t us = lead_us(hlc_peek(n->clock), env_wall_us(n->env));
+
+    return us > 0 ? env_sleep_us(n->env, MIN(us, (uint64_t)CLOCK_BOUND_AHEAD_US)) : STATUS_OK;
+}
+
 void node_clock_stop(struct node *n)
 {
     if (n->clock_keeper == NULL)

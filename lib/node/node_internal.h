@@ -120,6 +120,9 @@ void node_on_cluster_change(void *ctx, uint64_t node_id, const char *setting);
 /* Returns when the clock has passed every timestamp that the previous incarnation may have
  * issued. */
 status MAY_YIELD node_clock_start(struct node *n) MUST_CHECK;
+/* After a crash, wait until the wall clock has reached the hybrid clock. Until then a commit would be
+ * later than the now() that follows it, and a read as of that time would miss it. */
+status MAY_YIELD node_clock_catch_up(const struct node *n) MUST_CHECK;
 void MAY_YIELD   node_clock_stop(struct node *n);
 /* Resume a clock that has stopped after a jump, once most nodes agree with it. */
 void             node_clock_watch(struct node *n);

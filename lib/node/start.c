@@ -732,6 +732,7 @@ static status start_sql(struct node *n)
     system_show_cluster(n->catalog, n->cluster, n->ranges);
     TRY_RETURN(start_backups(n));
     TRY_RETURN(lost_nodes_start(n));
+    TRY_RETURN(node_clock_catch_up(n));
     release_port(&n->held_sql);
     TRY_RETURN(pgwire_server_start(n->env, n->sql, &p, &n->pgwire));
     TRY_RETURN(workers_start(n));

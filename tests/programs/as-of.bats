@@ -230,3 +230,12 @@ set linera.read_after = 'soon' ;; set linera.read_after = '2${token:1}'       =>
 set linera.last_commit_ts = '$token'                                           => 55P02
 SQL
 }
+
+@test "right after a crash, a read as of now() sees the commits before it" {
+    end_node
+    start_node "$BATS_TEST_TMPDIR/crashing"
+    stop_node KILL
+    start_node "$BATS_TEST_TMPDIR/crashing"
+    q 'create table early as select 1'
+    [ "$(q "table early as of system time '$(q 'select now()')'")" = 1 ]
+}
