@@ -29,7 +29,7 @@ struct lock_op {
     struct table      **tables;
     struct umap         members; /* by the position of the lock and the OID */
     struct table_row   *rows;
-    struct eval        *recheck, **outers;
+    struct eval        *recheck, **outers, **keys;
     datum              *wide; /* the recheck's wide row; `rows` point into it */
     bool               *wide_nulls;
     const struct batch *input; /* NULL: no current batch */
@@ -94,6 +94,9 @@ static status open_recheck(struct lock_op *o)
     o->outers = ARENA_ARRAY(x->arena, struct eval *, r->outer_count);
     for (size_t i = 0; i < r->outer_count; i++)
         TRY_RETURN(eval_compile(&x->eval, r->outers[i].on, &o->outers[i]));
+    o->keys = ARENA_ARRAY(x->arena, struct eval *, r->key_count);
+    for (size_t i = 0; i < r->key_count; i++)
+        TRY_RETURN(eval_compile(&x->eval, r->keys[i], &o->keys[i]));
     return r->condition != NULL ? eval_compile(&x->eval, r->condition, &o->recheck) : STATUS_OK;
 }
 
@@ -174,7 +177,7 @@ static enum lock_wait wait_of(enum row_lock_wait w)
 static status look_again(struct lock_op *o, size_t at, bool *take)
 {
     const struct plan_recheck *r = o->op.node->lock.recheck;
-    size_t                     count = o->op.node->raw_count;
+    size_t                     count = o->op.node->raw_count - r->key_count;
     struct eval_row            row = {.values = o->wide, .nulls = o->wide_nulls};
 
     for (size_t i = 0; i < count; i++) {
@@ -192,7 +195,14 @@ static status look_again(struct lock_op *o, size_t at, bool *take)
         o->raw.columns[i].values[at] = o->wide[r->sources[i]];
         o->raw.columns[i].nulls[at] = o->wide_nulls[r->sources[i]];
     }
-    return o->recheck != NULL ? eval_condition(o->recheck, &row, o->op.rows, take) : STATUS_OK;
+    if (o->recheck != NULL)
+        TRY_RETURN(eval_condition(o->recheck, &row, o->op.rows, take));
+    for (size_t i = 0; *take && i < r->key_count; i++) {
+        struct column *c = &o->raw.columns[count + i];
+
+        TRY_RETURN(eval_one(o->keys[i], &row, o->op.rows, &c->values[at], &c->nulls[at]));
+    }
+    return STATUS_OK;
 }
 
 /* The member that stores a row of the batch. NULL: the lock's table has no members. */

@@ -16,9 +16,13 @@ struct plan_recheck {
         bool        *tables; /* of that side, by position in the query */
         bool        *inputs; /* the same by column of the input */
     } * outers;
-    struct expr *condition; /* NULL: none */
-    size_t       input_at;  /* where the input begins */
-    size_t      *sources;   /* by column of the input: where the wide row has its new value */
+    struct expr  *condition; /* NULL: none */
+    size_t        input_at;  /* where the input begins */
+    size_t       *sources;   /* by column of the input: where the wide row has its new value */
+    /* The volatile sort keys, which end the input and have no `sources`. They are computed again
+     * only for a changed row. */
+    size_t        key_count;
+    struct expr **keys;
 };
 
 #endif

@@ -736,6 +736,7 @@ static struct exprs recheck_columns(struct planner *p, const struct plan_node *n
     struct exprs               wide = {0};
 
     add_leaves(&w, r->condition);
+    add_leaves_of(&w, r->keys, r->key_count);
     for (size_t i = 0; i < r->outer_count; i++)
         add_leaves(&w, r->outers[i].on);
     for (size_t i = 0; i < n->lock.count; i++) {
@@ -772,11 +773,15 @@ static status resolve_recheck(struct planner *p, struct plan_node *n, struct exp
 
     r->input_at = wide->count;
     r->sources = ARENA_ARRAY(p->a, size_t, input->count);
-    for (size_t i = 0; i < input->count; i++)
-        r->sources[i] = MIN(locked_position(n, input->items[i]), r->input_at + i);
+    for (size_t i = 0; i < input->count; i++) {
+        struct expr *e = input->items[i];
+
+        r->sources[i] = MIN(locked_position(n, e), r->input_at + i);
+        /* No expression may read the old value of a locked column. */
+        exprs_add(p->a, wide, r->sources[i] < r->input_at ? expr_null(p->a, e->type, -1) : e);
+    }
     for (size_t i = 0; i < n->lock.count; i++)
         n->lock.locks[i].writer_at = writer_position(input, n->lock.locks[i].table);
-    exprs_add_all(p->a, wide, input);
     for (struct recheck_outer *o = r->outers; o < r->outers + r->outer_count; o++) {
         o->inputs = ARENA_ARRAY(p->a, bool, input->count);
         for (size_t i = 0; i < input->count; i++)
@@ -787,11 +792,21 @@ static status resolve_recheck(struct planner *p, struct plan_node *n, struct exp
     return resolve_expr(p, &r->condition, wide->items, wide->count);
 }
 
+static struct exprs volatile_sort_keys(struct planner *p, const struct query *q)
+{
+    struct exprs keys = {0};
+
+    for (size_t i = 0; i < q->target_count; i++)
+        if (expr_calls_volatile(q->targets[i].expr) && is_ordering_key(q, q->targets[i].expr))
+            exprs_add_new(p->a, &keys, q->targets[i].expr);
+    return keys;
+}
+
 static NOINLINE status resolve_locks(struct planner *p, struct plan_node *n, struct expr **want,
                                      size_t count)
 {
     struct leaves w = {.p = p};
-    struct exprs  input, wide;
+    struct exprs  input, wide, keys = volatile_sort_keys(p, n->query);
 
     /* Outputs are computed here, above the lock, from the locked version of the columns. */
     add_leaves_of(&w, want, count);
@@ -801,13 +816,17 @@ static NOINLINE status resolve_locks(struct planner *p, struct plan_node *n, str
         if (n->lock.locks[i].member != NULL)
             add_missing(p, &input, n->lock.locks[i].member);
     }
+    n->lock.recheck->keys = keys.items;
+    n->lock.recheck->key_count = keys.count;
     wide = recheck_columns(p, n, &input);
+    TRY_RETURN(resolve_recheck(p, n, &wide, &input));
+    exprs_add_all(p->a, &input, &keys);
+    TRY_RETURN(resolve_list(p, keys.items, keys.count, wide.items, wide.count));
     TRY_RETURN(resolve_plan(p, n->left, input.items, input.count));
     for (size_t i = 0; i < n->lock.count; i++) {
         TRY_RETURN(resolve_expr(p, &n->lock.locks[i].key, input.items, input.count));
         TRY_RETURN(resolve_expr(p, &n->lock.locks[i].member, input.items, input.count));
     }
-    TRY_RETURN(resolve_recheck(p, n, &wide, &input));
     return resolve_outputs(p, n, want, count, input.items, input.count);
 }
 

@@ -110,6 +110,13 @@ select taken();
 select p.id, (select count(*) from job j where (j.id, j.odd) = (select p.id, seen(p.id)::int)) from job p order by 1;
 select taken();
 
+-- A row lock returns the volatile values by which its rows were sorted.
+select setval('s', 100);
+select id, nextval('s') as drawn, odd from job order by drawn desc limit 2 for update;
+select id from job order by nextval('s') desc limit 1 for update;
+select id, (select nextval('s') + 0 * id) from job order by 2 for update;
+select currval('s');
+
 -- A WITH query that locks rows in a subquery is not inlined, so it also computes the columns that nothing reads.
 with w as (select id, (select 1 / (id - 1) from t order by id limit 1 for update) from wanted) select id from w;
 
