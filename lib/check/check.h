@@ -14,7 +14,7 @@
  *     routines    functions, triggers and procedures: each effect once, no call of a replaced body
  *     sums        like bank, but read by distributed queries
  *
- * docs/reference/formats.md lists the operations of each model. */
+ * man/linera-chaos.1 lists the operations of each model. */
 #ifndef LINERA_CHECK_CHECK_H
 #define LINERA_CHECK_CHECK_H
 

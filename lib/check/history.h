@@ -1,5 +1,5 @@
 /* lib/check/history.h: parses a history in Jepsen's sense: a log of what clients did to a database
- * and what it returned, with one event per line (docs/reference/formats.md, "Workload histories").
+ * and what it returned, with one event per line (man/linera-chaos.1, "Workload histories").
  * Jepsen's histories have the same events, written in EDN.
  *
  * Events are in the order in which they happened: an operation that completes on one line finished

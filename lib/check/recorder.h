@@ -1,4 +1,4 @@
-/* lib/check/recorder.h: writes a history, one event at a time (docs/reference/formats.md, "Workload
+/* lib/check/recorder.h: writes a history, one event at a time (man/linera-chaos.1, "Workload
  * histories"). Thread-safe. Events appear in the order of the calls. */
 #ifndef LINERA_CHECK_RECORDER_H
 #define LINERA_CHECK_RECORDER_H

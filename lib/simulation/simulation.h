@@ -199,7 +199,7 @@ struct simulation_result {
 bool simulation_may_erase(uint64_t seed);
 
 /* Run a whole simulation. `report` receives the failures, and a line that describes the run.
- * `history` receives what the clients saw (docs/reference/formats.md), and may be NULL. */
+ * `history` receives what the clients saw (man/linera-chaos.1), and may be NULL. */
 void simulation_run(const struct simulation_options *options, struct buf *report,
                     struct buf *history, struct simulation_result *out);
 

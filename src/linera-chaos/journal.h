@@ -1,5 +1,5 @@
 /* src/linera-chaos/journal.h: the journal of a soak test, with one line per completed lap
- * (docs/reference/formats.md, "Soak test files"). All counts and reports are derived from it. Its
+ * (man/linera-chaos.1, "Soak test files"). All counts and reports are derived from it. Its
  * clock advances only while clients work under faults. */
 #ifndef LINERA_CHAOS_JOURNAL_H
 #define LINERA_CHAOS_JOURNAL_H

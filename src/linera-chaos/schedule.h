@@ -1,5 +1,5 @@
 /* src/linera-chaos/schedule.h: fault schedules: files with one round of faults per line
- * (docs/reference/formats.md, "Soak test files"). Nodes are identified by position, from 1, because
+ * (man/linera-chaos.1, "Soak test files"). Nodes are identified by position, from 1, because
  * a node that has lost its store gets a new ID. */
 #ifndef LINERA_CHAOS_SCHEDULE_H
 #define LINERA_CHAOS_SCHEDULE_H
