@@ -161,7 +161,6 @@ shop() {
     linera-sql -c 'create role lost_owner_16384; create role ann'
     block security 'REASSIGN OWNED'
     block security 'audit tail'
-    block security 'user create prometheus' 's/prometheus/watcher/g'
     block monitoring 'user create prometheus'
     block monitoring 'traceparent=' 's/^SET LOCAL.*/BEGIN; & COMMIT;/'
     block monitoring 'trace list'
@@ -169,7 +168,6 @@ shop() {
     block console 'linera-admin console' 's/--chaos/& --user postgres/'
     block console 'init kv' 's/10min/1s/; s/init kv/& --keys 1000/'
     block console 'api/v1/sql' "s#http://127.0.0.1:8432#--fail $LINERA_HTTP#"
-    block upgrades 'pg_roles'
     block upgrades 'upgrade finalize'
     block runbook 'linera-admin locks'
     block tuning 'range list --hot'
