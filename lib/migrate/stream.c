@@ -41,17 +41,6 @@ status side_subscribe(struct migration_side *s, const struct migration_side *pub
     return side_query(s, "COMMIT");
 }
 
-/* A cluster of an earlier version lacks the option. */
-static status watch_schemas(struct migration_side *replica)
-{
-    status st = replica->is_linera ? RUN(replica, "compare_schemas") : STATUS_OK;
-
-    if (status_code(st) != ST_SYNTAX_ERROR && status_code(st) != ST_WRONG_STATE)
-        return st;
-    st_clear(st);
-    return STATUS_OK;
-}
-
 status migration_resume(struct migration_side *replica)
 {
     return replica->is_linera ? RUN(replica, "enable_until", "none") : RUN(replica, "enable");
@@ -64,7 +53,8 @@ status migration_settle(struct migration *m)
     m->primary->is_fenced = false;
     TRY_RETURN(GENERATE(m->primary, "unsubscribe"));
     if (!m->primary->is_one_way) {
-        TRY_RETURN(watch_schemas(m->replica));
+        if (m->replica->is_linera)
+            TRY_RETURN(RUN(m->replica, "compare_schemas"));
         TRY_RETURN(migration_resume(m->replica));
     }
     return RUN(m->replica, "drop_slot", m->replica->slot);
