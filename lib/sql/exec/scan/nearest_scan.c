@@ -109,7 +109,7 @@ static status search_again(struct nearest_scan *s)
 
         stats->vector_searches++;
         stats->vector_entries += s->search.entries_read;
-        if (st != STATUS_NO_DATA)
+        if (!st_ok(st) || !s->search.needs_table_scan)
             return st;
     }
     candidates_take_all(s->op);

@@ -395,12 +395,14 @@ status vector_search_run(struct table *t, struct vector_search *r, struct arena 
 
     ASSERT(r->wanted > 0);
     r->count = r->entries_read = 0;
+    r->needs_table_scan = false;
     r->is_complete = !vector_to_point(r->index->space, r->value, point);
     if (r->is_complete)
         return STATUS_OK;
     TRY_RETURN(choose_effort(&s));
-    if (s.share_min >= 1) /* scanning the table is faster than scanning all leaves */
-        return STATUS_NO_DATA;
+    r->needs_table_scan = s.share_min >= 1; /* that is faster than scanning all leaves */
+    if (r->needs_table_scan)
+        return STATUS_OK;
     size_t nearest = s.ranked + (size_t)(s.effort * DECIDING_ENTRIES);
     size_t candidates =
         MAX(s.ranked * CANDIDATES_PER_ROW, 3 * nearest) * (r->index->space->is_loose ? 4 : 1);
@@ -410,6 +412,7 @@ status vector_search_run(struct table *t, struct vector_search *r, struct arena 
         TRY_RETURN(search_with(&s, nearest, candidates, a));
         candidates *= 8;
     } while (s.needs_more_candidates && !KNOB_EXCEEDED(candidates, VECTOR_CANDIDATES_MAX));
-    r->is_complete &= !s.needs_more_candidates;
-    return s.needs_more_candidates ? STATUS_NO_DATA : STATUS_OK;
+    r->needs_table_scan = s.needs_more_candidates;
+    r->is_complete &= !r->needs_table_scan;
+    return STATUS_OK;
 }

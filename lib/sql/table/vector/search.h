@@ -22,12 +22,12 @@ struct vector_search {
     /* The index has no other rows, or cannot be searched for the value. The table may have others:
      * nulls, and vectors without a cosine. */
     bool                       is_complete;
+    /* There is no result: the settings ask for exact search, or the codes are too imprecise. */
+    bool                       needs_table_scan;
     uint64_t                   entries_read;
 };
 
-/* The keys are in `a`. The settings hnsw.ef_search and ivfflat.probes determine the effort.
- * NO_DATA: scan the table instead, because the settings ask for exact search, or the codes are too
- * imprecise. */
+/* The keys are in `a`. The settings hnsw.ef_search and ivfflat.probes determine the effort. */
 status MAY_YIELD vector_search_run(struct table *t, struct vector_search *s, struct arena *a)
     MUST_CHECK;
 
