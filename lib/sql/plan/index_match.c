@@ -7,6 +7,7 @@
 #include "sql/func/text/collated.h"
 #include "sql/knobs.h"
 #include "sql/plan/cost/inverted_search.h"
+#include "sql/plan/rewrite/check.h"
 #include "sql/table/table_regions.h"
 #include "sql/table/terms.h"
 #include "sql/types/tid.h"
@@ -83,7 +84,8 @@ static bool is_repeatable(struct expr **place, void *plan)
 
 static bool usable_value(struct level *lv, struct expr *e, uint64_t outer_rels)
 {
-    return (expr_rels(lv, e) & ~outer_rels) == 0 && is_repeatable(&e, lv->p->plan) &&
+    return (expr_rels(lv, e) & ~outer_rels) == 0 &&
+           (is_repeatable(&e, lv->p->plan) || PLANNER_HAS_BUG(lv, VOLATILE_COPY)) &&
            !expr_has_kind(e, EXPR_AGGREGATE);
 }
 

@@ -7,6 +7,7 @@
 #include "sql/plan/nearest.h"
 #include "sql/plan/ordering.h"
 #include "sql/plan/prune.h"
+#include "sql/plan/rewrite/check.h"
 #include "sql/knobs.h"
 #include "sql/table/partition_key.h"
 
@@ -223,7 +224,7 @@ static struct path_keys order_of_members(struct level *lv, const struct plan_nod
     bool             has_hidden_rows;
 
     exprs_add_conjuncts(lv->p->a, &conditions, n->filter);
-    has_hidden_rows = members_return_hidden_rows(&conditions);
+    has_hidden_rows = members_return_hidden_rows(&conditions) && !PLANNER_HAS_BUG(lv, HIDDEN_ORDER);
     for (size_t i = 0; i < lv->wanted.count; i++) {
         struct expr *e = lv->wanted.keys[i].expr;
 

@@ -442,6 +442,8 @@ static status plan_one(struct sql_context *c, struct arena *a, struct query *q,
     p->plan->query = q;
     set_columns(p, q);
     TRY_RETURN(plan_survey_effects(p->c, p->plan));
+    struct written_query *written = plan_check_begin(a, q);
+
     lv = level_new(p, NULL, q);
     TRY_RETURN(plan_level(lv, &p->plan->root));
     TRY_RETURN(resolve_plan(p, p->plan->root, p->plan->root->want, p->plan->root->want_count));
@@ -465,7 +467,7 @@ static status plan_one(struct sql_context *c, struct arena *a, struct query *q,
         choose_batch_rows(p->plan, bound_bytes + p->copied_nodes * sizeof(struct expr));
     p->plan->batch_rows = KNOB_CAP(p->plan->batch_rows, PLAN_BATCH_ROWS);
     *out = p->plan;
-    return plan_check(c, p->plan);
+    return plan_check(c, p->plan, written);
 }
 
 /* Rule actions are planned without parameter values, since nothing would replan them for other

@@ -13,12 +13,23 @@
 #ifndef LINERA_SQL_PLAN_REWRITE_CHECK_H
 #define LINERA_SQL_PLAN_REWRITE_CHECK_H
 
+#include "base/planted.h"
 #include "sql/bind/query.h"
 
 struct level;
 struct planner;
 
-enum { PLANNER_BUG_CTE_LEVEL = 1 }; /* sql_context.planner_bugs */
+/* The planted bugs of sql_context.planner_bugs. plan_check.h notices all but the first. */
+enum {
+    PLANNER_BUG_CTE_LEVEL = 1 << 0,
+    PLANNER_BUG_VOLATILE_COPY = 1 << 1,
+    PLANNER_BUG_HIDDEN_ORDER = 1 << 2,
+    PLANNER_BUG_OPEN_BARRIER = 1 << 3,
+    PLANNER_BUG_LOCK_BELOW_JOIN = 1 << 4,
+    PLANNER_BUG_LOCK_BELOW_FILTER = 1 << 5,
+};
+
+#define PLANNER_HAS_BUG(lv, name) PLANTED(((lv)->p->c->planner_bugs & PLANNER_BUG_##name) != 0)
 
 struct tree_check {
     struct planner     *p;

@@ -2,6 +2,7 @@
  * result. They move below UNION ALL and other set operations. They move below grouping, windows and
  * DISTINCT ON if they refer only to the keys. */
 #include "sql/plan/planner_internal.h"
+#include "sql/plan/rewrite/check.h"
 #include "sql/bind/grouping_sets.h"
 
 struct inward {
@@ -51,8 +52,11 @@ static bool target_may_move(const struct query *q, int16_t column)
     if (column <= 0 || (size_t)column > q->target_count)
         return false;
     e = q->targets[column - 1].expr;
-    if (!expr_is_stable(e) || expr_has_kind(e, EXPR_SET_CALL) || expr_has_kind(e, EXPR_AGGREGATE) ||
-        expr_has_kind(e, EXPR_SUBQUERY) || !keeps_sets_whole(q, e))
+    /* A second run of a subquery pays only if it keeps rejected rows from being locked. */
+    if (!expr_is_stable(e) && (q->lock_count == 0 || expr_effects(e, EFFECTS_ONLY_IN_TURN) != 0))
+        return false;
+    if (expr_has_kind(e, EXPR_SET_CALL) || expr_has_kind(e, EXPR_AGGREGATE) ||
+        !keeps_sets_whole(q, e))
         return false;
     return !(q->has_aggregates || q->has_group) || is_key_of_all_sets(q, e);
 }
@@ -169,7 +173,10 @@ static bool passes_barrier(const struct table_ref *ref, const struct query *q, s
 static bool takes_written(struct level *lv, const struct rel *r, const struct query *q,
                           struct expr *e)
 {
-    return expr_is_stable(e) && query_takes(q, e) && passes_barrier(r->ref, q, e) &&
+    if (q->lock_count > 0 && PLANNER_HAS_BUG(lv, LOCK_BELOW_FILTER))
+        return false;
+    return expr_is_stable(e) && query_takes(q, e) &&
+           (passes_barrier(r->ref, q, e) || PLANNER_HAS_BUG(lv, OPEN_BARRIER)) &&
            afford_copies(lv, r->table, e);
 }
 

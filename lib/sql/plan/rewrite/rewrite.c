@@ -3,7 +3,6 @@
 #include <limits.h>
 #include <string.h>
 
-#include "base/planted.h"
 #include "sql/plan/rewrite/check.h"
 #include "sql/plan/rewrite/cte_filters.h"
 #include "sql/plan/nearest.h"
@@ -115,7 +114,7 @@ int query_adopt_tables(struct level *lv, struct query *sub)
 
     (void)query_walk_columns(sub, renumber_column, &offset);
     query_shift_outer(sub, -1);
-    if (PLANTED((lv->p->c->planner_bugs & PLANNER_BUG_CTE_LEVEL) != 0))
+    if (PLANNER_HAS_BUG(lv, CTE_LEVEL))
         (void)walk_expr(&sub->where, 0, &(struct walker){.query = undo_cte_shift});
     from_shift(sub->from, offset);
     memcpy(tables, q->tables, q->table_count * sizeof *tables);
@@ -301,7 +300,8 @@ static bool may_pull_up(struct level *lv, int table, bool nullable)
     if (ref->kind != TABLE_REF_SUBQUERY || ref->is_barrier ||
         !(query_is_simple(sub) || may_move_subqueries(lv->q, table)))
         return false;
-    if (sub->lock_count > 0 && query_lock_obstacle(lv->q) != NULL)
+    if (sub->lock_count > 0 &&
+        (query_lock_obstacle(lv->q) != NULL || PLANNER_HAS_BUG(lv, LOCK_BELOW_JOIN)))
         return false;
     /* Grouping sets make keys null, so a key must not turn into a constant or into another key. */
     if (lv->q->grouping_set_count > 0)

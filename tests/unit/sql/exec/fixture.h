@@ -6,6 +6,7 @@
 #include "base/sort.h"
 #include "env/env.h"
 #include "sql/bind/bind.h"
+#include "sql/bind/rewrite/authorize.h"
 #include "sql/ddl/ddl.h"
 #include "sql/eval/services.h"
 #include "sql/exec/exec.h"
@@ -161,6 +162,7 @@ static inline status run_statement(struct sql_fixture *s, struct arena *a,
         return plan_explain(&s->context, plan, NULL, &o, &s->out);
     }
     TRY_RETURN(bind_statement(&s->context, a, p->node, text, NULL, &q));
+    TRY_RETURN(query_authorize(&s->context, a, q));
     TRY_RETURN(plan_query(&s->context, a, q, &plan));
     if (s->batch_rows > 0)
         plan->batch_rows = s->batch_rows;
