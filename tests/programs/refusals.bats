@@ -45,6 +45,10 @@ refuses() { # STATEMENT PART-OF-THE-MESSAGE
     [ "$(q "$heads select new_head() from a" | xargs)" = '17 18 19' ]
     refuses "$heads select current_head() from a" 'currval of sequence "head_id_seq"'
     refuses "$heads insert into line (n) select n from a" 'currval of sequence "head_id_seq"'
+
+    q 'create table other (id serial)'
+    refuses "$heads, b as (insert into other select from generate_series(1, 2) returning id)
+        select (select max(id) from b where id > n - 9), currval('head_id_seq') from a" 'currval of sequence "head_id_seq"'
 }
 
 @test "a setting that would be ignored, although it changes results or records, is refused" {

@@ -40,10 +40,11 @@ struct subplan_state {
     size_t                 null_row_count; /* hashed: those with a null come first in `rows` */
     bool                   is_not_kept;    /* not cached: it runs for each outer row */
     struct cte_rows        cte;
-    struct early_draws     draws;  /* of a CTE that writes */
-    struct arena          *memo;   /* holds `inputs` and their `value` */
-    struct kept_row        inputs; /* of the last run; see struct subplan */
-    struct subquery_cache *cache;  /* NULL: none */
+    uint64_t               drawn_after, drawn_until; /* sequence_draws() around a CTE that writes */
+    bool                   is_being_read;            /* its last reader has got rows */
+    struct arena          *memo;                     /* holds `inputs` and their `value` */
+    struct kept_row        inputs;                   /* of the last run; see struct subplan */
+    struct subquery_cache *cache;                    /* NULL: none */
 };
 
 struct subplan_site {
@@ -95,8 +96,6 @@ static status state_of(struct execution *x, int id, struct subplan_state **out)
 
 void subplans_close(struct execution *x)
 {
-    if (x->plan->subplan_count > 0 && x->c->sequences != NULL)
-        sequence_end_early(x->c->sequences, x);
     /* One WITH query may scan another, so close all readers before any file. */
     for (size_t i = 0; i < x->plan->subplan_count; i++) {
         if (x->subplans[i] != NULL)
@@ -159,13 +158,19 @@ static status read_more(struct execution *x, struct subplan_state *s)
     return sql_check_interrupts(x->c);
 }
 
-static bool is_at_work(const struct sql_context *c, const void *reader)
+/* An idle cursor is not among the running executions. */
+static bool are_early(const struct sql_context *c, uint64_t second_last, uint64_t last)
 {
-    const struct execution *x = c->executions;
+    for (const struct execution *x = c->executions; x != NULL; x = x->around) {
+        for (size_t i = 0; i < x->plan->subplan_count; i++) {
+            const struct subplan_state *s = x->subplans[i];
 
-    while (x != NULL && x != reader)
-        x = x->around;
-    return x != NULL;
+            if (s != NULL && s->is_being_read && second_last > s->drawn_after &&
+                last <= s->drawn_until)
+                return true;
+        }
+    }
+    return false;
 }
 
 status cte_rows(struct execution *x, int subplan, size_t have, const struct cte_rows **out)
@@ -187,12 +192,12 @@ status cte_rows(struct execution *x, int subplan, size_t have, const struct cte_
     }
     while (!s->computed && cte_rows_count(&s->cte) <= have)
         TRY_RETURN(read_more(x, s));
-    if (sequences != NULL && sequence_draws(sequences) > draws)
-        s->draws = (struct early_draws){x, is_at_work, draws, sequence_draws(sequences)};
-    if (s->draws.reader != NULL && have < cte_rows_count(&s->cte))
-        sequence_note_early(sequences, s->draws);
-    else if (s->draws.reader != NULL)
-        sequence_end_early(sequences, x);
+    if (sequences != NULL && sequence_draws(sequences) > draws) {
+        s->drawn_after = draws;
+        s->drawn_until = sequence_draws(sequences);
+        sequence_watch_draws(sequences, are_early);
+    }
+    s->is_being_read = have < cte_rows_count(&s->cte);
     *out = &s->cte;
     return STATUS_OK;
 }

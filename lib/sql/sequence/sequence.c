@@ -333,15 +333,9 @@ uint64_t sequence_draws(const struct sequence_session *s)
     return s->draws;
 }
 
-void sequence_note_early(struct sequence_session *s, struct early_draws early)
+void sequence_watch_draws(struct sequence_session *s, early_draws_fn *are_early)
 {
-    s->early = early;
-}
-
-void sequence_end_early(struct sequence_session *s, const void *reader)
-{
-    if (s->early.reader == reader)
-        s->early.reader = NULL;
+    s->are_early = are_early;
 }
 
 status sequence_current(struct sql_context *c, uint32_t oid, int64_t *out)
@@ -355,10 +349,7 @@ status sequence_current(struct sql_context *c, uint32_t oid, int64_t *out)
     if (t == NULL)
         return status_new(ST_WRONG_STATE,
                           "currval of sequence \"%s\" is not yet defined in this session", d->name);
-    const struct early_draws *early = &c->sequences->early;
-
-    if (early->reader != NULL && t->drawn_before > early->from && t->drawn_at <= early->to &&
-        early->is_at_work(c, early->reader))
+    if (c->sequences->are_early != NULL && c->sequences->are_early(c, t->drawn_before, t->drawn_at))
         return status_hint(
             status_new(ST_FEATURE_NOT_SUPPORTED,
                        "currval of sequence \"%s\" is not supported for the rows of a "

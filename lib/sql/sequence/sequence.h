@@ -40,19 +40,13 @@ void sequence_drop_unused(struct sequence_session *s, const void *taker);
  * interrupt, no request is sent. */
 void MAY_YIELD sequence_return_unused(struct sql_context *c, const void *taker, status why);
 
-/* A data-modifying WITH query runs to its end before its rows are read. While `reader` reads them,
- * currval() would not return each row's own value, nor would it in a routine that `reader` calls.
- * So it fails with 0A000 for a sequence that was drawn repeatedly after `from`, and last at `to` or
- * before. */
-struct early_draws {
-    const void *reader; /* an execution; only compared. NULL: none */
-    bool (*is_at_work)(const struct sql_context *c, const void *reader); /* not so an idle cursor */
-    uint64_t from, to;                                                   /* of sequence_draws() */
-};
+/* A data-modifying WITH query runs to its end before its rows are read, so currval() would not
+ * return each row's own value. It fails with 0A000 if this function says that a query whose rows are
+ * being read has made the sequence's last two draws, which count as in sequence_draws(). */
+typedef bool early_draws_fn(const struct sql_context *c, uint64_t second_last, uint64_t last);
 
 uint64_t sequence_draws(const struct sequence_session *s);
-void     sequence_note_early(struct sequence_session *s, struct early_draws early);
-void     sequence_end_early(struct sequence_session *s, const void *reader);
+void     sequence_watch_draws(struct sequence_session *s, early_draws_fn *are_early);
 
 /* ---- rewinding calls ----
  *

@@ -23,16 +23,16 @@ struct taken {
 enum value_source { VALUE_CACHED, VALUE_DRAWN, VALUE_GUESSED, VALUE_REUSED };
 
 struct sequence_session {
-    struct heap       *heap;
-    struct umap        taken; /* OID -> struct taken * */
-    uint32_t           last_oid;
-    uint64_t           version;
-    size_t             expected; /* sequence_expect() */
-    bool               has_prefetched;
-    uint64_t           round_trips;
-    struct value_log  *values; /* where the last call was logged for a replay; or NULL */
-    uint64_t           draws;  /* calls of nextval(); never rewound */
-    struct early_draws early;
+    struct heap      *heap;
+    struct umap       taken; /* OID -> struct taken * */
+    uint32_t          last_oid;
+    uint64_t          version;
+    size_t            expected; /* sequence_expect() */
+    bool              has_prefetched;
+    uint64_t          round_trips;
+    struct value_log *values;    /* where the last call was logged for a replay; or NULL */
+    uint64_t          draws;     /* calls of nextval(); never rewound */
+    early_draws_fn   *are_early; /* NULL: no WITH query has drawn a value */
 
     /* rewind.c */
     uint64_t             calls;
