@@ -1,5 +1,6 @@
 /* Function calls: PostgreSQL 15, section 10.3. */
 #include "base/search.h"
+#include "cluster/version.h"
 #include "sql/bind/expressions/collate.h"
 #include "sql/bind/expressions/func_internal.h"
 #include "sql/bind/inheritance.h"
@@ -161,17 +162,20 @@ status call_no_such_function(struct binder *b, const struct call *c, bool ambigu
 
     if (ambiguous)
         st = status_hint(
-            status_new(ST_AMBIGUOUS_FUNCTION, "%s %s is not unique", noun, signature(b, c)),
+            status_new(ST_AMBIGUOUS_FUNCTION, NAME_FMT " " NAME_FMT " is not unique", noun,
+                       signature(b, c)),
             "Could not choose a best candidate %s. You might need to add explicit type casts.",
             noun);
     else if (c->is_statement)
         st = status_hint(
-            status_new(ST_UNDEFINED_FUNCTION, "procedure %s does not exist", signature(b, c)),
+            status_new(ST_UNDEFINED_FUNCTION, "procedure " NAME_FMT " does not exist",
+                       signature(b, c)),
             "No procedure matches the given name and argument types. You might need to add "
             "explicit type casts.");
     else
         st = status_hint(
-            status_new(ST_UNDEFINED_FUNCTION, "function %s does not exist", signature(b, c)),
+            status_new(ST_UNDEFINED_FUNCTION, "function " NAME_FMT " does not exist",
+                       signature(b, c)),
             c->n->agg_within_group || c->n->n_agg_order == 0
                 ? "No function matches the given name and argument types. You might need to add "
                   "explicit type casts."
@@ -572,6 +576,8 @@ static status make_call(struct scope *s, const struct call *c, const struct matc
     struct expr          **args, *e;
     size_t                 count;
 
+    if (UNLIKELY(f->since != 0) && !binder_reads_stored(s->b))
+        TRY_RETURN(version_require(catalog_view_txns(s->b->c->catalog), f->since, f->name));
     TRY_RETURN(check_procedure(s->b, c, f));
     TRY_RETURN(check_variadic_array(s->b, c, f));
     TRY_RETURN(f->user != NULL ? lay_out_for_user(s->b, *c, *m, &result, &args, &count, &f)
