@@ -73,8 +73,7 @@ static bool is_in_scope(struct writing *x, const struct object *o)
     case OBJECT_STATISTICS:
         return umap_has(&x->tables, o->oid);
     default:
-        return object_kind_is_named(o->kind) && !named_kinds[o->kind].is_never_copied &&
-               o->named->database_oid == database;
+        return object_kind_is_named(o->kind) && o->named->database_oid == database;
     }
 }
 
@@ -101,6 +100,17 @@ static status add_role(struct writing *x, slice key, const struct object *o)
     return add(x, key, 0, false, buf_slice(&value));
 }
 
+/* Only for the warning of a restore. Its data may contain a password. */
+static status add_without_data(struct writing *x, slice key, const struct object *o)
+{
+    SCOPED(buf) struct buf value = {.heap = env_heap(x->b->env)};
+    struct named_desc      n = *o->named;
+
+    n.data = (slice){0};
+    object_encode(o->kind, o->oid, o->version, &n, &value);
+    return add(x, key, 0, false, buf_slice(&value));
+}
+
 static status take_descriptor(void *writing, slice key, slice value)
 {
     struct writing *x = writing;
@@ -113,7 +123,8 @@ static status take_descriptor(void *writing, slice key, slice value)
     if (o->kind == OBJECT_ROLE)
         st = add_role(x, key, o);
     else if (is_in_scope(x, o))
-        st = add(x, key, 0, false, value);
+        st = named_kinds[o->kind].is_never_copied ? add_without_data(x, key, o)
+                                                  : add(x, key, 0, false, value);
     object_unref(o);
     return st;
 }

@@ -252,6 +252,8 @@ SELECT pg_catalog.json_object_agg(name, value) FROM (
         WHERE pg_catalog.current_setting(name, true) <> '' AND name NOT IN (
             SELECT name FROM pg_settings WHERE source = 'default'
             UNION ALL SELECT name FROM {stored_settings} s WHERE setrole IN (0, (SELECT oid FROM pg_roles WHERE rolname = session_user)))
+        AND (name, pg_catalog.current_setting(name, true)) NOT IN (VALUES -- defaults that LineraDB does not list
+            ('pg_trgm.similarity_threshold', '0.3'), ('pg_trgm.word_similarity_threshold', '0.6'), ('pg_trgm.strict_word_similarity_threshold', '0.5'))
     UNION ALL SELECT 'client_encoding', getdatabaseencoding() WHERE getdatabaseencoding() NOT IN ('UTF8', 'SQL_ASCII')) s
 
 --@ carry_settings: a generator, given the source's server_settings. A literal would make one schema of a search path.

@@ -158,6 +158,10 @@ UNION SELECT format('partition %s is pending detach, and is dumped as attached: 
 UNION SELECT format('virtual column %I of %s is dumped as a stored one', attname, table_name) FROM columns WHERE attgenerated = 'v'
 UNION SELECT format('subscription %I is omitted: it may contain a password; pg_dump can dump it', subname) FROM pg_subscription
     WHERE subdbid IN (SELECT oid FROM this_database)
+UNION SELECT format('the disabling of foreign keys is omitted: %I of %s', conname, conrelid::regclass) FROM pg_constraint
+    WHERE contype = 'f' AND conrelid IN (SELECT oid FROM relations) AND (oid IN (SELECT tgconstraint FROM pg_trigger WHERE tgenabled = 'D')
+        OR (conname::text, conrelid) IN (SELECT constraint_name::text, to_regclass(format('%I.%I', table_schema, table_name))::oid
+            FROM information_schema.table_constraints WHERE enforced = 'NO'))
 UNION SELECT 'the database has an unfinished restore; its schema linera_restore is omitted' FROM pg_namespace WHERE nspname = 'linera_restore'
 UNION SELECT 'privileges on linera_catalog are omitted: the server does not expose them' FROM pg_shdepend
     WHERE dbid IN (SELECT oid FROM this_database) AND classid = 'pg_class'::regclass AND objid < 16384 AND objid NOT IN (SELECT oid FROM pg_class)

@@ -1,5 +1,6 @@
 /* Sessions: opening, closing, and the callbacks of their context. */
 #include "base/budget.h"
+#include "sql/copier/losses.h"
 #include "sql/session/commands/slots.h"
 #include "sql/session/session.h"
 
@@ -410,6 +411,9 @@ status session_open(struct sql_server *server, const struct session_start *start
         settings_preset(s->settings, SETTING_SYSTEM_USER,
                         arena_printf(s->scratch, "%s:%s", start->auth_method, s->user));
     TRY(st, start_settings(s, start), fail);
+    /* pg_dump shows only the warnings that arrive while it connects. */
+    if (strcmp(settings_get(s->settings, SETTING_APPLICATION_NAME), "pg_dump") == 0)
+        TRY(st, losses_warn(&s->context, "pg_dump"), fail);
     TRY(st, transaction_commit(s), fail);
     s->start_us = s->context.statement_start_us;
     s->open = true;

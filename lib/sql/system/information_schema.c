@@ -449,6 +449,17 @@ static const char *constraint_type(enum constraint_kind kind)
     }
 }
 
+/* DISABLE TRIGGER ALL on either table. Dumps warn of it, and pg_trigger has no internal triggers. */
+static bool is_disabled(const struct rows *r, const struct constraint_desc *c)
+{
+    const struct table_desc *to = catalog_peek_table(r->v, c->ref_table_oid);
+
+    for (size_t i = 0; to != NULL && i < to->inbound_count; i++)
+        if (to->inbound[i].constraint_oid == c->oid && to->inbound[i].is_disabled)
+            return true;
+    return c->is_disabled;
+}
+
 static status table_constraint(struct rows *r, const struct table_desc *t,
                                const struct constraint_desc *c)
 {
@@ -459,7 +470,7 @@ static status table_constraint(struct rows *r, const struct table_desc *t,
     row_text(r, COLUMN_AT(table_constraints, constraint_type), constraint_type(c->kind));
     row_text(r, COLUMN_AT(table_constraints, is_deferrable), yes_no(c->deferrable));
     row_text(r, COLUMN_AT(table_constraints, initially_deferred), yes_no(c->initially_deferred));
-    row_text(r, COLUMN_AT(table_constraints, enforced), "YES");
+    row_text(r, COLUMN_AT(table_constraints, enforced), yes_no(!is_disabled(r, c)));
     for (size_t i = 0; c->kind == CONSTRAINT_UNIQUE && i < t->index_count; i++)
         if (t->indexes[i].oid == c->index_oid)
             row_text(r, COLUMN_AT(table_constraints, nulls_distinct),

@@ -7,6 +7,7 @@
 #include "sql/catalog/database_traits.h"
 #include "sql/catalog/named/routine.h"
 #include "sql/catalog/statistics.h"
+#include "sql/copier/losses.h"
 #include "sql/ddl/regions.h"
 #include "sql/ddl/history/undo.h"
 #include "sql/statement/system_time.h"
@@ -312,7 +313,9 @@ static status copy_past(struct copying *k, const struct database_desc *template,
     k->objects[0] = (struct descriptor){OBJECT_DATABASE, database.oid, {&database}};
     k->count = 1;
     for (size_t i = 0; i < count; i++)
-        if (!named_kinds[contents[i].kind].is_never_copied)
+        if (named_kinds[contents[i].kind].is_never_copied)
+            losses_warn_of_object(d->c, contents[i].named);
+        else
             k->objects[k->count++] = contents[i];
     TRY_RETURN(list_storage(k, is_past));
     TRY_RETURN(fix_rights(k, is_past));

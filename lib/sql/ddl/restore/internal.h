@@ -52,9 +52,11 @@ struct catalog_restore {
     size_t                     table_count;
     struct item               *database, *table;                         /* if the scope has them */
     const char                *into_database, *into_schema, *into_table; /* NULL: the old name */
-    uint64_t      *defined; /* reference_key() of each id that the items define, sorted */
-    size_t         defined_count;
-    struct salvage salvage; /* the repairs of the source's dangling references */
+    uint64_t          *defined; /* reference_key() of each id that the items define, sorted */
+    size_t             defined_count;
+    struct salvage     salvage; /* the repairs of the source's dangling references */
+    struct descriptor *omitted; /* their kinds are never copied */
+    size_t             omitted_count, omitted_capacity;
 
     /* The plan. */
     struct arena     *plan_arena;

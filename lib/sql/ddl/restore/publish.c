@@ -5,6 +5,7 @@
 #include "sql/catalog/statistics.h"
 #include "sql/catalog/placement/storage_ids.h"
 #include "sql/catalog/tenant.h"
+#include "sql/copier/losses.h"
 #include "sql/ddl/named/publication.h"
 #include "sql/ddl/restore/internal.h"
 
@@ -290,6 +291,9 @@ static status publish(struct catalog_restore *r, const struct ddl *d,
             TRY_RETURN(rights_fix_large_objects(d, it->new.schema->database_oid, true));
         TRY_RETURN(sql_maybe_yield(d->c));
     }
+    for (size_t i = 0; r->scope != SCOPE_TABLE && i < r->omitted_count; i++)
+        if (r->scope == SCOPE_CLUSTER || r->omitted[i].named->database_oid == r->database->old.oid)
+            losses_warn_of_object(d->c, r->omitted[i].named);
     if (r->scope != SCOPE_TABLE)
         return roles_publish_settings(r, d);
     TRY_RETURN(table_settle(r, d, is_dry_run));

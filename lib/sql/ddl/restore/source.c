@@ -181,8 +181,6 @@ static status read_descriptor(void *arg, slice key, slice value)
     yield_if_due(r);
     if (!foreign_parse_key(key, &kind, &oid))
         return status_new(ST_CORRUPT, "the catalog of the backup has a damaged key");
-    if (object_kind_is_named(kind) && named_kinds[kind].is_never_copied)
-        return STATUS_OK;
     if (kind == OBJECT_STATISTICS) {
         slice *stored = ARENA_NEW(r->a, slice);
 
@@ -193,6 +191,11 @@ static status read_descriptor(void *arg, slice key, slice value)
     TRY_RETURN(foreign_decode(r->a, value, &d));
     if (d.kind != kind || d.oid != oid || oid == 0 || oid >= OID_ARRAY_OFFSET)
         return status_new(ST_CORRUPT, "descriptor %u of the backup does not fit its key", oid);
+    if (named_kinds[kind].is_never_copied) {
+        ARENA_GROW(r->a, r->omitted, r->omitted_count, r->omitted_capacity);
+        r->omitted[r->omitted_count++] = d;
+        return STATUS_OK;
+    }
     if (r->without_placement)
         drop_placement(r->a, &d);
     ARENA_GROW(r->a, r->items, r->item_count, x->capacity);
