@@ -46,6 +46,8 @@ agrees() { # PROGRAM ARGUMENT...
 
 @test "a table that comes back after a change of what it uses is refused, or fits" { agrees recoveries --rounds "$(short_or_full 6 30)"; }
 
+@test "every copy of a database has the fields of its original, and PURGE leaves no marker" { agrees copies --rounds "$(short_or_full 3 8)"; }
+
 @test "tables with sharded keys answer as plain ones do, also while their shards change" { agrees shards --seed 1; }
 
 @test "foreign keys whose actions meet in the same rows leave what PostgreSQL 15 leaves" {
