@@ -22,6 +22,7 @@
       "the doctor names transactions that are open for longer; 0: never")                          \
     X(WINDOW_SETTING, "14400000", 0, WINDOW_MS_MAX,                                                \
       "how long history stays readable, unless a table or database overrides it")                  \
+    X(REBUILD_SETTING, "1", 0, 1, "1: a job rebuilds each outdated index")                         \
     X("node.batch_requests", "1", 0, 1, "1: a statement sends its locks and reads in batches")     \
     X("node.cache_table_locks", "1", 0, 1,                                                         \
       "1: the statements of a node share its locks on tables")                                     \
@@ -77,6 +78,7 @@
 #define SLOT_AGE_SETTING    "replication.slot_max_age_ms"
 #define BACKUP_RATE_SETTING "backup.rate_mib"
 #define SHARDS_SETTING      "range.new_table_shards"
+#define REBUILD_SETTING     "index.auto_rebuild"
 #define HOST_NAMES_SETTING  "http.host_names"
 
 /* Settings that are texts; the check of a new value is in settings.c.

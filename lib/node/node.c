@@ -203,6 +203,7 @@ void node_stop(struct node *n, uint64_t grace_us)
     survey_stop(&n->control);
     sizes_stop(n->control.sizes);
     spreader_stop(n->spreader);
+    fiber_stop(n->rebuilder);
     login_free(n->login);
     faults_stop(n->faults);
     refusals_guard(n->refusals, NULL);

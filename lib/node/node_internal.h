@@ -71,6 +71,7 @@ struct node {
     struct catalog      *catalog;
     struct env_mutex     catalog_use; /* by the retention layer, which stops after the catalog */
     struct spreader     *spreader;    /* NULL in memory */
+    struct fiber        *rebuilder;   /* of indexes; NULL in memory */
     struct autoscaler   *autoscaler;  /* NULL in memory */
     struct copier       *copier;      /* NULL in memory, and without a control plane */
     struct sql_server   *sql;

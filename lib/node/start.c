@@ -1,5 +1,6 @@
 /* Starts the layers of a node, from the bottom up. After a failure, node_stop() stops those that
  * have started. */
+#include "control/index_rebuilder.h"
 #include "node/node.h"
 #include "audit/audit.h"
 #include "backup/flush.h"
@@ -738,7 +739,10 @@ static status start_sql(struct node *n)
     n->control.catalog = n->catalog;
     n->control.backups = n->backups;
     n->control.sql = n->sql;
-    return is_in_memory(n) ? STATUS_OK : spreader_start(&n->control, &n->spreader);
+    if (is_in_memory(n))
+        return STATUS_OK;
+    TRY_RETURN(spreader_start(&n->control, &n->spreader));
+    return env_spawn(n->env, "index rebuilder", index_rebuilder_main, &n->control, &n->rebuilder);
 }
 
 static const char *reached_at(const struct node_options *o, const char *host)

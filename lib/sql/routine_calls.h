@@ -6,6 +6,7 @@
 #include "sql/context.h"
 
 struct cursor_rows;
+struct fixed_context; /* bind/fixed_context.h */
 struct fn_call;
 struct function;
 struct speculative_work; /* write/speculation.h */
@@ -28,7 +29,8 @@ struct routine_state {
     struct settings      *job_settings; /* session/job_settings.h; NULL in a session */
     /* Set by session/job_notify.h; may be NULL. */
     status (*job_notify)(struct sql_context *c, slice channel, slice payload);
-    struct speculator *speculator; /* NULL: no speculation runs */
+    const struct fixed_context *fixed_context; /* while derived data is computed; else NULL */
+    struct speculator          *speculator;    /* NULL: no speculation runs */
     /* The statements of this frame read a recorded time (func/sysinfo/clock.h). */
     struct recorded_clock {
         const struct frame   *frame;

@@ -40,17 +40,18 @@ CASES
        create index changed_call on t (s) where power(x, n) > 0;
        create index changed_headline on t (ts_headline('simple', s, 'a & b'));
        create index changed_operator on t ((x ^ n));
-       create index changed_routine on t (cubed(x));
+       create index kept_routine on t (cubed(x));
        create index kept_float on t ((x::float8 ^ n))"
     uses_index 'x ^ n = 1e-20'
     q 'create table parts (x numeric) partition by hash ((x ^ -1))'
     run q 'alter database postgres set linera.dialect = 17'
-    [[ $output == *'the partition key of "parts" has a power'* ]]
+    [[ $output == *'the partition key of "parts" depends on the dialect'* ]]
     q 'drop table parts'
     q 'alter database postgres set linera.dialect = 17'
-    [ "$(reported)" = 'changed_call changed_headline changed_operator changed_routine' ]
+    [ "$(reported)" = 'changed_call changed_headline changed_operator' ]
     [ "$(q 'set enable_seqscan = off; select s from t where x ^ n = 1e-20')" = a ]
     uses_index 'x::float8 ^ n = 1'
+    uses_index 'cubed(x) = 1'
     for index in $(reported); do q "reindex index $index"; done
     q 'alter database postgres set linera.dialect = 15'
     [ "$(reported)" = '' ]

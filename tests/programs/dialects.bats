@@ -139,11 +139,11 @@ SQL
     answers <<<"select pg_has_role('b', 'a', 'usage'), pg_has_role('b', 'a', 'set'), has_table_privilege('b', 't', 'maintain') ;; table v => f|f|t"
 }
 
-@test "an index on quote_ident() stays right across a change of the dialect, or stops it" {
+@test "an index on quote_ident() stays right across a change of the dialect" {
     start_node
     q "create function quoted(text) returns text immutable language plpgsql as 'begin return quote_ident(\$1); end';
        create table t (s text); insert into t values ('system_user'); create index on t (quoted(s)); create index direct on t (quote_ident(s))"
-    answers <<<'alter database postgres dialect 17 ;; drop index direct ;; alter database postgres dialect 17 => 55000'
+    answers <<<'alter database postgres dialect 17 =>'
     answers <<<"select quoted(s), quote_ident(s) from t where quoted(s) = 'system_user' => system_user|\"system_user\""
 }
 

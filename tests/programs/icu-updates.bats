@@ -25,6 +25,7 @@ uses() { [[ $(q "set enable_seqscan = off; explain $2") == *"$1"* ]]; }
 updated() {
     other_icu "$1"
     start_node store
+    admin settings set index.auto_rebuild 0
     q "create database english $ENGLISH"
     PGDATABASE=english q "$2"
     [ -z "$(outdated)" ]
@@ -52,6 +53,14 @@ updated() {
     [ "$(state_of "insert into mail values ('u7@x')") $(state_of "insert into named values ('A@')") $(outdated)" = '23505 23505 ' ]
     uses mail_pkey "select n from mail where address = 'u7@x'"
     admin range check >/dev/null
+}
+
+@test "a job rebuilds the indexes that depend on a changed order" {
+    updated MOVED "$MAIL; create table booked (w text, exclude (w with =)); insert into booked values ('@')"
+    admin settings set index.auto_rebuild 1
+    is_rebuilt() { [ -z "$(outdated)" ]; }
+    until_true 60 is_rebuilt
+    [ "$(state_of "insert into mail values ('u7@x')") $(state_of "insert into booked values ('@')")" = '23505 23P01' ]
 }
 
 @test "a changed case mapping is noticed in index expressions and partition keys" {

@@ -20,7 +20,7 @@ findings() {
     linera-admin doctor --http "http://127.0.0.1:$HTTP_PORT" -F json | jq -r --arg rule "$1" '.findings[] | select(.rule == $rule) | .what'
 }
 
-@test "the doctor names the indexes of a zone that has changed, and queries do without them until REINDEX" {
+@test "the doctor names the indexes of a zone that has changed, which serve no query and check no row until a job has rebuilt them" {
     local day="(at at time zone 'Asia/Almaty')::date"
     start_node "$BATS_TEST_TMPDIR/db"
     q "create table visit (id int primary key, at timestamptz, zone text default 'Asia/Almaty');
@@ -28,17 +28,21 @@ findings() {
        create index by_berlin on visit ((at at time zone 'Europe/Berlin')); create index by_name on visit (lower(zone));
        insert into visit values (1, '2025-03-10 18:30+00'), (2, '2025-03-20 18:30+00')"
     [ -z "$(findings index-outdated)" ]
+    linera-admin settings set index.auto_rebuild 0 --http "http://127.0.0.1:$HTTP_PORT"
     stop_node
     use_old_zones
     start_node "$BATS_TEST_TMPDIR/db"
     [ "$(findings index-outdated | cut -d ' ' -f 2 | xargs)" = "public.by_day public.by_own_zone" ]
     [[ "$(findings index-outdated)" == *"no query uses it: time zone Asia/Almaty ("* ]]
     [ "$(q "set enable_seqscan = off; select id from visit where $day = '2025-03-21'")" = 2 ]
-    q "insert into visit values (3, '2025-03-11 06:00+00'); delete from visit where id = 1"
-    run ! q "insert into visit values (4, '2025-03-11 07:00+00')"
+    run ! q "insert into visit values (3, '2025-03-10 18:30+00')"
+    [[ "$output" == *'index "by_day" is outdated'* ]]
+    q "update visit set zone = 'UTC' where id = 2; delete from visit where id = 1"
+    linera-admin settings set index.auto_rebuild 1 --http "http://127.0.0.1:$HTTP_PORT"
+    is_rebuilt() { [ -z "$(findings index-outdated)" ]; }
+    until_true 60 is_rebuilt
+    run ! q "insert into visit values (3, '2025-03-20 18:30+00')"
     [[ "$output" == *'violates unique constraint "by_day"'* ]]
-    q "insert into visit values (1, '2025-03-10 06:00+00'); reindex table visit"
-    [ -z "$(findings index-outdated)" ]
     [[ "$(q "explain select id from visit where $day = '2025-03-21'")" == *"using by_day"* ]]
     linera-admin range check --http "http://127.0.0.1:$HTTP_PORT"
 }

@@ -197,14 +197,13 @@ same_as_before() { dump family | sed '/setval/d' | diff <(sed '/setval/d' before
     done
 }
 
-@test "a foreign key that UNDROP finds broken is NOT VALID in each partition" {
+@test "UNDROP refuses a partition whose rows violate a foreign key" {
     start_node
     q 'create table r (k int primary key); create table p (k int references r) partition by list (k); create table a partition of p default;
         insert into r values (1); insert into p values (1)'
     q 'drop table p; delete from r'
-    q 'undrop table p'
-    [ "$(q "select count(*), bool_or(convalidated) from pg_constraint where contype = 'f'")" = '2|f' ]
-    q 'insert into r values (1); alter table p validate constraint p_k_fkey'
+    [[ $(q 'undrop table p' 2>&1) == ERROR*'Key (k)=(1) is not present'* ]]
+    q 'insert into r values (1); undrop table p'
     [ "$(q "select bool_and(convalidated) from pg_constraint where contype = 'f'")" = t ]
 }
 

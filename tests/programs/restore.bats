@@ -99,8 +99,8 @@ load restore
     dump every -t ids.holder | diff -u "$BATS_TEST_TMPDIR/before" -
     [ "$(in_db every "select string_agg(extname, ' ' order by extname) from pg_extension")" = 'hstore pg_trgm plpgsql' ]
     in_db every "delete from ids.target where id = 2"
-    run -0 admin restore "$BACKUPS/simple"
-    [[ $output == *'foreign key "simple_target_fkey" is left out: a row references a row that is missing'* ]]
+    run ! admin restore "$BACKUPS/simple"
+    [[ $output == *'violates foreign key constraint "simple_target_fkey"'* ]]
     admin range check >/dev/null
     in_db every 'drop schema ids cascade'
 }

@@ -87,6 +87,8 @@ static void examine_index(struct survey *s, const struct table_desc *t, const st
         s->ranges_answer = timeout_run(s->plane->env, judge_suspect, &suspect);
     found.changes = library_changes(&s->context, s->a, suspect.result.versions, &found.is_unused);
     found.is_unused = suspect.is_judged ? suspect.result.is_unused : found.is_unused;
+    found.is_unwritable |= (x->unique || x->enforces != 0) && !found.is_partition_key &&
+                           index_versions_need_rebuild(&s->context, s->a, x);
     found.has_stale_collator = suspect.result.has_stale_collator;
     if (found.changes == NULL && found.has_stale_collator)
         found.changes = "a collator of ICU";

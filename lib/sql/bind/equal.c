@@ -314,7 +314,8 @@ bool expr_equal(const struct expr *a, const struct expr *b)
     if (a == b)
         return true;
     return a->kind == b->kind && a->type == b->type && a->typmod == b->typmod &&
-           a->collation == b->collation && equal_same_kind(a, b);
+           a->collation == b->collation && a->matches_no_query == b->matches_no_query &&
+           equal_same_kind(a, b);
 }
 
 bool expr_same_window(const struct expr *a, const struct expr *b)

@@ -60,8 +60,9 @@ enum bool_test {
     TEST_NOT_UNKNOWN
 };
 
-struct sort_key;   /* query.h */
-struct window_def; /* window.h */
+struct fixed_context; /* fixed_context.h */
+struct sort_key;      /* query.h */
+struct window_def;    /* window.h */
 
 struct expr {
     enum expr_kind kind;
@@ -84,10 +85,13 @@ struct expr {
     /* The binder sets it in a call on strings, and bind/expressions/collate.h clears it. */
     bool           awaits_collation : 1;
     bool     is_implied : 1; /* a column that the statement does not name: it needs no SELECT */
+    /* Its context gives it other values than the same node of a query, which it does not equal. */
+    bool     matches_no_query : 1;
     /* For a routine call: the collation of its arguments if that differs from `collation`, else 0.
      * Also set for a built-in call that gets C from the type name. bind/expressions/collate.h sets
      * it. */
     uint32_t input_collation;
+    const struct fixed_context *context; /* in which it is evaluated; NULL: that of its parent */
     union {
         struct {
             datum value;

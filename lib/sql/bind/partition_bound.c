@@ -1,6 +1,8 @@
 #include "sql/bind/partition_bound.h"
 
+#include "sql/bind/fixed_context.h"
 #include "sql/catalog/named/collation.h"
+#include "sql/func/text/icu_record.h"
 #include "sql/types/text/keywords.h"
 
 /* State for printing the condition of one bound. */
@@ -28,7 +30,12 @@ status partition_key_expression(struct sql_context *c, struct arena *a,
                                 const struct table_desc *parent, size_t part,
                                 const struct table_desc *over, struct expr **out)
 {
-    return bind_expression_text(c, a, key_text(a, parent, part), over, 0, -1, out);
+    const struct index_desc *x = parent->indexes;
+
+    TRY_RETURN(bind_derived_text(c, a, key_text(a, parent, part), x->context, over, 0, -1, out));
+    if (versions_have_failed(x->versions)) /* rows may be in other partitions, so prune none */
+        expr_uncast(*out, KEEPS_VALUE)->matches_no_query = true;
+    return STATUS_OK;
 }
 
 static status put_constant(const struct condition *k, size_t part, datum value)

@@ -168,8 +168,6 @@ struct catalog_view {
     void (*on_invalidation)(void *ctx); /* invalidation.h; NULL: nobody listens */
     void *invalidation_ctx;
 
-    struct catalog_lookups *lookups; /* history/lookups.h; NULL: they are not recorded */
-
     struct catalog_snapshot *past;    /* NULL unless it is a historical view */
     struct catalog_view     *present; /* catalog_view_follow() */
 

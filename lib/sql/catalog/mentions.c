@@ -2,7 +2,6 @@
 
 #include "sql/catalog/dependencies/edges.h"
 #include "sql/catalog/history/catalog_snapshot.h"
-#include "sql/catalog/history/lookups.h"
 #include "sql/catalog/named/publication.h"
 #include "sql/catalog/tenant.h"
 #include "sql/catalog/trigger.h"
@@ -201,8 +200,6 @@ struct mention_cursor mentions_open(const struct catalog_view *v, uint64_t term)
 {
     const struct mentions *own = v->past != NULL ? &v->past->mentions : &v->mentions;
 
-    if (UNLIKELY(v->lookups != NULL))
-        umap_put(&v->lookups->terms, term, v->lookups);
     return (struct mention_cursor){v, umap_get(&own->first, term),
                                    umap_get(&v->catalog->mentions.first, term)};
 }

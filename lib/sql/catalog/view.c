@@ -8,7 +8,6 @@
 #include "sql/catalog/named/named.h"
 #include "sql/catalog/cache/invalidation.h"
 #include "sql/catalog/history/catalog_snapshot.h"
-#include "sql/catalog/history/lookups.h"
 #include "sql/catalog/temporary.h"
 #include "sql/catalog/tenant.h"
 #include "txn/historical.h"
@@ -100,7 +99,6 @@ void catalog_view_close(struct catalog_view *v)
 
     if (v == NULL)
         return;
-    ASSERT(v->lookups == NULL);
     c = v->catalog;
     changes_count(v);
     if (UNLIKELY(v->past != NULL))
@@ -244,8 +242,6 @@ struct object *view_peek_unconfined(const struct catalog_view *v, enum object_ki
     const struct change *change = umap_get(&v->overlay, object_key(kind, oid));
     struct object       *o;
 
-    if (UNLIKELY(v->lookups != NULL))
-        umap_put(&v->lookups->objects, object_key(kind, oid), v->lookups);
     if (change != NULL)
         return change->object;
     if (UNLIKELY(v->past != NULL) && umap_has(&v->past->objects, object_key(kind, oid)))

@@ -152,7 +152,7 @@ bool definition_fits(struct descriptor then, struct descriptor now, unsigned fla
     return *why == NULL;
 }
 
-/* ---- whether it is the same ---- */
+/* ---- the meanings of fields ---- */
 
 enum meaning { MEANING_UNKNOWN, MEANING_AFFECTS, MEANING_FIXED, MEANING_NEUTRAL };
 
@@ -167,7 +167,7 @@ static const struct {
 #include "sql/copier/fields.def"
 };
 
-/* If fields.def has no MEANING for a message, all its fields are compared. */
+/* If fields.def has no MEANING for a message, all its fields count as FIXED. */
 static enum meaning meaning_of(const ProtobufCMessageDescriptor *type, const char *field)
 {
     enum meaning otherwise = MEANING_FIXED;
@@ -180,89 +180,6 @@ static enum meaning meaning_of(const ProtobufCMessageDescriptor *type, const cha
         otherwise = MEANING_UNKNOWN;
     }
     return otherwise;
-}
-
-static void clear_neutral_fields(ProtobufCMessage *m)
-{
-    const ProtobufCMessageDescriptor *type = m->descriptor;
-
-    for (const ProtobufCFieldDescriptor *f = type->fields; f < type->fields + type->n_fields; f++) {
-        size_t             count;
-        void              *values = message_field_values(m, f, &count);
-        ProtobufCMessage **nested = values;
-
-        if (meaning_of(type, f->name) != MEANING_NEUTRAL) {
-            for (size_t i = 0; f->type == PROTOBUF_C_TYPE_MESSAGE && i < count; i++)
-                if (nested[i] != NULL)
-                    clear_neutral_fields(nested[i]);
-        } else if (f->label == PROTOBUF_C_LABEL_REPEATED) {
-            *(size_t *)(void *)((char *)m + f->quantifier_offset) = 0;
-        } else if (f->type == PROTOBUF_C_TYPE_MESSAGE || f->type == PROTOBUF_C_TYPE_STRING) {
-            memset(values, 0, sizeof(void *));
-        } else { /* the upper half of a 64-bit field is still compared */
-            memset(values, 0, sizeof(uint32_t));
-        }
-    }
-}
-
-/* Of a relation, this compares the columns, and a view's query. */
-static slice encode_meaning(struct arena *a, struct descriptor x)
-{
-    SCOPED(buf) struct buf stored = {.heap = arena_heap(a)};
-    struct table_desc      bare;
-    ProtobufCMessage      *m;
-
-    if (x.kind == OBJECT_TABLE) {
-        const struct table_desc *t = x.table;
-
-        bare = (struct table_desc){
-            .kind = t->kind, .name = "", .column_count = t->column_count, .columns = t->columns};
-        if (t->kind == RELATION_VIEW) {
-            bare.view_text = t->view_text;
-            bare.depends = t->depends;
-            bare.depends_count = t->depends_count;
-        }
-        x.table = &bare;
-    }
-    object_encode(x.kind, 1, 1, x.any, &stored);
-    status st = message_from_row(&linera__catalog__descriptor__descriptor, buf_slice(&stored),
-                                 "a descriptor", a, &m);
-
-    if (!st_ok(st)) {
-        st_clear(st);
-        return arena_copy(a, buf_slice(&stored));
-    }
-    clear_neutral_fields(m);
-    return message_pack(m, a);
-}
-
-/* The bodies of routines resolve names with these. */
-static const char *search_paths(struct arena *a, const struct stored_settings *settings)
-{
-    const char *all = "";
-
-    for (size_t i = 0; i < settings->count; i++)
-        if (same_text(settings->items[i].name, "search_path"))
-            all = arena_printf(a, "%s%s;", all, settings->items[i].value);
-    return all;
-}
-
-bool definition_is_same(struct heap *heap, struct descriptor then, struct descriptor now)
-{
-    if (then.any == now.any)
-        return true;
-    SCOPED(arena) struct arena *a = arena_new(heap, NULL);
-
-    if (now.kind == OBJECT_SCHEMA)
-        return same_text(then.schema->name, now.schema->name);
-    if (now.kind == OBJECT_DATABASE)
-        return same_text(search_paths(a, &then.database->settings),
-                         search_paths(a, &now.database->settings));
-    if (now.kind == OBJECT_ROLE)
-        return same_text(then.role->name, now.role->name) &&
-               same_text(search_paths(a, &then.role->settings),
-                         search_paths(a, &now.role->settings));
-    return slice_eq(encode_meaning(a, then), encode_meaning(a, now));
 }
 
 static const char *find_unmarked(struct arena *a, const ProtobufCMessageDescriptor *type)

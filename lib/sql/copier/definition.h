@@ -26,10 +26,6 @@ enum {
 bool definition_fits(struct descriptor then, struct descriptor now, unsigned flags,
                      const char **why);
 
-/* Whether no expression can tell the two apart. fields.def says which fields count. The name
- * of a relation does not. */
-bool definition_is_same(struct heap *heap, struct descriptor then, struct descriptor now);
-
 /* For tests: "Message.field" of the first field that fields.def gives no meaning, in `a`; or
  * NULL. */
 const char *definition_find_unmarked(struct arena *a);

@@ -3,6 +3,7 @@
 #include "range/keys.h"
 #include "sql/bind/bind.h"
 #include "sql/bind/expressions/collate.h"
+#include "sql/bind/fixed_context.h"
 #include "sql/catalog/database_traits.h"
 #include "sql/catalog/partition.h"
 #include "sql/catalog/search.h"
@@ -424,8 +425,8 @@ static status compile_generated(struct translation *x, struct eval_context *ec,
 
         if (!c->generated_stored || c->dropped)
             continue;
-        TRY_RETURN(
-            bind_expression_text(x->c, ec->arena, c->default_text, t, c->type, c->typmod, &e));
+        TRY_RETURN(bind_derived_text(x->c, ec->arena, c->default_text, c->context, t, c->type,
+                                     c->typmod, &e));
         if (!column_generates_ids(c) && hides_oids(&e, NULL))
             continue;
         TRY_RETURN(collate_expression(x->c, ec->arena, e));

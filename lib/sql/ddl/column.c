@@ -1,4 +1,5 @@
 /* Column definitions: types, defaults, serial, identity, generated columns. */
+#include "sql/bind/fixed_context.h"
 #include "sql/ddl/internal.h"
 #include "sql/bind/routines/bind_routine.h"
 #include "sql/catalog/named/collation.h"
@@ -378,7 +379,8 @@ static status set_expression(const struct ddl *d, struct table_desc *t, struct c
     /* DEFAULT NULL is no default, as in PostgreSQL. */
     if (!generated && e->kind == EXPR_CONST && e->constant.is_null)
         column->default_text = NULL;
-    return STATUS_OK;
+    column->context = NULL;
+    return generated ? fixed_context_record(d->c, d->a, t, e, &column->context) : STATUS_OK;
 }
 
 static status refuse_generated_reference(const struct ddl *d, const struct table_desc *t,

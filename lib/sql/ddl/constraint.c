@@ -1,4 +1,5 @@
 /* PRIMARY KEY, UNIQUE, EXCLUDE, CHECK and FOREIGN KEY: from the parse tree into descriptors. */
+#include "sql/bind/fixed_context.h"
 #include "sql/catalog/cache/recovery.h"
 #include "sql/ddl/alter/alter.h"
 
@@ -451,7 +452,7 @@ static status append_check(const struct ddl *d, struct table_desc *t, const char
             c->columns[c->column_count++] = (int16_t)(i + 1);
     c->name = ""; /* so that the name search does not find itself */
     c->name = given(name) ? name : choose_constraint_name(d, t, only_column_name(t, e), "check");
-    return STATUS_OK;
+    return fixed_context_record(d->c, d->a, t, e, &c->context);
 }
 
 status constraint_add_check(const struct ddl *d, struct table_desc *t, const struct expr *e)

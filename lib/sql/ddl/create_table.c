@@ -57,6 +57,7 @@ static status like_column(const struct ddl *d, struct table_desc *t,
     if (column->generated_stored) {
         if (like_includes(like, PG_QUERY__TABLE_LIKE_OPTION__CREATE_TABLE_LIKE_GENERATED)) {
             copy->default_text = column->default_text;
+            copy->context = column->context;
             copy->generated_stored = true;
         }
         return STATUS_OK;

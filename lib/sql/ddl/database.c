@@ -1,4 +1,6 @@
 /* Databases and schemas. */
+#include "sql/bind/fixed_context.h"
+#include "sql/catalog/named/types.h"
 #include "sql/catalog/replication/slot.h"
 #include "sql/ddl/privileges/privileges.h"
 
@@ -181,73 +183,93 @@ static status apply_inert(const struct ddl *d, const PgQuery__DefElem *e)
     return STATUS_OK;
 }
 
-static bool quotes_identifiers(const char *stored_text)
+/* What a change of the dialect changes: flags of enum dependency. */
+struct dialect_change {
+    const struct ddl *d;
+    unsigned          differences;
+};
+
+/* `text` may be NULL. */
+static status refuse_dependent(const struct dialect_change *x, const struct table_desc *t,
+                               const char *part, const char *name, const char *text)
 {
-    return stored_text != NULL && strstr(stored_text, "quote_ident(") != NULL;
+    SCOPED(arena)
+    struct arena *a = text != NULL ? arena_new(arena_heap(x->d->a), x->d->c->account) : NULL;
+    struct expr  *e = NULL;
+
+    if (text != NULL)
+        TRY_RETURN(bind_expression_text(x->d->c, a, text, t, 0, -1, &e));
+    if (!expr_depends_on(e, x->differences))
+        return STATUS_OK;
+    return status_hint(
+        status_new(ST_WRONG_STATE, "%s of \"%s\" depends on the dialect", part, name),
+        "Remove it, and add it again afterwards. quote_ident(), ts_headline(), .datetime() and "
+        "powers of a numeric have other results.");
 }
 
-/* quote_ident() is immutable only within one dialect. */
-static status refuse_quoting_indexes(const struct ddl *d, uint32_t database)
+/* An index with a context stays right, and can be rebuilt. The rest would not survive a dump. */
+static status refuse_dependent_table(const struct dialect_change *x, const struct table_desc *t)
 {
-    const struct table_desc **tables;
-    size_t                    count;
+    const struct partitioning *key = &t->hierarchy.partitioning;
 
-    TRY_RETURN(catalog_list_all_tables(d->v, d->a, &tables, &count));
-    for (size_t i = 0; i < count; i++)
-        for (size_t k = 0; tables[i]->database_oid == database && k < tables[i]->index_count; k++) {
-            const struct index_desc *x = &tables[i]->indexes[k];
-            bool                     quotes = quotes_identifiers(x->predicate_text);
-
-            for (size_t p = 0; p < x->part_count; p++)
-                quotes |= quotes_identifiers(x->parts[p].expression_text);
-            if (quotes)
-                return status_hint(
-                    status_new(ST_WRONG_STATE,
-                               "index \"%s\" calls quote_ident(), which depends on the dialect",
-                               x->name),
-                    "Drop the index, and create it again afterwards.");
-        }
-    return STATUS_OK;
-}
-
-/* Unlike an index, a partitioned table cannot be marked as outdated. */
-static status refuse_partitions_by_power(const struct ddl *d, uint32_t database)
-{
-    const struct table_desc **tables;
-    size_t                    count;
-
-    TRY_RETURN(catalog_list_all_tables(d->v, d->a, &tables, &count));
-    for (size_t i = 0; i < count; i++) {
-        const struct partitioning *key = &tables[i]->hierarchy.partitioning;
-
-        for (size_t p = 0; tables[i]->database_oid == database && p < key->part_count; p++) {
-            const char *text = key->parts[p].expression_text;
-
-            if (text != NULL && key->parts[p].type == OID_NUMERIC &&
-                (strchr(text, '^') != NULL || strstr(text, "pow") != NULL))
-                return status_hint(
-                    status_new(
-                        ST_WRONG_STATE,
-                        "the partition key of \"%s\" has a power, which depends on the dialect",
-                        tables[i]->name),
-                    "Copy the rows into a plain table, and partition them again afterwards.");
-        }
+    for (size_t i = 0; i < key->part_count; i++)
+        TRY_RETURN(
+            refuse_dependent(x, t, "the partition key", t->name, key->parts[i].expression_text));
+    for (const struct column_desc *c = t->columns; c < t->columns + t->column_count; c++)
+        if (c->generated_stored && !c->dropped)
+            TRY_RETURN(refuse_dependent(x, t, "a generated column", t->name, c->default_text));
+    for (size_t i = 0; i < t->constraint_count; i++)
+        TRY_RETURN(refuse_dependent(x, t, "a check", t->name, t->constraints[i].check_text));
+    for (const struct index_desc *k = t->indexes; k < t->indexes + t->index_count; k++) {
+        for (size_t i = 0; k->context == NULL && i <= k->part_count; i++)
+            TRY_RETURN(refuse_dependent(x, t, "an index", t->name,
+                                        i < k->part_count ? k->parts[i].expression_text
+                                                          : k->predicate_text));
     }
+    return sql_maybe_yield(x->d->c);
+}
+
+static status refuse_dependent_contents(const struct dialect_change *x)
+{
+    const struct ddl         *d = x->d;
+    const struct table_desc **tables;
+    const struct named_desc **types;
+    size_t                    count;
+
+    TRY_RETURN(catalog_list_tables(d->v, d->a, &tables, &count));
+    for (size_t i = 0; i < count; i++)
+        TRY_RETURN(refuse_dependent_table(x, tables[i]));
+    TRY_RETURN(catalog_list_named(d->v, d->a, OBJECT_TYPE, &types, &count));
+    for (size_t i = 0; i < count; i++)
+        for (size_t k = 0; k < types[i]->type.check_count; k++)
+            TRY_RETURN(refuse_dependent(x, domain_as_table(d->a, types[i]), "a check",
+                                        types[i]->name, types[i]->type.checks[k].text));
     return STATUS_OK;
 }
 
-/* Sessions that are connected keep their dialect. */
-static status apply_dialect(const struct ddl *d, const char *name, struct database_desc *out)
+/* `out` has the contents of the database `from`; 0: none. Sessions that are connected keep their
+ * dialect. */
+static status apply_dialect(const struct ddl *d, const char *name, uint32_t from,
+                            struct database_desc *out)
 {
+    struct database_traits before = database_traits_of(out), own = d->c->settings.database;
+
     if (name == NULL || dialect_by_name(name) == DIALECT_COUNT)
         return status_new(ST_INVALID_PARAMETER_VALUE, "DIALECT must be 15 or 17");
-    if (out->oid != 0 && out->dialect != dialect_by_name(name))
-        TRY_RETURN(refuse_quoting_indexes(d, out->oid));
-    if (out->oid != 0 && out->newest_dialect < dialect_by_name(name))
-        TRY_RETURN(refuse_partitions_by_power(d, out->oid));
     out->dialect = dialect_by_name(name);
     out->newest_dialect = MAX(out->newest_dialect, out->dialect);
-    return STATUS_OK;
+    struct dialect_change x = {d, dialects_differ_in(before, database_traits_of(out))};
+
+    if (from == 0 || x.differences == 0)
+        return STATUS_OK;
+    uint32_t database = catalog_view_enter(d->v, from);
+
+    d->c->settings.database = before;
+    status st = refuse_dependent_contents(&x);
+
+    d->c->settings.database = own;
+    (void)catalog_view_enter(d->v, database);
+    return st;
 }
 
 static status apply_option(const struct ddl *d, const PgQuery__DefElem *e,
@@ -262,7 +284,7 @@ static status apply_option(const struct ddl *d, const PgQuery__DefElem *e,
     if (ddl_equal(e->defname, "is_template"))
         return apply_is_template(d, e, out);
     if (ddl_equal(e->defname, "dialect")) /* a new database: choose_dialect() */
-        return is_new ? STATUS_OK : apply_dialect(d, text, out);
+        return is_new ? STATUS_OK : apply_dialect(d, text, out->oid, out);
     if (!is_new && !ddl_equal(e->defname, "tablespace"))
         return status_new(ST_SYNTAX_ERROR, "option \"%s\" not recognized", e->defname);
     if (ddl_equal(e->defname, "owner")) {
@@ -493,7 +515,7 @@ status database_set_trait(const struct ddl *d, const char *name, const PgQuery__
 
     TRY_RETURN(database_for_change(d, name, &copy));
     TRY_RETURN(ddl_equal(s->name, DATABASE_DIALECT_SETTING)
-                   ? apply_dialect(d, ddl_setting_text(d, s), &copy)
+                   ? apply_dialect(d, ddl_setting_text(d, s), copy.oid, &copy)
                    : apply_locale_c(d, ddl_setting_text(d, s), &copy));
     return catalog_put_database(d->v, &copy);
 }
@@ -686,7 +708,8 @@ static status choose_dialect(const struct ddl *d, const PgQuery__CreatedbStmt   
     out->newest_dialect = template != NULL ? template->newest_dialect : DIALECT_15;
     for (size_t i = 0; i < s->n_options; i++)
         if (ddl_equal(s->options[i]->def_elem->defname, "dialect"))
-            return apply_dialect(d, defelem_text(d, s->options[i]->def_elem), out);
+            return apply_dialect(d, defelem_text(d, s->options[i]->def_elem),
+                                 template != NULL ? template->oid : 0, out);
     out->newest_dialect = MAX(out->newest_dialect, out->dialect);
     return STATUS_OK;
 }

@@ -62,6 +62,11 @@ status MAY_YIELD ddl_remove_dropped_values(struct sql_context *c, struct arena *
 /* Store the texts of the current database again whose format relies on names. */
 status MAY_YIELD ddl_renew_old_texts(struct sql_context *c, struct arena *a) MUST_CHECK;
 
+/* REINDEX INDEX CONCURRENTLY, for background work. *job finishes it after the commit; 0: it is
+ * done, or the index is gone. */
+status MAY_YIELD ddl_rebuild_index(struct sql_context *c, struct arena *a, uint32_t table_oid,
+                                   uint32_t index_oid, uint64_t *job) MUST_CHECK;
+
 #define DDL_JOB_KIND     "schema change"
 #define RESTORE_JOB_KIND "restore"
 struct job_step;

@@ -1,6 +1,7 @@
 /* Indexes: CREATE INDEX, REINDEX, and the parts that constraints share. DROP INDEX is in drop.c. */
 #include "sql/ddl/index.h"
 
+#include "sql/bind/fixed_context.h"
 #include "sql/bind/routines/bind_routine.h"
 #include "sql/catalog/cache/recovery.h"
 #include "sql/ddl/online/online.h"
@@ -342,6 +343,7 @@ status index_renew(const struct ddl *d, const struct table_desc *t, struct index
     x->heeds_locale_c = true;
     if (!index_must_keep_bytes(d->v, t, x))
         x->collates_fields = true;
+    x->context = fixed_context_renew(d->c, d->a, x->context);
     return index_versions_record(d->c, d->a, t, x);
 }
 
@@ -359,7 +361,8 @@ static status rebuild_all(const struct ddl *d, const struct table_desc *before)
 {
     struct table_desc *t = table_desc_copy(d->a, before, 0);
 
-    if (table_is_partitioned(t) && icu_record_differs(t->indexes[0].versions)) {
+    if (table_is_partitioned(t) && (icu_record_differs(t->indexes[0].versions) ||
+                                    versions_have_failed(t->indexes[0].versions))) {
         TRY_RETURN(partition_versions_record(d->c, d->a, t));
         TRY_RETURN(partitions_verify(d->c, d->a, t));
         TRY_RETURN(catalog_put_table(d->v, t));

@@ -2,6 +2,7 @@
  * that is private to the transaction. That storage then replaces the old one. With CONCURRENTLY it
  * is compared with the old one instead, so that readers are not blocked and only changed rows are
  * written. */
+#include "sql/bind/fixed_context.h"
 #include "sql/ddl/shards.h"
 #include "sql/ddl/view.h"
 
@@ -373,6 +374,7 @@ status ddl_create_materialized(const struct ddl *d, const PgQuery__CreateTableAs
     t->is_unpopulated = s->into->skip_data;
     TRY_RETURN(storage_id_settle(d->v, t));
     index_add_row_id(d, t);
+    TRY_RETURN(fixed_context_record(d->c, d->a, t, NULL, &t->indexes[0].context));
     TRY_RETURN(shards_of_new_table(d, t, s->into->options, s->into->n_options));
     TRY_RETURN(table_options_change(d, t, s->into->options, s->into->n_options, true));
     TRY_RETURN(storage_is_new(d, t));

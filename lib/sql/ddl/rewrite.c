@@ -2,6 +2,7 @@
  *
  * Expressions are computed over `before`, once per row and in table order. A single insert stores
  * their results in the row and in all its index entries. */
+#include "sql/bind/fixed_context.h"
 #include "sql/ddl/internal.h"
 
 #include "sql/sequence/sequence.h"
@@ -92,7 +93,7 @@ static status checks_add(const struct ddl *d, struct arena *a, const struct tabl
 {
     struct expr *e;
 
-    TRY_RETURN(bind_expression_text(d->c, a, k->check_text, t, OID_BOOL, -1, &e));
+    TRY_RETURN(bind_derived_text(d->c, a, k->check_text, k->context, t, OID_BOOL, -1, &e));
     c->constraints[c->count] = k;
     return compile(&c->ec, t, e, &c->evals[c->count++]);
 }
@@ -190,7 +191,8 @@ status verify_condition(const struct ddl *d, const struct table_desc *parent,
 
         if (table_is_partitioned(all.items[i]))
             continue;
-        TRY_RETURN(bind_expression_text(d->c, d->a, text, all.items[i], OID_BOOL, -1, &e));
+        TRY_RETURN(bind_derived_text(d->c, d->a, text, parent->indexes[0].context, all.items[i],
+                                     OID_BOOL, -1, &e));
         TRY_RETURN(compile(&ec, all.items[i], e, &s.condition));
         status st =
             read_chunk(d, all.items[i], parent, &(struct table_chunk){0}, true, seek_offender, &s);
@@ -613,8 +615,8 @@ static status writer_open(const struct ddl *d, const struct table_desc *before,
 
         if (!c->generated_stored || (i < before->column_count && !is_generated_again(computed, i)))
             continue;
-        TRY_RETURN(
-            bind_expression_text(d->c, d->a, c->default_text, after, c->type, c->typmod, &e));
+        TRY_RETURN(bind_derived_text(d->c, d->a, c->default_text, c->context, after, c->type,
+                                     c->typmod, &e));
         TRY_RETURN(compile(&w->checks.ec, after, e, &w->generated[i]));
     }
     for (size_t i = 0; i < after->constraint_count; i++) {

@@ -3,9 +3,12 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "sql/bind/fixed_context.h"
 #include "sql/eval/deferred.h"
 #include "sql/eval/eval_internal.h"
 #include "sql/eval/irreversible.h"
+#include "sql/routine_calls.h"
+#include "sql/types/datetime/timezone.h"
 #include "sql/types/order.h"
 #include "sql/types/container/record.h"
 
@@ -660,6 +663,35 @@ static void record_if_declared(struct eval *e)
     e->one = record_one;
 }
 
+/* ---- derived data ---- */
+
+/* Every evaluation of derived data enters its context here. A routine's frame adds the search path.
+ * The result does not depend on the session's settings, so reading them is not an effect. */
+static status enter_context_one(struct eval *e, const struct eval_row *row, struct arena *a,
+                                datum *out, bool *null)
+{
+    struct sql_context         *c = e->context->c;
+    const struct fixed_context *x = e->expr->context;
+    struct routine_state       *routines =
+        c->routine_state != NULL ? c->routine_state : &(struct routine_state){0};
+    const struct fixed_context *outer = routines->fixed_context;
+    const struct time_zone     *zone = x->settings.time_zone;
+    struct sql_settings         before = c->settings;
+    effect_set                  effects = c->effects;
+
+    if (UNLIKELY(zone == NULL))
+        TRY_RETURN(time_zone_find(c->time_zones, slice_cstr(x->zone_name), &zone));
+    fixed_settings_copy(&c->settings, &x->settings);
+    c->settings.time_zone = zone;
+    routines->fixed_context = x;
+    status st = e->in_context(e, row, a, out, null);
+
+    routines->fixed_context = outer;
+    fixed_settings_copy(&c->settings, &before);
+    c->effects &= effects | ~(effect_set)EFFECT_SETTINGS;
+    return st;
+}
+
 status eval_compile(struct eval_context *ec, const struct expr *x, struct eval **out)
 {
     struct eval *e = ARENA_NEW(ec->arena, struct eval);
@@ -672,6 +704,10 @@ status eval_compile(struct eval_context *ec, const struct expr *x, struct eval *
     e->type = type_by_oid(x->type);
     TRY_RETURN(compile_kind(e));
     record_if_declared(e);
+    if (UNLIKELY(x->context != NULL)) {
+        e->in_context = e->one;
+        e->one = enter_context_one;
+    }
     if (UNLIKELY(x->hides_effects))
         eval_note_hidden_effects(ec);
     else

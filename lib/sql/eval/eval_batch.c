@@ -261,6 +261,8 @@ status eval_batch(struct eval *e, const struct column *columns, const uint16_t *
         *out = &columns[e->expr->slot.position];
         return STATUS_OK;
     case EXPR_CALL:
+        if (UNLIKELY(e->in_context != NULL))
+            return batch_by_rows(e, columns, selected, count, a, out);
         if (count > 1) /* a batch of a wide query has thousands of calls */
             TRY_RETURN(sql_maybe_yield(e->context->c));
         return batch_call(e, columns, selected, count, a, out);

@@ -27,6 +27,7 @@ struct eval {
     bool                 is_known;    /* `constant` holds it */
     eval_row_fn         *once;        /* computes the cached value; NULL: not cached */
     eval_row_fn         *unrecorded;  /* evaluates the node after `one` has recorded its effects */
+    eval_row_fn         *in_context;  /* evaluates the node after `one` has entered its context */
     union {
         struct element_table *elements;   /* ARRAY_OP, hashed */
         struct last_array    *last_array; /* SUBSCRIPT */

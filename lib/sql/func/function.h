@@ -86,6 +86,51 @@ struct aggregate {
     status (*merge)(struct fn_call *call, void *state, const datum *args, const bool *nulls);
 };
 
+/* What can change a result although the function is immutable. */
+enum dependency {
+    /* Libraries (table/index_versions.h). EFFECT_LOCALE implies DEPENDS_UNICODE. */
+    DEPENDS_ZONE_FIRST = 1 << 0, /* the time zone that its first argument names */
+    DEPENDS_ZONE_LAST = 1 << 1,
+    DEPENDS_UNICODE = 1 << 2,
+    DEPENDS_RELEASE_6 = 1 << 3, /* that cluster version has corrected its results */
+    /* Settings (bind/fixed_context.h). */
+    DEPENDS_QUOTING = 1 << 4, /* the dialect's keywords, and quote_all_identifiers */
+    DEPENDS_RESULTS = 1 << 5, /* SINCE_17_RESULTS */
+    /* Never declared, but derived for an expression. */
+    DEPENDS_DIGITS = 1 << 6,  /* extra_float_digits */
+    DEPENDS_STYLES = 1 << 7,  /* the other output styles */
+    DEPENDS_SESSION = 1 << 8, /* any setting: it is a routine, or is not immutable */
+    DEPENDS_CONTEXT =
+        DEPENDS_QUOTING | DEPENDS_RESULTS | DEPENDS_DIGITS | DEPENDS_STYLES | DEPENDS_SESSION,
+};
+
+/* What a function does with the collation of its arguments (bind/expressions/collate_rewrite.c). A
+ * function that implements a comparison operator needs no entry. */
+enum collation_use {
+    COLLATES_NOTHING,
+    COLLATES_HASH,
+    COLLATES_ORDER,  /* returns -1, 0 or 1 */
+    COLLATES_LARGER, /* returns its larger argument */
+    COLLATES_SMALLER,
+    COLLATES_EXTREME,  /* the aggregates min() and max() */
+    COLLATES_COUNT,    /* the aggregate count(), which returns none of its values */
+    COLLATES_ELEMENTS, /* compares an array's elements with one argument */
+    COLLATES_REPLACE,  /* the same, and replaces them with another */
+    COLLATES_SORT,
+    COLLATES_BUCKET,
+    COLLATES_LOWER,
+    COLLATES_UPPER,
+    COLLATES_TITLE,
+    COLLATES_FOLD,
+    COLLATES_SEARCH, /* for a substring */
+    COLLATES_ILIKE,
+    COLLATES_PATTERN, /* its second argument is a regular expression */
+    COLLATES_REGEX,   /* the same, and it refuses a nondeterministic collation */
+    COLLATES_SIMILAR, /* its second argument is a pattern of SIMILAR TO */
+    COLLATES_CITEXT_STRPOS,
+    COLLATES_CITEXT_TRANSLATE,
+};
+
 struct named_desc; /* catalog/named/named.h */
 
 struct function {
@@ -108,6 +153,8 @@ struct function {
      * worker of any node may call it. Some immutable functions are not portable. */
     bool                     is_portable;
     bool                     never_fails;
+    uint16_t                 dependencies; /* enum dependency */
+    uint8_t                  collates;     /* enum collation_use */
     effect_set               effects; /* as declared; use function_effects() of bind/effects.h */
     const uint32_t          *arg_types;
     const char *const       *arg_names; /* NULL: none */

@@ -107,6 +107,7 @@ static status describe(struct sql_context *c, const struct named_desc *n,
         actual[i] = use->types[i];
     r->private->actual = actual;
     r->private->actual_count = use->type_count;
+    r->private->context = use->context;
     r->private->owner = n->owner_oid;
     r->private->language = c->routines->language(n->routine->language);
     r->name = arena_strdup(a, n->name);
@@ -157,7 +158,7 @@ status routine_new(struct sql_context *c, const struct named_desc *n, const stru
 static bool serves(const struct routine *r, const struct routine_use *use)
 {
     return r->collation == use->collation && r->table_oid == use->table_oid &&
-           r->private->actual_count == use->type_count &&
+           r->private->context == use->context && r->private->actual_count == use->type_count &&
            (use->type_count == 0 ||
             memcmp(r->private->actual, use->types, use->type_count * sizeof *use->types) == 0);
 }

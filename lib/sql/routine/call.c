@@ -2,6 +2,7 @@
 #include "env/env.h"
 #include "sql/access/access.h"
 #include "sql/bind/expressions/collate.h"
+#include "sql/bind/fixed_context.h"
 #include "sql/catalog/trigger.h"
 #include "sql/exec/cursor_rows.h"
 #include "sql/routine/internal.h"
@@ -41,6 +42,8 @@ static status find_routine(struct fn_call *call, struct site **out)
     if (LIKELY(site->routine != NULL && site->epoch == cache_of(c)->epoch && site->role == role))
         return STATUS_OK;
     site->routine = NULL;
+    if (c->routine_state->fixed_context != NULL)
+        use.context = c->routine_state->fixed_context->hash;
     if (call->fn->aggregate ==
         NULL) /* else a support function of that aggregate, whose owner needs the privilege */
         TRY_RETURN(access_check_function(c->catalog, role, use.oid));

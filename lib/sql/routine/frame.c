@@ -3,13 +3,13 @@
 #include "base/search.h"
 #include "env/env.h"
 #include "sql/access/access.h"
+#include "sql/bind/fixed_context.h"
 #include "sql/catalog/history/historical_view.h"
 #include "sql/catalog/trigger.h"
 #include "sql/exec/cursor_rows.h"
 #include "sql/parse/identifiers.h"
 #include "sql/routine/internal.h"
 #include "sql/sequence/sequence.h"
-#include "sql/types/text/keywords.h"
 #include "sql/types/datetime/timezone.h"
 #include "sql/types/user.h"
 #include "sql/value_log.h"
@@ -28,10 +28,11 @@ struct caller_state {
     bool                       has_settings;
     struct settings_before     settings;
     uint64_t                   generation, inner_generation;
-    const char *const         *path; /* without a host */
+    /* In a fixed context, or without a host. Otherwise `values` is NULL. */
+    const char *const         *path;
     size_t                     path_count;
-    const struct time_zone    *time_zone; /* also without a host */
-    effect_set                 effects;   /* recorded before the call */
+    struct sql_settings       *values;
+    effect_set                 effects; /* recorded before the call */
 };
 
 static bool is_for_table(const struct caller_state *outside)
@@ -103,56 +104,6 @@ static status take_role(struct frame *f, const struct caller_state *outside)
 
 /* ---- settings ---- */
 
-/* The search path that the owner's sessions start with, if one is stored. The database's path
- * applies only if the database's owner, who can set it, gains no privileges that way. */
-static const char *stored_path(struct catalog_view *v, uint32_t owner)
-{
-    const struct database_desc *database = catalog_own_database(v);
-    const struct role_desc     *role = catalog_peek_role(v, owner);
-    const char                 *path;
-
-    if (database == NULL || role == NULL)
-        return "";
-    path = stored_setting_find(&database->settings, 0, "search_path", "");
-    if (path[0] != '\0' && !access_has_role(v, database->owner_oid, owner))
-        path = "";
-    path = stored_setting_find(&role->settings, 0, "search_path", path);
-    return stored_setting_find(&role->settings, database->oid, "search_path", path);
-}
-
-static void append_schema(struct buf *path, const char *name)
-{
-    reg_quote_identifier(slice_cstr(name), path);
-    buf_append_cstr(path, ", ");
-}
-
-/* This path is the same in every session and job, and no temporary object can shadow anything on
- * it. */
-static const char *path_for_maintenance(struct frame *f, struct maintenance maintenance)
-{
-    enum { FIXED_NAMES = 5 };
-    const struct table_desc  *t = catalog_peek_table(f->c->catalog, maintenance.table);
-    const struct schema_desc *schema =
-        t != NULL ? catalog_peek_schema(f->c->catalog, t->schema_oid) : NULL;
-    SCOPED(buf) struct buf path = {.heap = arena_heap(f->arena)};
-    const char            *names[PATH_MAX_NAMES - FIXED_NAMES];
-    size_t                 count =
-        split_identifiers(arena_strdup(f->arena, stored_path(f->c->catalog, maintenance.owner)),
-                          names, ARRAY_LEN(names));
-    bool adds_schema = schema != NULL && !schema->is_temporary;
-
-    for (size_t i = 0; i < count && adds_schema; i++)
-        adds_schema = strcmp(names[i], schema->name) != 0 && strcmp(schema->name, "public") != 0;
-    append_schema(&path, "pg_catalog");
-    if (adds_schema)
-        append_schema(&path, schema->name);
-    for (size_t i = 0; i < count; i++)
-        if (names[i][0] != '\0' && strncmp(names[i], "pg_", strlen("pg_")) != 0)
-            append_schema(&path, names[i]);
-    buf_append_cstr(&path, "public, pg_temp");
-    return arena_cstr(f->arena, buf_slice(&path));
-}
-
 static bool changes_values(const char *name)
 {
     static const char *const names[] = {
@@ -162,8 +113,7 @@ static bool changes_values(const char *name)
     return cstrs_contain(names, ARRAY_LEN(names), name) || strchr(name, '.') != NULL;
 }
 
-static status set_without_host(struct frame *f, const struct stored_setting *list, size_t count,
-                               struct caller_state *outside)
+static status set_without_host(struct frame *f, const struct stored_setting *list, size_t count)
 {
     const char             *path = NULL;
     const struct time_zone *zone = f->c->settings.time_zone;
@@ -181,9 +131,7 @@ static status set_without_host(struct frame *f, const struct stored_setting *lis
                            f->routine->signature, list[i].name),
                 "Run the statement between BEGIN and COMMIT, so that it needs no job.");
     }
-    outside->time_zone = f->c->settings.time_zone;
     f->c->settings.time_zone = zone;
-    outside->path = catalog_view_search_path(f->c->catalog, &outside->path_count);
     if (path == NULL)
         return STATUS_OK;
     count = split_identifiers(arena_strdup(f->arena, path), names, PATH_MAX_NAMES);
@@ -193,6 +141,48 @@ static status set_without_host(struct frame *f, const struct stored_setting *lis
     return STATUS_OK;
 }
 
+/* ---- fixed contexts, of which the host's settings know nothing ---- */
+
+static bool enters_context(const struct frame *f)
+{
+    return f->private->context != NULL &&
+           (f->outer == NULL || f->outer->private->context != f->private->context);
+}
+
+/* The caller's names are copied, because a SET clause frees them. */
+static void take_fixed_path(struct frame *f, const struct caller_state *outside)
+{
+    const struct fixed_context *x = f->private->context;
+    const char                **names =
+        ARENA_ARRAY(f->arena, const char *, x->path_count + outside->path_count + 1);
+    size_t count = x->path_count;
+
+    memcpy(names, x->path, count * sizeof *names);
+    for (size_t i = 0; x->is_open && i < outside->path_count; i++)
+        if (strncmp(outside->path[i], "pg_", strlen("pg_")) != 0)
+            names[count++] = arena_strdup(f->arena, outside->path[i]);
+    names[count++] = "pg_temp";
+    catalog_view_set_search_path(f->c->catalog, names, count);
+}
+
+static void save_values(struct frame *f, struct caller_state *outside)
+{
+    frame_follow_settings(f);
+    outside->values = ARENA_NEW(f->arena, struct sql_settings);
+    *outside->values = f->c->settings;
+    outside->path = catalog_view_search_path(f->c->catalog, &outside->path_count);
+}
+
+static void restore_values(struct frame *f, const struct caller_state *outside)
+{
+    if (outside->values == NULL)
+        return;
+    catalog_view_set_search_path(f->c->catalog, outside->path, outside->path_count);
+    fixed_settings_copy(&f->c->settings, outside->values);
+}
+
+/* ---- entering and leaving ---- */
+
 /* Plans are cached by settings generation. If each call created two new generations, neither the
  * routine nor its caller could reuse a plan. */
 static void name_generation(struct frame *f, struct caller_state *outside)
@@ -200,7 +190,9 @@ static void name_generation(struct frame *f, struct caller_state *outside)
     struct routine_private *r = f->routine->private;
     uint64_t                outer = outside->generation + 1;
 
-    if (is_for_table(outside))
+    if (enters_context(f))
+        outer = hash_u64(outer) + f->private->context->hash;
+    else if (is_for_table(outside))
         outer = hash_u64(outer) + outside->maintenance.table;
     if (r->outer_generation != outer) {
         r->outer_generation = outer;
@@ -216,18 +208,27 @@ static status take_settings(struct frame *f, struct caller_state *outside)
     struct stored_setting     *list = d->settings;
     size_t                     count = d->setting_count;
 
-    if (is_for_table(outside)) {
+    if (is_for_table(outside) && !enters_context(f)) {
         list = ARENA_ARRAY(f->arena, struct stored_setting, ++count);
-        list[0] = (struct stored_setting){0, "search_path",
-                                          path_for_maintenance(f, outside->maintenance)};
+        list[0] = (struct stored_setting){
+            0, "search_path", maintenance_search_path(c, f->arena, outside->maintenance)};
         memcpy(list + 1, d->settings, d->setting_count * sizeof *list);
     }
-    if (count == 0)
+    if (count == 0 && !enters_context(f))
         return STATUS_OK;
     outside->generation = c->settings.generation;
     outside->effects = c->effects;
-    TRY_RETURN(c->host != NULL ? c->host->set_settings(c, list, count, &outside->settings)
-                               : set_without_host(f, list, count, outside));
+    if (c->host == NULL || f->private->context != NULL)
+        save_values(f, outside);
+    if (enters_context(f))
+        take_fixed_path(f, outside);
+    status st = c->host != NULL ? c->host->set_settings(c, list, count, &outside->settings)
+                                : set_without_host(f, list, count);
+
+    if (!st_ok(st)) {
+        restore_values(f, outside);
+        return st;
+    }
     outside->has_settings = true;
     name_generation(f, outside);
     return STATUS_OK;
@@ -248,12 +249,11 @@ static void restore_settings(struct frame *f, const struct caller_state *outside
     struct sql_context *c = f->c;
     bool                has_changed = c->settings.generation != outside->inner_generation;
 
-    if (c->host != NULL) {
-        c->host->restore_settings(c, &outside->settings, has_succeeded && !is_for_table(outside));
-    } else {
-        catalog_view_set_search_path(c->catalog, outside->path, outside->path_count);
-        c->settings.time_zone = outside->time_zone;
-    }
+    if (c->host != NULL)
+        c->host->restore_settings(c, &outside->settings,
+                                  has_succeeded && !is_for_table(outside) &&
+                                      f->private->context == NULL);
+    restore_values(f, outside);
     if (sets_time_zone(f->routine->desc))
         c->effects &= outside->effects | ~(effect_set)EFFECT_SETTINGS;
     if (has_changed) /* the generations after its own are used up */
@@ -508,6 +508,7 @@ status frame_run(struct sql_context *c, const struct invocation *call, struct fr
                                     .may_commit = call->may_commit && !d->is_security_definer &&
                                                   d->setting_count == 0 &&
                                                   d->language != OID_LANGUAGE_SQL,
+                                    .context = c->routine_state->fixed_context,
                                     .result = result};
     struct frame               f = {
                       .c = c, .outer = c->frame, .routine = r, .trigger = call->trigger, .private = &p};

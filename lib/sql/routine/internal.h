@@ -30,7 +30,8 @@ struct routine_private {
     uint32_t                   owner;
     const uint32_t            *actual; /* the actual argument types that it was compiled for */
     size_t                     actual_count;
-    const struct record_shape *shape; /* of its result, unless the query decides that */
+    uint64_t                   context; /* as in routine_use */
+    const struct record_shape *shape;   /* of its result, unless the query decides that */
     /* Its SET clauses turn the outer settings generation into the inner one. Both 0: unknown. */
     uint64_t                   inner_generation, outer_generation;
 };
@@ -40,6 +41,7 @@ struct routine_use {
     uint32_t        oid, collation, table_oid;
     const uint32_t *types;
     size_t          type_count;
+    uint64_t        context; /* the hash of the fixed context that resolves its names; 0: none */
 };
 
 /* Emptied if the catalog has changed. */
@@ -116,21 +118,22 @@ bool MAY_YIELD             integers_compute(const struct integer_code     *code,
 /* ---- frame.c ---- */
 
 struct frame_private {
-    bool                  is_read_only;  /* it is not volatile */
-    bool                  is_restricted; /* it runs for maintenance ... */
-    uint32_t              kept_table;    /* ... of this table */
-    uint64_t              as_of;         /* routine_state.as_of when the outermost call began */
-    bool                  fixes_role;
-    bool                  may_commit;
-    bool                  needs_nest; /* it runs in the middle of a statement */
-    bool                  has_nest;
-    struct txn_nest       nest;
-    const struct nested  *running; /* for CONTEXT; NULL: none, or a simple expression */
-    struct nested_loop   *loops;   /* open loops, newest first */
-    struct pinned_cursor *pinned;  /* newest first */
-    size_t                mark_count;
-    struct undo_mark      first_mark;
-    struct frame_result  *result;
+    bool                        is_read_only;  /* it is not volatile */
+    bool                        is_restricted; /* it runs for maintenance ... */
+    uint32_t                    kept_table;    /* ... of this table */
+    uint64_t                    as_of; /* routine_state.as_of when the outermost call began */
+    bool                        fixes_role;
+    bool                        may_commit;
+    bool                        needs_nest; /* it runs in the middle of a statement */
+    bool                        has_nest;
+    struct txn_nest             nest;
+    const struct nested        *running; /* for CONTEXT; NULL: none, or a simple expression */
+    struct nested_loop         *loops;   /* open loops, newest first */
+    struct pinned_cursor       *pinned;  /* newest first */
+    size_t                      mark_count;
+    struct undo_mark            first_mark;
+    const struct fixed_context *context; /* in which it runs; NULL: none */
+    struct frame_result        *result;
     struct recording
         *recording; /* if set, the call's only allowed effect is to record inserts here */
 };

@@ -385,6 +385,7 @@ status context_apply_setting(struct sql_context *c, enum setting_id id, const ch
         c->settings.generation++;
         return apply_time_zone(c, value, canonical);
     case SETTING_EXTRA_FLOAT_DIGITS:
+        c->settings.generation++; /* it decides whether an index on a float's text fits */
         c->settings.extra_float_digits = atoi(value);
         return STATUS_OK;
     case SETTING_LC_MONETARY:
@@ -393,6 +394,7 @@ status context_apply_setting(struct sql_context *c, enum setting_id id, const ch
                                  strncmp(value, "en-US", strlen("en-US")) == 0;
         return STATUS_OK;
     case SETTING_BYTEA_OUTPUT:
+        c->settings.generation++;
         c->settings.bytea_output_escape = strcmp(value, "escape") == 0;
         return STATUS_OK;
     default:

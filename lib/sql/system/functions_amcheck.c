@@ -71,7 +71,7 @@ FN(bt_index_check)
     status st = status_new(ST_INDEX_CORRUPT, "index \"%s\" %s", x->name,
                            problems[check->differences[0].problem]);
 
-    if (check->reads_settings || check->calls_routines)
+    if (check->reads_settings || check->lacks_context)
         st = status_detail(st, "The index's expressions may depend on settings that differ from "
                                "those of its writers.");
     return status_hint(st,

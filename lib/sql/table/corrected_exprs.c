@@ -1,15 +1,18 @@
 #include "sql/table/corrected_exprs.h"
 
 #include "base/ascii.h"
+#include "env/env.h"
 #include "sql/bind/expressions/argument_roles.h"
 #include "sql/bind/expressions/collate.h"
+#include "sql/bind/fixed_context.h"
 #include "sql/catalog/dependencies/stored_text.h"
 #include "sql/catalog/named/routine.h"
 #include "sql/func/text/collated.h"
 
 enum {
     FN_INT2_TO_INT4 = 313, /* and to the kinds of OID */
-    FN_SUBSTRING_REGEX = 2073,
+    FN_SIMILAR_TO_ESCAPE = 1986,
+    FN_SIMILAR_TO_ESCAPE_1 = 1987,
     FN_SUBSTRING_SIMILAR = 2074,
     FN_CITEXT_SPLIT_PART = 2000004133,
     FN_INET_TO_CITEXT = 2000004139,
@@ -40,6 +43,11 @@ static bool holds_text(uint32_t oid)
 }
 
 /* ---- patterns ---- */
+
+static bool takes_regex(const struct function *fn)
+{
+    return fn->collates == COLLATES_PATTERN || fn->collates == COLLATES_REGEX;
+}
 
 /* Whether `e` may have a back reference, or one of the characters `marks`. With `variables`, also a
  * variable of jsonpath. */
@@ -102,10 +110,10 @@ static bool has_corrected_pattern(struct sql_context *c, const struct expr *e)
 
     if (e->call.arg_count < 2)
         return false;
-    if (strstr(fn->name, "regex") != NULL || fn->oid == FN_SUBSTRING_REGEX)
+    if (takes_regex(fn))
         return pattern_may_have(c, e->call.args[1], e->type == OID_BOOL ? "" : "(|{", false) ||
                may_fold_letters(c, fn, e->call.args, e->call.arg_count);
-    return strncmp(fn->name, "jsonb_path_", strlen("jsonb_path_")) == 0 &&
+    return fn->user == NULL && fn->arg_count > 1 && fn->arg_types[1] == OID_JSONPATH &&
            pattern_may_have(c, e->call.args[1], "", true);
 }
 
@@ -116,8 +124,7 @@ static bool has_default_collations(struct expr **place, void *ctx)
     const struct expr *e = *place;
 
     return e->collation <= OID_COLLATION_DEFAULT &&
-           (e->kind != EXPR_CALL ||
-            !slice_starts_with(slice_cstr(e->call.fn->name), SLICE_LIT("collated"))) &&
+           (e->kind != EXPR_CALL || !function_is_of_icu(e->call.fn->oid)) &&
            expr_walk_children(*place, has_default_collations, ctx);
 }
 
@@ -188,13 +195,12 @@ static bool is_corrected_cast(const struct expr *e)
 /* x ~ ANY (patterns) and x @? ANY (paths) */
 static bool is_corrected_array_op(struct sql_context *c, const struct expr *e)
 {
-    const char *name = e->binary.op->fn->name;
+    const struct function *fn = e->binary.op->fn;
 
-    if (strstr(name, "regex") != NULL &&
-        may_fold_letters(c, e->binary.op->fn, (struct expr *[]){e->binary.left, e->binary.right},
-                         2))
+    if (takes_regex(fn) &&
+        may_fold_letters(c, fn, (struct expr *[]){e->binary.left, e->binary.right}, 2))
         return true;
-    return (strstr(name, "regex") != NULL || strstr(name, "jsonb_path_") != NULL) &&
+    return (takes_regex(fn) || (fn->user == NULL && fn->arg_types[1] == OID_JSONPATH)) &&
            pattern_may_have(c, e->binary.right, "$", false);
 }
 
@@ -206,12 +212,6 @@ static bool is_corrected_in_3(struct sql_context *c, const struct expr *e)
 }
 
 /* ---- corrections of cluster version 6 ---- */
-
-/* Built-in functions of which every call is affected. */
-static const char *const corrected_in_6[] = {
-    "similar_escape", /* brackets within brackets */
-    "ts_headline",    /* adjacent fragments */
-};
 
 /* Whether `e` is not a constant, or its output contains one of `parts`, which ends with NULL. */
 static bool may_contain(struct sql_context *c, const struct expr *e, const char *const *parts)
@@ -252,73 +252,73 @@ static bool has_corrected_regex(struct sql_context *c, const struct function *fn
                        "\\y", "\\Y", "\\1", "\\2", "\\3", "\\4", "\\5", "\\6", "\\7", "\\8", "\\9");
 }
 
-/* Whether a word of `text`, as written or in lower case, is the name of a routine. */
-static bool names_routine(const struct catalog_view *v, const char *text)
+static bool has_new_results(const struct sql_context *c, unsigned dependencies)
 {
-    SCOPED(buf) struct buf word = {0};
+    return (dependencies & DEPENDS_RESULTS) && dialect_has(c, SINCE_17_RESULTS);
+}
 
-    for (const char *at = text; word.size > 0 || *at != '\0'; at += *at != '\0') {
-        if (ascii_is_word(*at) || (uint8_t)*at > 0x7f) {
-            buf_put_u8(&word, (uint8_t)*at);
-        } else if (word.size > 0) {
-            if (catalog_knows_routine(v, buf_cstr(&word)))
-                return true;
-            for (size_t i = 0; i < word.size; i++)
-                word.data[i] = ascii_to_lower(word.data[i]);
-            if (catalog_knows_routine(v, buf_cstr(&word)))
-                return true;
-            buf_reset(&word);
-        }
+/* Whether some calls of the built-in function are affected. */
+static bool may_be_corrected_in_6(const struct sql_context *c, const struct function *fn)
+{
+    return takes_regex(fn) || fn->collates == COLLATES_SIMILAR ||
+           has_new_results(c, fn->dependencies) || (fn->dependencies & DEPENDS_RELEASE_6) ||
+           (fn->arg_count > 1 && fn->arg_types[1] == OID_JSONPATH);
+}
+
+static bool may_call_routine(struct sql_context *c, const struct routine_desc *d)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(c->env), NULL);
+    const struct named_desc   **all;
+    size_t                      count = 0;
+    status st = catalog_list_named(c->catalog, a, OBJECT_ROUTINE, &all, &count);
+    bool   may_call = !st_ok(st) || d->facts.runs_dynamic_sql;
+
+    st_clear(st);
+    for (size_t i = 0; !may_call && i < count; i++)
+        may_call = routine_mentions_call(d, all[i]->name);
+    for (size_t i = 0; i < d->statement_count; i++) {
+        const char *text = d->statements[i].text;
+
+        for (uint32_t oid; (oid = stored_text_next_object(&text)) != 0;)
+            may_call |= catalog_pin_routine(c->catalog, oid) != NULL;
     }
-    return false;
+    return may_call;
 }
 
-/* Whether a body may call a function that one of `signs` indicates. They end with NULL. A body is
- * bound only when it runs, so this errs towards true. It may also reach the function through
- * another routine. */
-static bool body_may_call(struct sql_context *c, const char *text, const char *const *signs)
+/* A body is bound only when it runs, so this errs towards true. It matters only until the index has
+ * been verified after the upgrade. */
+static bool is_routine_corrected_in_6(struct sql_context *c, const struct routine_desc *d)
 {
-    const char *rest = text;
+    static const char *const   keywords[] = {"similar", "json_exists", "json_query", "json_table",
+                                             "json_value"};
+    const struct function     *fn;
+    const struct operator_def *op;
 
-    for (size_t i = 0; signs[i] != NULL; i++)
-        if (strcasestr(text, signs[i]) != NULL)
+    for (size_t i = 0; i < ARRAY_LEN(keywords); i++)
+        if (routine_mentions(d, keywords[i]))
             return true;
-    for (uint32_t oid; (oid = stored_text_next_object(&rest)) != 0;)
-        if (catalog_pin_routine(c->catalog, oid) != NULL)
+    for (size_t i = 0; (fn = function_at(i)) != NULL; i++)
+        if (may_be_corrected_in_6(c, fn) && routine_mentions(d, fn->name))
             return true;
-    return strcasestr(text, "execute") != NULL || names_routine(c->catalog, text);
-}
-
-static bool routine_may_call(struct sql_context *c, const struct routine_desc *d,
-                             const char *const *signs)
-{
-    for (size_t i = 0; i < d->statement_count; i++)
-        if (body_may_call(c, d->statements[i].text, signs))
+    for (size_t i = 0; (op = operator_at(i)) != NULL; i++)
+        if (may_be_corrected_in_6(c, op->fn) && routine_mentions(d, op->name))
             return true;
-    return d->body != NULL && body_may_call(c, d->body, signs);
+    return may_call_routine(c, d);
 }
 
 static bool is_call_corrected_in_6(struct sql_context *c, const struct function *fn,
                                    struct expr *const *args, size_t count)
 {
-    static const char *const signs[] = {"regex",      "~",        "similar",    "substring",
-                                        ".date",      ".time",    "json_query", "json_value",
-                                        "json_table", "headline", NULL};
-
     for (size_t i = 0; i < count; i++)
         if (args[i]->type == OID_JSONPATH &&
             MAY_CONTAIN(c, args[i], " like_regex ", ".date", ".time"))
             return true;
     if (fn->user != NULL)
-        return routine_may_call(c, fn->user->routine, signs);
-    for (size_t i = 0; i < ARRAY_LEN(corrected_in_6); i++)
-        if (strcmp(fn->name, corrected_in_6[i]) == 0)
-            return true;
-    if (strcmp(fn->name, "similar_to_escape") == 0)
+        return is_routine_corrected_in_6(c, fn->user->routine);
+    if (fn->oid == FN_SIMILAR_TO_ESCAPE || fn->oid == FN_SIMILAR_TO_ESCAPE_1)
         return MAY_CONTAIN(c, args[0], "[");
-    return fn->oid == FN_SUBSTRING_SIMILAR ||
-           (count >= 2 && (strstr(fn->name, "regex") != NULL || fn->oid == FN_SUBSTRING_REGEX) &&
-            has_corrected_regex(c, fn, args, count));
+    return (fn->dependencies & DEPENDS_RELEASE_6) || fn->oid == FN_SUBSTRING_SIMILAR ||
+           (takes_regex(fn) && has_corrected_regex(c, fn, args, count));
 }
 
 /* A jsonb DEFAULT of SQL/JSON was cast to the result's type, and kept its quotes. */
@@ -333,45 +333,14 @@ static bool converts_json_default(const struct expr *e)
 /* Judges one node, without its children. */
 static bool is_corrected_in_6(struct sql_context *c, const struct expr *e)
 {
-    if (e->kind == EXPR_CALL && converts_json_default(e))
+    if ((e->kind == EXPR_CALL && converts_json_default(e)) ||
+        has_new_results(c, expr_own_dependencies(e)))
         return true;
     if (e->kind == EXPR_ARRAY_OP)
         return is_call_corrected_in_6(c, e->binary.op->fn,
                                       (struct expr *[]){e->binary.left, e->binary.right}, 2);
     return e->kind == EXPR_CALL &&
            is_call_corrected_in_6(c, e->call.fn, e->call.args, e->call.arg_count);
-}
-
-/* ---- the dialects ---- */
-
-static bool call_depends_on_dialect(struct sql_context *c, const struct function *fn)
-{
-    static const char *const signs[] = {"^", "pow", "headline", ".datetime", NULL};
-
-    if (fn->user != NULL)
-        return routine_may_call(c, fn->user->routine, signs);
-    return strcmp(fn->name, "ts_headline") == 0 ||
-           (fn->result_type == OID_NUMERIC && strstr(fn->name, "pow") != NULL);
-}
-
-/* In the dialect 17, .datetime() reads more texts, for which a filter is otherwise unknown. */
-static bool ignores_dialect(struct expr **place, void *c)
-{
-    const struct expr *e = *place;
-
-    if (e == NULL)
-        return true;
-    if (type_element_oid(type_base_oid(e->type)) == OID_JSONPATH)
-        return false;
-    if (type_base_oid(e->type) == OID_JSONPATH)
-        return !MAY_CONTAIN(c, e, ".datetime(");
-    return (expr_function(e) == NULL || !call_depends_on_dialect(c, expr_function(e))) &&
-           expr_walk_children(*place, ignores_dialect, c);
-}
-
-bool expr_depends_on_dialect(struct sql_context *c, struct expr *e)
-{
-    return !ignores_dialect(&e, c);
 }
 
 /* ---- expressions ---- */

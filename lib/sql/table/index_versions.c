@@ -8,6 +8,7 @@
 
 #include "cluster/version.h"
 #include "sql/bind/expressions/collate.h"
+#include "sql/bind/fixed_context.h"
 #include "sql/bind/partition_bound.h"
 #include "sql/catalog/catalog.h"
 #include "sql/catalog/named/collation.h"
@@ -26,7 +27,7 @@
 #define STEMMERS  "Snowball"
 #define FUNCTIONS "built-in functions"
 #define COLLATOR  "the collator for "
-#define DIALECT   "results of the dialect"
+#define DIALECT   "the dialect" /* only in reports */
 #define ROUTINES  "collations in routines"
 
 /* ---- the versions of this node ---- */
@@ -96,7 +97,7 @@ static const char *version_of(struct sql_context *c, struct arena *a, slice name
     if (slice_eq_cstr(name, FUNCTIONS))
         return "6"; /* the cluster version that last corrected a result */
     if (slice_eq_cstr(name, DIALECT))
-        return "17";
+        return "the present one";
     if (slice_eq_cstr(name, ROUTINES))
         return "2";
     if (slice_starts_with(name, SLICE_LIT(COLLATOR)))
@@ -142,15 +143,10 @@ static bool has_line(const char *versions, const char *start)
     return at != NULL;
 }
 
-static bool has_failed_verification(const char *versions)
-{
-    return has_line(versions, VERIFIED_NO) || has_line(versions, VERIFIED_STALE);
-}
-
 const char *library_changes(struct sql_context *c, struct arena *a, const char *versions,
                             bool *matters)
 {
-    const char *text = has_failed_verification(versions) ? "the verification has failed" : NULL;
+    const char *text = versions_have_failed(versions) ? "the verification has failed" : NULL;
     slice       name, then;
 
     *matters = text != NULL;
@@ -240,31 +236,16 @@ static void need_zone(struct needs *n, const struct expr *e)
         need(n, arena_printf(n->a, ONE_ZONE "%.*s", SLICE_FMT(e->constant.value.s)));
 }
 
-static bool reads_letters(const struct function *fn)
-{
-    static const char *const words[] = {"lower",  "upper",      "initcap",   "regex",
-                                        "iclike", "icnlike",    "substring", "normalize",
-                                        "citext", "similarity", "casefold",  "unicode_assigned"};
-
-    for (size_t i = 0; fn->arg_count > 0 && i < ARRAY_LEN(words); i++)
-        if (strstr(fn->name, words[i]) != NULL)
-            return type_by_oid(fn->arg_types[0]) != NULL &&
-                   type_by_oid(fn->arg_types[0])->category == 'S';
-    return false;
-}
-
 static void need_of_call(struct needs *n, const struct expr *e)
 {
     const struct function *fn = e->call.fn;
 
-    if (strcmp(fn->name, "timezone") == 0 && fn->arg_types[0] == OID_TEXT)
+    if (fn->dependencies & DEPENDS_ZONE_FIRST)
         need_zone(n, e->call.args[0]);
-    if (fn->arg_count == 3 &&
-        (strcmp(fn->name, "date_trunc") == 0 || strcmp(fn->name, "date_add") == 0 ||
-         strcmp(fn->name, "date_subtract") == 0))
-        need_zone(n, e->call.args[2]);
+    if (fn->dependencies & DEPENDS_ZONE_LAST)
+        need_zone(n, e->call.args[fn->arg_count - 1]);
     /* An index on lower(email) should be as cheap with an ICU default collation as without. */
-    if (strncmp(fn->name, "collated", strlen("collated")) == 0) {
+    if (function_is_of_icu(fn->oid)) {
         need(n, fn->oid == FN_COLLATED_CASE && n->has_icu_default ? UNICODE : ICU_RELEASE);
         if (n->wants_hashed)
             need_hashes_of_call(n, e);
@@ -276,7 +257,7 @@ static void need_of_call(struct needs *n, const struct expr *e)
         need(n, STEMMERS);
         need(n, UNICODE);
     }
-    if (reads_letters(fn))
+    if ((fn->dependencies & DEPENDS_UNICODE) || (fn->effects & EFFECT_LOCALE))
         need(n, UNICODE);
 }
 
@@ -293,7 +274,7 @@ static void need_of_index(struct needs *n, struct index_layout *ix)
     for (size_t i = 0; i < ix->part_count; i++) {
         if (ix->parts[i].expression != NULL)
             (void)needs_visit(&ix->parts[i].expression, n);
-        if (ix->parts[i].terms == TERMS_TRIGRAM || strcmp(ix->parts[i].type->name, "citext") == 0)
+        if (ix->parts[i].terms == TERMS_TRIGRAM || ix->parts[i].type->oid == TYPE_CITEXT)
             need(n, UNICODE);
     }
     if (ix->predicate != NULL)
@@ -349,15 +330,25 @@ static bool has_lost_collations(const struct index_layout *ix)
            (ix->desc->versions == NULL || strstr(ix->desc->versions, ROUTINES "=") == NULL);
 }
 
-/* Whether entries may have values of the dialect 15 that the database no longer computes. */
-static bool has_older_dialect(struct sql_context *c, const struct index_layout *ix)
+static bool has_same_dialect(struct expr **e, void *context)
 {
-    if (!dialect_has(c, SINCE_17_RESULTS) || has_line(ix->desc->versions, DIALECT "="))
+    const struct sql_context *c = context;
+
+    if (*e != NULL && (*e)->context != NULL &&
+        (expr_own_dependencies(*e) &
+         dialects_differ_in((*e)->context->settings.database, c->settings.database)))
         return false;
+    return *e == NULL || expr_walk_children(*e, has_same_dialect, context);
+}
+
+/* Whether its context has a dialect in which a built-in function has other results. */
+static bool has_other_dialect(struct sql_context *c, struct index_layout *ix)
+{
+    bool is_other = !has_same_dialect(&ix->predicate, c);
+
     for (size_t i = 0; i < ix->part_count; i++)
-        if (expr_depends_on_dialect(c, ix->parts[i].expression))
-            return true;
-    return expr_depends_on_dialect(c, ix->predicate);
+        is_other |= !has_same_dialect(&ix->parts[i].expression, c);
+    return is_other;
 }
 
 static bool lacks_routine(struct expr **e, void *ctx)
@@ -452,6 +443,14 @@ static bool may_need_icu(const struct table_desc *t, const struct index_desc *x)
     return x->predicate_text != NULL || x->versions != NULL;
 }
 
+static bool needs_context(const struct index_layout *ix)
+{
+    for (size_t i = 0; i < ix->part_count; i++)
+        if (expr_depends_on(ix->parts[i].expression, DEPENDS_CONTEXT))
+            return true;
+    return expr_depends_on(ix->predicate, DEPENDS_CONTEXT);
+}
+
 status index_versions_record(struct sql_context *c, struct arena *a, const struct table_desc *t,
                              struct index_desc *x)
 {
@@ -465,15 +464,14 @@ status index_versions_record(struct sql_context *c, struct arena *a, const struc
     if (x->locale != NULL)
         TRY_RETURN(collator_version(a, x->locale, &x->collator_version));
     TRY_RETURN(index_layout_bind(c, a, t, x, &ix));
+    if (needs_context(&ix))
+        TRY_RETURN(fixed_context_record(c, a, t, NULL, &x->context));
     n = needs_of(a, &ix);
     /* Regardless of what it calls now, because a change of a column's type can change that. */
     if (computes(x) && gate_is_open(catalog_view_txns(c->catalog), GATE_CORRECTED_RESULTS))
         need(&n, FUNCTIONS);
     if (calls_routine(&ix) || passes_collations(&ix))
         need(&n, ROUTINES);
-    if (computes(x) && dialect_has(c, SINCE_17_RESULTS) &&
-        gate_is_open(catalog_view_txns(c->catalog), GATE_CORRECTED_RESULTS))
-        need(&n, DIALECT);
     x->versions = list_versions(c, a, n.names, n.count);
     if (computes(x) && !has_line(x->versions, FUNCTIONS "="))
         x->versions =
@@ -490,15 +488,19 @@ status index_versions_extend(struct sql_context *c, struct arena *a, const struc
 {
     struct index_layout ix = {0};
 
-    if (x == t->indexes || !has_line(x->versions, VERIFIED_YES))
+    if (x == t->indexes)
         return STATUS_OK;
     TRY_RETURN(index_layout_bind(c, a, t, x, &ix));
+    if (needs_context(&ix))
+        TRY_RETURN(fixed_context_record(c, a, t, NULL, &x->context));
+    if (!has_line(x->versions, VERIFIED_YES))
+        return STATUS_OK;
     (void)record_hashes(c, a, &ix, x);
     set_verdict(a, x, VERIFIED_YES);
     return STATUS_OK;
 }
 
-/* Only ICU is recorded for a partition key. */
+/* Of the libraries, only ICU is recorded for a partition key. */
 static status record_partitioning(struct sql_context *c, struct arena *a, struct table_desc *t,
                                   const char *verdict)
 {
@@ -528,7 +530,14 @@ static status record_partitioning(struct sql_context *c, struct arena *a, struct
 
 status partition_versions_record(struct sql_context *c, struct arena *a, struct table_desc *t)
 {
+    const struct partitioning *key = &t->hierarchy.partitioning;
+    struct expr               *e;
+
     t->indexes[0].versions = NULL;
+    for (size_t i = 0; i < key->part_count; i++) {
+        TRY_RETURN(partition_key_expression(c, a, t, i, t, &e));
+        TRY_RETURN(fixed_context_record(c, a, t, e, &t->indexes[0].context));
+    }
     return may_need_icu(t, t->indexes) ? record_partitioning(c, a, t, VERIFIED_YES) : STATUS_OK;
 }
 
@@ -549,18 +558,19 @@ static bool has_other_collator(const struct index_layout *ix)
 void index_versions_judge(struct sql_context *c, struct arena *a, struct index_layout *ix)
 {
     struct needs n = needs_of(a, ix);
+    bool         has_changed = versions_have_failed(ix->desc->versions), is_stale = false;
 
     ix->has_other_icu = has_other_collator(ix) || icu_record_differs(ix->desc->versions);
-    ix->is_outdated = older_results(c, ix) != 0 || has_lost_collations(ix) ||
-                      has_older_dialect(c, ix) || ix->has_other_icu ||
-                      has_failed_verification(ix->desc->versions);
+    if (has_changed || n.count > 0)
+        is_stale = library_changes(c, a, ix->desc->versions, &has_changed) != NULL;
+    ix->cannot_check = has_changed && ix->desc->state == INDEX_PUBLIC &&
+                       (ix->desc->unique || ix->desc->enforces != 0);
+    ix->is_outdated =
+        has_changed || ix->has_other_icu || older_results(c, ix) != 0 || has_lost_collations(ix);
     ix->calls_routine = calls_routine(ix);
-    ix->may_be_stale = ix->is_outdated || ix->calls_routine;
-    if (n.count == 0 || ix->is_outdated)
-        return;
-    ix->may_be_stale = library_changes(c, a, ix->desc->versions, &ix->is_outdated) != NULL ||
-                       ix->may_be_stale || n.count > 1 || strcmp(n.names[0], UNICODE) != 0 ||
-                       index_is_inverted(ix->desc);
+    ix->may_be_stale =
+        ix->is_outdated || ix->calls_routine || is_stale || n.count > 1 ||
+        (n.count == 1 && (strcmp(n.names[0], UNICODE) != 0 || index_is_inverted(ix->desc)));
     ix->is_outdated |= n.has_stale_collator;
 }
 
@@ -614,6 +624,20 @@ bool index_versions_are_abandoned(const struct index_desc *x)
     return has_line(x->versions, VERIFIED_NO);
 }
 
+bool index_versions_need_rebuild(struct sql_context *c, struct arena *a, const struct index_desc *x)
+{
+    bool matters;
+
+    (void)library_changes(c, a, x->versions, &matters);
+    return matters || has_other_default_collator(x);
+}
+
+void index_versions_distrust(struct arena *a, struct index_desc *x)
+{
+    if (!versions_have_failed(x->versions))
+        set_verdict(a, x, VERIFIED_STALE);
+}
+
 bool index_versions_are_pending(const struct index_desc *x)
 {
     return has_line(x->versions, VERIFIED_PENDING) && !icu_record_differs(x->versions);
@@ -663,18 +687,77 @@ status index_versions_propose(struct sql_context *c, struct arena *a, struct tab
     return STATUS_OK;
 }
 
-/* The text of a float or a bytea depends on the settings of the session that wrote the row. */
-static bool lacks_text_cast(struct expr **e, void *ctx)
+/* ---- contexts for the definitions of older releases ---- */
+
+static status adopt_key(struct sql_context *c, struct arena *a, struct table_desc *t, bool *is_due)
 {
-    return *e == NULL || (((*e)->kind != EXPR_CAST || (*e)->cast.method != CAST_BY_IO) &&
-                          expr_walk_children(*e, lacks_text_cast, ctx));
+    struct index_desc *x = t->indexes;
+    struct expr       *e;
+
+    for (size_t i = 0; i < t->hierarchy.partitioning.part_count; i++) {
+        bool had_context = x->context != NULL;
+
+        TRY_RETURN(partition_key_expression(c, a, t, i, t, &e));
+        TRY_RETURN(fixed_context_assume(c, a, t, e, &x->context));
+        *is_due |= !had_context && x->context != NULL;
+    }
+    return STATUS_OK;
 }
+
+static status adopt_index(struct sql_context *c, struct arena *a, const struct table_desc *t,
+                          struct index_desc *x, bool *is_due)
+{
+    struct index_layout ix = {0};
+
+    if (!computes(x))
+        return STATUS_OK;
+    TRY_RETURN(index_layout_bind(c, a, t, x, &ix));
+    *is_due = x->context == NULL && needs_context(&ix);
+    if (*is_due)
+        TRY_RETURN(fixed_context_assume(c, a, t, NULL, &x->context));
+    else if (has_line(x->versions, VERIFIED_YES) || has_line(x->versions, VERIFIED_SKIPPED))
+        *is_due = older_results(c, &ix) != 0 || has_lost_collations(&ix);
+    return STATUS_OK;
+}
+
+status index_versions_adopt(struct sql_context *c, struct arena *a, struct table_desc *t,
+                            bool *has_changed)
+{
+    *has_changed = false;
+    if (t->kind != RELATION_TABLE ||
+        !gate_is_open(catalog_view_txns(c->catalog), GATE_CORRECTED_RESULTS))
+        return STATUS_OK;
+    TRY_RETURN(index_versions_propose(c, a, t, has_changed));
+    for (struct column_desc *k = t->columns; k < t->columns + t->column_count; k++) {
+        struct expr *e;
+
+        if (!k->generated_stored || k->dropped || k->context != NULL)
+            continue;
+        TRY_RETURN(bind_expression_text(c, a, k->default_text, t, k->type, k->typmod, &e));
+        TRY_RETURN(fixed_context_assume(c, a, t, e, &k->context));
+        *has_changed |= k->context != NULL;
+    }
+    for (struct index_desc *x = t->indexes; x < t->indexes + t->index_count; x++) {
+        bool is_due = false;
+
+        TRY_RETURN(x == t->indexes ? adopt_key(c, a, t, &is_due)
+                                   : adopt_index(c, a, t, x, &is_due));
+        *has_changed |= is_due;
+        if (is_due && has_line(x->versions, VERIFIED_SKIPPED)) /* it lacks the hashes of ICU */
+            index_versions_distrust(a, x);
+        else if (is_due && !versions_have_failed(x->versions))
+            set_verdict(a, x, VERIFIED_PENDING);
+    }
+    return STATUS_OK;
+}
+
+/* ---- the outcome of a verification ---- */
 
 /* Whether something other than ICU may have changed the values of `e`, which may be NULL. */
 static bool depends_on_more_than_icu(struct arena *a, struct expr *e)
 {
     struct needs n = {.a = a};
-    bool         depends = !lacks_routine(&e, NULL) || !lacks_text_cast(&e, NULL);
+    bool         depends = expr_depends_on(e, DEPENDS_CONTEXT);
 
     if (e != NULL)
         (void)needs_visit(&e, &n);
@@ -699,10 +782,25 @@ static status find_other_cause(struct sql_context *c, struct arena *a, const str
     if (x == t->indexes)
         return STATUS_OK;
     TRY_RETURN(index_layout_bind(c, a, t, x, &ix));
-    *found |= depends_on_more_than_icu(a, ix.predicate);
+    *found |= older_results(c, &ix) != 0 || depends_on_more_than_icu(a, ix.predicate);
     for (size_t i = 0; i < ix.part_count; i++)
         *found |= depends_on_more_than_icu(a, ix.parts[i].expression);
     return STATUS_OK;
+}
+
+/* No node with other results can write the index once the gate is open. */
+static void record_corrected(struct sql_context *c, struct arena *a, struct index_desc *x)
+{
+    static const char *const names[] = {FUNCTIONS, ROUTINES};
+    const char              *rest = without_verdict(a, x->versions), *kept = "";
+    slice                    name, value;
+
+    if (!computes(x) || !gate_is_open(catalog_view_txns(c->catalog), GATE_CORRECTED_RESULTS))
+        return;
+    while (versions_next(&rest, &name, &value))
+        if (!slice_eq_cstr(name, FUNCTIONS))
+            kept = arena_printf(a, "%s%.*s=%.*s\n", kept, SLICE_FMT(name), SLICE_FMT(value));
+    x->versions = add_versions(c, a, kept, names, ARRAY_LEN(names));
 }
 
 status index_versions_conclude(struct sql_context *c, struct arena *a, const struct table_desc *t,
@@ -711,7 +809,9 @@ status index_versions_conclude(struct sql_context *c, struct arena *a, const str
     bool has_other_cause = false;
 
     ASSERT(index_versions_are_pending(x));
-    if (!has_passed)
+    if (has_passed)
+        record_corrected(c, a, x);
+    else
         TRY_RETURN(find_other_cause(c, a, t, x, &has_other_cause));
     set_verdict(a, x, has_passed ? VERIFIED_YES : has_other_cause ? VERIFIED_STALE : VERIFIED_NO);
     return STATUS_OK;
@@ -810,9 +910,11 @@ status index_versions_examine(struct sql_context *c, struct arena *a, const stru
         out->versions =
             arena_printf(a, "%s" COLLATOR "%s=%s\n", out->versions != NULL ? out->versions : "",
                          x->locale, x->collator_version != NULL ? x->collator_version : "");
-    if (has_older_dialect(c, &ix))
-        out->versions =
-            arena_printf(a, "%s" DIALECT "=15\n", out->versions != NULL ? out->versions : "");
+    if (has_other_dialect(c, &ix)) {
+        out->versions = arena_printf(a, "%s" DIALECT "=an earlier one\n",
+                                     out->versions != NULL ? out->versions : "");
+        out->is_unused = true;
+    }
     if (has_lost_collations(&ix))
         out->versions =
             arena_printf(a, "%s" ROUTINES "=1\n", out->versions != NULL ? out->versions : "");

@@ -12,15 +12,15 @@
 #include "sql/table/table.h"
 
 /* Call before an index of `t` is filled: sets x->versions to this node's versions, and x->locale
- * to that of the database, in `a`. */
+ * to that of the database, in `a`. Records x->context if it needs one and has none. */
 status MAY_YIELD index_versions_record(struct sql_context *c, struct arena *a,
                                        const struct table_desc *t, struct index_desc *x) MUST_CHECK;
 
 /* Call after the columns of `x` have changed their types: adds what it now depends on. */
 status MAY_YIELD index_versions_extend(struct sql_context *c, struct arena *a,
                                        const struct table_desc *t, struct index_desc *x) MUST_CHECK;
-/* Record this node's ICU for the partition key of `t`, if it has one. The caller knows or verifies
- * that all rows are in the right partitions. */
+/* Record this node's ICU and a context for the partition key of `t`, if it has one. The caller
+ * knows or verifies that all rows are in the right partitions. */
 status MAY_YIELD partition_versions_record(struct sql_context *c, struct arena *a,
                                            struct table_desc *t) MUST_CHECK;
 
@@ -30,6 +30,12 @@ bool             index_versions_need_verification(const struct table_desc *t);
 /* Record this node's ICU wherever `t` lacks a record, pending verification. */
 status MAY_YIELD index_versions_propose(struct sql_context *c, struct arena *a,
                                         struct table_desc *t, bool *has_changed) MUST_CHECK;
+/* Give the indexes, generated columns and partition key that an older release has defined for `t` a
+ * context: the current settings, with the search path of maintenance. Marks the indexes and the key
+ * as pending verification, and also indexes that may have older results. Does nothing before
+ * cluster version 6, or the second time. The view must be in the table's database. */
+status MAY_YIELD index_versions_adopt(struct sql_context *c, struct arena *a, struct table_desc *t,
+                                      bool *has_changed) MUST_CHECK;
 /* Whether the record of `x` is pending, and this node has that ICU. */
 bool             index_versions_are_pending(const struct index_desc *x);
 /* Replace a pending record with the result of its verification. */
@@ -41,6 +47,12 @@ status MAY_YIELD index_versions_conclude(struct sql_context *c, struct arena *a,
 void index_versions_abandon_foreign(struct arena *a, struct index_desc *x);
 /* Whether no node reads or writes its entries until REINDEX, whatever ICU it has. */
 bool index_versions_are_abandoned(const struct index_desc *x);
+
+/* Record that its entries may be wrong, so that it is outdated on every node. */
+void           index_versions_distrust(struct arena *a, struct index_desc *x);
+/* Whether it has failed a verification, or was built with other libraries than this node's. */
+bool MAY_YIELD index_versions_need_rebuild(struct sql_context *c, struct arena *a,
+                                           const struct index_desc *x);
 
 /* Whether REINDEX must not change x->collates_fields, because foreign keys and exclusion
  * constraints search by bytes. */
@@ -61,7 +73,8 @@ status MAY_YIELD index_versions_examine(struct sql_context *c, struct arena *a,
                                         const struct table_desc *t, const struct index_desc *x,
                                         struct index_assessment *out) MUST_CHECK;
 
-/* Set ix->may_be_stale, ix->is_outdated and ix->has_other_icu. The expressions are bound. */
+/* Set ix->may_be_stale, ix->is_outdated, ix->cannot_check and ix->has_other_icu. The expressions
+ * are bound. */
 void MAY_YIELD index_versions_judge(struct sql_context *c, struct arena *a,
                                     struct index_layout *ix);
 

@@ -76,21 +76,22 @@ static inline const struct layout_part *part_in_order(const struct layout_part *
 }
 
 struct index_layout {
-    const struct index_desc   *desc;
-    size_t                     part_count;
-    struct layout_part        *parts;
-    struct expr               *predicate; /* NULL: not partial */
-    bool                      *covers;    /* [column number - 1]: the index covers the column */
-    slice                      prefix;    /* /table/<storage_id>/<key_id>/ */
+    const struct index_desc *desc;
+    size_t                   part_count;
+    struct layout_part      *parts;
+    struct expr             *predicate; /* NULL: not partial */
+    bool                    *covers;    /* [column number - 1]: the index covers the column */
+    slice                    prefix;    /* /table/<storage_id>/<key_id>/ */
     /* See index_versions.h. The row of an entry may have been deleted, or may have another key by
      * now. */
-    bool                       may_be_stale;
+    bool                     may_be_stale;
     /* In a part or the predicate. The session's search path may choose what a routine calls, so a
      * reader must not compute the entries of rows that are hidden from it. */
-    bool                       calls_routine;
-    bool                       is_outdated; /* this node computes other keys, so no query uses it */
-    bool                       has_other_icu; /* outdated, and this node must not write it either */
-    const struct vector_space *space;         /* of a vector index (vector/space.h); else NULL */
+    bool                     calls_routine;
+    bool                     is_outdated;   /* this node computes other keys, so no query uses it */
+    bool                     has_other_icu; /* outdated, and this node must not write it either */
+    bool cannot_check; /* outdated, and it would have to check new entries for conflicts */
+    const struct vector_space *space; /* of a vector index (vector/space.h); else NULL */
 };
 
 /* Whether an ICU default collation orders any of the first `count` parts. */

@@ -342,6 +342,9 @@ static status compare(struct checker *k, const struct table_desc *d)
         return STATUS_OK;
     k->version = d->version;
     TRY_RETURN(table_layout_new(k->context, k->arena, d, &l));
+    for (size_t i = 1; i < d->index_count; i++)
+        k->c->lacks_context |= is_checked(k, &d->indexes[i]) && l->indexes[i].calls_routine &&
+                               d->indexes[i].context == NULL;
     TRY_RETURN(table_open(k->context, k->arena, l, &k->t));
     if (k->catches_up)
         TRY_RETURN(table_catch_up(k->t));
@@ -353,10 +356,10 @@ static status compare(struct checker *k, const struct table_desc *d)
     return st;
 }
 
+/* A fixed context hides the settings that it fixes. */
 static void note_effects(const struct checker *k)
 {
     k->c->reads_settings = (k->context->effects & (EFFECT_SETTINGS | EFFECT_ANY_SETTING)) != 0;
-    k->c->calls_routines = (k->context->effects & EFFECT_ROUTINE) != 0;
 }
 
 status table_check_in(struct sql_context *c, struct arena *a, const struct table_desc *t,

@@ -32,10 +32,10 @@ struct table_check {
     uint64_t                indexes, rows;
     struct index_difference differences[INDEX_DIFFERENCES_MAX];
     size_t                  difference_count; /* if at the maximum, there may be more */
-    /* An expression has read a setting, such as the time zone. Writers may have had another value,
-     * so a difference proves nothing. */
+    /* An expression has used a setting that no context fixes, such as a customized option. Writers
+     * may have had another value, so a difference proves nothing. */
     bool                    reads_settings;
-    bool calls_routines; /* whose names may also resolve differently for writers */
+    bool lacks_context; /* it calls a routine, whose names may resolve differently for writers */
 };
 
 /* Runs its own transactions. Slices and strings in the results are in `a`. Fails with the errors of

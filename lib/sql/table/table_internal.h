@@ -166,6 +166,9 @@ slice  group_head(const struct index_layout *ix, const datum *values, struct buf
 /* Record a change in the change log. `old` is NULL for an insert, `row` for a delete. */
 status MAY_YIELD log_change(struct table *t, const struct table_row *old,
                             const struct table_row *row) MUST_CHECK;
+/* For an index that `cannot_check`: WRONG_STATE, unless the change adds no entry. */
+status MAY_YIELD refuse_unchecked_entry(struct table *t, size_t index, const struct table_row *old,
+                                        const struct table_row *row) MUST_CHECK;
 /* Whether the row of that key has, in its newest version, an entry with the key `key`. */
 status MAY_YIELD entry_is_live(struct table *t, size_t index, slice key, slice row_key, bool *out)
     MUST_CHECK;

@@ -6,6 +6,7 @@
 #include "range/keys.h"
 #include "retention/lost_rewrites.h"
 #include "sql/bind/bind.h"
+#include "sql/bind/fixed_context.h"
 #include "sql/catalog/temporary.h"
 #include "sql/catalog/named/types.h"
 #include "sql/bind/expressions/collate.h"
@@ -68,8 +69,8 @@ static status layout_part(struct sql_context *c, struct arena *a, const struct t
     out->terms = in->terms;
     out->type = type_by_oid(in->column != 0 ? t->columns[in->column - 1].type : in->type);
     if (in->column == 0)
-        TRY_RETURN(
-            bind_expression_text(c, a, in->expression_text, t, in->type, -1, &out->expression));
+        TRY_RETURN(bind_derived_text(c, a, in->expression_text, x->context, t, in->type, -1,
+                                     &out->expression));
     TRY_RETURN(collate_index_part(c, a, t, x, in, &out->expression, &order));
     if (order != NULL)
         TRY_RETURN(layout_order(a, x, order, out));
@@ -137,7 +138,8 @@ status index_layout_bind(struct sql_context *c, struct arena *a, const struct ta
     }
     if (d->predicate_text == NULL)
         return STATUS_OK;
-    TRY_RETURN(bind_expression_text(c, a, d->predicate_text, t, OID_BOOL, -1, &ix->predicate));
+    TRY_RETURN(
+        bind_derived_text(c, a, d->predicate_text, d->context, t, OID_BOOL, -1, &ix->predicate));
     return collate_in_index(c, a, d, ix->predicate);
 }
 

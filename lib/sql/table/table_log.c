@@ -113,6 +113,18 @@ static bool keeps_entry(struct table *t, size_t index, const struct table_row *o
     return keeps;
 }
 
+status refuse_unchecked_entry(struct table *t, size_t index, const struct table_row *old,
+                              const struct table_row *row)
+{
+    if (row == NULL || keeps_entry(t, index, old, row))
+        return STATUS_OK;
+    return status_hint(status_new(ST_WRONG_STATE,
+                                  "index \"%s\" is outdated, and cannot check rows for conflicts",
+                                  t->layout->indexes[index].desc->name),
+                       "A job rebuilds it when all nodes have the same libraries, or run REINDEX. "
+                       "\"linera-admin doctor\" shows the cause.");
+}
+
 status log_change(struct table *t, const struct table_row *old, const struct table_row *row)
 {
     const struct table_desc *d = t->layout->desc;

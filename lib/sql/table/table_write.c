@@ -241,6 +241,8 @@ static status keep_others(struct table *t, const struct table_row *old, const st
     const struct table_desc *d = t->layout->desc;
 
     for (size_t i = 1; i < d->index_count; i++) {
+        if (UNLIKELY(t->layout->indexes[i].cannot_check))
+            TRY_RETURN(refuse_unchecked_entry(t, i, old, row));
         if (is_unreliable(&t->layout->indexes[i]))
             TRY_RETURN(change_unreliable_entry(t, i, old, row));
         else if (d->indexes[i].state == INDEX_PUBLIC && index_is_inverted(&d->indexes[i]))

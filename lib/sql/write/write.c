@@ -4,6 +4,7 @@
 
 #include "sql/bind/bind.h"
 #include "sql/bind/expressions/collate.h"
+#include "sql/bind/fixed_context.h"
 #include "sql/catalog/replication/inline_log.h"
 #include "sql/catalog/replication/lsn.h"
 #include "sql/catalog/replication/statement_log.h"
@@ -62,8 +63,10 @@ static status plan_generated(struct sql_context *c, struct arena *a, struct writ
             continue;
         g = &p->generated[p->generated_count++];
         g->column = column->number;
-        TRY_RETURN(write_bind_over_row(c, a, column->default_text, t, column->type, column->typmod,
-                                       &g->value));
+        TRY_RETURN(bind_derived_text(c, a, column->default_text, column->context, t, column->type,
+                                     column->typmod, &g->value));
+        TRY_RETURN(collate_expression(c, a, g->value));
+        expr_over_row(a, t, &g->value);
     }
     return STATUS_OK;
 }

@@ -103,13 +103,6 @@ static inline int flags_of(struct rule r)
            (r.is_jsonb ? COLLATED_JSONB : 0);
 }
 
-static inline bool is_one_of(const char *name, const char *const *names)
-{
-    while (*names != NULL && strcmp(*names, name) != 0)
-        names++;
-    return *names != NULL;
-}
-
 /* ---- collate_rules.c ----
  * Functions that return a rule store an error in g->st. */
 

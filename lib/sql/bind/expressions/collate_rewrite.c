@@ -130,11 +130,9 @@ static void unwrap_result(const struct collating *g, struct expr *e)
 static bool compare_lowered(struct rule *r, const struct operator_def **op)
 {
     enum { OP_LIKE = 1209, OP_NOT_LIKE = 1210 };
-    const char *name = (*op)->fn->name;
 
     r->is_lowered = locale_of_cases(r->locale) != NULL && r->is_deterministic && !r->has_ties &&
-                    (*op)->user == NULL &&
-                    (strstr(name, "iclike") != NULL || strstr(name, "icnlike") != NULL);
+                    (*op)->fn->collates == COLLATES_ILIKE;
     if (r->is_lowered)
         *op = operator_by_oid((*op)->name[0] == '!' ? OP_NOT_LIKE : OP_LIKE);
     return r->is_lowered;
@@ -185,23 +183,17 @@ static bool compare(struct collating *g, const struct operator_def **op, struct 
  * one. */
 static bool takes_pattern(const struct function *fn)
 {
-    if (fn->user != NULL || fn->arg_count < 2)
-        return false;
-    return fn->arg_types[1] == OID_JSONPATH ||
-           (is_string(fn->arg_types[0]) && is_string(fn->arg_types[1]) &&
-            (strstr(fn->name, "regex") != NULL || strcmp(fn->name, "substring") == 0));
-}
-
-static bool is_similar_substring(const struct function *fn)
-{
-    return fn->arg_count == 3 && strcmp(fn->name, "substring") == 0;
+    return fn->collates == COLLATES_PATTERN || fn->collates == COLLATES_REGEX ||
+           fn->collates == COLLATES_SIMILAR ||
+           (fn->user == NULL && fn->arg_count >= 2 && fn->arg_types[1] == OID_JSONPATH);
 }
 
 /* Only character classes depend on the collation. SIMILAR may have any escape character. */
 static bool may_have_class(const struct function *fn, const struct expr *pattern)
 {
     if (pattern->kind != EXPR_CONST ||
-        (!is_string(pattern->type) && pattern->type != OID_JSONPATH) || is_similar_substring(fn))
+        (!is_string(pattern->type) && pattern->type != OID_JSONPATH) ||
+        fn->collates == COLLATES_SIMILAR)
         return pattern->type != OID_COLLATED && pattern->type != OID_COLLATED_ARRAY;
     slice text = pattern->constant.is_null ? SLICE_EMPTY : pattern->constant.value.s;
 
@@ -223,7 +215,7 @@ static struct rule rule_of_pattern(struct collating *g, const struct function *f
 {
     if (!takes_pattern(fn) || !may_have_class(fn, operands[1]))
         return by_bytes;
-    return pattern_rule(fn->arg_types[1] == OID_JSONPATH || is_similar_substring(fn)
+    return pattern_rule(fn->arg_types[1] == OID_JSONPATH || fn->collates == COLLATES_SIMILAR
                             ? g->default_locale
                             : collate_rule_for(g, operands, count).locale);
 }
@@ -313,8 +305,8 @@ static void apply_to_extreme_function(struct collating *g, struct expr *e)
 
     if (r.locale == NULL)
         return;
-    e->call.fn = function_by_oid(strstr(e->call.fn->name, "larger") != NULL ? FN_BPCHAR_LARGER
-                                                                            : FN_BPCHAR_SMALLER);
+    e->call.fn = function_by_oid(e->call.fn->collates == COLLATES_LARGER ? FN_BPCHAR_LARGER
+                                                                         : FN_BPCHAR_SMALLER);
     for (size_t i = 0; i < 2; i++)
         e->call.args[i] = collate_wrap(g, r, e->call.args[i]);
     if (r.is_folded)
@@ -330,12 +322,12 @@ static void apply_to_citext_function(struct collating *g, struct expr *e)
         locale_of_cases(collate_rule_for(g, e->call.args, e->call.arg_count).locale);
     struct expr **args = e->call.args;
 
-    if (locale != NULL && strcmp(e->call.fn->name, "strpos") == 0) {
+    if (locale != NULL && e->call.fn->collates == COLLATES_CITEXT_STRPOS) {
         e->call.fn = function_by_oid(FN_STRPOS);
         args[0] = with_locale(g, FN_COLLATED_CASE, args[0], locale, 0);
         args[1] = with_locale(g, FN_COLLATED_CASE, args[1], locale, 0);
         mark_corrected(e);
-    } else if (locale != NULL && strcmp(e->call.fn->name, "translate") == 0 &&
+    } else if (locale != NULL && e->call.fn->collates == COLLATES_CITEXT_TRANSLATE &&
                !expr_calls_volatile(args[1]) && !expr_calls_volatile(args[2])) {
         struct expr *first = new_call(g, FN_TRANSLATE, args[0]);
 
@@ -349,23 +341,70 @@ static void apply_to_citext_function(struct collating *g, struct expr *e)
     }
 }
 
+static void require_deterministic(struct collating *g, struct expr *e, const char *message)
+{
+    if (!collate_rule_for(g, e->call.args, e->call.arg_count).is_deterministic)
+        refuse(g, message);
+}
+
+/* lower() and similar. */
+static void apply_to_case_mapping(struct collating *g, struct expr *e, int64_t flags)
+{
+    struct rule r = collate_rule_for(g, e->call.args, e->call.arg_count);
+
+    if (locale_of_cases(r.locale) != NULL)
+        replace(e, with_locale(g, FN_COLLATED_CASE, e->call.args[0], r.locale, flags));
+    else if (!r.is_deterministic)
+        refuse(g, NONDETERMINISTIC_FOR "substring searches");
+}
+
+static void apply_to_function(struct collating *g, struct expr *e, enum collation_use use)
+{
+    switch (use) {
+    case COLLATES_HASH:
+        apply_to_hash(g, e);
+        break;
+    case COLLATES_ORDER:
+        apply_to_order_function(g, e);
+        break;
+    case COLLATES_LARGER:
+    case COLLATES_SMALLER:
+        apply_to_extreme_function(g, e);
+        break;
+    case COLLATES_ELEMENTS:
+    case COLLATES_BUCKET:
+        apply_to_elements(g, e, 2, use == COLLATES_BUCKET);
+        break;
+    case COLLATES_REPLACE:
+        apply_to_elements(g, e, 3, false);
+        break;
+    case COLLATES_SORT:
+        apply_to_elements(g, e, 1, true);
+        break;
+    case COLLATES_LOWER:
+    case COLLATES_UPPER:
+        apply_to_case_mapping(g, e, use == COLLATES_UPPER ? COLLATED_UPPER : 0);
+        break;
+    case COLLATES_TITLE:
+    case COLLATES_FOLD:
+        apply_to_case_mapping(g, e, use == COLLATES_TITLE ? COLLATED_TITLE : COLLATED_CASEFOLD);
+        break;
+    case COLLATES_CITEXT_STRPOS:
+    case COLLATES_CITEXT_TRANSLATE:
+        apply_to_citext_function(g, e);
+        break;
+    default:
+        break;
+    }
+    if (use == COLLATES_SEARCH || use == COLLATES_CITEXT_STRPOS)
+        require_deterministic(g, e, NONDETERMINISTIC_FOR "substring searches");
+    else if (use == COLLATES_REGEX)
+        require_deterministic(g, e, NONDETERMINISTIC_FOR "regular expressions");
+}
+
 static void apply_to_call(struct collating *g, struct expr *e)
 {
-    static const char *const hashes[] = {"hashtext", "hashtextextended", "hashbpchar",
-                                         "hashbpcharextended", NULL};
-    static const char *const orders[] = {"bttextcmp",     "bpcharcmp",     "btnamecmp",
-                                         "btnametextcmp", "bttextnamecmp", "citext_cmp",
-                                         "jsonb_cmp",     "btarraycmp",    NULL};
-    static const char *const cases[] = {"lower", "upper", "initcap", "casefold", NULL};
-    static const char *const searches[] = {"strpos",          "position",    "replace",
-                                           "split_part",      "starts_with", "string_to_array",
-                                           "string_to_table", NULL};
-    static const char *const finds[] = {"array_position", "array_positions", "array_remove", NULL};
-    static const char *const extremes[] = {"text_larger",    "text_smaller",   "bpchar_larger",
-                                           "bpchar_smaller", "array_larger",   "array_smaller",
-                                           "citext_larger",  "citext_smaller", NULL};
-    const char              *name = e->call.fn->name;
-    struct rule              r;
+    enum collation_use use = e->call.fn->collates;
 
     if (e->call.fn->oid == FN_COLLATION_FOR) {
         struct choice of_argument = {0};
@@ -383,37 +422,7 @@ static void apply_to_call(struct collating *g, struct expr *e)
         return;
     if (e->call.arg_count == 2 && e->type == OID_BOOL)
         apply_to_operator_function(g, e);
-    if (is_one_of(name, extremes))
-        apply_to_extreme_function(g, e);
-    else if (is_one_of(name, orders))
-        apply_to_order_function(g, e);
-    else if (e->call.fn->arg_count > 0 && e->call.fn->arg_types[0] == TYPE_CITEXT)
-        apply_to_citext_function(g, e);
-    else if (is_one_of(name, finds))
-        apply_to_elements(g, e, 2, false);
-    else if (strcmp(name, "array_replace") == 0)
-        apply_to_elements(g, e, 3, false);
-    else if (strcmp(name, "array_sort") == 0)
-        apply_to_elements(g, e, 1, true);
-    else if (strcmp(name, "width_bucket") == 0)
-        apply_to_elements(g, e, 2, true);
-    else if (e->call.fn->oid < OID_FIRST_USER && is_one_of(name, hashes))
-        apply_to_hash(g, e);
-    if (!is_one_of(name, cases) && !is_one_of(name, searches) && strncmp(name, "regexp_", 7) != 0)
-        return;
-    r = collate_rule_for(g, e->call.args, e->call.arg_count);
-    if (locale_of_cases(r.locale) != NULL && is_one_of(name, cases)) {
-        struct expr *by = with_locale(g, FN_COLLATED_CASE, e->call.args[0], r.locale,
-                                      name[0] == 'u'   ? COLLATED_UPPER
-                                      : name[0] == 'i' ? COLLATED_TITLE
-                                      : name[0] == 'c' ? COLLATED_CASEFOLD
-                                                       : 0);
-
-        replace(e, by);
-    } else if (!r.is_deterministic) {
-        refuse(g, name[1] == 'e' && name[2] == 'g' ? NONDETERMINISTIC_FOR "regular expressions"
-                                                   : NONDETERMINISTIC_FOR "substring searches");
-    }
+    apply_to_function(g, e, use);
 }
 
 /* GREATEST, min() and similar. */
@@ -447,8 +456,7 @@ static void apply_to_case(struct expr *e)
 
 static bool is_extreme(const struct function *fn)
 {
-    return fn != NULL && fn->user == NULL && fn->kind == FUNCTION_AGGREGATE &&
-           (strcmp(fn->name, "min") == 0 || strcmp(fn->name, "max") == 0);
+    return fn != NULL && fn->collates == COLLATES_EXTREME;
 }
 
 /* rank(x) WITHIN GROUP (ORDER BY y) and similar compare x with y, and return neither. */
@@ -492,7 +500,7 @@ static void apply_to_aggregate(struct collating *g, struct expr *e)
 {
     size_t        total = e->aggregate.arg_count + e->aggregate.sort_arg_count;
     struct expr **args;
-    bool          counts = strcmp(e->aggregate.fn->name, "count") == 0;
+    bool          counts = e->aggregate.fn->collates == COLLATES_COUNT;
 
     if (is_extreme(e->aggregate.fn)) {
         apply_to_extreme(g, e, e->aggregate.args, 1);

@@ -207,7 +207,7 @@ status inline_call(struct sql_context *c, struct arena *a, struct expr **e)
 
     if (!is_candidate(call) || catalog_view_is_historical(c->catalog))
         return STATUS_OK;
-    if (is_in_index(c, a, call->call.fn->oid))
+    if (call->context != NULL || is_in_index(c, a, call->call.fn->oid))
         return adopt_immutable(c, a, e);
     TRY_RETURN(bind_body(c, a, call, &body));
     if (body == NULL || !may_replace(call, body))

@@ -152,7 +152,7 @@ const struct named_desc *catalog_peek_cast(const struct catalog_view *v, uint32_
      * user-defined cast. */
     struct mention_cursor any = mentions_open(v, mention_term(MENTION_KIND, OBJECT_CAST));
 
-    if (mentions_next(&any) == NULL && v->lookups == NULL)
+    if (mentions_next(&any) == NULL)
         return NULL;
     (void)snprintf(key, sizeof key, KEY_FORMAT, CAST_NAME, source, target);
     return catalog_peek_named(v, view_find_name(v, OBJECT_CAST, v->database_oid, key));

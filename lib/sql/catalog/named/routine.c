@@ -204,11 +204,7 @@ bool catalog_routine_is_visible(struct catalog_view *v, const struct named_desc 
     size_t                        count;
     const struct function *const *builtin = functions_by_name(slice_cstr(n->name), &count);
 
-    struct catalog_lookups *lookups = v->lookups;
-
-    v->lookups = NULL; /* every call prints its signature, but does not depend on that name */
     st_clear(catalog_find_routines(v, a, NULL, n->name, &found));
-    v->lookups = lookups;
     for (size_t i = 0; i < found.count; i++) {
         if (strcmp(found.items[i].named->routine->key, n->routine->key) != 0)
             continue;

@@ -214,7 +214,7 @@ static status drop_expression(const struct ddl *d, struct table_desc *t, int16_t
         return STATUS_OK;
     }
     c->generated_stored = false;
-    c->default_text = NULL;
+    c->default_text = c->context = NULL;
     return catalog_put_table(d->v, t);
 }
 

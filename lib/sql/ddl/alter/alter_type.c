@@ -1,6 +1,7 @@
 /* ALTER TABLE ... ALTER COLUMN ... TYPE: builds the column's new value as an expression over the
  * old row, and updates everything else that is defined in terms of the column. */
 #include "cluster/version.h"
+#include "sql/bind/fixed_context.h"
 #include "sql/catalog/named/collation.h"
 #include "sql/ddl/alter/alter.h"
 #include "sql/ddl/events/notes.h"
@@ -240,7 +241,8 @@ static status convert_default(const struct ddl *d, const struct table_desc *t,
     TRY_RETURN(
         deparse_expr(d->c, d->a, coerced, c->generated_stored ? t : NULL, DEPARSE_STORED, &text));
     c->default_text = arena_strdup(d->a, buf_cstr(&text));
-    return STATUS_OK;
+    return c->generated_stored ? fixed_context_record(d->c, d->a, t, coerced, &c->context)
+                               : STATUS_OK;
 }
 
 status retype_identity(const struct ddl *d, const struct column_desc *c)

@@ -74,6 +74,7 @@ struct column_desc *inherit_column(const struct ddl *d, struct table_desc *t,
     c->is_only_inherited = true;
     if (from->identity == IDENTITY_NONE) {
         c->generated_stored = from->generated_stored;
+        c->context = from->context;
         c->default_text = from->default_text;
         c->default_sequence_oid = from->default_sequence_oid;
     }
@@ -111,6 +112,7 @@ static status merge_parents_column(const struct ddl *d, struct column_desc *c,
         return STATUS_OK;
     if (c->default_text == NULL) {
         c->default_text = from->default_text;
+        c->context = from->context;
         c->default_sequence_oid = from->default_sequence_oid;
     } else if (!ddl_equal(c->default_text, from->default_text)) {
         c->default_text = conflicting_default;

@@ -164,22 +164,11 @@ static uint32_t *old_sequences(const struct table_restore *r, const struct table
 /* `oids` are the tables that have received the rows of the members. */
 static status rederive_members(struct table_restore *r, const uint32_t *oids)
 {
-    const struct table_desc **superseded =
-        ARENA_ARRAY(r->d->a, const struct table_desc *, r->count + 1);
-    unsigned flags = 0;
-
     if (r->is_dry_run) /* it has no rows */
         return STATUS_OK;
-    for (const struct restore_member *m = r->members; m < r->members + r->count; m++)
-        if (m->now == NULL || m->now->next_key_id != m->then->next_key_id) /* perhaps a REINDEX */
-            flags |= REDERIVE_DISTRUST_INDEXES;
-    for (size_t i = 0; i < r->count; i++)
-        superseded[i] = r->members[i].now;
-    if (r->plan->schema_oid != 0)
-        flags |= REDERIVE_NEW_IDS;
     r->is_rederiving = true;
     TRY_RETURN(
-        rederive_tables(r->d, old_catalog_as_of(&r->as_of), oids, superseded, r->count, flags));
+        rederive_tables(r->d, oids, r->count, r->plan->schema_oid != 0 ? REDERIVE_NEW_IDS : 0));
     return large_objects_bring_back(r->d, &r->as_of, oids, r->count);
 }
 

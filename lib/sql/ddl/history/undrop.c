@@ -672,7 +672,7 @@ static status rederive_revivals(const struct undrop *u)
         for (size_t i = u->is_for_restore ? 1 : 0; i < u->count; i++)
             if (u->revivals[i]->deletion == from && u->revivals[i]->was.kind == OBJECT_TABLE)
                 oids[count++] = u->revivals[i]->was.oid;
-        TRY_RETURN(rederive_tables(u->d, old_catalog_as_of(&from->as_of), oids, NULL, count, 0));
+        TRY_RETURN(rederive_tables(u->d, oids, count, 0));
         TRY_RETURN(large_objects_bring_back(u->d, &from->as_of, oids, count));
     }
     return STATUS_OK;

@@ -39,37 +39,14 @@ static status is_isolated(void)
 
 /* ---- foreign keys ---- */
 
-/* Includes its copies, because a detached partition keeps its own. */
-static status invalidate(const struct ddl *d, uint32_t table, uint32_t key)
-{
-    struct table_desc *t = table_desc_copy(d->a, catalog_peek_table(d->v, table), 0);
-
-    t->constraints[table_constraint_by_oid(t, key) - t->constraints].validated = false;
-    TRY_RETURN(catalog_put_table(d->v, t));
-    for (size_t i = 0; table_is_partitioned(t) && i < t->hierarchy.child_count; i++) {
-        const struct table_desc *below;
-
-        TRY_RETURN(hierarchy_lock(d->v, t->hierarchy.children[i], TABLE_LOCK_CHANGE, &below));
-        TRY_RETURN(invalidate(d, below->oid, partition_constraint_copy(below, key)->oid));
-    }
-    return sql_maybe_yield(d->c);
-}
-
-static status verify_or_invalidate(const struct ddl *d, uint32_t child, uint32_t key)
+static status verify_key(const struct ddl *d, uint32_t child, uint32_t key)
 {
     status st = foreign_key_verify(d, child, key);
 
     if (status_code(st) != ST_FOREIGN_KEY_VIOLATION)
         return st;
-    const struct table_desc      *t = catalog_peek_table(d->v, child);
-    const struct constraint_desc *k = table_constraint_by_oid(t, key);
-
-    ddl_warning(d, status_hint(status_detail(status_new(ST_SUCCESS, "%s comes back NOT VALID",
-                                                        part_label(d, "foreign key", k->name, t)),
-                                             "%s", status_fields(st)->detail),
-                               "Correct the rows, then use ALTER TABLE ... VALIDATE CONSTRAINT."));
-    st_clear(st);
-    return invalidate(d, child, key);
+    return status_hint(st, "Add the missing key first, or UNDROP ... AS a new name, which has no "
+                           "foreign keys.");
 }
 
 static bool leaves_copy(const struct undrop *u, uint32_t child, const struct constraint_desc *key)
@@ -87,7 +64,7 @@ static status link(const struct undrop *u, uint32_t child, const struct constrai
         return STATUS_OK;
     TRY_RETURN(foreign_key_put_back(d, child, *key, true, &mismatch));
     if (st_ok(mismatch))
-        return verify_or_invalidate(d, child, key->oid);
+        return verify_key(d, child, key->oid);
     stays_away(d, part_label(d, "foreign key", key->name, t), mismatch);
     return STATUS_OK;
 }

@@ -276,6 +276,7 @@ static status validate_row(void *arg, const struct table_row *row, struct arena 
 {
     struct validation *v = arg;
 
+    v->is_violated = false;
     for (size_t i = 0; i < v->table->column_count; i++) {
         const struct column_desc *c = &v->table->columns[i];
 
@@ -323,17 +324,18 @@ static status validation_init(struct validation *v, const struct ddl *d, const s
     return eval_compile(context, e, &v->check);
 }
 
-status domain_validate_table(const struct ddl *d, const struct named_desc *domain,
-                             const char *check, const struct table_desc *t)
+status domain_row_check(const struct ddl *d, const struct named_desc *domain, const char *check,
+                        const struct table_desc *t, table_row_fn **fn, void **arg)
 {
-    struct validation v;
+    struct validation *v = *arg = ARENA_NEW(d->a, struct validation);
 
-    TRY_RETURN(validation_init(&v, d, domain, check));
-    v.table = t;
-    v.wanted = ARENA_ARRAY(d->a, bool, t->column_count);
+    TRY_RETURN(validation_init(v, d, domain, check));
+    v->table = t;
+    v->wanted = ARENA_ARRAY(d->a, bool, t->column_count);
     for (size_t i = 0; i < t->column_count; i++)
-        v.wanted[i] = !t->columns[i].dropped && type_contains(d, t->columns[i].type, domain->oid);
-    return validate_rows(&v);
+        v->wanted[i] = !t->columns[i].dropped && type_contains(d, t->columns[i].type, domain->oid);
+    *fn = validate_row;
+    return STATUS_OK;
 }
 
 /* v->wanted stays NULL if no column has the domain. As in PostgreSQL, values nested in other values

@@ -194,6 +194,7 @@ static void take_entries(struct index_desc *x, const struct index_desc *from)
     x->heeds_locale_c = from->heeds_locale_c;
     x->collates_fields = from->collates_fields;
     x->versions = from->versions;
+    x->context = from->context;
     x->locale = from->locale;
     x->collator_version = from->collator_version;
 }

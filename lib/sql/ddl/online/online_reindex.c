@@ -116,3 +116,19 @@ status online_reindex(const struct ddl *d, const struct reindex_scope *scope)
     d->result->resume = next.count > 1 ? next.oid : 0;
     return next.count > 0 ? rebuild_one(d, next.table_oid, next.oid) : STATUS_OK;
 }
+
+status ddl_rebuild_index(struct sql_context *c, struct arena *a, uint32_t table_oid,
+                         uint32_t index_oid, uint64_t *job)
+{
+    const char       *text = arena_printf(a, "rebuild the outdated index with OID %u", index_oid);
+    struct ddl_hooks  hooks = {.job_text = slice_cstr(text)};
+    struct ddl_result result = {0};
+    struct ddl        d = {
+               .c = c, .a = a, .v = c->catalog, .text = "", .hooks = &hooks, .result = &result};
+
+    catalog_let_writers_in(d.v, true);
+    status st = rebuild_one(&d, table_oid, index_oid);
+
+    *job = result.job;
+    return st;
+}

@@ -238,17 +238,12 @@ static status find_columns(const struct ddl *d, const struct item *parent,
 static status link_and_verify(const struct ddl *d, uint32_t oid, struct constraint_desc key,
                               status *mismatch)
 {
-    txn_savepoint_id start;
-    status           st;
-
-    TRY_RETURN(txn_savepoint(d->c->txn, &start));
     TRY_RETURN(foreign_key_put_back(d, oid, key, false, mismatch));
-    st = st_ok(*mismatch) ? foreign_key_verify(d, oid, key.oid) : STATUS_OK;
-    if (status_code(st) == ST_FOREIGN_KEY_VIOLATION) {
-        *mismatch = st;
-        st = txn_rollback_to(d->c->txn, start);
-    }
-    return st_ok(st) ? txn_release(d->c->txn, start) : st;
+    status st = st_ok(*mismatch) ? foreign_key_verify(d, oid, key.oid) : STATUS_OK;
+
+    if (status_code(st) != ST_FOREIGN_KEY_VIOLATION)
+        return st;
+    return status_hint(st, "Add the missing key first, or restore the table under another name.");
 }
 
 /* A copy is not linked to the tables in use, because their deletes would cascade into it or fail on
@@ -276,9 +271,7 @@ static status link_parent(const struct catalog_restore *r, const struct ddl *d,
 
     if (st_ok(st) && !st_ok(mismatch))
         ddl_warning(d, status_new(ST_SUCCESS, "foreign key \"%s\" is left out: %s", key.name,
-                                  status_code(mismatch) == ST_FOREIGN_KEY_VIOLATION
-                                      ? "a row references a row that is missing"
-                                      : status_message(mismatch)));
+                                  status_message(mismatch)));
     st_clear(mismatch);
     return st;
 }
@@ -361,41 +354,6 @@ static status share_sequence(const struct catalog_restore *r, const struct ddl *
                                "may advance that sequence: change the default first",
                                table_name(r), it->old.table->name));
     return advance(r, d, it);
-}
-
-/* An object that is neither restored nor matched gets OID 0, like one that cannot be translated. */
-static status list_item(struct catalog_restore *r, const struct ddl *d, const struct item *it,
-                        old_object_fn *fn, void *ctx)
-{
-    SCOPED(arena) struct arena *a = arena_new(arena_heap(d->a), NULL);
-    SCOPED(buf) struct buf      stored = {.heap = arena_heap(a)};
-    uint32_t                    oid = it->use == ITEM_BROUGHT ? it->new.oid : it->match;
-    struct descriptor           old = it->old;
-    slice                       rewritten;
-
-    if (oid != 0) {
-        object_encode(old.kind, old.oid, 1, old.any, &stored);
-        status st = references_rewrite(&r->references, a, buf_slice(&stored), &rewritten);
-
-        if (st_ok(st))
-            st = foreign_decode(a, rewritten, &old);
-        if (!st_ok(st)) {
-            old = it->old;
-            oid = 0;
-        }
-        st_clear(st);
-    }
-    old.oid = oid;
-    return fn(ctx, old);
-}
-
-static status list_backup(const struct ddl *d, void *restore, old_object_fn *fn, void *ctx)
-{
-    struct catalog_restore *r = restore;
-
-    for (const struct item *it = r->items; it < r->items + r->item_count; it++)
-        TRY_RETURN(list_item(r, d, it, fn, ctx));
-    return STATUS_OK;
 }
 
 /* Whether it is regclass or a similar type, or an array of one. */
@@ -486,7 +444,7 @@ static status rebuild_own(const struct catalog_restore *r, const struct ddl *d)
 static status rederive_own(struct catalog_restore *r, const struct ddl *d)
 {
     uint32_t *oids = ARENA_ARRAY(d->a, uint32_t, r->table_count);
-    unsigned  flags = REDERIVE_DISTRUST_INDEXES | REDERIVE_NEW_IDS;
+    unsigned  flags = REDERIVE_NEW_IDS;
 
     if (has_other_collation(r, d)) {
         TRY_RETURN(rebuild_own(r, d));
@@ -494,8 +452,7 @@ static status rederive_own(struct catalog_restore *r, const struct ddl *d)
     }
     for (size_t i = 0; i < r->table_count; i++)
         oids[i] = r->tables[i]->new.oid;
-    return rederive_tables(d, (struct old_catalog){list_backup, r}, oids, NULL, r->table_count,
-                           flags);
+    return rederive_tables(d, oids, r->table_count, flags);
 }
 
 status table_settle(struct catalog_restore *r, const struct ddl *d, bool is_dry_run)

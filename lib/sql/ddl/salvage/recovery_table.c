@@ -469,7 +469,7 @@ static status compare_index(struct table_repair *r)
                                   .index_oid = r->index_oid};
     r->index_name = NULL;
     TRY_RETURN(table_check(a, check));
-    r->depends_on_session = check->reads_settings || check->calls_routines;
+    r->depends_on_session = check->reads_settings || check->lacks_context;
     for (size_t i = 0; i < check->difference_count; i++) {
         if (check->differences[i].problem == INDEX_ROW_DAMAGED)
             return status_new(ST_CORRUPT, "a row is damaged");

@@ -218,7 +218,7 @@ static struct expr *copy_expr(struct copier *k, struct expr *original)
 
     if (original == NULL)
         return NULL;
-    need(k, k->depth < DEPTH_MAX && type_is_plain(original->type));
+    need(k, k->depth < DEPTH_MAX && type_is_plain(original->type) && original->context == NULL);
     if (k->is_refused)
         return original;
     e = COPY_ARRAY(k, original, 1);

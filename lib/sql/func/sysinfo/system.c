@@ -8,6 +8,8 @@
 #include "env/spans.h"
 #include "sql/facts.h"
 #include "sql/func/datetime/datetime.h"
+#include "sql/routine_calls.h"
+#include "sql/types/datetime/timezone.h"
 #include "sql/types/ops.h"
 #include "sql/func/text/text.h"
 #include "sql/types/number/numeric.h"
@@ -70,7 +72,10 @@ static status setting(struct fn_call *call, slice name, bool missing_ok, datum *
 {
     const char *value = NULL;
 
-    if (call->context->setting_get != NULL)
+    if (call->context->routine_state != NULL &&
+        call->context->routine_state->fixed_context != NULL && ascii_eq_any_case(name, "timezone"))
+        value = time_zone_name(call->context->settings.time_zone);
+    else if (call->context->setting_get != NULL)
         TRY_RETURN(call->context->setting_get(call->context, name, call->arena, &value));
     if (value == NULL && !missing_ok)
         return status_new(ST_UNDEFINED_OBJECT, "unrecognized configuration parameter \"%.*s\"",

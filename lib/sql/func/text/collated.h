@@ -63,6 +63,11 @@ enum {
     COLLATED_CASEFOLD = 256,
 };
 
+static inline bool function_is_of_icu(uint32_t oid)
+{
+    return oid >= FN_COLLATED && oid <= FN_COLLATED_CASES;
+}
+
 /* Whether the function computes the sort keys of a text, a row or an array of rows. */
 static inline bool function_collates(uint32_t oid)
 {

@@ -181,6 +181,16 @@ bool versions_next(const char **versions, slice *name, slice *value)
     return true;
 }
 
+bool versions_have_failed(const char *versions)
+{
+    slice name, verdict;
+
+    while (versions_next(&versions, &name, &verdict))
+        if (slice_eq_cstr(name, VERIFIED))
+            return slice_eq_cstr(verdict, "no") || slice_eq_cstr(verdict, "stale");
+    return false;
+}
+
 bool icu_record_differs(const char *versions)
 {
     char  here[ICU_VALUE_SIZE];

@@ -30,6 +30,9 @@ bool icu_record_value(slice name, char out[ICU_VALUE_SIZE]);
 /* Whether the data was stored with another ICU than this node's. Accepts NULL. */
 bool icu_record_differs(const char *versions);
 
+/* Whether the data has failed its verification, for any cause. Accepts NULL. */
+bool versions_have_failed(const char *versions);
+
 /* Consume one line of *versions, which may be NULL. False: none is left. */
 bool versions_next(const char **versions, slice *name, slice *value);
 

@@ -5,6 +5,7 @@
  * run, whereas a plan may be cached. */
 #include <string.h>
 
+#include "sql/bind/fixed_context.h"
 #include "sql/bind/routines/bind_routine.h"
 #include "sql/eval/eval.h"
 #include "sql/plan/planner_internal.h"
@@ -288,12 +289,22 @@ struct simplify_walk {
     status        st;
 };
 
+static status follow_contexts(const struct level *lv, struct expr *call)
+{
+    for (; lv != NULL; lv = lv->parent)
+        for (size_t i = 0; i < lv->q->table_count; i++)
+            if (lv->q->tables[i]->table != NULL)
+                TRY_RETURN(fixed_context_follow(lv->p->c, lv->p->a, lv->q->tables[i]->table, call));
+    return STATUS_OK;
+}
+
 /* A body that cannot be bound raises its error when it is called. */
 static bool inline_function(struct simplify_walk *w, struct expr **e)
 {
     const struct expr *call = *e;
 
-    if (w->lv->p->c->settings.no_rewrites)
+    w->st = follow_contexts(w->lv, *e);
+    if (!st_ok(w->st) || w->lv->p->c->settings.no_rewrites)
         return false;
     w->st = inline_call(w->lv->p->c, w->lv->p->a, e);
     if (inlining_may_ignore(w->st)) {

@@ -1,0 +1,78 @@
+#!/usr/bin/env bats
+# Index entries, generated columns and partition keys do not depend on the session that computes them.
+bats_require_minimum_version 1.5.0
+load common
+load as-of
+
+setup() { start_node; }
+admin() { linera-admin --http "127.0.0.1:$HTTP_PORT" "$@"; }
+define() { echo "create or replace function $1 immutable ${3:-} language plpgsql as \$\$begin return $2; end\$\$"; }
+uses_index() { [[ $(q "set enable_seqscan = off; $1; explain select from t where $2") == *'Index Cond'* ]]; }
+
+@test "writers, readers, builds and REFRESH use the search path of the definition" {
+    q "create schema app; $(define 'public.norm(s text) returns text' 'upper(s)'); $(define 'app.norm(s text) returns text' 'lower(s)');
+        $(define 'app.key(s text) returns text' 'norm(s)'); $(define 'app.valid(s text) returns bool' 'norm(s) = lower(s)');
+        create table t (s text); insert into t values ('Ann')"
+    q "set search_path = app, public; create unique index on t (key(s)); alter table t add g text generated always as (key(s)) stored;
+        alter table t add check (valid(s)) not valid; create materialized view public.m as select key('Ann')"
+    PGOPTIONS='-c search_path=app,public' q 'create index concurrently on t (key(s), s)'
+    answers <<'SQL'
+set enable_seqscan = off ;; select g from t where app.key(s) = 'ann' ;; select s from t where app.key(s) = app.key('ANN') => ann Ann
+set enable_indexscan = off ;; select g from t where app.key(s) = 'ann' ;; select app.key('Ann') => ann ANN
+refresh materialized view m ;; table m ;; alter table t validate constraint t_s_check ;; alter table t drop constraint t_s_check => ann
+insert into t values ('ANN') ;; insert into t values ('Bob') returning g ;; reindex table t ;; show search_path => 23505 bob "$user", public
+SQL
+    admin range check
+}
+
+@test "a definition from a dump also finds what only its writers' path has" {
+    q "create schema app; $(define 'app.helper(i int) returns int' -i); $(define 'f(i int) returns int' 'helper(i)')"
+    q "set search_path = ''; create table public.t (a int, g int generated always as (public.f(a)) stored)"
+    answers <<<'set search_path = app, public ;; insert into t values (1) returning g => -1'
+}
+
+@test "the time zone and the styles are those of the definition, also around a function's own SET clause" {
+    q "$(define 'inner_hour(t timestamptz) returns text' 'extract(hour from t)' "set timezone = 'UTC' set search_path = pg_catalog");
+        $(define 'shown(t timestamptz) returns text' "inner_hour(t) || '/' || t || '/' || inner_hour(t) || '/' || current_setting('timezone')");
+        $(define 'day(t timestamptz) returns date' t)"
+    q "set timezone = 'Asia/Tokyo'; set datestyle = german;
+        create table t (at timestamptz, g text generated always as (shown(at)) stored) partition by list (day(at));
+        create table first partition of t for values in ('2020-01-01'); create table second partition of t for values in ('2020-01-02');
+        create index on t (shown(at))"
+    PGTZ=America/Lima answers <<'SQL'
+insert into t values ('2020-01-01 20:00Z') returning tableoid::regclass, g, at => second|20/02.01.2020 05:00:00 JST/20/Asia/Tokyo|2020-01-01 15:00:00-05
+select count(*) from t where day(at) = '2020-01-02' ;; select count(*) from t where day(at) = '2020-01-01' => 1 0
+alter table t detach partition second ;; alter table t attach partition second for values in ('2020-01-02') =>
+SQL
+    [[ $(PGTZ=America/Lima q "explain select from t where day(at) = '2020-01-02'") != *first* ]]
+    admin range check
+}
+
+@test "a session that prints floats or bytes differently writes the same entries, and reads none" {
+    q "create table t (x float8, b bytea, g text generated always as (b::text) stored); create unique index on t ((x::text)); insert into t values (1 / 3.0, 'a')"
+    answers <<'SQL'
+set extra_float_digits = -9 ;; insert into t values (1 / 3.0) ;; set enable_seqscan = off ;; select g from t where x::text = '0.333333' => 23505 \x61
+set bytea_output = escape ;; insert into t values (1, 'b') returning g => \x62
+set enable_seqscan = off ;; prepare p as select count(*) from t where x::text = '0.333333' ;; execute p ;; set extra_float_digits = -9 ;; execute p => 0 1
+SQL
+    uses_index 'set extra_float_digits = 3' "x::text = '1'"
+    admin range check
+}
+
+@test "the dialect changes only if no stored value or check depends on it" {
+    local definition
+    q "create operator ~!~ (rightarg = text, function = quote_ident)"
+    q 'create database other'
+    for definition in 'table x (w text) partition by list (quote_ident(w))' 'table x (w text, q text generated always as (~!~ w) stored)' \
+        'table x (w text check (quote_ident(w) = w))' 'domain x numeric check (value ^ 2 > 0)'; do
+        q "create $definition"
+        PGDATABASE=other answers <<<'alter database postgres dialect 17 ;; create database copy template postgres dialect 17 => 55000 55000'
+        q "drop ${definition%% *} x"
+    done
+    q "create table t (w text check (w <> 'quote_ident(')); create unique index on t ((~!~ w)); insert into t values ('system_user')"
+    PGDATABASE=other q 'alter database postgres dialect 17'
+    answers <<<"set enable_seqscan = off ;; select w from t where (~!~ w) = '\"system_user\"' ;; insert into t values ('system_user') => system_user 23505"
+    admin range check
+    q 'reindex table t'
+    uses_index 'set work_mem = 4096' "(~!~ w) = 'a'"
+}
