@@ -7,7 +7,7 @@ reported() { admin doctor | grep -oP 'REINDEX INDEX public\.\K\w+' | sort -u | x
 uses_index() { [[ $(q "set enable_seqscan = off; explain select from t where $1") == *'Index Cond'* ]]; }
 
 @test "an index that 1.0-rc may have written serves no query until REINDEX if its results were corrected, and others stay in use" {
-    local digits="regexp_replace(s, '\D', '', 'g')" index
+    local digits="regexp_replace(s, '\D', '', 'g')" index outdated
     zstd -dqc "$ROOT/tests/compat/1.0-rc/clean.tar.zst" | tar --warning=no-timestamp -C "$BATS_TEST_TMPDIR" -xf -
     start_node "$BATS_TEST_TMPDIR/n1"
     psql -X -q -v ON_ERROR_STOP=1 <<SQL
@@ -32,15 +32,15 @@ create index kept_match on t (s) where s ~ '^(a|b)+\.c';
 create index kept_path on t (jsonb_path_query_first(doc, '\$.timestamp'));
 create index kept_range on t (regexp_replace(s, '[^0-9]', 'x', 'g'));
 SQL
-    if uses_index "$digits = '1'"; then false; fi
-    admin upgrade finalize
     [ "$(reported)" = 'changed_class changed_column changed_flag changed_group changed_headline changed_path changed_routine changed_routine_stored changed_routine_text changed_similar' ]
     [[ $(admin doctor) == *'built-in functions (5, not 6)'* ]]
     if uses_index "$digits = '1'"; then false; fi
     uses_index "regexp_replace(s, '[^0-9]', 'x', 'g') = '1'"
     uses_index "length(s)::float8::text = '1'"
 
-    for index in $(reported); do q "reindex index $index"; done
+    outdated=$(reported)
+    admin upgrade finalize
+    for index in $outdated; do q "reindex index $index"; done
     [ "$(reported)" = '' ]
     uses_index "$digits = '1'"
 }

@@ -69,10 +69,11 @@ SQL
         PGDATABASE=other answers <<<'alter database postgres dialect 17 ;; create database copy template postgres dialect 17 => 55000 55000'
         q "drop ${definition%% *} x"
     done
-    q "create table t (w text check (w <> 'quote_ident(')); create unique index on t ((~!~ w)); insert into t values ('system_user')"
+    q "create table gone (w text check (quote_ident(w) = w)); insert into gone values ('system_user')"
+    q "drop table gone; create table t (w text check (w <> 'quote_ident(')); create unique index on t ((~!~ w)); insert into t values ('system_user')"
     PGDATABASE=other q 'alter database postgres dialect 17'
     answers <<<"set enable_seqscan = off ;; select w from t where (~!~ w) = '\"system_user\"' ;; insert into t values ('system_user') => system_user 23505"
     admin range check
-    q 'reindex table t'
+    answers <<<'undrop table gone ;; reindex table t => 23514'
     uses_index 'set work_mem = 4096' "(~!~ w) = 'a'"
 }

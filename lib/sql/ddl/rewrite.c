@@ -93,7 +93,8 @@ static status checks_add(const struct ddl *d, struct arena *a, const struct tabl
 {
     struct expr *e;
 
-    TRY_RETURN(bind_derived_text(d->c, a, k->check_text, k->context, t, OID_BOOL, -1, &e));
+    TRY_RETURN(bind_derived_text(d->c, a, k->check_text, fixed_context_renew(d->c, a, k->context),
+                                 t, OID_BOOL, -1, &e));
     c->constraints[c->count] = k;
     return compile(&c->ec, t, e, &c->evals[c->count++]);
 }

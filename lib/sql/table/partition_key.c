@@ -195,9 +195,7 @@ static status misplaced(const struct catalog_view *v, const struct table_desc *p
     const struct table_desc *t =
         catalog_peek_table(v, child != 0 ? child : partition_pending(parent));
 
-    return status_hint(status_new(ST_CHECK_VIOLATION,
-                                  "partition \"%s\" of relation \"%s\" has %s under this version "
-                                  "of ICU",
+    return status_hint(status_new(ST_CHECK_VIOLATION, "partition \"%s\" of relation \"%s\" has %s",
                                   t != NULL ? t->name : "", parent->name, what),
                        "Detach the partition, run REINDEX TABLE again, and insert the partition's "
                        "rows into the partitioned table.");

@@ -149,7 +149,8 @@ static status validate_condition(const struct rederiving *r, const char *name, c
 
     if (text != NULL)
         TRY_RETURN(bind_derived_text(d->c, d->a, text, context, r->table, OID_BOOL, -1, &e));
-    if (e == NULL || (name != NULL && !may_have_changed(e, r->flags)))
+    if (e == NULL || (name != NULL && !may_have_changed(e, r->flags) &&
+                      !expr_depends_on(e, DEPENDS_QUOTING | DEPENDS_RESULTS)))
         return STATUS_OK;
     TRY_RETURN(collate_expression(d->c, d->a, e));
     expr_over_row(d->a, r->table, &e);
@@ -209,7 +210,8 @@ static status validate_constraints(const struct rederiving *r)
     for (const struct constraint_desc *k = t->constraints; k < t->constraints + t->constraint_count;
          k++)
         if (k->validated)
-            TRY_RETURN(validate_condition(r, k->name, k->check_text, k->context));
+            TRY_RETURN(validate_condition(r, k->name, k->check_text,
+                                          fixed_context_renew(r->d->c, r->d->a, k->context)));
     for (size_t i = 0; i < t->column_count; i++)
         has_user_type |= type_oid_is_user(t->columns[i].type);
     if (has_user_type)
