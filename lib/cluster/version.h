@@ -21,7 +21,7 @@ enum { CLUSTER_VERSION_OLDEST = 5, CLUSTER_VERSION_NEWEST = 6 };
 
 /*  name  version  what waits for it, as in "cannot use ..." */
 #define CLUSTER_GATES(X)                                                                           \
-    X(CORRECTED_RESULTS, 6, "indexes that record the corrected results of functions")              \
+    X(CORRECTED_RESULTS, 6, "indexes that record their context and results")                       \
     X(WRITER_IDS, 6, "rows that store the id of their writer")                                     \
     X(LOCAL_LOGINS, 6, "the method trust-or-password")                                             \
     X(DEFERRED_DEFAULTS, 6, "a volatile DEFAULT in SQL/JSON or XMLTABLE")                          \

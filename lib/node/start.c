@@ -661,8 +661,8 @@ static void start_distributed(struct node *n)
                           b->worker_pool, n->kv);
 }
 
-/* Clients hold locks only during a rolling upgrade, and must not keep a node from starting. The
- * previous release has served them without the remaining migrations, which finalizing repeats. */
+/* The catalog is usable without its migrations, which are repeated later. So neither a client's lock
+ * nor a full disk keeps the node from starting. */
 static status migrate_catalog(struct node *n)
 {
     struct log_limit limit = {.interval_us = LOG_INTERVAL_US};
@@ -674,7 +674,7 @@ static status migrate_catalog(struct node *n)
         st_clear(st);
         TRY_RETURN(env_sleep_us(n->env, CATALOG_RETRY_US));
     }
-    if (!st_ok(st) && status_code(st) != ST_LOCK_NOT_AVAILABLE)
+    if (status_code(st) == ST_CANCELLED || node_is_own_damage(n, st))
         return st;
     if (!st_ok(st))
         log_warn(env_log(n->env), "a migration is postponed", kv_status(st));

@@ -4,6 +4,7 @@
 #include "upgrade/index_verifier.h"
 
 #include "base/log.h"
+#include "cluster/version.h"
 #include "env/env.h"
 #include "env/request.h"
 #include "sql/catalog/cache/workers.h"
@@ -13,6 +14,7 @@
 #include "sql/table/index_versions.h"
 #include "sql/table/partition_key.h"
 #include "sql/table/table_check.h"
+#include "upgrade/upgrade.h"
 
 #define VERIFY_JOB_KIND "index verification"
 
@@ -261,13 +263,14 @@ static status add_job(struct sql_context *c, struct arena *a, void *txns)
         if (strcmp(jobs[i]->kind, VERIFY_JOB_KIND) == 0)
             return STATUS_OK;
     TRY_RETURN(job_new(c->env, txns, a, VERIFY_JOB_KIND,
-                       SLICE_LIT("verify the indexes that depend on ICU"), &j));
+                       SLICE_LIT("verify the indexes of an older release"), &j));
     return job_write(c->env, c->txn, a, j);
 }
 
 /* ---- the watcher ---- */
 
-/* Reads only the catalog cache, and only if it has changed since *clean_version. */
+/* Without work it reads only the catalog cache, and only if that has changed since *clean_version.
+ * A restore or an undo can make migrations due again. */
 static status watch(struct sql_server *root, uint64_t *clean_version, bool *has_work)
 {
     SCOPED(arena) struct arena *a = arena_new(root->heap, NULL);
@@ -276,6 +279,9 @@ static status watch(struct sql_server *root, uint64_t *clean_version, bool *has_
     status                      st = STATUS_OK;
 
     TRY_RETURN(catalog_follow_workers(root->catalog));
+    *has_work = true; /* back off if a migration fails */
+    if (gate_is_open(root->txns, GATE_RECORDED_MIGRATIONS))
+        TRY_RETURN(upgrade_migrate(&root->background));
     TRY_RETURN(catalog_view_open_cached(root->catalog, &view));
     uint64_t version = catalog_version(view);
 

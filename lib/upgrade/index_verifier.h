@@ -9,7 +9,7 @@
 struct fiber;
 struct sql_server;
 
-/* Register the kind of job, and start the fiber that creates the job when needed. Stop that fiber
+/* Register the kind of job, and start the fiber that repeats migrations and creates the job when needed. Stop that fiber
  * before the server. */
 status index_verifier_start(struct sql_server *root, struct fiber **watcher) MUST_CHECK;
 

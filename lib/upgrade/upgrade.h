@@ -13,10 +13,14 @@ status MAY_YIELD upgrade_migrate(const struct background *node) MUST_CHECK;
 
 typedef status MAY_YIELD migration_fn(const struct background *node);
 
-migration_fn migrate_to_version2, migrate_to_version5;
+migration_fn migrate_to_version2, migrate_to_version5, migrate_to_version6;
 
 /* background_run() with the lock timeout of migrations. `database_oid` may be 0. */
 status MAY_YIELD migration_run(const struct background *node, uint32_t database_oid,
+                               background_fn *fn, void *arg) MUST_CHECK;
+/* The same for work on definitions. An invalid one is logged and skipped, and a database
+ * that was dropped meanwhile is skipped. */
+status MAY_YIELD migration_try(const struct background *node, uint32_t database_oid,
                                background_fn *fn, void *arg) MUST_CHECK;
 
 enum { MIGRATION_LOCK_TIMEOUT_US = 1000 * 1000 }; /* clients queue behind a waiting migration */

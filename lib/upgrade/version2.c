@@ -39,12 +39,7 @@ status migrate_to_version2(const struct background *node)
 
     TRY_RETURN(migration_run(node, 0, store_names, node->catalog));
     TRY_RETURN(migration_run(node, 0, list_databases, &all));
-    for (size_t i = 0; i < all.count; i++) {
-        status st = migration_run(node, all.oids[i], renew_texts, NULL);
-
-        if (!st_ok(st) && status_code(st) != ST_UNDEFINED_DATABASE)
-            return st;
-        st_clear(st);
-    }
+    for (size_t i = 0; i < all.count; i++)
+        TRY_RETURN(migration_try(node, all.oids[i], renew_texts, NULL));
     return STATUS_OK;
 }

@@ -44,3 +44,23 @@ SQL
     [ "$(reported)" = '' ]
     uses_index "$digits = '1'"
 }
+
+@test "finalizing gives old definitions a context, and rebuilds the indexes that other settings have written" {
+    zstd -dqc "$ROOT/tests/compat/1.0-rc/clean.tar.zst" | tar --warning=no-timestamp -C "$BATS_TEST_TMPDIR" -xf -
+    start_node "$BATS_TEST_TMPDIR/n1"
+    q "alter database postgres set timezone = 'Asia/Tokyo';
+        create function day(t timestamptz) returns date immutable language plpgsql as 'begin return t; end';
+        create table t (at timestamptz, d date generated always as (day(at)) stored); create unique index on t (day(at));
+        create table p (at timestamptz) partition by list (day(at));
+        create table p1 partition of p for values in ('2020-01-01'); create table p2 partition of p default"
+    PGTZ=UTC q "insert into t values ('2020-01-01 20:00Z'); insert into p values ('2020-01-01 20:00Z')"
+    admin upgrade finalize
+    is_rebuilt() { admin job list | grep -q 'succeeded.*rebuild the outdated index'; }
+    until_true 60 is_rebuilt
+    export PGTZ=UTC
+    uses_index "day(at) = '2020-01-02'"
+    [ "$(q "set enable_seqscan = off; select d from t where day(at) = '2020-01-02'")" = 2020-01-01 ]
+    [ "$(q "insert into t values ('2020-02-01 20:00Z') returning d")" = 2020-02-02 ]
+    until_true 60 has_answer "select count(*) from p where day(at) = '2020-01-02'" 1
+    admin range check
+}

@@ -55,7 +55,9 @@ status serve_upgrade_finalize(struct call *c)
     TRY_RETURN(cluster_finalize(c->plane->cluster));
     st_clear(history_settle(c->plane->txns)); /* otherwise history begins as soon as it can */
     if (c->plane->sql != NULL) /* or else the node is starting, and is about to migrate */
-        TRY_RETURN(upgrade_migrate(sql_server_background(c->plane->sql)));
+        TRY_RETURN(status_hint(upgrade_migrate(sql_server_background(c->plane->sql)),
+                               "The cluster is finalized, and keeps trying. Repeat the command to "
+                               "see whether it has succeeded."));
     TRY_RETURN(await_wall_clock(c->plane->env, history_beginning(c->plane->txns)));
     return serve_upgrade(c);
 }

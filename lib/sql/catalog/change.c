@@ -299,6 +299,7 @@ status catalog_adopt(struct catalog_view *v, struct descriptor d, enum adoption 
     uint32_t                    unique = 0;
     struct database_desc        database;
 
+    v->has_adopted |= d.kind == OBJECT_TABLE;
     if (d.kind == OBJECT_DATABASE) {
         database = database_with_tenant(v, d.database);
         database.has_slots = false;

@@ -136,7 +136,7 @@ void catalog_view_close(struct catalog_view *v)
     v->replaced_size = v->freed_size = 0;
     v->hooked = v->sees_all = v->validated = v->is_first = v->lets_writers_in = v->has_fresh_zones =
         false;
-    v->lets_maintainers_in = false;
+    v->lets_maintainers_in = v->has_adopted = false;
     v->on_invalidation = NULL;
     v->job = 0;
     v->version = v->version_seen = 0;

@@ -46,12 +46,26 @@ uint32_t catalog_migrated_version(const struct catalog *c)
     return c->migrated_version;
 }
 
-status catalog_record_migrated(struct txn *t, struct arena *a, uint32_t version)
+status catalog_read_migrated(struct catalog *c, struct txn *t, struct arena *a,
+                             struct migrated *out)
+{
+    catalog_head *h;
+
+    TRY_RETURN(head_read(t, a, &h));
+    *out = (struct migrated){h->migrated, h->version};
+    if (h->version >= c->head_version)
+        c->migrated_version = h->migrated;
+    return STATUS_OK;
+}
+
+status catalog_record_migrated(struct txn *t, struct arena *a, struct migrated m)
 {
     catalog_head *h;
 
     TRY_RETURN(head_lock(t, LOCK_UPDATE, LOCK_WAIT, a, &h));
-    h->migrated = MAX(h->migrated, version);
+    if (h->adopted_at > m.head_version || h->migrated >= m.version)
+        return STATUS_OK;
+    h->migrated = m.version;
     return head_write(t, a, h);
 }
 
@@ -98,10 +112,12 @@ status head_advance(struct catalog_view *v)
     if (h->version != c->head_version)
         TRY_RETURN(catalog_refresh(c));
     h->complete |= v->is_first;
-    if (v->is_first && gate_is_open(c->txns, GATE_RECORDED_MIGRATIONS))
-        c->migrated_version = h->migrated = cluster_version(c->txns);
     head_lease_end(c);
     add_changes(v, a, h);
+    if ((v->is_first || v->has_adopted) && gate_is_open(c->txns, GATE_RECORDED_MIGRATIONS)) {
+        c->migrated_version = h->migrated = v->is_first ? cluster_version(c->txns) : 0;
+        h->adopted_at = h->version;
+    }
     v->head_version = h->version;
     return head_write(v->txn, a, h);
 }

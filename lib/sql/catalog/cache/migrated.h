@@ -4,11 +4,20 @@
 
 #include "sql/catalog/catalog.h"
 
-/* The cluster version up to which all migrations have run, as of the cache's last refresh. It may
- * be too low, and is 0 until one is recorded. */
+/* How far the migrations have run. A commit that adopts a table resets it, because that table may
+ * come from an older release. */
+struct migrated {
+    uint32_t version;      /* of the cluster; 0: none is recorded */
+    uint64_t head_version; /* at which it was read */
+};
+
+/* The version as of the cache's last refresh. It may be too low. */
 uint32_t         catalog_migrated_version(const struct catalog *c);
-/* Raise it in `t`, which must change no descriptor. */
-status MAY_YIELD catalog_record_migrated(struct txn *t, struct arena *a, uint32_t version)
+status MAY_YIELD catalog_read_migrated(struct catalog *c, struct txn *t, struct arena *a,
+                                       struct migrated *out) MUST_CHECK;
+/* Store m.version in `t`, which must change no descriptor. Does nothing if a table was adopted after
+ * m.head_version. */
+status MAY_YIELD catalog_record_migrated(struct txn *t, struct arena *a, struct migrated m)
     MUST_CHECK;
 /* Write the rows of all names in such a transaction, unless they exist. */
 status MAY_YIELD catalog_store_names(struct catalog *c, struct txn *t, struct arena *a) MUST_CHECK;
