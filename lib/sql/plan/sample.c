@@ -97,14 +97,36 @@ static status plan_row_count(struct level *lv, struct rel *r)
 
 /* ---- all methods ---- */
 
+/* (SELECT e), so that a volatile argument is not computed for each row. */
+static struct expr *computed_once(struct arena *a, struct expr *e)
+{
+    struct expr  *once = expr_new(a, EXPR_SUBQUERY, e->type, e->typmod, -1);
+    struct query *q =
+        query_copy(a, &(struct query){.kind = QUERY_SELECT,
+                                      .arena = a,
+                                      .source_table = -1,
+                                      .has_subqueries = true,
+                                      .target_count = 1,
+                                      .targets = &(struct target){.expr = e, .name = "argument"}});
+
+    expr_shift(q->targets[0].expr, 0, 1);
+    once->subquery.kind = SUBQUERY_SCALAR;
+    once->subquery.query = q;
+    once->subquery.correlated = !walk_query(q, 0, &(struct walker){.expr = walk_stop_at_outer});
+    return once;
+}
+
 status plan_sample(struct level *lv, struct rel *r)
 {
     struct expr *call = r->ref->function, *condition;
 
     if (call->call.fn->oid == FN_SYSTEM_ROWS)
         return plan_row_count(lv, r);
-    for (size_t i = 0; i < call->call.arg_count; i++)
+    for (size_t i = 0; i < call->call.arg_count; i++) {
+        if (expr_calls_volatile(call->call.args[i]))
+            call->call.args[i] = computed_once(lv->p->a, call->call.args[i]);
         TRY_RETURN(prepare_expr(lv, &call->call.args[i]));
+    }
     condition = expr_new(lv->p->a, EXPR_CALL, OID_BOOL, -1, call->location);
     condition->call.fn = call->call.fn;
     condition->call.args = ARENA_ARRAY(lv->p->a, struct expr *, call->call.arg_count + 1);

@@ -24,6 +24,9 @@ select count(*) between 400 and 600 from t tablesample bernoulli (25) repeatable
 select array(select id from t tablesample bernoulli (30) repeatable (1) where v = 3 order by id) =
     array(select id from t tablesample bernoulli (30) repeatable (1) where v + 0 = 3 order by id);
 select p, n from (values (0), (100)) v (p), lateral (select count(*) as n from t tablesample bernoulli (p)) s;
+create sequence percent;
+select count(*) from t tablesample bernoulli (nextval('percent') * 100);
+select currval('percent');
 create view sampled as select x.id from t as x tablesample system (50 * 2) repeatable (3);
 select count(*), pg_get_viewdef('sampled') from sampled;
 select * from t tablesample nothing (1);
