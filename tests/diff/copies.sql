@@ -258,6 +258,8 @@ grant ann to dee with set false, inherit <<false|true>>;
 create table @.t (k int primary key, j jsonb check (j is json object));
 grant maintain on @.t to dee;
 create function @.f() returns int language sql set linera.dialect = <<17|15>> as 'select 1 as json_value';
+create function @.number(v text) returns int immutable language plpgsql set linera.dialect = <<17|15>> as 'begin return v::int; end';
+create function @.named() returns refcursor language plpgsql set linera.dialect = <<17|15>> as 'declare c cursor for select; begin open c; return c; end';
 create function @.g() returns int language sql as 'select 0x10';
 create role maker createrole;
 set role maker; create role made; reset role;

@@ -363,13 +363,22 @@ struct function *routine_as_function(struct arena *a, const struct named_desc *n
     return f;
 }
 
+/* The dialect decides the keywords, the names of bound cursors, and which numbers an immutable
+ * routine accepts as input. */
+static bool depends_on_dialect(const struct routine_desc *d)
+{
+    return parse_has_newer_name(slice_cstr(d->body)) ||
+           (d->body_form == BODY_STRING && d->kind != ROUTINE_AGGREGATE &&
+            (d->volatility == VOLATILITY_IMMUTABLE || routine_mentions(d, "cursor")));
+}
+
 const struct stored_setting *routine_shown_settings(struct arena *a, const struct routine_desc *d,
                                                     enum dialect dialect, size_t *count)
 {
     struct stored_setting *list;
 
     *count = d->setting_count;
-    if (d->dialect == dialect || !parse_has_newer_name(slice_cstr(d->body)))
+    if (d->dialect == dialect || !depends_on_dialect(d))
         return d->settings;
     list = ARENA_ARRAY(a, struct stored_setting, d->setting_count + 1);
     for (size_t i = 0; i < d->setting_count; i++)
