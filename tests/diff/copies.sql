@@ -200,8 +200,9 @@ alter publication @_some owner to boss;
 comment on publication @_some is 'a publication';
 
 -- subscriptions
-create subscription @_feed connection 'host=127.0.0.1 port={port} dbname=postgres' publication none with (connect = false, slot_name = none);
--- migrate: drop subscription if exists @_feed;
+create subscription @_feed connection 'host=127.0.0.1 port={port} dbname=postgres' publication none
+    with (connect = false, slot_name = feed<<, binary, streaming, disable_on_error, compare_schemas, synchronous_commit = local|, binary|>>);
+-- migrate: do $$ begin alter subscription @_feed set (slot_name = none); exception when undefined_object then end $$; drop subscription if exists @_feed;
 
 -- event triggers
 create function @.f() returns event_trigger language plpgsql as 'begin end';

@@ -2,6 +2,7 @@
 
 #include "rpc/message.h"
 #include "sql/catalog/named/named.h"
+#include "sql/catalog/replication/replication.pb-c.h"
 #include "sql/catalog/stored/descriptor.pb-c.h"
 #include "sql/copier/internal.h"
 
@@ -59,8 +60,11 @@ static status find_used(struct heap *heap, struct descriptor d, bool *used)
     ProtobufCMessage           *m;
 
     object_encode(d.kind, d.oid, 1, d.any, &stored);
-    TRY_RETURN(message_from_row(&linera__catalog__descriptor__descriptor, buf_slice(&stored),
-                                "a descriptor", a, &m));
+    TRY_RETURN(d.kind == OBJECT_SUBSCRIPTION
+                   ? message_from_row(&linera__replication__subscription__descriptor, d.named->data,
+                                      "a subscription", a, &m)
+                   : message_from_row(&linera__catalog__descriptor__descriptor, buf_slice(&stored),
+                                      "a descriptor", a, &m));
     for (size_t i = 0; i < ARRAY_LEN(losses); i++)
         used[i] = used[i] || is_used(&losses[i], m);
     return STATUS_OK;
@@ -74,8 +78,8 @@ status losses_warn(struct sql_context *c, const char *route)
     size_t                      count;
 
     TRY_RETURN(catalog_view_validate(c->catalog));
-    struct descriptor        database = catalog_peek(c->catalog, OBJECT_DATABASE, c->database_oid);
     const struct descriptor *contents = catalog_list_contents(c->catalog, a, &count);
+    struct descriptor        database = catalog_peek(c->catalog, OBJECT_DATABASE, c->database_oid);
 
     if (database.any != NULL)
         TRY_RETURN(find_used(arena_heap(a), database, used));
