@@ -184,6 +184,12 @@ names_errors() {
     until_true 30 reports error 'only at the source: setting array_nulls'
 }
 
+@test "the first comparison of both sides reports what the copy has lost" {
+    replicating_postgres
+    run -0 started "$POSTGRES" 'create table c (k int primary key references t); alter table c disable trigger all'
+    [[ $output == *'warning: schema: only at the source: the disabling of foreign keys is omitted: c_k_fkey of public.c'* ]]
+}
+
 @test "a role that would gain access at the target is refused" {
     replicating_postgres
     at "$POSTGRES" 'create database old' "create role bypasses; create role team; create user open password 'secret'; create role same" \
