@@ -200,8 +200,9 @@ alter publication @_some owner to boss;
 comment on publication @_some is 'a publication';
 
 -- subscriptions
-create subscription @_feed connection 'host=127.0.0.1 port={port} dbname=postgres' publication none with (connect = false, slot_name = none);
--- migrate: drop subscription if exists @_feed;
+create subscription @_feed connection 'host=127.0.0.1 port={port} dbname=postgres' publication none
+    with (connect = false, slot_name = feed<<, binary, streaming, disable_on_error, compare_schemas, synchronous_commit = local|, binary|>>);
+-- migrate: do $$ begin alter subscription @_feed set (slot_name = none); exception when undefined_object then end $$; drop subscription if exists @_feed;
 
 -- event triggers
 create function @.f() returns event_trigger language plpgsql as 'begin end';
@@ -258,6 +259,8 @@ grant ann to dee with set false, inherit <<false|true>>;
 create table @.t (k int primary key, j jsonb check (j is json object));
 grant maintain on @.t to dee;
 create function @.f() returns int language sql set linera.dialect = <<17|15>> as 'select 1 as json_value';
+create function @.number(v text) returns int immutable language plpgsql set linera.dialect = <<17|15>> as 'begin return v::int; end';
+create function @.named() returns refcursor language plpgsql set linera.dialect = <<17|15>> as 'declare c cursor for select; begin open c; return c; end';
 create function @.g() returns int language sql as 'select 0x10';
 create role maker createrole;
 set role maker; create role made; reset role;
