@@ -92,10 +92,10 @@ english_node() {
 
     q 'create database plain'
     admin restore "$BACKUPS/all" --database english --table words --into plain.public.words
-    [ "$(words_of plain) $(in_db plain 'select w from words where is_early')" = 'Banana Date apple cherry Banana' ]
+    [ "$(words_of plain) $(in_db plain 'select w from words where is_early order by w' | xargs)" = 'Banana Date apple cherry Banana apple' ]
     in_db loaded 'drop table words'
     admin restore "$BACKUPS/all" --database postgres --table words --into loaded.public.words
-    [ "$(words_of loaded) $(in_db loaded 'select count(*) from words where is_early')" = 'apple Banana cherry Date 2' ]
+    [ "$(words_of loaded) $(in_db loaded 'select count(*) from words where is_early')" = 'apple Banana cherry Date 1' ]
     run ! admin restore "$BACKUPS/all" --database english --table checked --into plain.public.checked
     [[ $output == *checked_s_check* ]]
     run ! admin restore "$BACKUPS/all" --database english --table r --into plain.public.r
