@@ -25,6 +25,12 @@ SQL
     admin range check
 }
 
+@test "the owner of a table cannot choose the path on which a reader calls another role's function" {
+    q "create role weak; create schema own authorization weak; $(define 'helper(i int) returns int' i); $(define 'f(i int) returns int' 'helper(i)')"
+    q "set role weak; set search_path = own, public; $(define 'own.helper(i int) returns int' -i); create table own.t as select 1 a; create index on t (f(a))"
+    answers <<<'select f(a), f(2) from own.t ;; alter function f owner to weak ;; select f(a) from own.t => 1|2 -1'
+}
+
 @test "a definition from a dump also finds what only its writers' path has" {
     q "create schema app; $(define 'app.helper(i int) returns int' -i); $(define 'f(i int) returns int' 'helper(i)')"
     q "set search_path = ''; create table public.t (a int, g int generated always as (public.f(a)) stored)"

@@ -3,11 +3,13 @@
 #include <stdio.h>
 #include <xxhash.h>
 
+#include "base/hmap.h"
 #include "cluster/version.h"
 #include "sql/access/access.h"
 #include "sql/bind/bind.h"
 #include "sql/catalog/change.h"
 #include "sql/catalog/dependencies/stored_text.h"
+#include "sql/catalog/named/named.h"
 #include "sql/parse/identifiers.h"
 #include "sql/types/datetime/timezone.h"
 #include "sql/types/text/keywords.h"
@@ -362,6 +364,16 @@ static bool definition_has_call(const struct table_desc *t, const struct index_d
     return text_has_call(x->predicate_text, call);
 }
 
+/* The path decides which code the routine runs, with the privileges of the reader. So it applies only
+ * if the table's owner could replace the routine anyway. */
+static void keep_readers_names(const struct sql_context *c, struct fixed_context *x)
+{
+    x->path_count = 0;
+    x->is_open = true;
+    x->settings.standard_conforming_strings = c->settings.standard_conforming_strings;
+    x->hash = hash_u64(x->hash) | 1;
+}
+
 status fixed_context_follow(struct sql_context *c, struct arena *a, const struct table_desc *t,
                             struct expr *call)
 {
@@ -371,6 +383,8 @@ status fixed_context_follow(struct sql_context *c, struct arena *a, const struct
         struct fixed_context *x = ARENA_NEW(a, struct fixed_context);
 
         TRY_RETURN(parse(c, a, t, t->indexes[i].context, x));
+        if (!access_has_role(c->catalog, t->owner_oid, call->call.fn->user->owner_oid))
+            keep_readers_names(c, x);
         call->context = x;
     }
     return STATUS_OK;

@@ -54,7 +54,8 @@ status MAY_YIELD bind_derived_text(struct sql_context *c, struct arena *a, const
                                    const char *stored, const struct table_desc *t, uint32_t type,
                                    int32_t typmod, struct expr **out) MUST_CHECK;
 /* For a routine call in a query on `t`: if an index or the partition key calls that routine, mark
- * the call with its context. The query then has the same result with every plan. */
+ * the call with its context. The query then has the same result with every plan. The search path
+ * stays the reader's unless the table's owner has the privileges of the routine's owner. */
 status fixed_context_follow(struct sql_context *c, struct arena *a, const struct table_desc *t,
                             struct expr *call) MUST_CHECK;
 
