@@ -327,6 +327,9 @@ class Actions(Replication):
                 self.cluster.check_indexes(copy or table)
             if not copy:
                 self.oracle.change(script)
+                # PostgreSQL recomputes a stale generated value only if its input is updated.
+                for member in self.oracle.hierarchy(table) if "CREATE OR REPLACE FUNCTION" in script else []:
+                    self.write(f"update only {member} set k = k")
         return not error
 
     def drop(self, table):

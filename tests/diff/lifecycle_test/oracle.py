@@ -5,6 +5,11 @@ import subprocess
 
 from servers import PG_BIN, locale_clause
 
+DEFINITIONS = "select string_agg(pg_get_functiondef(oid), ';' order by proname) from pg_proc where proname in ('f1', 'f2')"
+VALIDATE_AGAIN = """do $$declare k record; begin
+    for k in select conrelid::regclass t, pg_get_constraintdef(oid) d from pg_constraint where contype = 'c' and conrelid::regclass::text ~ '^{}(_|$)'
+    loop execute format('alter table %s add constraint again %s; alter table %1$s drop constraint again', k.t, k.d); end loop; end$$"""
+
 
 def rows_of(client, sql):
     """The rows of a statement that must succeed."""
@@ -88,12 +93,16 @@ class Oracle:
             return client.query(sql)
 
     def dump_at(self, position, table):
-        """SQL that creates the table as it was, or None if it did not exist. Loading it recomputes all that is derived from the rows."""
+        """SQL that creates the table as it was, or None if it did not exist. Generated values stay; indexes and checks use today's functions."""
         if self.query_at(position, f"select from {table} limit 0")[0].state is not None:
             return None
         dump = subprocess.run([f"{PG_BIN}/pg_dump", "-h", self.postgres.host, "-p", str(self.postgres.port), "-U", "postgres", "--no-owner",
                                "--rows-per-insert=1000", "-t", table, "-t", table + "_*", self.database_at(position)],
                               stdout=subprocess.PIPE, encoding="utf-8", check=True).stdout
+        then, now = self.query_at(position, DEFINITIONS)[0].rows[0][0], self.values(DEFINITIONS)[0]
+        if then != now and "GENERATED ALWAYS AS (" in dump:
+            end = re.search(r"(?m)^-- Name: .*; Type: (\w+ )?(CONSTRAINT|INDEX|TRIGGER);|\Z", dump).start()
+            dump = f"{then};\n{dump[:end]}{now}; {VALIDATE_AGAIN.format(table)};\n{dump[end:]}"
         return re.sub(r"(?m)^(--|\\|SET |SELECT pg_catalog.set_config).*\n", "", dump)
 
     def rewind(self, position):
