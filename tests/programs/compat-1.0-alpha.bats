@@ -105,9 +105,10 @@ uses_early() { [[ $(q 'set enable_seqscan = off; explain select * from spelled w
     unpack ../unfinalized/3
     mkdir backups
     open_at 60 store
-    linera-admin upgrade finalize
     refute uses_early
-    [[ $(linera-admin doctor) == *'same versions, in database postgres: REINDEX INDEX public.spelled_early'* ]]
+    [[ $(linera-admin doctor) == *'REINDEX INDEX public.spelled_early'* ]]
+    linera-admin settings set index.auto_rebuild 0
+    linera-admin upgrade finalize
     q 'reindex index spelled_early'
     uses_early
     [[ $(linera-admin doctor) != *spelled_early* ]]

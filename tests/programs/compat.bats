@@ -8,6 +8,11 @@ COMPAT=$ROOT/tests/compat
 
 unpack() { mkdir "$BATS_TEST_TMPDIR/old" && zstd -dqc "$COMPAT/$1.tar.zst" | tar -C "$BATS_TEST_TMPDIR/old" -xf -; }
 
+admin() { linera-admin --http "127.0.0.1:$HTTP_PORT" "$@"; }
+
+# No job rebuilds the outdated indexes afterwards, but one may clear those that turn out to be right.
+finalize() { admin settings set index.auto_rebuild 0 && admin upgrade finalize; }
+
 # opens NAME [FLAG...]: everything is there, can be changed, and what was changed is there after a restart.
 opens() {
     local name=$1
@@ -84,16 +89,16 @@ SQL
     local query="set enable_seqscan = off; explain select from word where lower(w) = 'Ä'"
     unpack unfinalized/1
     start_node "$BATS_TEST_TMPDIR/old/store"
-    linera-admin --http "127.0.0.1:$HTTP_PORT" upgrade finalize
     [ "$(outdated)" = 'folded of_name partial' ]
-    [[ $(linera-admin --http "127.0.0.1:$HTTP_PORT" doctor) == *'public.second was built with different library versions: built-in functions (1, not 6)'* ]]
+    [[ $(admin doctor) == *'public.second was built with different library versions: built-in functions (1, not 6)'* ]]
     [ "$(q "set enable_seqscan = off; select w from word where lower(w) = 'Ä'")" = Ä ]
     [[ $(q "$query") != *'Index Cond'* ]]
     q "delete from word where w = 'Ö'"
-    linera-admin --http "127.0.0.1:$HTTP_PORT" range check --table word
-    [[ $(linera-admin --http "127.0.0.1:$HTTP_PORT" doctor) == *'REINDEX INDEX sales.customers_lower'* ]] # febc419 has built it
+    admin range check --table word
+    [[ $(admin doctor) == *'REINDEX INDEX sales.customers_lower'* ]] # febc419 has built it
+    finalize
     q 'reindex index folded; reindex table names; reindex index sales.customers_lower'
-    [[ $(linera-admin --http "127.0.0.1:$HTTP_PORT" doctor) != *REINDEX* ]]
+    [[ $(admin doctor) != *REINDEX* ]]
     [[ $(q "$query") == *'Index Cond'* ]]
     [ "$(q "set enable_seqscan = off; select w from word where lower(w) = 'Ä'")" = Ä ]
 }
@@ -102,7 +107,7 @@ SQL
 @test "a store of febc419 is migrated although its node is killed at one sync after another" {
     local store=$BATS_TEST_TMPDIR/old/store sync=1
     unpack febc419-clean
-    until BAD_DISK_KILL=$sync on_bad_disk start_node "$store" && linera-admin --http "127.0.0.1:$HTTP_PORT" upgrade finalize; do
+    until BAD_DISK_KILL=$sync on_bad_disk start_node "$store" && admin upgrade finalize; do
         stop_node KILL
         [ "$NODE_EXIT" = 137 ]
         [ $((sync += 1)) -lt 200 ]
@@ -111,7 +116,7 @@ SQL
     start_node "$store"
     [ "$(q "select rolsuper from pg_roles where rolname = 'reader'")" = t ]
     psql -X -f - <"$COMPAT/check.sql" 2>&1 | diff -u "$COMPAT/one-node.out" -
-    linera-admin --http "127.0.0.1:$HTTP_PORT" range check
+    admin range check
 }
 
 @test "a store whose febc419 was killed opens with what was committed" { opens febc419-killed; }
@@ -166,7 +171,7 @@ opens_second() {
         early=$(date -u '+%F %T.%6N+00')
         start_node "$BATS_TEST_TMPDIR/old/store"
         q 'create table stays as select 1'
-        linera-admin --http "127.0.0.1:$HTTP_PORT" upgrade finalize
+        admin upgrade finalize
         begun=$(q "select oldest from linera_catalog.gc_windows where table_name = 'stays'")
         [ "$(q "select '$begun'::timestamptz between '$early' and now()")" = t ]
         kept=$(q 'select clock_timestamp()')
@@ -191,16 +196,16 @@ opens_second() {
 }
 
 # The indexes that the doctor names, and that no query uses.
-outdated() { linera-admin --http "127.0.0.1:$HTTP_PORT" doctor | grep -oP 'index public\.\K\w+(?= was built with different library versions, and no query)' | sort | xargs; }
+outdated() { admin doctor | grep -oP 'index public\.\K\w+(?= was built with different library versions, and no query)' | sort | xargs; }
 
 uses_index() { [[ $(q "set enable_seqscan = off; explain select from t where $1") == *'Index Cond'* ]]; }
 
 @test "indexes of 1f179565 on corrected functions serve no query until REINDEX, and its others stay in use" {
-    local float="x::text = (2 ^ (-24)::float8)::text" index
+    local float="x::text = (2 ^ (-24)::float8)::text" index changed
     unpack 1f179565/corrected
     start_node "$BATS_TEST_TMPDIR/old/store"
-    linera-admin --http "127.0.0.1:$HTTP_PORT" upgrade finalize
-    [ "$(outdated)" = "$(grep -o 'changed_[a-z]*\|kept_digits' "$COMPAT/1f179565/corrected.sql" | sort | xargs)" ] # cluster version 6 corrects \D
+    changed=$(outdated)
+    [ "$changed" = "$(grep -o 'changed_[a-z]*\|kept_digits' "$COMPAT/1f179565/corrected.sql" | sort | xargs)" ] # cluster version 6 corrects \D
     uses_index "lower(s) = 'a'"
     uses_index "id::text = '1'"
     if uses_index "$float"; then false; fi
@@ -213,18 +218,20 @@ uses_index() { [[ $(q "set enable_seqscan = off; explain select from t where $1"
     q "insert into hosts values (4, null, '10.0.0.1')"
     q 'delete from t where id = 2; update t set ip = ip + 100, x = -x where id = 3'
 
-    for index in $(outdated); do q "reindex index $index"; done
+    finalize
+    refuses_entries() { [[ $(psql -X -v VERBOSITY=sqlstate -c "insert into hosts values (3, null, '10.0.0.1/32')" 2>&1) == *55000 ]]; }
+    until_true 60 refuses_entries # as soon as its entries are known to be doubtful
+    for index in $changed; do q "reindex index $index"; done
     q 'create table later (n int); create index on later ((n::text)); alter table later alter n type float8; create table twin (like t including all)'
     [ "$(outdated)" = '' ]
     uses_index "$float"
-    linera-admin --http "127.0.0.1:$HTTP_PORT" range check
+    admin range check
 }
 
 @test "an index that 1f179565 may have written serves no query if ICU decides the order of its citext or a class of its pattern" {
     unpack unfinalized/2-collations
     start_node "$BATS_TEST_TMPDIR/old/store"
     needs_icu_of_debian_12
-    linera-admin --http "127.0.0.1:$HTTP_PORT" upgrade finalize
     [ "$(outdated | grep -o 'icu_[a-z]*' | xargs)" = 'icu_class icu_like icu_order' ]
 }
 
@@ -232,7 +239,6 @@ uses_index() { [[ $(q "set enable_seqscan = off; explain select from t where $1"
     unpack unfinalized/2-collations
     start_node "$BATS_TEST_TMPDIR/old/store"
     needs_icu_of_debian_12
-    linera-admin --http "127.0.0.1:$HTTP_PORT" upgrade finalize
     [ "$(outdated | grep -o 'from_[a-z]*' | xargs)" = 'from_case from_domain from_key' ]
 }
 
@@ -241,13 +247,13 @@ uses_index() { [[ $(q "set enable_seqscan = off; explain select from t where $1"
     unpack unfinalized/2
     start_node "$BATS_TEST_TMPDIR/old/store"
     needs_icu_of_debian_12
-    linera-admin --http "127.0.0.1:$HTTP_PORT" upgrade finalize
+    finalize
     [ "$(outdated)" = account_alias_key ]
     [[ $(psql -X -v VERBOSITY=sqlstate -c 'reindex table account' 2>&1) == *23505 ]]
     q "update account set alias = id; reindex table account; alter table account add note text; insert into post values ('(1,a)')"
     [[ $(psql -X -v VERBOSITY=sqlstate -c "insert into account values ('(2,a)', '(1,B)')" 2>&1) == *23505 ]]
     [ "$(outdated)" = '' ]
-    linera-admin --http "127.0.0.1:$HTTP_PORT" range check --table account
+    admin range check --table account
     for statement in 'references account (alias)' ', exclude (l with =)'; do
         [[ $(psql -X -v VERBOSITY=sqlstate -c "create table later (l login $statement)" 2>&1) == *0A000 ]]
     done

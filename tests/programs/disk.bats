@@ -89,7 +89,8 @@ state_of() { psql -X -q -At -v VERBOSITY=sqlstate -c "$1" 2>&1; }
     q 'begin; delete from t where a < 1700; commit'
     [ "$(q 'select count(*) from t')" = $((ACKNOWLEDGED - 700)) ]
     cat "$BATS_TEST_TMPDIR/node.err"
-    [ "$(grep -vc "kept the worker" "$BATS_TEST_TMPDIR/node.err")" = 1 ] # the watchdog also reports a busy machine
+    # The watchdog reports a busy machine, and the table's automatic ANALYZE may meet the full disk.
+    [ "$(grep -vcE 'kept the worker|a step of a job failed|could not collect statistics' "$BATS_TEST_TMPDIR/node.err")" = 1 ]
     grep -q 'error the disk is full, the store refuses writes' "$BATS_TEST_TMPDIR/node.err"
     rm "$BAD_DISK_FULL"
     q "insert into t select -i, repeat('x', 3000) from generate_series(1, 1000) i"
