@@ -84,7 +84,7 @@ status account_find_distrust(struct login *l, struct sql_context *c, struct aren
     *out = l->options.is_exposed ? "this node listens beyond loopback" : NULL;
     TRY_RETURN(catalog_list_roles(c->catalog, a, &roles, &count));
     for (size_t i = 0; i < count; i++)
-        if (role_is_superuser(roles[i]) && roles[i]->verifier != NULL)
+        if (roles[i]->superuser && roles[i]->verifier != NULL)
             *out = "a superuser has a password";
     return STATUS_OK;
 }

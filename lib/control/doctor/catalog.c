@@ -86,8 +86,7 @@ static status name_old_tokens(struct sql_context *c, struct arena *a, struct fac
         if (finalized_us != 0 && tokens[i].created_us >= finalized_us)
             continue;
         TRY_RETURN(catalog_role_by_name(c->catalog, tokens[i].role, &role));
-        if (role != NULL && role->can_login &&
-            (role->connection_limit != 0 || role_is_superuser(role)))
+        if (role != NULL && role->can_login && (role->connection_limit != 0 || role->superuser))
             add_name(s->a, &names, arena_printf(a, "%s (role %s)", tokens[i].id, role->name));
     }
     s->old_tokens = names_text(s->a, names);

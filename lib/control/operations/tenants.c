@@ -110,7 +110,7 @@ static status find(const struct call *c, struct sql_context *s, const struct rol
     TRY_RETURN(catalog_role_by_name(s->catalog, call_text(c, "name"), out));
     if (*out == NULL || role_is_predefined((*out)->oid))
         return missing(c);
-    if (role_is_superuser(*out))
+    if ((*out)->superuser)
         return status_new(ST_INVALID_PARAMETER_VALUE, "limits do not apply to superusers");
     if (catalog_group_of_role(s->catalog, (*out)->oid)->oid != (*out)->oid)
         return status_new(ST_INVALID_PARAMETER_VALUE,

@@ -16,7 +16,7 @@ static const struct role_desc *attributes(const struct catalog_view *v, uint32_t
 
 bool access_is_superuser(const struct catalog_view *v, uint32_t role)
 {
-    return role == OID_ROLE_BOOTSTRAP || role_is_superuser(attributes(v, role));
+    return role == OID_ROLE_BOOTSTRAP || attributes(v, role)->superuser;
 }
 
 bool access_bypasses_rls(const struct catalog_view *v, uint32_t role)

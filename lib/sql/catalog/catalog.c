@@ -117,8 +117,8 @@ void catalog_install(struct catalog *c, enum object_kind kind, uint32_t oid, str
     if (before != NULL)
         sequence_state_forget(c, before, o);
     /* catalog_put_role() tells the nodes sooner, but earlier releases did not. */
-    if (kind == OBJECT_ROLE && o != NULL && role_is_superuser(o->role) &&
-        o->role->verifier != NULL && c->cluster != NULL)
+    if (kind == OBJECT_ROLE && o != NULL && o->role->superuser && o->role->verifier != NULL &&
+        c->cluster != NULL)
         cluster_note_superuser_password(c->cluster);
     snapshots_keep(c, key, before);
     mentions_set(&c->mentions, key, o);

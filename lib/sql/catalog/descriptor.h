@@ -650,11 +650,6 @@ static inline bool role_has_admin(const struct role_desc *r, uint32_t role)
     return false;
 }
 
-static inline bool role_is_superuser(const struct role_desc *r)
-{
-    return r->superuser;
-}
-
 /* OIDs that are the same in every cluster. */
 enum {
     OID_DATABASE_TEMPLATE1 = 1,

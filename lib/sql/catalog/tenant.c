@@ -175,7 +175,7 @@ status catalog_put_role(struct catalog_view *v, const struct role_desc *r)
     const struct role_desc *before = catalog_peek_role(v, r->oid);
     struct role_desc        copy = *r;
 
-    if (role_is_superuser(r) && r->verifier != NULL && v->catalog->cluster != NULL)
+    if (r->superuser && r->verifier != NULL && v->catalog->cluster != NULL)
         cluster_note_superuser_password(v->catalog->cluster);
     TRY_RETURN(choose_tenant(v, before, &copy));
     bool is_moved = before != NULL && before->tenant_oid != copy.tenant_oid;
@@ -242,7 +242,7 @@ uint32_t catalog_view_tenant(const struct catalog_view *v)
         return catalog_view_tenant(v->present);
     const struct role_desc *r = v->guards != NULL ? catalog_peek_role(v, *v->role) : NULL;
 
-    if (r != NULL && role_is_superuser(r))
+    if (r != NULL && r->superuser)
         return 0;
     uint32_t tenant = v->tenant != NULL && *v->tenant != 0 ? *v->tenant : tenant_of(v, r);
 

@@ -351,9 +351,8 @@ static status comment_on_role(const struct ddl *d, const PgQuery__CommentStmt *s
     struct role_desc        copy;
 
     TRY_RETURN(role_named(d, ddl_node_string(s->object), &role));
-    TRY_RETURN(role_is_superuser(role)
-                   ? role_need_superuser(d, "comment on superusers")
-                   : role_need_admin(d, role, "must have CREATEROLE privilege"));
+    TRY_RETURN(role->superuser ? role_need_superuser(d, "comment on superusers")
+                               : role_need_admin(d, role, "must have CREATEROLE privilege"));
     if (role_is_predefined(role->oid))
         return ddl_unsupported("comments on predefined roles are not supported");
     TRY_RETURN(role_for_update(d, role->oid, &copy));

@@ -104,7 +104,7 @@ static const struct role_desc *group_of(struct sql_session *s)
 {
     const struct role_desc *role = catalog_peek_role(s->view, s->identity.login_oid), *owner;
 
-    if (!catalog_has_limits(s->view) || role == NULL || role_is_superuser(role))
+    if (!catalog_has_limits(s->view) || role == NULL || role->superuser)
         return role;
     if (s->identity.tenant_oid == 0)
         s->identity.tenant_oid = catalog_tenant_of_role(s->view, role->oid);
@@ -175,9 +175,9 @@ bool group_is_suspended(const struct role_desc *group)
 static uint64_t follow_limit(struct sql_session *s, const struct role_desc *role,
                              enum setting_id id)
 {
-    int64_t limit = setting_number(id, role_is_superuser(role) ? setting_def_at(id)->fallback
-                                                               : role_setting(role, id));
-    char    text[24];
+    int64_t limit =
+        setting_number(id, role->superuser ? setting_def_at(id)->fallback : role_setting(role, id));
+    char text[24];
 
     snprintf(text, sizeof text, "%lld", (long long)limit);
     settings_force(s->settings, id, text);
@@ -187,7 +187,7 @@ static uint64_t follow_limit(struct sql_session *s, const struct role_desc *role
 /* Numbers are parsed only when something has changed. */
 static uint32_t checksum_of(const struct role_desc *role)
 {
-    uint32_t digest = role_is_superuser(role);
+    uint32_t digest = role->superuser;
 
     for (size_t i = 0; i < role->settings.count; i++) {
         const struct stored_setting *x = &role->settings.items[i];
@@ -208,7 +208,7 @@ static void follow_group(struct sql_session *s, const struct role_desc *role,
     (void)follow_limit(s, group, SETTING_MAX_HISTORY);
     settings_force(s->settings, SETTING_TENANT, role_setting(group, SETTING_TENANT));
     s->weight = catalog_has_limits(s->view) ? weight : 0;
-    s->group = s->weight == 0 || role_is_superuser(role) ? 0 : group->oid;
+    s->group = s->weight == 0 || role->superuser ? 0 : group->oid;
     s->is_suspended = s->group != 0 && group_is_suspended(group);
     env_set_group(s->server->env, s->group, s->weight);
     if (s->group != 0 && s->txn != NULL)
@@ -254,7 +254,7 @@ void limits_follow_time(struct sql_session *s)
     const struct role_desc *group = group_of(s);
     uint64_t                limit_ms;
 
-    if (group == NULL || group->oid != s->usage->oid || role_is_superuser(group))
+    if (group == NULL || group->oid != s->usage->oid || group->superuser)
         return;
     limit_ms = group_limit(group, SETTING_MAX_STATEMENT_TIME);
     if (limit_ms != s->usage->statement_time_ms) {

@@ -280,7 +280,7 @@ static void follow_role(struct sql_context *c)
 
     if (role != NULL)
         snprintf(s->identity.user, sizeof s->identity.user, "%s", role->name);
-    s->identity.is_superuser = role != NULL && role_is_superuser(role);
+    s->identity.is_superuser = role != NULL && role->superuser;
 }
 
 static void restore_settings(struct sql_context *c, const struct settings_before *before,

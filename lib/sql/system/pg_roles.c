@@ -167,7 +167,7 @@ static bool needs_options(const struct role_desc *member, uint32_t role)
         inherits |= m->role == role && membership_inherits(member, m);
         sets |= m->role == role && !m->refuses_set;
     }
-    return !role_is_superuser(member) && (!sets || inherits != member->inherit);
+    return !member->superuser && (!sets || inherits != member->inherit);
 }
 
 static status refuse_options(struct rows *r, const struct role_desc *member)

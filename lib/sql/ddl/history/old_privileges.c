@@ -63,8 +63,8 @@ const char *rights_placeholder_name(struct arena *a, uint32_t gone)
 
 static bool is_powerless(const struct role_desc *r)
 {
-    return !role_is_superuser(r) && !r->can_login && !r->create_role && !r->create_db &&
-           !r->bypass_rls && !r->replication && r->membership_count == 0;
+    return !r->superuser && !r->can_login && !r->create_role && !r->create_db && !r->bypass_rls &&
+           !r->replication && r->membership_count == 0;
 }
 
 static status create_placeholder(const struct ddl *d, const char *name, uint32_t tenant,

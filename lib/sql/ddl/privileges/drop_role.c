@@ -126,7 +126,7 @@ static status check_drop(const struct ddl *d, const struct role_desc *role)
         return status_new(ST_OBJECT_IN_USE, "current user cannot be dropped");
     if (role->oid == d->c->session_user_oid)
         return status_new(ST_OBJECT_IN_USE, "session user cannot be dropped");
-    if (role_is_superuser(role))
+    if (role->superuser)
         TRY_RETURN(role_need_superuser(d, "drop superusers"));
     if (role_is_pinned(role->oid))
         return status_new(ST_DEPENDENT_OBJECTS,

@@ -103,8 +103,8 @@ static status check_grantor(const struct ddl *d, struct membership_change *m)
 
     if (!dialect_has(d->c, SINCE_17_MEMBERSHIPS))
         return m->grantor == d->c->user_oid ? STATUS_OK : role_need_superuser(d, "set grantor");
-    if (access_is_superuser(d->v, d->c->user_oid) && grantor != NULL &&
-        role_is_superuser(grantor) && !role_has_admin(grantor, m->role))
+    if (access_is_superuser(d->v, d->c->user_oid) && grantor != NULL && grantor->superuser &&
+        !role_has_admin(grantor, m->role))
         m->grantor = OID_ROLE_BOOTSTRAP;
     if (access_has_role(d->v, d->c->user_oid, m->grantor) &&
         (!m->is_grant || m->grantor == OID_ROLE_BOOTSTRAP ||

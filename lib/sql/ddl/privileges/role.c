@@ -324,7 +324,7 @@ static status check_alter(const struct ddl *d, const struct role_desc *role, str
 {
     struct role_desc own = delegable(d);
 
-    if (role_is_superuser(role) || find_option(o, "superuser") != NULL)
+    if (role->superuser || find_option(o, "superuser") != NULL)
         return role_need_superuser(d, "alter superuser roles or change superuser attribute");
     if ((role->replication || find_option(o, "isreplication") != NULL) && !own.replication)
         return role_need_superuser(d, "alter replication roles or change replication attribute");
@@ -375,8 +375,8 @@ static status check_rename(const struct ddl *d, const struct role_desc *role)
     if (role_owns_tenant(role) || member_count > 0)
         return ddl_unsupported("the owner of a tenant cannot be renamed");
     TRY_RETURN(refuse_reserved(role->name));
-    return role_is_superuser(role) ? role_need_superuser(d, "rename superusers")
-                                   : role_need_admin(d, role, "permission denied to rename role");
+    return role->superuser ? role_need_superuser(d, "rename superusers")
+                           : role_need_admin(d, role, "permission denied to rename role");
 }
 
 status role_rename(const struct ddl *d, const char *name, const char *new_name)

@@ -61,10 +61,9 @@ static bool is_whole(const struct catalog_restore *r, const struct item *it)
 
 static bool is_stronger(const struct role_desc *x, const struct role_desc *than)
 {
-    return !role_is_superuser(than) &&
-           (role_is_superuser(x) || x->create_role > than->create_role ||
-            x->create_db > than->create_db || x->bypass_rls > than->bypass_rls ||
-            x->replication > than->replication);
+    return !than->superuser &&
+           (x->superuser || x->create_role > than->create_role || x->create_db > than->create_db ||
+            x->bypass_rls > than->bypass_rls || x->replication > than->replication);
 }
 
 static bool logs_in_alike(const struct role_desc *x, const struct role_desc *y)

@@ -25,7 +25,7 @@ status session_check_replication(struct sql_session *s)
 
     TRY_RETURN(catalog_view_validate(s->view));
     role = catalog_peek_role(s->view, s->context.user_oid);
-    if (role != NULL && (role_is_superuser(role) || role->replication))
+    if (role != NULL && (role->superuser || role->replication))
         return STATUS_OK;
     return status_new(ST_INSUFFICIENT_PRIVILEGE, "must be superuser or replication role to %s",
                       s->open ? "use replication slots" : "start walsender");
