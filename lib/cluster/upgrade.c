@@ -24,7 +24,12 @@
 #define STEP(name) CLUSTER__UPGRADE_REQUEST__STEP__##name
 typedef Cluster__UpgradeRequest__Step upgrade_step;
 
-enum { STEP_US = 10 * 1000 * 1000, RETRY_US = 200 * 1000, FIRST_VERSION = 1 };
+enum {
+    STEP_US = 10 * 1000 * 1000,
+    GONE_US = 2 * 1000 * 1000,
+    RETRY_US = 200 * 1000,
+    FIRST_VERSION = 1
+};
 
 #define X(name, version, what) version,
 static const uint32_t gate_versions[] = {CLUSTER_GATES(X)};
@@ -151,6 +156,9 @@ static status explain(status cause, uint64_t id, const Cluster__UpgradeRequest *
                            is_older ? "" : status_message(cause));
 
     st_clear(cause);
+    if (q->is_to_oldest && is_older)
+        return status_hint(
+            st, "Start every node with this release, or go back to 1.0-rc and finalize first.");
     if (q->is_to_oldest)
         return status_hint(st,
                            "Start every node with this release. If node %llu is gone for good, add "
@@ -158,19 +166,6 @@ static status explain(status cause, uint64_t id, const Cluster__UpgradeRequest *
                            (unsigned long long)id, (unsigned long long)id);
     return status_hint(st, is_older ? "Restart it with this release, and finalize again."
                                     : "Bring it back or decommission it, and finalize again.");
-}
-
-static status step_at(struct cluster *c, uint64_t id, const Cluster__UpgradeRequest *q)
-{
-    SCOPED(arena) struct arena *a = arena_new(env_heap(c->env), NULL);
-    ProtobufCMessage           *known;
-    status st = rpc_call(c->options.rpc, id, RPC_UPGRADE, &q->base, env_deadline(c->env, STEP_US),
-                         a, &cluster__gossip__descriptor, &known);
-
-    if (!st_ok(st))
-        return explain(st, id, q);
-    gossip_merge(c, (const Cluster__Gossip *)known);
-    return STATUS_OK;
 }
 
 static bool is_listed(const char *ids, uint64_t id)
@@ -181,18 +176,38 @@ static bool is_listed(const char *ids, uint64_t id)
     return false;
 }
 
+/* A node that is said to be gone is only asked, in case it still runs another release. */
+static status step_at(struct cluster *c, uint64_t id, const Cluster__UpgradeRequest *q)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(c->env), NULL);
+    bool is_gone = q->is_to_oldest && id != c->node_id && is_listed(c->options.without_nodes, id);
+    ProtobufCMessage *known;
+
+    if (is_gone && q->step != STEP(ASK))
+        return STATUS_OK;
+    status st = rpc_call(c->options.rpc, id, RPC_UPGRADE, &q->base,
+                         env_deadline(c->env, is_gone ? GONE_US : STEP_US), a,
+                         &cluster__gossip__descriptor, &known);
+
+    if (st_ok(st))
+        gossip_merge(c, (const Cluster__Gossip *)known);
+    else if (!is_gone || status_code(st) == ST_FEATURE_NOT_SUPPORTED)
+        return explain(st, id, q);
+    st_clear(st);
+    return STATUS_OK;
+}
+
 /* A response may name a member that this node did not know, with an id that the loop has already
  * passed. */
 static status step_everywhere(struct cluster *c, const Cluster__UpgradeRequest *q)
 {
-    const char         *gone = q->is_to_oldest ? c->options.without_nodes : NULL;
     struct cluster_node n;
     size_t              known;
 
     do {
         known = c->member_count;
         for (uint64_t id = 0; cluster_next_node(c, id, &n); id = n.id) {
-            if (n.id == c->node_id || (n.state < NODE_LOST && !is_listed(gone, n.id)))
+            if (n.id == c->node_id || n.state < NODE_LOST)
                 TRY_RETURN(step_at(c, n.id, q));
         }
     } while (c->member_count != known);

@@ -293,10 +293,13 @@ static void without_a_node(UNUSED void **state)
 
     open_older_world(&w, 8);
     snprintf(gone, sizeof gone, "9,%llu", (unsigned long long)w.nodes[2].id);
-    crash(&w.nodes[2], SIM_KILL);
+    start_as(&w.nodes[2], OLD, SIM_KILL);
     w.nodes[0].without_nodes = gone;
     for (size_t i = 0; i < 2; i++)
         start_as(&w.nodes[i], NEW, SIM_KILL);
+    sim_run_us(w.s, SETTLE_US);
+    assert_false(is_at_old(&w.nodes[0])); /* the node is not gone yet */
+    crash(&w.nodes[2], SIM_KILL);
     sim_run_us(w.s, SETTLE_US);
     assert_true(is_at_old(&w.nodes[0]) && is_at_old(&w.nodes[1]));
     start_as(&w.nodes[2], NEW, SIM_KILL);
