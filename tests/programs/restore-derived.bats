@@ -346,12 +346,12 @@ every_route_refuses_the_type() {
     [[ $(q 'create database copy template postgres' 2>&1) == ERROR*'check "same" of table "t" may not hold'* ]]
 }
 
-@test "a check on the clock is not evaluated, unless it calls a function" {
+@test "a check on the clock is not evaluated, even if it calls a function" {
     q "create type state as enum ('open'); $(define f i)"
     remember "create table @ (a int, at timestamptz check (at >= now())); insert into @ values (1, now())"
     q "create table calls (at timestamptz check (at >= now() and f(1) = 1)); insert into calls values (now())"
     q "drop table calls; alter type state add value 'done'; alter function f rename to renamed"
-    answers <<<'undrop table calls => 23514'
+    answers <<<'undrop table calls ;; select count(*) from calls => 1'
     every_route_gives 'select a from @ => 1'
 }
 

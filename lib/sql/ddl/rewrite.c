@@ -590,6 +590,14 @@ static bool is_generated_again(struct expr *const *computed, size_t i)
     return computed != NULL && computed[i] != NULL && computed[i]->kind == EXPR_DEFAULT;
 }
 
+static bool changes_old_column(const struct table_desc *before, struct expr *const *computed)
+{
+    for (size_t i = 0; computed != NULL && i < before->column_count; i++)
+        if (computed[i] != NULL)
+            return true;
+    return false;
+}
+
 static status writer_open(const struct ddl *d, const struct table_desc *before,
                           const struct table_desc *after, struct expr **computed, struct writer *w)
 {
@@ -624,7 +632,7 @@ static status writer_open(const struct ddl *d, const struct table_desc *before,
         const struct constraint_desc *k = &after->constraints[i];
 
         if (k->kind == CONSTRAINT_CHECK && k->validated &&
-            (computed != NULL || !was_validated(before, k)))
+            (changes_old_column(before, computed) || !was_validated(before, k)))
             TRY_RETURN(checks_add(d, d->a, after, k, &w->checks));
     }
     table_row_init(layout, d->a, &w->row);

@@ -31,6 +31,14 @@ static bool is_about_rows(status st)
            (status_code(st) == ST_WRONG_STATE || strchr("5X", status_sqlstate(st)[0]) == NULL);
 }
 
+/* A function refers to an object that is missing or forbidden, or needs a session. */
+static bool cannot_run(status st)
+{
+    return is_about_rows(st) &&
+           (strncmp(status_sqlstate(st), "42", 2) == 0 || status_code(st) == ST_UNDEFINED_SCHEMA ||
+            status_code(st) == ST_FEATURE_NOT_SUPPORTED);
+}
+
 /* ---- which expressions are evaluated ---- */
 
 struct usage {
@@ -69,6 +77,23 @@ static bool may_have_changed(struct expr *e, unsigned flags)
 
 /* ---- constraints ---- */
 
+/* A check that reads the clock, the session or tables holds only when a row is written. Its rows may
+ * fail it today even if the table had never been away, so such a failure means nothing. */
+static bool is_lasting(struct expr **place, UNUSED void *ctx)
+{
+    const struct function *fn = expr_function(*place);
+
+    if (fn != NULL && fn->volatility != VOLATILITY_IMMUTABLE && (fn->effects & EFFECTS_IMPURE) != 0)
+        return false;
+    return expr_walk_children(*place, is_lasting, NULL);
+}
+
+static bool must_test(struct expr *e, unsigned flags)
+{
+    return is_lasting(&e, NULL) &&
+           (may_have_changed(e, flags) || expr_depends_on(e, DEPENDS_QUOTING | DEPENDS_RESULTS));
+}
+
 struct validation {
     struct sql_context        *c;
     const struct table_layout *layout;
@@ -76,13 +101,23 @@ struct validation {
     void                      *arg;
     uint64_t                   violations;
     struct buf                *detail;
+    bool may_be_impure; /* by the declarations of its routines; their recorded effects decide */
+    bool is_impure;
 };
 
 static status validate_row(void *validation, const struct table_row *row, struct arena *a)
 {
     struct validation *v = validation;
-    status             st = v->check(v->arg, row, a);
+    effect_set         before = v->c->effects;
 
+    v->c->effects = 0;
+    status st = v->check(v->arg, row, a);
+
+    v->is_impure = v->may_be_impure && is_about_rows(st) &&
+                   ((v->c->effects & EFFECTS_IMPURE) != 0 || cannot_run(st));
+    v->c->effects |= before;
+    if (v->is_impure)
+        return st;
     if (status_code(st) != ST_CHECK_VIOLATION)
         return is_about_rows(st) ? with_failing_row(st, v->c, v->layout, row, NULL) : st;
     if (v->violations++ < NAMED_ROWS_MAX) {
@@ -95,12 +130,13 @@ static status validate_row(void *validation, const struct table_row *row, struct
 }
 
 /* What the functions of a check write is rolled back. */
-static status validate_rows(const struct rederiving *r, const char *name, table_row_fn *check,
-                            void *arg)
+static status validate_rows(const struct rederiving *r, const char *name, const struct expr *e,
+                            table_row_fn *check, void *arg)
 {
     const struct ddl      *d = r->d;
     SCOPED(buf) struct buf detail = {.heap = arena_heap(d->a)};
-    struct validation      v = {d->c, .check = check, .arg = arg, .detail = &detail};
+    struct validation      v = {d->c, .check = check, .arg = arg, .detail = &detail,
+                                .may_be_impure = expr_effects(e, EFFECT_STABLE | EFFECT_VOLATILE) != 0};
     struct table          *table;
     txn_savepoint_id       start;
 
@@ -112,10 +148,13 @@ static status validate_rows(const struct rederiving *r, const char *name, table_
     if (st_ok(st))
         st = table_read_chunk(table, &(struct table_chunk){0}, NULL, validate_row, &v);
     table_close(table);
-    TRY_RETURN(st);
+    if (v.is_impure)
+        st_clear(st);
+    else
+        TRY_RETURN(st);
     TRY_RETURN(txn_rollback_to(d->c->txn, start));
     TRY_RETURN(txn_release(d->c->txn, start));
-    if (v.violations == 0)
+    if (v.violations == 0 || v.is_impure)
         return STATUS_OK;
     st = name != NULL ? status_new(ST_CHECK_VIOLATION,
                                    "check constraint \"%s\" is violated by rows of relation \"%s\"",
@@ -149,13 +188,12 @@ static status validate_condition(const struct rederiving *r, const char *name, c
 
     if (text != NULL)
         TRY_RETURN(bind_derived_text(d->c, d->a, text, context, r->table, OID_BOOL, -1, &e));
-    if (e == NULL || (name != NULL && !may_have_changed(e, r->flags) &&
-                      !expr_depends_on(e, DEPENDS_QUOTING | DEPENDS_RESULTS)))
+    if (e == NULL || (name != NULL && !must_test(e, r->flags)))
         return STATUS_OK;
     TRY_RETURN(collate_expression(d->c, d->a, e));
     expr_over_row(d->a, r->table, &e);
     TRY_RETURN(eval_compile(&ec, e, &condition));
-    return validate_rows(r, name, check_condition, condition);
+    return validate_rows(r, name, e, check_condition, condition);
 }
 
 static status validate_bounds(const struct rederiving *r)
@@ -191,10 +229,10 @@ static status validate_domain(const struct rederiving *r, const struct named_des
 
         TRY_RETURN(bind_expression_text(d->c, d->a, k->text, domain_as_table(d->a, domain),
                                         OID_BOOL, -1, &e));
-        if (!k->validated || !may_have_changed(e, r->flags & REDERIVE_OTHER_COLLATION))
+        if (!k->validated || !must_test(e, r->flags & REDERIVE_OTHER_COLLATION))
             continue;
         TRY_RETURN(domain_row_check(d, domain, k->text, r->table, &check, &arg));
-        TRY_RETURN(validate_rows(r, k->name, check, arg));
+        TRY_RETURN(validate_rows(r, k->name, e, check, arg));
     }
     return STATUS_OK;
 }
@@ -250,14 +288,6 @@ static status rebuild_if_different(const struct rederiving *r, size_t position)
                           "rebuilding index \"%s\": its expressions now return different results",
                           t->indexes[position].name));
     return index_rebuild(d, t, position);
-}
-
-/* A function refers to an object that is missing or forbidden, or needs a session. */
-static bool cannot_run(status st)
-{
-    return is_about_rows(st) &&
-           (strncmp(status_sqlstate(st), "42", 2) == 0 || status_code(st) == ST_UNDEFINED_SCHEMA ||
-            status_code(st) == ST_FEATURE_NOT_SUPPORTED);
 }
 
 /* A function may read a table that is recovered next. Until then, its index is outdated. */
