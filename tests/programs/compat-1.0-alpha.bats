@@ -106,7 +106,7 @@ uses_early() { [[ $(q 'set enable_seqscan = off; explain select * from spelled w
     mkdir backups
     open_at 60 store
     refute uses_early
-    [[ $(linera-admin doctor) == *'REINDEX INDEX public.spelled_early'* ]]
+    [[ $(linera-admin doctor) == *'after "upgrade finalize"'*'same versions, in database postgres: REINDEX INDEX public.spelled_early'* ]]
     linera-admin settings set index.auto_rebuild 0
     linera-admin upgrade finalize
     q 'reindex index spelled_early'

@@ -65,3 +65,14 @@ SQL
     until_true 60 has_answer "select count(*) from p where day(at) = '2020-01-02'" 1
     admin range check
 }
+
+@test "the doctor lists an outdated index in each database that has it" {
+    local database
+    zstd -dqc "$ROOT/tests/compat/1.0-rc/clean.tar.zst" | tar --warning=no-timestamp -C "$BATS_TEST_TMPDIR" -xf -
+    start_node "$BATS_TEST_TMPDIR/n1"
+    for database in one two; do
+        q "create database $database"
+        PGDATABASE=$database q "create table t (s text); create index same on t (substring(s from '^(http|https)'))"
+    done
+    [ "$(admin doctor | grep -c 'REINDEX INDEX public.same')" = 2 ]
+}

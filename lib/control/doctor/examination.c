@@ -149,7 +149,9 @@ struct findings {
 static bool is_repeated(const struct findings *f, const struct finding *x)
 {
     for (size_t i = f->count; i > 0 && f->list[i - 1].rule == x->rule; i--)
-        if (f->list[i - 1].node == x->node && strcmp(f->list[i - 1].what, x->what) == 0)
+        if (f->list[i - 1].node == x->node && strcmp(f->list[i - 1].what, x->what) == 0 &&
+            (x->advice == NULL || f->list[i - 1].advice == NULL ||
+             strcmp(f->list[i - 1].advice, x->advice) == 0))
             return true;
     return false;
 }

@@ -1,6 +1,7 @@
 /* The doctor's rules on the versions of libraries. */
 #include <inttypes.h>
 
+#include "cluster/version.h"
 #include "control/doctor/rules.h"
 
 bool doctor_has_other_libraries(const struct facts *s, const struct cluster_node *n,
@@ -29,7 +30,11 @@ bool doctor_needs_rebuild(const struct facts *s, const struct changed_index *x, 
                      x->is_unused && !x->is_partition_key ? ", and no query uses it" : "",
                      x->changes, x->is_unwritable ? "; this node refuses writes to it" : "");
     out->advice = arena_printf(
-        s->a, "when all nodes have the same versions, in database %s%s: " COMMAND("REINDEX %s %s"),
+        s->a,
+        "%swhen all nodes have the same versions, in database %s%s: " COMMAND("REINDEX %s %s"),
+        x->is_unwritable || gate_is_open(s->plane->txns, GATE_CORRECTED_RESULTS)
+            ? ""
+            : "after \"upgrade finalize\", and ",
         x->database,
         x->has_stale_collator ? ", in one transaction with ALTER COLLATION ... REFRESH VERSION"
                               : "",

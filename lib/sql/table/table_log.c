@@ -121,8 +121,8 @@ status refuse_unchecked_entry(struct table *t, size_t index, const struct table_
     return status_hint(status_new(ST_WRONG_STATE,
                                   "index \"%s\" is outdated, and cannot check rows for conflicts",
                                   t->layout->indexes[index].desc->name),
-                       "A job rebuilds it when all nodes have the same libraries, or run REINDEX. "
-                       "\"linera-admin doctor\" shows the cause.");
+                       "Run REINDEX, which also reports duplicates. A job tries that once, when "
+                       "all nodes have the same libraries.");
 }
 
 status log_change(struct table *t, const struct table_row *old, const struct table_row *row)

@@ -120,7 +120,13 @@ status online_reindex(const struct ddl *d, const struct reindex_scope *scope)
 status ddl_rebuild_index(struct sql_context *c, struct arena *a, uint32_t table_oid,
                          uint32_t index_oid, uint64_t *job)
 {
-    const char       *text = arena_printf(a, "rebuild the outdated index with OID %u", index_oid);
+    const struct table_desc *t = catalog_peek_table(c->catalog, table_oid);
+    size_t                   at = t != NULL ? table_index_position(t, index_oid) : 0;
+
+    *job = 0;
+    if (t == NULL || at == t->index_count)
+        return STATUS_OK;
+    const char *text = arena_printf(a, "rebuild the outdated index \"%s\"", t->indexes[at].name);
     struct ddl_hooks  hooks = {.job_text = slice_cstr(text)};
     struct ddl_result result = {0};
     struct ddl        d = {
