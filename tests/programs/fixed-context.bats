@@ -37,6 +37,46 @@ SQL
     answers <<<'set search_path = app, public ;; insert into t values (1) returning g => -1'
 }
 
+@test "a function still finds a helper whose schema was renamed" {
+    q "create schema util; $(define 'util.helper(i int) returns int' -i); $(define 'f(i int) returns int' 'helper(i)')"
+    q "set search_path = public, util; create table t as select 1 a; create index on t (f(a)); alter schema util rename to tools"
+    answers <<<'set search_path = public, tools ;; insert into t values (2) ;; select f(a) from t where f(a) = -2 => -2'
+    q 'alter database postgres set search_path = public, tools'
+    admin range check
+}
+
+@test "a loaded dump takes the database's settings, and an index changes no call on another table" {
+    export LINERA_URL=postgresql://postgres@127.0.0.1:$SQL_PORT/postgres
+    q "alter database postgres set timezone = 'Asia/Tokyo'; create schema util; alter database postgres set search_path = public, util"
+    q "$(define 'util.inner_day(t timestamptz) returns date' t); $(define 'day(t timestamptz) returns date' 'inner_day(t)');
+        $(define 'parsed(s text) returns date' s::date); create table other (at timestamptz);
+        create table t (at timestamptz, d date generated always as (day(at)) stored, s text, p date generated always as (parsed(s)) stored);
+        create unique index on t (day(at)); insert into t (at, s) values ('2020-01-01 20:00Z', '01/02/2020'); insert into other select at from t"
+    PGTZ=UTC answers <<<'select day(t.at), day(other.at) from t, other => 2020-01-02|2020-01-01'
+    q 'create database copy'
+    linera-dump sql postgres -o "$BATS_TEST_TMPDIR/dump"
+    linera-dump restore "$BATS_TEST_TMPDIR/dump" --database copy
+    PGDATABASE=copy answers <<<"select d, day(at), p from t ;; insert into t values ('2020-01-02 03:00Z') => 2020-01-02|2020-01-02|2020-01-02 23505"
+}
+
+@test "a check that only holds when a row is written stops neither an undo nor a new column" {
+    q "create type state as enum ('open', 'done'); create table allowed as select 1 k; create domain later as timestamptz check (value >= now());
+        create function is_allowed(int) returns bool language sql as 'select exists (select from allowed where k = \$1)';
+        create table t (k int check (is_allowed(k)), s state, due later check (s = 'done' or due >= now()))"
+    q "insert into t values (1, 'open', now()); delete from allowed"
+    q 'drop table t'
+    answers <<<"undrop table t ;; alter table t add r float8 default random() ;; select k from t ;; insert into t values (1, 'done') => 1 23514"
+    q "create function is_own(s text) returns bool language plpgsql as 'begin return s = current_setting(''app.tenant''); end';
+        create function is_recent(at timestamptz) returns bool language plpgsql as 'begin return at >= now(); end';
+        create function is_small(i int) returns bool language plpgsql as 'begin return i < 9; end';
+        create table u (s text check (is_own(s)), at timestamptz check (is_recent(at)), i int check (is_small(i)));
+        set app.tenant = 'a'; insert into u values ('a', now(), 5)"
+    answers <<'SQL'
+drop table u ;; undrop table u ;; drop table u =>
+create or replace function is_small(i int) returns bool language plpgsql as 'begin return i < 5; end' ;; undrop table u => 23514
+SQL
+}
+
 @test "the time zone and the styles are those of the definition, also around a function's own SET clause" {
     q "$(define 'inner_hour(t timestamptz) returns text' 'extract(hour from t)' "set timezone = 'UTC' set search_path = pg_catalog");
         $(define 'shown(t timestamptz) returns text' "inner_hour(t) || '/' || t || '/' || inner_hour(t) || '/' || current_setting('timezone')");

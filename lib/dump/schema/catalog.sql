@@ -119,7 +119,29 @@ others AS (
     UNION ALL SELECT 'pg_proc'::regclass, oid, kind, name, proowner FROM routines
     UNION ALL SELECT 'pg_publication'::regclass, oid, 'PUBLICATION', quote_ident(pubname), pubowner FROM pg_publication, wanted WHERE everything
     UNION ALL SELECT 'pg_largeobject'::regclass, oid, 'LARGE OBJECT', oid::text, lomowner FROM large_objects
-    UNION ALL SELECT 'pg_operator'::regclass, oid, 'OPERATOR', name, oprowner FROM operators)
+    UNION ALL SELECT 'pg_operator'::regclass, oid, 'OPERATOR', name, oprowner FROM operators),
+-- The elements of a list are quoted one by one.
+settings AS (
+    SELECT setdatabase, setrole, n, option_name, format(' SET %I TO %s', option_name, CASE
+        WHEN option_name ~ '^(search_path|temp_tablespaces|\w+_preload_libraries)$' THEN (
+            SELECT coalesce(string_agg(quote_literal(coalesce(replace(m[1], '""', '"'), m[2])), ', ' ORDER BY k), '''''')
+            FROM regexp_matches(option_value, '"((?:[^"]|"")*)"|([^,\s"]+)', 'g') WITH ORDINALITY e (m, k))
+        ELSE quote_literal(option_value) END) AS clause
+    FROM (SELECT setdatabase, setrole, n, split_part(o, '=', 1) AS option_name, substr(o, strpos(o, '=') + 1) AS option_value
+        FROM pg_db_role_setting, unnest(setconfig) WITH ORDINALITY u (o, n)
+        WHERE o NOT LIKE 'linera.tenant=%' AND (setrole <> 0 OR o !~ '^linera\.(dialect|locale)=')) s, wanted
+    WHERE setdatabase IN (SELECT oid FROM this_database) OR (setdatabase = 0 AND roles AND setrole NOT IN (TABLE neighbours)
+        AND NOT (setrole = ANY (confined) AND (setrole, option_name) IN (
+            SELECT setrole, split_part(o, '=', 1) FROM pg_db_role_setting JOIN this_database d ON d.oid = setdatabase, unnest(setconfig) o)))),
+set_statements AS (
+    SELECT n, lower(option_name) ~ '^(search_path|timezone|datestyle|intervalstyle|extra_float_digits|bytea_output)$' AS is_early,
+        option_name = 'gc_window' OR option_name LIKE 'linera.%' AS own,
+        concat(option_name, ' of ', CASE WHEN setrole <> 0 THEN 'role ' || setrole::regrole WHEN setdatabase = 0 THEN 'all roles'
+            ELSE 'the database' END) AS name, concat(setdatabase = 0, nullif(setrole, 0)::regrole) AS owner, CASE
+            WHEN setdatabase = 0 AND setrole <> ALL (confined) THEN concat('ALTER ROLE ', coalesce(nullif(setrole, 0)::regrole::text, 'ALL'), clause)
+            WHEN setrole = 0 THEN format(on_database, 'ALTER DATABASE ', clause)
+            ELSE format(on_database, format('ALTER ROLE %s IN DATABASE ', setrole::regrole), clause) END AS sql
+    FROM settings, wanted)
 
 --@ refuse: objects that no section below can dump
 SELECT format('%s is not a user table, view or sequence', t::regclass) AS sql FROM wanted, unnest(tables) t
@@ -219,6 +241,9 @@ FROM linera_catalog.placement p, wanted, LATERAL (
     UNION ALL SELECT 4, 'PLACEMENT RESTRICTED', 'PLACEMENT RESTRICTED' WHERE is_restricted
     UNION ALL SELECT 5, 'the zone rule', format('CONFIGURE ZONE USING %L', zone) WHERE zone IS NOT NULL) c
 WHERE p.kind = 'database' AND p.oid IN (SELECT oid FROM this_database) ORDER BY step, clause
+
+--@ before: the settings that indexes and generated columns keep
+SELECT name, own, sql FROM set_statements WHERE is_early ORDER BY owner, n
 
 --@ before: schemas, extensions, collations, text search, sequences
 SELECT sql FROM (
@@ -598,27 +623,9 @@ SELECT sql FROM (
         FROM events WHERE evtenabled <> 'D') s
 ORDER BY step, evtname
 
---@ after: settings, last, because they affect new sessions. The elements of a list are quoted one by one.
-, settings AS (
-    SELECT setdatabase, setrole, n, option_name, format(' SET %I TO %s', option_name, CASE
-        WHEN option_name ~ '^(search_path|temp_tablespaces|\w+_preload_libraries)$' THEN (
-            SELECT coalesce(string_agg(quote_literal(coalesce(replace(m[1], '""', '"'), m[2])), ', ' ORDER BY k), '''''')
-            FROM regexp_matches(option_value, '"((?:[^"]|"")*)"|([^,\s"]+)', 'g') WITH ORDINALITY e (m, k))
-        ELSE quote_literal(option_value) END) AS clause
-    FROM (SELECT setdatabase, setrole, n, split_part(o, '=', 1) AS option_name, substr(o, strpos(o, '=') + 1) AS option_value
-        FROM pg_db_role_setting, unnest(setconfig) WITH ORDINALITY u (o, n)
-        WHERE o NOT LIKE 'linera.tenant=%' AND (setrole <> 0 OR o !~ '^linera\.(dialect|locale)=')) s, wanted
-    WHERE setdatabase IN (SELECT oid FROM this_database) OR (setdatabase = 0 AND roles AND setrole NOT IN (TABLE neighbours)
-        AND NOT (setrole = ANY (confined) AND (setrole, option_name) IN (
-            SELECT setrole, split_part(o, '=', 1) FROM pg_db_role_setting JOIN this_database d ON d.oid = setdatabase, unnest(setconfig) o))))
+--@ after: the other settings, last, because they affect new sessions
 SELECT name, own, sql FROM (
-    SELECT n, option_name = 'gc_window' OR option_name LIKE 'linera.%' AS own,
-        concat(option_name, ' of ', CASE WHEN setrole <> 0 THEN 'role ' || setrole::regrole WHEN setdatabase = 0 THEN 'all roles'
-            ELSE 'the database' END) AS name, concat(setdatabase = 0, nullif(setrole, 0)::regrole) AS owner, CASE
-            WHEN setdatabase = 0 AND setrole <> ALL (confined) THEN concat('ALTER ROLE ', coalesce(nullif(setrole, 0)::regrole::text, 'ALL'), clause)
-            WHEN setrole = 0 THEN format(on_database, 'ALTER DATABASE ', clause)
-            ELSE format(on_database, format('ALTER ROLE %s IN DATABASE ', setrole::regrole), clause) END AS sql
-        FROM settings, wanted
+    SELECT n, own, name, owner, sql FROM set_statements WHERE NOT is_early
     UNION ALL SELECT 1, false, NULL, '', format(on_database, 'ALTER DATABASE ', ' CONNECTION LIMIT ' || datconnlimit) FROM this_database, wanted
         WHERE datconnlimit <> -1
     UNION ALL SELECT 2, false, NULL, '', format(on_database, 'ALTER DATABASE ', ' IS_TEMPLATE true') FROM this_database, wanted WHERE datistemplate) s

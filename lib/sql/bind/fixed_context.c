@@ -18,7 +18,7 @@
 /* The stored text has three lines. The first has seven numbers: the dialect, the newest dialect, the
  * date style, the date order, the interval style, extra_float_digits, and the flags below. The time
  * zone and the search path follow. */
-enum { ESCAPES_BYTES = 1, HAS_DOLLAR = 2, QUOTES_ALL = 4, CONFORMS = 8, IS_OPEN = 16 };
+enum { ESCAPES_BYTES = 1, HAS_DOLLAR = 2, QUOTES_ALL = 4, CONFORMS = 8 };
 
 enum { PATH_MAX_NAMES = 59 }; /* maintenance adds four, and search_path may have 63 */
 
@@ -150,9 +150,10 @@ static void append_default_path(struct catalog_view *v, struct arena *a, const s
     buf_append_cstr(path, "public");
 }
 
-/* Only schemas that exist, so that nobody can create one of the others later. */
-static status append_session_path(struct sql_context *c, struct arena *a,
-                                  const struct table_desc *t, struct buf *path)
+/* Only schemas that exist, so that nobody can create one of the others later. An empty path marks a
+ * session that loads a dump. Its settings suit the dump's format, so *s gets those of a login. */
+static status take_from_session(struct sql_context *c, struct arena *a, const struct table_desc *t,
+                                struct buf *path, struct sql_settings *s)
 {
     const char                *untrusted = untrusted_path(c->catalog, t->owner_oid), *setting;
     const struct schema_desc **schemas;
@@ -167,7 +168,8 @@ static status append_session_path(struct sql_context *c, struct arena *a,
     for (size_t i = 0; i < count; i++)
         if (!schemas[i]->is_temporary && (count > 1 || schemas[i]->oid != OID_SCHEMA_PG_CATALOG))
             append_schema(path, schemas[i]->name);
-    return STATUS_OK;
+    return path->size == 0 && c->login_settings != NULL ? c->login_settings(c, a, t->owner_oid, s)
+                                                        : STATUS_OK;
 }
 
 /* ---- recording ---- */
@@ -175,17 +177,16 @@ static status append_session_path(struct sql_context *c, struct arena *a,
 static status record(struct sql_context *c, struct arena *a, const struct table_desc *t,
                      const struct expr *e, bool takes_path, const char **stored)
 {
-    const struct sql_settings *s = &c->settings;
-    SCOPED(buf) struct buf     path = {.heap = arena_heap(a)};
+    struct sql_settings    values = c->settings, *s = &values;
+    SCOPED(buf) struct buf path = {.heap = arena_heap(a)};
 
     if (*stored != NULL || (e != NULL && !expr_depends_on(e, DEPENDS_CONTEXT)) ||
         !gate_is_open(catalog_view_txns(c->catalog), GATE_CORRECTED_RESULTS))
         return STATUS_OK;
     if (takes_path)
-        TRY_RETURN(append_session_path(c, a, t, &path));
+        TRY_RETURN(take_from_session(c, a, t, &path, s));
     int flags = ESCAPES_BYTES * s->bytea_output_escape + HAS_DOLLAR * s->has_dollar +
-                QUOTES_ALL * s->quotes_all + CONFORMS * s->standard_conforming_strings +
-                IS_OPEN * (path.size == 0);
+                QUOTES_ALL * s->quotes_all + CONFORMS * s->standard_conforming_strings;
 
     append_default_path(c->catalog, a, t, t->owner_oid, &path);
     *stored =
@@ -223,11 +224,11 @@ const char *fixed_context_renew(const struct sql_context *c, struct arena *a, co
 static status parse(struct sql_context *c, struct arena *a, const struct table_desc *t,
                     const char *stored, struct fixed_context *x)
 {
-    char       *zone = strchr(arena_strdup(a, stored), '\n');
-    char       *path = zone != NULL ? strchr(++zone, '\n') : NULL;
-    const char *own = schema_of(c->catalog, t);
-    unsigned    dialect, newest, style, order, intervals, flags;
-    int         digits;
+    char                  *zone = strchr(arena_strdup(a, stored), '\n');
+    char                  *path = zone != NULL ? strchr(++zone, '\n') : NULL;
+    SCOPED(buf) struct buf names = {.heap = arena_heap(a)};
+    unsigned               dialect, newest, style, order, intervals, flags;
+    int                    digits;
 
     if (path == NULL ||
         sscanf(stored, "%u %u %u %u %u %d %u", &dialect, &newest, &style, &order, &intervals,
@@ -236,7 +237,10 @@ static status parse(struct sql_context *c, struct arena *a, const struct table_d
         order > DATE_ORDER_YMD || intervals > INTERVAL_ISO_8601 || digits < -15 || digits > 1)
         return status_new(ST_CORRUPT, "relation \"%s\" has a damaged context", t->name);
     *path++ = '\0';
-    size_t names_max = strlen(path) / 2 + 1;
+    buf_printf(&names, "%s, ", path);
+    append_default_path(c->catalog, a, t, t->owner_oid,
+                        &names); /* schemas may have changed since */
+    size_t names_max = names.size / 2 + 1;
 
     *x = (struct fixed_context){
         .hash = XXH3_64bits_withSeed(stored, strlen(stored), t->schema_oid) | 1,
@@ -251,11 +255,8 @@ static status parse(struct sql_context *c, struct arena *a, const struct table_d
                      .quotes_all = (flags & QUOTES_ALL) != 0,
                      .standard_conforming_strings = (flags & CONFORMS) != 0},
         .zone_name = zone,
-        .path = ARENA_ARRAY(a, const char *, names_max + 1),
-        .is_open = (flags & IS_OPEN) != 0};
-    x->path_count = split_identifiers(path, x->path, names_max);
-    if (own != NULL) /* it may have been renamed */
-        x->path[x->path_count++] = arena_strdup(a, own);
+        .path = ARENA_ARRAY(a, const char *, names_max)};
+    x->path_count = split_identifiers(arena_cstr(a, buf_slice(&names)), x->path, names_max);
     st_clear(time_zone_find(c->time_zones, slice_cstr(zone), &x->settings.time_zone));
     return STATUS_OK;
 }
@@ -265,11 +266,11 @@ const char *maintenance_search_path(struct sql_context *c, struct arena *a,
 {
     const struct table_desc *t = catalog_peek_table(c->catalog, maintenance.table);
     SCOPED(buf) struct buf   path = {.heap = arena_heap(a)};
-    struct fixed_context     x = {.is_open = true};
+    struct fixed_context     x = {0};
 
     if (t != NULL && relation_is_materialized(t) && t->indexes[0].context != NULL)
         st_clear(parse(c, a, t, t->indexes[0].context, &x));
-    if (!x.is_open) {
+    if (x.path_count > 0) {
         for (size_t i = 0; i < MIN(x.path_count, (size_t)PATH_MAX_NAMES); i++)
             append_schema(&path, x.path[i]);
         return arena_printf(a, "%spg_temp", buf_cstr(&path));
@@ -369,7 +370,6 @@ static bool definition_has_call(const struct table_desc *t, const struct index_d
 static void keep_readers_names(const struct sql_context *c, struct fixed_context *x)
 {
     x->path_count = 0;
-    x->is_open = true;
     x->settings.standard_conforming_strings = c->settings.standard_conforming_strings;
     x->hash = hash_u64(x->hash) | 1;
 }

@@ -14,9 +14,8 @@ struct fixed_context {
     uint64_t            hash;      /* equal for equal contexts; never 0 */
     struct sql_settings settings;  /* only the fields of fixed_settings_copy() */
     const char         *zone_name; /* settings.time_zone is NULL if this node lacks the zone */
-    const char        **path;
+    const char        **path;      /* the caller's follows it, for names that have moved since */
     size_t              path_count;
-    bool                is_open; /* its creator had no usable path, so the caller's is appended */
 };
 
 /* The flags of enum dependency for one node, without its children. */
@@ -53,7 +52,7 @@ const char *maintenance_search_path(struct sql_context *c, struct arena *a,
 status MAY_YIELD bind_derived_text(struct sql_context *c, struct arena *a, const char *text,
                                    const char *stored, const struct table_desc *t, uint32_t type,
                                    int32_t typmod, struct expr **out) MUST_CHECK;
-/* For a routine call in a query on `t`: if an index or the partition key calls that routine, mark
+/* For a routine call on the columns of `t`, or on none: if an index or the partition key calls that routine, mark
  * the call with its context. The query then has the same result with every plan. The search path
  * stays the reader's unless the table's owner has the privileges of the routine's owner. */
 status fixed_context_follow(struct sql_context *c, struct arena *a, const struct table_desc *t,

@@ -158,7 +158,7 @@ static void take_fixed_path(struct frame *f, const struct caller_state *outside)
     size_t count = x->path_count;
 
     memcpy(names, x->path, count * sizeof *names);
-    for (size_t i = 0; x->is_open && i < outside->path_count; i++)
+    for (size_t i = 0; i < outside->path_count; i++)
         if (strncmp(outside->path[i], "pg_", strlen("pg_")) != 0)
             names[count++] = arena_strdup(f->arena, outside->path[i]);
     names[count++] = "pg_temp";

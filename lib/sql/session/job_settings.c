@@ -71,6 +71,24 @@ status job_take_owner_settings(struct sql_context *c, struct arena *a, uint32_t 
     return job_take_settings(c, a, t != NULL ? t->owner_oid : 0);
 }
 
+status job_login_settings(struct sql_context *c, struct arena *a, uint32_t role_oid,
+                          struct sql_settings *out)
+{
+    static const enum setting_id ids[] = {SETTING_DATE_STYLE,  SETTING_INTERVAL_STYLE,
+                                          SETTING_TIME_ZONE,   SETTING_EXTRA_FLOAT_DIGITS,
+                                          SETTING_LC_MONETARY, SETTING_BYTEA_OUTPUT};
+    SCOPED(arena) struct arena  *scratch = arena_new(arena_heap(a), c->account);
+    struct sql_context           job = *c;
+
+    job.routine_state = &(struct routine_state){0};
+    for (size_t i = 0; i < ARRAY_LEN(ids); i++)
+        TRY_RETURN(context_apply_setting(&job, ids[i], setting_def_at(ids[i])->fallback,
+                                         &(const char *){NULL}));
+    TRY_RETURN(job_take_settings(&job, scratch, role_oid));
+    *out = job.settings;
+    return STATUS_OK;
+}
+
 status job_override_setting(struct sql_context *c, const char *name, const char *value)
 {
     struct settings *settings = c->routine_state->job_settings;

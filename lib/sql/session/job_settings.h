@@ -16,4 +16,8 @@ status MAY_YIELD job_take_owner_settings(struct sql_context *c, struct arena *a,
 /* After either: replace one of those settings. */
 status job_override_setting(struct sql_context *c, const char *name, const char *value) MUST_CHECK;
 
+/* For sql_context.login_settings. It leaves `c` unchanged. */
+status MAY_YIELD job_login_settings(struct sql_context *c, struct arena *a, uint32_t role_oid,
+                                    struct sql_settings *out) MUST_CHECK;
+
 #endif

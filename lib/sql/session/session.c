@@ -2,6 +2,7 @@
 #include "base/budget.h"
 #include "sql/copier/losses.h"
 #include "sql/session/commands/slots.h"
+#include "sql/session/job_settings.h"
 #include "sql/session/session.h"
 
 #include <stdio.h>
@@ -343,6 +344,7 @@ static struct sql_session *session_new(struct sql_server *server, const struct s
                                       .sequence_last = sequence_last,
                                       .sequence_set = sequence_set,
                                       .setting_get = context_setting_get,
+                                      .login_settings = job_login_settings,
                                       .setting_set = context_setting_set,
                                       .undo = &s->undo,
                                       .facts = &session_facts};

@@ -528,6 +528,13 @@ static status record_partitioning(struct sql_context *c, struct arena *a, struct
     return STATUS_OK;
 }
 
+/* Every computed key gets a context. One without is from an older release, whose results for it may
+ * have been others. */
+static const struct expr *unless_computed(const struct expr *key)
+{
+    return key->kind == EXPR_COLUMN ? key : NULL;
+}
+
 status partition_versions_record(struct sql_context *c, struct arena *a, struct table_desc *t)
 {
     const struct partitioning *key = &t->hierarchy.partitioning;
@@ -536,7 +543,7 @@ status partition_versions_record(struct sql_context *c, struct arena *a, struct 
     t->indexes[0].versions = NULL;
     for (size_t i = 0; i < key->part_count; i++) {
         TRY_RETURN(partition_key_expression(c, a, t, i, t, &e));
-        TRY_RETURN(fixed_context_record(c, a, t, e, &t->indexes[0].context));
+        TRY_RETURN(fixed_context_record(c, a, t, unless_computed(e), &t->indexes[0].context));
     }
     return may_need_icu(t, t->indexes) ? record_partitioning(c, a, t, VERIFIED_YES) : STATUS_OK;
 }
@@ -698,7 +705,7 @@ static status adopt_key(struct sql_context *c, struct arena *a, struct table_des
         bool had_context = x->context != NULL;
 
         TRY_RETURN(partition_key_expression(c, a, t, i, t, &e));
-        TRY_RETURN(fixed_context_assume(c, a, t, e, &x->context));
+        TRY_RETURN(fixed_context_assume(c, a, t, unless_computed(e), &x->context));
         *is_due |= !had_context && x->context != NULL;
     }
     return STATUS_OK;

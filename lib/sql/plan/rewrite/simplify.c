@@ -289,11 +289,25 @@ struct simplify_walk {
     status        st;
 };
 
+static bool find_column(struct expr **e, void *column)
+{
+    if ((*e)->kind != EXPR_COLUMN)
+        return expr_walk_children(*e, find_column, column);
+    *(struct expr **)column = *e;
+    return false;
+}
+
+/* A call without columns is likely to be compared with one that has some. */
 static status follow_contexts(const struct level *lv, struct expr *call)
 {
-    for (; lv != NULL; lv = lv->parent)
+    struct expr *column = NULL;
+
+    (void)find_column(&call, &column);
+    for (int up = 0; lv != NULL; lv = lv->parent, up++)
         for (size_t i = 0; i < lv->q->table_count; i++)
-            if (lv->q->tables[i]->table != NULL)
+            if (lv->q->tables[i]->table != NULL &&
+                (column == NULL ||
+                 (column->column.levels_up == up && column->column.table == (int)i)))
                 TRY_RETURN(fixed_context_follow(lv->p->c, lv->p->a, lv->q->tables[i]->table, call));
     return STATUS_OK;
 }
