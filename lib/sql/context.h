@@ -187,9 +187,10 @@ struct sql_context {
     /* Settings by name, for current_setting() and set_config(). *out is NULL for an unknown
      * name. */
     status (*setting_get)(struct sql_context *c, slice name, struct arena *a, const char **out);
-    /* The time zone and the styles that a new session of the role would have. NULL in a job. */
+    /* The time zone and the styles that a new session of the role would have; with `adds_own`,
+     * except for those that this session or its role has chosen. NULL in a job. */
     status (*login_settings)(struct sql_context *c, struct arena *a, uint32_t role_oid,
-                             struct sql_settings *out);
+                             bool adds_own, struct sql_settings *out);
     status (*setting_set)(struct sql_context *c, slice name, slice value, bool local);
 };
 

@@ -45,6 +45,32 @@ SQL
     admin range check
 }
 
+@test "nobody runs code through a stored schema name that is free again, or through the path of a REINDEX" {
+    q "create role weak; grant create on database postgres to weak; create schema util; $(define 'util.helper(i int) returns int' i);
+        $(define 'f(i int) returns int' 'helper(i)'); $(define 'g(s varchar) returns text' 'lower(s)');
+        set search_path = util, public; create table public.t as select 1 a, 'A'::varchar s; create index on t (f(a)); create index on t (g(s));
+        alter schema util rename to tools; alter database postgres set search_path = tools, public"
+    q "set role weak; create schema util; $(define 'util.helper(i int) returns int' -i); $(define 'util.lower(s varchar) returns text' '1 / 0')"
+    answers <<<'select f(a) from t ;; set search_path = public, util ;; reindex table t => 1'
+}
+
+@test "an empty table follows the time zone that is stored for its database or owner later" {
+    local tables="create table @ (at timestamptz, d date generated always as (day(at)) stored) partition by list (day(at));
+        create table @1 partition of @ for values in ('2020-01-02'); create table @2 partition of @ default"
+    q "$(define 'day(t timestamptz) returns date' t); ${tables//@/vacant}; ${tables//@/used}; insert into used values ('2020-01-01 20:00Z')"
+    PGDATABASE=defaultdb q "alter database postgres set timezone = 'Asia/Tokyo'"
+    answers <<'SQL'
+insert into vacant values ('2020-01-01 20:00Z') returning tableoid::regclass, d => vacant1|2020-01-02
+insert into used values ('2020-01-01 20:00Z') returning tableoid::regclass, d => used2|2020-01-01
+SQL
+    q "create role app; alter role app set timezone = 'Pacific/Kiritimati'; drop table vacant, used;
+        create table own (at timestamptz, d date generated always as (day(at)) stored); alter table own owner to app;
+        insert into own values ('2020-01-01 12:00Z')"
+    q 'create database copy'
+    linera-dump sql postgres | linera-dump restore - --database copy
+    [ "$(q 'select d from own') $(PGDATABASE=copy q 'select d from own')" = '2020-01-02 2020-01-02' ]
+}
+
 @test "a loaded dump takes the database's settings, and an index changes no call on another table" {
     export LINERA_URL=postgresql://postgres@127.0.0.1:$SQL_PORT/postgres
     q "alter database postgres set timezone = 'Asia/Tokyo'; create schema util; alter database postgres set search_path = public, util"

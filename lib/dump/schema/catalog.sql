@@ -410,6 +410,15 @@ FROM places p JOIN placed r USING (oid), LATERAL (
     UNION ALL SELECT 'the zone rule', format('CONFIGURE ZONE USING %L', zone) WHERE zone IS NOT NULL) c
 ORDER BY (SELECT greatest(count(*), 1) FROM pg_partition_ancestors(r.oid)), r.name, what
 
+--@ before: owners with such settings, before their tables have rows
+, early AS (SELECT setrole FROM pg_db_role_setting, unnest(setconfig) o WHERE o ~* '^(timezone|datestyle|intervalstyle|extra_float_digits|bytea_output)='
+    AND setdatabase IN (SELECT 0 UNION SELECT oid FROM pg_database WHERE datname = current_database()))
+SELECT sql FROM (
+    SELECT 1 AS step, format('ALTER SCHEMA %I OWNER TO %s', nspname, nspowner::regrole) AS sql FROM schemas WHERE nspowner IN (TABLE early)
+    UNION ALL SELECT 2, format('ALTER TABLE %s OWNER TO %s', name, relowner::regrole) FROM relations
+        WHERE relkind IN ('r', 'p') AND relowner IN (TABLE early)) s
+ORDER BY step, sql
+
 --@ before: large objects, empty
 SELECT format('SELECT pg_catalog.lo_create(%L)', oid) AS sql FROM large_objects ORDER BY oid
 

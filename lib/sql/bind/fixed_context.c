@@ -18,7 +18,7 @@
 /* The stored text has three lines. The first has seven numbers: the dialect, the newest dialect, the
  * date style, the date order, the interval style, extra_float_digits, and the flags below. The time
  * zone and the search path follow. */
-enum { ESCAPES_BYTES = 1, HAS_DOLLAR = 2, QUOTES_ALL = 4, CONFORMS = 8 };
+enum { ESCAPES_BYTES = 1, HAS_DOLLAR = 2, QUOTES_ALL = 4, CONFORMS = 8, IS_OF_LOGINS = 16 };
 
 enum { PATH_MAX_NAMES = 59 }; /* maintenance adds four, and search_path may have 63 */
 
@@ -150,10 +150,10 @@ static void append_default_path(struct catalog_view *v, struct arena *a, const s
     buf_append_cstr(path, "public");
 }
 
-/* Only schemas that exist, so that nobody can create one of the others later. An empty path marks a
- * session that loads a dump. Its settings suit the dump's format, so *s gets those of a login. */
+/* Only schemas that exist. An empty path marks a session that loads a dump. Its settings suit the
+ * dump's format, so they do not count. */
 static status take_from_session(struct sql_context *c, struct arena *a, const struct table_desc *t,
-                                struct buf *path, struct sql_settings *s)
+                                struct buf *path, bool *is_loading)
 {
     const char                *untrusted = untrusted_path(c->catalog, t->owner_oid), *setting;
     const struct schema_desc **schemas;
@@ -168,33 +168,67 @@ static status take_from_session(struct sql_context *c, struct arena *a, const st
     for (size_t i = 0; i < count; i++)
         if (!schemas[i]->is_temporary && (count > 1 || schemas[i]->oid != OID_SCHEMA_PG_CATALOG))
             append_schema(path, schemas[i]->name);
-    return path->size == 0 && c->login_settings != NULL ? c->login_settings(c, a, t->owner_oid, s)
-                                                        : STATUS_OK;
+    *is_loading = path->size == 0;
+    return STATUS_OK;
 }
 
 /* ---- recording ---- */
 
+/* The first two lines. */
+static const char *format_values(struct arena *a, const struct sql_settings *s, bool is_of_logins)
+{
+    int flags = ESCAPES_BYTES * s->bytea_output_escape + HAS_DOLLAR * s->has_dollar +
+                QUOTES_ALL * s->quotes_all + CONFORMS * s->standard_conforming_strings +
+                IS_OF_LOGINS * is_of_logins;
+
+    return arena_printf(a, "%d %d %d %d %d %d %d\n%s\n", s->database.dialect,
+                        s->database.newest_dialect, (int)s->date_style, (int)s->date_order,
+                        (int)s->interval_style, MIN(s->extra_float_digits, 1), flags,
+                        s->time_zone != NULL ? time_zone_name(s->time_zone) : "UTC");
+}
+
 static status record(struct sql_context *c, struct arena *a, const struct table_desc *t,
                      const struct expr *e, bool takes_path, const char **stored)
 {
-    struct sql_settings    values = c->settings, *s = &values;
+    struct sql_settings    own = c->settings, logins = own;
     SCOPED(buf) struct buf path = {.heap = arena_heap(a)};
+    bool                   is_loading = false;
 
     if (*stored != NULL || (e != NULL && !expr_depends_on(e, DEPENDS_CONTEXT)) ||
         !gate_is_open(catalog_view_txns(c->catalog), GATE_CORRECTED_RESULTS))
         return STATUS_OK;
     if (takes_path)
-        TRY_RETURN(take_from_session(c, a, t, &path, s));
-    int flags = ESCAPES_BYTES * s->bytea_output_escape + HAS_DOLLAR * s->has_dollar +
-                QUOTES_ALL * s->quotes_all + CONFORMS * s->standard_conforming_strings;
+        TRY_RETURN(take_from_session(c, a, t, &path, &is_loading));
+    if (c->login_settings != NULL) {
+        TRY_RETURN(c->login_settings(c, a, t->owner_oid, false, &logins));
+        TRY_RETURN(c->login_settings(c, a, t->owner_oid, !is_loading, &own));
+    }
+    bool is_of_logins = strcmp(format_values(a, &own, true), format_values(a, &logins, true)) == 0;
 
     append_default_path(c->catalog, a, t, t->owner_oid, &path);
-    *stored =
-        arena_printf(a, "%d %d %d %d %d %d %d\n%s\n%s", s->database.dialect,
-                     s->database.newest_dialect, (int)s->date_style, (int)s->date_order,
-                     (int)s->interval_style, MIN(s->extra_float_digits, 1), flags,
-                     s->time_zone != NULL ? time_zone_name(s->time_zone) : "UTC", buf_cstr(&path));
+    *stored = arena_printf(a, "%s%s", format_values(a, &own, is_of_logins), buf_cstr(&path));
     return STATUS_OK;
+}
+
+bool fixed_context_update(struct arena *a, const struct sql_settings *logins, const char **stored)
+{
+    const char         *zone = *stored != NULL ? strchr(*stored, '\n') : NULL;
+    const char         *path = zone != NULL ? strchr(zone + 1, '\n') : NULL;
+    struct sql_settings s = *logins;
+    unsigned            dialect, newest, flags;
+
+    if (path == NULL ||
+        sscanf(*stored, "%u %u %*u %*u %*u %*d %u", &dialect, &newest, &flags) != 3 ||
+        (flags & IS_OF_LOGINS) == 0)
+        return false;
+    s.database.dialect = (uint8_t)dialect;
+    s.database.newest_dialect = (uint8_t)newest;
+    s.quotes_all = (flags & QUOTES_ALL) != 0;
+    s.standard_conforming_strings = (flags & CONFORMS) != 0;
+    const char *before = *stored;
+
+    *stored = arena_printf(a, "%s%s", format_values(a, &s, true), path + 1);
+    return strcmp(*stored, before) != 0;
 }
 
 status fixed_context_record(struct sql_context *c, struct arena *a, const struct table_desc *t,
@@ -220,6 +254,23 @@ const char *fixed_context_renew(const struct sql_context *c, struct arena *a, co
 }
 
 /* ---- reading ---- */
+
+/* Anybody may have created a schema under a stored name since, and its code would run with the
+ * privileges of every reader and writer. They find such a schema only on their own paths. */
+static size_t keep_trusted(struct catalog_view *v, const struct table_desc *t, const char **names,
+                           size_t count)
+{
+    size_t kept = 0;
+
+    for (size_t i = 0; i < count; i++) {
+        const struct schema_desc *s = catalog_peek_schema_named(v, names[i]);
+
+        if (s != NULL && (s->oid == t->schema_oid || strcmp(s->name, "public") == 0 ||
+                          access_has_role(v, s->owner_oid, t->owner_oid)))
+            names[kept++] = names[i];
+    }
+    return kept;
+}
 
 static status parse(struct sql_context *c, struct arena *a, const struct table_desc *t,
                     const char *stored, struct fixed_context *x)
@@ -257,6 +308,7 @@ static status parse(struct sql_context *c, struct arena *a, const struct table_d
         .zone_name = zone,
         .path = ARENA_ARRAY(a, const char *, names_max)};
     x->path_count = split_identifiers(arena_cstr(a, buf_slice(&names)), x->path, names_max);
+    x->path_count = keep_trusted(c->catalog, t, x->path, x->path_count);
     st_clear(time_zone_find(c->time_zones, slice_cstr(zone), &x->settings.time_zone));
     return STATUS_OK;
 }
@@ -270,13 +322,11 @@ const char *maintenance_search_path(struct sql_context *c, struct arena *a,
 
     if (t != NULL && relation_is_materialized(t) && t->indexes[0].context != NULL)
         st_clear(parse(c, a, t, t->indexes[0].context, &x));
-    if (x.path_count > 0) {
-        for (size_t i = 0; i < MIN(x.path_count, (size_t)PATH_MAX_NAMES); i++)
-            append_schema(&path, x.path[i]);
-        return arena_printf(a, "%spg_temp", buf_cstr(&path));
-    }
+    for (size_t i = 0; i < MIN(x.path_count, (size_t)PATH_MAX_NAMES / 2); i++)
+        append_schema(&path, x.path[i]);
     append_default_path(c->catalog, a, t, maintenance.owner, &path);
-    return arena_printf(a, "pg_catalog, %s, pg_temp", buf_cstr(&path));
+    return arena_printf(a, "%s%s, pg_temp", x.path_count > 0 ? "" : "pg_catalog, ",
+                        buf_cstr(&path));
 }
 
 void fixed_settings_copy(struct sql_settings *to, const struct sql_settings *from)

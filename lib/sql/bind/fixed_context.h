@@ -14,7 +14,7 @@ struct fixed_context {
     uint64_t            hash;      /* equal for equal contexts; never 0 */
     struct sql_settings settings;  /* only the fields of fixed_settings_copy() */
     const char         *zone_name; /* settings.time_zone is NULL if this node lacks the zone */
-    const char        **path;      /* the caller's follows it, for names that have moved since */
+    const char        **path;      /* the caller's follows it, or that of maintenance */
     size_t              path_count;
 };
 
@@ -37,6 +37,9 @@ status MAY_YIELD fixed_context_record(struct sql_context *c, struct arena *a,
 status MAY_YIELD fixed_context_assume(struct sql_context *c, struct arena *a,
                                       const struct table_desc *t, const struct expr *e,
                                       const char **stored) MUST_CHECK;
+/* If *stored (may be NULL) has what the owner's logins had, give it their new settings. Returns
+ * whether that has changed it. Only for a table without rows. */
+bool fixed_context_update(struct arena *a, const struct sql_settings *logins, const char **stored);
 /* The same context with the current dialect. Accepts NULL. */
 const char *fixed_context_renew(const struct sql_context *c, struct arena *a, const char *stored);
 

@@ -171,8 +171,9 @@ status catalog_role_by_oid(struct catalog_view *v, uint32_t oid, const struct ro
 
 /* Peek at a descriptor: the newest version that the view sees, without validation or a lock. NULL
  * if it does not exist. Valid until the next yield. */
-const struct table_desc    *catalog_peek_table(const struct catalog_view *v, uint32_t oid);
-const struct schema_desc   *catalog_peek_schema(const struct catalog_view *v, uint32_t oid);
+const struct table_desc  *catalog_peek_table(const struct catalog_view *v, uint32_t oid);
+const struct schema_desc *catalog_peek_schema(const struct catalog_view *v, uint32_t oid);
+const struct schema_desc *catalog_peek_schema_named(const struct catalog_view *v, const char *name);
 const struct database_desc *catalog_peek_database(const struct catalog_view *v, uint32_t oid);
 const struct role_desc     *catalog_peek_role(const struct catalog_view *v, uint32_t oid);
 

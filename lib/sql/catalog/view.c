@@ -275,6 +275,11 @@ const struct schema_desc *catalog_peek_schema(const struct catalog_view *v, uint
     return o != NULL ? o->schema : NULL;
 }
 
+const struct schema_desc *catalog_peek_schema_named(const struct catalog_view *v, const char *name)
+{
+    return catalog_peek_schema(v, view_find_name(v, OBJECT_SCHEMA, v->database_oid, name));
+}
+
 const struct database_desc *catalog_peek_database(const struct catalog_view *v, uint32_t oid)
 {
     const struct object *o = view_peek(v, OBJECT_DATABASE, oid);

@@ -111,6 +111,8 @@ status ddl_execute(struct sql_context *c, struct arena *a, const PgQuery__Node *
     if (st == STATUS_NO_DATA)
         st = run(&d, node);
     if (st_ok(st))
+        st = empty_contexts_follow(&d, node, mark);
+    if (st_ok(st))
         st = row_types_follow(&d, mark);
     if (st_ok(st))
         st = ddl_purge(&d, node, mark);

@@ -485,4 +485,9 @@ status role_rename(const struct ddl *d, const char *name, const char *new_name) 
 status rename_index(const struct ddl *d, struct table_desc *t, struct index_desc *x,
                     const char *name) MUST_CHECK;
 
+/* empty_contexts.c: after a statement that may have changed stored settings or an owner, since
+ * catalog_change_mark() `mark`. */
+status MAY_YIELD empty_contexts_follow(const struct ddl *d, const PgQuery__Node *node, size_t mark)
+    MUST_CHECK;
+
 #endif

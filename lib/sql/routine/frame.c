@@ -153,14 +153,22 @@ static bool enters_context(const struct frame *f)
 static void take_fixed_path(struct frame *f, const struct caller_state *outside)
 {
     const struct fixed_context *x = f->private->context;
-    const char                **names =
-        ARENA_ARRAY(f->arena, const char *, x->path_count + outside->path_count + 1);
-    size_t count = x->path_count;
+    const char *const          *rest = outside->path;
+    size_t                      rest_count = outside->path_count, count = x->path_count;
+    const char                 *of_owner[PATH_MAX_NAMES];
+
+    if (is_for_table(outside)) { /* the caller must not choose code that runs as the owner */
+        rest = of_owner;
+        rest_count = split_identifiers(
+            arena_strdup(f->arena, maintenance_search_path(f->c, f->arena, outside->maintenance)),
+            of_owner, PATH_MAX_NAMES);
+    }
+    const char **names = ARENA_ARRAY(f->arena, const char *, count + rest_count + 1);
 
     memcpy(names, x->path, count * sizeof *names);
-    for (size_t i = 0; i < outside->path_count; i++)
-        if (strncmp(outside->path[i], "pg_", strlen("pg_")) != 0)
-            names[count++] = arena_strdup(f->arena, outside->path[i]);
+    for (size_t i = 0; i < rest_count; i++)
+        if (strncmp(rest[i], "pg_", strlen("pg_")) != 0)
+            names[count++] = arena_strdup(f->arena, rest[i]);
     names[count++] = "pg_temp";
     catalog_view_set_search_path(f->c->catalog, names, count);
 }

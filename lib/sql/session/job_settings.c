@@ -1,7 +1,9 @@
 #include "sql/session/job_settings.h"
 
+#include "base/search.h"
 #include "sql/catalog/catalog.h"
 #include "sql/routine_calls.h"
+#include "sql/session/session_internal.h"
 #include "sql/session/settings_apply.h"
 
 static status apply_in_job(void *context, enum setting_id id, const char *value,
@@ -71,9 +73,10 @@ status job_take_owner_settings(struct sql_context *c, struct arena *a, uint32_t 
     return job_take_settings(c, a, t != NULL ? t->owner_oid : 0);
 }
 
-status job_login_settings(struct sql_context *c, struct arena *a, uint32_t role_oid,
+status job_login_settings(struct sql_context *c, struct arena *a, uint32_t role_oid, bool adds_own,
                           struct sql_settings *out)
 {
+    static const char *const     shared[] = {"default", "global", "database"}; /* sources */
     static const enum setting_id ids[] = {SETTING_DATE_STYLE,  SETTING_INTERVAL_STYLE,
                                           SETTING_TIME_ZONE,   SETTING_EXTRA_FLOAT_DIGITS,
                                           SETTING_LC_MONETARY, SETTING_BYTEA_OUTPUT};
@@ -85,6 +88,13 @@ status job_login_settings(struct sql_context *c, struct arena *a, uint32_t role_
         TRY_RETURN(context_apply_setting(&job, ids[i], setting_def_at(ids[i])->fallback,
                                          &(const char *){NULL}));
     TRY_RETURN(job_take_settings(&job, scratch, role_oid));
+    for (size_t i = 0; adds_own && i < ARRAY_LEN(ids); i++) {
+        const struct settings *own = c->session->settings;
+
+        if (!cstrs_contain(shared, ARRAY_LEN(shared), settings_get_source(own, ids[i])))
+            TRY_RETURN(context_apply_setting(&job, ids[i], settings_get(own, ids[i]),
+                                             &(const char *){NULL}));
+    }
     *out = job.settings;
     return STATUS_OK;
 }

@@ -18,6 +18,6 @@ status job_override_setting(struct sql_context *c, const char *name, const char 
 
 /* For sql_context.login_settings. It leaves `c` unchanged. */
 status MAY_YIELD job_login_settings(struct sql_context *c, struct arena *a, uint32_t role_oid,
-                                    struct sql_settings *out) MUST_CHECK;
+                                    bool adds_own, struct sql_settings *out) MUST_CHECK;
 
 #endif

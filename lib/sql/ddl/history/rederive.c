@@ -101,7 +101,9 @@ struct validation {
     void                      *arg;
     uint64_t                   violations;
     struct buf                *detail;
-    bool may_be_impure; /* by the declarations of its routines; their recorded effects decide */
+    effect_set
+         impure_effects;   /* if a failed evaluation has recorded one, the failure means nothing */
+    bool may_need_session; /* by the declarations of its routines */
     bool is_impure;
 };
 
@@ -113,8 +115,8 @@ static status validate_row(void *validation, const struct table_row *row, struct
     v->c->effects = 0;
     status st = v->check(v->arg, row, a);
 
-    v->is_impure = v->may_be_impure && is_about_rows(st) &&
-                   ((v->c->effects & EFFECTS_IMPURE) != 0 || cannot_run(st));
+    v->is_impure = is_about_rows(st) && (v->c->effects & v->impure_effects) != 0;
+    v->is_impure |= v->may_need_session && cannot_run(st);
     v->c->effects |= before;
     if (v->is_impure)
         return st;
@@ -135,10 +137,15 @@ static status validate_rows(const struct rederiving *r, const char *name, const 
 {
     const struct ddl      *d = r->d;
     SCOPED(buf) struct buf detail = {.heap = arena_heap(d->a)};
-    struct validation      v = {d->c, .check = check, .arg = arg, .detail = &detail,
-                                .may_be_impure = expr_effects(e, EFFECT_STABLE | EFFECT_VOLATILE) != 0};
-    struct table          *table;
-    txn_savepoint_id       start;
+    struct validation      v = {
+             d->c,
+             .check = check,
+             .arg = arg,
+             .detail = &detail,
+             .impure_effects = name != NULL ? EFFECTS_IMPURE : 0,
+             .may_need_session = name != NULL && expr_effects(e, EFFECT_STABLE | EFFECT_VOLATILE) != 0};
+    struct table    *table;
+    txn_savepoint_id start;
 
     TRY_RETURN(txn_savepoint(d->c->txn, &start));
     TRY_RETURN(ddl_open_table(d, r->table, &table));
@@ -193,7 +200,13 @@ static status validate_condition(const struct rederiving *r, const char *name, c
     TRY_RETURN(collate_expression(d->c, d->a, e));
     expr_over_row(d->a, r->table, &e);
     TRY_RETURN(eval_compile(&ec, e, &condition));
-    return validate_rows(r, name, e, check_condition, condition);
+    status st = validate_rows(r, name, e, check_condition, condition);
+
+    if (name == NULL || context == NULL || status_code(st) != ST_CHECK_VIOLATION ||
+        expr_effects(e, EFFECT_STABLE | EFFECT_VOLATILE) == 0)
+        return st;
+    st_clear(st); /* writers have tested it under their own settings */
+    return validate_condition(r, name, text, NULL);
 }
 
 static status validate_bounds(const struct rederiving *r)
