@@ -52,6 +52,15 @@ SQL
         alter schema util rename to tools; alter database postgres set search_path = tools, public"
     q "set role weak; create schema util; $(define 'util.helper(i int) returns int' -i); $(define 'util.lower(s varchar) returns text' '1 / 0')"
     answers <<<'select f(a) from t ;; set search_path = public, util ;; reindex table t => 1'
+    q "grant create on schema public to weak; set role weak; $(define 'public.lower(s varchar) returns text' '1 / 0')"
+    answers <<<"set search_path = '' ;; select public.g(s) from public.t => a"
+}
+
+@test "a build finds a helper in another role's schema, as the writers do" {
+    q "create role other; create schema lib authorization other; $(define 'lib.helper(i int) returns int' -i); $(define 'f(i int) returns int' 'helper(i)')"
+    q "create table t as select 1 a"
+    answers <<<'set search_path = public, lib ;; create unique index on t (f(a)) ;; create materialized view m as select f(1) ;; insert into t values (1) => 23505'
+    admin range check
 }
 
 @test "an empty table follows the time zone that is stored for its database or owner later" {

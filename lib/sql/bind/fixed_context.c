@@ -17,7 +17,7 @@
 
 /* The stored text has three lines. The first has seven numbers: the dialect, the newest dialect, the
  * date style, the date order, the interval style, extra_float_digits, and the flags below. The time
- * zone and the search path follow. */
+ * zone and the search path follow. In the path, pg_OID follows each schema of the creator. */
 enum { ESCAPES_BYTES = 1, HAS_DOLLAR = 2, QUOTES_ALL = 4, CONFORMS = 8, IS_OF_LOGINS = 16 };
 
 enum { PATH_MAX_NAMES = 59 }; /* maintenance adds four, and search_path may have 63 */
@@ -166,8 +166,10 @@ static status take_from_session(struct sql_context *c, struct arena *a, const st
         return STATUS_OK;
     TRY_RETURN(catalog_search_path(c->catalog, a, false, &schemas, &count));
     for (size_t i = 0; i < count; i++)
-        if (!schemas[i]->is_temporary && (count > 1 || schemas[i]->oid != OID_SCHEMA_PG_CATALOG))
+        if (!schemas[i]->is_temporary && (count > 1 || schemas[i]->oid != OID_SCHEMA_PG_CATALOG)) {
             append_schema(path, schemas[i]->name);
+            buf_printf(path, "pg_%u, ", schemas[i]->oid);
+        }
     *is_loading = path->size == 0;
     return STATUS_OK;
 }
@@ -255,21 +257,47 @@ const char *fixed_context_renew(const struct sql_context *c, struct arena *a, co
 
 /* ---- reading ---- */
 
-/* Anybody may have created a schema under a stored name since, and its code would run with the
- * privileges of every reader and writer. They find such a schema only on their own paths. */
-static size_t keep_trusted(struct catalog_view *v, const struct table_desc *t, const char **names,
-                           size_t count)
+static bool may_act_as(struct catalog_view *v, uint32_t role, uint32_t owner)
 {
-    size_t kept = 0;
+    const struct database_desc *database = catalog_own_database(v);
 
+    if (role == OID_ROLE_DATABASE_OWNER && database != NULL)
+        role = database->owner_oid;
+    return role != OID_ROLE_PUBLIC && access_has_role(v, role, owner);
+}
+
+/* `next` is the name after it in the stored path. */
+static enum schema_trust trust_in(struct catalog_view *v, const struct schema_desc *s,
+                                  uint32_t owner, const char *next)
+{
+    bool is_safe = may_act_as(v, s->owner_oid, owner);
+    char mark[16];
+
+    for (size_t i = 0; s->acl != NULL && i < s->acl->count; i++)
+        is_safe &= (s->acl->items[i].privileges & ACL_CREATE) == 0 ||
+                   may_act_as(v, s->acl->items[i].grantee, owner);
+    snprintf(mark, sizeof mark, "pg_%u", s->oid);
+    return is_safe                   ? TRUSTED_BY_ALL
+           : strcmp(next, mark) == 0 ? TRUSTED_BY_OWNER
+                                     : TRUSTED_BY_NOBODY;
+}
+
+/* Keep the names of the schemas that exist. */
+static void judge_path(struct catalog_view *v, struct arena *a, const struct table_desc *t,
+                       struct fixed_context *x)
+{
+    size_t count = x->path_count;
+
+    x->trust = ARENA_ARRAY(a, enum schema_trust, count);
+    x->path_count = 0;
     for (size_t i = 0; i < count; i++) {
-        const struct schema_desc *s = catalog_peek_schema_named(v, names[i]);
+        const struct schema_desc *s = catalog_peek_schema_named(v, x->path[i]);
 
-        if (s != NULL && (s->oid == t->schema_oid || strcmp(s->name, "public") == 0 ||
-                          access_has_role(v, s->owner_oid, t->owner_oid)))
-            names[kept++] = names[i];
+        if (s == NULL)
+            continue;
+        x->trust[x->path_count] = trust_in(v, s, t->owner_oid, i + 1 < count ? x->path[i + 1] : "");
+        x->path[x->path_count++] = x->path[i];
     }
-    return kept;
 }
 
 static status parse(struct sql_context *c, struct arena *a, const struct table_desc *t,
@@ -289,8 +317,8 @@ static status parse(struct sql_context *c, struct arena *a, const struct table_d
         return status_new(ST_CORRUPT, "relation \"%s\" has a damaged context", t->name);
     *path++ = '\0';
     buf_printf(&names, "%s, ", path);
-    append_default_path(c->catalog, a, t, t->owner_oid,
-                        &names); /* schemas may have changed since */
+    /* Schemas may have been renamed since. */
+    append_default_path(c->catalog, a, t, t->owner_oid, &names);
     size_t names_max = names.size / 2 + 1;
 
     *x = (struct fixed_context){
@@ -308,7 +336,7 @@ static status parse(struct sql_context *c, struct arena *a, const struct table_d
         .zone_name = zone,
         .path = ARENA_ARRAY(a, const char *, names_max)};
     x->path_count = split_identifiers(arena_cstr(a, buf_slice(&names)), x->path, names_max);
-    x->path_count = keep_trusted(c->catalog, t, x->path, x->path_count);
+    judge_path(c->catalog, a, t, x);
     st_clear(time_zone_find(c->time_zones, slice_cstr(zone), &x->settings.time_zone));
     return STATUS_OK;
 }
@@ -323,7 +351,8 @@ const char *maintenance_search_path(struct sql_context *c, struct arena *a,
     if (t != NULL && relation_is_materialized(t) && t->indexes[0].context != NULL)
         st_clear(parse(c, a, t, t->indexes[0].context, &x));
     for (size_t i = 0; i < MIN(x.path_count, (size_t)PATH_MAX_NAMES / 2); i++)
-        append_schema(&path, x.path[i]);
+        if (x.trust[i] != TRUSTED_BY_NOBODY)
+            append_schema(&path, x.path[i]);
     append_default_path(c->catalog, a, t, maintenance.owner, &path);
     return arena_printf(a, "%s%s, pg_temp", x.path_count > 0 ? "" : "pg_catalog, ",
                         buf_cstr(&path));

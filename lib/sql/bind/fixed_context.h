@@ -10,11 +10,19 @@
 
 struct table_desc;
 
+/* Whoever can create functions in a schema of the path can run code as the caller. */
+enum schema_trust {
+    TRUSTED_BY_NOBODY, /* it counts only for a caller whose own path has it */
+    TRUSTED_BY_OWNER,  /* it was on the creator's path, so it counts in maintenance too */
+    TRUSTED_BY_ALL,    /* all who can create in it could change the table too */
+};
+
 struct fixed_context {
     uint64_t            hash;      /* equal for equal contexts; never 0 */
     struct sql_settings settings;  /* only the fields of fixed_settings_copy() */
     const char         *zone_name; /* settings.time_zone is NULL if this node lacks the zone */
     const char        **path;      /* the caller's follows it, or that of maintenance */
+    enum schema_trust  *trust;     /* of each */
     size_t              path_count;
 };
 

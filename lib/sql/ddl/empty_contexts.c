@@ -41,7 +41,10 @@ static status check_empty(const struct ddl *d, uint32_t oid, enum table_lock_mod
     TRY_RETURN(catalog_lock_by_oid(d->v, oid, mode, &t));
     for (size_t i = 0; t != NULL && i < t->hierarchy.child_count; i++)
         TRY_RETURN(check_empty(d, t->hierarchy.children[i], mode));
-    if (t == NULL || table_is_partitioned(t))
+    if (t == NULL)
+        return STATUS_OK;
+    TRY_RETURN(ddl_refuse_in_use(d, t, "change")); /* a running statement may be about to write */
+    if (table_is_partitioned(t))
         return STATUS_OK;
     TRY_RETURN(ddl_open_table(d, t, &table));
     st = mode == TABLE_LOCK_CHANGE ? table_catch_up(table) : STATUS_OK;

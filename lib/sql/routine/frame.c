@@ -154,7 +154,8 @@ static void take_fixed_path(struct frame *f, const struct caller_state *outside)
 {
     const struct fixed_context *x = f->private->context;
     const char *const          *rest = outside->path;
-    size_t                      rest_count = outside->path_count, count = x->path_count;
+    size_t                      rest_count = outside->path_count, count = 0;
+    enum schema_trust           needed = is_for_table(outside) ? TRUSTED_BY_OWNER : TRUSTED_BY_ALL;
     const char                 *of_owner[PATH_MAX_NAMES];
 
     if (is_for_table(outside)) { /* the caller must not choose code that runs as the owner */
@@ -163,9 +164,11 @@ static void take_fixed_path(struct frame *f, const struct caller_state *outside)
             arena_strdup(f->arena, maintenance_search_path(f->c, f->arena, outside->maintenance)),
             of_owner, PATH_MAX_NAMES);
     }
-    const char **names = ARENA_ARRAY(f->arena, const char *, count + rest_count + 1);
+    const char **names = ARENA_ARRAY(f->arena, const char *, x->path_count + rest_count + 1);
 
-    memcpy(names, x->path, count * sizeof *names);
+    for (size_t i = 0; i < x->path_count; i++)
+        if (x->trust[i] >= needed || cstrs_contain(rest, rest_count, x->path[i]))
+            names[count++] = x->path[i];
     for (size_t i = 0; i < rest_count; i++)
         if (strncmp(rest[i], "pg_", strlen("pg_")) != 0)
             names[count++] = arena_strdup(f->arena, rest[i]);
