@@ -71,6 +71,9 @@ select p.id, count(x.id) from probe p left join parts x on p.n <> 0 and x.id < 6
 select (select count(*) from t where p.n <> (select 0) and t.id < 6 / p.n + 0 * p.id) from probe p order by id;
 select (select count(*) from pg_class c where p.s <> (select 'x') and c.oid = p.s::int::oid) from probe p order by id;
 select count(t.id) from probe p left join t on p.n <> 1 and t.k < 6 / p.n;
+-- A key that is passed into a subquery contains a guarded subquery.
+select p.id, g.id from probe p join (select id from t group by id) g on g.id = case when p.n <> 0 then (select 6 / p.n) else 1 end order by 1;
+select * from (select id, count(*) from t group by id) g where id = coalesce((select max(id) from probe), (select 6 / min(n) from probe));
 reset random_page_cost;
 reset enable_memoize;
 

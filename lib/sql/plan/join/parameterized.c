@@ -103,20 +103,23 @@ static bool outlives_batch(const struct level *lv, const struct expr *e)
     const struct type *t = type_by_oid(e->type);
 
     return (t != NULL && t->datum_kind != DATUM_SLICE) ||
-           (!lv->p->plan->subplans[e->subquery.plan_id]->uses_outer &&
+           (e->kind == EXPR_SUBQUERY && e->subquery.left_count == 0 &&
+            !lv->p->plan->subplans[e->subquery.plan_id]->uses_outer &&
             e->subquery.set_list == NULL);
 }
 
-/* Replace columns and subqueries by parameters. False: one of them cannot be passed. */
+/* Replace columns and subqueries by parameters. A subquery takes along an expression that may skip
+ * it, such as CASE. False: one of them cannot be passed. */
 static bool to_parameters(struct expr **place, void *ctx)
 {
     struct to_parameters *w = ctx;
     struct arena         *a = w->lv->p->a;
     struct expr          *e = *place;
+    bool runs_all = e->kind == EXPR_CALL || e->kind == EXPR_CAST || e->kind == EXPR_ARRAY;
 
-    if (e->kind != EXPR_COLUMN && e->kind != EXPR_SUBQUERY)
+    if (e->kind != EXPR_COLUMN && (runs_all || !expr_has_kind(e, EXPR_SUBQUERY)))
         return expr_walk_children(e, to_parameters, ctx);
-    if (e->kind == EXPR_SUBQUERY && (e->subquery.left_count > 0 || !outlives_batch(w->lv, e)))
+    if (e->kind != EXPR_COLUMN && !outlives_batch(w->lv, e))
         return false;
     *place = expr_new(a, EXPR_OUTER, e->type, e->typmod, e->location);
     (*place)->collation = e->collation;
