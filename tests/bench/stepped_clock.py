@@ -97,19 +97,19 @@ class SteppedClock:
                 self._step(min(left, STEP_MS))
                 self._await_idle()
 
-    def instructions(self) -> tuple[int, list[str]]:
-        """The instructions of all nodes since the previous call, and callgrind's profiles of them. The first call starts the count."""
+    def instructions(self) -> dict[str, int]:
+        """The instructions of each node since the previous call, by the path of callgrind's profile. The first call starts the count."""
         with self.lock:
             for old in glob.glob(glob.escape(self.directory) + "/profile.*.*"):
                 os.remove(old)
             self.control.dumps += 1
             self._step(0)
             self._await_idle()
-        profiles, total = [f"{self.directory}/profile.{pid}.{self.control.dumps}" for pid in self.pids()], 0
-        for path in profiles:
-            with open(path, "rb") as profile:
-                total += int(re.findall(rb"\ntotals: (\d+)", profile.read())[0])
-        return total, profiles
+        totals = {}
+        for pid in self.pids():
+            with open(f"{self.directory}/profile.{pid}.{self.control.dumps}", "rb") as profile:
+                totals[profile.name] = int(re.findall(rb"\ntotals: (\d+)", profile.read())[0])
+        return totals
 
     def follow_waits(self, stop: threading.Event) -> None:
         """If the client and all nodes sleep, only a timer can end the wait."""
