@@ -430,8 +430,7 @@ static status lock_table_ref(struct scope *s, struct query *q, struct locking_cl
     }
     if (t->kind != TABLE_REF_SUBQUERY || t->query == NULL)
         return STATUS_OK;
-    if (!l.is_inherited)
-        add_lock(s->b->a, q, l);
+    add_lock(s->b->a, q, l);
     l.is_inherited = true;
     for (l.table = 0; l.table < (int)t->query->table_count; l.table++)
         TRY_RETURN(lock_table_ref(s, t->query, l, name));

@@ -542,9 +542,10 @@ static status plan_locks(struct level *lv, struct plan_node **n)
         if ((*n)->kind == PLAN_SCAN && l->strength >= ROW_LOCK_NO_KEY_UPDATE)
             (*n)->scan.is_for_update = true;
     }
-    node->lock.recheck = recheck_of_locks(lv, node);
-    if (node->lock.count > 0)
+    if (node->lock.count > 0) {
+        node->lock.recheck = recheck_of_locks(lv, node);
         *n = node;
+    }
     return STATUS_OK;
 }
 
