@@ -416,9 +416,9 @@ static void add_lock(struct arena *a, struct query *q, struct locking_clause l)
 }
 
 /* Views and subqueries pass the lock on to the tables that they read. Unlike in PostgreSQL, it
- * passes set operations and DISTINCT ON, as in all releases. */
+ * passes DISTINCT ON. A set operation cannot be locked, which is an error except in a view. */
 static status lock_table_ref(struct scope *s, struct query *q, struct locking_clause l,
-                             const char *name)
+                             const char *name, bool in_view)
 {
     struct table_ref *t = q->tables[l.table];
 
@@ -430,10 +430,13 @@ static status lock_table_ref(struct scope *s, struct query *q, struct locking_cl
     }
     if (t->kind != TABLE_REF_SUBQUERY || t->query == NULL)
         return STATUS_OK;
+    in_view |= t->table != NULL || s->b->view != NULL;
+    if (t->query->set_op != NULL && !in_view)
+        return check_lockable(t->query, name);
     add_lock(s->b->a, q, l);
     l.is_inherited = true;
     for (l.table = 0; l.table < (int)t->query->table_count; l.table++)
-        TRY_RETURN(lock_table_ref(s, t->query, l, name));
+        TRY_RETURN(lock_table_ref(s, t->query, l, name, in_view));
     return STATUS_OK;
 }
 
@@ -464,7 +467,7 @@ static status lock_named(struct scope *s, const PgQuery__RangeVar *r, const char
                 s->b, r->location,
                 status_new(ST_FEATURE_NOT_SUPPORTED, "%s cannot be applied to %s", name, what));
         l.table = table;
-        return lock_table_ref(s, s->q, l, name);
+        return lock_table_ref(s, s->q, l, name, false);
     }
     return binder_at(s->b, r->location,
                      status_new(ST_UNDEFINED_TABLE,
@@ -484,7 +487,7 @@ status bind_locking(struct scope *s, PgQuery__Node *const *nodes, size_t count)
         for (size_t j = 0; j < l->n_locked_rels; j++)
             TRY_RETURN(lock_named(s, l->locked_rels[j]->range_var, name, lock));
         for (; l->n_locked_rels == 0 && lock.table < (int)s->q->table_count; lock.table++)
-            TRY_RETURN(lock_table_ref(s, s->q, lock, name));
+            TRY_RETURN(lock_table_ref(s, s->q, lock, name, false));
     }
     return STATUS_OK;
 }
