@@ -149,6 +149,7 @@ select count(*) from t where k <= 100;
 \! until [ -s "$BATS_TEST_TMPDIR/insert" ]; do sleep 0.1; done; linera-chaos heal 3>&- >&2
 select count(*) from t where k <= 100;
 EOF
+    echo "$output"
     [ "$status" -eq 0 ]
     [[ "${lines[0]}" == 'ERROR:  no node answers for the data at '* ]]
     [ "${lines[-1]}" = 100 ]
