@@ -171,15 +171,20 @@ static bool arm_has(const struct expr *arm, const struct expr *e)
     return false;
 }
 
-/* The conditions that appear in every arm. */
-static struct exprs common_factors(struct arena *a, struct expr *e)
+/* The conditions that appear in every arm. A filter that may fail stays behind its guards: those
+ * with a literal differ from arm to arm, because each literal has become its own parameter. */
+static struct exprs common_factors(struct level *lv, struct expr *e)
 {
-    struct exprs first = {0}, common = {0};
+    struct arena *a = lv->p->a;
+    struct exprs  first = {0}, common = {0};
 
     exprs_add_conjuncts(a, &first, e->list.args[0]);
     for (size_t i = 0; i < first.count; i++) {
         size_t k = 1;
 
+        if (common.count < i && !expr_is_leakproof(first.items[i]) &&
+            __builtin_popcountll(expr_rels(lv, first.items[i])) == 1)
+            continue;
         while (k < e->list.count && arm_has(e->list.args[k], first.items[i]))
             k++;
         if (k == e->list.count && expr_is_stable(first.items[i]))
@@ -188,14 +193,15 @@ static struct exprs common_factors(struct arena *a, struct expr *e)
     return common;
 }
 
-void take_out_common_factors(struct arena *a, struct expr **place)
+void take_out_common_factors(struct level *lv, struct expr **place)
 {
-    struct expr *e = *place, *rest;
-    struct exprs common, arms = {0};
+    struct arena *a = lv->p->a;
+    struct expr  *e = *place, *rest;
+    struct exprs  common, arms = {0};
 
     if (e->kind != EXPR_OR || e->list.count < 2)
         return;
-    common = common_factors(a, e);
+    common = common_factors(lv, e);
     if (common.count == 0)
         return;
     for (size_t i = 0; i < e->list.count; i++) {

@@ -301,7 +301,7 @@ struct expr         *recheck_condition(struct level *lv, int table);
 /* The same for the tables that a PLAN_LOCK_ROWS locks, not resolved yet. Both are in recheck.c. */
 struct plan_recheck *recheck_of_locks(struct level *lv, const struct plan_node *n);
 /* (a and b) or (a and c) is a and (b or c). */
-void                 take_out_common_factors(struct arena *a, struct expr **place);
+void                 take_out_common_factors(struct level *lv, struct expr **place);
 /* In a long OR, join the equalities on each column into one arm, which is looked up and hashed like
  * an IN list. These arms come first. Any other `e` is returned unchanged. */
 struct expr         *or_by_columns(struct level *lv, struct expr *e);

@@ -77,6 +77,9 @@ select * from (select id, count(*) from t group by id) g where id = coalesce((se
 reset random_page_cost;
 reset enable_memoize;
 
+-- The arms of an OR share a guard with a literal, and the condition that it guards.
+select id from probe where (n <> 0 and n = 1 and id >= s::int) or (n = 2 and n <> 0 and id >= s::int) order by id;
+
 -- The choice of partitions.
 set enable_bitmapscan = off;
 select (select count(*) from parts where (p.n <> 0 and id = 20 / p.n) or id = 3) from probe p order by id;

@@ -348,7 +348,7 @@ static bool simplify_visit(struct expr **e, void *ctx)
     case EXPR_AND:
     case EXPR_OR:
         simplify_and_or(w->lv, e);
-        take_out_common_factors(w->lv->p->a, e);
+        take_out_common_factors(w->lv, e);
         break;
     case EXPR_NOT:
         simplify_not(w->lv, e);
