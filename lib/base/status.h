@@ -293,6 +293,7 @@ enum status_cause {
     CAUSE_CANNOT_SPILL = 3,      /* OUT_OF_MEMORY: the store cannot spill a transaction's writes */
     CAUSE_TRAILING_BYTES = 4,    /* INVALID_BINARY: bytes follow the end of the value */
     CAUSE_HISTORY_LOST = 5,      /* INVALID_PARAMETER_VALUE: data of that time is no longer kept */
+    CAUSE_COMMIT_LOST = 6,       /* SERIALIZATION: an attempt to commit failed without a conflict */
     STATUS_CAUSE_COUNT
 };
 

@@ -145,8 +145,7 @@ struct kv_txn {
     uint64_t               leases_held_us;
     /* Set by the caller: another node may query the outcome of its commit by its id. */
     bool                   commits_once;
-    bool                   is_commit_lost; /* the attempt has not committed, and never will */
-    uint32_t               attempt;        /* of its commit: see message Request of kv.proto */
+    uint32_t               attempt; /* of its commit: see message Request of kv.proto */
 
     struct kv_dispatch dispatch;
 };

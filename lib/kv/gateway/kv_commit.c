@@ -376,11 +376,11 @@ static status find_outcome(struct kv *kv, struct kv_txn *t, slice key, struct co
     return STATUS_OK;
 }
 
-status commit_was_lost(struct kv_txn *t)
+status commit_was_lost(void)
 {
-    t->is_commit_lost = true;
-    return status_new(ST_SERIALIZATION,
-                      "could not commit: the data moved to another node meanwhile");
+    return status_with_cause(
+        status_new(ST_SERIALIZATION, "could not commit: the data moved to another node meanwhile"),
+        CAUSE_COMMIT_LOST);
 }
 
 /* The response to a commit was lost, or its leader failed. Query the current leader, which knows
@@ -397,7 +397,7 @@ status commit_settle(struct kv *kv, struct kv_txn *t, struct kv_commit *c, uint6
     }
     st_clear(unknown);
     if (!o.committed)
-        return commit_was_lost(t);
+        return commit_was_lost();
     /* The commit timestamp is lost, but it was at or below the clock at the time of the
      * response. */
     c->ts = hlc_above_lost_commit(kv->options.clock, c->ts);
@@ -623,7 +623,7 @@ static status prepare_next(struct kv *kv, struct kv_txn *t, struct parts *p, hlc
     if (status_code(st) != ST_OUTCOME_UNKNOWN)
         return st;
     st_clear(st); /* the part may be prepared, but nothing is decided */
-    return commit_was_lost(t);
+    return commit_was_lost();
 }
 
 static status encode_part(void *arg, hlc_ts ts, struct engine_batch *out)
@@ -684,7 +684,7 @@ static status settle_decision(struct kv *kv, struct kv_txn *t, struct kv_commit 
     }
     st_clear(unknown);
     if (!committed)
-        return commit_was_lost(t);
+        return commit_was_lost();
     c->ts = ts;
     return STATUS_OK;
 }
@@ -847,9 +847,9 @@ status kv_commit(struct kv *kv, struct kv_txn *t, struct kv_commit *c)
     t->attempt =
         c->read_count == 0 && !t->commits_once && rpc_has_version(kv->options.rpc, RPC_VERSION_6);
     for (;; t->attempt++) {
-        t->is_commit_lost = false;
         st = attempt_commit(kv, t, c);
-        if (LIKELY(!t->is_commit_lost) || t->attempt == 0 || t->attempt == ATTEMPTS_MAX)
+        if (LIKELY(st_ok(st)) || status_cause(st) != CAUSE_COMMIT_LOST || t->attempt == 0 ||
+            t->attempt == ATTEMPTS_MAX)
             break;
         ASSERT(status_code(st) == ST_SERIALIZATION);
         st_clear(st);

@@ -419,7 +419,7 @@ static status settle(struct coordinator *k)
     }
     st_clear(unknown);
     k->ts = ts;
-    return ts != 0 ? STATUS_OK : commit_was_lost(k->t);
+    return ts != 0 ? STATUS_OK : commit_was_lost();
 }
 
 /* One one-way message opens the store's latches and then releases the locks. If it is lost,
@@ -456,11 +456,11 @@ static status coordinate(struct coordinator *k, slice batch, bool *declined)
 
     if (status_code(st) == ST_OUTCOME_UNKNOWN) { /* from a helper request, not from staging */
         st_clear(st);
-        st = commit_was_lost(k->t);
+        st = commit_was_lost();
     }
     if (st_ok(st) && k->unstaged_count > 0) {
         *declined = st_ok(k->unknown);
-        st = *declined ? STATUS_OK : commit_was_lost(k->t);
+        st = *declined ? STATUS_OK : commit_was_lost();
     } else if (st_ok(st) && !st_ok(k->unknown)) {
         st = settle(k);
     }

@@ -84,7 +84,7 @@ status MAY_YIELD commit_ensure_owner(struct kv *kv, struct kv_txn *t, uint64_t n
 status MAY_YIELD commit_settle(struct kv *kv, struct kv_txn *t, struct kv_commit *c,
                                uint64_t since_us, status unknown) MUST_CHECK;
 /* The error for an attempt that has not committed and never will, because a response was lost. */
-status           commit_was_lost(struct kv_txn *t) MUST_CHECK;
+status           commit_was_lost(void) MUST_CHECK;
 uint64_t         commit_id_of(const struct kv_txn *t);
 /* Whether the decision of a commit that began at that time may have been deleted. */
 bool             commit_is_forgotten(const struct kv *kv, hlc_ts begun);

@@ -259,7 +259,9 @@ static void deciding_end(struct evaluator *e, struct deciding *d)
 
 status eval_given_up(void)
 {
-    return status_new(ST_SERIALIZATION, "could not commit: a part of the transaction has given up");
+    return status_with_cause(
+        status_new(ST_SERIALIZATION, "could not commit: a part of the transaction has given up"),
+        CAUSE_COMMIT_LOST);
 }
 
 static status commit_undecided(struct evaluator *e, struct eval_commit *c)
