@@ -138,18 +138,21 @@ static bool leases_hold(const struct staging *g)
     return true;
 }
 
+static bool has_refusal(const struct staging *g)
+{
+    for (size_t i = 0; i < g->part_count; i++)
+        if (durable_latch_find(g->e, DURABLE_STAGED, g->writes->txn_id, g->parts[i]->key) != NULL)
+            return true;
+    return false;
+}
+
 /* No yield since the leases were checked. So a probe finds the parts, or they find its refusal. */
 static status take_latches(struct staging *g)
 {
     struct evaluator *e = g->e;
-    bool              is_late =
-        hlc_wall_us(hlc_last(e->clock)) >= hlc_wall_us(g->writes->begun) + EVAL_DECIDE_WITHIN_US;
 
-    for (size_t i = 0; i < g->part_count; i++) {
-        if (is_late ||
-            durable_latch_find(e, DURABLE_STAGED, g->writes->txn_id, g->parts[i]->key) != NULL)
-            return eval_given_up();
-    }
+    if (hlc_wall_us(hlc_last(e->clock)) >= hlc_wall_us(g->writes->begun) + EVAL_DECIDE_WITHIN_US)
+        return eval_given_up();
     for (size_t i = 0; i < g->part_count; i++) {
         latches_force(&e->latches, &g->parts[i]->latch);
         g->parts[i]->has_latch = true;
@@ -274,7 +277,7 @@ static status run(struct staging *g)
     TRY_RETURN(await_latches(g, &is_free));
     if (!leases_hold(g))
         return STATUS_OK;
-    if (!is_free) {
+    if (!is_free || has_refusal(g)) {
         g->e->stage.stats.busy++;
         s->result = STAGE_BUSY;
         return STATUS_OK;

@@ -32,9 +32,9 @@ struct load;
 /* ---- staging ---- */
 
 /* Split the writes into parts, and stage all concurrently. If other stores have parts, a conflict
- * with an undecided latch returns STAGE_BUSY, because waiting could deadlock. OUTCOME_UNKNOWN: all
- * may be staged. After any other error, some part will never be staged. *load may be NULL, or
- * become NULL during a wait when the node stops. */
+ * with an undecided latch returns STAGE_BUSY, because waiting could deadlock. So does a refusal.
+ * OUTCOME_UNKNOWN: all may be staged. After any other error, some part will never be staged. *load
+ * may be NULL, or become NULL during a wait when the node stops. */
 status MAY_YIELD stage_writes(struct evaluator *e, struct store_writes *s, struct load *const *load)
     MUST_CHECK;
 
