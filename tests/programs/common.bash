@@ -185,6 +185,9 @@ copy_stopped() {
 refute() { ! "$@"; }
 
 
+# For a test that looks at outdated indexes, which a job would otherwise rebuild at any moment.
+stop_rebuilds() { linera-admin --http "127.0.0.1:$HTTP_PORT" settings set index.auto_rebuild 0; }
+
 # For an old store whose indexes on ICU collations must not be rebuilt first.
 needs_icu_of_debian_12() {
     [ "$(q "select pg_collation_actual_version('\"und-x-icu\"'::regcollation)")" = 153.120 ] || skip "the store was written with another ICU"

@@ -107,7 +107,7 @@ uses_early() { [[ $(q 'set enable_seqscan = off; explain select * from spelled w
     open_at 60 store
     refute uses_early
     [[ $(linera-admin doctor) == *'after "upgrade finalize"'*'same versions, in database postgres: REINDEX INDEX public.spelled_early'* ]]
-    linera-admin settings set index.auto_rebuild 0
+    stop_rebuilds
     linera-admin upgrade finalize
     q 'reindex index spelled_early'
     uses_early

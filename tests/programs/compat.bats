@@ -11,7 +11,7 @@ unpack() { mkdir "$BATS_TEST_TMPDIR/old" && zstd -dqc "$COMPAT/$1.tar.zst" | tar
 admin() { linera-admin --http "127.0.0.1:$HTTP_PORT" "$@"; }
 
 # No job rebuilds the outdated indexes afterwards, but one may clear those that turn out to be right.
-finalize() { admin settings set index.auto_rebuild 0 && admin upgrade finalize; }
+finalize() { stop_rebuilds && admin upgrade finalize; }
 
 # opens NAME [FLAG...]: everything is there, can be changed, and what was changed is there after a restart.
 opens() {
@@ -89,6 +89,7 @@ SQL
     local query="set enable_seqscan = off; explain select from word where lower(w) = 'Ä'"
     unpack unfinalized/1
     start_node "$BATS_TEST_TMPDIR/old/store"
+    needs_icu_of_debian_12
     [ "$(outdated)" = 'folded of_name partial' ]
     [[ $(admin doctor) == *'public.second was built with different library versions: built-in functions (1, not 6)'* ]]
     [ "$(q "set enable_seqscan = off; select w from word where lower(w) = 'Ä'")" = Ä ]

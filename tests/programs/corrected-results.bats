@@ -39,7 +39,7 @@ SQL
     uses_index "length(s)::float8::text = '1'"
 
     outdated=$(reported)
-    admin settings set index.auto_rebuild 0
+    stop_rebuilds
     admin upgrade finalize
     for index in $outdated; do q "reindex index $index"; done
     [ "$(reported)" = '' ]

@@ -35,6 +35,7 @@ CASES
 @test "an index with results of the dialect 15 serves no query in the dialect 17 until REINDEX" {
     local index
     start_node
+    stop_rebuilds
     q "create table t (x numeric, n numeric, s text); insert into t values (0.1, 20, 'a');
        create function cubed(x numeric) returns numeric immutable language plpgsql as 'begin return x ^ 3; end';
        create index changed_call on t (s) where power(x, n) > 0;

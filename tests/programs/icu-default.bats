@@ -107,6 +107,7 @@ english_node() {
     [[ ${LINERA_BIN:-} != */san-* ]] || skip "a sanitizer must be the first library"
     ${CC:-cc} -shared -fPIC -o "$BATS_TEST_TMPDIR/other-icu.so" "$BATS_TEST_DIRNAME/other-icu.c"
     english_node
+    stop_rebuilds
     in_db english 'create table child (w text references words); create table numbers (n int); create index on numbers (n)'
     stop_node
     LD_PRELOAD=$BATS_TEST_TMPDIR/other-icu.so start_node "$BATS_TEST_TMPDIR/store"

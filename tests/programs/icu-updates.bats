@@ -25,7 +25,7 @@ uses() { [[ $(q "set enable_seqscan = off; explain $2") == *"$1"* ]]; }
 updated() {
     other_icu "$1"
     start_node store
-    admin settings set index.auto_rebuild 0
+    stop_rebuilds
     q "create database english $ENGLISH"
     PGDATABASE=english q "$2"
     [ -z "$(outdated)" ]
@@ -97,11 +97,13 @@ updated() {
 @test "a backup restores under another ICU, and its indexes wait for REINDEX under any ICU" {
     other_icu MOVED
     start_node store --backup-to "$PWD/backups"
+    stop_rebuilds
     q "create database english $ENGLISH"
     PGDATABASE=english q "$MAIL; create table tags (t regclass, w text, unique (t, w)); insert into tags values ('mail', '@'), ('mail', 'b')"
     admin backup create "$PWD/backups/a"
     stop_node
     LD_PRELOAD=$PWD/other-icu.so start_node restored --backup-to "$PWD/backups"
+    stop_rebuilds
     timeout 120 linera-admin restore "$PWD/backups/a" --http "http://127.0.0.1:$HTTP_PORT"
     [ "$(outdated)" = 'mail_pkey tags_t_w_key' ]
     stop_node

@@ -28,7 +28,7 @@ findings() {
        create index by_berlin on visit ((at at time zone 'Europe/Berlin')); create index by_name on visit (lower(zone));
        insert into visit values (1, '2025-03-10 18:30+00'), (2, '2025-03-20 18:30+00')"
     [ -z "$(findings index-outdated)" ]
-    linera-admin settings set index.auto_rebuild 0 --http "http://127.0.0.1:$HTTP_PORT"
+    stop_rebuilds
     stop_node
     use_old_zones
     start_node "$BATS_TEST_TMPDIR/db"
@@ -50,6 +50,7 @@ findings() {
 @test "the doctor names an index whose collator has another version, and how to rebuild it" {
     local query="set enable_seqscan = off; explain select from word where w = 'a'"
     start_node
+    stop_rebuilds
     q "create collation blind (provider = icu, locale = 'und-u-ks-level2', deterministic = false, version = '1.0');
        create table word (w text collate blind, n int); create index by_word on word (w); create index by_number on word (n)"
     [[ $(q "$query") != *'Index Cond'* ]]

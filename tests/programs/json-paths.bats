@@ -12,6 +12,7 @@ load common
     local condition="doc @? '\$.at.datetime()'"
     local query="select count(*) from t where $condition and id = 1"
     start_node
+    stop_rebuilds
     q "create table t (id int, doc jsonb); insert into t values (1, '{\"at\": \"2024-06-03T12:00:00Z\"}');
        create index timed on t (id) where $condition; create index other on t (id) where doc @? '\$.datetime'"
     export PGOPTIONS='-c enable_seqscan=off'

@@ -216,7 +216,7 @@ refused_until_defined_again() {
 @test "a function that cannot run leaves its index outdated, and refuses a check" {
     q "create table factor as select 1 n; $(define f '(select i * n from factor)'); create table t as select 1 a; create unique index on t (f(a));
         create table checked (a int check (f(a) > 0)); insert into checked values (1)"
-    admin settings set index.auto_rebuild 0
+    stop_rebuilds
     q 'drop table t, checked, factor'
     [[ $(q 'undrop table t' 2>&1) == *'is outdated until you run REINDEX'* ]]
     [[ $(q "restore table t to system time $(now)" 2>&1) == *'is outdated'* ]]
