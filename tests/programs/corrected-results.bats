@@ -3,7 +3,8 @@
 load common
 
 admin() { linera-admin --http "127.0.0.1:$HTTP_PORT" "$@"; }
-reported() { admin doctor | grep -oP 'REINDEX INDEX public\.\K\w+' | sort -u | xargs; }
+# The store's own indexes depend on the ICU of this machine.
+reported() { admin doctor | grep -oP 'REINDEX INDEX public\.\K(changed|kept)_\w+' | sort -u | xargs; }
 uses_index() { [[ $(q "set enable_seqscan = off; explain select from t where $1") == *'Index Cond'* ]]; }
 
 @test "an index that 1.0-rc may have written serves no query until REINDEX if its results were corrected, and others stay in use" {
@@ -56,7 +57,7 @@ SQL
         create table p1 partition of p for values in ('2020-01-01'); create table p2 partition of p default"
     PGTZ=UTC q "insert into t values ('2020-01-01 20:00Z'); insert into p values ('2020-01-01 20:00Z')"
     admin upgrade finalize
-    is_rebuilt() { admin job list | grep -q 'succeeded.*rebuild the outdated index'; }
+    is_rebuilt() { admin job list | grep -q 'succeeded.*rebuild the outdated index.*t_day_idx'; }
     until_true 60 is_rebuilt
     export PGTZ=UTC
     uses_index "day(at) = '2020-01-02'"
