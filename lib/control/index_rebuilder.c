@@ -9,7 +9,6 @@
 #include "env/request.h"
 #include "jobs/runner.h"
 #include "range/replica/store.h"
-#include "sql/catalog/cache/workers.h"
 #include "sql/catalog/change.h"
 #include "sql/ddl/ddl.h"
 #include "sql/session/server/libraries.h"
@@ -120,7 +119,6 @@ static status look(struct rebuilder *r)
         return STATUS_OK;
     SCOPED(arena) struct arena *a = arena_new(env_heap(p->env), NULL);
 
-    TRY_RETURN(catalog_follow_workers(p->catalog));
     TRY_RETURN(catalog_view_open_cached(p->catalog, &view));
     uint64_t version = catalog_version(view);
     status   st = version != r->version ? choose_index(r, a, view) : STATUS_OK;

@@ -158,6 +158,7 @@ static void news_main(struct env *env, void *arg)
         for (unsigned i = 0; news != told && i < n->worker_count; i++)
             env_notify(n->workers[i].env, hear_of_news, &n->workers[i], SLICE_EMPTY);
         told = news;
+        st_clear(catalog_follow_workers(n->catalog)); /* logins read this thread's cache too */
         st_clear(env_sleep_us(env, REPORT_US));
     }
 }
