@@ -43,10 +43,12 @@ begin
         end loop;
     end loop;
 end $$;
-select changed_by_printing(
+-- PostgreSQL 15.18 still omits the parentheses around the left operand of IN or ALL with a subquery.
+select * from changed_by_printing(
     array['_ in (select c)', '_ <> all (select c)', '_ = any (array[c])', '_ is null', '_ is true', '_ is distinct from c', 'c is not distinct from _', '_ = c', 'c < _',
         'not _', '_::int', '_::text', '(_, c) < (c, c)', 'case _ when c then 1 end', 'case c when _ then 1 end', '(_, c) in (select c, c)'],
-    array['b or c', 'b and c', 'not b', 'i < j', 'b is null', 'b is not true', 'i is distinct from j', 'i in (1, 2)', 's like u', 'i in (select 1)']);
+    array['b or c', 'b and c', 'not b', 'i < j', 'b is null', 'b is not true', 'i is distinct from j', 'i in (1, 2)', 's like u', 'i in (select 1)']) changed
+where changed !~ '^_ (in|<> all) \(select' or version() ~ 'LineraDB';
 select changed_by_printing(
     array['-_', '_ ^ 2', 'i - _', 'i / _', '_ # j', 'j # _', '_::int8', '_::numeric', '_ || s', '(array[i])[_]', '_ = any (array[i])', '@ _', '_ in (select i)'],
     array['-i', 'i + j', 'i * j', 'i % j', 'i # j', '-1', '~i']);
