@@ -213,10 +213,10 @@ static void fit_to_range(const struct round *r, work_span_record *work_span)
 {
     for (const struct range_state *s = r->ranges; s < r->ranges + r->range_count; s++) {
         const struct range_desc *d = &s->desc;
-        bool                     has_it = range_desc_has(d, pb_slice(work_span->start));
-        slice                    bound = has_it ? d->end : d->start;
+        bool  has_it = key_is_within(pb_slice(work_span->start), s->span.start, s->span.end);
+        slice bound = has_it ? s->span.end : s->span.start;
 
-        if (!key_is_below(pb_slice(work_span->start), d->end))
+        if (!key_is_below(pb_slice(work_span->start), s->span.end))
             continue;
         if (span_ends_before(bound, pb_slice(work_span->end)))
             work_span->end = pb_bytes(bound);
@@ -261,7 +261,7 @@ static work_span_record *take_work_span(struct round *r)
     if (l->n_work_spans > 0)
         return l->work_spans[--l->n_work_spans];
     if (at == p->count || (r->range_count == RANGES_LISTED &&
-                           !key_is_below(pb_slice(l->next), r->ranges[RANGES_LISTED - 1].desc.end)))
+                           !key_is_below(pb_slice(l->next), r->ranges[RANGES_LISTED - 1].span.end)))
         return NULL;
     linera__capture__work_span__init(work_span = ARENA_NEW(r->k->a, work_span_record));
     work_span->start = l->next;

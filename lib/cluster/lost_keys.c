@@ -49,15 +49,18 @@ static status ask_node(const struct search *s, struct arena *a, uint64_t node_id
         for (size_t i = 0; i < answer->n_ranges; i++) {
             slice             bytes = pb_slice(answer->ranges[i]->descriptor);
             struct range_desc d;
+            struct kv_span    span;
 
-            if (!range_desc_take(&bytes, &d))
+            if (!range_desc_take(&bytes, &d) ||
+                !range_desc_span_at(&d, key_max(pb_slice(answer->ranges[i]->span_start), d.start),
+                                    &span))
                 return status_new(ST_PROTOCOL_VIOLATION, "node %llu has described a range wrongly",
                                   (unsigned long long)node_id);
-            if (slice_cmp(d.start, from) > 0)
-                add_span(a, out, from, d.start);
-            if (d.end.size == 0)
+            if (slice_cmp(span.start, from) > 0)
+                add_span(a, out, from, span.start);
+            if (span.end.size == 0)
                 return STATUS_OK;
-            from = d.end;
+            from = span.end;
         }
     } while (answer->n_ranges == RANGES_A_CALL);
     add_span(a, out, from, SLICE_EMPTY);
@@ -67,17 +70,13 @@ static status ask_node(const struct search *s, struct arena *a, uint64_t node_id
 static struct lost_keys intersect(struct arena *a, const struct lost_keys *x,
                                   const struct lost_keys *y)
 {
-    struct lost_keys both = {0};
+    struct span_list both = span_list_intersect(a, (struct span_list){x->spans, x->count},
+                                                (struct span_list){y->spans, y->count});
+    struct lost_keys out = {0};
 
-    for (size_t i = 0, k = 0; i < x->count && k < y->count;) {
-        struct kv_span p = x->spans[i], q = y->spans[k];
-        slice          start = slice_cmp(p.start, q.start) > 0 ? p.start : q.start;
-        slice          end = span_ends_before(p.end, q.end) ? x->spans[i++].end : y->spans[k++].end;
-
-        if (key_is_below(start, end))
-            add_span(a, &both, start, end);
-    }
-    return both;
+    for (size_t i = 0; i < both.count; i++)
+        add_span(a, &out, both.spans[i].start, both.spans[i].end);
+    return out;
 }
 
 static status look(const struct search *s, struct lost_keys *out)

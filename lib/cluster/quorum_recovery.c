@@ -2,6 +2,7 @@
 
 #include "base/log.h"
 #include "base/search.h"
+#include "cluster/version.h"
 #include "env/fiber_stop.h"
 
 enum {
@@ -95,57 +96,49 @@ static bool may_need_help(const struct recovery *r, const struct range_info *inf
 
 static bool has_split_off(const struct range_desc *d, const struct range_desc *own)
 {
-    return d->generation > own->generation && slice_cmp(d->start, own->start) > 0;
+    return d->generation > own->generation && !range_desc_has(d, own->start);
 }
 
-/* The first run of adjacent ranges that have split off. False: there is none. */
-static bool find_ceded(const struct range_desc *own, const struct range_state *states, size_t count,
-                       struct ceded_keys *out)
-{
-    const struct range_desc *d = NULL;
-
-    for (const struct range_state *x = states; x < states + count; x++)
-        if (has_split_off(&x->desc, own) && (d == NULL || slice_cmp(x->desc.start, d->start) < 0))
-            d = &x->desc;
-    if (d == NULL)
-        return false;
-    *out = (struct ceded_keys){.start = d->start, .first_id = d->id};
-    while (d != NULL) {
-        out->end = d->end;
-        out->rest_id = d->right_id;
-        d = NULL;
-        for (const struct range_state *x = states; x < states + count && out->end.size > 0; x++)
-            if (has_split_off(&x->desc, own) && range_desc_has(&x->desc, out->end))
-                d = &x->desc;
-    }
-    return true;
-}
-
-/* Returns the number of states that remain, without the ranges that have split off. The counter of
- * range ids may be unavailable, so a new range gets a random id far above it. */
-static size_t cede_keys(struct recovery *r, struct range_survivors *s)
+/* The keys of the ranges that have split off. The counter of range ids may be unavailable, so a new
+ * range gets a random id far above it. */
+static struct ceded_keys find_ceded(const struct recovery *r, struct arena *a,
+                                    const struct range_survivors *s)
 {
     enum { RANDOM_IDS = 1 << 30 };
-    const struct range_state *own = &s->own;
-    struct range_state       *states = s->others;
-    size_t                    count = s->count;
-    struct ceded_keys         keys;
-    size_t                    kept = 0;
+    struct ceded_keys out = {0};
 
-    if (!find_ceded(&own->desc, states, count, &keys))
-        return count;
-    /* Live nodes would vote in the new range, which would then serve keys that it must cede too. */
-    for (size_t i = 0; s->has_missed_removal && keys.end.size > 0 && i < count; i++)
-        if (has_split_off(&states[i].desc, &own->desc) &&
-            slice_cmp(states[i].desc.start, keys.end) > 0)
-            return count;
-    if (keys.rest_id == 0)
-        keys.rest_id = RANDOM_IDS + env_rand_below(r->env, RANDOM_IDS);
-    for (size_t i = 0; i < count; i++)
-        if (!has_split_off(&states[i].desc, &own->desc))
-            states[kept++] = states[i];
-    if (recovery_allows(own, states, kept))
-        store_cede_keys(r->store, own->desc.id, &keys);
+    for (const struct range_state *x = s->others; x < s->others + s->count; x++) {
+        if (has_split_off(&x->desc, &s->own.desc))
+            out.keys = span_list_union(a, out.keys, range_desc_spans(a, &x->desc));
+    }
+    for (const struct range_state *x = s->others; x < s->others + s->count; x++) {
+        if (!has_split_off(&x->desc, &s->own.desc))
+            continue;
+        if (slice_eq(x->desc.start, out.keys.spans->start))
+            out.first_id = x->desc.id;
+        if (slice_eq(x->desc.end, out.keys.spans->end))
+            out.rest_id = x->desc.right_id;
+    }
+    if (out.keys.count > 0 && out.rest_id == 0)
+        out.rest_id = RANDOM_IDS + env_rand_below(r->env, RANDOM_IDS);
+    return out;
+}
+
+/* Returns the number of states that remain, without the ranges that have split off. */
+static size_t cede_keys(struct recovery *r, struct arena *a, struct range_survivors *s)
+{
+    struct ceded_keys keys = find_ceded(r, a, s);
+    size_t            kept = 0;
+
+    /* Live nodes would vote in a new range, which would then serve keys that it must cede too. */
+    if (keys.keys.count == 0 ||
+        (keys.keys.count > 1 && s->has_missed_removal && !gate_is_open(r->txns, GATE_RANGE_SPANS)))
+        return s->count;
+    for (size_t i = 0; i < s->count; i++)
+        if (!has_split_off(&s->others[i].desc, &s->own.desc))
+            s->others[kept++] = s->others[i];
+    if (recovery_allows(&s->own, s->others, kept))
+        store_cede_keys(r->store, s->own.desc.id, &keys);
     return kept;
 }
 
@@ -171,7 +164,7 @@ static void help(struct recovery *r, uint64_t range_id)
         return;
     for (size_t i = 0; i < s.count; i++)
         term = MAX(term, s.others[i].term);
-    if (!recovery_allows(&s.own, s.others, cede_keys(r, &s)) || !is_current(r, &s.own.desc))
+    if (!recovery_allows(&s.own, s.others, cede_keys(r, a, &s)) || !is_current(r, &s.own.desc))
         return;
     log_warn(env_log(r->env), "a range continues without the nodes that were declared lost",
              kv_u64("range", range_id), kv_u64("last", s.own.last));

@@ -21,8 +21,8 @@ static status merge_here(struct ranges *r, uint64_t range_id, uint64_t right_id)
 {
     struct range_info info;
 
-    if (store_range(r->store, range_id, &info))
-        TRY_RETURN(placement_check_merge(r->placement, info.desc->end));
+    if (store_range(r->store, right_id, &info))
+        TRY_RETURN(placement_check_merge(r->placement, info.desc->start));
     TRY_RETURN(store_merge(r->store, range_id, right_id));
     events_add(cluster_events(r->cluster), EVENT_RANGE_MERGED, cluster_self(r->cluster), range_id,
                "it has taken over range %llu", (unsigned long long)right_id);
@@ -56,7 +56,10 @@ static status move_here(struct ranges *r, uint64_t range_id, const Cluster__Rang
 
 static status split_here(struct ranges *r, uint64_t range_id, const Cluster__RangeSplit *s)
 {
-    TRY_RETURN(store_split(r->store, range_id, pb_slice(s->key), s->new_id));
+    struct kv_span span = {pb_slice(s->key), pb_slice(s->end)};
+
+    TRY_RETURN(span.end.size > 0 ? store_split_spans(r->store, range_id, &span, 1, s->new_id)
+                                 : store_split(r->store, range_id, span.start, s->new_id));
     events_add(cluster_events(r->cluster), EVENT_RANGE_SPLIT, cluster_self(r->cluster), range_id,
                "range %llu was split off: " BY_REQUEST, (unsigned long long)s->new_id);
     return STATUS_OK;
@@ -163,10 +166,16 @@ status ranges_request_change(struct ranges *r, const Cluster__RangeRequest *q)
 
 status ranges_split(struct ranges *r, uint64_t range_id, slice key, uint64_t new_id)
 {
+    return ranges_split_span(r, range_id, (struct kv_span){.start = key}, new_id);
+}
+
+status ranges_split_span(struct ranges *r, uint64_t range_id, struct kv_span span, uint64_t new_id)
+{
     Cluster__RangeRequest q = CLUSTER__RANGE_REQUEST__INIT;
     Cluster__RangeSplit   split = CLUSTER__RANGE_SPLIT__INIT;
 
-    split.key = pb_bytes(key);
+    split.key = pb_bytes(span.start);
+    split.end = pb_bytes(span.end);
     split.new_id = new_id;
     q.range_id = range_id;
     q.what_case = CLUSTER__RANGE_REQUEST__WHAT_SPLIT;
@@ -236,7 +245,9 @@ static status try_compare(struct ranges *r, struct arena *a, slice start, slice 
     *c = (struct comparison){.range_id = s->desc.id,
                              .start = start,
                              .end = end,
-                             .with_meta = slice_eq(start, s->desc.start)};
+                             .with_meta = slice_eq(start, s->desc.start),
+                             .is_last_span = !span_ends_before(s->span.end, end) ||
+                                             !range_desc_overlaps(&s->desc, s->span.end, end)};
     if (range_desc_on_node(&s->desc, s->leaseholder) == NULL) {
         st = ranges_no_leader(s->desc.id);
     } else {
@@ -244,7 +255,7 @@ static status try_compare(struct ranges *r, struct arena *a, slice start, slice 
         st = store_compare(r->store, a, c);
     }
     if (!st_ok(st)) {
-        *c = (struct comparison){.range_id = s->desc.id, .resume = s->desc.end};
+        *c = (struct comparison){.range_id = s->desc.id, .resume = s->span.end};
         add_failure(c, s->leaseholder, status_code(st), arena_strdup(a, status_message(st)));
     }
     st_clear(st);

@@ -24,6 +24,7 @@ void MAY_YIELD ranges_close(struct ranges *r);
 
 struct range_state {
     struct range_desc desc;       /* its slices are in the arena */
+    struct kv_span    span;       /* in a list: the one that this entry is for; else the first */
     uint64_t match[REPLICAS_MAX]; /* per replica: its log matches the leader's up to this index */
     uint64_t leaseholder;         /* node; 0: none is known */
     uint64_t term, commit, applied, last;
@@ -34,9 +35,12 @@ struct range_state {
     Cluster__RangeLoad *load; /* in the arena; NULL: not reported by the leaseholder */
 };
 
-/* The first `limit` ranges with keys in [start, end), in order of key. */
+/* The first `limit` spans with keys in [start, end), in order of key. A range has an entry for each
+ * of its spans. */
 status MAY_YIELD ranges_list(struct ranges *r, struct arena *a, slice start, slice end,
                              size_t limit, struct range_state **out, size_t *count) MUST_CHECK;
+/* Whether this is the range's first entry in a list that began at `start`. */
+bool             ranges_is_first_entry(const struct range_state *s, slice start);
 /* UNDEFINED_OBJECT: no live node knows the range. WRONG_STATE: a node that may know it does not
  * respond. */
 status MAY_YIELD ranges_get(struct ranges *r, struct arena *a, uint64_t range_id,
@@ -93,15 +97,19 @@ status MAY_YIELD ranges_compare(struct ranges *r, struct arena *a, slice start, 
  * id. */
 status MAY_YIELD ranges_split(struct ranges *r, uint64_t range_id, slice key, uint64_t new_id)
     MUST_CHECK;
+/* The same for the keys of one span: see store_split_spans(). */
+status MAY_YIELD ranges_split_span(struct ranges *r, uint64_t range_id, struct kv_span span,
+                                   uint64_t new_id) MUST_CHECK;
 /* `from` or `to` may be 0: only add, or only remove. After these two the allocator leaves the range
  * alone for range.hold_ms. */
 status MAY_YIELD ranges_move(struct ranges *r, uint64_t range_id, uint64_t from, uint64_t to)
     MUST_CHECK;
 status MAY_YIELD ranges_transfer_lease(struct ranges *r, uint64_t range_id, uint64_t to) MUST_CHECK;
 
-/* Merge the right neighbour into the range, after moving it to the same nodes. `right_id` is the
- * expected neighbour; 0 accepts any. WRONG_STATE: the range has no such neighbour. */
-status MAY_YIELD ranges_merge(struct ranges *r, uint64_t range_id, uint64_t right_id) MUST_CHECK;
+/* Merge two ranges, after moving the one with the higher first key to the nodes of the other, which
+ * remains. `other_id` 0: the range that follows the first span of `range_id`; WRONG_STATE: there is
+ * none. */
+status MAY_YIELD ranges_merge(struct ranges *r, uint64_t range_id, uint64_t other_id) MUST_CHECK;
 
 /* Spread the ranges with keys in [start, end) over the nodes that are up and not leaving
  * (scatter.h). Ranges whose zone rule names places are left to the allocator. *changes is the

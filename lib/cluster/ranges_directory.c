@@ -33,7 +33,7 @@ static void describe(struct ranges *r, struct arena *a, const struct range_info 
     struct raft_peer peers[RAFT_MEMBERS_MAX];
     size_t           count = 0;
 
-    *out = (struct range_state){.desc = *info->desc,
+    *out = (struct range_state){.desc = range_desc_copy_in(a, info->desc),
                                 .leaseholder = info->leaseholder ? cluster_self(r->cluster)
                                                                  : info->leader_node,
                                 .term = info->raft.term,
@@ -45,8 +45,7 @@ static void describe(struct ranges *r, struct arena *a, const struct range_info 
                                 .is_settling = info->raft.conf_pending,
                                 .reads_per_s = info->reads_per_s,
                                 .writes_per_s = info->writes_per_s};
-    out->desc.start = arena_copy(a, info->desc->start);
-    out->desc.end = arena_copy(a, info->desc->end);
+    out->span = range_desc_first_span(&out->desc);
     if (info->leaseholder)
         count = store_range_peers(r->store, info->desc->id, peers, RAFT_MEMBERS_MAX);
     for (size_t i = 0; i < out->desc.replica_count; i++) {
@@ -56,7 +55,7 @@ static void describe(struct ranges *r, struct arena *a, const struct range_info 
                             ? info->raft.last
                             : peer_match(peers, count, d->replica_id);
     }
-    out->size = store_span_size(r->store, out->desc.start, out->desc.end);
+    out->size = store_range_size(r->store, &out->desc);
     if (info->leaseholder)
         out->load = placement_report(r->placement, a, out->desc.id, out->size, explain);
 }
@@ -70,6 +69,8 @@ static Cluster__RangeState *state_pack(struct arena *a, const struct range_state
     buf_init(&bytes, NULL);
     range_desc_encode(&s->desc, &bytes);
     m->descriptor = pb_bytes(arena_copy(a, buf_slice(&bytes)));
+    if (!slice_eq(s->span.start, s->desc.start))
+        m->span_start = pb_bytes(s->span.start);
     m->leaseholder = s->leaseholder;
     m->term = s->term;
     m->commit = s->commit;
@@ -105,7 +106,9 @@ static bool state_unpack(const Cluster__RangeState *m, struct range_state *out)
                                 .load = m->load,
                                 .reads_per_s = m->reads_per_s,
                                 .writes_per_s = m->writes_per_s};
-    if (!range_desc_take(&bytes, &out->desc) || m->n_match > REPLICAS_MAX)
+    if (!range_desc_take(&bytes, &out->desc) || m->n_match > REPLICAS_MAX ||
+        !range_desc_span_at(&out->desc, key_max(pb_slice(m->span_start), out->desc.start),
+                            &out->span))
         return false;
     memcpy(out->match, m->match, m->n_match * sizeof *m->match);
     return true;
@@ -144,28 +147,51 @@ static void describe_unreplicated(const struct ranges *r, struct range_state *ou
     out->reads_per_s = out->writes_per_s = UINT64_MAX;
 }
 
+/* Add the span that begins at `start`. The range is described only for its first span in the list;
+ * `described` has the positions of these entries, plus one. */
+static void add_span(struct ranges *r, struct state_list *l, const struct range_info *info,
+                     slice start, struct umap *described)
+{
+    size_t              known = (uintptr_t)umap_get(described, info->desc->id);
+    struct range_state *s = list_add(l);
+
+    if (known != 0 && l->states[known - 1].desc.generation == info->desc->generation) {
+        *s = l->states[known - 1];
+    } else {
+        if (info->desc->gaps.size > 0)
+            umap_put(described, info->desc->id, (void *)(uintptr_t)l->count);
+        describe(r, l->arena, info, false, s);
+    }
+    if (!range_desc_span_at(&s->desc, start, &s->span))
+        UNREACHABLE();
+}
+
 static void list_here(struct ranges *r, const Cluster__RangeList *q, struct state_list *l)
 {
-    SCOPED(buf) struct buf position = {0};
+    SCOPED(buf) struct buf start = {.heap = env_heap(r->env)}, from = {.heap = env_heap(r->env)};
+    size_t                 limit = l->count + MIN(q->limit, (uint64_t)UINT32_MAX);
+    struct umap            described;
     struct range_info      info;
-    size_t                 added = 0;
+    struct kv_span         span;
 
     if (r->store == NULL) {
         describe_unreplicated(r, list_add(l));
         return;
     }
-    buf_init(&position, env_heap(r->env));
-    store_seek_range(r->store, &position, pb_slice(q->start));
-    while (added < q->limit && store_next_range(r->store, &position, &info) &&
-           key_is_below(info.desc->start, pb_slice(q->end))) {
-        if ((info.leaseholder || !q->only_leased) &&
-            key_is_below(pb_slice(q->start), info.desc->end)) {
-            describe(r, l->arena, &info, false, list_add(l));
-            added++;
-        }
+    umap_init(&described, env_heap(r->env));
+    buf_set(&from, pb_slice(q->start));
+    while (l->count < limit && store_span_from(r->store, buf_slice(&from), &span, &info) &&
+           key_is_below(span.start, pb_slice(q->end))) {
+        buf_set(&start, span.start);
+        buf_set(&from, span.end);
+        if (info.leaseholder || !q->only_leased)
+            add_span(r, l, &info, buf_slice(&start), &described);
+        if (from.size == 0)
+            break;
         if (env_yield_due(r->env))
             env_yield(r->env);
     }
+    umap_deinit(&described);
 }
 
 /* ---- querying other nodes ---- */
@@ -239,7 +265,7 @@ static void add_answer(struct state_list *l, const Cluster__RangeAnswer *answer)
 static int compare_states(const void *x, const void *y, void *ctx)
 {
     const struct range_state *a = x, *b = y;
-    int                       order = slice_cmp(a->desc.start, b->desc.start);
+    int                       order = slice_cmp(a->span.start, b->span.start);
 
     (void)ctx;
     if (order != 0)
@@ -253,26 +279,21 @@ static int compare_states(const void *x, const void *y, void *ctx)
     return (a->term < b->term) - (a->term > b->term);
 }
 
-static bool ends_by(const struct range_desc *d, slice key)
-{
-    return d->end.size > 0 && slice_cmp(d->end, key) <= 0;
-}
-
-/* Keep one state per range. Of two that overlap, the older is a stale view of the same keys. If it
+/* Keep one state per span. Of two that overlap, the older is a stale view of the same keys. If it
  * begins first, no node has reported a newer state of its first keys, so it stands for those. */
 static void keep_newest(struct state_list *l, size_t limit)
 {
     size_t kept = 0;
 
     for (size_t i = 0; i < l->count; i++) {
-        struct range_desc       *last = kept > 0 ? &l->states[kept - 1].desc : NULL;
-        const struct range_desc *next = &l->states[i].desc;
+        struct range_state       *last = kept > 0 ? &l->states[kept - 1] : NULL;
+        const struct range_state *next = &l->states[i];
 
-        if (last != NULL && !ends_by(last, next->start)) {
-            if (next->generation <= last->generation)
+        if (last != NULL && key_is_below(next->span.start, last->span.end)) {
+            if (next->desc.generation <= last->desc.generation)
                 continue;
-            last->end = next->start;
-            kept -= ends_by(last, l->from);
+            last->span.end = next->span.start;
+            kept -= !key_is_below(l->from, last->span.end);
         }
         l->states[kept++] = l->states[i];
     }
@@ -335,10 +356,11 @@ static void locate(struct ranges *r, struct arena *a, struct range_calls c,
     do {
         struct range_info info;
         struct route      local, *routes = &local;
+        struct kv_span    span;
         size_t            count = 0;
 
-        if (store_range_of(r->store, key, &info))
-            routes[count++] = (struct route){.end = info.desc->end, .node = info.leader_node};
+        if (store_span_from(r->store, key, &span, &info) && slice_cmp(span.start, key) <= 0)
+            routes[count++] = (struct route){.end = span.end, .node = info.leader_node};
         else if (c.count >= FEW_NODES)
             count = leaseholder_routes(r->placement->o.kv, arena_copy(a, key), what->limit - found,
                                        a, &routes);
@@ -361,11 +383,11 @@ static bool find_gaps(const struct state_list *l, Cluster__RangeList *what)
     slice from = pb_slice(what->start), end = pb_slice(what->end);
     bool  is_found = false;
 
-    for (size_t i = 0; i < l->count; from = l->states[i++].desc.end) {
-        if (slice_cmp(from, l->states[i].desc.start) >= 0)
+    for (size_t i = 0; i < l->count; from = l->states[i++].span.end) {
+        if (slice_cmp(from, l->states[i].span.start) >= 0)
             continue;
         what->start = is_found ? what->start : pb_bytes(from);
-        what->end = pb_bytes(l->states[i].desc.start);
+        what->end = pb_bytes(l->states[i].span.start);
         is_found = true;
     }
     if (l->count >= what->limit || (l->count > 0 && !span_ends_before(from, end)))
@@ -400,6 +422,12 @@ status ranges_list(struct ranges *r, struct arena *a, slice start, slice end, si
     *out = l.states;
     *count = l.count;
     return STATUS_OK;
+}
+
+bool ranges_is_first_entry(const struct range_state *s, slice start)
+{
+    return slice_cmp(s->span.start, start) <= 0 ||
+           !range_desc_overlaps(&s->desc, start, s->span.start);
 }
 
 /* ---- by id ---- */
@@ -482,32 +510,44 @@ status ranges_get(struct ranges *r, struct arena *a, uint64_t range_id, struct r
                        "Try again.");
 }
 
+/* Add the node's replicas that overlap the range. *spent is its store_spent_ids(). */
+static status ask_overlaps(struct ranges *r, uint64_t node, const struct range_desc *d,
+                           struct state_list *l, uint64_t *spent)
+{
+    RANGE_FOR_EACH_SPAN (span, d) {
+        Cluster__RangeRequest q = CLUSTER__RANGE_REQUEST__INIT;
+        Cluster__RangeList    what = list_request(span.start, span.end, OVERLAPS_MAX);
+        Cluster__RangeAnswer *answer = NULL;
+
+        q.range_id = d->id;
+        q.what_case = CLUSTER__RANGE_REQUEST__WHAT_LIST;
+        q.list = &what;
+        TRY_RETURN(ranges_ask(r, l->arena, node, &q, LIST_US, &answer));
+        add_answer(l, answer);
+        *spent = answer->spent_ids;
+    }
+    return STATUS_OK;
+}
+
 status ranges_ask_all(struct ranges *r, struct arena *a, uint64_t range_id,
                       struct range_survivors *out)
 {
-    struct range_state   *own = &out->own;
-    struct state_list     l = {.arena = a};
-    Cluster__RangeRequest q = CLUSTER__RANGE_REQUEST__INIT;
-    Cluster__RangeList    what;
-    struct cluster_node   n;
+    struct range_state *own = &out->own;
+    struct state_list   l = {.arena = a};
+    struct cluster_node n;
 
     *out = (struct range_survivors){0};
     if (!get_here(r, a, range_id, own))
         return no_such_range(range_id);
-    what = list_request(own->desc.start, own->desc.end, OVERLAPS_MAX);
-    q.range_id = range_id;
-    q.what_case = CLUSTER__RANGE_REQUEST__WHAT_LIST;
-    q.list = &what;
     for (uint64_t id = 0; cluster_next_node(r->cluster, id, &n); id = n.id) {
         const struct replica_desc *replica = range_desc_on_node(&own->desc, n.id);
-        Cluster__RangeAnswer      *answer = NULL;
+        uint64_t                   spent = UINT64_MAX;
 
         if (n.id == cluster_self(r->cluster))
             continue;
         if (n.state < NODE_LOST)
-            TRY_RETURN(ranges_ask(r, a, n.id, &q, LIST_US, &answer));
-        add_answer(&l, answer);
-        if (replica != NULL && (answer == NULL || replica->replica_id < answer->spent_ids)) {
+            TRY_RETURN(ask_overlaps(r, n.id, &own->desc, &l, &spent));
+        if (replica != NULL && replica->replica_id < spent) {
             out->gone[out->gone_count++] = n.id;
             out->has_missed_removal |= n.state != NODE_LOST;
         }

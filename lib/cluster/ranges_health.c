@@ -30,7 +30,7 @@ static size_t voters_by_rule(struct ranges *r, const struct range_state *s, size
                              size_t wanted)
 {
     const struct zone_rule *rule =
-        placement_spans(r->placement, s->desc.start, s->desc.end, &(size_t){0})->rule;
+        placement_spans(r->placement, s->span.start, s->span.end, &(size_t){0})->rule;
     struct allocator_input    in;
     struct allocator_decision d = {0};
 
@@ -87,7 +87,7 @@ status ranges_check_copies(struct ranges *r, size_t nodes)
             TRY_RETURN(check_copies(r, &states[i], wanted));
         if (count == 0)
             return status_new(ST_WRONG_STATE, "no range answers");
-        buf_set(&from, states[count - 1].desc.end);
+        buf_set(&from, states[count - 1].span.end);
     } while (ranges_skip_healthy(r, &survey, &from));
     return STATUS_OK;
 }
@@ -101,7 +101,7 @@ size_t ranges_list_violations(struct ranges *r, struct arena *a, const struct ra
 
     if (r->placement == NULL)
         return 0;
-    spans = placement_spans(r->placement, s->desc.start, s->desc.end, &span_count);
+    spans = placement_spans(r->placement, s->span.start, s->span.end, &span_count);
     if (span_count == 1 && spans->rule == NULL)
         return 0;
     in = placement_survey(r->placement);
@@ -136,12 +136,13 @@ static bool is_on_nodes(const struct range_desc *d, const Cluster__RangeSurvey *
 }
 
 static bool is_healthy(struct ranges *r, struct arena *scratch, const struct range_info *info,
-                       const Cluster__RangeSurvey *q)
+                       struct kv_span span, const Cluster__RangeSurvey *q)
 {
     const struct tracked_range *n;
-    struct range_state          s = {.desc = *info->desc, .leaseholder = cluster_self(r->cluster)};
-    struct zone_violation       violations[ZONE_VIOLATIONS_MAX];
-    size_t                      voters = count_voters(&s.desc);
+    struct range_state          s = {
+                 .desc = *info->desc, .span = span, .leaseholder = cluster_self(r->cluster)};
+    struct zone_violation violations[ZONE_VIOLATIONS_MAX];
+    size_t                voters = count_voters(&s.desc);
 
     if ((info->leaseholder ? info->raft.conf_pending : !q->only_voters) ||
         range_desc_is_joint(&s.desc) || voters < voters_by_rule(r, &s, voters, q->voters))
@@ -154,30 +155,35 @@ static bool is_healthy(struct ranges *r, struct arena *scratch, const struct ran
            ranges_list_violations(r, scratch, &s, violations) == 0;
 }
 
-/* `end_at` is the position of the last span's end, which an adjacent range replaces. */
-static void put_span(struct buf *spans, size_t *end_at, const struct range_desc *d)
+/* `end_at` is the position of the last span's end, which an adjacent span replaces. */
+static void put_span(struct buf *spans, size_t *end_at, struct kv_span span)
 {
     slice rest = spans->size > 0 ? slice_from(buf_slice(spans), *end_at) : SLICE_EMPTY, end;
 
-    if (take_sized(&rest, &end) && slice_eq(end, d->start))
+    if (take_sized(&rest, &end) && slice_eq(end, span.start))
         spans->size = *end_at;
     else
-        buf_put_sized(spans, d->start);
+        buf_put_sized(spans, span.start);
     *end_at = spans->size;
-    buf_put_sized(spans, d->end);
+    buf_put_sized(spans, span.end);
 }
 
 slice ranges_serve_survey(struct ranges *r, struct arena *a, const Cluster__RangeSurvey *q)
 {
     SCOPED(arena) struct arena *scratch = arena_new(env_heap(r->env), NULL);
-    SCOPED(buf) struct buf      position = {.heap = env_heap(r->env)};
+    SCOPED(buf) struct buf      from = {.heap = env_heap(r->env)};
     SCOPED(buf) struct buf      spans = {.heap = env_heap(r->env)};
     struct range_info           info;
+    struct kv_span              span;
     size_t                      end_at = 0;
 
-    while (spans.size < SURVEY_SIZE_MAX && store_next_range(r->store, &position, &info)) {
-        if (is_healthy(r, scratch, &info, q))
-            put_span(&spans, &end_at, info.desc);
+    while (spans.size < SURVEY_SIZE_MAX &&
+           store_span_from(r->store, buf_slice(&from), &span, &info)) {
+        if (is_healthy(r, scratch, &info, span, q))
+            put_span(&spans, &end_at, span);
+        if (span.end.size == 0)
+            break;
+        buf_set(&from, span.end);
         if (env_yield_due(r->env))
             env_yield(r->env);
     }

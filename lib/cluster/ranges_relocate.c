@@ -102,24 +102,37 @@ static status keeps_moving(uint64_t range_id)
 
 /* ---- merges ---- */
 
-static status find_neighbours(struct ranges *r, struct arena *a, uint64_t range_id,
-                              uint64_t right_id, struct range_state *left,
-                              struct range_state **right)
+static status find_neighbour(struct ranges *r, uint64_t range_id, uint64_t *out)
 {
-    size_t count = 0;
+    SCOPED(arena) struct arena *a = arena_new(env_heap(r->env), NULL);
+    struct range_state          own, *next = NULL;
+    size_t                      count = 0;
 
-    TRY_RETURN(ranges_get(r, a, range_id, left));
-    if (left->desc.end.size > 0)
-        TRY_RETURN(
-            ranges_list(r, a, left->desc.end, key_next(a, left->desc.end), 1, right, &count));
-    if (count == 0 || !slice_eq((*right)->desc.start, left->desc.end) ||
-        (right_id != 0 && (*right)->desc.id != right_id))
+    TRY_RETURN(ranges_get(r, a, range_id, &own));
+    if (own.span.end.size > 0)
+        TRY_RETURN(ranges_list(r, a, own.span.end, key_next(a, own.span.end), 1, &next, &count));
+    if (count == 0 || !slice_eq(next->span.start, own.span.end))
         return status_new(ST_WRONG_STATE,
-                          left->desc.end.size == 0
+                          own.span.end.size == 0
                               ? "range %llu is the last one"
                               : "the range after range %llu has changed, or does not answer",
                           (unsigned long long)range_id);
-    return left->leaseholder != 0 ? STATUS_OK : ranges_no_leader(range_id);
+    *out = next->desc.id;
+    return STATUS_OK;
+}
+
+static status find_pair(struct ranges *r, struct arena *a, uint64_t range_id, uint64_t other_id,
+                        struct range_state *left, struct range_state *right)
+{
+    TRY_RETURN(ranges_get(r, a, range_id, left));
+    TRY_RETURN(ranges_get(r, a, other_id, right));
+    if (slice_cmp(left->desc.start, right->desc.start) > 0) {
+        struct range_state lower = *right;
+
+        *right = *left;
+        *left = lower;
+    }
+    return left->leaseholder != 0 ? STATUS_OK : ranges_no_leader(left->desc.id);
 }
 
 static status merge_there(struct ranges *r, uint64_t range_id, uint64_t right_id)
@@ -134,21 +147,22 @@ static status merge_there(struct ranges *r, uint64_t range_id, uint64_t right_id
     return ranges_request_change(r, &q);
 }
 
-status ranges_merge(struct ranges *r, uint64_t range_id, uint64_t right_id)
+status ranges_merge(struct ranges *r, uint64_t range_id, uint64_t other_id)
 {
+    if (other_id == 0)
+        TRY_RETURN(find_neighbour(r, range_id, &other_id));
     for (unsigned steps = 0; steps < STEPS_MAX; steps++) {
         SCOPED(arena) struct arena *a = arena_new(env_heap(r->env), NULL);
-        struct range_state          left, *right;
+        struct range_state          left, right;
 
-        TRY_RETURN(find_neighbours(r, a, range_id, right_id, &left, &right));
-        right_id = right->desc.id;
+        TRY_RETURN(find_pair(r, a, range_id, other_id, &left, &right));
         if (r->placement != NULL)
-            TRY_RETURN(placement_check_merge(r->placement, left.desc.end));
-        if (has_arrived(right, &left.desc, left.leaseholder))
-            return merge_there(r, range_id, right_id);
-        TRY_RETURN(approach(r, right, &left.desc, left.leaseholder));
+            TRY_RETURN(placement_check_merge(r->placement, right.desc.start));
+        if (has_arrived(&right, &left.desc, left.leaseholder))
+            return merge_there(r, left.desc.id, right.desc.id);
+        TRY_RETURN(approach(r, &right, &left.desc, left.leaseholder));
     }
-    return keeps_moving(right_id);
+    return keeps_moving(other_id);
 }
 
 /* ---- scatter ---- */
@@ -267,7 +281,7 @@ status ranges_scatter(struct ranges *r, slice start, slice end, uint64_t *change
         s->plans = heap_must_alloc(env_heap(r->env), count + 1, sizeof *s->plans);
         for (size_t i = 0; i < count; i++) {
             settle_replicas(&states[i].desc);
-            if (!has_places(r, &states[i].desc))
+            if (ranges_is_first_entry(&states[i], start) && !has_places(r, &states[i].desc))
                 states[s->count++] = states[i];
         }
         *changes = scatter_make_plans(states, s->count, nodes, staying_nodes(r, nodes), s->plans);

@@ -49,7 +49,7 @@ static status split_shards(const struct control_plane *p, struct arena *a, const
     uint64_t            id;
 
     TRY_RETURN(ranges_list(p->ranges, a, last, w->end, 1, &range, &count));
-    *was_split = count > 0 && slice_eq(range->desc.start, last);
+    *was_split = count > 0 && slice_eq(range->span.start, last);
     for (size_t i = 0; i < w->count && !*was_split; i++)
         TRY_RETURN(split_at(p, w->keys[i], &id));
     return STATUS_OK;

@@ -2,8 +2,9 @@
  * (kv/store/eval/eval.h) serves the reads, locks and commits of transactions (txn/txn.h) at a
  * store. The replicator tells it which ranges it may serve, and makes its writes durable.
  *
- * A range is a span of keys that is replicated by one Raft group. Its lease is the right to serve
- * reads and writes, and belongs to the Raft leader.
+ * A range is a set of keys that is replicated by one Raft group. Its lease is the right to serve
+ * reads and writes, and belongs to the Raft leader. A range may have several spans. Lookups and
+ * events concern one span at a time, but one batch may write to all of them.
  *
  * A read needs no replication:
  * 1. replicator_find() returns the range of the key and its lease, or a hint to the leaseholder.
@@ -57,7 +58,8 @@ struct range_lease {
     uint64_t range_id;
     uint64_t term;       /* the Raft term: a lease is the leadership of one term */
     uint64_t version;    /* of the bounds, which may change during a lease */
-    slice    start, end; /* the range's bounds; borrowed until the caller yields */
+    slice    start, end; /* the span of the key; borrowed until the caller yields */
+    bool     has_others; /* the range may have other spans: see replicator_serves() */
 };
 
 /* This store's replica of a range, whether it leads or not. */
@@ -66,7 +68,7 @@ struct range_replica {
     uint64_t version;     /* changes with the bounds, and before the keys are replaced or deleted */
     uint64_t applied;     /* the applied Raft index */
     uint64_t leader_node; /* 0: not known */
-    slice    start, end;  /* borrowed until the caller yields */
+    slice    start, end;  /* the span of the key; borrowed until the caller yields */
 };
 
 enum range_place {
@@ -76,7 +78,7 @@ enum range_place {
     RANGE_UNKNOWN,   /* there is no replica here */
 };
 
-/* A lease that begins or ends. A range has at most one lease per term. */
+/* A lease that begins or ends, in one span. A range has at most one lease per term. */
 struct lease_event {
     slice    start, end; /* borrowed for the call */
     uint64_t range_id, term;
@@ -102,7 +104,7 @@ struct replicator_events {
     /* A batch that this store's evaluator did not propose was applied here. */
     void (*applied)(void *ctx, slice encoded_batch);
     /* Whether a range whose lease is here may be split at `key`: no transaction record covers keys
-     * on both sides. Called right before the store stops serving the keys from `key` on. */
+     * on both sides. Called right before the store stops serving the keys that are split off. */
     bool (*may_split)(void *ctx, slice key);
     /* Whether a lease of these keys is still being announced to gateways. The next lease takes over
      * only locks that are stamped with this one, so a planned transfer waits. */
@@ -150,6 +152,9 @@ struct replicator_ops {
                      const struct write_tables *t, hlc_ts ts);
     void (*set_events)(struct replicator *r, const struct replicator_events *events);
     void (*free)(struct replicator *r);
+    /* May be NULL if no lease has other spans. */
+    bool (*span_of)(struct replicator *r, const struct range_lease *lease, slice key,
+                    struct kv_span *out);
 };
 
 struct replicator {
@@ -174,6 +179,16 @@ static inline enum range_place replicator_find(struct replicator *r, slice key,
 static inline bool replicator_holds(struct replicator *r, const struct range_lease *lease)
 {
     return r->ops->holds(r, lease);
+}
+
+/* Whether the lease, which was found without a yield since, covers the key. If so, *out is the span
+ * of the key. */
+static inline bool replicator_serves(struct replicator *r, const struct range_lease *lease,
+                                     slice key, struct kv_span *out)
+{
+    *out = (struct kv_span){lease->start, lease->end};
+    return key_is_within(key, lease->start, lease->end) ||
+           (lease->has_others && r->ops->span_of(r, lease, key, out));
 }
 
 /* Find this store's replica of `key`, leader or not. False: it has no readable one. Never

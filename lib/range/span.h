@@ -30,6 +30,13 @@ static inline bool span_ends_before(slice end, slice other)
     return end.size > 0 && key_is_below(end, other);
 }
 
+/* The keys that two overlapping spans have in common. */
+static inline struct kv_span kv_span_clip(struct kv_span s, struct kv_span bounds)
+{
+    return (struct kv_span){key_max(s.start, bounds.start),
+                            span_ends_before(s.end, bounds.end) ? s.end : bounds.end};
+}
+
 /* Copy the bounds to `dest`, which is large enough for both. */
 static inline struct kv_span kv_span_copy_to(char *dest, slice start, slice end)
 {

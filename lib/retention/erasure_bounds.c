@@ -1,6 +1,6 @@
 /* A range boundary is a copy of a key, which the descriptors of two ranges keep after its row is
- * gone. To replace it, the right range is split at its first row, and the empty part is merged into
- * the left range. */
+ * gone. To replace it, the keys before the first row are split off the right span, and merged into
+ * the range of the left one. */
 #include "cluster/placement/range_ids.h"
 #include "cluster/ranges.h"
 #include "range/keys.h"
@@ -46,28 +46,41 @@ static slice separator(size_t size, slice bound, slice row)
     return slice_make(row.data, size + 1);
 }
 
-static status move_bound(const struct erasures *e, struct arena *a, uint64_t left_id,
-                         const struct range_desc *d, bool *moved)
+/* Make the keys of `s` from the start of its span up to `end` a range of their own. */
+static status split_off(const struct erasures *e, const struct range_state *s, slice end,
+                        bool is_automatic, uint64_t *part_id)
 {
-    slice          head = slice_make(d->start.data, key_head_size(d->start)), row;
-    struct kv_span span = {d->start, key_prefix_end(a, head)};
+    bool     is_first = slice_eq(s->span.start, s->desc.start);
+    uint64_t id;
+
+    *part_id = s->desc.id;
+    if (is_first && slice_eq(end, s->desc.end))
+        return STATUS_OK;
+    TRY_RETURN(range_id_new(e->o.txns, is_automatic && is_first, &id));
+    if (!is_first)
+        *part_id = id;
+    return s->desc.gaps.size == 0 ? ranges_split(e->o.ranges, s->desc.id, end, id)
+                                  : ranges_split_span(e->o.ranges, s->desc.id,
+                                                      (struct kv_span){s->span.start, end}, id);
+}
+
+static status move_bound(const struct erasures *e, struct arena *a, uint64_t left_id,
+                         const struct range_state *s, bool *moved)
+{
+    slice          bound = s->span.start, head = slice_make(bound.data, key_head_size(bound)), row;
+    struct kv_span span = kv_span_clip(s->span, (struct kv_span){bound, key_prefix_end(a, head)});
     bool           is_automatic;
     uint64_t       id;
 
-    if (!range_desc_has(d, span.end))
-        span.end = d->end;
     TRY_RETURN(find_first_key(e, a, span, &row));
-    if (slice_starts_with(row, d->start))
+    if (slice_starts_with(row, bound))
         return STATUS_OK;
     *moved = true;
-    TRY_RETURN(range_id_is_automatic(e->o.txns, d->id, &is_automatic));
-    if (row.size > 0 || range_desc_has(d, span.end)) {
-        TRY_RETURN(range_id_new(e->o.txns, is_automatic || row.size == 0, &id));
-        TRY_RETURN(ranges_split(e->o.ranges, d->id,
-                                row.size > 0 ? separator(head.size, d->start, row) : span.end, id));
-    }
-    TRY_RETURN(ranges_merge(e->o.ranges, left_id, d->id));
-    return is_automatic ? range_id_unmark(e->o.txns, d->id) : STATUS_OK;
+    TRY_RETURN(range_id_is_automatic(e->o.txns, s->desc.id, &is_automatic));
+    TRY_RETURN(split_off(e, s, row.size > 0 ? separator(head.size, bound, row) : span.end,
+                         is_automatic || row.size == 0, &id));
+    TRY_RETURN(ranges_merge(e->o.ranges, left_id, id));
+    return is_automatic && id == s->desc.id ? range_id_unmark(e->o.txns, id) : STATUS_OK;
 }
 
 /* `from` is the start of the next page, and is empty after the last. A move changes the ranges, so
@@ -80,18 +93,18 @@ static status move_in_page(const struct erasures *e, struct buf *from, slice end
     bool                        has_moved = false;
 
     TRY_RETURN(ranges_list(e->o.ranges, a, buf_slice(from), end, RANGES_PER_PAGE, &all, &count));
-    buf_set(from, count == RANGES_PER_PAGE ? all[count - 1].desc.start : SLICE_EMPTY);
+    buf_set(from, count == RANGES_PER_PAGE ? all[count - 1].span.start : SLICE_EMPTY);
     for (size_t i = 1; i < count && !has_moved; i++) {
-        const struct range_desc *d = &all[i].desc;
+        slice bound = all[i].span.start;
 
-        if (key_head_size(d->start) == d->start.size)
+        if (key_head_size(bound) == bound.size)
             continue;
-        status st = move_bound(e, a, all[i - 1].desc.id, d, &has_moved);
+        status st = move_bound(e, a, all[i - 1].desc.id, &all[i], &has_moved);
 
         *moved |= has_moved;
         TRY_RETURN(st);
         if (has_moved)
-            buf_set(from, d->start);
+            buf_set(from, bound);
     }
     return STATUS_OK;
 }

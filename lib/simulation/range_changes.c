@@ -6,7 +6,7 @@
 #include "range/system_keys.h"
 #include "simulation/simulation_internal.h"
 
-enum { SPLITS_MAX = 16, FIRST_ID = 1000000, REPLICAS_WANTED = 3, MOVES_MAX = 2 };
+enum { SPLITS_MAX = 16, FIRST_ID = 1000000, REPLICAS_WANTED = 3, MOVES_MAX = 2, SPANS_MAX = 3 };
 enum { MERGE_AFTER_US = 20 * 1000 }; /* the new lease has begun by then */
 enum { UNDO_US = 1000 * 1000 };
 
@@ -68,12 +68,11 @@ void change_lease(struct simulation *s)
         simulation_spawn(sim_node_env(c->m->machine), "transfer", transfer_main, c);
 }
 
-/* Any key of the catalog or of a table; `out` stays empty if the range has none. */
-static status any_key(struct env *env, struct engine *e, const struct range_desc *d,
-                      struct buf *out)
+/* Any key of the catalog or of a table; `out` stays empty if the span has none. */
+static status any_key(struct env *env, struct engine *e, struct kv_span span, struct buf *out)
 {
     struct engine_iter_options o = {
-        .mode = ENGINE_ITER_VISIBLE, .start = d->start, .end = d->end, .ts = HLC_TS_MAX};
+        .mode = ENGINE_ITER_VISIBLE, .start = span.start, .end = span.end, .ts = HLC_TS_MAX};
     struct engine_iter *it;
     uint64_t            count = 0;
     status              st;
@@ -88,29 +87,53 @@ static status any_key(struct env *env, struct engine *e, const struct range_desc
     return st;
 }
 
+/* Split off the keys from `key` to some later key, and a few more such spans. */
+static status split_spans(struct env *env, struct change *c, struct arena *a, slice key, slice end)
+{
+    struct kv_span spans[SPANS_MAX] = {0};
+    size_t         count = 0;
+
+    for (size_t bounds = 0; bounds < 2 * SPANS_MAX && key.size > 0; bounds++) {
+        SCOPED(buf) struct buf next = {0};
+
+        if (bounds % 2 == 0)
+            spans[count++].start = key;
+        else
+            spans[count - 1].end = key;
+        TRY_RETURN(
+            any_key(env, node_engine(c->m->node), (struct kv_span){key_next(a, key), end}, &next));
+        key = arena_copy(a, buf_slice(&next));
+    }
+    return store_split_spans(node_store(c->m->node), c->range_id, spans, count, c->other);
+}
+
 static status split(struct env *env, struct change *c)
 {
-    SCOPED(buf) struct buf key = {0};
-    struct store          *store = node_store(c->m->node);
-    slice                  boundary =
+    SCOPED(arena) struct arena *a = arena_new(env_heap(env), NULL);
+    SCOPED(buf) struct buf      key = {0};
+    struct store               *store = node_store(c->m->node);
+    slice                       boundary =
         system_section_span((enum system_section)env_rand_below(env, SYSTEM_SECTION_COUNT)).start;
-    struct range_desc *d;
-    struct range_info  r;
-    status             st;
+    struct range_desc d;
+    struct range_info r;
+    struct span_list  all;
+    struct kv_span    span;
 
     if (!store_range(store, c->range_id, &r))
         return STATUS_OK;
     if (slice_cmp(boundary, r.desc->start) > 0 && range_desc_has(r.desc, boundary) &&
         env_rand_below(env, 3) == 0)
         return store_split(store, c->range_id, boundary, c->other);
-    d = range_desc_copy(env_heap(env), r.desc);
-    st = c->m->s->changes_schemas
-             ? any_key(env, node_engine(c->m->node), d, &key)
-             : engine_span_middle(node_engine(c->m->node), d->start, d->end, &key);
-    heap_free(d);
-    if (!st_ok(st) || key.size == 0)
-        return st;
-    return store_split(store, c->range_id, buf_slice(&key), c->other);
+    d = range_desc_copy_in(a, r.desc);
+    all = range_desc_spans(a, &d);
+    span = all.spans[env_rand_below(env, all.count)];
+    TRY_RETURN(c->m->s->changes_schemas
+                   ? any_key(env, node_engine(c->m->node), span, &key)
+                   : engine_span_middle(node_engine(c->m->node), span.start, span.end, &key));
+    if (key.size == 0)
+        return STATUS_OK;
+    return env_rand_below(env, 2) == 0 ? split_spans(env, c, a, buf_slice(&key), d.end)
+                                       : store_split(store, c->range_id, buf_slice(&key), c->other);
 }
 
 static void merge_soon(struct sim *sim, void *arg);
@@ -128,6 +151,25 @@ static void split_main(struct env *env, void *arg)
     end(c, "split", st);
 }
 
+/* A range that begins after `d`: its neighbour, or any other if no zone rules apply. */
+static bool find_right(struct env *env, const struct change *c, const struct range_desc *d,
+                       struct range_info *out)
+{
+    struct store  *store = node_store(c->m->node);
+    slice          key = range_desc_first_span(d).end;
+    struct kv_span span;
+
+    while (key.size > 0 && store_span_from(store, key, &span, out)) {
+        if (c->m->s->o.topology != NULL)
+            return slice_eq(out->desc->start, key);
+        if (slice_cmp(out->desc->start, d->start) > 0 &&
+            (span.end.size == 0 || env_rand_below(env, 4) != 0))
+            return true;
+        key = span.end;
+    }
+    return false;
+}
+
 /* A merge needs both leases on one node, so the first attempt may only transfer the left lease. */
 static void merge_main(struct env *env, void *arg)
 {
@@ -136,9 +178,7 @@ static void merge_main(struct env *env, void *arg)
     struct range_info left, right;
     status            st;
 
-    (void)env;
-    if (!store_range(store, c->range_id, &left) || left.desc->end.size == 0 ||
-        !store_range_of(store, left.desc->end, &right))
+    if (!store_range(store, c->range_id, &left) || !find_right(env, c, left.desc, &right))
         return;
     if (right.leaseholder || c->is_second) {
         end(c, "merge", store_merge(store, c->range_id, right.desc->id));

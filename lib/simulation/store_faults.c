@@ -76,6 +76,7 @@ static bool ranges_are_whole(struct simulation *s, struct buf *why)
 {
     SCOPED(buf) struct buf key = {0};
     struct range_info      r;
+    struct kv_span         span = {0};
 
     do {
         if (!find_range(s, buf_slice(&key), &r)) {
@@ -88,7 +89,8 @@ static bool ranges_are_whole(struct simulation *s, struct buf *why)
             say_why(why, r.desc);
             return false;
         }
-        buf_set(&key, r.desc->end);
+        (void)range_desc_span_at(r.desc, buf_slice(&key), &span);
+        buf_set(&key, span.end);
     } while (key.size > 0);
     return true;
 }
@@ -304,13 +306,15 @@ static bool has_current_survivor(struct simulation *s, size_t first, slice key)
 static bool would_lose_keys(struct simulation *s, size_t first)
 {
     struct range_info r, old;
+    struct kv_span    span;
 
-    for (slice key = SLICE_EMPTY; find_range(s, key, &r); key = r.desc->end) {
+    for (slice key = SLICE_EMPTY; find_range(s, key, &r) && range_desc_span_at(r.desc, key, &span);
+         key = span.end) {
         if (!has_current_survivor(s, first, key) &&
             (!store_range_of(node_store(nth_from(s, first, 2)->node), key, &old) ||
              has_current_survivor(s, first, old.desc->start)))
             return true;
-        if (r.desc->end.size == 0)
+        if (span.end.size == 0)
             return false;
     }
     return true;

@@ -103,28 +103,35 @@ static status hash_entries(struct content *c, struct engine_iter_options *o)
     return st;
 }
 
-static status hash_range(struct content *c, struct engine_snapshot *snapshot,
-                         const struct range_desc *d)
+static status hash_span(struct content *c, struct engine_snapshot *snapshot, struct kv_span span)
 {
     SCOPED(buf) struct buf     start = {0}, end = {0};
     struct engine_iter_options o = {.snapshot = snapshot, .mode = ENGINE_ITER_META};
 
-    key_append_local(&start, d->start);
-    key_append_local_end(&end, d->end);
+    key_append_local(&start, span.start);
+    key_append_local_end(&end, span.end);
     o.start = buf_slice(&start);
     o.end = buf_slice(&end);
     TRY_RETURN(hash_entries(c, &o));
     /* Below the GC threshold, only the versions that are still readable must be equal. */
     o = (struct engine_iter_options){.snapshot = snapshot,
                                      .mode = ENGINE_ITER_VISIBLE,
-                                     .start = d->start,
-                                     .end = d->end,
+                                     .start = span.start,
+                                     .end = span.end,
                                      .ts = c->threshold};
     TRY_RETURN(hash_entries(c, &o));
     o.mode = ENGINE_ITER_VERSIONS;
     o.ts = HLC_TS_MAX;
     o.newer_than = c->threshold;
     return hash_entries(c, &o);
+}
+
+static status hash_range(struct content *c, struct engine_snapshot *snapshot,
+                         const struct range_desc *d)
+{
+    RANGE_FOR_EACH_SPAN (span, d)
+        TRY_RETURN(hash_span(c, snapshot, span));
+    return STATUS_OK;
 }
 
 static void hash_main(struct env *env, void *arg)

@@ -12,12 +12,21 @@
 
 struct engine_builder;
 
+/* Spans that an ingestion leaves alone. They are sorted, do not touch, and lie strictly within its
+ * bounds. Borrowed until the builder is closed. */
+struct engine_gaps {
+    const slice *bounds; /* the start and the end of each */
+    size_t       count;
+};
+
 /* The spans of versioned keys and of meta keys that the ingestion atomically replaces. */
 struct engine_builder_options {
-    bool  replaces;   /* all versions in [start, end); empty `end`: no upper bound */
-    slice start, end; /* borrowed during the call */
-    bool  replaces_meta;
-    slice meta_start, meta_end;
+    bool               replaces;   /* all versions in [start, end); empty `end`: no upper bound */
+    slice              start, end; /* borrowed during the call */
+    struct engine_gaps gaps;       /* also where SSTables end, even without `replaces` */
+    bool               replaces_meta;
+    slice              meta_start, meta_end;
+    struct engine_gaps meta_gaps;
 };
 
 /* Opens an empty builder. On success the caller owns *out, and must close it before the engine. */

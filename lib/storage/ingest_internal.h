@@ -34,6 +34,18 @@ struct engine_builder {
     uint64_t                  size; /* approximate bytes; the implementation maintains it */
 };
 
+/* The bounds of the span at `position` that the gaps leave of [start, end). There is one more span
+ * than there are gaps. */
+static inline slice gaps_span_start(struct engine_gaps g, size_t position, slice start)
+{
+    return position > 0 ? g.bounds[2 * position - 1] : start;
+}
+
+static inline slice gaps_span_end(struct engine_gaps g, size_t position, slice end)
+{
+    return position < g.count ? g.bounds[2 * position] : end;
+}
+
 /* mem_ingest.c */
 status mem_builder_open(struct engine *e, const struct engine_builder_options *options,
                         struct engine_builder **out) MUST_CHECK;

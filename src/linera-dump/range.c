@@ -7,8 +7,8 @@
 #include "base/sort.h"
 #include "cluster/cluster.pb-c.h"
 #include "dump.h"
-#include "range/descriptor.h"
 #include "range/keys.h"
+#include "range/reshape.h"
 #include "storage/wal/log_scan.h"
 #include "storage/lsm/manifest.h"
 #include "storage/wal/raft_format.h"
@@ -289,33 +289,26 @@ static const struct raft_entry *next_change(const struct replica_scan *s, uint64
     return NULL;
 }
 
-static bool take_successor(const struct replica *r, slice *data, struct range_desc *out)
-{
-    return range_desc_take(data, out) && out->id == r->desc.id &&
-           out->generation == r->desc.generation + 1 && slice_eq(out->start, r->desc.start);
-}
-
 static void replay_configuration(struct replica *r, slice data)
 {
     struct range_desc next;
 
-    if (take_successor(r, &data, &next) && slice_eq(next.end, r->desc.end))
+    if (range_desc_take_next(&r->desc, &data, &next) && range_desc_has_same_keys(&next, &r->desc))
         r->desc = next;
 }
 
 static void replay_split(struct replica_scan *s, struct replica *r, slice data)
 {
-    struct range_desc left, right;
+    struct range_split sides;
 
-    if (!take_successor(r, &data, &left) || !range_desc_take(&data, &right) || left.end.size == 0 ||
-        !slice_eq(left.end, right.start) || !slice_eq(right.end, r->desc.end))
+    if (!range_split_take(s->d->arena, &r->desc, data, &sides))
         return;
-    const struct replica_desc *own = range_desc_on_node(&right, s->node_id);
-    if (own == NULL || umap_has(&s->by_id, right.id))
+    const struct replica_desc *own = range_desc_on_node(&sides.right, s->node_id);
+    if (sides.right.id != 0 && (own == NULL || umap_has(&s->by_id, sides.right.id)))
         return;
-    r->desc = left;
-    if (own->replica_id >= spent_ids(s, right.id))
-        add_replica(s, &right);
+    r->desc = sides.left;
+    if (own != NULL && own->replica_id >= spent_ids(s, sides.right.id))
+        add_replica(s, &sides.right);
 }
 
 /* A descriptor can follow the freeze entry only if the merge is known to have been abandoned. */
@@ -341,8 +334,7 @@ static status replay_merge(struct replica_scan *s, struct replica *r, slice data
     uint64_t          seal_index;
 
     if (!take_varint(&data, &seal_index) || !range_desc_take(&data, &frozen) ||
-        frozen.id == r->desc.id || r->desc.frozen_for != 0 ||
-        frozen.frozen_for != r->desc.generation || !range_desc_precedes(&r->desc, &frozen) ||
+        frozen.id == r->desc.id || !range_awaits_merge(&frozen, &r->desc) ||
         was_abandoned(s, &frozen, seal_index))
         return STATUS_OK;
     struct replica *right = umap_get(&s->by_id, frozen.id);
@@ -354,10 +346,7 @@ static status replay_merge(struct replica_scan *s, struct replica *r, slice data
                           " was merged, but this store does not have its final state",
                           frozen.id);
     right->is_absorbed = true;
-    r->desc.generation = MAX(r->desc.generation, frozen.generation) + 1;
-    r->desc.end = frozen.end;
-    r->desc.right_id = frozen.right_id;
-    r->desc.has_merged = true;
+    r->desc = range_merged(s->d->arena, &r->desc, &frozen);
     return STATUS_OK;
 }
 
@@ -443,16 +432,39 @@ static status read_store(struct replica_scan *s)
     return replay_changes(s);
 }
 
-static status check_replica(struct replica_scan *s, size_t position)
+/* One span of a replica. */
+struct piece {
+    struct kv_span        span;
+    const struct replica *replica;
+};
+
+/* In key order. */
+static struct piece *list_pieces(const struct replica_scan *s, size_t *count)
 {
-    const struct replica *r = s->replicas[position];
+    struct piece *all = NULL;
+    size_t        capacity = 0;
+
+    *count = 0;
+    for (size_t i = 0; i < s->count; i++) {
+        RANGE_FOR_EACH_SPAN (span, &s->replicas[i]->desc) {
+            ARENA_GROW(s->d->arena, all, *count, capacity);
+            all[(*count)++] = (struct piece){span, s->replicas[i]};
+        }
+    }
+    sort_stable(NULL, all, *count, sizeof *all, kv_span_compare, NULL);
+    return all;
+}
+
+/* `before` may be NULL. */
+static status check_piece(struct replica_scan *s, const struct piece *p, const struct piece *before)
+{
+    const struct replica *r = p->replica;
     uint64_t              first = raft_log_first(&s->raft, r->desc.id);
 
-    if (position > 0 &&
-        range_desc_overlaps(&s->replicas[position - 1]->desc, r->desc.start, r->desc.end))
+    if (before != NULL && key_is_below(p->span.start, before->span.end))
         return status_new(ST_CORRUPT, "range %" PRIu64 " overlaps range %" PRIu64, r->desc.id,
-                          s->replicas[position - 1]->desc.id);
-    if (first > r->stored + 1)
+                          before->replica->desc.id);
+    if (first > r->stored + 1 && slice_eq(p->span.start, r->desc.start))
         return status_new(ST_CORRUPT,
                           "range %" PRIu64 " is stored up to entry %" PRIu64
                           ", but its log begins at %" PRIu64,
@@ -496,19 +508,20 @@ static slice data_key(struct arena *a, slice key)
     return slice_make(p, key.size + 1);
 }
 
-static status put_replica(struct replica_scan *s, const struct replica *r)
+static status put_piece(struct replica_scan *s, const struct piece *p)
 {
+    const struct replica      *r = p->replica;
     const struct replica_desc *own = range_desc_on_node(&r->desc, s->node_id);
     struct rows               *rows = &s->d->rows;
     struct raft_hard_state     hard;
 
-    if (!dump_wants_span(s->d, data_key(s->d->arena, r->desc.start),
-                         data_key(s->d->arena, r->desc.end)))
+    if (!dump_wants_span(s->d, data_key(s->d->arena, p->span.start),
+                         data_key(s->d->arena, p->span.end)))
         return STATUS_OK;
     raft_log_hard_state(&s->raft, r->desc.id, &hard);
     rows_number(rows, r->desc.id);
-    rows_text(rows, r->desc.start.size > 0 ? key_print(rows->arena, r->desc.start) : NULL);
-    rows_text(rows, r->desc.end.size > 0 ? key_print(rows->arena, r->desc.end) : NULL);
+    rows_text(rows, p->span.start.size > 0 ? key_print(rows->arena, p->span.start) : NULL);
+    rows_text(rows, p->span.end.size > 0 ? key_print(rows->arena, p->span.end) : NULL);
     rows_number(rows, r->desc.generation);
     rows_text(rows, nodes_of(rows->arena, &r->desc));
     rows_text(rows, own == NULL               ? "removed"
@@ -526,14 +539,16 @@ static status survey_ranges(struct replica_scan *s)
 {
     struct dump *d = s->d;
     status       st = read_store(s);
+    size_t       count;
 
     if (!st_ok(st))
         s->count = 0;
     TRY_RETURN(dump_count_corruption(d, st));
-    for (size_t i = 0; i < s->count; i++) {
-        TRY_RETURN(dump_count_corruption(d, check_replica(s, i)));
+    const struct piece *all = list_pieces(s, &count);
+    for (size_t i = 0; i < count; i++) {
+        TRY_RETURN(dump_count_corruption(d, check_piece(s, &all[i], i > 0 ? &all[i - 1] : NULL)));
         if (!d->options.verify)
-            TRY_RETURN(put_replica(s, s->replicas[i]));
+            TRY_RETURN(put_piece(s, &all[i]));
     }
     return d->options.verify ? dump_verified(d, d->options.path, "ranges", 0, s->count, 0)
                              : STATUS_OK;

@@ -405,10 +405,14 @@ uint64_t stores_hash(struct cluster_node *n, uint64_t range_id, uint64_t *applie
     d = range_desc_copy(env_heap(n->env), info.desc);
     buf_init(&start, env_heap(n->env));
     buf_init(&end, env_heap(n->env));
-    key_append_local(&start, d->start);
-    key_append_local_end(&end, d->end);
-    hash = hash_span(n, s, ENGINE_ITER_META, buf_slice(&start), buf_slice(&end), hash);
-    hash = hash_span(n, s, ENGINE_ITER_VERSIONS, d->start, d->end, hash);
+    RANGE_FOR_EACH_SPAN (span, d) {
+        buf_reset(&start);
+        buf_reset(&end);
+        key_append_local(&start, span.start);
+        key_append_local_end(&end, span.end);
+        hash = hash_span(n, s, ENGINE_ITER_META, buf_slice(&start), buf_slice(&end), hash);
+        hash = hash_span(n, s, ENGINE_ITER_VERSIONS, span.start, span.end, hash);
+    }
     engine_snapshot_release(n->engine, s);
     buf_deinit(&start);
     buf_deinit(&end);

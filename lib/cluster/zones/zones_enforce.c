@@ -140,16 +140,18 @@ static status serve_question(void *ctx, UNUSED const struct rpc_peer *from,
     Cluster__ZoneAnswer         *out = ARENA_NEW(a, Cluster__ZoneAnswer);
     slice                        key = pb_slice(q->key), end = pb_slice(q->end);
     struct range_info            info;
+    struct kv_span               span;
 
     if (z->version < q->version)
         TRY_RETURN(zones_refresh(z));
     if (z->placement == NULL || z->version < q->version ||
-        !store_range_of(z->placement->o.store, key, &info) || !info.leaseholder)
+        !store_range_of(z->placement->o.store, key, &info) || !info.leaseholder ||
+        !range_desc_span_at(info.desc, key, &span))
         return status_new(ST_SERIALIZATION, "the lease is not here");
-    if (slice_cmp(end, key) <= 0 || !range_desc_has(info.desc, end))
-        end = info.desc->end;
+    if (slice_cmp(end, key) <= 0 || !key_is_below(end, span.end))
+        end = span.end;
     cluster__zone_answer__init(out);
-    out->end = pb_bytes(arena_copy(a, info.desc->end));
+    out->end = pb_bytes(arena_copy(a, span.end));
     out->breach = name_breach(z->placement, a, &info, key, end);
     out->is_hopeless = out->breach[0] != '\0' && !allows_any_node(z->placement, key, end);
     out->is_moving = is_moving(z->placement, &info);

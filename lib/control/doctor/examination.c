@@ -215,12 +215,13 @@ static status examine_ranges(struct findings *f)
         TRY_RETURN(ranges_list(f->facts.plane->ranges, step, buf_slice(&from), SLICE_EMPTY,
                                RANGES_A_STEP, &ranges, &count));
         for (size_t i = 0; i < count; i++) {
-            examine_range(f, &ranges[i]);
+            if (ranges_is_first_entry(&ranges[i], SLICE_EMPTY))
+                examine_range(f, &ranges[i]);
             f->facts.lacks_quorum |= !state_has_quorum(f->facts.cluster, &ranges[i].desc);
-            if (slice_cmp(ranges[i].desc.start, buf_slice(&from)) > 0)
-                note_gap(f, buf_slice(&from), ranges[i].desc.start,
+            if (slice_cmp(ranges[i].span.start, buf_slice(&from)) > 0)
+                note_gap(f, buf_slice(&from), ranges[i].span.start,
                          f->candidate_count == candidates_before);
-            buf_set(&from, ranges[i].desc.end);
+            buf_set(&from, ranges[i].span.end);
         }
         env_yield(f->facts.plane->env);
     } while (count == RANGES_A_STEP && ranges_skip_healthy(f->facts.plane->ranges, &survey, &from));

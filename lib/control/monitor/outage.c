@@ -88,9 +88,9 @@ status outage_add_gaps(const struct control_plane *p, struct arena *a, slice sta
         TRY_RETURN(
             ranges_list(p->ranges, step, buf_slice(&from), end, RANGES_A_STEP, &ranges, &count));
         for (size_t i = 0; i < count; i++) {
-            if (slice_cmp(ranges[i].desc.start, buf_slice(&from)) > 0)
-                add_gap(p, a, buf_slice(&from), ranges[i].desc.start, out);
-            buf_set(&from, ranges[i].desc.end);
+            if (slice_cmp(ranges[i].span.start, buf_slice(&from)) > 0)
+                add_gap(p, a, buf_slice(&from), ranges[i].span.start, out);
+            buf_set(&from, ranges[i].span.end);
         }
         env_yield(p->env);
     } while (count == RANGES_A_STEP && !reaches(buf_slice(&from), end));

@@ -99,7 +99,7 @@ static void report_replicas(struct step *p, const struct comparison *c)
                                         .node_id = f->node_id,
                                         .what = f->message});
     }
-    p->ranges = c->node_count > 0 && !c->is_partial;
+    p->ranges = c->node_count > 0 && !c->is_partial && c->is_last_span;
     p->keys = c->keys;
     p->is_truncated = c->difference_count == REPLICA_DIFFERENCES_MAX;
 }
@@ -115,7 +115,17 @@ static status find_span(struct step *p, slice *start, slice *end)
     *end = range.desc.end;
     if (p->table != NULL)
         TRY_RETURN(tables_find_newest(p->plane->catalog, p->a, p->table, start, end));
-    return p->cursor != NULL ? cursor_parse_key(p->a, p->cursor + 1, start) : STATUS_OK;
+    if (p->cursor != NULL)
+        TRY_RETURN(cursor_parse_key(p->a, p->cursor + 1, start));
+    if (p->range_id != 0 && p->table == NULL) { /* skip the keys of other ranges */
+        RANGE_FOR_EACH_SPAN (span, &range.desc) {
+            if (key_is_below(*start, span.end)) {
+                *start = key_max(*start, span.start);
+                break;
+            }
+        }
+    }
+    return STATUS_OK;
 }
 
 /* No range has responded for `start`. Continue with the next one that does. */
@@ -126,9 +136,9 @@ static status pass_gap(struct step *p, slice start, slice end, slice *resume)
     struct gap          g;
 
     TRY_RETURN(ranges_list(p->plane->ranges, p->a, start, end, 1, &next, &count));
-    *resume = count > 0 ? next->desc.start : end;
+    *resume = count > 0 ? next->span.start : end;
     if (count > 0 && slice_cmp(*resume, start) <= 0) /* it is back, but too late */
-        *resume = next->desc.end;
+        *resume = next->span.end;
     g = outage_judge_gap(p->plane, p->a, start, *resume);
     if (!g.is_unused)
         add_finding(p, (struct finding){.problem = "unchecked",

@@ -45,7 +45,7 @@ static status check_section(const struct control_plane *p, struct arena *a,
     if (count == 0 || !range_desc_has(&first->desc, span.start) ||
         !state_has_quorum(p->cluster, &first->desc))
         return status_new(ST_CANNOT_CONNECT_NOW, "the node does not reach a quorum");
-    *end = arena_copy(a, first->desc.end);
+    *end = arena_copy(a, first->span.end);
     return STATUS_OK;
 }
 

@@ -65,15 +65,17 @@ static cJSON *describe_range(const struct call *c, const struct tables *t,
                              const struct range_state *r)
 {
     const struct range_desc *d = &r->desc;
+    struct kv_span           span = r->span;
     cJSON                   *o = cJSON_CreateObject();
 
     http_add_number(o, "id", d->id);
-    http_add_text(o, "start_key", print_bound(c, d->start));
-    http_add_text(o, "end_key", print_bound(c, d->end));
-    http_add_text(o, "table", tables_name_at(t, c->arena, d->start));
-    http_add_text(o, "tables", tables_names_in(t, c->arena, d->start, d->end));
-    http_add_text(o, "start_values", print_values(c, t, d->start));
-    http_add_text(o, "end_values", print_values(c, t, d->end));
+    http_add_text(o, "start_key", print_bound(c, span.start));
+    http_add_text(o, "end_key", print_bound(c, span.end));
+    http_add_text(o, "table", tables_name_at(t, c->arena, span.start));
+    http_add_text(o, "tables", tables_names_in(t, c->arena, span.start, span.end));
+    http_add_text(o, "start_values", print_values(c, t, span.start));
+    http_add_text(o, "end_values", print_values(c, t, span.end));
+    http_add_number(o, "spans", range_desc_span_count(d));
     http_add_number(o, "generation", d->generation);
     http_add_number(o, "leaseholder", r->leaseholder > 0 ? r->leaseholder : HTTP_UNKNOWN);
     cJSON_AddBoolToObject(o, "quorum", state_has_quorum(c->plane->cluster, d));
@@ -162,21 +164,30 @@ status serve_range_why(struct call *c)
 /* ---- the list ---- */
 
 /* A key would reveal a row to a monitor, and let it search for one. So a monitor's cursor is a
- * range id. */
-static const char *make_cursor(const struct call *c, const struct range_desc *next)
+ * range id, and the number of that range's spans that precede the page. */
+static const char *make_cursor(const struct call *c, const struct range_state *next)
 {
-    return c->is_admin ? cursor_of_key(c->arena, next->start)
-                       : arena_printf(c->arena, "%" PRIu64, next->id);
+    size_t before = 0;
+
+    if (c->is_admin)
+        return cursor_of_key(c->arena, next->span.start);
+    RANGE_FOR_EACH_SPAN (span, &next->desc)
+        before += slice_cmp(span.start, next->span.start) < 0;
+    return before > 0 ? arena_printf(c->arena, "%" PRIu64 "-%zu", next->desc.id, before)
+                      : arena_printf(c->arena, "%" PRIu64, next->desc.id);
 }
 
 static status parse_cursor(const struct call *c, const char *cursor, slice *start)
 {
     struct range_state range;
+    struct span_list   all;
+    char              *rest;
 
     if (c->is_admin)
         return cursor_parse_key(c->arena, cursor, start);
-    TRY_RETURN(ranges_get(c->plane->ranges, c->arena, strtoull(cursor, NULL, 10), &range));
-    *start = range.desc.start;
+    TRY_RETURN(ranges_get(c->plane->ranges, c->arena, strtoull(cursor, &rest, 10), &range));
+    all = range_desc_spans(c->arena, &range.desc);
+    *start = all.spans[*rest == '-' ? MIN(strtoull(rest + 1, NULL, 10), all.count - 1) : 0].start;
     return STATUS_OK;
 }
 
@@ -215,7 +226,7 @@ status serve_ranges(struct call *c)
     for (size_t i = 0; i < MIN(count, limit); i++)
         cJSON_AddItemToArray(list, describe_range(c, t, &ranges[i]));
     tables_close(t);
-    http_add_cursor(c->answer, count > limit ? make_cursor(c, &ranges[limit].desc) : NULL);
+    http_add_cursor(c->answer, count > limit ? make_cursor(c, &ranges[limit]) : NULL);
     return STATUS_OK;
 }
 

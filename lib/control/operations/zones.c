@@ -297,7 +297,7 @@ static void check_range(struct check *k, struct arena *a, const struct range_sta
         if (!all[i].is_must && call_flag(k->call, "musts"))
             continue;
         add_violation(k->list, r->desc.id,
-                      tables_name_in(k->tables, a, buf_slice(&k->from), r->desc.end), &all[i]);
+                      tables_name_in(k->tables, a, buf_slice(&k->from), r->span.end), &all[i]);
         k->found++;
     }
 }
@@ -329,10 +329,10 @@ static status check_step(struct check *k)
     if (count == 0)
         check_gap(k, a, k->end);
     for (size_t i = 0; i < count; i++) {
-        if (slice_cmp(ranges[i].desc.start, buf_slice(&k->from)) > 0)
-            check_gap(k, a, ranges[i].desc.start);
+        if (slice_cmp(ranges[i].span.start, buf_slice(&k->from)) > 0)
+            check_gap(k, a, ranges[i].span.start);
         check_range(k, a, &ranges[i]);
-        buf_set(&k->from, ranges[i].desc.end);
+        buf_set(&k->from, ranges[i].span.end);
     }
     k->is_done = k->from.size == 0 || k->found == VIOLATIONS_MAX ||
                  (k->end.size > 0 && slice_cmp(buf_slice(&k->from), k->end) >= 0);

@@ -10,21 +10,15 @@ size_t bulk_lock_count(const struct kv_txn *t)
     return t->owner.hold_count + (t->claims != NULL ? t->claims->count : t->dispatch.claim_count);
 }
 
-/* The claims of the transaction with one stamp. */
-struct remote_lease {
-    struct stamp stamp;
-    slice        key;
-};
-
-static status condense_at(struct bulk *b, struct kv_txn *t, const struct remote_lease *r)
+static status condense_at(struct bulk *b, struct kv_txn *t, const struct stamp *stamp, slice key)
 {
     SCOPED(arena) struct arena *a = arena_new(env_heap(b->kv->env), NULL);
     Bulk__Request               q = bulk_request(BULK__REQUEST__KIND__CONDENSE, t->owner.id,
-                                                 (struct kv_span){r->key, key_next(a, r->key)});
+                                                 (struct kv_span){key, key_next(a, key)});
     const Bulk__Answer         *answer;
     struct span_lock           *spans;
 
-    q.stamp = stamp_put(a, &r->stamp);
+    q.stamp = stamp_put(a, stamp);
     do
         TRY_RETURN(bulk_call(b, &q, a, &answer));
     while (answer->more);
@@ -35,15 +29,31 @@ static status condense_at(struct bulk *b, struct kv_txn *t, const struct remote_
         spans[i] = (struct span_lock){pb_slice(m->start), pb_slice(m->end),
                                       (enum lock_strength)m->strength, m->stage};
     }
-    claims_condense(b->kv, t->claims, &r->stamp, spans, answer->n_locks,
+    claims_condense(b->kv, t->claims, stamp, spans, answer->n_locks,
                     !bulk_has_bug(b, BULK_BUG_NO_SPAN_CLAIMS));
+    return STATUS_OK;
+}
+
+/* A store condenses one span of a range at a time. */
+static status condense_lease(struct bulk *b, struct kv_txn *t, const struct stamp *stamp)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(b->kv->env), NULL);
+    struct kv_span              done = {0};
+    slice                       key;
+
+    while ((key = arena_copy(a, claims_key_from(t->claims, stamp, done.end))).size > 0) {
+        TRY_RETURN(condense_at(b, t, stamp, key));
+        TRY_RETURN(range_bounds(b->kv, key, a, &done));
+        if (done.end.size == 0)
+            break;
+    }
     return STATUS_OK;
 }
 
 static status condense_elsewhere(struct bulk *b, struct kv_txn *t)
 {
     SCOPED(arena) struct arena *a = arena_new(env_heap(b->kv->env), NULL);
-    struct remote_lease        *all = NULL;
+    struct stamp               *all = NULL;
     size_t                      count = 0, capacity = 0;
 
     LIST_FOR_EACH (it, &t->claims->groups) {
@@ -52,11 +62,10 @@ static status condense_elsewhere(struct bulk *b, struct kv_txn *t)
         if (s->count < 2)
             continue;
         ARENA_GROW(a, all, count, capacity);
-        all[count++] =
-            (struct remote_lease){s->grant->stamp, arena_copy(a, claims_key_of(t->claims, s))};
+        all[count++] = s->grant->stamp;
     }
     for (size_t i = 0; i < count; i++)
-        TRY_RETURN(condense_at(b, t, &all[i]));
+        TRY_RETURN(condense_lease(b, t, &all[i]));
     return STATUS_OK;
 }
 

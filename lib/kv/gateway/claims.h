@@ -86,8 +86,9 @@ void             claims_renew_soon(struct kv *kv, struct claims *c);
 /* The same for all transactions with doubted claims, which may have missed an announcement. */
 void             claims_upkeep(struct kv *kv);
 
-/* The key of some claim in the group, borrowed until the caller yields. */
-slice claims_key_of(const struct claims *c, const struct claim_group *s);
+/* The lowest key from `from` on of a claim with that stamp, borrowed until the caller yields. Empty:
+ * there is none. */
+slice claims_key_from(const struct claims *c, const struct stamp *stamp, slice from);
 
 /* The store of `stamp` holds these span locks for the transaction. In each span, replace the claims
  * with that stamp by one claim from the first to the last. Does nothing while a reclaim is running.

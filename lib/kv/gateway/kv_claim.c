@@ -215,13 +215,18 @@ void claims_end(struct kv *kv, struct kv_txn *t)
 
 /* ---- condensing ---- */
 
-slice claims_key_of(const struct claims *c, const struct claim_group *s)
+slice claims_key_from(const struct claims *c, const struct stamp *stamp, slice from)
 {
-    size_t at = c->count;
+    slice lowest = SLICE_EMPTY;
 
-    while (c->all[--at].group != s)
-        ASSERT(at > 0);
-    return key_of(c, &c->all[at]);
+    for (size_t i = 0; i < c->count; i++) {
+        slice key = key_of(c, &c->all[i]);
+
+        if (has_stamp(c->all[i].group, stamp) && slice_cmp(key, from) >= 0 &&
+            key_is_below(key, lowest))
+            lowest = key;
+    }
+    return lowest;
 }
 
 /* The bounds of the claims that one span lock replaces. */

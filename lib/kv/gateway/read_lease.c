@@ -402,7 +402,7 @@ static bool has_grantor(const struct kv *kv, const struct range_replica *copy)
 
 static uint64_t name_of(slice key, const struct range_replica *copy)
 {
-    return key_hash(key_group(key)) + copy->range_id;
+    return key_hash(key_max(key_group(key), copy->start)) + copy->range_id;
 }
 
 static bool is_outdated(const struct read_lease *b, const struct range_replica *copy)

@@ -1,4 +1,4 @@
-/* Lock escalation: millions of row locks become a few span locks, separately in each lease. A span
+/* Lock escalation: millions of row locks become a few span locks, separately in each span of a lease. A span lock
  * never extends beyond the lease in which it was created, because the table does not know the locks
  * of other keys. */
 #include "kv/store/bulk_condense.h"
@@ -48,7 +48,7 @@ static struct own_lease *find_own_leases(struct kv_store *store, const struct lo
         if ((*count > 0 && lease_has(&lease, key)) ||
             replicator_find(store->replicator, key, &lease, &leader) != RANGE_HERE)
             continue;
-        while (i < *count && all[i].lease.range_id != lease.range_id)
+        while (i < *count && !slice_eq(all[i].lease.start, lease.start))
             i++;
         if (i < *count)
             continue;

@@ -303,17 +303,23 @@ status local_lock(struct kv_store *store, struct lock_owner *o, struct kv_lock *
 
 /* ---- writes ---- */
 
-static bool lease_covers(const struct range_lease *lease, const struct latch *latch)
+/* Whether the keys lie in one range, and each latched span in one of its spans. */
+static bool lease_covers(struct kv_store *store, const struct range_lease *lease,
+                         const struct latch *latch)
 {
+    struct kv_span in = {lease->start, lease->end};
+
     if (lease->start.size == 0 && lease->end.size == 0)
         return true;
-    if (latch->point_count > 0 && !(lease_has(lease, latch->points[0].key) &&
-                                    lease_has(lease, latch->points[latch->point_count - 1].key)))
-        return false;
-    for (size_t i = 0; i < latch->span_count; i++) {
-        const struct kv_span *s = &latch->spans[i];
-
-        if (!lease_has(lease, s->start) || span_ends_before(lease->end, s->end))
+    for (size_t i = 0; i < latch->point_count; i++) {
+        if (!replicator_serves(store->replicator, lease, latch->points[i].key, &in))
+            return false;
+        if (key_is_below(latch->points[latch->point_count - 1].key, in.end))
+            break;
+    }
+    for (const struct kv_span *s = latch->spans; s < latch->spans + latch->span_count; s++) {
+        if (!replicator_serves(store->replicator, lease, s->start, &in) ||
+            span_ends_before(in.end, s->end))
             return false;
     }
     return true;
@@ -336,7 +342,7 @@ status commit_in_range(struct kv_store *store, struct eval_commit *c, bool *must
     status st;
 
     *moved = !find_here(store, latch_first_key(&c->latch), &c->lease);
-    *must_split = !*moved && c->tables == NULL && !lease_covers(&c->lease, &c->latch);
+    *must_split = !*moved && c->tables == NULL && !lease_covers(store, &c->lease, &c->latch);
     if (*moved || *must_split)
         return STATUS_OK;
     st = eval_commit(store->evaluator, c);
@@ -422,7 +428,8 @@ status local_prepare(struct kv_store *store, struct local_prepare *p, bool *move
     status              st;
 
     *moved = !find_here(store, latch_first_key(p->latch), &c.lease);
-    p->must_split = !*moved && !lease_covers(&c.lease, p->latch);
+    c.lease.has_others = false; /* a durable latch lies in one span */
+    p->must_split = !*moved && !lease_covers(store, &c.lease, p->latch);
     if (*moved || p->must_split)
         return STATUS_OK;
     load_note_write(store->load, p->txn_id, p->latch, p->batch.size);

@@ -124,12 +124,6 @@ static status apply_command(struct applier *a, const struct raft_entry *e)
 
 /* ---- descriptors ---- */
 
-static bool take_next_desc(const struct replica *r, slice *data, struct range_desc *out)
-{
-    return range_desc_take(data, out) && out->id == r->range_id &&
-           out->generation == r->desc->generation + 1 && slice_eq(out->start, r->desc->start);
-}
-
 status replica_apply_batch(struct replica *r, uint64_t index, struct engine_batch *b, status st)
 {
     ASSERT(index == r->applied + 1);
@@ -143,20 +137,13 @@ status replica_apply_batch(struct replica *r, uint64_t index, struct engine_batc
     return st;
 }
 
-/* The entry's only effect, or its first, is one or two descriptors. */
-static status apply_descs(struct replica *r, uint64_t index, const struct range_desc *first,
-                          const struct range_desc *second)
+/* The entry's only effect is a descriptor; or with NULL, nothing. */
+static status apply_desc(struct replica *r, uint64_t index, const struct range_desc *next)
 {
     struct engine_batch b;
-    status              st;
 
     engine_batch_init(&b, r->s->heap);
-    st = first != NULL ? range_desc_put(&b, first) : STATUS_OK;
-    if (st_ok(st) && second != NULL)
-        st = range_desc_put(&b, second);
-    if (st_ok(st) && first != NULL && second != NULL && !slice_eq(first->end, second->start))
-        st = engine_batch_clear_range(&b, first->end, second->start);
-    return replica_apply_batch(r, index, &b, st);
+    return replica_apply_batch(r, index, &b, next != NULL ? range_desc_put(&b, next) : STATUS_OK);
 }
 
 /* Store the descriptor that no longer has this replica, together with the replica's id, which a
@@ -189,14 +176,14 @@ static status apply_conf(struct replica *r, const struct raft_entry *e)
     struct raft_conf  conf;
     slice             data = e->data;
 
-    if (!take_next_desc(r, &data, &desc) || !slice_eq(desc.end, r->desc->end)) {
+    if (!range_desc_take_next(r->desc, &data, &desc) || !range_desc_has_same_keys(&desc, r->desc)) {
         warn_of_entry(r, e);
-        return apply_descs(r, e->index, NULL, NULL);
+        return apply_desc(r, e->index, NULL);
     }
     if (range_desc_replica(&desc, r->id) == NULL)
         TRY_RETURN(apply_own_end(r, e->index, &desc));
     else
-        TRY_RETURN(apply_descs(r, e->index, &desc, NULL));
+        TRY_RETURN(apply_desc(r, e->index, &desc));
     note_removed(r, &desc);
     if (r->desc->frozen_for != 0)
         metric_add(&r->s->metrics.unfreezes, 1);
@@ -219,44 +206,45 @@ static status apply_conf(struct replica *r, const struct raft_entry *e)
 /* ---- splits ---- */
 
 struct split {
-    struct range_desc left, right;
+    struct range_split sides;
+    struct arena      *arena;
+    uint64_t           index, term; /* of the entry */
 };
 
-/* After store_cede_keys(), there is a gap between the parts, or the right one has id 0. */
-static bool take_split(const struct replica *r, slice data, struct split *d)
+/* Store the new descriptors, and delete the keys that neither has, as after store_cede_keys().
+ * `right` is NULL if this store does not get that replica. */
+static status write_sides(struct replica *r, const struct split *d, const struct range_desc *right)
 {
-    d->right = (struct range_desc){.end = r->desc->end};
-    if (!take_next_desc(r, &data, &d->left) || d->left.end.size == 0 ||
-        !range_desc_has(r->desc, d->left.end))
-        return false;
-    return data.size == 0 ||
-           (range_desc_take(&data, &d->right) && data.size == 0 &&
-            slice_cmp(d->left.end, d->right.start) <= 0 && slice_eq(d->right.end, r->desc->end) &&
-            range_desc_on_node(&d->right, r->s->o.node_id) != NULL);
+    struct arena    *a = d->arena;
+    struct span_list gone =
+        span_list_subtract(a, range_desc_spans(a, r->desc), range_desc_spans(a, &d->sides.left));
+    struct engine_batch b;
+    status              st;
+
+    engine_batch_init(&b, r->s->heap);
+    st = range_desc_put(&b, &d->sides.left);
+    if (st_ok(st) && right != NULL) {
+        gone = span_list_subtract(a, gone, range_desc_spans(a, right));
+        st = range_desc_put(&b, right);
+    }
+    for (size_t i = 0; i < gone.count && st_ok(st); i++)
+        st = engine_batch_clear_range(&b, gone.spans[i].start, gone.spans[i].end);
+    return replica_apply_batch(r, d->index, &b, st);
 }
 
 static void note_split(struct replica *left, uint64_t index)
 {
-    left->split_index = index;
     replica_note_bounds(left, index);
     if (left->split_from == 0)
         left->split_from = ++left->s->versions;
 }
 
-/* The right range was already removed from this store when the left replica applied the split:
- * delete the keys that are left. */
-static status apply_without_right(struct replica *r, uint64_t index, const struct split *d)
+/* There is no right range, or it was already removed from this store. */
+static status apply_without_right(struct replica *r, const struct split *d)
 {
-    struct engine_batch b;
-    status              st;
-
-    engine_batch_init(&b, r->s->heap);
-    st = engine_batch_clear_range(&b, d->left.end, d->right.end);
-    if (st_ok(st))
-        st = range_desc_put(&b, &d->left);
-    TRY_RETURN(replica_apply_batch(r, index, &b, st));
-    note_split(r, index);
-    replica_set_desc(r, &d->left);
+    TRY_RETURN(write_sides(r, d, NULL));
+    note_split(r, d->index);
+    replica_set_desc(r, &d->sides.left);
     return STATUS_OK;
 }
 
@@ -312,12 +300,14 @@ static void find_first_leader(struct replica *right, const struct replica *left)
     }
 }
 
-static status begin_right(struct replica *right, struct replica *left, uint64_t index)
+static status begin_right(struct replica *right, struct replica *left, const struct split *d)
 {
     struct store *s = right->s;
 
     right->applied = MAX(engine_applied(s->o.engine, right->range_id), (uint64_t)LOG_START_INDEX);
-    note_split(left, index);
+    right->parent_id = left->range_id;
+    right->parent_term = d->term;
+    note_split(left, d->index);
     inherit(right, left);
     metric_add(&s->metrics.splits, 1);
     if (!s->is_open)
@@ -330,32 +320,34 @@ static status begin_right(struct replica *right, struct replica *left, uint64_t 
 
 /* Begin the log of the right range first: the descriptor is flushed to SSTables only when the log
  * is durable. */
-static status make_right(struct replica *r, uint64_t index, const struct split *d)
+static status make_right(struct replica *r, const struct split *d)
 {
     struct store              *s = r->s;
-    const struct replica_desc *own = range_desc_on_node(&d->right, s->o.node_id);
+    const struct range_desc   *right = &d->sides.right;
+    const struct replica_desc *own = range_desc_on_node(right, s->o.node_id);
     status                     st;
 
     do
-        st = store_begin_right_log(r, index, d->right.id);
+        st = store_begin_right_log(r, d->index, right->id);
     while (store_awaits_space(s, &st));
     TRY_RETURN(st);
-    TRY_RETURN(apply_descs(r, index, &d->left, &d->right));
+    TRY_RETURN(write_sides(r, d, right));
     replica_end_split(r);
-    replica_set_desc(r, &d->left);
-    return begin_right(replica_new(s, d->right.id, own->replica_id, &d->right), r, index);
+    replica_set_desc(r, &d->sides.left);
+    return begin_right(replica_new(s, right->id, own->replica_id, right), r, d);
 }
 
-static status apply_valid_split(struct replica *r, uint64_t index, const struct split *d)
+static status apply_valid_split(struct replica *r, const struct split *d)
 {
     struct store              *s = r->s;
-    const struct replica_desc *own = range_desc_on_node(&d->right, s->o.node_id);
+    const struct range_desc   *right = &d->sides.right;
+    const struct replica_desc *own = range_desc_on_node(right, s->o.node_id);
 
     if (own == NULL)
-        return apply_without_right(r, index, d);
-    TRY_RETURN(end_early(s, d->right.id));
-    return own->replica_id < store_spent_ids(s, d->right.id) ? apply_without_right(r, index, d)
-                                                             : make_right(r, index, d);
+        return apply_without_right(r, d);
+    TRY_RETURN(end_early(s, right->id));
+    return own->replica_id < store_spent_ids(s, right->id) ? apply_without_right(r, d)
+                                                           : make_right(r, d);
 }
 
 /* Range ids are unique, so a split with an id in use is invalid. */
@@ -368,15 +360,18 @@ static bool is_taken(const struct store *s, uint64_t range_id)
 
 static status apply_split(struct replica *r, const struct raft_entry *e)
 {
-    struct split d;
-    status       st;
+    SCOPED(arena) struct arena *a = arena_new(r->s->heap, NULL);
+    struct split                d = {.arena = a, .index = e->index, .term = e->term};
+    const struct range_desc    *right = &d.sides.right;
+    status                      st;
 
-    if (!take_split(r, e->data, &d) || is_taken(r->s, d.right.id)) {
+    if (!range_split_take(a, r->desc, e->data, &d.sides) || is_taken(r->s, right->id) ||
+        (right->id != 0 && range_desc_on_node(right, r->s->o.node_id) == NULL)) {
         warn_of_entry(r, e);
-        return apply_descs(r, e->index, NULL, NULL);
+        return apply_desc(r, e->index, NULL);
     }
-    r->s->splitting_off = d.right.id;
-    st = apply_valid_split(r, e->index, &d);
+    r->s->splitting_off = right->id;
+    st = apply_valid_split(r, &d);
     r->s->splitting_off = 0;
     return st;
 }
@@ -397,14 +392,14 @@ static status apply_merge(struct replica *r, const struct raft_entry *e)
     }
     if (!merge_take(r, e->data, &m)) {
         warn_of_entry(r, e);
-        return apply_descs(r, e->index, NULL, NULL);
+        return apply_desc(r, e->index, NULL);
     }
     TRY_RETURN(merge_was_abandoned(r->s, &m, &was_abandoned));
     if (!was_abandoned)
         return replica_subsume(r, e->index, &m);
     log_info(env_log(r->s->env), "skipping an abandoned merge", kv_u64("range", r->range_id),
              kv_u64("right_range", m.right.id));
-    return apply_descs(r, e->index, NULL, NULL);
+    return apply_desc(r, e->index, NULL);
 }
 
 /* ---- entries ---- */
@@ -434,7 +429,7 @@ static status apply_special(struct replica *r, const struct raft_entry *e)
     if (e->type == RAFT_ENTRY_EMPTY)
         return parts_drop(r, e->index);
     warn_of_entry(r, e);
-    return apply_descs(r, e->index, NULL, NULL);
+    return apply_desc(r, e->index, NULL);
 }
 
 status replica_apply_entry(struct replica *r, const struct raft_entry *e)

@@ -105,30 +105,26 @@ static bool is_readable(const struct replica *r)
 
 bool closed_ts_find(struct closed_ts_tracker *c, slice key, struct closed_range *out)
 {
-    struct replica *r = store_replica_at(c->s, key);
+    const struct replica_span *x = store_span_at(c->s, key);
+    struct replica            *r = x != NULL ? x->replica : NULL;
 
     if (!is_readable(r))
         return false;
     *out = (struct closed_range){.ts = closed_ts_known(r),
                                  .version = r->version,
                                  .is_leased = r->lease != LEASE_NONE,
-                                 .start = r->desc->start,
-                                 .end = r->desc->end};
+                                 .start = x->keys.start,
+                                 .end = x->keys.end};
     return true;
-}
-
-static struct replica *next_replica(const struct replica *r, slice end)
-{
-    return span_ends_before(r->desc->end, end) ? store_replica_in(r->s, r->desc->end, end, NULL)
-                                               : NULL;
 }
 
 hlc_ts closed_ts_lowest(struct closed_ts_tracker *c, struct kv_span span)
 {
     hlc_ts lowest = HLC_TS_MAX;
 
-    for (struct replica *r = store_replica_in(c->s, span.start, span.end, NULL); r != NULL;
-         r = next_replica(r, span.end)) {
+    STORE_FOR_EACH_SPAN (x, c->s, span) {
+        struct replica *r = x->replica;
+
         if (r->state == REPLICA_MEMBER && !lease_holds(r))
             lowest = MIN(lowest, closed_ts_known(r));
     }
@@ -224,10 +220,11 @@ void closed_ts_note(struct replica *r)
 
 void closed_ts_limit(struct closed_ts_tracker *c, slice first, slice last, hlc_ts ts)
 {
-    struct replica *r = store_replica_in(c->s, first, SLICE_EMPTY, NULL);
+    STORE_FOR_EACH_SPAN (x, c->s, (struct kv_span){.start = first}) {
+        struct replica *r = x->replica;
 
-    for (; r != NULL && (last.size == 0 || slice_cmp(r->desc->start, last) <= 0);
-         r = next_replica(r, SLICE_EMPTY)) {
+        if (last.size > 0 && slice_cmp(x->keys.start, last) > 0)
+            break;
         closed_ts_note(r);
         if (!list_empty(&r->closed.link) && !has_bug(c, CLOSED_TS_BUG_NO_LIMIT))
             r->closed.limit = MIN(r->closed.limit, ts);
@@ -238,7 +235,7 @@ void closed_ts_limit(struct closed_ts_tracker *c, slice first, slice last, hlc_t
  * Once a split or a freeze is proposed, some keys may get another leaseholder. */
 static bool may_serve(struct replica *r)
 {
-    if (r->lease != LEASE_OWN || replica_is_halted(r) || r->split_at != NULL ||
+    if (r->lease != LEASE_OWN || replica_is_halted(r) || r->withheld != NULL ||
         r->desc->frozen_for != 0)
         return false;
     return (lease_holds(r) && raft_lease_until(r->raft) > env_mono_us(r->s->env)) ||
@@ -267,8 +264,10 @@ static bool review(struct closed_ts_tracker *c, struct replica *r,
         withdraw(c, r);
         return is_leased;
     }
-    if (ts > common)
-        protect(c, round, (struct kv_span){r->desc->start, r->desc->end}, ts);
+    if (ts > common) {
+        RANGE_FOR_EACH_SPAN (span, r->desc)
+            protect(c, round, span, ts);
+    }
     publish(c, r,
             (struct closed_ts_update){r->desc->generation, r->applied, ts != common ? ts : 0});
     return is_wanted || ts != common;
@@ -354,12 +353,9 @@ static void close_up_to_top(struct closed_ts_tracker *c, const struct closed_ts_
 void closed_ts_list_served(struct closed_ts_tracker *c, struct kv_span span, closed_ts_span_fn *fn,
                            void *ctx)
 {
-    for (struct replica *r = store_replica_in(c->s, span.start, span.end, NULL); r != NULL;
-         r = next_replica(r, span.end)) {
-        slice end = span_ends_before(r->desc->end, span.end) ? r->desc->end : span.end;
-
-        if (may_serve(r))
-            fn(ctx, (struct kv_span){key_max(r->desc->start, span.start), end});
+    STORE_FOR_EACH_SPAN (x, c->s, span) {
+        if (may_serve(x->replica))
+            fn(ctx, kv_span_clip(x->keys, span));
     }
 }
 
@@ -377,7 +373,8 @@ void closed_ts_list_suspended(struct closed_ts_tracker *c, closed_ts_span_fn *fn
             is_exact = false;
             break;
         } else {
-            fn(ctx, (struct kv_span){r->desc->start, r->desc->end});
+            RANGE_FOR_EACH_SPAN (span, r->desc)
+                fn(ctx, span);
             count++;
         }
     }
@@ -578,7 +575,11 @@ void closed_ts_remove(struct replica *r)
 
 void closed_ts_leave_desc(struct replica *r, const struct range_desc *next)
 {
-    r->closed.ts = span_ends_before(r->desc->end, next->end) ? 0 : closed_ts_known(r);
+    r->closed.ts = closed_ts_known(r);
+    RANGE_FOR_EACH_SPAN (span, next) {
+        if (!range_desc_covers(r->desc, span.start, span.end))
+            r->closed.ts = 0;
+    }
     closed_ts_note(r);
 }
 
@@ -636,7 +637,7 @@ void closed_ts_check(const struct closed_ts_tracker *c)
         ASSERT(p->index <= r->applied);
         ASSERT(p->ts <= hlc_last(c->s->o.clock));
         if (r->lease != LEASE_NONE && list_empty(&r->closed.unchecked))
-            ASSERT(r->lease == LEASE_OWN && r->split_at == NULL && r->desc->frozen_for == 0);
+            ASSERT(r->lease == LEASE_OWN && r->withheld == NULL && r->desc->frozen_for == 0);
         if (p->generation == 0 || !list_empty(&r->closed.link) || c->s->applying_now == r)
             continue;
         /* Invariant 2, for the replicas that the next round would not review. */
@@ -644,7 +645,7 @@ void closed_ts_check(const struct closed_ts_tracker *c)
         ASSERT(p->index == r->applied);
         ASSERT(p->generation == r->desc->generation);
         ASSERT(r->lease == LEASE_OWN);
-        ASSERT(r->split_at == NULL);
+        ASSERT(r->withheld == NULL);
     }
     LIST_FOR_EACH (it, &c->peers)
         copies -= CONTAINER_OF(it, struct peer, link)->told_count;

@@ -74,7 +74,7 @@ struct closed_range {
     hlc_ts   ts;         /* this store has all versions of the range up to here; 0: unknown */
     uint64_t version;    /* as in struct range_replica */
     bool     is_leased;  /* this store has the lease */
-    slice    start, end; /* borrowed until the caller yields */
+    slice    start, end; /* the span of the key; borrowed until the caller yields */
 };
 
 /* False: this store has no readable replica of the key. */

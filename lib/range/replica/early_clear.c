@@ -163,18 +163,20 @@ static status clear_early(struct replica *r, slice start, slice end)
  * One that begins later cannot. */
 static status apply_known(struct store *s, const struct known_clear *c)
 {
-    SCOPED(buf) struct buf from = {.heap = s->heap}, to = {.heap = s->heap};
-    slice                  end = buf_slice(&c->end);
-    struct replica        *r;
-    status                 st = STATUS_OK;
+    SCOPED(buf) struct buf     from = {.heap = s->heap}, to = {.heap = s->heap};
+    slice                      end = buf_slice(&c->end);
+    const struct replica_span *x;
+    status                     st = STATUS_OK;
 
     buf_set(&from, buf_slice(&c->start));
     while (st_ok(st) && !s->is_closing && s->pin_count == 0 &&
            key_is_below(buf_slice(&from), end) &&
-           (r = store_replica_in(s, buf_slice(&from), end, NULL)) != NULL) {
-        if (slice_cmp(buf_slice(&from), r->desc->start) < 0)
-            buf_set(&from, r->desc->start);
-        buf_set(&to, span_ends_before(r->desc->end, end) ? r->desc->end : end);
+           (x = store_span_in(s, buf_slice(&from), end)) != NULL) {
+        struct replica *r = x->replica;
+
+        if (slice_cmp(buf_slice(&from), x->keys.start) < 0)
+            buf_set(&from, x->keys.start);
+        buf_set(&to, span_ends_before(x->keys.end, end) ? x->keys.end : end);
         if (!replica_is_halted(r) && is_before(r, c)) {
             s->applying_now = r;
             st = clear_early(r, buf_slice(&from), buf_slice(&to));

@@ -125,8 +125,10 @@ void eraser_note_snapshot(struct eraser *e, const struct range_desc *d, const ui
             i++;
         if (i < count)
             continue;
-        ARENA_GROW(x->arena, x->suspects, x->suspect_count, x->suspect_capacity);
-        x->suspects[x->suspect_count++] = copy_span(x->arena, d->start, d->end);
+        RANGE_FOR_EACH_SPAN (span, d) {
+            ARENA_GROW(x->arena, x->suspects, x->suspect_count, x->suspect_capacity);
+            x->suspects[x->suspect_count++] = copy_span(x->arena, span.start, span.end);
+        }
         x->epoch++;
         env_signal(e->s->env, &e->wake);
     }

@@ -40,6 +40,7 @@ static status read_file(struct ingestion *g, struct buf *file)
 {
     const struct replica *r = g->r;
     struct sorted_summary all;
+    struct kv_span        span;
     bool                  is_whole = true;
 
     ASSERT(file->size == 0);
@@ -55,7 +56,7 @@ static status read_file(struct ingestion *g, struct buf *file)
     if (!is_whole || file->size == 0 || g->parts.subject == 0 ||
         !sorted_file_summarize(buf_slice(file), &all))
         return status_new(ST_INVALID_PARAMETER_VALUE, "a sorted file is damaged");
-    if ((range_desc_has(r->desc, all.first) && range_desc_has(r->desc, all.last)) ||
+    if ((range_desc_span_at(r->desc, all.first, &span) && key_is_below(all.last, span.end)) ||
         store_has_bug(r->s, STORE_BUG_FILE_NO_BOUNDS))
         return STATUS_OK;
     return status_new(ST_INVALID_PARAMETER_VALUE, "a sorted file has keys outside its range");

@@ -20,12 +20,10 @@ bool store_may_ingest(struct replicator *base)
     const struct store *s = store_of(base);
     slice               end = SLICE_EMPTY;
 
-    for (size_t i = 0; i < s->replica_count; i++) {
-        const struct replica *r = s->by_start[i];
-
-        if (!r->is_alone || !slice_eq(r->desc->start, end))
+    STORE_FOR_EACH_SPAN (x, s, (struct kv_span){0}) {
+        if (!x->replica->is_alone || !slice_eq(x->keys.start, end))
             return false; /* keys without a replica here are on other nodes */
-        end = r->desc->end;
+        end = x->keys.end;
     }
     return s->replica_count > 0 && end.size == 0 && !s->is_closing && !s->is_stopped;
 }
@@ -49,18 +47,18 @@ static status find_ranges(struct store *s, const struct kv_span *spans, size_t c
         slice key = spans[i].start;
 
         for (;;) {
-            struct replica *r = store_replica_at(s, key);
+            const struct replica_span *x = store_span_at(s, key);
+            struct replica            *r = x != NULL ? x->replica : NULL;
 
             if (r == NULL || !r->is_alone)
                 return not_alone();
             *busy = *busy || r->change != CHANGE_NONE || replica_is_halted(r) ||
-                    r->split_at != NULL || !lease_holds(r);
+                    r->withheld != NULL || !lease_holds(r);
             if (!u64s_contain(range_ids, *found, r->range_id))
                 range_ids[(*found)++] = r->range_id;
-            if (r->desc->end.size == 0 ||
-                (spans[i].end.size > 0 && slice_cmp(spans[i].end, r->desc->end) <= 0))
+            if (!span_ends_before(x->keys.end, spans[i].end))
                 break;
-            key = r->desc->end;
+            key = x->keys.end;
         }
     }
     return STATUS_OK;

@@ -45,10 +45,21 @@ bool lease_holds(struct replica *r)
 static struct lease_event event_of(const struct replica *r)
 {
     /* A lease that came with a split precedes the first leader of the new group. */
-    return (struct lease_event){.start = r->desc->start,
-                                .end = r->desc->end,
-                                .range_id = r->range_id,
+    return (struct lease_event){.range_id = r->range_id,
                                 .term = r->lease == LEASE_OWN ? r->lease_term : LOG_START_TERM};
+}
+
+typedef void lease_event_fn(void *ctx, const struct lease_event *e);
+
+/* Report the event for each span of `keys`. */
+static void tell(const struct store *s, lease_event_fn *fn, const struct range_desc *keys,
+                 struct lease_event e)
+{
+    RANGE_FOR_EACH_SPAN (span, keys) {
+        e.start = span.start;
+        e.end = span.end;
+        fn(s->events->ctx, &e);
+    }
 }
 
 /* A leader serves only after an entry of its term is committed, and every later leader has that
@@ -65,18 +76,6 @@ static uint64_t previous_term(const struct replica *r)
     return term != 0 ? term : st.term - 1;
 }
 
-/* The last split of the left neighbour created this range. No later lease of the neighbour has
- * served its keys, because a leader applies all earlier entries first. */
-static void find_parent(const struct replica *r, struct lease_event *e)
-{
-    const struct replica *left = store_replica_before(r->s, r->desc->start);
-
-    if (left == NULL || replica_is_halted(left) || left->split_index == 0)
-        return;
-    e->parent_range_id = left->range_id;
-    e->parent_term = raft_entry_term(left->raft, left->split_index);
-}
-
 static void tell_begun(const struct replica *r)
 {
     const struct replicator_events *events = r->s->events;
@@ -85,22 +84,24 @@ static void tell_begun(const struct replica *r)
     if (events == NULL)
         return;
     e.previous_term = previous_term(r);
-    if (e.previous_term == LOG_START_TERM)
-        find_parent(r, &e);
-    events->lease_begins(events->ctx, &e);
+    /* No lease of the parent has served these keys after the term of the split, because a leader
+     * applies all earlier entries first. */
+    if (e.previous_term == LOG_START_TERM) {
+        e.parent_range_id = r->parent_id;
+        e.parent_term = r->parent_term;
+    }
+    tell(r->s, events->lease_begins, r->desc, e);
 }
 
 static void continue_after_split(struct replica *r)
 {
     const struct replicator_events *events = r->s->events;
-    struct lease_event              e;
 
     r->lease = LEASE_OWN;
     r->lease_term = r->term;
     replica_report_change(r);
-    e = event_of(r);
     if (events != NULL)
-        events->lease_continues(events->ctx, &e);
+        tell(r->s, events->lease_continues, r->desc, event_of(r));
 }
 
 static void begin(struct replica *r)
@@ -137,7 +138,7 @@ void lease_end(struct replica *r)
     e = event_of(r);
     drop(r);
     if (events != NULL)
-        events->lease_ends(events->ctx, &e);
+        tell(r->s, events->lease_ends, r->desc, e);
 }
 
 uint64_t lease_give_up(struct replica *right, const struct replica *left)
@@ -150,19 +151,16 @@ uint64_t lease_give_up(struct replica *right, const struct replica *left)
     return right->held_from;
 }
 
-void lease_extend(struct replica *r, slice start, uint64_t held_from)
+void lease_extend(struct replica *r, const struct range_desc *right, uint64_t held_from)
 {
     const struct replicator_events *events = r->s->events;
-    struct lease_event              e = event_of(r);
 
     if (r->lease == LEASE_NONE)
         return;
     r->held_from = held_from != 0 ? MAX(r->held_from, held_from) : ++r->s->versions;
-    e.start = start;
-    if (events != NULL && held_from != 0)
-        events->lease_continues(events->ctx, &e);
-    else if (events != NULL)
-        events->lease_begins(events->ctx, &e);
+    if (events != NULL)
+        tell(r->s, held_from != 0 ? events->lease_continues : events->lease_begins, right,
+             event_of(r));
 }
 
 /* Whether no other replica can have served since the evaluator was notified of the lease. */
@@ -208,9 +206,14 @@ static bool is_announcing(struct store *s, uint64_t range_id)
 {
     const struct replica *r = store_replica(s, range_id);
 
-    return r != NULL && r->lease != LEASE_NONE && s->events != NULL &&
-           s->events->is_announcing != NULL &&
-           s->events->is_announcing(s->events->ctx, r->desc->start, r->desc->end);
+    if (r == NULL || r->lease == LEASE_NONE || s->events == NULL ||
+        s->events->is_announcing == NULL)
+        return false;
+    RANGE_FOR_EACH_SPAN (span, r->desc) {
+        if (s->events->is_announcing(s->events->ctx, span.start, span.end))
+            return true;
+    }
+    return false;
 }
 
 status lease_await_known(struct store *s, uint64_t range_id)
@@ -408,17 +411,39 @@ static bool is_coming(const struct replica *r)
 static bool is_withheld(const struct replica *r, slice key)
 {
     return (r->desc->frozen_for != 0 && !store_has_bug(r->s, STORE_BUG_MERGE_NO_FREEZE)) ||
-           (r->split_at != NULL && slice_cmp(buf_slice(r->split_at), key) <= 0);
+           (r->withheld != NULL && range_desc_has(r->withheld, key));
+}
+
+/* The served keys around `key`, which is in the span `x`. False: the key is withheld. */
+static bool find_served(const struct replica_span *x, slice key, struct kv_span *out)
+{
+    const struct replica *r = x->replica;
+
+    *out = x->keys;
+    if (UNLIKELY(is_withheld(r, key)))
+        return false;
+    if (LIKELY(r->withheld == NULL))
+        return true;
+    RANGE_FOR_EACH_SPAN (span, r->withheld) {
+        if (slice_cmp(span.start, key) < 0)
+            out->start = key_max(out->start, span.end);
+        else if (key_is_below(span.start, out->end))
+            out->end = span.start;
+    }
+    return true;
 }
 
 static enum range_place op_find(struct replicator *base, slice key, struct range_lease *out,
                                 uint64_t *leader_node)
 {
-    struct replica *r = store_replica_at(store_of(base), key);
+    const struct replica_span *x = store_span_at(store_of(base), key);
+    struct replica            *r;
+    struct kv_span             span;
 
     *leader_node = 0;
-    if (r == NULL)
+    if (x == NULL)
         return RANGE_UNKNOWN;
+    r = x->replica;
     if (UNLIKELY(r->is_deferred || r->peer_serial != r->s->peer_serial))
         replica_catch_up(r);
     if (UNLIKELY(!lease_holds(r))) {
@@ -427,17 +452,26 @@ static enum range_place op_find(struct replicator *base, slice key, struct range
         *leader_node = replica_node_of(r, r->leader);
         return RANGE_ELSEWHERE;
     }
-    if (UNLIKELY(is_withheld(r, key)))
+    if (UNLIKELY(!find_served(x, key, &span)))
         return RANGE_SOON;
     *out = (struct range_lease){
         .range_id = r->range_id,
         .term = r->term,
         .version = r->version,
-        .start = r->desc->start,
-        .end = r->split_at != NULL ? buf_slice(r->split_at) : r->desc->end,
+        .start = span.start,
+        .end = span.end,
+        .has_others = r->desc->gaps.size > 0 || r->withheld != NULL,
     };
     r->reads++;
     return RANGE_HERE;
+}
+
+static bool op_span_of(struct replicator *base, const struct range_lease *lease, slice key,
+                       struct kv_span *out)
+{
+    const struct replica_span *x = store_span_at(store_of(base), key);
+
+    return x != NULL && x->replica->range_id == lease->range_id && find_served(x, key, out);
 }
 
 static bool op_holds(struct replicator *base, const struct range_lease *lease)
@@ -449,7 +483,8 @@ static bool op_holds(struct replicator *base, const struct range_lease *lease)
 
 static bool op_copy(struct replicator *base, slice key, struct range_replica *out)
 {
-    const struct replica *r = store_replica_at(store_of(base), key);
+    const struct replica_span *x = store_span_at(store_of(base), key);
+    const struct replica      *r = x != NULL ? x->replica : NULL;
 
     if (r == NULL || r->state != REPLICA_MEMBER)
         return false;
@@ -457,17 +492,15 @@ static bool op_copy(struct replicator *base, slice key, struct range_replica *ou
                                   .version = r->version,
                                   .applied = r->applied,
                                   .leader_node = replica_node_of(r, r->leader),
-                                  .start = r->desc->start,
-                                  .end = r->desc->end};
+                                  .start = x->keys.start,
+                                  .end = x->keys.end};
     return true;
 }
 
 static bool serves_span(const struct replica *r, slice start, slice end)
 {
-    slice limit = r->split_at != NULL ? buf_slice(r->split_at) : r->desc->end;
-
-    return slice_cmp(r->desc->start, start) <= 0 &&
-           (limit.size == 0 || (end.size > 0 && slice_cmp(end, limit) <= 0));
+    return range_desc_covers(r->desc, start, end) &&
+           (r->withheld == NULL || !range_desc_overlaps(r->withheld, start, end));
 }
 
 /* Whether all keys of the batch are still served, after the bounds have changed since it was
@@ -679,4 +712,5 @@ const struct replicator_ops store_replicator_ops = {
     .ingest = store_ingest,
     .set_events = op_set_events,
     .free = op_free,
+    .span_of = op_span_of,
 };

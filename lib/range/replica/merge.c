@@ -1,13 +1,14 @@
 /* Merging two ranges, at the store that holds both leases (docs/design/05-replication.md).
  *
  *     1. wait until all replicas of both ranges are caught up
- *     2. right log: the freeze entry, a descriptor that names the generation of the left range
+ *     2. right log: the freeze entry, a descriptor that names the left range and its generation
  *     3. wait until ALL replicas of the right range have the freeze entry in their logs
  *     4. left log: ENTRY_MERGE, valid only at that generation (merge_apply.c)
  *
  * Nothing here cleans up after a failure, because this store may be gone by then; merge_cleanup.c
  * does that. */
 #include "range/replica/store_internal.h"
+#include "rpc/version.h"
 
 enum {
     READY_US = 1000 * 1000, /* for step 1, and for a new term */
@@ -41,10 +42,16 @@ static bool has_replicas_of(const struct range_desc *a, const struct range_desc 
     return true;
 }
 
-static status check_pair(const struct range_desc *left, const struct range_desc *right)
+static status check_pair(const struct store *s, const struct range_desc *left,
+                         const struct range_desc *right)
 {
-    if (!range_desc_precedes(left, right))
-        return status_new(ST_INVALID_PARAMETER_VALUE, "they are not adjacent");
+    SCOPED(arena) struct arena *a = arena_new(s->heap, NULL);
+    struct range_desc           merged;
+
+    if (slice_cmp(left->start, right->start) >= 0)
+        return status_new(ST_INVALID_PARAMETER_VALUE, "the first one begins after the second");
+    merged = range_merged(a, left, right);
+    TRY_RETURN(store_check_spans(s, &merged));
     if (!has_replicas_of(left, right) || !has_replicas_of(right, left))
         return status_new(ST_WRONG_STATE, "their replicas are not voters on the same nodes");
     return STATUS_OK;
@@ -165,9 +172,13 @@ static status freeze_right(struct merge *m)
 
     frozen.generation++;
     frozen.frozen_for = m->left.r->desc->generation;
+    if (rpc_has_version(m->s->o.rpc, RPC_VERSION_6)) {
+        frozen.left_id = m->left.range_id;
+        frozen.frozen_ts = hlc_last(m->s->o.clock);
+    }
     range_desc_encode(&frozen, &data);
     if (!store_has_bug(m->s, STORE_BUG_MERGE_NO_FREEZE))
-        replica_stop_serving(r, r->desc->start);
+        replica_stop_serving(r, r->desc);
     st = replica_propose(r, r->term, RAFT_ENTRY_CONF, buf_slice(&data));
     r = store_replica(m->s, m->right.range_id);
     if (r == NULL || r->id != m->right.replica_id)
@@ -184,7 +195,7 @@ static status propose_merge(const struct merge *m)
     const struct range_desc *right = m->right.r->desc;
     SCOPED(buf) struct buf   data = {.heap = env_heap(m->s->env)};
 
-    if (right->frozen_for != m->left.r->desc->generation)
+    if (!range_awaits_merge(right, m->left.r->desc))
         return status_new(ST_OBJECT_IN_USE, "one of them has changed meanwhile");
     buf_put_varint(&data, m->right.index);
     range_desc_encode(right, &data);
@@ -209,7 +220,7 @@ static status merge_pair(struct merge *m)
     bool   told_left, told_right;
     status st;
 
-    TRY_RETURN(check_pair(m->left.r->desc, m->right.r->desc));
+    TRY_RETURN(check_pair(m->s, m->left.r->desc, m->right.r->desc));
     told_left = store_begin_lease_move(m->s, m->left.range_id);
     told_right = store_begin_lease_move(m->s, m->right.range_id);
     st = run_steps(m);

@@ -9,37 +9,27 @@
 
 enum { READ_BYTES = 256 << 10 };
 
+static bool shares_keys(const struct range_desc *d, const struct range_desc *other)
+{
+    RANGE_FOR_EACH_SPAN (span, other) {
+        if (range_desc_overlaps(d, span.start, span.end))
+            return true;
+    }
+    return false;
+}
+
 bool merge_take(const struct replica *left, slice data, struct merge_entry *out)
 {
     return take_varint(&data, &out->freeze_index) && range_desc_take(&data, &out->right) &&
-           data.size == 0 && out->right.id != left->range_id && left->desc->frozen_for == 0 &&
-           out->right.frozen_for == left->desc->generation &&
-           range_desc_precedes(left->desc, &out->right);
+           data.size == 0 && out->right.id != left->range_id &&
+           range_awaits_merge(&out->right, left->desc) && !shares_keys(left->desc, &out->right);
 }
 
 /* ---- merges that a recovery revives ---- */
 
-/* Whether the range's log has an entry of that type above `index`. */
-static status MAY_YIELD log_has(struct store *s, uint64_t range_id, uint64_t index, uint8_t type,
-                                bool *has)
+static void note_conf(void *has_conf, const struct raft_entry *e)
 {
-    *has = false;
-    while (!*has && (index = MAX(index, raft_log_first(s->log, range_id) - 1)) <
-                        raft_log_last(s->log, range_id)) {
-        SCOPED(arena) struct arena *a = arena_new(s->heap, NULL);
-        struct raft_entry          *entries;
-        size_t                      count = 0;
-        status st = raft_log_read(s->log, range_id, index + 1, raft_log_last(s->log, range_id) + 1,
-                                  READ_BYTES, a, &entries, &count);
-
-        if (st == STATUS_NO_DATA) /* the log has changed meanwhile */
-            continue;
-        TRY_RETURN(st);
-        for (size_t i = 0; i < count; i++)
-            *has |= entries[i].type == type;
-        index += count;
-    }
-    return STATUS_OK;
+    *(bool *)has_conf |= e->type == RAFT_ENTRY_CONF;
 }
 
 /* A descriptor follows the freeze entry only if the merge was proven to be abandoned. */
@@ -47,21 +37,31 @@ status merge_was_abandoned(struct store *s, const struct merge_entry *m, bool *o
 {
     const struct replica *right;
 
-    TRY_RETURN(log_has(s, m->right.id, m->freeze_index, RAFT_ENTRY_CONF, out));
+    *out = false;
+    TRY_RETURN(store_read_log(s, m->right.id, m->freeze_index, note_conf, out));
     right = store_replica(s, m->right.id);
     *out |= right != NULL && right->desc != NULL && right->desc->generation > m->right.generation;
     return STATUS_OK;
 }
 
+static void note_right(void *right_id, const struct raft_entry *e)
+{
+    slice             data = e->data;
+    struct range_desc right;
+
+    if (e->type == ENTRY_MERGE && take_varint(&data, &(uint64_t){0}) &&
+        range_desc_take(&data, &right))
+        *(uint64_t *)right_id = right.id;
+}
+
 bool merge_awaits_right(struct store *s, uint64_t left_id)
 {
     struct range_info left, right;
-    bool              has_merge = false;
+    uint64_t          right_id = 0;
 
     if (store_range(s, left_id, &left))
-        st_clear(log_has(s, left_id, left.raft.commit, ENTRY_MERGE, &has_merge));
-    if (!has_merge || !store_range(s, left_id, &left) || left.desc->end.size == 0 ||
-        !store_range_of(s, left.desc->end, &right))
+        st_clear(store_read_log(s, left_id, left.raft.commit, note_right, &right_id));
+    if (!store_range(s, right_id, &right))
         return false;
     if (right.raft.role == RAFT_LEADER)
         return !lease_holds(store_replica(s, right.desc->id));
@@ -115,7 +115,7 @@ static status finish_right(struct store *s, const struct merge_entry *m, struct 
     while (right->applied < m->freeze_index && !store_has_bug(s, STORE_BUG_MERGE_NO_CATCH_UP))
         TRY_RETURN(apply_some(right, m->freeze_index));
     return right->desc->generation == m->right.generation &&
-                   slice_eq(right->desc->end, m->right.end)
+                   range_desc_has_same_keys(right->desc, &m->right)
                ? STATUS_OK
                : cannot_subsume(m);
 }
@@ -141,17 +141,15 @@ static status write_merged(struct replica *left, uint64_t index, const struct ra
 
 status replica_subsume(struct replica *left, uint64_t index, const struct merge_entry *m)
 {
-    struct store     *s = left->s;
-    struct replica   *right = NULL;
-    struct range_desc merged = *left->desc;
-    uint64_t          held_from;
-    hlc_ts            closed;
+    struct store               *s = left->s;
+    SCOPED(arena) struct arena *a = arena_new(s->heap, NULL);
+    struct replica             *right = NULL;
+    struct range_desc           merged;
+    uint64_t                    held_from;
+    hlc_ts                      closed;
 
     TRY_RETURN(finish_right(s, m, &right));
-    merged.generation = MAX(merged.generation, m->right.generation) + 1;
-    merged.end = m->right.end;
-    merged.right_id = m->right.right_id;
-    merged.has_merged = true;
+    merged = range_merged(a, left->desc, &m->right);
     TRY_RETURN(write_merged(left, index, &merged, &m->right));
 
     /* Nothing yields from here on: requests and snapshots see two ranges or one. */
@@ -159,12 +157,11 @@ status replica_subsume(struct replica *left, uint64_t index, const struct merge_
     held_from = lease_give_up(right, left);
     left->remembers_us = MAX(left->remembers_us, right->remembers_us);
     replica_note_bounds(left, index);
-    left->split_index = 0;
     store_note_spent(s, right->range_id, SPENT_ALL);
     replica_free(right);
     replica_set_desc(left, &merged);
     left->closed.ts = closed;
-    lease_extend(left, m->right.start, held_from);
+    lease_extend(left, &m->right, held_from);
     metric_add(&s->metrics.merges, 1);
     log_info(env_log(s->env), "ranges were merged", kv_u64("range", left->range_id),
              kv_u64("right_range", m->right.id));

@@ -112,6 +112,7 @@ struct replica *replica_new(struct store *s, uint64_t range_id, uint64_t id,
     list_init(&r->ticking);
     list_init(&r->applying);
     list_init(&r->waiters);
+    list_init(&r->frozen);
     closed_ts_add(r);
     r->remembers_us = env_mono_us(s->env);
     r->may_keep_parts = true;
@@ -154,17 +155,21 @@ void replica_set_desc(struct replica *r, const struct range_desc *desc)
     struct range_desc *was = r->desc;
 
     if (was != NULL) {
-        ASSERT(slice_eq(was->start, desc->start)); /* so it keeps its position in by_start */
-        ASSERT(store_replica_in(r->s, desc->start, desc->end, r) == NULL);
         closed_ts_leave_desc(r, desc);
         forget_replaced(r, desc);
     }
     r->desc = range_desc_copy(r->s->heap, desc);
     if (was == NULL)
         store_index_add(r->s, r);
+    else
+        store_index_update(r->s, r, was);
+    list_remove(&r->frozen);
+    if (desc->frozen_for != 0)
+        list_push_back(&r->s->frozen, &r->frozen);
     watch_nodes(r, r->desc, liveness_watch);
     watch_nodes(r, was, liveness_unwatch);
-    if (was == NULL || !slice_eq(was->end, r->desc->end) || was->frozen_for != r->desc->frozen_for)
+    if (was == NULL || !range_desc_has_same_keys(was, r->desc) ||
+        was->frozen_for != r->desc->frozen_for)
         lease_change_bounds(r);
     if (r->ceded_from.size > 0 && !range_desc_has(r->desc, buf_slice(&r->ceded_from)))
         buf_reset(&r->ceded_from);
@@ -182,6 +187,7 @@ void replica_free(struct replica *r)
     list_remove(&r->dirty);
     ticker_remove(r);
     list_remove(&r->applying);
+    list_remove(&r->frozen);
     if (r->desc != NULL)
         store_index_remove(r->s, r);
     watch_nodes(r, r->desc, liveness_unwatch);

@@ -193,19 +193,19 @@ static status clear_range(struct store *s, struct engine_batch *b, slice from, s
 }
 
 /* Delete data, records and descriptor in one batch, so that a crash leaves all or nothing. */
-status replica_forget(struct replica *r, const slice *from, uint64_t spent)
+status replica_forget(struct replica *r, const struct span_list *keys, uint64_t spent)
 {
     struct store       *s = r->s;
     struct engine_batch b;
     status              st;
 
     engine_batch_init(&b, s->heap);
-    if (from == NULL) /* the replica may yet be opened again, and need its other records */
+    if (keys == NULL) /* the replica may yet be opened again, and need its other records */
         st = put_own(s, &b, "gone", r->range_id, spent);
     else
         st = store_put_gone(s, &b, r->range_id, spent);
-    if (st_ok(st) && from != NULL && r->desc != NULL && range_desc_has(r->desc, *from))
-        st = clear_range(s, &b, *from, r->desc->end);
+    for (size_t i = 0; st_ok(st) && keys != NULL && i < keys->count; i++)
+        st = clear_range(s, &b, keys->spans[i].start, keys->spans[i].end);
     if (st_ok(st)) {
         do
             st = engine_commit(s->o.engine, &b, true);
@@ -232,18 +232,20 @@ static status remove_log(struct store *s, uint64_t range_id)
 
 static status remove_replica(struct replica *r)
 {
-    struct store *s = r->s;
-    slice         start;
+    struct store               *s = r->s;
+    SCOPED(arena) struct arena *a = arena_new(s->heap, NULL);
+    struct span_list            keys = {0};
 
     replica_halt(r, REPLICA_DYING);
     if (store_is_ending(s))
         return STATUS_OK;
-    start = r->desc != NULL ? r->desc->start : SLICE_EMPTY;
+    if (r->desc != NULL)
+        keys = range_desc_spans(a, r->desc);
     TRY_RETURN(store_settle_bounds(s));
-    TRY_RETURN(replica_forget(r, &start, MAX(r->id + 1, store_spent_ids(s, r->range_id))));
+    TRY_RETURN(replica_forget(r, &keys, MAX(r->id + 1, store_spent_ids(s, r->range_id))));
     TRY_RETURN(remove_log(s, r->range_id));
-    if (r->desc != NULL) /* frees the space now instead of by compactions */
-        st_clear(engine_drop_span(s->o.engine, r->desc->start, r->desc->end));
+    for (size_t i = 0; i < keys.count; i++) /* frees the space now instead of by compactions */
+        st_clear(engine_drop_span(s->o.engine, keys.spans[i].start, keys.spans[i].end));
     log_info(env_log(s->env), "a replica was removed", kv_u64("range", r->range_id),
              kv_u64("replica", r->id));
     metric_add(&s->metrics.removed, 1);

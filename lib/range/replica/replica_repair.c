@@ -74,7 +74,7 @@ static status clear_unowned(struct store *s, slice start, slice end)
     status st = STATUS_OK;
 
     TRY_RETURN(env_mutex_lock(s->env, &s->snapshots->installing, 0));
-    if (store_replica_in(s, start, end, NULL) == NULL) {
+    if (store_span_in(s, start, end) == NULL) {
         st = store_settle_bounds(s);
         if (st_ok(st))
             st = engine_drop_span(s->o.engine, start, end);
@@ -87,12 +87,12 @@ static status replace_span(struct round *x, struct arena *a, struct lost_span re
                            bool *has_cleared)
 {
     while (x->requests < REQUESTS_MAX && !store_is_ending(x->s)) {
-        struct replica *r = store_replica_in(x->s, rest.start, rest.end, NULL);
-        bool            is_owned = r != NULL && range_desc_has(r->desc, rest.start);
-        slice end = r != NULL ? arena_copy(a, is_owned ? r->desc->end : r->desc->start) : rest.end;
+        const struct replica_span *r = store_span_in(x->s, rest.start, rest.end);
+        bool  is_owned = r != NULL && slice_cmp(r->keys.start, rest.start) <= 0;
+        slice end = r != NULL ? arena_copy(a, is_owned ? r->keys.end : r->keys.start) : rest.end;
 
         if (is_owned)
-            request_repair(x, r);
+            request_repair(x, r->replica);
         else
             TRY_RETURN(clear_unowned(x->s, rest.start, end));
         *has_cleared |= !is_owned;

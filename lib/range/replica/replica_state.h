@@ -28,7 +28,7 @@
     X(RETIRING, false, REPLICA_BIT(DYING))                                                         \
     /* A snapshot is replacing its keys: of its own range, or of one that subsumed it. */          \
     X(PAUSED, true, REPLICA_JOINED | REPLICA_BIT(DYING))                                           \
-    /* Its left neighbour is applying a merge, and takes over its keys and its lease. */           \
+    /* The left range of a merge applies it, and takes over its keys and its lease. */             \
     X(SUBSUMED, true, 0)                                                                           \
     /* It is being deleted. */                                                                     \
     X(DYING, true, 0)                                                                              \

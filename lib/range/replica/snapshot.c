@@ -55,9 +55,12 @@ struct incoming {
     uint64_t               unreachable_us; /* when the sender's node was last found silent */
     struct engine_batch    batch;          /* the operations, until there is a builder */
     struct engine_builder *builder;
-    bool                   needs_empty_span;          /* the builder clears no versions */
-    struct buf             end, meta_start, meta_end; /* of what it replaces */
-    bool                   is_busy;                   /* a fiber works on it */
+    bool                   needs_empty_span; /* the builder clears no versions */
+    struct arena          *arena;            /* of the next three */
+    struct span_list       own;              /* the spans of `desc` */
+    struct span_list       replaced; /* these, and all keys of the replicas that it replaces */
+    struct span_list       meta;     /* the meta keys that belong to those */
+    bool                   is_busy;  /* a fiber works on it */
     bool                   resumes;
     bool                   repairs; /* replica_repair.h */
 };
@@ -214,9 +217,7 @@ static void give_up(struct snapshots *n, struct incoming *i)
     engine_builder_close(i->builder);
     engine_batch_deinit(&i->batch);
     buf_deinit(&i->thresholds);
-    buf_deinit(&i->end);
-    buf_deinit(&i->meta_start);
-    buf_deinit(&i->meta_end);
+    arena_free(i->arena);
     heap_free(i->desc);
     list_remove(&i->link);
     n->incoming_count--;
@@ -277,35 +278,33 @@ static status await_turn(struct snapshots *n, uint64_t range_id, uint64_t node_i
     return n->is_stopping ? status_new(ST_ADMIN_SHUTDOWN, "the store is closing") : STATUS_OK;
 }
 
-/* The next replica in the span of `d` up to `end`, other than its own; `after` NULL: the first. */
-static struct replica *next_other(struct store *s, const struct range_desc *d, slice end,
-                                  const struct replica *after)
+/* The replica that may still have to subsume `r`, unless a snapshot of `d` is for that one. */
+static const struct replica *other_subsumer(const struct range_desc *d, const struct replica *r)
 {
-    slice from = after != NULL ? after->desc->end : d->start;
-
-    if (after != NULL && (from.size == 0 || (end.size > 0 && slice_cmp(from, end) >= 0)))
-        return NULL;
-    return store_replica_in(s, from, end, store_replica(s, d->id));
+    r = merge_subsumer(r);
+    return r != NULL && r->range_id != d->id ? r : NULL;
 }
 
-/* Excludes a replica that begins where `d` does: its left neighbour may still have to subsume
- * it. */
+/* Whether a snapshot of `d` may remove the replica of another range. It then also removes those that
+ * may still have to subsume it. */
 static bool covers(const struct range_desc *d, const struct replica *r)
 {
-    return range_desc_supersedes(d, r->desc) && slice_cmp(d->start, r->desc->start) < 0 &&
-           range_desc_has(d, r->desc->start);
+    while (r != NULL && (r->is_merged || range_supersedes(d, r->desc)))
+        r = other_subsumer(d, r);
+    return r == NULL;
 }
 
 /* Another replica that overlaps the range, because it has not yet learned of a split or of its own
  * removal. */
-static struct replica *in_the_way(struct store *s, const struct range_desc *d)
+static struct replica *in_the_way(const struct store *s, const struct range_desc *d)
 {
-    struct replica *r = NULL;
-
-    do
-        r = next_other(s, d, d->end, r);
-    while (r != NULL && covers(d, r));
-    return r;
+    RANGE_FOR_EACH_SPAN (span, d) {
+        STORE_FOR_EACH_SPAN (x, s, span) {
+            if (x->replica->range_id != d->id && !covers(d, x->replica))
+                return x->replica;
+        }
+    }
+    return NULL;
 }
 
 static status is_in_the_way(const struct replica *r)
@@ -396,9 +395,7 @@ static status on_begin(void *ctx, const struct rpc_peer *from, const ProtobufCMe
                            .heard_us = env_mono_us(n->s->env)};
     engine_batch_init(&i->batch, n->s->heap);
     buf_init(&i->thresholds, n->s->heap);
-    buf_init(&i->end, n->s->heap);
-    buf_init(&i->meta_start, n->s->heap);
-    buf_init(&i->meta_end, n->s->heap);
+    i->arena = arena_new(n->s->heap, NULL);
     list_push_back(&n->incoming, &i->link);
     n->incoming_count++;
     if (i->repairs) /* the sender has yet to choose the index */
@@ -446,18 +443,44 @@ static status not_known(const struct snapshots *n, uint64_t id)
     return status_new(ST_WRONG_STATE, "there is no such snapshot under way");
 }
 
-/* The snapshot replaces all of the replica's data, including keys that were split off without the
- * replica knowing. */
+static bool is_replaced(const struct incoming *i, const struct replica *r)
+{
+    return span_list_subtract(i->arena, range_desc_spans(i->arena, r->desc), i->replaced).count ==
+           0;
+}
+
+static void add_replaced(struct incoming *i, const struct replica *r)
+{
+    struct range_desc d = range_desc_copy_in(i->arena, r->desc);
+
+    i->replaced = span_list_union(i->arena, i->replaced, range_desc_spans(i->arena, &d));
+}
+
+/* The snapshot replaces all data of its own replica and of the covered ones, including keys that
+ * were split off without these replicas knowing. */
 static void set_spans(struct store *s, struct incoming *i)
 {
-    const struct replica *r = store_replica(s, i->range_id);
-    slice                 end = i->desc->end;
+    SCOPED(buf) struct buf key = {.heap = s->heap};
+    struct kv_span        *meta;
 
-    if (!i->repairs && r != NULL && r->desc != NULL && span_ends_before(end, r->desc->end))
-        end = r->desc->end;
-    buf_append_slice(&i->end, end);
-    key_append_local(&i->meta_start, i->desc->start);
-    key_append_local_end(&i->meta_end, end);
+    i->replaced = i->own = range_desc_spans(i->arena, i->desc);
+    for (size_t k = 0; k < i->own.count && !i->repairs; k++) {
+        STORE_FOR_EACH_SPAN (x, s, i->own.spans[k]) {
+            for (const struct replica *r = x->replica; r != NULL;
+                 r = r->range_id != i->range_id ? other_subsumer(i->desc, r) : NULL)
+                add_replaced(i, r);
+        }
+    }
+    meta = ARENA_ARRAY(i->arena, struct kv_span, i->replaced.count);
+    for (size_t k = 0; k < i->replaced.count; k++) {
+        buf_reset(&key);
+        key_append_local(&key, i->replaced.spans[k].start);
+        meta[k].start = arena_copy(i->arena, buf_slice(&key));
+        buf_reset(&key);
+        key_append_local_end(&key, i->replaced.spans[k].end);
+        meta[k].end = arena_copy(i->arena, buf_slice(&key));
+    }
+    i->meta = (struct span_list){meta, i->replaced.count};
 }
 
 /* A range never changes its first key. */
@@ -492,13 +515,10 @@ static status take_first(struct store *s, struct incoming *i, const Kv__Snapshot
                                                                              : STATUS_OK;
 }
 
-/* Whether the operation is within the span that the snapshot replaces. */
+/* Whether the operation is within the keys that the snapshot replaces. */
 static bool is_of_range(const struct incoming *i, const struct batch_op *op)
 {
-    if (op->kind != BATCH_PUT_META)
-        return range_desc_has(i->desc, op->key);
-    return slice_cmp(buf_slice(&i->meta_start), op->key) <= 0 &&
-           slice_cmp(op->key, buf_slice(&i->meta_end)) < 0;
+    return span_list_has(op->kind == BATCH_PUT_META ? i->meta : i->own, op->key);
 }
 
 static status build(struct engine_builder *b, const struct batch_op *op)
@@ -510,12 +530,13 @@ static status build(struct engine_builder *b, const struct batch_op *op)
 }
 
 /* False if that cannot be determined. */
-static bool is_empty(struct store *s, enum engine_iter_mode mode, slice start, slice end)
+static bool is_span_empty(struct store *s, enum engine_iter_mode mode, struct kv_span span)
 {
-    struct engine_iter_options o = {.mode = mode, .start = start, .end = end, .ts = HLC_TS_MAX};
-    struct engine_iter        *it = NULL;
-    status                     st = engine_iter_open(s->o.engine, &o, &it);
-    bool                       has_none;
+    struct engine_iter_options o = {
+        .mode = mode, .start = span.start, .end = span.end, .ts = HLC_TS_MAX};
+    struct engine_iter *it = NULL;
+    status              st = engine_iter_open(s->o.engine, &o, &it);
+    bool                has_none;
 
     if (st_ok(st))
         st = engine_iter_first(it);
@@ -525,24 +546,45 @@ static bool is_empty(struct store *s, enum engine_iter_mode mode, slice start, s
     return has_none;
 }
 
+static bool is_empty(struct store *s, enum engine_iter_mode mode, struct span_list keys)
+{
+    for (size_t k = 0; k < keys.count; k++) {
+        if (!is_span_empty(s, mode, keys.spans[k]))
+            return false;
+    }
+    return true;
+}
+
 static bool has_no_versions(struct store *s, const struct incoming *i)
 {
-    return is_empty(s, ENGINE_ITER_VERSIONS, i->desc->start, buf_slice(&i->end));
+    return is_empty(s, ENGINE_ITER_VERSIONS, i->replaced);
+}
+
+static struct engine_gaps gaps_of(struct arena *a, struct span_list keys)
+{
+    slice *bounds = ARENA_ARRAY(a, slice, 2 * keys.count);
+
+    for (size_t k = 1; k < keys.count; k++) {
+        bounds[2 * k - 2] = keys.spans[k - 1].end;
+        bounds[2 * k - 1] = keys.spans[k].start;
+    }
+    return (struct engine_gaps){bounds, keys.count - 1};
 }
 
 /* The builder starts with the operations of the batch. A new replica usually needs no range
  * tombstone, which would make a compaction rewrite each of its tables. */
 static status open_builder(struct store *s, struct incoming *i)
 {
-    struct engine_builder_options o = {
-        .replaces = store_replica_in(s, i->desc->start, buf_slice(&i->end), NULL) != NULL ||
-                    !has_no_versions(s, i),
-        .start = i->desc->start,
-        .end = buf_slice(&i->end),
-        .replaces_meta = true,
-        .meta_start = buf_slice(&i->meta_start),
-        .meta_end = buf_slice(&i->meta_end)};
-    struct batch_op op;
+    struct engine_builder_options o = {.replaces = store_replica_across(s, i->desc, NULL) != NULL ||
+                                                   !has_no_versions(s, i),
+                                       .start = i->replaced.spans[0].start,
+                                       .end = i->replaced.spans[i->replaced.count - 1].end,
+                                       .gaps = gaps_of(i->arena, i->replaced),
+                                       .replaces_meta = true,
+                                       .meta_start = i->meta.spans[0].start,
+                                       .meta_end = i->meta.spans[i->meta.count - 1].end,
+                                       .meta_gaps = gaps_of(i->arena, i->meta)};
+    struct batch_op               op;
 
     i->needs_empty_span = !o.replaces;
     TRY_RETURN(engine_builder_open(s->o.engine, &o, &i->builder));
@@ -609,44 +651,80 @@ static bool wants(const struct replica *r, const struct incoming *i)
     return r->raft != NULL && raft_wants_snapshot(r->raft, i->term, i->index, i->log_term);
 }
 
-/* Bounds may have changed since the builder was opened, and may change until each replica is
- * paused. Pause from the left, because a replica that is applying a merge waits for its right
- * neighbour. */
+typedef bool replica_test_fn(const struct replica *r);
+
+static bool is_paused(const struct replica *r)
+{
+    return r->state == REPLICA_PAUSED;
+}
+
+static bool is_not_paused(const struct replica *r)
+{
+    return !is_paused(r);
+}
+
+static bool is_not_condemned(const struct replica *r)
+{
+    return store_spent_ids(r->s, r->range_id) != SPENT_ALL;
+}
+
+/* The first such replica of another range among the replaced keys; NULL: none. */
+static struct replica *find_other(const struct store *s, const struct incoming *i,
+                                  replica_test_fn *test)
+{
+    for (size_t k = 0; k < i->replaced.count; k++) {
+        STORE_FOR_EACH_SPAN (x, s, i->replaced.spans[k]) {
+            if (x->replica->range_id != i->range_id && test(x->replica))
+                return x->replica;
+        }
+    }
+    return NULL;
+}
+
+static bool may_remove(const struct incoming *i, const struct replica *r)
+{
+    const struct replica *subsumer = other_subsumer(i->desc, r);
+
+    return covers(i->desc, r) && is_replaced(i, r) && (subsumer == NULL || is_paused(subsumer));
+}
+
+/* Bounds may have changed since the first chunk, and may change until each replica is paused. Pause
+ * from the left, because a replica that is applying a merge waits for the right one. */
 static status pause_covered(const struct replica *r, const struct incoming *i)
 {
-    slice           end = buf_slice(&i->end);
-    struct replica *other = NULL;
+    struct replica *other;
 
-    if (r->desc != NULL && end.size > 0 && range_desc_has(r->desc, end))
+    if (r->desc != NULL && !is_replaced(i, r))
         return is_in_the_way(r);
-    while ((other = next_other(r->s, i->desc, end, other)) != NULL) {
-        if (!covers(i->desc, other) || replica_is_halted(other) || other->state == REPLICA_RETIRING)
+    while ((other = find_other(r->s, i, is_not_paused)) != NULL) {
+        if (!may_remove(i, other) || replica_is_halted(other) || other->state == REPLICA_RETIRING)
             return is_in_the_way(other);
         replica_halt(other, REPLICA_PAUSED);
         TRY_RETURN(store_check_running(r->s));
+        if (!is_replaced(i, other))
+            return is_in_the_way(other);
     }
     return STATUS_OK;
 }
 
 /* The ingestion deletes the descriptors of covered replicas, so first record that those are
  * gone. */
-static status condemn_covered(struct store *s, const struct range_desc *d)
+static status condemn_covered(struct store *s, const struct incoming *i)
 {
-    struct replica *other = NULL;
+    struct replica *other;
 
-    while ((other = next_other(s, d, d->end, other)) != NULL)
+    while ((other = find_other(s, i, is_not_condemned)) != NULL)
         TRY_RETURN(replica_forget(other, NULL, SPENT_ALL));
     return STATUS_OK;
 }
 
-/* The last one may reach beyond the snapshot. */
-static status free_covered(struct store *s, const struct range_desc *d)
+static status free_covered(struct store *s, const struct incoming *i)
 {
     struct replica *other;
 
-    while ((other = next_other(s, d, d->end, NULL)) != NULL) {
+    while ((other = find_other(s, i, is_paused)) != NULL) {
         replica_move(other, REPLICA_DYING);
-        TRY_RETURN(replica_forget(other, &d->end, SPENT_ALL));
+        TRY_RETURN(replica_forget(other, &(struct span_list){0}, SPENT_ALL));
         replica_free(other);
         metric_add(&s->metrics.covered, 1);
     }
@@ -665,7 +743,7 @@ static status adopt(struct replica *r, const struct incoming *i)
     raft_status(r->raft, &now);
     TRY_RETURN(reset_log(s, i->range_id, i->index, i->log_term,
                          (struct raft_hard_state){.term = now.term, .vote = now.vote}));
-    TRY_RETURN(free_covered(s, i->desc));
+    TRY_RETURN(free_covered(s, i));
     replica_set_desc(r, i->desc);
     range_desc_conf(i->desc, &conf);
     raft_restore(r->raft, i->index, i->log_term, &conf);
@@ -673,7 +751,6 @@ static status adopt(struct replica *r, const struct incoming *i)
     r->apply_end = i->index + 1;
     r->remembers_us = env_mono_us(s->env);
     r->may_keep_parts = true;
-    r->split_index = 0;
     return STATUS_OK;
 }
 
@@ -681,8 +758,7 @@ static status adopt(struct replica *r, const struct incoming *i)
 static bool may_commit(struct store *s, const struct incoming *i)
 {
     return !s->is_low_on_space && engine_applied(s->o.engine, i->range_id) == 0 &&
-           is_empty(s, ENGINE_ITER_META, buf_slice(&i->meta_start), buf_slice(&i->meta_end)) &&
-           has_no_versions(s, i);
+           is_empty(s, ENGINE_ITER_META, i->meta) && has_no_versions(s, i);
 }
 
 /* A read at the present time needs only the newest versions, whatever the sender's clock was. */
@@ -737,12 +813,12 @@ static status install_over(struct replica *r, struct incoming *i)
     TRY_RETURN(store_settle_bounds(s));
     if (i->needs_empty_span && !has_no_versions(s, i))
         return status_new(ST_WRONG_STATE, "the span of a snapshot is no longer empty");
-    TRY_RETURN(condemn_covered(s, i->desc));
+    TRY_RETURN(condemn_covered(s, i));
     if (i->builder == NULL && !may_commit(s, i))
         TRY_RETURN(open_builder(s, i));
     TRY_RETURN(write_records(s, i));
-    if (s->events != NULL && s->events->clears != NULL)
-        s->events->clears(s->events->ctx, i->desc->start, i->desc->end);
+    for (size_t k = 0; k < i->own.count && s->events != NULL && s->events->clears != NULL; k++)
+        s->events->clears(s->events->ctx, i->own.spans[k].start, i->own.spans[k].end);
     TRY_RETURN(write_data(s, i));
     st = i->repairs ? STATUS_OK : adopt(r, i);
     if (st_ok(st))
@@ -765,10 +841,8 @@ static status install_locked(struct store *s, struct incoming *i)
     replica_halt(r, REPLICA_PAUSED);
     st = wants(r, i) ? install_over(r, i) : STATUS_OK;
     replica_resume(r);
-    for (r = NULL; (r = next_other(s, i->desc, buf_slice(&i->end), r)) != NULL;) {
-        if (r->state == REPLICA_PAUSED)
-            replica_resume(r);
-    }
+    while ((r = find_other(s, i, is_paused)) != NULL)
+        replica_resume(r);
     if (st_ok(st))
         metric_add(&s->metrics.snapshots_installed, 1);
     return st;
@@ -777,7 +851,7 @@ static status install_locked(struct store *s, struct incoming *i)
 static bool has_same_state(const struct replica *r, const struct incoming *i)
 {
     return r->applied == i->index && r->desc->generation == i->desc->generation &&
-           slice_eq(r->desc->end, i->desc->end);
+           range_desc_has_same_keys(r->desc, i->desc);
 }
 
 static status repair_locked(struct store *s, struct incoming *i)

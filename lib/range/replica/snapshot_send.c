@@ -308,24 +308,25 @@ static status send_span(struct outgoing *g, enum engine_iter_mode mode, slice st
     return st;
 }
 
+static status send_keys(struct outgoing *g)
+{
+    RANGE_FOR_EACH_SPAN (span, g->desc) {
+        SCOPED(buf) struct buf start = {.heap = g->s->heap}, end = {.heap = g->s->heap};
+
+        key_append_local(&start, span.start);
+        key_append_local_end(&end, span.end);
+        TRY_RETURN(send_span(g, ENGINE_ITER_META, buf_slice(&start), buf_slice(&end)));
+    }
+    RANGE_FOR_EACH_SPAN (span, g->desc)
+        TRY_RETURN(send_span(g, ENGINE_ITER_VERSIONS, span.start, span.end));
+    return begin_chunk(g);
+}
+
 static status send_all(struct outgoing *g)
 {
-    const struct range_desc *d = g->desc;
-    struct buf               start, end;
-    Kv__SnapshotEnd          m = KV__SNAPSHOT_END__INIT;
-    status                   st;
+    Kv__SnapshotEnd m = KV__SNAPSHOT_END__INIT;
+    status          st = send_keys(g);
 
-    buf_init(&start, g->s->heap);
-    buf_init(&end, g->s->heap);
-    key_append_local(&start, d->start);
-    key_append_local_end(&end, d->end);
-    st = send_span(g, ENGINE_ITER_META, buf_slice(&start), buf_slice(&end));
-    buf_deinit(&start);
-    buf_deinit(&end);
-    if (st_ok(st))
-        st = send_span(g, ENGINE_ITER_VERSIONS, d->start, d->end);
-    if (st_ok(st))
-        st = begin_chunk(g);
     if (st_ok(st))
         st = await_chunk(g);
     else

@@ -1,5 +1,4 @@
-/* The store: its replicas by id and by key, opening and closing. */
-#include "base/search.h"
+/* The store: opening, closing and introspection. */
 #include "env/request.h"
 #include "range/replica/store_internal.h"
 
@@ -15,82 +14,9 @@ enum {
     RATE_WINDOW_US = 1000 * 1000,
 };
 
-/* ---- replicas by id and by key ---- */
-
 struct replica *store_replica(const struct store *s, uint64_t range_id)
 {
     return umap_get(&s->replicas, range_id);
-}
-
-/* The position of the first range that begins after `key`. */
-static size_t position_behind(const struct store *s, slice key)
-{
-    size_t at;
-
-    LOWER_BOUND(at, s->replica_count, slice_cmp(s->by_start[at]->desc->start, key) <= 0);
-    return at;
-}
-
-struct replica *store_replica_at(struct store *s, slice key)
-{
-    size_t at;
-
-    if (LIKELY(s->found < s->replica_count && range_desc_has(s->by_start[s->found]->desc, key)))
-        return s->by_start[s->found];
-    at = position_behind(s, key);
-    if (at == 0 || !range_desc_has(s->by_start[at - 1]->desc, key))
-        return NULL;
-    s->found = at - 1;
-    return s->by_start[at - 1];
-}
-
-struct replica *store_replica_before(const struct store *s, slice key)
-{
-    size_t at = position_behind(s, key);
-
-    if (at > 0 && slice_eq(s->by_start[at - 1]->desc->start, key))
-        at--;
-    return at > 0 && slice_eq(s->by_start[at - 1]->desc->end, key) ? s->by_start[at - 1] : NULL;
-}
-
-struct replica *store_replica_in(const struct store *s, slice start, slice end,
-                                 const struct replica *except)
-{
-    size_t at = position_behind(s, start);
-
-    for (at = at > 0 ? at - 1 : 0; at < s->replica_count; at++) {
-        struct replica *r = s->by_start[at];
-
-        if (end.size > 0 && slice_cmp(r->desc->start, end) >= 0)
-            return NULL;
-        if (r != except && range_desc_overlaps(r->desc, start, end))
-            return r;
-    }
-    return NULL;
-}
-
-void store_index_add(struct store *s, struct replica *r)
-{
-    size_t at = position_behind(s, r->desc->start);
-
-    ASSERT(store_replica_in(s, r->desc->start, r->desc->end, r) == NULL);
-    HEAP_GROW(s->heap, s->by_start, s->replica_count, s->replica_capacity);
-    memmove(s->by_start + at + 1, s->by_start + at,
-            (s->replica_count - at) * sizeof(struct replica *));
-    s->by_start[at] = r;
-    s->replica_count++;
-    metric_set(&s->metrics.ranges, (int64_t)s->replica_count);
-}
-
-void store_index_remove(struct store *s, struct replica *r)
-{
-    size_t at = position_behind(s, r->desc->start);
-
-    ASSERT(at > 0 && s->by_start[at - 1] == r);
-    s->replica_count--;
-    memmove(s->by_start + at - 1, s->by_start + at,
-            (s->replica_count + 1 - at) * sizeof(struct replica *));
-    metric_set(&s->metrics.ranges, (int64_t)s->replica_count);
 }
 
 /* ---- background fibers ---- */
@@ -209,6 +135,7 @@ static struct store *store_new(struct env *env, const struct store_options *o)
     list_init(&s->quiescent);
     list_init(&s->applying);
     list_init(&s->pins);
+    list_init(&s->frozen);
     env_cond_init(&s->ready_wake);
     env_cond_init(&s->write_wake);
     env_cond_init(&s->apply_wake);
@@ -255,6 +182,7 @@ static void store_free(struct store *s)
     umap_deinit(&s->peer_serials);
     umap_deinit(&s->direct_until_s);
     heap_free(s->by_start);
+    heap_free(s->spans);
     heap_free(s);
 }
 
@@ -306,7 +234,7 @@ static status load_replica(struct store *s, const struct range_desc *d)
     const struct replica_desc *own = range_desc_on_node(d, s->o.node_id);
     uint64_t                   id = own != NULL ? own->replica_id : 0;
 
-    if (store_replica_in(s, d->start, d->end, NULL) != NULL || store_replica(s, d->id) != NULL)
+    if (store_replica_across(s, d, NULL) != NULL || store_replica(s, d->id) != NULL)
         return status_new(ST_CORRUPT, "range %llu overlaps another one", (unsigned long long)d->id);
     if (own == NULL)
         TRY_RETURN(store_get_former_id(s, d->id, &id));
@@ -387,6 +315,8 @@ static status open_ranges(struct store *s, bool is_first)
     TRY_RETURN(raft_log_replay(s->log, replay, s));
     TRY_RETURN(store_remove_orphans(s));
     TRY_RETURN(snapshots_recover(s));
+    for (size_t i = 0; i < s->replica_count; i++)
+        TRY_RETURN(merge_note_log(s->by_start[i]));
     s->is_open = true;
     for (size_t i = 0; i < s->replica_count; i++) {
         struct replica *r = s->by_start[i];
@@ -582,6 +512,15 @@ uint64_t store_span_size(struct store *s, slice start, slice end)
     return size;
 }
 
+uint64_t store_range_size(struct store *s, const struct range_desc *d)
+{
+    uint64_t size = 0;
+
+    RANGE_FOR_EACH_SPAN (span, d)
+        size += store_span_size(s, span.start, span.end);
+    return size;
+}
+
 bool store_range(struct store *s, uint64_t range_id, struct range_info *out)
 {
     struct replica *r = store_replica(s, range_id);
@@ -602,6 +541,18 @@ bool store_range_of(struct store *s, slice key, struct range_info *out)
     return true;
 }
 
+bool store_span_from(struct store *s, slice key, struct kv_span *span, struct range_info *out)
+{
+    STORE_FOR_EACH_SPAN (x, s, (struct kv_span){.start = key}) {
+        if (x->replica->raft == NULL)
+            continue;
+        *span = x->keys;
+        tell(x->replica, out);
+        return true;
+    }
+    return false;
+}
+
 /* The position is the start key of the last range, after a byte that shows that there was one. */
 static void set_position(struct buf *position, const struct replica *last)
 {
@@ -612,7 +563,7 @@ static void set_position(struct buf *position, const struct replica *last)
 
 void store_seek_range(struct store *s, struct buf *position, slice key)
 {
-    size_t at = position_behind(s, key);
+    size_t at = store_position_behind(s, key);
 
     at -= at > 0 && range_desc_has(s->by_start[at - 1]->desc, key);
     buf_reset(position);
@@ -629,7 +580,7 @@ bool store_next_range(struct store *s, struct buf *position, struct range_info *
 
         at = s->iterated < s->replica_count && slice_eq(s->by_start[s->iterated]->desc->start, last)
                  ? s->iterated + 1
-                 : position_behind(s, last);
+                 : store_position_behind(s, last);
     }
     while (at < s->replica_count && s->by_start[at]->raft == NULL)
         at++;

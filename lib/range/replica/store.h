@@ -85,12 +85,15 @@ struct range_info {
 };
 
 /* Look up a range by id, or by a key in it. False: there is no replica here. */
-bool         store_range(struct store *s, uint64_t range_id, struct range_info *out);
-bool         store_range_of(struct store *s, slice key, struct range_info *out);
-/* Iterate over the ranges in key order; start with an empty buf. False at the end. */
-bool         store_next_range(struct store *s, struct buf *position, struct range_info *out);
-/* Make the iteration continue at the first range that ends after `key`. */
-void         store_seek_range(struct store *s, struct buf *position, slice key);
+bool store_range(struct store *s, uint64_t range_id, struct range_info *out);
+bool store_range_of(struct store *s, slice key, struct range_info *out);
+/* Find the first span here that ends after `key`, and its range. False: there is none. */
+bool store_span_from(struct store *s, slice key, struct kv_span *span, struct range_info *out);
+/* Iterate over the ranges in the order of their first keys; start with an empty buf. False at the
+ * end. */
+bool store_next_range(struct store *s, struct buf *position, struct range_info *out);
+/* Make the iteration continue at the first range whose first span ends after `key`. */
+void store_seek_range(struct store *s, struct buf *position, slice key);
 /* Call `fn`, which must not yield, for each replica that leads. Much cheaper than the above. */
 typedef void store_leader_fn(void *ctx, const struct range_desc *d, uint64_t term, bool has_lease);
 void         store_each_leader(struct store *s, store_leader_fn *fn, void *ctx);
@@ -99,6 +102,8 @@ size_t       store_range_count(const struct store *s);
 size_t       store_lease_count(const struct store *s);
 /* Estimate the bytes that the keys of [start, end) take here; 0 if unknown. */
 uint64_t MAY_YIELD store_span_size(struct store *s, slice start, slice end);
+/* The same for all spans of a range. `d` must outlive the call, so it is a copy. */
+uint64_t MAY_YIELD store_range_size(struct store *s, const struct range_desc *d);
 /* What the leaseholder knows of the others; see raft_peers(). */
 size_t store_range_peers(struct store *s, uint64_t range_id, struct raft_peer *out, size_t max);
 
@@ -112,18 +117,24 @@ void         store_on_range_change(struct store *s, store_range_fn *fn, void *ct
  * WRONG_STATE and a hint to the leader. They return when the change is applied here. Errors as
  * replicator_propose().
  *
- * Split the range at `key`, which becomes the first key of the new range `new_id`. Its replicas are
- * on the same stores. INVALID_PARAMETER_VALUE: the key is outside the range, or is its first
- * key. */
+ * Separate the range's keys in `spans`, which are sorted and disjoint, from its other keys. The side
+ * without the first key becomes the range `new_id`, with replicas on the same stores. Errors:
+ * - INVALID_PARAMETER_VALUE: one side would be empty.
+ * - LIMIT_EXCEEDED: one side would have too many spans.
+ * - WRONG_STATE: it would have several, and the cluster version is below 6. */
+status MAY_YIELD store_split_spans(struct store *s, uint64_t range_id, const struct kv_span *spans,
+                                   size_t count, uint64_t new_id) MUST_CHECK;
+/* The same for all keys from `key` on, which must be a key of the range. */
 status MAY_YIELD store_split(struct store *s, uint64_t range_id, slice key, uint64_t new_id)
     MUST_CHECK;
 
-/* Merge range `right_id` into its left neighbour `left_id` (docs/design/05-replication.md). Both
+/* Merge range `right_id` into `left_id`, which has the lower first key (docs/design/05-replication.md). Both
  * must have their voters and non-voters on the same nodes, no other replicas, and their leases on
  * this store. The right range serves nothing for two rounds of replication; locks and prepared
  * records stay valid. The merged range has a higher generation than both. Errors:
  * - WRONG_STATE: a lease is elsewhere, or the nodes differ.
- * - INVALID_PARAMETER_VALUE: the ranges are not adjacent.
+ * - INVALID_PARAMETER_VALUE: the ranges are in the wrong order.
+ * - LIMIT_EXCEEDED, WRONG_STATE: as for a split.
  * - OBJECT_IN_USE: one of them is being changed.
  * - TIMED_OUT: a replica is down or behind.
  *
@@ -170,9 +181,11 @@ uint64_t store_spent_ids(const struct store *s, uint64_t range_id);
 
 /* Keys of a lagging replica that belong to newer ranges, because it has missed their splits. */
 struct ceded_keys {
-    slice    start, end; /* start is above that of the replica; an empty end has no limit */
-    uint64_t first_id;   /* of the range at `start` */
-    uint64_t rest_id;    /* for a new range with the replica's keys from `end` on */
+    struct span_list keys; /* without the replica's first key */
+    /* Before cluster version 6 a range has one span. So only the first span of `keys` is ceded, and
+     * the keys beyond it become a new range. */
+    uint64_t         first_id; /* of the range that has the first of the keys */
+    uint64_t         rest_id;  /* for that new range */
 };
 
 /* Call it before store_declare_lost(), and again until the replica has shrunk. The replica takes no

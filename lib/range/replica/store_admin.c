@@ -1,4 +1,4 @@
-/* Changes of ranges: splits, replica changes and lease transfers. All begin at the leaseholder. A
+/* Replica changes and lease transfers. Like splits and merges, they begin at the leaseholder. A
  * range has one change at a time (r->change), which computes the next descriptor from the current
  * one. */
 #include "range/replica/store_internal.h"
@@ -10,9 +10,7 @@ enum {
     SILENT_US = 5 * 1000 * 1000,    /* then its silent node is no longer waited for */
     LEAVE_US = 10 * 1000 * 1000,    /* to leave a joint configuration */
     TRANSFER_US = 2 * 1000 * 1000,
-    TRANSFER_TRIES = 20,      /* with pauses, while the leader does not know the target's log */
-    RECORDS_US = 1000 * 1000, /* how long a split waits for records on both sides of its key */
-    RECORDS_POLL_US = 2 * 1000,
+    TRANSFER_TRIES = 20, /* with pauses, while the leader does not know the target's log */
     PAUSE_US = 5 * 1000,
     NEAR_ENTRIES = 16, /* a replica this close to the leader has caught up */
 };
@@ -34,7 +32,7 @@ status store_begin_change(struct store *s, uint64_t range_id, enum range_change 
 
     if (r == NULL || !lease_holds(r))
         return store_not_here(s, range_id);
-    if (r->change != CHANGE_NONE || r->split_at != NULL || range_desc_is_joint(r->desc) ||
+    if (r->change != CHANGE_NONE || r->withheld != NULL || range_desc_is_joint(r->desc) ||
         replica_is_merging(r))
         return status_new(ST_OBJECT_IN_USE, "range %llu is being changed already",
                           (unsigned long long)range_id);
@@ -569,151 +567,6 @@ status store_change_replicas(struct store *s, uint64_t range_id,
     }
     store_end_change(s, range_id, replica_id);
     return st_ok(st) ? st : status_wrap(st, "could not change the replicas");
-}
-
-/* ---- splits ---- */
-
-static void divide(const struct range_desc *d, slice key, uint64_t new_id, struct range_desc *left,
-                   struct range_desc *right)
-{
-    *left = *right = *d;
-    left->generation = right->generation = d->generation + 1;
-    left->end = right->start = key;
-    right->id = new_id;
-    left->right_id = d->has_merged ? new_id : 0;
-    right->next_replica_id = d->replica_count + 1;
-    for (size_t i = 0; i < d->replica_count; i++)
-        right->replicas[i].replica_id = i + 1;
-}
-
-void replica_stop_serving(struct replica *r, slice key)
-{
-    ASSERT(r->split_at == NULL);
-    r->split_at = heap_must_alloc(r->s->heap, 1, sizeof *r->split_at);
-    buf_init(r->split_at, r->s->heap);
-    buf_append_slice(r->split_at, key);
-    lease_change_bounds(r);
-}
-
-void replica_end_split(struct replica *r)
-{
-    if (r->split_at == NULL)
-        return;
-    buf_deinit(r->split_at);
-    heap_free(r->split_at);
-    r->split_at = NULL;
-    lease_change_bounds(r);
-}
-
-static status check_split(const struct replica *r, slice key, uint64_t new_id)
-{
-    if (slice_cmp(key, r->desc->start) <= 0 || !range_desc_has(r->desc, key))
-        return status_new(ST_INVALID_PARAMETER_VALUE,
-                          "cannot split range %llu: the key is outside the range, or its first",
-                          (unsigned long long)r->range_id);
-    if (key.size > RANGE_BOUND_SIZE_MAX)
-        return status_new(ST_INVALID_PARAMETER_VALUE,
-                          "cannot split range %llu at a key of %zu bytes; a bound has %d at most",
-                          (unsigned long long)r->range_id, key.size, RANGE_BOUND_SIZE_MAX);
-    if (new_id == 0 || store_replica(r->s, new_id) != NULL)
-        return status_new(ST_DUPLICATE_OBJECT, "there is a range %llu already",
-                          (unsigned long long)new_id);
-    return STATUS_OK;
-}
-
-static status propose_split(struct replica *r, slice key, uint64_t new_id)
-{
-    struct range_desc left, right;
-    struct buf        data;
-    status            st;
-
-    buf_init(&data, r->s->heap);
-    divide(r->desc, key, new_id, &left, &right);
-    range_desc_encode(&left, &data);
-    range_desc_encode(&right, &data);
-    /* The right part may have a leader elsewhere before this replica has applied the split. */
-    replica_stop_serving(r, key);
-    st = replica_propose(r, r->term, ENTRY_SPLIT, buf_slice(&data));
-    buf_deinit(&data);
-    return st;
-}
-
-static bool may_split(const struct store *s, slice key)
-{
-    return s->events == NULL || s->events->may_split == NULL ||
-           s->events->may_split(s->events->ctx, key);
-}
-
-/* A multi-part command may write any key of the range, so it must end before the split. Records on
- * both sides of the key are usually resolved soon. */
-static status split_when_possible(struct store *s, uint64_t range_id, uint64_t replica_id,
-                                  slice key, uint64_t new_id)
-{
-    for (uint64_t waited_us = 0;;) {
-        struct replica *r = store_replica(s, range_id);
-
-        if (r == NULL || r->id != replica_id || !lease_holds(r) || s->is_closing)
-            return store_not_here(s, range_id);
-        TRY_RETURN(check_split(r, key, new_id));
-        if (r->multipart_count > 0) {
-            TRY_RETURN(env_wait(s->env, &s->changed, 0));
-            continue;
-        }
-        if (may_split(s, key))
-            return propose_split(r, key, new_id);
-        waited_us += RECORDS_POLL_US;
-        if (waited_us > RECORDS_US)
-            return status_new(
-                ST_OBJECT_IN_USE,
-                "cannot split range %llu now: a transaction writes on both sides of the key",
-                (unsigned long long)range_id);
-        TRY_RETURN(env_sleep_us(s->env, RECORDS_POLL_US));
-    }
-}
-
-status store_split(struct store *s, uint64_t range_id, slice key, uint64_t new_id)
-{
-    struct replica *r;
-    uint64_t        replica_id;
-    status          st;
-
-    TRY_RETURN(store_begin_change(s, range_id, CHANGE_SPLIT, &r));
-    replica_id = r->id;
-    bool told = store_begin_lease_move(s, range_id); /* the new range may elect another node */
-
-    st = split_when_possible(s, range_id, replica_id, key, new_id);
-    r = store_replica(s, range_id);
-    /* Refused, or lost with its leader: the lease under which it was proposed has ended. */
-    if (status_code(st) == ST_SERIALIZATION && r != NULL && r->id == replica_id)
-        replica_end_split(r);
-    store_end_change(s, range_id, replica_id);
-    if (told)
-        store_end_lease_move(s, range_id);
-    return st;
-}
-
-/* A split with a gap. The rest keeps its generation, because newer ranges may overlap it too. */
-void store_cede_keys(struct store *s, uint64_t range_id, const struct ceded_keys *keys)
-{
-    SCOPED(buf) struct buf data = {.heap = s->heap};
-    struct replica        *r = store_replica(s, range_id);
-    struct range_desc      left, right;
-
-    if (r == NULL || r->desc == NULL || replica_is_halted(r) ||
-        !range_desc_has(r->desc, keys->start))
-        return;
-    r->ceded_from.heap = s->heap;
-    buf_set(&r->ceded_from, keys->start);
-    if (r->lost_count == 0 || raft_lease_until(r->raft) <= env_mono_us(s->env))
-        return;
-    divide(r->desc, keys->start, keys->first_id, &left, &right);
-    range_desc_encode(&left, &data);
-    right.id = keys->rest_id;
-    right.start = keys->end;
-    right.generation = r->desc->generation;
-    if (keys->end.size > 0 && range_desc_has(r->desc, keys->end))
-        range_desc_encode(&right, &data);
-    st_clear(replica_propose(r, r->term, ENTRY_SPLIT, buf_slice(&data)));
 }
 
 /* ---- transfers ---- */

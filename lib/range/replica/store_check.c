@@ -1,14 +1,18 @@
 /* The invariants of store_internal.h. */
 #include "range/replica/store_internal.h"
 
-/* Invariant 1. The position in by_start is found by the keys, so this costs a binary search. */
+/* Invariant 1. This costs a binary search for each span. */
 static void check_place(const struct replica *r)
 {
     const struct range_desc *d = r->desc;
 
     ASSERT(d->id == r->range_id);
-    ASSERT(store_replica_in(r->s, d->start, d->end, NULL) == r);
-    ASSERT(store_replica_in(r->s, d->start, d->end, r) == NULL);
+    RANGE_FOR_EACH_SPAN (span, d) {
+        const struct replica_span *x = store_span_in(r->s, span.start, span.end);
+
+        ASSERT(x != NULL && x->replica == r && store_span_after(x, span.end) == NULL);
+        ASSERT(x->keys.start.data == span.start.data && x->keys.end.data == span.end.data);
+    }
 }
 
 /* Invariant 2. */
@@ -65,7 +69,7 @@ void replica_check(const struct replica *r)
         ASSERT(!list_empty(&r->ticking) || !list_empty(&r->dirty));
     if (r->lease != LEASE_NONE)
         check_lease(r);
-    ASSERT(r->split_at == NULL || r->lease != LEASE_NONE); /* it ends with its lease */
+    ASSERT(r->withheld == NULL || r->lease != LEASE_NONE); /* it ends with its lease */
     if (r->raft != NULL)
         raft_check(r->raft);
 }

@@ -190,11 +190,28 @@ static status compare_span(struct comparer *m, slice start, slice end, uint64_t 
     return STATUS_OK;
 }
 
+/* The end of the keys to compare, with the range's bounds at the mark. */
+static status find_end(struct comparer *m, slice *out)
+{
+    const struct comparison *c = m->c;
+    slice                    end;
+
+    buf_set(&m->position, c->start);
+    m->request.start = pb_bytes(c->start);
+    m->request.limit = 0;
+    TRY_RETURN(ask_all(m));
+    end = pb_slice(m->digests[0]->range_end);
+    if (!key_is_below(c->start, end))
+        return status_new(ST_WRONG_STATE, "the range was split meanwhile");
+    *out = arena_copy(m->results, span_ends_before(c->end, end) ? c->end : end);
+    return STATUS_OK;
+}
+
 static status compare(struct comparer *m)
 {
     struct comparison *c = m->c;
     ProtobufCMessage  *answer;
-    slice              range_end;
+    slice              end;
 
     m->request.step = KV__DIGEST_REQUEST__STEP__EXPECT;
     TRY_RETURN(ask_all(m));
@@ -205,11 +222,9 @@ static status compare(struct comparer *m)
     if (c->with_meta)
         TRY_RETURN(compare_span(m, SLICE_EMPTY, SLICE_EMPTY, UINT64_MAX));
     m->request.meta = false;
-    TRY_RETURN(compare_span(m, c->start, c->end, env_deadline(m->s->env, COMPARE_US)));
-    range_end = pb_slice(m->digests[0]->range_end);
-    if (range_end.size > 0 && slice_cmp(range_end, c->start) <= 0)
-        return status_new(ST_WRONG_STATE, "the range was split meanwhile");
-    c->resume = arena_copy(m->results, c->is_partial ? buf_slice(&m->position) : range_end);
+    TRY_RETURN(find_end(m, &end));
+    TRY_RETURN(compare_span(m, c->start, end, env_deadline(m->s->env, COMPARE_US)));
+    c->resume = c->is_partial ? arena_copy(m->results, buf_slice(&m->position)) : end;
     return STATUS_OK;
 }
 

@@ -26,8 +26,9 @@ struct comparison {
     uint64_t range_id;
     uint64_t nodes[REPLICAS_MAX]; /* the leaseholder first */
     size_t   node_count;
-    slice    start, end; /* an empty `end`: that of the range */
-    bool     with_meta;  /* also the range's descriptor and commit records */
+    slice    start, end;   /* the comparison also ends with the span of `start` */
+    bool     with_meta;    /* also the range's descriptor and commit records */
+    bool     is_last_span; /* for the caller: no later comparison concerns this range */
 
     /* Results. The caller zeroes them, except for failures that it already knows. */
     uint64_t                  keys;
@@ -36,7 +37,7 @@ struct comparison {
     struct replica_failure failures[REPLICAS_MAX];
     size_t                 failure_count;
     bool                   is_partial; /* the time limit was reached: `resume` is in this range */
-    slice                  resume;     /* otherwise the range's end, which may be empty */
+    slice                  resume;     /* otherwise the end, which may be empty */
 };
 
 /* Compare for about a second at most; slices and texts of the results are in `a`. An error means

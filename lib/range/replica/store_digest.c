@@ -160,44 +160,36 @@ static status await_mark(struct pin *p)
 
 /* ---- reading ---- */
 
-/* Open an iterator over the keys that the request and the range have in common. */
-static status open_span(const struct pin *p, const Kv__DigestRequest *q, struct engine_iter **out)
+/* Open an iterator over the keys that the request and a span of the range have in common. */
+static status open_span(const struct pin *p, const Kv__DigestRequest *q, struct kv_span span,
+                        struct engine_iter **out)
 {
     SCOPED(buf) struct buf     first = {0}, end = {0};
     struct engine_iter_options o = {.snapshot = p->state,
-                                    .mode = ENGINE_ITER_TOMBSTONES,
-                                    .start = p->desc->start,
-                                    .end = p->desc->end,
+                                    .mode = q->meta ? ENGINE_ITER_META : ENGINE_ITER_TOMBSTONES,
                                     .ts = HLC_TS_MAX};
 
     if (q->meta) {
-        key_append_local(&first, o.start);
-        key_append_local_end(&end, o.end);
-        o.mode = ENGINE_ITER_META;
-        o.start = buf_slice(&first);
-        o.end = buf_slice(&end);
+        key_append_local(&first, span.start);
+        key_append_local_end(&end, span.end);
+        span = (struct kv_span){buf_slice(&first), buf_slice(&end)};
     }
-    if (slice_cmp(pb_slice(q->start), o.start) > 0)
-        o.start = pb_slice(q->start);
-    if (q->end.len > 0 && key_is_below(pb_slice(q->end), o.end))
-        o.end = pb_slice(q->end);
-    if (o.end.size > 0 && slice_cmp(o.start, o.end) > 0)
-        o.start = o.end;
+    span = kv_span_clip(span, (struct kv_span){pb_slice(q->start), pb_slice(q->end)});
+    o.start = key_is_below(span.start, span.end) ? span.start : span.end;
+    o.end = span.end;
     return engine_iter_open(p->s->o.engine, &o, out);
 }
 
 static status hash_keys(struct env *env, struct engine_iter *it, uint32_t limit, struct buf *last,
-                        Kv__Digest *out)
+                        size_t *bytes, Kv__Digest *out)
 {
-    size_t bytes = 0;
-
     TRY_RETURN(engine_iter_first(it));
-    while (it->valid && out->count < limit && bytes < READ_BYTES_MAX) {
+    while (it->valid && out->count < limit && *bytes < READ_BYTES_MAX) {
         if (!it->tombstone) {
             out->hash = XXH3_64bits_withSeed(it->key.data, it->key.size, out->hash);
             out->hash = XXH3_64bits_withSeed(it->value.data, it->value.size, out->hash ^ it->ts);
             out->count++;
-            bytes += it->key.size + it->value.size;
+            *bytes += it->key.size + it->value.size;
             buf_set(last, it->key);
         }
         if (env_yield_due(env))
@@ -209,18 +201,26 @@ static status hash_keys(struct env *env, struct engine_iter *it, uint32_t limit,
 
 static status read_keys(struct pin *p, const Kv__DigestRequest *q, struct arena *a, Kv__Digest *out)
 {
-    SCOPED(buf) struct buf last = {0};
-    struct engine_iter    *it;
-    status                 st;
+    SCOPED(buf) struct buf last = {.heap = p->s->heap};
+    size_t                 bytes = 0;
+    slice                  end;
 
-    buf_init(&last, p->s->heap);
     TRY_RETURN(await_mark(p));
-    TRY_RETURN(open_span(p, q, &it));
-    st = hash_keys(p->s->env, it, q->limit, &last, out);
-    engine_iter_close(it);
+    end = range_desc_first_span(p->desc).end;
+    RANGE_FOR_EACH_SPAN (span, p->desc) {
+        struct engine_iter *it;
+        status              st;
+
+        if (slice_cmp(span.start, pb_slice(q->start)) <= 0)
+            end = span.end;
+        TRY_RETURN(open_span(p, q, span, &it));
+        st = hash_keys(p->s->env, it, q->limit, &last, &bytes, out);
+        engine_iter_close(it);
+        TRY_RETURN(st);
+    }
     out->last = pb_bytes(arena_copy(a, buf_slice(&last)));
-    out->range_end = pb_bytes(arena_copy(a, p->desc->end));
-    return st;
+    out->range_end = pb_bytes(arena_copy(a, end));
+    return STATUS_OK;
 }
 
 /* ---- serving ---- */

@@ -12,8 +12,8 @@
  * them.
  *
  * Invariants, checked by replica_check() after each ready pass in tests and in simulation:
- * 1. The replicas of one store do not overlap. by_start has all that have a descriptor, in key
- *    order.
+ * 1. The replicas of one store do not overlap. The index (store_index.c) has all that have a
+ *    descriptor.
  * 2. A halted replica (replica_state.h) accepts no messages, proposals or ticks.
  * 3. A replica without a descriptor has no state except a vote: its vote was requested before a
  *    split or a snapshot created its range here. A group whose first leader dies early needs these
@@ -34,6 +34,7 @@
 #include "range/replica/raft.pb-c.h"
 #include "range/replica/replica_state.h"
 #include "range/replica/store.h"
+#include "range/reshape.h"
 #include "rpc/distance.h"
 #include "storage/wal/raft_log.h"
 
@@ -78,6 +79,12 @@ struct replica_closed {
     struct list             lease;     /* among the verified or the unverified leases; else empty */
 };
 
+/* A descriptor in a replica's log, as far as it concerns a merge. */
+struct logged_desc {
+    uint64_t index, term; /* of its entry */
+    uint64_t frozen_for, left_id;
+};
+
 struct replica {
     struct store      *s;
     struct raft       *raft; /* NULL while the store opens */
@@ -90,6 +97,11 @@ struct replica {
     bool               is_stuck;                 /* most of its replicas' disks are full */
     bool               is_leaving;               /* a fiber is leaving the joint configuration */
     struct list        dirty, ticking, applying; /* in the store's lists; else empty */
+
+    /* merge_cleanup.c */
+    struct list        frozen;    /* in the store's list; else empty */
+    struct logged_desc logged;    /* the last one, which may not be applied yet */
+    bool               is_merged; /* its range is known to have been merged away */
 
     /* ticker.c */
     bool     is_ticking;
@@ -109,17 +121,19 @@ struct replica {
     uint64_t   nonmember_id, nonmember_node; /* the last sender that is not a member */
 
     /* The lease. */
-    enum lease_state lease;
-    uint64_t         lease_term;     /* of LEASE_OWN */
-    uint64_t         lease_until_us; /* cached lower bound; 0: query Raft */
-    uint64_t         lease_serial;   /* the store's, when that was cached */
-    uint64_t         version;        /* of the served bounds: changes with them */
-    struct buf      *split_at;       /* only keys below are served, during a split or a freeze */
+    enum lease_state   lease;
+    uint64_t           lease_term;     /* of LEASE_OWN */
+    uint64_t           lease_until_us; /* cached lower bound; 0: query Raft */
+    uint64_t           lease_serial;   /* the store's, when that was cached */
+    uint64_t           version;        /* of the served bounds: changes with them */
+    struct range_desc *withheld; /* keys that a proposed split or freeze takes away; or NULL */
     unsigned
         multipart_count; /* multi-part commands in progress; a split or a freeze waits for them */
     /* Logical times, from the counter store.versions. */
     uint64_t held_from;  /* this store has held the lease of all its keys since then */
     uint64_t split_from; /* the first split under this lease; 0: none */
+    /* The range and the term of the split that created this range, if applied here since startup. */
+    uint64_t parent_id, parent_term;
 
     /* Applying. */
     uint64_t    applied, apply_end;
@@ -130,7 +144,6 @@ struct replica {
     bool        is_ingesting;   /* a fiber of file_apply.c has the next entry */
     uint64_t    ingested_index; /* of the entry for which that fiber has finished; 0: none */
     uint64_t    ingested_parts; /* that it has found */
-    uint64_t    split_index;    /* of the split that set its end, if applied here since startup */
     uint64_t    bounds_index;   /* of the last split or merge applied here since startup */
 
     /* The log. */
@@ -154,6 +167,12 @@ struct replica {
     /* Load. */
     uint64_t writes, reads;
     uint64_t rate_from_us, rate_reads, rate_writes, reads_per_s, writes_per_s;
+};
+
+/* One span of a replica. */
+struct replica_span {
+    struct kv_span  keys;
+    struct replica *replica;
 };
 
 /* A fiber that waits for its entry; on its stack. */
@@ -237,13 +256,16 @@ struct store {
     bool                 is_full;         /* the log waits for disk space */
     bool                 is_low_on_space; /* the log accepts only entries that free space */
 
-    struct umap      replicas; /* range id -> struct replica */
-    struct umap      spent;    /* range id -> lowest replica id that was not removed from here */
-    struct replica **by_start;
-    size_t           replica_count, replica_capacity;
-    size_t           found;    /* position of the last lookup by key */
-    size_t           iterated; /* ... and of the last store_next_range() */
-    uint64_t splitting_off;    /* a range being created by a split; its messages are too early */
+    struct umap          replicas; /* range id -> struct replica */
+    struct umap          spent; /* range id -> lowest replica id that was not removed from here */
+    struct replica     **by_start;
+    size_t               replica_count, replica_capacity;
+    struct replica_span *spans; /* in key order */
+    size_t               span_count, span_capacity;
+    size_t               found;    /* position in `spans` of the last lookup by key */
+    size_t               iterated; /* position in by_start of the last store_next_range() */
+    struct list          frozen;   /* the replicas whose descriptor is frozen */
+    uint64_t splitting_off; /* a range being created by a split; its messages are too early */
     uint64_t versions;
     uint64_t elections;    /* store_elections() */
     uint64_t lease_serial; /* incremented when all leases must be checked again */
@@ -328,19 +350,41 @@ static inline status MAY_YIELD store_admit(const struct store *s, struct arrival
                         &a);
 }
 
+/* ---- store_index.c: replicas by key. A span is borrowed until a descriptor changes. */
+
+/* The span with that key; NULL: none is here. */
+const struct replica_span *store_span_at(struct store *s, slice key);
+/* The first span that overlaps [start, end), and the next one that begins below `end`; or NULL. */
+const struct replica_span *store_span_in(const struct store *s, slice start, slice end);
+const struct replica_span *store_span_after(const struct replica_span *x, slice end);
+
+#define STORE_FOR_EACH_SPAN(x, s, span)                                                            \
+    for (const struct replica_span *x = store_span_in(s, (span).start, (span).end); x != NULL;     \
+         x = store_span_after(x, (span).end))
+
+/* The replica of the range with that key; NULL: none is here. */
+static inline struct replica *store_replica_at(struct store *s, slice key)
+{
+    const struct replica_span *x = store_span_at(s, key);
+
+    return x != NULL ? x->replica : NULL;
+}
+
+/* The replica with a span that ends at that key; NULL: none is here. */
+struct replica *store_replica_before(const struct store *s, slice key);
+/* The first replica other than `except` that has a key of `d`. */
+struct replica *store_replica_across(const struct store *s, const struct range_desc *d,
+                                     const struct replica *except);
+/* The position in by_start of the first range that begins after `key`. */
+size_t          store_position_behind(const struct store *s, slice key);
+/* The replica has got its first descriptor, has replaced `was`, or is being freed. */
+void            store_index_add(struct store *s, struct replica *r);
+void store_index_update(struct store *s, struct replica *r, const struct range_desc *was);
+void store_index_remove(struct store *s, struct replica *r);
+
 /* ---- store.c */
 
 struct replica *store_replica(const struct store *s, uint64_t range_id);
-/* The replica of the range with that key; NULL: none is here. */
-struct replica *store_replica_at(struct store *s, slice key);
-/* The replica whose range ends at that key; NULL: none is here. */
-struct replica *store_replica_before(const struct store *s, slice key);
-/* The first replica other than `except` whose range overlaps [start, end). */
-struct replica *store_replica_in(const struct store *s, slice start, slice end,
-                                 const struct replica *except);
-/* Add the replica to by_start, in the order of its descriptor's start; and remove it. */
-void            store_index_add(struct store *s, struct replica *r);
-void            store_index_remove(struct store *s, struct replica *r);
 /* Run fn in a fiber that store_close() waits for; it ends with store_background_ended(). */
 status          store_spawn(struct store *s, const char *name, env_fn *fn, void *arg) MUST_CHECK;
 void            store_background_ended(struct store *s);
@@ -412,6 +456,10 @@ void replica_check(const struct replica *r);
 
 /* ---- store_log.c: the writer */
 
+/* Call `fn`, which must not yield, for the range's entries above `index` that are on disk. */
+typedef void     log_entry_fn(void *ctx, const struct raft_entry *e);
+status MAY_YIELD store_read_log(struct store *s, uint64_t range_id, uint64_t index,
+                                log_entry_fn *fn, void *ctx) MUST_CHECK;
 void             store_add_write(struct replica *r, const struct raft_ready *ready);
 env_fn           store_writer;
 /* Committed or reserved entries must be written, so these two wait while the disk is full.
@@ -492,13 +540,13 @@ void                               lease_end(struct replica *r);
  * as that of `left`. Returns the held_from of its keys, or 0 if this store does not keep their
  * lease. */
 uint64_t                           lease_give_up(struct replica *right, const struct replica *left);
-/* In a merge, afterwards: extend the lease, if there is one, over the keys from `start` on. */
-void                               lease_extend(struct replica *r, slice start, uint64_t held_from);
+/* In a merge, afterwards: extend the lease, if there is one, over the keys of `right`. */
+void lease_extend(struct replica *r, const struct range_desc *right, uint64_t held_from);
 /* The served bounds have changed. */
-void                               lease_change_bounds(struct replica *r);
+void lease_change_bounds(struct replica *r);
 /* Before a planned end of the range's lease: wait, for a limited time, until gateways know the
  * lease, so that their locks can move to the next one. */
-status MAY_YIELD                   lease_await_known(struct store *s, uint64_t range_id) MUST_CHECK;
+status MAY_YIELD lease_await_known(struct store *s, uint64_t range_id) MUST_CHECK;
 /* The entry is applied: wake its proposer. Returns whether there was one on this store. */
 bool             proposals_applied(struct replica *r, uint64_t index, uint64_t term);
 /* The entry will be applied without effect: fail its proposer with `st`, which this takes. */
@@ -596,9 +644,6 @@ status MAY_YIELD store_begin_right_log(const struct replica *left, uint64_t inde
 status MAY_YIELD store_make_first(struct store *s) MUST_CHECK;
 /* As the leader, leave a joint configuration, or remove the lost nodes (store_drop_lost()). */
 void             replica_advance_conf(struct replica *r);
-/* Serve only keys below `key`, until replica_end_split() or the end of the lease. */
-void             replica_stop_serving(struct replica *r, slice key);
-void             replica_end_split(struct replica *r);
 /* WRONG_STATE, with a hint to the leader. */
 status           store_not_here(struct store *s, uint64_t range_id) MUST_CHECK;
 /* Reserve the replica for one change, until store_end_change(). */
@@ -609,6 +654,14 @@ void             store_end_change(struct store *s, uint64_t range_id, uint64_t r
  * follow. */
 bool MAY_YIELD   store_begin_lease_move(struct store *s, uint64_t range_id);
 void MAY_YIELD   store_end_lease_move(struct store *s, uint64_t range_id);
+
+/* ---- split.c: proposing a split */
+
+/* Stop serving the keys of `d`, until replica_end_split() or the end of the lease. */
+void   replica_stop_serving(struct replica *r, const struct range_desc *d);
+void   replica_end_split(struct replica *r);
+/* Whether a split or a merge may create a range with these keys. Errors as store_split_spans(). */
+status store_check_spans(const struct store *s, const struct range_desc *d) MUST_CHECK;
 
 /* ---- merge_apply.c: applying a merge */
 
@@ -633,10 +686,16 @@ status MAY_YIELD replica_subsume(struct replica *left, uint64_t index, const str
 
 /* ---- merge_cleanup.c: frozen right ranges that a merge has left behind */
 
+/* The entry is being added to the replica's log. */
+void             merge_note_entry(struct replica *r, const struct raft_entry *e);
+/* At startup: the same for the entries that are not applied. */
+status MAY_YIELD merge_note_log(struct replica *r) MUST_CHECK;
+/* This store's replica that may still have to apply a merge with `r`; NULL: none. */
+struct replica  *merge_subsumer(const struct replica *r);
 /* Whether the range is one side of a merge that is not cleaned up, as far as this store knows. */
-bool replica_is_merging(struct replica *r);
+bool             replica_is_merging(struct replica *r);
 /* Call on each tick of a frozen replica. */
-void merge_cleanup_tick(struct replica *r);
+void             merge_cleanup_tick(struct replica *r);
 /* Send the node what this store's descriptors prove about its replica; and process such a
  * response. */
 void merge_answer_fate(struct store *s, uint64_t node_id, const Kv__ReplicaNotice *question);
@@ -654,8 +713,10 @@ status MAY_YIELD store_load_spent_ids(struct store *s) MUST_CHECK;
 status store_put_gone(struct store *s, struct engine_batch *b, uint64_t range_id, uint64_t spent)
     MUST_CHECK;
 void             store_note_spent(struct store *s, uint64_t range_id, uint64_t spent);
-/* Durably do both for a halted replica, and delete its keys from `from` on; NULL: none. */
-status MAY_YIELD replica_forget(struct replica *r, const slice *from, uint64_t spent) MUST_CHECK;
+/* Durably do both for a halted replica, and delete these keys. NULL: it keeps its keys and its other
+ * records. */
+status MAY_YIELD replica_forget(struct replica *r, const struct span_list *keys, uint64_t spent)
+    MUST_CHECK;
 /* Remove the replica, in a background fiber. Does nothing while it is halted. */
 void             replica_retire(struct replica *r);
 /* The entry at `index` was a split or a merge. */

@@ -3,6 +3,7 @@
 #include "range/replica/store_internal.h"
 
 enum { RETRY_US = 20 * 1000 }; /* for a write that found the disk full */
+enum { READ_BYTES = 256 << 10 };
 
 static void add_item(struct store *s, struct log_write *w, const struct write_item *item)
 {
@@ -23,6 +24,27 @@ status store_entry_read(const struct raft_entry *e, uint64_t *txn_id, struct eng
         return status_new(ST_CORRUPT, "the command has no transaction id");
     return e->type == ENTRY_PACKED ? engine_batch_append_packed(out, batch)
                                    : engine_batch_append_encoded(out, batch);
+}
+
+status store_read_log(struct store *s, uint64_t range_id, uint64_t index, log_entry_fn *fn,
+                      void *ctx)
+{
+    while ((index = MAX(index, raft_log_first(s->log, range_id) - 1)) <
+           raft_log_last(s->log, range_id)) {
+        SCOPED(arena) struct arena *a = arena_new(s->heap, NULL);
+        struct raft_entry          *entries;
+        size_t                      count = 0;
+        status st = raft_log_read(s->log, range_id, index + 1, raft_log_last(s->log, range_id) + 1,
+                                  READ_BYTES, a, &entries, &count);
+
+        if (st == STATUS_NO_DATA) /* the log has changed meanwhile */
+            continue;
+        TRY_RETURN(st);
+        for (size_t i = 0; i < count; i++)
+            fn(ctx, &entries[i]);
+        index += count;
+    }
+    return STATUS_OK;
 }
 
 /* A leader reserves log space before it proposes (lease.c). Entries of other leaders may use the
@@ -49,6 +71,7 @@ void store_add_write(struct replica *r, const struct raft_ready *ready)
         const struct raft_entry *e = raft_entry(r->raft, i);
 
         w->batch.may_use_reserve = w->batch.may_use_reserve && may_use_reserve(r, e);
+        merge_note_entry(r, e);
         st = raft_batch_append(&w->batch, r->range_id, e);
     }
     if (!st_ok(st)) { /* cannot happen: entries are smaller than the limit */

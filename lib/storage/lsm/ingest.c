@@ -16,15 +16,15 @@ enum {
     OUTPUT_SIZE = 1 << 20,
     OUTPUTS_MIN = 4, /* per table */
     TRIES = 8,       /* attempts before commits are blocked for the flush too */
-    CLEARS_MAX = 2,
 };
 
 struct lsm_builder {
     struct engine_builder base;
     struct heap_foreign   foreign; /* the writer, which uses malloc */
     struct lsm           *lsm;
-    struct buf            bounds; /* backs the range tombstones */
-    struct lsm_clear      clears[CLEARS_MAX];
+    struct arena         *arena; /* backs the range tombstones */
+    struct lsm_clear     *clears;
+    struct engine_gaps    gaps;   /* that no entry has passed yet */
     struct buf            cut;    /* first key of the current table; clears below it are written */
     struct table_writer  *writer; /* NULL: no table is being written */
     struct table_file     file;
@@ -154,6 +154,22 @@ static status end_meta_keys(struct lsm_builder *b)
     return end_table(b, slice_make(first_data, sizeof first_data));
 }
 
+/* A table that extended over a gap would overlap the memtable and the tables of other ranges. */
+static status pass_gaps(struct lsm_builder *b, slice key)
+{
+    for (; b->gaps.count > 0 && slice_cmp(key, b->gaps.bounds[0]) >= 0;
+         b->gaps.bounds += 2, b->gaps.count--) {
+        SCOPED(buf) struct buf cut = {.heap = b->lsm->heap};
+
+        if (b->writer == NULL)
+            continue;
+        buf_put_u8(&cut, LSM_SPACE_DATA);
+        buf_append_slice(&cut, b->gaps.bounds[0]);
+        TRY_RETURN(end_table(b, buf_slice(&cut)));
+    }
+    return STATUS_OK;
+}
+
 /* Tables end only between different keys. */
 static status ensure_table(struct lsm_builder *b, slice key)
 {
@@ -175,8 +191,10 @@ static status add(struct engine_builder *base, const struct builder_entry *entry
     ASSERT(!b->is_finished);
     scratch[0] = (char)(entry->space == BUILDER_META ? LSM_SPACE_META : LSM_SPACE_DATA);
     memcpy(scratch + 1, entry->key.data, entry->key.size);
-    if (entry->space == BUILDER_DATA)
+    if (entry->space == BUILDER_DATA) {
         TRY_RETURN(end_meta_keys(b));
+        TRY_RETURN(pass_gaps(b, entry->key));
+    }
     TRY_RETURN(ensure_table(b, e.key));
     table_writer_add(b->writer, &e);
     if (table_writer_output(b->writer)->size <=
@@ -518,47 +536,35 @@ static void close(struct engine_builder *base)
             lsm_unlink_table(b->lsm, number, ENV_INLINE);
     }
     lsm_ingestion_deinit(&b->ingestion);
-    buf_deinit(&b->bounds);
+    arena_free(b->arena);
     buf_deinit(&b->cut);
     heap_free(b);
 }
 
 static const struct builder_ops ops = {.add = add, .ingest = ingest, .close = close};
 
-/* Sets the range tombstones in order, and coalesces adjacent ones. */
+/* Appends a range tombstone, or extends the last one if they are adjacent. */
+static void append_clear(struct lsm_builder *b, enum lsm_space space, slice start, slice end)
+{
+    SCOPED(buf) struct buf keys = {.heap = b->lsm->heap};
+    struct lsm_span        s = lsm_span_of(&keys, space, start, end);
+    size_t                *count = &b->ingestion.clear_count;
+
+    if (*count == 0 || !slice_eq(b->clears[*count - 1].end, s.start))
+        b->clears[(*count)++] = (struct lsm_clear){.start = arena_copy(b->arena, s.start)};
+    b->clears[*count - 1].end = arena_copy(b->arena, s.end);
+}
+
 static void set_clears(struct lsm_builder *b, const struct engine_builder_options *o)
 {
-    struct buf      meta, data;
-    struct lsm_span s;
-    size_t          at;
-
-    buf_init(&meta, b->lsm->heap);
-    buf_init(&data, b->lsm->heap);
-    if (o->replaces_meta) {
-        s = lsm_span_of(&meta, LSM_SPACE_META, o->meta_start, o->meta_end);
-        b->clears[b->ingestion.clear_count++] = (struct lsm_clear){.start = s.start, .end = s.end};
-    }
-    if (o->replaces) {
-        s = lsm_span_of(&data, LSM_SPACE_DATA, o->start, o->end);
-        if (b->ingestion.clear_count > 0 && slice_eq(b->clears[0].end, s.start))
-            b->clears[0].end = s.end;
-        else
-            b->clears[b->ingestion.clear_count++] =
-                (struct lsm_clear){.start = s.start, .end = s.end};
-    }
-    (void)buf_reserve(&b->bounds, meta.size + data.size); /* prevents reallocation */
-    for (size_t i = 0; i < b->ingestion.clear_count; i++) {
-        struct lsm_clear *c = &b->clears[i];
-
-        at = b->bounds.size;
-        buf_append_slice(&b->bounds, c->start);
-        buf_append_slice(&b->bounds, c->end);
-        *c =
-            (struct lsm_clear){.start = slice_make(b->bounds.data + at, c->start.size),
-                               .end = slice_make(b->bounds.data + at + c->start.size, c->end.size)};
-    }
-    buf_deinit(&meta);
-    buf_deinit(&data);
+    b->clears = ARENA_ARRAY(b->arena, struct lsm_clear, o->meta_gaps.count + o->gaps.count + 2);
+    b->ingestion.clears = b->clears;
+    for (size_t i = 0; o->replaces_meta && i <= o->meta_gaps.count; i++)
+        append_clear(b, LSM_SPACE_META, gaps_span_start(o->meta_gaps, i, o->meta_start),
+                     gaps_span_end(o->meta_gaps, i, o->meta_end));
+    for (size_t i = 0; o->replaces && i <= o->gaps.count; i++)
+        append_clear(b, LSM_SPACE_DATA, gaps_span_start(o->gaps, i, o->start),
+                     gaps_span_end(o->gaps, i, o->end));
 }
 
 status lsm_builder_open(struct engine *e, const struct engine_builder_options *o,
@@ -572,8 +578,8 @@ status lsm_builder_open(struct engine *e, const struct engine_builder_options *o
     heap_attach(l->heap, &b->foreign);
     b->lsm = b->ingestion.lsm = l;
     b->table_size = picker_table_size(&l->picker, l->set.current->levels[LSM_LEVELS - 1].size);
-    b->ingestion.clears = b->clears;
-    buf_init(&b->bounds, l->heap);
+    b->arena = arena_new(l->heap, NULL);
+    b->gaps = o->gaps;
     buf_init(&b->cut, l->heap);
     set_clears(b, o);
     *out = &b->base;

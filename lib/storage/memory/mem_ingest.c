@@ -60,10 +60,16 @@ status mem_builder_open(struct engine *e, const struct engine_builder_options *o
 
     b->base.ops = &ops;
     engine_batch_init(&b->batch, env_heap(e->env));
-    if (o->replaces_meta)
-        TRY(st, engine_batch_clear_meta(&b->batch, o->meta_start, o->meta_end), fail);
-    if (o->replaces)
-        TRY(st, engine_batch_clear_range(&b->batch, o->start, o->end), fail);
+    for (size_t i = 0; o->replaces_meta && i <= o->meta_gaps.count; i++)
+        TRY(st,
+            engine_batch_clear_meta(&b->batch, gaps_span_start(o->meta_gaps, i, o->meta_start),
+                                    gaps_span_end(o->meta_gaps, i, o->meta_end)),
+            fail);
+    for (size_t i = 0; o->replaces && i <= o->gaps.count; i++)
+        TRY(st,
+            engine_batch_clear_range(&b->batch, gaps_span_start(o->gaps, i, o->start),
+                                     gaps_span_end(o->gaps, i, o->end)),
+            fail);
     *out = &b->base;
     return STATUS_OK;
 

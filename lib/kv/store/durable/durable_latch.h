@@ -22,8 +22,8 @@
  * 4. Only a staged part can have a newer state than its record, and then it is on the list of
  *    pending changes.
  *
- * A range is never split between a record and the keys of its latch; durable_latch_check() does not
- * check this. A merge changes nothing, since the table is indexed by key. The end of a lease drops
+ * A record and the keys of its latch lie in one span of a range, and no split separates them;
+ * durable_latch_check() does not check this. A merge changes nothing, since the table is indexed by key. The end of a lease drops
  * its entries, and the next leaseholder reads them before it serves. */
 #ifndef LINERA_KV_STORE_DURABLE_DURABLE_LATCH_H
 #define LINERA_KV_STORE_DURABLE_DURABLE_LATCH_H

@@ -1,5 +1,6 @@
-/* Stages a per-store write set: split it at range boundaries, latch all parts, give them one
- * timestamp, confirm the locks, validate the reads, and propose all records together.
+/* Stages a per-store write set: split it at span boundaries, latch all parts, give them one
+ * timestamp, confirm the locks, validate the reads, and propose all records together, in one entry
+ * for each range.
  *
  * The first part names all others that the store knows, and each local part names the first. So the
  * total size of the records is linear in the number of parts, not quadratic. */
@@ -13,7 +14,9 @@ struct staging {
     struct evaluator           *e;
     struct store_writes        *writes;
     struct load *const         *load;
-    struct replicator_proposal *proposals; /* one per part, like the next two */
+    struct replicator_proposal *proposals; /* one per range */
+    size_t                      proposal_count, proposal_capacity;
+    size_t                     *proposal_of; /* positions; one per part, like the next two */
     struct durable_latch      **parts;
     struct latch              **latches;    /* of the parts */
     size_t                      part_count; /* created so far */
@@ -24,12 +27,32 @@ struct staging {
 /* Where a part that begins at `key` in this lease must end; empty: unbounded. */
 static slice end_of_part(const struct evaluator *e, const struct range_lease *lease, slice key)
 {
-    slice split = buf_slice(&e->stage.split_key);
+    slice rest = buf_slice(&e->stage.split_keys), end = lease->end, split;
 
-    if (split.size > 0 && slice_cmp(key, split) < 0 && key_is_below(split, lease->end) &&
-        env_mono_us(e->env) < e->stage.split_until_us)
-        return split;
-    return lease->end;
+    if (rest.size == 0 || env_mono_us(e->env) >= e->stage.split_until_us)
+        return end;
+    while (take_sized(&rest, &split)) {
+        if (slice_cmp(key, split) < 0 && key_is_below(split, end))
+            end = split;
+    }
+    return end;
+}
+
+/* The position of the range's proposal, which is added if necessary. */
+static size_t proposal_for(struct staging *g, const struct range_lease *lease)
+{
+    for (size_t i = g->proposal_count; i-- > 0 && lease->has_others;) {
+        if (g->proposals[i].lease.range_id == lease->range_id)
+            return i;
+    }
+    ARENA_GROW(g->writes->arena, g->proposals, g->proposal_count, g->proposal_capacity);
+    g->proposals[g->proposal_count] = (struct replicator_proposal){.lease = *lease};
+    return g->proposal_count++;
+}
+
+static struct replicator_proposal *proposal_of(const struct staging *g, size_t part)
+{
+    return &g->proposals[g->proposal_of[part]];
 }
 
 /* *is_here: the leases of all keys are local. */
@@ -37,7 +60,7 @@ static status cut(struct staging *g, bool *is_here)
 {
     struct store_writes *s = g->writes;
     slice                rest = s->batch, end = SLICE_EMPTY;
-    size_t               capacity = 0, proposal_capacity = 0;
+    size_t               capacity = 0, position_capacity = 0;
 
     while (rest.size > 0) {
         slice           at = rest;
@@ -53,8 +76,8 @@ static status cut(struct staging *g, bool *is_here)
                 return STATUS_OK;
             end = end_of_part(g->e, &lease, op.key);
             ARENA_GROW(s->arena, s->parts, s->part_count, capacity);
-            ARENA_GROW(s->arena, g->proposals, s->part_count, proposal_capacity);
-            g->proposals[s->part_count] = (struct replicator_proposal){.lease = lease};
+            ARENA_GROW(s->arena, g->proposal_of, s->part_count, position_capacity);
+            g->proposal_of[s->part_count] = proposal_for(g, &lease);
             s->parts[s->part_count++] = (struct stage_part){.batch = {at.data, 0}};
         }
         s->parts[s->part_count - 1].batch.size += at.size - rest.size;
@@ -132,7 +155,7 @@ static status await_latches(struct staging *g, bool *is_free)
 static bool leases_hold(const struct staging *g)
 {
     for (size_t i = 0; i < g->part_count; i++) {
-        if (g->parts[i]->is_gone || !replicator_holds(g->e->replicator, &g->proposals[i].lease))
+        if (g->parts[i]->is_gone || !replicator_holds(g->e->replicator, &proposal_of(g, i)->lease))
             return false;
     }
     return true;
@@ -200,19 +223,22 @@ static status propose(struct staging *g)
 {
     const struct store_writes *s = g->writes;
     struct stage_entry        *entries = ARENA_ARRAY(s->arena, struct stage_entry, g->part_count);
-    struct engine_batch       *batches = ARENA_ARRAY(s->arena, struct engine_batch, g->part_count);
-    status                     st = STATUS_OK;
+    struct engine_batch *batches = ARENA_ARRAY(s->arena, struct engine_batch, g->proposal_count);
+    status               st = STATUS_OK;
 
+    for (size_t i = 0; i < g->proposal_count; i++) {
+        engine_batch_init(&batches[i], env_heap(g->e->env));
+        g->proposals[i].batch = &batches[i];
+    }
     for (size_t i = 0; i < g->part_count; i++) {
-        struct durable_latch *p = g->parts[i];
+        struct durable_latch       *p = g->parts[i];
+        struct replicator_proposal *q = proposal_of(g, i);
 
         ASSERT(p->has_latch && p->latch.ts == s->ts); /* invariants 1 and 2 of stage.h */
-        engine_batch_init(&batches[i], env_heap(g->e->env));
-        entries[i] = (struct stage_entry){p->key, &batches[i], &p->latch};
-        g->proposals[i].batch = &batches[i];
-        g->proposals[i].purpose = p->batch;
+        entries[i] = (struct stage_entry){q, p->key, &batches[g->proposal_of[i]], &p->latch};
+        q->purpose = q->purpose.size == 0 ? p->batch : s->batch;
         if (st_ok(st))
-            st = staged_encode(g->e, p, &batches[i]);
+            st = staged_encode(g->e, p, entries[i].batch);
         load_note_write(*g->load, s->txn_id, &p->latch, p->batch.size);
         if (p->other_count > 0)
             load_note_other_write(*g->load, s->txn_id, p->others[0]);
@@ -220,8 +246,8 @@ static status propose(struct staging *g)
     for (size_t i = 0; i < s->other_count; i++)
         load_note_other_write(*g->load, s->txn_id, s->others[i]);
     if (st_ok(st))
-        stage_propose(g->e, g->proposals, entries, g->part_count);
-    for (size_t i = 0; i < g->part_count; i++)
+        stage_propose(g->e, g->proposals, g->proposal_count, entries, g->part_count);
+    for (size_t i = 0; i < g->proposal_count; i++)
         engine_batch_deinit(&batches[i]);
     return st;
 }
@@ -245,17 +271,21 @@ static status take_results(struct staging *g)
 
     for (size_t i = 0; i < g->part_count; i++) {
         struct durable_latch *p = g->parts[i];
-        enum status_code      code = status_code(g->proposals[i].st);
+        enum status_code      code = status_code(proposal_of(g, i)->st);
 
         s->parts[i].is_staged = code == ST_SUCCESS;
         staged += code == ST_SUCCESS;
+        p->state = code == ST_SUCCESS ? PART_STAGED : PART_DOUBTFUL;
+        p->clock = hlc_last(g->e->clock);
+        durable_latch_end_work(g->e, p, code != ST_SUCCESS && code != ST_OUTCOME_UNKNOWN);
+    }
+    for (size_t i = 0; i < g->proposal_count; i++) {
+        enum status_code code = status_code(g->proposals[i].st);
+
         if (code == ST_SERIALIZATION || code == ST_ADMIN_SHUTDOWN) /* for the next leaseholder */
             st_clear(g->proposals[i].st);
         else
             st = worse(st, g->proposals[i].st);
-        p->state = code == ST_SUCCESS ? PART_STAGED : PART_DOUBTFUL;
-        p->clock = hlc_last(g->e->clock);
-        durable_latch_end_work(g->e, p, code != ST_SUCCESS && code != ST_OUTCOME_UNKNOWN);
     }
     g->e->stage.stats.parts += staged;
     s->result = staged == g->part_count && s->other_count == 0 ? STAGE_COMMITTED : STAGE_PROPOSED;

@@ -1,7 +1,7 @@
 /* lib/kv/store/durable/stage.h: the store's side of parallel commits
  * (docs/design/06-transactions.md). gateway/kv_parallel.h describes the whole protocol.
  *
- * A *part* is a run of a write set's keys in one range. It is *staged* when its record is
+ * A *part* is a run of a write set's keys in one span of a range. It is *staged* when its record is
  * replicated. The record holds the writes, a timestamp, and the first keys of other parts, so that
  * all parts can be reached from any one. A transaction has committed if and only if all its parts
  * are staged. Its commit timestamp is the highest of theirs.

@@ -12,7 +12,7 @@
 
 struct stage {
     struct list pending;
-    struct buf  split_key; /* where a range split was refused: new parts end there */
+    struct buf  split_keys; /* sized; a split was refused at these, so new parts end there */
     uint64_t    split_until_us;
     void (*urgent)(void *ctx);
     void              *urgent_ctx;
@@ -40,16 +40,17 @@ void stage_signal_urgent(const struct evaluator *e);
 
 /* ---- stage_write.c ---- */
 
-/* What stage_propose() needs in addition to the proposal. */
+/* Writes of a proposal. Several may share one. */
 struct stage_entry {
-    slice                key;   /* any key of the range */
-    struct engine_batch *batch; /* the proposal's */
-    struct latch        *latch; /* NULL: it writes no versions of its own */
+    struct replicator_proposal *proposal;
+    slice                       key;   /* any key of the range */
+    struct engine_batch        *batch; /* the proposal's */
+    struct latch               *latch; /* NULL: it writes no versions of its own */
 };
 
 /* replicator_propose_all(), with the pending changes of each range appended to its batch. */
-void MAY_YIELD   stage_propose(struct evaluator *e, struct replicator_proposal *all,
-                               const struct stage_entry *entries, size_t count);
+void MAY_YIELD   stage_propose(struct evaluator *e, struct replicator_proposal *all, size_t count,
+                               const struct stage_entry *entries, size_t entry_count);
 /* Propose the pending changes of the range of `p`, or wait for the entry that already carries its
  * change. Errors as replicator_propose(). */
 status MAY_YIELD stage_write_part(struct evaluator *e, const struct durable_latch *p) MUST_CHECK;

@@ -9,20 +9,21 @@
 #include "kv/store/eval/eval_internal.h"
 
 enum { SPLIT_US = 2 * 1000 * 1000 }; /* how long parts end at a refused split key */
+enum { SPLIT_KEYS_SIZE_MAX = 64 << 10 };
 
 void stage_init(struct evaluator *e)
 {
     struct stage *g = &e->stage;
 
     list_init(&g->pending);
-    buf_init(&g->split_key, env_heap(e->env));
+    buf_init(&g->split_keys, env_heap(e->env));
     e->latches.force_apply = stage_force_apply;
     e->latches.force_apply_ctx = e;
 }
 
 void stage_deinit(struct evaluator *e)
 {
-    buf_deinit(&e->stage.split_key);
+    buf_deinit(&e->stage.split_keys);
 }
 
 bool stage_has_bug(const struct evaluator *e, enum stage_bug bug)
@@ -228,7 +229,16 @@ void stage_expire(struct evaluator *e, struct durable_latch *p)
 
 void stage_avoid_key(struct evaluator *e, slice key)
 {
-    buf_set(&e->stage.split_key, key);
+    slice rest, known = SLICE_EMPTY;
+
+    if (env_mono_us(e->env) >= e->stage.split_until_us ||
+        e->stage.split_keys.size > SPLIT_KEYS_SIZE_MAX)
+        buf_reset(&e->stage.split_keys);
+    for (rest = buf_slice(&e->stage.split_keys);
+         !slice_eq(known, key) && take_sized(&rest, &known);)
+        ;
+    if (!slice_eq(known, key))
+        buf_put_sized(&e->stage.split_keys, key);
     e->stage.split_until_us = env_deadline(e->env, SPLIT_US);
     stage_signal_urgent(e);
 }

@@ -18,9 +18,10 @@ static status lease_has_moved(void)
     return status_new(ST_SERIALIZATION, "could not commit: the lease of a range has moved");
 }
 
-static bool is_in(const struct durable_latch *p, const struct range_lease *bounds)
+static bool is_in(const struct evaluator *e, const struct durable_latch *p,
+                  const struct range_lease *bounds)
 {
-    return key_is_within(p->key, bounds->start, bounds->end);
+    return replicator_serves(e->replicator, bounds, p->key, &(struct kv_span){0});
 }
 
 /* Look up the lease's bounds again, since they were only borrowed. False: the lease is not held. */
@@ -44,22 +45,21 @@ static bool has_unplaced_versions(const struct evaluator *e, const struct range_
     LIST_FOR_EACH (it, &e->stage.pending) {
         const struct durable_latch *p = CONTAINER_OF(it, struct durable_latch, pending);
 
-        if (p->has_latch && p->carrier != NULL && !p->carrier->is_appended && is_in(p, bounds))
+        if (p->has_latch && p->carrier != NULL && !p->carrier->is_appended && is_in(e, p, bounds))
             return true;
     }
     return false;
 }
 
 /* Returns without having yielded since it checked all entries. */
-static status await_order(struct evaluator *e, struct replicator_proposal *all,
-                          const struct stage_entry *entries, size_t count)
+static status await_order(struct evaluator *e, const struct stage_entry *entries, size_t count)
 {
     for (size_t i = 0; i < count;) {
         if (entries[i].latch == NULL || !entries[i].latch->has_passed) {
             i++;
-        } else if (!find_bounds(e, entries[i].key, &all[i].lease)) {
+        } else if (!find_bounds(e, entries[i].key, &entries[i].proposal->lease)) {
             return lease_has_moved();
-        } else if (has_unplaced_versions(e, &all[i].lease)) {
+        } else if (has_unplaced_versions(e, &entries[i].proposal->lease)) {
             env_wait_uncancelled(e->env, &e->durable.changed);
             i = 0;
         } else {
@@ -70,11 +70,11 @@ static status await_order(struct evaluator *e, struct replicator_proposal *all,
     return STATUS_OK;
 }
 
-static status piggyback(struct evaluator *e, struct replicator_proposal *q,
-                        const struct stage_entry *entry)
+static status piggyback(struct evaluator *e, const struct stage_entry *entry)
 {
-    size_t own = entry->batch->ops.size;
-    bool   is_purpose = q->purpose.data == entry->batch->ops.data;
+    struct replicator_proposal *q = entry->proposal;
+    size_t                      own = entry->batch->ops.size;
+    bool                        is_purpose = q->purpose.data == entry->batch->ops.data;
 
     if (list_empty(&e->stage.pending) ||
         (entry->latch != NULL && stage_has_bug(e, STAGE_BUG_NO_ORDER)))
@@ -84,7 +84,7 @@ static status piggyback(struct evaluator *e, struct replicator_proposal *q,
     LIST_FOR_EACH (it, &e->stage.pending) {
         struct durable_latch *p = CONTAINER_OF(it, struct durable_latch, pending);
 
-        if (p->carrier != NULL || !is_in(p, &q->lease))
+        if (p->carrier != NULL || !is_in(e, p, &q->lease))
             continue;
         TRY_RETURN(staged_encode(e, p, entry->batch));
         p->carrier = q;
@@ -148,15 +148,15 @@ static void propose_loaded(struct evaluator *e, struct replicator_proposal *all,
     note_results(e, all, count);
 }
 
-void stage_propose(struct evaluator *e, struct replicator_proposal *all,
-                   const struct stage_entry *entries, size_t count)
+void stage_propose(struct evaluator *e, struct replicator_proposal *all, size_t count,
+                   const struct stage_entry *entries, size_t entry_count)
 {
-    status st = await_order(e, all, entries, count);
+    status st = await_order(e, entries, entry_count);
 
-    for (size_t i = 0; i < count && st_ok(st); i++)
-        st = piggyback(e, &all[i], &entries[i]);
+    for (size_t i = 0; i < entry_count && st_ok(st); i++)
+        st = piggyback(e, &entries[i]);
     propose_loaded(e, all, count, st);
-    for (size_t i = 0; i < count; i++) {
+    for (size_t i = 0; i < entry_count; i++) {
         if (entries[i].latch != NULL && entries[i].latch->has_passed)
             latches_close_passed(&e->latches, entries[i].latch);
     }
@@ -168,7 +168,7 @@ status stage_write_part(struct evaluator *e, const struct durable_latch *p)
 {
     struct engine_batch        batch;
     struct replicator_proposal q = {.batch = &batch};
-    struct stage_entry         entry = {.key = p->key, .batch = &batch};
+    struct stage_entry         entry = {.proposal = &q, .key = p->key, .batch = &batch};
     uint64_t                   leader;
 
     if (p->carrier != NULL)
@@ -177,7 +177,7 @@ status stage_write_part(struct evaluator *e, const struct durable_latch *p)
         return lease_has_moved();
     engine_batch_init(&batch, env_heap(e->env));
     e->stage.stats.entries++;
-    stage_propose(e, &q, &entry, 1);
+    stage_propose(e, &q, 1, &entry, 1);
     engine_batch_deinit(&batch);
     return q.st;
 }
@@ -211,7 +211,8 @@ static bool write_some(struct evaluator *e, struct replicator_proposal *all,
         if (replicator_find(e->replicator, p->key, &q->lease, &leader) != RANGE_HERE)
             continue;
         engine_batch_init(&batches[count], env_heap(e->env));
-        st = piggyback(e, q, &(struct stage_entry){.key = p->key, .batch = &batches[count]});
+        st = piggyback(
+            e, &(struct stage_entry){.proposal = q, .key = p->key, .batch = &batches[count]});
         if (++count == RANGES_MAX || !st_ok(st))
             break;
     }

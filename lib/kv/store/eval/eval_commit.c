@@ -72,12 +72,12 @@ static status propose(struct evaluator *e, struct eval_commit *c)
                                     .txn_id = c->txn_id,
                                     .batch = c->batch,
                                     .purpose = engine_batch_encoded(c->batch)};
-    struct stage_entry         entry = {.batch = c->batch, .latch = &c->latch};
+    struct stage_entry         entry = {.proposal = &q, .batch = c->batch, .latch = &c->latch};
 
     if (LIKELY(list_empty(&e->stage.pending)) || !c->latch.may_pass)
         return replicator_propose(e->replicator, &q.lease, q.txn_id, c->batch);
     entry.key = latch_first_key(&c->latch);
-    stage_propose(e, &q, &entry, 1);
+    stage_propose(e, &q, 1, &entry, 1);
     return q.st;
 }
 

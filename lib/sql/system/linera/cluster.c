@@ -178,9 +178,9 @@ static status range_row(struct rows *r, const struct table_spans *p, const struc
     row_begin(r);
     row_int(r, RANGE(id), (int64_t)s->desc.id);
     if (t != NULL)
-        row_table(r, t, s->desc.start);
-    row_text(r, RANGE(start_key), bound_text(r, p, s->desc.start));
-    row_text(r, RANGE(end_key), bound_text(r, p, s->desc.end));
+        row_table(r, t, s->span.start);
+    row_text(r, RANGE(start_key), bound_text(r, p, s->span.start));
+    row_text(r, RANGE(end_key), bound_text(r, p, s->span.end));
     row_figure(r, RANGE(leaseholder), s->leaseholder != 0 ? s->leaseholder : UINT64_MAX);
     for (size_t i = 0; i < s->desc.replica_count; i++)
         nodes[i] = (int64_t)s->desc.replicas[i].node_id;
@@ -201,9 +201,9 @@ static status range_row(struct rows *r, const struct table_spans *p, const struc
 /* One row for each table that has keys in the range, or else one without a table. */
 static status range_rows(struct rows *r, const struct table_spans *p, const struct range_state *s)
 {
-    size_t first = span_from(p, s->desc.start), i = first;
+    size_t first = span_from(p, s->span.start), i = first;
 
-    for (; i < p->count && (s->desc.end.size == 0 || slice_cmp(p->items[i].start, s->desc.end) < 0);
+    for (; i < p->count && (s->span.end.size == 0 || slice_cmp(p->items[i].start, s->span.end) < 0);
          i++)
         TRY_RETURN(range_row(r, p, s, p->items[i].table));
     return i == first ? range_row(r, p, s, NULL) : sql_maybe_yield(r->c);
@@ -226,7 +226,7 @@ status scan_ranges(struct rows *r)
                                &list, &count));
         for (size_t i = 0; i < count; i++)
             TRY_RETURN(range_rows(r, &places, &list[i]));
-        from = count == RANGES_PER_PAGE ? arena_copy(r->a, list[count - 1].desc.end) : SLICE_EMPTY;
+        from = count == RANGES_PER_PAGE ? arena_copy(r->a, list[count - 1].span.end) : SLICE_EMPTY;
     } while (from.size > 0);
     return STATUS_OK;
 }
