@@ -11,3 +11,4 @@ setup() { command -v spin >/dev/null || skip 'spin is not installed'; }
 @test "the model of late claims keeps its invariants, and each planted bug breaks one" { "$ROOT/tests/models/check" late_claim; }
 
 @test "the model of closed timestamps keeps its invariants, and each planted bug breaks one" { "$ROOT/tests/models/check" closed; }
+@test "the model of merges keeps its invariants, and each planted bug breaks one" { "$ROOT/tests/models/check" merge; }
