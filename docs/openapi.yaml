@@ -475,7 +475,7 @@ paths:
       responses: {"200": {$ref: "#/components/responses/Refusals"}, default: {$ref: "#/components/responses/Problem"}}
   /api/v1/ranges:
     get:
-      summary: "List the ranges, in key order."
+      summary: "List the ranges in key order, each once for each of its spans."
       description: "Requires a superuser or a member of pg_monitor. Command: linera-admin range list."
       parameters:
         - {name: limit, in: query, description: "Entries per page; default 100.", schema: {type: integer, minimum: 1, maximum: 1000}}
@@ -3607,12 +3607,14 @@ components:
       type: object
       properties:
         id: {type: integer}
-        start_key: {type: [string, "null"], description: "The first key (inclusive); null if unbounded."}
+        start_key: {type: [string, "null"], description: "The first key (inclusive) of the span; null if unbounded."}
         end_key: {type: [string, "null"], description: "The end key (exclusive); null if unbounded."}
         table: {type: [string, "null"], description: "The table that contains the first key."}
-        tables: {type: [string, "null"], description: "The first few tables with keys in the range, comma-separated."}
+        tables: {type: [string, "null"], description: "The first few tables with keys in the span, comma-separated."}
         start_values: {type: [string, "null"], description: "The first key's values, such as id = 7, if decodable. Superusers only."}
         end_values: {type: [string, "null"], description: "The same for the end key."}
+        span: {type: integer, description: "Which of the range's spans the fields above describe, from 1. All others describe the whole range."}
+        spans: {type: integer, description: "The number of the range's spans."}
         generation: {type: integer, description: "Increases whenever the range's bounds or replicas change."}
         quorum: {type: boolean, description: Whether enough replicas are live to serve the range.}
         leaseholder: {type: [integer, "null"], description: "The node that serves the range."}

@@ -82,6 +82,11 @@ static void add_text(cJSON *o, const char *name, const char *text)
 }
 
 /* `range` is NULL if no known range begins there. */
+static bool is_first_span(const cJSON *range)
+{
+    return number_of(range, "span") <= 1;
+}
+
 static void add_loss(struct losses *l, const cJSON *range, const char *start, const char *end)
 {
     cJSON       *o = cJSON_CreateObject(), *left;
@@ -99,7 +104,7 @@ static void add_loss(struct losses *l, const cJSON *range, const char *start, co
             cJSON_AddItemToArray(left, cJSON_CreateNumber(number_of(replica, "node")));
     }
     cJSON_AddItemToArray(cJSON_GetObjectItem(l->ranges, "ranges"), o);
-    l->count += range != NULL;
+    l->count += range != NULL && is_first_span(range);
     l->gaps += range == NULL;
 }
 
@@ -133,7 +138,7 @@ static status find_losses(struct admin *a, struct losses *l)
         if (!has_quorum ||
             (l->was_down && !cJSON_IsNumber(cJSON_GetObjectItem(range, "leaseholder")))) {
             add_loss(l, range, start, end);
-            l->leaderless += has_quorum;
+            l->leaderless += has_quorum && is_first_span(range);
         }
         is_first = false;
     }

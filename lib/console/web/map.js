@@ -25,7 +25,7 @@ class Moves {
 
     compare(ranges) {
         for (const [key, at] of this.#changedAt) if (Date.now() - at > FRESH_MS) this.#changedAt.delete(key);
-        for (const range of ranges) {
+        for (const range of ranges.filter(({span}) => span === 1)) {
             const old = this.#before.get(range.id);
 
             for (const node of range.nodes)
@@ -108,7 +108,7 @@ function drawNode(node, cluster, ranges, moves) {
         h(
             'div.squares',
             {'aria-hidden': 'true'},
-            ranges.map(range => square(range, node, moves)),
+            ranges.filter(range => range.span === 1).map(range => square(range, node, moves)),
         ),
         state.caller.chaos &&
             node.live &&
@@ -197,7 +197,7 @@ function drawRanges(ranges) {
             ['Raft proposals/s', range => format.number(range.writes_per_second), 'number minor'],
         ],
         ranges,
-        range => range.id,
+        range => `${range.id}/${range.span}`,
     );
 }
 
@@ -246,7 +246,7 @@ function oneRange(page) {
                         'Details',
                         null,
                         facts(
-                            ['Data', dotted(nameOf(range))],
+                            ['Data', [dotted(nameOf(range)), range.spans > 1 && h('small', `the first of ${range.spans} spans`)]],
                             ['From', bound(range.start_key, range.start_values) ?? 'the first key'],
                             [range.end_key === null ? 'To' : 'Before', bound(range.end_key, range.end_values) ?? 'the last key'],
                             ['Lease', range.leaseholder ? `node ${range.leaseholder}` : 'none'],

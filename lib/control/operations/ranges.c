@@ -61,6 +61,15 @@ static const char *print_values(const struct call *c, const struct tables *t, sl
     return strcmp(text, key_print(c->arena, key)) != 0 ? text : NULL;
 }
 
+static size_t spans_before(const struct range_state *r)
+{
+    size_t count = 0;
+
+    RANGE_FOR_EACH_SPAN (span, &r->desc)
+        count += slice_cmp(span.start, r->span.start) < 0;
+    return count;
+}
+
 static cJSON *describe_range(const struct call *c, const struct tables *t,
                              const struct range_state *r)
 {
@@ -75,6 +84,7 @@ static cJSON *describe_range(const struct call *c, const struct tables *t,
     http_add_text(o, "tables", tables_names_in(t, c->arena, span.start, span.end));
     http_add_text(o, "start_values", print_values(c, t, span.start));
     http_add_text(o, "end_values", print_values(c, t, span.end));
+    http_add_number(o, "span", spans_before(r) + 1);
     http_add_number(o, "spans", range_desc_span_count(d));
     http_add_number(o, "generation", d->generation);
     http_add_number(o, "leaseholder", r->leaseholder > 0 ? r->leaseholder : HTTP_UNKNOWN);
@@ -167,12 +177,10 @@ status serve_range_why(struct call *c)
  * range id, and the number of that range's spans that precede the page. */
 static const char *make_cursor(const struct call *c, const struct range_state *next)
 {
-    size_t before = 0;
+    size_t before = spans_before(next);
 
     if (c->is_admin)
         return cursor_of_key(c->arena, next->span.start);
-    RANGE_FOR_EACH_SPAN (span, &next->desc)
-        before += slice_cmp(span.start, next->span.start) < 0;
     return before > 0 ? arena_printf(c->arena, "%" PRIu64 "-%zu", next->desc.id, before)
                       : arena_printf(c->arena, "%" PRIu64, next->desc.id);
 }
