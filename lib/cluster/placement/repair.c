@@ -458,12 +458,12 @@ static bool may_have_replicas(struct repair *r, uint64_t node_id, const struct l
             return true;
         }
         for (size_t i = 0; i < count; i++) {
-            struct kv_span gap = {buf_slice(&from), states[i].desc.start};
+            struct kv_span gap = {buf_slice(&from), states[i].span.start};
 
             if (range_desc_on_node(&states[i].desc, node_id) != NULL)
                 return true;
             is_gapped |= slice_cmp(gap.start, gap.end) < 0 && !lost_keys_cover(lost, gap);
-            buf_set(&from, states[i].desc.end);
+            buf_set(&from, states[i].span.end);
         }
     } while (count > 0 && ranges_skip_healthy(r->options.ranges, &survey, &from));
     *has_gap = is_gapped ||
