@@ -15,6 +15,7 @@ enum {
         256 << 10, /* a peer that accepts this much within RPC_SILENCE_US is slow, not dead */
     BUFFER_KEEP_MAX = 1 << 20,
     PACK_LEAST = 256, /* smallest write to compress: less would not offset the second header */
+    PIGGYBACK_WRITE_MAX = 64 << 10, /* a larger write may take long to arrive */
     LAST_WORDS_US = 1000 * 1000,
 };
 
@@ -266,6 +267,25 @@ static status write_late(struct channel *ch, slice bytes)
     return st;
 }
 
+/* The metrics do not count it as a message. */
+static void put_piggyback(struct channel *ch)
+{
+    const struct rpc       *r = ch->rpc;
+    const ProtobufCMessage *message;
+    struct frame            f;
+    size_t                  before = ch->out.size;
+
+    if (r->piggyback == NULL || ch->node == NULL || !is_between_nodes(ch) ||
+        ch->class == RPC_CLASS_SNAPSHOT || before > PIGGYBACK_WRITE_MAX)
+        return;
+    message = r->piggyback(r->piggyback_ctx, ch->node->id);
+    if (message == NULL)
+        return;
+    f = frame_of(ch, FRAME_PIGGYBACK, (uint16_t)r->piggyback_method, 0);
+    frame_put(&ch->out, &f, message);
+    ch->queued += ch->out.size - before;
+}
+
 static void writer_main(struct env *env, void *arg)
 {
     struct channel *ch = arg;
@@ -277,12 +297,14 @@ static void writer_main(struct env *env, void *arg)
 
         wake_us = ping_if_due(ch);
         late = delay_line_peek(ch, &ch->late_out, &wake_us);
-        if (late.size > 0)
+        if (late.size > 0) {
             st = write_late(ch, late);
-        else if (ch->out.size > 0)
+        } else if (ch->out.size > 0) {
+            put_piggyback(ch);
             st = channel_flush(ch, 0);
-        else
+        } else {
             st_clear(env_wait(env, &ch->work, wake_us));
+        }
     }
     if (st_ok(st) && ch->out.size > 0) /* the reason for closing */
         st = channel_flush(ch, env_deadline(env, LAST_WORDS_US));
@@ -386,7 +408,7 @@ status channel_read(struct channel *ch, uint64_t deadline_us, struct frame *f, s
         status st = next_frame(ch, f, payload);
 
         if (status_code(st) != ST_NO_DATA) {
-            if (st_ok(st))
+            if (st_ok(st) && f->kind != FRAME_PIGGYBACK)
                 metric_add(&ch->metrics->messages_received, 1);
             return st;
         }
@@ -689,8 +711,11 @@ static status check_method(const struct channel *ch, const struct frame *f)
 
     if (m->name == NULL)
         return status_new(ST_FEATURE_NOT_SUPPORTED, "method %u is not known here", f->method);
-    if (m->class != ch->class || m->is_call != (f->kind == FRAME_REQUEST))
+    if ((m->class != ch->class && f->kind != FRAME_PIGGYBACK) ||
+        m->is_call != (f->kind == FRAME_REQUEST))
         return status_new(ST_PROTOCOL_VIOLATION, "%s was sent in the wrong kind of frame", m->name);
+    if (f->kind == FRAME_PIGGYBACK && ch->rpc->piggyback_method != f->method)
+        return status_new(ST_FEATURE_NOT_SUPPORTED, "%s is not piggybacked here", m->name);
     if (!m->for_nonmembers && !is_between_nodes(ch))
         return status_new(ST_INSUFFICIENT_PRIVILEGE, "%s is for nodes of one cluster", m->name);
     return STATUS_OK;
@@ -804,7 +829,8 @@ static bool is_expected(const struct channel *ch, enum frame_kind kind)
         kind == FRAME_ANSWER || kind == FRAME_ERROR || kind == FRAME_PONG || kind == FRAME_SPANS;
 
     return kind != FRAME_HELLO && kind != FRAME_PACKED &&
-           (is_loop(ch) || is_answer == ch->dialled || kind == FRAME_ERROR);
+           (is_loop(ch) || is_answer == ch->dialled || kind == FRAME_ERROR ||
+            kind == FRAME_PIGGYBACK);
 }
 
 static status serve_frame(struct channel *ch, const struct frame *f, slice payload)
@@ -814,6 +840,7 @@ static status serve_frame(struct channel *ch, const struct frame *f, slice paylo
     TRY_RETURN(channel_adopt_clock(ch, f));
     switch (f->kind) {
     case FRAME_MESSAGE:
+    case FRAME_PIGGYBACK:
         return serve_message(ch, f, payload);
     case FRAME_REQUEST:
         return serve_request(ch, f, payload);

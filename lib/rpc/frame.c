@@ -156,7 +156,7 @@ static status header_get(const struct frame_reader *r, const char *p, struct fra
 
     if (crc32c(0, p + 4, FRAME_HEADER_SIZE - 4) != get_u32le(p))
         return status_new(ST_CORRUPT, "the checksum of a frame's header is wrong");
-    if (kind < FRAME_HELLO || kind > FRAME_SPANS)
+    if (kind < FRAME_HELLO || kind > FRAME_PIGGYBACK)
         return status_new(ST_PROTOCOL_VIOLATION, "a frame is of the unknown kind %u", kind);
     *out = (struct frame){.kind = (enum frame_kind)kind,
                           .version = (uint8_t)p[12],

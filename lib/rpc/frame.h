@@ -39,7 +39,8 @@ enum { FRAME_HEADER_SIZE = 32, FRAME_CONTEXT_SIZE_MAX = 40 };
     X(PING, 7)    /* nothing; any number */                                                        \
     X(PONG, 8)    /* Clock; the number of the ping */                                              \
     X(PACKED, 9)  /* other frames, compressed (pack.h); 0 */                                       \
-    X(SPANS, 10)  /* a report of env/spans.h, before the response to a call that requested it */
+    X(SPANS, 10)  /* a report of env/spans.h, before the response to a call that requested it */   \
+    X(PIGGYBACK, 11) /* as MESSAGE, in either direction and on any connection (piggyback.h) */
 
 enum frame_kind {
 #define X(name, number) FRAME_##name = (number),

@@ -342,6 +342,14 @@ bool rpc_send(struct rpc *r, uint64_t node_id, enum rpc_method method,
     return true;
 }
 
+void rpc_set_piggyback(struct rpc *r, enum rpc_method method, rpc_piggyback_fn *fn, void *ctx)
+{
+    ASSERT(!method_info(method)->is_call);
+    r->piggyback = fn;
+    r->piggyback_ctx = ctx;
+    r->piggyback_method = method;
+}
+
 static status call_node(struct rpc *r, uint64_t node_id, struct request *q)
 {
     enum rpc_class class = method_info(q->method)->class;

@@ -16,6 +16,7 @@
 #include "rpc/frame.h"
 #include "rpc/message.h"
 #include "rpc/pack.h"
+#include "rpc/piggyback.h"
 #include "rpc/rpc.h"
 #include "rpc/rpc.pb-c.h"
 #include "rpc/secure.h"
@@ -134,6 +135,11 @@ struct rpc {
     struct log_limit       refused_limit, denied_limit, broken_limit;
     struct metrics        *metrics;
     struct rpc_metrics     by_class[RPC_CLASS_COUNT];
+
+    /* piggyback.h */
+    rpc_piggyback_fn *piggyback;
+    void             *piggyback_ctx;
+    enum rpc_method   piggyback_method;
 
     /* reachability.h */
     bool (*suspects)(void *ctx, uint64_t node_id);

@@ -4,6 +4,10 @@
  *     sent_us, read_limit, asks  ------------->   given_until = now + support_us
  *     until = sent_us + support_us  <----------   epoch
  *
+ * While plenty of support is left, a heartbeat lets its response wait for the grantor's own next
+ * heartbeat, and is itself piggybacked on other traffic if there is any. Otherwise both are sent at
+ * once, on their own connection.
+ *
  * A lease protects timestamps. Each heartbeat has a read limit: the highest timestamp that may be
  * read while the heartbeat counts. A grantor advances its clock to that limit before it lets
  * support lapse. The limit is the requester's clock, plus support_us, plus a slack for timestamps
@@ -19,7 +23,9 @@
 #include "raft/quorum.h"
 #include "range/replica/raft.pb-c.h"
 #include "rpc/distance.h"
+#include "rpc/piggyback.h"
 #include "rpc/reachability.h"
+#include "rpc/version.h"
 
 enum {
     CLOCK_RETRY_US = 20 * 1000, /* on a full disk each attempt creates and deletes a file */
@@ -33,6 +39,8 @@ enum {
     REMEMBER_RETRY_US = 1000 * 1000,
     HEARTBEATS_PER_ROUND_TRIP = 3, /* to a distant store */
     FEW_PEERS = 11,                /* a store with more sends half as many of those */
+    WAIT_HEARTBEATS = 3,           /* of support must be left for a response to wait */
+    DIRECT_HEARTBEATS = 10,        /* are not piggybacked after one has been late */
     /* A disk is slow if its delay is at least this, and SLOW_FACTOR times the median. */
     SLOW_DELAY_US = 200 * 1000,
     SLOW_FACTOR = 4,
@@ -47,29 +55,39 @@ struct disk {
     uint64_t differs_us; /* since when its delay contradicts `is_slow`; 0: it does not */
 };
 
+/* The response to a store's newest heartbeat. */
+struct response {
+    uint64_t incarnation, sent_us; /* of that heartbeat */
+    uint64_t epoch, granted_us;
+    bool     is_owed;
+};
+
 /* Another node's store. */
 struct peer {
-    uint64_t    node_id;
-    unsigned    watchers;
-    bool        is_active;   /* it is in `peers` */
-    uint64_t    incarnation; /* the last one that was heard; 0: none */
-    uint64_t    heard_us;    /* when */
-    bool        is_reachable, is_full;
-    struct disk disk;
+    uint64_t        node_id;
+    unsigned        watchers;
+    bool            is_active;   /* it is in `peers` */
+    uint64_t        incarnation; /* the last one that was heard; 0: none */
+    uint64_t        heard_us;    /* when */
+    bool            is_reachable, is_full;
+    struct disk     disk;
     /* Its support for this store. */
-    uint64_t    their_epoch;
-    uint64_t    seen_epoch;     /* valid at the last liveness_support_has_changed(); 0: none */
-    uint64_t    their_sent_us;  /* of the last heartbeat that it answered */
-    uint64_t    their_extra_us; /* of that grant */
-    uint64_t    offered_us;     /* extra time in its last response, with or without a grant */
-    uint64_t    sent_us;        /* of the last heartbeat */
-    uint64_t    answer_us;      /* from a heartbeat to its response, smoothed */
-    uint64_t    answered_us;    /* when the last response arrived */
+    uint64_t        their_epoch;
+    uint64_t        seen_epoch;      /* valid at the last liveness_support_has_changed(); 0: none */
+    uint64_t        their_sent_us;   /* of the last heartbeat that it answered */
+    uint64_t        their_extra_us;  /* of that grant */
+    uint64_t        offered_us;      /* extra time in its last response, with or without a grant */
+    uint64_t        sent_us;         /* of the last heartbeat */
+    uint64_t        answer_us;       /* from a heartbeat to its response, smoothed */
+    uint64_t        answered_us;     /* when the last response arrived */
+    bool            has_piggybacked; /* the heartbeat of the current interval */
+    uint64_t        direct_until_us; /* none is piggybacked before then */
     /* This store's support for it. */
-    bool        is_supported;
-    uint64_t    epoch, given_until_us;
-    uint64_t    extra_until_us; /* the end of the grants with extra time */
-    hlc_ts      read_limit;
+    struct response response;
+    bool            is_supported;
+    uint64_t        epoch, given_until_us;
+    uint64_t        extra_until_us; /* the end of the grants with extra time */
+    hlc_ts          read_limit;
 };
 
 struct liveness {
@@ -86,7 +104,9 @@ struct liveness {
     struct disk             disk;
     struct fiber           *fiber;
     struct env_cond         wake;
-    bool                    is_due; /* send heartbeats now, not at the next interval */
+    bool                    is_due;          /* send heartbeats now, not at the next interval */
+    uint64_t                heartbeat_at_us; /* the end of the current interval */
+    Kv__Heartbeat           piggybacked;
     /* The minimum lead of the HLC over the monotonic clock, in two periods. The newer one began at
      * `ahead_from_us`. The older one is dropped once the support for its heartbeats has expired. */
     int64_t                 ahead[2];
@@ -483,29 +503,52 @@ static bool is_timely(const struct liveness *l, const struct peer *p)
 
 static void note_answer(const struct liveness *l, struct peer *p, const Kv__Heartbeat *m)
 {
+    uint64_t granted_us = m->sent_us != 0 ? m->granted_us : m->extra_us;
     uint64_t us = MIN(env_mono_us(l->env) - m->answer_sent_us, 2 * silence_max_us(l, p));
 
     if (m->answer_incarnation != l->incarnation)
         return;
     p->answered_us = env_mono_us(l->env);
-    p->offered_us = MIN(m->extra_us, (uint64_t)EXTRA_MAX_US);
+    p->offered_us = MIN(granted_us, (uint64_t)EXTRA_MAX_US);
     p->answer_us = (p->answer_us * (SMOOTHING - 1) + us) / SMOOTHING;
 }
 
-static void send_with_disk_state(const struct liveness *l, const struct peer *p, Kv__Heartbeat *m)
+/* Whether the store's support will outlast a response that is delayed by an interval or two. A distant
+ * store needs its reserve for lost packets. */
+static bool may_wait(const struct liveness *l, const struct peer *p, uint64_t now_us)
 {
-    m->is_full = l->o.is_full(l->o.ctx);
-    m->disk_delay_us = l->disk.delay_us;
-    rpc_send(l->o.rpc, p->node_id, RPC_LIVENESS, &m->base);
+    uint64_t reserve_us = MAX(l->o.support_us / 2, WAIT_HEARTBEATS * l->o.heartbeat_us);
+
+    return rpc_has_version(l->o.rpc, RPC_VERSION_6) && p->sent_us >= l->jumped_us &&
+           rpc_distance_us(l->o.rpc, p->node_id) < l->o.heartbeat_us &&
+           liveness_supported_until(l, p->node_id, p->their_epoch) > now_us + reserve_us;
 }
 
-static void send_heartbeat(struct liveness *l, struct peer *p)
+/* A message with the response that is owed, if any. */
+static Kv__Heartbeat message_to(const struct liveness *l, struct peer *p)
 {
     Kv__Heartbeat m = KV__HEARTBEAT__INIT;
-    uint64_t      now_us = env_mono_us(l->env);
 
     m.incarnation = l->incarnation;
+    m.is_full = l->o.is_full(l->o.ctx);
+    m.disk_delay_us = l->disk.delay_us;
+    if (p->response.is_owed) {
+        m.answer_incarnation = p->response.incarnation;
+        m.answer_sent_us = p->response.sent_us;
+        m.epoch = p->response.epoch;
+        m.extra_us = p->response.granted_us;
+        p->response.is_owed = false;
+    }
+    return m;
+}
+
+static Kv__Heartbeat heartbeat_to(struct liveness *l, struct peer *p, uint64_t now_us)
+{
+    Kv__Heartbeat m = message_to(l, p);
+
+    m.may_wait = may_wait(l, p, now_us);
     m.sent_us = p->sent_us = now_us;
+    m.granted_us = m.extra_us;
     m.extra_us = extra_us(l, p);
     l->asked_until_us[0] = MAX(l->asked_until_us[0], now_us + l->o.support_us + m.extra_us);
     m.read_limit = limit_after(l, hlc_peek(l->o.clock));
@@ -514,20 +557,51 @@ static void send_heartbeat(struct liveness *l, struct peer *p)
     m.asks = p->incarnation != 0 && now_us - p->heard_us < silence_max_us(l, p) &&
              is_timely(l, p) &&
              l->o.is_fit(l->o.ctx, l->o.support_us + SYNCS_PER_COMMIT * p->disk.delay_us);
-    send_with_disk_state(l, p, &m);
+    return m;
 }
 
-static void answer(struct liveness *l, struct peer *p, const Kv__Heartbeat *asked, uint64_t epoch,
-                   uint64_t granted_us)
+static void send_heartbeat(struct liveness *l, struct peer *p)
 {
-    Kv__Heartbeat m = KV__HEARTBEAT__INIT;
+    Kv__Heartbeat m = heartbeat_to(l, p, env_mono_us(l->env));
 
-    m.incarnation = l->incarnation;
-    m.answer_incarnation = asked->incarnation;
-    m.answer_sent_us = asked->sent_us;
-    m.epoch = epoch;
-    m.extra_us = granted_us;
-    send_with_disk_state(l, p, &m);
+    rpc_send(l->o.rpc, p->node_id, RPC_LIVENESS, &m.base);
+}
+
+static void send_response(const struct liveness *l, struct peer *p)
+{
+    Kv__Heartbeat m = message_to(l, p);
+
+    rpc_send(l->o.rpc, p->node_id, RPC_LIVENESS, &m.base);
+}
+
+/* A heartbeat may leave in the last two thirds of its interval. */
+static const ProtobufCMessage *piggyback(void *ctx, uint64_t node_id)
+{
+    struct liveness *l = ctx;
+    struct peer     *p = peer_of(l, node_id);
+    uint64_t         now_us;
+
+    if (p == NULL || p->watchers == 0 || p->has_piggybacked)
+        return NULL;
+    now_us = env_mono_us(l->env);
+    if (now_us + 2 * l->o.heartbeat_us / 3 < l->heartbeat_at_us || now_us < p->direct_until_us ||
+        !may_wait(l, p, now_us))
+        return NULL;
+    note_clock(l, now_us);
+    p->has_piggybacked = true;
+    l->piggybacked = heartbeat_to(l, p, now_us);
+    l->piggybacked.is_piggybacked = true;
+    return &l->piggybacked.base;
+}
+
+static void answer(const struct liveness *l, struct peer *p, const Kv__Heartbeat *asked,
+                   uint64_t epoch, uint64_t granted_us)
+{
+    bool is_new = epoch != p->response.epoch;
+
+    p->response = (struct response){asked->incarnation, asked->sent_us, epoch, granted_us, true};
+    if (!asked->may_wait || is_new || p->watchers == 0)
+        send_response(l, p);
 }
 
 /* A restarted store leads nothing, so ending the support for its previous incarnation only requires
@@ -612,6 +686,13 @@ static bool is_limit_sane(const struct liveness *l, hlc_ts limit)
            hlc_wall_us(limit_after(l, hlc_peek(l->o.clock))) + hlc_max_offset_us(l->o.clock);
 }
 
+/* False for a mere response, and for a heartbeat that a later one has overtaken. */
+static bool has_request(const struct peer *p, const Kv__Heartbeat *m)
+{
+    return (m->answer_incarnation == 0 || m->sent_us != 0) &&
+           (m->incarnation != p->response.incarnation || m->sent_us >= p->response.sent_us);
+}
+
 static void on_heartbeat(void *ctx, const struct rpc_peer *from, const ProtobufCMessage *message)
 {
     struct liveness     *l = ctx;
@@ -622,6 +703,8 @@ static void on_heartbeat(void *ctx, const struct rpc_peer *from, const ProtobufC
         !is_limit_sane(l, m->read_limit))
         return;
     p = activate_peer(l, from->node_id);
+    if (m->is_piggybacked && p->incarnation != m->incarnation) /* it may be of an earlier one */
+        return;
     note_incarnation(l, p, m->incarnation);
     if (p->incarnation != m->incarnation)
         return;
@@ -633,11 +716,13 @@ static void on_heartbeat(void *ctx, const struct rpc_peer *from, const ProtobufC
         note_answer(l, p, m);
         if (m->epoch != 0)
             take_support(l, p, m);
-    } else if (m->asks) {
-        give_support(l, p, m);
-    } else {
-        answer(l, p, m, 0, grant_extra(l, m->extra_us));
     }
+    if (!has_request(p, m))
+        return;
+    if (m->asks)
+        give_support(l, p, m);
+    else
+        answer(l, p, m, 0, grant_extra(l, m->extra_us));
 }
 
 /* ---- the fiber ---- */
@@ -667,13 +752,29 @@ static bool is_heartbeat_due(const struct liveness *l, const struct peer *p)
            env_mono_us(l->env) - p->sent_us >= pause_us;
 }
 
+static void end_interval(struct liveness *l, struct peer *p, uint64_t now_us)
+{
+    bool has_piggybacked = p->has_piggybacked;
+
+    p->has_piggybacked = false;
+    if (has_piggybacked && may_wait(l, p, now_us))
+        return;
+    if (has_piggybacked) /* the connections that carry the heartbeats may be congested */
+        p->direct_until_us = now_us + DIRECT_HEARTBEATS * l->o.heartbeat_us;
+    if (p->watchers > 0 && is_heartbeat_due(l, p))
+        send_heartbeat(l, p);
+    else if (p->response.is_owed)
+        send_response(l, p);
+}
+
 static void send_heartbeats(struct liveness *l)
 {
-    note_clock(l, env_mono_us(l->env));
+    uint64_t now_us = env_mono_us(l->env);
+
+    note_clock(l, now_us);
     for (size_t i = 0; i < l->peer_count; i++) {
         check_reachable(l, l->peers[i]);
-        if (l->peers[i]->watchers > 0 && is_heartbeat_due(l, l->peers[i]))
-            send_heartbeat(l, l->peers[i]);
+        end_interval(l, l->peers[i], now_us);
     }
 }
 
@@ -701,9 +802,9 @@ static uint64_t sooner(uint64_t a_us, uint64_t b_us)
 
 /* The time of the next work; 0: wait for a signal. Support that cannot end because the clock is
  * stuck or the disk is slow is retried a little later. */
-static uint64_t next_us(const struct liveness *l, uint64_t heartbeat_at_us)
+static uint64_t next_us(const struct liveness *l)
 {
-    uint64_t at_us = l->peer_count > 0 ? heartbeat_at_us : 0;
+    uint64_t at_us = l->peer_count > 0 ? l->heartbeat_at_us : 0;
     uint64_t soon_us =
         env_mono_us(l->env) + (l->clock_is_stuck || l->disk.delay_us > 0 ? CLOCK_RETRY_US : 1000);
 
@@ -719,13 +820,12 @@ static uint64_t next_us(const struct liveness *l, uint64_t heartbeat_at_us)
 static void live(struct env *env, void *arg)
 {
     struct liveness *l = arg;
-    uint64_t         heartbeat_at_us = 0;
 
     while (!l->is_stopping) {
         DCHECK(liveness_check(l));
-        if (l->is_due || env_mono_us(env) >= heartbeat_at_us) {
+        if (l->is_due || env_mono_us(env) >= l->heartbeat_at_us) {
             l->is_due = false;
-            heartbeat_at_us = env_mono_us(env) + l->o.heartbeat_us;
+            l->heartbeat_at_us = env_mono_us(env) + l->o.heartbeat_us;
             compare_disks(l);
             send_heartbeats(l);
             drop_former_peers(l);
@@ -734,7 +834,7 @@ static void live(struct env *env, void *arg)
         for (size_t i = 0; i < l->peer_count; i++)
             check_support(l, l->peers[i]);
         if (!l->is_due && !l->is_stopping)
-            st_clear(env_wait(env, &l->wake, next_us(l, heartbeat_at_us)));
+            st_clear(env_wait(env, &l->wake, next_us(l)));
     }
 }
 
@@ -819,6 +919,7 @@ status liveness_start(struct env *env, const struct liveness_options *options,
     if (l->extra_max_us > 0)
         wake_extra_fiber(l);
     rpc_on_message(l->o.rpc, RPC_LIVENESS, &kv__heartbeat__descriptor, on_heartbeat, l);
+    rpc_set_piggyback(l->o.rpc, RPC_LIVENESS, piggyback, l);
     *out = l;
     return STATUS_OK;
 
@@ -832,6 +933,7 @@ void liveness_stop(struct liveness *l)
     if (l == NULL)
         return;
     l->is_stopping = true;
+    rpc_set_piggyback(l->o.rpc, RPC_LIVENESS, NULL, NULL);
     rpc_off(l->o.rpc, RPC_LIVENESS);
     env_signal(l->env, &l->wake);
     env_signal(l->env, &l->extra_wake);

@@ -1,6 +1,7 @@
 /* Replicated stores in the simulator, one guarantee at a time. tests/sim/test_replication.c tests
  * everything together. */
 #include "range/replica/raft.pb-c.h"
+#include "range/replica/store_internal.h"
 #include "rpc/rpc_internal.h"
 #include "tests/common/store_cluster.h"
 #include "tests/unit/range/store_fixture.h"
@@ -303,12 +304,73 @@ static void heartbeats_follow_ranges(UNUSED void **state)
     stores_await_up(&c);
     stores_await_lease(&c, KEY, SECOND_US);
     assert_int_equal(add_replicas(drop.n, RANGE_FIRST, others, 2), ST_SUCCESS);
-    /* For each peer: 33 heartbeats and a ping, and as many responses. */
-    assert_in_range(liveness_messages_per_second(&c, 3), 130, 142);
+    /* For each peer: 33 heartbeats, which also carry the responses, a ping and a pong. */
+    assert_in_range(liveness_messages_per_second(&c, 3), 66, 74);
     sim_do(c.sim, drop.n->machine, change_main, &drop);
     assert_int_equal(drop.code, ST_SUCCESS);
     assert_in_range(liveness_messages_per_second(&c, 3), 0, 4);
     assert_false(store_supports(drop.n->store, 3));
+    stores_close(&c);
+}
+
+/* Other traffic: a message to each of the other two nodes, every 5 ms. */
+static void chatter_main(struct env *env, void *arg)
+{
+    const struct cluster_node *n = arg;
+    Kv__Heartbeat              m = KV__HEARTBEAT__INIT;
+
+    while (!env_cancelled(env)) {
+        for (uint64_t to = 1; to <= 3; to++) {
+            if (&n->c->nodes[to] != n)
+                (void)rpc_send(n->rpc, to, RPC_NOTIFY, &m.base);
+        }
+        st_clear(env_sleep_us(env, SECOND_US / 200));
+    }
+}
+
+struct listener_of_chatter {
+    struct env *env;
+    bool        is_slow;
+};
+
+static void on_chatter(void *ctx, UNUSED const struct rpc_peer *from,
+                       UNUSED const ProtobufCMessage *message)
+{
+    const struct listener_of_chatter *l = ctx;
+
+    if (l->is_slow)
+        st_clear(env_sleep_us(l->env, SECOND_US));
+}
+
+static void heartbeats_are_piggybacked(UNUSED void **state)
+{
+    static const uint64_t      others[] = {2, 3};
+    struct cluster             c = {0};
+    struct listener_of_chatter listeners[4] = {0};
+    uint64_t                   epochs[4] = {0};
+
+    stores_open(&c, 3, test_seed(1), NULL);
+    stores_await_up(&c);
+    stores_await_lease(&c, KEY, SECOND_US);
+    assert_int_equal(add_replicas(&c.nodes[1], RANGE_FIRST, others, 2), ST_SUCCESS);
+    for (size_t i = 1; i <= 3; i++) {
+        listeners[i].env = c.nodes[i].env;
+        rpc_on_message(c.nodes[i].rpc, RPC_NOTIFY, &kv__heartbeat__descriptor, on_chatter,
+                       &listeners[i]);
+        assert_st_ok(env_spawn(c.nodes[i].env, "chatter", chatter_main, &c.nodes[i], NULL));
+    }
+    assert_in_range(liveness_messages_per_second(&c, 1), 0, 4); /* pings */
+
+    /* The other traffic stalls at its receivers, but support never lapses. */
+    for (size_t i = 2; i <= 3; i++) {
+        epochs[i] = liveness_support(c.nodes[i].store->live, 1);
+        listeners[i].is_slow = true;
+    }
+    for (int ms = 0; ms < 3000; ms++) {
+        sim_run_us(c.sim, SECOND_US / 1000);
+        for (size_t i = 2; i <= 3; i++)
+            assert_true(liveness_supported_until(c.nodes[1].store->live, i, epochs[i]) != 0);
+    }
     stores_close(&c);
 }
 
@@ -472,6 +534,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         T("three stores hold the same, and two of them continue without the leader", three_nodes),
         T("stores exchange heartbeats only while they share a range", heartbeats_follow_ranges),
+        T("heartbeats are piggybacked on other traffic, unless that stalls",
+          heartbeats_are_piggybacked),
         T("a leader whose messages take as long as a lease is replaced", late_leader),
         T("a replica that comes late by a split gets what its leader's log has not",
           late_for_a_split),
