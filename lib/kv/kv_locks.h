@@ -16,7 +16,9 @@
  * has ended does so too. A claim that has missed several leases thus passes through each in turn.
  *
  * Before a commit, the stamps are *confirmed*. A confirmation guarantees the locks for another
- * `grace_us`, because no successor grants a lock earlier.
+ * `grace_us`, because no successor grants a lock earlier. In a parallel commit, only the store that
+ * latches a key confirms the lock on it. From then on the latch, which is replicated with the
+ * staged part, protects the key in place of the lock.
  *
  * - store/kv_tenure.c: tracks the tenures, and accepts or refuses claims
  * - store/kv_announce.c: finds the claimants of a new lease, and announces it to them
@@ -32,13 +34,16 @@
  * 2. Only the next lease accepts a claim, and only if it has never granted a conflicting lock.
  * 3. A lease grants no lock in its first `grace_us`.
  * 4. A store keeps the locks of a gateway for KEEP_US after it last heard from the gateway.
+ * 5. A lock request returns only when no other transaction has an undecided staged part on its
+ *    keys. Only tests/unit/kv/locks/latched.txt checks this one.
  *
- * tests/models/late_claim.pml is a model of the protocol. */
+ * tests/models/late_claim.pml and latched_lock.pml are models of the protocol. */
 #ifndef LINERA_KV_KV_LOCKS_H
 #define LINERA_KV_KV_LOCKS_H
 
 #include "base/search.h"
 #include "kv/protocol.h"
+#include "range/keys.h"
 
 struct kv;
 
@@ -56,6 +61,12 @@ enum {
 static inline uint64_t on_any_clock(uint64_t us)
 {
     return us - us / 100;
+}
+
+/* Whether the lock is on no row or index entry: a table lock, for example. */
+static inline bool is_system_lock(slice key)
+{
+    return (uint8_t)key.data[0] <= KEY_SPACE_SYSTEM;
 }
 
 /* A lease stamp: the lease under which a lock is held. See message Stamp of kv.proto. */

@@ -184,6 +184,10 @@ bool           local_awaits_claims(const struct kv_store *store, slice key);
 typedef void   lease_id_fn(void *ctx, struct lease_id lease);
 bool           local_leases_of(struct kv_store *store, const struct lock_owner *o, lease_id_fn *fn,
                                void *ctx);
+/* Whether `o` has a span lock, or a lock that `ignores` does not accept. */
+typedef bool   lock_test_fn(const void *ctx, slice key, enum lock_strength strength);
+bool           local_has_other_lock(const struct kv_store *store, const struct lock_owner *o,
+                                    lock_test_fn *ignores, const void *ctx);
 
 /* As the functions of kv.h with these names. The list omits the locks of catalog leases. */
 struct lock_info *local_list_locks(const struct kv_store *store, struct arena *a, size_t *count);

@@ -10,6 +10,7 @@
 #include "kv/clocks.h"
 #include "kv/closed_read.h"
 #include "kv/fast_path.h"
+#include "kv/table_locks.h"
 #include "txn/batch.h"
 #include "txn/exempt.h"
 #include "txn/fresh.h"
@@ -571,7 +572,7 @@ status txn_confirm_error(struct txn *t, status st)
 
 status txn_confirm_absence(struct txn *t)
 {
-    return txn_fail(t, kv_confirm_locks(t->system->kv, &t->kv, KV_LOCKS_CURRENT));
+    return txn_fail(t, kv_confirm_table_locks(t->system->kv, &t->kv));
 }
 
 status txn_check_write(struct txn *t, slice key, slice value)

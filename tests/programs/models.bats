@@ -8,7 +8,7 @@ setup() { command -v spin >/dev/null || skip 'spin is not installed'; }
 
 @test "the models of leases and follower read leases keep their invariants, and each planted bug breaks one" { "$ROOT/tests/models/check" lease read_lease; }
 
-@test "the model of late claims keeps its invariants, and each planted bug breaks one" { "$ROOT/tests/models/check" late_claim; }
+@test "the models of locks keep their invariants, and each planted bug breaks one" { "$ROOT/tests/models/check" late_claim latched_lock; }
 
 @test "the model of closed timestamps keeps its invariants, and each planted bug breaks one" { "$ROOT/tests/models/check" closed; }
 @test "the model of merges keeps its invariants, and each planted bug breaks one" { "$ROOT/tests/models/check" merge; }

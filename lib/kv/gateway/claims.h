@@ -21,22 +21,24 @@ struct grant {
 };
 
 /* Find or create the grant. Release it with grant_release(). */
-struct grant *grant_acquire(struct kv *kv, const struct stamp *s);
-void          grant_release(struct kv *kv, struct grant *g);
+struct grant       *grant_acquire(struct kv *kv, const struct stamp *s);
+void                grant_release(struct kv *kv, struct grant *g);
 /* The store has heard from this gateway at `at_us` or later. `is_held`: it held the lease then. */
-void          grant_note(struct grant *g, uint64_t at_us, bool is_held);
+void                grant_note(struct grant *g, uint64_t at_us, bool is_held);
 /* The store has renewed a catalog lease, at `at_us` or later. */
-void          grant_note_lease(struct grant *g, uint64_t at_us, uint64_t until_us);
+void                grant_note_lease(struct grant *g, uint64_t at_us, uint64_t until_us);
 /* Stop relying on catalog leases, except those that `node` has granted from `epoch` on. */
-void          grants_end_guarantees(struct kv *kv, uint64_t node, uint64_t epoch);
+void                grants_end_guarantees(struct kv *kv, uint64_t node, uint64_t epoch);
 /* For claims_check(). */
-void          grant_check(const struct kv *kv, const struct grant *g);
+void                grant_check(const struct kv *kv, const struct grant *g);
 /* Ask the store to confirm all its grants, in the background, unless a request is already in
  * flight. `grants_changed` is signalled on the response. */
-void          grants_ask(struct kv *kv, uint64_t node);
+void                grants_ask(struct kv *kv, uint64_t node);
+/* The last reading of a store's clock in a response to any transaction; zeroes: none. */
+struct store_clock *grantor_clock(struct kv *kv, uint64_t node);
 /* Keep `heard_us` of all grants recent. */
-void          grants_upkeep(struct kv *kv);
-void          grants_free(struct kv *kv);
+void                grants_upkeep(struct kv *kv);
+void                grants_free(struct kv *kv);
 
 /* ---- kv_claim.c ---- */
 
@@ -47,6 +49,15 @@ struct claim_group {
     struct list   link;
     struct grant *grant;
     size_t        count;
+    bool          has_system_lock; /* or it once had one */
+    bool          is_needed;       /* the result of claims_mark_needed() */
+};
+
+/* Selects the keys that other stores latch in a parallel commit. The store that gets the filter need
+ * not confirm their locks. */
+struct latched_keys {
+    bool (*has)(const void *ctx, slice key);
+    const void *ctx;
 };
 
 struct claims {
@@ -86,6 +97,9 @@ void             claims_renew_soon(struct kv *kv, struct claims *c);
 /* The same for all transactions with doubted claims, which may have missed an announcement. */
 void             claims_upkeep(struct kv *kv);
 
+/* Set `is_needed` of the groups that have a claim outside `latched`; of all, if that is NULL. */
+void claims_mark_needed(struct claims *c, const struct latched_keys *latched);
+
 /* The lowest key from `from` on of a claim with that stamp, borrowed until the caller yields. Empty:
  * there is none. */
 slice claims_key_from(const struct claims *c, const struct stamp *stamp, slice from);
@@ -104,9 +118,17 @@ void own_lease_note(struct kv *kv, struct kv_txn *t, struct lease_id id);
 void own_lock_note(struct kv *kv, struct kv_txn *t, const struct kv_lock *l);
 void own_leases_forget(struct kv_txn *t);
 
-/* Build the stamps that `store` needs for locks_validate() when `t` commits there. */
-Kv__LockStamps *locks_put_stamps(struct kv *kv, struct kv_txn *t,
-                                 const struct kv_participant *store, struct arena *a);
+/* Before a commit, which confirms the locks itself: reclaim those that are known to have moved.
+ * Errors as kv_confirm_locks(). */
+status MAY_YIELD locks_await_moves(struct kv *kv, struct kv_txn *t) MUST_CHECK;
+/* Build the stamps that `store` needs for locks_validate() when `t` commits there. `latched` may be
+ * NULL. */
+Kv__LockStamps  *locks_put_stamps(struct kv *kv, struct kv_txn *t,
+                                  const struct kv_participant *store,
+                                  const struct latched_keys *latched, struct arena *a);
+/* Confirm the same locks for a commit at the local store, as with KV_LOCKS_CURRENT. */
+status MAY_YIELD locks_confirm_unlatched(struct kv *kv, struct kv_txn *t,
+                                         const struct latched_keys *latched) MUST_CHECK;
 
 /* Call after a commit with an unknown outcome: invariant 6 of catalog_lease.h. Not cancellable. */
 void MAY_YIELD locks_outlast_guarantee(struct kv *kv, const struct kv_txn *t);

@@ -11,6 +11,7 @@
 #include "kv/util/hash.h"
 #include "kv/knobs.h"
 #include "kv/to_fast_path.h"
+#include "kv/table_locks.h"
 
 /* The worker creates it, and the thread that ends it last frees it. */
 struct kv_proxy {
@@ -614,6 +615,21 @@ status dispatch_confirm_locks(struct kv *kv, struct kv_txn *t, enum kv_certainty
         return STATUS_OK;
     x.t = &t->dispatch.proxy->txn;
     call_proxy(t, env_call_store_thread, kv_confirm_locks_run, &x);
+    return x.result;
+}
+
+THREAD_CALL_ARGS(status, kv_confirm_table_locks, (struct kv *, kv), (struct kv_txn *, t));
+
+status dispatch_confirm_table_locks(struct kv *kv, struct kv_txn *t)
+{
+    struct kv_confirm_table_locks_args x = {kv, NULL, STATUS_OK};
+
+    if (t->owner.lost)
+        return locks_were_lost();
+    if (t->dispatch.proxy == NULL || is_sure(kv, t, KV_LOCKS_CURRENT))
+        return STATUS_OK;
+    x.t = &t->dispatch.proxy->txn;
+    call_proxy(t, env_call_store_thread, kv_confirm_table_locks_run, &x);
     return x.result;
 }
 

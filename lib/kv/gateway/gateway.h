@@ -95,16 +95,22 @@ struct kv {
     struct metrics             *registry; /* where they are registered; may be NULL */
 };
 
+/* A reading of another store's monotonic clock. It is valid for one incarnation of that store. */
+struct store_clock {
+    uint64_t clock_us, answered_us; /* in a response, and when that arrived */
+    uint64_t owner_serial;          /* in the same response */
+};
+
 /* A participant: another store that the transaction has used. */
 struct kv_participant {
     struct kv_participant *next;
     uint64_t               node, owner_serial;
     uint64_t               requests; /* sent there so far */
     bool                   locks;    /* it may hold locks there */
-    uint64_t clock_us, answered_us;  /* its monotonic clock in a response, and when that arrived */
-    uint32_t snapshot;               /* the snapshot to which `observed` applies */
-    hlc_ts   observed;               /* that store's clock, soon after the snapshot was taken */
-    slice    key;                    /* the first key requested there; stored after the struct */
+    struct store_clock     clock;    /* with `owner_serial` */
+    uint32_t               snapshot; /* the snapshot to which `observed` applies */
+    hlc_ts                 observed; /* that store's clock, soon after the snapshot was taken */
+    slice                  key;      /* the first key requested there; stored after the struct */
 };
 
 /* ---- kv_ask.c ---- */

@@ -8,6 +8,7 @@
 #include "env/spans.h"
 #include "range/keys.h"
 #include "kv/bulk.h"
+#include "kv/gateway/claims.h"
 #include "kv/gateway/kv_route.h"
 #include "kv/forwarding.h"
 #include "rpc/distance.h"
@@ -132,8 +133,8 @@ void ask_note_answer(struct kv *kv, const struct kv_txn *t, const struct ask *q)
 
     if (a->owner_serial != 0 && a->owner_serial >= c->owner_serial) {
         c->owner_serial = a->owner_serial;
-        c->clock_us = a->clock_us;
-        c->answered_us = env_mono_us(kv->env);
+        c->clock = (struct store_clock){a->clock_us, env_mono_us(kv->env), a->owner_serial};
+        *grantor_clock(kv, q->node) = c->clock;
     }
     if (q->at != NULL && q->at->observed == 0) {
         c->observed = a->observed;

@@ -46,8 +46,9 @@ static bool has_stamp(const struct claim_group *s, const struct stamp *stamp)
 
 /* ---- the claim list ---- */
 
-/* Count one more claim with that stamp. */
-static struct claim_group *group_join(struct kv *kv, struct claims *c, const struct stamp *stamp)
+/* Count one more claim with that stamp, which begins at `key`. */
+static struct claim_group *group_join(struct kv *kv, struct claims *c, const struct stamp *stamp,
+                                      slice key)
 {
     struct claim_group *s;
 
@@ -55,12 +56,14 @@ static struct claim_group *group_join(struct kv *kv, struct claims *c, const str
         s = CONTAINER_OF(it, struct claim_group, link);
         if (has_stamp(s, stamp)) {
             s->count++;
+            s->has_system_lock |= is_system_lock(key);
             return s;
         }
     }
     s = heap_must_alloc(env_heap(kv->env), 1, sizeof *s);
     s->grant = grant_acquire(kv, stamp);
     s->count = 1;
+    s->has_system_lock = is_system_lock(key);
     list_push_front(&c->groups, &s->link);
     return s;
 }
@@ -96,7 +99,7 @@ static struct claims *claims_of(struct kv *kv, struct kv_txn *t)
 static struct grant *append(struct kv *kv, struct claims *c, const struct stamp *stamp,
                             const struct span_lock *lock)
 {
-    struct claim_group *s = group_join(kv, c, stamp);
+    struct claim_group *s = group_join(kv, c, stamp, lock->start);
 
     HEAP_GROW(env_heap(kv->env), c->all, c->count, c->capacity);
     c->all[c->count++] = (struct claim){.group = s,
@@ -211,6 +214,18 @@ void claims_end(struct kv *kv, struct kv_txn *t)
     c->txn = NULL;
     t->claims = NULL;
     tidy(c);
+}
+
+void claims_mark_needed(struct claims *c, const struct latched_keys *latched)
+{
+    LIST_FOR_EACH (it, &c->groups)
+        CONTAINER_OF(it, struct claim_group, link)->is_needed = latched == NULL;
+    for (size_t i = 0; i < c->count && latched != NULL; i++) {
+        const struct claim *m = &c->all[i];
+
+        if (m->group != NULL && !m->group->is_needed)
+            m->group->is_needed = m->end_size > 0 || !latched->has(latched->ctx, key_of(c, m));
+    }
 }
 
 /* ---- condensing ---- */
@@ -408,7 +423,7 @@ static void accept_stamp(const struct batch *b, struct claim *m, const Kv__Claim
         own_lease_note(b->kv, b->claims->txn, stamp.lease);
         return;
     }
-    claim_move(b->kv, m, group_join(b->kv, b->claims, &stamp));
+    claim_move(b->kv, m, group_join(b->kv, b->claims, &stamp, key_of(b->claims, m)));
     grant_note(m->group->grant, b->sent_us, v->serves);
 }
 

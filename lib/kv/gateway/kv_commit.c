@@ -114,7 +114,8 @@ status confirm_own_locks(void *arg)
 {
     const struct own_validation *p = arg;
 
-    return kv_confirm_locks(p->kv, p->txn, KV_LOCKS_CURRENT);
+    return p->latched != NULL ? locks_confirm_unlatched(p->kv, p->txn, p->latched)
+                              : kv_confirm_locks(p->kv, p->txn, KV_LOCKS_CURRENT);
 }
 
 /* The result of an attempt at one store that did not fail. */
@@ -127,7 +128,7 @@ enum commit_attempt {
 static status commit_here(struct kv *kv, struct kv_txn *t, struct kv_commit *c,
                           const struct commit_decision *decision, enum commit_attempt *result)
 {
-    struct own_validation validation = {kv, t, c};
+    struct own_validation validation = {kv, t, c, NULL};
     struct local_commit   l = {.commit = c,
                                .txn_id = commit_id_of(t),
                                .decision = decision,
@@ -172,8 +173,8 @@ static status put_locks(struct kv *kv, struct kv_txn *t, struct ask *q, uint64_t
 {
     const struct kv_participant *store = participant_get(t, node);
 
-    TRY_RETURN(kv_confirm_locks(kv, t, KV_LOCKS_RECENT));
-    q->request.commit->locks = locks_put_stamps(kv, t, store, q->arena);
+    TRY_RETURN(locks_await_moves(kv, t));
+    q->request.commit->locks = locks_put_stamps(kv, t, store, NULL, q->arena);
     return STATUS_OK;
 }
 
@@ -815,7 +816,7 @@ static status attempt_commit(struct kv *kv, struct kv_txn *t, struct kv_commit *
     bool                cancellable;
 
     /* Wait for a moving lease now, before any latch is held. */
-    TRY_RETURN(kv_confirm_locks(kv, t, KV_LOCKS_RECENT));
+    TRY_RETURN(locks_await_moves(kv, t));
     if (UNLIKELY(t->global.count > 0))
         local_note_global(kv->store, t->global);
     if (UNLIKELY(c->tables != NULL))

@@ -9,6 +9,7 @@
 #include "kv/catalog_lease.h"
 #include "kv/gateway/claims.h"
 #include "kv/gateway/dispatch.h"
+#include "kv/table_locks.h"
 #include "rpc/distance.h"
 #include "env/spans.h"
 
@@ -98,9 +99,11 @@ enum claim_state { HELD, ASKED, DOUBTED };
 
 /* The certainty that a call at `now_us` requires. */
 struct need {
-    enum kv_certainty certainty;
-    uint64_t          now_us, age_us;
-    bool              crosses; /* out: a store in another region was queried */
+    enum kv_certainty          certainty;
+    bool                       only_system_locks, only_doubted;
+    const struct latched_keys *latched; /* may be NULL */
+    uint64_t                   now_us, age_us;
+    bool                       crosses; /* out: a store in another region was queried */
 };
 
 /* A distant store's response is old when it arrives. For such a store, "recent" is the age that
@@ -122,14 +125,18 @@ static enum claim_state review_claims(struct kv *kv, const struct kv_txn *t, str
 
     if (t->claims == NULL)
         return HELD;
+    claims_mark_needed(t->claims, n->latched);
     LIST_FOR_EACH (it, &t->claims->groups) {
-        const struct grant *g = CONTAINER_OF(it, struct claim_group, link)->grant;
+        const struct claim_group *s = CONTAINER_OF(it, struct claim_group, link);
+        const struct grant       *g = s->grant;
 
+        if (!s->is_needed || (n->only_system_locks && !s->has_system_lock))
+            continue;
         if (n->now_us < g->safe_until_us && n->certainty != KV_LOCKS_ASKED)
             continue;
         if (g->is_doubted)
             return DOUBTED;
-        if (g->held_us < needed_since_us(kv, g, n)) {
+        if (!n->only_doubted && g->held_us < needed_since_us(kv, g, n)) {
             grants_ask(kv, g->stamp.node);
             n->crosses |= rpc_is_in_other_region(kv->options.rpc, g->stamp.node);
             claim_state = ASKED;
@@ -148,11 +155,11 @@ static status await_answers(struct kv *kv)
     return STATUS_OK;
 }
 
-static status confirm(struct kv *kv, struct kv_txn *t, enum kv_certainty certainty, uint64_t age_us)
+static status await_confirmation(struct kv *kv, struct kv_txn *t, struct need need)
 {
-    struct need     need = {certainty, env_mono_us(kv->env), age_us, false};
     struct attempts tries = {0};
 
+    need.now_us = env_mono_us(kv->env);
     while (!t->owner.lost) {
         enum claim_state claim_state = review_claims(kv, t, &need);
 
@@ -160,7 +167,7 @@ static status confirm(struct kv *kv, struct kv_txn *t, enum kv_certainty certain
             TRY_RETURN(claims_renew(kv, t->claims));
         else if (claim_state == ASKED)
             TRY_RETURN(await_answers(kv));
-        else if (own_leases_hold(kv, t, age_us))
+        else if (own_leases_hold(kv, t, need.age_us))
             break;
         else /* the lease will resume, or end and leave claims */
             TRY_RETURN(attempt_pause(kv, &tries, SLICE_EMPTY));
@@ -182,22 +189,43 @@ static uint64_t allowed_age_us(const struct kv *kv, enum kv_certainty certainty)
     return 0;
 }
 
-status kv_confirm_locks(struct kv *kv, struct kv_txn *t, enum kv_certainty certainty)
+static inline status confirm(struct kv *kv, struct kv_txn *t, struct need need)
 {
-    uint64_t age_us;
-    status   st;
+    status st;
 
-    if (on_worker())
-        return dispatch_confirm_locks(kv, t, certainty);
-    age_us = allowed_age_us(kv, certainty);
-    if (LIKELY(!t->owner.lost && t->claims == NULL && own_leases_hold(kv, t, age_us)))
+    need.age_us = allowed_age_us(kv, need.certainty);
+    if (LIKELY(!t->owner.lost && t->claims == NULL && own_leases_hold(kv, t, need.age_us)))
         return STATUS_OK;
-    st = confirm(kv, t, certainty, age_us);
+    st = await_confirmation(kv, t, need);
     if (st_ok(st) || status_code(st) == ST_CANCELLED)
         return st;
     t->owner.lost = true;
     st_clear(st);
     return locks_were_lost();
+}
+
+status kv_confirm_locks(struct kv *kv, struct kv_txn *t, enum kv_certainty certainty)
+{
+    if (on_worker())
+        return dispatch_confirm_locks(kv, t, certainty);
+    return confirm(kv, t, (struct need){.certainty = certainty});
+}
+
+status kv_confirm_table_locks(struct kv *kv, struct kv_txn *t)
+{
+    if (on_worker())
+        return dispatch_confirm_table_locks(kv, t);
+    return confirm(kv, t, (struct need){.certainty = KV_LOCKS_CURRENT, .only_system_locks = true});
+}
+
+status locks_await_moves(struct kv *kv, struct kv_txn *t)
+{
+    return confirm(kv, t, (struct need){.certainty = KV_LOCKS_RECENT, .only_doubted = true});
+}
+
+status locks_confirm_unlatched(struct kv *kv, struct kv_txn *t, const struct latched_keys *latched)
+{
+    return confirm(kv, t, (struct need){.certainty = KV_LOCKS_CURRENT, .latched = latched});
 }
 
 /* Uses the age that kv_confirm_locks() accepts from a remote store for KV_LOCKS_CURRENT. */
@@ -262,25 +290,56 @@ status kv_confirm_each(struct kv *kv, struct kv_txn *const *txns, size_t count,
     return STATUS_OK;
 }
 
-/* How long catalog_lease.h guarantees the locks in the local table; 0: it does not apply. */
-static uint64_t own_locks_safe_us(const struct kv *kv, const struct kv_txn *t)
+/* ---- for a commit at another store ---- */
+
+/* Which locks of the local table that store must confirm. */
+enum own_locks { OWN_NONE, OWN_TABLE_LOCKS, OWN_ANY };
+
+static bool is_latched(const void *ctx, slice key, UNUSED enum lock_strength strength)
 {
-    if (t->lease_count == 0)
-        return t->covers != NULL ? lease_max_us(&kv->options) : 0;
-    return t->has_own_rows ? 0 : lease_of_own_holds_us(kv);
+    const struct latched_keys *latched = ctx;
+
+    return latched->has(latched->ctx, key);
 }
 
-/* The store's clock showed at least clock_us when its last response arrived here. */
-static uint64_t on_clock_of(const struct kv_participant *store, uint64_t until_us)
+static bool is_latched_or_leased(const void *ctx, slice key, enum lock_strength strength)
 {
-    return until_us > store->answered_us
-               ? store->clock_us + on_any_clock(until_us - store->answered_us)
+    return (strength <= LOCK_SHARE && is_leased_descriptor(key)) || is_latched(ctx, key, strength);
+}
+
+static enum own_locks own_locks_of(const struct kv *kv, const struct kv_txn *t,
+                                   const struct latched_keys *latched)
+{
+    if (t->lease_count == 0)
+        return OWN_NONE;
+    if (!t->has_own_rows)
+        return OWN_TABLE_LOCKS;
+    if (latched == NULL ||
+        local_has_other_lock(kv->store, &t->owner, is_latched_or_leased, latched))
+        return OWN_ANY;
+    return local_has_other_lock(kv->store, &t->owner, is_latched, latched) ? OWN_TABLE_LOCKS
+                                                                           : OWN_NONE;
+}
+
+/* How long catalog_lease.h guarantees those locks; 0: it does not apply. */
+static uint64_t own_locks_safe_us(const struct kv *kv, const struct kv_txn *t, enum own_locks own)
+{
+    if (own == OWN_NONE)
+        return t->covers != NULL ? lease_max_us(&kv->options) : 0;
+    return own == OWN_TABLE_LOCKS ? lease_of_own_holds_us(kv) : 0;
+}
+
+/* The store's clock showed at least clock_us when that response arrived here. */
+static uint64_t on_clock_of(const struct store_clock *c, uint64_t until_us)
+{
+    return c->clock_us != 0 && until_us > c->answered_us
+               ? c->clock_us + on_any_clock(until_us - c->answered_us)
                : 0;
 }
 
 /* List the stamps of catalog leases first. The catalog's leaseholder may be distant, and a store
  * that must confirm other locks can then skip it. */
-static void put_leased(struct kv_txn *t, const struct kv_participant *store, struct arena *a,
+static void put_leased(struct kv_txn *t, const struct store_clock *clock, struct arena *a,
                        Kv__LockStamps *out, size_t *capacity)
 {
     uint64_t until_us = UINT64_MAX;
@@ -297,47 +356,71 @@ static void put_leased(struct kv_txn *t, const struct kv_participant *store, str
     }
     if (out->leased == 0)
         return;
-    out->leased_until_us = on_clock_of(store, until_us);
+    out->leased_until_us = on_clock_of(clock, until_us);
     t->safe_until_us = MAX(t->safe_until_us, until_us); /* invariant 6 of catalog_lease.h */
 }
 
-Kv__LockStamps *locks_put_stamps(struct kv *kv, struct kv_txn *t,
-                                 const struct kv_participant *store, struct arena *a)
+/* Add the other stamps of the claims. Returns until when the store may rely on all claims without
+ * asking. */
+static uint64_t put_claims(const struct kv *kv, const struct kv_txn *t, uint64_t node,
+                           struct arena *a, Kv__LockStamps *out, size_t *capacity)
 {
-    Kv__LockStamps *out = ARENA_NEW(a, Kv__LockStamps);
-    uint64_t        grace_us = allowed_age_us(kv, KV_LOCKS_CURRENT), until_us;
-    uint64_t        own_us = own_locks_safe_us(kv, t);
-    size_t          capacity = 0;
-    struct list     none;
+    uint64_t grace_us = allowed_age_us(kv, KV_LOCKS_CURRENT), until_us = UINT64_MAX;
 
-    kv__lock_stamps__init(out);
-    out->is_covered = t->covers != NULL;
-    until_us = env_deadline(kv->env, MAX(grace_us, own_us));
-    if (out->is_covered && t->claims != NULL)
-        put_leased(t, store, a, out, &capacity);
-    for (size_t i = 0; i < t->lease_count; i++) {
-        struct stamp own = {.node = kv->options.node_id, .lease = *own_lease(t, i)};
+    LIST_FOR_EACH (it, &t->claims->groups) {
+        const struct claim_group *s = CONTAINER_OF(it, struct claim_group, link);
+        const struct grant       *g = s->grant;
 
-        ARENA_GROW(a, out->stamps, out->n_stamps, capacity);
-        out->stamps[out->n_stamps++] = stamp_put(a, &own);
-        if (!local_holds(kv->store, own.lease))
-            until_us = 0;
-    }
-    list_init(&none);
-    LIST_FOR_EACH (it, t->claims != NULL ? &t->claims->groups : &none) {
-        const struct grant *g = CONTAINER_OF(it, struct claim_group, link)->grant;
-
+        if (!s->is_needed)
+            continue;
         if (!out->is_covered || !g->is_leased) {
-            ARENA_GROW(a, out->stamps, out->n_stamps, capacity);
+            ARENA_GROW(a, out->stamps, out->n_stamps, *capacity);
             out->stamps[out->n_stamps++] = stamp_put(a, &g->stamp);
         }
-        if (g->stamp.node != store->node || g->is_leased)
+        if (g->stamp.node != node || g->is_leased)
             until_us =
                 MIN(until_us, MAX(g->safe_until_us, g->held_us != 0 ? g->held_us + grace_us : 0));
     }
+    return until_us;
+}
+
+Kv__LockStamps *locks_put_stamps(struct kv *kv, struct kv_txn *t,
+                                 const struct kv_participant *store,
+                                 const struct latched_keys *latched, struct arena *a)
+{
+    Kv__LockStamps           *out = ARENA_NEW(a, Kv__LockStamps);
+    enum own_locks            own = own_locks_of(kv, t, latched);
+    uint64_t                  own_us = own_locks_safe_us(kv, t, own), until_us;
+    const struct store_clock *clock = &store->clock;
+    size_t                    capacity = 0;
+
+    kv__lock_stamps__init(out);
+    if (store->owner_serial == 0) {
+        clock = grantor_clock(kv, store->node);
+        out->clock_serial = clock->owner_serial;
+    }
+    out->is_covered = t->covers != NULL;
+    until_us = env_deadline(kv->env, MAX(allowed_age_us(kv, KV_LOCKS_CURRENT), own_us));
+    if (out->is_covered && t->claims != NULL)
+        put_leased(t, clock, a, out, &capacity);
+    for (size_t i = 0; i < t->lease_count && own != OWN_NONE; i++) {
+        struct stamp stamp = {.node = kv->options.node_id, .lease = *own_lease(t, i)};
+
+        ARENA_GROW(a, out->stamps, out->n_stamps, capacity);
+        out->stamps[out->n_stamps++] = stamp_put(a, &stamp);
+        if (!local_holds(kv->store, stamp.lease))
+            until_us = 0;
+    }
+    if (t->claims != NULL) {
+        uint64_t claims_until_us;
+
+        claims_mark_needed(t->claims, latched);
+        claims_until_us = put_claims(kv, t, store->node, a, out, &capacity);
+        until_us = MIN(until_us, claims_until_us);
+    }
     if (own_us != 0)
         t->safe_until_us = MAX(t->safe_until_us, until_us);
-    out->until_us = on_clock_of(store, until_us);
+    out->until_us = on_clock_of(clock, until_us);
     return out;
 }
 

@@ -12,6 +12,8 @@ struct grantor {
     uint64_t    node;
     struct hmap grants; /* by the bytes of the stamp */
     bool        is_asked;
+
+    struct store_clock clock;
 };
 
 _Static_assert(sizeof(struct stamp) == 5 * sizeof(uint64_t), "a stamp has no padding");
@@ -33,6 +35,11 @@ static struct grantor *grantor_of(struct kv *kv, uint64_t node)
     hmap_init(&r->grants, env_heap(kv->env));
     umap_put(&kv->grantors, node, r);
     return r;
+}
+
+struct store_clock *grantor_clock(struct kv *kv, uint64_t node)
+{
+    return &grantor_of(kv, node)->clock;
 }
 
 struct grant *grant_acquire(struct kv *kv, const struct stamp *s)

@@ -12,6 +12,7 @@
 #include "kv/gateway/kv_parallel.h"
 #include "kv/knobs.h"
 #include "range/keys.h"
+#include "rpc/version.h"
 
 enum {
     STAGE_US = 2000 * 1000,
@@ -19,11 +20,14 @@ enum {
 };
 
 struct coordinator;
+struct round;
 
 /* One round's writes for one store. */
 struct stage_call {
     struct coordinator *k;
-    uint64_t            node; /* 0: this node */
+    const struct round *round;
+    struct latched_keys latched; /* by the round's other calls */
+    uint64_t            node;    /* 0: this node */
     slice               key;
     char               *bytes; /* of the batch; NULL if it is the round's whole batch */
     uint64_t           *fresh;
@@ -70,11 +74,16 @@ static void add_unstaged(struct coordinator *k, slice batch)
 
 /* ---- dividing ---- */
 
+struct assigned_key {
+    slice  key;
+    size_t call; /* its position */
+};
+
 struct round {
-    struct stage_call *all;
-    size_t             count, capacity;
-    size_t            *of_key; /* for each key, the position of its call */
-    size_t             key_count, key_capacity;
+    struct stage_call   *all;
+    size_t               count, capacity;
+    struct assigned_key *keys; /* in order */
+    size_t               key_count, key_capacity;
 };
 
 static size_t call_to(struct coordinator *k, struct round *r, uint64_t node, slice key)
@@ -84,7 +93,7 @@ static size_t call_to(struct coordinator *k, struct round *r, uint64_t node, sli
             return i;
     }
     ARENA_GROW(k->arena, r->all, r->count, r->capacity);
-    r->all[r->count] = (struct stage_call){.k = k, .node = node, .key = key};
+    r->all[r->count] = (struct stage_call){.k = k, .round = r, .node = node, .key = key};
     return r->count++;
 }
 
@@ -101,8 +110,8 @@ static status assign_keys(struct coordinator *k, slice batch, struct round *r)
         at = call_to(k, r, node, op.key);
         r->all[at].writes.batch.size += batch.size - rest.size;
         r->all[at].key_count++;
-        ARENA_GROW(k->arena, r->of_key, r->key_count, r->key_capacity);
-        r->of_key[r->key_count++] = at;
+        ARENA_GROW(k->arena, r->keys, r->key_count, r->key_capacity);
+        r->keys[r->key_count++] = (struct assigned_key){op.key, at};
     }
     return STATUS_OK;
 }
@@ -121,7 +130,7 @@ static void fill_calls(struct coordinator *k, slice batch, struct round *r)
         s->key_count = 0;
     }
     for (slice rest = batch; batch_take_op(&rest, &op); batch = rest, position++) {
-        struct stage_call *s = &r->all[r->of_key[position]];
+        struct stage_call *s = &r->all[r->keys[position].call];
 
         if (s->bytes != NULL)
             memcpy(s->bytes + s->writes.batch.size, batch.data, batch.size - rest.size);
@@ -132,6 +141,17 @@ static void fill_calls(struct coordinator *k, slice batch, struct round *r)
     }
 }
 
+/* A lock owner lets a store refuse a one-phase commit that arrives late. A part among others needs
+ * none, because a probe can refuse it. */
+static bool needs_owner(const struct coordinator *k, const struct round *r, uint64_t node)
+{
+    const struct kv_participant *c = participant_get(k->t, node);
+
+    return r->count + k->parts.count + k->unstaged_count == 1 ||
+           (c != NULL && c->owner_serial != 0) ||
+           !rpc_has_version(k->kv->options.rpc, RPC_VERSION_6);
+}
+
 /* Taking a lock may reveal that a lease has moved. Then divide again. */
 static status divide(struct coordinator *k, slice batch, struct round *r)
 {
@@ -140,7 +160,7 @@ static status divide(struct coordinator *k, slice batch, struct round *r)
         TRY_RETURN(assign_keys(k, batch, r));
         is_ready = true;
         for (size_t i = 0; i < r->count && is_ready; i++) {
-            if (r->all[i].node != 0)
+            if (r->all[i].node != 0 && needs_owner(k, r, r->all[i].node))
                 TRY_RETURN(
                     commit_ensure_owner(k->kv, k->t, r->all[i].node, r->all[i].key, &is_ready));
         }
@@ -150,6 +170,25 @@ static status divide(struct coordinator *k, slice batch, struct round *r)
 }
 
 /* ---- sending ---- */
+
+static bool is_latched_elsewhere(const void *call, slice key)
+{
+    const struct stage_call *s = call;
+    const struct round      *r = s->round;
+    size_t                   at;
+
+    LOWER_BOUND(at, r->key_count, slice_cmp(r->keys[at].key, key) < 0);
+    return at < r->key_count && slice_eq(r->keys[at].key, key) && &r->all[r->keys[at].call] != s;
+}
+
+/* NULL: the store confirms all locks. Before version 6, a lock request may ignore latches. */
+static const struct latched_keys *latched_elsewhere(struct stage_call *s)
+{
+    s->latched = (struct latched_keys){is_latched_elsewhere, s};
+    return s->round->count > 1 && rpc_has_version(s->k->kv->options.rpc, RPC_VERSION_6)
+               ? &s->latched
+               : NULL;
+}
 
 /* In the first round, one store validates the reads up to the timestamp that is proposed to all. A
  * store that pushes the timestamp higher validates them itself. */
@@ -183,7 +222,9 @@ static void put_request(struct coordinator *k, struct stage_call *s, Kv__Span **
 {
     const struct store_writes *writes = &s->writes;
     Kv__Commit                *m = ARENA_NEW(k->arena, Kv__Commit);
+    struct kv_participant     *store = participant_add(k->kv, k->t, s->node, s->key);
 
+    store->locks = true; /* the request creates a lock owner if there is none */
     kv__commit__init(m);
     m->batch = pb_bytes(writes->batch);
     m->ts = writes->ts;
@@ -193,7 +234,7 @@ static void put_request(struct coordinator *k, struct stage_call *s, Kv__Span **
     m->fresh = s->fresh;
     m->n_fresh = writes->fresh_count;
     m->keep_locks = k->c->keep_locks || writes->other_count > 0; /* other stores may confirm them */
-    m->locks = locks_put_stamps(k->kv, k->t, participant_get(k->t, s->node), k->arena);
+    m->locks = locks_put_stamps(k->kv, k->t, store, latched_elsewhere(s), k->arena);
     m->staging = ARENA_NEW(k->arena, Kv__Staging);
     kv__staging__init(m->staging);
     m->staging->begun = writes->begun;
@@ -277,6 +318,7 @@ static void run_calls(struct coordinator *k, struct round *r)
         describe(k, r, s);
         if (s->node == 0) {
             own = s;
+            k->validation.latched = latched_elsewhere(s);
             continue;
         }
         if (reads == NULL)
@@ -362,7 +404,7 @@ static status run_round(struct coordinator *k, slice batch)
     status       st = STATUS_OK;
 
     TRY_RETURN(divide(k, batch, &r));
-    TRY_RETURN(kv_confirm_locks(k->kv, k->t, KV_LOCKS_RECENT));
+    TRY_RETURN(locks_await_moves(k->kv, k->t));
     run_calls(k, &r);
     k->rounds++;
     k->is_whole = r.all[0].node != 0 && r.all[0].writes.other_count == 0;
@@ -498,7 +540,7 @@ status commit_in_parallel(struct kv *kv, struct kv_txn *t, struct kv_commit *c, 
                                      .t = t,
                                      .c = c,
                                      .arena = a,
-                                     .validation = {kv, t, c},
+                                     .validation = {kv, t, c, NULL},
                                      .ts = c->ts,
                                      .since_us = env_mono_us(kv->env)};
     slice                       batch;

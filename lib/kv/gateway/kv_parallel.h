@@ -1,14 +1,14 @@
 /* lib/kv/gateway/kv_parallel.h: parallel commits, which commit a write set in several ranges in one
  * round of replication, like those of CockroachDB (docs/design/06-transactions.md).
  *
- * 1. The gateway, as *coordinator*, divides the write set by leaseholder. It sends a `Lock` to each
- *    remote store where the transaction has no lock owner yet, and confirms the locks.
+ * 1. The gateway, as *coordinator*, divides the write set by leaseholder. If one remote store gets
+ *    all writes, and the transaction has no lock owner there yet, it first sends that store a `Lock`.
  * 2. It sends all stores their writes concurrently, each with the whole read set. The request is a
  *    `Commit` with a `Staging` field, and the response is `Committed` (kv.proto).
  * 3. Each store splits its writes into *parts*, one per range. Once for all its parts, it latches
- *    the keys, fixes one timestamp, confirms the locks and validates the reads. It may call other
- *    nodes while it holds the latches. It then *stages* each part: it replicates a record with the
- *    writes (store/durable/stage.h).
+ *    the keys, fixes one timestamp, confirms the locks, except those on other stores' writes, and
+ *    validates the reads. It may call other nodes while it holds the latches. It then *stages* each
+ *    part: it replicates a record with the writes (store/durable/stage.h).
  * 4. The transaction has committed as soon as all parts are staged, at the highest of their
  *    timestamps. No separate decision record is written. The coordinator sends the decision in the
  *    one-way RPC_KV_END, and returns. That message also releases the locks, unless `keep_locks` is
@@ -68,9 +68,10 @@ static inline void part_keys_add(struct part_keys *k, struct arena *a, slice key
 /* The argument of the `validate` and `confirm` callbacks, for a local transaction that commits at
  * the local store. */
 struct own_validation {
-    struct kv              *kv;
-    struct kv_txn          *txn;
-    const struct kv_commit *commit;
+    struct kv                 *kv;
+    struct kv_txn             *txn;
+    const struct kv_commit    *commit;
+    const struct latched_keys *latched; /* claims.h; may be NULL */
 };
 kv_validate_fn validate_own_reads;
 kv_confirm_fn  confirm_own_locks;

@@ -779,9 +779,11 @@ bool lock_walk_next(struct lock_walk *w, slice *key)
 {
     w->at = w->begun ? w->at->owner_next : w->owner->holds;
     w->begun = true;
-    if (w->at != NULL)
-        *key = lock_key(w->at->lock);
-    return w->at != NULL;
+    if (w->at == NULL)
+        return false;
+    *key = lock_key(w->at->lock);
+    w->strength = w->at->strength;
+    return true;
 }
 
 /* ---- release ---- */

@@ -79,6 +79,7 @@ struct lock_walk {
     const struct lock_owner *owner;
     const struct lock_hold  *at;
     bool                     begun;
+    enum lock_strength       strength; /* of the last key */
 };
 bool lock_walk_next(struct lock_walk *w, slice *key);
 

@@ -250,6 +250,22 @@ static void lock_span(struct kv_store *store, struct lock_owner *o, struct kv_lo
         lock_table_take_span(eval_locks(store->evaluator), o, l->key, last, start, end, key_group);
 }
 
+/* Invariant 5 of kv_locks.h, for a request that does not read. System keys are never staged. */
+static status await_decisions(struct kv_store *store, const struct lock_owner *o,
+                              const struct kv_lock *l)
+{
+    struct evaluator *e = store->evaluator;
+
+    if (is_system_lock(l->key))
+        return STATUS_OK;
+    if (l->span == NULL) {
+        TRY_RETURN(eval_await_key(e, l->key));
+        return latches_wait_decided_point(&e->latches, o->id, l->key, l->hash);
+    }
+    TRY_RETURN(eval_await_span(e, l->key, l->span->end));
+    return latches_wait_decided_span(&e->latches, o->id, l->key, l->span->end);
+}
+
 status lock_in_table(struct kv_store *store, struct lock_owner *o, struct kv_lock *l, bool *moved)
 {
     struct lock_result got;
@@ -270,7 +286,8 @@ status lock_in_table(struct kv_store *store, struct lock_owner *o, struct kv_loc
     load_note_read(store->load, o->id, l->key);
     if (UNLIKELY(l->span != NULL)) {
         lock_span(store, o, l);
-        return finish(store, &l->lease, STATUS_OK, moved);
+        st = l->granted ? await_decisions(store, o, l) : STATUS_OK;
+        return finish(store, &l->lease, st, moved);
     }
     st = lock_acquire(eval_locks(store->evaluator), o, l->key, l->hash, l->strength, l->wait,
                       l->timeout_us, &got);
@@ -284,8 +301,8 @@ status lock_in_table(struct kv_store *store, struct lock_owner *o, struct kv_loc
             (local_keeps_locks_of(store, l->key) && !tenure_is_collecting(store, l->key)));
     if (UNLIKELY(got.waited) && st_ok(st) && got.granted && lease_may_conflict(l->key, l->strength))
         st = leases_outlast_restarts(store, l->key);
-    if (st_ok(st) && got.granted && l->read)
-        st = read_locked(store, l);
+    if (st_ok(st) && got.granted)
+        st = l->read ? read_locked(store, l) : await_decisions(store, o, l);
     return finish(store, &l->lease, st, moved);
 }
 

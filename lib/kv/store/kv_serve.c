@@ -565,9 +565,12 @@ static status serve_commit(struct served *s, Kv__Commit *m)
     bool                 is_over;
     status               st;
 
-    if (s->q->owner_serial == 0 || m->locks == NULL)
+    if ((s->q->owner_serial == 0 && (m->staging == NULL || m->staging->n_others == 0)) ||
+        m->locks == NULL)
         return malformed("no lock owner, or no stamps");
     TRY_RETURN(remote_owner_enter(s->store, s->from, s->q, &v));
+    if (s->q->owner_serial == 0)
+        s->answer->owner_serial = v->owner_serial;
     st = commit(s, v, m);
     v->has_sent_writes = true;
     buf_deinit(&v->writes);

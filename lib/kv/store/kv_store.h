@@ -131,8 +131,8 @@ struct kv_store {
     /* remote_owner.c */
     struct umap remote_owners; /* by transaction */
     struct list remote_owner_list;
-    uint64_t    last_owner_serial;
-    struct umap gateways; /* struct remote_gateway, by node */
+    uint64_t    first_owner_serial, last_owner_serial; /* of this incarnation; 0: none yet */
+    struct umap gateways;                              /* struct remote_gateway, by node */
 
     /* kv_locks.h */
     uint64_t            epoch;

@@ -81,15 +81,16 @@ static void ask_main(struct env *env, void *arg)
         q->is_answered = got->held[i];
 }
 
-/* Query the stores about their stamps, from position `first` on. If they do not know the
- * transaction, query the gateway too: it releases no lock while it runs the transaction. Each
- * response covers all the time before it, so the queries run concurrently. */
+/* Query the stores about their stamps, from position `first` on. The store of a catalog lease does
+ * not know the transaction, so then query the gateway too: it releases no lock while it runs the
+ * transaction. Each response covers all the time before it, so the queries run concurrently. */
 static bool validate_elsewhere(struct kv_store *store, uint64_t gateway, uint64_t txn_id,
                                const Kv__LockStamps *m, size_t first)
 {
     SCOPED(arena) struct arena *a = arena_new(env_heap(store->env), NULL);
     struct questions            list = {0};
     size_t                      answered = 0;
+    bool                        asks_gateway = m->is_covered && first == 0;
 
     for (size_t i = first; i < m->n_stamps; i++) {
         uint64_t         node = m->stamps[i]->node;
@@ -100,11 +101,11 @@ static bool validate_elsewhere(struct kv_store *store, uint64_t gateway, uint64_
         for (size_t k = 0; k < list.count && q == NULL; k++)
             q = list.all[k].node == node ? &list.all[k] : NULL;
         if (q == NULL)
-            q = add_question(&list, a, store, node, gateway, m->is_covered ? 0 : txn_id);
+            q = add_question(&list, a, store, node, gateway, asks_gateway ? 0 : txn_id);
         ARENA_GROW(a, q->m.stamps, q->m.n_stamps, q->capacity);
         q->m.stamps[q->m.n_stamps++] = m->stamps[i];
     }
-    if (m->is_covered)
+    if (asks_gateway)
         (void)add_question(&list, a, store, gateway, gateway, txn_id);
     fan_out(store->env, "kv confirm", ask_main, list.all, list.count, sizeof *list.all);
     while (answered < list.count && list.all[answered].is_answered)
@@ -117,6 +118,9 @@ bool locks_validate(struct kv_store *store, uint64_t gateway, uint64_t txn_id,
 {
     uint64_t now_us = env_mono_us(store->env);
 
+    /* The clock of an earlier incarnation says nothing about this one's. */
+    if (m->clock_serial != 0 && m->clock_serial < store->first_owner_serial)
+        now_us = UINT64_MAX;
     for (size_t i = 0; i < m->n_stamps; i++) {
         if (m->stamps[i]->node == store->options.node_id &&
             !stamp_holds(store, gateway, m->stamps[i]))

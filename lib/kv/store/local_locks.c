@@ -71,6 +71,21 @@ bool local_leases_of(struct kv_store *store, const struct lock_owner *o, lease_i
     return leases_of_spans(store, o, fn, ctx);
 }
 
+bool local_has_other_lock(const struct kv_store *store, const struct lock_owner *o,
+                          lock_test_fn *ignores, const void *ctx)
+{
+    struct lock_walk   walk = {.owner = o};
+    const struct list *at = NULL;
+    struct span_lock   span;
+    slice              key;
+
+    while (lock_walk_next(&walk, &key)) {
+        if (!ignores(ctx, key, walk.strength))
+            return true;
+    }
+    return lock_span_next(eval_locks(store->evaluator), o, &at, &span);
+}
+
 Kv__Reclaimed *local_reclaim(struct kv_store *store, struct lock_owner *o, const Kv__Reclaim *m,
                              struct arena *a)
 {

@@ -105,6 +105,8 @@ static struct remote_owner *remote_owner_new(struct kv_store *store, const struc
     /* Start above the serials of earlier incarnations. */
     v->owner_serial = store->last_owner_serial =
         MAX(store->last_owner_serial + 1, hlc_last(store->options.clock));
+    if (store->first_owner_serial == 0)
+        store->first_owner_serial = v->owner_serial;
     env_cond_init(&v->idle);
     buf_init(&v->writes, env_heap(store->env));
     umap_put(&store->remote_owners, q->txn_id, v);

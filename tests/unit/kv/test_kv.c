@@ -180,7 +180,7 @@ static void absence_needs_locks(void **state)
 
     (void)state;
     scenario_open(&s, NULL, 0);
-    hold(&s, &o, 3, "table");
+    hold(&s, &o, 3, "\4table"); /* a system key */
     assert_int_equal(run(&s, &o, get, "row", NULL), ST_SUCCESS);
     sim_pause(o.n->machine, 3 * SECOND_US);
     sim_run_us(s.sim, 3 * SECOND_US);
@@ -574,7 +574,7 @@ int main(void)
         T("a lock that one lease has missed does not return with the next", missed_lease),
         T("a lock that was released for silence does not return with the next lease",
           released_before_the_move),
-        T("a read that finds nothing fails if the transaction has lost a lock",
+        T("a read that finds nothing fails if the transaction has lost a table lock",
           absence_needs_locks),
         T("a violated constraint or a taken name is reported only if the locks have held",
           violation_needs_locks),

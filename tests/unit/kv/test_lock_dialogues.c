@@ -787,6 +787,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         SCRIPT("transfer", "locks follow a lease that moves, wherever their gateway is"),
+        SCRIPT("latched",
+               "in a parallel commit, the latch of a written key takes over from its lock"),
         SCRIPT("failure", "locks outlive their leaseholder, unless no lease begins in time"),
         SCRIPT("collecting", "a new lease grants no lock before it has collected the claims"),
         SCRIPT("gaps", "a claim passes only to the next lease, unless that has granted the lock"),

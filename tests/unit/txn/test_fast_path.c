@@ -415,6 +415,67 @@ static void test_early_announcement(UNUSED void **state)
     assert_true(m.has_committed);
 }
 
+struct latched_row {
+    struct lease_world leases;
+    unsigned           locks;
+};
+
+static void lock_again_and_again(struct env *env, struct txn_system *txns, void *arg)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(env), NULL);
+    struct latched_row         *r = arg;
+    slice                       key = row_of_move(a);
+
+    for (;; r->locks++) {
+        struct txn *t;
+
+        ASSERT(st_ok(env_sleep_us(env, MS)));
+        ASSERT(st_ok(txn_begin(txns, NULL, &t)));
+        ASSERT(st_ok(txn_lock(t, key, LOCK_KEY_SHARE, LOCK_WAIT, NULL)));
+        txn_free(t);
+    }
+}
+
+static void serve_latched_row(struct lease_node *n)
+{
+    if (n->id == 1)
+        txn_worker_start(n->env, n->txns, lock_again_and_again, n->arg);
+}
+
+static void write_without_lock(struct env *env, void *arg)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(env), NULL);
+    struct latched_row         *r = arg;
+    struct txn                 *t;
+
+    assert_st_ok(txn_begin(r->leases.nodes[1].txns, NULL, &t));
+    assert_st_ok(txn_write_covered(t, row_of_move(a), SLICE_LIT("new")));
+    assert_st_ok(txn_commit(t));
+    txn_free(t);
+}
+
+static void test_lock_behind_latch(UNUSED void **state)
+{
+    struct sim        *s = sim_new(1, NULL);
+    struct latched_row r = {0};
+    unsigned           before;
+
+    lease_world_init(&r.leases, s, NULL, 0);
+    for (int i = 0; i < 2; i++)
+        lease_world_add(&r.leases, true, serve_latched_row, &r);
+    (void)sim_run_us(s, 1000 * MS);
+    before = r.locks;
+    assert_true(before > 0);
+    r.leases.quorum_us = 100 * MS;
+    assert_st_ok(env_spawn(r.leases.nodes[1].env, "writer", write_without_lock, &r, NULL));
+    (void)sim_run_us(s, 90 * MS);
+    assert_in_range(r.locks, before, before + 1);
+    (void)sim_run_us(s, 100 * MS);
+    assert_true(r.locks > before + 1);
+    sim_free(s);
+    lease_world_free(&r.leases);
+}
+
 /* The heap refuses a key of this size before it reads a byte of it. */
 TXN_TEST(test_no_memory)
 {
@@ -440,6 +501,8 @@ int main(void)
         T("planted bugs of the fast path are noticed", test_planted),
         T("a worker's lock follows a lease whose announcement overtakes its end",
           test_early_announcement),
+        T("a worker's lock waits for the latch on its key, even if it reads nothing",
+          test_lock_behind_latch),
         T("a worker's lock that finds no memory in the table is lost, and its owner knows",
           test_no_memory),
     };

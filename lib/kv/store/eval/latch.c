@@ -428,6 +428,53 @@ status latches_wait_span(struct latches *l, slice start, slice end, hlc_ts ts)
     return STATUS_OK;
 }
 
+static bool is_undecided(const struct latch *latch, uint64_t txn_id)
+{
+    return latch->state == LATCH_UNDECIDED && latch->txn_id != txn_id;
+}
+
+static struct latch *find_undecided_at(const struct latches *l, uint64_t txn_id, slice key,
+                                       uint64_t hash)
+{
+    if (list_empty(&l->held))
+        return NULL;
+    FOR_EACH_LATCH_AT(l, latch, key, hash, {
+        if (is_undecided(latch, txn_id))
+            return latch;
+    });
+    return NULL;
+}
+
+static struct latch *find_undecided_over(const struct latches *l, uint64_t txn_id, slice start,
+                                         slice end)
+{
+    LIST_FOR_EACH (it, &l->held) {
+        struct latch *latch = CONTAINER_OF(it, struct latch, link);
+
+        if (is_undecided(latch, txn_id) && latch_covers(latch, start, end))
+            return latch;
+    }
+    return NULL;
+}
+
+status latches_wait_decided_point(struct latches *l, uint64_t txn_id, slice key, uint64_t hash)
+{
+    struct latch *latch;
+
+    while ((latch = find_undecided_at(l, txn_id, key, hash)) != NULL)
+        TRY_RETURN(latches_await(l, latch));
+    return STATUS_OK;
+}
+
+status latches_wait_decided_span(struct latches *l, uint64_t txn_id, slice start, slice end)
+{
+    struct latch *latch;
+
+    while ((latch = find_undecided_over(l, txn_id, start, end)) != NULL)
+        TRY_RETURN(latches_await(l, latch));
+    return STATUS_OK;
+}
+
 static struct latch *find_restored(const struct latches *l, uint64_t txn_id, slice start, slice end,
                                    hlc_ts ts)
 {

@@ -102,6 +102,12 @@ status MAY_YIELD latches_wait_point(struct latches *l, slice key, uint64_t hash,
     MUST_CHECK;
 status MAY_YIELD latches_wait_span(struct latches *l, slice start, slice end, hlc_ts ts) MUST_CHECK;
 
+/* Wait until no other transaction has an undecided latch on the key or in the span. */
+status MAY_YIELD latches_wait_decided_point(struct latches *l, uint64_t txn_id, slice key,
+                                            uint64_t hash) MUST_CHECK;
+status MAY_YIELD latches_wait_decided_span(struct latches *l, uint64_t txn_id, slice start,
+                                           slice end) MUST_CHECK;
+
 /* Wait for the decisions of other transactions' restored latches in the span, whose timestamps are
  * at or below `ts`. Such a timestamp is only that of a part. An earlier leaseholder may have known
  * a higher commit timestamp, and served a read at `ts` without the write. */

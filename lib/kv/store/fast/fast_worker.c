@@ -623,6 +623,17 @@ static uint64_t take_cover(struct attempt *a, const struct fast_holder *h, struc
     return MIN(until_us, a->until_us);
 }
 
+/* A lock that does not read must still wait for latches: invariant 5 of kv_locks.h. */
+static bool needs_no_wait(const struct attempt *a, const struct kv_lock *l)
+{
+    const struct conflict_filter *m = a->worker->path->filter;
+
+    if (l->read)
+        return key_is_clean(a, l->hash);
+    return is_system_lock(l->key) || (!filter_key_is_latched(m, l->hash) &&
+                                      filter_key_is_outside_spans(m, l->key, a->view->number));
+}
+
 static uint64_t lock_in_view(struct fast_worker *worker, const struct fast_holder *h,
                              struct kv_lock *l, enum lock_keep keep)
 {
@@ -645,7 +656,7 @@ static uint64_t lock_in_view(struct fast_worker *worker, const struct fast_holde
         return 0;
     fetch_lease(&a);
     if (!is_within_lease(&a, ts) || !is_current(&a) || !takes_lock(&a, h, l, ts) ||
-        (l->read && !key_is_clean(&a, l->hash)) || !is_current(&a))
+        !needs_no_wait(&a, l) || !is_current(&a))
         return 0;
     l->granted = true;
     l->waited = false;
