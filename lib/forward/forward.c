@@ -11,6 +11,7 @@
 #include "kv/forwarding.h"
 #include "pgwire/connection.h"
 #include "range/pb.h"
+#include "rpc/reachability.h"
 #include "forward/forward.pb-c.h"
 #include "forward/remote_session.h"
 #include "forward/forward_internal.h"
@@ -21,9 +22,10 @@ enum {
     MS = 1000,
     HEADER_SIZE = 5,
     BATCH_SIZE = 256 << 10,
-    REMOTES_MAX = 4,            /* per connection, each on a different node */
+    REMOTES_MAX = 16,           /* per connection, each on a different node */
     REMOTES_PER_CONNECTION = 4, /* hosted here, per allowed client connection */
     CALL_US = REMOTE_ANSWER_US + 600 * MS,
+    EVICTION_US = 1000 * MS, /* between two evictions of remote sessions that a hint causes */
     REDIAL_US = 10 * MS,
     /* How long a remote session may fail to respond before it counts as lost. */
     SILENT_US = 250 * MS, /* if its node also misses heartbeats or refuses connections */
@@ -60,6 +62,7 @@ struct forward_conn {
     struct list        link;
     struct remote_ref  remotes[REMOTES_MAX];
     size_t             evicted;
+    uint64_t           evicts_from_us;
     struct remote_ref *active; /* NULL: the gateway session is active */
     struct arena      *arena;  /* for responses */
     struct buf         introduction, state, permit;
@@ -166,12 +169,28 @@ static struct remote_ref *remote_at(struct connection *c, uint64_t node_id)
         if (h->remotes[i].node_id == 0)
             l = &h->remotes[i];
     }
-    if (l == NULL)
+    if (l == NULL) {
         l = &h->remotes[h->evicted++ % REMOTES_MAX];
+        h->evicts_from_us = env_deadline(c->env, EVICTION_US);
+    }
     drop_remote(c, l);
     *l = (struct remote_ref){
         .node_id = node_id, .remote_id = new_remote_id(c), .peer = peer_state_new(c->session)};
     return l;
+}
+
+/* Opening a remote session for every transaction would cost more than forwarding saves. */
+static bool has_room_for(const struct connection *c, uint64_t node_id)
+{
+    const struct forward_conn *h = c->forwarding;
+
+    if (h == NULL || h->evicted == 0 || env_mono_us(c->env) >= h->evicts_from_us)
+        return true;
+    for (size_t i = 0; i < REMOTES_MAX; i++) {
+        if (h->remotes[i].node_id == node_id || h->remotes[i].node_id == 0)
+            return true;
+    }
+    return false;
 }
 
 static void send_keepalives(struct env *env, const struct forwarder *s)
@@ -652,13 +671,34 @@ static bool is_pipeline(const struct connection *c)
     return type == 'E' && (rest.size == 0 || is_among(rest.data[0], "PB"));
 }
 
+/* The values of a Bind, or of the Bind that has arrived after a Parse; empty: none. */
+static slice bind_of(const struct connection *c, char type, slice body)
+{
+    slice       rest = type == 'P' ? wire_waiting(&c->wire) : SLICE_EMPTY;
+    const char *portal = NULL, *name = NULL;
+
+    while (is_among(type, "PD")) {
+        if (!wire_take_message(&rest, &type, &body) || type == 'P')
+            return SLICE_EMPTY;
+    }
+    if (type != 'B')
+        return SLICE_EMPTY;
+    st_clear(wire_take_cstr(&body, &portal));
+    st_clear(wire_take_cstr(&body, &name));
+    return name != NULL ? body : SLICE_EMPTY;
+}
+
 /* 0: the transaction stays here. */
 static uint64_t choose_node(struct connection *c, char type, slice body)
 {
+    uint64_t node_id;
+
     if (!is_among(type, "QPB") || c->skip_to_sync || !forward_is_possible(c->session))
         return 0;
-    return forward_choose_node(c->session,
-                               body.size <= BATCH_SIZE ? text_of(c, type, body) : SLICE_EMPTY);
+    node_id = forward_choose_node(
+        c->session, body.size <= BATCH_SIZE ? text_of(c, type, body) : SLICE_EMPTY,
+        rpc_has_peers(kv_rpc(forwarder_of(c)->kv)) ? bind_of(c, type, body) : SLICE_EMPTY);
+    return node_id != 0 && has_room_for(c, node_id) ? node_id : 0;
 }
 
 /* If `node_id` is 0, send to the active remote session, if there is one. */

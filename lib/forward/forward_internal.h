@@ -14,6 +14,8 @@ struct forward_state {
     /* In a gateway session. */
     struct umap hints;       /* routing.c */
     uint64_t    key;         /* of the running transaction's hint; 0: it has none */
+    struct buf  values;      /* of its first statement, if its hint needs them: key_pattern.h */
+    bool        is_at_home;  /* its hint has predicted a key that this node leads */
     uint64_t    ready_count; /* the session's, when that transaction began */
     bool        was_pinned;  /* at any time, here or in a remote session */
     uint64_t    lost_since_us;
@@ -56,7 +58,7 @@ bool state_transfer_has_other_settings(const struct sql_session *s, const struct
 
 void               routing_free(struct sql_session *s);
 /* The running transaction is about to commit on the gateway. */
-void               routing_learn(struct sql_session *s, struct kv_traffic traffic, bool has_writes);
+void               routing_learn(struct sql_session *s);
 /* It has committed in the remote session, which sent `requests` requests to other nodes. */
 void               routing_review(struct sql_session *s, uint64_t requests, bool has_writes);
 /* Whether the session has a hint for transactions that begin like the running one. */

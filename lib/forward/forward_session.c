@@ -13,6 +13,7 @@ static struct forward_state *forward_open(void *ctx, struct sql_session *s)
     t->peers = &base->peers;
     umap_init(&t->hints, s->heap);
     umap_init(&t->estimates, s->heap);
+    buf_init(&t->values, s->heap);
     buf_init(&t->records, s->heap);
     buf_init(&t->permit, s->heap);
     buf_init(&t->token.bytes, s->heap);
@@ -26,6 +27,7 @@ static void forward_close(struct sql_session *s)
     routing_free(s);
     umap_deinit(&t->hints);
     umap_deinit(&t->estimates);
+    buf_deinit(&t->values);
     buf_deinit(&t->records);
     buf_deinit(&t->permit);
     buf_deinit(&t->token.bytes);
@@ -76,14 +78,18 @@ void forward_note_pinning(struct sql_session *s)
     routing_note_pinning(s);
 }
 
-static status before_binding(struct sql_session *s)
+static status try_to_decline(struct sql_session *s)
 {
-    status st;
+    status st = s->forward->host->decline(s->forward->host);
 
-    forward_note_pinning(s);
-    st = s->place.is_remote ? s->forward->host->before_binding(s->forward->host) : STATUS_OK;
     s->is_final |= !st_ok(st); /* the remote session has ended */
     return st;
+}
+
+static status before_binding(struct sql_session *s)
+{
+    forward_note_pinning(s);
+    return s->place.is_remote ? try_to_decline(s) : STATUS_OK;
 }
 
 /* ---- the gateway session ---- */
@@ -395,9 +401,11 @@ static status before_commit(struct sql_session *s)
         if (!s->forward->was_pinned && forward_is_pinned(s))
             forward_note_pinning(s);
         if (s->forward->key != 0)
-            routing_learn(s, txn_traffic(s->txn), txn_has_writes(s->txn));
+            routing_learn(s);
         return STATUS_OK;
     }
+    if (s->cause.is_partial) /* no other node could continue the procedure */
+        TRY_RETURN(try_to_decline(s));
     TRY_RETURN(pin_by_commit(s));
     TRY_RETURN(txn_finish_writes(s->txn));
     state_transfer_note_traffic(s, txn_traffic(s->txn).requests, txn_has_writes(s->txn));

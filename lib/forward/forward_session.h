@@ -60,8 +60,8 @@ bool     forward_is_possible(const struct sql_session *s);
 /* The text of a prepared statement, borrowed; empty if there is none. */
 slice    forward_statement_text(struct sql_session *s, const char *name);
 /* If forward_is_possible(): choose the node for a transaction that begins with `text`; 0: this
- * one. */
-uint64_t forward_choose_node(struct sql_session *s, slice text);
+ * one. `bind` is the body of the statement's Bind message after its two names; empty: none. */
+uint64_t forward_choose_node(struct sql_session *s, slice text, slice bind);
 /* Whether the remote session should decline statements that would pin the session to its node. True
  * under linera.shipping = auto. */
 bool     forward_is_cautious(const struct sql_session *s);
@@ -136,9 +136,9 @@ struct remote_host {
     status (*MAY_YIELD before_commit)(struct remote_host *h, const struct remote_commit *m);
     /* Between two statements of a simple query. */
     status (*MAY_YIELD between_statements)(struct remote_host *h);
-    /* The session is about to become pinned: bound to this node. An error means that it has ended
-     * instead. */
-    status (*before_binding)(struct remote_host *h);
+    /* The client is about to depend on this node, for example because the session becomes pinned. An
+     * error means that the session has ended instead. */
+    status (*decline)(struct remote_host *h);
 };
 
 /* *gateway tracks the gateway session's state, and belongs to the new session. Close the session

@@ -168,7 +168,7 @@ static status try_to_decline(struct remote_session *t)
     return ended();
 }
 
-static status before_binding(struct remote_host *host)
+static status decline(struct remote_host *host)
 {
     return try_to_decline(CONTAINER_OF(host, struct remote_session, host));
 }
@@ -434,7 +434,7 @@ static struct remote_session *remote_session_start(struct remote_sessions *all, 
     *t = (struct remote_session){
         .c = {.env = all->env, .sql = all->sql, .scratch = arena_new(heap, NULL)},
         .port = {port_read, port_write},
-        .host = {before_commit, report_commit, before_binding},
+        .host = {before_commit, report_commit, decline},
         .all = all,
         .id = q->session_id,
         .node_id = node_id,

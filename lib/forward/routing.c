@@ -1,8 +1,10 @@
 /* Chooses the node on which a transaction runs. For each statement that has begun transactions, a
- * session keeps a hint: what these transactions cost in messages between nodes. A wrong choice
- * costs only time. */
+ * session keeps a hint: what these transactions cost in messages between nodes, and where they find
+ * their rows. That is one node, or the leaseholder of a key that the statement's values predict. A
+ * wrong choice costs only time. */
 #include "base/ascii.h"
 #include "forward/forward_internal.h"
+#include "forward/key_pattern.h"
 #include "rpc/reachability.h"
 #include "sql/parse/own_syntax.h"
 
@@ -14,6 +16,7 @@ enum {
     CREDIT_MAX = 8,
     ESTIMATES_MAX = 4, /* wasted estimates of similar statements; then only the hint counts */
     PENALTY = 3,       /* for a forwarded transaction that cost more than on the gateway */
+    CLEAR_GAIN = 2,    /* saved RPCs that justify a remote session at each leaseholder */
     SCALE = 16,
     EPOCH_US = 4 * 1000 * 1000,
 };
@@ -24,9 +27,11 @@ struct hint {
     int      streak, streak_wanted;
     int      credit; /* above 0: forward */
     uint64_t epoch;  /* in which it was learned, if the requests were mostly reads; else 0 */
-    struct txn_anchor anchor; /* from its last forwarded commit */
-    bool              is_pinning;
-    size_t            pinning_seen; /* pinning_keys.count when `is_pinning` was computed */
+    struct txn_anchor  anchor; /* from its last forwarded commit */
+    bool               needs_values;
+    struct key_pattern pattern; /* overrides node_id */
+    bool               is_pinning;
+    size_t             pinning_seen; /* pinning_keys.count when `is_pinning` was computed */
 };
 
 void routing_free(struct sql_session *s)
@@ -93,24 +98,40 @@ static uint64_t calls_of(const struct sql_session *s, uint64_t node_id, bool has
     return round_trips + (round_trips == 1 && has_writes && !routing_uses_permits(s, node_id));
 }
 
-void routing_learn(struct sql_session *s, struct kv_traffic traffic, bool has_writes)
+/* The values are collected only once a transaction has shown a clear gain. */
+static void learn_pattern(struct sql_session *s, struct hint *h, uint64_t node_id)
 {
-    uint64_t     round_trips = round_trips_of(s);
-    struct hint *h = current_hint(s);
-    uint64_t     saved = traffic.busiest_requests + has_writes;
+    struct first_key key = txn_first_key_at(s->txn, node_id);
+
+    h->needs_values = true;
+    key_pattern_learn(&h->pattern, s->heap, buf_slice(&s->forward->values),
+                      slice_make(key.bytes, key.size));
+}
+
+void routing_learn(struct sql_session *s)
+{
+    struct kv_traffic traffic = txn_traffic(s->txn);
+    bool              has_writes = txn_has_writes(s->txn);
+    uint64_t          round_trips = round_trips_of(s);
+    struct hint      *h = current_hint(s);
+    uint64_t          saved = traffic.busiest_requests + has_writes;
     /* A single statement must save an RPC. A block may need a few more: they are cheaper than KV
      * requests, and the remote session holds its locks for less time. */
-    bool         gains = traffic.busiest_node != 0 &&
+    bool              gains = traffic.busiest_node != 0 &&
                  (round_trips == 1 ? saved > calls_of(s, traffic.busiest_node, has_writes)
                                    : 4 * saved >= 3 * round_trips);
 
-    gains &= round_trips == 1 || !routing_needs_one_answer(s);
+    gains &= !s->cause.is_partial && (round_trips == 1 || !routing_needs_one_answer(s));
     if (h == NULL && gains)
         h = hint_add(s);
     s->forward->key = 0;
-    if (h == NULL)
+    if (h == NULL || (s->forward->is_at_home && !gains))
         return;
-    if (!gains || h->node_id != traffic.busiest_node)
+    if (gains && saved >= calls_of(s, traffic.busiest_node, has_writes) + CLEAR_GAIN)
+        learn_pattern(s, h, traffic.busiest_node);
+    else if (traffic.requests > 0)
+        h->pattern = (struct key_pattern){0};
+    if (!gains || (h->node_id != traffic.busiest_node && !h->pattern.is_confirmed))
         h->streak = 0;
     h->node_id = traffic.busiest_node;
     h->gateway_cost = (traffic.requests + has_writes) * SCALE / round_trips;
@@ -286,12 +307,14 @@ static const char *const reading_verbs[] = {"select", "values", "table", NULL};
 static const char *const writing_verbs[] = {"insert", "update", "delete", "merge", "with", NULL};
 static const char *const beginning_verbs[] = {"begin", "start", NULL};
 
-/* Other statements may commit more than once, or end before they access a key. */
+/* Other statements may commit more than once, or end before they access a key. A remote session
+ * declines a CALL that commits in its procedure. */
 static bool may_come_first(slice text)
 {
     slice verb = first_word(text);
 
     return is_one_of(verb, reading_verbs) || is_one_of(verb, writing_verbs) ||
+           ascii_eq_any_case(verb, "call") ||
            (is_one_of(verb, beginning_verbs) && has_several(text));
 }
 
@@ -325,13 +348,33 @@ static bool may_begin_with_write(slice text)
     return is_one_of(verb, writing_verbs) || ascii_eq_any_case(verb, "create");
 }
 
-uint64_t forward_choose_node(struct sql_session *s, slice text)
+/* Where the hint expects the transaction's rows; 0: on this node, or unknown. */
+static uint64_t predict_node(struct sql_session *s, const struct hint *h, slice text, slice bind)
+{
+    struct forward_state  *t = s->forward;
+    SCOPED(buf) struct buf key = {.heap = s->heap};
+    uint64_t               node_id;
+
+    if (h->needs_values && bind.size > 0)
+        key_values_of_bind(bind, &t->values);
+    if (h->needs_values && t->values.size == 0)
+        key_values_of_text(text, &t->values);
+    if (!key_pattern_apply(&h->pattern, buf_slice(&t->values), &key))
+        return h->pattern.is_confirmed ? 0 : h->node_id; /* its Bind may not have arrived */
+    node_id = kv_leaseholder_of(t->peers->kv, buf_slice(&key));
+    t->is_at_home = node_id == kv_node_id(t->peers->kv);
+    return t->is_at_home ? 0 : node_id;
+}
+
+uint64_t forward_choose_node(struct sql_session *s, slice text, slice bind)
 {
     bool         is_in_block = s->block != BLOCK_NONE;
     struct hint *h;
     uint64_t     node_id = 0;
 
     s->forward->key = 0;
+    s->forward->is_at_home = false;
+    buf_reset(&s->forward->values);
     s->forward->ready_count = s->ready_count;
     s->forward->was_pinned = s->forward->was_pinned || forward_is_pinned(s);
     s->forward->was_in_block = is_in_block;
@@ -347,9 +390,11 @@ uint64_t forward_choose_node(struct sql_session *s, slice text)
     /* It might pin a remote session. */
     if ((h == NULL || s->forward->was_pinned || hint_is_pinning(s, h)) && !mode_is(s, "always"))
         return 0;
-    if (h != NULL && h->credit > 0 && !peers_facts(s->forward->peers, h->node_id).is_silent)
-        node_id = h->node_id;
-    else if (mode_is(s, "always"))
+    if (h != NULL)
+        node_id = predict_node(s, h, text, bind);
+    if (node_id != 0 && (h->credit == 0 || peers_facts(s->forward->peers, node_id).is_silent))
+        node_id = 0;
+    if (node_id == 0 && mode_is(s, "always"))
         node_id = peers_any(s->forward->peers);
     if (node_id == 0 || !is_free(s) || peers_facts(s->forward->peers, node_id).may_be_older ||
         own_syntax_mentions_time(text)) /* any replica can serve it */

@@ -14,6 +14,15 @@ struct kv_traffic {
 };
 struct kv_traffic kv_traffic(const struct kv_txn *t);
 
+/* The beginning of the first key that the transaction has requested from that other node. */
+struct first_key {
+    size_t size; /* 0: there is none */
+    char   bytes[160];
+};
+struct first_key kv_first_key_at(const struct kv_txn *t, uint64_t node);
+
+/* A hint: the node that holds the key's lease, which may be this one; 0: unknown. */
+uint64_t MAY_YIELD kv_leaseholder_of(struct kv *kv, slice key);
 /* A hint: the other node that holds the leases of all keys that begin with `prefix`. 0: there is
  * none, or it is unknown now. */
 uint64_t MAY_YIELD kv_leader_of_prefix(struct kv *kv, slice prefix);

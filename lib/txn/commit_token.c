@@ -127,6 +127,11 @@ struct kv_traffic txn_traffic(const struct txn *t)
     return kv_traffic(&t->kv);
 }
 
+struct first_key txn_first_key_at(const struct txn *t, uint64_t node)
+{
+    return kv_first_key_at(&t->kv, node);
+}
+
 /* ---- early commit permits ---- */
 
 /* The prefix of the key's table; empty if it is not a table key. */

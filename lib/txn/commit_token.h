@@ -78,5 +78,6 @@ status MAY_YIELD commit_permit_resolve(struct txn_system *s, slice permit, uint6
     MUST_CHECK;
 
 struct kv_traffic txn_traffic(const struct txn *t);
+struct first_key  txn_first_key_at(const struct txn *t, uint64_t node);
 
 #endif

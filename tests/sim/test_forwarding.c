@@ -93,7 +93,8 @@ struct scenario {
     struct sim           *sim;
     struct sim_node      *machine; /* of the client */
     struct pg_client     *pg;
-    const char           *sql; /* that the client waits for; NULL: none */
+    const char           *sql;       /* that the client waits for; NULL: none */
+    const char           *parameter; /* of an extended query; may be NULL */
     bool                  is_extended, is_cut_off;
     bool                  is_large; /* forwarded because the first write is large */
     bool                  calls_routines;
@@ -127,7 +128,8 @@ static void client_main(struct env *env, void *arg)
 
     if (s->pg == NULL)
         must(pg_connect(env, s->w->nodes[GATEWAY].name, 5432, PATIENCE_US, &s->pg));
-    st = s->is_extended ? pg_execute(s->pg, s->sql, NULL, 0) : pg_query(s->pg, s->sql);
+    st = s->is_extended ? pg_execute(s->pg, s->sql, &s->parameter, s->parameter != NULL)
+                        : pg_query(s->pg, s->sql);
     s->is_cut_off = !st_ok(st);
     st_clear(st);
     s->sql = NULL;
@@ -819,6 +821,95 @@ static void drain(void **state)
     control_world_free(s.w);
 }
 
+/* ---- forwarding by value ---- */
+
+#define VISIT(tenant)                                                                              \
+    "UPDATE t SET n = " HERE " WHERE tenant = " tenant " AND k = 1;"                               \
+    "UPDATE t SET n = n WHERE tenant = " tenant " AND k = 2;"                                      \
+    "UPDATE t SET n = n WHERE tenant = " tenant " AND k = 3;"                                      \
+    "UPDATE t SET n = n WHERE tenant = " tenant " AND k = 4;"
+
+/* Node n leads the tenants from 10 * n on. */
+static void open_with_tenants(struct scenario *s, uint64_t seed)
+{
+    scenario_open(s, seed, 0);
+    run(s, "CREATE TABLE t (tenant int, k int, n int, PRIMARY KEY (tenant, k));"
+           "INSERT INTO t SELECT tenant, k, 0 FROM generate_series(10, 39) tenant,"
+           " generate_series(1, 4) k;"
+           "CREATE PROCEDURE visit(commits bool, who int) LANGUAGE plpgsql AS $$BEGIN " VISIT(
+               "who") " IF commits THEN COMMIT; END IF; END$$");
+    insist(s, "POST /api/v1/ranges/split\n{\"table\":\"t\",\"values\":[\"20\"]}");
+    insist(s, "POST /api/v1/ranges/split\n{\"table\":\"t\",\"values\":[\"30\"]}");
+    for (int node = 1; node <= 3; node++)
+        move_lease(s, node, node);
+}
+
+enum visit { BY_CALL, BY_PARAMETER, BY_QUERY, VISIT_COUNT };
+
+/* The node on which the transaction has run. */
+static int visit(struct scenario *s, enum visit how, int tenant)
+{
+    char value[12];
+
+    snprintf(value, sizeof value, "%d", tenant);
+    if (how == BY_CALL) {
+        run(s, "CALL visit(false, %d)", tenant);
+    } else if (how == BY_QUERY) {
+        run(s, "BEGIN;" VISIT("%d") "COMMIT", tenant, tenant, tenant, tenant);
+    } else {
+        s->parameter = value;
+        begin_query(s, "CALL visit(false, $1)", true);
+        assert_null(end_query(s));
+        s->parameter = NULL;
+    }
+    return run(s, "SELECT n FROM t WHERE tenant = %d AND k = 1", tenant);
+}
+
+/* The network may deliver a Bind after its Parse has run, which keeps the transaction here. */
+static void assert_visits(struct scenario *s, enum visit how, int tenant, int leader)
+{
+    int node = visit(s, how, tenant);
+
+    for (int i = 0; i < 20 && how == BY_PARAMETER && node == GATEWAY && leader != GATEWAY; i++)
+        node = visit(s, how, tenant);
+    assert_int_equal(node, leader);
+}
+
+static void by_value(UNUSED void **state)
+{
+    for (enum visit how = 0; how < VISIT_COUNT; how++) {
+        struct scenario s;
+
+        open_with_tenants(&s, 1 + (uint64_t)how);
+        for (int i = 0; i < 30; i++) {
+            int leader = 1 + i % 3, tenant = 10 * leader + i / 3;
+
+            if (i < 12)
+                (void)visit(&s, how, tenant);
+            else
+                assert_visits(&s, how, tenant, leader);
+        }
+        move_lease(&s, 1, 2);
+        assert_visits(&s, how, 15, 2);
+        control_world_free(s.w);
+    }
+}
+
+static void commit_in_procedure(UNUSED void **state)
+{
+    struct scenario s;
+
+    open_with_tenants(&s, 1);
+    for (int i = 0; i < 6; i++)
+        run(&s, "CALL visit(%d::bool, 11)", 0);
+    assert_int_equal(run(&s, "SELECT n FROM t WHERE tenant = 11 AND k = 1"), 1);
+    for (int i = 0; i < 6; i++) {
+        run(&s, "CALL visit(%d::bool, 11)", 1);
+        assert_int_equal(run(&s, "SELECT n FROM t WHERE tenant = 11 AND k = 1"), GATEWAY);
+    }
+    control_world_free(s.w);
+}
+
 static void older_peers(UNUSED void **state)
 {
     struct scenario s;
@@ -851,6 +942,8 @@ int main(void)
         T("a transaction that a late request has run again does not commit", late_first_request),
         T("a commit after COPY sends the rest of its query to the gateway session",
           rest_behind_copy),
+        T("a procedure or a query of several statements runs where its values lead", by_value),
+        T("a procedure that commits runs at the gateway", commit_in_procedure),
         T("nothing is forwarded to a node of an older release", older_peers),
         T("planted bugs are noticed", planted),
     };

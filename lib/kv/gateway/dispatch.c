@@ -493,6 +493,20 @@ hlc_ts dispatch_observed_at(const struct kv_txn *t, uint64_t node)
     return x.result;
 }
 
+THREAD_CALL_ARGS(struct first_key, kv_first_key_at, (const struct kv_txn *, t), (uint64_t, node));
+
+struct first_key dispatch_first_key_at(const struct kv_txn *t, uint64_t node)
+{
+    struct kv_first_key_at_args x = {.node = node};
+
+    if (!t->dispatch.has_participants)
+        return x.result;
+    x.t = &t->dispatch.proxy->txn;
+    env_call_store_thread_sync(
+        run_call, &(struct proxy_call){t->dispatch.proxy, kv_first_key_at_run, &x, state_of(t)});
+    return x.result;
+}
+
 THREAD_CALL_ARGS_VOID(kv_note_observed, (struct kv *, kv), (struct kv_txn *, t), (uint64_t, node),
                       (slice, key), (hlc_ts, observed));
 

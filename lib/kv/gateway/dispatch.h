@@ -40,6 +40,7 @@ bool MAY_YIELD dispatch_scan_here(struct kv *kv, const struct kv_read *read, str
 
 /* As of the transaction's last cross-thread call. */
 struct kv_traffic dispatch_traffic(const struct kv_txn *t);
+struct first_key  dispatch_first_key_at(const struct kv_txn *t, uint64_t node);
 
 bool   dispatch_leads_key(const struct kv *kv, slice key);
 bool   dispatch_keeps_waiting(const struct kv *kv, const struct kv_txn *t);

@@ -3,6 +3,7 @@
 #include "env/store_thread.h"
 #include "kv/gateway/gateway.h"
 #include "kv/gateway/dispatch.h"
+#include "kv/gateway/kv_route.h"
 #include "rpc/distance.h"
 
 struct kv_traffic kv_traffic(const struct kv_txn *t)
@@ -22,6 +23,34 @@ struct kv_traffic kv_traffic(const struct kv_txn *t)
     traffic.requests -= MIN(traffic.requests, spared);
     traffic.busiest_requests -= MIN(traffic.busiest_requests, spared);
     return traffic;
+}
+
+struct first_key kv_first_key_at(const struct kv_txn *t, uint64_t node)
+{
+    const struct kv_participant *c;
+    struct first_key             key = {0};
+
+    if (on_worker())
+        return dispatch_first_key_at(t, node);
+    c = participant_get(t, node);
+    if (c != NULL) {
+        key.size = MIN(c->key.size, sizeof key.bytes);
+        memcpy(key.bytes, c->key.data, key.size);
+    }
+    return key;
+}
+
+STORE_THREAD_CALL(uint64_t, kv_leaseholder_of, (struct kv *, kv), (slice, key));
+
+uint64_t kv_leaseholder_of(struct kv *kv, slice key)
+{
+    struct attempts tries = {0};
+    uint64_t        node;
+
+    if (on_worker())
+        return kv_leaseholder_of_on_store_thread(kv, key);
+    node = attempt_guess(kv, key, &tries);
+    return tries.here ? kv->options.node_id : node;
 }
 
 enum peer_health kv_health(const struct kv *kv, uint64_t node_id)

@@ -174,10 +174,12 @@ static status end_and_begin(struct sql_session *s, bool commits, bool chain)
     struct later_txn next = {.modes = transaction_modes(s), .is_chained = chain};
     status           st = STATUS_OK;
 
+    s->cause.is_partial = true;
     if (commits)
         st = transaction_commit(s);
     else
         transaction_rollback(s);
+    s->cause.is_partial = false;
     s->is_final |= status_code(st) == ST_OUTCOME_UNKNOWN;
     TRY_RETURN(st);
     if (s->later_txn == NULL)

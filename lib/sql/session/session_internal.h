@@ -247,6 +247,7 @@ struct txn_modes {
 /* The context of the commit that may follow. */
 struct commit_cause {
     bool                            is_answered; /* its statements have written all their output */
+    bool                            is_partial;  /* of a procedure, which then continues */
     const PgQuery__TransactionStmt *statement;   /* NULL: it is implicit */
     slice                           rest;        /* the statements after it in a simple query */
 };
