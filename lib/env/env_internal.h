@@ -167,6 +167,12 @@ struct groups {
     _Atomic uint64_t queued_us; /* workers add to the store thread's */
 };
 
+/* It copies the fiber's deadline, so that ordering the heap does not read each fiber. */
+struct timer {
+    uint64_t      deadline_us;
+    struct fiber *fiber;
+};
+
 struct env {
     const struct env_ops *ops;
     struct env           *store_thread; /* NULL on the store thread itself */
@@ -186,9 +192,9 @@ struct env {
     unsigned  io_streak;     /* consecutive IO fibers run while an SQL fiber was ready */
     size_t    fiber_count;
     uint64_t  fiber_id_last, wait_serial;
-    uint64_t  trace_last;  /* starts at a random number */
-    struct fiber **timers; /* binary heap by (deadline, serial) */
-    size_t         timer_count, timer_capacity;
+    uint64_t  trace_last; /* starts at a random number */
+    struct timer *timers; /* binary heap by (deadline, serial) */
+    size_t        timer_count, timer_capacity;
 
     struct fiber        *running;
     void                *sched_context;

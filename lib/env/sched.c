@@ -213,39 +213,39 @@ bool env_yield_due(struct env *env)
 
 /* ---- timers: a binary heap ---- */
 
-static bool timer_before(const struct fiber *a, const struct fiber *b)
+static bool timer_before(struct timer a, struct timer b)
 {
-    if (a->deadline_us != b->deadline_us)
-        return a->deadline_us < b->deadline_us;
-    return a->wait_serial < b->wait_serial;
+    if (a.deadline_us != b.deadline_us)
+        return a.deadline_us < b.deadline_us;
+    return a.fiber->wait_serial < b.fiber->wait_serial;
 }
 
-static void timer_place(struct env *env, struct fiber *f, size_t position)
+static void timer_place(struct env *env, struct timer t, size_t position)
 {
-    env->timers[position] = f;
-    f->timer_position = (ptrdiff_t)position;
+    env->timers[position] = t;
+    t.fiber->timer_position = (ptrdiff_t)position;
 }
 
-static void timer_sift_up(struct env *env, struct fiber *f, size_t position)
+static void timer_sift_up(struct env *env, struct timer t, size_t position)
 {
-    while (position > 0 && timer_before(f, env->timers[(position - 1) / 2])) {
+    while (position > 0 && timer_before(t, env->timers[(position - 1) / 2])) {
         timer_place(env, env->timers[(position - 1) / 2], position);
         position = (position - 1) / 2;
     }
-    timer_place(env, f, position);
+    timer_place(env, t, position);
 }
 
-static void timer_sift_down(struct env *env, struct fiber *f, size_t position)
+static void timer_sift_down(struct env *env, struct timer t, size_t position)
 {
     for (size_t child; (child = 2 * position + 1) < env->timer_count; position = child) {
         if (child + 1 < env->timer_count &&
             timer_before(env->timers[child + 1], env->timers[child]))
             child++;
-        if (!timer_before(env->timers[child], f))
+        if (!timer_before(env->timers[child], t))
             break;
         timer_place(env, env->timers[child], position);
     }
-    timer_place(env, f, position);
+    timer_place(env, t, position);
 }
 
 void timer_add(struct fiber *f)
@@ -253,35 +253,35 @@ void timer_add(struct fiber *f)
     struct env *env = f->env;
 
     HEAP_GROW(env->heap, env->timers, env->timer_count, env->timer_capacity);
-    timer_sift_up(env, f, env->timer_count++);
+    timer_sift_up(env, (struct timer){f->deadline_us, f}, env->timer_count++);
 }
 
 void timer_remove(struct fiber *f)
 {
-    struct env   *env = f->env;
-    size_t        position = (size_t)f->timer_position;
-    struct fiber *last;
+    struct env  *env = f->env;
+    size_t       position = (size_t)f->timer_position;
+    struct timer last;
 
     if (f->timer_position == TIMER_NONE)
         return;
-    ASSERT(env->timers[position] == f);
+    ASSERT(env->timers[position].fiber == f);
     last = env->timers[--env->timer_count];
     f->timer_position = TIMER_NONE;
-    if (last == f)
+    if (last.fiber == f)
         return;
     timer_sift_down(env, last, position);
-    timer_sift_up(env, last, (size_t)last->timer_position);
+    timer_sift_up(env, last, (size_t)last.fiber->timer_position);
 }
 
 uint64_t timer_next_us(const struct env *env)
 {
-    return env->timer_count > 0 ? env->timers[0]->deadline_us : 0;
+    return env->timer_count > 0 ? env->timers[0].deadline_us : 0;
 }
 
 void timers_fire(struct env *env, uint64_t now_us)
 {
-    while (env->timer_count > 0 && env->timers[0]->deadline_us <= now_us)
-        fiber_wake(env->timers[0], WAKE_TIMED_OUT);
+    while (env->timer_count > 0 && env->timers[0].deadline_us <= now_us)
+        fiber_wake(env->timers[0].fiber, WAKE_TIMED_OUT);
 }
 
 /* ---- waiting ---- */
