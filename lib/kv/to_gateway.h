@@ -42,6 +42,10 @@ void   gateway_take_lock(struct kv *kv, struct lock_owner *o, const struct span_
 status MAY_YIELD gateway_follow(struct kv *kv, uint64_t node, const Kv__Announce *m) MUST_CHECK;
 /* From now on, send reads of the invalidated keys to the leaseholder. Does not yield. */
 void gateway_invalidate(struct kv *kv, uint64_t lease_id, const Linera__ReadLease__Invalidation *m);
+/* The same for a cache lease (row_cache.h). */
+void gateway_evict(struct kv *kv, uint64_t lease_id, const Linera__ReadLease__Invalidation *m);
+/* Poll the cache list soon, because writes wait for it. Does not yield. */
+void gateway_poll_cache_list(struct kv *kv);
 
 /* Serve another node's read of global storage under a long read lease. False: the leaseholder must
  * serve it. */

@@ -147,6 +147,18 @@ bool MAY_YIELD local_follower_get(struct kv_store *store, const struct follower_
 bool MAY_YIELD local_follower_scan(struct kv_store *store, const struct follower_read *r,
                                    struct kv_scan *scan);
 
+/* The handler of RPC_LOAN; `ctx` is the store. */
+rpc_call_fn local_serve_read_lease;
+
+/* row_cache.h. From now on, respect cache leases, and grant them. */
+void local_start_caches(struct kv_store *store);
+/* The result of a poll of the cache list that began at `polled_us`. */
+void local_set_cache_list(struct kv_store *store, slice list, uint64_t polled_us);
+/* Whether the store has applied table writes as a follower since the last call. */
+bool local_has_followed_writes(struct kv_store *store);
+/* Whether writes may be waiting for a poll. */
+bool local_awaits_cache_list(const struct kv_store *store);
+
 /* A transaction that has marked this storage as global is about to write. Does not yield. */
 void local_note_global(struct kv_store *store, struct global_set m);
 

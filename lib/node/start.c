@@ -32,6 +32,7 @@
 #include "node/workers.h"
 #include "range/keys.h"
 #include "kv/kv.h"
+#include "kv/row_cache.h"
 #include "range/replicator.h"
 #include "range/replica/store.h"
 #include "login/login.h"
@@ -403,6 +404,7 @@ static status start_transactions(struct node *n)
         o.node_id = cluster_self(n->cluster);
     }
     TRY_RETURN(kv_open(n->env, &o, &n->kv));
+    TRY_RETURN(kv_start_row_cache(n->kv));
     kv_register_metrics(n->kv, n->metrics);
     TRY_RETURN(txn_system_new(n->env, n->clock, n->kv, &n->txns));
     TRY_RETURN(start_history(n));

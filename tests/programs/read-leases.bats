@@ -32,6 +32,39 @@ EOF
     [ "$(counter 1 loan_warnings_total)" -gt 0 ]
 }
 
+@test "a node caches a table that is seldom written, and its cached reads see each change" {
+    three_nodes
+    linera-admin settings set range.pin_leases 1 --http "http://$(field_of 1 http)"
+    on 1 'create table c (k int primary key, v int); insert into c select generate_series(1, 500), 0'
+    run -0 /usr/bin/python3 - "$(field_of 1 sql)" "$(field_of 2 sql)" "$(field_of 2 http)" <<'EOF'
+import re, sys, time, urllib.request, psycopg2
+def cursor(address):
+    conn = psycopg2.connect(f"postgresql://postgres@{address}/defaultdb")
+    conn.autocommit = True
+    return conn.cursor()
+def rows(cursor, query):
+    cursor.execute(query)
+    return cursor.fetchall()
+def hits():
+    page = urllib.request.urlopen(f"http://{sys.argv[3]}/metrics").read().decode()
+    return int(re.search(r"^linera_row_cache_reads_total (\d+)", page, re.M)[1])
+writer, reader = map(cursor, sys.argv[1:3])
+reader.execute("set linera.shipping = off")
+queries = ["select * from c where k in (7, 300, 501) order by k", "select * from c where k between 60 and 70 order by k desc"]
+def read_until_cached():
+    wanted, before, deadline = [rows(writer, q) for q in queries], hits(), time.time() + 120
+    while hits() < before + 100:
+        assert time.time() < deadline
+        for _ in range(20):
+            assert [rows(reader, q) for q in queries] == wanted
+for change in ("update c set v = 1 where k = 7", "delete from c where k = 65", "insert into c values (501, 2)", "update c set v = v + 1", "truncate c"):
+    read_until_cached()
+    writer.execute(change)
+    assert [rows(reader, q) for q in queries] == [rows(writer, q) for q in queries], change
+    time.sleep(0.6)  # frequent writes would end the caching
+EOF
+}
+
 # The writer's timestamp comes from its gateway, so it may arrive in the reader's uncertainty, between two batches of the scan.
 @test "a READ COMMITTED scan at a follower does not fail for the writes of another gateway" {
     three_nodes

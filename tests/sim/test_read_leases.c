@@ -2,12 +2,15 @@
  * replicated stores, while leases and replicas move, ranges split and merge, and nodes fail. Each
  * read must return what was acknowledged before it began, and must miss no version below its
  * timestamp. With global storage (lib/kv/global.h) the nodes are far apart, everything is slower,
- * and nodes are cut off. With workers the readers run on them (lib/kv/fast_path.h).
+ * and nodes are cut off. With workers the readers run on them (lib/kv/fast_path.h). With row
+ * caches (lib/kv/row_cache.h) everything is slower too, and the node without a replica also reads
+ * locally.
  *
  * LINERA_SEEDS=FROM..TO selects the seeds. */
 #include "tests/common/store_cluster.h"
 
 #include "kv/read_lease.h"
+#include "kv/row_cache.h"
 #include "kv/store/inspect.h"
 #include "range/keys.h"
 #include "tests/common/txn_worker.h"
@@ -15,7 +18,8 @@
 #include "txn/speculate.h"
 
 enum { NODES = 4, KEYS = 6, KEY_SIZE = 6, VALUES_MAX = 2000, FAULTS = 30, MS = 1000 };
-enum { STORAGE = 7, FAR_US = 40 * MS, FAR_PACE = 40 };
+enum { STORAGE = 7, FAR_US = 40 * MS, FAR_PACE = 40, CACHE_PACE = 15 };
+enum { WARM_UP_US = CACHE_LIST_DELAY_US + 2500 * MS };
 
 struct counter {
     uint64_t acknowledged;
@@ -32,7 +36,7 @@ struct world {
     bool               has_workers;
     bool               is_eager, only_transfers, has_started, is_stale;
     uint64_t           read_pause_us, write_pause_us, range_last, reads;
-    bool               is_global;
+    bool               is_global, has_caches;
     uint64_t           pace;      /* times between faults are so much longer */
     uint64_t           successor; /* next leaseholder; 0: ranges change at random */
     int                faults_left;
@@ -130,6 +134,8 @@ static status get_counter(struct txn *t, struct arena *a, uint64_t number, bool 
 
 static void read_some(struct world *w, struct env *env, struct txn *t, struct arena *a)
 {
+    hlc_ts  *reads[3];
+    size_t   done = 0;
     uint64_t before[KEYS], count = w->only_transfers ? 1 : 1 + env_rand_below(env, 3);
 
     for (size_t i = 0; i < KEYS; i++)
@@ -146,7 +152,9 @@ static void read_some(struct world *w, struct env *env, struct txn *t, struct ar
         }
         w->reads++;
         w->is_stale |= value < before[number];
-        c->last_read[value] = MAX(c->last_read[value], txn_read_ts(t));
+        reads[done++] = &c->last_read[value];
+        for (size_t i = 0; i < done; i++) /* a refresh has moved the earlier ones */
+            *reads[i] = MAX(*reads[i], txn_read_ts(t));
         if (count > 1)
             st_clear(env_sleep_us(env, env_rand_below(env, w->read_pause_us)));
     }
@@ -210,6 +218,8 @@ static void serve(struct cluster_node *n)
                            .read_lease_bugs = w->bugs};
 
     assert_st_ok(kv_open(n->env, &o, &w->kv[n->id]));
+    if (w->has_caches)
+        assert_st_ok(kv_start_row_cache(w->kv[n->id]));
     assert_st_ok(txn_system_new(n->env, n->clock, w->kv[n->id], &w->txns[n->id]));
     assert_st_ok(env_spawn(n->env, "writer", writer_main, n, NULL));
     kv_plant_fast_bugs(w->kv[n->id], w->fast_bugs);
@@ -304,7 +314,7 @@ static void fault(struct sim *s, void *arg)
         sim_after_us(s, sim_rand_below(s, w->pace * 100 * MS), restart, a);
     } else if (kind < 3) {
         sim_pause(a->machine, sim_rand_below(s, kind == 1 ? w->pace * 20 * MS : 300 * MS));
-    } else if (kind < 7 && w->is_global) {
+    } else if (kind < 7 && (w->is_global || w->has_caches)) {
         sim_isolate(a->machine, true);
     } else if (kind < 9) {
         sim_link_cut(b->machine, a->machine, true);
@@ -362,6 +372,7 @@ static void start(struct world *w, uint64_t seed)
 struct totals {
     uint64_t reads, warnings;
     uint64_t of_workers; /* at all nodes but the first */
+    uint64_t cached;
 };
 
 static struct totals totals_of(const struct world *w)
@@ -372,6 +383,7 @@ static struct totals totals_of(const struct world *w)
         if (!w->c.nodes[i].is_ready)
             continue;
         sum.reads += kv_read_lease_reads(w->kv[i]);
+        sum.cached += kv_row_cache_reads(w->kv[i]);
         sum.warnings += kv_read_lease_invalidations(w->kv[i]);
         sum.of_workers += i > 1 ? txn_worker_reads(w->kv[i]) : 0;
     }
@@ -395,27 +407,31 @@ static bool is_over(void *arg)
     return ((const struct world *)arg)->faults_left == 0;
 }
 
-enum variant { PLAIN, GLOBAL, WORKERS };
+enum variant { PLAIN, GLOBAL, WORKERS, CACHES };
 
 /* With workers, the bugs are of the fast path. */
 static const char *run_seed(uint64_t seed, uint32_t bugs, enum variant variant, uint64_t *served)
 {
     static struct world w;
-    uint64_t            pace = variant == GLOBAL ? FAR_PACE : 1;
+    uint64_t            pace = variant == GLOBAL ? FAR_PACE : variant == CACHES ? CACHE_PACE : 1;
 
     w = (struct world){.bugs = variant == WORKERS ? 0 : bugs,
                        .fast_bugs = variant == WORKERS ? bugs : 0,
                        .has_workers = variant == WORKERS,
                        .is_eager = true,
                        .is_global = variant == GLOBAL,
+                       .has_caches = variant == CACHES,
                        .pace = pace,
                        .only_transfers = seed % 4 == 0,
                        .read_pause_us = pace * (seed % 3 == 0 ? 15 * MS : 2 * MS),
                        .write_pause_us = pace * (seed / 4 % 2 == 0 ? 4 * MS : 40 * MS)};
+    if (w.has_caches) /* evicted rows take a while to return */
+        w.write_pause_us *= 8;
     start(&w, seed);
-    sim_after_us(w.c.sim, 20 * MS, w.only_transfers ? transfer_unheard : fault, &w);
+    sim_after_us(w.c.sim, w.has_caches ? WARM_UP_US : 20 * MS,
+                 w.only_transfers ? transfer_unheard : fault, &w);
     assert_int_equal(sim_run_until(w.c.sim, is_over, &w, pace * 60 * SECOND_US), SIM_DONE);
-    *served += totals_of(&w).reads;
+    *served += w.has_caches ? totals_of(&w).cached : totals_of(&w).reads;
     sim_free(w.c.sim);
     return violation(&w);
 }
@@ -445,6 +461,11 @@ static void global_seeds(void **state)
 {
     (void)state;
     run_seeds(GLOBAL, 8);
+}
+
+static void cache_seeds(UNUSED void **state)
+{
+    run_seeds(CACHES, 8);
 }
 
 static void worker_seeds(UNUSED void **state)
@@ -509,6 +530,77 @@ static void only_where_it_pays(void **state)
     assert_int_equal(run_calm(20 * MS, 40 * MS, false, &reads).warnings, 0);
     /* Thousands of writes a second send invalidations to two followers until the first review. */
     assert_in_range(run_calm(MS, MS, false, &reads).warnings, 1, 1000);
+}
+
+/* ---- the policy of row caches ---- */
+
+static void start_caches(struct world *w, uint64_t write_pause_us)
+{
+    *w = (struct world){
+        .read_pause_us = 10 * MS, .write_pause_us = write_pause_us, .has_caches = true};
+    start(w, 1);
+    (void)sim_run_us(w->c.sim, WARM_UP_US);
+}
+
+static void caches_serve_all_nodes(UNUSED void **state)
+{
+    static struct world w;
+    uint64_t            reads, cached;
+
+    start_caches(&w, 20 * (uint64_t)SECOND_US);
+    reads = w.reads;
+    cached = totals_of(&w).cached;
+    (void)sim_run_us(w.c.sim, 20 * (uint64_t)SECOND_US); /* longer than an entry of the list */
+    /* Three of the four nodes lack the range's lease. */
+    assert_true(totals_of(&w).cached - cached > (w.reads - reads) * 7 / 10);
+    assert_true(totals_of(&w).warnings > 0);
+    sim_free(w.c.sim);
+    assert_null(violation(&w));
+}
+
+struct timed_write {
+    struct world *w;
+    uint64_t      took_us;
+};
+
+/* Writes an index that no node reads, right after a lease transfer. */
+static void write_other_index(struct env *env, void *arg)
+{
+    struct timed_write *x = arg;
+    char                scratch[KEY_SIZE];
+    slice               key = key_of(scratch, 0);
+    uint64_t            from_us = env_mono_us(env);
+    struct txn         *t;
+
+    scratch[KEY_SIZE - 2]++;
+    assert_st_ok(store_transfer_lease(x->w->c.nodes[1].store, RANGE_FIRST, 2));
+    assert_st_ok(txn_begin(x->w->txns[1], NULL, &t));
+    assert_st_ok(txn_put(t, key, SLICE_LIT("row")));
+    assert_st_ok(txn_commit(t));
+    txn_free(t);
+    x->took_us = env_mono_us(env) - from_us;
+}
+
+static void caches_delay_no_other_index(UNUSED void **state)
+{
+    static struct world w;
+    struct timed_write  x = {&w, 0};
+
+    start_caches(&w, 1000 * (uint64_t)SECOND_US);
+    assert_true(totals_of(&w).cached > 0);
+    sim_do(w.c.sim, w.c.nodes[1].machine, write_other_index, &x);
+    assert_in_range(x.took_us, 1, 100 * MS);
+    sim_free(w.c.sim);
+}
+
+static void caches_avoid_writes(UNUSED void **state)
+{
+    static struct world w;
+
+    start_caches(&w, 500 * MS);
+    (void)sim_run_us(w.c.sim, 2 * WARM_UP_US);
+    assert_int_equal(totals_of(&w).cached, 0);
+    sim_free(w.c.sim);
 }
 
 /* ---- large scans ---- */
@@ -623,6 +715,23 @@ static void planted(void **state)
                  "a global write that is acknowledged despite a silent follower", 500);
 }
 
+static bool cache_fails(uint64_t seed, uint32_t bug)
+{
+    uint64_t served = 0;
+
+    return run_seed(seed, bug, CACHES, &served) != NULL;
+}
+
+static void planted_in_caches(UNUSED void **state)
+{
+    test_notices(cache_fails, ROW_CACHE_BUG_NOT_PRESUMED, "cache leases that a new lease ignores",
+                 500);
+    test_notices(cache_fails, ROW_CACHE_BUG_OLD_READS, "an old snapshot that reads newer rows",
+                 500);
+    test_notices(cache_fails, ROW_CACHE_BUG_STALE_FILL, "rows that an invalidation has passed",
+                 500);
+}
+
 static bool worker_fails(uint64_t seed, uint32_t bug)
 {
     uint64_t served = 0;
@@ -653,6 +762,12 @@ int main(void)
         T("workers read under read leases as the store thread does, under faults", worker_seeds),
         T("workers serve most of these reads without the store thread", saves_thread_calls),
         T("planted bugs of workers are noticed", planted_in_workers),
+        T("reads of row caches are linearizable and exact, under faults", cache_seeds),
+        T("row caches serve a table with few writes, also without a replica",
+          caches_serve_all_nodes),
+        T("row caches do not delay other indexes when a lease moves", caches_delay_no_other_index),
+        T("row caches leave out an index with frequent writes", caches_avoid_writes),
+        T("planted bugs of row caches are noticed", planted_in_caches),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

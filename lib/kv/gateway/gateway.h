@@ -8,8 +8,8 @@
  *   and the periodic reports to them
  * - kv_commit.c, kv_resolve.c: one-phase and two-phase commit, and the resolution of prepared parts
  *
- * kv_parallel.h, claims.h, kv/read_lease.h, kv/catalog_lease.h and kv/bulk_protocol.h list the
- * other files. */
+ * kv_parallel.h, claims.h, kv/read_lease.h, kv/row_cache.h, kv/catalog_lease.h and
+ * kv/bulk_protocol.h list the other files. */
 #ifndef LINERA_KV_GATEWAY_GATEWAY_H
 #define LINERA_KV_GATEWAY_GATEWAY_H
 
@@ -32,7 +32,10 @@ struct lock_request {
 #define FOLLOWER_METRICS(X)                                                                        \
     X(COUNTER, reads, "linera_loan_reads_total", "Reads that this node has served as a follower.") \
     X(COUNTER, renewals, "linera_loan_renewals_total",                                             \
-      "Calls that acquired or renewed a read lease.")
+      "Calls that acquired or renewed a read lease.")                                              \
+    X(COUNTER, cache_reads, "linera_row_cache_reads_total",                                        \
+      "Reads and refreshes that this node has served from its row cache.")                         \
+    X(GAUGE, cache_size, "linera_row_cache_bytes", "Memory of the rows in this node's row cache.")
 
 struct follower_metrics {
     FOLLOWER_METRICS(METRIC_FIELD)
@@ -86,8 +89,10 @@ struct kv {
     struct umap     grantors;  /* by node */
     struct env_cond grants_changed;
 
-    struct catalog_leases *leases;   /* NULL: a single node */
-    struct follower_state *follower; /* NULL: this node has never requested a read lease */
+    struct catalog_leases *leases;    /* NULL: a single node */
+    struct follower_state *follower;  /* NULL: this node has never requested a read lease */
+    struct row_cache      *row_cache; /* NULL: it was not started */
+    struct env_cond        cache_list_wanted;
 
     struct follower_metrics     follower_metrics;
     struct remote_read_counters remote_reads;
@@ -181,6 +186,8 @@ void routes_free(struct kv *kv);
 
 /* The error for a response that does not match the request. */
 status ask_malformed(const struct ask *q) MUST_CHECK;
+/* Take the results of a scan from the response. Errors as ask_malformed(). */
+status take_rows(const struct ask *q, struct kv_scan *scan) MUST_CHECK;
 /* The error for lost locks: another transaction may have held one of them. */
 status locks_were_lost(void) MUST_CHECK;
 
@@ -243,6 +250,18 @@ size_t follower_long_renewals(const struct kv *kv);
 void MAY_YIELD follower_stop(struct kv *kv);
 /* No background fiber may be running. */
 void           follower_free(struct kv *kv);
+
+/* ---- row_cache.c ---- */
+
+/* As read_lease_get() and read_lease_scan(), from the row cache. */
+bool MAY_YIELD row_cache_get(struct kv *kv, const struct kv_read *read, slice key, struct arena *a,
+                             struct engine_value *out);
+bool MAY_YIELD row_cache_scan(struct kv *kv, const struct kv_read *read, struct kv_scan *scan);
+/* Before a refresh begins, remove the spans that the cache shows to be unchanged. */
+void           row_cache_refresh(struct kv *kv, struct refresh *r);
+/* Call while the store still serves requests. */
+void MAY_YIELD row_cache_stop(struct kv *kv);
+void           row_cache_free(struct kv *kv);
 
 /* ---- clocks.c ---- */
 

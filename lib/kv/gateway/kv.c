@@ -89,7 +89,7 @@ status kv_get(struct kv *kv, struct kv_txn *t, struct kv_read *read, slice key, 
 
 /* ---- scans ---- */
 
-static status take_rows(const struct ask *q, struct kv_scan *scan)
+status take_rows(const struct ask *q, struct kv_scan *scan)
 {
     const Kv__Rows *rows = q->answer->rows;
 

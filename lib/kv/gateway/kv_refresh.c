@@ -147,6 +147,7 @@ static status refresh_all(struct kv *kv, struct refresh *r)
     status st;
 
     DASSERT(r->from <= r->to);
+    row_cache_refresh(kv, r);
     st = local_refresh(kv->store, r, &moved);
     if (st_ok(st) && !refresh_is_done(r))
         st = r->count - r->at > 1 ? refresh_groups(kv, r) : refresh_in_order(kv, r);

@@ -35,6 +35,7 @@ static void gateway_free(struct kv *kv)
 {
     leases_free(kv);
     follower_free(kv);
+    row_cache_free(kv);
     routes_free(kv);
     grants_free(kv);
     umap_deinit(&kv->reportees);
@@ -101,6 +102,7 @@ void kv_close(struct kv *kv)
         metrics_remove(kv->registry, &kv->follower_metrics);
         metrics_remove(kv->registry, &kv->lock_metrics);
     }
+    row_cache_stop(kv);
     background_stop(&kv->background);
     local_stop(kv->store); /* first, since its requests start fibers here */
     if (kv->upkeep != NULL)

@@ -690,16 +690,36 @@ static bool note_global(struct kv_txn *t, bool is_served)
     return is_served;
 }
 
+/* Workers read a replica themselves, but only the store thread reads the row cache. */
+static bool has_workers(const struct kv *kv)
+{
+    return kv->workers[1] != NULL;
+}
+
+/* For a read that the row cache has served after the replica could not. */
+static bool note_cached(struct kv_txn *t, uint64_t leasable_reads)
+{
+    t->leasable_reads = leasable_reads;
+    return true;
+}
+
 bool read_lease_get(struct kv *kv, struct kv_txn *t, const struct kv_read *read, slice key,
                     uint64_t hash, struct arena *a, struct engine_value *out)
 {
     struct reading r = {.request.read = *read};
+    uint64_t       leasable_reads = t->leasable_reads;
+    bool           prefers_replica = has_workers(kv);
 
     if (global_set_has_key(t->global, key))
         return note_global(t, gateway_global_get(kv, read, key, a, out));
-    return begin_reading(kv, t, key, key, &r) &&
-           local_follower_get(kv->store, &r.request, key, hash, a, out) &&
-           end_reading(kv, &r, out->found && out->ts > read->ts);
+    if (!prefers_replica && row_cache_get(kv, read, key, a, out))
+        return true;
+    if (begin_reading(kv, t, key, key, &r) &&
+        local_follower_get(kv->store, &r.request, key, hash, a, out) &&
+        end_reading(kv, &r, out->found && out->ts > read->ts))
+        return true;
+    return prefers_replica && row_cache_get(kv, read, key, a, out) &&
+           note_cached(t, leasable_reads);
 }
 
 /* A large batch is demand enough for a lease. It waits for the renewal, which takes the same round
@@ -723,14 +743,12 @@ static bool MAY_YIELD await_lease(struct kv *kv, const struct kv_txn *t, const s
     return true;
 }
 
-bool read_lease_scan(struct kv *kv, struct kv_txn *t, const struct kv_read *read,
-                     struct kv_scan *scan)
+static bool MAY_YIELD scan_replica(struct kv *kv, struct kv_txn *t, const struct kv_read *read,
+                                   struct kv_scan *scan)
 {
     struct reading     r = {.request.read = *read};
     struct read_lease *b;
 
-    if (global_set_has_key(t->global, scan->start))
-        return note_global(t, gateway_global_scan(kv, read, scan));
     if (!read->untracked && !read->as_of &&
         KNOB_REACHED(scan_rows_wanted(scan), WORKER_SNAPSHOT_ROWS_MIN) &&
         !await_lease(kv, t, &r, scan->start))
@@ -746,6 +764,20 @@ bool read_lease_scan(struct kv *kv, struct kv_txn *t, const struct kv_read *read
         b->reads += (scan->ended == KV_SCAN_LIMIT ? scan_rows_wanted(scan) : scan->row_count) /
                     ROWS_PER_READ;
     return true;
+}
+
+/* A replica serves a large scan in column blocks. */
+bool read_lease_scan(struct kv *kv, struct kv_txn *t, const struct kv_read *read,
+                     struct kv_scan *scan)
+{
+    uint64_t leasable_reads = t->leasable_reads;
+    bool     prefers_replica = has_workers(kv) || scan->block_rows_max > 0;
+
+    if (global_set_has_key(t->global, scan->start))
+        return note_global(t, gateway_global_scan(kv, read, scan));
+    if ((!prefers_replica && row_cache_scan(kv, read, scan)) || scan_replica(kv, t, read, scan))
+        return true;
+    return prefers_replica && row_cache_scan(kv, read, scan) && note_cached(t, leasable_reads);
 }
 
 bool gateway_read_lease_terms(struct kv *kv, slice key, struct fast_terms *out)

@@ -229,6 +229,7 @@ static status serve_write(struct served *s)
     if (clears.size > 0 || !slice_eq(s->span.end, pb_slice(s->q->end)))
         return malformed("writes that its permit does not cover");
     TRY_RETURN(write_file(s, file));
+    TRY_RETURN(read_leases_outlast_caches(s->store, s->span));
     /* No latch has kept their timestamp from being closed. Later closed-timestamp updates have a
      * Raft index that includes them. */
     s->answer->ts = s->store->closing.highest;
@@ -311,7 +312,7 @@ static status serve_clear(struct served *s)
     TRY_RETURN(latches_acquire(latches, &latch));
     st = clear_span(s, s->span.start, s->span.end);
     latches_release(latches, &latch);
-    return st;
+    return st_ok(st) ? read_leases_outlast_caches(s->store, s->span) : st;
 }
 
 /* Find the lease, and wait until the span latches of the request's keys are restored. */

@@ -154,6 +154,7 @@ struct kv_store {
     size_t                 read_lease_count;
     struct list            presumed; /* read leases presumed for new range leases, oldest first */
     struct umap            global;   /* storage id -> uint64_t: when its global mark expires */
+    struct cache_grants   *caches;   /* NULL: the cluster has no row caches */
     struct grantor_metrics metrics;
     struct metrics        *registry; /* where they are registered; may be NULL */
 
@@ -405,12 +406,29 @@ status MAY_YIELD read_leases_invalidate(void *ctx, const struct latch *latch, hl
 /* No write may be running. */
 void read_leases_free(struct kv_store *store);
 
-/* The handler of RPC_LOAN; `ctx` is the store. */
-rpc_call_fn      read_lease_serve;
+/* The span was written without an invalidation. End its cache leases, and wait until they have
+ * expired. CANCELLED. */
+status MAY_YIELD read_leases_outlast_caches(struct kv_store *store, struct kv_span span) MUST_CHECK;
+
 /* Serve an Invalidation, as a follower. */
 status MAY_YIELD invalidation_serve(struct kv_store *store, uint64_t id,
                                     const Linera__ReadLease__Invalidation *m, struct arena *a,
                                     Linera__ReadLease__Answer *out) MUST_CHECK;
+
+/* ---- cache_grants.c ---- */
+
+/* Invariant 3 of kv/row_cache.h, for a range lease that begins. Does not yield. */
+void             caches_presume(struct kv_store *store, slice start, slice end);
+/* A batch that this store did not propose was applied here. */
+void             caches_note_applied(struct kv_store *store, slice encoded_batch);
+/* Count a write, and wait until no cache lease on its keys is presumed. CANCELLED. */
+status MAY_YIELD caches_admit_write(struct kv_store *store, const struct latch *latch) MUST_CHECK;
+/* A running count of this store's writes to the key's index, which may include other indexes. */
+uint32_t         caches_count_writes(struct kv_store *store, slice key);
+/* Serve a request for the cache list. *until_us is as in the response. Errors as eval_commit(). */
+status MAY_YIELD caches_list_index(struct kv_store *store, slice index, uint64_t *until_us)
+    MUST_CHECK;
+void caches_free(struct kv_store *store);
 
 /* ---- global_write.c ---- */
 

@@ -34,6 +34,7 @@ void notify_system_writes(struct kv_store *store, slice encoded)
 static void on_applied(void *ctx, slice encoded_batch)
 {
     notify_system_writes(ctx, encoded_batch);
+    caches_note_applied(ctx, encoded_batch);
 }
 
 static void on_lease_begins(void *ctx, const struct lease_event *e)
@@ -47,6 +48,7 @@ static void on_lease_begins(void *ctx, const struct lease_event *e)
         announce_lease(store, e, true);
         store->closing.highest = hlc_last(store->options.clock);
         read_leases_presume(store, e->start, e->end);
+        caches_presume(store, e->start, e->end);
     }
     if (slice_cmp(e->start, slice_make(behind, 1)) < 0 &&
         (e->end.size == 0 || slice_cmp(e->end, slice_make(first, 1)) > 0))
@@ -92,7 +94,7 @@ static const struct service {
     {RPC_KV, &kv__request__descriptor, serve_request},
     {RPC_RANGE_LOOKUP, &kv__lookup__descriptor, serve_lookup},
     {RPC_LOCK_HOLDERS, &linera__holders__request__descriptor, local_serve_holders},
-    {RPC_LOAN, &linera__read_lease__request__descriptor, read_lease_serve},
+    {RPC_LOAN, &linera__read_lease__request__descriptor, local_serve_read_lease},
     {RPC_FEED, &linera__feed__request__descriptor, local_serve_feed},
 };
 
@@ -225,6 +227,7 @@ void local_close(struct kv_store *store)
     meta_index_close(store->meta_index);
     bulk_expire_permits(store, 0);
     read_leases_free(store);
+    caches_free(store);
     global_forget(store, UINT64_MAX);
     umap_deinit(&store->global);
     leases_granted_free(store);

@@ -76,6 +76,13 @@ status invalidation_serve(struct kv_store *store, uint64_t id,
 
     if (!is_well_formed(m))
         return status_new(ST_PROTOCOL_VIOLATION, "a read lease invalidation is malformed");
+    if (m->evicts) { /* the row cache records no reads, but serves none above the clock */
+        gateway_evict(store->gateway, id, m);
+        out->ts = read_lease_has_bug(&store->options, READ_LEASE_BUG_NO_PUSH)
+                      ? m->ts
+                      : MAX(m->ts, hlc_last(store->options.clock) + 1);
+        return STATUS_OK;
+    }
     gateway_invalidate(store->gateway, id, m);
     latch.points = ARENA_ARRAY(a, struct latch_point, m->n_keys + 1);
     for (; latch.point_count < m->n_keys; latch.point_count++) {

@@ -2,6 +2,7 @@
 #include "base/assert.h"
 #include "kv/util/fan_out.h"
 #include "kv/read_lease.h"
+#include "kv/row_cache.h"
 #include "kv/store/eval/eval_internal.h"
 #include "kv/store/kv_store.h"
 #include "rpc/distance.h"
@@ -24,6 +25,7 @@ struct granted_lease {
     uint64_t       until_us;
     hlc_ts         limit;
     bool           is_long;
+    bool           is_cache;  /* kv/row_cache.h; it is long too */
     bool           has_gap;   /* a writer may have sent no invalidation */
     bool           is_broken; /* an invalidation got no response: no renewal, and writers wait */
 };
@@ -97,8 +99,10 @@ void read_leases_presume(struct kv_store *store, slice start, slice end)
         return;
     if (store->evaluator != NULL) /* a lease may begin while the evaluator opens */
         end_expired(store);
-    LIST_FOR_EACH (it, &store->read_leases) /* another leaseholder may have written */
-        CONTAINER_OF(it, struct granted_lease, link)->has_gap = true;
+    LIST_FOR_EACH (it, &store->read_leases) { /* another leaseholder may have written */
+        l = CONTAINER_OF(it, struct granted_lease, link);
+        l->has_gap |= key_is_below(l->span.start, end) && key_is_below(start, l->span.end);
+    }
     l = lease_new(store, 0, start, end);
     l->is_broken = true;
     extend(store, l, store->options.grace_us);
@@ -158,6 +162,7 @@ static void invalidation_init(struct invalidation *w, const struct granted_lease
     w->m.serial = latch->serial;
     w->m.txn_id = latch->txn_id;
     w->m.ts = ts;
+    w->m.evicts = l->is_cache;
     put_keys_in(w, latch, l->span);
 }
 
@@ -250,6 +255,8 @@ status read_leases_invalidate(void *ctx, const struct latch *latch, hlc_ts *ts)
     uint64_t         until_us, now_us;
 
     ASSERT(latch->serial != 0 && latch->ts == 0); /* it is held, and has no timestamp yet */
+    if (store->caches != NULL)
+        TRY_RETURN(caches_admit_write(store, latch));
     if (UNLIKELY(umap_count(&store->global) > 0))
         TRY_RETURN(global_outlast_read_leases(store, latch, ts));
     if (LIKELY(store->read_lease_count == 0 && list_empty(&store->presumed)))
@@ -267,7 +274,38 @@ status read_leases_invalidate(void *ctx, const struct latch *latch, hlc_ts *ts)
     return STATUS_OK;
 }
 
+status read_leases_outlast_caches(struct kv_store *store, struct kv_span span)
+{
+    uint64_t until_us = 0, now_us;
+
+    if (store->caches == NULL)
+        return STATUS_OK;
+    TRY_RETURN(caches_admit_write(store, &(struct latch){.spans = &span, .span_count = 1}));
+    LIST_FOR_EACH (it, &store->read_leases) {
+        struct granted_lease *l = CONTAINER_OF(it, struct granted_lease, link);
+
+        if (l->is_cache && key_is_below(l->span.start, span.end) &&
+            key_is_below(span.start, l->span.end)) {
+            l->is_broken = true;
+            until_us = MAX(until_us, l->until_us);
+        }
+    }
+    while ((now_us = env_mono_us(store->env)) < until_us)
+        TRY_RETURN(env_pause_us(store->env, SPAN_EXPIRY, until_us - now_us));
+    return STATUS_OK;
+}
+
 /* ---- granting ---- */
+
+/* So that cache leases do not take the place of short ones. */
+static size_t short_lease_count(const struct kv_store *store)
+{
+    size_t count = 0;
+
+    LIST_FOR_EACH (it, &store->read_leases)
+        count += !CONTAINER_OF(it, struct granted_lease, link)->is_long;
+    return count;
+}
 
 /* NULL: it is refused. */
 static struct granted_lease *begin_or_renew(struct kv_store *store, uint64_t node, uint64_t id,
@@ -283,7 +321,8 @@ static struct granted_lease *begin_or_renew(struct kv_store *store, uint64_t nod
                    ? l
                    : NULL;
     end_expired(store);
-    if (store->read_lease_count >= (is_long ? LONG_LEASES_MAX : LEASES_MAX))
+    if (store->read_lease_count >= LONG_LEASES_MAX ||
+        (!is_long && short_lease_count(store) >= LEASES_MAX))
         return NULL;
     l = lease_new(store, node, span.start, span.end);
     l->id = id;
@@ -321,8 +360,59 @@ static void grant(struct kv_store *store, uint64_t node, uint64_t id, struct kv_
     out->certain_from = e->certain_from;
 }
 
-status read_lease_serve(void *ctx, const struct rpc_peer *from, const ProtobufCMessage *request,
-                        struct arena *a, ProtobufCMessage **answer)
+/* Returns the limit; 0: the lease is refused. A cache cannot catch up with a write that it has
+ * missed, so its lease ends with a gap. */
+static hlc_ts grant_to_cache(struct kv_store *store, uint64_t node, uint64_t id,
+                             struct kv_span span, bool begins)
+{
+    struct granted_lease *l = lease_find(store, node, id);
+
+    if (begins != (l == NULL) || (l != NULL && (!l->is_cache || l->has_gap || l->is_broken)) ||
+        (l = begin_or_renew(store, node, id, span, true)) == NULL)
+        return 0;
+    l->is_cache = true;
+    l->has_gap = false;
+    extend(store, l, cache_lease_us(&store->options));
+    return l->limit;
+}
+
+static bool is_span(struct kv_span span)
+{
+    return slice_cmp(span.start, span.end) < 0 &&
+           MAX(span.start.size, span.end.size) <= ENGINE_KEY_SIZE_MAX;
+}
+
+static status serve_cache(struct kv_store *store, uint64_t node,
+                          const Linera__ReadLease__Request *q, struct arena *a,
+                          Linera__ReadLease__Answer *out)
+{
+    struct kv_span     span;
+    struct range_lease lease;
+
+    if (store->caches == NULL)
+        return status_new(ST_FEATURE_NOT_SUPPORTED, "this node supports no row caches");
+    if (q->cache == NULL)
+        return key_group(pb_slice(q->listed_index)).size == q->listed_index.len
+                   ? caches_list_index(store, pb_slice(q->listed_index), &out->listed_until_us)
+                   : status_new(ST_PROTOCOL_VIOLATION, "a cache list request names no index");
+    span = (struct kv_span){pb_slice(q->cache->start), pb_slice(q->cache->end)};
+    if (!is_span(span))
+        return status_new(ST_PROTOCOL_VIOLATION, "a cache lease request has no span");
+    if (!find_here(store, span.start, &lease))
+        return STATUS_OK;
+    if (span_ends_before(lease.end, span.end))
+        span.end = arena_copy(a, lease.end);
+    else if (q->id != 0)
+        out->ts = grant_to_cache(store, node, q->id, span, q->cache->begins);
+    out->end = pb_bytes(span.end);
+    out->writes = caches_count_writes(store, span.start);
+    return q->cache->wants_size ? eval_span_size(store->evaluator, span.start, span.end, &out->size)
+                                : STATUS_OK;
+}
+
+status local_serve_read_lease(void *ctx, const struct rpc_peer *from,
+                              const ProtobufCMessage *request, struct arena *a,
+                              ProtobufCMessage **answer)
 {
     const Linera__ReadLease__Request *q = (const Linera__ReadLease__Request *)request;
     Linera__ReadLease__Answer        *out = ARENA_NEW(a, Linera__ReadLease__Answer);
@@ -332,10 +422,11 @@ status read_lease_serve(void *ctx, const struct rpc_peer *from, const ProtobufCM
     *answer = &out->base;
     if (q->invalidation != NULL)
         return invalidation_serve(ctx, q->id, q->invalidation, a, out);
+    if (q->cache != NULL || q->listed_index.len > 0)
+        return serve_cache(ctx, from->node_id, q, a, out);
     if (q->acquire != NULL)
         span = (struct kv_span){pb_slice(q->acquire->start), pb_slice(q->acquire->end)};
-    if (slice_cmp(span.start, span.end) >= 0 ||
-        MAX(span.start.size, span.end.size) > ENGINE_KEY_SIZE_MAX)
+    if (!is_span(span))
         return status_new(ST_PROTOCOL_VIOLATION, "a read lease request has no span");
     if (q->acquire->long_us > long_read_lease_max_us(&((struct kv_store *)ctx)->options))
         return status_new(ST_PROTOCOL_VIOLATION,
