@@ -30,4 +30,33 @@ status MAY_YIELD kv_try_batch(struct kv *kv, struct kv_txn *t, const struct kv_r
                               struct kv_item *const *items, size_t count, struct arena *a)
     MUST_CHECK;
 
+/* ---- index entries with their rows ---- */
+
+enum { KV_FETCH_ROWS_MAX = 32 };
+
+struct kv_fetched {
+    slice               key;
+    struct engine_value version;
+};
+
+/* Asks a remote store that returns index entries to read their rows too, if it leads them. The
+ * store may omit any row. A wrong description only makes it read the wrong keys. */
+struct kv_fetch {
+    /* A row's key is `prefix`, followed by the entry's key from `offset` on. With `offset` 0, it is
+     * followed by the sized string that begins the entry's value. */
+    slice              prefix;
+    size_t             offset;
+    size_t             rows_max; /* of the first entries */
+    /* Results, in the arena of the read. Each is as from kv_get() with the same timestamps. */
+    struct kv_fetched *rows;
+    size_t             count;
+};
+
+/* As kv_get() and kv_scan(), with `fetch` or NULL. A fetch needs the arena `a`. */
+status MAY_YIELD kv_get_and_fetch(struct kv *kv, struct kv_txn *t, struct kv_read *read, slice key,
+                                  uint64_t hash, struct arena *a, struct engine_value *out,
+                                  struct kv_fetch *fetch) MUST_CHECK;
+status MAY_YIELD kv_scan_and_fetch(struct kv *kv, struct kv_txn *t, struct kv_read *read,
+                                   struct kv_scan *scan, struct kv_fetch *fetch) MUST_CHECK;
+
 #endif

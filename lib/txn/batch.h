@@ -68,6 +68,16 @@ enum { TXN_PREVIEW_ROWS_MAX = 32 };
 status MAY_YIELD txn_preview(struct txn *t, slice key, struct txn_preview *rows, size_t *count)
     MUST_CHECK;
 
+/* An index lookup takes one round trip if the entries' leaseholder also leads their rows.
+ * `row_prefix` and `offset` describe the keys of the rows, as in struct kv_fetch.
+ *
+ * txn_get_entry() is txn_get() for an entry of a unique index, whose row will be read next.
+ * txn_cursor_expect_rows() declares the same for the first `count` entries of a cursor that has not
+ * been read yet. `row_prefix` must outlive the cursor. */
+status MAY_YIELD txn_get_entry(struct txn *t, slice key, slice row_prefix, struct arena *a,
+                               slice *value, bool *found) MUST_CHECK;
+void txn_cursor_expect_rows(struct txn_cursor *c, slice row_prefix, size_t offset, size_t count);
+
 /* Peek at the stored row `ahead` positions after the cursor's next one. False: the cursor has not
  * fetched that many. Own writes are ignored. */
 bool txn_cursor_preview(const struct txn_cursor *c, size_t ahead, struct txn_preview *out);

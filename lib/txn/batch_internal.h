@@ -59,8 +59,12 @@ bool             prefetch_has_lock(struct txn *t, slice key, enum lock_strength 
 /* Cache a remote store's response to a single request. */
 void prefetch_keep_lock(struct txn *t, const struct kv_lock *l);
 void prefetch_keep_get(struct txn *t, slice key, uint64_t hash, const struct engine_value *v);
+/* `fetch`, if the rows that it asks for can be cached after this read; else NULL. */
+struct kv_fetch *prefetch_allow(const struct txn *t, const struct kv_read *read,
+                                struct kv_fetch *fetch);
+void             prefetch_keep_fetched(struct txn *t, const struct kv_fetch *fetch);
 /* The locks from `stage` on are being released. */
-void prefetch_unlock(struct txn *t, uint32_t stage);
+void             prefetch_unlock(struct txn *t, uint32_t stage);
 
 /* ---- defer.c ---- */
 

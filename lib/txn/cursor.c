@@ -246,6 +246,23 @@ static void note_batch(struct txn_cursor *c)
         readset_add_span(t->recorded, start, end);
 }
 
+void txn_cursor_expect_rows(struct txn_cursor *c, slice row_prefix, size_t offset, size_t count)
+{
+    c->rows_wanted = (struct kv_fetch){
+        .prefix = row_prefix, .offset = offset, .rows_max = MIN(count, (size_t)KV_FETCH_ROWS_MAX)};
+}
+
+static status scan_and_fetch(struct txn_cursor *c, struct kv_read *read)
+{
+    struct txn      *t = c->txn;
+    struct kv_fetch *wanted = prefetch_allow(t, read, &c->rows_wanted);
+
+    TRY_RETURN(txn_fail(t, kv_scan_and_fetch(t->system->kv, &t->kv, read, &c->scan, wanted)));
+    if (wanted != NULL)
+        prefetch_keep_fetched(t, wanted);
+    return STATUS_OK;
+}
+
 static status scan_at_read_ts(struct txn_cursor *c)
 {
     struct txn    *t = c->txn;
@@ -260,7 +277,7 @@ static status scan_at_read_ts(struct txn_cursor *c)
         read.ts = cursor_ts(c);
         read.limit = moves ? t->limit_ts : c->limit;
         if (!is_known)
-            TRY_RETURN(txn_fail(t, kv_scan(t->system->kv, &t->kv, &read, &c->scan)));
+            TRY_RETURN(scan_and_fetch(c, &read));
         if (c->scan.ended != KV_SCAN_UNCERTAIN)
             return STATUS_OK;
         if (!moves)
@@ -352,6 +369,7 @@ static status ask_store(struct txn_cursor *c)
         .arena = c->rows,
     };
     TRY_RETURN(c->is_current ? scan_current(c) : scan_at_read_ts(c));
+    c->rows_wanted.prefix = SLICE_EMPTY;
     if (UNLIKELY(c->scan.row_count > c->batch_rows)) {
         c->fetched = c->scan;
         c->fetched_ts = cursor_ts(c);

@@ -590,6 +590,22 @@ void prefetch_keep_get(struct txn *t, slice key, uint64_t hash, const struct eng
     w->snapshot = t->kv.snapshot;
 }
 
+struct kv_fetch *prefetch_allow(const struct txn *t, const struct kv_read *read,
+                                struct kv_fetch *fetch)
+{
+    fetch->count = 0;
+    return fetch->prefix.size > 0 && t->can_batch && !read->untracked && !speculates(t) &&
+                   read->ts == t->read_ts && read->limit == t->limit_ts
+               ? fetch
+               : NULL;
+}
+
+void prefetch_keep_fetched(struct txn *t, const struct kv_fetch *fetch)
+{
+    for (const struct kv_fetched *row = fetch->rows; row < fetch->rows + fetch->count; row++)
+        prefetch_keep_get(t, row->key, key_hash(row->key), &row->version);
+}
+
 /* Entries are not ordered by stage, so this checks all of them. */
 static void forget_locks(struct generation *g, uint32_t stage)
 {

@@ -177,10 +177,11 @@ bool txn_is_unstored(const struct txn *t, slice start, slice end)
 }
 
 static status get_version(struct txn *t, struct kv_read *read, slice key, uint64_t hash,
-                          struct arena *a, struct engine_value *out)
+                          slice row_prefix, struct arena *a, struct engine_value *out)
 {
-    uint64_t round_trips;
-    bool     is_known = false;
+    struct kv_fetch fetch = {.prefix = row_prefix, .rows_max = 1};
+    uint64_t        round_trips;
+    bool            is_known = false;
 
     if (UNLIKELY(read->untracked) && txn_is_unstored(t, key, key)) {
         *out = (struct engine_value){0};
@@ -195,21 +196,25 @@ static status get_version(struct txn *t, struct kv_read *read, slice key, uint64
     round_trips = t->kv.round_trips;
     read->ts = t->read_ts;
     read->limit = t->limit_ts;
-    TRY_RETURN(txn_fail(t, kv_get(t->system->kv, &t->kv, read, key, hash, a, out)));
-    if (UNLIKELY(t->kv.round_trips != round_trips) && t->can_batch && a != NULL)
+    TRY_RETURN(txn_fail(
+        t, kv_get_and_fetch(t->system->kv, &t->kv, read, key, hash, a, out,
+                            row_prefix.size > 0 ? prefetch_allow(t, read, &fetch) : NULL)));
+    if (UNLIKELY(t->kv.round_trips != round_trips) && t->can_batch && a != NULL) {
         prefetch_keep_get(t, key, hash, out);
+        prefetch_keep_fetched(t, &fetch);
+    }
     return STATUS_OK;
 }
 
-static status get_stored(struct txn *t, slice key, bool notes_row, struct arena *a, slice *value,
-                         bool *found)
+static status get_stored(struct txn *t, slice key, slice row_prefix, bool notes_row,
+                         struct arena *a, slice *value, bool *found)
 {
     struct kv_read      read = {.untracked = txn_is_private(t, key), .as_of = t->as_of};
     struct engine_value v;
     uint64_t            hash = key_hash(key);
 
     for (;;) {
-        TRY_RETURN(get_version(t, &read, key, hash, a, &v));
+        TRY_RETURN(get_version(t, &read, key, hash, row_prefix, a, &v));
         if (!v.found || v.ts <= t->read_ts)
             break;
         /* Uncertain: the version may precede this read in real time. */
@@ -225,8 +230,8 @@ static status get_stored(struct txn *t, slice key, bool notes_row, struct arena 
     return STATUS_OK;
 }
 
-static status get(struct txn *t, slice key, bool notes_row, struct arena *a, slice *value,
-                  bool *found)
+static status get(struct txn *t, slice key, slice row_prefix, bool notes_row, struct arena *a,
+                  slice *value, bool *found)
 {
     struct own_write own;
 
@@ -240,14 +245,20 @@ static status get(struct txn *t, slice key, bool notes_row, struct arena *a, sli
             return STATUS_OK;
         }
     }
-    return get_stored(t, key, notes_row, a, value, found);
+    return get_stored(t, key, row_prefix, notes_row, a, value, found);
+}
+
+status txn_get_entry(struct txn *t, slice key, slice row_prefix, struct arena *a, slice *value,
+                     bool *found)
+{
+    TRY_RETURN(get(t, key, row_prefix, true, a, value, found));
+    t->usage.read_bytes += key.size + (*found ? value->size : 0);
+    return STATUS_OK;
 }
 
 status txn_get(struct txn *t, slice key, struct arena *a, slice *value, bool *found)
 {
-    TRY_RETURN(get(t, key, true, a, value, found));
-    t->usage.read_bytes += key.size + (*found ? value->size : 0);
-    return STATUS_OK;
+    return txn_get_entry(t, key, SLICE_EMPTY, a, value, found);
 }
 
 struct txn_usage txn_usage(const struct txn *t)
@@ -259,7 +270,7 @@ status txn_find_key(struct txn *t, slice key, struct arena *a, bool *found)
 {
     slice value;
 
-    return get(t, key, t->isolation != TXN_SERIALIZABLE, a, &value, found);
+    return get(t, key, SLICE_EMPTY, t->isolation != TXN_SERIALIZABLE, a, &value, found);
 }
 
 status txn_require_unseen(struct txn *t, const struct kv_lock *l)

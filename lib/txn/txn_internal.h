@@ -7,6 +7,7 @@
 
 #include "base/list.h"
 #include "env/worker.h"
+#include "kv/batch.h"
 #include "kv/kv.h"
 #include "txn/authors.h"
 #include "txn/buffer.h"
@@ -220,6 +221,7 @@ struct txn_cursor {
     hlc_ts              ts; /* READ COMMITTED: its own snapshot; else 0, to use the transaction's */
     hlc_ts              limit; /* the uncertainty limit of `ts` */
     size_t              batch_rows;
+    struct kv_fetch     rows_wanted; /* with the first batch; an empty prefix: none */
     size_t              block_rows;  /* rows that the next batch may return in block slices */
     bool                keeps_batch; /* txn_cursor_next_block_slice() must not fetch */
     struct kv_scan      scan;

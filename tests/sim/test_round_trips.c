@@ -108,7 +108,8 @@ static void open_world(struct world *w, size_t catalog_at, uint64_t seed, uint32
          "create table t (k int primary key, v int);"
          "create table u (k int primary key, name text unique, v int); create index on u (v);"
          "create sequence s cache 100; create table c (k int default nextval('s') primary key);"
-         "insert into t select i, 0 from generate_series(-100, 0) i");
+         "insert into t select i, 0 from generate_series(-100, 0) i;"
+         "insert into u select i, 'n' || i, i / 4 from generate_series(-1000, -1) i");
     move(w, SLICE_LIT("\005"), 0);
     lab_pass(w->lab, 2 * SECOND_US);
     (void)lead(w, SLICE_LIT("\005"), 2);
@@ -179,6 +180,8 @@ static void statements(size_t catalog_at)
         {"select v from t where k = -1", 0, 1},
         {"select v from t where k = #", 0, 1},
         {"select sum(v) from t", 0, 1},
+        {"select * from u where name = 'n-7'", 0, 1},
+        {"select * from u where v = -7 order by k desc limit 3", 0, 1},
         {"update t set v = v + 1 where k = -2", 1, 2},
         {"insert into t values (#, 0)", 1, 2},
         {"insert into t values (-3, 0) on conflict (k) do update set v = t.v + 1", 1, 2},

@@ -384,34 +384,47 @@ static size_t MAY_YIELD serve_items_here(struct kv *kv, struct kv_txn *t, struct
 
 /* ---- reads ---- */
 
-THREAD_CALL_ARGS(status, kv_get, (struct kv *, kv), (struct kv_txn *, t), (struct kv_read *, read),
-                 (slice, key), (uint64_t, hash), (struct arena *, a), (struct engine_value *, out));
+struct hashed_key {
+    slice    key;
+    uint64_t hash;
+};
+
+static status get_hashed(struct kv *kv, struct kv_txn *t, struct kv_read *read, struct hashed_key k,
+                         struct arena *a, struct engine_value *out, struct kv_fetch *fetch)
+{
+    return kv_get_and_fetch(kv, t, read, k.key, k.hash, a, out, fetch);
+}
+
+THREAD_CALL_ARGS(status, get_hashed, (struct kv *, kv), (struct kv_txn *, t),
+                 (struct kv_read *, read), (struct hashed_key, k), (struct arena *, a),
+                 (struct engine_value *, out), (struct kv_fetch *, fetch));
 
 status dispatch_get(struct kv *kv, struct kv_txn *t, struct kv_read *read, slice key, uint64_t hash,
-                    struct arena *a, struct engine_value *out)
+                    struct arena *a, struct engine_value *out, struct kv_fetch *fetch)
 {
-    struct kv_get_args x = {kv, NULL, read, key, hash, a, out, STATUS_OK};
+    struct get_hashed_args x = {kv, NULL, read, {key, hash}, a, out, fetch, STATUS_OK};
 
     fill_read(t, read);
     if (gets_here(kv, t, read, key, hash, a, out))
         return STATUS_OK;
     x.t = proxy_of(kv, t);
-    request(t, kv_get_run, &x, &x.a);
+    request(t, get_hashed_run, &x, &x.a);
     return x.result;
 }
 
-THREAD_CALL_ARGS(status, kv_scan, (struct kv *, kv), (struct kv_txn *, t), (struct kv_read *, read),
-                 (struct kv_scan *, scan));
+THREAD_CALL_ARGS(status, kv_scan_and_fetch, (struct kv *, kv), (struct kv_txn *, t),
+                 (struct kv_read *, read), (struct kv_scan *, scan), (struct kv_fetch *, fetch));
 
-status dispatch_scan(struct kv *kv, struct kv_txn *t, struct kv_read *read, struct kv_scan *scan)
+status dispatch_scan(struct kv *kv, struct kv_txn *t, struct kv_read *read, struct kv_scan *scan,
+                     struct kv_fetch *fetch)
 {
-    struct kv_scan_args x = {kv, NULL, read, scan, STATUS_OK};
+    struct kv_scan_and_fetch_args x = {kv, NULL, read, scan, fetch, STATUS_OK};
 
     fill_read(t, read);
     if (scans_here(kv, t, read, scan))
         return STATUS_OK;
     x.t = proxy_of(kv, t);
-    request(t, kv_scan_run, &x, &scan->arena);
+    request(t, kv_scan_and_fetch_run, &x, &scan->arena);
     return x.result;
 }
 

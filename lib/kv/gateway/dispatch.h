@@ -14,13 +14,15 @@
 #define LINERA_KV_GATEWAY_DISPATCH_H
 
 #include "env/worker.h"
+#include "kv/batch.h"
 #include "kv/bulk.h"
 #include "kv/forwarding.h"
 
 status MAY_YIELD dispatch_get(struct kv *kv, struct kv_txn *t, struct kv_read *read, slice key,
-                              uint64_t hash, struct arena *a, struct engine_value *out) MUST_CHECK;
+                              uint64_t hash, struct arena *a, struct engine_value *out,
+                              struct kv_fetch *fetch) MUST_CHECK;
 status MAY_YIELD dispatch_scan(struct kv *kv, struct kv_txn *t, struct kv_read *read,
-                               struct kv_scan *scan) MUST_CHECK;
+                               struct kv_scan *scan, struct kv_fetch *fetch) MUST_CHECK;
 status MAY_YIELD dispatch_lock(struct kv *kv, struct kv_txn *t, struct kv_lock *l) MUST_CHECK;
 status MAY_YIELD dispatch_note_read(struct kv *kv, struct kv_txn *t, const struct kv_lock *l,
                                     hlc_ts ts) MUST_CHECK;

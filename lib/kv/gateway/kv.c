@@ -2,9 +2,11 @@
 
 #include "base/assert.h"
 #include "env/store_thread.h"
+#include "kv/batch.h"
 #include "kv/gateway/claims.h"
 #include "kv/gateway/dispatch.h"
 #include "kv/util/hash.h"
+#include "rpc/version.h"
 
 enum { LOCK_US = 2 * 1000 * 1000 }; /* per lock attempt; then the leaseholder is looked up again */
 
@@ -37,9 +39,32 @@ status ask_malformed(const struct ask *q)
                       (unsigned long long)q->node);
 }
 
+/* ask_any_replica(), with the rows of the entries if `fetch` is not NULL. */
+static status ask_and_fetch(struct kv *kv, struct kv_txn *t, struct ask *q, struct kv_fetch *fetch)
+{
+    Kv__Fetch *m;
+
+    if (fetch == NULL || !rpc_has_version(kv->options.rpc, RPC_VERSION_6))
+        return ask_any_replica(kv, t, q);
+    m = q->request.fetch = ARENA_NEW(q->arena, Kv__Fetch);
+    kv__fetch__init(m);
+    m->prefix = pb_bytes(fetch->prefix);
+    m->offset = (uint32_t)fetch->offset;
+    m->rows_max = (uint32_t)fetch->rows_max;
+    TRY_RETURN(ask_any_replica(kv, t, q));
+    fetch->count = q->answer != NULL ? q->answer->n_fetched : 0;
+    fetch->rows = ARENA_ARRAY(q->arena, struct kv_fetched, fetch->count + 1);
+    for (size_t i = 0; i < fetch->count; i++) {
+        fetch->rows[i].key = pb_slice(q->answer->fetched[i]->key);
+        take_version(&fetch->rows[i].version, q->answer->fetched[i]->version);
+    }
+    return STATUS_OK;
+}
+
 /* *moved: the lease is local now. */
 static status get_elsewhere(struct kv *kv, struct kv_txn *t, const struct kv_read *read, slice key,
-                            struct arena *a, struct engine_value *out, bool *moved)
+                            struct arena *a, struct engine_value *out, struct kv_fetch *fetch,
+                            bool *moved)
 {
     SCOPED(arena) struct arena *scratch = a == NULL ? arena_new(env_heap(kv->env), NULL) : NULL;
     struct ask                  q;
@@ -54,7 +79,7 @@ static status get_elsewhere(struct kv *kv, struct kv_txn *t, const struct kv_rea
     get.without_value = a == NULL;
     q.request.of_case = KV__REQUEST__OF_GET;
     q.request.get = &get;
-    TRY_RETURN(ask_any_replica(kv, t, &q));
+    TRY_RETURN(ask_and_fetch(kv, t, &q, fetch));
     *moved = q.answer == NULL;
     if (*moved)
         return STATUS_OK;
@@ -66,14 +91,15 @@ static status get_elsewhere(struct kv *kv, struct kv_txn *t, const struct kv_rea
     return STATUS_OK;
 }
 
-status kv_get(struct kv *kv, struct kv_txn *t, struct kv_read *read, slice key, uint64_t hash,
-              struct arena *a, struct engine_value *out)
+status kv_get_and_fetch(struct kv *kv, struct kv_txn *t, struct kv_read *read, slice key,
+                        uint64_t hash, struct arena *a, struct engine_value *out,
+                        struct kv_fetch *fetch)
 {
     bool moved;
 
     if (on_worker())
-        return dispatch_get(kv, t, read, key, hash, a, out);
-    DASSERT(read->limit >= read->ts);
+        return dispatch_get(kv, t, read, key, hash, a, out, fetch);
+    DASSERT(read->limit >= read->ts && (fetch == NULL || a != NULL));
     read->txn_id = t->owner.id;
     read->observed = 0;
     read->records_limit = t->records_limit;
@@ -82,9 +108,15 @@ status kv_get(struct kv *kv, struct kv_txn *t, struct kv_read *read, slice key, 
         if (UNLIKELY(moved) && read_lease_get(kv, t, read, key, hash, a, out))
             break;
         if (UNLIKELY(moved))
-            TRY_RETURN(get_elsewhere(kv, t, read, key, a, out, &moved));
+            TRY_RETURN(get_elsewhere(kv, t, read, key, a, out, fetch, &moved));
     } while (UNLIKELY(moved));
     return STATUS_OK;
+}
+
+status kv_get(struct kv *kv, struct kv_txn *t, struct kv_read *read, slice key, uint64_t hash,
+              struct arena *a, struct engine_value *out)
+{
+    return kv_get_and_fetch(kv, t, read, key, hash, a, out, NULL);
 }
 
 /* ---- scans ---- */
@@ -108,7 +140,7 @@ status take_rows(const struct ask *q, struct kv_scan *scan)
 }
 
 static status scan_elsewhere(struct kv *kv, struct kv_txn *t, const struct kv_read *read,
-                             struct kv_scan *scan, bool *moved)
+                             struct kv_scan *scan, struct kv_fetch *fetch, bool *moved)
 {
     struct ask q;
     Kv__ReadAt at;
@@ -129,7 +161,7 @@ static status scan_elsewhere(struct kv *kv, struct kv_txn *t, const struct kv_re
     m.bytes_max = scan->bytes_max;
     q.request.of_case = KV__REQUEST__OF_SCAN;
     q.request.scan = &m;
-    TRY_RETURN(ask_any_replica(kv, t, &q));
+    TRY_RETURN(ask_and_fetch(kv, t, &q, fetch));
     *moved = q.answer == NULL;
     if (*moved)
         return STATUS_OK;
@@ -138,12 +170,13 @@ static status scan_elsewhere(struct kv *kv, struct kv_txn *t, const struct kv_re
     return take_rows(&q, scan);
 }
 
-status kv_scan(struct kv *kv, struct kv_txn *t, struct kv_read *read, struct kv_scan *scan)
+status kv_scan_and_fetch(struct kv *kv, struct kv_txn *t, struct kv_read *read,
+                         struct kv_scan *scan, struct kv_fetch *fetch)
 {
     bool moved;
 
     if (on_worker())
-        return dispatch_scan(kv, t, read, scan);
+        return dispatch_scan(kv, t, read, scan, fetch);
     DASSERT(read->limit >= read->ts);
     read->txn_id = t->owner.id;
     read->observed = 0;
@@ -153,9 +186,14 @@ status kv_scan(struct kv *kv, struct kv_txn *t, struct kv_read *read, struct kv_
         if (UNLIKELY(moved) && scan->changed_after == 0 && read_lease_scan(kv, t, read, scan))
             break;
         if (UNLIKELY(moved))
-            TRY_RETURN(scan_elsewhere(kv, t, read, scan, &moved));
+            TRY_RETURN(scan_elsewhere(kv, t, read, scan, fetch, &moved));
     } while (UNLIKELY(moved));
     return STATUS_OK;
+}
+
+status kv_scan(struct kv *kv, struct kv_txn *t, struct kv_read *read, struct kv_scan *scan)
+{
+    return kv_scan_and_fetch(kv, t, read, scan, NULL);
 }
 
 /* ---- locks ---- */

@@ -1,7 +1,9 @@
 /* The RPC_KV handler: decodes a remote gateway's request, serves it like a local one (kv_local.c),
  * and encodes the response. */
 #include "base/assert.h"
+#include "base/codec.h"
 #include "env/request.h"
+#include "kv/batch.h"
 #include "kv/util/hash.h"
 #include "kv/load.h"
 #include "kv/store/eval/deletions.h"
@@ -63,6 +65,48 @@ static Kv__Version *put_version(struct arena *a, const struct engine_value *v, b
     return out;
 }
 
+/* Read the rows of the entries, as far as this store leads them. An error ends that, and is
+ * dropped: the gateway gets it if it requests that row. */
+static void MAY_YIELD fetch_rows(struct served *s, const struct kv_read *read,
+                                 const struct kv_row *entries, size_t count)
+{
+    enum { FETCHED_SIZE_MAX = 16 << 10 }; /* a gateway keeps no larger value */
+    const Kv__Fetch *m = s->q->fetch;
+
+    count = MIN(count, MIN((size_t)m->rows_max, (size_t)KV_FETCH_ROWS_MAX));
+    s->answer->fetched = ARENA_ARRAY(s->arena, Kv__Fetched *, count + 1);
+    for (size_t i = 0; i < count; i++) {
+        slice               value = entries[i].value, key;
+        struct engine_value v = {0};
+        Kv__Fetched        *out;
+        bool                moved;
+        status              st;
+
+        if (m->offset == 0 ? !take_sized(&value, &key) : m->offset >= entries[i].key.size)
+            return;
+        if (m->offset != 0)
+            key = slice_from(entries[i].key, m->offset);
+        if (m->prefix.len == 0 || m->prefix.len + key.size > ENGINE_KEY_SIZE_MAX)
+            return;
+        key = slice_make(kv_span_copy_to(arena_alloc(s->arena, m->prefix.len + key.size),
+                                         pb_slice(m->prefix), key)
+                             .start.data,
+                         m->prefix.len + key.size);
+        st = local_get(s->store, read, key, key_hash(key), NULL, &v, &moved);
+        if (!st_ok(st) || (!moved && v.value.size > FETCHED_SIZE_MAX)) {
+            st_clear(st);
+            return;
+        }
+        if (moved)
+            continue;
+        v.value = arena_copy(s->arena, v.value);
+        out = s->answer->fetched[s->answer->n_fetched++] = ARENA_NEW(s->arena, Kv__Fetched);
+        kv__fetched__init(out);
+        out->key = pb_bytes(key);
+        out->version = put_version(s->arena, &v, true);
+    }
+}
+
 static status serve_get(struct served *s, const Kv__Get *m)
 {
     slice               key = pb_slice(m->key);
@@ -81,6 +125,8 @@ static status serve_get(struct served *s, const Kv__Get *m)
         return STATUS_OK;
     s->answer->of_case = KV__ANSWER__OF_VERSION;
     s->answer->version = put_version(s->arena, &v, !m->without_value);
+    if (s->q->fetch != NULL && !m->without_value && v.found && !v.tombstone && v.ts <= read.ts)
+        fetch_rows(s, &read, &(struct kv_row){.key = key, .value = v.value}, 1);
     return STATUS_OK;
 }
 
@@ -128,8 +174,11 @@ static status serve_scan(struct served *s, const Kv__Scan *m)
     if (moved && global_set_has_key(global_set_of(s->q), scan.start))
         moved = !gateway_global_scan(s->store->gateway, &read, &scan);
     s->answer->moved = moved;
-    if (!moved)
-        put_rows(s, &scan);
+    if (moved)
+        return STATUS_OK;
+    put_rows(s, &scan);
+    if (s->q->fetch != NULL && scan.ended != KV_SCAN_UNCERTAIN)
+        fetch_rows(s, &read, scan.rows, scan.row_count);
     return STATUS_OK;
 }
 

@@ -274,6 +274,33 @@ static void look_ahead_of_entry(struct scan_op *o, slice key, slice value)
         table_expect_row_of(o->table, o->index, next.key, next.value, NULL);
 }
 
+static slice row_prefix(const struct scan_op *o)
+{
+    return fetches_rows(o) && !o->index->desc->primary ? o->op.node->scan.layout->indexes[0].prefix
+                                                       : SLICE_EMPTY;
+}
+
+/* Have the leaseholder of the new cursor's entries return their rows too. A store cannot decode an
+ * entry. But a unique index has the row's key in the value, and otherwise that key has a fixed
+ * position if equalities determine all columns. */
+static void expect_rows_of_cursor(struct scan_op *o, const struct span *span)
+{
+    const struct plan_scan *s = &o->op.node->scan;
+    size_t                  offset = 0;
+
+    if (row_prefix(o).size == 0 || o->walk != NULL)
+        return;
+    if (!o->index->desc->unique) {
+        if (s->bound_count != o->index->part_count ||
+            s->bounds[s->bound_count - 1].kind == PART_RANGE || o->subspans.shard_count > 0)
+            return;
+        offset = o->index->prefix.size + span->fixed +
+                 o->subspans.region_partitions.labels[o->cursor_subspan].size;
+    }
+    txn_cursor_expect_rows(o->cursor, row_prefix(o), offset,
+                           o->limit_hint != 0 ? o->batch_rows : EXPECTED_ROWS_MAX);
+}
+
 bool scan_can_expect(struct op *op)
 {
     const struct plan_scan *s = &op->node->scan;
@@ -437,7 +464,8 @@ static status read_point(struct scan_op *o, size_t position, size_t *count)
          i++) {
         if (i == 1)
             TRY_RETURN(look_elsewhere(o, position));
-        TRY_RETURN(txn_get(o->txn, point_key(o, span, i), o->op.rows, &value, &found));
+        TRY_RETURN(txn_get_entry(o->txn, point_key(o, span, i), row_prefix(o), o->op.rows, &value,
+                                 &found));
         TRY_RETURN(
             found ? read_entry(o, arena_copy(o->op.rows, buf_slice(&o->key)), value, true, count)
                   : sql_maybe_yield(o->op.x->c));
@@ -469,14 +497,17 @@ static struct table_scan next_table_scan(struct scan_op *o)
  * order. */
 static status open_cursor(struct scan_op *o)
 {
-    struct table_scan s;
+    const struct span *span = span_at(o, o->span_at);
+    struct table_scan  s;
 
     o->cursor_subspan = o->subspan;
     TRY_RETURN(look_ahead(o, o->subspan * o->span_count + o->span_at));
     s = next_table_scan(o);
     if (o->span_at == o->span_count && ++o->subspan < subspan_count(o->subspans))
         o->span_at = 0;
-    return subspan_scan_open(o->table, &s, o->subspans, o->cursor_subspan, &o->cursor);
+    TRY_RETURN(subspan_scan_open(o->table, &s, o->subspans, o->cursor_subspan, &o->cursor));
+    expect_rows_of_cursor(o, span);
+    return STATUS_OK;
 }
 
 static void close_cursor(struct scan_op *o)
