@@ -7,6 +7,7 @@
 #include "cluster/settings.h"
 #include "control/split.h"
 #include "control/tables.h"
+#include "kv/row_cache.h"
 #include "kv/store/eval/eval_internal.h"
 #include "kv/store/kv_store.h"
 #include "range/replica/store.h"
@@ -491,6 +492,71 @@ static void system_keys_split_by_load(UNUSED void **state)
     close_world(&w);
 }
 
+/* ---- row caches ---- */
+
+/* All nodes read concurrently, 20 times a second. */
+static void read_everywhere(struct world *w, unsigned rounds, const char *expected)
+{
+    for (unsigned round = 0; round < rounds; round++) {
+        for (size_t i = 1; i <= w->count; i++)
+            lab_send(w->sessions[i], "begin; select v from t where k = 1; commit");
+        lab_pass(w->lab, 50 * MS);
+        for (size_t i = 1; i <= w->count; i++) {
+            while (lab_receive(w->sessions[i]) == NULL)
+                lab_pass(w->lab, MS);
+            assert_string_equal(lab_receive(w->sessions[i])->value, expected);
+        }
+    }
+}
+
+static uint64_t cached_reads(const struct world *w)
+{
+    uint64_t sum = 0;
+
+    for (size_t i = 1; i <= w->count; i++)
+        sum += kv_row_cache_reads(node_kv(node_at(w, i)));
+    return sum;
+}
+
+static size_t follower_of(const struct world *w, slice key, size_t leaseholder)
+{
+    struct range_info r;
+    size_t            number = 1;
+
+    while (number == leaseholder || !store_range_of(node_store(node_at(w, number)), key, &r))
+        number++;
+    return number;
+}
+
+static void small_table_is_cached(UNUSED void **state)
+{
+    enum { NODES = 12, ROUNDS = 20 };
+    struct world w;
+    size_t       gateway, other, victim, follower;
+    uint64_t     before;
+
+    open_world(&w, NODES);
+    gateway = next_gateway(&w, 0);
+    other = next_gateway(&w, gateway);
+    read_everywhere(&w, 8 * ROUNDS, "0");
+    before = cached_reads(&w);
+    read_everywhere(&w, ROUNDS, "0");
+    assert_int_equal(cached_reads(&w) - before, (NODES - 1) * ROUNDS);
+    promptly(&w, gateway, "update t set v = 1 where k = 1");
+    read_everywhere(&w, ROUNDS, "1");
+
+    /* Only the cached table waits for the cache leases of a failed leaseholder. */
+    victim = leaseholder_of(&w, w.t);
+    follower = follower_of(&w, w.u, victim);
+    assert_true(lab_gather_leases(w.lab, victim));
+    lab_pass(w.lab, PROMPT_US);
+    lab_kill(w.lab, victim);
+    assert_in_range(lab_sql(w.sessions[follower], "update u set v = 1").us, 1, 300 * MS);
+    must(&w, follower, "update t set v = 2 where k = 1");
+    assert_string_equal(must(&w, other, "select v from t where k = 1"), "2");
+    close_world(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -508,6 +574,8 @@ int main(void)
           idle_locks_outlast_splits),
         T("busy advisory locks and notifications are split automatically",
           system_keys_split_by_load),
+        T("all nodes cache a small table, and other tables still fail over promptly",
+          small_table_is_cached),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
