@@ -3,6 +3,8 @@
 #include "raft/quorum.h"
 #include "raft/raft_internal.h"
 
+enum { SERIES_STEADY = 4 };
+
 /* ---- members ---- */
 
 struct progress *raft_peer_of(const struct raft *r, uint64_t id)
@@ -280,6 +282,8 @@ uint64_t raft_propose(struct raft *r, uint64_t term, uint8_t type, slice data)
         (type == RAFT_ENTRY_CONF && !may_change_conf(r)) || !raft_tail_push(r, &e))
         return 0;
     r->lead->uncommitted += data.size;
+    r->lead->series += r->lead->series < SERIES_STEADY;
+    r->lead->ticks_expecting = r->retry_ticks;
     return e.index;
 }
 
@@ -484,8 +488,8 @@ static void tick_peer(struct raft *r, struct progress *p)
     if (p->is_owed || until_value(r, p) == 0) {
         if (++p->ticks >= raft_retry_ticks(r, p->id))
             retry(p);
-    } else if (p->commit_sent < raft_lead_commit(r)) {
-        p->ping = true;
+    } else if (p->commit_sent < raft_lead_commit(r) && r->lead->series < SERIES_STEADY) {
+        p->ping = true; /* in a steady series, the next entry carries the commit index */
     }
 }
 
@@ -528,6 +532,8 @@ void raft_lead_tick(struct raft *r)
         raft_become_follower(r, r->hard.term, RAFT_NONE);
         return;
     }
+    if (r->lead->ticks_expecting > 0 && --r->lead->ticks_expecting == 0)
+        r->lead->series = 0;
     for (size_t i = 0; i < r->lead->peer_count; i++) {
         if (r->lead->peers[i].id != r->id && may_retry(r, &r->lead->peers[i]))
             tick_peer(r, &r->lead->peers[i]);
@@ -548,7 +554,7 @@ static bool peer_needs_tick(const struct raft *r, const struct progress *p)
 bool raft_lead_needs_tick(const struct raft *r)
 {
     if (!raft_lead_is_supported(r) || r->lead->ticks_alone > 0 || r->hard.commit < r->last ||
-        r->lead->transfer_to != RAFT_NONE)
+        r->lead->transfer_to != RAFT_NONE || r->lead->ticks_expecting > 0)
         return true;
     for (size_t i = 0; i < r->lead->peer_count; i++) {
         if (peer_needs_tick(r, &r->lead->peers[i]))

@@ -29,9 +29,11 @@ struct raft_lead {
     struct progress *peers; /* all members and this replica, by id */
     size_t           peer_count;
     uint64_t         lot; /* a pre-candidate's tiebreaker: with equal logs the higher one wins */
-    uint64_t         term_start;  /* index of the leader's first entry; 0: a candidate */
-    size_t           uncommitted; /* bytes of its entries */
-    uint32_t         ticks_alone; /* without a quorum's support */
+    uint64_t         term_start;      /* index of the leader's first entry; 0: a candidate */
+    size_t           uncommitted;     /* bytes of its entries */
+    uint32_t         ticks_alone;     /* without a quorum's support */
+    uint32_t         ticks_expecting; /* left, in which another proposal continues a series */
+    uint32_t         series;          /* proposals in that series, up to SERIES_STEADY */
     uint64_t         transfer_to;
     uint32_t         transfer_ticks;
     bool abdicated; /* it asked another replica to campaign: no more lease in this term */

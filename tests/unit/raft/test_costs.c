@@ -67,6 +67,25 @@ static void messages(void **state)
     raft_world_free(w);
 }
 
+/* Even with several ticks between the writes. */
+static void steady_messages(void **state)
+{
+    struct raft_world_options o = {.seed = 1, .stores = 3};
+    struct raft_world        *w = settled_world(&o);
+    uint64_t                  sent = w->counts.sent;
+
+    (void)state;
+    for (int i = 0; i < 100; i++) {
+        assert_true(raft_world_propose(w, raft_world_leader(w)->number) != 0);
+        assert_true(raft_world_run(w, w->now + 50));
+    }
+    assert_in_range(w->counts.sent - sent, 400, 420);
+    assert_true(raft_world_run(w, w->now + 100));
+    for (int i = 1; i <= 3; i++)
+        assert_int_equal(w->stores[i].applied, raft_world_leader(w)->applied);
+    raft_world_free(w);
+}
+
 /* ---- messages that no replica would send ---- */
 
 struct nonsense {
@@ -309,6 +328,7 @@ int main(void)
         T("a quiet replica takes about a kilobyte", quiet_memory),
         T("entries for a follower that is away are kept up to the limit", memory_limit),
         T("a write takes a message each way, and silence none", messages),
+        T("steady writes need no notice that they are committed", steady_messages),
         T("no message stops a replica", any_message),
         T("a leader that gets its successor's snapshot steps down", snapshot_for_a_leader),
         T("entries and terms that no leader has change nothing", entry_of_an_older_term),
