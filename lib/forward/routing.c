@@ -22,12 +22,13 @@ enum {
 };
 
 struct hint {
-    uint64_t node_id;
-    uint64_t gateway_cost; /* requests per SCALE round trips of the client */
-    int      streak, streak_wanted;
-    int      credit; /* above 0: forward */
-    uint64_t epoch;  /* in which it was learned, if the requests were mostly reads; else 0 */
-    struct txn_anchor  anchor; /* from its last forwarded commit */
+    uint64_t           node_id;
+    uint64_t           gateway_cost; /* requests per SCALE round trips of the client */
+    int                streak, streak_wanted;
+    int                credit;      /* above 0: forward */
+    uint64_t           epoch;       /* in which it was learned */
+    bool               saves_reads; /* the gateway's requests were mostly reads */
+    struct txn_anchor  anchor;      /* from its last forwarded commit */
     bool               needs_values;
     struct key_pattern pattern; /* overrides node_id */
     bool               is_pinning;
@@ -48,7 +49,8 @@ void routing_free(struct sql_session *s)
 
 /* A follower read lease (kv/read_lease.h) can serve reads on the gateway, but it pays off only for
  * the reads of many sessions. So all sessions of the node stop forwarding at the same time, once
- * per epoch, to try it. */
+ * per epoch, to try it. They also try the gateway again if the remote session sends requests,
+ * because leases follow their clients, and the recorded cost may be out of date. */
 static uint64_t epoch_now(const struct sql_session *s)
 {
     return env_mono_us(s->server->env) / EPOCH_US + 1;
@@ -138,7 +140,8 @@ void routing_learn(struct sql_session *s)
     h->streak += gains;
     if (h->streak >= h->streak_wanted) {
         h->credit = 1;
-        h->epoch = 3 * traffic.reads >= 2 * traffic.requests ? epoch_now(s) : 0;
+        h->epoch = epoch_now(s);
+        h->saves_reads = 3 * traffic.reads >= 2 * traffic.requests;
         h->streak = 0;
         h->streak_wanted =
             MIN(2 * h->streak_wanted, STREAK_MAX); /* back off in case the hint is wrong */
@@ -152,7 +155,7 @@ void routing_review(struct sql_session *s, uint64_t requests, bool has_writes)
 
     if (h == NULL)
         return;
-    if (h->epoch != 0 && h->epoch != epoch_now(s))
+    if ((h->saves_reads || requests > 0) && h->epoch != epoch_now(s))
         h->credit = 0;
     else if (requests > 0 &&
              (requests + calls_of(s, h->node_id, has_writes)) * SCALE / round_trips >
