@@ -1,4 +1,4 @@
-set -l models append register bank set long-fork write-skew monotonic locks notify ledger routines sums
+set -l models append register bank set long-fork write-skew monotonic locks notify ledger routines sums owners
 set -l levels serializable repeatable-read read-committed
 set -l formats table csv tsv json ndjson markdown vertical unaligned html
 complete -c linera-chaos -n '__fish_is_nth_token 1' -f -a 'run soak sim workload check inject heal status history'

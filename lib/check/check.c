@@ -14,6 +14,7 @@ static const struct {
     {"monotonic", check_monotonic}, {"locks", check_locks},
     {"notify", check_notify},       {"ledger", check_ledger},
     {"routines", check_routines},   {"sums", check_bank},
+    {"owners", check_append},
 };
 
 /* ---- choosing the model ---- */

@@ -13,6 +13,7 @@
  *     ledger      historical reads: each shows what was committed up to its timestamp
  *     routines    functions, triggers and procedures: each effect once, no call of a replaced body
  *     sums        like bank, but read by distributed queries
+ *     owners      like append, but in a family of indexes
  *
  * man/linera-chaos.1 lists the operations of each model. */
 #ifndef LINERA_CHECK_CHECK_H
@@ -22,7 +23,8 @@
 #include "check/history.h"
 
 #define CHECK_MODELS                                                                               \
-    "append|register|bank|set|long-fork|write-skew|monotonic|locks|notify|ledger|routines|sums"
+    "append|register|bank|set|long-fork|write-skew|monotonic|locks|notify|ledger|routines|sums|"   \
+    "owners"
 
 /* One violation. */
 struct check_finding {

@@ -37,7 +37,7 @@ struct workload {
 
 extern const struct workload workload_append, workload_register, workload_bank, workload_set,
     workload_long_fork, workload_write_skew, workload_monotonic, workload_locks, workload_notify,
-    workload_ledger, workload_routines, workload_sums;
+    workload_ledger, workload_routines, workload_sums, workload_owners;
 
 const struct workload *workload_find(const char *name); /* NULL: no such workload */
 

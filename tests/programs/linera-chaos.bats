@@ -38,7 +38,7 @@ END
 
 @test "every workload writes a history in which check finds nothing" {
     node
-    for model in append register bank set long-fork write-skew monotonic locks notify ledger routines sums; do
+    for model in append register bank set long-fork write-skew monotonic locks notify ledger routines sums owners; do
         [ $model = routines ] && operations=$(short_or_full 100 200) || operations=$(short_or_full 300 1000)
         # With an odd number of clients, the last reads use the extended protocol, so a statement that it refuses is an error.
         linera-chaos workload $model --operations "$operations" --clients 5 | tee "$history" | linera-chaos check >"$BATS_TEST_TMPDIR/result"

@@ -58,6 +58,37 @@ static void routines(void **state)
     }
 }
 
+static void count_families(void *count, const char *line, size_t size)
+{
+    static const char mark[] = "recording families";
+
+    *(size_t *)count += memmem(line, size, mark, sizeof mark - 1) != NULL;
+    if (getenv("LINERA_TRACE") != NULL)
+        trace(NULL, line, size);
+}
+
+static void families(void **state)
+{
+    unsigned long long from, to;
+    size_t             records = 0;
+
+    (void)state;
+    for (test_seed_range(&from, &to, short_or_full(3, 12)); test_at_seed(from, to); from++) {
+        SCOPED(buf) struct buf    report = {0};
+        struct simulation_options o = {.seed = from,
+                                       .faults = ALL_FAULTS,
+                                       .workload = "owners",
+                                       .trace = count_families,
+                                       .trace_ctx = &records};
+        struct simulation_result  r;
+
+        simulation_run(&o, &report, NULL, &r);
+        if (r.failed)
+            fail_seed(from, "%s", buf_cstr(&report));
+    }
+    assert_int_not_equal(records, 0);
+}
+
 /* Seeds that once found a bug. A seed's run changes with the code, so they are weak regression
  * tests. tests/unit/rpc has a test for the first bug; the others have no dedicated test. */
 static void found_before(void **state)
@@ -107,6 +138,7 @@ int main(int argc, char **argv)
         T("advisory locks and notifications keep their guarantees under any faults", signals),
         T("each effect of a function, trigger or procedure happens once, whatever breaks",
           routines),
+        T("the guarantees hold while families are found, split, moved and merged", families),
         T("seeds that once failed pass", found_before),
         T("the same seed is the same run, whether or not somebody reads the log", same_seed),
     };
