@@ -354,7 +354,7 @@ bench: $(BENCH_BIN) ## run the micro-benchmarks
 	@for b in $(BENCH_BIN); do echo "== $$b"; $$b || exit 1; done
 
 # 77: the instructions could not be compared, and the script has said so.
-bench-counts: programs ## compare the instructions, calls, messages and bytes of typical operations with the baseline; ARGS=--rewrite updates it
+bench-counts: programs ## compare the instructions, calls, messages, proposals and bytes of typical operations with the baseline; ARGS=--rewrite updates it
 	@scripts/deps --build valgrind python3-psycopg python3-psycopg2
 	@LINERA_BIN=$(OUT)/bin tests/bench/counts $(ARGS) || [ $$? -eq 77 ]
 .PHONY: bench-counts

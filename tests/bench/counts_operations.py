@@ -12,7 +12,7 @@ class Size:
     warm_up_rows: int
     executions: int  # that are measured
     has_instructions: bool
-    slack: int = 0  # calls and messages, in addition to their tolerance
+    slack: int = 0  # calls, messages and proposals, in addition to their tolerance
     is_local: bool = False  # not measured through another node
 
     @property
