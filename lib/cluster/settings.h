@@ -39,7 +39,7 @@
     X("range.balance", "1", 0, 1, "1: even out ranges, leases, space, writes and failure domains") \
     X("range.balance_by_load", "1", 0, 1, "1: overloaded nodes give up leases and replicas")       \
     X("range.busy_cpu_us", "100000", 1, 1000000,                                                   \
-      "microseconds of CPU a second below which no node is overloaded")                            \
+      "millionths of its CPU capacity below which no node is overloaded")                          \
     X("range.follow_clients", "1", 0, 1, "1: a lease moves to the node whose clients use it")      \
     X("range.hold_ms", "600000", 0, 1000000000,                                                    \
       "for how long a range stays where an operator has put it")                                   \

@@ -45,7 +45,7 @@ static uint64_t memory_in(const char *dir)
     return limit;
 }
 
-static uint64_t cores_in(const char *dir)
+static uint64_t cpu_in(const char *dir)
 {
     struct numbers n = read_numbers(dir, "cpu.max"); /* quota and period */
 
@@ -54,7 +54,7 @@ static uint64_t cores_in(const char *dir)
                              read_numbers(dir, "cpu.cfs_period_us").first};
     if (n.first == UINT64_MAX || n.first == 0 || n.second == UINT64_MAX || n.second == 0)
         return UINT64_MAX;
-    return (n.first - 1) / n.second + 1;
+    return (uint64_t)MIN(MAX((double)n.first * 1e6 / (double)n.second, 1.0), 1e15);
 }
 
 static uint64_t tasks_in(const char *dir)
@@ -136,9 +136,9 @@ uint64_t cgroup_memory_limit(const char *root)
     return smallest_limit(root, "memory", memory_in);
 }
 
-uint64_t cgroup_core_limit(const char *root)
+uint64_t cgroup_cpu_limit(const char *root)
 {
-    return smallest_limit(root, "cpu", cores_in);
+    return smallest_limit(root, "cpu", cpu_in);
 }
 
 uint64_t cgroup_task_limit(const char *root)

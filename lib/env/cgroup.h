@@ -11,8 +11,8 @@
 /* In bytes. Includes memory.high as well as memory.max, because the kernel throttles the process
  * above it. */
 uint64_t cgroup_memory_limit(const char *root);
-/* The CPU quota in cores, rounded up. */
-uint64_t cgroup_core_limit(const char *root);
+/* The CPU quota in microseconds per second; at least 1. */
+uint64_t cgroup_cpu_limit(const char *root);
 /* The limit on processes plus threads (systemd's TasksMax). */
 uint64_t cgroup_task_limit(const char *root);
 

@@ -2,6 +2,7 @@
 
 #include <sched.h>
 #include <sys/resource.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "env/cgroup.h"
@@ -33,16 +34,35 @@ uint64_t env_cpu_us(const struct env *env)
     return us;
 }
 
-static unsigned count_cores(void)
+/* In microseconds per second. */
+static uint64_t allowance_us(void)
 {
     cpu_set_t set;
-    uint64_t  quota, share = env_share_of((uint64_t)sysconf(_SC_NPROCESSORS_ONLN));
+    uint64_t  quota_us, share = env_share_of((uint64_t)sysconf(_SC_NPROCESSORS_ONLN));
 
     if (sched_getaffinity(0, sizeof set, &set) != 0)
-        return 1;
-    quota = cgroup_core_limit("");
-    quota = MIN(quota, share);
-    return (unsigned)MIN((uint64_t)CPU_COUNT(&set), quota);
+        return CORE_US;
+    quota_us = cgroup_cpu_limit("");
+    return MIN(MIN((uint64_t)CPU_COUNT(&set), share) * CORE_US, quota_us);
+}
+
+static unsigned count_cores(void)
+{
+    return (unsigned)((allowance_us() + CORE_US - 1) / CORE_US);
+}
+
+struct cpu_reading env_cpu_reading(const struct env *env)
+{
+    struct timespec t = {0};
+
+    if (env_is_simulated(env))
+        return (struct cpu_reading){.allowance_us = CORE_US};
+    (void)clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &t);
+    return (struct cpu_reading){.store_us = env->slices.cpu_us,
+                                .threads_us = env_cpu_us(env),
+                                .process_us =
+                                    (uint64_t)t.tv_sec * CORE_US + (uint64_t)t.tv_nsec / 1000,
+                                .allowance_us = allowance_us()};
 }
 
 unsigned env_core_count(const struct env *env)

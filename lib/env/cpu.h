@@ -12,6 +12,19 @@ uint64_t env_cpu_us(const struct env *env);
  * unknown, and in a simulation. */
 unsigned env_core_count(const struct env *env);
 
+enum { CORE_US = 1000 * 1000 }; /* the CPU time of one core in a second */
+
+/* CPU time used so far, which is 0 in a simulation, and the current limit. */
+struct cpu_reading {
+    uint64_t store_us;     /* by the store thread */
+    uint64_t threads_us;   /* by it and its workers */
+    uint64_t process_us;   /* by all threads */
+    uint64_t allowance_us; /* per second, by affinity and cgroup quota; one core in a simulation */
+};
+
+/* Only on the store thread. Reads small files, because the limits may change at any time. */
+struct cpu_reading env_cpu_reading(const struct env *env);
+
 struct worker_choice {
     unsigned    count; /* 1 to WORKERS_MAX */
     const char *limit; /* static: why count is below the number of cores; or NULL */

@@ -48,11 +48,11 @@ static FILE *open_input(const char *path, UNUSED const char *mode)
 /* All groups have the same files, so a limit is that of these files, or there is none. */
 static void read_groups(void)
 {
-    uint64_t memory = cgroup_memory_limit(""), cores = cgroup_core_limit("");
+    uint64_t memory = cgroup_memory_limit(""), cpu_us = cgroup_cpu_limit("");
     uint64_t tasks = cgroup_task_limit("");
 
     ASSERT(memory == UINT64_MAX || memory == memory_in(""));
-    ASSERT(cores == UINT64_MAX || (cores == cores_in("") && cores > 0));
+    ASSERT(cpu_us == UINT64_MAX || (cpu_us == cpu_in("") && cpu_us > 0));
     ASSERT(tasks == UINT64_MAX || tasks == tasks_in(""));
     ASSERT(env_memory_left() <= memory); /* it also reads /proc/self/statm */
 }

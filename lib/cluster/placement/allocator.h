@@ -37,7 +37,7 @@
 
 enum { ALLOCATOR_NODES_MAX = 1024 };
 
-/* Rates are per second. */
+/* Rates are per second. CPU times are relative to the node's capacity (load_gauge.h). */
 struct allocator_node {
     uint64_t    id;
     bool        live;     /* currently responding */
@@ -75,7 +75,7 @@ void allocator_survey(struct allocator_policy *p, const struct allocator_node *n
 bool allocator_is_above(const struct allocator_policy *p, const struct allocator_node *n);
 /* Whether that has also been true for long enough. */
 bool allocator_is_overloaded(const struct allocator_policy *p, const struct allocator_node *n);
-/* Whether the node's worker has almost no CPU time left. */
+/* Whether the node has almost no CPU time left. */
 bool allocator_is_saturated(const struct allocator_node *n);
 
 /* The load that a range puts on its nodes, and its affinity to particular nodes. */

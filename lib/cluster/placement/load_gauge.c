@@ -1,7 +1,6 @@
 #include "cluster/placement/load_gauge.h"
 
 #include "base/assert.h"
-#include "env/cpu.h"
 #include "kv/load.h"
 
 enum { FULL_CORE_US = 800000 };
@@ -43,7 +42,7 @@ bool gauge_fills_host(const struct gauge *g, uint64_t sum_us, unsigned cores)
 {
     double lag = MIN((double)g->last_cpu_us / (double)(g->smoothed.cpu_us + 1), 3.0);
 
-    return (double)sum_us * lag >= FULL_CORE_US * MAX(cores - 1.0, 0.5);
+    return (double)gauge_cpu_of(g, sum_us) * lag >= FULL_CORE_US * MAX(cores - 1.0, 0.5);
 }
 
 static uint64_t count_applied(const struct gauge *g)
@@ -57,7 +56,8 @@ static uint64_t count_applied(const struct gauge *g)
 void gauge_init(struct gauge *g, struct env *env, struct store *store)
 {
     *g = (struct gauge){
-        .env = env, .store = store, .read_us = env_mono_us(env), .cpu_us = env_cpu_us(env)};
+        .env = env, .store = store, .read_us = env_mono_us(env), .cpu = env_cpu_reading(env)};
+    g->capacity_us = MIN(g->cpu.allowance_us, (uint64_t)CORE_US);
     g->applied = count_applied(g);
 }
 
@@ -68,19 +68,49 @@ static void smooth(uint64_t *rate, uint64_t amount, uint64_t passed_us, uint64_t
                        (double)(memory_us + passed_us));
 }
 
+uint64_t gauge_load_of(const struct gauge *g, uint64_t cpu_us)
+{
+    return (uint64_t)((double)cpu_us * CORE_US / (double)g->capacity_us);
+}
+
+uint64_t gauge_cpu_of(const struct gauge *g, uint64_t load_us)
+{
+    return (uint64_t)((double)load_us * (double)g->capacity_us / CORE_US);
+}
+
+/* Returns the load since the last reading. The store thread may be the limit before the allowance
+ * is. The capacity then depends on that thread's share of the work. */
+static uint64_t measure(struct gauge *g, uint64_t work_us, uint64_t passed_us, uint64_t window_us)
+{
+    struct cpu_reading now = env_cpu_reading(g->env), then = g->cpu;
+    uint64_t           process_us = now.process_us - then.process_us;
+    double             cores = (double)now.allowance_us / CORE_US;
+    double             store_us = (double)(now.store_us - then.store_us);
+    uint64_t           used_us = (uint64_t)MAX((double)process_us / cores, store_us);
+
+    g->cpu = now;
+    smooth(&g->threads_us, now.process_us != 0 ? now.threads_us - then.threads_us : work_us,
+           passed_us, window_us / 2);
+    if (process_us == 0 || used_us == 0) /* a simulation */
+        return work_us;
+    smooth(&g->capacity_us, (uint64_t)((double)process_us / (double)used_us * (double)passed_us),
+           passed_us, window_us / 2);
+    g->capacity_us = MAX(MIN(g->capacity_us, now.allowance_us), (uint64_t)1);
+    return used_us;
+}
+
 uint64_t gauge_advance(struct gauge *g, uint64_t served_us, uint64_t window_us)
 {
     uint64_t now_us = env_mono_us(g->env), passed_us = now_us - g->read_us;
     uint64_t writes = count_applied(g) - g->applied, work_us = served_us + writes * GAUGE_APPLY_US;
-    uint64_t cpu_us = env_cpu_us(g->env), used_us = cpu_us != 0 ? cpu_us - g->cpu_us : work_us;
+    uint64_t used_us = measure(g, work_us, passed_us, window_us);
 
     smooth(&g->last_cpu_us, used_us, passed_us, 1);
     smooth(&g->smoothed.cpu_us, used_us, passed_us, window_us / 2);
     smooth(&g->smoothed.lasting_cpu_us, used_us, passed_us, LOAD_WINDOWS * window_us);
     smooth(&g->smoothed.writes, writes, passed_us, window_us / 2);
-    smooth(&g->work_us, work_us, passed_us, window_us / 2);
+    smooth(&g->work_us, gauge_load_of(g, work_us), passed_us, window_us / 2);
     g->read_us = now_us;
-    g->cpu_us = cpu_us;
     g->applied += writes;
     return work_us;
 }

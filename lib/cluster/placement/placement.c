@@ -342,11 +342,17 @@ bool placement_is_resting(const struct placement *p, const struct tracked_range 
                                p->settings.window_us << MIN(n->moves - 1, (uint64_t)DOUBLINGS_MAX);
 }
 
+/* The most estimated work per second of a quiet range. */
+static uint64_t quiet_us(const struct placement *p)
+{
+    return gauge_cpu_of(&p->gauge, p->policy.busy_cpu_us / QUIET_PARTS);
+}
+
 bool placement_is_quiet(const struct placement *p, const struct tracked_range *n)
 {
     return n->is_led && !placement_is_manual(p, n) &&
            env_mono_us(p->env) - n->known_us >= LOAD_WINDOWS * p->settings.window_us &&
-           MAX(n->sum.cpu_us, n->sum.lasting_cpu_us) <= p->policy.busy_cpu_us / QUIET_PARTS;
+           MAX(n->sum.cpu_us, n->sum.lasting_cpu_us) <= quiet_us(p);
 }
 
 /* A leader whose support has lapsed may get its lease back without an event. */
@@ -379,7 +385,7 @@ void placement_refresh(struct placement *p)
         uint64_t served_us = p->is_active ? load_advance(p->load, p->settings.window_us) : 0;
 
         metric_add(&p->metrics.work, gauge_advance(&p->gauge, served_us, p->settings.window_us));
-        metric_set(&p->metrics.cpu, (int64_t)p->gauge.smoothed.cpu_us / 1000);
+        metric_set(&p->metrics.cpu, (int64_t)p->gauge.threads_us / 1000);
         p->advanced_us = now_us;
         queue_tick(&p->queue);
         queue_sampled(p);
@@ -566,7 +572,7 @@ static uint64_t find_client(const struct placement *p, const struct load_sum *s,
 
 static uint64_t scaled(const struct placement *p, uint64_t estimate_us)
 {
-    return (uint64_t)((double)estimate_us * p->scale);
+    return gauge_load_of(&p->gauge, (uint64_t)((double)estimate_us * p->scale));
 }
 
 void placement_add_load(const struct placement *p, const struct load_sum *s,
@@ -629,7 +635,6 @@ struct allocator_input placement_input(struct placement *p, const struct tracked
 void placement_weigh(struct placement *p, struct tracked_range *n, const struct range_desc *d)
 {
     const struct load_sum *s = &n->sum;
-    uint64_t               quiet_us = p->policy.busy_cpu_us / QUIET_PARTS;
 
     if (n->is_led && n->weighed_us == p->advanced_us)
         return;
@@ -648,7 +653,7 @@ void placement_weigh(struct placement *p, struct tracked_range *n, const struct 
         n->tied_us = p->advanced_us;
     n->load.is_tied =
         n->tied_us != 0 && p->advanced_us - n->tied_us < TIE_WINDOWS * p->settings.window_us;
-    if (s->cpu_us > quiet_us / 2)
+    if (s->cpu_us > quiet_us(p) / 2)
         n->load.client = find_client(p, s, n->load.is_tied);
     if (!is_in_use(p, n)) {
         n->load.partner = 0;
@@ -704,15 +709,15 @@ Cluster__RangeLoad *placement_report(struct placement *p, struct arena *a, uint6
         (void)placement_decide(p, n, &info);
         (void)split_merge_decide(p, n, info.desc);
     }
-    out->cpu_us = n->load.lease_cpu_us;
-    out->lasting_cpu_us = n->load.lasting_cpu_us;
+    out->cpu_us = gauge_cpu_of(&p->gauge, n->load.lease_cpu_us);
+    out->lasting_cpu_us = gauge_cpu_of(&p->gauge, n->load.lasting_cpu_us);
     out->reads = n->sum.reads;
     out->writes = n->sum.writes;
     out->bytes = n->sum.bytes;
     out->client = n->sum.client;
     out->client_percent = n->sum.client_percent;
-    out->node_cpu_us = self->cpu_us;
-    out->mean_cpu_us = p->policy.mean_cpu_us;
+    out->node_cpu_us = gauge_cpu_of(&p->gauge, self->cpu_us);
+    out->mean_cpu_us = gauge_cpu_of(&p->gauge, p->policy.mean_cpu_us);
     out->why_replicas = report_text(a, n->why_replicas);
     out->why_lease = report_text(a, n->why_lease);
     out->why_split = report_text(a, split_merge_why_split(p, n, size));

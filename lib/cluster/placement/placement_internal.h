@@ -60,7 +60,7 @@ struct placement_settings {
 /*  kind       field                name                            help */
 #define PLACEMENT_METRICS(X)                                                                       \
     X(GAUGE, cpu, "linera_node_load_permille",                                                     \
-      "Smoothed cores that the store and the workers use; the allocator evens it out.")            \
+      "Smoothed cores that the store and the workers use.")                                        \
     X(COUNTER, work, "linera_node_work_total",                                                     \
       "Estimated work as leaseholder and follower; one unit is about a microsecond.")              \
     X(COUNTER, checks, "linera_placement_checks_total", "Ranges taken from the replica queue.")    \

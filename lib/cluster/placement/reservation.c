@@ -51,7 +51,9 @@ static void figures_unpack(const Cluster__Figures *m, struct allocator_node *n)
     n->strained = m->strained;
 }
 
-static Cluster__Move *move_pack(struct arena *a, const struct allocator_move *move)
+/* A move is sent as CPU time, because the two nodes may have different capacities. */
+static Cluster__Move *move_pack(const struct gauge *g, struct arena *a,
+                                const struct allocator_move *move)
 {
     Cluster__Move *m = ARENA_NEW(a, Cluster__Move);
 
@@ -59,21 +61,21 @@ static Cluster__Move *move_pack(struct arena *a, const struct allocator_move *mo
     m->motive = move->motive;
     m->replica = move->replica;
     m->lease = move->lease;
-    m->cpu_us = move->cpu_us;
-    m->lasting_cpu_us = move->lasting_cpu_us;
+    m->cpu_us = gauge_cpu_of(g, move->cpu_us);
+    m->lasting_cpu_us = gauge_cpu_of(g, move->lasting_cpu_us);
     m->writes = move->writes;
     m->bytes = move->bytes;
     return m;
 }
 
-static struct allocator_move move_unpack(const Cluster__Move *m)
+static struct allocator_move move_unpack(const struct gauge *g, const Cluster__Move *m)
 {
     return (struct allocator_move){
         .motive = m->motive <= MOTIVE_FIRST_LEASE ? (enum allocator_motive)m->motive : MOTIVE_NEED,
         .replica = m->replica,
         .lease = m->lease,
-        .cpu_us = bounded(m->cpu_us),
-        .lasting_cpu_us = bounded(m->lasting_cpu_us),
+        .cpu_us = bounded(gauge_load_of(g, bounded(m->cpu_us))),
+        .lasting_cpu_us = bounded(gauge_load_of(g, bounded(m->lasting_cpu_us))),
         .writes = bounded(m->writes),
         .bytes = bounded(m->bytes)};
 }
@@ -177,7 +179,7 @@ static void adopt_history(struct placement *p, struct arena *a, uint64_t range_i
 static bool agrees(struct placement *p, uint64_t range_id, const Cluster__Reservation *reservation)
 {
     const struct allocator_node *self = placement_node(p, p->self);
-    struct allocator_move        move = move_unpack(reservation->move);
+    struct allocator_move        move = move_unpack(&p->gauge, reservation->move);
     struct allocator_node        other = {0};
 
     if (self == NULL || reservation->other == NULL)
@@ -245,7 +247,7 @@ static bool ask_about(struct placement *p, uint64_t range_id, const struct alloc
 
     if (other == NULL)
         return false;
-    reservation.move = move_pack(a, move);
+    reservation.move = move_pack(&p->gauge, a, move);
     reservation.other = figures_pack(a, other);
     reservation.gains = gains;
     return ask(p, a, node_id, range_id, &reservation);

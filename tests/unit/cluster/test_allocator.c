@@ -347,7 +347,7 @@ static void fills_vacancy(void **state)
 
 static void host_fills(void **state)
 {
-    struct gauge g = {.smoothed.cpu_us = 600000, .last_cpu_us = 600000};
+    struct gauge g = {.smoothed.cpu_us = 600000, .last_cpu_us = 600000, .capacity_us = CORE_US};
 
     (void)state;
     assert_true(gauge_fills_host(&g, 1100000, 2));
@@ -356,6 +356,8 @@ static void host_fills(void **state)
     assert_true(gauge_fills_host(&g, 550000, 2));
     g.last_cpu_us = 300000;
     assert_false(gauge_fills_host(&g, 550000, 2));
+    g.capacity_us = 2 * CORE_US;
+    assert_true(gauge_fills_host(&g, 550000, 2));
 }
 
 static void prefers_idle(void **state)

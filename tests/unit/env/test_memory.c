@@ -68,18 +68,18 @@ static void quotas(void **state)
     (void)state;
     put("/proc/self/cgroup", "0::/user/x\n");
     put("/sys/fs/cgroup/user/x/cpu.max", "max 100000\n");
-    assert_true(cgroup_core_limit(root) == UINT64_MAX);
+    assert_true(cgroup_cpu_limit(root) == UINT64_MAX);
     put("/sys/fs/cgroup/user/cpu.max", "250000 100000\n");
-    assert_int_equal(cgroup_core_limit(root), 3);
+    assert_int_equal(cgroup_cpu_limit(root), 2500000);
     put("/sys/fs/cgroup/user/x/pids.max", "max\n");
     put("/sys/fs/cgroup/user/pids.max", "20\n");
     assert_int_equal(cgroup_task_limit(root), 20);
     put("/proc/self/cgroup", "3:cpuset:/b\n2:cpu,cpuacct:/a\n");
     put("/sys/fs/cgroup/cpu/a/cpu.cfs_period_us", "100000\n");
     put("/sys/fs/cgroup/cpu/a/cpu.cfs_quota_us", "-1\n");
-    assert_true(cgroup_core_limit(root) == UINT64_MAX);
+    assert_true(cgroup_cpu_limit(root) == UINT64_MAX);
     put("/sys/fs/cgroup/cpu/a/cpu.cfs_quota_us", "50000\n");
-    assert_int_equal(cgroup_core_limit(root), 1);
+    assert_int_equal(cgroup_cpu_limit(root), 500000);
 }
 
 static void inside_a_container(void **state)
