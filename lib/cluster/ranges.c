@@ -19,10 +19,10 @@ enum {
 
 static status merge_here(struct ranges *r, uint64_t range_id, uint64_t right_id)
 {
-    struct range_info info;
+    struct range_info left, right;
 
-    if (store_range(r->store, right_id, &info))
-        TRY_RETURN(placement_check_merge(r->placement, info.desc->start));
+    if (store_range(r->store, range_id, &left) && store_range(r->store, right_id, &right))
+        TRY_RETURN(placement_check_merge(r->placement, left.desc, right.desc));
     TRY_RETURN(store_merge(r->store, range_id, right_id));
     events_add(cluster_events(r->cluster), EVENT_RANGE_MERGED, cluster_self(r->cluster), range_id,
                "it has taken over range %llu", (unsigned long long)right_id);

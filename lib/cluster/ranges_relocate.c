@@ -157,7 +157,7 @@ status ranges_merge(struct ranges *r, uint64_t range_id, uint64_t other_id)
 
         TRY_RETURN(find_pair(r, a, range_id, other_id, &left, &right));
         if (r->placement != NULL)
-            TRY_RETURN(placement_check_merge(r->placement, right.desc.start));
+            TRY_RETURN(placement_check_merge(r->placement, &left.desc, &right.desc));
         if (has_arrived(&right, &left.desc, left.leaseholder))
             return merge_there(r, left.desc.id, right.desc.id);
         TRY_RETURN(approach(r, &right, &left.desc, left.leaseholder));

@@ -43,12 +43,14 @@
     X("range.follow_clients", "1", 0, 1, "1: a lease moves to the node whose clients use it")      \
     X("range.hold_ms", "600000", 0, 1000000000,                                                    \
       "for how long a range stays where an operator has put it")                                   \
+    X("range.keep_splits_ms", "86400000", 0, 1000000000,                                           \
+      "for how long a range that load has split off must be quiet before it merges")               \
     X("range.load_window_ms", "10000", 100, 3600000,                                               \
       "what counts as recent load; lasting load is 18 times that")                                 \
     X("range.merge_kib", "65536", 0, 1 << 30,                                                      \
       "quiet neighbours merge if they are smaller together; 0: never")                             \
     X("range.move_tenants", "1", 0, 1,                                                             \
-      "1: busy nodes move rows of several tables with the same leading key")                       \
+      "1: rows of several tables with the same leading key split and move together")               \
     X(SHARDS_SETTING, "1", 1, 64,                                                                  \
       "shards of a new table that names none, each in a range of its own")                         \
     X("range.pin_leases", "0", 0, 1000000000, "the node that is to hold all leases; 0: none")      \

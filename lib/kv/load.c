@@ -1,11 +1,11 @@
 #include "kv/load.h"
 
 #include "base/hmap.h"
-#include "base/keyenc.h"
 #include "base/sort.h"
 #include "env/request.h"
+#include "kv/load_links.h"
 #include "kv/request.h"
-#include "range/keys.h"
+#include "range/descriptor.h"
 
 enum {
     /* Estimated costs, including the SQL work around a request. Only their ratios matter. */
@@ -23,9 +23,9 @@ enum {
     WATCHES = 64,
     COACCESS_MAX = 4,  /* only a transaction's latest samples record its further requests */
     COMMIT_KEYS = 16,  /* keys of one commit that they record, at most */
+    LINK_KEYS = 128,   /* keys of one commit in which links are sought, at most */
     WATCH_ALL = 256,   /* reads of a transaction that they record; after that, one in ... */
     WATCH_STRIDE = 31, /* a prime, to avoid aliasing with the reads per row */
-    VALUE_MARKER = 2,  /* before a value in a secondary index */
     CLIENTS_MAX = 16,  /* that one sum distinguishes */
 };
 
@@ -38,10 +38,11 @@ struct entry {
 /* A transaction that has a new sample. Its further requests show which keys are accessed
  * together. */
 struct watch {
-    struct entry   *last;
-    struct load_key low, high;
-    uint64_t        reads;
-    bool            writes_low;
+    struct entry     *last;
+    struct load_key   low, high;
+    uint64_t          reads;
+    bool              writes_low;
+    struct index_uses uses;
 };
 
 enum use { USE_READ, USE_WRITE, USE_ELSEWHERE };
@@ -52,13 +53,14 @@ struct entries {
 };
 
 struct load {
-    int64_t        countdown_us; /* of work until the next sample */
-    uint64_t       total_us;     /* since load_advance() */
-    uint64_t       watched[WATCHES];
-    struct env    *env;
-    uint64_t       node_id, period_us, window_us, advanced_us, draws;
-    struct entries fresh, sorted;
-    struct watch   watches[WATCHES];
+    int64_t           countdown_us; /* of work until the next sample */
+    uint64_t          total_us;     /* since load_advance() */
+    uint64_t          watched[WATCHES];
+    struct env       *env;
+    uint64_t          node_id, period_us, window_us, advanced_us, draws;
+    struct entries    fresh, sorted;
+    struct watch      watches[WATCHES];
+    struct load_links links;
 };
 
 void load_key_set(struct load_key *k, slice key)
@@ -66,21 +68,6 @@ void load_key_set(struct load_key *k, slice key)
     k->size = (uint8_t)MIN(key.size, sizeof k->data);
     if (k->size > 0)
         memcpy(k->data, key.data, k->size);
-}
-
-slice load_colocation_key(slice key)
-{
-    uint64_t storage_id, index_id;
-    slice    rest;
-
-    if (!key_take_index(&key, &storage_id, &index_id))
-        return SLICE_EMPTY;
-    if (key.size > 0 && key.data[0] == VALUE_MARKER)
-        key = slice_from(key, 1);
-    rest = key;
-    if (keyenc_peek(key) < KEYENC_INT || !keyenc_skip(&rest))
-        return SLICE_EMPTY;
-    return slice_make(key.data, key.size - rest.size);
 }
 
 struct load *load_new(struct env *env, uint64_t node_id)
@@ -144,6 +131,7 @@ static void end_watch(struct load *l, size_t at)
         }
         w->last->sample.high = w->high;
     }
+    load_links_add(&l->links, &w->uses);
     w->last = NULL;
     w->reads = 0;
     w->low.size = w->high.size = 0;
@@ -157,29 +145,18 @@ static uint64_t storage_of(slice key)
     return key_take_index(&key, &storage_id, &index_id) ? storage_id : 0;
 }
 
-static unsigned coaccess_of(slice sampled, slice key)
-{
-    slice colocation_key = load_colocation_key(key);
-    bool  is_same =
-        colocation_key.size > 0 && slice_eq(colocation_key, load_colocation_key(sampled));
-
-    if (storage_of(sampled) != storage_of(key))
-        return LOAD_OTHER_TABLE | (is_same ? LOAD_SAME_COLOCATION : 0);
-    return !is_same && slice_eq(key_group(sampled), key_group(key)) ? LOAD_OTHER_COLOCATION : 0;
-}
-
-static void note_coaccess(struct entry *e, slice key, enum use use)
+static void note_coaccess(struct entry *e, slice key)
 {
     for (size_t i = 0; i < COACCESS_MAX && e != NULL; i++, e = e->earlier) {
-        unsigned coaccess = coaccess_of(load_key_slice(&e->sample.key), key);
+        slice sampled = load_key_slice(&e->sample.key);
 
-        /* Otherwise a table that all nodes write would count against the colocation groups on its
-         * own node. */
-        if (use == USE_ELSEWHERE && (coaccess & LOAD_SAME_COLOCATION) == 0)
-            continue;
-        e->sample.coaccess |= coaccess;
-        if ((coaccess & LOAD_OTHER_TABLE) != 0 && use != USE_ELSEWHERE && e->sample.next.size == 0)
-            load_key_set(&e->sample.next, key);
+        if (storage_of(sampled) != storage_of(key)) {
+            if (e->sample.next.size == 0)
+                load_key_set(&e->sample.next, key);
+        } else if (slice_eq(key_group(sampled), key_group(key)) &&
+                   !slice_eq(key_first_value(sampled), key_first_value(key))) {
+            e->sample.coaccess |= LOAD_OTHER_VALUE;
+        }
     }
 }
 
@@ -196,7 +173,9 @@ static void widen(struct load *l, uint64_t txn_id, slice key, enum use use)
         return;
     if (use == USE_READ && ++w->reads > WATCH_ALL && w->reads % WATCH_STRIDE != 0)
         return;
-    note_coaccess(w->last, key, use);
+    index_uses_add(&w->uses, key);
+    if (use != USE_ELSEWHERE)
+        note_coaccess(w->last, key);
     if (w->low.size == 0 || slice_cmp(key, load_key_slice(&w->low)) < 0) {
         load_key_set(&w->low, key);
         w->writes_low = false;
@@ -317,6 +296,8 @@ void load_note_write(struct load *l, uint64_t txn_id, const struct latch *keys, 
                     MAX(bytes, (size_t)1));
     if (LIKELY(l->watched[watch_of(txn_id)] != txn_id))
         return;
+    for (size_t i = 0; i < count; i += count / LINK_KEYS + 1)
+        index_uses_add(&l->watches[watch_of(txn_id)].uses, written_key(keys, i));
     for (size_t i = 0; i < count; i += count / COMMIT_KEYS + 1)
         widen(l, txn_id, written_key(keys, i), USE_WRITE);
     widen(l, txn_id, written_key(keys, count - 1), USE_WRITE);
@@ -422,6 +403,28 @@ static struct positions find_span(const struct load *l, slice start, slice end)
     return (struct positions){at, end.size > 0 ? MAX(position_of(l, end), at) : l->sorted.count};
 }
 
+/* Iterates over the samples of a range. */
+struct walk {
+    const struct load *l;
+    struct positions   spans[RANGE_SPANS_MAX], *at, *end;
+};
+
+static void walk_begin(struct walk *w, const struct load *l, const struct range_desc *d)
+{
+    w->l = l;
+    w->at = w->end = w->spans;
+    RANGE_FOR_EACH_SPAN (span, d)
+        *w->end++ = find_span(l, span.start, span.end);
+}
+
+/* NULL after the last. */
+static const struct entry *walk_next(struct walk *w)
+{
+    while (w->at < w->end && w->at->at == w->at->end)
+        w->at++;
+    return w->at < w->end ? w->l->sorted.at[w->at->at++] : NULL;
+}
+
 struct client {
     uint64_t node_id, recent_us, lasting_us, age_us;
 };
@@ -447,23 +450,25 @@ static uint64_t per_second(double amount, uint64_t us)
     return (uint64_t)(amount * 1e6 / (double)us + 0.5);
 }
 
-void load_sum(const struct load *l, slice start, slice end, struct load_sum *out)
+void load_sum(const struct load *l, const struct range_desc *d, struct load_sum *out)
 {
     struct client        clients[CLIENTS_MAX] = {0};
     const struct client *first = clients;
     uint64_t             recent_us = 0, lasting_us = 0;
     double               reads = 0, writes = 0, bytes = 0;
+    struct walk          w;
 
     *out = (struct load_sum){.idle_us = UINT64_MAX};
-    for (struct positions p = find_span(l, start, end); p.at < p.end; p.at++) {
-        const struct entry *e = l->sorted.at[p.at];
-        double              requests = (double)e->sample.weight_us / (double)e->sample.cost_us;
+    walk_begin(&w, l, d);
+    for (const struct entry *e; (e = walk_next(&w)) != NULL;) {
+        double requests = (double)e->sample.weight_us / (double)e->sample.cost_us;
 
         count_client(clients, e);
         out->idle_us = MIN(out->idle_us, e->sample.age_us);
         lasting_us += e->sample.weight_us;
         if (e->is_thinned)
             continue;
+        out->samples++;
         recent_us += e->sample.weight_us;
         *(e->sample.bytes > 0 ? &writes : &reads) += requests;
         bytes += requests * (double)e->sample.bytes;
@@ -487,7 +492,11 @@ void load_sum(const struct load *l, slice start, slice end, struct load_sum *out
     out->client_us = first->age_us;
 }
 
-/* One sample at every `step_us` of the running total of weights. */
+struct load_links *load_links_of(struct load *l)
+{
+    return &l->links;
+}
+
 const struct load_key *load_next_key(const struct load *l, slice from)
 {
     for (size_t at = position_of(l, from); at < l->sorted.count; at++) {
@@ -497,20 +506,21 @@ const struct load_key *load_next_key(const struct load *l, slice from)
     return NULL;
 }
 
-size_t load_pick(const struct load *l, slice start, slice end, bool recent, struct load_sample *out,
-                 size_t max)
+/* One sample at every `step_us` of the running total of weights. */
+size_t load_pick(const struct load *l, const struct range_desc *d, bool recent,
+                 struct load_sample *out, size_t max)
 {
-    struct positions span = find_span(l, start, end);
-    uint64_t         total_us = 0, step_us, ahead_us;
-    size_t           count = 0;
+    struct walk w;
+    uint64_t    total_us = 0, step_us, ahead_us;
+    size_t      count = 0;
 
-    for (size_t i = span.at; i < span.end; i++)
-        total_us += l->sorted.at[i]->is_thinned != recent ? l->sorted.at[i]->sample.weight_us : 0;
+    walk_begin(&w, l, d);
+    for (const struct entry *e; (e = walk_next(&w)) != NULL;)
+        total_us += e->is_thinned != recent ? e->sample.weight_us : 0;
     step_us = total_us / max + 1;
     ahead_us = step_us / 2;
-    for (size_t i = span.at; i < span.end && count < max; i++) {
-        const struct entry *e = l->sorted.at[i];
-
+    walk_begin(&w, l, d);
+    for (const struct entry *e; count < max && (e = walk_next(&w)) != NULL;) {
         ahead_us += e->is_thinned != recent ? e->sample.weight_us : 0;
         if (ahead_us < step_us)
             continue;
@@ -521,17 +531,24 @@ size_t load_pick(const struct load *l, slice start, slice end, bool recent, stru
     return count;
 }
 
-void load_replace(struct load *l, slice start, slice end, const struct load_sample *samples,
-                  size_t count)
+static void forget(struct load *l, struct positions span)
 {
-    struct positions span = find_span(l, start, end);
-    struct entries   more = {0};
-
     for (size_t i = span.at; i < span.end; i++)
         heap_free(l->sorted.at[i]);
     while (span.end < l->sorted.count)
         l->sorted.at[span.at++] = l->sorted.at[span.end++];
     l->sorted.count = span.at;
+}
+
+void load_replace(struct load *l, const struct range_desc *d, const struct load_sample *samples,
+                  size_t count)
+{
+    struct entries more = {0};
+
+    if (d != NULL) {
+        RANGE_FOR_EACH_SPAN (span, d)
+            forget(l, find_span(l, span.start, span.end));
+    }
     for (size_t i = 0; i < count && l->window_us != 0; i++) {
         struct entry *e = heap_must_alloc(env_heap(l->env), 1, sizeof *e);
 

@@ -15,6 +15,8 @@ struct kv;
 struct kv_scan;
 struct latch;
 struct load;
+struct load_links;
+struct range_desc;
 
 enum { LOAD_WINDOWS = 18, LOAD_KEY_SIZE_MAX = 95 };
 
@@ -31,16 +33,10 @@ static inline slice load_key_slice(const struct load_key *k)
 
 void load_key_set(struct load_key *k, slice key);
 
-/* The *colocation key*: the value of the first column in the key of a row or an index entry, as a
- * part of `key`. Empty if there is none, or if a shard number precedes it. */
-slice load_colocation_key(slice key);
-
 /* Flags for what else a sample's transaction accessed afterwards. */
 enum load_coaccess {
-    LOAD_OTHER_TABLE = BIT(0),
-    LOAD_SAME_COLOCATION = BIT(1),  /* the same colocation key, in another table */
-    LOAD_OTHER_COLOCATION = BIT(2), /* another colocation key, in the sample's index */
-    LOAD_WRITES_LOW = BIT(3),       /* it also writes to the index of `low` */
+    LOAD_OTHER_VALUE = BIT(0), /* another value of the first column, in the sample's index */
+    LOAD_WRITES_LOW = BIT(1),  /* it also writes to the index of `low` */
 };
 
 struct load_sample {
@@ -79,7 +75,7 @@ struct load_request {
 };
 void load_note_served(struct load *l, const struct load_request *r);
 
-/* ---- totals; an empty `end` is unbounded ---- */
+/* ---- totals ---- */
 
 /* Merge the new samples, and age the others. Call about ten times per window. Returns the cost of
  * all requests since the last call. */
@@ -88,6 +84,7 @@ uint64_t load_advance(struct load *l, uint64_t window_us);
 /* Rates are per second. */
 struct load_sum {
     uint64_t cpu_us, reads, writes, bytes; /* recent */
+    uint64_t samples;                      /* recent; not a rate */
     uint64_t lasting_cpu_us;
     uint64_t idle_us; /* the age of the newest sample */
     /* The node that caused most of the recent work, or else of the lasting work; 0: there is no
@@ -96,17 +93,21 @@ struct load_sum {
     unsigned client_percent, lasting_percent;
     uint64_t client_us;
 };
-void load_sum(const struct load *l, slice start, slice end, struct load_sum *out);
+void load_sum(const struct load *l, const struct range_desc *d, struct load_sum *out);
+
+/* The links that the sampled transactions have shown (load_links.h). Borrowed. */
+struct load_links *load_links_of(struct load *l);
 
 /* The first key at or after `from` that has a recent sample; NULL: none. Borrowed until the samples
  * change. */
 const struct load_key *load_next_key(const struct load *l, slice from);
 /* Pick up to `max` of the recent samples, or of the older ones, in key order. Their weights add up
  * to the total weight. Returns their number. */
-size_t load_pick(const struct load *l, slice start, slice end, bool recent, struct load_sample *out,
-                 size_t max);
-/* Replace the samples of the span by those that another store has picked. */
-void   load_replace(struct load *l, slice start, slice end, const struct load_sample *samples,
-                    size_t count);
+size_t                 load_pick(const struct load *l, const struct range_desc *d, bool recent,
+                                 struct load_sample *out, size_t max);
+/* Replace the samples of the range by those that another store has picked. `d` is NULL if the
+ * range has no replica here. */
+void load_replace(struct load *l, const struct range_desc *d, const struct load_sample *samples,
+                  size_t count);
 
 #endif

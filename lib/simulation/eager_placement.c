@@ -10,7 +10,7 @@ static const struct {
     {"range.busy_cpu_us", "1500", "1000000"}, {"range.straddle_percent", "100", "30"},
     {"range.hold_ms", "500", "600000"},       {"range.split_kib", "96", "0"},
     {"range.split_table_kib", "64", "0"},     {"range.merge_kib", "32", "0"},
-    {"range.follow_clients", "1", "0"},
+    {"range.follow_clients", "1", "0"},       {"range.keep_splits_ms", "0", "86400000"},
 };
 
 static bool is_wanted(const struct simulation *s)

@@ -59,14 +59,13 @@ struct allocator_policy {
     bool     balance;        /* rules 6, 9 and 10 */
     bool     balance_load;   /* rule 8, and the second part of rule 7 */
     bool     follow_clients; /* the first part of rule 7 */
-    bool     keeps_ties;     /* even a saturated node: it may still shed colocation groups */
+    bool     keeps_ties;     /* even a saturated node: its splits may yet relieve it */
     bool     has_slow_disks; /* a move would stall its range for seconds: skip rules 7 and later */
     uint64_t pinned;         /* rule 5: a node; 0: none */
     uint64_t busy_cpu_us;    /* below this no node is overloaded */
     /* Statistics of the nodes that accept leases; see allocator_survey(). */
     uint64_t mean_cpu_us, mean_lasting_cpu_us, mean_writes;
     uint64_t giving_ranges; /* rule 10 takes no replica from a node with fewer */
-    bool     has_vacancy;   /* one of them has no lease */
 };
 
 /* Compute the statistics. */
@@ -82,9 +81,10 @@ bool allocator_is_saturated(const struct allocator_node *n);
 struct allocator_load {
     uint64_t lease_cpu_us, lasting_cpu_us;  /* at the leaseholder */
     uint64_t replica_cpu_us, writes, bytes; /* at each replica */
-    uint64_t client;  /* the node whose clients have long caused most of its work, or 0 */
-    uint64_t partner; /* another node that leads data used by most of its transactions, or 0 */
-    bool     is_tied; /* many of its transactions use other ranges of its leaseholder */
+    uint64_t client;    /* the node whose clients have long caused most of its work, or 0 */
+    uint64_t favourite; /* the node whose clients cause a large part of its recent work, or 0 */
+    uint64_t partner;   /* another node that leads data used by most of its transactions, or 0 */
+    bool     is_tied;   /* many of its transactions use other ranges of its leaseholder */
 };
 
 struct allocator_input {
@@ -121,7 +121,6 @@ enum allocator_motive {
     MOTIVE_SPACE = 6,
     MOTIVE_WRITES = 7,
     MOTIVE_COUNT = 8,
-    MOTIVE_FIRST_LEASE = 9,
 };
 
 /* The load that a decision moves to a node. */
@@ -142,13 +141,6 @@ struct allocator_decision {
 };
 
 struct allocator_decision allocator_decide(const struct allocator_input *in);
-
-/* For leases that move together. allocator_shed_lease() chooses a target for this lease, ignoring
- * its ties: by rule 8, or else from a busy node to a node without leases. allocator_send_lease()
- * decides how to get the lease to `to`, whether or not that is beneficial. ALLOCATOR_NOTHING: there
- * is no target, or the move is impossible. */
-struct allocator_decision allocator_shed_lease(const struct allocator_input *in);
-struct allocator_decision allocator_send_lease(const struct allocator_input *in, uint64_t to);
 
 /* Whether the move is an improvement. The allocator evaluates this with gossiped statistics. Each
  * of the two nodes evaluates it again with its own statistics, which include the moves in

@@ -11,8 +11,9 @@ enum {
     GATHER_US = 650000,    /* ... and up to this load a node attracts them */
     SMALL_PARTS = 50,      /* a load below mean / SMALL_PARTS is not worth a move */
     WRITES_PERCENT = 125,  /* of the mean */
-    WRITES_MIN = 1000,
-    FILL_POINTS = 10, /* percentage points by which disk usage may differ */
+    WRITES_MIN = 1000,     /* fewer writes are not balanced ... */
+    BUSY_WRITES_MIN = 10,  /* ... unless the cluster is busy */
+    FILL_POINTS = 10,      /* percentage points by which disk usage may differ */
     BYTES_MIN = 1 << 20,
     BYTES_CHEAP = 32 << 20, /* a range up to this size is cheap to copy */
     GIVING_PERCENT = 85,    /* of the mean number of ranges */
@@ -26,7 +27,6 @@ void allocator_survey(struct allocator_policy *p, const struct allocator_node *n
 {
     uint64_t active = 0, cpu_us = 0, lasting_cpu_us = 0, writes = 0, ranges = 0;
 
-    p->has_vacancy = false;
     for (const struct allocator_node *n = nodes; n < nodes + count; n++) {
         if (!is_active(n) || n->outlier)
             continue;
@@ -35,7 +35,6 @@ void allocator_survey(struct allocator_policy *p, const struct allocator_node *n
         lasting_cpu_us += n->lasting_cpu_us;
         writes += n->writes;
         ranges += n->ranges;
-        p->has_vacancy |= n->leases == 0;
     }
     active = MAX(active, (uint64_t)1);
     p->mean_cpu_us = cpu_us / active;
@@ -110,10 +109,15 @@ static bool has_cpu_for(const struct allocator_policy *p, const struct allocator
            to->cpu_us + m->cpu_us <= MAX(p->mean_cpu_us, p->busy_cpu_us);
 }
 
+static uint64_t writes_min(const struct allocator_policy *p)
+{
+    return p->balance_load && p->mean_cpu_us >= p->busy_cpu_us ? BUSY_WRITES_MIN : WRITES_MIN;
+}
+
 static bool has_writes_for(const struct allocator_policy *p, const struct allocator_move *m,
                            const struct allocator_node *to)
 {
-    return m->writes == 0 || to->writes + m->writes <= MAX(p->mean_writes, (uint64_t)WRITES_MIN);
+    return m->writes == 0 || to->writes + m->writes <= MAX(p->mean_writes, writes_min(p));
 }
 
 static bool has_space_for(const struct allocator_move *m, const struct allocator_node *from,
@@ -125,7 +129,7 @@ static bool has_space_for(const struct allocator_move *m, const struct allocator
 
 static bool writes_much(const struct allocator_policy *p, const struct allocator_node *n)
 {
-    return n->writes > MAX(p->mean_writes * WRITES_PERCENT / 100, (uint64_t)WRITES_MIN);
+    return n->writes > MAX(p->mean_writes * WRITES_PERCENT / 100, writes_min(p));
 }
 
 /* Whether moving one from a node with `many` to one with `few` is worth it. */
@@ -147,8 +151,6 @@ static bool would_give(const struct allocator_policy *p, const struct allocator_
         return writes_much(p, from) && m->writes > 0;
     case MOTIVE_COUNT:
         return !m->replica || from->ranges >= p->giving_ranges;
-    case MOTIVE_FIRST_LEASE:
-        return p->balance && from->cpu_us >= p->busy_cpu_us && is_uneven(from->leases, 0);
     default:
         return true;
     }
@@ -174,9 +176,6 @@ bool allocator_is_beneficial(const struct allocator_policy *p, const struct allo
         return (m->replica ? is_uneven(from->ranges, to->ranges)
                            : is_uneven(from->leases, to->leases)) &&
                has_cpu_for(p, m, to) && has_writes_for(p, m, to) && has_space_for(m, from, to);
-    case MOTIVE_FIRST_LEASE:
-        return to->leases == 0 && to->cpu_us + m->cpu_us <= p->mean_cpu_us * FAIR_PERCENT / 100 &&
-               has_space_for(m, from, to);
     default:
         return true;
     }
@@ -518,7 +517,8 @@ static const char *why_not_shed(const struct allocator_input *in)
 
 static const char too_busy[] = "the node is busier than others";
 
-/* Prefer a follower, unless the range is small and another node is clearly less busy. */
+/* Prefer the node of many of its clients. Then prefer a follower, unless the range is small and
+ * another node is clearly less busy. */
 static bool shed_lease(const struct allocator_input *in, struct allocator_decision *out)
 {
     const struct allocator_node *holder = find_node(in, in->leaseholder);
@@ -529,6 +529,9 @@ static bool shed_lease(const struct allocator_input *in, struct allocator_decisi
 
     if (holder->leases <= 1 && holder->cpu_us <= in->policy.mean_cpu_us * LAST_PERCENT / 100)
         return false;
+    if (in->policy.follow_clients && find_node(in, in->load.favourite) != NULL &&
+        both.bytes <= BYTES_CHEAP && send_lease(in, MOTIVE_LOAD, in->load.favourite, too_busy, out))
+        return true;
     if (near == NULL ||
         (far != NULL && both.bytes <= BYTES_CHEAP && far->cpu_us + both.cpu_us / 8 < near->cpu_us))
         return decide(in, &both, holder, far, too_busy, out);
@@ -551,36 +554,6 @@ static bool shed_load(const struct allocator_input *in, bool is_free,
         return true;
     return !awaits_split(in) && (!in->load.is_tied || in->load.bytes <= BYTES_CHEAP) &&
            spread_replica(in, MOTIVE_LOAD, too_busy, out);
-}
-
-/* A follower of many ranges can be as busy as their leaseholder, so rule 8 may never give it a
- * lease. */
-static bool give_first_lease(const struct allocator_input *in, struct allocator_decision *out)
-{
-    static const char            reason[] = "that node has no lease";
-    const struct allocator_node *holder = find_node(in, in->leaseholder);
-    struct allocator_move        both = move_of(in, MOTIVE_FIRST_LEASE, true, true);
-
-    return spread_lease(in, MOTIVE_FIRST_LEASE, reason, out) ||
-           decide(in, &both, holder, best_target(in, &both, holder), reason, out);
-}
-
-struct allocator_decision allocator_shed_lease(const struct allocator_input *in)
-{
-    struct allocator_decision out = {0};
-
-    if (find_node(in, in->leaseholder) != NULL && !shed_lease(in, &out))
-        (void)give_first_lease(in, &out);
-    return out;
-}
-
-struct allocator_decision allocator_send_lease(const struct allocator_input *in, uint64_t to)
-{
-    struct allocator_decision out = {0};
-
-    if (find_node(in, in->leaseholder) != NULL)
-        (void)send_lease(in, MOTIVE_NEED, to, too_busy, &out);
-    return out;
 }
 
 /* On a busy node, counts say little about ranges that have load. Ranges that commit together keep

@@ -23,6 +23,7 @@ enum {
     IDLE_SIZE_WINDOWS = 6,
     DOUBLINGS_MAX = 6,
     QUIET_PARTS = 50, /* divides range.busy_cpu_us */
+    FAVOURITE_PERCENT = 40,
     CLIENT_PERCENT = 75,
     TIED_CLIENT_PERCENT = 90, /* so high that its tied ranges will move too */
     CLIENT_WINDOWS = 3,
@@ -60,14 +61,17 @@ static void read_settings(struct placement *p)
         .window_us = 1000 * setting(p, "range.load_window_ms", WINDOW_MS_MIN, UINT32_MAX),
         .dead_after_us = 1000 * setting(p, "node.dead_after_ms", 0, UINT32_MAX),
         .hold_us = 1000 * setting(p, "range.hold_ms", 0, UINT32_MAX),
+        .keep_splits_us = 1000 * setting(p, "range.keep_splits_ms", 0, UINT32_MAX),
         .split_size = setting(p, "range.split_kib", 0, UINT32_MAX) << 10,
         .table_size = setting(p, "range.split_table_kib", 0, UINT32_MAX) << 10,
         .merge_size = setting(p, "range.merge_kib", 0, UINT32_MAX) << 10,
         .replicas = setting(p, "range.replicas", 0, REPLICAS_MAX),
         .straddle_percent = (unsigned)setting(p, "range.straddle_percent", 0, 100),
         .split_by_load = setting(p, "range.split_by_load", 0, 1) != 0,
-        .moves_groups = setting(p, "range.move_tenants", 0, 1) != 0,
+        .has_families = setting(p, "range.move_tenants", 0, 1) != 0,
         .heeds_host = setting(p, "range.split_by_load", 0, 2) < 2};
+    if (!p->settings.has_families)
+        family_record_keep(p, SLICE_EMPTY);
     p->policy.balance = setting(p, "range.balance", 0, 1) != 0;
     p->policy.balance_load = setting(p, "range.balance_by_load", 0, 1) != 0;
     p->policy.follow_clients = setting(p, "range.follow_clients", 0, 1) != 0;
@@ -228,7 +232,11 @@ static void judge_strain(struct placement *p, const struct allocator_node *self)
     if (allocator_is_above(&p->policy, self) && p->gauge.last_cpu_us > self->cpu_us / 2) {
         p->above_from_us = p->above_from_us != 0 ? p->above_from_us : now_us;
         p->above_last_us = now_us;
-        p->is_strained |= now_us - p->above_from_us >= windows * window_us;
+        if (!p->is_strained && now_us - p->above_from_us >= windows * window_us) {
+            p->is_strained = true;
+            p->split_us = now_us;
+        }
+        p->policy.keeps_ties = !p->is_strained || now_us - p->split_us < window_us / 4;
     } else if (now_us - p->above_last_us > window_us / 2) {
         p->above_from_us = 0;
         p->is_strained = false;
@@ -236,12 +244,17 @@ static void judge_strain(struct placement *p, const struct allocator_node *self)
     }
 }
 
-static void judge_vacancy(struct placement *p, const struct allocator_node *self)
+static void judge_busy(struct placement *p, const struct allocator_node *self)
 {
-    if (!p->policy.has_vacancy || self->leases <= 1 || self->cpu_us < p->policy.busy_cpu_us)
-        p->vacant_us = 0;
-    else if (p->vacant_us == 0)
-        p->vacant_us = env_mono_us(p->env);
+    if (MAX(self->cpu_us, p->policy.mean_cpu_us) < p->policy.busy_cpu_us)
+        p->busy_us = 0;
+    else if (p->busy_us == 0)
+        p->busy_us = env_mono_us(p->env);
+}
+
+bool placement_is_busy(const struct placement *p)
+{
+    return p->busy_us != 0 && env_mono_us(p->env) - p->busy_us >= p->settings.window_us;
 }
 
 static void judge_host(struct placement *p)
@@ -279,7 +292,7 @@ struct tracked_range *placement_track(struct placement *p, uint64_t range_id)
     if (n == NULL) {
         n = heap_must_alloc(env_heap(p->env), 1, sizeof *n);
         n->id = range_id;
-        n->known_us = env_mono_us(p->env);
+        n->known_us = n->used_us = env_mono_us(p->env);
         list_init(&n->link);
         queue_put(&p->queue, &n->link, QUEUE_CHANGED, false);
         umap_put(&p->tracked, range_id, n);
@@ -304,14 +317,16 @@ static void track_leader(void *placement, const struct range_desc *d, UNUSED uin
 static void queue_sampled(struct placement *p)
 {
     struct range_info      info;
+    struct kv_span         span;
     const struct load_key *key = load_next_key(p->load, SLICE_EMPTY);
 
     while (key != NULL) {
         char  after[LOAD_KEY_SIZE_MAX + 1] = {0};
         slice from = slice_make(memcpy(after, key->data, key->size), key->size + 1U);
 
-        if (store_range_of(p->o.store, load_key_slice(key), &info)) {
-            from = info.desc->end;
+        if (store_range_of(p->o.store, load_key_slice(key), &info) &&
+            range_desc_span_at(info.desc, load_key_slice(key), &span)) {
+            from = span.end;
             if (info.leaseholder)
                 queue_put(&p->queue, &placement_track(p, info.desc->id)->link, QUEUE_CHANGED,
                           false);
@@ -396,7 +411,7 @@ void placement_refresh(struct placement *p)
     if (self == NULL || !p->is_active)
         return;
     judge_strain(p, self);
-    judge_vacancy(p, self);
+    judge_busy(p, self);
 }
 
 /* ---- one range ---- */
@@ -418,7 +433,7 @@ void placement_size(struct placement *p, struct tracked_range *n)
     n->generation = d->generation;
     n->sized_us = now_us;
     n->weighed_us = 0;
-    n->load.bytes = store_span_size(p->o.store, d->start, d->end);
+    n->load.bytes = store_range_size(p->o.store, d);
     heap_free(d);
 }
 
@@ -427,7 +442,7 @@ struct load_sample *placement_samples(const struct placement *p, struct arena *a
 {
     struct load_sample *samples = arena_alloc(a, SPLITTER_SAMPLES * sizeof *samples);
 
-    *count = load_pick(p->load, d->start, d->end, true, samples, SPLITTER_SAMPLES);
+    *count = load_pick(p->load, d, true, samples, SPLITTER_SAMPLES);
     return samples;
 }
 
@@ -551,7 +566,7 @@ static void find_ties(const struct placement *p, const struct range_desc *d,
     if (count >= TIE_SAMPLES) {
         out->partner = find_partner(p, d, samples, count);
     } else if (!out->is_tied) {
-        count = load_pick(p->load, d->start, d->end, false, samples, TIE_SAMPLES);
+        count = load_pick(p->load, d, false, samples, TIE_SAMPLES);
         out->is_tied = show_tie(p, d, samples, count);
     }
 }
@@ -575,8 +590,8 @@ static uint64_t scaled(const struct placement *p, uint64_t estimate_us)
     return gauge_load_of(&p->gauge, (uint64_t)((double)estimate_us * p->scale));
 }
 
-void placement_add_load(const struct placement *p, const struct load_sum *s,
-                        struct allocator_load *out)
+static void add_load(const struct placement *p, const struct load_sum *s,
+                     struct allocator_load *out)
 {
     out->lease_cpu_us += scaled(p, s->cpu_us);
     out->lasting_cpu_us += scaled(p, s->lasting_cpu_us);
@@ -612,8 +627,8 @@ struct allocator_input placement_survey(struct placement *p)
 struct allocator_input placement_input(struct placement *p, const struct tracked_range *n,
                                        const struct range_info *info)
 {
-    size_t                  count;
-    const struct zone_span *zone = placement_spans(p, info->desc->start, info->desc->end, &count);
+    const struct zone_span *zone =
+        placement_spans(p, info->desc->start, info->desc->end, &(size_t){0});
 
     (void)placement_node(p, p->self);
     return (struct allocator_input){.range = info->desc,
@@ -626,15 +641,23 @@ struct allocator_input placement_input(struct placement *p, const struct tracked
                                     .replicas_wanted = p->settings.replicas,
                                     .copysets = p->copysets,
                                     .rule = zone->rule,
-                                    .has_border = count > 1,
+                                    .has_border = placement_find_border(p, info->desc).size > 0,
                                     .lagging = zone->rule != NULL ? find_lagging(p, info) : 0,
                                     .policy = p->policy,
                                     .load = n->load};
 }
 
+/* Whether the range has a part of a family's values. Its transactions may also use other tables,
+ * but all parts do that, so it has no ties, and a busy cluster sends it to its clients at once. */
+static bool is_of_family(const struct placement *p, const struct range_desc *d)
+{
+    return range_desc_span_count(d) > 1 && families_find(&p->families, d->start) != NULL;
+}
+
 void placement_weigh(struct placement *p, struct tracked_range *n, const struct range_desc *d)
 {
     const struct load_sum *s = &n->sum;
+    bool                   is_family;
 
     if (n->is_led && n->weighed_us == p->advanced_us)
         return;
@@ -643,18 +666,26 @@ void placement_weigh(struct placement *p, struct tracked_range *n, const struct 
         n->known_us = env_mono_us(p->env);
     n->is_led = true;
     n->weighed_us = p->advanced_us;
-    load_sum(p->load, d->start, d->end, &n->sum);
+    load_sum(p->load, d, &n->sum);
     n->load = (struct allocator_load){.bytes = n->load.bytes};
-    placement_add_load(p, s, &n->load);
-    if (s->lasting_cpu_us > 0)
+    add_load(p, s, &n->load);
+    if (s->cpu_us > quiet_us(p))
+        n->used_us = env_mono_us(p->env);
+    is_family = is_of_family(p, d);
+    if (s->lasting_cpu_us > 0 && !is_family)
         find_ties(p, d, &n->load);
     /* One large scan can outweigh a window of transactions. */
     if (n->load.is_tied)
         n->tied_us = p->advanced_us;
-    n->load.is_tied =
-        n->tied_us != 0 && p->advanced_us - n->tied_us < TIE_WINDOWS * p->settings.window_us;
+    n->load.is_tied = !is_family && n->tied_us != 0 &&
+                      p->advanced_us - n->tied_us < TIE_WINDOWS * p->settings.window_us;
     if (s->cpu_us > quiet_us(p) / 2)
         n->load.client = find_client(p, s, n->load.is_tied);
+    if (s->samples >= SPLITTER_CLIENT_SAMPLES && s->client_percent >= FAVOURITE_PERCENT)
+        n->load.favourite = s->client;
+    if (is_family && n->load.favourite != 0 && s->client_percent >= CLIENT_PERCENT &&
+        placement_is_busy(p))
+        n->load.client = s->client;
     if (!is_in_use(p, n)) {
         n->load.partner = 0;
         n->load.client = n->load.client == p->self ? p->self : 0;
@@ -737,6 +768,7 @@ struct placement *placement_open(struct env *env, const struct placement_options
     p->self = cluster_self(options->cluster);
     p->load = load_new(env, p->self);
     p->texts = arena_new(env_heap(env), NULL);
+    p->families_arena = arena_new(env_heap(env), NULL);
     umap_init(&p->tracked, env_heap(env));
     queue_init(&p->queue);
     store_each_leader(options->store, track_leader, p);
@@ -766,6 +798,7 @@ void placement_close(struct placement *p)
     copysets_free(p->copysets);
     load_free(p->load);
     arena_free(p->texts);
+    arena_free(p->families_arena);
     heap_free(p->nodes);
     heap_free(p->kept_until_us);
     heap_free(p);

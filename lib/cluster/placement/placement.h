@@ -64,13 +64,18 @@ void placement_add_move_event(struct placement *p, uint64_t range_id,
 status MAY_YIELD placement_change_replicas(struct placement *p, uint64_t range_id,
                                            const struct replica_change *change, const char *rule)
     MUST_CHECK;
-/* INVALID_PARAMETER_VALUE: the keys on the two sides of `border` have different zone rules. */
-status                  placement_check_merge(const struct placement *p, slice border) MUST_CHECK;
+/* INVALID_PARAMETER_VALUE: the keys of the two ranges have different zone rules. */
+status placement_check_merge(const struct placement *p, const struct range_desc *left,
+                             const struct range_desc *right) MUST_CHECK;
 /* Like zone_map_spans(). */
 const struct zone_span *placement_spans(const struct placement *p, slice start, slice end,
                                         size_t *count);
+/* A key at which the range must be split because of its zone rules, or empty. It is the middle one
+ * of a span's borders, so that both halves can continue concurrently. Valid until the caller
+ * yields. */
+slice                  placement_find_border(const struct placement *p, const struct range_desc *d);
 /* The nodes, and range.replicas, as the allocator sees them now. Valid until the caller yields. */
-struct allocator_input  placement_survey(struct placement *p);
+struct allocator_input placement_survey(struct placement *p);
 
 /* Serve a reservation request. The response is in `a`. */
 Cluster__ReservationAnswer *placement_consider(struct placement *p, struct arena *a,

@@ -5,11 +5,13 @@
 #include "base/assert.h"
 #include "base/hmap.h"
 #include "base/log.h"
+#include "cluster/placement/families.h"
 #include "cluster/placement/load_gauge.h"
 #include "cluster/placement/placement.h"
 #include "cluster/placement/queue.h"
 #include "cluster/placement/splitter.h"
 
+struct range_state;
 struct ranges;
 struct txn_system;
 
@@ -36,10 +38,13 @@ struct tracked_range {
     struct load_sum       sum;
     struct allocator_load load;
     uint64_t              sized_us, weighed_us, tied_us;
+    uint64_t              used_us;     /* when it was last not quiet, or else first tracked */
     uint64_t              sized_index; /* the applied index when load.bytes was measured */
 
     /* The earliest times for the next attempt of each action. */
     uint64_t move_us, border_us, size_split_us, load_split_us, merge_us, warn_us;
+    uint64_t client_split_us, align_us;
+    uint64_t aligned_for; /* identifies the descriptor and the families with which it was aligned */
     uint64_t merge_misses;
     bool     was_small;       /* when `why_split` was set */
     bool     is_manual_split; /* an operator split at its start key */
@@ -50,11 +55,11 @@ struct tracked_range {
 
 /* The settings as of the last refresh. Sizes are in bytes. */
 struct placement_settings {
-    uint64_t window_us, dead_after_us, hold_us;
+    uint64_t window_us, dead_after_us, hold_us, keep_splits_us;
     uint64_t split_size, table_size, merge_size;
     size_t   replicas;
     unsigned straddle_percent;
-    bool     split_by_load, heeds_host, moves_groups;
+    bool     split_by_load, heeds_host, has_families;
 };
 
 /*  kind       field                name                            help */
@@ -92,15 +97,20 @@ struct placement {
     bool     is_active;
     uint64_t advanced_us;
     uint64_t above_from_us,
-        above_last_us;     /* when allocator_is_above() held for this node; 0: it does not */
-    uint64_t    gained_us; /* when it last agreed to take load from another node; 0: never */
-    uint64_t    vacant_us; /* since when it could shed to a node without leases; or 0 */
-    bool        is_strained;
-    bool        is_one_host;   /* all nodes have the same address, so they share cores and disks */
-    uint64_t    full_until_us; /* that host counts as full until then */
-    double      scale;    /* measured CPU for each estimated microsecond, in the whole cluster */
-    uint64_t    spare_id; /* unused range id of a split that failed; 0: none */
-    const char *why_groups_stay; /* static: why the last attempt shed no colocation group */
+        above_last_us;  /* when allocator_is_above() held for this node; 0: it does not */
+    uint64_t gained_us; /* when it last agreed to take load from another node; 0: never */
+    uint64_t busy_us;   /* since when this node or the mean has been busy; or 0 */
+    uint64_t split_us;  /* when it became strained, or last split a range by load */
+    bool     is_strained;
+    bool     is_one_host;   /* all nodes have the same address, so they share cores and disks */
+    uint64_t full_until_us; /* that host counts as full until then */
+    double   scale;         /* measured CPU for each estimated microsecond, in the whole cluster */
+    uint64_t spare_id;      /* unused range id of a split that failed; 0: none */
+
+    /* The copy of the stored list. It may change whenever the caller yields. */
+    struct families families;
+    struct arena   *families_arena;
+    uint64_t        families_hash, families_read_us, families_changed_us;
 
     struct arena          *texts;   /* localities of `nodes` */
     struct allocator_node *nodes;   /* in order of id */
@@ -139,9 +149,8 @@ struct allocator_decision placement_decide(struct placement *p, struct tracked_r
 void MAY_YIELD            placement_size(struct placement *p, struct tracked_range *n);
 /* Update the range's load. */
 void placement_weigh(struct placement *p, struct tracked_range *n, const struct range_desc *d);
-/* Add the load of `s` to *out. */
-void placement_add_load(const struct placement *p, const struct load_sum *s,
-                        struct allocator_load *out);
+/* Whether this node, or the average one, has been busy for a window. */
+bool placement_is_busy(const struct placement *p);
 /* Build the allocator's input. Valid until the caller yields. */
 struct allocator_input placement_input(struct placement *p, const struct tracked_range *n,
                                        const struct range_info *info);
@@ -171,6 +180,7 @@ void MAY_YIELD send_load_history(struct placement *p, uint64_t range_id, uint64_
 
 /* Start or stop serving the requests of zones_await(). */
 void MAY_YIELD placement_serve_zones(struct placement *p, bool serves);
+bool           placement_is_same_rule(const struct placement *p, slice key, slice other);
 
 /* ---- move.c ---- */
 
@@ -178,13 +188,16 @@ void MAY_YIELD placement_serve_zones(struct placement *p, bool serves);
 status MAY_YIELD move_range(struct placement *p, struct tracked_range *n,
                             const struct allocator_decision *d) MUST_CHECK;
 
-/* ---- colocation.c ---- */
+/* ---- family_record.c ---- */
 
-/* Whether this node may shed colocation groups (splitter.h) now, if it has any. */
-bool           colocation_may_shed(struct placement *p);
-/* Split off some colocation groups in all their tables, and move them to one node. Returns false if
- * none moved. */
-bool MAY_YIELD colocation_shed(struct placement *p, struct txn_system *txns);
+/* Replace this node's copy of the families. */
+void             family_record_keep(struct placement *p, slice record);
+/* Read the list, unless the copy is recent. */
+status MAY_YIELD family_record_refresh(struct placement *p, struct txn_system *txns) MUST_CHECK;
+/* Whether there is work for family_record_maintain(). Drops the links that the copy has. */
+bool             family_record_is_due(struct placement *p, const struct txn_system *txns);
+/* Read the list, add this node's links to it, and check whether a member must leave. */
+status MAY_YIELD family_record_maintain(struct placement *p, struct txn_system *txns) MUST_CHECK;
 
 /* ---- split_merge.c ---- */
 
@@ -193,27 +206,72 @@ enum split_merge_action {
     SPLIT_BY_ZONE,
     SPLIT_BY_SIZE,
     SPLIT_BY_LOAD,
+    SPLIT_BY_CLIENTS,
     WARN_ASCENDING,
-    MERGE_LEFT
+    MERGE_LEFT,
+    ALIGN_FAMILY
 };
 
-/* Choose the action to consider: a split by zone rule, size or load, a warning about ascending
- * keys, or a merge. Sets the reasons in `n`. */
+/* Choose the action to consider: a split, a warning about ascending keys, a merge, or the alignment
+ * of misplaced keys. Sets the reasons in `n`. */
 enum split_merge_action split_merge_decide(struct placement *p, struct tracked_range *n,
                                            const struct range_desc *d);
 /* n->why_split, unless the range has become large since. */
-const char      *split_merge_why_split(const struct placement *p, const struct tracked_range *n,
-                                       uint64_t size);
-/* Split at `key`, unless a range already starts there. This node must hold the lease of `key`. */
-status MAY_YIELD split_merge_split_at(struct placement *p, struct txn_system *txns, slice key,
-                                      const char *reason) MUST_CHECK;
-/* Find the first key of a row or an index entry in [from, end), in `a`. *out is empty if there is
- * no such key. */
-status MAY_YIELD split_merge_find_row(const struct placement *p, struct arena *a, slice from,
-                                      slice end, slice *out) MUST_CHECK;
+const char    *split_merge_why_split(const struct placement *p, const struct tracked_range *n,
+                                     uint64_t size);
 /* Examine the range in detail, and perform the action if it applies. Returns whether the
  * range has changed. */
 bool MAY_YIELD split_merge_run(struct placement *p, struct ranges *ranges, struct txn_system *txns,
                                struct tracked_range *n, enum split_merge_action what);
+
+/* The context for examining one range. */
+struct range_check {
+    struct placement     *p;
+    struct ranges        *ranges;
+    struct txn_system    *txns;
+    struct arena         *a;
+    struct tracked_range *n;
+    struct range_desc     d; /* its keys are in `a` */
+    struct load_sample   *samples;
+    size_t                count;
+    bool                  is_for_load; /* the purpose of its splits */
+};
+
+/* Which separator a split of confined rows takes. */
+enum leeway { SEPARATE_HERE, SEPARATE_NEAREST, SEPARATE_SHORTEST };
+
+/* All nodes may learn a boundary. So if a rule confines the rows, it has as little of their keys as
+ * possible, and no whole value. *key becomes empty if there is no such boundary. */
+status MAY_YIELD split_merge_coarsen(const struct range_check *l, enum leeway leeway, slice *key)
+    MUST_CHECK;
+/* Split at `key`, or if that is empty, between the spans and the other keys. Updates l->d. */
+status MAY_YIELD split_merge_split(struct range_check *l, slice key, struct span_list spans,
+                                   const char *reason) MUST_CHECK;
+status MAY_YIELD split_merge_into(const struct range_check *l, uint64_t left_id) MUST_CHECK;
+/* Find the range's first row or index entry at or after `from`. *out is empty if it has none. */
+status MAY_YIELD split_merge_find_row(const struct range_check *l, slice from, slice *out)
+    MUST_CHECK;
+/* Find the range that has the key, on any node. *out is NULL if its leaseholder does not answer. */
+status MAY_YIELD split_merge_find_range(const struct range_check *l, slice key,
+                                        struct range_state **out) MUST_CHECK;
+
+/* ---- family_split.c ---- */
+
+/* Whether the range has no misplaced keys that their zone rule would allow to move. */
+bool             family_is_aligned(const struct placement *p, struct tracked_range *n,
+                                   const struct range_desc *d);
+/* If a plain split at `key` would divide a family, set *is_divided, and instead give the family a
+ * range of its own, or cut all its members at a value near the key. */
+status MAY_YIELD family_split_near(struct range_check *l, slice key, enum leeway leeway,
+                                   const char *reason, bool *is_divided) MUST_CHECK;
+/* Cut the range's busiest family between values whose clients are at different nodes, or else, with
+ * `may_halve`, where its work is halved. *is_found: there is such a cut. */
+status MAY_YIELD family_split_by_load(struct range_check *l, bool may_halve, bool *is_found)
+    MUST_CHECK;
+/* Take one step that brings misplaced keys to the range with their anchor's keys. */
+status MAY_YIELD family_align(struct range_check *l) MUST_CHECK;
+/* Why the range's family forbids a merge to the left, or NULL. *continues: the range begins amid a
+ * member's values, so the keys before it are of the same family. */
+const char      *family_why_no_merge(const struct range_check *l, bool *continues);
 
 #endif

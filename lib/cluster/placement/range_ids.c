@@ -4,6 +4,8 @@
 #include "range/descriptor.h"
 #include "range/keys.h"
 
+enum mark { MARK_NONE, MARK_AUTOMATIC, MARK_FOR_LOAD };
+
 static slice mark_key(struct buf *key, uint64_t id)
 {
     key_append_system(key);
@@ -13,7 +15,7 @@ static slice mark_key(struct buf *key, uint64_t id)
 }
 
 /* The counter is the number of ranges created after the first. */
-status range_id_new(struct txn_system *txns, bool is_automatic, uint64_t *out)
+static status new_id(struct txn_system *txns, enum mark value, uint64_t *out)
 {
     SCOPED(buf) struct buf counter = {0};
     SCOPED(buf) struct buf mark = {0};
@@ -22,9 +24,29 @@ status range_id_new(struct txn_system *txns, bool is_automatic, uint64_t *out)
     key_append_system(&counter);
     buf_append_cstr(&counter, "ranges");
     TRY_RETURN(cluster_new_ids(txns, buf_slice(&counter), 1, &count));
-    if (is_automatic)
-        TRY_RETURN(txn_system_counter_set(txns, mark_key(&mark, RANGE_FIRST + count), 1));
+    if (value != MARK_NONE)
+        TRY_RETURN(txn_system_counter_set(txns, mark_key(&mark, RANGE_FIRST + count), value));
     *out = RANGE_FIRST + count;
+    return STATUS_OK;
+}
+
+status range_id_new(struct txn_system *txns, bool is_automatic, uint64_t *out)
+{
+    return new_id(txns, is_automatic ? MARK_AUTOMATIC : MARK_NONE, out);
+}
+
+status range_id_new_for_load(struct txn_system *txns, uint64_t *out)
+{
+    return new_id(txns, MARK_FOR_LOAD, out);
+}
+
+status range_id_is_for_load(struct txn_system *txns, uint64_t id, bool *out)
+{
+    SCOPED(buf) struct buf mark = {0};
+    int64_t                value = MARK_NONE;
+
+    TRY_RETURN(txn_system_counter_get(txns, mark_key(&mark, id), &value, out));
+    *out &= value == MARK_FOR_LOAD;
     return STATUS_OK;
 }
 

@@ -13,4 +13,8 @@ status MAY_YIELD range_id_is_automatic(struct txn_system *txns, uint64_t id, boo
 /* Remove the mark, because the range is gone or an operator wants to keep its boundary. */
 status MAY_YIELD range_id_unmark(struct txn_system *txns, uint64_t id) MUST_CHECK;
 
+/* For an automatic split by load, whose boundary is kept through quiet hours. */
+status MAY_YIELD range_id_new_for_load(struct txn_system *txns, uint64_t *out) MUST_CHECK;
+status MAY_YIELD range_id_is_for_load(struct txn_system *txns, uint64_t id, bool *out) MUST_CHECK;
+
 #endif

@@ -47,10 +47,8 @@ struct repair {
     uint64_t hottest_id; /* 0: none */
     double   hottest_load;
 
-    /* While colocation groups are being shed, only repairs may start. */
-    struct fiber *colocation; /* NULL, or one that may have ended */
-    bool          sheds_groups;
-    uint64_t      colocation_us; /* no attempt before */
+    struct fiber *recorder;  /* of families: NULL, or one that may have ended */
+    uint64_t      record_us; /* it does not start before; UINT64_MAX: it is running */
 };
 
 static void wake(struct repair *r)
@@ -192,10 +190,13 @@ static bool is_free(const struct task *t)
 }
 
 /* A move of load must show in the statistics before the next one is chosen. Copies of idle ranges
- * mostly wait for round trips, so they run concurrently, like repairs. */
+ * mostly wait for round trips, so they run concurrently, like repairs. So do moves to clients,
+ * which depend on no statistics. */
 static bool excludes_others(const struct task *t)
 {
     if (list_of(t) == QUEUE_REPAIRS || is_free(t))
+        return false;
+    if (t->split_merge == SPLIT_MERGE_NONE && t->decision.move.motive == MOTIVE_CLIENTS)
         return false;
     return list_of(t) != QUEUE_REPLICAS || t->decision.move.cpu_us > 0;
 }
@@ -211,7 +212,7 @@ static struct task *free_slot(struct repair *r, enum queue_list kind)
         if (found == NULL && t->range == NULL)
             found = t;
     }
-    return kind == QUEUE_REPAIRS || !r->sheds_groups ? found : NULL;
+    return found;
 }
 
 /* ---- one range ---- */
@@ -268,9 +269,9 @@ static enum queue_list improve_range(struct repair *r, struct tracked_range *n,
                                      enum split_merge_action          what)
 {
     bool moves = d->action != ALLOCATOR_NOTHING && env_mono_us(r->env) >= n->move_us &&
-                 what != SPLIT_BY_SIZE &&
+                 what != SPLIT_BY_SIZE && what != ALIGN_FAMILY &&
                  (d->move.lease || (what != SPLIT_BY_LOAD && !delays_copies(r->p)));
-    enum queue_list kind = moves ? kind_of(d) : what == MERGE_LEFT ? QUEUE_MERGES : QUEUE_SPLITS;
+    enum queue_list kind = moves ? kind_of(d) : what >= MERGE_LEFT ? QUEUE_MERGES : QUEUE_SPLITS;
     struct task    *t;
 
     if (!moves && what == SPLIT_MERGE_NONE)
@@ -312,7 +313,8 @@ static bool needs_watching(const struct repair *r, const struct tracked_range *n
 
     return r->p->is_active &&
            (n->sum.lasting_cpu_us > 0 || n->load.is_tied || n->sized_index != info->raft.applied ||
-            now_us < n->move_us || now_us < n->border_us || n->has_lagging_replica);
+            now_us < n->move_us || now_us < n->border_us || now_us < n->align_us ||
+            n->has_lagging_replica);
 }
 
 /* Ranges that clients use go first, and those that one more failure would make unavailable. */
@@ -400,36 +402,28 @@ static void shed_hottest(struct repair *r)
         start_task(t, n, &d, SPLIT_MERGE_NONE);
 }
 
-/* Whether a split or the move of a lease may be about to end the overload. */
-static bool expects_relief(const struct repair *r)
-{
-    for (const struct task *t = r->slots; list_of(t) < QUEUE_MERGES; t++) {
-        if (!is_free(t) && (t->split_merge != SPLIT_MERGE_NONE || t->decision.move.lease))
-            return true;
-    }
-    return false;
-}
+/* ---- the list of families ---- */
 
-static void colocation_main(struct env *env, void *arg)
+static void record_main(struct env *env, void *arg)
 {
     struct repair *r = arg;
+    status         st = family_record_maintain(r->p, r->options.txns);
 
-    r->p->policy.keeps_ties = colocation_shed(r->p, r->options.txns);
-    r->colocation_us = env_deadline(env, r->p->settings.window_us / 4);
-    r->sheds_groups = false;
-    continue_scan(r);
+    if (!st_ok(st))
+        log_debug(env_log(env), "could not update the families; trying again", kv_status(st));
+    r->record_us = env_deadline(env, st_ok(st) ? 0 : r->p->settings.window_us / 2);
+    st_clear(st);
 }
 
-static void shed_groups(struct repair *r)
+static void record_families(struct repair *r)
 {
-    if (r->sheds_groups || env_mono_us(r->env) < r->colocation_us || expects_relief(r) ||
-        !colocation_may_shed(r->p))
+    if (env_mono_us(r->env) < r->record_us || !family_record_is_due(r->p, r->options.txns))
         return;
-    if (r->colocation != NULL)
-        fiber_join(r->colocation);
-    r->colocation = NULL;
-    st_clear(env_spawn(r->env, "tenants", colocation_main, r, &r->colocation));
-    r->sheds_groups = r->colocation != NULL;
+    if (r->recorder != NULL)
+        fiber_join(r->recorder);
+    r->recorder = NULL;
+    st_clear(env_spawn(r->env, "families", record_main, r, &r->recorder));
+    r->record_us = r->recorder != NULL ? UINT64_MAX : 0;
 }
 
 /* ---- decommissioning ---- */
@@ -539,8 +533,8 @@ static void repair_main(struct env *env, void *arg)
         has_more = serve_queue(r);
         if (r->hottest_id != 0)
             shed_hottest(r);
-        else
-            shed_groups(r);
+        if (!r->stopping)
+            record_families(r);
         if (env_mono_us(env) >= r->release_us && !r->stopping) {
             release_nodes(r);
             r->release_us = env_deadline(env, RELEASE_US);
@@ -605,7 +599,7 @@ void repair_stop(struct repair *r)
     r->stopping = true;
     wake(r);
     fiber_stop(r->fiber);
-    fiber_stop(r->colocation);
+    fiber_stop(r->recorder);
     for (size_t i = 0; i < SLOT_COUNT; i++) {
         if (r->slots[i].fiber != NULL)
             fiber_cancel(r->slots[i].fiber);

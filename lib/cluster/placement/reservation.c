@@ -71,7 +71,7 @@ static Cluster__Move *move_pack(const struct gauge *g, struct arena *a,
 static struct allocator_move move_unpack(const struct gauge *g, const Cluster__Move *m)
 {
     return (struct allocator_move){
-        .motive = m->motive <= MOTIVE_FIRST_LEASE ? (enum allocator_motive)m->motive : MOTIVE_NEED,
+        .motive = m->motive <= MOTIVE_COUNT ? (enum allocator_motive)m->motive : MOTIVE_NEED,
         .replica = m->replica,
         .lease = m->lease,
         .cpu_us = bounded(gauge_load_of(g, bounded(m->cpu_us))),
@@ -138,9 +138,8 @@ static Cluster__LoadHistory *history_pack(struct placement *p, struct arena *a,
     m->moved_us = age_of(now_us, n->moved_us);
     m->moves = n->moves;
     m->last = arena_strdup(a, n->last != NULL ? n->last : "");
-    m->n_samples = load_pick(p->load, d->start, d->end, true, samples, RECENT_SAMPLES);
-    m->n_samples +=
-        load_pick(p->load, d->start, d->end, false, samples + m->n_samples, OLDER_SAMPLES);
+    m->n_samples = load_pick(p->load, d, true, samples, RECENT_SAMPLES);
+    m->n_samples += load_pick(p->load, d, false, samples + m->n_samples, OLDER_SAMPLES);
     m->samples = ARENA_ARRAY(a, Cluster__Sample *, m->n_samples + 1);
     for (size_t i = 0; i < m->n_samples; i++)
         m->samples[i] = sample_pack(a, &samples[i]);
@@ -171,7 +170,8 @@ static void adopt_history(struct placement *p, struct arena *a, uint64_t range_i
                        m->last[0] != '\0' && strlen(m->last) < TEXT_SIZE_MAX ? m->last : NULL);
     for (size_t i = 0; i < count; i++)
         sample_unpack(m->samples[i], &samples[i]);
-    load_replace(p->load, pb_slice(m->start), pb_slice(m->end), samples, count);
+    load_replace(p->load, store_range(p->o.store, range_id, &info) ? info.desc : NULL, samples,
+                 count);
 }
 
 /* ---- serving ---- */

@@ -14,20 +14,9 @@ enum {
     MERGE_DOUBLINGS_MAX = 6,
     BELOW_SIZE = 16,
     BORDER_RETRY_US = 200 * 1000,
-    COARSE_ROWS = 1024, /* among which a split looks for a boundary that has no whole value */
-    COARSE_PARTS = 8,   /* and at most this part of the range's bytes */
-};
-
-/* The context for examining one range. */
-struct range_check {
-    struct placement     *p;
-    struct ranges        *ranges;
-    struct txn_system    *txns;
-    struct arena         *a;
-    struct tracked_range *n;
-    struct range_desc     d; /* its bounds are in `a` */
-    struct load_sample   *samples;
-    size_t                count;
+    ONE_CLIENT_PERCENT = 90, /* a range with this share from one node is not split by clients */
+    COARSE_ROWS = 1024,      /* among which a split looks for a boundary that has no whole value */
+    COARSE_PARTS = 8,        /* and at most this part of the range's bytes */
 };
 
 static bool exceeds(uint64_t size, uint64_t limit)
@@ -71,6 +60,38 @@ static const char *why_no_load_split(struct placement *p, const struct tracked_r
     return NULL;
 }
 
+/* New members may still be found, and would have to follow each range separately. */
+static bool awaits_members(const struct placement *p, const struct range_desc *d)
+{
+    return env_mono_us(p->env) - p->families_changed_us < p->settings.window_us &&
+           families_next_in(&p->families, d, NULL) != NULL;
+}
+
+/* If every node has every range, a split saves no follower any work, and a full host gains
+ * nothing. */
+static bool may_cut_families(const struct placement *p)
+{
+    return !p->is_one_host || !p->settings.heeds_host || p->advanced_us >= p->full_until_us ||
+           p->node_count > p->settings.replicas;
+}
+
+static bool may_split_by_clients(const struct placement *p, const struct tracked_range *n,
+                                 const struct range_desc *d)
+{
+    return p->settings.split_by_load && p->policy.follow_clients && p->policy.pinned == 0 &&
+           placement_is_busy(p) && may_cut_families(p) && !placement_is_manual(p, n) &&
+           n->sum.samples >= 2 * SPLITTER_CLIENT_SAMPLES &&
+           n->sum.client_percent < ONE_CLIENT_PERCENT &&
+           families_next_in(&p->families, d, NULL) != NULL;
+}
+
+/* Large ranges that nobody uses are not worth the copies. */
+static bool may_align(const struct placement *p, const struct tracked_range *n)
+{
+    return !n->is_manual_split && !placement_is_manual(p, n) && p->settings.merge_size != 0 &&
+           (n->sum.lasting_cpu_us > 0 || n->load.bytes < merge_limit(&p->settings));
+}
+
 static const char *why_no_merge(const struct placement *p, const struct tracked_range *n,
                                 const struct range_desc *d)
 {
@@ -97,14 +118,12 @@ enum split_merge_action split_merge_decide(struct placement *p, struct tracked_r
     bool                             is_large = is_too_large(s, n->load.bytes);
     bool                             is_hot = n->load.lease_cpu_us > p->policy.busy_cpu_us / 2;
     const char                      *no_halving, *no_merge;
-    size_t                           zone_count;
 
     if (!p->is_active) {
         n->why_split = n->why_merge = "the cluster has only one node";
         return SPLIT_MERGE_NONE;
     }
-    (void)placement_spans(p, d->start, d->end, &zone_count);
-    if (zone_count > 1)
+    if (placement_find_border(p, d).size > 0)
         return now_us >= n->border_us ? SPLIT_BY_ZONE : SPLIT_MERGE_NONE;
     no_halving = why_no_load_split(p, n);
     no_merge = why_no_merge(p, n, d);
@@ -120,8 +139,12 @@ enum split_merge_action split_merge_decide(struct placement *p, struct tracked_r
         placement_set_text(p, &n->advice, NULL);
     if (is_large && now_us >= n->size_split_us)
         return SPLIT_BY_SIZE;
-    if (no_halving == NULL && now_us >= n->load_split_us)
+    if (now_us >= n->align_us && may_align(p, n) && !family_is_aligned(p, n, d))
+        return ALIGN_FAMILY;
+    if (no_halving == NULL && now_us >= n->load_split_us && !awaits_members(p, d))
         return SPLIT_BY_LOAD;
+    if (now_us >= n->client_split_us && may_split_by_clients(p, n, d) && !awaits_members(p, d))
+        return SPLIT_BY_CLIENTS;
     if (is_hot && now_us >= n->warn_us)
         return WARN_ASCENDING;
     return no_merge == NULL && now_us >= n->merge_us ? MERGE_LEFT : SPLIT_MERGE_NONE;
@@ -137,8 +160,8 @@ const char *split_merge_why_split(const struct placement *p, const struct tracke
 
 /* ---- splits ---- */
 
-status split_merge_find_row(const struct placement *p, struct arena *a, slice from, slice end,
-                            slice *out)
+static status find_row_in(const struct placement *p, struct arena *a, slice from, slice end,
+                          slice *out)
 {
     static const char          tables[] = {KEY_SPACE_TABLE};
     struct engine_iter_options o = {
@@ -158,6 +181,17 @@ status split_merge_find_row(const struct placement *p, struct arena *a, slice fr
             a, slice_make(it->key.data, MIN(it->key.size, (size_t)RANGE_BOUND_SIZE_MAX)));
     engine_iter_close(it);
     return st;
+}
+
+status split_merge_find_row(const struct range_check *l, slice from, slice *out)
+{
+    *out = SLICE_EMPTY;
+    RANGE_FOR_EACH_SPAN (span, &l->d) {
+        if (out->size == 0)
+            TRY_RETURN(find_row_in(l->p, l->a, slice_cmp(from, span.start) > 0 ? from : span.start,
+                                   span.end, out));
+    }
+    return STATUS_OK;
 }
 
 /* A row is one key, so every table key is a valid boundary between rows. */
@@ -195,9 +229,6 @@ static bool has_whole_value(slice key, size_t size)
 
     return size > at && size + terminator >= with_first_value(key).size;
 }
-
-/* Which separator a split of confined rows takes. */
-enum leeway { SEPARATE_HERE, SEPARATE_NEAREST, SEPARATE_SHORTEST };
 
 /* Set *key to a shortest prefix that separates a key from its predecessor, and has no whole value
  * of either. Keys with the same first value count as one row. `it` is at the first predecessor. */
@@ -241,113 +272,158 @@ static bool confines_rows(const struct zone_rule *rule)
            slice_starts_with(slice_cstr(rule->require.items[0].tiers), SLICE_LIT("region="));
 }
 
-/* All nodes may learn a boundary. So if a rule confines the rows, it has as little of their keys as
- * possible, and no whole value. *key becomes empty if there is no such boundary. */
-static status coarsen(const struct range_check *l, enum leeway leeway, slice *key)
+static status find_coarse(const struct range_check *l, struct kv_span span, enum leeway leeway,
+                          slice key, slice *out)
 {
-    const struct zone_rule    *rule = placement_spans(l->p, *key, l->d.end, &(size_t){0})->rule;
     struct engine_iter_options o = {
-        .mode = ENGINE_ITER_TOMBSTONES, .start = l->d.start, .end = l->d.end, .ts = HLC_TS_MAX};
+        .mode = ENGINE_ITER_TOMBSTONES, .start = span.start, .end = span.end, .ts = HLC_TS_MAX};
     struct engine_iter *it;
-    slice               coarse = SLICE_EMPTY;
     status              st;
 
-    if (!confines_rows(rule) || key_head_size(*key) == key->size)
-        return STATUS_OK;
     TRY_RETURN(engine_iter_open(l->p->o.engine, &o, &it));
-    st = engine_iter_seek(it, *key);
+    st = engine_iter_seek(it, key);
     if (st_ok(st) && it->valid)
         st = engine_iter_prev(it);
     if (st_ok(st) && it->valid)
-        st = find_separator(l, it, leeway, &coarse);
+        st = find_separator(l, it, leeway, out);
     engine_iter_close(it);
-    *key = coarse;
     return st;
 }
 
-static status split(const struct range_check *l, slice key, enum leeway leeway, const char *reason)
+status split_merge_coarsen(const struct range_check *l, enum leeway leeway, slice *key)
 {
-    struct placement *p = l->p;
-    uint64_t          id;
-    status            st;
+    slice          exact = *key;
+    struct kv_span span;
 
-    TRY_RETURN(coarsen(l, leeway, &key));
-    if (key.size == 0) {
+    if (!confines_rows(placement_spans(l->p, exact, l->d.end, &(size_t){0})->rule) ||
+        key_head_size(exact) == exact.size)
+        return STATUS_OK;
+    *key = SLICE_EMPTY;
+    if (range_desc_span_at(&l->d, exact, &span))
+        TRY_RETURN(find_coarse(l, span, leeway, exact, key));
+    if (key->size == 0)
         l->n->why_split =
             "its rows must stay in one region, and a boundary would reveal a whole value";
-        return STATUS_OK;
-    }
-    id = p->spare_id;
-    ASSERT(slice_cmp(key, l->d.start) > 0);
-    ASSERT(range_desc_has(&l->d, key));
-    p->spare_id = 0;
-    if (id == 0)
-        TRY_RETURN(range_id_new(l->txns, true, &id));
-    l->n->why_split = reason;
-    st = store_split(p->o.store, l->d.id, key, id);
-    if (status_code(st) == ST_OBJECT_IN_USE) /* nothing was proposed */
-        p->spare_id = id;
-    TRY_RETURN(st);
-    metric_add(&p->metrics.splits, 1);
-    events_add(cluster_events(p->o.cluster), EVENT_RANGE_SPLIT, p->self, l->d.id,
-               "range %llu was split off: %s", (unsigned long long)id, reason);
-    placement_set_text(
-        p, &l->n->last,
-        arena_printf(l->a, "range %llu was split off: %s", (unsigned long long)id, reason));
-    l->n->known_us = env_mono_us(p->env);
-    l->n->size_split_us = 0;
-    l->n->load_split_us = env_deadline(p->env, placement_tick_us(p));
     return STATUS_OK;
 }
 
-static void set_range(struct range_check *l, const struct range_desc *d)
+static void note_split(const struct range_check *l, uint64_t id, const char *reason)
 {
-    l->d = *d;
-    l->d.start = arena_copy(l->a, d->start);
-    l->d.end = arena_copy(l->a, d->end);
+    struct placement *p = l->p;
+    const char       *text =
+        arena_printf(l->a, "range %llu was split off: %s", (unsigned long long)id, reason);
+
+    metric_add(&p->metrics.splits, 1);
+    events_add(cluster_events(p->o.cluster), EVENT_RANGE_SPLIT, p->self, l->d.id, "%s", text);
+    placement_set_text(p, &l->n->last, text);
+    l->n->known_us = env_mono_us(p->env);
+    l->n->size_split_us = l->n->client_split_us = l->n->align_us = 0;
+    l->n->load_split_us = env_deadline(p->env, placement_tick_us(p));
+    if (l->is_for_load)
+        p->split_us = env_mono_us(p->env);
 }
 
-status split_merge_split_at(struct placement *p, struct txn_system *txns, slice key,
-                            const char *reason)
+/* The first key of the range's middle span. */
+static slice middle_span_start(const struct range_desc *d)
 {
-    SCOPED(arena) struct arena *a = arena_new(env_heap(p->env), NULL);
-    struct range_check          l = {.p = p, .txns = txns, .a = a};
-    struct range_info           info;
-    status                      st;
+    size_t before = range_desc_span_count(d) / 2;
 
-    if (!store_range_of(p->o.store, key, &info) || !info.leaseholder)
-        return status_new(ST_WRONG_STATE, "the lease has left this node");
-    set_range(&l, info.desc);
-    if (!may_be_bound(&l, key))
+    RANGE_FOR_EACH_SPAN (span, d) {
+        if (before-- == 0)
+            return span.start;
+    }
+    return SLICE_EMPTY;
+}
+
+/* A range from which many families were split has too many spans for another, and is halved. */
+status split_merge_split(struct range_check *l, slice key, struct span_list spans,
+                         const char *reason)
+{
+    struct placement *p = l->p;
+    uint64_t          id = p->spare_id;
+    struct range_info info;
+    status            st;
+
+    p->spare_id = 0;
+    if (id == 0)
+        TRY_RETURN(l->is_for_load ? range_id_new_for_load(l->txns, &id)
+                                  : range_id_new(l->txns, true, &id));
+    if (key.size == 0 && range_desc_span_count(&l->d) + spans.count > RANGE_SPANS_MAX) {
+        key = middle_span_start(&l->d);
+        reason = "it has too many spans";
+    }
+    l->n->why_split = reason;
+    st = key.size > 0 ? store_split(p->o.store, l->d.id, key, id)
+                      : store_split_spans(p->o.store, l->d.id, spans.spans, spans.count, id);
+    if (status_code(st) == ST_OBJECT_IN_USE) /* nothing was proposed */
+        p->spare_id = id;
+    TRY_RETURN(st);
+    note_split(l, id, reason);
+    if (store_range(p->o.store, l->d.id, &info))
+        l->d = range_desc_copy_in(l->a, info.desc);
+    return STATUS_OK;
+}
+
+static status split(struct range_check *l, slice key, enum leeway leeway, const char *reason)
+{
+    bool is_divided;
+
+    TRY_RETURN(family_split_near(l, key, leeway, reason, &is_divided));
+    if (is_divided)
         return STATUS_OK;
-    l.n = placement_track(p, l.d.id);
-    if (l.n->is_busy)
-        return status_new(ST_OBJECT_IN_USE, "the range is being changed already");
-    l.n->is_busy = true;
-    st = split(&l, key, SEPARATE_HERE, reason);
-    l.n->is_busy = false;
-    return st;
+    TRY_RETURN(split_merge_coarsen(l, leeway, &key));
+    if (key.size == 0)
+        return STATUS_OK;
+    ASSERT(slice_cmp(key, l->d.start) > 0);
+    ASSERT(range_desc_has(&l->d, key));
+    return split_merge_split(l, key, (struct span_list){0}, reason);
 }
 
-/* Split at the middle zone boundary, so that both halves can continue concurrently. */
-static status split_at_border(const struct range_check *l)
+static status split_at_border(struct range_check *l)
 {
-    size_t                  count;
-    const struct zone_span *spans = placement_spans(l->p, l->d.start, l->d.end, &count);
-    status                  st = STATUS_OK;
+    slice  border = arena_copy(l->a, placement_find_border(l->p, &l->d));
+    status st = STATUS_OK;
 
-    if (count > 1)
-        st = split(l, arena_copy(l->a, spans[count / 2].start), SEPARATE_HERE,
-                   "its keys have different zone rules");
+    if (border.size > 0)
+        st = split_merge_split(l, border, (struct span_list){0},
+                               "its keys have different zone rules");
     if (!st_ok(st))
         l->n->border_us = env_deadline(l->p->env, BORDER_RETRY_US);
     return st;
 }
 
+/* Of the range's keys in [start, end); `end` is not empty. */
 static uint64_t size_of(const struct range_check *l, slice start, slice end)
 {
-    return store_span_size(l->p->o.store, slice_cmp(start, l->d.start) > 0 ? start : l->d.start,
-                           range_desc_has(&l->d, end) ? end : l->d.end);
+    uint64_t size = 0;
+
+    RANGE_FOR_EACH_SPAN (span, &l->d) {
+        if (key_is_below(start, span.end) && key_is_below(span.start, end))
+            size += store_span_size(l->p->o.store,
+                                    slice_cmp(start, span.start) > 0 ? start : span.start,
+                                    key_is_below(end, span.end) ? end : span.end);
+    }
+    return size;
+}
+
+/* The middle row of the range's largest span. */
+static status find_middle_row(const struct range_check *l, slice *row)
+{
+    SCOPED(buf) struct buf middle = {.heap = env_heap(l->p->env)};
+    struct kv_span         largest = {0};
+    uint64_t               most = 0;
+
+    *row = SLICE_EMPTY;
+    RANGE_FOR_EACH_SPAN (span, &l->d) {
+        uint64_t size = store_span_size(l->p->o.store, span.start, span.end);
+
+        if (size >= most) {
+            largest = span;
+            most = size;
+        }
+    }
+    TRY_RETURN(engine_span_middle(l->p->o.engine, largest.start, largest.end, &middle));
+    return middle.size > 0 ? split_merge_find_row(l, buf_slice(&middle), row) : STATUS_OK;
 }
 
 static bool is_straddled(const struct range_check *l, slice key)
@@ -369,28 +445,26 @@ static status find_table_bound(const struct range_check *l, slice table, slice *
     *out = table;
     if (may_be_bound(l, table))
         return STATUS_OK;
-    TRY_RETURN(split_merge_find_row(l->p, l->a, key_prefix_end(l->a, table), l->d.end, &row));
+    TRY_RETURN(split_merge_find_row(l, key_prefix_end(l->a, table), &row));
     *out = splitter_table_of(row);
     return STATUS_OK;
 }
 
 /* A table that fills half of its range contains the middle key, so no other table is examined. */
-static status split_by_size(const struct range_check *l)
+static status split_by_size(struct range_check *l)
 {
     const struct placement_settings *s = &l->p->settings;
-    SCOPED(buf) struct buf           middle = {.heap = env_heap(l->p->env)};
     uint64_t                         size = l->n->load.bytes, left;
-    slice                            row = SLICE_EMPTY, table, bound;
+    slice                            row, table, bound = SLICE_EMPTY;
 
     l->n->was_small = false;
     l->n->why_split = "it is large, but has no second row to begin a range with";
-    TRY_RETURN(engine_span_middle(l->p->o.engine, l->d.start, l->d.end, &middle));
-    if (middle.size > 0)
-        TRY_RETURN(split_merge_find_row(l->p, l->a, buf_slice(&middle), l->d.end, &row));
+    TRY_RETURN(find_middle_row(l, &row));
     if (!may_be_bound(l, row))
         return STATUS_OK;
     table = splitter_table_of(row);
-    TRY_RETURN(find_table_bound(l, table, &bound));
+    if (families_find(&l->p->families, row) == NULL)
+        TRY_RETURN(find_table_bound(l, table, &bound));
     if (may_be_bound(l, bound) && !is_straddled(l, bound) &&
         exceeds(size_of(l, table, key_prefix_end(l->a, table)), s->table_size))
         return split(l, bound, SEPARATE_HERE, "a table has outgrown range.split_table_kib");
@@ -434,11 +508,16 @@ static const char *why_no_split_on_host(const struct range_check *l, slice key)
     return NULL;
 }
 
-static status split_busy_range(const struct range_check *l)
+static status split_busy_range(struct range_check *l)
 {
     slice       key = SLICE_EMPTY, above = l->d.start;
     const char *why_not;
+    bool        is_found = false;
 
+    if (may_cut_families(l->p))
+        TRY_RETURN(family_split_by_load(l, true, &is_found));
+    if (is_found)
+        return STATUS_OK;
     switch (splitter_choose(l->samples, l->count, above, l->p->settings.straddle_percent, &key)) {
     case SPLIT_FOUND:
         if ((why_not = why_no_split_on_host(l, key)) != NULL) {
@@ -502,8 +581,10 @@ static slice key_just_below(struct arena *a, slice key)
 static const char *why_not_with_neighbour(const struct range_check *l,
                                           const struct range_state *left)
 {
-    if (left == NULL || !slice_eq(left->desc.end, l->d.start) || left->load == NULL)
+    if (left == NULL)
         return "its left neighbour does not answer";
+    if (!placement_is_same_rule(l->p, left->desc.start, l->d.start))
+        return "its left neighbour has another zone rule";
     if (left->size + l->n->load.bytes >= merge_limit(&l->p->settings))
         return "together with its left neighbour it would not be small";
     if (l->n->load.is_tied && left->leaseholder != l->p->self)
@@ -514,33 +595,78 @@ static const char *why_not_with_neighbour(const struct range_check *l,
     return "its left neighbour is not quiet, or was placed by hand";
 }
 
+status split_merge_find_range(const struct range_check *l, slice key, struct range_state **out)
+{
+    size_t count;
+
+    TRY_RETURN(ranges_list(l->ranges, l->a, key, key_next(l->a, key), 1, out, &count));
+    if (count == 0 || !range_desc_has(&(*out)->desc, key) || (*out)->load == NULL)
+        *out = NULL;
+    return STATUS_OK;
+}
+
+/* Unless the range continues a family, the ranges of families are skipped. */
+static status find_neighbour(const struct range_check *l, bool continues, struct range_state **out)
+{
+    for (slice key = l->d.start;;) {
+        const struct family_member *m;
+
+        key = key_just_below(l->a, key);
+        TRY_RETURN(split_merge_find_range(l, key, out));
+        if (*out == NULL || continues ||
+            families_find(&l->p->families, (*out)->desc.start) == NULL ||
+            (m = families_find(&l->p->families, key)) == NULL)
+            return STATUS_OK;
+        key = family_key(l->a, m, SLICE_EMPTY);
+    }
+}
+
+/* Load tends to return, and spreading it again would take minutes. */
+static status is_kept(const struct range_check *l, bool *out)
+{
+    slice row;
+
+    *out = false;
+    if (env_mono_us(l->p->env) - l->n->used_us >= l->p->settings.keep_splits_us)
+        return STATUS_OK;
+    TRY_RETURN(split_merge_find_row(l, l->d.start, &row));
+    return row.size > 0 ? range_id_is_for_load(l->txns, l->d.id, out) : STATUS_OK;
+}
+
+status split_merge_into(const struct range_check *l, uint64_t left_id)
+{
+    TRY_RETURN(ranges_merge(l->ranges, left_id, l->d.id));
+    metric_add(&l->p->metrics.merges, 1);
+    return range_id_unmark(l->txns, l->d.id);
+}
+
 static status merge(const struct range_check *l)
 {
-    struct placement   *p = l->p;
-    struct range_state *found;
-    size_t              count;
-    bool                is_automatic;
+    struct range_state *left;
+    bool                is_automatic, stays, continues = false;
     const char         *no_merge;
 
     TRY_RETURN(range_id_is_automatic(l->txns, l->d.id, &is_automatic));
     l->n->is_manual_split = !is_automatic;
     if (!is_automatic)
         return STATUS_OK;
-    TRY_RETURN(ranges_list(l->ranges, l->a, key_just_below(l->a, l->d.start), l->d.start,
-                           BELOW_SIZE, &found, &count));
-    no_merge = why_not_with_neighbour(l, count > 0 ? &found[count - 1] : NULL);
+    TRY_RETURN(is_kept(l, &stays));
+    no_merge = stays ? "load has split it off, and it has not been quiet for range.keep_splits_ms"
+                     : family_why_no_merge(l, &continues);
+    if (no_merge != NULL) {
+        l->n->why_merge = no_merge;
+        return STATUS_OK;
+    }
+    TRY_RETURN(find_neighbour(l, continues, &left));
+    no_merge = why_not_with_neighbour(l, left);
     l->n->why_merge =
         no_merge != NULL ? no_merge : "it is small and quiet, as its left neighbour is";
-    if (no_merge != NULL)
-        return STATUS_OK;
-    TRY_RETURN(ranges_merge(l->ranges, found[count - 1].desc.id, l->d.id));
-    metric_add(&p->metrics.merges, 1);
-    return range_id_unmark(l->txns, l->d.id);
+    return no_merge == NULL ? split_merge_into(l, left->desc.id) : STATUS_OK;
 }
 
 /* ---- dispatch ---- */
 
-static status run_action(const struct range_check *l, enum split_merge_action what)
+static status run_action(struct range_check *l, enum split_merge_action what)
 {
     struct env *env = l->p->env;
     uint64_t    window_us = l->p->settings.window_us;
@@ -550,10 +676,20 @@ static status run_action(const struct range_check *l, enum split_merge_action wh
         return split_at_border(l);
     case SPLIT_BY_SIZE:
         l->n->size_split_us = env_deadline(env, window_us);
+        TRY_RETURN(family_record_refresh(l->p, l->txns));
         return split_by_size(l);
     case SPLIT_BY_LOAD:
         l->n->load_split_us = env_deadline(env, window_us / 4);
+        l->is_for_load = true;
         return split_busy_range(l);
+    case SPLIT_BY_CLIENTS:
+        l->n->client_split_us = env_deadline(env, window_us / 4);
+        l->is_for_load = true;
+        return family_split_by_load(l, false, &(bool){false});
+    case ALIGN_FAMILY:
+        l->n->align_us = env_deadline(env, window_us / 4);
+        TRY_RETURN(family_record_refresh(l->p, l->txns));
+        return family_align(l);
     case WARN_ASCENDING:
         warn(l);
         return STATUS_OK;
@@ -561,6 +697,7 @@ static status run_action(const struct range_check *l, enum split_merge_action wh
         l->n->merge_us =
             env_deadline(env, window_us << MIN(l->n->merge_misses, (uint64_t)MERGE_DOUBLINGS_MAX));
         l->n->merge_misses++;
+        TRY_RETURN(family_record_refresh(l->p, l->txns));
         return merge(l);
     }
 }
@@ -571,17 +708,19 @@ bool split_merge_run(struct placement *p, struct ranges *ranges, struct txn_syst
     SCOPED(arena) struct arena *a = arena_new(env_heap(p->env), NULL);
     struct range_check          l = {.p = p, .ranges = ranges, .txns = txns, .a = a, .n = n};
     struct range_info           info;
+    uint64_t                    generation;
     status                      st;
 
     if (!store_range(p->o.store, n->id, &info) || !info.leaseholder ||
         (info.desc->generation != n->generation && what != SPLIT_BY_ZONE))
         return false;
-    set_range(&l, info.desc);
+    l.d = range_desc_copy_in(a, info.desc);
+    generation = l.d.generation;
     l.samples = placement_samples(p, a, &l.d, &l.count);
     st = run_action(&l, what);
     if (!st_ok(st))
         log_info(env_log(p->env), "could not split or merge a range; trying again later",
                  kv_u64("range", n->id), kv_status(st));
     st_clear(st);
-    return !store_range(p->o.store, n->id, &info) || info.desc->generation != l.d.generation;
+    return !store_range(p->o.store, n->id, &info) || info.desc->generation != generation;
 }

@@ -1,7 +1,6 @@
 #include "cluster/placement/splitter.h"
 
 #include "base/assert.h"
-#include "base/sort.h"
 #include "range/keys.h"
 #include "range/shard.h"
 #include "range/system_keys.h"
@@ -12,7 +11,8 @@ enum {
     SIDE_PERCENT_MIN = 10,  /* of the work, on the smaller side */
     BOUND_POINTS = 15,      /* bonus for the start of an index or a shard; doubled for a table */
     INDEX_PERCENT_MIN = 25, /* of the work, for an index to be called ascending */
-    BULK_READ_US = 100,     /* a costlier read is not part of a single group's transaction */
+    BULK_READ_US = 100,     /* a costlier read is not part of a transaction on one value */
+    OWNED_PERCENT_MIN = 60, /* of the samples, in values that have their clients at one node */
     DISORDER_PARTS = 10,    /* one in so many of its writes may be out of order */
 };
 
@@ -214,123 +214,110 @@ bool splitter_parts_commits(const struct load_sample *samples, size_t count, sli
     return 2 * commits_us[0] > all_us[0] && 2 * commits_us[1] > all_us[1];
 }
 
-/* ---- colocation groups ---- */
+/* ---- the values of a family ---- */
 
-/* The work of one index whose transactions use other tables too. */
-struct coaccess {
-    uint64_t all_us, same_us, stray_us;
-};
-
-static struct coaccess sum_company(const struct load_sample *samples, size_t count)
+unsigned splitter_mixed_percent(const struct load_sample *samples, size_t count)
 {
-    struct coaccess c = {0};
+    uint64_t all_us = 0, mixed_us = 0;
 
     for (const struct load_sample *s = samples; s < samples + count; s++) {
-        if ((s->coaccess & LOAD_OTHER_TABLE) == 0 || (s->bytes == 0 && s->cost_us > BULK_READ_US))
+        if (s->bytes == 0 && s->cost_us > BULK_READ_US)
             continue;
-        c.all_us += s->weight_us;
-        c.same_us += (s->coaccess & LOAD_SAME_COLOCATION) != 0 ? s->weight_us : 0;
-        c.stray_us += (s->coaccess & LOAD_OTHER_COLOCATION) != 0 ? s->weight_us : 0;
+        all_us += s->weight_us;
+        mixed_us += (s->coaccess & LOAD_OTHER_VALUE) != 0 ? s->weight_us : 0;
     }
-    return c;
+    return percent(mixed_us, all_us);
 }
 
-struct colocated {
-    struct load_sample *samples; /* their keys are reduced to the group's value */
-    slice              *heads;   /* per index: the key prefix before the group's value */
-    size_t              count, head_count;
-    uint64_t            own_us, foreign_us; /* company.all_us of these indexes, and of the others */
-};
-
-static void add_index(struct colocated *t, const struct load_sample *samples, size_t count)
+static size_t end_of_value(const struct load_sample *samples, size_t count, size_t from)
 {
-    slice head = SLICE_EMPTY;
+    size_t to = from + 1;
 
-    for (const struct load_sample *s = samples; s < samples + count; s++) {
-        slice group = load_colocation_key(key_of(s));
-
-        if (group.size == 0)
-            continue;
-        head = slice_make(s->key.data, (size_t)(group.data - s->key.data));
-        t->samples[t->count] = *s;
-        load_key_set(&t->samples[t->count++].key, group);
-    }
-    if (head.size > 0)
-        t->heads[t->head_count++] = head;
+    while (to < count && slice_eq(key_of(&samples[to]), key_of(&samples[from])))
+        to++;
+    return to;
 }
 
-static struct colocated find_colocated(struct arena *a, const struct load_sample *samples,
-                                       size_t count, unsigned straddle_percent)
+static size_t count_client(const struct load_sample *samples, size_t count, uint64_t client)
 {
-    struct colocated t = {.samples = ARENA_ARRAY(a, struct load_sample, count + 1),
-                          .heads = ARENA_ARRAY(a, slice, count + 1)};
+    size_t found = 0;
 
-    for (size_t from = 0, to; from < count; from = to) {
-        struct coaccess c;
-
-        to = end_of_index(samples, count, from);
-        if (splitter_table_of(key_of(&samples[from])).size == 0)
-            continue;
-        c = sum_company(samples + from, to - from);
-        if (2 * c.same_us > c.all_us && percent(c.stray_us, c.all_us) <= straddle_percent) {
-            add_index(&t, samples + from, to - from);
-            t.own_us += c.all_us;
-        } else {
-            t.foreign_us += c.all_us;
-        }
-    }
-    return t;
+    for (size_t i = 0; i < count; i++)
+        found += samples[i].client == client;
+    return found;
 }
 
-static int compare_samples(const void *a, const void *b, void *ctx)
+/* Samples are counted and not weighed, so that one large request decides nothing. */
+static uint64_t main_client(const struct load_sample *samples, size_t count)
 {
-    (void)ctx;
-    return slice_cmp(key_of(a), key_of(b));
-}
+    uint64_t best = 0;
+    size_t   most = 0;
 
-/* The first sample of the groups to move; 0 if no cut leaves enough work on both sides. */
-static size_t nearest_cut(const struct colocated *t, uint64_t wanted_us)
-{
-    uint64_t all_us = 0, right_us = 0, least_us = UINT64_MAX;
-    size_t   best = 0;
+    for (size_t i = 0; i < count; i += count / CANDIDATES + 1) {
+        size_t found = count_client(samples, count, samples[i].client);
 
-    for (size_t i = 0; i < t->count; i++)
-        all_us += t->samples[i].weight_us;
-    for (size_t i = t->count - 1; i > 0; i--) {
-        uint64_t off_us;
-
-        right_us += t->samples[i].weight_us;
-        off_us = MAX(right_us, wanted_us) - MIN(right_us, wanted_us);
-        if (off_us < least_us && !slice_eq(key_of(&t->samples[i - 1]), key_of(&t->samples[i])) &&
-            percent(MIN(right_us, all_us - right_us), all_us) >= SIDE_PERCENT_MIN * 3 / 2) {
-            best = i;
-            least_us = off_us;
+        if (found > most) {
+            best = samples[i].client;
+            most = found;
         }
     }
     return best;
 }
 
-bool splitter_cut_groups(struct arena *a, const struct load_sample *samples, size_t count,
-                         unsigned straddle_percent, uint64_t wanted_us, struct colocation_cut *out)
+/* The end of the consecutive values that have the same main client as the first. */
+static size_t end_of_run(const struct load_sample *samples, size_t count, size_t from,
+                         uint64_t *client)
 {
-    struct colocated t = find_colocated(a, samples, count, straddle_percent);
-    size_t           at;
+    size_t to = end_of_value(samples, count, from);
 
-    if (t.count < SAMPLES_MIN || percent(t.foreign_us, t.own_us + t.foreign_us) > straddle_percent)
-        return false;
-    sort_stable(NULL, t.samples, t.count, sizeof *t.samples, compare_samples, NULL);
-    at = nearest_cut(&t, wanted_us);
-    if (at == 0 || side_percent(t.samples, t.count, at) < SIDE_PERCENT_MIN)
-        return false;
-    for (size_t i = 0; i < t.head_count; i++) {
-        slice head = t.heads[i], group = key_of(&t.samples[at]);
-        char *start = arena_alloc(a, head.size + group.size);
+    *client = main_client(samples + from, to - from);
+    while (to < count) {
+        size_t next = end_of_value(samples, count, to);
 
-        memcpy(start, head.data, head.size);
-        memcpy(start + head.size, group.data, group.size);
-        t.heads[i] = slice_make(start, head.size + group.size);
+        if (main_client(samples + to, next - to) != *client)
+            break;
+        to = next;
     }
-    *out = (struct colocation_cut){t.heads, t.head_count};
+    return to;
+}
+
+size_t splitter_cut_by_clients(const struct load_sample *samples, size_t count,
+                               unsigned client_percent, slice *cuts)
+{
+    uint64_t client, before = 0;
+    size_t   cut_count = 0, owned = 0;
+
+    for (size_t from = 0, to; from < count; from = to) {
+        to = end_of_run(samples, count, from, &client);
+        if (to - from < SPLITTER_CLIENT_SAMPLES ||
+            percent(count_client(samples + from, to - from, client), to - from) < client_percent)
+            continue;
+        owned += to - from;
+        if (before != 0 && before != client)
+            cuts[cut_count++] = key_of(&samples[from]);
+        before = client;
+    }
+    return percent(owned, count) >= OWNED_PERCENT_MIN ? cut_count : 0;
+}
+
+bool splitter_halve_values(const struct load_sample *samples, size_t count, slice *cut)
+{
+    uint64_t all_us = 0, left_us = 0, most_us = 0;
+    size_t   best = 0;
+
+    for (size_t i = 0; i < count; i++)
+        all_us += samples[i].weight_us;
+    for (size_t i = 1; i < count; i++) {
+        left_us += samples[i - 1].weight_us;
+        if (MIN(left_us, all_us - left_us) > most_us &&
+            !slice_eq(key_of(&samples[i - 1]), key_of(&samples[i]))) {
+            best = i;
+            most_us = MIN(left_us, all_us - left_us);
+        }
+    }
+    if (count < SAMPLES_MIN || best == 0 || side_percent(samples, count, best) < SIDE_PERCENT_MIN)
+        return false;
+    *cut = key_of(&samples[best]);
     return true;
 }
 

@@ -7,7 +7,10 @@
 #include "base/arena.h"
 #include "kv/load.h"
 
-enum { SPLITTER_SAMPLES = 256 }; /* enough to choose a key */
+enum {
+    SPLITTER_SAMPLES = 256,       /* enough to choose a key */
+    SPLITTER_CLIENT_SAMPLES = 12, /* enough to tell where the clients of some keys are */
+};
 
 enum split_result {
     SPLIT_FOUND,
@@ -26,19 +29,18 @@ enum split_result splitter_choose(const struct load_sample *samples, size_t coun
 /* Whether commits are most of the work on both sides of `key`. */
 bool splitter_parts_commits(const struct load_sample *samples, size_t count, slice key);
 
-/* Some tables are used together, and their keys begin with the same column, such as a warehouse or
- * a customer. Most transactions use only one value of that column. The rows with that value in all
- * these tables form a *colocation group*. This struct describes a cut between groups. */
-struct colocation_cut {
-    slice *starts; /* per index, in order: the first key of the groups to move */
-    size_t count;
-};
+/* These three take the samples of a family (families.h), whose keys are reduced to the value of the
+ * first column. The cuts point into the samples. */
 
-/* Find such tables, and the group from which on they have about `wanted_us` of the samples' weight.
- * Returns false if there are no such tables, or their work cannot be divided. The result is in
- * `a`. */
-bool splitter_cut_groups(struct arena *a, const struct load_sample *samples, size_t count,
-                         unsigned straddle_percent, uint64_t wanted_us, struct colocation_cut *out);
+/* The percentage of the work whose transactions use several values. */
+unsigned splitter_mixed_percent(const struct load_sample *samples, size_t count);
+/* If most values have `client_percent` of their requests from the clients of one node, find the
+ * values at which that node changes, in order. `cuts` has `count` places. Returns their number. */
+size_t   splitter_cut_by_clients(const struct load_sample *samples, size_t count,
+                                 unsigned client_percent, slice *cuts);
+/* Find the value that best halves the work. False: one value has nearly all, or the values
+ * ascend. */
+bool     splitter_halve_values(const struct load_sample *samples, size_t count, slice *cut);
 
 /* The table prefix of `key`; empty if the key belongs to no table. */
 slice splitter_table_of(slice key);

@@ -22,6 +22,26 @@ const struct zone_span *placement_spans(const struct placement *p, slice start, 
     return p->o.zones != NULL ? zone_map_spans(p->o.zones->map, start, end, count) : &none;
 }
 
+bool placement_is_same_rule(const struct placement *p, slice key, slice other)
+{
+    return p->o.zones == NULL || strcmp(zone_map_find(p->o.zones->map, key)->text,
+                                        zone_map_find(p->o.zones->map, other)->text) == 0;
+}
+
+slice placement_find_border(const struct placement *p, const struct range_desc *d)
+{
+    RANGE_FOR_EACH_SPAN (span, d) {
+        size_t                  count;
+        const struct zone_span *zones = placement_spans(p, span.start, span.end, &count);
+
+        if (slice_cmp(span.start, d->start) > 0 && !placement_is_same_rule(p, span.start, d->start))
+            return span.start;
+        if (count > 1)
+            return zones[count / 2].start;
+    }
+    return SLICE_EMPTY;
+}
+
 /* A span of [start, end) that forbids the node, or NULL. An unknown node has no locality that could
  * be trusted. */
 static const struct zone_span *find_ban(const struct placement *p, slice start, slice end,
@@ -36,6 +56,18 @@ static const struct zone_span *find_ban(const struct placement *p, slice start, 
         if (s->rule != NULL && zone_rule_has_constraints(s->rule) &&
             !(is_known && locality_is_allowed(n.locality, s->rule)))
             return s;
+    return NULL;
+}
+
+static const struct zone_span *find_ban_in(const struct placement *p, const struct range_desc *d,
+                                           uint64_t node_id)
+{
+    RANGE_FOR_EACH_SPAN (span, d) {
+        const struct zone_span *ban = find_ban(p, span.start, span.end, node_id);
+
+        if (ban != NULL)
+            return ban;
+    }
     return NULL;
 }
 
@@ -56,7 +88,7 @@ status placement_change_replicas(struct placement *p, uint64_t range_id,
         return status_new(ST_OBJECT_IN_USE, "the zone rule of range %llu has changed",
                           (unsigned long long)range_id);
     for (size_t i = 0; i < change->add_count; i++) {
-        const struct zone_span *ban = find_ban(p, info.desc->start, info.desc->end, change->add[i]);
+        const struct zone_span *ban = find_ban_in(p, info.desc, change->add[i]);
 
         if (ban != NULL)
             return status_detail(status_new(ST_INVALID_PARAMETER_VALUE,
@@ -68,12 +100,11 @@ status placement_change_replicas(struct placement *p, uint64_t range_id,
     return store_change_replicas(p->o.store, range_id, change);
 }
 
-status placement_check_merge(const struct placement *p, slice border)
+status placement_check_merge(const struct placement *p, const struct range_desc *left,
+                             const struct range_desc *right)
 {
-    size_t                  count;
-    const struct zone_span *s = placement_spans(p, border, border, &count);
-
-    if (border.size == 0 || !slice_eq(s->start, border))
+    if (placement_is_same_rule(p, left->start, right->start) &&
+        placement_find_border(p, left).size == 0 && placement_find_border(p, right).size == 0)
         return STATUS_OK;
     return status_hint(
         status_new(ST_INVALID_PARAMETER_VALUE, "cannot merge ranges with different zone rules"),

@@ -319,32 +319,6 @@ static void keeps_last_lease(void **state)
 }
 
 /* All four nodes are equally busy, and the range is a tenth of that. */
-static void fills_vacancy(void **state)
-{
-    struct scenario s;
-
-    (void)state;
-    scenario_overload(&s);
-    for (size_t i = 0; i < 4; i++)
-        s.nodes[i].cpu_us = 200000;
-    s.in.load = (struct allocator_load){.lease_cpu_us = 20000, .is_tied = true};
-    allocator_survey(&s.in.policy, s.nodes, 4);
-    assert_false(s.in.policy.has_vacancy);
-    assert_int_equal(allocator_shed_lease(&s.in).to, 0);
-    s.nodes[3].leases = 0;
-    assert_int_equal(allocator_shed_lease(&s.in).to, 4);
-    s.nodes[2].leases = 0; /* it needs no copy */
-    assert_int_equal(allocator_shed_lease(&s.in).to, 3);
-    allocator_survey(&s.in.policy, s.nodes, 4);
-    assert_true(s.in.policy.has_vacancy);
-    expect(&s, ALLOCATOR_NOTHING, 0, 0); /* no lease goes alone */
-    s.in.load.lease_cpu_us = 50000;
-    assert_int_equal(allocator_shed_lease(&s.in).to, 0);
-    s.in.load.lease_cpu_us = 20000;
-    s.in.policy.busy_cpu_us = 300000;
-    assert_int_equal(allocator_shed_lease(&s.in).to, 0);
-}
-
 static void host_fills(void **state)
 {
     struct gauge g = {.smoothed.cpu_us = 600000, .last_cpu_us = 600000, .capacity_us = CORE_US};
@@ -736,9 +710,6 @@ int main(void)
         T("an overloaded node gives a lease to a node that it does not overload", sheds),
         T("a range that is most of an overload does not wander from node to node", does_not_wander),
         T("a node a little above the mean keeps its only lease", keeps_last_lease),
-        T("a busy node gives colocation groups to a node without a lease, unless they would "
-          "overload it",
-          fills_vacancy),
         T("a host is full when the workers leave about one core", host_fills),
         T("a small range goes to an idle node, a large one to a follower", prefers_idle),
         T("a busy node evens out counts only with ranges that have no load and no ties",

@@ -19,7 +19,10 @@ typedef void statement_fn(struct env *env, char *sql);
 struct client {
     struct scenario *s;
     const char *host, *sql; /* one statement; NULL: those of the scenario, until it stops them */
+    int         node;
 };
+
+static int client_node; /* of the client whose statement is being made */
 
 struct scenario {
     struct control_world *w;
@@ -40,6 +43,7 @@ static void client_main(struct env *env, void *arg)
 
     assert_st_ok(pg_connect(env, c->host, 5432, 30 * SECOND_US, &pg));
     while (c->sql != NULL || s->statement != NULL) {
+        client_node = c->node;
         if (c->sql == NULL)
             s->statement(env, sql);
         assert_st_ok(pg_query(pg, c->sql != NULL ? c->sql : sql));
@@ -60,7 +64,7 @@ static void start_client(struct scenario *s, int node, const char *sql)
 {
     struct client *c = &s->clients[s->running++];
 
-    *c = (struct client){s, s->w->nodes[node].name, sql};
+    *c = (struct client){s, s->w->nodes[node].name, sql, node};
     assert_st_ok(env_spawn(sim_node_env(s->machine), "client", client_main, c, NULL));
 }
 
@@ -204,6 +208,15 @@ static void write_both(struct env *env, char *sql)
              "UPDATE a SET v = v + 1 WHERE k = %d; UPDATE b SET v = v - 1 WHERE k = %d", key, key);
 }
 
+static void write_both_apart(struct env *env, char *sql)
+{
+    int key = (int)env_rand_below(env, 1000);
+
+    snprintf(sql, SQL_SIZE,
+             "UPDATE a SET v = v + 1 WHERE k = %d; UPDATE b SET v = v - 1 WHERE k = %d", key,
+             999 - key);
+}
+
 static void insert(struct env *env, char *sql)
 {
     (void)env;
@@ -249,6 +262,19 @@ static void sell(struct env *env, char *sql)
              "INSERT INTO sale VALUES (%d, %lld, %d); INSERT INTO receipt VALUES (1)",
              item, shop, item, shop, item, item + 1, item + 2, shop,
              (long long)(env_rand64(env) >> 1), item);
+}
+
+/* On five nodes, the clients of neighbouring shops are at different nodes. */
+static void sell_at_home(struct env *env, char *sql)
+{
+    int shop = client_node - 1 + 5 * (int)env_rand_below(env, 2),
+        item = (int)env_rand_below(env, 100);
+
+    snprintf(sql, SQL_SIZE,
+             "UPDATE till SET sum = sum + 1 WHERE shop = %d AND k = %d;"
+             "UPDATE stock SET count = count - 1 WHERE shop = %d AND k = %d;"
+             "INSERT INTO sale VALUES (%d, %lld, %d)",
+             shop, item, shop, item, shop, (long long)(env_rand64(env) >> 1), item);
 }
 
 /* ---- scenarios ---- */
@@ -299,6 +325,9 @@ static void spreads_and_merges(void **state)
     assert_int_equal(metric(&s, 0, "placement_merges"), 0);
     set(&s, "load_window_ms", 100);
     set(&s, "hold_ms", 1000);
+    pass(&s, 3);
+    assert_int_equal(metric(&s, 0, "placement_merges"), 0);
+    set(&s, "keep_splits_ms", 1000);
     for (int i = 0; i < 60 && count_ranges(&s, "") > 2; i++)
         pass(&s, 1);
     pass(&s, 3);
@@ -320,33 +349,44 @@ static void open_shops(struct scenario *s, int nodes)
                "INSERT INTO stock SELECT * FROM till");
     pass(s, 2);
     set(s, "busy_cpu_us", 2000);
-    start_clients(s, 0, 10, sell);
 }
 
-/* The node that leads the shop's rows in the table or index. */
-static int leader_of(struct scenario *s, const char *table, int shop)
+/* The ranges that have keys of the table or index, as a bit for each id. */
+static uint64_t ranges_of(struct scenario *s, const char *table)
 {
-    const char *at = ask(s, 1, "GET /api/v1/ranges?table=%s", table);
-    int         node = 0;
+    uint64_t ids = 0;
 
-    while ((at = strstr(at + 1, "\"start_key\"")) != NULL) {
-        const char *end = strchr(at, ',') - 1; /* a shop is 19 and its number */
+    for (const char *at = ask(s, 1, "GET /api/v1/ranges?table=%s", table);
+         (at = strstr(at + 1, ",\"start_key\"")) != NULL;) {
+        const char *id = at;
 
-        if (node == 0 || strncmp(end - 4, "19", 2) != 0 || strtol(end - 2, NULL, 16) <= shop)
-            node = atoi(strchr(strstr(at, "\"leaseholder\""), ':') + 1);
+        while (id[-1] != ':')
+            id--;
+        ids |= UINT64_C(1) << atoi(id) % 64;
     }
-    return node;
+    return ids;
 }
 
-static void assert_shops_are_whole(struct scenario *s)
+/* The number of the family's ranges, if each has all members; otherwise 0. */
+static int count_family_ranges(struct scenario *s)
 {
-    for (int shop = 0; shop < SHOPS; shop++) {
-        int node = leader_of(s, "till", shop);
+    uint64_t ids = ranges_of(s, "till_pkey");
 
-        assert_int_equal(leader_of(s, "stock", shop), node);
-        assert_int_equal(leader_of(s, "sale_pkey", shop), node);
-        assert_int_equal(leader_of(s, "sale_item", shop), node);
-    }
+    return ranges_of(s, "stock_pkey") == ids && ranges_of(s, "sale_pkey") == ids &&
+                   ranges_of(s, "sale_item") == ids
+               ? __builtin_popcountll(ids)
+               : 0;
+}
+
+/* Also asserts that nothing moves meanwhile. */
+static void assert_sales_commit_once(struct scenario *s)
+{
+    uint64_t proposals = metric(s, 0, "raft_proposals"), moves = count_moves(s);
+    unsigned done = s->done;
+
+    pass(s, 3);
+    assert_in_range(100 * (metric(s, 0, "raft_proposals") - proposals) / (s->done - done), 50, 110);
+    assert_int_equal(count_moves(s), moves);
 }
 
 static void assert_all_lead(struct scenario *s)
@@ -359,47 +399,150 @@ static void assert_all_lead(struct scenario *s)
     }
 }
 
-static void colocation_groups_move_whole(void **state)
+static void assert_family_spreads(int nodes)
 {
     struct scenario s;
     uint64_t        percent, moves;
 
-    (void)state;
-    open_shops(&s, 5);
-    pass(&s, 6);
+    open_shops(&s, nodes);
+    start_clients(&s, 0, 10, sell);
+    pass(&s, 12);
     moves = metric(&s, 0, "placement_lease_moves");
     percent = measure_busiest_percent(&s, 3);
-    print_message("the busiest node does %d %% of the mean, with %u ranges after %d moves\n",
-                  (int)percent, count_ranges(&s, ""), (int)count_moves(&s));
+    print_message("the busiest node does %d %% of the mean, with %d ranges after %d moves\n",
+                  (int)percent, count_family_ranges(&s), (int)count_moves(&s));
     assert_in_range(percent, 100, 130);
-    assert_in_range(metric(&s, 0, "placement_lease_moves") - moves, 0, 8);
-    assert_shops_are_whole(&s);
+    assert_in_range(metric(&s, 0, "placement_lease_moves") - moves, 0, 2);
+    assert_in_range(count_family_ranges(&s), nodes - 1, SHOPS);
     assert_all_lead(&s);
     stop_clients(&s);
     control_world_free(s.w);
 }
 
-static void groups_stay_on_three(void **state)
+static void family_spreads(void **state)
 {
-    struct scenario s;
-
     (void)state;
-    open_shops(&s, 3);
-    pass(&s, 4);
-    assert_int_equal(count_ranges(&s, ""), 1);
-    stop_clients(&s);
-    control_world_free(s.w);
+    assert_family_spreads(5);
+    assert_family_spreads(3);
 }
 
-static void groups_stay_if_told(void **state)
+static void family_stays_if_told(void **state)
 {
     struct scenario s;
 
     (void)state;
     open_shops(&s, 5);
     set(&s, "move_tenants", 0);
-    pass(&s, 4);
+    start_clients(&s, 0, 10, sell);
+    pass(&s, 6);
     assert_int_equal(count_ranges(&s, ""), 1);
+    stop_clients(&s);
+    control_world_free(s.w);
+}
+
+static void assert_shops_are_at_home(struct scenario *s)
+{
+    assert_int_equal(count_family_ranges(s), SHOPS);
+    assert_sales_commit_once(s);
+    for (int id = 1; id < 64; id++) {
+        if (ranges_of(s, "till_pkey") >> id & 1)
+            assert_has(ask(s, 1, "GET /api/v1/ranges/%d/why", id), "its clients are at this node");
+    }
+}
+
+static void family_follows_clients(void **state)
+{
+    struct scenario s;
+    uint64_t        splits;
+
+    (void)state;
+    open_shops(&s, 5);
+    start_clients(&s, 0, 10, sell_at_home);
+    pass(&s, 12);
+    assert_shops_are_at_home(&s);
+    stop_clients(&s);
+
+    splits = ranges_of(&s, "till_pkey");
+    for (int node = 1; node <= 5; node++) {
+        sim_crash(s.w->nodes[node].machine, SIM_KILL);
+        pass(&s, 1);
+        control_node_restart(&s.w->nodes[node]);
+    }
+    await(&s, 30, "GET /ready", "200 {");
+    set(&s, "load_window_ms", 100);
+    pass(&s, 36);
+    set(&s, "load_window_ms", 1000);
+    assert_int_equal(ranges_of(&s, "till_pkey"), splits);
+    start_clients(&s, 0, 10, sell_at_home);
+    pass(&s, 6);
+    assert_shops_are_at_home(&s);
+    stop_clients(&s);
+
+    run_sql(&s, "CREATE INDEX stock_count ON stock (shop, count)");
+    start_clients(&s, 0, 10, sell_at_home);
+    pass(&s, 12);
+    assert_int_equal(ranges_of(&s, "stock_count"), splits);
+    assert_shops_are_at_home(&s);
+    stop_clients(&s);
+
+    set(&s, "load_window_ms", 100);
+    set(&s, "keep_splits_ms", 0);
+    set(&s, "hold_ms", 1000);
+    await(&s, 60, "GET /api/v1/ranges/1", "\"start_key\":null,\"end_key\":null");
+    for (int i = 0; i < 60 && count_ranges(&s, "") > 1; i++)
+        pass(&s, 1);
+    assert_int_equal(count_ranges(&s, ""), 1);
+    control_world_free(s.w);
+}
+
+static void fill_sales(struct scenario *s)
+{
+    run_sql(s, "INSERT INTO sale SELECT g % 10, g, g % 100 FROM generate_series(1, 5000) g");
+}
+
+/* No node is busy, so only size splits these ranges. */
+static void family_is_aligned(void **state)
+{
+    struct scenario s;
+
+    (void)state;
+    open_shops(&s, 5);
+    set(&s, "busy_cpu_us", 1000000);
+    set(&s, "move_tenants", 0);
+    set(&s, "split_kib", 200);
+    fill_sales(&s);
+    pass(&s, 5);
+    assert_int_equal(count_family_ranges(&s), 0);
+    set(&s, "move_tenants", 1);
+    start_clients(&s, 0, 5, sell_at_home);
+    for (int i = 0; i < 60 && count_family_ranges(&s) < 2; i++)
+        pass(&s, 1);
+    stop_clients(&s);
+    set(&s, "split_kib", 0);
+    start_clients(&s, 0, 5, sell_at_home);
+    pass(&s, 15);
+    assert_in_range(count_family_ranges(&s), 2, SHOPS);
+    assert_sales_commit_once(&s);
+    stop_clients(&s);
+    control_world_free(s.w);
+}
+
+static void zone_rule_parts_family(void **state)
+{
+    struct scenario s;
+
+    (void)state;
+    open_shops(&s, 5);
+    start_clients(&s, 0, 10, sell_at_home);
+    pass(&s, 8);
+    assert_int_equal(count_family_ranges(&s), SHOPS);
+    stop_clients(&s);
+    run_sql(&s, "ALTER TABLE stock CONFIGURE ZONE USING 'replicas=5'");
+    start_clients(&s, 0, 10, sell_at_home);
+    pass(&s, 10);
+    assert_int_equal(ranges_of(&s, "stock_pkey") & ranges_of(&s, "till_pkey"), 0);
+    assert_int_equal(ranges_of(&s, "stock_pkey") & ranges_of(&s, "sale_pkey"), 0);
+    assert_int_equal(ranges_of(&s, "sale_pkey"), ranges_of(&s, "till_pkey"));
     stop_clients(&s);
     control_world_free(s.w);
 }
@@ -410,7 +553,7 @@ static void does_not_split(void **state)
         statement_fn *statement;
         const char   *why;
     } cases[] = {{write_one, "nearly all work goes to one place"},
-                 {write_both, "would use both parts"}};
+                 {write_both_apart, "would use both parts"}};
     struct scenario s;
 
     (void)state;
@@ -480,7 +623,7 @@ static void overload_goes_to_clients(void **state)
 }
 
 /* The range of table b is held on node 2 until its load has ended. */
-static void assert_ended_load_draws_nothing(int client_node, statement_fn *statement)
+static void assert_ended_load_draws_nothing(int node, statement_fn *statement)
 {
     struct scenario s;
 
@@ -490,14 +633,14 @@ static void assert_ended_load_draws_nothing(int client_node, statement_fn *state
     pass(&s, 18); /* until the load of the scenario's tables is forgotten */
     assert_has(ask(&s, 1, "POST /api/v1/ranges/2/lease\n{\"to\":2}"), "200 {");
     set(&s, "load_window_ms", 4000);
-    start_clients(&s, client_node, 6, statement);
+    start_clients(&s, node, 6, statement);
     pass(&s, 14);
     stop_clients(&s);
     pass(&s, 2);
     set(&s, "hold_ms", 1000);
     pass(&s, 4);
     assert_has(ask(&s, 1, "GET /api/v1/ranges/2"), "\"leaseholder\":2");
-    start_clients(&s, client_node, 6, statement);
+    start_clients(&s, node, 6, statement);
     await(&s, 5, "GET /api/v1/ranges/2/why", "from node 2 to node");
     stop_clients(&s);
     control_world_free(s.w);
@@ -659,10 +802,15 @@ int main(void)
     const struct CMUnitTest tests[] = {
         T("load spreads over five nodes; quiet ranges merge, but for a manual split",
           spreads_and_merges),
-        T("tables that are used together spread by their first column, and each value stays whole",
-          colocation_groups_move_whole),
-        T("such tables stay together where every node has every range", groups_stay_on_three),
-        T("they stay together if range.move_tenants is 0", groups_stay_if_told),
+        T("a family spreads by its first column, and each value stays in one range",
+          family_spreads),
+        T("it stays whole if range.move_tenants is 0", family_stays_if_told),
+        T("a family's values go to their clients, stay through a restart and a quiet period, take "
+          "in a new index, and finally merge",
+          family_follows_clients),
+        T("tables that size has split apart are aligned when their family is found",
+          family_is_aligned),
+        T("a table with another zone rule leaves its family's ranges", zone_rule_parts_family),
         T("one hot row, straddling transactions and ascending keys split nothing", does_not_split),
         T("a lease follows its clients slowly, unless it was placed manually or is pinned",
           leases_follow),

@@ -1,5 +1,4 @@
 /* Where a busy range is cut. */
-#include "base/keyenc.h"
 #include "cluster/placement/splitter.h"
 #include "range/keys.h"
 #include "tests/common/test.h"
@@ -133,82 +132,64 @@ static void finds_commits(void **state)
     assert_false(splitter_parts_commits(samples, SAMPLES, key));
 }
 
-/* ---- colocation groups ---- */
+/* ---- the values of a family ---- */
 
-enum { GROUPS = 10, EACH = 80 };
+enum { VALUES = 10, EACH = SAMPLES / VALUES };
 
-static void put_group(struct buf *key, uint64_t table, size_t group)
-{
-    key_append_index(key, table, 1);
-    keyenc_put_uint64(key, group, KEY_ASC);
-}
-
-/* Orders and lines have EACH samples of ten colocation groups. The events, the rest, have none in
- * common. */
-static void set_groups(struct load_sample *samples)
+/* Each value has EACH samples, and the clients of two neighbours are at one node. */
+static void set_values(struct load_sample *samples)
 {
     for (size_t i = 0; i < SAMPLES; i++) {
-        SCOPED(buf) struct buf key = {0};
-        uint64_t               table = ORDERS + i / EACH;
-
-        samples[i] = (struct load_sample){.age_us = i % 2 * 1000,
-                                          .weight_us = 10,
-                                          .cost_us = 1,
-                                          .coaccess = LOAD_OTHER_TABLE |
-                                                      (table != EVENTS ? LOAD_SAME_COLOCATION : 0)};
-        put_group(&key, table, i % EACH * GROUPS / EACH);
-        keyenc_put_uint64(&key, i, KEY_ASC);
-        load_key_set(&samples[i].key, buf_slice(&key));
+        samples[i] = (struct load_sample){
+            .age_us = i % 2 * 1000, .client = 1 + i / EACH / 2, .weight_us = 10, .cost_us = 1};
+        load_key_set(&samples[i].key, slice_make(&"0123456789"[i / EACH], 1));
     }
 }
 
-/* How many indexes are cut. Three groups are wanted. */
-static size_t count_cuts(const struct load_sample *samples)
+static void cuts_by_clients(void **state)
 {
-    SCOPED(arena) struct arena *a = arena_new(NULL, NULL);
-    struct colocation_cut       cut;
+    static struct load_sample samples[SAMPLES];
+    slice                     cuts[SAMPLES];
 
-    if (!splitter_cut_groups(a, samples, SAMPLES, 30, 3 * 2 * EACH, &cut))
-        return 0;
-    for (size_t i = 0; i < cut.count; i++) {
-        SCOPED(buf) struct buf key = {0};
-
-        put_group(&key, ORDERS + i, GROUPS - 3);
-        assert_true(slice_eq(cut.starts[i], buf_slice(&key)));
-    }
-    return cut.count;
+    (void)state;
+    set_values(samples);
+    for (size_t i = 0; i < SAMPLES; i += 7)
+        samples[i].client = 9;
+    assert_int_equal(splitter_cut_by_clients(samples, SAMPLES, 75, cuts), 4);
+    for (size_t i = 0; i < 4; i++)
+        assert_int_equal(cuts[i].data[0], '2' + 2 * i);
+    for (size_t i = 0; i < SAMPLES; i++)
+        samples[i].client = i < 4 * EACH ? samples[i].client : 1 + i % 3;
+    assert_int_equal(splitter_cut_by_clients(samples, SAMPLES, 75, cuts), 0);
 }
 
-static void cuts_groups(void **state)
+static void halves_values(void **state)
+{
+    static struct load_sample samples[SAMPLES];
+    slice                     cut;
+
+    (void)state;
+    set_values(samples);
+    assert_true(splitter_halve_values(samples, SAMPLES, &cut));
+    assert_true(slice_eq(cut, SLICE_LIT("5")));
+    assert_false(splitter_halve_values(samples, EACH, &cut));
+    for (size_t i = 0; i < SAMPLES; i++)
+        samples[i].age_us = SAMPLES - i;
+    assert_false(splitter_halve_values(samples, SAMPLES, &cut));
+}
+
+static void counts_mixed_work(void **state)
 {
     static struct load_sample samples[SAMPLES];
 
     (void)state;
-    set_groups(samples);
-    assert_int_equal(count_cuts(samples), 2);
-    samples[0] = (struct load_sample){.key = samples[0].key,
-                                      .weight_us = 1000,
-                                      .cost_us = 1000,
-                                      .coaccess = LOAD_OTHER_TABLE | LOAD_OTHER_COLOCATION};
-    assert_int_equal(count_cuts(samples), 2); /* a scan of all tables */
-}
-
-static void spares_groups(void **state)
-{
-    static struct load_sample strays[SAMPLES], ascending[SAMPLES], foreign[SAMPLES];
-
-    (void)state;
-    set_groups(strays);
-    set_groups(ascending);
-    set_groups(foreign);
-    for (size_t i = 0; i < SAMPLES; i++) {
-        strays[i].coaccess |= i % 2 == 0 ? LOAD_OTHER_COLOCATION : 0;
-        ascending[i].age_us = EACH - i % EACH;
-        foreign[i].weight_us = i < 2 * EACH ? 10 : 40;
-    }
-    assert_int_equal(count_cuts(strays), 0);
-    assert_int_equal(count_cuts(ascending), 0);
-    assert_int_equal(count_cuts(foreign), 0);
+    set_values(samples);
+    samples[0].weight_us = samples[0].cost_us = 10000; /* a scan of all values */
+    samples[0].coaccess = LOAD_OTHER_VALUE;
+    assert_int_equal(splitter_mixed_percent(samples, SAMPLES), 0);
+    for (size_t i = 1; i < SAMPLES; i += 2)
+        samples[i].coaccess = LOAD_OTHER_VALUE;
+    assert_int_equal(splitter_mixed_percent(samples, SAMPLES), 50);
 }
 
 int main(void)
@@ -222,10 +203,11 @@ int main(void)
         T("the system keys are split at fixed boundaries, and the catalog stays whole",
           system_keys_have_fixed_boundaries),
         T("a cut parts commits if they are most of the work on both sides", finds_commits),
-        T("tables with the same colocation groups are cut at the same group", cuts_groups),
-        T("groups are not cut if transactions use several, if they ascend, or if other tables have "
-          "much of the work",
-          spares_groups),
+        T("a family is cut where the node of its clients changes, if most values have one",
+          cuts_by_clients),
+        T("a family's work is halved between two values, unless they ascend", halves_values),
+        T("a large scan does not count among the transactions that use several values",
+          counts_mixed_work),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
