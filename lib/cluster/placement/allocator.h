@@ -84,6 +84,7 @@ struct allocator_load {
     uint64_t client;    /* the node whose clients have long caused most of its work, or 0 */
     uint64_t favourite; /* the node whose clients cause a large part of its recent work, or 0 */
     uint64_t partner;   /* another node that leads data used by most of its transactions, or 0 */
+    bool     is_family; /* it has some values of a family, and may be in use */
     bool     is_tied;   /* many of its transactions use other ranges of its leaseholder */
 };
 

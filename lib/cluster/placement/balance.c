@@ -13,7 +13,8 @@ enum {
     WRITES_PERCENT = 125,  /* of the mean */
     WRITES_MIN = 1000,     /* fewer writes are not balanced ... */
     BUSY_WRITES_MIN = 10,  /* ... unless the cluster is busy */
-    FILL_POINTS = 10,      /* percentage points by which disk usage may differ */
+    FEW_WRITES_PERCENT = 175, /* for such low rates, which vary more */
+    FILL_POINTS = 10,         /* percentage points by which disk usage may differ */
     BYTES_MIN = 1 << 20,
     BYTES_CHEAP = 32 << 20, /* a range up to this size is cheap to copy */
     GIVING_PERCENT = 85,    /* of the mean number of ranges */
@@ -102,11 +103,13 @@ static bool relieves(const struct allocator_policy *p, const struct allocator_mo
             after_us <= p->mean_cpu_us * FAIR_PERCENT / 100);
 }
 
+/* If all nodes are saturated, their loads do not show which has less to do. */
 static bool has_cpu_for(const struct allocator_policy *p, const struct allocator_move *m,
                         const struct allocator_node *to)
 {
     return m->cpu_us <= p->mean_cpu_us / SMALL_PARTS / SMALL_PARTS ||
-           to->cpu_us + m->cpu_us <= MAX(p->mean_cpu_us, p->busy_cpu_us);
+           to->cpu_us + m->cpu_us <= MAX(p->mean_cpu_us, p->busy_cpu_us) ||
+           (!m->lease && p->mean_cpu_us >= SATURATED_US);
 }
 
 static uint64_t writes_min(const struct allocator_policy *p)
@@ -129,7 +132,9 @@ static bool has_space_for(const struct allocator_move *m, const struct allocator
 
 static bool writes_much(const struct allocator_policy *p, const struct allocator_node *n)
 {
-    return n->writes > MAX(p->mean_writes * WRITES_PERCENT / 100, writes_min(p));
+    unsigned percent = n->writes > WRITES_MIN ? WRITES_PERCENT : FEW_WRITES_PERCENT;
+
+    return n->writes > MAX(p->mean_writes * percent / 100, writes_min(p));
 }
 
 /* Whether moving one from a node with `many` to one with `few` is worth it. */
@@ -452,7 +457,8 @@ static bool spread_replica(const struct allocator_input *in, enum allocator_moti
     for (size_t i = 0; i < in->range->replica_count; i++) {
         const struct allocator_node *n = follower_at(in, i), *target;
 
-        if (n == NULL || (from != NULL && figure_of(&m, n) <= figure_of(&m, from)) ||
+        if (n == NULL || n->id == in->load.favourite ||
+            (from != NULL && figure_of(&m, n) <= figure_of(&m, from)) ||
             (target = best_target(in, &m, n)) == NULL)
             continue;
         from = n;
@@ -557,7 +563,9 @@ static bool shed_load(const struct allocator_input *in, bool is_free,
 }
 
 /* On a busy node, counts say little about ranges that have load. Ranges that commit together keep
- * their followers, which can then write all parts of a commit in one batch. */
+ * their followers, which can then write all parts of a commit in one batch. A family's ranges are
+ * alike, so their followers are counted even then. Their leases are not, because one that has just
+ * changed hands has no samples yet. */
 static bool even_out(const struct allocator_input *in, bool is_free, struct allocator_decision *out)
 {
     bool is_busy =
@@ -569,6 +577,10 @@ static bool even_out(const struct allocator_input *in, bool is_free, struct allo
         return false;
     if (spread_replica(in, MOTIVE_WRITES, "the node writes more than others", out))
         return true;
+    if (in->load.is_family && in->policy.balance_load &&
+        (is_busy || in->policy.mean_cpu_us >= in->policy.busy_cpu_us))
+        return in->load.lease_cpu_us > 0 &&
+               spread_replica(in, MOTIVE_COUNT, "the node has more ranges than others", out);
     if (is_busy && in->load.lease_cpu_us > in->policy.mean_cpu_us / SMALL_PARTS)
         return false;
     return spread_replica(in, MOTIVE_COUNT, "the node has more ranges than others", out) ||

@@ -7,8 +7,8 @@ enum { FULL_CORE_US = 800000 };
 enum {
     LEASE_US = 3 * 1000 * 1000,
     REPLICA_US = 70 * 1000 * 1000
-};                                        /* until a reservation expires */
-enum { SCALE_MAX = 8, DOUBT_PARTS = 16 }; /* a variance of mean^2 / DOUBT_PARTS counts as noise */
+};                                         /* until a reservation expires */
+enum { SCALE_MAX = 16, DOUBT_PARTS = 16 }; /* a variance of mean^2 / DOUBT_PARTS counts as noise */
 
 /* The slope of CPU over estimated work, across nodes. The plain ratio would be too high, because it
  * includes gateway work, which stays when a range moves. If all nodes are alike there is no slope.

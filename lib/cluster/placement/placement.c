@@ -672,6 +672,8 @@ void placement_weigh(struct placement *p, struct tracked_range *n, const struct 
     if (s->cpu_us > quiet_us(p))
         n->used_us = env_mono_us(p->env);
     is_family = is_of_family(p, d);
+    n->load.is_family = is_family && (s->lasting_cpu_us > 0 ||
+                                      env_mono_us(p->env) - n->known_us < p->settings.window_us);
     if (s->lasting_cpu_us > 0 && !is_family)
         find_ties(p, d, &n->load);
     /* One large scan can outweigh a window of transactions. */
