@@ -545,11 +545,13 @@ static bool shed_lease(const struct allocator_input *in, struct allocator_decisi
 }
 
 /* The range alone has more load than the mean of all nodes, so it will be split as soon as
- * possible. A copy would delay that. */
+ * possible. A copy would delay that. A long copy does not even start while the load is too new to
+ * show at the leaseholder. */
 static bool awaits_split(const struct allocator_input *in)
 {
-    return allocator_is_above(&in->policy, find_node(in, in->leaseholder)) &&
-           in->load.lease_cpu_us > in->policy.mean_cpu_us;
+    return (in->load.is_dominant && in->load.bytes > BYTES_CHEAP) ||
+           (allocator_is_above(&in->policy, find_node(in, in->leaseholder)) &&
+            in->load.lease_cpu_us > in->policy.mean_cpu_us);
 }
 
 /* A follower gains little by losing one of several ranges that commit together. */

@@ -199,6 +199,7 @@ static void read_nodes(struct placement *p)
         p->is_one_host &= strcmp(host, n.host) == 0;
     }
     p->scale = gauge_fit_scale(&fit);
+    p->mean_work_us = (uint64_t)(fit.work / MAX(fit.count, 1.0));
     p->nodes_read_us = env_mono_us(p->env);
 }
 
@@ -671,6 +672,7 @@ void placement_weigh(struct placement *p, struct tracked_range *n, const struct 
     add_load(p, s, &n->load);
     if (s->cpu_us > quiet_us(p))
         n->used_us = env_mono_us(p->env);
+    n->load.is_dominant = gauge_load_of(&p->gauge, s->cpu_us) > p->mean_work_us;
     is_family = is_of_family(p, d);
     n->load.is_family = is_family && (s->lasting_cpu_us > 0 ||
                                       env_mono_us(p->env) - n->known_us < p->settings.window_us);

@@ -105,6 +105,7 @@ struct placement {
     bool     is_one_host;   /* all nodes have the same address, so they share cores and disks */
     uint64_t full_until_us; /* that host counts as full until then */
     double   scale;         /* measured CPU for each estimated microsecond, in the whole cluster */
+    uint64_t mean_work_us;  /* estimated, relative to capacity */
     uint64_t spare_id;      /* unused range id of a split that failed; 0: none */
 
     /* The copy of the stored list. It may change whenever the caller yields. */
