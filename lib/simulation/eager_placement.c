@@ -2,6 +2,9 @@
 
 #include "base/assert.h"
 #include "cluster/membership.h"
+#include "cluster/placement/placement.h"
+
+enum { LINK_US = 300 * 1000 };
 
 /* Ranges are split by load at the first sign of it, and merge after two quiet seconds. */
 static const struct {
@@ -16,6 +19,18 @@ static const struct {
 static bool is_wanted(const struct simulation *s)
 {
     return hash_u64(s->o.seed) % 3 != 0;
+}
+
+/* Few workloads have families of their own. Any list of families must be harmless, so half of these
+ * seeds get arbitrary ones. */
+static void link_main(struct env *env, void *arg)
+{
+    struct member *m = arg;
+    status         st = STATUS_OK;
+
+    while (!m->s->load_over && st_ok(st = env_sleep_us(env, LINK_US)) && member_serves(m))
+        placement_link_any(node_placement(m->node));
+    st_clear(st);
 }
 
 /* These settings are only gossiped, not stored in a range. The higher version spreads to nodes that
@@ -36,6 +51,8 @@ void eager_begin(struct member *m)
     for (size_t i = 0; i < ARRAY_LEN(settings) && is_wanted(m->s); i++)
         cluster_put_setting(c, settings[i].name, is_over ? settings[i].calm : settings[i].eager,
                             version);
+    if (!is_over && hash_u64(m->s->o.seed) % 3 == 1)
+        simulation_spawn(sim_node_env(m->machine), "links", link_main, m);
 }
 
 static void end_main(struct env *env, void *arg)

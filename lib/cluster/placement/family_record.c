@@ -59,6 +59,19 @@ bool family_record_is_due(struct placement *p, const struct txn_system *txns)
                         load_next_key(p->load, slice_make(tables, sizeof tables)) != NULL);
 }
 
+void placement_link_any(struct placement *p)
+{
+    struct load_sample samples[16];
+    struct load_links *links = load_links_of(p->load);
+    struct index_uses  uses = {0};
+    size_t count = load_pick(p->load, &(struct range_desc){0}, true, samples, ARRAY_LEN(samples));
+
+    for (size_t i = 0; i < count && uses.count < 2; i++)
+        index_uses_add(&uses, load_key_slice(&samples[env_rand_below(p->env, count)].key));
+    if (uses.count == 2 && links->count < LINKS_MAX)
+        links->found[links->count++] = (struct load_link){uses.at[0].head, uses.at[1].head};
+}
+
 static status has_rows(struct txn *t, struct kv_span span, bool *out)
 {
     struct txn_scan    scan = {.start = span.start, .end = span.end, .limit_hint = 1};

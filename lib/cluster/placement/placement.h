@@ -77,6 +77,9 @@ slice                  placement_find_border(const struct placement *p, const st
 /* The nodes, and range.replicas, as the allocator sees them now. Valid until the caller yields. */
 struct allocator_input placement_survey(struct placement *p);
 
+/* For simulations: link the indexes of two random samples, as if transactions had shown it. */
+void placement_link_any(struct placement *p);
+
 /* Serve a reservation request. The response is in `a`. */
 Cluster__ReservationAnswer *placement_consider(struct placement *p, struct arena *a,
                                                uint64_t                    range_id,
