@@ -85,7 +85,7 @@ struct allocator_load {
     uint64_t favourite;   /* the node whose clients cause a large part of its recent work, or 0 */
     uint64_t partner;     /* another node that leads data used by most of its transactions, or 0 */
     bool     is_family;   /* it has some values of a family, and may be in use */
-    bool     is_dominant; /* it has more work than the average node */
+    bool     is_dominant; /* it has most of its node's work, and more than the average node */
     bool     is_tied;     /* many of its transactions use other ranges of its leaseholder */
 };
 

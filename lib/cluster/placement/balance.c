@@ -521,6 +521,13 @@ static const char *why_not_shed(const struct allocator_input *in)
     return "the node is overloaded, but another would be as overloaded with this range";
 }
 
+/* Such a range must be split, which a long copy would delay. This does not rely on the conversion
+ * of work into load, which lags when the load changes. */
+static bool is_too_large_to_copy(const struct allocator_input *in)
+{
+    return in->load.is_dominant && in->load.bytes > BYTES_CHEAP;
+}
+
 static const char too_busy[] = "the node is busier than others";
 
 /* Prefer the node of many of its clients. Then prefer a follower, unless the range is small and
@@ -531,7 +538,8 @@ static bool shed_lease(const struct allocator_input *in, struct allocator_decisi
     struct allocator_move        lease = move_of(in, MOTIVE_LOAD, false, true);
     struct allocator_move        both = move_of(in, MOTIVE_LOAD, true, true);
     const struct allocator_node *near = best_target(in, &lease, holder);
-    const struct allocator_node *far = best_target(in, &both, holder);
+    const struct allocator_node *far =
+        is_too_large_to_copy(in) ? NULL : best_target(in, &both, holder);
 
     if (holder->leases <= 1 && holder->cpu_us <= in->policy.mean_cpu_us * LAST_PERCENT / 100)
         return false;
@@ -545,11 +553,10 @@ static bool shed_lease(const struct allocator_input *in, struct allocator_decisi
 }
 
 /* The range alone has more load than the mean of all nodes, so it will be split as soon as
- * possible. A copy would delay that. A long copy does not even start while the load is too new to
- * show at the leaseholder. */
+ * possible. A copy would delay that. */
 static bool awaits_split(const struct allocator_input *in)
 {
-    return (in->load.is_dominant && in->load.bytes > BYTES_CHEAP) ||
+    return is_too_large_to_copy(in) ||
            (allocator_is_above(&in->policy, find_node(in, in->leaseholder)) &&
             in->load.lease_cpu_us > in->policy.mean_cpu_us);
 }

@@ -672,7 +672,8 @@ void placement_weigh(struct placement *p, struct tracked_range *n, const struct 
     add_load(p, s, &n->load);
     if (s->cpu_us > quiet_us(p))
         n->used_us = env_mono_us(p->env);
-    n->load.is_dominant = gauge_load_of(&p->gauge, s->cpu_us) > p->mean_work_us;
+    n->load.is_dominant =
+        gauge_load_of(&p->gauge, s->cpu_us) > MAX(p->mean_work_us, p->gauge.work_us / 2);
     is_family = is_of_family(p, d);
     n->load.is_family = is_family && (s->lasting_cpu_us > 0 ||
                                       env_mono_us(p->env) - n->known_us < p->settings.window_us);

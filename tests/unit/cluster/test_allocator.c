@@ -344,6 +344,12 @@ static void prefers_idle(void **state)
     expect(&s, ALLOCATOR_CHANGE_REPLICAS, 3, 4);
     s.in.load.bytes = 200 << 20;
     expect(&s, ALLOCATOR_MOVE_LEASE, 1, 2);
+    s.nodes[1].cpu_us = s.nodes[2].cpu_us = s.nodes[0].cpu_us - 1;
+    s.nodes[3].cpu_us = 0;
+    s.in.load.is_dominant = true;
+    assert_int_not_equal(allocator_decide(&s.in).action, ALLOCATOR_CHANGE_REPLICAS);
+    s.in.load.is_dominant = false;
+    assert_int_equal(allocator_decide(&s.in).action, ALLOCATOR_CHANGE_REPLICAS);
 }
 
 static void counts_spare_load(void **state)
