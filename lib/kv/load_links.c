@@ -8,7 +8,8 @@ enum {
     VALUE_MARKER = 2, /* before a value in a secondary index */
     TRIALS = 32,      /* transactions by which a pair is judged */
     SAME_MIN = 24,
-    VALUES_MIN = 3, /* two unrelated columns with fewer values may agree by chance */
+    UNANIMOUS_TRIALS = 12, /* suffice if all of them agree */
+    VALUES_MIN = 3,        /* two unrelated columns with fewer values may agree by chance */
 };
 
 slice key_first_value(slice key)
@@ -54,6 +55,7 @@ static void add_pair(struct load_links *l, uint64_t id, const struct index_use *
                      const struct index_use *y)
 {
     struct link_pair *p = &l->pairs[id % LINK_PAIRS];
+    bool              is_linked;
 
     if (p->id != id) {
         if (p->collisions++ < 2 * p->together)
@@ -64,10 +66,12 @@ static void add_pair(struct load_links *l, uint64_t id, const struct index_use *
         p->same++;
         p->values |= UINT64_C(1) << x->value % 64;
     }
-    if (++p->together < TRIALS)
+    p->together++;
+    is_linked = __builtin_popcountll(p->values) >= VALUES_MIN &&
+                p->same >= (p->same == p->together ? UNANIMOUS_TRIALS : SAME_MIN);
+    if (!is_linked && p->together < TRIALS)
         return;
-    if (p->same >= SAME_MIN && __builtin_popcountll(p->values) >= VALUES_MIN &&
-        l->count < LINKS_MAX)
+    if (is_linked && l->count < LINKS_MAX)
         l->found[l->count++] = (struct load_link){x->head, y->head};
     *p = (struct link_pair){0};
 }

@@ -12,6 +12,8 @@ enum {
     SAMPLES = 2048,
     WORK_PARTS =
         3, /* a family is cut by load if it has a third of the work on the range's tables */
+    SIBLING_WINDOWS =
+        3, /* a cut waits so long for such an index, which would cost many merges later */
     CLIENT_PERCENT_MIN = 40,
     CLIENT_PERCENT_MAX = 75,
     CLIENT_SHARES = 250, /* percent of an even share, which a node's clients must exceed */
@@ -152,9 +154,10 @@ static struct families find_busiest(const struct range_check *l)
     return families_select(&l->p->families, l->a, most_us >= all_us / WORK_PARTS ? best : 0);
 }
 
-/* The family's recent samples, with their first values as keys, in order. */
+/* The family's recent samples, with their first values as keys, in order. *has_sibling: a member's
+ * table has another index in use. */
 static struct load_sample *sample_values(const struct range_check *l, const struct families *f,
-                                         size_t *count)
+                                         size_t *count, bool *has_sibling)
 {
     struct load_sample *samples = arena_alloc(l->a, SAMPLES * sizeof *samples);
     size_t              picked = load_pick(l->p->load, &l->d, true, samples, SAMPLES);
@@ -164,8 +167,12 @@ static struct load_sample *sample_values(const struct range_check *l, const stru
         struct load_key key = samples[i].key;
         slice           value = key_first_value(load_key_slice(&key));
 
-        if (value.size == 0 || families_find(f, load_key_slice(&key)) == NULL)
+        if (value.size == 0)
             continue;
+        if (families_find(f, load_key_slice(&key)) == NULL) {
+            *has_sibling |= families_find(f, splitter_table_of(load_key_slice(&key))) != NULL;
+            continue;
+        }
         samples[*count] = samples[i];
         load_key_set(&samples[(*count)++].key, value);
     }
@@ -187,7 +194,8 @@ status family_split_by_load(struct range_check *l, bool may_halve, bool *is_foun
     struct placement   *p = l->p;
     struct families     f = find_busiest(l);
     size_t              count = 0, cut_count = 0;
-    struct load_sample *samples = f.count > 0 ? sample_values(l, &f, &count) : NULL;
+    bool                has_sibling = false;
+    struct load_sample *samples = f.count > 0 ? sample_values(l, &f, &count, &has_sibling) : NULL;
     slice              *cuts = ARENA_ARRAY(l->a, slice, count + 1);
     const char         *reason = "its family's values have their clients at different nodes";
 
@@ -201,6 +209,11 @@ status family_split_by_load(struct range_check *l, bool may_halve, bool *is_foun
         reason = "its family is busy, and its node is overloaded";
     }
     *is_found = cut_count > 0;
+    if (*is_found && has_sibling &&
+        env_mono_us(p->env) - p->families_changed_us < SIBLING_WINDOWS * p->settings.window_us) {
+        l->n->why_split = "it is busy, but another index may be about to join its family";
+        return STATUS_OK;
+    }
     if (*is_found && !is_within(l, whole(l, &f)))
         return isolate(l, &f);
     while (cut_count-- > 0)

@@ -32,7 +32,7 @@ static size_t count_links(int values, int shift, bool is_mixed)
 static void finds_links(void **state)
 {
     (void)state;
-    assert_int_equal(count_links(10, 0, false), 1);
+    assert_int_equal(count_links(10, 0, false), 2);
     assert_int_equal(count_links(10, 1, false), 0);
     assert_int_equal(count_links(10, 0, true), 0);
     assert_int_equal(count_links(2, 0, false), 0);

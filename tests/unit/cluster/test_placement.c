@@ -520,7 +520,9 @@ static void family_is_aligned(void **state)
     stop_clients(&s);
     set(&s, "split_kib", 0);
     start_clients(&s, 0, 5, sell_at_home);
-    pass(&s, 15);
+    pass(&s, 10);
+    set(&s, "merge_kib", 0); /* this load counts as quiet */
+    pass(&s, 5);
     assert_in_range(count_family_ranges(&s), 2, SHOPS);
     assert_sales_commit_once(&s);
     stop_clients(&s);
