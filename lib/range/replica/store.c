@@ -561,16 +561,6 @@ static void set_position(struct buf *position, const struct replica *last)
     buf_append_slice(position, last->desc->start);
 }
 
-void store_seek_range(struct store *s, struct buf *position, slice key)
-{
-    size_t at = store_position_behind(s, key);
-
-    at -= at > 0 && range_desc_has(s->by_start[at - 1]->desc, key);
-    buf_reset(position);
-    if (at > 0)
-        set_position(position, s->by_start[at - 1]);
-}
-
 bool store_next_range(struct store *s, struct buf *position, struct range_info *out)
 {
     size_t at = 0;

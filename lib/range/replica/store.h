@@ -92,8 +92,6 @@ bool store_span_from(struct store *s, slice key, struct kv_span *span, struct ra
 /* Iterate over the ranges in the order of their first keys; start with an empty buf. False at the
  * end. */
 bool store_next_range(struct store *s, struct buf *position, struct range_info *out);
-/* Make the iteration continue at the first range whose first span ends after `key`. */
-void store_seek_range(struct store *s, struct buf *position, slice key);
 /* Call `fn`, which must not yield, for each replica that leads. Much cheaper than the above. */
 typedef void store_leader_fn(void *ctx, const struct range_desc *d, uint64_t term, bool has_lease);
 void         store_each_leader(struct store *s, store_leader_fn *fn, void *ctx);
