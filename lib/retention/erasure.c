@@ -240,10 +240,8 @@ static bool move_bounds(struct round *r, bool *moved)
 {
     size_t                count;
     const struct kv_span *spans = erasure_spans(r->question.order, r->a, &count);
-    status                st = STATUS_OK;
+    status                st = erasure_move_bounds(r->e, spans, count, moved);
 
-    for (size_t i = 0; i < count && st_ok(st); i++)
-        st = erasure_move_bounds(r->e, spans[i], moved);
     if (st_ok(st))
         return true;
     add_reason(r, true,

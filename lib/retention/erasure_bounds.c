@@ -1,6 +1,9 @@
 /* A range boundary is a copy of a key, which the descriptors of two ranges keep after its row is
  * gone. To replace it, the keys before the first row are split off the right span, and merged into
- * the range of the left one. */
+ * the range of the left one.
+ *
+ * A family is cut at the same value in all its indexes, so a boundary may also be a copy of another
+ * table's key. Such a boundary stays while one of these indexes has a row with the value. */
 #include "cluster/placement/range_ids.h"
 #include "cluster/ranges.h"
 #include "range/keys.h"
@@ -64,19 +67,60 @@ static status split_off(const struct erasures *e, const struct range_state *s, s
                                                       (struct kv_span){s->span.start, end}, id);
 }
 
-static status move_bound(const struct erasures *e, struct arena *a, uint64_t left_id,
-                         const struct range_state *s, bool *moved)
+/* In a secondary index, one more byte precedes the value. */
+static bool have_same_value(slice x, slice y)
+{
+    size_t x_size = x.size - key_head_size(x), y_size = y.size - key_head_size(y);
+    size_t size = MIN(x_size, y_size);
+
+    return size > 0 && MAX(x_size, y_size) <= size + 1 &&
+           slice_eq(slice_from(x, x.size - size), slice_from(y, y.size - size));
+}
+
+/* Whether some span of the range begins with the same value as `s`, and with a row that has it. */
+static status is_live(const struct erasures *e, struct arena *a, const struct range_state *s,
+                      bool *out)
+{
+    *out = false;
+    RANGE_FOR_EACH_SPAN (span, &s->desc) {
+        slice row;
+
+        if (*out || !have_same_value(span.start, s->span.start))
+            continue;
+        TRY_RETURN(find_first_key(e, a, (struct kv_span){span.start, key_prefix_end(a, span.start)},
+                                  &row));
+        *out = row.size > 0;
+    }
+    return STATUS_OK;
+}
+
+static bool is_inside(struct span_list spans, slice bound)
+{
+    for (size_t i = 0; i < spans.count; i++) {
+        if (key_is_within(bound, spans.spans[i].start, spans.spans[i].end))
+            return true;
+    }
+    return false;
+}
+
+static status move_bound(const struct erasures *e, struct arena *a, struct span_list erased,
+                         uint64_t left_id, const struct range_state *s, bool *moved)
 {
     slice          bound = s->span.start, head = slice_make(bound.data, key_head_size(bound)), row;
     struct kv_span span = kv_span_clip(s->span, (struct kv_span){bound, key_prefix_end(a, head)});
-    bool           is_automatic;
+    bool           is_automatic, stays;
     uint64_t       id;
 
+    TRY_RETURN(is_live(e, a, s, &stays));
+    if (stays)
+        return STATUS_OK;
+    TRY_RETURN(range_id_is_automatic(e->o.txns, s->desc.id, &is_automatic));
+    if (!is_automatic && slice_eq(bound, s->desc.start) && !is_inside(erased, bound))
+        return STATUS_OK; /* an operator has chosen it, for another table */
     TRY_RETURN(find_first_key(e, a, span, &row));
     if (slice_starts_with(row, bound))
         return STATUS_OK;
     *moved = true;
-    TRY_RETURN(range_id_is_automatic(e->o.txns, s->desc.id, &is_automatic));
     TRY_RETURN(split_off(e, s, row.size > 0 ? separator(head.size, bound, row) : span.end,
                          is_automatic || row.size == 0, &id));
     TRY_RETURN(ranges_merge(e->o.ranges, left_id, id));
@@ -85,21 +129,23 @@ static status move_bound(const struct erasures *e, struct arena *a, uint64_t lef
 
 /* `from` is the start of the next page, and is empty after the last. A move changes the ranges, so
  * it ends the page. */
-static status move_in_page(const struct erasures *e, struct buf *from, slice end, bool *moved)
+static status move_in_page(const struct erasures *e, struct span_list erased, struct buf *from,
+                           bool *moved)
 {
     SCOPED(arena) struct arena *a = arena_new(env_heap(e->env), NULL);
     struct range_state         *all;
     size_t                      count;
     bool                        has_moved = false;
 
-    TRY_RETURN(ranges_list(e->o.ranges, a, buf_slice(from), end, RANGES_PER_PAGE, &all, &count));
+    TRY_RETURN(
+        ranges_list(e->o.ranges, a, buf_slice(from), SLICE_EMPTY, RANGES_PER_PAGE, &all, &count));
     buf_set(from, count == RANGES_PER_PAGE ? all[count - 1].span.start : SLICE_EMPTY);
     for (size_t i = 1; i < count && !has_moved; i++) {
         slice bound = all[i].span.start;
 
         if (key_head_size(bound) == bound.size)
             continue;
-        status st = move_bound(e, a, all[i - 1].desc.id, &all[i], &has_moved);
+        status st = move_bound(e, a, erased, all[i - 1].desc.id, &all[i], &has_moved);
 
         *moved |= has_moved;
         TRY_RETURN(st);
@@ -109,11 +155,14 @@ static status move_in_page(const struct erasures *e, struct buf *from, slice end
     return STATUS_OK;
 }
 
-status erasure_move_bounds(const struct erasures *e, struct kv_span span, bool *moved)
+/* In key order, so a family's anchor comes first. The allocator copies only the anchor's boundaries
+ * to the other members, and so brings no value back. */
+status erasure_move_bounds(const struct erasures *e, const struct kv_span *erased, size_t count,
+                           bool *moved)
 {
     SCOPED(buf) struct buf from = {.heap = env_heap(e->env)};
 
-    for (buf_set(&from, span.start); from.size > 0;)
-        TRY_RETURN(move_in_page(e, &from, span.end, moved));
+    for (buf_put_u8(&from, KEY_SPACE_TABLE); from.size > 0;)
+        TRY_RETURN(move_in_page(e, (struct span_list){erased, count}, &from, moved));
     return STATUS_OK;
 }

@@ -495,6 +495,44 @@ static void family_follows_clients(void **state)
     control_world_free(s.w);
 }
 
+static void purge(struct scenario *s, const char *sql)
+{
+    run_sql(s, sql);
+    assert_has(ask(s, 1, "GET /api/v1/jobs"), "\"running\"");
+    for (int i = 0; strstr(ask(s, 1, "GET /api/v1/jobs"), "\"running\"") != NULL; i++) {
+        assert_in_range(i, 0, 300);
+        pass(s, 1);
+    }
+}
+
+static void purge_moves_cuts(void **state)
+{
+    static const char third_shop[] = "1903\""; /* the end of a key, in hexadecimal */
+    struct scenario   s;
+    uint64_t          splits;
+
+    (void)state;
+    open_shops(&s, 5);
+    start_clients(&s, 0, 10, sell_at_home);
+    for (int i = 0; i < 30 && count_family_ranges(&s) < SHOPS; i++)
+        pass(&s, 1);
+    stop_clients(&s);
+    splits = ranges_of(&s, "sale_pkey");
+    purge(&s, "DELETE FROM sale WHERE shop = 3 PURGE");
+    assert_int_equal(ranges_of(&s, "sale_pkey"), splits);
+    assert_has(ask(&s, 1, "GET /api/v1/ranges?table=sale"), third_shop);
+
+    set(&s, "move_tenants", 0); /* nothing but the erasure moves a boundary */
+    run_sql(&s, "DELETE FROM stock WHERE shop = 3");
+    purge(&s, "DELETE FROM till WHERE shop = 3 PURGE");
+    assert_null(strstr(ask(&s, 1, "GET /api/v1/ranges"), third_shop));
+    set(&s, "move_tenants", 1);
+    pass(&s, 15);
+    assert_null(strstr(ask(&s, 1, "GET /api/v1/ranges"), third_shop));
+    assert_in_range(count_family_ranges(&s), 2, SHOPS);
+    control_world_free(s.w);
+}
+
 static void fill_sales(struct scenario *s)
 {
     run_sql(s, "INSERT INTO sale SELECT g % 10, g, g % 100 FROM generate_series(1, 5000) g");
@@ -810,6 +848,8 @@ int main(void)
         T("a family's values go to their clients, stay through a restart and a quiet period, take "
           "in a new index, and finally merge",
           family_follows_clients),
+        T("PURGE removes a value from the boundaries of all members, once none has it",
+          purge_moves_cuts),
         T("tables that size has split apart are aligned when their family is found",
           family_is_aligned),
         T("a table with another zone rule leaves its family's ranges", zone_rule_parts_family),
