@@ -1,6 +1,6 @@
 /* Every write holds a latch at the leaseholder from before it has a timestamp until it is applied.
  * So a poll finds each write either among the held latches, or among those that were released since
- * the last poll. A subscription keeps the released ones as one span per range. */
+ * the last poll. A subscription keeps the released ones as one span for each span of a range. */
 #include "kv/store/feed_serve.h"
 
 #include "base/assert.h"
@@ -10,6 +10,7 @@
 #include "kv/feed_protocol.h"
 #include "kv/knobs.h"
 #include "kv/store/eval/eval_internal.h"
+#include "kv/util/hash.h"
 #include "kv/store/kv_store.h"
 #include "range/replica/closed_ts.h"
 
@@ -129,7 +130,8 @@ static void record_in(struct subscription *s, const struct change *c, struct kv_
         return;
     (void)replicator_find_replica(s->store->replicator, first.start, &r);
     extend(env_heap(s->store->env), c->is_loss ? &s->lost : &s->changed,
-           r.range_id << 20 ^ threshold_map_behind(&s->keys, first.start),
+           r.range_id << 20 ^ (r.start.size > 0 ? key_hash(r.start) : 0) ^
+               threshold_map_behind(&s->keys, first.start),
            (struct kv_span){first.start, span.end}, c->ts);
     env_broadcast(s->store->env, &s->news);
 }
@@ -153,7 +155,7 @@ static void record(void *change, struct kv_span span)
     }
 }
 
-/* Points are recorded as one span for each run of subscribed keys. */
+/* Points are recorded as one span for each run of subscribed keys within a span of their range. */
 static void record_latch(struct change *c, const struct latch *l)
 {
     struct subscriptions *all = &c->store->subscriptions;
@@ -162,12 +164,16 @@ static void record_latch(struct change *c, const struct latch *l)
     for (size_t i = 0; i < l->span_count; i++)
         record(c, l->spans[i]);
     for (size_t i = 0; i < l->point_count;) {
-        slice first = l->points[i++].key;
+        slice                first = l->points[i++].key;
+        struct range_replica r = {0};
 
         if (!feed_map_find(&all->keys, (struct kv_span){.start = first}, &run))
             break;
         if (!slice_eq(run.start, first))
             continue;
+        if (i < l->point_count && replicator_find_replica(c->store->replicator, first, &r) &&
+            span_ends_before(r.end, run.end))
+            run.end = r.end;
         while (i < l->point_count && key_is_below(l->points[i].key, run.end))
             i++;
         buf_set(&all->scratch, l->points[i - 1].key);
