@@ -55,23 +55,23 @@ static const struct answer_column statement_columns[] = {
 };
 
 /* Add the members "keys" and "statements" to each range. They are empty unless the range is in
- * `hot`. */
-static void add_causes(cJSON *ranges, const cJSON *hot)
+ * `hot`. They move from there, so only one entry of a range with several spans gets them. */
+static void add_causes(cJSON *ranges, cJSON *hot)
 {
     static const char *const names[] = {"keys", "statements"};
     cJSON                   *range;
 
     cJSON_ArrayForEach(range, ranges)
     {
-        const cJSON *same = hot != NULL ? hot->child : NULL;
+        cJSON *same = hot != NULL ? hot->child : NULL;
 
         while (same != NULL && number_of(same, "id") != number_of(range, "id"))
             same = same->next;
-        for (size_t i = 0; i < ARRAY_LEN(names); i++)
-            cJSON_AddItemToObject(range, names[i],
-                                  same != NULL
-                                      ? cJSON_Duplicate(cJSON_GetObjectItem(same, names[i]), true)
-                                      : cJSON_CreateArray());
+        for (size_t i = 0; i < ARRAY_LEN(names); i++) {
+            cJSON *list = cJSON_DetachItemFromObject(same, names[i]);
+
+            cJSON_AddItemToObject(range, names[i], list != NULL ? list : cJSON_CreateArray());
+        }
     }
 }
 

@@ -13,6 +13,9 @@ const nameOf = range => [range.start_key === null && 'catalog and system', range
 
 // ---- what has changed while the page was open ----
 
+// A range is listed once for each of its spans.
+const distinct = ranges => [...new Map(ranges.map(range => [range.id, range])).values()];
+
 class Moves {
     list = [];
     #before = new Map();
@@ -25,7 +28,7 @@ class Moves {
 
     compare(ranges) {
         for (const [key, at] of this.#changedAt) if (Date.now() - at > FRESH_MS) this.#changedAt.delete(key);
-        for (const range of ranges.filter(({span}) => span === 1)) {
+        for (const range of distinct(ranges)) {
             const old = this.#before.get(range.id);
 
             for (const node of range.nodes)
@@ -108,7 +111,7 @@ function drawNode(node, cluster, ranges, moves) {
         h(
             'div.squares',
             {'aria-hidden': 'true'},
-            ranges.filter(range => range.span === 1).map(range => square(range, node, moves)),
+            distinct(ranges).map(range => square(range, node, moves)),
         ),
         state.caller.chaos &&
             node.live &&
