@@ -396,6 +396,12 @@ void raft_spread_commit(struct raft *r)
     }
 }
 
+void raft_end_series(struct raft *r)
+{
+    if (r->role == RAFT_LEADER)
+        r->lead->series = 0;
+}
+
 /* ---- responses ---- */
 
 static void try_transfer(struct raft *r)

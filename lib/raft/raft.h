@@ -213,6 +213,8 @@ void raft_expect_first_leader(struct raft *r);
 /* Write the commit index now, and as a leader send it, instead of waiting for the next entries or a
  * later tick. */
 void raft_spread_commit(struct raft *r);
+/* A leader sends its commit index at the next tick, even if it expects more entries soon. */
+void raft_end_series(struct raft *r);
 /* The leader transfers the leadership to itself, to lead a new term. Others do nothing. */
 void raft_renew(struct raft *r);
 /* Transfer leadership to a voter once it has all entries. Nothing can be proposed meanwhile, and

@@ -152,6 +152,7 @@ struct replicator_ops {
                      const struct write_tables *t, hlc_ts ts);
     void (*set_events)(struct replicator *r, const struct replicator_events *events);
     void (*free)(struct replicator *r);
+    void (*hasten)(struct replicator *r, uint64_t range_id); /* NULL if `copy` is */
     /* May be NULL if no lease has other spans. */
     bool (*span_of)(struct replicator *r, const struct range_lease *lease, slice key,
                     struct kv_span *out);
@@ -197,6 +198,13 @@ static inline bool replicator_find_replica(struct replicator *r, slice key,
                                            struct range_replica *out)
 {
     return r->ops->copy != NULL && r->ops->copy(r, key, out);
+}
+
+/* A follower of the range, of which this store has a replica, waits to apply what is committed. It
+ * then learns of the commit within a tick. Never yields. */
+static inline void replicator_hasten_followers(struct replicator *r, uint64_t range_id)
+{
+    r->ops->hasten(r, range_id);
 }
 
 /* Replicate a batch, whose keys must all be in the range. Returns when it is durable and visible in

@@ -357,6 +357,7 @@ static void grant(struct kv_store *store, uint64_t node, uint64_t id, struct kv_
     out->since = l->since;
     out->oldest = latches_oldest_serial(&e->latches, span.start, span.end);
     out->applied = copy.applied;
+    replicator_hasten_followers(store->replicator, lease.range_id);
     out->certain_from = e->certain_from;
 }
 

@@ -497,6 +497,11 @@ static bool op_copy(struct replicator *base, slice key, struct range_replica *ou
     return true;
 }
 
+static void op_hasten(struct replicator *base, uint64_t range_id)
+{
+    raft_end_series(store_replica(store_of(base), range_id)->raft);
+}
+
 static bool serves_span(const struct replica *r, slice start, slice end)
 {
     return range_desc_covers(r->desc, start, end) &&
@@ -712,5 +717,6 @@ const struct replicator_ops store_replicator_ops = {
     .ingest = store_ingest,
     .set_events = op_set_events,
     .free = op_free,
+    .hasten = op_hasten,
     .span_of = op_span_of,
 };
