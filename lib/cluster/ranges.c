@@ -35,17 +35,20 @@ static status move_here(struct ranges *r, uint64_t range_id, const Cluster__Rang
     struct replica_change change = {
         .add = &m->to, .remove = &m->from, .add_count = m->to != 0, .remove_count = m->from != 0};
     struct range_info          info;
-    const struct replica_desc *from = NULL;
+    const struct replica_desc *from;
     struct cluster_node        to;
 
     /* The learner would wait for a snapshot forever, and block other changes of the range. */
     if (cluster_node(r->cluster, m->to, &to) && to.state >= NODE_LOST)
         return status_new(ST_INVALID_PARAMETER_VALUE, "node %llu is %s, and takes no replica",
                           (unsigned long long)m->to, node_state_name(to.state));
-    placement_hold(r->placement, range_id, m->to);
-    if (store_range(r->store, range_id, &info))
-        from = range_desc_on_node(info.desc, m->from);
+    /* Unlike a loss of the lease between two steps, this can be retried. */
+    if (!store_range(r->store, range_id, &info) || !info.leaseholder)
+        return status_new(ST_OBJECT_IN_USE, "the lease of range %llu is moving",
+                          (unsigned long long)range_id);
+    from = range_desc_on_node(info.desc, m->from);
     change.adds_non_voters = from != NULL && from->type == REPLICA_NON_VOTER;
+    placement_hold(r->placement, range_id, m->to);
     TRY_RETURN(placement_change_replicas(r->placement, range_id, &change, NULL));
     placement_add_move_event(
         r->placement, range_id,
