@@ -1,19 +1,12 @@
 /* The cache list (kv/row_cache.h) at a gateway, and the calls of the row cache. Each call is a
  * single attempt, since its caller is a loop that has other leases to renew. */
+#include "kv/forwarding.h"
 #include "kv/gateway/kv_route.h"
 #include "kv/gateway/row_cache_internal.h"
 
 enum { MS = 1000, CALL_US = 400 * MS, POLL_US = 1000 * MS, RETRY_US = 5 * MS, BUSY_US = 5000 * MS };
 
 /* ---- calls ---- */
-
-uint64_t cache_find_leaseholder(struct kv *kv, slice key)
-{
-    struct attempts tries = {0};
-    uint64_t        node = attempt_guess(kv, key, &tries);
-
-    return tries.here ? kv->options.node_id : node;
-}
 
 const Linera__ReadLease__Answer *cache_call(struct kv *kv, uint64_t node,
                                             const Linera__ReadLease__Request *q, struct arena *a)
@@ -60,7 +53,7 @@ uint64_t cache_list_add(struct kv *kv, slice index)
 {
     SCOPED(arena) struct arena      *a = arena_new(env_heap(kv->env), NULL);
     Linera__ReadLease__Request       q = LINERA__READ_LEASE__REQUEST__INIT;
-    uint64_t                         node = cache_find_leaseholder(kv, CACHE_LIST_KEY);
+    uint64_t                         node = kv_leaseholder_of(kv, CACHE_LIST_KEY);
     const Linera__ReadLease__Answer *answer;
 
     q.listed_index = pb_bytes(index);
@@ -71,7 +64,7 @@ uint64_t cache_list_add(struct kv *kv, slice index)
 static bool MAY_YIELD poll_list(struct kv *kv)
 {
     SCOPED(arena) struct arena *a = arena_new(env_heap(kv->env), NULL);
-    uint64_t                    node = cache_find_leaseholder(kv, CACHE_LIST_KEY);
+    uint64_t                    node = kv_leaseholder_of(kv, CACHE_LIST_KEY);
     uint64_t                    polled_us = env_mono_us(kv->env);
     Kv__Get                     get = KV__GET__INIT;
     Kv__ReadAt                  at;

@@ -5,6 +5,7 @@
  * The fiber ends, and the rows are freed, as soon as the index is not worth caching. */
 #include "base/assert.h"
 #include "env/request.h"
+#include "kv/forwarding.h"
 #include "kv/gateway/cached_rows.h"
 #include "kv/gateway/kv_route.h"
 #include "kv/gateway/row_cache_internal.h"
@@ -120,7 +121,7 @@ static bool MAY_YIELD visit(struct cached_index *x, struct piece *p)
     Linera__ReadLease__Request       q = LINERA__READ_LEASE__REQUEST__INIT;
     Linera__ReadLease__Cache         m = LINERA__READ_LEASE__CACHE__INIT;
     const Linera__ReadLease__Answer *answer;
-    uint64_t                         node = cache_find_leaseholder(kv, p->span.start);
+    uint64_t                         node = kv_leaseholder_of(kv, p->span.start);
     uint64_t                         asked_us = env_mono_us(kv->env);
 
     if (node != p->node)
@@ -162,7 +163,7 @@ static struct piece *MAY_YIELD find_piece(struct cached_index *x, struct kv_span
     SCOPED(arena) struct arena      *a = arena_new(env_heap(kv->env), NULL);
     Linera__ReadLease__Request       q = LINERA__READ_LEASE__REQUEST__INIT;
     Linera__ReadLease__Cache         m = LINERA__READ_LEASE__CACHE__INIT;
-    uint64_t                         node = cache_find_leaseholder(kv, gap.start);
+    uint64_t                         node = kv_leaseholder_of(kv, gap.start);
     const Linera__ReadLease__Answer *answer;
     struct piece                    *p;
     slice                            end;

@@ -5,8 +5,6 @@
 #include "kv/gateway/gateway.h"
 #include "kv/row_cache.h"
 
-/* The probable leaseholder of the key, which may be this node. 0: none is known now. */
-uint64_t MAY_YIELD                         cache_find_leaseholder(struct kv *kv, slice key);
 /* Send an RPC_LOAN request to a node, which may be this one. NULL: it has failed. */
 const Linera__ReadLease__Answer *MAY_YIELD cache_call(struct kv *kv, uint64_t node,
                                                       const Linera__ReadLease__Request *q,
