@@ -81,12 +81,12 @@ static void add_text(cJSON *o, const char *name, const char *text)
     cJSON_AddItemToObject(o, name, text != NULL ? cJSON_CreateString(text) : cJSON_CreateNull());
 }
 
-/* `range` is NULL if no known range begins there. */
 static bool is_first_span(const cJSON *range)
 {
     return number_of(range, "span") <= 1;
 }
 
+/* `range` is NULL if no known range begins there. */
 static void add_loss(struct losses *l, const cJSON *range, const char *start, const char *end)
 {
     cJSON       *o = cJSON_CreateObject(), *left;
