@@ -34,8 +34,7 @@ uint64_t env_cpu_us(const struct env *env)
     return us;
 }
 
-/* In microseconds per second. */
-static uint64_t allowance_us(void)
+uint64_t env_cpu_allowance_us(void)
 {
     cpu_set_t set;
     uint64_t  quota_us, share = env_share_of((uint64_t)sysconf(_SC_NPROCESSORS_ONLN));
@@ -48,7 +47,7 @@ static uint64_t allowance_us(void)
 
 static unsigned count_cores(void)
 {
-    return (unsigned)((allowance_us() + CORE_US - 1) / CORE_US);
+    return (unsigned)((env_cpu_allowance_us() + CORE_US - 1) / CORE_US);
 }
 
 struct cpu_reading env_cpu_reading(const struct env *env)
@@ -62,7 +61,7 @@ struct cpu_reading env_cpu_reading(const struct env *env)
                                 .threads_us = env_cpu_us(env),
                                 .process_us =
                                     (uint64_t)t.tv_sec * CORE_US + (uint64_t)t.tv_nsec / 1000,
-                                .allowance_us = allowance_us()};
+                                .allowance_us = env_cpu_allowance_us()};
 }
 
 unsigned env_core_count(const struct env *env)

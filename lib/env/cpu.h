@@ -14,6 +14,9 @@ unsigned env_core_count(const struct env *env);
 
 enum { CORE_US = 1000 * 1000 }; /* the CPU time of one core in a second */
 
+/* The CPU time per second that the real process may use. Reads small files, on any thread. */
+uint64_t env_cpu_allowance_us(void);
+
 /* CPU time used so far, which is 0 in a simulation, and the current limit. */
 struct cpu_reading {
     uint64_t store_us;     /* by the store thread */

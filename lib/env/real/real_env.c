@@ -26,7 +26,7 @@ enum { STACK_FACTOR = 4 };
 enum { STACK_FACTOR = 1 };
 #endif
 
-static uint64_t clock_us(clockid_t id)
+uint64_t real_clock_us(clockid_t id)
 {
     struct timespec t;
     int             rc = clock_gettime(id, &t);
@@ -50,7 +50,7 @@ uint64_t env_clock_ahead_us(void)
 static uint64_t real_wall_us(struct env *env)
 {
     (void)env;
-    return clock_us(CLOCK_REALTIME) + clock_ahead_us;
+    return real_clock_us(CLOCK_REALTIME) + clock_ahead_us;
 }
 
 static bool real_clock_error_us(uint64_t *out)
@@ -65,13 +65,13 @@ static bool real_clock_error_us(uint64_t *out)
 static uint64_t real_mono_us(struct env *env)
 {
     (void)env;
-    return clock_us(CLOCK_BOOTTIME);
+    return real_clock_us(CLOCK_BOOTTIME);
 }
 
 static uint64_t real_coarse_us(struct env *env)
 {
     (void)env;
-    return clock_us(CLOCK_MONOTONIC_COARSE);
+    return real_clock_us(CLOCK_MONOTONIC_COARSE);
 }
 
 static void random_bytes(void *buf, size_t size)
@@ -378,7 +378,7 @@ static void poll_events(struct real_env *r)
 /* Whether a few milliseconds may have passed since this last returned true. */
 static bool has_ticked(struct env *env)
 {
-    uint64_t tick_us = clock_us(CLOCK_MONOTONIC_COARSE);
+    uint64_t tick_us = real_clock_us(CLOCK_MONOTONIC_COARSE);
     bool     ticked = tick_us != env->slices.tick_us;
 
     env->slices.tick_us = tick_us;

@@ -12,6 +12,8 @@
 
 struct real_env;
 
+uint64_t real_clock_us(clockid_t id);
+
 /* A job for a thread pool. Stored on the waiting fiber's stack. */
 struct offload_job {
     struct list   link;

@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include "env/env.h"
+#include "env/job_pace.h"
 #include "tests/unit/env/fixture.h"
 
 static void pause_ms(unsigned ms)
@@ -147,6 +148,17 @@ static void signals_run_fibers(void **state)
     run_on_worker(NULL, signal_body, NULL);
 }
 
+/* With a tenth of a core, a millisecond of work costs twenty. */
+static void jobs_share_pace(void **state)
+{
+    _Atomic uint64_t paid_us = 0;
+
+    (void)state;
+    assert_int_equal(job_pace_charge(&paid_us, 5000, 1000, 100000), 25000);
+    assert_int_equal(job_pace_charge(&paid_us, 6000, 1000, 100000), 45000);
+    assert_int_equal(job_pace_charge(&paid_us, 900000, 1000, 100000), 920000);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -154,6 +166,7 @@ int main(void)
           offload_runs_jobs),
         T("a full thread pool does not delay another", pools_do_not_wait_for_each_other),
         T("a cancelled fiber still waits for its job", offload_outlives_cancel),
+        T("long jobs share half of a small quota, and save up nothing", jobs_share_pace),
         T("a signal runs its handler in a fiber", signals_run_fibers),
     };
 

@@ -13,6 +13,7 @@
 #include "base/hmap.h"
 #include "base/search.h"
 #include "env/env.h"
+#include "env/job_pace.h"
 #include "env/system_file.h"
 #include "sql/types/datetime/calendar.h"
 #include "sql/types/datetime/timezone_abbreviations.h"
@@ -606,6 +607,7 @@ uint64_t time_zone_fingerprint(const struct time_zone *tz)
 
 static void add_fingerprint(void *sum, const struct time_zone *tz)
 {
+    job_pace();
     /* These two depend on the machine's configuration, not on the release of the tz database. */
     if (strcmp(tz->name, "localtime") != 0 && strncmp(tz->name, "posix", strlen("posix")) != 0)
         *(uint64_t *)sum +=

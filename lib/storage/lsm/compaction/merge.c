@@ -2,6 +2,7 @@
 
 #include "base/assert.h"
 #include "base/heap.h"
+#include "env/job_pace.h"
 #include "storage/knobs.h"
 
 enum { OUTPUT_SIZE = 1 << 20 }; /* output to accumulate for one write */
@@ -240,6 +241,7 @@ static status open_block(struct merge *m, const struct chunk *c, const struct bl
         return status_new(ST_CORRUPT,
                           "table %llu references a block outside the expected byte range",
                           (unsigned long long)c->seal.number);
+    job_pace();
     b = block_new(NULL, h->raw_size);
     if (b == NULL)
         return STATUS_OOM;

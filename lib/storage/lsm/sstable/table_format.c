@@ -7,6 +7,7 @@
 #include <xxhash.h>
 
 #include "base/assert.h"
+#include "env/job_pace.h"
 
 enum {
     /* Level 3 was tried: on blocks of 8 KiB it took 1.7 times as long for the same size. */
@@ -160,6 +161,7 @@ void block_seal(struct block_codec *c, const struct table_seal *seal,
     size = write_content(c, content, stored, &compression);
     stored[size] = (char)compression;
     end_block(seal, offset, size, raw_size, file, out);
+    job_pace();
 }
 
 void block_reseal(const struct table_seal *seal, uint64_t offset, slice compressed,
