@@ -26,7 +26,7 @@ struct engine_builder_options {
     struct engine_gaps gaps;       /* also where SSTables end, even without `replaces` */
     bool               replaces_meta;
     slice              meta_start, meta_end;
-    struct engine_gaps meta_gaps;
+    struct engine_gaps meta_gaps; /* likewise */
 };
 
 /* Opens an empty builder. On success the caller owns *out, and must close it before the engine. */

@@ -55,7 +55,7 @@ struct incoming {
     uint64_t               unreachable_us; /* when the sender's node was last found silent */
     struct engine_batch    batch;          /* the operations, until there is a builder */
     struct engine_builder *builder;
-    bool                   needs_empty_span; /* the builder clears no versions */
+    bool                   needs_empty_span; /* the builder clears nothing */
     struct arena          *arena;            /* of the next three */
     struct span_list       own;              /* the spans of `desc` */
     struct span_list       replaced; /* these, and all keys of the replicas that it replaces */
@@ -555,9 +555,9 @@ static bool is_empty(struct store *s, enum engine_iter_mode mode, struct span_li
     return true;
 }
 
-static bool has_no_versions(struct store *s, const struct incoming *i)
+static bool is_vacant(struct store *s, const struct incoming *i)
 {
-    return is_empty(s, ENGINE_ITER_VERSIONS, i->replaced);
+    return is_empty(s, ENGINE_ITER_META, i->meta) && is_empty(s, ENGINE_ITER_VERSIONS, i->replaced);
 }
 
 static struct engine_gaps gaps_of(struct arena *a, struct span_list keys)
@@ -575,12 +575,12 @@ static struct engine_gaps gaps_of(struct arena *a, struct span_list keys)
  * tombstone, which would make a compaction rewrite each of its tables. */
 static status open_builder(struct store *s, struct incoming *i)
 {
-    struct engine_builder_options o = {.replaces = store_replica_across(s, i->desc, NULL) != NULL ||
-                                                   !has_no_versions(s, i),
+    bool replaces = store_replica_across(s, i->desc, NULL) != NULL || !is_vacant(s, i);
+    struct engine_builder_options o = {.replaces = replaces,
                                        .start = i->replaced.spans[0].start,
                                        .end = i->replaced.spans[i->replaced.count - 1].end,
                                        .gaps = gaps_of(i->arena, i->replaced),
-                                       .replaces_meta = true,
+                                       .replaces_meta = replaces,
                                        .meta_start = i->meta.spans[0].start,
                                        .meta_end = i->meta.spans[i->meta.count - 1].end,
                                        .meta_gaps = gaps_of(i->arena, i->meta)};
@@ -757,8 +757,7 @@ static status adopt(struct replica *r, const struct incoming *i)
 /* Whether the snapshot replaces nothing, so that a commit can install it. */
 static bool may_commit(struct store *s, const struct incoming *i)
 {
-    return !s->is_low_on_space && engine_applied(s->o.engine, i->range_id) == 0 &&
-           is_empty(s, ENGINE_ITER_META, i->meta) && has_no_versions(s, i);
+    return !s->is_low_on_space && engine_applied(s->o.engine, i->range_id) == 0 && is_vacant(s, i);
 }
 
 /* A read at the present time needs only the newest versions, whatever the sender's clock was. */
@@ -811,7 +810,7 @@ static status install_over(struct replica *r, struct incoming *i)
     TRY_RETURN(store_check_running(s));
     TRY_RETURN(pause_covered(r, i));
     TRY_RETURN(store_settle_bounds(s));
-    if (i->needs_empty_span && !has_no_versions(s, i))
+    if (i->needs_empty_span && !is_vacant(s, i))
         return status_new(ST_WRONG_STATE, "the span of a snapshot is no longer empty");
     TRY_RETURN(condemn_covered(s, i));
     if (i->builder == NULL && !may_commit(s, i))
@@ -892,6 +891,8 @@ static status install(struct store *s, struct incoming *i)
     if (i->repairs)
         TRY_RETURN(await_index(s, i));
     TRY_RETURN(env_mutex_lock(s->env, &s->snapshots->installing, 0));
+    if (i->builder != NULL)
+        file_await_compactions(s);
     st = i->repairs ? repair_locked(s, i) : install_locked(s, i);
     env_mutex_unlock(s->env, &s->snapshots->installing);
     return st;

@@ -24,7 +24,7 @@ struct lsm_builder {
     struct lsm           *lsm;
     struct arena         *arena; /* backs the range tombstones */
     struct lsm_clear     *clears;
-    struct engine_gaps    gaps;   /* that no entry has passed yet */
+    struct engine_gaps    gaps, meta_gaps; /* that no entry has passed yet */
     struct buf            cut;    /* first key of the current table; clears below it are written */
     struct table_writer  *writer; /* NULL: no table is being written */
     struct table_file     file;
@@ -155,16 +155,18 @@ static status end_meta_keys(struct lsm_builder *b)
 }
 
 /* A table that extended over a gap would overlap the memtable and the tables of other ranges. */
-static status pass_gaps(struct lsm_builder *b, slice key)
+static status pass_gaps(struct lsm_builder *b, enum lsm_space space, slice key)
 {
-    for (; b->gaps.count > 0 && slice_cmp(key, b->gaps.bounds[0]) >= 0;
-         b->gaps.bounds += 2, b->gaps.count--) {
+    struct engine_gaps *gaps = space == LSM_SPACE_META ? &b->meta_gaps : &b->gaps;
+
+    for (; gaps->count > 0 && slice_cmp(key, gaps->bounds[0]) >= 0;
+         gaps->bounds += 2, gaps->count--) {
         SCOPED(buf) struct buf cut = {.heap = b->lsm->heap};
 
         if (b->writer == NULL)
             continue;
-        buf_put_u8(&cut, LSM_SPACE_DATA);
-        buf_append_slice(&cut, b->gaps.bounds[0]);
+        buf_put_u8(&cut, (uint8_t)space);
+        buf_append_slice(&cut, gaps->bounds[0]);
         TRY_RETURN(end_table(b, buf_slice(&cut)));
     }
     return STATUS_OK;
@@ -191,10 +193,9 @@ static status add(struct engine_builder *base, const struct builder_entry *entry
     ASSERT(!b->is_finished);
     scratch[0] = (char)(entry->space == BUILDER_META ? LSM_SPACE_META : LSM_SPACE_DATA);
     memcpy(scratch + 1, entry->key.data, entry->key.size);
-    if (entry->space == BUILDER_DATA) {
+    if (entry->space == BUILDER_DATA)
         TRY_RETURN(end_meta_keys(b));
-        TRY_RETURN(pass_gaps(b, entry->key));
-    }
+    TRY_RETURN(pass_gaps(b, (enum lsm_space)scratch[0], entry->key));
     TRY_RETURN(ensure_table(b, e.key));
     table_writer_add(b->writer, &e);
     if (table_writer_output(b->writer)->size <=
@@ -580,6 +581,7 @@ status lsm_builder_open(struct engine *e, const struct engine_builder_options *o
     b->table_size = picker_table_size(&l->picker, l->set.current->levels[LSM_LEVELS - 1].size);
     b->arena = arena_new(l->heap, NULL);
     b->gaps = o->gaps;
+    b->meta_gaps = o->meta_gaps;
     buf_init(&b->cut, l->heap);
     set_clears(b, o);
     *out = &b->base;

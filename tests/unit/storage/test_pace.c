@@ -2,6 +2,7 @@
  * virtual clock. */
 #include "base/prng.h"
 #include "storage/engine.h"
+#include "storage/ingest.h"
 #include "tests/common/engine_world.h"
 
 enum { KEYS = 2000, SECOND_US = 1000 * 1000 };
@@ -74,6 +75,46 @@ static void commits_slow_down(struct engine_world *w)
     assert_true(metric_get(&m->write_delay_us) > 0);
     assert_int_equal(metric_get(&m->write_stops), 0);
     assert_in_range(most_us, 1, 50 * 1000);
+}
+
+/* Nine tables, like those of a range with nine spans. */
+static void ingest_spans(struct engine_world *w)
+{
+    enum { SPANS = 9 };
+    char                   keys[2 * SPANS][16];
+    slice                  bounds[2 * SPANS];
+    struct engine_builder *b;
+
+    for (unsigned i = 0; i < 2 * SPANS; i++) {
+        snprintf(keys[i], sizeof keys[i], "k%05u", 500 + 50 * i);
+        bounds[i] = slice_cstr(keys[i]);
+    }
+    assert_st_ok(engine_builder_open(
+        w->e, &(struct engine_builder_options){.gaps = {bounds + 1, SPANS - 1}}, &b));
+    for (size_t i = 0; i < SPANS; i++)
+        assert_st_ok(engine_builder_put(b, bounds[2 * i], 1, SLICE_LIT("v")));
+    assert_st_ok(engine_ingest(w->e, b, 0, 0));
+    engine_builder_close(b);
+}
+
+static void spans_count_once(struct engine_world *w)
+{
+    struct prng p;
+
+    if (!is_for(w))
+        return;
+    resize(w, 0);
+    prng_init(&p, 6);
+    add_table(w, &p);
+    for (unsigned i = 0; i < 4; i++)
+        ingest_spans(w);
+    commit(w, &p, 100 << 10);
+    assert_int_equal(level0(w), 37);
+    assert_int_equal(metric_get(&engine_metrics(w->e)->write_delay_us), 0);
+    ingest_spans(w);
+    while (level0(w) > 0)
+        assert_st_ok(env_sleep_us(w->env, 1000));
+    assert_int_equal(metric_get(&engine_metrics(w->e)->write_stops), 0);
 }
 
 /* ---- compactions ---- */
@@ -189,6 +230,7 @@ static void level0_rests(struct engine_world *w)
 
 static const struct engine_case cases[] = {
     {"commits slow down in small steps rather than stop", commits_slow_down},
+    {"the tables of one range snapshot count as one, and delay no commit", spans_count_once},
     {"compactions keep to their rate, and hold up no flush", rate_holds},
     {"compactions that get behind have no limit", rate_rises},
     {"compactions slow down under few commits, but not when idle", rate_follows_commits},

@@ -35,7 +35,7 @@ enum {
 
 static size_t level0_tables(const struct lsm *l)
 {
-    return l->set.current->levels[0].count;
+    return picker_level0_runs(&l->picker, l->set.current);
 }
 
 /* ---- commits ---- */

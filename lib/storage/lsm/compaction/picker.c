@@ -79,6 +79,28 @@ static unsigned ratio(uint64_t size, uint64_t target)
     return (unsigned)MIN(score, INT32_MAX);
 }
 
+/* The newest table is first, so the tables of one ingestion are in descending order. */
+static bool continues_run(const struct picker *p, const struct version_level *l, size_t i,
+                          uint64_t *run_size)
+{
+    const struct table_meta *t = &l->tables[i]->meta;
+    bool                     continues = i > 0 && *run_size + t->size <= p->options.table_size &&
+                     table_meta_is_before(t, &l->tables[i - 1]->meta);
+
+    *run_size = (continues ? *run_size : 0) + t->size;
+    return continues;
+}
+
+size_t picker_level0_runs(const struct picker *p, const struct version *v)
+{
+    uint64_t run_size = 0;
+    size_t   runs = 0;
+
+    for (size_t i = 0; i < v->levels[0].count; i++)
+        runs += !continues_run(p, &v->levels[0], i, &run_size);
+    return runs;
+}
+
 /* Returns the number of tables that triggers a compaction of level 0, given that its current tables
  * have `size` bytes. */
 static unsigned level0_trigger(const struct picker *p, uint64_t base_size, uint64_t size,
@@ -111,7 +133,8 @@ unsigned picker_pressure(const struct picker *p, const struct version *v)
 
     for (unsigned level = 0; level < LSM_LEVELS; level++) {
         const struct version_level *l = &v->levels[level];
-        unsigned score = score_of(p, targets, base_size, level, l->size, l->count);
+        unsigned                    score = score_of(p, targets, base_size, level, l->size,
+                                  level == 0 ? picker_level0_runs(p, v) : l->count);
 
         most = MAX(most, score);
     }
@@ -123,8 +146,9 @@ uint64_t picker_debt(const struct picker *p, const struct version *v)
     const struct version_level *level0 = &v->levels[0];
     uint64_t                    targets[LSM_LEVELS], debt = 0;
     unsigned                    base = picker_targets(p, v, targets);
+    size_t                      runs = picker_level0_runs(p, v);
 
-    if (level0->count >= level0_trigger(p, v->levels[base].size, level0->size, level0->count))
+    if (runs >= level0_trigger(p, v->levels[base].size, level0->size, runs))
         debt = level0->size;
     for (unsigned level = 1; level < LSM_LEVELS - 1; level++)
         if (v->levels[level].size > targets[level])
@@ -159,16 +183,19 @@ static void context_deinit(struct pick_context *c)
 static unsigned free_score(const struct pick_context *c, unsigned level)
 {
     const struct version_level *l = &c->version->levels[level];
-    uint64_t                    size = 0;
+    uint64_t                    size = 0, run_size = 0;
     size_t                      count = 0;
 
     if (level == LSM_LEVELS - 1) /* it has no target, and most of the tables */
         return 0;
-    for (size_t i = 0; i < l->count; i++)
+    for (size_t i = 0; i < l->count; i++) {
+        bool continues = level == 0 && continues_run(c->picker, l, i, &run_size);
+
         if (!pick_is_busy(c, l->tables[i])) {
             size += l->tables[i]->meta.size;
-            count++;
+            count += !continues;
         }
+    }
     return score_of(c->picker, c->targets, c->version->levels[c->base].size, level, size, count);
 }
 

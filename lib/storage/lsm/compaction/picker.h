@@ -142,6 +142,9 @@ void pick_free(struct pick *pk);
  * caller adds the outputs. */
 void pick_edit(const struct pick *pk, struct manifest_edit *e);
 
+/* The number of tables of level 0, as far as it concerns reads. Consecutive tables that do not
+ * overlap, such as those of one range snapshot, count as one while they are no larger than one. */
+size_t   picker_level0_runs(const struct picker *p, const struct version *v);
 /* Returns 1000 times the highest compaction score of any level; from 1000 on a compaction is due.
  * Inputs of running picks are included. */
 unsigned picker_pressure(const struct picker *p, const struct version *v);
