@@ -9,7 +9,6 @@
 #include "kv/store/kv_store.h"
 #include "range/replica/closed_ts.h"
 #include "rpc/distance.h"
-#include "rpc/reachability.h"
 
 enum { RECENT_US = 10 * 1000 * 1000 }; /* an older read does not predict the next one */
 
@@ -57,16 +56,15 @@ static hlc_ts MAY_YIELD take_top(struct kv_store *store)
     return top;
 }
 
-/* The limit is sent to all nodes. A large cluster omits it while the next round would still be in
- * time, so short transactions cause no such messages. */
+/* The limit is sent to all nodes. It is omitted while the next round would still be in time, so
+ * short transactions cause no such messages. */
 static hlc_ts closing_limit(const struct kv_store *store)
 {
     const struct kv_options *o = &store->options;
     hlc_ts                   limit = gateway_lowest_commit(store->gateway);
 
-    if (limit != 0 && !rpc_expects_reports(o->rpc) &&
-        age_us(store, limit) + o->closed_round_us * 3 / 2 + rpc_farthest_us(o->rpc) <
-            o->closed_lag_us)
+    if (limit != 0 && age_us(store, limit) + o->closed_round_us * 3 / 2 + rpc_farthest_us(o->rpc) <
+                          o->closed_lag_us)
         return 0;
     return limit;
 }
