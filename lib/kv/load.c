@@ -27,12 +27,15 @@ enum {
     WATCH_ALL = 256,   /* reads of a transaction that they record; after that, one in ... */
     WATCH_STRIDE = 31, /* a prime, to avoid aliasing with the reads per row */
     CLIENTS_MAX = 16,  /* that one sum distinguishes */
+    LATEST_SAMPLES_MIN = 16,
+    LATEST_PERCENT = 90,
 };
 
 struct entry {
     struct load_sample sample;
     struct entry      *earlier; /* of the same watch */
     bool               is_thinned;
+    bool               is_latest; /* taken here, and added by the last load_advance() */
 };
 
 /* A transaction that has a new sample. Its further requests show which keys are accessed
@@ -58,6 +61,7 @@ struct load {
     uint64_t          watched[WATCHES];
     struct env       *env;
     uint64_t          node_id, period_us, window_us, advanced_us, draws;
+    uint64_t          latest_us; /* between the last two calls of load_advance() */
     struct entries    fresh, sorted;
     struct watch      watches[WATCHES];
     struct load_links links;
@@ -221,6 +225,7 @@ static void take_sample_of(struct load *l, uint64_t client, uint64_t txn_id, sli
     s->weight_us = (1 + (uint64_t)-l->countdown_us / l->period_us) * l->period_us;
     s->cost_us = cost_us;
     s->bytes = bytes;
+    e->is_latest = true;
     l->countdown_us += (int64_t)(s->weight_us + draw_below(l, l->period_us) - l->period_us / 2);
     if (txn_id != 0)
         watch(l, txn_id, e);
@@ -348,6 +353,7 @@ static void take_in(struct load *l, struct entries *more)
 static bool survives(struct load *l, struct entry *e, uint64_t passed_us)
 {
     e->sample.age_us += passed_us;
+    e->is_latest = false;
     if (e->sample.age_us >= l->window_us && !e->is_thinned) {
         if (draw_below(l, THINNING) != 0)
             return false;
@@ -380,6 +386,7 @@ uint64_t load_advance(struct load *l, uint64_t window_us)
         MAX(total_us * (window_us / SAMPLES_PER_WINDOW) / passed_us, (uint64_t)PERIOD_US_MIN);
     l->countdown_us = (int64_t)(1 + draw_below(l, l->period_us));
     l->advanced_us = now_us;
+    l->latest_us = passed_us;
     l->total_us = 0;
     return total_us;
 }
@@ -427,7 +434,14 @@ static const struct entry *walk_next(struct walk *w)
 
 struct client {
     uint64_t node_id, recent_us, lasting_us, age_us;
+    uint64_t latest_samples;
+    double   latest_requests;
 };
+
+static double requests_of(const struct entry *e)
+{
+    return (double)e->sample.weight_us / (double)e->sample.cost_us;
+}
 
 /* A node that has most of the work is nearly always among the first CLIENTS_MAX seen. */
 static void count_client(struct client *clients, const struct entry *e)
@@ -441,6 +455,8 @@ static void count_client(struct client *clients, const struct entry *e)
         c->recent_us += e->is_thinned ? 0 : s->weight_us;
         c->lasting_us += s->weight_us;
         c->age_us = MAX(c->age_us, s->age_us);
+        c->latest_samples += e->is_latest;
+        c->latest_requests += e->is_latest ? requests_of(e) : 0;
         return;
     }
 }
@@ -448,6 +464,24 @@ static void count_client(struct client *clients, const struct entry *e)
 static uint64_t per_second(double amount, uint64_t us)
 {
     return (uint64_t)(amount * 1e6 / (double)us + 0.5);
+}
+
+/* Requests are counted instead of work, so that a large scan does not outweigh other clients. */
+static void find_latest_client(const struct load *l, const struct client *clients,
+                               struct load_sum *out)
+{
+    const struct client *first = clients;
+    double               all = 0;
+
+    for (const struct client *c = clients; c < clients + CLIENTS_MAX; c++) {
+        all += c->latest_requests;
+        first = c->latest_requests > first->latest_requests ? c : first;
+    }
+    if (first->latest_samples < LATEST_SAMPLES_MIN ||
+        100 * first->latest_requests < LATEST_PERCENT * all)
+        return;
+    out->latest_client = first->node_id;
+    out->latest_requests_us = per_second(first->latest_requests * READ_US, l->latest_us);
 }
 
 void load_sum(const struct load *l, const struct range_desc *d, struct load_sum *out)
@@ -461,7 +495,7 @@ void load_sum(const struct load *l, const struct range_desc *d, struct load_sum 
     *out = (struct load_sum){.idle_us = UINT64_MAX};
     walk_begin(&w, l, d);
     for (const struct entry *e; (e = walk_next(&w)) != NULL;) {
-        double requests = (double)e->sample.weight_us / (double)e->sample.cost_us;
+        double requests = requests_of(e);
 
         count_client(clients, e);
         out->idle_us = MIN(out->idle_us, e->sample.age_us);
@@ -490,6 +524,7 @@ void load_sum(const struct load *l, const struct range_desc *d, struct load_sum 
     out->client_percent =
         recent_us > 0 ? (unsigned)(100 * first->recent_us / recent_us) : out->lasting_percent;
     out->client_us = first->age_us;
+    find_latest_client(l, clients, out);
 }
 
 struct load_links *load_links_of(struct load *l)

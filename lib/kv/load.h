@@ -92,6 +92,9 @@ struct load_sum {
     uint64_t client;
     unsigned client_percent, lasting_percent;
     uint64_t client_us;
+    /* The node that made nearly all requests between the last two calls of load_advance(), or 0.
+     * Then the least that so many requests cost. */
+    uint64_t latest_client, latest_requests_us;
 };
 void load_sum(const struct load *l, const struct range_desc *d, struct load_sum *out);
 

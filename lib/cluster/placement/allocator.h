@@ -59,6 +59,7 @@ struct allocator_policy {
     bool     balance;        /* rules 6, 9 and 10 */
     bool     balance_load;   /* rule 8, and the second part of rule 7 */
     bool     follow_clients; /* the first part of rule 7 */
+    bool     is_saturated;   /* the leaseholder has almost no CPU time left */
     bool     keeps_ties;     /* even a saturated node: its splits may yet relieve it */
     bool     has_slow_disks; /* a move would stall its range for seconds: skip rules 7 and later */
     uint64_t pinned;         /* rule 5: a node; 0: none */
@@ -70,12 +71,14 @@ struct allocator_policy {
 
 /* Compute the statistics. */
 void allocator_survey(struct allocator_policy *p, const struct allocator_node *nodes, size_t count);
-/* Whether the node is busy, and clearly busier than the mean. */
+/* Whether the average node is so busy that loads no longer show which has time to spare. */
+bool allocator_is_full(const struct allocator_policy *p);
+/* Whether the node is busy, and busier than the mean by a margin. */
 bool allocator_is_above(const struct allocator_policy *p, const struct allocator_node *n);
-/* Whether that has also been true for long enough. */
+/* Whether its excess is large, or lasting. */
+bool allocator_is_clearly_above(const struct allocator_policy *p, const struct allocator_node *n);
+/* Whether it has been above the mean for long enough. */
 bool allocator_is_overloaded(const struct allocator_policy *p, const struct allocator_node *n);
-/* Whether the node has almost no CPU time left. */
-bool allocator_is_saturated(const struct allocator_node *n);
 
 /* The load that a range puts on its nodes, and its affinity to particular nodes. */
 struct allocator_load {
@@ -85,7 +88,7 @@ struct allocator_load {
     uint64_t favourite;   /* the node whose clients cause a large part of its recent work, or 0 */
     uint64_t partner;     /* another node that leads data used by most of its transactions, or 0 */
     bool     is_family;   /* it has some values of a family, and may be in use */
-    bool     is_dominant; /* it has most of its node's work, and more than the average node */
+    bool     is_dominant; /* it has over a quarter of its node's work, and more than the mean */
     bool     is_tied;     /* many of its transactions use other ranges of its leaseholder */
 };
 

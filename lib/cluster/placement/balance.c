@@ -4,15 +4,15 @@
 #include "cluster/zones/zone_fit.h"
 
 enum {
-    ABOVE_PERCENT = 115,   /* of the mean CPU: above this, a node is overloaded */
-    FAIR_PERCENT = 120,    /* ... but a move may bring its target up to this */
-    LAST_PERCENT = 130,    /* below this a node keeps its only lease, to avoid a role swap */
-    SATURATED_US = 850000, /* a node this busy separates even ranges that are used together ... */
-    GATHER_US = 650000,    /* ... and up to this load a node attracts them */
-    SMALL_PARTS = 50,      /* a load below mean / SMALL_PARTS is not worth a move */
-    WRITES_PERCENT = 125,  /* of the mean */
-    WRITES_MIN = 1000,     /* fewer writes are not balanced ... */
-    BUSY_WRITES_MIN = 10,  /* ... unless the cluster is busy */
+    ABOVE_PERCENT = 115,  /* of the mean CPU: above this, a node is overloaded */
+    FAIR_PERCENT = 120,   /* ... but a move may bring its target up to this */
+    CLEAR_PERCENT = 130,  /* below this an excess may be chance, and a node keeps its only lease */
+    FULL_US = 650000,     /* a mean load: see allocator_is_full() */
+    GATHER_US = 650000,   /* up to this load a node attracts ranges that are used together */
+    SMALL_PARTS = 50,     /* a load below mean / SMALL_PARTS is not worth a move */
+    WRITES_PERCENT = 125, /* of the mean */
+    WRITES_MIN = 1000,    /* fewer writes are not balanced ... */
+    BUSY_WRITES_MIN = 10, /* ... unless the cluster is busy */
     FEW_WRITES_PERCENT = 175, /* for such low rates, which vary more */
     FILL_POINTS = 10,         /* percentage points by which disk usage may differ */
     BYTES_MIN = 1 << 20,
@@ -47,19 +47,25 @@ void allocator_survey(struct allocator_policy *p, const struct allocator_node *n
                                                        : (ranges + active - 1) / active;
 }
 
+bool allocator_is_full(const struct allocator_policy *p)
+{
+    return p->mean_cpu_us >= FULL_US;
+}
+
 bool allocator_is_above(const struct allocator_policy *p, const struct allocator_node *n)
 {
     return n->cpu_us >= p->busy_cpu_us && n->cpu_us > p->mean_cpu_us * ABOVE_PERCENT / 100;
 }
 
+bool allocator_is_clearly_above(const struct allocator_policy *p, const struct allocator_node *n)
+{
+    return n->cpu_us > p->mean_cpu_us * CLEAR_PERCENT / 100 ||
+           n->lasting_cpu_us > p->mean_lasting_cpu_us * ABOVE_PERCENT / 100;
+}
+
 bool allocator_is_overloaded(const struct allocator_policy *p, const struct allocator_node *n)
 {
     return n->strained && allocator_is_above(p, n);
-}
-
-bool allocator_is_saturated(const struct allocator_node *n)
-{
-    return n->cpu_us >= SATURATED_US;
 }
 
 static void shift(uint64_t *figure, uint64_t by, bool gains)
@@ -103,13 +109,12 @@ static bool relieves(const struct allocator_policy *p, const struct allocator_mo
             after_us <= p->mean_cpu_us * FAIR_PERCENT / 100);
 }
 
-/* If all nodes are saturated, their loads do not show which has less to do. */
 static bool has_cpu_for(const struct allocator_policy *p, const struct allocator_move *m,
                         const struct allocator_node *to)
 {
     return m->cpu_us <= p->mean_cpu_us / SMALL_PARTS / SMALL_PARTS ||
            to->cpu_us + m->cpu_us <= MAX(p->mean_cpu_us, p->busy_cpu_us) ||
-           (!m->lease && p->mean_cpu_us >= SATURATED_US);
+           (!m->lease && allocator_is_full(p));
 }
 
 static uint64_t writes_min(const struct allocator_policy *p)
@@ -170,7 +175,7 @@ bool allocator_is_beneficial(const struct allocator_policy *p, const struct allo
     case MOTIVE_PARTNER:
         return to->cpu_us + m->cpu_us <= GATHER_US;
     case MOTIVE_LOAD:
-        return relieves(p, m, from, to);
+        return relieves(p, m, from, to) && (m->lease || !allocator_is_full(p));
     case MOTIVE_SPACE:
         return allocator_fill_percent(from, 0) >
                    allocator_fill_percent(to, 2 * m->bytes) + FILL_POINTS &&
@@ -299,15 +304,13 @@ static const struct allocator_node *find_target(const struct allocator_input *in
 /* Why the lease must not be moved for balance; NULL if it may be. */
 static const char *why_lease_is_bound(const struct allocator_input *in)
 {
-    const struct allocator_node *holder = find_node(in, in->leaseholder);
-
     if (in->policy.pinned != 0)
         return in->policy.pinned == in->leaseholder
                    ? "range.pin_leases names this node"
                    : "range.pin_leases names a node that cannot take the lease";
     if (in->policy.follow_clients && in->load.client == in->leaseholder)
         return "its clients are at this node";
-    if (in->load.is_tied && (in->policy.keeps_ties || !allocator_is_saturated(holder)))
+    if (in->load.is_tied && (in->policy.keeps_ties || !in->policy.is_saturated))
         return "its transactions also use other ranges of this node";
     return NULL;
 }
@@ -541,7 +544,7 @@ static bool shed_lease(const struct allocator_input *in, struct allocator_decisi
     const struct allocator_node *far =
         is_too_large_to_copy(in) ? NULL : best_target(in, &both, holder);
 
-    if (holder->leases <= 1 && holder->cpu_us <= in->policy.mean_cpu_us * LAST_PERCENT / 100)
+    if (holder->leases <= 1 && holder->cpu_us <= in->policy.mean_cpu_us * CLEAR_PERCENT / 100)
         return false;
     if (in->policy.follow_clients && find_node(in, in->load.favourite) != NULL &&
         both.bytes <= BYTES_CHEAP && send_lease(in, MOTIVE_LOAD, in->load.favourite, too_busy, out))

@@ -3,7 +3,7 @@
 #include "base/assert.h"
 #include "kv/load.h"
 
-enum { FULL_CORE_US = 800000 };
+enum { FULL_CORE_US = 800000, SATURATED_US = 850000 };
 enum {
     LEASE_US = 3 * 1000 * 1000,
     REPLICA_US = 70 * 1000 * 1000
@@ -24,6 +24,19 @@ double gauge_fit_scale(const struct gauge_fit *f)
     doubt = f->work * mean / DOUBT_PARTS;
     slope = (f->products - f->cpu * mean + doubt * ratio) / (f->squares - f->work * mean + doubt);
     return MIN(MAX(MIN(slope, ratio), MAX(ratio / 4, 0.5)), (double)SCALE_MAX);
+}
+
+uint64_t gauge_fit_load(const struct gauge_fit *f, uint64_t work_us, uint64_t used_us)
+{
+    double mean_us, by_work_us, weight;
+
+    if (f->work < 1)
+        return used_us;
+    mean_us = f->cpu / f->count;
+    by_work_us =
+        mean_us + MIN(f->cpu / f->work, (double)SCALE_MAX) * ((double)work_us - f->work / f->count);
+    weight = MIN(mean_us / CORE_US, 1.0);
+    return (uint64_t)((1 - weight) * (double)used_us + weight * MAX(by_work_us, 0.0));
 }
 
 void gauge_fit_add(struct gauge_fit *f, uint64_t work_us, uint64_t cpu_us)
@@ -101,18 +114,27 @@ static uint64_t measure(struct gauge *g, uint64_t work_us, uint64_t passed_us, u
 
 uint64_t gauge_advance(struct gauge *g, uint64_t served_us, uint64_t window_us)
 {
-    uint64_t now_us = env_mono_us(g->env), passed_us = now_us - g->read_us;
+    uint64_t now_us = env_mono_us(g->env), passed_us = MAX(now_us - g->read_us, (uint64_t)1);
     uint64_t writes = count_applied(g) - g->applied, work_us = served_us + writes * GAUGE_APPLY_US;
     uint64_t used_us = measure(g, work_us, passed_us, window_us);
+    uint64_t load_us = gauge_fit_load(&g->cluster, gauge_load_of(g, work_us) * CORE_US / passed_us,
+                                      used_us * CORE_US / passed_us) *
+                       passed_us / CORE_US;
 
-    smooth(&g->last_cpu_us, used_us, passed_us, 1);
-    smooth(&g->smoothed.cpu_us, used_us, passed_us, window_us / 2);
-    smooth(&g->smoothed.lasting_cpu_us, used_us, passed_us, LOAD_WINDOWS * window_us);
+    smooth(&g->used_us, used_us, passed_us, window_us / 2);
+    smooth(&g->last_cpu_us, load_us, passed_us, 1);
+    smooth(&g->smoothed.cpu_us, load_us, passed_us, window_us / 2);
+    smooth(&g->smoothed.lasting_cpu_us, load_us, passed_us, LOAD_WINDOWS * window_us);
     smooth(&g->smoothed.writes, writes, passed_us, window_us / 2);
     smooth(&g->work_us, gauge_load_of(g, work_us), passed_us, window_us / 2);
     g->read_us = now_us;
     g->applied += writes;
     return work_us;
+}
+
+bool gauge_is_saturated(const struct gauge *g)
+{
+    return g->used_us >= SATURATED_US;
 }
 
 /* The part of the move that is not yet visible in the store. */

@@ -25,8 +25,9 @@ enum {
     QUIET_PARTS = 50, /* divides range.busy_cpu_us */
     FAVOURITE_PERCENT = 40,
     CLIENT_PERCENT = 75,
-    TIED_CLIENT_PERCENT = 90, /* so high that its tied ranges will move too */
+    SOLE_CLIENT_PERCENT = 90, /* so high that it is no chance, and tied ranges will move too */
     CLIENT_WINDOWS = 3,
+    SUDDEN_QUIETS = 5, /* times the work of a quiet range: such clients need not wait */
     PARTNER_PERCENT = 50,
     PARTNER_POINTS = 20, /* above range.straddle_percent, or the lease might move back */
     PARTNER_LEAD = 3,    /* times this node's pull, or a table that both write would bounce */
@@ -198,6 +199,7 @@ static void read_nodes(struct placement *p)
             host = n.host;
         p->is_one_host &= strcmp(host, n.host) == 0;
     }
+    p->gauge.cluster = fit;
     p->scale = gauge_fit_scale(&fit);
     p->mean_work_us = (uint64_t)(fit.work / MAX(fit.count, 1.0));
     p->nodes_read_us = env_mono_us(p->env);
@@ -222,7 +224,7 @@ void placement_keep(struct placement *p, const struct allocator_node *n)
 
 /* A burst is no reason to move anything, however long it shows in the smoothed value. A dip, such
  * as a move causes, does not end an overload. Load received from another node does not count as a
- * burst. */
+ * burst. A small excess may be chance, so it only prolongs an overload. */
 static void judge_strain(struct placement *p, const struct allocator_node *self)
 {
     uint64_t now_us = env_mono_us(p->env), window_us = p->settings.window_us;
@@ -230,7 +232,8 @@ static void judge_strain(struct placement *p, const struct allocator_node *self)
     uint64_t windows =
         is_given || self->lasting_cpu_us > p->policy.mean_lasting_cpu_us ? 1 : PATIENT_WINDOWS;
 
-    if (allocator_is_above(&p->policy, self) && p->gauge.last_cpu_us > self->cpu_us / 2) {
+    if (allocator_is_above(&p->policy, self) && p->gauge.last_cpu_us > self->cpu_us / 2 &&
+        (p->is_strained || is_given || allocator_is_clearly_above(&p->policy, self))) {
         p->above_from_us = p->above_from_us != 0 ? p->above_from_us : now_us;
         p->above_last_us = now_us;
         if (!p->is_strained && now_us - p->above_from_us >= windows * window_us) {
@@ -238,6 +241,7 @@ static void judge_strain(struct placement *p, const struct allocator_node *self)
             p->split_us = now_us;
         }
         p->policy.keeps_ties = !p->is_strained || now_us - p->split_us < window_us / 4;
+        p->policy.is_saturated = gauge_is_saturated(&p->gauge);
     } else if (now_us - p->above_last_us > window_us / 2) {
         p->above_from_us = 0;
         p->is_strained = false;
@@ -574,16 +578,33 @@ static void find_ties(const struct placement *p, const struct range_desc *d,
 
 /* Clients need a long time to attract a lease, but not to keep one. An overloaded node does not
  * wait. Otherwise it would shed the lease, or parts of the range, to nodes that then lose them to
- * these clients. */
-static uint64_t find_client(const struct placement *p, const struct load_sum *s, bool is_tied)
+ * these clients. Nor does a family in a busy cluster. But one window may favor any of a few clients,
+ * so a range that has moved before needs more evidence. */
+static uint64_t find_client(const struct placement *p, const struct tracked_range *n,
+                            bool is_family)
 {
-    unsigned percent = is_tied ? TIED_CLIENT_PERCENT : CLIENT_PERCENT;
-    bool     is_lasting =
+    const struct load_sum *s = &n->sum;
+    unsigned               percent = n->load.is_tied ? SOLE_CLIENT_PERCENT : CLIENT_PERCENT;
+    bool                   is_lasting =
         s->lasting_percent >= percent && s->client_us >= CLIENT_WINDOWS * p->settings.window_us;
+    bool is_urgent = (p->is_strained && !n->load.is_tied) ||
+                     (is_family && n->load.favourite != 0 && placement_is_busy(p));
 
     if (s->client_percent < percent)
         return 0;
-    return s->client == p->self || is_lasting || (p->is_strained && !is_tied) ? s->client : 0;
+    if (s->client == p->self || is_lasting)
+        return s->client;
+    return is_urgent && (n->moves == 0 || s->client_percent >= SOLE_CLIENT_PERCENT) ? s->client : 0;
+}
+
+/* A transfer to a replica takes milliseconds, and spares a busy node most of its messages. A bulk
+ * load has few of them, and its followers lag. */
+static bool may_follow_at_once(const struct placement *p, const struct range_desc *d,
+                               const struct load_sum *s)
+{
+    return p->gauge.last_cpu_us >= p->policy.busy_cpu_us &&
+           s->latest_requests_us > SUDDEN_QUIETS * quiet_us(p) &&
+           range_desc_on_node(d, s->latest_client) != NULL;
 }
 
 static uint64_t scaled(const struct placement *p, uint64_t estimate_us)
@@ -673,7 +694,7 @@ void placement_weigh(struct placement *p, struct tracked_range *n, const struct 
     if (s->cpu_us > quiet_us(p))
         n->used_us = env_mono_us(p->env);
     n->load.is_dominant =
-        gauge_load_of(&p->gauge, s->cpu_us) > MAX(p->mean_work_us, p->gauge.work_us / 2);
+        gauge_load_of(&p->gauge, s->cpu_us) > MAX(p->mean_work_us, p->gauge.work_us / 4);
     is_family = is_of_family(p, d);
     n->load.is_family = is_family && (s->lasting_cpu_us > 0 ||
                                       env_mono_us(p->env) - n->known_us < p->settings.window_us);
@@ -684,13 +705,12 @@ void placement_weigh(struct placement *p, struct tracked_range *n, const struct 
         n->tied_us = p->advanced_us;
     n->load.is_tied = !is_family && n->tied_us != 0 &&
                       p->advanced_us - n->tied_us < TIE_WINDOWS * p->settings.window_us;
-    if (s->cpu_us > quiet_us(p) / 2)
-        n->load.client = find_client(p, s, n->load.is_tied);
     if (s->samples >= SPLITTER_CLIENT_SAMPLES && s->client_percent >= FAVOURITE_PERCENT)
         n->load.favourite = s->client;
-    if (is_family && n->load.favourite != 0 && s->client_percent >= CLIENT_PERCENT &&
-        placement_is_busy(p))
-        n->load.client = s->client;
+    if (s->cpu_us > quiet_us(p) / 2 || (is_family && n->load.favourite != 0))
+        n->load.client = find_client(p, n, is_family);
+    if (!is_family && may_follow_at_once(p, d, s))
+        n->load.client = s->latest_client;
     if (!is_in_use(p, n)) {
         n->load.partner = 0;
         n->load.client = n->load.client == p->self ? p->self : 0;

@@ -57,6 +57,8 @@ static const char *why_no_load_split(struct placement *p, const struct tracked_r
         return "it is not too large, and its parts would all be at the node of their clients";
     if (n->load.lease_cpu_us <= MAX(policy->mean_cpu_us, policy->busy_cpu_us) / MEAN_PARTS)
         return "it is not too large, and its load is small enough to be moved whole";
+    if (placement_is_resting(p, n) && n->load.lease_cpu_us <= policy->mean_cpu_us)
+        return "it is not too large, and can be moved whole after its cool-down";
     return NULL;
 }
 
@@ -493,24 +495,41 @@ static bool touches_shard(const struct range_check *l, slice key)
  * exist to be separated. Returns why not to split at `key`, or NULL. */
 static const char *why_no_split_on_host(const struct range_check *l, slice key)
 {
-    struct placement            *p = l->p;
-    const struct allocator_node *self = placement_node(p, p->self);
+    const struct placement *p = l->p;
 
     if (!p->is_one_host || !p->settings.heeds_host || touches_shard(l, key))
         return NULL;
     if (p->advanced_us < p->full_until_us)
         return "it is busy, but all nodes share one host, which has no core to spare; "
                "range.split_by_load 2 splits regardless";
-    if (self != NULL && !allocator_is_saturated(self) &&
-        splitter_parts_commits(l->samples, l->count, key))
+    if (!gauge_is_saturated(&p->gauge) && splitter_parts_commits(l->samples, l->count, key))
         return "it is busy with commits, which are faster together while all nodes share one host; "
                "range.split_by_load 2 splits regardless";
     return NULL;
 }
 
+/* The node limits the whole cluster, and has had time to split and shed whatever else it could. */
+static bool is_bottleneck(const struct range_check *l)
+{
+    const struct placement *p = l->p;
+
+    return l->n->load.is_dominant && p->policy.is_saturated && !allocator_is_full(&p->policy) &&
+           !p->is_one_host && env_mono_us(p->env) - p->split_us >= p->settings.window_us;
+}
+
+static enum split_result choose_key(const struct range_check *l, slice *key)
+{
+    unsigned          percent = l->p->settings.straddle_percent;
+    enum split_result result = splitter_choose(l->samples, l->count, l->d.start, percent, key);
+
+    return result == SPLIT_STRADDLED && is_bottleneck(l)
+               ? splitter_choose_across_reads(l->samples, l->count, l->d.start, percent, key)
+               : result;
+}
+
 static status split_busy_range(struct range_check *l)
 {
-    slice       key = SLICE_EMPTY, above = l->d.start;
+    slice       key = SLICE_EMPTY;
     const char *why_not;
     bool        is_found = false;
 
@@ -518,7 +537,7 @@ static status split_busy_range(struct range_check *l)
         TRY_RETURN(family_split_by_load(l, true, &is_found));
     if (is_found)
         return STATUS_OK;
-    switch (splitter_choose(l->samples, l->count, above, l->p->settings.straddle_percent, &key)) {
+    switch (choose_key(l, &key)) {
     case SPLIT_FOUND:
         if ((why_not = why_no_split_on_host(l, key)) != NULL) {
             l->n->why_split = why_not;

@@ -199,6 +199,22 @@ enum split_result splitter_choose(const struct load_sample *samples, size_t coun
     return result;
 }
 
+enum split_result splitter_choose_across_reads(struct load_sample *samples, size_t count,
+                                               slice start, unsigned straddle_percent, slice *key)
+{
+    uint64_t all_us = 0, commits_us = 0;
+
+    for (struct load_sample *s = samples; s < samples + count; s++) {
+        all_us += s->weight_us;
+        if (s->bytes > 0)
+            commits_us += s->weight_us;
+        else
+            s->low = s->high = s->key;
+    }
+    return splitter_choose(samples, count, start,
+                           straddle_percent * percent(commits_us, all_us) / 100, key);
+}
+
 bool splitter_parts_commits(const struct load_sample *samples, size_t count, slice key)
 {
     uint64_t all_us[2] = {0}, commits_us[2] = {0};

@@ -26,6 +26,11 @@ enum split_result {
 enum split_result splitter_choose(const struct load_sample *samples, size_t count, slice start,
                                   unsigned straddle_percent, slice *key);
 
+/* As splitter_choose(), but the limit applies only to commits: reads on both sides cost one more
+ * request, and no Raft entry. Changes the samples. */
+enum split_result splitter_choose_across_reads(struct load_sample *samples, size_t count,
+                                               slice start, unsigned straddle_percent, slice *key);
+
 /* Whether commits are most of the work on both sides of `key`. */
 bool splitter_parts_commits(const struct load_sample *samples, size_t count, slice key);
 

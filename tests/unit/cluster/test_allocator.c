@@ -383,6 +383,24 @@ static void scale_is_slope(void **state)
     assert_in_range((int)(100 * gauge_fit_scale(&even)), 599, 600);
 }
 
+/* Three of nine nodes have all the work, but the others use almost as much CPU time. */
+static void work_shows_overload(void **state)
+{
+    struct gauge_fit busy = {0}, idle = {0};
+    uint64_t         leader_us, gateway_us;
+
+    (void)state;
+    for (size_t i = 0; i < 9; i++) {
+        gauge_fit_add(&busy, i < 3 ? 400000 : 50000, i < 3 ? 1000000 : 850000);
+        gauge_fit_add(&idle, i == 0 ? 2000 : 0, 10000);
+    }
+    leader_us = gauge_fit_load(&busy, 400000, 1000000);
+    gateway_us = gauge_fit_load(&busy, 50000, 850000);
+    assert_true(leader_us > 2 * 900000);
+    assert_in_range(3 * leader_us + 6 * gateway_us, 9 * 899000, 9 * 901000);
+    assert_in_range(gauge_fit_load(&idle, 2000, 10000), 10000, 10500);
+}
+
 static void stays(void **state)
 {
     struct scenario s;
@@ -395,7 +413,7 @@ static void stays(void **state)
         *reasons[i] = true;
         expect(&s, ALLOCATOR_NOTHING, 0, 0);
     }
-    s.nodes[0].cpu_us = 950000; /* a saturated node parts what is tied */
+    s.in.policy.is_saturated = true; /* it then parts what is tied */
     expect(&s, ALLOCATOR_MOVE_LEASE, 1, 2);
     s.in.policy.keeps_ties = true;
     expect(&s, ALLOCATOR_NOTHING, 0, 0);
@@ -721,6 +739,8 @@ int main(void)
         T("a busy node evens out counts only with ranges that have no load and no ties",
           counts_spare_load),
         T("the CPU of a range does not include what its node does as a gateway", scale_is_slope),
+        T("in a busy cluster, estimated work shows which nodes are overloaded",
+          work_shows_overload),
         T("a lease stays if it is placed manually, resting or tied, or its node is not overloaded",
           stays),
         T("a lease follows the pin, its clients, or its partner", follows),

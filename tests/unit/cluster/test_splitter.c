@@ -1,4 +1,6 @@
 /* Where a busy range is cut. */
+#include <stdlib.h>
+
 #include "cluster/placement/splitter.h"
 #include "range/keys.h"
 #include "tests/common/test.h"
@@ -56,6 +58,34 @@ static void past_hides_nothing(void **state)
         set_row(&samples[i].high, LINES, is_older ? i : SAMPLES);
     }
     assert_int_equal(splitter_choose(samples, SAMPLES, SLICE_EMPTY, 30, &key), SPLIT_STRADDLED);
+}
+
+/* Each query reads rows from all over the table, and a tenth of the work is commits. */
+static enum split_result choose_for_lookups(bool commits_straddle, slice *key)
+{
+    static struct load_sample samples[SAMPLES];
+
+    for (size_t i = 0; i < SAMPLES; i++) {
+        bool is_commit = i % 20 < 2, straddles = !is_commit || commits_straddle;
+
+        samples[i] = (struct load_sample){
+            .age_us = i % 2 * 1000, .weight_us = 10, .cost_us = 1, .bytes = is_commit};
+        set_row(&samples[i].key, LINES, i);
+        set_row(&samples[i].low, LINES, straddles ? 0 : i);
+        set_row(&samples[i].high, LINES, straddles ? SAMPLES : i);
+    }
+    assert_int_equal(splitter_choose(samples, SAMPLES, SLICE_EMPTY, 30, key), SPLIT_STRADDLED);
+    return splitter_choose_across_reads(samples, SAMPLES, SLICE_EMPTY, 30, key);
+}
+
+static void reads_may_straddle(void **state)
+{
+    slice key;
+
+    (void)state;
+    assert_int_equal(choose_for_lookups(true, &key), SPLIT_STRADDLED);
+    assert_int_equal(choose_for_lookups(false, &key), SPLIT_FOUND);
+    assert_in_range(atoi(key.data + key.size - 3), 90, 110);
 }
 
 static void token_lock_stays_with_row(void **state)
@@ -195,6 +225,7 @@ static void counts_mixed_work(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        T("as a last resort, reads may use both sides, but commits may not", reads_may_straddle),
         T("other tables do not hide that transactions straddle a cut", other_tables_hide_nothing),
         T("a load that has ended does not hide that transactions straddle a cut",
           past_hides_nothing),
