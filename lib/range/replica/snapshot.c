@@ -94,73 +94,7 @@ void snapshots_free(struct snapshots *n)
     heap_free(n);
 }
 
-/* ---- the log start record ---- */
-
-/* The key that records where the log begins after a snapshot. */
-static void start_key(struct buf *b, uint64_t range_id)
-{
-    store_own_key(b, "log", range_id);
-}
-
-static void start_value(char out[16], uint64_t index, uint64_t term)
-{
-    put_u64le(out, index);
-    put_u64le(out + 8, term);
-}
-
-/* An engine without SSTables keeps ingested data in the log until the next checkpoint. */
-static status flush_state(struct store *s, uint64_t range_id, uint64_t index)
-{
-    return engine_applied_flushed(s->o.engine, range_id) < index ? store_checkpoint(s) : STATUS_OK;
-}
-
-static status reset_log(struct store *s, uint64_t range_id, uint64_t index, uint64_t log_term,
-                        struct raft_hard_state hard)
-{
-    struct raft_batch b;
-    status            st;
-
-    if (hard.term < log_term)
-        hard = (struct raft_hard_state){.term = log_term};
-    hard.commit = index;
-    raft_batch_init(&b, s->heap);
-    b.may_use_reserve = true;
-    raft_batch_reset_log(&b, range_id, index, log_term);
-    raft_batch_set_hard_state(&b, range_id, &hard);
-    st = store_write_log(s, &b, true);
-    raft_batch_deinit(&b);
-    return st;
-}
-
-/* The log continues from the snapshot, unless a crash came before it was reset. */
-static status recover_start(struct replica *r)
-{
-    struct store          *s = r->s;
-    struct engine_value    v;
-    struct raft_hard_state hard;
-    struct buf             key;
-    uint64_t               index, log_term, term;
-    status                 st;
-
-    buf_init(&key, s->heap);
-    start_key(&key, r->range_id);
-    st = engine_get_meta(s->o.engine, NULL, buf_slice(&key), &v);
-    buf_deinit(&key);
-    TRY_RETURN(st);
-    if (!v.found)
-        return STATUS_OK;
-    if (v.value.size != 16)
-        return status_new(ST_CORRUPT, "the log start record of range %llu is damaged",
-                          (unsigned long long)r->range_id);
-    index = get_u64le(v.value.data);
-    log_term = get_u64le(v.value.data + 8);
-    if (r->applied != index ||
-        (raft_log_term(s->log, r->range_id, index, &term) && term == log_term))
-        return STATUS_OK;
-    TRY_RETURN(flush_state(s, r->range_id, index));
-    raft_log_hard_state(s->log, r->range_id, &hard);
-    return reset_log(s, r->range_id, index, log_term, hard);
-}
+/* ---- recovery ---- */
 
 /* Takes ownership of the map. */
 static void set_received(struct store *s, struct received_thresholds *r)
@@ -180,7 +114,7 @@ status snapshots_recover(struct store *s)
     status                     st;
 
     for (size_t i = 0; i < s->replica_count; i++)
-        TRY_RETURN(recover_start(s->by_start[i]));
+        TRY_RETURN(log_start_recover(s->by_start[i]));
     st = threshold_load_received(s->o.engine, s->heap, &received);
     set_received(s, &received);
     return st;
@@ -739,10 +673,10 @@ static status adopt(struct replica *r, const struct incoming *i)
     struct raft_conf   conf;
 
     if (i->builder != NULL)
-        TRY_RETURN(flush_state(s, i->range_id, i->index));
+        TRY_RETURN(log_start_flush(s, i->range_id, i->index));
     raft_status(r->raft, &now);
-    TRY_RETURN(reset_log(s, i->range_id, i->index, i->log_term,
-                         (struct raft_hard_state){.term = now.term, .vote = now.vote}));
+    TRY_RETURN(log_start_reset(s, i->range_id, i->index, i->log_term,
+                               (struct raft_hard_state){.term = now.term, .vote = now.vote}));
     TRY_RETURN(free_covered(s, i));
     replica_set_desc(r, i->desc);
     range_desc_conf(i->desc, &conf);
@@ -774,16 +708,12 @@ static status merge_thresholds(struct store *s, const struct incoming *i,
  * harmless without it. */
 static status write_records(struct store *s, const struct incoming *i)
 {
-    SCOPED(buf) struct buf     key = {.heap = s->heap};
     struct received_thresholds thresholds = {0};
     struct engine_batch        b;
-    char                       value[16];
     status                     st;
 
     engine_batch_init(&b, s->heap);
-    start_key(&key, i->range_id);
-    start_value(value, i->index, i->log_term);
-    TRY(st, engine_batch_put_meta(&b, buf_slice(&key), slice_make(value, sizeof value)), done);
+    TRY(st, log_start_put(s, &b, i->range_id, i->index, i->log_term), done);
     TRY(st, merge_thresholds(s, i, &thresholds), done);
     TRY(st, threshold_put_received(&b, s->heap, &thresholds), done);
     TRY(st, engine_commit(s->o.engine, &b, false), done);

@@ -39,4 +39,17 @@ void     snapshot_send_repair(struct replica *r, uint64_t to);
 /* Handle a node's request for one. */
 void     repair_take_request(struct store *s, uint64_t node_id, const Kv__ReplicaNotice *n);
 
+/* ---- snapshot_log_start.c ---- */
+
+/* Add the record to the batch. */
+status log_start_put(struct store *s, struct engine_batch *b, uint64_t range_id, uint64_t index,
+                     uint64_t log_term) MUST_CHECK;
+/* An engine without SSTables keeps ingested data in the log until the next checkpoint, so call this before log_start_reset(). */
+status MAY_YIELD log_start_flush(struct store *s, uint64_t range_id, uint64_t index) MUST_CHECK;
+/* Let the log continue from the snapshot. */
+status MAY_YIELD log_start_reset(struct store *s, uint64_t range_id, uint64_t index,
+                                 uint64_t log_term, struct raft_hard_state hard) MUST_CHECK;
+/* Do both, if a crash came before them. */
+status MAY_YIELD log_start_recover(struct replica *r) MUST_CHECK;
+
 #endif
