@@ -22,6 +22,8 @@
     X(EXPANDED_SIZE_MAX, 64 << 20, 4096, 1 << 20)                                                  \
     /* The chance that a sorted file waits as if compactions were behind. */                       \
     X(FILE_PAUSE_CHANCE, 0, 2, 4)                                                                  \
+    /* The chance that spreading load is undone as if it had lowered throughput. */                \
+    X(UNDO_SPREADING_CHANCE, 0, 2, 8)                                                              \
     /* Snapshots that a store receives concurrently. */                                            \
     X(INCOMING_SNAPSHOTS, 8, 1, 2)                                                                 \
     /* A larger snapshot is written to SSTables instead of the log. */                             \

@@ -58,10 +58,11 @@ void placement_add_move_event(struct placement *p, uint64_t range_id,
 status move_range(struct placement *p, struct tracked_range *n, const struct allocator_decision *d)
 {
     SCOPED(arena) struct arena *a = arena_new(env_heap(p->env), NULL);
-    uint64_t    now_us = env_mono_us(p->env), moves = n->moves, moved_us = n->moved_us;
-    const char *last = n->last != NULL ? arena_strdup(a, n->last) : NULL;
-    const char *text = describe(a, d);
-    status      st;
+    uint64_t          now_us = env_mono_us(p->env), moves = n->moves, moved_us = n->moved_us;
+    const char       *last = n->last != NULL ? arena_strdup(a, n->last) : NULL;
+    const char       *text = describe(a, d);
+    struct range_info info;
+    status            st;
 
     if (d->move.motive >= MOTIVE_CLIENTS && d->move.motive != MOTIVE_COUNT) {
         n->moves = now_us - moved_us > CALM_WINDOWS * p->settings.window_us ? 1 : moves + 1;
@@ -72,6 +73,8 @@ status move_range(struct placement *p, struct tracked_range *n, const struct all
     if (st_ok(st)) {
         n->has_come = false;
         add_event(p, n->id, d, text);
+        if (d->move.lease && d->move.motive == MOTIVE_LOAD && store_range(p->o.store, n->id, &info))
+            placement_note_step(p, info.desc);
         metric_add(&p->metrics.replica_moves, d->move.replica);
         metric_add(&p->metrics.lease_moves, d->move.lease);
         return st;

@@ -233,7 +233,8 @@ static void judge_strain(struct placement *p, const struct allocator_node *self)
         is_given || self->lasting_cpu_us > p->policy.mean_lasting_cpu_us ? 1 : PATIENT_WINDOWS;
 
     if (allocator_is_above(&p->policy, self) && p->gauge.last_cpu_us > self->cpu_us / 2 &&
-        (p->is_strained || is_given || allocator_is_clearly_above(&p->policy, self))) {
+        (p->is_strained || is_given || allocator_is_clearly_above(&p->policy, self)) &&
+        !placement_is_paused(p)) {
         p->above_from_us = p->above_from_us != 0 ? p->above_from_us : now_us;
         p->above_last_us = now_us;
         if (!p->is_strained && now_us - p->above_from_us >= windows * window_us) {
@@ -820,6 +821,7 @@ void placement_close(struct placement *p)
     for (size_t at = 0; umap_next(&p->tracked, &at, &id, &note);)
         tracked_range_free(note);
     umap_deinit(&p->tracked);
+    tried_ranges_clear(&p->tried);
     copysets_free(p->copysets);
     load_free(p->load);
     arena_free(p->texts);

@@ -10,6 +10,7 @@
 #include "cluster/placement/placement.h"
 #include "cluster/placement/queue.h"
 #include "cluster/placement/splitter.h"
+#include "cluster/placement/trial.h"
 
 struct range_state;
 struct ranges;
@@ -79,6 +80,12 @@ struct placement_metrics {
     PLACEMENT_METRICS(METRIC_FIELD)
 };
 
+/* The ranges of a trial, as they were before it. Further ones are not restored. */
+struct tried_ranges {
+    struct range_desc *at[16];
+    size_t             count;
+};
+
 struct placement {
     struct env               *env;
     struct placement_options  o;
@@ -91,6 +98,8 @@ struct placement {
     uint64_t                  settings_serial; /* when they were read */
     struct allocator_policy   policy;
     struct placement_metrics  metrics;
+    struct trial              trial;
+    struct tried_ranges       tried;
 
     /* There are other nodes, and all of them support reservations. Until then no load is measured,
      * and ranges do not split or merge automatically. */
@@ -188,6 +197,17 @@ bool           placement_is_same_rule(const struct placement *p, slice key, slic
 /* Execute the decision and record it in `n`, which must be marked busy. */
 status MAY_YIELD move_range(struct placement *p, struct tracked_range *n,
                             const struct allocator_decision *d) MUST_CHECK;
+
+/* ---- trial_undo.c ---- */
+
+/* This node has split the range for load, or has shed its lease. */
+void           placement_note_step(struct placement *p, const struct range_desc *before);
+/* Whether it must do neither. */
+bool           placement_is_paused(const struct placement *p);
+/* After TRIAL_UNDO: merge the parts of each range, and take its lease back. */
+void MAY_YIELD placement_undo_trial(struct placement *p, struct ranges *ranges,
+                                    struct txn_system *txns, const struct tried_ranges *tried);
+void           tried_ranges_clear(struct tried_ranges *tried);
 
 /* ---- family_record.c ---- */
 

@@ -49,6 +49,9 @@ struct repair {
 
     struct fiber *recorder;  /* of families: NULL, or one that may have ended */
     uint64_t      record_us; /* it does not start before; UINT64_MAX: it is running */
+
+    struct fiber       *undoer; /* of a trial: NULL, or one that may have ended */
+    struct tried_ranges undone; /* its ranges */
 };
 
 static void wake(struct repair *r)
@@ -426,6 +429,40 @@ static void record_families(struct repair *r)
     r->record_us = r->recorder != NULL ? UINT64_MAX : 0;
 }
 
+/* ---- steps that did harm ---- */
+
+static void undo_main(UNUSED struct env *env, void *arg)
+{
+    struct repair *r = arg;
+
+    placement_undo_trial(r->p, r->options.ranges, r->options.txns, &r->undone);
+}
+
+static void stop_undoing(struct repair *r)
+{
+    struct fiber *undoer = r->undoer;
+
+    r->undoer = NULL;
+    fiber_stop(undoer);
+    tried_ranges_clear(&r->undone);
+}
+
+static void judge_trial(struct repair *r)
+{
+    struct placement  *p = r->p;
+    enum trial_verdict verdict =
+        trial_judge(&p->trial, &p->gauge.cluster, env_mono_us(r->env), p->settings.window_us);
+
+    if (verdict == TRIAL_KEEP)
+        tried_ranges_clear(&p->tried);
+    if (verdict != TRIAL_UNDO)
+        return;
+    stop_undoing(r);
+    r->undone = p->tried;
+    p->tried.count = 0;
+    st_clear(env_spawn(r->env, "undo placement", undo_main, r, &r->undoer));
+}
+
 /* ---- decommissioning ---- */
 
 /* Whether the node may still have a replica. A range whose nodes do not respond is missing from the
@@ -535,6 +572,8 @@ static void repair_main(struct env *env, void *arg)
             shed_hottest(r);
         if (!r->stopping)
             record_families(r);
+        if (!r->stopping)
+            judge_trial(r);
         if (env_mono_us(env) >= r->release_us && !r->stopping) {
             release_nodes(r);
             r->release_us = env_deadline(env, RELEASE_US);
@@ -600,6 +639,7 @@ void repair_stop(struct repair *r)
     wake(r);
     fiber_stop(r->fiber);
     fiber_stop(r->recorder);
+    stop_undoing(r);
     for (size_t i = 0; i < SLOT_COUNT; i++) {
         if (r->slots[i].fiber != NULL)
             fiber_cancel(r->slots[i].fiber);

@@ -51,6 +51,8 @@ static const char *why_no_load_split(struct placement *p, const struct tracked_r
         return "it is not too large, and leases are pinned";
     if (placement_is_manual(p, n))
         return "it is not too large, and was placed by hand";
+    if (placement_is_paused(p))
+        return "it is not too large, and spreading load has recently lowered throughput";
     if (self == NULL || !allocator_is_overloaded(policy, self))
         return "it is not too large, and its node is not overloaded";
     if (policy->follow_clients && n->load.client != 0)
@@ -81,8 +83,8 @@ static bool may_split_by_clients(const struct placement *p, const struct tracked
                                  const struct range_desc *d)
 {
     return p->settings.split_by_load && p->policy.follow_clients && p->policy.pinned == 0 &&
-           placement_is_busy(p) && may_cut_families(p) && !placement_is_manual(p, n) &&
-           n->sum.samples >= 2 * SPLITTER_CLIENT_SAMPLES &&
+           placement_is_busy(p) && !placement_is_paused(p) && may_cut_families(p) &&
+           !placement_is_manual(p, n) && n->sum.samples >= 2 * SPLITTER_CLIENT_SAMPLES &&
            n->sum.client_percent < ONE_CLIENT_PERCENT &&
            families_next_in(&p->families, d, NULL) != NULL;
 }
@@ -321,8 +323,10 @@ static void note_split(const struct range_check *l, uint64_t id, const char *rea
     l->n->known_us = env_mono_us(p->env);
     l->n->size_split_us = l->n->client_split_us = l->n->align_us = 0;
     l->n->load_split_us = env_deadline(p->env, placement_tick_us(p));
-    if (l->is_for_load)
-        p->split_us = env_mono_us(p->env);
+    if (!l->is_for_load)
+        return;
+    p->split_us = env_mono_us(p->env);
+    placement_note_step(p, &l->d);
 }
 
 /* The first key of the range's middle span. */

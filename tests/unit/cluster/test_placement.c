@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "base/assert.h"
+#include "range/knobs.h"
 #include "simulation/pg_client.h"
 #include "tests/common/control_world.h"
 #include "tests/common/test.h"
@@ -647,6 +648,43 @@ static void upkeep_is_no_load(void **state)
     control_world_free(s.w);
 }
 
+/* An overload takes a window to show. */
+static void busy_lease_follows_at_once(void **state)
+{
+    struct scenario s;
+
+    (void)state;
+    scenario_open(&s, 3);
+    start_clients(&s, 3, 8, write_b);
+    sim_run_us(s.w->sim, SECOND_US / 2);
+    assert_has(ask(&s, 1, "GET /api/v1/ranges/1"), "\"leaseholder\":3");
+    stop_clients(&s);
+    control_world_free(s.w);
+}
+
+/* Simulated work never costs more CPU time, so the verdict is forced. */
+static void spreading_is_undone(void **state)
+{
+    struct scenario s;
+    uint64_t        splits;
+
+    (void)state;
+    scenario_open(&s, 3);
+    knob_UNDO_SPREADING_CHANCE.value = 1;
+    start_clients(&s, 0, 9, write_b);
+    await(&s, 10, "GET /api/v1/events", "range 2 was split off");
+    await(&s, 10, "GET /api/v1/events", "has lowered throughput");
+    pass(&s, 6);
+    splits = metric(&s, 0, "placement_splits");
+    pass(&s, 6);
+    knob_UNDO_SPREADING_CHANCE.value = 0;
+    assert_int_equal(metric(&s, 0, "placement_splits"), splits);
+    assert_int_equal(count_ranges(&s, ""), 1);
+    assert_has(ask(&s, 1, "GET /api/v1/ranges/1"), "\"leaseholder\":1");
+    stop_clients(&s);
+    control_world_free(s.w);
+}
+
 static void overload_goes_to_clients(void **state)
 {
     struct scenario s;
@@ -856,6 +894,9 @@ int main(void)
         T("one hot row, straddling transactions and ascending keys split nothing", does_not_split),
         T("a lease follows its clients slowly, unless it was placed manually or is pinned",
           leases_follow),
+        T("a busy lease goes to the replica of its only client at once",
+          busy_lease_follows_at_once),
+        T("spreading that has lowered throughput is undone, and not repeated", spreading_is_undone),
         T("the upkeep of an idle cluster is no load", upkeep_is_no_load),
         T("an overloaded node gives a range whole to the node of its clients",
           overload_goes_to_clients),
