@@ -49,7 +49,7 @@ void channel_init(struct channel *ch, struct rpc *r, enum rpc_class class, struc
 
     *ch = (struct channel){.rpc = r,
                            .ping.expects_from_us = UINT64_MAX,
-                           .metrics = &r->by_class[class],
+                           .metrics = metrics_of(r, class),
                            .class = class,
                            .open = true,
                            .version = (uint8_t)r->versions.newest,

@@ -11,6 +11,8 @@ void rpc_set_faults(struct rpc *r, rpc_fault_fn *fn, void *ctx)
 {
     r->faults = fn;
     r->faults_ctx = ctx;
+    if (fn != NULL)
+        workers_disconnect(r, 0);
 }
 
 static struct rpc_fault ask(const struct rpc *r, uint64_t node_id)

@@ -100,6 +100,11 @@ bool frame_has_magic(const char header[FRAME_HEADER_SIZE])
     return get_u64le(header + 16) == FRAME_MAGIC;
 }
 
+bool frame_has_worker_magic(const char header[FRAME_HEADER_SIZE])
+{
+    return get_u64le(header + 16) == FRAME_WORKER_MAGIC;
+}
+
 void frame_reader_init(struct frame_reader *r, struct heap *heap, size_t payload_max)
 {
     *r = (struct frame_reader){.heap = heap, .payload_max = payload_max};

@@ -27,6 +27,8 @@ enum { FRAME_HEADER_SIZE = 32, FRAME_CONTEXT_SIZE_MAX = 40 };
 
 /* The call id of a hello: "LINRPC\r\n". A peer that sends anything else first is not a node. */
 #define FRAME_MAGIC UINT64_C(0x0a0d4350524e494c)
+/* That of the empty hello with which a worker asks for a worker (worker.h): "LINWRK\r\n". */
+#define FRAME_WORKER_MAGIC UINT64_C(0x0a0d4b52574e494c)
 
 /*  name     number  what the payload is, and what `call` means */
 #define FRAME_KINDS(X)                                                                             \
@@ -83,6 +85,7 @@ status frame_take_context(slice *payload, struct request_context *out) MUST_CHEC
 
 /* Whether these bytes are the header of a hello, by its call id alone. */
 bool frame_has_magic(const char header[FRAME_HEADER_SIZE]);
+bool frame_has_worker_magic(const char header[FRAME_HEADER_SIZE]);
 
 /* Splits a byte stream into frames. Memory grows with the bytes received, never with the size that
  * a header claims. */

@@ -65,8 +65,12 @@ static status take_hello(struct channel *ch, const struct frame *f, const Rpc__H
     TRY_RETURN(check_cluster(ch->rpc, h));
     /* Compare with the timestamps of its previous incarnation before recording this one's clock. */
     TRY_RETURN(channel_check_clock(ch, f));
-    TRY_RETURN(incarnation_check(ch->rpc, h));
-    incarnation_note(ch->rpc, h, f->clock);
+    if (ch->rpc->primary != NULL) {
+        TRY_RETURN(worker_check_peer(ch, h));
+    } else {
+        TRY_RETURN(incarnation_check(ch->rpc, h));
+        incarnation_note(ch->rpc, h, f->clock);
+    }
     TRY_RETURN(channel_adopt_clock(ch, f));
     ch->peer = (struct rpc_peer){.node_id = h->node_id, .incarnation = h->incarnation};
     if (h->node_id != 0)
@@ -108,7 +112,7 @@ status hello_ask(struct channel *ch, uint64_t to_node, uint64_t deadline_us)
     hello_put(ch, to_node);
     TRY_RETURN(channel_flush(ch, deadline_us));
     st = read_hello(ch, deadline_us, &f, &h);
-    if (status_code(st) == ST_OBJECT_IN_USE)
+    if (status_code(st) == ST_OBJECT_IN_USE && ch->rpc->primary == NULL)
         rpc_tell_refused(ch->rpc, st);
     TRY_RETURN(st);
     if (to_node != 0 && h->node_id != to_node)
@@ -226,7 +230,7 @@ static status check_hello(struct channel *ch, const struct frame *f, const Rpc__
     TRY_RETURN(secure_check_peer(ch));
     if (h->traffic >= RPC_CLASS_COUNT)
         return status_new(ST_PROTOCOL_VIOLATION, "class %u is not known", h->traffic);
-    if (h->is_question)
+    if (h->is_question && ch->rpc->primary == NULL)
         return answer_question(ch, h, deadline_us);
     note_foreign_call(ch->rpc, h);
     TRY_RETURN(check_addressee(ch->rpc, h));
@@ -247,7 +251,7 @@ status hello_answer(struct channel *ch, uint64_t deadline_us, bool *is_link)
         return st;
     }
     ch->class = (enum rpc_class)h->traffic;
-    ch->metrics = &ch->rpc->by_class[ch->class];
+    ch->metrics = metrics_of(ch->rpc, ch->class);
     *is_link = h->to_node != 0;
     return STATUS_OK;
 }

@@ -16,6 +16,8 @@ static void log_refused(struct rpc *r, const struct inbound *g, status st)
     struct log_limit *limit =
         status_code(st) == ST_INSUFFICIENT_PRIVILEGE ? &r->denied_limit : &r->refused_limit;
 
+    if (r->primary != NULL)
+        return;
     metric_add(&g->channel.metrics->refused, 1);
     log_warn_limited(env_log(r->env), limit, "connection of a node refused",
                      kv_str("peer", conn_peer(g->channel.stream.conn)), kv_status(st));
@@ -62,21 +64,25 @@ static status inbound_serve(struct rpc *r, struct inbound *g)
 {
     struct channel *ch = &g->channel;
     uint64_t        deadline_us = env_deadline(r->env, r->options.connect_timeout_us);
-    status          st = secure_accept(ch, deadline_us, &g->is_anon_call);
+    enum opening    opening;
+    status          st = secure_accept(ch, deadline_us, &opening);
 
-    if (st_ok(st))
+    g->is_anon_call = opening == OPENING_ANON_CALL;
+    if (opening == OPENING_FOR_WORKER)
+        workers_take(r, &ch->stream);
+    else if (st_ok(st))
         st = g->is_anon_call ? anon_call_serve(ch, deadline_us)
                              : hello_answer(ch, deadline_us, &g->is_link);
     preauth_remove(&r->preauth, &g->waiting);
     if (!st_ok(st))
         log_refused(r, g, st);
-    if (!st_ok(st) || g->is_anon_call)
+    if (!st_ok(st) || opening != OPENING_HELLO)
         return st;
     if (ch->is_question) {
         hello_welcome(ch);
         return channel_flush(ch, env_deadline(r->env, r->options.connect_timeout_us));
     }
-    if (ch->peer.node_id != 0 && ch->peer.node_id != r->self.node_id) {
+    if (ch->peer.node_id != 0 && ch->peer.node_id != r->self.node_id && r->primary == NULL) {
         ch->node = node_get_or_add(r, ch->peer.node_id);
         ch->node->refs++;
     }
@@ -88,6 +94,8 @@ static status inbound_serve(struct rpc *r, struct inbound *g)
     fiber_set_priority(fiber_self(r->env), class_priority(ch->class));
     hello_welcome(ch);
     st = channel_run(ch);
+    if (r->primary != NULL)
+        return st;
     if (status_code(st) == ST_OBJECT_IN_USE && ch->peer.node_id != 0)
         rpc_tell_refused(r, st);
     log_ended(r, g, st);
@@ -110,7 +118,7 @@ static void inbound_main(struct env *env, void *arg)
     rpc_leave(r);
 }
 
-static void inbound_start(struct rpc *r, struct conn *conn)
+void inbound_start(struct rpc *r, struct conn *conn)
 {
     struct inbound *g = heap_must_alloc(env_heap(r->env), 1, sizeof *g);
     status          st;

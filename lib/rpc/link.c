@@ -99,6 +99,7 @@ void node_note_incarnation(struct node *n, uint64_t incarnation)
             channel_stop(l->channel);
     }
     inbound_stop(n->rpc, n->id, incarnation);
+    workers_disconnect(n->rpc, n->id);
     n->incarnation = incarnation;
     if (incarnation == UINT64_MAX)
         distance_review(n->rpc);

@@ -73,7 +73,7 @@ static void set_defaults(struct rpc_options *o)
         o->retry_max_us = RETRY_MAX_US;
 }
 
-static struct rpc *rpc_new(struct env *env, const struct rpc_options *options)
+struct rpc *rpc_new(struct env *env, const struct rpc_options *options)
 {
     struct rpc *r = heap_must_alloc(env_heap(env), 1, sizeof *r);
 
@@ -90,6 +90,7 @@ static struct rpc *rpc_new(struct env *env, const struct rpc_options *options)
     preauth_init(&r->preauth, env_heap(env));
     list_init(&r->oneshots);
     list_init(&r->listeners);
+    list_init(&r->workers);
     message_types_init(&r->types, env_heap(env));
     env_cond_init(&r->changed);
     rpc_on_call(r, RPC_ROUND_TRIPS, &rpc__round_trips__descriptor, distance_serve, r);
@@ -182,6 +183,7 @@ void rpc_set_identity(struct rpc *r, const uint8_t cluster_id[16], uint64_t node
     ASSERT(r->self.node_id == 0);
     memcpy(r->cluster_id, cluster_id, sizeof r->cluster_id);
     r->self = (struct rpc_peer){.node_id = node_id, .incarnation = incarnation};
+    workers_tell_settings(r);
 }
 
 void rpc_set_address(struct rpc *r, uint64_t node_id, const char *host, uint16_t port)
@@ -372,13 +374,33 @@ static status call_node(struct rpc *r, uint64_t node_id, struct request *q)
 
 status call_ended(struct rpc *r, enum rpc_method method, status st, uint64_t start_us)
 {
-    struct rpc_metrics *m = &r->by_class[method_info(method)->class];
+    struct rpc_metrics *m = metrics_of(r, method_info(method)->class);
 
     metric_observe(&m->call_us, env_mono_us(r->env) - start_us);
     if (!st_ok(st))
         metric_add(&m->call_errors, 1);
     rpc_leave(r);
     return st;
+}
+
+void call_begin(struct rpc *r, uint64_t node_id, struct request *q, struct span_timer *timer)
+{
+    buf_init(&q->spans, env_heap(r->env));
+    rpc_enter(r);
+    span_begin_for(r->env, timer, SPAN_CALL, node_id);
+    timer->span.method = (uint16_t)q->method;
+}
+
+status call_finish(struct rpc *r, struct request *q, struct span_timer *timer, status st,
+                   uint64_t start_us, ProtobufCMessage **out)
+{
+    if (q->spans.size > 0)
+        span_adopt(r->env, timer, buf_slice(&q->spans));
+    buf_deinit(&q->spans);
+    span_end(r->env, timer, !st_ok(st));
+    if (st_ok(st) && out != NULL)
+        *out = q->answer;
+    return call_ended(r, q->method, st, start_us);
 }
 
 bool rpc_was_refused(status st)
@@ -404,8 +426,7 @@ status rpc_call_watched(struct rpc *r, uint64_t node_id, enum rpc_method method,
                            .deadline_us = deadline_us,
                            .watch = watch,
                            .arena = arena,
-                           .answer_type = answer,
-                           .spans = {.heap = env_heap(r->env)}};
+                           .answer_type = answer};
     uint64_t          start_us = env_mono_us(r->env);
     struct span_timer timer;
     status            st;
@@ -415,17 +436,9 @@ status rpc_call_watched(struct rpc *r, uint64_t node_id, enum rpc_method method,
     q.may_commit = deadline_us >= start_us + COMMIT_TIMEOUT_LEAST_US;
     if (deadline_us != 0 && deadline_us < UINT64_MAX / 2)
         q.deadline_us += CALL_ROUND_TRIPS * rpc_distance_us(r, node_id);
-    rpc_enter(r);
-    span_begin_for(r->env, &timer, SPAN_CALL, node_id);
-    timer.span.method = (uint16_t)method;
+    call_begin(r, node_id, &q, &timer);
     st = call_node(r, node_id, &q);
-    if (q.spans.size > 0)
-        span_adopt(r->env, &timer, buf_slice(&q.spans));
-    buf_deinit(&q.spans);
-    span_end(r->env, &timer, !st_ok(st));
-    if (st_ok(st) && out != NULL)
-        *out = q.answer;
-    return call_ended(r, method, st, start_us);
+    return call_finish(r, &q, &timer, st, start_us, out);
 }
 
 /* ---- serving ---- */

@@ -2,7 +2,7 @@
  *
  * A channel is one connection, whichever side opened it. It carries frames and calls in both
  * directions (channel.c). A link maintains one outbound channel to a node, and reconnects when it
- * breaks (link.c). Inbound connections are in inbound.c. */
+ * breaks (link.c). Inbound connections are in inbound.c, and those of workers in worker.c. */
 #ifndef LINERA_RPC_RPC_INTERNAL_H
 #define LINERA_RPC_RPC_INTERNAL_H
 
@@ -12,6 +12,7 @@
 #include "base/list.h"
 #include "base/log.h"
 #include "env/net.h"
+#include "env/spans.h"
 #include "rpc/distance.h"
 #include "rpc/frame.h"
 #include "rpc/message.h"
@@ -122,7 +123,7 @@ struct rpc {
     _Atomic bool           has_peers;   /* rpc_has_peers() */
     size_t                 links_up;
     struct list            inbound;
-    size_t                 inbound_count;
+    _Atomic size_t         inbound_count; /* the store thread reads a worker's */
     struct preauth_list    preauth;
     struct list            oneshots;               /* calls to addresses */
     struct channel        *loops[RPC_CLASS_COUNT]; /* to this node itself */
@@ -136,6 +137,10 @@ struct rpc {
     struct metrics        *metrics;
     struct rpc_metrics     by_class[RPC_CLASS_COUNT];
 
+    /* worker.h */
+    struct list workers; /* struct worker_subscriber */
+    struct rpc *primary; /* the store thread's instance; NULL: this is that one */
+
     /* piggyback.h */
     rpc_piggyback_fn *piggyback;
     void             *piggyback_ctx;
@@ -147,6 +152,14 @@ struct rpc {
     uint64_t detects_from_us;
     bool     lacks_reports;
 };
+
+/* Without a listener. */
+struct rpc *rpc_new(struct env *env, const struct rpc_options *options);
+
+static inline struct rpc_metrics *metrics_of(struct rpc *r, enum rpc_class class)
+{
+    return &(r->primary != NULL ? r->primary : r)->by_class[class];
+}
 
 /* ---- the byte stream ---- */
 
@@ -282,8 +295,10 @@ status MAY_YIELD channel_call(struct channel *ch, struct request *q) MUST_CHECK;
 
 /* Start TLS if this node has certificates, and check the peer. */
 status MAY_YIELD secure_connect(struct channel *ch, uint64_t deadline_us) MUST_CHECK;
+/* What an accepted connection begins with. */
+enum opening { OPENING_HELLO, OPENING_ANON_CALL, OPENING_FOR_WORKER };
 /* Start TLS if the peer does. The peer is not checked. */
-status MAY_YIELD secure_accept(struct channel *ch, uint64_t deadline_us, bool *is_anon_call)
+status MAY_YIELD secure_accept(struct channel *ch, uint64_t deadline_us, enum opening *out)
     MUST_CHECK;
 /* INSUFFICIENT_PRIVILEGE: the peer may not act as a node. */
 status           secure_check_peer(struct channel *ch) MUST_CHECK;
@@ -414,9 +429,22 @@ void        distance_note(struct node *n, uint64_t sent_us, uint64_t now_us);
 void        distance_review(struct rpc *r);
 rpc_call_fn distance_serve;
 
+/* ---- worker.c: all but the last on the store thread ---- */
+
+/* The identity, the versions or the rule for plain peers have changed. */
+void             workers_tell_settings(struct rpc *r);
+/* Close the workers' connections to and from a node; 0: all. */
+void             workers_disconnect(struct rpc *r, uint64_t node_id);
+/* Pass the connection of the stream to a worker, if one can take it. */
+void             workers_take(struct rpc *r, struct stream *s);
+/* Takes the place of incarnation_check() on a worker. */
+status MAY_YIELD worker_check_peer(struct channel *ch, const Rpc__Hello *h) MUST_CHECK;
+
 /* ---- inbound connections, listeners, users ---- */
 
 void acceptor_main(struct env *env, void *arg);
+/* Serve an accepted connection, which this consumes. */
+void inbound_start(struct rpc *r, struct conn *conn);
 /* Close the inbound connections of a node's earlier incarnations; node 0: close all. */
 void inbound_stop(struct rpc *r, uint64_t node_id, uint64_t incarnation);
 bool inbound_has_node(const struct rpc *r, uint64_t node_id);
@@ -426,6 +454,10 @@ bool inbound_stop_anon_calls(struct rpc *r);
 /* Close the one-shot connections (oneshot.c). */
 void oneshots_stop(struct rpc *r);
 
+/* Before and after channel_call() for a call to a node: its span, and call_ended(). */
+void   call_begin(struct rpc *r, uint64_t node_id, struct request *q, struct span_timer *timer);
+status call_finish(struct rpc *r, struct request *q, struct span_timer *timer, status st,
+                   uint64_t start_us, ProtobufCMessage **out);
 /* Update the metrics of a finished call; returns `st`. */
 status call_ended(struct rpc *r, enum rpc_method method, status st, uint64_t start_us);
 

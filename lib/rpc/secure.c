@@ -12,6 +12,7 @@ void rpc_secure(struct rpc *r, struct tls *tls, enum rpc_plain plain)
         r->options.connect_timeout_us *= 2;
     r->tls = tls;
     r->plain = plain;
+    workers_tell_settings(r);
 }
 
 static bool allows_plain(const struct rpc *r, const struct conn *c)
@@ -38,6 +39,19 @@ status secure_check_peer(struct channel *ch)
 
 /* ---- the side that dials ---- */
 
+/* It precedes TLS, because a TLS session cannot move to another thread. */
+static status ask_for_worker(struct channel *ch, uint64_t deadline_us)
+{
+    char head[FRAME_HEADER_SIZE];
+
+    if (ch->rpc->primary == NULL)
+        return STATUS_OK;
+    frame_put_header(
+        head,
+        &(struct frame){.kind = FRAME_HELLO, .version = ch->version, .call = FRAME_WORKER_MAGIC});
+    return stream_write(&ch->stream, slice_make(head, sizeof head), deadline_us);
+}
+
 static status dial_again(struct channel *ch, uint64_t deadline_us)
 {
     struct stream fresh;
@@ -48,7 +62,7 @@ static status dial_again(struct channel *ch, uint64_t deadline_us)
     ch->stream = fresh;
     if (!ch->open)
         stream_shutdown(&ch->stream);
-    return STATUS_OK;
+    return ask_for_worker(ch, deadline_us);
 }
 
 status secure_connect(struct channel *ch, uint64_t deadline_us)
@@ -56,6 +70,7 @@ status secure_connect(struct channel *ch, uint64_t deadline_us)
     struct rpc *r = ch->rpc;
     status      st = STATUS_OK;
 
+    TRY_RETURN(ask_for_worker(ch, deadline_us));
     if (r->tls != NULL)
         st = tls_connect(r->tls, ch->stream.conn, TLS_FOR_NODES, deadline_us);
     /* A node without certificates closes the connection. */
@@ -79,21 +94,24 @@ static status read_head(struct channel *ch, char head[FRAME_HEADER_SIZE], uint64
     return STATUS_OK;
 }
 
-status secure_accept(struct channel *ch, uint64_t deadline_us, bool *is_anon_call)
+status secure_accept(struct channel *ch, uint64_t deadline_us, enum opening *out)
 {
     char   head[FRAME_HEADER_SIZE], *to; /* a ClientHello is longer */
     size_t capacity;
 
-    *is_anon_call = false;
-    if (ch->rpc->tls == NULL)
-        return STATUS_OK;
+    *out = OPENING_HELLO;
     TRY_RETURN(read_head(ch, head, deadline_us));
-    if (!frame_has_magic(head)) {
+    if (frame_has_worker_magic(head)) {
+        *out = OPENING_FOR_WORKER;
+        return STATUS_OK;
+    }
+    if (ch->rpc->tls != NULL && !frame_has_magic(head)) {
         TRY_RETURN(tls_accept(ch->rpc->tls, ch->stream.conn, TLS_FOR_NODES,
                               slice_make(head, sizeof head), deadline_us));
         TRY_RETURN(read_head(ch, head, deadline_us));
-        *is_anon_call = !frame_has_magic(head);
+        *out = frame_has_magic(head) ? OPENING_HELLO : OPENING_ANON_CALL;
     }
+    metric_add(&ch->metrics->bytes_received, sizeof head);
     TRY_RETURN(frame_reader_reserve(&ch->reader, &to, &capacity));
     ASSERT(capacity >= sizeof head);
     memcpy(to, head, sizeof head);

@@ -8,6 +8,7 @@ void rpc_set_versions(struct rpc *r, struct rpc_versions versions)
     ASSERT(versions.active <= versions.newest);
     r->versions = versions;
     r->active_version = versions.active;
+    workers_tell_settings(r);
 }
 
 uint32_t rpc_active_version(const struct rpc *r)
