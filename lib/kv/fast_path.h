@@ -29,6 +29,7 @@
  * - store/fast/worker_lease.c: worker leases
  * - store/fast/conflict_filter.c: the conflict filter
  * - store/fast/recent_rows.c: the recent rows
+ * - gateway/direct_read.c: reads that a worker sends to the fast path of another node
  * - gateway/dispatch.c: chooses between this path and a cross-thread call
  *
  * Invariants. Tests check their effects on reads and locks, and detect the planted violations of 1
@@ -83,6 +84,7 @@ enum fast_bug {
     FAST_BUG_UNSEEN_COVER = 1 << 6,    /* a catalog lease releases a lock without draining */
     FAST_BUG_OLD_CLOSED = 1 << 7,      /* a newer closed timestamp applies to older views */
     FAST_BUG_STALE_ROW = 1 << 8,       /* a write leaves the recent row of its key in place */
+    FAST_BUG_OLD_OBSERVED = 1 << 9,    /* a direct read uses what an earlier snapshot observed */
 };
 
 /* Call on the store thread. */

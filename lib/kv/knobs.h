@@ -31,7 +31,9 @@
     /* In a larger cluster, a gateway reports only to the stores that it uses. */                  \
     X(FULL_MESH_NODES_MAX, 32, 1, 4)                                                               \
     /* A worker's scan of so many rows gets a snapshot of its own. */                              \
-    X(WORKER_SNAPSHOT_ROWS_MIN, 512, 2, 32)
+    X(WORKER_SNAPSHOT_ROWS_MIN, 512, 2, 32)                                                        \
+    /* A worker gets a short direct route, although the store thread is counting the reads. */     \
+    X(DIRECT_ROUTE_CHANCE, 0, 2, 16)
 
 KV_KNOBS(KNOB_DECLARE)
 

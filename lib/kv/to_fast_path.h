@@ -102,6 +102,10 @@ bool MAY_YIELD fast_get(struct fast_worker *worker, const struct fast_follower *
 bool MAY_YIELD fast_scan(struct fast_worker *worker, const struct fast_follower *b,
                          const struct kv_read *read, struct kv_scan *scan);
 
+/* The handler of RPC_KV on a worker, which is `ctx`. It calls the store thread for requests that
+ * the fast path cannot serve. */
+rpc_call_fn fast_serve;
+
 /* A transaction that takes a lock. The pointers must stay valid until the store thread has ended
  * it. */
 struct fast_holder {

@@ -54,3 +54,8 @@ uint64_t txn_worker_locks(const struct kv *kv)
 {
     return metric_get(&kv->store->fast_settings.metrics.locks);
 }
+
+uint64_t txn_worker_direct_reads(const struct kv *kv)
+{
+    return metric_get(&kv->follower_metrics.direct_reads);
+}

@@ -17,5 +17,7 @@ void MAY_YIELD txn_worker_start(struct env *store_env, struct txn_system *txns, 
  * reported to the store thread. */
 uint64_t txn_worker_reads(const struct kv *kv);
 uint64_t txn_worker_locks(const struct kv *kv);
+/* The number of requests that they sent to workers of other nodes, and that were served. */
+uint64_t txn_worker_direct_reads(const struct kv *kv);
 
 #endif

@@ -4,21 +4,25 @@
  * timestamp. With global storage (lib/kv/global.h) the nodes are far apart, everything is slower,
  * and nodes are cut off. With workers the readers run on them (lib/kv/fast_path.h). With row
  * caches (lib/kv/row_cache.h) everything is slower too, and the node without a replica also reads
- * locally.
+ * locally. With direct reads (lib/kv/gateway/direct_read.h) there are workers but no read leases,
+ * and the readers also take several snapshots and send batches.
  *
  * LINERA_SEEDS=FROM..TO selects the seeds. */
 #include "tests/common/store_cluster.h"
 
+#include "env/sim/sim_worker.h"
 #include "kv/read_lease.h"
 #include "kv/row_cache.h"
 #include "kv/store/inspect.h"
+#include "kv/switches.h"
 #include "range/keys.h"
 #include "tests/common/txn_worker.h"
+#include "txn/batch.h"
 #include "txn/global.h"
 #include "txn/speculate.h"
 
 enum { NODES = 4, KEYS = 6, KEY_SIZE = 6, VALUES_MAX = 2000, FAULTS = 30, MS = 1000 };
-enum { STORAGE = 7, FAR_US = 40 * MS, FAR_PACE = 40, CACHE_PACE = 15 };
+enum { STORAGE = 7, FAR_US = 40 * MS, FAR_PACE = 40, CACHE_PACE = 15, DIRECT_PACE = 8 };
 enum { WARM_UP_US = CACHE_LIST_DELAY_US + 2500 * MS };
 
 struct counter {
@@ -36,7 +40,7 @@ struct world {
     bool               has_workers;
     bool               is_eager, only_transfers, has_started, is_stale;
     uint64_t           read_pause_us, write_pause_us, range_last, reads;
-    bool               is_global, has_caches;
+    bool               is_global, has_caches, is_direct, only_scans;
     uint64_t           pace;      /* times between faults are so much longer */
     uint64_t           successor; /* next leaseholder; 0: ranges change at random */
     int                faults_left;
@@ -144,7 +148,7 @@ static void read_some(struct world *w, struct env *env, struct txn *t, struct ar
     for (; count > 0; count--) {
         uint64_t        number = env_rand_below(env, KEYS), value = 0;
         struct counter *c = &w->counters[number];
-        status          st = get_counter(t, a, number, env_rand_below(env, 4) == 0, &value);
+        status st = get_counter(t, a, number, w->only_scans || env_rand_below(env, 4) == 0, &value);
 
         if (!st_ok(st)) {
             st_clear(st);
@@ -157,6 +161,35 @@ static void read_some(struct world *w, struct env *env, struct txn *t, struct ar
             *reads[i] = MAX(*reads[i], txn_read_ts(t));
         if (count > 1)
             st_clear(env_sleep_us(env, env_rand_below(env, w->read_pause_us)));
+    }
+}
+
+/* Each statement has a new snapshot, and reads a few counters in one batch. */
+static void read_statements(struct world *w, struct env *env, struct txn *t, struct arena *a)
+{
+    assert_st_ok(txn_set_isolation(t, TXN_READ_COMMITTED));
+    for (int i = 0; i < 3; i++) {
+        uint64_t first = env_rand_below(env, KEYS), end = MIN(first + 3, (uint64_t)KEYS);
+        uint64_t before[KEYS], value = 0;
+        char     key[KEY_SIZE];
+
+        st_clear(env_sleep_us(env, env_rand_below(env, w->read_pause_us)));
+        txn_step(t);
+        txn_expect_list(t);
+        for (uint64_t k = first; k < end; k++) {
+            before[k] = w->counters[k].acknowledged;
+            txn_expect_get(t, key_of(key, k));
+        }
+        for (uint64_t k = first; k < end; k++) {
+            status st = get_counter(t, a, k, false, &value);
+
+            if (!st_ok(st)) {
+                st_clear(st);
+                return;
+            }
+            w->reads++;
+            w->is_stale |= value < before[k];
+        }
     }
 }
 
@@ -173,7 +206,10 @@ static void run_client(struct world *w, struct env *env, struct txn_system *txns
             continue;
         assert_st_ok(txn_begin(txns, NULL, &t));
         txn_mark_global(t, STORAGE, w->is_global);
-        (writes ? write_some : read_some)(w, env, t, a);
+        if (!writes && w->is_direct && env_rand_below(env, 2) == 0)
+            read_statements(w, env, t, a);
+        else
+            (writes ? write_some : read_some)(w, env, t, a);
         txn_free(t);
     }
 }
@@ -218,6 +254,8 @@ static void serve(struct cluster_node *n)
                            .read_lease_bugs = w->bugs};
 
     assert_st_ok(kv_open(n->env, &o, &w->kv[n->id]));
+    if (w->is_direct)
+        kv_set_switches(w->kv[n->id], (struct kv_switches){.no_read_leases = true});
     if (w->has_caches)
         assert_st_ok(kv_start_row_cache(w->kv[n->id]));
     assert_st_ok(txn_system_new(n->env, n->clock, w->kv[n->id], &w->txns[n->id]));
@@ -314,7 +352,9 @@ static void fault(struct sim *s, void *arg)
         sim_after_us(s, sim_rand_below(s, w->pace * 100 * MS), restart, a);
     } else if (kind < 3) {
         sim_pause(a->machine, sim_rand_below(s, kind == 1 ? w->pace * 20 * MS : 300 * MS));
-    } else if (kind < 7 && (w->is_global || w->has_caches)) {
+    } else if (kind < 5 && w->is_direct) {
+        sim_block_worker(a->machine, (unsigned)kind - 2, sim_rand_below(s, 300 * MS));
+    } else if (kind < 7 && (w->is_direct || w->is_global || w->has_caches)) {
         sim_isolate(a->machine, true);
     } else if (kind < 9) {
         sim_link_cut(b->machine, a->machine, true);
@@ -372,7 +412,7 @@ static void start(struct world *w, uint64_t seed)
 struct totals {
     uint64_t reads, warnings;
     uint64_t of_workers; /* at all nodes but the first */
-    uint64_t cached;
+    uint64_t cached, direct;
 };
 
 static struct totals totals_of(const struct world *w)
@@ -384,6 +424,7 @@ static struct totals totals_of(const struct world *w)
             continue;
         sum.reads += kv_read_lease_reads(w->kv[i]);
         sum.cached += kv_row_cache_reads(w->kv[i]);
+        sum.direct += txn_worker_direct_reads(w->kv[i]);
         sum.warnings += kv_read_lease_invalidations(w->kv[i]);
         sum.of_workers += i > 1 ? txn_worker_reads(w->kv[i]) : 0;
     }
@@ -407,17 +448,25 @@ static bool is_over(void *arg)
     return ((const struct world *)arg)->faults_left == 0;
 }
 
-enum variant { PLAIN, GLOBAL, WORKERS, CACHES };
+enum variant { PLAIN, GLOBAL, WORKERS, CACHES, DIRECT };
 
 /* With workers, the bugs are of the fast path. */
 static const char *run_seed(uint64_t seed, uint32_t bugs, enum variant variant, uint64_t *served)
 {
-    static struct world w;
-    uint64_t            pace = variant == GLOBAL ? FAR_PACE : variant == CACHES ? CACHE_PACE : 1;
+    static const uint64_t paces[] = {[PLAIN] = 1,
+                                     [GLOBAL] = FAR_PACE,
+                                     [WORKERS] = 1,
+                                     [CACHES] = CACHE_PACE,
+                                     [DIRECT] = DIRECT_PACE};
+    static struct world   w;
+    uint64_t              pace = paces[variant];
+    bool                  has_workers = variant == WORKERS || variant == DIRECT;
+    struct totals         sum;
 
-    w = (struct world){.bugs = variant == WORKERS ? 0 : bugs,
-                       .fast_bugs = variant == WORKERS ? bugs : 0,
-                       .has_workers = variant == WORKERS,
+    w = (struct world){.bugs = has_workers ? 0 : bugs,
+                       .fast_bugs = has_workers ? bugs : 0,
+                       .has_workers = has_workers,
+                       .is_direct = variant == DIRECT,
                        .is_eager = true,
                        .is_global = variant == GLOBAL,
                        .has_caches = variant == CACHES,
@@ -427,11 +476,14 @@ static const char *run_seed(uint64_t seed, uint32_t bugs, enum variant variant, 
                        .write_pause_us = pace * (seed / 4 % 2 == 0 ? 4 * MS : 40 * MS)};
     if (w.has_caches) /* evicted rows take a while to return */
         w.write_pause_us *= 8;
+    if (w.is_direct) /* often enough to keep the worker leases */
+        w.read_pause_us = 4 * MS;
     start(&w, seed);
     sim_after_us(w.c.sim, w.has_caches ? WARM_UP_US : 20 * MS,
                  w.only_transfers ? transfer_unheard : fault, &w);
     assert_int_equal(sim_run_until(w.c.sim, is_over, &w, pace * 60 * SECOND_US), SIM_DONE);
-    *served += w.has_caches ? totals_of(&w).cached : totals_of(&w).reads;
+    sum = totals_of(&w);
+    *served += w.has_caches ? sum.cached : w.is_direct ? sum.direct : sum.reads;
     sim_free(w.c.sim);
     return violation(&w);
 }
@@ -447,7 +499,8 @@ static void run_seeds(enum variant variant, unsigned count)
         if (wrong != NULL)
             fail_seed(from, "%s", wrong);
     }
-    printf("%llu reads at followers\n", (unsigned long long)served);
+    printf("%llu reads %s\n", (unsigned long long)served,
+           variant == DIRECT ? "between workers" : "at followers");
     assert_true(served > 0);
 }
 
@@ -471,6 +524,11 @@ static void cache_seeds(UNUSED void **state)
 static void worker_seeds(UNUSED void **state)
 {
     run_seeds(WORKERS, 8);
+}
+
+static void direct_seeds(UNUSED void **state)
+{
+    run_seeds(DIRECT, 6);
 }
 
 /* The leaseholder's clock is as far ahead of its wall clock as it may be. A reader with a slower
@@ -532,6 +590,39 @@ static void only_where_it_pays(void **state)
     assert_in_range(run_calm(MS, MS, false, &reads).warnings, 1, 1000);
 }
 
+/* ---- the policy of direct reads ---- */
+
+/* The direct scans of each node in five seconds. */
+static void count_direct_scans(uint64_t write_pause_us, uint64_t out[NODES + 1])
+{
+    static struct world w;
+
+    w = (struct world){.read_pause_us = MS,
+                       .write_pause_us = write_pause_us,
+                       .has_workers = true,
+                       .only_scans = true};
+    start(&w, 1);
+    (void)sim_run_us(w.c.sim, 5 * (uint64_t)SECOND_US);
+    for (size_t i = 1; i <= NODES; i++)
+        out[i] = txn_worker_direct_reads(w.kv[i]);
+    sim_free(w.c.sim);
+    assert_null(violation(&w));
+}
+
+/* Nodes 2 and 3 have a replica, and node 4 has none. Frequent writes end the read leases, but also
+ * keep the leaseholder's workers from serving scans. */
+static void direct_where_it_pays(UNUSED void **state)
+{
+    uint64_t calm[NODES + 1], written[NODES + 1];
+
+    count_direct_scans(4 * SECOND_US, calm);
+    count_direct_scans(4 * MS, written);
+    assert_int_equal(calm[2] + calm[3], 0);
+    assert_in_range(calm[4], 5000, UINT32_MAX);
+    assert_in_range(written[2] + written[3], 1, calm[4] / 2);
+    assert_in_range(written[4], 1, calm[4] / 3);
+}
+
 /* ---- the policy of row caches ---- */
 
 static void start_caches(struct world *w, uint64_t write_pause_us)
@@ -590,6 +681,22 @@ static void caches_delay_no_other_index(UNUSED void **state)
     assert_true(totals_of(&w).cached > 0);
     sim_do(w.c.sim, w.c.nodes[1].machine, write_other_index, &x);
     assert_in_range(x.took_us, 1, 100 * MS);
+    sim_free(w.c.sim);
+}
+
+/* Direct reads do not hide the demand for an index from the store thread. */
+static void caches_serve_workers(UNUSED void **state)
+{
+    static struct world w;
+
+    w = (struct world){.read_pause_us = 10 * MS,
+                       .write_pause_us = 20 * (uint64_t)SECOND_US,
+                       .has_caches = true,
+                       .has_workers = true};
+    start(&w, 1);
+    (void)sim_run_us(w.c.sim, WARM_UP_US);
+    assert_true(kv_row_cache_reads(w.kv[4]) > 0);
+    assert_int_equal(totals_of(&w).direct, 0);
     sim_free(w.c.sim);
 }
 
@@ -747,6 +854,19 @@ static void planted_in_workers(UNUSED void **state)
                  40);
 }
 
+static bool direct_fails(uint64_t seed, uint32_t bug)
+{
+    uint64_t served = 0;
+
+    return run_seed(seed, bug, DIRECT, &served) != NULL;
+}
+
+static void planted_in_direct_reads(UNUSED void **state)
+{
+    test_notices(direct_fails, FAST_BUG_OLD_OBSERVED, "a clock that an earlier snapshot observed",
+                 40);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -762,10 +882,15 @@ int main(void)
         T("workers read under read leases as the store thread does, under faults", worker_seeds),
         T("workers serve most of these reads without the store thread", saves_thread_calls),
         T("planted bugs of workers are noticed", planted_in_workers),
+        T("direct reads between workers are linearizable and exact, under faults", direct_seeds),
+        T("workers read directly only where no read lease pays, and other workers can serve them",
+          direct_where_it_pays),
+        T("a planted bug of direct reads is noticed", planted_in_direct_reads),
         T("reads of row caches are linearizable and exact, under faults", cache_seeds),
         T("row caches serve a table with few writes, also without a replica",
           caches_serve_all_nodes),
         T("row caches do not delay other indexes when a lease moves", caches_delay_no_other_index),
+        T("row caches also serve workers, which then read nothing directly", caches_serve_workers),
         T("row caches leave out an index with frequent writes", caches_avoid_writes),
         T("planted bugs of row caches are noticed", planted_in_caches),
     };

@@ -8,27 +8,11 @@
 #include "kv/catalog_lease.h"
 #include "kv/remote_read.h"
 #include "kv/gateway/claims.h"
+#include "kv/gateway/direct_read.h"
 #include "kv/util/hash.h"
 #include "kv/knobs.h"
 #include "kv/to_fast_path.h"
 #include "kv/table_locks.h"
-
-/* The worker creates it, and the thread that ends it last frees it. */
-struct kv_proxy {
-    struct kv_txn            txn;
-    struct kv               *kv;
-    struct thread_message    end;
-    struct fast_worker      *worker; /* may be NULL */
-    _Atomic bool             is_over;
-    /* Owned by the worker. */
-    bool                     needs_message; /* it may have more state than fast_end() can end */
-    bool                     is_ended;      /* by its commit: the store thread is done with it */
-    uint64_t                 withdrawals;   /* for fast_end() */
-    uint32_t                 used_stage;    /* no lock has a later stage */
-    uint32_t                 snapshot;      /* the snapshot to which `observed` applies */
-    struct fast_observations observed;
-    struct kv_traffic        traffic;
-};
 
 static struct fast_worker *own_worker(const struct kv *kv)
 {
@@ -55,6 +39,9 @@ struct proxy_call {
     env_fn          *fn;
     void            *args;
     struct txn_state state;
+    struct visit    *visits;
+    slice            unrouted; /* a key for which the worker wants a direct route; may be empty */
+    struct route    *route;    /* that route; may be NULL */
 };
 
 static struct kv_txn *proxy_of(struct kv *kv, struct kv_txn *t)
@@ -67,6 +54,13 @@ static struct kv_txn *proxy_of(struct kv *kv, struct kv_txn *t)
             t->dispatch.proxy->withdrawals = fast_withdrawals(own_worker(kv));
     }
     return &t->dispatch.proxy->txn;
+}
+
+struct kv_proxy *dispatch_proxy(struct kv *kv, struct kv_txn *t)
+{
+    if (t->dispatch.proxy == NULL) /* it has no locks to lose */
+        t->dispatch.sure_until_us = UINT64_MAX / 2;
+    return CONTAINER_OF(proxy_of(kv, t), struct kv_proxy, txn);
 }
 
 static struct txn_state state_of(const struct kv_txn *t)
@@ -117,6 +111,8 @@ static void update_proxy(const struct proxy_call *call)
     t->records_limit = call->state.records_limit;
     t->commits_once = call->state.commits_once;
     take_progress(t, &call->state);
+    if (call->visits != NULL)
+        visits_apply(call->proxy->kv, t, call->visits);
 }
 
 static void report_proxy(struct proxy_call *call)
@@ -133,6 +129,8 @@ static void report_proxy(struct proxy_call *call)
     copy_observed(t, &call->state.observed);
     if (t->participants != NULL)
         call->state.traffic = kv_traffic(t);
+    if (t->participants != NULL && call->unrouted.size > 0)
+        call->route = direct_route_for(call->proxy->kv, call->unrouted);
 }
 
 static void run_call(struct env *env, void *arg)
@@ -144,11 +142,22 @@ static void run_call(struct env *env, void *arg)
     report_proxy(call);
 }
 
+/* The call takes the transaction's visits, whose participants only a message ends. */
+static struct proxy_call new_call(const struct kv_txn *t, env_fn *fn, void *args)
+{
+    struct kv_proxy  *p = t->dispatch.proxy;
+    struct proxy_call call = {
+        .proxy = p, .fn = fn, .args = args, .state = state_of(t), .visits = p->visits};
+
+    p->visits = NULL;
+    p->needs_message = true;
+    return call;
+}
+
 static struct proxy_call begin_call(struct kv_txn *t, env_fn *fn, void *args)
 {
-    t->dispatch.proxy->needs_message = true;
     t->dispatch.calls_in_flight++;
-    return (struct proxy_call){t->dispatch.proxy, fn, args, state_of(t)};
+    return new_call(t, fn, args);
 }
 
 static void end_call(struct kv_txn *t, const struct proxy_call *call)
@@ -160,7 +169,7 @@ static void end_call(struct kv_txn *t, const struct proxy_call *call)
     t->dispatch.claim_count = call->state.claim_count;
     t->dispatch.claims_size = call->state.claims_size;
     t->dispatch.sure_until_us = call->state.sure_until_us;
-    t->dispatch.has_participants = call->state.has_participants;
+    t->dispatch.has_participants = call->state.has_participants || call->proxy->visits != NULL;
     call->proxy->used_stage = t->owner.stage;
     call->proxy->snapshot = call->state.snapshot;
     call->proxy->observed = call->state.observed;
@@ -175,6 +184,14 @@ static void call_proxy(struct kv_txn *t, void (*how)(env_fn *fn, void *arg), env
 
     how(run_call, &call);
     end_call(t, &call);
+}
+
+/* The same for a function that neither yields nor changes the proxy. */
+static void look_at_proxy(const struct kv_txn *t, env_fn *fn, void *args)
+{
+    struct proxy_call call = new_call(t, fn, args);
+
+    env_call_store_thread_sync(run_call, &call);
 }
 
 /* One call for several transactions. */
@@ -224,12 +241,19 @@ struct kv_traffic dispatch_traffic(const struct kv_txn *t)
 }
 
 /* lib/txn treats the store thread like a remote store, so it batches requests as it does between
- * nodes. */
-static void request(struct kv_txn *t, env_fn *fn, void *args, struct arena **results)
+ * nodes. `read_key` is empty, or a key that the request reads. */
+static void request(struct kv_txn *t, env_fn *fn, void *args, struct arena **results,
+                    slice read_key)
 {
     UNUSED SCOPED(arena_attachment) struct arena_attachment child = arena_attach_child(results);
+    struct proxy_call                                       call = begin_call(t, fn, args);
 
-    call_proxy(t, env_call_store_thread, fn, args);
+    if (read_key.size > 0 && direct_lacks_route(call.proxy->kv, read_key))
+        call.unrouted = read_key;
+    env_call_store_thread(run_call, &call);
+    end_call(t, &call);
+    if (call.route != NULL)
+        direct_add_route(call.proxy->kv, call.route);
     t->round_trips++;
 }
 
@@ -403,12 +427,17 @@ status dispatch_get(struct kv *kv, struct kv_txn *t, struct kv_read *read, slice
                     struct arena *a, struct engine_value *out, struct kv_fetch *fetch)
 {
     struct get_hashed_args x = {kv, NULL, read, {key, hash}, a, out, fetch, STATUS_OK};
+    bool                   is_left = true;
 
     fill_read(t, read);
     if (gets_here(kv, t, read, key, hash, a, out))
         return STATUS_OK;
+    if (direct_may_get(kv, t, read, key))
+        TRY_RETURN(get_elsewhere(kv, t, read, key, a, out, fetch, &is_left));
+    if (!is_left)
+        return STATUS_OK;
     x.t = proxy_of(kv, t);
-    request(t, get_hashed_run, &x, &x.a);
+    request(t, get_hashed_run, &x, &x.a, key);
     return x.result;
 }
 
@@ -419,12 +448,17 @@ status dispatch_scan(struct kv *kv, struct kv_txn *t, struct kv_read *read, stru
                      struct kv_fetch *fetch)
 {
     struct kv_scan_and_fetch_args x = {kv, NULL, read, scan, fetch, STATUS_OK};
+    bool                          is_left = true;
 
     fill_read(t, read);
     if (scans_here(kv, t, read, scan))
         return STATUS_OK;
+    if (direct_may_scan(kv, t, read, scan))
+        TRY_RETURN(scan_elsewhere(kv, t, read, scan, fetch, &is_left));
+    if (!is_left)
+        return STATUS_OK;
     x.t = proxy_of(kv, t);
-    request(t, kv_scan_and_fetch_run, &x, &scan->arena);
+    request(t, kv_scan_and_fetch_run, &x, &scan->arena, scan->start);
     return x.result;
 }
 
@@ -439,9 +473,10 @@ status dispatch_try_batch(struct kv *kv, struct kv_txn *t, const struct kv_read 
     struct kv_try_batch_args x = {kv, NULL, read, rest, 0, a, STATUS_OK};
 
     x.count = serve_items_here(kv, t, *read, items, count, a, rest);
+    x.count = direct_try_batch(kv, t, read, rest, x.count, a);
     if (x.count > 0) {
         x.t = proxy_of(kv, t);
-        request(t, kv_try_batch_run, &x, &x.a);
+        request(t, kv_try_batch_run, &x, &x.a, direct_unrouted_key(kv, rest, x.count));
     }
     heap_free(rest);
     for (size_t i = 0; i < count; i++)
@@ -465,8 +500,7 @@ static slice fetch_observed(const struct kv_txn *t, struct arena *a)
     struct save_observed_args x = {.t = &t->dispatch.proxy->txn, .a = a};
     UNUSED SCOPED(arena_attachment) struct arena_attachment child = arena_attach_child(&x.a);
 
-    env_call_store_thread_sync(
-        run_call, &(struct proxy_call){t->dispatch.proxy, save_observed_run, &x, state_of(t)});
+    look_at_proxy(t, save_observed_run, &x);
     return x.result;
 }
 
@@ -501,8 +535,7 @@ hlc_ts dispatch_observed_at(const struct kv_txn *t, uint64_t node)
     if (!t->dispatch.has_participants)
         return 0;
     x.t = &t->dispatch.proxy->txn;
-    env_call_store_thread_sync(
-        run_call, &(struct proxy_call){t->dispatch.proxy, kv_observed_at_run, &x, state_of(t)});
+    look_at_proxy(t, kv_observed_at_run, &x);
     return x.result;
 }
 
@@ -515,8 +548,7 @@ struct first_key dispatch_first_key_at(const struct kv_txn *t, uint64_t node)
     if (!t->dispatch.has_participants)
         return x.result;
     x.t = &t->dispatch.proxy->txn;
-    env_call_store_thread_sync(
-        run_call, &(struct proxy_call){t->dispatch.proxy, kv_first_key_at_run, &x, state_of(t)});
+    look_at_proxy(t, kv_first_key_at_run, &x);
     return x.result;
 }
 
@@ -598,7 +630,7 @@ status kv_lock_and_refresh(struct kv *kv, struct kv_txn *t, struct kv_lock *l,
         return STATUS_OK;
     }
     x.t = proxy_of(kv, t);
-    request(t, lock_and_refresh_run, &x, &l->arena);
+    request(t, lock_and_refresh_run, &x, &l->arena, SLICE_EMPTY);
     return x.result;
 }
 
@@ -802,6 +834,7 @@ void dispatch_end(struct kv *kv, struct kv_txn *t, bool may_yield)
     }
     if (may_yield && KNOB_EXCEEDED(t->owner.hold_count, RELEASED_LOCKS_MAX))
         call_proxy(t, env_call_store_thread, kv_end_run, &(struct kv_end_args){kv, &p->txn, true});
+    visits_free(p->visits);
     t->dispatch = (struct kv_dispatch){0};
     t->owner.hold_count = t->global.count = 0;
     if (p->is_ended) { /* the commit's call has drained its deferred updates */

@@ -6,7 +6,7 @@
  * accesses. Each cross-thread call copies the transaction's changes to the proxy, and copies back
  * the fields that the transaction reads.
  *
- * Reads and locks try the fast path first (kv/fast_path.h).
+ * Reads and locks try the fast path first (kv/fast_path.h), and reads then direct_read.h.
  *
  * Each function corresponds to the one with the prefix kv_ in kv.h, batch.h, advisory.h,
  * kv/remote_read.h, kv/forwarding.h or global.h. */
@@ -17,6 +17,28 @@
 #include "kv/batch.h"
 #include "kv/bulk.h"
 #include "kv/forwarding.h"
+#include "kv/to_fast_path.h"
+
+/* The worker creates it, and the thread that ends it last frees it. */
+struct kv_proxy {
+    struct kv_txn            txn;
+    struct kv               *kv;
+    struct thread_message    end;
+    struct fast_worker      *worker; /* may be NULL */
+    _Atomic bool             is_over;
+    /* Owned by the worker. */
+    bool                     needs_message; /* it may have more state than fast_end() can end */
+    bool                     is_ended;      /* by its commit: the store thread is done with it */
+    uint64_t                 withdrawals;   /* for fast_end() */
+    uint32_t                 used_stage;    /* no lock has a later stage */
+    uint32_t                 snapshot;      /* the snapshot to which `observed` applies */
+    struct fast_observations observed;
+    struct kv_traffic        traffic;
+    struct visit            *visits; /* direct_read.h; since the last call */
+};
+
+/* The transaction's proxy, which is created if necessary. */
+struct kv_proxy *dispatch_proxy(struct kv *kv, struct kv_txn *t);
 
 status MAY_YIELD dispatch_get(struct kv *kv, struct kv_txn *t, struct kv_read *read, slice key,
                               uint64_t hash, struct arena *a, struct engine_value *out,

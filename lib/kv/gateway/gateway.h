@@ -16,6 +16,7 @@
 #include "base/hmap.h"
 #include "env/worker.h"
 #include "kv/util/background.h"
+#include "kv/batch.h"
 #include "kv/closed_read.h"
 #include "kv/remote_read.h"
 #include "kv/kv.h"
@@ -35,6 +36,8 @@ struct lock_request {
       "Calls that acquired or renewed a read lease.")                                              \
     X(COUNTER, cache_reads, "linera_row_cache_reads_total",                                        \
       "Reads and refreshes that this node has served from its row cache.")                         \
+    X(COUNTER, direct_reads, "linera_worker_remote_reads_total",                                   \
+      "Reads and batches that workers have sent directly to workers of other nodes.")              \
     X(GAUGE, cache_size, "linera_row_cache_bytes", "Memory of the rows in this node's row cache.")
 
 struct follower_metrics {
@@ -50,16 +53,18 @@ struct lock_metrics {
 };
 
 struct kv {
-    struct env         *env;
-    struct kv_options   options; /* without the store's engine and replicator */
-    struct kv_store    *store;   /* of this node: to_store.h */
-    struct fiber       *upkeep;  /* NULL: a single node */
-    struct background   background;
-    struct kv_switches  switches;
-    _Atomic bool        no_batches; /* a copy of that switch, for workers */
+    struct env           *env;
+    struct kv_options     options; /* without the store's engine and replicator */
+    struct kv_store      *store;   /* of this node: to_store.h */
+    struct fiber         *upkeep;  /* NULL: a single node */
+    struct background     background;
+    struct kv_switches    switches;
+    _Atomic bool          no_batches; /* a copy of that switch, for workers */
     /* By worker_number(). Each worker sets its own entry before its first message about a
      * transaction. */
-    struct fast_worker *workers[WORKERS_MAX + 1];
+    struct fast_worker   *workers[WORKERS_MAX + 1];
+    struct direct_reader *direct_readers[WORKERS_MAX + 1]; /* direct_read.h */
+    unsigned              fast_bugs;                       /* enum fast_bug */
 
     /* Callbacks of higher layers. */
     kv_system_write_fn  *system_write;
@@ -142,7 +147,7 @@ void             ask_init(struct ask *q, slice key, struct arena *arena);
 status MAY_YIELD ask(struct kv *kv, struct kv_txn *t, struct ask *q) MUST_CHECK;
 
 /* ask() for a Get or a Scan. Tries the nearest replica first if the timestamp may be closed, or if
- * the storage is global. */
+ * the storage is global. On a worker, this is direct_ask(). */
 status MAY_YIELD ask_any_replica(struct kv *kv, struct kv_txn *t, struct ask *q) MUST_CHECK;
 
 /* Have the leaseholder serve the request, locally or remotely, and set q->answer. For requests that
@@ -184,6 +189,14 @@ void routes_free(struct kv *kv);
 
 /* ---- kv.c ---- */
 
+/* The remote part of kv_get_and_fetch() and kv_scan_and_fetch(). *moved: the request was not
+ * served, because q->answer of ask_any_replica() is NULL. */
+status MAY_YIELD get_elsewhere(struct kv *kv, struct kv_txn *t, const struct kv_read *read,
+                               slice key, struct arena *a, struct engine_value *out,
+                               struct kv_fetch *fetch, bool *moved) MUST_CHECK;
+status MAY_YIELD scan_elsewhere(struct kv *kv, struct kv_txn *t, const struct kv_read *read,
+                                struct kv_scan *scan, struct kv_fetch *fetch, bool *moved)
+    MUST_CHECK;
 /* The error for a response that does not match the request. */
 status ask_malformed(const struct ask *q) MUST_CHECK;
 /* Take the results of a scan from the response. Errors as ask_malformed(). */
@@ -243,6 +256,9 @@ bool MAY_YIELD read_lease_get(struct kv *kv, struct kv_txn *t, const struct kv_r
 bool MAY_YIELD read_lease_scan(struct kv *kv, struct kv_txn *t, const struct kv_read *read,
                                struct kv_scan *scan);
 
+/* The env_mono_us() until which no read of the key counts as demand for a read lease. */
+uint64_t read_lease_backoff_us(struct kv *kv, slice key);
+
 /* How many background fibers are renewing a long read lease. These run without any client. */
 size_t follower_long_renewals(const struct kv *kv);
 
@@ -257,6 +273,8 @@ void           follower_free(struct kv *kv);
 bool MAY_YIELD row_cache_get(struct kv *kv, const struct kv_read *read, slice key, struct arena *a,
                              struct engine_value *out);
 bool MAY_YIELD row_cache_scan(struct kv *kv, const struct kv_read *read, struct kv_scan *scan);
+/* As read_lease_backoff_us(), for an index. */
+uint64_t       row_cache_backoff_us(const struct kv *kv, uint64_t storage_id, uint64_t index_id);
 /* Before a refresh begins, remove the spans that the cache shows to be unchanged. */
 void           row_cache_refresh(struct kv *kv, struct refresh *r);
 /* Call while the store still serves requests. */

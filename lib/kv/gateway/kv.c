@@ -61,12 +61,11 @@ static status ask_and_fetch(struct kv *kv, struct kv_txn *t, struct ask *q, stru
     return STATUS_OK;
 }
 
-/* *moved: the lease is local now. */
-static status get_elsewhere(struct kv *kv, struct kv_txn *t, const struct kv_read *read, slice key,
-                            struct arena *a, struct engine_value *out, struct kv_fetch *fetch,
-                            bool *moved)
+status get_elsewhere(struct kv *kv, struct kv_txn *t, const struct kv_read *read, slice key,
+                     struct arena *a, struct engine_value *out, struct kv_fetch *fetch, bool *moved)
 {
-    SCOPED(arena) struct arena *scratch = a == NULL ? arena_new(env_heap(kv->env), NULL) : NULL;
+    struct env                 *env = on_worker() ? running_worker : kv->env;
+    SCOPED(arena) struct arena *scratch = a == NULL ? arena_new(env_heap(env), NULL) : NULL;
     struct ask                  q;
     Kv__ReadAt                  at;
     Kv__Get                     get;
@@ -139,8 +138,8 @@ status take_rows(const struct ask *q, struct kv_scan *scan)
     return STATUS_OK;
 }
 
-static status scan_elsewhere(struct kv *kv, struct kv_txn *t, const struct kv_read *read,
-                             struct kv_scan *scan, struct kv_fetch *fetch, bool *moved)
+status scan_elsewhere(struct kv *kv, struct kv_txn *t, const struct kv_read *read,
+                      struct kv_scan *scan, struct kv_fetch *fetch, bool *moved)
 {
     struct ask q;
     Kv__ReadAt at;

@@ -9,6 +9,7 @@
 #include "range/keys.h"
 #include "kv/bulk.h"
 #include "kv/gateway/claims.h"
+#include "kv/gateway/direct_read.h"
 #include "kv/gateway/kv_route.h"
 #include "kv/forwarding.h"
 #include "rpc/distance.h"
@@ -279,6 +280,10 @@ status ask_any_replica(struct kv *kv, struct kv_txn *t, struct ask *q)
     size_t   count;
     bool     is_doubted = false;
 
+    if (on_worker()) {
+        direct_ask(kv, t, q);
+        return STATUS_OK;
+    }
     if (q->at->as_of) {
         count = route_to_followers(kv, q->key, q->at->ts, nodes);
     } else {

@@ -3,6 +3,7 @@
 #include "env/store_thread.h"
 #include "kv/clocks.pb-c.h"
 #include "kv/gateway/claims.h"
+#include "kv/gateway/direct_read.h"
 #include "kv/load.h"
 #include "kv/read_lease.h"
 #include "kv/to_fast_path.h"
@@ -153,12 +154,14 @@ void kv_worker_open(struct kv *kv)
 
     ASSERT(*worker == NULL);
     *worker = fast_worker_open(kv->store);
+    direct_open(kv);
 }
 
 void kv_worker_close(struct kv *kv)
 {
     struct fast_worker **worker = &kv->workers[worker_number(running_worker)];
 
+    direct_close(kv);
     if (*worker != NULL)
         fast_worker_close(*worker);
     *worker = NULL;
@@ -170,6 +173,7 @@ void kv_worker_upkeep(struct kv *kv)
 
     if (worker != NULL)
         fast_worker_upkeep(worker);
+    direct_upkeep(kv);
 }
 
 /* ---- notifications ---- */
@@ -302,6 +306,7 @@ void kv_set_switches(struct kv *kv, struct kv_switches switches)
 
 void kv_plant_fast_bugs(struct kv *kv, unsigned bugs)
 {
+    kv->fast_bugs = bugs;
     fast_plant(kv->store, bugs);
 }
 

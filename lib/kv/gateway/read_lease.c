@@ -440,6 +440,16 @@ static struct read_lease *lease_for(struct kv *kv, slice key, size_t reads, uint
     return s->lease;
 }
 
+uint64_t read_lease_backoff_us(struct kv *kv, slice key)
+{
+    struct range_replica copy;
+
+    if (!local_copy(kv->store, key, &copy))
+        return UINT64_MAX;
+    return kv->follower != NULL ? kv->follower->slots[name_of(key, &copy) % SLOTS].backoff_until_us
+                                : 0;
+}
+
 /* ---- long read leases ---- */
 
 /* A read lease stays valid while its range has no leader. */

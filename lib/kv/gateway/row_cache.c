@@ -451,6 +451,15 @@ static struct cached_index *index_of(const struct kv *kv, slice key)
     return s->storage_id == storage_id && s->index_id == index_id ? s->index : NULL;
 }
 
+uint64_t row_cache_backoff_us(const struct kv *kv, uint64_t storage_id, uint64_t index_id)
+{
+    const struct slot *s = kv->row_cache != NULL ? slot_of(kv, storage_id, index_id) : NULL;
+
+    if (s != NULL && s->index == NULL)
+        return s->backoff_until_us;
+    return s != NULL && s->storage_id == storage_id && s->index_id == index_id ? 0 : UINT64_MAX;
+}
+
 static void note_demand(struct kv *kv, slice key)
 {
     slice        columns = key;

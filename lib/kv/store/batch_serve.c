@@ -1,10 +1,12 @@
 /* Serves the items of a batch at their leaseholder: in order, up to the first that cannot be
  * served. */
+#include "env/worker.h"
 #include "kv/batch_codec.h"
 #include "kv/util/hash.h"
 #include "kv/knobs.h"
 #include "kv/store/eval/deletions.h"
 #include "kv/store/kv_store.h"
+#include "kv/to_fast_path.h"
 
 /* ---- one item ---- */
 
@@ -209,4 +211,39 @@ status batch_serve(struct kv_store *store, const struct rpc_peer *from, const Kv
         remote_owner_leave(store, s.remote, false);
     }
     return st;
+}
+
+/* ---- a Batch from a worker of another node ---- */
+
+static bool MAY_YIELD reads_item(struct fast_worker *worker, const struct kv_read *read,
+                                 struct kv_item *item, struct arena *a)
+{
+    if (env_yield_due(running_worker))
+        env_yield(running_worker);
+    if (item->kind == KV_ITEM_GET)
+        return fast_get(worker, NULL, read, item->key, key_hash(item->key), a, &item->version);
+    item->scan = batch_item_scan(item, a);
+    return fast_scan(worker, NULL, read, item->scan);
+}
+
+bool batch_serve_on_worker(struct fast_worker *worker, const Kv__Batch *m,
+                           const struct kv_read *read, struct arena *a, Kv__Answer *answer)
+{
+    SCOPED(buf) struct buf results = {.heap = env_heap(running_worker)};
+    slice                  rest = pb_slice(m->items);
+    uint32_t               stage = m->stage;
+
+    while (rest.size > 0 && !KNOB_REACHED(results.size, BATCH_RESPONSE_SIZE)) {
+        struct kv_item item;
+
+        if (!batch_take_item(&rest, &stage, &item) || item.kind == KV_ITEM_LOCK || read->ts == 0 ||
+            !reads_item(worker, read, &item, a))
+            return false;
+        batch_put_result(&results, &item, 0);
+    }
+    answer->of_case = KV__ANSWER__OF_BATCHED;
+    answer->batched = ARENA_NEW(a, Kv__Batched);
+    kv__batched__init(answer->batched);
+    answer->batched->results = pb_bytes(arena_copy(a, buf_slice(&results)));
+    return true;
 }

@@ -3,12 +3,14 @@
 #include "base/assert.h"
 #include "base/codec.h"
 #include "env/request.h"
+#include "env/store_thread.h"
 #include "kv/batch.h"
 #include "kv/util/hash.h"
 #include "kv/load.h"
 #include "kv/store/eval/deletions.h"
 #include "kv/store/kv_store.h"
 #include "kv/store/durable/stage.h"
+#include "kv/store/fast/fast_internal.h"
 #include "range/replica/closed_ts.h"
 
 struct served {
@@ -18,6 +20,8 @@ struct served {
     struct arena          *arena;
     Kv__Answer            *answer;
     slice                  key; /* the first key of a write set */
+    /* NULL: on the store thread. On a worker, a read has "moved" if the fast path cannot serve it. */
+    struct fast_worker    *worker;
 };
 
 /* The limit on row bytes in one response, whatever the request asks for. */
@@ -65,6 +69,16 @@ static Kv__Version *put_version(struct arena *a, const struct engine_value *v, b
     return out;
 }
 
+/* A worker may have dropped its view on return, so it borrows no value. */
+static status get_here(const struct served *s, const struct kv_read *read, slice key,
+                       struct arena *a, struct engine_value *out, bool *moved)
+{
+    if (s->worker == NULL)
+        return local_get(s->store, read, key, key_hash(key), a, out, moved);
+    *moved = !fast_get(s->worker, NULL, read, key, key_hash(key), s->arena, out);
+    return STATUS_OK;
+}
+
 /* Read the rows of the entries, as far as this store leads them. An error ends that, and is
  * dropped: the gateway gets it if it requests that row. */
 static void MAY_YIELD fetch_rows(struct served *s, const struct kv_read *read,
@@ -92,9 +106,13 @@ static void MAY_YIELD fetch_rows(struct served *s, const struct kv_read *read,
                                          pb_slice(m->prefix), key)
                              .start.data,
                          m->prefix.len + key.size);
-        st = local_get(s->store, read, key, key_hash(key), NULL, &v, &moved);
+        st = get_here(s, read, key, NULL, &v, &moved);
         if (!st_ok(st) || (!moved && v.value.size > FETCHED_SIZE_MAX)) {
             st_clear(st);
+            return;
+        }
+        if (moved && s->worker != NULL && fast_leads(s->worker, key)) {
+            s->answer->moved = true;
             return;
         }
         if (moved)
@@ -115,8 +133,7 @@ static status serve_get(struct served *s, const Kv__Get *m)
     bool                moved;
 
     TRY_RETURN(take_read(s, m->at, &read));
-    TRY_RETURN(local_get(s->store, &read, key, key_hash(key), m->without_value ? NULL : s->arena,
-                         &v, &moved));
+    TRY_RETURN(get_here(s, &read, key, m->without_value ? NULL : s->arena, &v, &moved));
     if (moved && global_set_has_key(global_set_of(s->q), key))
         moved = !gateway_global_get(s->store->gateway, &read, key,
                                     m->without_value ? NULL : s->arena, &v);
@@ -170,7 +187,10 @@ static status serve_scan(struct served *s, const Kv__Scan *m)
     scan.start = pb_slice(m->span->start);
     scan.end = pb_slice(m->span->end);
     TRY_RETURN(take_read(s, m->at, &read));
-    TRY_RETURN(local_scan(s->store, &read, &scan, &moved));
+    if (s->worker != NULL)
+        moved = !fast_scan(s->worker, NULL, &read, &scan);
+    else
+        TRY_RETURN(local_scan(s->store, &read, &scan, &moved));
     if (moved && global_set_has_key(global_set_of(s->q), scan.start))
         moved = !gateway_global_scan(s->store->gateway, &read, &scan);
     s->answer->moved = moved;
@@ -374,7 +394,10 @@ static status serve_batch(struct served *s, const Kv__Batch *m)
     struct kv_read read;
 
     TRY_RETURN(take_read(s, m->at, &read));
-    return batch_serve(s->store, s->from, s->q, &read, s->arena, s->answer);
+    if (s->worker == NULL)
+        return batch_serve(s->store, s->from, s->q, &read, s->arena, s->answer);
+    s->answer->moved = !batch_serve_on_worker(s->worker, m, &read, s->arena, s->answer);
+    return STATUS_OK;
 }
 
 static status serve_reclaim(struct served *s, const Kv__Reclaim *m)
@@ -846,6 +869,42 @@ status serve_request(void *ctx, const struct rpc_peer *from, const ProtobufCMess
         (void)replicator_find(s.store->replicator, asked_key(&s), &lease, &s.answer->leader);
     }
     *answer = &s.answer->base;
+    return STATUS_OK;
+}
+
+STORE_THREAD_CALL(status, serve_request, (void *, ctx), (const struct rpc_peer *, from),
+                  (const ProtobufCMessage *, request), (struct arena *, arena),
+                  (ProtobufCMessage **, answer));
+
+static bool is_plain_read(const Kv__Request *q)
+{
+    return q->n_global == 0 &&
+           (q->of_case == KV__REQUEST__OF_GET || q->of_case == KV__REQUEST__OF_SCAN ||
+            q->of_case == KV__REQUEST__OF_BATCH);
+}
+
+status fast_serve(void *ctx, const struct rpc_peer *from, const ProtobufCMessage *request,
+                  struct arena *arena, ProtobufCMessage **answer)
+{
+    struct fast_worker *worker = ctx;
+    struct served       s = {.store = worker->path->store,
+                             .from = from,
+                             .q = (const Kv__Request *)request,
+                             .arena = arena,
+                             .answer = ARENA_NEW(arena, Kv__Answer),
+                             .worker = worker};
+
+    if (!is_plain_read(s.q))
+        return status_new(ST_PROTOCOL_VIOLATION, "a worker serves only reads");
+    kv__answer__init(s.answer);
+    if (s.q->client != 0)
+        env_set_request_client(worker->env, s.q->client);
+    TRY_RETURN(serve(&s));
+    *answer = &s.answer->base;
+    if (!s.answer->moved)
+        return STATUS_OK;
+    TRY_RETURN(serve_request_on_store_thread(s.store, from, request, arena, answer));
+    ((Kv__Answer *)*answer)->is_relayed = true;
     return STATUS_OK;
 }
 

@@ -22,6 +22,8 @@
 #include "kv/store/fast/fast_store.h"
 #include "kv/to_gateway.h"
 #include "kv/to_store.h"
+
+struct fast_worker;
 #include "range/keys.h"
 
 enum { RELEASE_BATCH = 4096 }; /* locks released between two yields */
@@ -252,6 +254,10 @@ void locks_end_lease(struct kv_store *store, const struct lease_event *ended, ui
 
 /* The handlers of RPC_KV and RPC_RANGE_LOOKUP; `ctx` is the store. */
 rpc_call_fn      serve_request, serve_lookup;
+/* As batch_serve(), on the fast path. False: the store thread must serve the batch. */
+bool MAY_YIELD   batch_serve_on_worker(struct fast_worker *worker, const Kv__Batch *m,
+                                       const struct kv_read *read, struct arena *a,
+                                       Kv__Answer *answer);
 status MAY_YIELD batch_serve(struct kv_store *store, const struct rpc_peer *from,
                              const Kv__Request *q, const struct kv_read *read, struct arena *a,
                              Kv__Answer *answer) MUST_CHECK;
