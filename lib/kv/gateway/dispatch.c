@@ -652,8 +652,14 @@ status dispatch_note_read(struct kv *kv, struct kv_txn *t, const struct kv_lock 
     return x.result;
 }
 
-THREAD_CALL_ARGS(status, kv_confirm_locks, (struct kv *, kv), (struct kv_txn *, t),
-                 (enum kv_certainty, certainty));
+static status confirm_some(struct kv *kv, struct kv_txn *t, enum kv_certainty certainty,
+                           bool only_tables)
+{
+    return only_tables ? kv_confirm_table_locks(kv, t) : kv_confirm_locks(kv, t, certainty);
+}
+
+THREAD_CALL_ARGS(status, confirm_some, (struct kv *, kv), (struct kv_txn *, t),
+                 (enum kv_certainty, certainty), (bool, only_tables));
 
 static bool is_sure(const struct kv *kv, const struct kv_txn *t, enum kv_certainty certainty)
 {
@@ -664,31 +670,17 @@ static bool is_sure(const struct kv *kv, const struct kv_txn *t, enum kv_certain
     return certainty <= KV_LOCKS_CURRENT && env_mono_us(running_worker) < until_us;
 }
 
-status dispatch_confirm_locks(struct kv *kv, struct kv_txn *t, enum kv_certainty certainty)
+status dispatch_confirm_locks(struct kv *kv, struct kv_txn *t, enum kv_certainty certainty,
+                              bool only_tables)
 {
-    struct kv_confirm_locks_args x = {kv, NULL, certainty, STATUS_OK};
+    struct confirm_some_args x = {kv, NULL, certainty, only_tables, STATUS_OK};
 
     if (t->owner.lost)
         return locks_were_lost();
     if (t->dispatch.proxy == NULL || is_sure(kv, t, certainty))
         return STATUS_OK;
     x.t = &t->dispatch.proxy->txn;
-    call_proxy(t, env_call_store_thread, kv_confirm_locks_run, &x);
-    return x.result;
-}
-
-THREAD_CALL_ARGS(status, kv_confirm_table_locks, (struct kv *, kv), (struct kv_txn *, t));
-
-status dispatch_confirm_table_locks(struct kv *kv, struct kv_txn *t)
-{
-    struct kv_confirm_table_locks_args x = {kv, NULL, STATUS_OK};
-
-    if (t->owner.lost)
-        return locks_were_lost();
-    if (t->dispatch.proxy == NULL || is_sure(kv, t, KV_LOCKS_CURRENT))
-        return STATUS_OK;
-    x.t = &t->dispatch.proxy->txn;
-    call_proxy(t, env_call_store_thread, kv_confirm_table_locks_run, &x);
+    call_proxy(t, env_call_store_thread, confirm_some_run, &x);
     return x.result;
 }
 

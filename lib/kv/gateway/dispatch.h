@@ -52,8 +52,7 @@ status MAY_YIELD dispatch_try_batch(struct kv *kv, struct kv_txn *t, const struc
                                     struct kv_item *const *items, size_t count, struct arena *a)
     MUST_CHECK;
 status MAY_YIELD dispatch_confirm_locks(struct kv *kv, struct kv_txn *t,
-                                        enum kv_certainty certainty) MUST_CHECK;
-status MAY_YIELD dispatch_confirm_table_locks(struct kv *kv, struct kv_txn *t) MUST_CHECK;
+                                        enum kv_certainty certainty, bool only_tables) MUST_CHECK;
 void MAY_YIELD   dispatch_undo_locks(struct kv *kv, struct kv_txn *t, uint32_t stage);
 status MAY_YIELD dispatch_commit(struct kv *kv, struct kv_txn *t, struct kv_commit *c) MUST_CHECK;
 void             dispatch_end(struct kv *kv, struct kv_txn *t, bool may_yield);

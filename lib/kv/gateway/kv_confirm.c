@@ -207,14 +207,14 @@ static inline status confirm(struct kv *kv, struct kv_txn *t, struct need need)
 status kv_confirm_locks(struct kv *kv, struct kv_txn *t, enum kv_certainty certainty)
 {
     if (on_worker())
-        return dispatch_confirm_locks(kv, t, certainty);
+        return dispatch_confirm_locks(kv, t, certainty, false);
     return confirm(kv, t, (struct need){.certainty = certainty});
 }
 
 status kv_confirm_table_locks(struct kv *kv, struct kv_txn *t)
 {
     if (on_worker())
-        return dispatch_confirm_table_locks(kv, t);
+        return dispatch_confirm_locks(kv, t, KV_LOCKS_CURRENT, true);
     return confirm(kv, t, (struct need){.certainty = KV_LOCKS_CURRENT, .only_system_locks = true});
 }
 
