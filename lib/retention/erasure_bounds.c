@@ -94,15 +94,6 @@ static status is_live(const struct erasures *e, struct arena *a, const struct ra
     return STATUS_OK;
 }
 
-static bool is_inside(struct span_list spans, slice bound)
-{
-    for (size_t i = 0; i < spans.count; i++) {
-        if (key_is_within(bound, spans.spans[i].start, spans.spans[i].end))
-            return true;
-    }
-    return false;
-}
-
 static status move_bound(const struct erasures *e, struct arena *a, struct span_list erased,
                          uint64_t left_id, const struct range_state *s, bool *moved)
 {
@@ -115,7 +106,7 @@ static status move_bound(const struct erasures *e, struct arena *a, struct span_
     if (stays)
         return STATUS_OK;
     TRY_RETURN(range_id_is_automatic(e->o.txns, s->desc.id, &is_automatic));
-    if (!is_automatic && slice_eq(bound, s->desc.start) && !is_inside(erased, bound))
+    if (!is_automatic && slice_eq(bound, s->desc.start) && !span_list_has(erased, bound))
         return STATUS_OK; /* an operator has chosen it, for another table */
     TRY_RETURN(find_first_key(e, a, span, &row));
     if (slice_starts_with(row, bound))
