@@ -85,15 +85,17 @@ status threshold_load_received(struct engine *e, struct heap *heap, struct recei
     return load(e, heap, RECEIVED, &out->all, &out->spans);
 }
 
-/* Lower `m` to `ts` inside the span, and to 0 outside. */
-static void limit(struct threshold_map *m, struct heap *heap, struct kv_span span, hlc_ts ts)
+/* Lower `m` to `ts` inside the spans, and to 0 outside. */
+static void limit(struct threshold_map *m, struct heap *heap, struct span_list keys, hlc_ts ts)
 {
     struct threshold_map bound;
 
     threshold_map_init(&bound, heap);
-    threshold_map_add(&bound, span.start, ts);
-    if (span.end.size > 0)
-        threshold_map_add(&bound, span.end, 0);
+    for (size_t i = 0; i < keys.count; i++) {
+        threshold_map_add(&bound, keys.spans[i].start, ts);
+        if (keys.spans[i].end.size > 0)
+            threshold_map_add(&bound, keys.spans[i].end, 0);
+    }
     threshold_map_merge(m, &bound, threshold_lower, NULL);
     threshold_map_deinit(&bound);
 }
@@ -103,7 +105,7 @@ static hlc_ts highest_of_three(void *all, hlc_ts own, hlc_ts other)
     return MAX(*(const hlc_ts *)all, MAX(own, other));
 }
 
-status threshold_of_snapshot(struct engine *e, struct heap *heap, struct kv_span span,
+status threshold_of_snapshot(struct engine *e, struct heap *heap, struct span_list keys,
                              hlc_ts *highest, struct buf *spans)
 {
     struct own_thresholds      own = {0};
@@ -116,9 +118,9 @@ status threshold_of_snapshot(struct engine *e, struct heap *heap, struct kv_span
     *highest = MAX(MAX(own.newest, received.all),
                    threshold_map_highest(&received.spans, (struct kv_span){0}));
     if (own.kept.count > 1 || received.spans.count > 0) {
-        limit(&own.kept, heap, span, own.newest);
+        limit(&own.kept, heap, keys, own.newest);
         threshold_map_merge(&own.kept, &received.spans, highest_of_three, &received.all);
-        limit(&own.kept, heap, span, HLC_TS_MAX);
+        limit(&own.kept, heap, keys, HLC_TS_MAX);
         threshold_map_encode(&own.kept, spans);
     }
 done:
@@ -138,6 +140,7 @@ status threshold_receive(struct engine *e, struct heap *heap, hlc_ts highest, sl
                          hlc_ts now, struct received_thresholds *out)
 {
     struct own_thresholds own = {0};
+    const struct kv_span  all_keys = {0};
     struct threshold_map  sent;
     status                st;
 
@@ -151,7 +154,7 @@ status threshold_receive(struct engine *e, struct heap *heap, hlc_ts highest, sl
              ? threshold_load_own(e, heap, &own)
              : status_new(ST_PROTOCOL_VIOLATION, "the thresholds of a snapshot cannot be read");
     if (st_ok(st)) {
-        limit(&sent, heap, (struct kv_span){0}, now);
+        limit(&sent, heap, (struct span_list){&all_keys, 1}, now);
         threshold_map_merge(&out->spans, &own.kept, unless_passed, &own.newest);
         threshold_map_merge(&out->spans, &sent, threshold_higher, NULL);
     }

@@ -8,6 +8,7 @@
 #define LINERA_RANGE_REPLICA_GC_THRESHOLD_H
 
 #include "range/replica/threshold_map.h"
+#include "range/span_list.h"
 #include "storage/engine.h"
 
 /* ---- the store's own thresholds ---- */
@@ -39,10 +40,10 @@ struct received_thresholds {
 status MAY_YIELD threshold_load_received(struct engine *e, struct heap *heap,
                                          struct received_thresholds *out) MUST_CHECK;
 
-/* The thresholds to send with a snapshot of `span`, which was taken before the call. *highest is
+/* The thresholds to send with a snapshot of `keys`, which was taken before the call. *highest is
  * the highest threshold of any key of the store. `spans` gets an encoded map, unless the store has
  * no per-key thresholds. */
-status MAY_YIELD threshold_of_snapshot(struct engine *e, struct heap *heap, struct kv_span span,
+status MAY_YIELD threshold_of_snapshot(struct engine *e, struct heap *heap, struct span_list keys,
                                        hlc_ts *highest, struct buf *spans) MUST_CHECK;
 /* Compute the store's received thresholds for after that snapshot is installed. The snapshot's
  * values are capped at `now`. The caller deinitialises out->spans, also after an error.

@@ -212,8 +212,8 @@ static status take_state(struct outgoing *g, Kv__SnapshotState *first, struct bu
     g->first = first;
     /* Read after the engine snapshot: a threshold is persisted before any version is dropped. */
     TRY_RETURN(threshold_of_snapshot(g->s->o.engine, g->s->heap,
-                                     (struct kv_span){g->desc->start, g->desc->end},
-                                     &first->threshold, &g->thresholds));
+                                     range_desc_spans(g->arena, g->desc), &first->threshold,
+                                     &g->thresholds));
     first->thresholds = pb_bytes(buf_slice(&g->thresholds));
     return STATUS_OK;
 }

@@ -1,5 +1,6 @@
 /* Ranges with several spans: their descriptors, and stores that split, merge and move them. */
 #include "base/prng.h"
+#include "range/replica/gc_threshold.h"
 #include "range/reshape.h"
 #include "tests/unit/range/store_fixture.h"
 
@@ -298,6 +299,47 @@ static void missed_merges(UNUSED void **state)
         miss_a_merge(moved[i]);
 }
 
+enum { THRESHOLD = 7 };
+
+static void save_thresholds(struct env *env, void *engine)
+{
+    struct threshold_map kept;
+
+    threshold_map_init(&kept, env_heap(env));
+    threshold_map_add(&kept, SLICE_EMPTY, HLC_TS_MAX);
+    threshold_map_add(&kept, key_at(KEYS - 1), 1);
+    assert_st_ok(threshold_save_own(engine, env_heap(env), THRESHOLD, &kept, false));
+    threshold_map_deinit(&kept);
+}
+
+/* Sets `mask` to the keys that have received the threshold. */
+static void load_thresholds(struct env *env, void *arg)
+{
+    struct task               *t = arg;
+    struct received_thresholds r;
+
+    assert_st_ok(threshold_load_received(t->n->engine, env_heap(env), &r));
+    for (unsigned i = 0; i < KEYS; i++)
+        t->mask |= (unsigned)(threshold_map_at(&r.spans, key_at(i)) == THRESHOLD) << i;
+    threshold_map_deinit(&r.spans);
+}
+
+static void thresholds_of_spans(UNUSED void **state)
+{
+    struct world         w = {0};
+    struct cluster_node *n = &w.c.nodes[1];
+    struct task          received = {.n = &w.c.nodes[4]};
+
+    open_world(&w, 4, test_seed(1));
+    assert_int_equal(run(&w, split_task, (struct task){.mask = 0x222}), ST_SUCCESS);
+    assert_int_equal(put(n, key_at(1), "row"), ST_SUCCESS);
+    sim_do(w.c.sim, n->machine, save_thresholds, n->engine);
+    assert_int_equal(add_replicas(n, range_of(n, 1), &(uint64_t){4}, 1), ST_SUCCESS);
+    sim_do(w.c.sim, received.n->machine, load_thresholds, &received);
+    assert_int_equal(received.mask, 0x222);
+    stores_close(&w.c);
+}
+
 /* ---- random changes under faults ---- */
 
 /* Write all keys of a range in one batch. */
@@ -573,6 +615,7 @@ int main(void)
           fate_of_a_merge),
         T("a split separates any spans, and ranges merge without being adjacent", split_and_merge),
         T("a store that has missed a merge and a split ends with the right keys", missed_merges),
+        T("a snapshot raises no GC threshold between the spans of its range", thresholds_of_spans),
         T("no write is lost while spans are split, merged and moved under faults", random_changes),
         T("planted bugs of merges are noticed", planted),
     };
