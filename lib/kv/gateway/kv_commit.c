@@ -144,7 +144,7 @@ static status commit_here(struct kv *kv, struct kv_txn *t, struct kv_commit *c,
     return st;
 }
 
-static bool has_remote_owner(const struct kv_txn *t, uint64_t node)
+bool has_remote_owner(const struct kv_txn *t, uint64_t node)
 {
     const struct kv_participant *c = participant_get(t, node);
 

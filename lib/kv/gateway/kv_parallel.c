@@ -152,7 +152,8 @@ static bool needs_owner(const struct coordinator *k, const struct round *r, uint
            !rpc_has_version(k->kv->options.rpc, RPC_VERSION_6);
 }
 
-/* Taking a lock may reveal that a lease has moved. Then divide again. */
+/* Taking a lock may reveal that a lease has moved. Then divide again. A lock request also waits
+ * for undecided latches, whose holder may wait for a staged part. So that case counts as busy. */
 static status divide(struct coordinator *k, slice batch, struct round *r)
 {
     for (bool is_ready = false; !is_ready;) {
@@ -160,9 +161,16 @@ static status divide(struct coordinator *k, slice batch, struct round *r)
         TRY_RETURN(assign_keys(k, batch, r));
         is_ready = true;
         for (size_t i = 0; i < r->count && is_ready; i++) {
-            if (r->all[i].node != 0 && needs_owner(k, r, r->all[i].node))
-                TRY_RETURN(
-                    commit_ensure_owner(k->kv, k->t, r->all[i].node, r->all[i].key, &is_ready));
+            uint64_t node = r->all[i].node;
+
+            if (node == 0 || !needs_owner(k, r, node))
+                continue;
+            if (k->parts.count > 0 && !has_remote_owner(k->t, node)) {
+                k->is_busy = true;
+                add_unstaged(k, batch);
+                return STATUS_OK;
+            }
+            TRY_RETURN(commit_ensure_owner(k->kv, k->t, node, r->all[i].key, &is_ready));
         }
     }
     fill_calls(k, batch, r);
@@ -404,6 +412,8 @@ static status run_round(struct coordinator *k, slice batch)
     status       st = STATUS_OK;
 
     TRY_RETURN(divide(k, batch, &r));
+    if (k->is_busy)
+        return STATUS_OK;
     TRY_RETURN(locks_await_moves(k->kv, k->t));
     run_calls(k, &r);
     k->rounds++;

@@ -34,8 +34,8 @@
  * The parallel commit declines, and kv_commit.c commits in one or two phases, if:
  * - the write set is a single key, or has system keys or a range clear;
  * - it exceeds PARALLEL_COMMIT_SIZE_MAX (512 KiB), or `hides_keys` is set (request.h);
- * - a part conflicts with an undecided latch, and other stores have parts. The coordinator then
- *   aborts the staged parts.
+ * - a part conflicts with an undecided latch, and other stores have parts, or it needs a `Lock`
+ *   when some are already staged. The coordinator then aborts the staged parts.
  *
  * Two-phase commit prepares its parts one after the other, so it costs one Raft round per range.
  *
@@ -76,6 +76,7 @@ struct own_validation {
 kv_validate_fn validate_own_reads;
 kv_confirm_fn  confirm_own_locks;
 
+bool             has_remote_owner(const struct kv_txn *t, uint64_t node);
 /* Ensure that the transaction has a remote lock owner at `node`, which a commit there requires.
  * *was_there: it already had one. */
 status MAY_YIELD commit_ensure_owner(struct kv *kv, struct kv_txn *t, uint64_t node, slice key,

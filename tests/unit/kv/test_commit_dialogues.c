@@ -9,6 +9,7 @@
 #include "kv/switches.h"
 #include "range/keys.h"
 #include "range/pb.h"
+#include "rpc/version.h"
 #include "txn/txn_internal.h"
 #include "txn/exempt.h"
 #include "tests/common/dialogue.h"
@@ -270,15 +271,15 @@ static void play_close(struct play *p)
 
 static void do_cluster(struct play *p, const struct words *w)
 {
-    static const char *const bounds[] = {"m"};
+    static const char *const bounds[] = {"m", "t"};
+    size_t                   ranges = w->count > 1 ? words_number(w, 1) : 2;
 
-    (void)w;
     play_close(p);
     p->sim = sim_new(p->seed, NULL);
     p->tap = kv_tap_new(show, p);
-    lease_world_init(&p->w, p->sim, bounds, ARRAY_LEN(bounds));
+    lease_world_init(&p->w, p->sim, bounds, ranges - 1);
     p->w.eval.bugs = p->bugs;
-    p->w.ranges[1].leader = 2;
+    p->w.ranges[1].leader = p->w.ranges[2].leader = 2;
     for (int node = 1; node <= NODES; node++)
         lease_world_add(&p->w, node < NODES, open_node, p);
     sim_run_us(p->sim, 100 * MS);
@@ -290,6 +291,14 @@ static void do_two_phases(struct play *p, const struct words *w)
                     (struct kv_switches){.no_parallel_commits = true});
 }
 
+static void do_version(struct play *p, const struct words *w)
+{
+    struct rpc_versions v = {RPC_VERSION_MIN, RPC_VERSION_MAX, (uint32_t)words_number(w, 1)};
+
+    for (int node = 1; node <= NODES; node++)
+        rpc_set_versions(p->w.nodes[node].rpc, v);
+}
+
 static void do_records(struct play *p, const struct words *w)
 {
     p->w.writes_old_records = strcmp(w->word[1], "old") == 0;
@@ -297,7 +306,9 @@ static void do_records(struct play *p, const struct words *w)
 
 static void do_lease(struct play *p, const struct words *w)
 {
-    lease_world_move(&p->w, w->word[1][0] >= 'm', words_number(w, 2));
+    char key = w->word[1][0];
+
+    lease_world_move(&p->w, key >= 't' ? p->w.range_count - 1 : key >= 'm', words_number(w, 2));
     sim_run_us(p->sim, STEP_MS * MS);
 }
 
@@ -347,7 +358,8 @@ static status step_write(struct actor *a, struct buf *result)
     if (strstr(a->title, "linger") != NULL && st_ok(st))
         st = env_sleep_us(a->n->env, 3 * STEP_MS * MS / 2);
     for (const char *key = a->keys; *key != '\0' && st_ok(st); key++)
-        st = txn_put(t, slice_make(key, 1), slice_make(a->title, 1));
+        st = (key > a->keys && strstr(a->title, "cover") != NULL ? txn_write_covered : txn_put)(
+            t, slice_make(key, 1), slice_make(a->title, 1));
     if (st_ok(st))
         st = txn_commit(t);
     txn_free(t);
@@ -452,10 +464,12 @@ static void do_step(struct play *p, const struct words *w)
     }
     a->p = p;
     a->n = &p->w.nodes[words_number_option(w, "at")];
-    a->step = strcmp(verb, "write") == 0 || strcmp(verb, "linger") == 0 ? step_write
-              : strcmp(verb, "read") == 0                               ? step_read
-              : strcmp(verb, "refresh") == 0                            ? step_refresh
-                                                                        : step_span_latch;
+    a->step =
+        strcmp(verb, "write") == 0 || strcmp(verb, "linger") == 0 || strcmp(verb, "cover") == 0
+            ? step_write
+        : strcmp(verb, "read") == 0    ? step_read
+        : strcmp(verb, "refresh") == 0 ? step_refresh
+                                       : step_span_latch;
     snprintf(a->keys, sizeof a->keys, "%s", w->word[2]);
     snprintf(a->title, sizeof a->title, "%s %s %s", w->word[0], verb, w->word[2]);
     assert_st_ok(env_spawn(a->n->env, "step", step_main, a, NULL));
@@ -480,6 +494,7 @@ static const struct {
     {"unlatch", do_step},     {"quietly", do_run},
     {"lapse", do_mishap},     {"abandon", do_mishap},
     {"refresh", do_step},     {"linger", do_step},
+    {"cover", do_step},       {"version", do_version},
 };
 
 static bool run_command(void *play, const struct words *w)
