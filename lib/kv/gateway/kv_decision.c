@@ -76,6 +76,6 @@ status gateway_recover(struct kv *kv, uint64_t txn_id, slice key, hlc_ts *ts)
 
     part_keys_add(&known, a, key);
     TRY_RETURN(find_parallel_decision(kv, txn_id, a, &known, ts));
-    finish_later(kv, txn_id, *ts, &known, false);
+    finish_later(kv, txn_id, *ts, &known, FINISH_RECOVERED);
     return STATUS_OK;
 }

@@ -1,18 +1,19 @@
 /* The cleanup of parallel commits: all parts write their versions, and then all delete their commit
  * markers.
  *
- * No client waits for this, so one fiber does it for all transactions of the node, ten times a
- * second, with one request per store. Under load most parts are resolved by then, and the request
- * only confirms it. A transaction that is not finished here is left to its stores' recovery. */
+ * No client waits for this, so one fiber does it for all transactions of the node, with one
+ * request per store and tick. It leaves a part time to piggyback on another Raft entry, so the
+ * request usually only confirms that the part is resolved. A transaction that is not finished here
+ * is left to its stores' recovery. */
 #include "base/assert.h"
 #include "kv/gateway/kv_parallel.h"
 
 enum {
     MS = 1000,
-    TICK_US = 100 * MS,
-    SETTLE_US = 20 * MS, /* time for a part to piggyback on another Raft entry */
+    TICK_US = 150 * MS,
+    SETTLE_US = 250 * MS, /* with one tick, the lag of closed timestamps */
     CALL_US = 400 * MS,
-    TICKS_MAX = 30,      /* for one transaction */
+    TICKS_MAX = 20,      /* for one transaction */
     ENDINGS_MAX = 16384, /* in one request */
 };
 
@@ -181,7 +182,7 @@ static void finisher_main(struct env *env, void *arg)
 }
 
 void finish_later(struct kv *kv, uint64_t txn_id, hlc_ts ts, const struct part_keys *parts,
-                  bool is_coordinator)
+                  enum finish_role role)
 {
     size_t             size = sizeof(struct unfinished);
     struct unfinished *u;
@@ -196,8 +197,8 @@ void finish_later(struct kv *kv, uint64_t txn_id, hlc_ts ts, const struct part_k
     u = heap_must_alloc(env_heap(kv->env), 1, size);
     u->txn_id = txn_id;
     u->ts = ts;
-    u->due_us = env_deadline(kv->env, SETTLE_US);
-    u->is_coordinator = is_coordinator;
+    u->due_us = role == FINISH_ANNOUNCED ? env_deadline(kv->env, SETTLE_US) : 0;
+    u->is_coordinator = role != FINISH_RECOVERED;
     u->count = parts->count;
     bytes = (char *)&u->parts[u->count];
     for (size_t i = 0; i < u->count; bytes += parts->keys[i++].size) {

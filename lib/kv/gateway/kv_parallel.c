@@ -475,8 +475,8 @@ static status settle(struct coordinator *k)
 }
 
 /* One one-way message opens the store's latches and then releases the locks. If it is lost,
- * finish_later() delivers the decision. */
-static void send_decision_to(struct coordinator *k, uint64_t node, hlc_ts ts, bool keeps_locks)
+ * finish_later() delivers the decision. Returns whether it was sent. */
+static bool send_decision_to(struct coordinator *k, uint64_t node, hlc_ts ts, bool keeps_locks)
 {
     Kv__Decision decision = KV__DECISION__INIT;
     Kv__End      m = KV__END__INIT;
@@ -486,20 +486,25 @@ static void send_decision_to(struct coordinator *k, uint64_t node, hlc_ts ts, bo
     m.decision = &decision;
     m.ended = &k->t->owner.id;
     m.n_ended = !keeps_locks;
-    if (rpc_send(k->kv->options.rpc, node, RPC_KV_END, &m.base) && !keeps_locks)
+    if (!rpc_send(k->kv->options.rpc, node, RPC_KV_END, &m.base))
+        return false;
+    if (!keeps_locks)
         participant_get(k->t, node)->locks = false;
+    return true;
 }
 
 static void send_decision(struct coordinator *k, hlc_ts ts)
 {
+    enum finish_role role = FINISH_ANNOUNCED;
+
     for (size_t i = 0; i < k->node_count; i++) {
         if (k->nodes[i] == 0)
             st_clear(local_stage_decide(k->kv->store, commit_id_of(k->t), ts));
-        else
-            send_decision_to(k, k->nodes[i], ts, ts == 0 || k->c->keep_locks);
+        else if (!send_decision_to(k, k->nodes[i], ts, ts == 0 || k->c->keep_locks))
+            role = FINISH_UNANNOUNCED;
     }
     if (k->parts.count > 0)
-        finish_later(k->kv, commit_id_of(k->t), ts, &k->parts, true);
+        finish_later(k->kv, commit_id_of(k->t), ts, &k->parts, role);
 }
 
 static status coordinate(struct coordinator *k, slice batch, bool *declined)

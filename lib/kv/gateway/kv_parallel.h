@@ -16,8 +16,8 @@
  * 5. The decision opens the latches, which then serve readers (store/eval/latch.h). Each part is
  *    *resolved* together with its range's next commit: its versions are written, and a commit
  *    marker replaces its record.
- * 6. In the background, a `Finish` request repeats the decision and resolves the remaining parts.
- *    When all parts are resolved, the markers are deleted.
+ * 6. A quarter of a second later, a `Finish` request repeats the decision and resolves the
+ *    remaining parts. When all parts are resolved, the markers are deleted.
  *
  * Reads need validation only above the read timestamp. The coordinator proposes a timestamp,
  * usually the read timestamp, which needs no validation. If it is higher, the store with the first
@@ -107,8 +107,14 @@ status MAY_YIELD find_parallel_decision(struct kv *kv, uint64_t txn_id, struct a
 
 /* ---- kv_finish.c ---- */
 
+enum finish_role {
+    FINISH_ANNOUNCED,   /* the coordinator has sent the decision to all stores */
+    FINISH_UNANNOUNCED, /* the coordinator could not, so readers may be waiting for it */
+    FINISH_RECOVERED,   /* another node has found the decision */
+};
+
 /* Resolve the parts in the background. The coordinator then also deletes their commit markers. */
 void finish_later(struct kv *kv, uint64_t txn_id, hlc_ts ts, const struct part_keys *parts,
-                  bool is_coordinator);
+                  enum finish_role role);
 
 #endif

@@ -148,7 +148,7 @@ static void recovery_main(struct env *env, void *arg)
     find_leftovers(&s, store->evaluator);
     for (size_t at = 0; at < s.count && !store->background.is_stopping; at += AT_ONCE)
         finish_all(env, &s.all[at], MIN(s.count - at, (size_t)AT_ONCE));
-    stage_write_pending(store->evaluator);
+    stage_write_due(store->evaluator);
     if (!store->background.is_stopping)
         st_clear(eval_sweep_decisions(store->evaluator));
     arena_free(s.arena);

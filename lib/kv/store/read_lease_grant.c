@@ -3,6 +3,7 @@
 #include "kv/util/fan_out.h"
 #include "kv/read_lease.h"
 #include "kv/row_cache.h"
+#include "kv/store/durable/stage.h"
 #include "kv/store/eval/eval_internal.h"
 #include "kv/store/kv_store.h"
 #include "rpc/distance.h"
@@ -358,6 +359,7 @@ static void grant(struct kv_store *store, uint64_t node, uint64_t id, struct kv_
     out->oldest = latches_oldest_serial(&e->latches, span.start, span.end);
     out->applied = copy.applied;
     replicator_hasten_followers(store->replicator, lease.range_id);
+    stage_hasten_span(store->evaluator, span);
     out->certain_from = e->certain_from;
 }
 

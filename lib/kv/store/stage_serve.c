@@ -94,10 +94,13 @@ static status finish_here(struct kv_store *store, const Kv__Finish *m, struct ar
             stage_forget(store->evaluator, ending->txn_id);
         else
             TRY_RETURN(stage_decide(store->evaluator, ending->txn_id, ending->ts));
-        must_write |= is_here && !is_resolved(store, ending);
+        if (is_here && !is_resolved(store, ending)) {
+            stage_hasten_part(store->evaluator, ending->txn_id, pb_slice(ending->key));
+            must_write = true;
+        }
     }
     if (must_write)
-        stage_write_pending(store->evaluator);
+        stage_write_due(store->evaluator);
     for (size_t i = 0; i < m->n_endings; i++)
         done[i] = done[i] && is_resolved(store, m->endings[i]) &&
                   replicator_holds(store->replicator, &leases[i]);

@@ -78,9 +78,11 @@ struct durable_latch {
     struct kv_span span;
     struct buf     start;
     /* Of a staged part. */
-    struct list    pending;                    /* linked while the record lags the state */
-    const struct replicator_proposal *carrier; /* has the pending change; NULL: none yet */
-    hlc_ts                            clock;   /* local time before it was known as staged */
+    struct list    pending;                       /* linked while the record lags the state */
+    const struct replicator_proposal *carrier;    /* has the pending change; NULL: none yet */
+    uint64_t                          changed_us; /* when the pending change was made */
+    bool                              is_awaited; /* the change may not wait for another entry */
+    hlc_ts                            clock;      /* local time before it was known as staged */
     bool has_logged;             /* its versions are in the Raft log, perhaps not applied yet */
     bool is_resolved_everywhere; /* all parts of its transaction are resolved */
 };

@@ -41,7 +41,7 @@ status MAY_YIELD stage_writes(struct evaluator *e, struct store_writes *s, struc
 /* ---- decisions ---- */
 
 /* The transaction has committed at `ts`, or has aborted (0). Its local keys are served immediately.
- * The records are updated by the next Raft entry of their range, or by stage_write_pending(). */
+ * The records are updated by the next Raft entry of their range, or by stage_write_due(). */
 status MAY_YIELD stage_decide(struct evaluator *e, uint64_t txn_id, hlc_ts ts) MUST_CHECK;
 
 /* Whether the part at `key`, if there is one, has its versions written. Valid only if the key's
@@ -53,8 +53,14 @@ status MAY_YIELD stage_await(struct evaluator *e, slice key) MUST_CHECK;
  * whose marker was deleted; replicator_outcome() remembers those. */
 status MAY_YIELD stage_outcome(struct evaluator *e, uint64_t txn_id, slice key, bool *committed)
     MUST_CHECK;
-/* Propose the pending record changes of all ranges. Those that fail stay pending. */
-void MAY_YIELD stage_write_pending(struct evaluator *e);
+
+/* A pending record change waits for another entry of its range, until it is *due*: it is old, or
+ * delays a split, or one of the next two functions has hastened it. */
+void           stage_hasten_part(struct evaluator *e, uint64_t txn_id, slice key);
+/* A follower waits for the versions in the span. Signals the listener of stage_on_urgent(). */
+void           stage_hasten_span(struct evaluator *e, struct kv_span span);
+/* Propose an entry for each range with a change that is due. Changes that fail stay pending. */
+void MAY_YIELD stage_write_due(struct evaluator *e);
 
 /* All parts are resolved, and the coordinator knows the decision: delete the local markers. */
 void stage_forget(struct evaluator *e, uint64_t txn_id);

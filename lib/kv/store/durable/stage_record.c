@@ -60,6 +60,8 @@ static void change(struct evaluator *e, struct durable_latch *p, enum part_state
 {
     ASSERT(!is_pending(p));
     p->state = state;
+    p->changed_us = env_mono_us(e->env);
+    p->is_awaited = false;
     list_push_back(&e->stage.pending, &p->pending);
 }
 

@@ -1,5 +1,6 @@
 /* Piggybacks the pending record changes of a range on its proposals: the versions and markers of
- * committed parts, refusals, and deletions. Under load these need no Raft entry of their own.
+ * committed parts, refusals, and deletions. These need a Raft entry of their own only if the range
+ * has no other in time.
  *
  * A write that has passed an open latch must apply after that part's versions. Otherwise garbage
  * collection could drop its tombstone before they arrive. So it carries those versions itself,
@@ -11,6 +12,14 @@
 enum {
     RANGES_MAX = 64,     /* in one call of the replicator */
     RETRY_US = 2 * 1000, /* while a lease accepts no proposals */
+    PENDING_MAX = 256,   /* older changes are due, because each proposal visits all */
+};
+
+/* How long a change waits for another entry. */
+enum {
+    FOLLOWER_WAIT_US = 50 * 1000,
+    VERSIONS_WAIT_US = 250 * 1000, /* soon their latch holds back the closed timestamp */
+    DELETION_WAIT_US = 1000 * 1000,
 };
 
 static status lease_has_moved(void)
@@ -193,19 +202,51 @@ status stage_force_apply(void *evaluator, struct latch *latch)
     return env_pause_us(e->env, SPAN_NO_LEASEHOLDER, RETRY_US);
 }
 
+void stage_hasten_part(struct evaluator *e, uint64_t txn_id, slice key)
+{
+    struct durable_latch *p = durable_latch_find(e, DURABLE_STAGED, txn_id, key);
+
+    if (p != NULL)
+        p->is_awaited = true;
+}
+
+void stage_hasten_span(struct evaluator *e, struct kv_span span)
+{
+    bool is_urgent = false;
+
+    LIST_FOR_EACH (it, &e->stage.pending) {
+        struct durable_latch *p = CONTAINER_OF(it, struct durable_latch, pending);
+
+        if (p->has_latch && !p->is_awaited && latch_covers(&p->latch, span.start, span.end) &&
+            env_mono_us(e->env) >= p->changed_us + FOLLOWER_WAIT_US)
+            is_urgent = p->is_awaited = true;
+    }
+    if (is_urgent)
+        stage_signal_urgent(e);
+}
+
+static bool is_due(const struct evaluator *e, const struct durable_latch *p, uint64_t now_us)
+{
+    return p->is_awaited || (p->has_latch && now_us < e->stage.split_until_us) ||
+           now_us >= p->changed_us + (p->has_latch ? VERSIONS_WAIT_US : DELETION_WAIT_US);
+}
+
 /* Write at most RANGES_MAX ranges. Returns whether more may remain. */
 static bool write_some(struct evaluator *e, struct replicator_proposal *all,
                        struct engine_batch *batches)
 {
-    size_t count = 0, written = 0;
-    status st = STATUS_OK;
+    size_t   count = 0, written = 0, remaining = 0;
+    uint64_t now_us = env_mono_us(e->env);
+    status   st = STATUS_OK;
 
+    LIST_FOR_EACH (it, &e->stage.pending)
+        remaining++;
     LIST_FOR_EACH (it, &e->stage.pending) {
         const struct durable_latch *p = CONTAINER_OF(it, struct durable_latch, pending);
         struct replicator_proposal *q = &all[count];
         uint64_t                    leader;
 
-        if (p->carrier != NULL)
+        if ((remaining-- <= PENDING_MAX && !is_due(e, p, now_us)) || p->carrier != NULL)
             continue;
         *q = (struct replicator_proposal){.batch = &batches[count]};
         if (replicator_find(e->replicator, p->key, &q->lease, &leader) != RANGE_HERE)
@@ -216,6 +257,8 @@ static bool write_some(struct evaluator *e, struct replicator_proposal *all,
         if (++count == RANGES_MAX || !st_ok(st))
             break;
     }
+    if (count == 0)
+        return false;
     e->stage.stats.entries += count;
     propose_loaded(e, all, count, st);
     for (size_t i = 0; i < count; i++) {
@@ -226,7 +269,7 @@ static bool write_some(struct evaluator *e, struct replicator_proposal *all,
     return written == RANGES_MAX;
 }
 
-void stage_write_pending(struct evaluator *e)
+void stage_write_due(struct evaluator *e)
 {
     struct replicator_proposal *all;
     struct engine_batch        *batches;
