@@ -246,7 +246,7 @@ is_sound() { linera-admin range check && answers "$1" "select string_agg(v, ' ' 
 }
 
 has_removed() { curl -fsS "http://$(field_of "$1" http)/metrics" | grep -E '^linera_raft_ranges(\{.*\})? 0$'; }
-has_voters() { [ "$(linera-admin range list -F json | jq -c '[.ranges[].nodes | sort] | unique')" = "$1" ]; }
+has_voters() { [ "$(linera-admin range list -F json | jq -c '[.ranges[].replicas | map(select(.type == "voter").node) | sort] | unique')" = "$1" ]; }
 
 @test "a replica that has missed moves does not wait for the nodes that have deleted theirs" {
     five_nodes
