@@ -492,13 +492,13 @@ void load_sum(const struct load *l, const struct range_desc *d, struct load_sum 
     double               reads = 0, writes = 0, bytes = 0;
     struct walk          w;
 
-    *out = (struct load_sum){.idle_us = UINT64_MAX};
+    *out = (struct load_sum){0};
     walk_begin(&w, l, d);
     for (const struct entry *e; (e = walk_next(&w)) != NULL;) {
         double requests = requests_of(e);
 
         count_client(clients, e);
-        out->idle_us = MIN(out->idle_us, e->sample.age_us);
+        out->young_samples += e->sample.age_us < l->window_us / 4;
         lasting_us += e->sample.weight_us;
         if (e->is_thinned)
             continue;

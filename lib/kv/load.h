@@ -86,7 +86,7 @@ struct load_sum {
     uint64_t cpu_us, reads, writes, bytes; /* recent */
     uint64_t samples;                      /* recent; not a rate */
     uint64_t lasting_cpu_us;
-    uint64_t idle_us; /* the age of the newest sample */
+    uint64_t young_samples; /* of the last quarter of the window */
     /* The node that caused most of the recent work, or else of the lasting work; 0: there is no
      * work. Then its percentage of both, and the age of its oldest sample. */
     uint64_t client;

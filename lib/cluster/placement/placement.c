@@ -31,7 +31,7 @@ enum {
     PARTNER_PERCENT = 50,
     PARTNER_POINTS = 20, /* above range.straddle_percent, or the lease might move back */
     PARTNER_LEAD = 3,    /* times this node's pull, or a table that both write would bounce */
-    IDLE_PARTS = 4,      /* window / IDLE_PARTS without a sample: the load has ended */
+    IDLE_PARTS = 16,     /* if fewer of the samples are young, the load has ended */
     TIE_SAMPLES = 8,
     DOUBT_SAMPLES = 3, /* bias towards this node: the first samples of an even load may be skewed */
     TIE_WINDOWS = 2,   /* how long a tie outlasts its evidence */
@@ -453,10 +453,10 @@ struct load_sample *placement_samples(const struct placement *p, struct arena *a
 }
 
 /* Samples count as recent for one window after their load has ended. A move based on them would be
- * useless, and count-based rebalancing would undo it. */
-static bool is_in_use(const struct placement *p, const struct tracked_range *n)
+ * useless, and count-based rebalancing would undo it. A stray request does not revive them. */
+static bool is_in_use(const struct tracked_range *n)
 {
-    return n->sum.idle_us < p->settings.window_us / IDLE_PARTS;
+    return n->sum.young_samples * IDLE_PARTS > n->sum.samples;
 }
 
 /* The node that leads the key, if the key is outside the range and has a replica here; otherwise
@@ -712,7 +712,7 @@ void placement_weigh(struct placement *p, struct tracked_range *n, const struct 
         n->load.client = find_client(p, n, is_family);
     if (!is_family && may_follow_at_once(p, d, s))
         n->load.client = s->latest_client;
-    if (!is_in_use(p, n)) {
+    if (!is_in_use(n)) {
         n->load.partner = 0;
         n->load.client = n->load.client == p->self ? p->self : 0;
     }
