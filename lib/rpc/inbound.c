@@ -1,6 +1,7 @@
 /* Inbound connections. Each is in the pre-authentication list until it has passed the hello, so
  * unidentified peers evict each other and cannot lock a node out. */
 #include "rpc/rpc_internal.h"
+#include "rpc/worker.h"
 
 struct inbound {
     struct list          link; /* in rpc->inbound */
@@ -16,7 +17,7 @@ static void log_refused(struct rpc *r, const struct inbound *g, status st)
     struct log_limit *limit =
         status_code(st) == ST_INSUFFICIENT_PRIVILEGE ? &r->denied_limit : &r->refused_limit;
 
-    if (r->primary != NULL)
+    if (r->primary != NULL && status_code(st) != ST_INSUFFICIENT_PRIVILEGE)
         return;
     metric_add(&g->channel.metrics->refused, 1);
     log_warn_limited(env_log(r->env), limit, "connection of a node refused",
@@ -123,7 +124,7 @@ void inbound_start(struct rpc *r, struct conn *conn)
     struct inbound *g = heap_must_alloc(env_heap(r->env), 1, sizeof *g);
     status          st;
 
-    if (r->preauth.count == RPC_PREAUTH_MAX)
+    if (r->preauth.count == (r->primary != NULL ? RPC_WORKER_INBOUND_MAX / 2 : RPC_PREAUTH_MAX))
         channel_stop(&CONTAINER_OF(preauth_evict(&r->preauth), struct inbound, waiting)->channel);
     preauth_add(&r->preauth, &g->waiting, conn_peer(conn));
     channel_init(&g->channel, r, RPC_CLASS_KV, (struct stream){.conn = conn});

@@ -62,7 +62,7 @@ static status dial_again(struct channel *ch, uint64_t deadline_us)
     ch->stream = fresh;
     if (!ch->open)
         stream_shutdown(&ch->stream);
-    return ask_for_worker(ch, deadline_us);
+    return STATUS_OK;
 }
 
 status secure_connect(struct channel *ch, uint64_t deadline_us)
@@ -73,8 +73,9 @@ status secure_connect(struct channel *ch, uint64_t deadline_us)
     TRY_RETURN(ask_for_worker(ch, deadline_us));
     if (r->tls != NULL)
         st = tls_connect(r->tls, ch->stream.conn, TLS_FOR_NODES, deadline_us);
-    /* A node without certificates closes the connection. */
-    if (status_code(st) == ST_CONNECTION_FAILURE && allows_plain(r, ch->stream.conn)) {
+    /* A node without certificates closes the connection. So does one that has no free worker. */
+    if (status_code(st) == ST_CONNECTION_FAILURE && r->primary == NULL &&
+        allows_plain(r, ch->stream.conn)) {
         st_clear(st);
         st = dial_again(ch, deadline_us);
     }

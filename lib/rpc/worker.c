@@ -1,6 +1,6 @@
 /* Each worker has an instance of struct rpc without a listener or nodes, which mirrors the settings
- * of the store thread's. Failures are not logged: the store thread's own connections report the
- * same causes. */
+ * of the store thread's. Only refused certificates are logged: the store thread's own connections
+ * report the other causes. */
 #include "rpc/worker.h"
 
 #include "env/spans.h"
@@ -23,7 +23,7 @@ struct worker_link {
     bool               is_running, is_up;
     struct fiber      *fiber;   /* NULL until it runs */
     struct channel    *channel; /* NULL until the socket is connected */
-    uint64_t           used_us, retry_us;
+    uint64_t           used_us, answered_us, retry_us;
     unsigned           failures;
 };
 
@@ -322,8 +322,10 @@ status rpc_worker_call(struct rpc_worker *w, uint64_t node_id, const ProtobufCMe
     l->used_us = start_us;
     call_begin(w->own, node_id, &q, &timer);
     st = channel_call(l->channel, &q);
-    if (!st_ok(st) && env_mono_us(env) >= deadline_us)
-        link_stop(l);
+    if (st_ok(st))
+        l->answered_us = env_mono_us(env);
+    else if (env_mono_us(env) >= deadline_us && l->answered_us < start_us)
+        link_stop(l); /* not only this call is slow */
     return call_finish(w->own, &q, &timer, st, start_us, out);
 }
 

@@ -39,7 +39,7 @@ void               rpc_worker_upkeep(struct rpc_worker *w);
 bool rpc_worker_reaches(struct rpc_worker *w, uint64_t node_id);
 
 /* As rpc_call(), but fails with CONNECTION_REFUSED if there is no connection. A call that is not
- * answered by its deadline closes the connection, because the other worker may be blocked. */
+ * answered by its deadline closes the connection, unless others were answered meanwhile. */
 status MAY_YIELD rpc_worker_call(struct rpc_worker *w, uint64_t node_id,
                                  const ProtobufCMessage *request, uint64_t deadline_us,
                                  struct arena *arena, ProtobufCMessage **out) MUST_CHECK;

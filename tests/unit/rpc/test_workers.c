@@ -11,7 +11,7 @@ struct side {
     struct world_node *node;
     struct env        *env;
     struct rpc_worker *rpc;
-    unsigned           served;
+    unsigned           served, slow; /* the number of a call that is served late */
     /* Of the last use. */
     uint64_t           to;
     unsigned           answered;
@@ -30,7 +30,7 @@ static status serve(void *ctx, UNUSED const struct rpc_peer *from, UNUSED const 
 
     assert_ptr_equal(running_worker, s->env);
     s->served++;
-    return STATUS_OK;
+    return s->served == s->slow ? env_sleep_us(s->env, 100 * MS) : STATUS_OK;
 }
 
 static void open_main(UNUSED struct env *env, void *arg)
@@ -188,6 +188,17 @@ static void blocked_worker(UNUSED void **state)
     pair_close(&p);
 }
 
+static void slow_call(UNUSED void **state)
+{
+    static struct pair p;
+
+    pair_open(&p);
+    p.sides[2].slow = 1;
+    assert_int_equal(at_worker(&p, call, 2)->answered, CALLERS - 1);
+    assert_int_equal(at_worker(&p, call, 2)->answered, CALLERS);
+    pair_close(&p);
+}
+
 static void idle_connection(UNUSED void **state)
 {
     static struct pair p;
@@ -247,6 +258,7 @@ int main(void)
         T("a worker serves the calls of a worker, which share writes", calls_share_writes),
         T("a node without workers declines, and keeps its own connection", node_without_workers),
         T("a call to a blocked worker times out, and the connection returns later", blocked_worker),
+        T("one slow call does not close the connection", slow_call),
         T("a connection is closed when it is not used", idle_connection),
         T("expulsion, injected faults and the rule for TLS apply to workers", store_thread_decides),
     };
