@@ -2,21 +2,24 @@
   "Combines a workload, an isolation level and faults into a test. The script `run` starts it."
   (:require [jepsen [checker :as checker] [cli :as cli] [generator :as gen] [tests :as tests]]
             [jepsen.nemesis.combined :as combined]
-            [linera [nodes :as nodes] [workloads :refer [levels workloads]]]))
+            [linera [nodes :as nodes] [owners :as owners] [workloads :as simple :refer [levels]]]))
+
+(def workloads (assoc simple/workloads "owners" owners/workload))
 
 (def all-faults #{:kill :pause :partition :clock})
 
-(defn faults-package [db options]
+(defn faults-package [db options own-packages]
   (let [wanted {:db db :faults (:faults options) :interval 10
                 :kill {:targets [:one :minority :all]} :pause {:targets [:one :minority]}
                 :partition {:targets [:one :majority :majorities-ring]}}]
-    (combined/compose-packages (map #(% wanted) [combined/partition-package combined/db-package nodes/clock-package]))))
+    (combined/compose-packages (concat (map #(% wanted) [combined/partition-package combined/db-package nodes/clock-package])
+                                       own-packages))))
 
 (defn linera-test [options]
   (let [workload ((workloads (:workload options)) options)
         db (nodes/->Nodes)
-        faults (faults-package db options)]
-    (merge tests/noop-test options workload
+        faults (faults-package db options (:packages workload))]
+    (merge tests/noop-test options (dissoc workload :packages)
            {:name (str (:workload options) "-" (:isolation options))
             :remote (nodes/->Namespace nil)
             :db db

@@ -26,18 +26,21 @@
 (defn changes-a-row? [conn & statement]
   (= 1 (:next.jdbc/update-count (first (apply rows conn statement)))))
 
+(defn read-list [conn & statement]
+  (some-> (apply rows conn statement) first :list (str/split #",") (->> (mapv parse-long))))
+
 (defn append-step [conn [f k v]]
   (case f
-    :r [f k (some-> (rows conn "select list from data where id = ?" (id k)) first :list (str/split #",") (->> (mapv parse-long)))]
+    :r [f k (read-list conn "select list from data where id = ?" (id k))]
     :append (do (rows conn "insert into data (id, list) values (?, ?) on conflict (id) do update set list = data.list || ',' || excluded.list"
                       (id k) (str v))
                 [f k v])))
 
 ;; A single statement commits implicitly, which takes other paths in the server.
-(defn append-op [conn {steps :value}]
+(defn append-op [run-step conn {steps :value}]
   {:value (if (next steps)
-            (jdbc/with-transaction [tx conn] (mapv #(append-step tx %) steps))
-            [(append-step conn (first steps))])})
+            (jdbc/with-transaction [tx conn] (mapv #(run-step tx %) steps))
+            [(run-step conn (first steps))])})
 
 (defn register-op [conn {f :f [k v] :value}]
   (case f
@@ -66,13 +69,13 @@
   (try (jdbc/get-connection (str "jdbc:postgresql://" node "/defaultdb?user=jepsen&loginTimeout=3&socketTimeout=10"))
        (catch SQLException e (Thread/sleep 500) (throw e))))
 
-(defrecord Client [operate node ^Connection conn]
+(defrecord Client [create! operate node ^Connection conn]
   client/Client
   (open! [this test node]
     (let [conn (connect node)]
       (.setTransactionIsolation conn (:jdbc (levels (:isolation test))))
       (assoc this :node node :conn conn)))
-  (setup! [_ test] (when (= node (first (:nodes test))) (create-table! conn test)))
+  (setup! [_ test] (when (= node (first (:nodes test))) (create! conn test)))
   ;; After any other error the outcome is unknown, and Jepsen opens a new client.
   (invoke! [_ _ op]
     (try (merge op {:type :ok} (operate conn op))
@@ -83,10 +86,16 @@
   (teardown! [_ _])
   (close! [_ _] (.close conn)))
 
-(defn with-client [operate workload] (assoc workload :client (->Client operate nil nil)))
+(defn with-client
+  ([operate workload] (with-client create-table! operate workload))
+  ([create! operate workload] (assoc workload :client (->Client create! operate nil nil))))
+
+(defn append-test [options more]
+  (append/test (merge {:key-count 10 :max-txn-length 4 :cycle-search-timeout 60000
+                       :consistency-models [(:model (levels (:isolation options)))]}
+                      more)))
 
 (def workloads
-  {"append"   #(with-client append-op (append/test {:key-count 10 :max-txn-length 4 :cycle-search-timeout 60000
-                                                    :consistency-models [(:model (levels (:isolation %)))]}))
+  {"append"   #(with-client (partial append-op append-step) (append-test % {}))
    "register" #(with-client register-op (register/test {:nodes (:nodes %) :per-key-limit 100}))
    "bank"     (fn [_] (with-client bank-op (bank/test)))})
