@@ -367,6 +367,7 @@ status cluster_await_health(const struct cluster *c, uint64_t timeout_us)
                      "the cluster did not recover");
 }
 
+/* A range is listed once for each of its spans. */
 static int count_leases(const struct cluster *c, const cJSON *document)
 {
     int          leases[CLUSTER_NODES_MAX] = {0}, most = -1;
@@ -376,7 +377,8 @@ static int count_leases(const struct cluster *c, const cJSON *document)
     {
         int i = cluster_find(c, number_of(range, "leaseholder"));
 
-        if (i >= 0 && (++leases[i], most < 0 || leases[i] > leases[most]))
+        if (i >= 0 && number_of(range, "span") <= 1 &&
+            (++leases[i], most < 0 || leases[i] > leases[most]))
             most = i;
     }
     return most;

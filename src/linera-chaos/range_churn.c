@@ -162,9 +162,19 @@ static void record(const struct range_churn *r, const struct change *c)
     }
 }
 
+/* The response has an item for each span. Keep only the first of each range. */
 static status list_ranges(const char *address, cJSON **out)
 {
-    return http_call_node(address, "GET", "/api/v1/ranges?limit=1000", NULL, ASK_MS, out);
+    cJSON *list;
+
+    TRY_RETURN(http_call_node(address, "GET", "/api/v1/ranges?limit=1000", NULL, ASK_MS, out));
+    list = cJSON_GetObjectItem(*out, "ranges");
+    for (cJSON *item = list != NULL ? list->child : NULL, *next; item != NULL; item = next) {
+        next = item->next;
+        if (number_in(cJSON_GetObjectItem(item, "span")) > 1)
+            cJSON_Delete(cJSON_DetachItemViaPointer(list, item));
+    }
+    return STATUS_OK;
 }
 
 static status change_once(struct range_churn *r)
