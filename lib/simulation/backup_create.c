@@ -128,6 +128,8 @@ void backups_main(struct env *env, void *drill)
     struct drill            *d = drill;
     const char              *table = tables[env_rand_below(env, ARRAY_LEN(tables))];
 
+    if (table != NULL && d->s->workload == &workload_owners)
+        table = "chaos_owners_0";
     for (; !d->s->load_over; nap(env, PAUSE_US)) {
         bool is_partial = env_rand_below(env, 2) == 0;
 

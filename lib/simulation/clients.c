@@ -1,6 +1,6 @@
 /* The clients: fibers on one machine, each with a connection to some node. */
+#include "simulation/families.h"
 #include "simulation/pg_client.h"
-#include "simulation/simulation_internal.h"
 
 enum {
     TIMEOUT_US = 5 * SECOND_US, /* for each response */
@@ -317,6 +317,8 @@ static void clients_main(struct env *env, void *arg)
         simulation_spawn(env, "client", client_main, &s->clients[i]);
     for (size_t i = first_watcher(s); i < s->client_count; i++, s->clients_left++)
         simulation_spawn(env, "watcher", watcher_main, &s->clients[i]);
+    if (s->workload == &workload_owners)
+        families_begin(s, env);
 }
 
 static void write_line(void *ctx, slice line)

@@ -18,11 +18,11 @@ static const struct {
 
 static bool is_wanted(const struct simulation *s)
 {
-    return hash_u64(s->o.seed) % 3 != 0;
+    return hash_u64(s->o.seed) % 3 != 0 || s->workload == &workload_owners;
 }
 
-/* Few workloads have families of their own. Any list of families must be harmless, so half of these
- * seeds get arbitrary ones. */
+/* Only "owners" has a family of its own. Any list of families must be harmless, so half of the other
+ * eager seeds get arbitrary ones. */
 static void link_main(struct env *env, void *arg)
 {
     struct member *m = arg;
@@ -51,7 +51,7 @@ void eager_begin(struct member *m)
     for (size_t i = 0; i < ARRAY_LEN(settings) && is_wanted(m->s); i++)
         cluster_put_setting(c, settings[i].name, is_over ? settings[i].calm : settings[i].eager,
                             version);
-    if (!is_over && hash_u64(m->s->o.seed) % 3 == 1)
+    if (!is_over && hash_u64(m->s->o.seed) % 3 == 1 && m->s->workload != &workload_owners)
         simulation_spawn(sim_node_env(m->machine), "links", link_main, m);
 }
 

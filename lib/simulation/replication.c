@@ -6,11 +6,12 @@
  * a schema between their writes, so that the stream comes from their statement logs. Others pass a
  * numbered event through an outbox table, of which only inserts are published.
  *
- * With the "vectors" workload, the subscriber copies that workload's table `own` instead. */
-#include "simulation/pg_client.h"
+ * With the workloads "vectors" and "owners", the subscriber copies their tables instead. */
+#include "simulation/actor.h"
+#include "simulation/families.h"
 #include "simulation/schema.h"
 
-enum { WRITERS = 2, ACCOUNTS = 8, PAUSE_MAX_US = 150 * MS, TIMEOUT_US = 8 * SECOND_US };
+enum { WRITERS = 2, ACCOUNTS = 8 };
 /* Less than the simulation waits for its clients, so that a difference is reported as one. */
 enum { CATCH_UP_US = 50 * SECOND_US };
 
@@ -30,59 +31,20 @@ enum { CATCH_UP_US = 50 * SECOND_US };
     "sum(hashtext(o::text)), (select id >= 0 from own order by v <-> '[1,1,1,1]' limit 1)) "       \
     "from own o"
 
-struct actor {
-    struct simulation *s;
-    struct env        *env;
-    const char        *database;
-    struct pg_client  *pg;
+/* Tables that the workload's own clients write. */
+struct workload_tables {
+    const char *names, *create, *contents;
 };
 
-static bool has_vectors(const struct simulation *s)
+/* NULL: the tables and their writers are those of this file. */
+static const struct workload_tables *workload_tables(const struct simulation *s)
 {
-    return s->workload == &workload_vectors;
-}
+    static const struct workload_tables vectors = {"own", VECTOR_OWN_TABLE, VECTOR_CONTENTS};
+    static const struct workload_tables owners = {OWNERS_NAMES, OWNERS_COPIES, OWNERS_CONTENTS};
 
-static unsigned below(const struct actor *x, uint64_t bound)
-{
-    return (unsigned)env_rand_below(x->env, bound);
-}
-
-/* Returns the first value, or "" without one. NULL: the statement may have failed. `expected` has
- * the SQLSTATEs that it may get without a fault. */
-static const char *try_sql(struct actor *x, const char *sql, const char *expected)
-{
-    const char *host = member_name(&x->s->members[below(x, x->s->member_count)]), *sqlstate;
-    status      st = env_sleep_us(x->env, below(x, PAUSE_MAX_US));
-
-    if (st_ok(st) && x->pg == NULL)
-        st = pg_connect_to(x->env, host, SIMULATION_SQL_PORT, x->database, TIMEOUT_US, &x->pg);
-    if (st_ok(st))
-        st = pg_query(x->pg, sql);
-    if (!st_ok(st)) {
-        simulation_say(x->s, "replication, %s: %s -> no answer", x->database, sql);
-        st_clear(st);
-        pg_close(x->pg);
-        x->pg = NULL;
-        return NULL;
-    }
-    sqlstate = pg_sqlstate(x->pg);
-    simulation_say(x->s, "replication, %s: %s -> %s", x->database, sql,
-                   sqlstate != NULL ? pg_message(x->pg) : pg_tag(x->pg));
-    if (sqlstate == NULL || strstr(expected, sqlstate) != NULL)
-        return pg_value(x->pg, 0, 0) != NULL ? pg_value(x->pg, 0, 0) : "";
-    if (!simulation_excuses(x->s, sqlstate, pg_message(x->pg)))
-        simulation_fail(x->s, "unexpected error %s (%s): %s", sqlstate, pg_message(x->pg), sql);
-    return NULL;
-}
-
-/* An earlier attempt may have created the object. */
-static const char *must(struct actor *x, const char *sql)
-{
-    const char *answer;
-
-    while ((answer = try_sql(x, sql, "42P04 42P07 42710")) == NULL)
-        continue;
-    return answer;
+    return s->workload == &workload_vectors  ? &vectors
+           : s->workload == &workload_owners ? &owners
+                                             : NULL;
 }
 
 /* ---- writers ---- */
@@ -107,15 +69,16 @@ static void put_logged_transfer(const struct actor *x, unsigned from, unsigned t
                "update r_accounts set rank = -1 - rank; update r_accounts set rank = -rank %% %d; "
                "update r_accounts set balance = balance + %u where id = %u; "
                "insert into r_ledger values (%u, %u)",
-               from, amount, amount, from, changes[below(x, ARRAY_LEN(changes))], ACCOUNTS, amount,
-               to, to, amount);
+               from, amount, amount, from, changes[actor_below(x, ARRAY_LEN(changes))], ACCOUNTS,
+               amount, to, to, amount);
 }
 
 /* Returns whether it is a logged transfer. */
 static bool put_write(const struct actor *x, struct buf *sql)
 {
-    unsigned from = below(x, ACCOUNTS), to = (from + 1 + below(x, ACCOUNTS - 1)) % ACCOUNTS;
-    unsigned amount = 1 + below(x, 1000), choice = below(x, 40);
+    unsigned from = actor_below(x, ACCOUNTS),
+             to = (from + 1 + actor_below(x, ACCOUNTS - 1)) % ACCOUNTS;
+    unsigned amount = 1 + actor_below(x, 1000), choice = actor_below(x, 40);
 
     if (choice == 0)
         buf_printf(sql,
@@ -166,8 +129,8 @@ static void writer_main(struct env *env, void *simulation)
 
         /* RESTORE TABLE may lack the history, or be superseded by the other writer's. */
         const char *done =
-            try_sql(&x, buf_cstr(&sql),
-                    sql.data[0] == 'r' ? "22023 42P01 55000 55P03" : "40001 40P01 55P03");
+            actor_try(&x, buf_cstr(&sql),
+                      sql.data[0] == 'r' ? "22023 42P01 55000 55P03" : "40001 40P01 55P03");
 
         x.s->result->logged_commits += done != NULL && pg_sqlstate(x.pg) == NULL && is_logged;
     }
@@ -180,7 +143,7 @@ static void writer_main(struct env *env, void *simulation)
 /* False: the subscription cannot continue. */
 static bool check_copy(struct actor *x, bool *is_copied)
 {
-    const char *answer = try_sql(x, STATE, "");
+    const char *answer = actor_try(x, STATE, "");
 
     if (answer != NULL && strstr(answer, "cannot read from logical replication slot") != NULL) {
         if (!x->s->had_full_disk)
@@ -192,9 +155,9 @@ static bool check_copy(struct actor *x, bool *is_copied)
         return false;
     }
     if (!*is_copied) {
-        answer = try_sql(x, "select bool_and(srsubstate = 'r') from pg_subscription_rel", "");
+        answer = actor_try(x, "select bool_and(srsubstate = 'r') from pg_subscription_rel", "");
         *is_copied = answer != NULL && strcmp(answer, "t") == 0;
-    } else if (!has_vectors(x->s) && (answer = try_sql(x, WRONG_SUMS, "")) != NULL) {
+    } else if (workload_tables(x->s) == NULL && (answer = actor_try(x, WRONG_SUMS, "")) != NULL) {
         x->s->result->copy_checks++;
         if (strcmp(answer, "0") != 0)
             simulation_fail(x->s, "the subscriber's sums are wrong");
@@ -204,26 +167,28 @@ static bool check_copy(struct actor *x, bool *is_copied)
 
 static void await_equal(struct actor *copy, bool *is_copied)
 {
-    struct actor source = {copy->s, copy->env, "postgres", NULL};
-    const char  *contents = has_vectors(copy->s) ? VECTOR_CONTENTS : CONTENTS;
-    uint64_t     deadline_us = env_deadline(copy->env, CATCH_UP_US);
+    struct actor                  source = {copy->s, copy->env, "postgres", NULL};
+    const struct workload_tables *own = workload_tables(copy->s);
+    const char                   *contents = own != NULL ? own->contents : CONTENTS;
+    uint64_t                      deadline_us = env_deadline(copy->env, CATCH_UP_US);
 
     while (check_copy(copy, is_copied)) {
-        const char *expected = must(&source, contents);
+        const char *expected = actor_must(&source, contents);
 
-        if (strcmp(expected, must(copy, contents)) == 0) {
+        if (strcmp(expected, actor_must(copy, contents)) == 0) {
             copy->s->result->is_copy_equal = true;
             break;
         }
         if (env_mono_us(copy->env) > deadline_us)
-            simulation_fail(copy->s, "the subscriber's tables differ; it is %s", must(copy, STATE));
+            simulation_fail(copy->s, "the subscriber's tables differ; it is %s",
+                            actor_must(copy, STATE));
     }
     pg_close(source.pg);
 }
 
 static bool has_writers(const struct simulation *s)
 {
-    return has_vectors(s) ? s->clients_left > 1 : s->replication_writers > 0;
+    return workload_tables(s) != NULL ? s->clients_left > 1 : s->replication_writers > 0;
 }
 
 static void subscriber_main(struct env *env, void *simulation)
@@ -231,17 +196,17 @@ static void subscriber_main(struct env *env, void *simulation)
     struct actor x = {simulation, env, "copy", NULL};
     bool         is_copied = false;
 
-    st_clear(
-        env_sleep_us(env, below(&x, x.s->o.load_us / 4))); /* the first copy meets faults too */
-    (void)must(&x, "alter subscription s enable");
+    st_clear(env_sleep_us(
+        env, actor_below(&x, x.s->o.load_us / 4))); /* the first copy meets faults too */
+    (void)actor_must(&x, "alter subscription s enable");
     while (has_writers(x.s) && check_copy(&x, &is_copied))
-        if (below(&x, 40) == 0)
-            (void)must(&x, "alter subscription s disable; alter subscription s enable");
+        if (actor_below(&x, 40) == 0)
+            (void)actor_must(&x, "alter subscription s disable; alter subscription s enable");
     while (has_writers(x.s))
-        st_clear(env_sleep_us(env, PAUSE_MAX_US));
+        st_clear(env_sleep_us(env, ACTOR_PAUSE_MAX_US));
     await_equal(&x, &is_copied);
-    (void)must(&x, "drop subscription if exists s");
-    while (strcmp(must(&x, "select count(*) from pg_replication_slots"), "0") != 0)
+    (void)actor_must(&x, "drop subscription if exists s");
+    while (strcmp(actor_must(&x, "select count(*) from pg_replication_slots"), "0") != 0)
         continue;
     pg_close(x.pg);
     x.s->clients_left--;
@@ -266,9 +231,10 @@ void replication_begin(struct simulation *s, struct env *env)
     struct actor           source = {s, env, "postgres", NULL}, copy = {s, env, "copy", NULL};
     struct allowed_sources hosts = replication_sources();
     SCOPED(buf) struct buf sql = {.heap = env_heap(env)};
+    const struct workload_tables *own = workload_tables(s);
 
-    if (has_vectors(s))
-        buf_printf(&sql, "create publication p for table own; create publication o");
+    if (own != NULL)
+        buf_printf(&sql, "create publication p for table %s; create publication o", own->names);
     else
         buf_printf(&sql,
                    "%s; insert into r_accounts select i, 0, i from generate_series(0, %d) i; "
@@ -276,20 +242,20 @@ void replication_begin(struct simulation *s, struct env *env)
                    "create publication p for table r_accounts, r_ledger, r_notes, r_events; "
                    "create publication o for table r_outbox with (publish = 'insert')",
                    tables, ACCOUNTS - 1);
-    (void)must(&source, buf_cstr(&sql));
-    (void)must(&source, "select pg_create_logical_replication_slot('s', 'pgoutput')");
-    (void)must(&source, "create database copy");
+    (void)actor_must(&source, buf_cstr(&sql));
+    (void)actor_must(&source, "select pg_create_logical_replication_slot('s', 'pgoutput')");
+    (void)actor_must(&source, "create database copy");
     buf_reset(&sql);
     buf_printf(&sql, "%s; create subscription s connection 'connect_timeout=2 host=",
-               has_vectors(s) ? VECTOR_OWN_TABLE : tables);
-    for (size_t i = 0, first = below(&copy, hosts.count); i < hosts.count; i++)
+               own != NULL ? own->create : tables);
+    for (size_t i = 0, first = actor_below(&copy, hosts.count); i < hosts.count; i++)
         buf_printf(&sql, "%s%s", i > 0 ? "," : "", hosts.items[(first + i) % hosts.count]);
     buf_printf(&sql, "' publication p, o with (create_slot = off, enabled = off, binary = %u)",
-               below(&copy, 2));
-    (void)must(&copy, buf_cstr(&sql));
+               actor_below(&copy, 2));
+    (void)actor_must(&copy, buf_cstr(&sql));
     pg_close(source.pg);
     pg_close(copy.pg);
-    for (; !has_vectors(s) && s->replication_writers < WRITERS; s->replication_writers++)
+    for (; own == NULL && s->replication_writers < WRITERS; s->replication_writers++)
         simulation_spawn(env, "replication writer", writer_main, s);
     simulation_spawn(env, "replication subscriber", subscriber_main, s);
 }

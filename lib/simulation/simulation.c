@@ -10,6 +10,7 @@
 #include "check/check.h"
 #include "simulation/backup.h"
 #include "simulation/eager_placement.h"
+#include "simulation/families.h"
 
 enum {
     FOUND_US = 30 * SECOND_US, /* limit for bootstrapping the cluster */
@@ -128,7 +129,7 @@ static bool await_last_reads(struct simulation *s)
 static bool read_and_verify(struct simulation *s)
 {
     if (!await_replicas(s) || !verify_placement(s, 2 * (uint64_t)HEAL_US) ||
-        (s->changes_schemas && !verify_schema(s)))
+        ((s->changes_schemas || s->workload == &workload_owners) && !verify_schema(s)))
         return false;
     clients_read_all(s);
     return await_last_reads(s) && (s->workload != &workload_vectors || verify_vectors(s)) &&
@@ -271,6 +272,7 @@ static void set_defaults(struct simulation *s, const struct simulation_options *
     s->replicates |= s->workload == &workload_vectors && o->seed % 3 == 1;
     if (s->workload == NULL)
         s->workload = workload_find(s->o.workload);
+    s->replicates |= families_replicate(s);
     if ((s->o.faults & 1u << SIMULATION_PLACEMENT) != 0 && s->workload->read != NULL)
         s->client_count += o->topology->region_count;
 }
@@ -290,6 +292,8 @@ static void sum_up_vectors(const struct simulation *s)
 static void sum_up(struct simulation *s)
 {
     struct simulation_result *r = s->result;
+    unsigned long long        restores =
+        r->exercised[EXERCISE_WITH_KEY] + r->exercised[EXERCISE_WITHOUT_KEY];
 
     r->hash = sim_trace_hash(s->sim);
     r->us = sim_now_us(s->sim);
@@ -304,16 +308,20 @@ static void sum_up(struct simulation *s)
         sum_up_vectors(s);
         return;
     }
-    if (s->drill != NULL) {
+    if (s->workload == &workload_backup) {
         buf_printf(s->report, "%zu nodes, backup: %llu restores compared, %llu faults, %.0f s\n",
-                   s->o.nodes,
-                   (unsigned long long)(r->exercised[EXERCISE_WITH_KEY] +
-                                        r->exercised[EXERCISE_WITHOUT_KEY]),
+                   s->o.nodes, restores,
                    (unsigned long long)(r->faults + r->exercised[EXERCISE_STORE_FAULT]),
                    (double)r->us / SECOND_US);
         return;
     }
-    if (s->replicates)
+    if (s->workload == &workload_owners)
+        families_report(s);
+    if (s->drill != NULL)
+        buf_printf(s->report, "%llu restores compared, ", restores);
+    if (families_replicate(s))
+        buf_printf(s->report, "subscriber %s, ", r->is_copy_equal ? "equal" : "not compared");
+    else if (s->replicates)
         buf_printf(s->report, "%llu checks of the subscriber, %s, ",
                    (unsigned long long)r->copy_checks, r->is_copy_equal ? "equal" : "not compared");
     if (s->o.result_cache)
@@ -343,9 +351,10 @@ void simulation_init(struct simulation *s, const struct simulation_options *opti
     umap_init(&s->leaders, NULL);
     umap_init(&s->holders, NULL);
     umap_init(&s->changes, NULL);
+    umap_init(&s->seen_ranges, NULL);
     s->oracle = oracle_new(members_stores, s);
     set_defaults(s, options);
-    if (s->workload == &workload_backup)
+    if (s->workload == &workload_backup || families_back_up(s))
         drill_start(s);
     for (size_t i = 0; i < s->o.nodes; i++)
         member_add(s);
@@ -360,6 +369,7 @@ void simulation_deinit(struct simulation *s)
     umap_deinit(&s->leaders);
     umap_deinit(&s->holders);
     umap_deinit(&s->changes);
+    umap_deinit(&s->seen_ranges);
     buf_deinit(&s->history);
     buf_deinit(&s->placement.why);
     arena_free(s->arena);

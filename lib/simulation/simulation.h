@@ -171,6 +171,14 @@ struct simulation_vectors {
     uint64_t schema_changes, purges, audits;
 };
 
+/* What has happened in the "owners" workload. */
+struct simulation_families {
+    uint64_t members; /* the most that a node's list has had */
+    /* Of ranges that have several spans, and keys of a member. */
+    uint64_t splits, merges, replica_changes, lease_changes;
+    uint64_t schema_changes, undos, zone_changes; /* that began after a family was found */
+};
+
 struct simulation_result {
     bool        failed;                    /* a check failed; see `report` */
     uint64_t    hash;                      /* of all events: the same for the same seed */
@@ -190,8 +198,9 @@ struct simulation_result {
     bool        is_copy_equal;  /* at the end; false also if a full disk has invalidated the slot */
     uint64_t    exercised[EXERCISE_COUNT];
 
-    struct simulation_feeds   feeds;
-    struct simulation_vectors vectors;
+    struct simulation_feeds    feeds;
+    struct simulation_vectors  vectors;
+    struct simulation_families families;
 };
 
 /* Whether the cluster's retention window may become 0. That starts an erasure, which takes

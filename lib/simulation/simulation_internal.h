@@ -104,9 +104,10 @@ struct simulation {
     size_t splits;
     size_t wrong; /* number of failures */
 
-    struct umap leaders; /* range and term -> the member that led it */
-    struct umap holders; /* range -> the member that had its lease at the last check */
-    struct umap changes; /* range and generation of the transitional configurations seen */
+    struct umap leaders;     /* range and term -> the member that led it */
+    struct umap holders;     /* range -> the member that had its lease at the last check */
+    struct umap changes;     /* range and generation of the transitional configurations seen */
+    struct umap seen_ranges; /* range -> its last state, for families.c */
     unsigned    sides[SIMULATION_NODES_MAX]; /* for the upcoming partition; see cut_sides() */
     uint64_t    verified_us;
     uint64_t    verify_every_us; /* 0: the default */

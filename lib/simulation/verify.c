@@ -6,7 +6,7 @@
 #include "kv/store/inspect.h"
 #include "range/replica/store.h"
 #include "rpc/rpc.h"
-#include "simulation/simulation_internal.h"
+#include "simulation/families.h"
 #include "txn/txn.h"
 
 enum {
@@ -56,6 +56,8 @@ static void verify_leader(void *member, const struct range_desc *d, uint64_t ter
     if (has_lease) {
         verify_lease(m, d->id);
         placement_check_range(m->s, d);
+        if (m->s->workload == &workload_owners)
+            families_on_range(m, d);
     }
     verify_term(m, d->id, term);
     nemesis_on_range(m->s, m, d);

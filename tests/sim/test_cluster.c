@@ -58,19 +58,12 @@ static void routines(void **state)
     }
 }
 
-static void count_families(void *count, const char *line, size_t size)
-{
-    static const char mark[] = "recording families";
-
-    *(size_t *)count += memmem(line, size, mark, sizeof mark - 1) != NULL;
-    if (getenv("LINERA_TRACE") != NULL)
-        trace(NULL, line, size);
-}
-
+/* One seed alone may miss an event. */
 static void families(void **state)
 {
-    unsigned long long from, to;
-    size_t             records = 0;
+    unsigned long long         from, to, count = 0;
+    struct simulation_families sum = {0};
+    uint64_t                   restores = 0, subscribers = 0;
 
     (void)state;
     for (test_seed_range(&from, &to, short_or_full(3, 12)); test_at_seed(from, to); from++) {
@@ -78,15 +71,29 @@ static void families(void **state)
         struct simulation_options o = {.seed = from,
                                        .faults = ALL_FAULTS,
                                        .workload = "owners",
-                                       .trace = count_families,
-                                       .trace_ctx = &records};
+                                       .trace = getenv("LINERA_TRACE") != NULL ? trace : NULL};
         struct simulation_result  r;
 
         simulation_run(&o, &report, NULL, &r);
         if (r.failed)
             fail_seed(from, "%s", buf_cstr(&report));
+        count++;
+        sum.splits += r.families.splits;
+        sum.merges += r.families.merges;
+        sum.replica_changes += r.families.replica_changes;
+        sum.lease_changes += r.families.lease_changes;
+        sum.schema_changes += r.families.schema_changes;
+        sum.undos += r.families.undos;
+        sum.zone_changes += r.families.zone_changes;
+        restores += r.exercised[EXERCISE_WITH_KEY] + r.exercised[EXERCISE_WITHOUT_KEY];
+        subscribers += r.is_copy_equal;
     }
-    assert_int_not_equal(records, 0);
+    if (count >= 3)
+        assert_true(sum.splits > 0 && sum.merges > 0 && sum.lease_changes > 0);
+    if (count >= 12) {
+        assert_true(sum.replica_changes > 0 && restores > 0 && subscribers > 0);
+        assert_true(sum.schema_changes > 0 && sum.undos > 0 && sum.zone_changes > 0);
+    }
 }
 
 /* Seeds that once found a bug. A seed's run changes with the code, so they are weak regression

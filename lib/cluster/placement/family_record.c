@@ -72,6 +72,11 @@ void placement_link_any(struct placement *p)
         links->found[links->count++] = (struct load_link){uses.at[0].head, uses.at[1].head};
 }
 
+const struct families *placement_families(const struct placement *p)
+{
+    return &p->families;
+}
+
 static status has_rows(struct txn *t, struct kv_span span, bool *out)
 {
     struct txn_scan    scan = {.start = span.start, .end = span.end, .limit_hint = 1};

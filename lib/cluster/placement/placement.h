@@ -14,6 +14,7 @@
 #include "cluster/zones/zone_map.h"
 #include "range/replica/store.h"
 
+struct families;
 struct kv;
 struct placement;
 struct zones;
@@ -79,6 +80,9 @@ struct allocator_input placement_survey(struct placement *p);
 
 /* For simulations: link the indexes of two random samples, as if transactions had shown it. */
 void placement_link_any(struct placement *p);
+
+/* For simulations: this node's copy of the list (families.h). Valid until the caller yields. */
+const struct families *placement_families(const struct placement *p);
 
 /* Serve a reservation request. The response is in `a`. */
 Cluster__ReservationAnswer *placement_consider(struct placement *p, struct arena *a,
