@@ -18,3 +18,7 @@ setup() {
 }
 
 @test "loads by files survive kills, and reach slots and the archive" { "$ROOT/tests/diff/lifecycle" --loads 3 --operations 40 --seed 4001 3>&-; }
+
+@test "tables in families and in row caches survive the other operations" {
+    "$ROOT/tests/diff/lifecycle" --families 2 --operations 100 --seed 5001 3>&-
+}

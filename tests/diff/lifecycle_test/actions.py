@@ -1,5 +1,6 @@
 """What a step can do. An action skips its step if an earlier step that it needs is missing."""
 import collections
+import itertools
 import json
 import re
 import time
@@ -36,6 +37,9 @@ CATALOGS = [
 ]
 
 RECOVERY_JOBS = "select count(*) from linera_catalog.jobs where kind = 'recovery'"
+
+LOAD_SECONDS = 15
+EAGER_ALLOCATOR = {"range.load_window_ms": 300, "range.busy_cpu_us": 1000, "range.split_by_load": 2}
 
 RestorePoint = collections.namedtuple("RestorePoint", "position time backup")
 
@@ -282,6 +286,43 @@ class Actions(Replication):
     def change_range(self, verb, number, *options):
         ranges = self.cluster.node().ranges()
         self._range(verb, ranges[number % len(ranges)]["id"], *options)
+
+    def _repeat_at_all_nodes(self, what, send, is_done):
+        """Call send(session) for a session of each node, until is_done(). A timeout is only counted, because some knobs prevent the goal."""
+        self.cluster.start_node()
+        end = time.monotonic() + LOAD_SECONDS
+        while not (has_succeeded := is_done()) and time.monotonic() < end:
+            for self.cluster.session in list(range(len(self.cluster.nodes))) * 10:
+                send(self.cluster.session)
+        self.cluster.counts[what + " timed out" * (not has_succeeded)] += 1
+
+    def spread_family(self, *tables):
+        """Each node's session uses its own values of k, in all the tables."""
+        turns = itertools.count()
+
+        def send(session):
+            k = 1 + session + 3 * (next(turns) % 2)
+            self.write("; ".join(f"delete from {t} where k = {k} and id = {k}; insert into {t} (id, k) values ({k}, {k})" for t in tables))
+
+        def is_spread():
+            """One of these ranges has only the keys around the family."""
+            spans = [r for r in self.cluster.node().ranges() if r["spans"] > 1 and (r["table"] or "").endswith("." + tables[0])]
+            return len({r["id"] for r in spans}) > 3
+
+        for name, value in EAGER_ALLOCATOR.items():
+            self._admin("settings", "set", name, value)
+        self._repeat_at_all_nodes("families spread", send, is_spread)
+        for name in EAGER_ALLOCATOR:
+            self._admin("settings", "reset", name)
+
+    def fill_row_caches(self, table):
+        def cached_reads():
+            return sum(node.metric("linera_row_cache_reads_total") for node in self.cluster.nodes)
+
+        self.cluster.start_node()
+        before = cached_reads()
+        self._repeat_at_all_nodes("row caches filled", lambda _: self.query(f"begin; select * from {table} where id = 1; commit"),
+                                  lambda: cached_reads() > before + 10)
 
     def purge(self, table):
         """Every node flushes and compacts the table, which loses its history."""

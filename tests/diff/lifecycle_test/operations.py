@@ -18,12 +18,12 @@ def operation(weight, interrupt=0):
     return register
 
 
-def workload(g, length, recoveries, loads):
+def workload(g, length, recoveries, loads, families):
     """The steps of a round. Each round scales the weights differently, so that rare operations are frequent in some rounds."""
     weights = [weight * g.pick(0.3, 1, 1, 3) for weight in WEIGHTS.values()]
     aging = [report, report, idle, report] * g.randrange(3)     # most rounds start with settled data
     operations = g.choices(list(WEIGHTS), weights, k=length)
-    for requested in [recover] * recoveries + [bulk_load] * loads:
+    for requested in [recover] * recoveries + [bulk_load] * loads + [family, cached_table] * families:
         operations.insert(g.randrange(length), requested)
     for chosen in [mark, *aging, *operations]:
         while len(g.table_names()) < TABLES:
@@ -349,6 +349,31 @@ def change_ranges(g):
     split = "split", g.choice(t.partitions or [t.name]), g.randint(0, t.last_id)
     node_ids = [node.addresses["node"] for node in g.actions.cluster.nodes]
     yield g.pick(split, split, ("change_range", "merge", g.randrange(99)), ("change_range", "lease", g.randrange(99), "--to", g.choice(node_ids)))
+
+
+def family(g):
+    """Runs only on request. Two further tables form a family that spreads, and later operations change them like any others."""
+    names = g.name("t"), g.name("t")
+    for t in names:
+        yield "ddl", f"create table {t} (id int not null, k int not null, {g.name('c')} {g.type()}, primary key (k, id))"
+        yield "ddl", f"create index {g.name('i')} on {t} (k, id desc)"
+        yield "write", f"insert into {t} (id, k) select i, i % {KINDS} from generate_series(1, {g.rows}) i"
+    yield "spread_family", *names
+    g.focus = g.choice(names)
+    for _ in range(6):
+        yield from g.pick(query, write, transaction, create_index, alter_column, reindex_table, change_ranges, restore_table)(g)
+
+
+def cached_table(g):
+    """Runs only on request. A table changes while it is in row caches, and every node must see that."""
+    t = g.name("t")
+    yield "ddl", f"create table {t} (id int primary key, k int not null, {g.name('c')} {g.type()})"
+    yield "write", f"insert into {t} {g.new_rows(g.table(t), 1, 200)}"
+    yield "fill_row_caches", t
+    for _ in range(4):
+        g.focus = t
+        yield from g.pick(write, write, transaction, reload, add_column, change_ranges)(g)
+        yield from [("query", f"select * from {t} where {g.id_range(g.table(t))} order by id")] * 4
 
 
 @operation(0.6)
