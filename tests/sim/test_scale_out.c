@@ -157,7 +157,7 @@ static void run_clients(uint64_t us, uint64_t step_us)
 
 struct counts {
     uint64_t committed, messages, proposals, changes;
-    size_t   leaseholders; /* nodes */
+    size_t   leases, most_leases, leaseholders;
 };
 
 static uint64_t metric_in(const char *text, const char *name)
@@ -183,6 +183,8 @@ static struct counts count(void)
         c.messages += metric_in(buf_cstr(&text), "linera_rpc_messages_sent_total");
         c.proposals += metric_in(buf_cstr(&text), "linera_raft_proposals_total");
         c.changes += stats.conf_changes + stats.leases;
+        c.leases += store_lease_count(node_store(n));
+        c.most_leases = MAX(c.most_leases, store_lease_count(node_store(n)));
         c.leaseholders += store_lease_count(node_store(n)) > 0;
     }
     return c;
@@ -207,7 +209,7 @@ static void open_world(const struct workload *workload, size_t nodes)
     assert_in_range(nodes, 3, NODES_MAX);
     w = (struct world){.workload = workload, .nodes = 3};
     w.lab = lab_open(&o, &w.report);
-    lab_verify_every(w.lab, 100 * MS);
+    lab_verify_every(w.lab, nodes * 20 * MS); /* a check asks all nodes about all ranges */
     while (w.nodes < nodes)
         w.nodes = lab_add_node(w.lab);
     for (size_t i = 1; i <= nodes; i++) {
@@ -249,6 +251,10 @@ static int settle(void)
         to = count();
         calm = 3 * to.leaseholders >= 2 * w.nodes && to.changes - from.changes <= w.nodes ? calm + 1
                                                                                           : 0;
+        if (getenv("LINERA_NODES") != NULL)
+            print_message("%d s: %zu nodes have %zu leases, one of them %zu; %d changes\n",
+                          seconds + PERIOD_S, to.leaseholders, to.leases, to.most_leases,
+                          (int)(to.changes - from.changes));
         from = to;
     }
     return seconds;
