@@ -30,6 +30,20 @@
     X(BATCH_RESPONSE_SIZE, 2 << 20, 64, 4096)                                                      \
     /* In a larger cluster, a gateway reports only to the stores that it uses. */                  \
     X(FULL_MESH_NODES_MAX, 32, 1, 4)                                                               \
+    /* The memory of a row cache, in bytes. */                                                     \
+    X(ROW_CACHE_SIZE_MAX, 32 << 20, 2048, 256 << 10)                                               \
+    /* The row cache leaves out an index with more stored bytes. */                                \
+    X(CACHED_INDEX_SIZE_MAX, 8 << 20, 2048, 1 << 20)                                               \
+    /* It caches an index that has so many reads per second for each of its ranges. */             \
+    X(CACHE_READS_PER_PIECE, 10, 1, 4)                                                             \
+    /* Rows that it loads with one request. */                                                     \
+    X(CACHE_FILL_ROWS, 2048, 1, 32)                                                                \
+    /* Rows that one write evicts. */                                                              \
+    X(CACHE_BLOCK_ROWS, 64, 1, 8)                                                                  \
+    /* Transactions that link two indexes if all of them use one value in both. */                 \
+    X(LINK_UNANIMOUS_TRIALS, 12, 2, 6)                                                             \
+    /* Values that a link needs. Unrelated columns with fewer values may agree by chance. */       \
+    X(LINK_VALUES_MIN, 3, 1, 2)                                                                    \
     /* A worker's scan of so many rows gets a snapshot of its own. */                              \
     X(WORKER_SNAPSHOT_ROWS_MIN, 512, 2, 32)                                                        \
     /* A worker gets a short direct route, although the store thread is counting the reads. */     \

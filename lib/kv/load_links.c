@@ -3,13 +3,12 @@
 #include "base/assert.h"
 #include "base/hmap.h"
 #include "base/keyenc.h"
+#include "kv/knobs.h"
 
 enum {
     VALUE_MARKER = 2, /* before a value in a secondary index */
     TRIALS = 32,      /* transactions by which a pair is judged */
     SAME_MIN = 24,
-    UNANIMOUS_TRIALS = 12, /* suffice if all of them agree */
-    VALUES_MIN = 3,        /* two unrelated columns with fewer values may agree by chance */
 };
 
 slice key_first_value(slice key)
@@ -67,8 +66,9 @@ static void add_pair(struct load_links *l, uint64_t id, const struct index_use *
         p->values |= UINT64_C(1) << x->value % 64;
     }
     p->together++;
-    is_linked = __builtin_popcountll(p->values) >= VALUES_MIN &&
-                p->same >= (p->same == p->together ? UNANIMOUS_TRIALS : SAME_MIN);
+    is_linked = (p->same == p->together ? KNOB_REACHED(p->same, LINK_UNANIMOUS_TRIALS)
+                                        : p->same >= SAME_MIN) &&
+                KNOB_REACHED((size_t)__builtin_popcountll(p->values), LINK_VALUES_MIN);
     if (!is_linked && p->together < TRIALS)
         return;
     if (is_linked && l->count < LINKS_MAX)

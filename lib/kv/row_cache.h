@@ -23,12 +23,17 @@
 #ifndef LINERA_KV_ROW_CACHE_H
 #define LINERA_KV_ROW_CACHE_H
 
+#include "base/account.h"
 #include "kv/options.h"
 
 struct kv;
 
 /* Call right after kv_open(), on all nodes of a cluster or on none. Does not yield. */
 status kv_start_row_cache(struct kv *kv) MUST_CHECK;
+
+/* Charge the cached rows to `pool`, and keep them below a sixteenth of its limit. The pool belongs
+ * to the store thread. NULL releases the charge, before the pool is destroyed. */
+void kv_account_row_cache(struct kv *kv, struct mem_account *pool);
 
 /* The number of reads and refreshed spans that this node has served from its cache. */
 uint64_t kv_row_cache_reads(const struct kv *kv);

@@ -28,6 +28,7 @@
 #include "hlc/hlc.h"
 #include "node/workers.h"
 #include "kv/kv.h"
+#include "kv/row_cache.h"
 #include "range/replicator.h"
 #include "range/replica/store.h"
 #include "login/login.h"
@@ -211,6 +212,8 @@ void node_stop(struct node *n, uint64_t grace_us)
     fiber_stop(n->index_watcher);
     subscriber_stop(n->subscriber);
     backups_close(n->backups);
+    if (n->sql != NULL)
+        kv_account_row_cache(n->kv, NULL);
     sql_server_free(n->sql);
     n->sql = NULL; /* the upkeep fiber is still running */
     tracer_stop(n->tracer);

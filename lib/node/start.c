@@ -711,6 +711,7 @@ static status start_sql(struct node *n)
         o.sql_memory = env_memory_size() / 4;
     TRY_RETURN(temp_dir_ready(n, a, &o.temp_dir));
     TRY_RETURN(sql_server_new(n->env, n->catalog, n->txns, &o, &n->sql));
+    kv_account_row_cache(n->kv, sql_server_background(n->sql)->account);
     TRY_RETURN(migrate_catalog(n));
     result_cache_register_metrics(sql_server_result_cache(n->sql), n->metrics);
     if (p.has_workers)

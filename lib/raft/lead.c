@@ -1,9 +1,8 @@
 /* Leadership: progress of the followers, the commit index, what is sent to each follower, and the
  * lease. */
+#include "raft/knobs.h"
 #include "raft/quorum.h"
 #include "raft/raft_internal.h"
-
-enum { SERIES_STEADY = 4 };
 
 /* ---- members ---- */
 
@@ -282,7 +281,7 @@ uint64_t raft_propose(struct raft *r, uint64_t term, uint8_t type, slice data)
         (type == RAFT_ENTRY_CONF && !may_change_conf(r)) || !raft_tail_push(r, &e))
         return 0;
     r->lead->uncommitted += data.size;
-    r->lead->series += r->lead->series < SERIES_STEADY;
+    r->lead->series += r->lead->series < KNOB(SERIES_STEADY);
     r->lead->ticks_expecting = r->retry_ticks;
     return e.index;
 }
@@ -494,7 +493,8 @@ static void tick_peer(struct raft *r, struct progress *p)
     if (p->is_owed || until_value(r, p) == 0) {
         if (++p->ticks >= raft_retry_ticks(r, p->id))
             retry(p);
-    } else if (p->commit_sent < raft_lead_commit(r) && r->lead->series < SERIES_STEADY) {
+    } else if (p->commit_sent < raft_lead_commit(r) &&
+               !KNOB_REACHED(r->lead->series, SERIES_STEADY)) {
         p->ping = true; /* in a steady series, the next entry carries the commit index */
     }
 }

@@ -649,6 +649,28 @@ static void caches_serve_all_nodes(UNUSED void **state)
     assert_null(violation(&w));
 }
 
+/* The pool of node 2 is too small for any row. */
+static void caches_fit_their_pools(UNUSED void **state)
+{
+    static struct world w;
+    struct mem_account  small, large;
+
+    w = (struct world){
+        .read_pause_us = 10 * MS, .write_pause_us = 1000 * (uint64_t)SECOND_US, .has_caches = true};
+    mem_account_init(&small, NULL, "node", 64);
+    mem_account_init(&large, NULL, "node", 1 << 20);
+    start(&w, 1);
+    kv_account_row_cache(w.kv[2], &small);
+    kv_account_row_cache(w.kv[3], &large);
+    (void)sim_run_us(w.c.sim, WARM_UP_US);
+    assert_int_equal(kv_row_cache_reads(w.kv[2]), 0);
+    assert_int_equal(small.used, 0);
+    assert_true(kv_row_cache_reads(w.kv[3]) > 0 && large.used > 0);
+    kv_account_row_cache(w.kv[3], NULL);
+    assert_int_equal(large.used, 0);
+    sim_free(w.c.sim);
+}
+
 struct timed_write {
     struct world *w;
     uint64_t      took_us;
@@ -892,6 +914,8 @@ int main(void)
         T("row caches do not delay other indexes when a lease moves", caches_delay_no_other_index),
         T("row caches also serve workers, which then read nothing directly", caches_serve_workers),
         T("row caches leave out an index with frequent writes", caches_avoid_writes),
+        T("a row cache is charged to its node's memory, and stays within its share",
+          caches_fit_their_pools),
         T("planted bugs of row caches are noticed", planted_in_caches),
     };
 

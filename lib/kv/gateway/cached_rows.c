@@ -1,9 +1,10 @@
 #include "kv/gateway/cached_rows.h"
 
 #include "base/assert.h"
+#include "kv/knobs.h"
 #include "range/keys.h"
 
-enum { BLOCK_ROWS = 64, BLOCK_SIZE = 8 << 10 }; /* a write evicts one block */
+enum { BLOCK_SIZE = 8 << 10 }; /* a write evicts one block */
 
 /* Its value follows its key. */
 struct cached_row {
@@ -131,9 +132,9 @@ bool cached_rows_find_missing(const struct cached_rows *r, struct kv_span *out)
 
 static size_t rows_of_next_block(const struct kv_row *rows, size_t count)
 {
-    size_t taken = 0;
+    size_t taken = 0, most = KNOB_CAP(count, CACHE_BLOCK_ROWS);
 
-    for (size_t size = 0; taken < MIN(count, (size_t)BLOCK_ROWS) && size < BLOCK_SIZE; taken++)
+    for (size_t size = 0; taken < most && size < BLOCK_SIZE; taken++)
         size += rows[taken].key.size + rows[taken].value.size;
     return taken;
 }

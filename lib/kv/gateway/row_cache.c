@@ -9,6 +9,7 @@
 #include "kv/gateway/cached_rows.h"
 #include "kv/gateway/kv_route.h"
 #include "kv/gateway/row_cache_internal.h"
+#include "kv/knobs.h"
 #include "kv/util/fan_out.h"
 #include "range/keys.h"
 #include "rpc/distance.h"
@@ -20,17 +21,14 @@ enum {
     SLOTS = 256,
     INDEXES_MAX = 64,
     PIECES_MAX = 32,
-    INDEX_SIZE_MAX = 8 << 20,  /* stored bytes */
-    CACHE_SIZE_MAX = 32 << 20, /* bytes of memory */
-    FILL_ROWS = 2048,
+    POOL_DIVISOR = 16, /* the cache may take this part of the pool's limit */
     FILL_SIZE = 128 << 10,
     TRIAL_US = SECOND_US,
     REVIEW_US = 4 * SECOND_US,
     RENEWALS_PER_LEASE = 3,
     BACKOFF_US = 2 * SECOND_US,
     BACKOFF_DOUBLINGS_MAX = 5,
-    /* An index is worth caching with these reads per second: for each piece, and for its size. */
-    READS_PER_PIECE = 10,
+    /* An index is worth caching if it has a read per second for so many of its bytes. */
     BYTES_PER_READ = 256 << 10,
     /* A write calls every gateway that caches it, and waits for the leases after a failover. */
     WRITES_PER_SECOND_MAX = 2,
@@ -72,19 +70,29 @@ struct slot {
 };
 
 struct row_cache {
-    struct slot   slots[SLOTS];
-    size_t        index_count;
-    size_t        size;   /* of all cached rows */
-    struct umap   leases; /* struct piece, by lease id */
-    struct fiber *poller; /* NULL: the cache has stopped */
+    struct slot         slots[SLOTS];
+    size_t              index_count;
+    size_t              size;   /* of all cached rows */
+    struct umap         leases; /* struct piece, by lease id */
+    struct fiber       *poller; /* NULL: the cache has stopped */
+    struct mem_account *pool;   /* is charged with `size`; may be NULL */
 };
 
 /* ---- pieces ---- */
 
 static void note_size(struct kv *kv, size_t before, size_t after)
 {
+    mem_account_charge(kv->row_cache->pool, after);
+    mem_account_release(kv->row_cache->pool, before);
     kv->row_cache->size += after - before;
     metric_set(&kv->follower_metrics.cache_size, (int64_t)kv->row_cache->size);
+}
+
+/* Whether the cache has too little memory for `size` bytes. */
+static bool exceeds_memory(const struct row_cache *c, uint64_t size)
+{
+    return KNOB_EXCEEDED(size, ROW_CACHE_SIZE_MAX) ||
+           (c->pool != NULL && c->pool->limit != 0 && size > c->pool->limit / POOL_DIVISOR);
 }
 
 /* The grantor is not notified: its side of the lease expires. */
@@ -213,7 +221,9 @@ static bool MAY_YIELD cover_gaps(struct cached_index *x)
             next = next->next;
         else if ((p = find_piece(x, (struct kv_span){from, end}, next)) == NULL)
             return false;
-        x->is_unfit |= x->piece_count > PIECES_MAX || stored_size(x) > INDEX_SIZE_MAX;
+        x->is_unfit |= x->piece_count > PIECES_MAX ||
+                       KNOB_EXCEEDED(stored_size(x), CACHED_INDEX_SIZE_MAX) ||
+                       exceeds_memory(x->kv->row_cache, stored_size(x));
         if (x->is_unfit)
             return false;
         from = p->span.end;
@@ -294,7 +304,7 @@ static bool MAY_YIELD fill(struct cached_index *x, struct piece *p)
     m.span = &keys;
     m.at = &at;
     m.with_ts = true;
-    m.rows_max = FILL_ROWS;
+    m.rows_max = (uint32_t)KNOB(CACHE_FILL_ROWS);
     m.bytes_max = FILL_SIZE;
     ask_init(&q, scan.start, a);
     q.request.of_case = KV__REQUEST__OF_SCAN;
@@ -307,9 +317,10 @@ static bool MAY_YIELD fill(struct cached_index *x, struct piece *p)
         (p->invalidations != invalidations &&
          !row_cache_has_bug(&kv->options, ROW_CACHE_BUG_STALE_FILL)))
         return false;
+    (void)KNOB_HIT(CACHE_FILL_ROWS, scan.ended == KV_SCAN_LIMIT);
     cached_rows_fill(&p->rows, &scan, at.ts);
     note_size(kv, size, p->rows.size);
-    x->is_unfit |= kv->row_cache->size > CACHE_SIZE_MAX;
+    x->is_unfit |= exceeds_memory(kv->row_cache, kv->row_cache->size);
     return !x->is_unfit;
 }
 
@@ -337,7 +348,8 @@ static void MAY_YIELD keep_listed(struct cached_index *x)
 
 static bool pays(const struct cached_index *x, uint64_t elapsed_us)
 {
-    uint64_t wanted = MAX(x->piece_count * READS_PER_PIECE, stored_size(x) / BYTES_PER_READ);
+    uint64_t wanted =
+        MAX(x->piece_count * KNOB(CACHE_READS_PER_PIECE), stored_size(x) / BYTES_PER_READ);
 
     if (x->kv->options.eager_read_leases)
         return x->reads > 0;
@@ -400,6 +412,8 @@ static void index_main(struct env *env, void *arg)
         if (x->is_chosen)
             keep_listed(x);
         fill_pieces(x, next_us);
+        if (x->is_unfit)
+            break;
         if ((now_us = env_mono_us(env)) < next_us)
             st_clear(env_sleep_us(env, next_us - now_us));
     }
@@ -478,7 +492,7 @@ static void note_demand(struct kv *kv, slice key)
         s->since_us = now_us;
         s->demand = 0;
     }
-    if ((++s->demand >= 2 * READS_PER_PIECE || kv->options.eager_read_leases) &&
+    if ((KNOB_REACHED(++s->demand / 2, CACHE_READS_PER_PIECE) || kv->options.eager_read_leases) &&
         kv->row_cache->index_count < INDEXES_MAX && rpc_has_version(kv->options.rpc, RPC_VERSION_6))
         begin_index(kv, s, key_group(key), now_us);
 }
@@ -611,6 +625,17 @@ status kv_start_row_cache(struct kv *kv)
     env_cond_init(&kv->cache_list_wanted);
     local_start_caches(kv->store);
     return env_spawn_service(kv->env, "kv cache list", cache_list_main, kv, &kv->row_cache->poller);
+}
+
+void kv_account_row_cache(struct kv *kv, struct mem_account *pool)
+{
+    struct row_cache *c = kv->row_cache;
+
+    if (c == NULL)
+        return;
+    mem_account_release(c->pool, c->size);
+    c->pool = pool;
+    mem_account_charge(c->pool, c->size);
 }
 
 uint64_t kv_row_cache_reads(const struct kv *kv)

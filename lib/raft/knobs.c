@@ -1,0 +1,3 @@
+#include "raft/knobs.h"
+
+RAFT_KNOBS(KNOB_DEFINE)
