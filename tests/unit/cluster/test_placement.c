@@ -470,9 +470,12 @@ static void family_follows_clients(void **state)
         control_node_restart(&s.w->nodes[node]);
     }
     await(&s, 30, "GET /ready", "200 {");
-    set(&s, "load_window_ms", 100);
-    pass(&s, 36);
+    /* An hour with the default settings, or as many short windows. */
+    set(&s, "busy_cpu_us", 100000);
+    set(&s, "load_window_ms", short_or_full(100, 10000));
+    pass(&s, short_or_full(36, 3600));
     set(&s, "load_window_ms", 1000);
+    set(&s, "busy_cpu_us", 2000);
     assert_int_equal(ranges_of(&s, "till_pkey"), splits);
     start_clients(&s, 0, 10, sell_at_home);
     pass(&s, 6);
