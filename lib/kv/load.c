@@ -434,7 +434,7 @@ static const struct entry *walk_next(struct walk *w)
 
 struct client {
     uint64_t node_id, recent_us, lasting_us, age_us;
-    uint64_t latest_samples;
+    uint64_t latest_samples, latest_us;
     double   latest_requests;
 };
 
@@ -456,6 +456,7 @@ static void count_client(struct client *clients, const struct entry *e)
         c->lasting_us += s->weight_us;
         c->age_us = MAX(c->age_us, s->age_us);
         c->latest_samples += e->is_latest;
+        c->latest_us += e->is_latest ? s->weight_us : 0;
         c->latest_requests += e->is_latest ? requests_of(e) : 0;
         return;
     }
@@ -466,18 +467,21 @@ static uint64_t per_second(double amount, uint64_t us)
     return (uint64_t)(amount * 1e6 / (double)us + 0.5);
 }
 
-/* Requests are counted instead of work, so that a large scan does not outweigh other clients. */
+/* Requests are counted, so that a large scan does not outweigh other clients. The node needs most of
+ * the work too, or the rules that weigh work would take the lease away again. */
 static void find_latest_client(const struct load *l, const struct client *clients,
                                struct load_sum *out)
 {
     const struct client *first = clients;
     double               all = 0;
+    uint64_t             all_us = 0;
 
     for (const struct client *c = clients; c < clients + CLIENTS_MAX; c++) {
         all += c->latest_requests;
+        all_us += c->latest_us;
         first = c->latest_requests > first->latest_requests ? c : first;
     }
-    if (first->latest_samples < LATEST_SAMPLES_MIN ||
+    if (first->latest_samples < LATEST_SAMPLES_MIN || 2 * first->latest_us < all_us ||
         100 * first->latest_requests < LATEST_PERCENT * all)
         return;
     out->latest_client = first->node_id;

@@ -35,7 +35,7 @@ uint64_t gauge_fit_load(const struct gauge_fit *f, uint64_t work_us, uint64_t us
     mean_us = f->cpu / f->count;
     by_work_us =
         mean_us + MIN(f->cpu / f->work, (double)SCALE_MAX) * ((double)work_us - f->work / f->count);
-    weight = MIN(mean_us / CORE_US, 1.0);
+    weight = MIN(mean_us, (double)SATURATED_US) / CORE_US; /* the mean is blended too */
     return (uint64_t)((1 - weight) * (double)used_us + weight * MAX(by_work_us, 0.0));
 }
 

@@ -12,6 +12,7 @@ enum {
     RETRY_US = 100 * 1000,
     RELEASE_US = 1000 * 1000,
     TASKS_AT_ONCE = 4, /* of one kind */
+    FAR_ABOVE_MEANS = 3,
     RANGES_AT_ONCE = 1000,
     CHECKS_AT_ONCE = 256, /* then the queue pauses for PAUSE_US */
     PAUSE_US = 10 * 1000,
@@ -30,6 +31,7 @@ struct task {
     struct allocator_decision decision;
     enum split_merge_action   split_merge;
     uint64_t                  calm_until_us; /* the slot moves no further load until then */
+    bool allows_others; /* its move is reserved, and leaves the node far above the mean */
 };
 
 struct repair {
@@ -92,6 +94,18 @@ static bool needs_reservation(const struct placement *p, const struct allocator_
     return p->is_active && !is_urgent(d);
 }
 
+static bool sheds_lease(const struct allocator_decision *d)
+{
+    return d->move.lease && d->move.motive == MOTIVE_LOAD;
+}
+
+static bool is_far_above(struct placement *p)
+{
+    const struct allocator_node *self = placement_node(p, p->self);
+
+    return self != NULL && self->cpu_us > FAR_ABOVE_MEANS * p->policy.mean_cpu_us;
+}
+
 static bool try_move(struct task *t)
 {
     struct placement                *p = t->r->p;
@@ -105,10 +119,13 @@ static bool try_move(struct task *t)
         n->move_us = env_deadline(p->env, placement_tick_us(p));
         return false;
     }
+    t->allows_others = sheds_lease(d) && is_far_above(p);
+    if (t->allows_others)
+        wake(t->r);
     log_debug(env_log(p->env), "moving a replica or lease", kv_u64("range", n->id),
               kv_u64("from", d->from), kv_u64("to", d->to), kv_str("because", d->reason));
     st = move_range(p, n, d);
-    if (d->move.cpu_us > p->policy.busy_cpu_us / 100)
+    if (d->move.cpu_us > p->policy.busy_cpu_us / 100 && !t->allows_others)
         t->calm_until_us = env_deadline(p->env, placement_tick_us(p) / 2);
     if (st_ok(st))
         return true;
@@ -172,6 +189,7 @@ static void start_task(struct task *t, struct tracked_range *n, const struct all
     end_task(t);
     t->decision = *d;
     t->split_merge = split_merge;
+    t->allows_others = false;
     st = env_spawn(p->env, "placement", task_main, t, &t->fiber);
     if (!st_ok(st)) { /* the next check retries */
         t->fiber = NULL;
@@ -194,10 +212,10 @@ static bool is_free(const struct task *t)
 
 /* A move of load must show in the statistics before the next one is chosen. Copies of idle ranges
  * mostly wait for round trips, so they run concurrently, like repairs. So do moves to clients,
- * which depend on no statistics. */
+ * which depend on no statistics, and those of a node that no error of estimate could empty. */
 static bool excludes_others(const struct task *t)
 {
-    if (list_of(t) == QUEUE_REPAIRS || is_free(t))
+    if (list_of(t) == QUEUE_REPAIRS || is_free(t) || t->allows_others)
         return false;
     if (t->split_merge == SPLIT_MERGE_NONE && t->decision.move.motive == MOTIVE_CLIENTS)
         return false;
@@ -240,11 +258,6 @@ static bool knows_nodes_of(const struct repair *r, const struct range_desc *d)
 static enum queue_list kind_of(const struct allocator_decision *d)
 {
     return d->move.replica ? QUEUE_REPLICAS : QUEUE_LEASES;
-}
-
-static bool sheds_lease(const struct allocator_decision *d)
-{
-    return d->move.lease && d->move.motive == MOTIVE_LOAD;
 }
 
 static void consider_hottest(struct repair *r, const struct tracked_range *n)
@@ -457,6 +470,7 @@ static void judge_trial(struct repair *r)
         tried_ranges_clear(&p->tried);
     if (verdict != TRIAL_UNDO)
         return;
+    p->is_strained = false;
     stop_undoing(r);
     r->undone = p->tried;
     p->tried.count = 0;

@@ -12,7 +12,7 @@
 struct trial {
     bool             is_open;
     struct gauge_fit before; /* the first step */
-    uint64_t         stepped_us;
+    uint64_t         opened_us, stepped_us;
     uint64_t         paused_until_us;
 };
 

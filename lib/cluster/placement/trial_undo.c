@@ -19,7 +19,7 @@ void placement_note_step(struct placement *p, const struct range_desc *before)
 {
     struct tried_ranges *tried = &p->tried;
 
-    if (!p->trial.is_open && allocator_is_full(&p->policy))
+    if (!p->trial.is_open && (allocator_is_full(&p->policy) || placement_is_paused(p)))
         return;
     trial_step(&p->trial, &p->gauge.cluster, env_mono_us(p->env));
     for (size_t i = 0; i < tried->count; i++) {
@@ -61,11 +61,14 @@ static status merge_parts(const struct range_check *l, struct kv_span span)
     return STATUS_OK;
 }
 
+/* The requests are those of an operator, but must not hold the range in place. */
 static status restore(const struct range_check *l)
 {
     RANGE_FOR_EACH_SPAN (span, &l->d)
         TRY_RETURN(merge_parts(l, span));
-    return ranges_transfer_lease(l->ranges, l->d.id, l->p->self);
+    TRY_RETURN(ranges_transfer_lease(l->ranges, l->d.id, l->p->self));
+    placement_track(l->p, l->d.id)->manual_us = 0;
+    return STATUS_OK;
 }
 
 void placement_undo_trial(struct placement *p, struct ranges *ranges, struct txn_system *txns,
@@ -78,6 +81,8 @@ void placement_undo_trial(struct placement *p, struct ranges *ranges, struct txn
         struct range_check l = {.p = p, .ranges = ranges, .txns = txns, .a = a, .d = *tried->at[i]};
         status             st;
 
+        if (p->policy.pinned != 0 || placement_is_manual(p, placement_track(p, l.d.id)))
+            continue;
         events_add(cluster_events(p->o.cluster), EVENT_PROBLEM, p->self, l.d.id,
                    "spreading its load has lowered throughput to %u %%, and is undone", percent);
         st = restore(&l);

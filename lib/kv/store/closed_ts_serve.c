@@ -56,17 +56,16 @@ static hlc_ts MAY_YIELD take_top(struct kv_store *store)
     return top;
 }
 
-/* The limit is sent to all nodes. It is omitted while the next round would still be in time, so
- * short transactions cause no such messages. */
+/* The limit is sent to all nodes, so it is omitted for transactions that are shorter than a round.
+ * The next round is then still in time, with a margin for clock skew. */
 static hlc_ts closing_limit(const struct kv_store *store)
 {
     const struct kv_options *o = &store->options;
     hlc_ts                   limit = gateway_lowest_commit(store->gateway);
 
-    if (limit != 0 && age_us(store, limit) + o->closed_round_us * 3 / 2 + rpc_farthest_us(o->rpc) <
-                          o->closed_lag_us)
-        return 0;
-    return limit;
+    return limit != 0 && age_us(store, limit) + rpc_farthest_us(o->rpc) < o->closed_round_us
+               ? 0
+               : limit;
 }
 
 /* False: no other node takes part. */

@@ -820,9 +820,9 @@ static status install(struct store *s, struct incoming *i)
 
     if (i->repairs)
         TRY_RETURN(await_index(s, i));
-    TRY_RETURN(env_mutex_lock(s->env, &s->snapshots->installing, 0));
     if (i->builder != NULL)
         file_await_compactions(s);
+    TRY_RETURN(env_mutex_lock(s->env, &s->snapshots->installing, 0));
     st = i->repairs ? repair_locked(s, i) : install_locked(s, i);
     env_mutex_unlock(s->env, &s->snapshots->installing);
     return st;
