@@ -180,7 +180,8 @@ static uint64_t known_leader(struct kv *kv, slice key)
 /* Stop waiting for a node that no longer leads: it may be frozen or partitioned, and the timeouts
  * of locks and commits are long. A local replica learns of the new leader much earlier. Without
  * one, heartbeats show that a distant node has failed. But only its response tells that a commit
- * may be sent again, and a node that has transferred its lease responds soon. */
+ * may be sent again, and a node that has transferred its lease responds soon. Its heartbeats end
+ * if it has lost its replica too, and the new leader may then be too new to know the outcome. */
 static bool should_abandon(void *ctx)
 {
     const struct destination *e = ctx;
@@ -190,7 +191,8 @@ static bool should_abandon(void *ctx)
         return kv_health(e->kv, e->node) == PEER_SILENT;
     if (leader == 0)
         return rpc_is_suspected(e->kv->options.rpc, e->node);
-    return leader != e->node && !(e->is_commit && kv_health(e->kv, e->node) == PEER_ALIVE);
+    return leader != e->node && (!e->is_commit || kv_health(e->kv, e->node) == PEER_SILENT ||
+                                 rpc_is_suspected(e->kv->options.rpc, e->node));
 }
 
 status ask_node(struct kv *kv, struct kv_txn *t, struct ask *q, uint64_t node, uint64_t timeout_us)
