@@ -19,7 +19,8 @@
  * range further from its rule. The remaining rules are *improvements* (balance.c,
  * docs/design/08-cluster.md):
  * 5. The lease moves to the node that leases are pinned to, or else away from an outlier.
- * 6. Replicas spread over failure domains, and then gather in one copyset (copysets.h).
+ * 6. Replicas spread over failure domains, and then gather in one copyset (copysets.h). An
+ *    overloaded node first tries rules 7 and 8.
  * 7. The lease follows its clients, or else the ranges that it is used with.
  * 8. An overloaded node sheds leases, then replicas.
  * 9. Replicas leave nodes that have fuller disks or more writes than others.

@@ -603,6 +603,7 @@ void balance_decide(const struct allocator_input *in, struct allocator_decision 
 {
     const struct allocator_policy *p = &in->policy;
     const char                    *bond;
+    bool                           is_overloaded;
 
     out->why_replicas = out->why_lease = "the leaseholder is leaving the cluster";
     if (find_node(in, in->leaseholder) == NULL)
@@ -620,7 +621,9 @@ void balance_decide(const struct allocator_input *in, struct allocator_decision 
             "unless the setting range.hold_ms is changed";
         return;
     }
-    if (p->balance && (spread_domains(in, out) || gather_replicas(in, out)))
+    /* A range that is about to be shed would be gathered in the wrong copyset. */
+    is_overloaded = p->balance_load && allocator_is_overloaded(p, find_node(in, in->leaseholder));
+    if (p->balance && (spread_domains(in, out) || (!is_overloaded && gather_replicas(in, out))))
         return;
     if (p->has_slow_disks) {
         out->why_replicas = out->why_lease = "balancing is paused while most disks are very slow";
@@ -633,6 +636,6 @@ void balance_decide(const struct allocator_input *in, struct allocator_decision 
     if ((p->pinned == 0 && follow(in, out)) ||
         (p->balance_load && shed_load(in, bond == NULL, out)))
         return;
-    if (p->balance)
+    if (p->balance && !(is_overloaded && !awaits_split(in) && gather_replicas(in, out)))
         even_out(in, bond == NULL, out);
 }
