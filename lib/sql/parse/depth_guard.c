@@ -77,10 +77,13 @@ static bool is_of_condition(const struct token *t)
 /* Chains of AND and of OR are one list each in the tree, two levels at most: OR over AND. */
 static void count_token(struct level *l, const struct token *t)
 {
-    bool is_and = token_is_word(t, "and");
+    bool is_and;
 
-    if (is_constant(t))
+    if (t->kind != TOKEN_WORD && t->kind != TOKEN_BAD) {
+        l->condition += !is_constant(t);
         return;
+    }
+    is_and = token_is_word(t, "and");
     if (token_is_word(t, "union") || token_is_word(t, "intersect") || token_is_word(t, "except")) {
         l->set_operators++;
     } else if (is_and && l->between) {

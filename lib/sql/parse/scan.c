@@ -332,7 +332,7 @@ void sql_blank_comments_in_strings(char *text, size_t size)
     struct sql_scanner s;
     struct token       t;
 
-    if (memmem(text, size, "--", 2) == NULL)
+    if (strstr(text, "--") == NULL) /* much faster than memmem() for two bytes */
         return;
     sql_scanner_init(&s, slice_make(text, size), true);
     s.writable = text;

@@ -40,7 +40,7 @@ void sql_scanner_init(struct sql_scanner *s, slice text, bool standard_strings);
 void sql_scanner_next(struct sql_scanner *s, struct token *out);
 
 /* Replace the comments between the parts of each continued string by spaces. PostgreSQL allows them
- * there, and libpg_query does not. */
+ * there, and libpg_query does not. `text` must be NUL-terminated. */
 void sql_blank_comments_in_strings(char *text, size_t size);
 
 /* Whether a letter, digit or $ directly follows the last token. */

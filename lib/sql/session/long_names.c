@@ -31,8 +31,10 @@ static void tell(struct sql_context *c, const struct token *t)
 
 status session_note_long_names(struct sql_session *s, slice text)
 {
+    enum { TOKENS_PER_CHECK = 64 };
     struct sql_scanner scanner;
     struct token       t;
+    size_t             count = 0;
 
     if (text.size <= TOKEN_NAME_SIZE_MAX)
         return STATUS_OK;
@@ -41,7 +43,8 @@ status session_note_long_names(struct sql_session *s, slice text)
         sql_scanner_next(&scanner, &t);
         if (token_is_long_name(&t))
             tell(&s->context, &t);
-        TRY_RETURN(sql_maybe_yield(&s->context));
+        if (++count % TOKENS_PER_CHECK == 0)
+            TRY_RETURN(sql_maybe_yield(&s->context));
     } while (t.kind != TOKEN_END && t.kind != TOKEN_BAD);
     return STATUS_OK;
 }
