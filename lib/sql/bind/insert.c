@@ -1,4 +1,5 @@
 #include "sql/bind/expressions/indirection.h"
+#include "sql/bind/literal_casts.h"
 
 struct insert {
     const PgQuery__InsertStmt *n;
@@ -8,6 +9,7 @@ struct insert {
     const PgQuery__ResTarget **parts; /* NULL: the whole column is given, not a[1] or a.f */
     int                       *locations;
     struct expr              **values; /* for each given column, NULL: its default */
+    struct literal_casts *casts; /* for each given column of several rows; NULL: none are folded */
 };
 
 static bool overrides(const struct insert *in, PgQuery__OverridingKind kind)
@@ -233,6 +235,8 @@ static status bind_values_row_item(struct scope *s, struct scope *inner, struct 
                    ? bind_assigned_part(s, in->columns[i], in->parts[i], NULL, NULL, out)
                    : bind_target_default(s, in->columns[i], out);
     TRY_RETURN(bind_value_at(inner, row, i, &e));
+    if (in->casts != NULL && in->parts[i] == NULL && row->nodes[i]->node_case == NODE(A_CONST))
+        return literal_casts_assign(inner, &in->casts[i], in->columns[i], e, out);
     return fit_value(inner, in, i, e, out);
 }
 
@@ -317,6 +321,8 @@ static status bind_many_rows(struct scope *s, struct insert *in, const PgQuery__
         TRY_RETURN(expand_row(inner, n->values_lists[r]->list, &rows[r]));
     TRY_RETURN(match_row(s, in, rows));
     t = values_of(s, in, n->n_values_lists);
+    if (literal_casts_suit(s))
+        in->casts = ARENA_ARRAY(s->b->a, struct literal_casts, in->count);
     for (size_t r = 0; r < n->n_values_lists; r++) {
         const struct values_row *row = &rows[r];
 

@@ -138,6 +138,11 @@ static status values_row(struct values_op *o, size_t row, size_t at)
         struct eval      **e = &o->cells[row * columns + i];
         const struct expr *x = o->op.node->values.rows[row][i];
 
+        if (x->kind == EXPR_CONST) {
+            o->raw.columns[i].values[at] = x->constant.value;
+            o->raw.columns[i].nulls[at] = x->constant.is_null;
+            continue;
+        }
         if (*e == NULL) {
             TRY_RETURN(eval_compile(&o->op.x->eval, x, e));
             o->is_volatile |= !expr_is_stable(x);

@@ -9,6 +9,7 @@
 #include "sql/parse/byte_escapes.h"
 #include "sql/parse/grammar.h"
 #include "sql/parse/depth_guard.h"
+#include "sql/parse/literal_rows.h"
 #include "sql/parse/normalise.h"
 #include "sql/parse/own_syntax.h"
 #include "sql/parse/respell.h"
@@ -23,6 +24,7 @@
 
 /* One or two thousand tokens, which take a few milliseconds to parse. */
 enum { LARGE_TEXT = 4096 };
+enum { LITERAL_ROWS_TEXT = 512 };    /* a shorter text has too few rows for literal_rows.h */
 enum { REPEAT_SIZE_MAX = 64 << 10 }; /* a longer statement is always parsed */
 
 enum shape_state { SHAPE_SEEN, SHAPE_FITS, SHAPE_DOES_NOT_FIT };
@@ -195,8 +197,10 @@ static status call_library(struct arena *a, enum grammar grammar, slice copy,
 static status make_tree(struct arena *a, enum grammar grammar, slice copy,
                         PgQuery__ParseResult **tree)
 {
-    status st = call_library(a, grammar, copy, tree);
+    status st = STATUS_OK;
 
+    if (copy.size < LITERAL_ROWS_TEXT || !literal_rows_parse(a, grammar, copy, call_library, tree))
+        st = call_library(a, grammar, copy, tree);
     if (status_code(st) == ST_SYNTAX_ERROR)
         st = own_syntax_parse(a, grammar, copy, call_library, st, tree);
     return st_ok(st) ? stray_params_refuse(*tree, copy) : st;
