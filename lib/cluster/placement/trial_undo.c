@@ -41,7 +41,14 @@ void tried_ranges_clear(struct tried_ranges *tried)
         heap_free(tried->at[--tried->count]);
 }
 
-/* Other nodes may have split the parts further. An operator's split stays. */
+static bool is_held(struct placement *p, uint64_t range_id)
+{
+    const struct tracked_range *n = umap_get(&p->tracked, range_id);
+
+    return n != NULL && placement_is_manual(p, n);
+}
+
+/* Other nodes may have split the parts further. What an operator has split or moved stays. */
 static status merge_parts(const struct range_check *l, struct kv_span span)
 {
     struct range_state *parts;
@@ -53,7 +60,7 @@ static status merge_parts(const struct range_check *l, struct kv_span span)
         bool               is_for_load = false;
 
         part.d = x->desc;
-        if (part.d.id != l->d.id && is_part_of(&part.d, &l->d))
+        if (part.d.id != l->d.id && is_part_of(&part.d, &l->d) && !is_held(l->p, part.d.id))
             TRY_RETURN(range_id_is_for_load(l->txns, part.d.id, &is_for_load));
         if (is_for_load)
             TRY_RETURN(split_merge_into(&part, l->d.id));
@@ -81,7 +88,7 @@ void placement_undo_trial(struct placement *p, struct ranges *ranges, struct txn
         struct range_check l = {.p = p, .ranges = ranges, .txns = txns, .a = a, .d = *tried->at[i]};
         status             st;
 
-        if (p->policy.pinned != 0 || placement_is_manual(p, placement_track(p, l.d.id)))
+        if (p->policy.pinned != 0 || is_held(p, l.d.id))
             continue;
         events_add(cluster_events(p->o.cluster), EVENT_PROBLEM, p->self, l.d.id,
                    "spreading its load has lowered throughput to %u %%, and is undone", percent);
