@@ -290,6 +290,34 @@ static void sheds(void **state)
     expect(&s, ALLOCATOR_NOTHING, 0, 0);
 }
 
+/* Node 2 is overloaded, and node 4 has the least load. */
+static void scenario_busy_follower(struct scenario *s, uint64_t mean_us)
+{
+    scenario_overload(s);
+    s->nodes[0].cpu_us = s->nodes[2].cpu_us = mean_us;
+    s->nodes[1].cpu_us = mean_us + 250000;
+    s->nodes[3].cpu_us = mean_us - 250000;
+    s->nodes[1].strained = true;
+    s->in.load.replica_cpu_us = 50000;
+    allocator_survey(&s->in.policy, s->nodes, 4);
+    assert_true(allocator_is_overloaded(&s->in.policy, &s->nodes[1]));
+}
+
+static void full_cluster_sheds_only_leases(void **state)
+{
+    struct scenario s;
+
+    (void)state;
+    scenario_busy_follower(&s, 500000);
+    expect(&s, ALLOCATOR_CHANGE_REPLICAS, 2, 4);
+    scenario_busy_follower(&s, 700000);
+    assert_true(allocator_is_full(&s.in.policy));
+    expect(&s, ALLOCATOR_NOTHING, 0, 0);
+    s.in.leaseholder = 2;
+    s.range.replicas[2].node_id = 4;
+    expect(&s, ALLOCATOR_MOVE_LEASE, 2, 4);
+}
+
 static void does_not_wander(void **state)
 {
     struct scenario s;
@@ -732,6 +760,8 @@ int main(void)
         T("a replica leaves a failure domain that has another one", leaves_domain),
         T("voters share a machine only if no other machine can take one", separates_machines),
         T("an overloaded node gives a lease to a node that it does not overload", sheds),
+        T("in a full cluster, an overloaded node sheds leases but no replicas",
+          full_cluster_sheds_only_leases),
         T("a range that is most of an overload does not wander from node to node", does_not_wander),
         T("a node a little above the mean keeps its only lease", keeps_last_lease),
         T("a host is full when the workers leave about one core", host_fills),

@@ -187,6 +187,50 @@ static void ranges_spread_within_copysets(UNUSED void **state)
     check_placement(110);
 }
 
+/* The first node from `id` on, in the same region, that is no neighbor of node 1. */
+static uint64_t non_neighbor(uint64_t id)
+{
+    while (copysets_are_neighbors(model.copysets, 1, id))
+        id += 3;
+    return id;
+}
+
+static void expect_move(const struct allocator_input *in, enum allocator_action action,
+                        enum allocator_motive motive)
+{
+    struct allocator_decision d = allocator_decide(in);
+
+    assert_int_equal(d.action, action);
+    assert_int_equal(d.move.motive, motive);
+}
+
+static void shedding_precedes_gathering(UNUSED void **state)
+{
+    struct range_desc      range = {.id = 1, .replica_count = 3, .replicas = {{.node_id = 1}}};
+    struct allocator_input in = {
+        .range = &range,
+        .leaseholder = 1,
+        .nodes = model.nodes,
+        .node_count = 100,
+        .policy = {.balance = true, .balance_load = true, .busy_cpu_us = 100000},
+        .load.lease_cpu_us = 50000};
+
+    add_nodes(in.node_count, 3);
+    in.copysets = model.copysets;
+    range.replicas[1].node_id = non_neighbor(2);
+    range.replicas[2].node_id = non_neighbor(3);
+    for (size_t i = 0; i < model.count; i++)
+        model.nodes[i].cpu_us = i == 0 ? 500000 : 100000;
+    allocator_survey(&in.policy, model.nodes, model.count);
+    expect_move(&in, ALLOCATOR_CHANGE_REPLICAS, MOTIVE_DOMAINS);
+    model.nodes[0].strained = true;
+    expect_move(&in, ALLOCATOR_MOVE_LEASE, MOTIVE_LOAD);
+    in.load.lease_cpu_us = 450000; /* too much for any node, so the range awaits a split */
+    assert_int_equal(allocator_decide(&in).action, ALLOCATOR_NOTHING);
+    in.load.lease_cpu_us = 100; /* too little to be shed */
+    expect_move(&in, ALLOCATOR_CHANGE_REPLICAS, MOTIVE_DOMAINS);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -194,6 +238,8 @@ int main(void)
         TF("replacing a node changes only the copysets near it", changes_are_local, NULL, reset),
         TF("ranges spread evenly within copysets, as nodes fail and join",
            ranges_spread_within_copysets, NULL, reset),
+        TF("an overloaded node gathers only the ranges that it will neither shed nor split",
+           shedding_precedes_gathering, NULL, reset),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -5,6 +5,7 @@
 
 #include "kv/store/eval/eval_internal.h"
 #include "kv/util/hash.h"
+#include "kv/forwarding.h"
 #include "kv/read_lease.h"
 #include "kv/store/inspect.h"
 #include "kv/store/kv_store.h"
@@ -221,6 +222,14 @@ static void add_main(struct env *env, void *arg)
     (void)env;
     assert_st_ok(store_change_replicas(m->from->store, RANGE_FIRST,
                                        &(struct replica_change){.add = &m->to, .add_count = 1}));
+}
+
+static void replace_main(UNUSED struct env *env, void *arg)
+{
+    const struct move *m = arg;
+
+    assert_st_ok(store_change_replicas(
+        m->from->store, RANGE_FIRST, &(struct replica_change){&m->to, &m->from->id, 1, 1, false}));
 }
 
 static void transfer_main(struct env *env, void *arg)
@@ -492,6 +501,7 @@ static void commit_main(UNUSED struct env *env, void *world)
 
     assert_st_ok(txn_commit(w->txn));
     txn_free(w->txn);
+    w->txn = NULL;
 }
 
 static void begin_slow_commit(struct world *w, UNUSED struct arena *a)
@@ -524,6 +534,40 @@ static void commit_during_transfer(void **state)
     sim_free(w.c.sim);
 }
 
+/* The lock is taken first, so that only the commit's response is held back. */
+static void begin_unanswered_commit(struct world *w, struct arena *a)
+{
+    struct cluster_node *here = &w->c.nodes[w->node];
+    struct txn_row       row;
+
+    assert_st_ok(txn_begin(w->txns[w->node], NULL, &w->txn));
+    assert_st_ok(txn_get_for(w->txn, KEPT, LOCK_UPDATE, LOCK_WAIT, a, &row));
+    assert_st_ok(txn_put(w->txn, KEPT, SLICE_LIT("row")));
+    sim_link_cut(w->c.nodes[1].machine, here->machine, true);
+    assert_st_ok(env_spawn(here->env, "commit", commit_main, w, &w->committer));
+}
+
+/* The range reaches the gateway by way of node 2, in snapshots that do not record the outcome. */
+static void commit_during_move(UNUSED void **state)
+{
+    struct world w;
+
+    world_open(&w);
+    (void)at(&w, 3, begin_unanswered_commit);
+    (void)sim_run_us(w.c.sim, 10 * MS);
+    move(&w, replace_main, 2);
+    move(&w, replace_main, 3);
+    assert_int_equal(stores_await_lease(&w.c, KEPT, SECOND_US)->id, 3);
+    (void)sim_run_us(w.c.sim, 2 * RPC_POLL_US);
+    assert_int_equal(store_range_count(w.c.nodes[1].store), 0);
+    assert_int_equal(kv_health(w.kv[3], 1), PEER_UNKNOWN);
+    assert_non_null(w.txn);
+    sim_heal(w.c.sim);
+    (void)at(&w, 3, await_commit);
+    (void)at(&w, 3, read_shared);
+    sim_free(w.c.sim);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -545,6 +589,8 @@ int main(void)
         T("leases that begin together take linear time, and still allow read leases", many_leases),
         T("a commit that a lease transfer overtakes is sent to the new leaseholder",
           commit_during_transfer),
+        T("a commit gets its response from a node that has given up the range meanwhile",
+          commit_during_move),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,5 +1,6 @@
 /* Ranges with several spans: their descriptors, and stores that split, merge and move them. */
 #include "base/prng.h"
+#include "range/keys.h"
 #include "range/replica/gc_threshold.h"
 #include "range/reshape.h"
 #include "tests/unit/range/store_fixture.h"
@@ -340,6 +341,65 @@ static void thresholds_of_spans(UNUSED void **state)
     stores_close(&w.c);
 }
 
+/* Give `key` a meta key, and a row of 64 KiB. */
+static void fill_task(struct env *env, void *arg)
+{
+    static const char      row[64 << 10];
+    struct task           *t = arg;
+    struct replicator     *r = store_replicator(t->n->store);
+    SCOPED(buf) struct buf meta = {.heap = env_heap(env)};
+    struct range_lease     lease;
+    struct engine_batch    b;
+    uint64_t               leader;
+    hlc_ts                 ts;
+
+    assert_st_ok(hlc_now(t->n->clock, &ts));
+    assert_int_equal(replicator_find(r, key_at(t->key), &lease, &leader), RANGE_HERE);
+    key_append_local(&meta, key_at(t->key));
+    buf_append_cstr(&meta, "test");
+    engine_batch_init(&b, env_heap(env));
+    assert_st_ok(engine_batch_put_meta(&b, buf_slice(&meta), SLICE_LIT("record")));
+    assert_st_ok(engine_batch_put(&b, key_at(t->key), ts, slice_make(row, sizeof row)));
+    end_task(t, replicator_propose(r, &lease, 0, &b));
+    engine_batch_deinit(&b);
+}
+
+static bool has_ingested(void *node)
+{
+    return metric_get(&engine_metrics(((struct cluster_node *)node)->engine)->ingests) > 0;
+}
+
+/* The small range is installed through the log, so its descriptor and its row are in the memtable,
+ * between the spans of the large one. */
+static void snapshot_between_ranges(UNUSED void **state)
+{
+    struct world                 w = {.c.rarely_flushes = true};
+    struct cluster_node         *n = &w.c.nodes[1], *added = &w.c.nodes[4];
+    const struct engine_metrics *m;
+    struct engine_level          levels[ENGINE_LEVELS];
+    uint64_t                     flushes;
+    struct change add = {n, RANGE_FIRST, .change = {.add = &added->id, .add_count = 1}};
+
+    open_world(&w, 4, test_seed(1));
+    m = engine_metrics(added->engine);
+    assert_int_equal(run(&w, split_task, (struct task){.mask = 0x222}), ST_SUCCESS);
+    assert_int_equal(put(n, key_at(1), "row"), ST_SUCCESS);
+    for (unsigned key = 0; key < KEYS; key += 4)
+        assert_int_equal(run(&w, fill_task, (struct task){.key = key}), ST_SUCCESS);
+    flushes = metric_get(&m->checkpoints);
+    assert_int_equal(add_replicas(n, range_of(n, 1), &added->id, 1), ST_SUCCESS);
+    assert_int_equal(metric_get(&m->ingests), 0);
+    assert_st_ok(env_spawn(n->env, "change", change_main, &add, NULL));
+    assert_int_equal(sim_run_until(w.c.sim, has_ingested, added, SECOND_US), SIM_DONE);
+    engine_levels(added->engine, levels); /* before a compaction can drop tombstones */
+    for (size_t i = 0; i < ENGINE_LEVELS; i++)
+        assert_int_equal(levels[i].clears, 0);
+    check_equal(&w.c, RANGE_FIRST, 4);
+    check_equal(&w.c, range_of(n, 1), 4);
+    assert_int_equal(metric_get(&m->checkpoints), flushes);
+    stores_close(&w.c);
+}
+
 /* ---- random changes under faults ---- */
 
 /* Write all keys of a range in one batch. */
@@ -616,6 +676,8 @@ int main(void)
         T("a split separates any spans, and ranges merge without being adjacent", split_and_merge),
         T("a store that has missed a merge and a split ends with the right keys", missed_merges),
         T("a snapshot raises no GC threshold between the spans of its range", thresholds_of_spans),
+        T("a new replica's SSTables have no range tombstone, and force no flush of other ranges",
+          snapshot_between_ranges),
         T("no write is lost while spans are split, merged and moved under faults", random_changes),
         T("planted bugs of merges are noticed", planted),
     };
