@@ -80,6 +80,7 @@ struct peer {
     uint64_t        sent_us;         /* of the last heartbeat */
     uint64_t        answer_us;       /* from a heartbeat to its response, smoothed */
     uint64_t        answered_us;     /* when the last response arrived */
+    uint64_t        watched_us;      /* when it got its first watcher */
     bool            has_piggybacked; /* the heartbeat of the current interval */
     uint64_t        direct_until_us; /* none is piggybacked before then */
     /* This store's support for it. */
@@ -320,7 +321,10 @@ enum peer_health liveness_health(const struct liveness *l, uint64_t node_id)
         return PEER_UNKNOWN;
     /* A leader that has died must count as silent as soon as its support has lapsed. */
     limit_us = p->is_supported ? silence_max_us(l, p) : silence_max_us(l, p) / 2;
-    return is_overdue(l, p, p->answered_us + limit_us) ? PEER_SILENT : PEER_ALIVE;
+    if (!is_overdue(l, p, p->answered_us + limit_us))
+        return PEER_ALIVE;
+    /* Its first heartbeat may still be under way. */
+    return is_overdue(l, p, p->watched_us + limit_us) ? PEER_SILENT : PEER_UNKNOWN;
 }
 
 bool liveness_may_vote(const struct liveness *l)
@@ -862,6 +866,7 @@ void liveness_watch(struct liveness *l, uint64_t node_id)
     p = activate_peer(l, node_id);
     if (p->watchers++ > 0)
         return;
+    p->watched_us = env_mono_us(l->env);
     l->is_due = true;
     env_signal(l->env, &l->wake);
 }

@@ -81,7 +81,7 @@ bool     liveness_is_slow(const struct liveness *l, uint64_t node_id);
 /* Microseconds since the last message from that store; UINT64_MAX: there never was one. */
 uint64_t liveness_silence_us(const struct liveness *l, uint64_t node_id);
 
-/* Whether that store answers this one's heartbeats; PEER_UNKNOWN: it is sent none. */
+/* Whether that store answers this one's heartbeats; PEER_UNKNOWN: it is sent none, or only just. */
 enum peer_health liveness_health(const struct liveness *l, uint64_t node_id);
 
 /* False right after a start (invariant 3). The store may then neither vote nor campaign, except in

@@ -568,6 +568,22 @@ static void commit_during_move(UNUSED void **state)
     sim_free(w.c.sim);
 }
 
+/* Node 3 gets its replica from node 2, and the responses of node 1 do not reach it. */
+static void new_peer_is_not_silent(UNUSED void **state)
+{
+    struct world w;
+
+    world_open(&w);
+    move(&w, add_main, 2);
+    move(&w, transfer_main, 2);
+    sim_link_cut(w.c.nodes[1].machine, w.c.nodes[3].machine, true);
+    move(&w, add_main, 3);
+    assert_int_equal(kv_health(w.kv[3], 1), PEER_UNKNOWN);
+    (void)sim_run_us(w.c.sim, 300 * MS);
+    assert_int_equal(kv_health(w.kv[3], 1), PEER_SILENT);
+    sim_free(w.c.sim);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -591,6 +607,7 @@ int main(void)
           commit_during_transfer),
         T("a commit gets its response from a node that has given up the range meanwhile",
           commit_during_move),
+        T("a new peer is not silent before its first heartbeat is overdue", new_peer_is_not_silent),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
