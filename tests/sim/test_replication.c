@@ -19,6 +19,8 @@ static void faults(UNUSED void **state)
         checks += r.copy_checks;
         equal += r.is_copy_equal;
         logged += r.is_copy_equal ? r.logged_commits : 0;
+        /* In some seeds the first copy takes as long as the load. */
+        to += seed == to && checks == 0 && to < 20;
     }
     assert_true(checks > 0 && equal > 0 && logged > 0);
 }

@@ -692,6 +692,8 @@ static void idle_work(void **state)
     (void)state;
     store_init(&s, test_seed(50), 1000000);
     s.flush_max = 10;
+    /* Each table leaves level 0 before it can form a run with the next. */
+    s.picker.options.level0_least = s.picker.options.level0_most = 1;
     fill(&s, next_key, 1000, 10);
     while ((pk = picker_pick_garbage(&s.picker, s.set.current, NULL, 0)) != NULL ||
            (pk = picker_pick_level0(&s.picker, s.set.current, NULL, 0)) != NULL) {
