@@ -32,6 +32,11 @@ struct request_context {
     enum request_spans    spans; /* used only in RPCs; set again for each call */
 };
 
+static inline bool request_is_background(const struct request_context *context)
+{
+    return context->trace == 0 || context->priority == REQUEST_LOW;
+}
+
 /* The context of the running fiber; zeroes outside fibers. */
 struct request_context env_request(const struct env *env);
 /* Replace the context. Call only from a fiber. */

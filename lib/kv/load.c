@@ -29,6 +29,11 @@ enum {
     CLIENTS_MAX = 16,  /* that one sum distinguishes */
     LATEST_SAMPLES_MIN = 16,
     LATEST_PERCENT = 90,
+    /* Jobs, and transactions that read so many rows of a store, are not counted as clients. They
+     * read many ranges once, so following them would bring all those ranges to one node. */
+    BULK_ROWS = 512,
+    BURST_PARTS = 8,  /* requests within this fraction of a window may be of one statement */
+    CLIENT_PARTS = 8, /* clients with less than this fraction of the work are not reported */
 };
 
 struct entry {
@@ -43,7 +48,7 @@ struct entry {
 struct watch {
     struct entry     *last;
     struct load_key   low, high;
-    uint64_t          reads;
+    uint64_t          reads, rows;
     bool              writes_low;
     struct index_uses uses;
 };
@@ -129,6 +134,8 @@ static void end_watch(struct load *l, size_t at)
     struct watch *w = &l->watches[at];
 
     for (; w->last != NULL && w->high.size > 0; w->last = w->last->earlier) {
+        if (w->rows >= BULK_ROWS && w->last->sample.bytes == 0)
+            w->last->sample.client = 0;
         if (is_row(load_key_slice(&w->last->sample.key))) {
             w->last->sample.low = w->low;
             w->last->sample.coaccess |= w->writes_low ? LOAD_WRITES_LOW : 0;
@@ -137,7 +144,7 @@ static void end_watch(struct load *l, size_t at)
     }
     load_links_add(&l->links, &w->uses);
     w->last = NULL;
-    w->reads = 0;
+    w->reads = w->rows = 0;
     w->low.size = w->high.size = 0;
     l->watched[at] = 0;
 }
@@ -213,15 +220,15 @@ static bool charge(struct load *l, uint64_t cost_us)
 }
 
 /* The countdown has jitter, or it might always end at the same step of a transaction. */
-static void take_sample_of(struct load *l, uint64_t client, uint64_t txn_id, slice key,
-                           uint64_t cost_us, size_t bytes)
+static void take_sample(struct load *l, uint64_t client, uint64_t txn_id, slice key,
+                        uint64_t cost_us, size_t bytes)
 {
     struct entry       *e = heap_must_alloc(env_heap(l->env), 1, sizeof *e);
     struct load_sample *s = &e->sample;
 
     load_key_set(&s->key, key);
     s->low = s->high = s->key;
-    s->client = client != 0 ? client : l->node_id;
+    s->client = client;
     s->weight_us = (1 + (uint64_t)-l->countdown_us / l->period_us) * l->period_us;
     s->cost_us = cost_us;
     s->bytes = bytes;
@@ -234,54 +241,66 @@ static void take_sample_of(struct load *l, uint64_t client, uint64_t txn_id, sli
         l->period_us *= 2;
 }
 
-static void take_sample(struct load *l, uint64_t txn_id, slice key, uint64_t cost_us, size_t bytes)
+static struct load_request request_for(const struct load *l, uint64_t txn_id, slice key)
 {
-    take_sample_of(l, env_request(l->env).client, txn_id, key, cost_us, bytes);
+    struct request_context context = env_request(l->env);
+
+    return (struct load_request){.txn_id = txn_id,
+                                 .client = context.client,
+                                 .is_upkeep = request_is_background(&context),
+                                 .key = key};
 }
 
 /* Every node polls or renews some system keys. If that counted as load, the lease of an idle range
  * would move from node to node. */
-static bool is_upkeep(const struct load *l, slice key)
+static bool is_ignored(const struct load_request *r)
 {
-    return !is_row(key) &&
-           (env_request(l->env).trace == 0 || env_request(l->env).priority == REQUEST_LOW);
+    return r->is_upkeep && !is_row(r->key);
 }
 
-void load_note_read(struct load *l, uint64_t txn_id, slice key)
+static uint64_t client_of(const struct load *l, const struct load_request *r)
 {
-    uint64_t cost_us = is_row(key) ? READ_US : SYSTEM_READ_US;
-
-    if (l == NULL || is_upkeep(l, key))
-        return;
-    if (charge(l, cost_us))
-        take_sample(l, txn_id, key, cost_us, 0);
-    widen(l, txn_id, key, USE_READ);
-}
-
-void load_note_scan(struct load *l, uint64_t txn_id, const struct kv_scan *scan)
-{
-    size_t   rows = scan->row_count;
-    uint64_t cost_us = READ_US + rows / ROWS_PER_US;
-
-    if (l == NULL || rows == 0 || is_upkeep(l, scan->start)) {
-        load_note_read(l, txn_id, scan->start);
-        return;
-    }
-    if (charge(l, cost_us))
-        take_sample(l, txn_id, scan->rows[draw_below(l, rows)].key, cost_us, 0);
-    widen(l, txn_id, scan->rows[0].key, USE_READ);
-    widen(l, txn_id, scan->rows[rows - 1].key, USE_READ);
+    return r->client != 0 ? r->client : l->node_id;
 }
 
 void load_note_served(struct load *l, const struct load_request *r)
 {
     uint64_t cost_us = (is_row(r->key) ? READ_US : SYSTEM_READ_US) + r->rows / ROWS_PER_US;
 
-    if (l == NULL || (r->is_upkeep && !is_row(r->key)))
+    if (l == NULL || is_ignored(r))
         return;
     if (charge(l, cost_us))
-        take_sample_of(l, r->client, r->txn_id, r->key, cost_us, 0);
+        take_sample(l, r->is_upkeep || r->rows >= BULK_ROWS ? 0 : client_of(l, r), r->txn_id,
+                    r->key, cost_us, 0);
+    if (l->watched[watch_of(r->txn_id)] == r->txn_id)
+        l->watches[watch_of(r->txn_id)].rows += MAX(r->rows, (size_t)1);
     widen(l, r->txn_id, r->key, USE_READ);
+}
+
+void load_note_read(struct load *l, uint64_t txn_id, slice key)
+{
+    struct load_request r;
+
+    if (l == NULL)
+        return;
+    r = request_for(l, txn_id, key);
+    load_note_served(l, &r);
+}
+
+void load_note_scan(struct load *l, uint64_t txn_id, const struct kv_scan *scan)
+{
+    size_t              rows = scan->row_count;
+    struct load_request r;
+
+    if (l == NULL)
+        return;
+    r = request_for(l, txn_id, rows > 0 ? scan->rows[draw_below(l, rows)].key : scan->start);
+    r.rows = rows;
+    load_note_served(l, &r);
+    if (rows > 1) {
+        widen(l, txn_id, scan->rows[0].key, USE_READ);
+        widen(l, txn_id, scan->rows[rows - 1].key, USE_READ);
+    }
 }
 
 static slice written_key(const struct latch *keys, size_t i)
@@ -291,13 +310,17 @@ static slice written_key(const struct latch *keys, size_t i)
 
 void load_note_write(struct load *l, uint64_t txn_id, const struct latch *keys, size_t bytes)
 {
-    size_t   count = keys->point_count > 0 ? keys->point_count : keys->span_count;
-    uint64_t cost_us = COMMIT_US + count * WRITE_US + bytes / BYTES_PER_US;
+    size_t              count = keys->point_count > 0 ? keys->point_count : keys->span_count;
+    uint64_t            cost_us = COMMIT_US + count * WRITE_US + bytes / BYTES_PER_US;
+    struct load_request r;
 
-    if (l == NULL || count == 0 || is_upkeep(l, written_key(keys, count - 1)))
+    if (l == NULL || count == 0)
+        return;
+    r = request_for(l, txn_id, written_key(keys, count - 1));
+    if (is_ignored(&r))
         return;
     if (charge(l, cost_us))
-        take_sample(l, txn_id, written_key(keys, draw_below(l, count)), cost_us,
+        take_sample(l, client_of(l, &r), txn_id, written_key(keys, draw_below(l, count)), cost_us,
                     MAX(bytes, (size_t)1));
     if (LIKELY(l->watched[watch_of(txn_id)] != txn_id))
         return;
@@ -434,6 +457,7 @@ static const struct entry *walk_next(struct walk *w)
 
 struct client {
     uint64_t node_id, recent_us, lasting_us, age_us;
+    uint64_t samples, youngest_us, oldest_us; /* of the recent ones */
     uint64_t latest_samples, latest_us;
     double   latest_requests;
 };
@@ -454,6 +478,10 @@ static void count_client(struct client *clients, const struct entry *e)
         c->node_id = s->client;
         c->recent_us += e->is_thinned ? 0 : s->weight_us;
         c->lasting_us += s->weight_us;
+        if (!e->is_thinned) {
+            c->youngest_us = c->samples++ > 0 ? MIN(c->youngest_us, s->age_us) : s->age_us;
+            c->oldest_us = MAX(c->oldest_us, s->age_us);
+        }
         c->age_us = MAX(c->age_us, s->age_us);
         c->latest_samples += e->is_latest;
         c->latest_us += e->is_latest ? s->weight_us : 0;
@@ -488,46 +516,72 @@ static void find_latest_client(const struct load *l, const struct client *client
     out->latest_requests_us = per_second(first->latest_requests * READ_US, l->latest_us);
 }
 
+/* Recent and lasting work. */
+struct work {
+    uint64_t recent_us, lasting_us;
+};
+
+static void add_work(struct work *w, const struct entry *e)
+{
+    w->recent_us += e->is_thinned ? 0 : e->sample.weight_us;
+    w->lasting_us += e->sample.weight_us;
+}
+
+/* A large query also makes some small requests. They must not pass for the range's clients. */
+static void find_main_client(const struct load *l, const struct client *clients, struct work all,
+                             struct work theirs, struct load_sum *out)
+{
+    const struct client *first = clients;
+    bool                 is_recent = theirs.recent_us * CLIENT_PARTS > all.recent_us;
+
+    if (!is_recent && theirs.lasting_us * CLIENT_PARTS <= all.lasting_us)
+        return;
+    for (const struct client *c = clients; c < clients + CLIENTS_MAX; c++) {
+        if (is_recent ? c->recent_us > first->recent_us : c->lasting_us > first->lasting_us)
+            first = c;
+        out->client_samples += is_recent ? c->samples : 0;
+    }
+    if (first->oldest_us - first->youngest_us < l->window_us / BURST_PARTS)
+        out->client_samples = 0;
+    out->client = first->node_id;
+    out->lasting_percent = (unsigned)(100 * first->lasting_us / theirs.lasting_us);
+    out->client_percent =
+        is_recent ? (unsigned)(100 * first->recent_us / theirs.recent_us) : out->lasting_percent;
+    out->client_us = first->age_us;
+}
+
 void load_sum(const struct load *l, const struct range_desc *d, struct load_sum *out)
 {
-    struct client        clients[CLIENTS_MAX] = {0};
-    const struct client *first = clients;
-    uint64_t             recent_us = 0, lasting_us = 0;
-    double               reads = 0, writes = 0, bytes = 0;
-    struct walk          w;
+    struct client clients[CLIENTS_MAX] = {0};
+    struct work   all = {0}, of_clients = {0};
+    double        reads = 0, writes = 0, bytes = 0;
+    struct walk   w;
 
     *out = (struct load_sum){0};
     walk_begin(&w, l, d);
     for (const struct entry *e; (e = walk_next(&w)) != NULL;) {
         double requests = requests_of(e);
 
-        count_client(clients, e);
-        out->young_samples += e->sample.age_us < l->window_us / 4;
-        lasting_us += e->sample.weight_us;
+        if (e->sample.client != 0) {
+            count_client(clients, e);
+            add_work(&of_clients, e);
+            out->young_samples += e->sample.age_us < l->window_us / 4;
+        }
+        add_work(&all, e);
         if (e->is_thinned)
             continue;
         out->samples++;
-        recent_us += e->sample.weight_us;
         *(e->sample.bytes > 0 ? &writes : &reads) += requests;
         bytes += requests * (double)e->sample.bytes;
     }
-    if (lasting_us == 0)
+    if (all.lasting_us == 0)
         return;
-    for (size_t i = 1; i < CLIENTS_MAX; i++) {
-        if (recent_us > 0 ? clients[i].recent_us > first->recent_us
-                          : clients[i].lasting_us > first->lasting_us)
-            first = &clients[i];
-    }
-    out->cpu_us = per_second((double)recent_us, l->window_us);
+    out->cpu_us = per_second((double)all.recent_us, l->window_us);
     out->reads = per_second(reads, l->window_us);
     out->writes = per_second(writes, l->window_us);
     out->bytes = per_second(bytes, l->window_us);
-    out->lasting_cpu_us = per_second((double)lasting_us, LOAD_WINDOWS * l->window_us);
-    out->client = first->node_id;
-    out->lasting_percent = (unsigned)(100 * first->lasting_us / lasting_us);
-    out->client_percent =
-        recent_us > 0 ? (unsigned)(100 * first->recent_us / recent_us) : out->lasting_percent;
-    out->client_us = first->age_us;
+    out->lasting_cpu_us = per_second((double)all.lasting_us, LOAD_WINDOWS * l->window_us);
+    find_main_client(l, clients, all, of_clients, out);
     find_latest_client(l, clients, out);
 }
 

@@ -44,7 +44,7 @@ struct load_sample {
     struct load_key low, high; /* bounds of the rows that its transaction accessed */
     struct load_key next;      /* its next local row in another table; empty: none */
     uint64_t        age_us;
-    uint64_t        client;    /* the node that the client is connected to */
+    uint64_t        client;    /* the node that the client is connected to; 0: a bulk read */
     uint64_t        weight_us; /* the work that the sample represents */
     uint64_t        cost_us;   /* of the request itself; not 0 */
     uint64_t        bytes;     /* written by the request; 0: it is a read */
@@ -86,12 +86,13 @@ struct load_sum {
     uint64_t cpu_us, reads, writes, bytes; /* recent */
     uint64_t samples;                      /* recent; not a rate */
     uint64_t lasting_cpu_us;
-    uint64_t young_samples; /* of the last quarter of the window */
-    /* The node that caused most of the recent work, or else of the lasting work; 0: there is no
-     * work. Then its percentage of both, and the age of its oldest sample. */
+    uint64_t young_samples; /* of clients, in the last quarter of the window */
+    /* Apart from bulk reads: the node that caused most of the recent work, or else of the lasting
+     * work; 0: there is little such work. Then its percentage of both, the age of its oldest
+     * sample, and the recent samples on which that rests, unless they are one burst. */
     uint64_t client;
     unsigned client_percent, lasting_percent;
-    uint64_t client_us;
+    uint64_t client_us, client_samples;
     /* The node that made nearly all requests between the last two calls of load_advance(), or 0.
      * Then the least that so many requests cost. */
     uint64_t latest_client, latest_requests_us;

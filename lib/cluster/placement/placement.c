@@ -706,7 +706,7 @@ void placement_weigh(struct placement *p, struct tracked_range *n, const struct 
         n->tied_us = p->advanced_us;
     n->load.is_tied = !is_family && n->tied_us != 0 &&
                       p->advanced_us - n->tied_us < TIE_WINDOWS * p->settings.window_us;
-    if (s->samples >= SPLITTER_CLIENT_SAMPLES && s->client_percent >= FAVOURITE_PERCENT)
+    if (s->client_samples >= SPLITTER_CLIENT_SAMPLES && s->client_percent >= FAVOURITE_PERCENT)
         n->load.favourite = s->client;
     if (s->cpu_us > quiet_us(p) / 2 || (is_family && n->load.favourite != 0))
         n->load.client = find_client(p, n, is_family);

@@ -129,9 +129,10 @@ static bool try_move(struct task *t)
         t->calm_until_us = env_deadline(p->env, placement_tick_us(p) / 2);
     if (st_ok(st))
         return true;
-    log_warn(env_log(p->env), "could not move a replica or lease; trying again",
-             kv_u64("range", n->id), kv_u64("from", d->from), kv_u64("to", d->to),
-             kv_str("because", d->reason), kv_status(st));
+    if (!env_cancelled(p->env))
+        log_warn(env_log(p->env), "could not move a replica or lease; trying again",
+                 kv_u64("range", n->id), kv_u64("from", d->from), kv_u64("to", d->to),
+                 kv_str("because", d->reason), kv_status(st));
     st_clear(st);
     if (reserves) {
         cancel_reservation(p, n->id, d);

@@ -259,7 +259,7 @@ static size_t count_client(const struct load_sample *samples, size_t count, uint
     size_t found = 0;
 
     for (size_t i = 0; i < count; i++)
-        found += samples[i].client == client;
+        found += samples[i].client == client && client != 0;
     return found;
 }
 

@@ -499,6 +499,37 @@ static void family_follows_clients(void **state)
     control_world_free(s.w);
 }
 
+static void report(struct env *env, char *sql)
+{
+    static const char *const queries[] = {
+        "SELECT sum(item), pg_sleep(0.2) FROM sale",
+        "SELECT sum((SELECT item FROM sale WHERE shop = g % 10 AND k = g)), pg_sleep(0.2) "
+        "FROM generate_series(0, 9999) g",
+    };
+
+    snprintf(sql, SQL_SIZE, "%s", queries[env_rand_below(env, ARRAY_LEN(queries))]);
+}
+
+static void reports_draw_nothing(void **state)
+{
+    struct scenario s;
+    uint64_t        moves;
+
+    (void)state;
+    open_shops(&s, 5);
+    run_sql(&s, "INSERT INTO sale SELECT g % 10, g, 1 FROM generate_series(0, 9999) g");
+    start_clients(&s, 0, 10, sell_at_home);
+    pass(&s, 12);
+    assert_shops_are_at_home(&s);
+    stop_clients(&s);
+    moves = count_moves(&s);
+    start_clients(&s, 1, 1, report);
+    pass(&s, 5);
+    assert_int_equal(count_moves(&s), moves);
+    stop_clients(&s);
+    control_world_free(s.w);
+}
+
 static void purge(struct scenario *s, const char *sql)
 {
     run_sql(s, sql);
@@ -889,6 +920,7 @@ int main(void)
         T("a family's values go to their clients, stay through a restart and a quiet period, take "
           "in a new index, and finally merge",
           family_follows_clients),
+        T("large queries of one node do not draw a family's ranges there", reports_draw_nothing),
         T("PURGE removes a value from the boundaries of all members, once none has it",
           purge_moves_cuts),
         T("tables that size has split apart are aligned when their family is found",

@@ -192,7 +192,7 @@ static bool publish(struct fast_worker *worker, struct deferred_update n,
     char                  *at;
 
     n.client = request.client;
-    n.is_upkeep = request.trace == 0 || request.priority == REQUEST_LOW;
+    n.is_upkeep = request_is_background(&request);
     for (size_t i = 0; i < key_count; i++) {
         if (keys[i].size > KEY_SIZE_MAX)
             return false;
