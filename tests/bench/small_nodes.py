@@ -169,9 +169,12 @@ class Load:
                 rate += float(re.search(r"\ntps = (\S+)", out)[1])
                 self.errors += int(re.search(r"\nnumber of failed transactions: (\d+)", out)[1])
             else:
-                total = json.loads(out)["operations"][-1]
-                rate += total["per_second"]
-                self.errors += total["errors"]
+                report = json.loads(out)
+                rate += report["operations"][-1]["per_second"]
+                self.errors += report["operations"][-1]["errors"]
+                for error in report["errors"]:
+                    if error["failed"] > 0:
+                        rig.say(f"{error['failed']} operations have failed with {error['sqlstate']}: {error['message']}")
         return rate
 
     def measure(self, seconds):
