@@ -85,12 +85,13 @@ bool allocator_is_overloaded(const struct allocator_policy *p, const struct allo
 struct allocator_load {
     uint64_t lease_cpu_us, lasting_cpu_us;  /* at the leaseholder */
     uint64_t replica_cpu_us, writes, bytes; /* at each replica */
-    uint64_t client;      /* the node whose clients have long caused most of its work, or 0 */
-    uint64_t favourite;   /* the node whose clients cause a large part of its recent work, or 0 */
-    uint64_t partner;     /* another node that leads data used by most of its transactions, or 0 */
-    bool     is_family;   /* it has some values of a family, and may be in use */
-    bool     is_dominant; /* it has over a quarter of its node's work, and more than the mean */
-    bool     is_tied;     /* many of its transactions use other ranges of its leaseholder */
+    uint64_t client;       /* the node whose clients have long caused most of its work, or 0 */
+    uint64_t favourite;    /* the node whose clients cause a large part of its recent work, or 0 */
+    uint64_t partner;      /* another node that leads data used by most of its transactions, or 0 */
+    bool     is_family;    /* it has some values of a family, and may be in use */
+    bool     is_misplaced; /* it is about to be merged into the ranges of its family */
+    bool     is_dominant;  /* it has over a quarter of its node's work, and more than the mean */
+    bool     is_tied;      /* many of its transactions use other ranges of its leaseholder */
 };
 
 struct allocator_input {

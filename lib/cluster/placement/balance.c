@@ -585,7 +585,7 @@ static bool even_out(const struct allocator_input *in, bool is_free, struct allo
 
     if (spread_replica(in, MOTIVE_SPACE, "the node's disk is fuller than others", out))
         return true;
-    if (is_busy && (in->load.is_tied || awaits_split(in)))
+    if (in->load.is_misplaced || (is_busy && (in->load.is_tied || awaits_split(in))))
         return false;
     if (spread_replica(in, MOTIVE_WRITES, "the node writes more than others", out))
         return true;

@@ -699,6 +699,8 @@ void placement_weigh(struct placement *p, struct tracked_range *n, const struct 
     is_family = is_of_family(p, d);
     n->load.is_family = is_family && (s->lasting_cpu_us > 0 ||
                                       env_mono_us(p->env) - n->known_us < p->settings.window_us);
+    n->load.is_misplaced = s->lasting_cpu_us > 0 && !n->is_manual_split &&
+                           p->settings.merge_size != 0 && !family_is_aligned(p, n, d);
     if (s->lasting_cpu_us > 0 && !is_family)
         find_ties(p, d, &n->load);
     /* One large scan can outweigh a window of transactions. */

@@ -26,12 +26,17 @@ struct ingestion {
     bool             may_wait; /* it has a fiber of its own */
 };
 
+bool store_is_backlogged(struct store *s)
+{
+    return engine_is_backlogged(s->o.engine) || KNOB_CHANCE(FILE_PAUSE_CHANCE);
+}
+
 void file_await_compactions(struct store *s)
 {
     uint64_t until_us = env_deadline(s->env, BACKLOG_US);
 
-    while ((engine_is_backlogged(s->o.engine) || KNOB_CHANCE(FILE_PAUSE_CHANCE)) &&
-           env_mono_us(s->env) < until_us && !store_is_ending(s) && !env_cancelled(s->env))
+    while (store_is_backlogged(s) && env_mono_us(s->env) < until_us && !store_is_ending(s) &&
+           !env_cancelled(s->env))
         st_clear(env_sleep_us(s->env, PAUSE_US));
 }
 

@@ -41,6 +41,8 @@ enum {
     SILENCE_US = 20 * 1000 * 1000, /* a snapshot whose sender is silent this long is dropped */
     DOWN_US = 3 * 1000 * 1000,     /* the same if its store sends no heartbeats either */
     APPLY_US = 5 * 1000 * 1000,    /* how long a repair waits for the entries before its index */
+    BACKLOG_TURN_US = 15 * 1000 * 1000, /* between two new replicas, while compactions are behind */
+    BACKLOG_POLL_US = 50 * 1000,
 };
 
 struct incoming {
@@ -212,6 +214,25 @@ static status await_turn(struct snapshots *n, uint64_t range_id, uint64_t node_i
     return n->is_stopping ? status_new(ST_ADMIN_SHUTDOWN, "the store is closing") : STATUS_OK;
 }
 
+/* Each snapshot adds tables to level 0. If they arrive faster than a slow compaction removes them,
+ * all writes stop. A learner can wait, but not for ever: heavy writes keep a store backlogged. */
+static status await_compactions(struct snapshots *n, const struct range_desc *d)
+{
+    const struct replica_desc *own = range_desc_on_node(d, n->s->o.node_id);
+    struct env                *env = n->s->env;
+    uint64_t                   deadline_us = env_deadline(env, TURN_US);
+
+    if (own == NULL || own->type != REPLICA_LEARNER)
+        return STATUS_OK;
+    while (env_mono_us(env) < n->next_learner_us && !n->is_stopping && store_is_backlogged(n->s)) {
+        if (env_mono_us(env) >= deadline_us)
+            return status_new(ST_LOCK_NOT_AVAILABLE, "the store's compactions are behind");
+        TRY_RETURN(env_sleep_us(env, BACKLOG_POLL_US));
+    }
+    n->next_learner_us = env_deadline(env, BACKLOG_TURN_US);
+    return STATUS_OK;
+}
+
 /* The replica that may still have to subsume `r`, unless a snapshot of `d` is for that one. */
 static const struct replica *other_subsumer(const struct range_desc *d, const struct replica *r)
 {
@@ -310,6 +331,7 @@ static status on_begin(void *ctx, const struct rpc_peer *from, const ProtobufCMe
     TRY_RETURN(await_place(n->s, &desc));
     if (!m->repairs && has_state(n->s, m))
         return answer_with(arena, 0, answer); /* a split has initialized it */
+    TRY_RETURN(await_compactions(n, &desc));
     TRY_RETURN(await_turn(n, m->range_id, from->node_id));
     TRY_RETURN(check_place(n->s, &desc, m->to));
     if (m->repairs && repairable(n->s, m->range_id, m->to) == NULL)

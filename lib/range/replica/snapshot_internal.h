@@ -14,13 +14,14 @@ enum {
 };
 
 struct snapshots {
-    struct store              *s;
-    struct list                incoming; /* by id; at most one for each range */
-    size_t                     incoming_count;
-    struct env_mutex           installing; /* held while a replica gains keys from a snapshot */
-    bool                       has_fixed_rate;
-    struct snapshot_pace       pace; /* otherwise */
-    uint64_t                   last_id;
+    struct store        *s;
+    struct list          incoming; /* by id; at most one for each range */
+    size_t               incoming_count;
+    struct env_mutex     installing; /* held while a replica gains keys from a snapshot */
+    bool                 has_fixed_rate;
+    struct snapshot_pace pace; /* otherwise */
+    uint64_t             last_id;
+    uint64_t next_learner_us; /* until then, a backlogged store begins no learner's snapshot */
     struct env_cond            turn;
     struct env_sem             sending;
     struct received_thresholds received;

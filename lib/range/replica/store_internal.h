@@ -620,7 +620,9 @@ status MAY_YIELD parts_drop(struct replica *r, uint64_t index) MUST_CHECK;
 /* Apply an ENTRY_FILE, or begin to. r->applied shows whether it was applied. If not, the replica is
  * scheduled again when the call can be repeated. */
 status MAY_YIELD file_apply(struct replica *r, const struct raft_entry *e) MUST_CHECK;
-/* Wait, for a limited time, while compactions are behind. */
+/* Whether compactions are behind. */
+bool             store_is_backlogged(struct store *s);
+/* Wait, for a limited time, while they are. */
 void MAY_YIELD   file_await_compactions(struct store *s);
 
 static inline bool store_lacks_table_space(const struct store *s)

@@ -1,4 +1,5 @@
 /* Range snapshots: concurrency, interruptions, their cost for small ranges, and their rate. */
+#include "range/knobs.h"
 #include "range/replica/snapshot_internal.h"
 #include "tests/unit/range/store_fixture.h"
 
@@ -85,6 +86,19 @@ static void adaptive_and_fixed(void **state)
         assert_true(is_fixed ? rate <= MIB : rate > 2 * MIB);
         stores_close(&x.c);
     }
+}
+
+static void backlog_spaces_copies(UNUSED void **state)
+{
+    struct copy x;
+
+    open_two(&x, 1, 3, 200);
+    KNOB(FILE_PAUSE_CHANCE) = 1; /* always backlogged */
+    begin_copies(&x);
+    assert_in_range(await_copies(&x), 30 * SECOND_US, 40 * SECOND_US);
+    assert_int_equal(x.concurrent_max, 1);
+    KNOB(FILE_PAUSE_CHANCE) = 0;
+    stores_close(&x.c);
 }
 
 static void interrupted(void **state)
@@ -231,6 +245,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         T("idle stores copy in parallel and speed up, unless the rate is fixed",
           adaptive_and_fixed),
+        T("a store whose compactions are behind takes new replicas slowly, but takes them",
+          backlog_spaces_copies),
         T("a snapshot continues where an interruption stopped it", interrupted),
         T("a receiver drops the transfers of a sender that has restarted", sender_restarts),
         T("a new replica may take minutes while its snapshot makes progress", slow_but_steady),
