@@ -29,8 +29,14 @@ static status merge_here(struct ranges *r, uint64_t range_id, uint64_t right_id)
     return STATUS_OK;
 }
 
+static const char *reason_of(bool is_brief)
+{
+    return is_brief ? "ranges are being brought together" : BY_REQUEST;
+}
+
 /* The new replica has the role of the one that it replaces. */
-static status move_here(struct ranges *r, uint64_t range_id, const Cluster__RangeMove *m)
+static status move_here(struct ranges *r, uint64_t range_id, const Cluster__RangeMove *m,
+                        bool is_brief)
 {
     struct replica_change change = {
         .add = &m->to, .remove = &m->from, .add_count = m->to != 0, .remove_count = m->from != 0};
@@ -48,12 +54,14 @@ static status move_here(struct ranges *r, uint64_t range_id, const Cluster__Rang
                           (unsigned long long)range_id);
     from = range_desc_on_node(info.desc, m->from);
     change.adds_non_voters = from != NULL && from->type == REPLICA_NON_VOTER;
-    placement_hold(r->placement, range_id, m->to);
+    placement_hold(r->placement, range_id, m->to, is_brief);
     TRY_RETURN(placement_change_replicas(r->placement, range_id, &change, NULL));
+    if (is_brief) /* the copy may have outlasted it */
+        placement_hold(r->placement, range_id, 0, true);
     placement_add_move_event(
         r->placement, range_id,
         &(struct allocator_decision){
-            .move.replica = true, .from = m->from, .to = m->to, .reason = BY_REQUEST});
+            .move.replica = true, .from = m->from, .to = m->to, .reason = reason_of(is_brief)});
     return STATUS_OK;
 }
 
@@ -68,17 +76,17 @@ static status split_here(struct ranges *r, uint64_t range_id, const Cluster__Ran
     return STATUS_OK;
 }
 
-static status transfer_here(struct ranges *r, uint64_t range_id, uint64_t to)
+static status transfer_here(struct ranges *r, uint64_t range_id, uint64_t to, bool is_brief)
 {
     uint64_t self = cluster_self(r->cluster);
 
-    placement_hold(r->placement, range_id, 0);
+    placement_hold(r->placement, range_id, 0, is_brief);
     TRY_RETURN(store_transfer_lease(r->store, range_id, to));
     if (to != self)
         placement_add_move_event(
             r->placement, range_id,
             &(struct allocator_decision){
-                .move.lease = true, .from = self, .to = to, .reason = BY_REQUEST});
+                .move.lease = true, .from = self, .to = to, .reason = reason_of(is_brief)});
     return STATUS_OK;
 }
 
@@ -90,9 +98,9 @@ static status change_here(struct ranges *r, const Cluster__RangeRequest *q)
     case CLUSTER__RANGE_REQUEST__WHAT_MERGE:
         return merge_here(r, q->range_id, q->merge->right_id);
     case CLUSTER__RANGE_REQUEST__WHAT_MOVE:
-        return move_here(r, q->range_id, q->move);
+        return move_here(r, q->range_id, q->move, q->holds_briefly);
     case CLUSTER__RANGE_REQUEST__WHAT_LEASE_TO:
-        return transfer_here(r, q->range_id, q->lease_to);
+        return transfer_here(r, q->range_id, q->lease_to, q->holds_briefly);
     default:
         return status_new(ST_PROTOCOL_VIOLATION, "a request about a range asks for nothing");
     }
@@ -186,7 +194,8 @@ status ranges_split_span(struct ranges *r, uint64_t range_id, struct kv_span spa
     return ranges_request_change(r, &q);
 }
 
-status ranges_move(struct ranges *r, uint64_t range_id, uint64_t from, uint64_t to)
+status ranges_move(struct ranges *r, uint64_t range_id, uint64_t from, uint64_t to,
+                   enum ranges_hold hold)
 {
     Cluster__RangeRequest q = CLUSTER__RANGE_REQUEST__INIT;
     Cluster__RangeMove    move = CLUSTER__RANGE_MOVE__INIT;
@@ -196,16 +205,19 @@ status ranges_move(struct ranges *r, uint64_t range_id, uint64_t from, uint64_t 
     q.range_id = range_id;
     q.what_case = CLUSTER__RANGE_REQUEST__WHAT_MOVE;
     q.move = &move;
+    q.holds_briefly = hold == HOLD_BRIEF;
     return ranges_request_change(r, &q);
 }
 
-status ranges_transfer_lease(struct ranges *r, uint64_t range_id, uint64_t to)
+status ranges_transfer_lease(struct ranges *r, uint64_t range_id, uint64_t to,
+                             enum ranges_hold hold)
 {
     Cluster__RangeRequest q = CLUSTER__RANGE_REQUEST__INIT;
 
     q.range_id = range_id;
     q.what_case = CLUSTER__RANGE_REQUEST__WHAT_LEASE_TO;
     q.lease_to = to;
+    q.holds_briefly = hold == HOLD_BRIEF;
     return ranges_request_change(r, &q);
 }
 

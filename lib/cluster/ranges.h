@@ -100,11 +100,17 @@ status MAY_YIELD ranges_split(struct ranges *r, uint64_t range_id, slice key, ui
 /* The same for the keys of one span: see store_split_spans(). */
 status MAY_YIELD ranges_split_span(struct ranges *r, uint64_t range_id, struct kv_span span,
                                    uint64_t new_id) MUST_CHECK;
-/* `from` or `to` may be 0: only add, or only remove. After these two the allocator leaves the range
- * alone for range.hold_ms. */
-status MAY_YIELD ranges_move(struct ranges *r, uint64_t range_id, uint64_t from, uint64_t to)
-    MUST_CHECK;
-status MAY_YIELD ranges_transfer_lease(struct ranges *r, uint64_t range_id, uint64_t to) MUST_CHECK;
+
+/* How long the allocator leaves a range alone after a move. */
+enum ranges_hold {
+    HOLD_MANUAL, /* for range.hold_ms */
+    HOLD_BRIEF,  /* long enough for the next step of a merge */
+};
+/* `from` or `to` may be 0: only add, or only remove. */
+status MAY_YIELD ranges_move(struct ranges *r, uint64_t range_id, uint64_t from, uint64_t to,
+                             enum ranges_hold hold) MUST_CHECK;
+status MAY_YIELD ranges_transfer_lease(struct ranges *r, uint64_t range_id, uint64_t to,
+                                       enum ranges_hold hold) MUST_CHECK;
 
 /* Merge two ranges, after moving the one with the higher first key to the nodes of the other, which
  * remains. `other_id` 0: the range that follows the first span of `range_id`; WRONG_STATE: there is

@@ -74,14 +74,14 @@ static uint64_t replaced_by(const struct ranges *r, const struct range_state *s,
  * seldom has to remove itself. No step adds a surplus replica or only removes one, because the
  * allocator would concurrently remove another. */
 static status approach(struct ranges *r, const struct range_state *s, const struct range_desc *goal,
-                       uint64_t leaseholder)
+                       uint64_t leaseholder, enum ranges_hold hold)
 {
     uint64_t to = node_apart(goal, &s->desc, 0), from = replaced_by(r, s, goal, to);
 
     if (!has_role(&s->desc, leaseholder, false))
-        return ranges_move(r, s->desc.id, replaced_by(r, s, goal, leaseholder), leaseholder);
+        return ranges_move(r, s->desc.id, replaced_by(r, s, goal, leaseholder), leaseholder, hold);
     if (s->leaseholder != leaseholder)
-        return ranges_transfer_lease(r, s->desc.id, leaseholder);
+        return ranges_transfer_lease(r, s->desc.id, leaseholder, hold);
     if (from == 0 && to == 0) {
         from = node_in_role(&s->desc, goal, 0, true);
         to = node_in_role(goal, &s->desc, 0, true);
@@ -92,7 +92,7 @@ static status approach(struct ranges *r, const struct range_state *s, const stru
     if (to == 0)
         return status_new(ST_OBJECT_IN_USE, "range %llu has more replicas than its left neighbour",
                           (unsigned long long)s->desc.id);
-    return ranges_move(r, s->desc.id, from, to);
+    return ranges_move(r, s->desc.id, from, to, hold);
 }
 
 static status keeps_moving(uint64_t range_id)
@@ -160,7 +160,7 @@ status ranges_merge(struct ranges *r, uint64_t range_id, uint64_t other_id)
             TRY_RETURN(placement_check_merge(r->placement, &left.desc, &right.desc));
         if (has_arrived(&right, &left.desc, left.leaseholder))
             return merge_there(r, left.desc.id, right.desc.id);
-        TRY_RETURN(approach(r, &right, &left.desc, left.leaseholder));
+        TRY_RETURN(approach(r, &right, &left.desc, left.leaseholder, HOLD_BRIEF));
     }
     return keeps_moving(other_id);
 }
@@ -190,8 +190,8 @@ static status follow_plan(struct ranges *r, const struct scatter_plan *p)
 
         TRY_RETURN(ranges_get(r, a, p->range_id, &now));
         if (has_arrived(&now, &goal, p->leaseholder))
-            return ranges_transfer_lease(r, p->range_id, p->leaseholder);
-        st = approach(r, &now, &goal, p->leaseholder);
+            return ranges_transfer_lease(r, p->range_id, p->leaseholder, HOLD_MANUAL);
+        st = approach(r, &now, &goal, p->leaseholder, HOLD_MANUAL);
         if (!st_ok(st) && (++failures == FAILURES_MAX || status_code(st) == ST_TIMED_OUT))
             return st;
         st_clear(st);

@@ -264,7 +264,7 @@ static status ask(struct question *q, struct kv_txn *t)
     case 1:
         return ranges_get(q->w->ranges, q->arena, q->number, &state);
     case 2:
-        return ranges_move(q->w->ranges, q->number, 0, 2);
+        return ranges_move(q->w->ranges, q->number, 0, 2, HOLD_MANUAL);
     case 3:
         return kv_span_size(q->w->kv, q->key, q->end, &span_size);
     case 4:

@@ -79,8 +79,8 @@ static void place_main(struct env *env, void *arg)
         assert_st_ok(ranges_split(ranges, s.desc.id, p->key, id));
     }
     if (!has_replica(&s.desc, node))
-        assert_st_ok(ranges_move(ranges, id, s.desc.replicas[0].node_id, node));
-    assert_st_ok(ranges_transfer_lease(ranges, id, node));
+        assert_st_ok(ranges_move(ranges, id, s.desc.replicas[0].node_id, node, HOLD_MANUAL));
+    assert_st_ok(ranges_transfer_lease(ranges, id, node, HOLD_MANUAL));
 }
 
 static void place(slice key, size_t machine)

@@ -358,7 +358,8 @@ static void manual_move_main(UNUSED struct env *env, void *arg)
 
     assert_st_ok(tables_find_newest(p->catalog, w->a, "t", &start, &end));
     assert_st_ok(ranges_list(p->ranges, w->a, start, end, 1, &r, &count));
-    st = ranges_move(p->ranges, r->desc.id, r->desc.replicas[0].node_id, lab_node_id(w->lab, 2));
+    st = ranges_move(p->ranges, r->desc.id, r->desc.replicas[0].node_id, lab_node_id(w->lab, 2),
+                     HOLD_MANUAL);
     assert_int_equal(status_code(st), ST_INVALID_PARAMETER_VALUE);
     st_clear(st);
     st = ranges_merge(p->ranges, RANGE_FIRST, 0);

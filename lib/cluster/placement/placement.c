@@ -354,7 +354,8 @@ bool placement_is_manual(const struct placement *p, const struct tracked_range *
 {
     uint64_t now_us = env_mono_us(p->env);
 
-    return n->manual_us != 0 && now_us - n->manual_us < p->settings.hold_us;
+    return now_us < n->held_until_us ||
+           (n->manual_us != 0 && now_us - n->manual_us < p->settings.hold_us);
 }
 
 bool placement_is_resting(const struct placement *p, const struct tracked_range *n)

@@ -51,9 +51,9 @@ Cluster__RangeLoad *placement_report(struct placement *p, struct arena *a, uint6
                                      uint64_t size, bool explain);
 
 /* Mark a range whose lease is here as manually placed, so that the allocator leaves it alone for
- * range.hold_ms. Notifies the possible next leaseholders: its replicas, and the node `to` unless
- * that is 0. */
-void MAY_YIELD placement_hold(struct placement *p, uint64_t range_id, uint64_t to);
+ * range.hold_ms, or briefly: for a window. Notifies the possible next leaseholders: its replicas,
+ * and the node `to` unless that is 0. */
+void MAY_YIELD placement_hold(struct placement *p, uint64_t range_id, uint64_t to, bool is_brief);
 
 /* Add the event for a move that the allocator has not decided. */
 void placement_add_move_event(struct placement *p, uint64_t range_id,

@@ -29,6 +29,7 @@ struct tracked_range {
     uint64_t known_us; /* its load has been measured since then */
     uint64_t manual_us,
         moved_us;           /* time of manual placement, and of the last move by load; 0: never */
+    uint64_t held_until_us; /* by a brief hold */
     uint64_t moves;         /* in close succession; each doubles the cool-down */
     char    *last;          /* describes the last change; NULL: unknown */
     uint64_t told_until_us; /* another store sent these; the lease is expected until then */

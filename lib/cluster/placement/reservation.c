@@ -135,6 +135,7 @@ static Cluster__LoadHistory *history_pack(struct placement *p, struct arena *a,
     m->end = pb_bytes(arena_copy(a, d->end));
     m->known_us = age_of(now_us, n->known_us);
     m->manual_us = age_of(now_us, n->manual_us);
+    m->hold_us = n->held_until_us - MIN(n->held_until_us, now_us);
     m->moved_us = age_of(now_us, n->moved_us);
     m->moves = n->moves;
     m->last = arena_strdup(a, n->last != NULL ? n->last : "");
@@ -164,6 +165,7 @@ static void adopt_history(struct placement *p, struct arena *a, uint64_t range_i
     n->told_until_us = now_us + EXPECT_US;
     n->known_us = time_of(now_us, MAX(m->known_us, (uint64_t)1));
     n->manual_us = time_of(now_us, m->manual_us);
+    n->held_until_us = now_us + MIN(m->hold_us, p->settings.window_us);
     n->moved_us = time_of(now_us, m->moved_us);
     n->moves = bounded(m->moves);
     placement_set_text(p, &n->last,
@@ -322,7 +324,7 @@ void send_load_history(struct placement *p, uint64_t range_id, uint64_t node_id)
     (void)ask(p, a, node_id, range_id, &reservation);
 }
 
-void placement_hold(struct placement *p, uint64_t range_id, uint64_t to)
+void placement_hold(struct placement *p, uint64_t range_id, uint64_t to, bool is_brief)
 {
     uint64_t          nodes[REPLICAS_MAX + 1];
     size_t            count = 0;
@@ -330,7 +332,10 @@ void placement_hold(struct placement *p, uint64_t range_id, uint64_t to)
 
     if (!store_range(p->o.store, range_id, &info) || !info.leaseholder)
         return;
-    placement_track(p, range_id)->manual_us = env_mono_us(p->env);
+    if (is_brief)
+        placement_track(p, range_id)->held_until_us = env_deadline(p->env, p->settings.window_us);
+    else
+        placement_track(p, range_id)->manual_us = env_mono_us(p->env);
     for (size_t i = 0; i < info.desc->replica_count; i++)
         nodes[count++] = info.desc->replicas[i].node_id;
     if (to != 0 && range_desc_on_node(info.desc, to) == NULL)

@@ -68,14 +68,11 @@ static status merge_parts(const struct range_check *l, struct kv_span span)
     return STATUS_OK;
 }
 
-/* The requests are those of an operator, but must not hold the range in place. */
 static status restore(const struct range_check *l)
 {
     RANGE_FOR_EACH_SPAN (span, &l->d)
         TRY_RETURN(merge_parts(l, span));
-    TRY_RETURN(ranges_transfer_lease(l->ranges, l->d.id, l->p->self));
-    placement_track(l->p, l->d.id)->manual_us = 0;
-    return STATUS_OK;
+    return ranges_transfer_lease(l->ranges, l->d.id, l->p->self, HOLD_BRIEF);
 }
 
 void placement_undo_trial(struct placement *p, struct ranges *ranges, struct txn_system *txns,

@@ -291,13 +291,14 @@ status serve_range_merge(struct call *c)
 status serve_range_move(struct call *c)
 {
     TRY_RETURN(ranges_move(c->plane->ranges, range_of(c), call_number(c, "from", 0),
-                           call_number(c, "to", 0)));
+                           call_number(c, "to", 0), HOLD_MANUAL));
     return serve_range(c);
 }
 
 status serve_range_lease(struct call *c)
 {
-    TRY_RETURN(ranges_transfer_lease(c->plane->ranges, range_of(c), call_number(c, "to", 0)));
+    TRY_RETURN(
+        ranges_transfer_lease(c->plane->ranges, range_of(c), call_number(c, "to", 0), HOLD_MANUAL));
     return serve_range(c);
 }
 

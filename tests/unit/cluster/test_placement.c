@@ -602,6 +602,23 @@ static void family_is_aligned(void **state)
     control_world_free(s.w);
 }
 
+static void failed_merge_holds_briefly(void **state)
+{
+    struct scenario s;
+
+    (void)state;
+    scenario_open(&s, 3);
+    assert_has(ask(&s, 1, "POST /api/v1/ranges/split\n{\"table\":\"b\"}"), "200 {");
+    assert_has(ask(&s, 1, "POST /api/v1/ranges/1/lease\n{\"to\":2}"), "200 {");
+    sim_crash(s.w->nodes[3].machine, SIM_KILL);
+    assert_has(ask(&s, 1, "POST /api/v1/ranges/1/merge"), "a replica is down");
+    assert_has(ask(&s, 1, "GET /api/v1/ranges/2"), "\"leaseholder\":2");
+    pass(&s, 3);
+    assert_has(ask(&s, 1, "GET /api/v1/ranges/1/why"), "placed by hand");
+    assert_null(strstr(ask(&s, 1, "GET /api/v1/ranges/2/why"), "placed by hand"));
+    control_world_free(s.w);
+}
+
 static void zone_rule_parts_family(void **state)
 {
     struct scenario s;
@@ -925,6 +942,7 @@ int main(void)
           purge_moves_cuts),
         T("tables that size has split apart are aligned when their family is found",
           family_is_aligned),
+        T("a range that was moved for a failed merge is not held", failed_merge_holds_briefly),
         T("a table with another zone rule leaves its family's ranges", zone_rule_parts_family),
         T("one hot row, straddling transactions and ascending keys split nothing", does_not_split),
         T("a lease follows its clients slowly, unless it was placed manually or is pinned",
