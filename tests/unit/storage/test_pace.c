@@ -117,6 +117,27 @@ static void spans_count_once(struct engine_world *w)
     assert_int_equal(metric_get(&engine_metrics(w->e)->write_stops), 0);
 }
 
+static void small_tables_count_less(struct engine_world *w)
+{
+    struct prng p;
+    uint64_t    most = 0;
+
+    if (!is_for(w))
+        return;
+    w->options.memtable_size = w->options.table_size = 32 << 20;
+    w->options.level_size = 256 << 20;
+    engine_world_reopen(w);
+    prng_init(&p, 7);
+    for (unsigned i = 0; i < 60; i++) {
+        for (unsigned k = 0; k < (i == 0 ? 250 : 2); k++)
+            commit(w, &p, i == 0 ? 100 << 10 : 100);
+        assert_st_ok(engine_checkpoint(w->e));
+        most = MAX(most, level0(w));
+    }
+    assert_in_range(most, 20, 60);
+    assert_int_equal(metric_get(&engine_metrics(w->e)->write_delay_us), 0);
+}
+
 /* ---- compactions ---- */
 
 static uint64_t compact_us(struct engine_world *w)
@@ -231,6 +252,7 @@ static void level0_rests(struct engine_world *w)
 static const struct engine_case cases[] = {
     {"commits slow down in small steps rather than stop", commits_slow_down},
     {"the tables of one range snapshot count as one, and delay no commit", spans_count_once},
+    {"small flushes during a compaction delay no commit", small_tables_count_less},
     {"compactions keep to their rate, and hold up no flush", rate_holds},
     {"compactions that get behind have no limit", rate_rises},
     {"compactions slow down under few commits, but not when idle", rate_follows_commits},

@@ -9,6 +9,8 @@
 enum {
     SLOW_TABLES = 18, /* tables in level 0 that slow down commits, ... */
     STOP_TABLES = 30, /* ... and that stop them */
+    FULL_PARTS = 16,  /* a table below this fraction of a memtable counts less, ... */
+    SMALL_PARTS = 4,  /* ... down to this fraction of a table */
     SLOW_WAITING = 2, /* immutable memtables */
     STOP_WAITING = 4,
     DEBT_SHARE = 4,             /* 1/4 of the data may be compaction debt, and ... */
@@ -38,6 +40,16 @@ static size_t level0_tables(const struct lsm *l)
     return picker_level0_runs(&l->picker, l->set.current);
 }
 
+/* Splits, merges and moves of ranges force small flushes. Delaying commits would not reduce those,
+ * and they add little to a compaction. */
+static size_t level0_weight(const struct lsm *l)
+{
+    size_t   tables = level0_tables(l);
+    uint64_t full = l->set.current->levels[0].size * FULL_PARTS / l->memtable_size;
+
+    return MAX(tables / SMALL_PARTS, (size_t)MIN(full, (uint64_t)tables));
+}
+
 /* ---- commits ---- */
 
 static unsigned share(uint64_t amount, uint64_t from, uint64_t to)
@@ -61,7 +73,7 @@ static unsigned lag(const struct lsm *l)
     const struct version *v = l->set.current;
     uint64_t              debt_max =
         DEBT_LEVELS * l->picker.options.base_size_min + version_size(v) / DEBT_SHARE;
-    unsigned most = share(level0_tables(l), SLOW_TABLES, STOP_TABLES);
+    unsigned most = share(level0_weight(l), SLOW_TABLES, STOP_TABLES);
 
     most = MAX(most, share(memtables(l), SLOW_WAITING * 1000, STOP_WAITING * 1000));
     return MAX(most, share(picker_debt(&l->picker, v), debt_max, 4 * debt_max));
@@ -78,7 +90,7 @@ static uint64_t write_rate(unsigned lag)
 
 static bool must_stop(const struct lsm *l)
 {
-    return (level0_tables(l) >= STOP_TABLES && l->pick_count > 0 && !l->compact_fails) ||
+    return (level0_weight(l) >= STOP_TABLES && l->pick_count > 0 && !l->compact_fails) ||
            (l->waiting_count >= STOP_WAITING && l->is_flushing &&
             status_code(l->flush_error) != ST_DISK_FULL);
 }
