@@ -1,6 +1,7 @@
 #include "range/replica/gc_threshold.h"
 
 #include "range/keys.h"
+#include "range/region_partition.h"
 #include "range/replica/store_internal.h"
 #include "storage/history.h"
 
@@ -129,6 +130,26 @@ done:
     return st;
 }
 
+bool threshold_hide_values(struct threshold_map *m, struct heap *heap)
+{
+    struct threshold_map whole;
+    slice                end = SLICE_EMPTY;
+
+    threshold_map_init(&whole, heap);
+    for (const struct threshold_step *s = m->steps; s < m->steps + m->count; s++) {
+        slice head = slice_make(s->start.data, key_head_size(s->start));
+
+        if (head.size == s->start.size || slice_cmp(head, end) < 0)
+            continue;
+        end = key_prefix_end(whole.arena, head);
+        threshold_map_add(&whole, head, threshold_map_highest(m, (struct kv_span){head, end}));
+        threshold_map_add(&whole, end, 0);
+    }
+    threshold_map_merge(m, &whole, threshold_higher, NULL);
+    threshold_map_deinit(&whole);
+    return end.size > 0;
+}
+
 /* Drop the entries that the store's own thresholds have passed, or the map would grow with each
  * range. */
 static hlc_ts unless_passed(void *newest, hlc_ts received, hlc_ts kept)
@@ -157,6 +178,7 @@ status threshold_receive(struct engine *e, struct heap *heap, hlc_ts highest, sl
         limit(&sent, heap, (struct span_list){&all_keys, 1}, now);
         threshold_map_merge(&out->spans, &own.kept, unless_passed, &own.newest);
         threshold_map_merge(&out->spans, &sent, threshold_higher, NULL);
+        (void)threshold_hide_values(&out->spans, heap);
     }
     threshold_map_deinit(&own.kept);
     threshold_map_deinit(&sent);

@@ -50,6 +50,9 @@ status MAY_YIELD threshold_of_snapshot(struct engine *e, struct heap *heap, stru
  * PROTOCOL_VIOLATION: `spans` is malformed. */
 status MAY_YIELD threshold_receive(struct engine *e, struct heap *heap, hlc_ts highest, slice spans,
                                    hlc_ts now, struct received_thresholds *out) MUST_CHECK;
+/* Raise each index, shard or region partition to its highest threshold. The map then has no range
+ * boundary, which may be the key of an erased row. Returns whether it had one. */
+bool             threshold_hide_values(struct threshold_map *m, struct heap *heap);
 /* Add them to a batch, which must be durable no later than the snapshot. */
 status           threshold_put_received(struct engine_batch *b, struct heap *heap,
                                         const struct received_thresholds *r) MUST_CHECK;

@@ -33,6 +33,7 @@
 #include "range/pb.h"
 #include "range/replica/snapshot_internal.h"
 #include "rpc/reachability.h"
+#include "storage/history.h"
 #include "storage/ingest.h"
 
 enum {
@@ -110,6 +111,19 @@ static void set_received(struct store *s, struct received_thresholds *r)
         MAX(own->all, threshold_map_highest(&own->spans, (struct kv_span){0}));
 }
 
+static status save_received(struct store *s, const struct received_thresholds *r)
+{
+    struct engine_batch b;
+    status              st;
+
+    engine_batch_init(&b, s->heap);
+    st = threshold_put_received(&b, s->heap, r);
+    if (st_ok(st))
+        st = engine_commit_to_reclaim(s->o.engine, &b);
+    engine_batch_deinit(&b);
+    return st;
+}
+
 status snapshots_recover(struct store *s)
 {
     struct received_thresholds received = {0};
@@ -118,6 +132,8 @@ status snapshots_recover(struct store *s)
     for (size_t i = 0; i < s->replica_count; i++)
         TRY_RETURN(log_start_recover(s->by_start[i]));
     st = threshold_load_received(s->o.engine, s->heap, &received);
+    if (st_ok(st) && threshold_hide_values(&received.spans, s->heap)) /* from 1.0-rc */
+        st = save_received(s, &received);
     set_received(s, &received);
     return st;
 }

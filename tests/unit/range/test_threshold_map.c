@@ -3,7 +3,7 @@
 
 #include "base/hmap.h"
 #include "range/keys.h"
-#include "range/replica/threshold_map.h"
+#include "range/replica/gc_threshold.h"
 #include "storage/batch.h"
 
 enum { KEYS = 40, ROUNDS = 500 };
@@ -88,11 +88,36 @@ static void fits_the_reserve(void **state)
     threshold_map_deinit(&m);
 }
 
+static void hides_values(UNUSED void **state)
+{
+    SCOPED(buf) struct buf key = {0}, encoded = {0};
+    struct threshold_map   m;
+    size_t                 head_size;
+
+    threshold_map_init(&m, NULL);
+    key_append_index(&key, 16380, 1);
+    head_size = key.size;
+    buf_append_cstr(&key, "(alice");
+    threshold_map_add(&m, buf_slice(&key), 7);
+    buf_append_cstr(&key, "-and-bob");
+    threshold_map_add(&m, buf_slice(&key), 5);
+    assert_true(threshold_hide_values(&m, NULL));
+    threshold_map_encode(&m, &encoded);
+    assert_null(memmem(encoded.data, encoded.size, "alice", 5));
+    assert_int_equal(threshold_map_at(&m, slice_make(key.data, head_size)), 7);
+    assert_int_equal(threshold_map_at(&m, buf_slice(&key)), 7);
+    assert_int_equal(threshold_map_at(&m, key_of(&key, 0)), 0);
+    assert_int_equal(threshold_map_at(&m, key_of(&key, 1)), 5);
+    assert_false(threshold_hide_values(&m, NULL));
+    threshold_map_deinit(&m);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         T("a map keeps its timestamps through merges and encoding", merged_and_encoded),
         T("the map of 2,500 tables with a window may be written to a full disk", fits_the_reserve),
+        T("a received map keeps no value of a row, and no threshold falls", hides_values),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
