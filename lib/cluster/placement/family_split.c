@@ -10,6 +10,7 @@
 
 enum {
     SAMPLES = 2048,
+    BOUND_HEAD_SIZE = INDEX_HEAD_SIZE_MAX + 4, /* with its length */
     WORK_PARTS =
         3, /* a family is cut by load if it has a third of the work on the range's tables */
     SIBLING_WINDOWS =
@@ -58,6 +59,8 @@ static status cut_at(struct range_check *l, const struct families *f, slice key,
 
     TRY_RETURN(split_merge_coarsen(l, leeway, &key));
     cut = family_cut_of(m, key);
+    /* Each member's span has two bounds. */
+    cut.size = MIN(cut.size, RANGE_GAPS_SIZE_MAX / (2 * f->count) - BOUND_HEAD_SIZE);
     return cut.size > 0 ? separate(l, family_spans(l->a, f, cut, SLICE_EMPTY), reason) : STATUS_OK;
 }
 
@@ -187,6 +190,20 @@ static unsigned client_percent(const struct placement *p)
     return MIN(MAX(percent, (unsigned)CLIENT_PERCENT_MIN), (unsigned)CLIENT_PERCENT_MAX);
 }
 
+/* A sample may be of a value that has been erased since. That must not become a boundary. */
+static status cut_at_sample(struct range_check *l, const struct families *f, slice value,
+                            const char *reason)
+{
+    for (const struct family_member *m = f->at; m < f->at + f->count; m++) {
+        slice key = family_key(l->a, m, value), row;
+
+        TRY_RETURN(split_merge_find_row(l, key, &row));
+        if (slice_starts_with(row, key))
+            return cut_at(l, f, family_key(l->a, f->at, value), SEPARATE_HERE, reason);
+    }
+    return STATUS_OK;
+}
+
 /* The last values go first, so that each new range is final, and can move while the cuts
  * continue. */
 status family_split_by_load(struct range_check *l, bool may_halve, bool *is_found)
@@ -217,7 +234,7 @@ status family_split_by_load(struct range_check *l, bool may_halve, bool *is_foun
     if (*is_found && !is_within(l, whole(l, &f)))
         return isolate(l, &f);
     while (cut_count-- > 0)
-        TRY_RETURN(cut_at(l, &f, family_key(l->a, f.at, cuts[cut_count]), SEPARATE_HERE, reason));
+        TRY_RETURN(cut_at_sample(l, &f, cuts[cut_count], reason));
     return STATUS_OK;
 }
 

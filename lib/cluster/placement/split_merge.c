@@ -531,6 +531,20 @@ static enum split_result choose_key(const struct range_check *l, slice *key)
                : result;
 }
 
+/* A sample may be of a row that has been erased since, so the boundary is the next stored key. */
+static status split_at_sample(struct range_check *l, slice key)
+{
+    slice head = slice_make(key.data, key_head_size(key)), row = key;
+
+    if (head.size < key.size)
+        TRY_RETURN(split_merge_find_row(l, key, &row));
+    l->n->why_split = "it is busy, but no row follows the key that would halve its work";
+    return slice_starts_with(row, head)
+               ? split(l, slice_starts_with(row, key) ? key : row, SEPARATE_NEAREST,
+                       "it is busy, and its node is overloaded")
+               : STATUS_OK;
+}
+
 static status split_busy_range(struct range_check *l)
 {
     slice       key = SLICE_EMPTY;
@@ -547,9 +561,7 @@ static status split_busy_range(struct range_check *l)
             l->n->why_split = why_not;
             break;
         }
-        return may_be_bound(l, key)
-                   ? split(l, key, SEPARATE_NEAREST, "it is busy, and its node is overloaded")
-                   : STATUS_OK;
+        return may_be_bound(l, key) ? split_at_sample(l, key) : STATUS_OK;
     case SPLIT_FEW_SAMPLES:
         l->n->why_split = "it is busy, but too few of its requests were sampled";
         break;

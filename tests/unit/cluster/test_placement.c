@@ -278,6 +278,12 @@ static void sell_at_home(struct env *env, char *sql)
              shop, item, shop, item, shop, (long long)(env_rand64(env) >> 1), item);
 }
 
+static void restock_at_home(struct env *env, char *sql)
+{
+    sell_at_home(env, sql);
+    *strstr(sql, "INSERT") = '\0';
+}
+
 /* ---- scenarios ---- */
 
 /* Of the mean. */
@@ -565,6 +571,22 @@ static void purge_moves_cuts(void **state)
     pass(&s, 15);
     assert_null(strstr(ask(&s, 1, "GET /api/v1/ranges"), third_shop));
     assert_in_range(count_family_ranges(&s), 2, SHOPS);
+    control_world_free(s.w);
+}
+
+static void samples_make_no_cuts(void **state)
+{
+    struct scenario s;
+
+    (void)state;
+    open_shops(&s, 5);
+    run_sql(&s, "DELETE FROM stock WHERE shop = 3; DELETE FROM till WHERE shop = 3");
+    purge(&s, "ALTER TABLE stock PURGE; ALTER TABLE till PURGE");
+    start_clients(&s, 0, 10, restock_at_home);
+    pass(&s, 10);
+    assert_has(ask(&s, 1, "GET /api/v1/ranges"), "1904\"");
+    assert_null(strstr(ask(&s, 1, "GET /api/v1/ranges"), "1903\""));
+    stop_clients(&s);
     control_world_free(s.w);
 }
 
@@ -940,6 +962,8 @@ int main(void)
         T("large queries of one node do not draw a family's ranges there", reports_draw_nothing),
         T("PURGE removes a value from the boundaries of all members, once none has it",
           purge_moves_cuts),
+        T("an erased value becomes no boundary, although clients still ask for it",
+          samples_make_no_cuts),
         T("tables that size has split apart are aligned when their family is found",
           family_is_aligned),
         T("a range that was moved for a failed merge is not held", failed_merge_holds_briefly),
