@@ -192,7 +192,9 @@ static bool is_final(slice value)
     return slice_eq_cstr(value, node_state_name(NODE_DECOMMISSIONED));
 }
 
-/* If the stored value is final, *final receives its version. */
+/* The new version is above the stored one and above *version: after a recovery, nodes may know a
+ * newer value than the surviving replica. If the stored value is final, *final receives its
+ * version. */
 static status put_next(struct txn *t, slice key, const char *value, uint64_t *version,
                        uint64_t *final)
 {
@@ -209,7 +211,9 @@ static status put_next(struct txn *t, slice key, const char *value, uint64_t *ve
             status_new(ST_WRONG_STATE, "the node is decommissioned: it never comes back"),
             "Start it with an empty store: it joins as a new node.");
     }
-    *version = row.found && row.value.size >= sizeof number ? get_u64le(row.value.data) + 1 : 1;
+    if (row.found && row.value.size >= sizeof number)
+        *version = MAX(*version, get_u64le(row.value.data));
+    ++*version;
     put_u64le(number, *version);
     buf_init(&bytes, NULL);
     buf_append(&bytes, number, sizeof number);
@@ -249,8 +253,10 @@ static status change(struct cluster *c, struct txn_system *txns, const char *nam
                      const char *value)
 {
     uint64_t version = 0, final = 0;
-    status   st = store_setting(txns, name, value, &version, &final);
+    status   st;
 
+    (void)cluster_setting(c, name, &version);
+    st = store_setting(txns, name, value, &version, &final);
     if (st_ok(st))
         cluster_put_setting(c, name, value, version);
     else if (final != 0) /* the node that decommissioned it may have died before gossiping that */
