@@ -117,7 +117,7 @@ static bool state_unpack(const Cluster__RangeState *m, struct range_state *out)
 /* ---- local replicas ---- */
 
 struct state_list {
-    slice               from; /* the first key of interest */
+    slice               from, to; /* the keys of interest */
     struct arena       *arena;
     struct range_state *states;
     size_t              count, capacity;
@@ -279,25 +279,44 @@ static int compare_states(const void *x, const void *y, void *ctx)
     return (a->term < b->term) - (a->term > b->term);
 }
 
-/* Keep one state per span. Of two that overlap, the older is a stale view of the same keys. If it
- * begins first, no node has reported a newer state of its first keys, so it stands for those. */
+/* Put the keys of `s` that follow `from` at position `at`, or later if the order requires it. False:
+ * it has none of interest. */
+static bool keep_rest(struct state_list *l, size_t at, struct range_state s, slice from)
+{
+    if (!span_ends_before(from, s.span.end) || !key_is_below(from, l->to))
+        return false;
+    s.span.start = from;
+    for (; at + 1 < l->count && compare_states(&l->states[at + 1], &s, NULL) < 0; at++)
+        l->states[at] = l->states[at + 1];
+    l->states[at] = s;
+    return true;
+}
+
+/* Keep one state per span. Of two that overlap, the older is a stale view of the same keys. It
+ * stands for those of its keys of which no node has reported a newer state. */
 static void keep_newest(struct state_list *l, size_t limit)
 {
-    size_t kept = 0;
+    struct state_list kept = {.arena = l->arena};
 
-    for (size_t i = 0; i < l->count; i++) {
-        struct range_state       *last = kept > 0 ? &l->states[kept - 1] : NULL;
-        const struct range_state *next = &l->states[i];
+    for (size_t i = 0; i < l->count && kept.count <= limit;) {
+        struct range_state *last = kept.count > 0 ? &kept.states[kept.count - 1] : NULL;
+        struct range_state  next = l->states[i];
 
-        if (last != NULL && key_is_below(next->span.start, last->span.end)) {
-            if (next->desc.generation <= last->desc.generation)
-                continue;
-            last->span.end = next->span.start;
-            kept -= !key_is_below(l->from, last->span.end);
+        if (last == NULL || !key_is_below(next.span.start, last->span.end)) {
+            i++;
+        } else if (next.desc.generation <= last->desc.generation) {
+            i += !keep_rest(l, i, next, last->span.end);
+            continue;
+        } else {
+            i += !keep_rest(l, i, *last, next.span.end);
+            last->span.end = next.span.start;
+            kept.count -= slice_cmp(key_max(l->from, last->span.start), last->span.end) >= 0;
         }
-        l->states[kept++] = l->states[i];
+        *list_add(&kept) = next;
     }
-    l->count = MIN(kept, limit);
+    l->states = kept.states;
+    l->capacity = kept.capacity;
+    l->count = MIN(kept.count, limit);
 }
 
 static Cluster__RangeList list_request(slice start, slice end, size_t limit)
@@ -405,7 +424,7 @@ STORE_THREAD_CALL(status, ranges_list, (struct ranges *, r), (struct arena *, a)
 status ranges_list(struct ranges *r, struct arena *a, slice start, slice end, size_t limit,
                    struct range_state **out, size_t *count)
 {
-    struct state_list  l = {.from = start, .arena = a};
+    struct state_list  l = {.from = start, .to = end, .arena = a};
     Cluster__RangeList rest = list_request(start, end, limit), leased = rest;
     struct range_calls calls;
 

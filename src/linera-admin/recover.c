@@ -404,7 +404,7 @@ static void announce(const struct losses *l)
             "replicas take over: recent commits that only the lost nodes acknowledged may be "
             "missing, and indexes may be inconsistent with their tables");
     if (l->gaps > 0 && l->count > 0)
-        fprintf(stderr, "; no replica survives of %d more", l->gaps);
+        fprintf(stderr, "; no replica survives of %d more key spans", l->gaps);
 }
 
 static status declare_lost(struct admin *a, const cJSON *nodes)
