@@ -476,7 +476,7 @@ paths:
   /api/v1/ranges:
     get:
       summary: "List the ranges in key order, each once for each of its spans."
-      description: "Requires a superuser or a member of pg_monitor. Command: linera-admin range list."
+      description: "Sizes and rates are those of the whole range. Requires a superuser or a member of pg_monitor. Command: linera-admin range list."
       parameters:
         - {name: limit, in: query, description: "Entries per page; default 100.", schema: {type: integer, minimum: 1, maximum: 1000}}
         - {name: cursor, in: query, description: "The next_cursor of the previous page.", schema: {type: string}}
@@ -552,7 +552,8 @@ paths:
       summary: "Split a table's range at the start of a row."
       description: "Returns the new range. Instead of a table, linera-admin also accepts a key as \"range list\" prints it. A sharded key is split in
         each of its shards; without values, at the start of each shard. A REGIONAL BY ROW table is split in each region, unless a value names one. In
-        these cases the last new range is returned. Requires a superuser. Command: linera-admin range split."
+        these cases the last new range is returned. All indexes of a family are split at the same values. Requires a superuser. Command: linera-admin
+        range split."
       parameters: [{$ref: "#/components/parameters/IdempotencyKey"}]
       requestBody:
         required: true
@@ -601,7 +602,8 @@ paths:
     post:
       summary: "Merge the next range into this one."
       description: "The next range first moves to this range's nodes. Returns when the merge is complete. This is the only way to undo a manual split.
-        Requires a superuser. Command: linera-admin range merge."
+        Of a range with several spans, the next one continues its rows, or else follows its last span. Requires a superuser. Command: linera-admin
+        range merge."
       parameters:
         - {name: range, in: path, required: true, description: "The id of a range.", schema: {type: integer, minimum: 1}, example: 1}
         - {$ref: "#/components/parameters/IdempotencyKey"}
@@ -3610,7 +3612,7 @@ components:
         start_key: {type: [string, "null"], description: "The first key (inclusive) of the span; null if unbounded."}
         end_key: {type: [string, "null"], description: "The end key (exclusive); null if unbounded."}
         table: {type: [string, "null"], description: "The table that contains the first key."}
-        tables: {type: [string, "null"], description: "The first few tables with keys in the span, comma-separated."}
+        tables: {type: [string, "null"], description: "The first few tables with keys in the span, comma-separated. Outside lists: in each span."}
         start_values: {type: [string, "null"], description: "The first key's values, such as id = 7, if decodable. Superusers only."}
         end_values: {type: [string, "null"], description: "The same for the end key."}
         span: {type: integer, description: "Which of the range's spans the fields above describe, from 1. All others describe the whole range."}

@@ -67,10 +67,18 @@ static status move_here(struct ranges *r, uint64_t range_id, const Cluster__Rang
 
 static status split_here(struct ranges *r, uint64_t range_id, const Cluster__RangeSplit *s)
 {
-    struct kv_span span = {pb_slice(s->key), pb_slice(s->end)};
+    SCOPED(arena) struct arena *a = arena_new(env_heap(r->env), NULL);
+    size_t                      count = s->n_bounds / 2;
+    struct kv_span             *spans = ARENA_ARRAY(a, struct kv_span, count + 1);
 
-    TRY_RETURN(span.end.size > 0 ? store_split_spans(r->store, range_id, &span, 1, s->new_id)
-                                 : store_split(r->store, range_id, span.start, s->new_id));
+    for (size_t i = 0; i < count; i++) {
+        spans[i] = (struct kv_span){pb_slice(s->bounds[2 * i]), pb_slice(s->bounds[2 * i + 1])};
+        if (!key_is_below(spans[i].start, spans[i].end) ||
+            (i > 0 && key_is_below(spans[i].start, spans[i - 1].end)))
+            return status_new(ST_PROTOCOL_VIOLATION, "the spans of a split are not in order");
+    }
+    TRY_RETURN(count > 0 ? store_split_spans(r->store, range_id, spans, count, s->new_id)
+                         : store_split(r->store, range_id, pb_slice(s->key), s->new_id));
     events_add(cluster_events(r->cluster), EVENT_RANGE_SPLIT, cluster_self(r->cluster), range_id,
                "range %llu was split off: " BY_REQUEST, (unsigned long long)s->new_id);
     return STATUS_OK;
@@ -175,23 +183,38 @@ status ranges_request_change(struct ranges *r, const Cluster__RangeRequest *q)
     return st;
 }
 
-status ranges_split(struct ranges *r, uint64_t range_id, slice key, uint64_t new_id)
-{
-    return ranges_split_span(r, range_id, (struct kv_span){.start = key}, new_id);
-}
-
-status ranges_split_span(struct ranges *r, uint64_t range_id, struct kv_span span, uint64_t new_id)
+static status request_split(struct ranges *r, uint64_t range_id, Cluster__RangeSplit *split,
+                            uint64_t new_id)
 {
     Cluster__RangeRequest q = CLUSTER__RANGE_REQUEST__INIT;
-    Cluster__RangeSplit   split = CLUSTER__RANGE_SPLIT__INIT;
 
-    split.key = pb_bytes(span.start);
-    split.end = pb_bytes(span.end);
-    split.new_id = new_id;
+    split->new_id = new_id;
     q.range_id = range_id;
     q.what_case = CLUSTER__RANGE_REQUEST__WHAT_SPLIT;
-    q.split = &split;
+    q.split = split;
     return ranges_request_change(r, &q);
+}
+
+status ranges_split(struct ranges *r, uint64_t range_id, slice key, uint64_t new_id)
+{
+    Cluster__RangeSplit split = CLUSTER__RANGE_SPLIT__INIT;
+
+    split.key = pb_bytes(key);
+    return request_split(r, range_id, &split, new_id);
+}
+
+status ranges_split_spans(struct ranges *r, uint64_t range_id, struct span_list keys,
+                          uint64_t new_id)
+{
+    SCOPED(arena) struct arena *a = arena_new(env_heap(r->env), NULL);
+    Cluster__RangeSplit         split = CLUSTER__RANGE_SPLIT__INIT;
+
+    split.bounds = ARENA_ARRAY(a, ProtobufCBinaryData, 2 * keys.count);
+    for (size_t i = 0; i < keys.count; i++) {
+        split.bounds[split.n_bounds++] = pb_bytes(keys.spans[i].start);
+        split.bounds[split.n_bounds++] = pb_bytes(keys.spans[i].end);
+    }
+    return request_split(r, range_id, &split, new_id);
 }
 
 status ranges_move(struct ranges *r, uint64_t range_id, uint64_t from, uint64_t to,

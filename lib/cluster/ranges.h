@@ -97,9 +97,9 @@ status MAY_YIELD ranges_compare(struct ranges *r, struct arena *a, slice start, 
  * id. */
 status MAY_YIELD ranges_split(struct ranges *r, uint64_t range_id, slice key, uint64_t new_id)
     MUST_CHECK;
-/* The same for the keys of one span: see store_split_spans(). */
-status MAY_YIELD ranges_split_span(struct ranges *r, uint64_t range_id, struct kv_span span,
-                                   uint64_t new_id) MUST_CHECK;
+/* The same for any keys: see store_split_spans(). */
+status MAY_YIELD ranges_split_spans(struct ranges *r, uint64_t range_id, struct span_list keys,
+                                    uint64_t new_id) MUST_CHECK;
 
 /* How long the allocator leaves a range alone after a move. */
 enum ranges_hold {
@@ -113,8 +113,8 @@ status MAY_YIELD ranges_transfer_lease(struct ranges *r, uint64_t range_id, uint
                                        enum ranges_hold hold) MUST_CHECK;
 
 /* Merge two ranges, after moving the one with the higher first key to the nodes of the other, which
- * remains. `other_id` 0: the range that follows the first span of `range_id`; WRONG_STATE: there is
- * none. */
+ * remains. `other_id` 0: a range that follows a span of `range_id`, and begins after it. WRONG_STATE:
+ * there is none. */
 status MAY_YIELD ranges_merge(struct ranges *r, uint64_t range_id, uint64_t other_id) MUST_CHECK;
 
 /* Spread the ranges with keys in [start, end) over the nodes that are up and not leaving

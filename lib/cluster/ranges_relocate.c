@@ -8,6 +8,7 @@
 #include "cluster/ranges_internal.h"
 #include "env/request.h"
 #include "range/keys.h"
+#include "range/region_partition.h"
 
 enum {
     STEPS_MAX = 4 * REPLICAS_MAX,
@@ -102,23 +103,47 @@ static status keeps_moving(uint64_t range_id)
 
 /* ---- merges ---- */
 
+/* Sets *out if the range that has the keys from `end` on begins after `own`. */
+static status find_after(struct ranges *r, struct arena *a, const struct range_desc *own, slice end,
+                         uint64_t *out)
+{
+    struct range_state *next;
+    size_t              count;
+
+    if (*out != 0 || end.size == 0)
+        return STATUS_OK;
+    TRY_RETURN(ranges_list(r, a, end, key_next(a, end), 1, &next, &count));
+    if (count == 0 || !slice_eq(next->span.start, end))
+        return status_new(ST_WRONG_STATE,
+                          "the range after range %llu has changed, or does not answer",
+                          (unsigned long long)own->id);
+    *out = slice_cmp(next->desc.start, own->start) > 0 ? next->desc.id : 0;
+    return STATUS_OK;
+}
+
+/* A boundary between rows comes first, and then the last span. The gaps between spans hold other
+ * families. */
 static status find_neighbour(struct ranges *r, uint64_t range_id, uint64_t *out)
 {
     SCOPED(arena) struct arena *a = arena_new(env_heap(r->env), NULL);
-    struct range_state          own, *next = NULL;
-    size_t                      count = 0;
+    struct range_state          own;
+    struct span_list            keys;
 
     TRY_RETURN(ranges_get(r, a, range_id, &own));
-    if (own.span.end.size > 0)
-        TRY_RETURN(ranges_list(r, a, own.span.end, key_next(a, own.span.end), 1, &next, &count));
-    if (count == 0 || !slice_eq(next->span.start, own.span.end))
-        return status_new(ST_WRONG_STATE,
-                          own.span.end.size == 0
-                              ? "range %llu is the last one"
-                              : "the range after range %llu has changed, or does not answer",
-                          (unsigned long long)range_id);
-    *out = next->desc.id;
-    return STATUS_OK;
+    keys = range_desc_spans(a, &own.desc);
+    for (size_t i = 0; i < keys.count; i++) {
+        if (key_head_size(keys.spans[i].end) < keys.spans[i].end.size)
+            TRY_RETURN(find_after(r, a, &own.desc, keys.spans[i].end, out));
+    }
+    for (size_t i = keys.count; i-- > 0;)
+        TRY_RETURN(find_after(r, a, &own.desc, keys.spans[i].end, out));
+    if (*out != 0)
+        return STATUS_OK;
+    return status_new(ST_WRONG_STATE,
+                      own.desc.end.size == 0
+                          ? "range %llu is the last one"
+                          : "the keys after range %llu belong to an earlier range",
+                      (unsigned long long)range_id);
 }
 
 static status find_pair(struct ranges *r, struct arena *a, uint64_t range_id, uint64_t other_id,

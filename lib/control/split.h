@@ -10,8 +10,8 @@
  * manual. */
 status MAY_YIELD split_range(const struct control_plane *p, const struct range_desc *d, slice key,
                              uint64_t *id) MUST_CHECK;
-/* The same for whichever range contains the key. *id is unchanged if there already is a manual
- * split at the key. */
+/* The same for whichever range contains the key, and for all members of its family. *id is
+ * unchanged if there already is a manual split at the key. */
 status MAY_YIELD split_at(const struct control_plane *p, slice key, uint64_t *id) MUST_CHECK;
 
 #endif

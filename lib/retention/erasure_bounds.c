@@ -53,8 +53,9 @@ static slice separator(size_t size, slice bound, slice row)
 static status split_off(const struct erasures *e, const struct range_state *s, slice end,
                         bool is_automatic, uint64_t *part_id)
 {
-    bool     is_first = slice_eq(s->span.start, s->desc.start);
-    uint64_t id;
+    bool           is_first = slice_eq(s->span.start, s->desc.start);
+    struct kv_span part = {s->span.start, end};
+    uint64_t       id;
 
     *part_id = s->desc.id;
     if (is_first && slice_eq(end, s->desc.end))
@@ -62,9 +63,9 @@ static status split_off(const struct erasures *e, const struct range_state *s, s
     TRY_RETURN(range_id_new(e->o.txns, is_automatic && is_first, &id));
     if (!is_first)
         *part_id = id;
-    return s->desc.gaps.size == 0 ? ranges_split(e->o.ranges, s->desc.id, end, id)
-                                  : ranges_split_span(e->o.ranges, s->desc.id,
-                                                      (struct kv_span){s->span.start, end}, id);
+    return s->desc.gaps.size == 0
+               ? ranges_split(e->o.ranges, s->desc.id, end, id)
+               : ranges_split_spans(e->o.ranges, s->desc.id, (struct span_list){&part, 1}, id);
 }
 
 /* In a secondary index, one more byte precedes the value. */

@@ -172,6 +172,22 @@ status family_record_refresh(struct placement *p, struct txn_system *txns)
     return is_enabled(p, txns) && is_stale(p) ? update(p, txns, a, SLICE_EMPTY) : STATUS_OK;
 }
 
+status placement_family_from(struct placement *p, struct txn_system *txns, struct arena *a,
+                             slice key, struct span_list *out)
+{
+    const struct family_member *m;
+
+    *out = (struct span_list){0};
+    TRY_RETURN(family_record_refresh(p, txns));
+    m = families_find(&p->families, key);
+    if (m != NULL && family_cut_of(m, key).size > 0) {
+        struct families f = families_select(&p->families, a, m->family);
+
+        *out = family_spans(a, &f, family_cut_of(m, key), SLICE_EMPTY);
+    }
+    return STATUS_OK;
+}
+
 status family_record_maintain(struct placement *p, struct txn_system *txns)
 {
     SCOPED(arena) struct arena *a = arena_new(env_heap(p->env), NULL);

@@ -17,6 +17,7 @@
 struct families;
 struct kv;
 struct placement;
+struct txn_system;
 struct zones;
 
 /* Pointers are borrowed. */
@@ -77,6 +78,12 @@ const struct zone_span *placement_spans(const struct placement *p, slice start, 
 slice                  placement_find_border(const struct placement *p, const struct range_desc *d);
 /* The nodes, and range.replicas, as the allocator sees them now. Valid until the caller yields. */
 struct allocator_input placement_survey(struct placement *p);
+
+/* If the key has a value of a family, *out is all its members' keys from that value on. Otherwise
+ * it is empty. */
+status MAY_YIELD placement_family_from(struct placement *p, struct txn_system *txns,
+                                       struct arena *a, slice key, struct span_list *out)
+    MUST_CHECK;
 
 /* For simulations: link the indexes of two random samples, as if transactions had shown it. */
 void placement_link_any(struct placement *p);

@@ -71,7 +71,7 @@ static size_t spans_before(const struct range_state *r)
 }
 
 static cJSON *describe_range(const struct call *c, const struct tables *t,
-                             const struct range_state *r)
+                             const struct range_state *r, const char *tables)
 {
     const struct range_desc *d = &r->desc;
     struct kv_span           span = r->span;
@@ -81,7 +81,7 @@ static cJSON *describe_range(const struct call *c, const struct tables *t,
     http_add_text(o, "start_key", print_bound(c, span.start));
     http_add_text(o, "end_key", print_bound(c, span.end));
     http_add_text(o, "table", tables_name_at(t, c->arena, span.start));
-    http_add_text(o, "tables", tables_names_in(t, c->arena, span.start, span.end));
+    http_add_text(o, "tables", tables);
     http_add_text(o, "start_values", print_values(c, t, span.start));
     http_add_text(o, "end_values", print_values(c, t, span.end));
     http_add_number(o, "span", spans_before(r) + 1);
@@ -100,6 +100,23 @@ static cJSON *describe_range(const struct call *c, const struct tables *t,
     return o;
 }
 
+/* The tables of all spans. A family's range has one span for each of a table's indexes. */
+static const char *print_all_tables(const struct call *c, const struct tables *t,
+                                    const struct range_desc *d)
+{
+    const char *all = NULL, *last = "";
+
+    RANGE_FOR_EACH_SPAN (span, d) {
+        const char *names = tables_names_in(t, c->arena, span.start, span.end);
+
+        if (names == NULL || strcmp(names, last) == 0)
+            continue;
+        all = all != NULL ? arena_printf(c->arena, "%s, %s", all, names) : names;
+        last = names;
+    }
+    return all;
+}
+
 static status answer_range(struct call *c, uint64_t id)
 {
     struct range_state range;
@@ -107,7 +124,8 @@ static status answer_range(struct call *c, uint64_t id)
 
     TRY_RETURN(ranges_get(c->plane->ranges, c->arena, id, &range));
     t = tables_open(c->plane->catalog, c->arena);
-    cJSON_AddItemToObject(c->answer, "range", describe_range(c, t, &range));
+    cJSON_AddItemToObject(c->answer, "range",
+                          describe_range(c, t, &range, print_all_tables(c, t, &range.desc)));
     tables_close(t);
     return STATUS_OK;
 }
@@ -231,8 +249,10 @@ status serve_ranges(struct call *c)
     TRY_RETURN(parse_span(c, &start, &end));
     TRY_RETURN(ranges_list(c->plane->ranges, c->arena, start, end, limit + 1, &ranges, &count));
     t = tables_open(c->plane->catalog, c->arena);
-    for (size_t i = 0; i < MIN(count, limit); i++)
-        cJSON_AddItemToArray(list, describe_range(c, t, &ranges[i]));
+    for (const struct range_state *r = ranges; r < ranges + MIN(count, limit); r++)
+        cJSON_AddItemToArray(
+            list,
+            describe_range(c, t, r, tables_names_in(t, c->arena, r->span.start, r->span.end)));
     tables_close(t);
     http_add_cursor(c->answer, count > limit ? make_cursor(c, &ranges[limit]) : NULL);
     return STATUS_OK;

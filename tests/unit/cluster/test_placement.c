@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "base/assert.h"
+#include "cluster/membership.h"
 #include "range/knobs.h"
 #include "simulation/pg_client.h"
 #include "tests/common/control_world.h"
@@ -624,6 +625,73 @@ static void family_is_aligned(void **state)
     control_world_free(s.w);
 }
 
+static void family_is_split_by_hand(void **state)
+{
+    struct scenario s;
+    uint64_t        before;
+    int             id;
+
+    (void)state;
+    open_shops(&s, 3);
+    set(&s, "split_by_load", 0);
+    start_clients(&s, 0, 10, sell_at_home);
+    pass(&s, 4);
+    stop_clients(&s);
+    assert_has(ask(&s, 2, "POST /api/v1/ranges/split\n{\"table\":\"stock\",\"values\":[\"3\"]}"),
+               "public.till, postgres.public.stock, postgres.public.sale\"");
+    before = ranges_of(&s, "till_pkey");
+    id = 63 - __builtin_clzll(before);
+    assert_has(ask(&s, 2, "POST /api/v1/ranges/split\n{\"table\":\"sale\",\"values\":[\"3\"]}"),
+               "begins there already");
+    assert_has(ask(&s, 2, "POST /api/v1/ranges/%d/merge", id), "belong to an earlier range");
+    assert_has(ask(&s, 2, "POST /api/v1/ranges/split\n{\"table\":\"sale\",\"values\":[\"6\"]}"),
+               "200 {");
+    assert_int_equal(ranges_of(&s, "till_pkey"), ranges_of(&s, "sale_item"));
+    assert_has(ask(&s, 2, "POST /api/v1/ranges/%d/merge", id), "200 {");
+    assert_int_equal(ranges_of(&s, "till_pkey"), before);
+    assert_has(ask(&s, 2, "POST /api/v1/ranges/1/merge"), "\"spans\":1,");
+    control_world_free(s.w);
+}
+
+/* Only node 3 has the last keys, in a replica that has missed their split. */
+static void stale_replica_is_listed(void **state)
+{
+    struct scenario s;
+    const char     *list;
+
+    (void)state;
+    scenario_open(&s, 3);
+    set(&s, "balance", 0);
+    control_world_add(s.w, "/store");
+    sim_isolate(s.w->nodes[3].machine, true);
+    assert_has(ask(&s, 1, "POST /api/v1/ranges/split\n{\"table\":\"b\"}"), "200 {");
+    assert_has(ask(&s, 1, "POST /api/v1/ranges/split\n{\"table\":\"log\"}"), "200 {");
+    assert_has(ask(&s, 1, "POST /api/v1/ranges/2/move\n{\"from\":3,\"to\":4}"), "200 {");
+    sim_crash(s.w->nodes[1].machine, SIM_KILL);
+    sim_crash(s.w->nodes[2].machine, SIM_KILL);
+    sim_heal(s.w->sim);
+    pass(&s, 15);
+    list = ask(&s, 4, "GET /api/v1/ranges");
+    assert_has(list, "\"node\":4,");
+    assert_has(list, "\"end_key\":null");
+    control_world_free(s.w);
+}
+
+/* As after a recovery from a replica that has missed the last change. */
+static void setting_passes_gossip(void **state)
+{
+    struct scenario s;
+
+    (void)state;
+    scenario_open(&s, 3);
+    cluster_put_setting(node_cluster(s.w->nodes[1].node), "range.hold_ms", "999", 5);
+    set(&s, "hold_ms", 777);
+    pass(&s, 3);
+    assert_string_equal(cluster_setting(node_cluster(s.w->nodes[2].node), "range.hold_ms", NULL),
+                        "777");
+    control_world_free(s.w);
+}
+
 static void failed_merge_holds_briefly(void **state)
 {
     struct scenario s;
@@ -966,6 +1034,11 @@ int main(void)
           samples_make_no_cuts),
         T("tables that size has split apart are aligned when their family is found",
           family_is_aligned),
+        T("an operator's split cuts all members of a family, and a merge undoes it",
+          family_is_split_by_hand),
+        T("a stale replica stands for its keys on both sides of a newer range",
+          stale_replica_is_listed),
+        T("a change of a setting replaces a value that only gossip knows", setting_passes_gossip),
         T("a range that was moved for a failed merge is not held", failed_merge_holds_briefly),
         T("a table with another zone rule leaves its family's ranges", zone_rule_parts_family),
         T("one hot row, straddling transactions and ascending keys split nothing", does_not_split),
