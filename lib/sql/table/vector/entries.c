@@ -306,7 +306,7 @@ static status lock_locators(const struct tree *t, struct arena *a, const slice *
 
 /* A batch takes all its locks in one round trip, and then reads all its rows in another. */
 status move_entries(const struct tree *tree, uint64_t from, const slice *row_keys, size_t count,
-                    struct move_terms terms, size_t *done)
+                    struct move_terms *terms, size_t *done)
 {
     SCOPED(arena) struct arena *a = arena_new(arena_heap(tree->table->arena), NULL);
     struct txn_scan_time        after_locks;
@@ -315,7 +315,7 @@ status move_entries(const struct tree *tree, uint64_t from, const slice *row_key
 
     ASSERT(tree->is_current); /* the locks do not help a snapshot read */
     t.time = &after_locks;
-    for (*done = 0; *done < count && (*done == 0 || !move_is_late(&t, terms)); ++*done) {
+    for (*done = 0; *done < count && (*done == 0 || !move_is_late(&t, *terms)); ++*done) {
         size_t at = *done % KNOB(VECTOR_PREFETCHED_ROWS);
 
         if (at == 0) {
@@ -323,12 +323,14 @@ status move_entries(const struct tree *tree, uint64_t from, const slice *row_key
 
             arena_reset(a);
             is_skipped = ARENA_ARRAY(a, bool, batch);
-            TRY_RETURN(lock_locators(&t, a, row_keys + *done, batch, terms.wait, is_skipped));
+            TRY_RETURN(lock_locators(&t, a, row_keys + *done, batch, terms->wait, is_skipped));
             after_locks = (struct txn_scan_time){0};
             expect_points(&t, a, row_keys + *done, batch, from);
         }
         if (!is_skipped[at])
             TRY_RETURN(move_entry(&t, from, row_keys[*done]));
+        if (terms->deadline_us == 0 && terms->limit_us != 0)
+            terms->deadline_us = env_deadline(t.table->c->env, terms->limit_us);
         TRY_RETURN(sql_maybe_yield(t.table->c));
     }
     return STATUS_OK;

@@ -30,10 +30,12 @@ status MAY_YIELD vector_entries_gather(struct table *t, size_t index, const stru
 status MAY_YIELD nearest_leaf(const struct tree *t, struct arena *a, const float *point,
                               uint64_t *out) MUST_CHECK;
 
-/* How long a transaction may keep moving entries, and so keep their writers waiting. */
+/* How long a transaction may keep moving entries, and so keep their writers waiting. The time runs
+ * from the end of the first move, whose round trips alone may take longer on a distant node. */
 struct move_terms {
     enum lock_wait wait;        /* with LOCK_SKIP, an entry that a writer has locked stays */
-    uint64_t       deadline_us; /* 0: none */
+    uint64_t       limit_us;    /* 0: none */
+    uint64_t       deadline_us; /* set by move_entries() */
 };
 
 bool move_is_late(const struct tree *t, struct move_terms terms);
@@ -41,6 +43,6 @@ bool move_is_late(const struct tree *t, struct move_terms terms);
 /* Move the entries of these rows to their nearest leaves, if they are still in the leaf `from`.
  * *done of the rows were handled before the deadline, at least one. Resets the table's scratch. */
 status MAY_YIELD move_entries(const struct tree *t, uint64_t from, const slice *row_keys,
-                              size_t count, struct move_terms terms, size_t *done) MUST_CHECK;
+                              size_t count, struct move_terms *terms, size_t *done) MUST_CHECK;
 
 #endif

@@ -83,7 +83,7 @@ static status drain(struct step *s)
         TRY_RETURN(list_entries(s->tree, s->arena, d->leaf, d->position, s->moves_left + 1, &keys,
                                 &count));
         TRY_RETURN(move_entries(s->tree, d->leaf, keys.items, MIN(keys.count, s->moves_left),
-                                s->terms, &done));
+                                &s->terms, &done));
         ASSERT(done <= s->moves_left);
         ASSERT(done > 0 || keys.count == 0);
         d->position = done < keys.count ? keys.items[done] : SLICE_EMPTY;
@@ -123,7 +123,7 @@ static status find_misplaced(const struct step *s, uint64_t id, struct estimator
 }
 
 /* New centroids also attract entries of the leaves around the old one. */
-static status reassign_neighbors(const struct step *s, const struct leaf *old,
+static status reassign_neighbors(struct step *s, const struct leaf *old,
                                  const struct leaf *successors, size_t count)
 {
     struct estimator *to = ARENA_ARRAY(s->arena, struct estimator, count);
@@ -145,7 +145,7 @@ static status reassign_neighbors(const struct step *s, const struct leaf *old,
             at++;
         st = at == count ? find_misplaced(s, near.id, to, count, &keys) : STATUS_OK;
         TRY_RETURN(st == STATUS_NO_DATA ? STATUS_OK : st);
-        TRY_RETURN(move_entries(s->tree, near.id, keys.items, keys.count, s->terms, &done));
+        TRY_RETURN(move_entries(s->tree, near.id, keys.items, keys.count, &s->terms, &done));
     }
     return STATUS_OK;
 }
@@ -193,7 +193,7 @@ static status maintain(struct step *s, uint64_t id, enum hint_outcome *out)
         TRY_RETURN(retire_leaf(s->tree, s->arena, &leaf, need == NEEDS_SPLIT, &successors, &count));
         need = NEEDS_NOTHING;
     }
-    s->terms.deadline_us = env_deadline(s->tree->table->c->env, KNOB(VECTOR_MOVING_US));
+    s->terms.limit_us = KNOB(VECTOR_MOVING_US);
     TRY_RETURN(drain(s));
     if (count > 0 && count <= SUCCESSORS_MAX)
         TRY_RETURN(reassign_neighbors(s, &leaf, successors, count));
@@ -218,8 +218,8 @@ status vector_maintain(struct table *t, slice leaf_key, enum hint_outcome *out)
             continue;
         struct tree tree = tree_make(t, i, key.label, true, a);
 
-        return maintain(&(struct step){&tree, a, {LOCK_SKIP, 0}, KNOB(VECTOR_STEP_MOVES)}, key.id,
-                        out);
+        return maintain(&(struct step){&tree, a, {.wait = LOCK_SKIP}, KNOB(VECTOR_STEP_MOVES)},
+                        key.id, out);
     }
     *out = l->desc->job != 0 ? HINT_LATER : HINT_DONE; /* a job may be building the index */
     return STATUS_OK;
@@ -263,7 +263,7 @@ static status drain_all(struct tree *t, struct arena *a, enum lock_wait wait)
     for (int pass = 0; pass < PASSES && t->header.draining_count > 0; pass++) {
         if (pass > 0)
             TRY_RETURN(env_sleep_us(t->table->c->env, PAUSE_US));
-        TRY_RETURN(drain(&(struct step){t, a, {wait, 0}, SIZE_MAX - 1}));
+        TRY_RETURN(drain(&(struct step){t, a, {.wait = wait}, SIZE_MAX - 1}));
     }
     if (t->header.draining_count == 0)
         return STATUS_OK;
