@@ -18,9 +18,9 @@ enum {
 
     SAMPLES_PER_WINDOW = 2000,
     PERIOD_US_MIN = 2 * READ_US,
-    BURST = 256,   /* this many samples between load_advance() calls double the period */
-    THINNING = 16, /* one in this many samples outlives its window */
-    WATCHES = 64,
+    BURST = 256,       /* this many samples between load_advance() calls double the period */
+    THINNING = 16,     /* one in this many samples outlives its window */
+    WATCHES = 64,      /* also the bits of client.txns */
     COACCESS_MAX = 4,  /* only a transaction's latest samples record its further requests */
     COMMIT_KEYS = 16,  /* keys of one commit that they record, at most */
     LINK_KEYS = 128,   /* keys of one commit in which links are sought, at most */
@@ -32,13 +32,13 @@ enum {
     /* Jobs, and transactions that read so many rows of a store, are not counted as clients. They
      * read many ranges once, so following them would bring all those ranges to one node. */
     BULK_ROWS = 512,
-    BURST_PARTS = 8,  /* requests within this fraction of a window may be of one statement */
     CLIENT_PARTS = 8, /* clients with less than this fraction of the work are not reported */
 };
 
 struct entry {
     struct load_sample sample;
     struct entry      *earlier; /* of the same watch */
+    uint8_t            txn;     /* a hash below 64, to count transactions */
     bool               is_thinned;
     bool               is_latest; /* taken here, and added by the last load_advance() */
 };
@@ -232,6 +232,7 @@ static void take_sample(struct load *l, uint64_t client, uint64_t txn_id, slice 
     s->weight_us = (1 + (uint64_t)-l->countdown_us / l->period_us) * l->period_us;
     s->cost_us = cost_us;
     s->bytes = bytes;
+    e->txn = (uint8_t)watch_of(txn_id != 0 ? txn_id : l->fresh.count);
     e->is_latest = true;
     l->countdown_us += (int64_t)(s->weight_us + draw_below(l, l->period_us) - l->period_us / 2);
     if (txn_id != 0)
@@ -457,7 +458,7 @@ static const struct entry *walk_next(struct walk *w)
 
 struct client {
     uint64_t node_id, recent_us, lasting_us, age_us;
-    uint64_t samples, youngest_us, oldest_us; /* of the recent ones */
+    uint64_t txns; /* a bit for the hash of each recent one */
     uint64_t latest_samples, latest_us;
     double   latest_requests;
 };
@@ -478,10 +479,7 @@ static void count_client(struct client *clients, const struct entry *e)
         c->node_id = s->client;
         c->recent_us += e->is_thinned ? 0 : s->weight_us;
         c->lasting_us += s->weight_us;
-        if (!e->is_thinned) {
-            c->youngest_us = c->samples++ > 0 ? MIN(c->youngest_us, s->age_us) : s->age_us;
-            c->oldest_us = MAX(c->oldest_us, s->age_us);
-        }
+        c->txns |= e->is_thinned ? 0 : UINT64_C(1) << e->txn;
         c->age_us = MAX(c->age_us, s->age_us);
         c->latest_samples += e->is_latest;
         c->latest_us += e->is_latest ? s->weight_us : 0;
@@ -528,8 +526,8 @@ static void add_work(struct work *w, const struct entry *e)
 }
 
 /* A large query also makes some small requests. They must not pass for the range's clients. */
-static void find_main_client(const struct load *l, const struct client *clients, struct work all,
-                             struct work theirs, struct load_sum *out)
+static void find_main_client(const struct client *clients, struct work all, struct work theirs,
+                             struct load_sum *out)
 {
     const struct client *first = clients;
     bool                 is_recent = theirs.recent_us * CLIENT_PARTS > all.recent_us;
@@ -539,10 +537,8 @@ static void find_main_client(const struct load *l, const struct client *clients,
     for (const struct client *c = clients; c < clients + CLIENTS_MAX; c++) {
         if (is_recent ? c->recent_us > first->recent_us : c->lasting_us > first->lasting_us)
             first = c;
-        out->client_samples += is_recent ? c->samples : 0;
     }
-    if (first->oldest_us - first->youngest_us < l->window_us / BURST_PARTS)
-        out->client_samples = 0;
+    out->client_txns = is_recent ? (unsigned)__builtin_popcountll(first->txns) : 0;
     out->client = first->node_id;
     out->lasting_percent = (unsigned)(100 * first->lasting_us / theirs.lasting_us);
     out->client_percent =
@@ -581,7 +577,7 @@ void load_sum(const struct load *l, const struct range_desc *d, struct load_sum 
     out->writes = per_second(writes, l->window_us);
     out->bytes = per_second(bytes, l->window_us);
     out->lasting_cpu_us = per_second((double)all.lasting_us, LOAD_WINDOWS * l->window_us);
-    find_main_client(l, clients, all, of_clients, out);
+    find_main_client(clients, all, of_clients, out);
     find_latest_client(l, clients, out);
 }
 
@@ -646,6 +642,7 @@ void load_replace(struct load *l, const struct range_desc *d, const struct load_
         struct entry *e = heap_must_alloc(env_heap(l->env), 1, sizeof *e);
 
         e->sample = samples[i];
+        e->txn = (uint8_t)watch_of(i);
         e->is_thinned = e->sample.age_us >= l->window_us;
         entries_add(l, &more, e);
     }

@@ -89,10 +89,10 @@ struct load_sum {
     uint64_t young_samples; /* of clients, in the last quarter of the window */
     /* Apart from bulk reads: the node that caused most of the recent work, or else of the lasting
      * work; 0: there is little such work. Then its percentage of both, the age of its oldest
-     * sample, and the recent samples on which that rests, unless they are one burst. */
+     * sample, and a lower bound of its recent transactions, up to 64. */
     uint64_t client;
-    unsigned client_percent, lasting_percent;
-    uint64_t client_us, client_samples;
+    unsigned client_percent, lasting_percent, client_txns;
+    uint64_t client_us;
     /* The node that made nearly all requests between the last two calls of load_advance(), or 0.
      * Then the least that so many requests cost. */
     uint64_t latest_client, latest_requests_us;

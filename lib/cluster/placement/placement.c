@@ -27,7 +27,8 @@ enum {
     CLIENT_PERCENT = 75,
     SOLE_CLIENT_PERCENT = 90, /* so high that it is no chance, and tied ranges will move too */
     CLIENT_WINDOWS = 3,
-    SUDDEN_QUIETS = 5, /* times the work of a quiet range: such clients need not wait */
+    FAVOURITE_TXNS = 8, /* in a window; fewer may be reports, which visit every range */
+    SUDDEN_QUIETS = 5,  /* times the work of a quiet range: such clients need not wait */
     PARTNER_PERCENT = 50,
     PARTNER_POINTS = 20, /* above range.straddle_percent, or the lease might move back */
     PARTNER_LEAD = 3,    /* times this node's pull, or a table that both write would bounce */
@@ -709,7 +710,7 @@ void placement_weigh(struct placement *p, struct tracked_range *n, const struct 
         n->tied_us = p->advanced_us;
     n->load.is_tied = !is_family && n->tied_us != 0 &&
                       p->advanced_us - n->tied_us < TIE_WINDOWS * p->settings.window_us;
-    if (s->client_samples >= SPLITTER_CLIENT_SAMPLES && s->client_percent >= FAVOURITE_PERCENT)
+    if (s->client_txns >= FAVOURITE_TXNS && s->client_percent >= FAVOURITE_PERCENT)
         n->load.favourite = s->client;
     if (s->cpu_us > quiet_us(p) / 2 || (is_family && n->load.favourite != 0))
         n->load.client = find_client(p, n, is_family);
