@@ -24,7 +24,7 @@ static status cast_by_text(struct eval *e, const struct type *from, const struct
     st = from->output(e->context->c, from, v, &text);
     if (st_ok(st))
         st = arena_try_copy(a, buf_slice(&text), &copy);
-    if (st_ok(st) && is_text_like(to) && typmod == -1)
+    if (st_ok(st) && is_text_like(to) && to->oid != OID_NAME && typmod == -1)
         out->s = copy;
     else if (st_ok(st))
         st = to->input(e->context->c, a, to, copy, typmod, out);

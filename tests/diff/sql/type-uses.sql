@@ -105,3 +105,4 @@ select typacl::pg_catalog.text from pg_type where typname = 'np';
 drop type e cascade;
 select * from ct;
 select * from t where id = 4;
+select length(1e100::name), length(array[repeat('a', 100)]::name), length((array[1e100]::name[])[1]), octet_length(row(repeat('é', 40))::name);
