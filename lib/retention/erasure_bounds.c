@@ -49,9 +49,10 @@ static slice separator(size_t size, slice bound, slice row)
     return slice_make(row.data, size + 1);
 }
 
-/* Make the keys of `s` from the start of its span up to `end` a range of their own. */
+/* Make the keys of `s` from the start of its span up to `end` a range of their own. `origin` is
+ * for the other keys, if they become a new range. */
 static status split_off(const struct erasures *e, const struct range_state *s, slice end,
-                        bool is_automatic, uint64_t *part_id)
+                        enum range_origin origin, uint64_t *part_id)
 {
     bool           is_first = slice_eq(s->span.start, s->desc.start);
     struct kv_span part = {s->span.start, end};
@@ -60,7 +61,7 @@ static status split_off(const struct erasures *e, const struct range_state *s, s
     *part_id = s->desc.id;
     if (is_first && slice_eq(end, s->desc.end))
         return STATUS_OK;
-    TRY_RETURN(range_id_new(e->o.txns, is_automatic && is_first, &id));
+    TRY_RETURN(range_id_new(e->o.txns, is_first ? origin : ORIGIN_MANUAL_CUT, &id));
     if (!is_first)
         *part_id = id;
     return s->desc.gaps.size == 0
@@ -78,19 +79,21 @@ static bool have_same_value(slice x, slice y)
            slice_eq(slice_from(x, x.size - size), slice_from(y, y.size - size));
 }
 
-/* Whether some span of the range begins with the same value as `s`, and with a row that has it. */
-static status is_live(const struct erasures *e, struct arena *a, const struct range_state *s,
-                      bool *out)
+/* Find whether other spans of the range begin with the same value as `s`, and whether any of these
+ * spans has a row with it. */
+static status find_uses(const struct erasures *e, struct arena *a, const struct range_state *s,
+                        bool *is_shared, bool *is_live)
 {
-    *out = false;
+    *is_shared = *is_live = false;
     RANGE_FOR_EACH_SPAN (span, &s->desc) {
         slice row;
 
-        if (*out || !have_same_value(span.start, s->span.start))
+        if (*is_live || !have_same_value(span.start, s->span.start))
             continue;
         TRY_RETURN(find_first_key(e, a, (struct kv_span){span.start, key_prefix_end(a, span.start)},
                                   &row));
-        *out = row.size > 0;
+        *is_live = row.size > 0;
+        *is_shared |= !slice_eq(span.start, s->span.start);
     }
     return STATUS_OK;
 }
@@ -100,23 +103,26 @@ static status move_bound(const struct erasures *e, struct arena *a, struct span_
 {
     slice          bound = s->span.start, head = slice_make(bound.data, key_head_size(bound)), row;
     struct kv_span span = kv_span_clip(s->span, (struct kv_span){bound, key_prefix_end(a, head)});
-    bool           is_automatic, stays;
-    uint64_t       id;
+    enum range_origin origin;
+    bool              is_shared, is_live;
+    uint64_t          id;
 
-    TRY_RETURN(is_live(e, a, s, &stays));
-    if (stays)
+    TRY_RETURN(find_uses(e, a, s, &is_shared, &is_live));
+    if (is_live)
         return STATUS_OK;
-    TRY_RETURN(range_id_is_automatic(e->o.txns, s->desc.id, &is_automatic));
-    if (!is_automatic && slice_eq(bound, s->desc.start) && !span_list_has(erased, bound))
+    TRY_RETURN(range_id_origin(e->o.txns, s->desc.id, &origin));
+    if (origin == ORIGIN_MANUAL && is_shared)
+        origin = ORIGIN_MANUAL_CUT;
+    if (origin == ORIGIN_MANUAL && slice_eq(bound, s->desc.start) && !span_list_has(erased, bound))
         return STATUS_OK; /* an operator has chosen it, for another table */
     TRY_RETURN(find_first_key(e, a, span, &row));
     if (slice_starts_with(row, bound))
         return STATUS_OK;
     *moved = true;
     TRY_RETURN(split_off(e, s, row.size > 0 ? separator(head.size, bound, row) : span.end,
-                         is_automatic || row.size == 0, &id));
+                         row.size > 0 ? origin : ORIGIN_AUTOMATIC, &id));
     TRY_RETURN(ranges_merge(e->o.ranges, left_id, id));
-    return is_automatic && id == s->desc.id ? range_id_unmark(e->o.txns, id) : STATUS_OK;
+    return range_id_forget(e->o.txns, id);
 }
 
 /* `from` is the start of the next page, and is empty after the last. A move changes the ranges, so

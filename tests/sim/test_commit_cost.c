@@ -75,7 +75,7 @@ static void place_main(struct env *env, void *arg)
     uint64_t                    node = lab_node_id(w.lab, p->machine), id = s.desc.id;
 
     if (p->machine != CATALOG) {
-        assert_st_ok(range_id_new(node_txns(n), false, &id));
+        assert_st_ok(range_id_new(node_txns(n), ORIGIN_MANUAL, &id));
         assert_st_ok(ranges_split(ranges, s.desc.id, p->key, id));
     }
     if (!has_replica(&s.desc, node))

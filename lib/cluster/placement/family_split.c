@@ -284,12 +284,12 @@ status family_align(struct range_check *l)
     struct range_state *home;
     struct kv_span      span;
     struct span_list    spans;
-    bool                is_automatic = true;
+    enum range_origin   origin = ORIGIN_AUTOMATIC;
 
     if (key.size > 0 && l->d.id != RANGE_FIRST)
-        TRY_RETURN(range_id_is_automatic(l->txns, l->d.id, &is_automatic));
-    l->n->is_manual_split |= !is_automatic;
-    if (key.size == 0 || !is_automatic)
+        TRY_RETURN(range_id_origin(l->txns, l->d.id, &origin));
+    l->n->is_manual_split |= !range_origin_is_automatic(origin);
+    if (key.size == 0 || !range_origin_is_automatic(origin))
         return STATUS_OK;
     TRY_RETURN(split_merge_find_range(l, key, &home));
     if (home == NULL || home->desc.id == l->d.id || !range_desc_span_at(&home->desc, key, &span))

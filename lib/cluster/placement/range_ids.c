@@ -4,8 +4,6 @@
 #include "range/descriptor.h"
 #include "range/keys.h"
 
-enum mark { MARK_NONE, MARK_AUTOMATIC, MARK_FOR_LOAD };
-
 static slice mark_key(struct buf *key, uint64_t id)
 {
     key_append_system(key);
@@ -15,49 +13,38 @@ static slice mark_key(struct buf *key, uint64_t id)
 }
 
 /* The counter is the number of ranges created after the first. */
-static status new_id(struct txn_system *txns, enum mark value, uint64_t *out)
+status range_id_new(struct txn_system *txns, enum range_origin origin, uint64_t *out)
 {
     SCOPED(buf) struct buf counter = {0};
-    SCOPED(buf) struct buf mark = {0};
     int64_t                count;
 
     key_append_system(&counter);
     buf_append_cstr(&counter, "ranges");
     TRY_RETURN(cluster_new_ids(txns, buf_slice(&counter), 1, &count));
-    if (value != MARK_NONE)
-        TRY_RETURN(txn_system_counter_set(txns, mark_key(&mark, RANGE_FIRST + count), value));
     *out = RANGE_FIRST + count;
+    return origin == ORIGIN_MANUAL ? STATUS_OK : range_id_set_origin(txns, *out, origin);
+}
+
+status range_id_origin(struct txn_system *txns, uint64_t id, enum range_origin *out)
+{
+    SCOPED(buf) struct buf mark = {0};
+    int64_t                value = 0;
+    bool                   is_found;
+
+    TRY_RETURN(txn_system_counter_get(txns, mark_key(&mark, id), &value, &is_found));
+    *out = is_found ? (enum range_origin)value : ORIGIN_MANUAL;
     return STATUS_OK;
 }
 
-status range_id_new(struct txn_system *txns, bool is_automatic, uint64_t *out)
-{
-    return new_id(txns, is_automatic ? MARK_AUTOMATIC : MARK_NONE, out);
-}
-
-status range_id_new_for_load(struct txn_system *txns, uint64_t *out)
-{
-    return new_id(txns, MARK_FOR_LOAD, out);
-}
-
-status range_id_is_for_load(struct txn_system *txns, uint64_t id, bool *out)
-{
-    SCOPED(buf) struct buf mark = {0};
-    int64_t                value = MARK_NONE;
-
-    TRY_RETURN(txn_system_counter_get(txns, mark_key(&mark, id), &value, out));
-    *out &= value == MARK_FOR_LOAD;
-    return STATUS_OK;
-}
-
-status range_id_is_automatic(struct txn_system *txns, uint64_t id, bool *out)
+status range_id_set_origin(struct txn_system *txns, uint64_t id, enum range_origin origin)
 {
     SCOPED(buf) struct buf mark = {0};
 
-    return txn_system_counter_get(txns, mark_key(&mark, id), &(int64_t){0}, out);
+    return origin == ORIGIN_MANUAL ? range_id_forget(txns, id)
+                                   : txn_system_counter_set(txns, mark_key(&mark, id), origin);
 }
 
-status range_id_unmark(struct txn_system *txns, uint64_t id)
+status range_id_forget(struct txn_system *txns, uint64_t id)
 {
     SCOPED(buf) struct buf mark = {0};
     struct txn            *t = NULL;

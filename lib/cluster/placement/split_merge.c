@@ -352,8 +352,7 @@ status split_merge_split(struct range_check *l, slice key, struct span_list span
 
     p->spare_id = 0;
     if (id == 0)
-        TRY_RETURN(l->is_for_load ? range_id_new_for_load(l->txns, &id)
-                                  : range_id_new(l->txns, true, &id));
+        TRY_RETURN(range_id_new(l->txns, l->is_for_load ? ORIGIN_LOAD : ORIGIN_AUTOMATIC, &id));
     if (key.size == 0 && range_desc_span_count(&l->d) + spans.count > RANGE_SPANS_MAX) {
         key = middle_span_start(&l->d);
         reason = "it has too many spans";
@@ -665,27 +664,30 @@ static status is_kept(const struct range_check *l, bool *out)
     if (env_mono_us(l->p->env) - l->n->used_us >= l->p->settings.keep_splits_us)
         return STATUS_OK;
     TRY_RETURN(split_merge_find_row(l, l->d.start, &row));
-    return row.size > 0 ? range_id_is_for_load(l->txns, l->d.id, out) : STATUS_OK;
+    *out = row.size > 0;
+    return STATUS_OK;
 }
 
 status split_merge_into(const struct range_check *l, uint64_t left_id)
 {
     TRY_RETURN(ranges_merge(l->ranges, left_id, l->d.id));
     metric_add(&l->p->metrics.merges, 1);
-    return range_id_unmark(l->txns, l->d.id);
+    return range_id_forget(l->txns, l->d.id);
 }
 
 static status merge(const struct range_check *l)
 {
     struct range_state *left;
-    bool                is_automatic, stays, continues = false;
+    enum range_origin   origin;
+    bool                stays = false, continues = false;
     const char         *no_merge;
 
-    TRY_RETURN(range_id_is_automatic(l->txns, l->d.id, &is_automatic));
-    l->n->is_manual_split = !is_automatic;
-    if (!is_automatic)
+    TRY_RETURN(range_id_origin(l->txns, l->d.id, &origin));
+    l->n->is_manual_split = !range_origin_is_automatic(origin);
+    if (l->n->is_manual_split)
         return STATUS_OK;
-    TRY_RETURN(is_kept(l, &stays));
+    if (origin == ORIGIN_LOAD)
+        TRY_RETURN(is_kept(l, &stays));
     no_merge = stays ? "load has split it off, and it has not been quiet for range.keep_splits_ms"
                      : family_why_no_merge(l, &continues);
     if (no_merge != NULL) {

@@ -57,12 +57,12 @@ static status merge_parts(const struct range_check *l, struct kv_span span)
     TRY_RETURN(ranges_list(l->ranges, l->a, span.start, span.end, PARTS_MAX, &parts, &count));
     for (const struct range_state *x = parts; x < parts + count; x++) {
         struct range_check part = *l;
-        bool               is_for_load = false;
+        enum range_origin  origin = ORIGIN_MANUAL;
 
         part.d = x->desc;
         if (part.d.id != l->d.id && is_part_of(&part.d, &l->d) && !is_held(l->p, part.d.id))
-            TRY_RETURN(range_id_is_for_load(l->txns, part.d.id, &is_for_load));
-        if (is_for_load)
+            TRY_RETURN(range_id_origin(l->txns, part.d.id, &origin));
+        if (origin == ORIGIN_LOAD)
             TRY_RETURN(split_merge_into(&part, l->d.id));
     }
     return STATUS_OK;

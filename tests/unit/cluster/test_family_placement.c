@@ -271,6 +271,44 @@ static void purge_moves_cuts(void **state)
     control_world_free(s.w);
 }
 
+static void fill_sales(struct scenario *s)
+{
+    run_sql(s, "INSERT INTO sale SELECT g % 10, g, g % 100 FROM generate_series(1, 5000) g");
+}
+
+static void assert_purge_moves_manual_cut(bool precedes_family)
+{
+    static const char split[] = "POST /api/v1/ranges/split\n{\"table\":\"%s\",\"values\":[\"11\"]}";
+    struct scenario   s;
+
+    open_shops(&s, 3);
+    set(&s, "split_by_load", 0);
+    run_sql(&s, "INSERT INTO sale VALUES (11, 0, 0), (12, 0, 0)");
+    if (precedes_family) {
+        assert_has(ask(&s, 2, split, "till"), "200 {");
+        set(&s, "split_kib", 200); /* the other members get ranges that may be aligned */
+        fill_sales(&s);
+        pass(&s, 5);
+    }
+    start_clients(&s, 0, 10, sell_at_home);
+    pass(&s, 4);
+    if (!precedes_family)
+        assert_has(ask(&s, 2, split, "sale"), "200 {");
+    await(&s, 60, "GET /api/v1/ranges?table=sale", "/2/02190b\"");
+    stop_clients(&s);
+    purge(&s, "DELETE FROM sale WHERE shop = 11 PURGE");
+    pass(&s, 5);
+    assert_null(strstr(ask(&s, 1, "GET /api/v1/ranges"), "190b\""));
+    control_world_free(s.w);
+}
+
+static void purge_moves_manual_cuts(void **state)
+{
+    (void)state;
+    assert_purge_moves_manual_cut(false);
+    assert_purge_moves_manual_cut(true);
+}
+
 static void samples_make_no_cuts(void **state)
 {
     struct scenario s;
@@ -285,11 +323,6 @@ static void samples_make_no_cuts(void **state)
     assert_null(strstr(ask(&s, 1, "GET /api/v1/ranges"), "1903\""));
     stop_clients(&s);
     control_world_free(s.w);
-}
-
-static void fill_sales(struct scenario *s)
-{
-    run_sql(s, "INSERT INTO sale SELECT g % 10, g, g % 100 FROM generate_series(1, 5000) g");
 }
 
 /* No node is busy, so only size splits these ranges. */
@@ -381,6 +414,8 @@ int main(void)
         T("large queries of one node do not draw a family's ranges there", reports_draw_nothing),
         T("PURGE removes a value from the boundaries of all members, once none has it",
           purge_moves_cuts),
+        T("it does so for a manual split too, although the anchor never had the value",
+          purge_moves_manual_cuts),
         T("an erased value becomes no boundary, although clients still ask for it",
           samples_make_no_cuts),
         T("tables that size has split apart are aligned when their family is found",
