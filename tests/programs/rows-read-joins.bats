@@ -94,6 +94,8 @@ reads_at_most() {
     reads_at_most 10000 'select count(*) from users u where org = 9 or id in (select total from orders where note = u.name)'
     reads_at_most 26000 'select count(*) from users u join orders o on o.user_id = u.id and o.shop in (select qty from items where qty = u.org)'
     reads_at_most 10000 'select count(o.id) from users u left join lateral (select id from orders where note = u.name) o on true'
+    reads_at_most 10000 'select sum(x) from users u left join lateral (select u.org + total x, note from orders) o on o.note = u.name'
+    reads_at_most 30 'select x from users u left join lateral (select u.org + total x, user_id from orders) o on user_id = u.id where u.id = 3'
 }
 
 @test "a loop over a view stops early under LIMIT, and hashes the view if a filter rejects its rows" {

@@ -384,6 +384,7 @@ struct expr *row_if_present(struct arena *a, struct expr *row, struct expr *pres
 {
     struct expr *e = expr_new(a, EXPR_CASE, row->type, row->typmod, row->location);
 
+    e->collation = row->collation;
     e->case_when.conditions = ARENA_ARRAY(a, struct expr *, 1);
     e->case_when.results = ARENA_ARRAY(a, struct expr *, 1);
     e->case_when.conditions[0] = present;

@@ -193,6 +193,14 @@ select count(*), sum(x.id) from u, lateral (select o.id, u.small from o where o.
 select u.id, x.id from u left join lateral (select id from o where o.u = u.id and u.small <> 6) x on x.id > 2000 where u.id between 4 and 7;
 select u.id, x.* from u left join lateral (select o.id, u.small from o where o.u = u.id) x on true where u.id between 4 and 6;
 select u.id, x.id from u, i left join lateral (select id from o where o.u = u.id and o.id = i.id) x on true where u.id < 3 and i.id < 3;
+select u.id, x.*, x is null from u left join lateral (select u.small + o.id s, 1 one, coalesce(o.u, u.org), o.u from o) x on x.u = u.id where u.id between 4 and 6;
+select count(*) from u left join lateral (select u.small s, o.u from o) x on x.u = u.id where s is null;
+select count(*), count(s) from u left join lateral (select u.id + o.id s from o where o.u = u.id) x on s % 2 = 0 left join i on i.id = s;
+select count(distinct k), count(*) from (select k from u left join lateral (select o.nick || u.small % 2 k from o where o.u = u.id) x on true group by k) g;
+select k from u left join lateral (select (o.nick || u.org) collate "C" k from o where o.u = u.id) x on true where u.id < 7 order by k;
+select i.id, s, one from i left join (u left join lateral (select u.small s, 1 one from o where o.u = u.id) x on true) on u.id = i.id * 300 where i.id < 8;
+select s, count(*) from u left join lateral (select u.small / 20 s from o where o.u = u.id) x on true group by rollup (s);
+select s, (select s + 1) from u left join lateral (select u.small / 20 s from o where o.u = u.id) x on true group by s;
 select id, o.u, i.o from o full join i using (id) where id in (7, 5000, null);
 select id, o.u, i.o from o full join i using (id) where 5998 < id;
 select id, u.org, i.o from u full join i using (id) where id = 5000;

@@ -175,8 +175,10 @@ static struct expr *substitute_column(struct expr *e, int depth, void *ctx)
     if (e->column.column == ROW_PRESENT_COLUMN)
         return copy_raised(s->a, from_presence(s->a, s->from), depth);
     struct expr *value = copy_raised(s->a, s->targets[e->column.column - 1].expr, depth);
+    bool         is_own = value->kind == EXPR_COLUMN && value->column.levels_up == depth &&
+                  value->column.column > 0 && from_has_table(s->from, value->column.table);
 
-    if (!s->has_computed_nulls)
+    if (!s->has_computed_nulls || is_own)
         return value;
     return row_if_present(s->a, value, copy_raised(s->a, from_presence(s->a, s->from), depth));
 }
@@ -307,8 +309,9 @@ static bool may_pull_up(struct level *lv, int table, bool nullable)
     if (lv->q->grouping_set_count > 0)
         return false;
     /* On the nullable side of an outer join, an output must be null if the row is missing. Only
-     * plain columns guarantee that. Others need a CASE, which pays only for pull_up_computed()'s reason. */
-    if (nullable && !targets_are_columns(sub) && !(ref->lateral && lv->q->lock_count > 0))
+     * plain columns guarantee that. Others need a CASE, which pays only if the subquery would run for
+     * each outer row. */
+    if (nullable && !targets_are_columns(sub) && !ref->lateral)
         return false;
     /* In a long chain of subqueries, x + 1 of x + 1 of ..., each expression is shallow. Pulled up,
      * they form one expression as deep as the chain is long. */
